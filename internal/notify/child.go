@@ -133,13 +133,15 @@ func sendWithLibrary(o order) (why string) {
 	return reason(sendBy(service, o), o.URL)
 }
 
+var errRedirect = errors.New("a redirect drops the message")
+
 // bounded reads at most mostAnswer of an answer. It refuses a redirect that drops the
 // message: the login page behind it would answer 200.
 type bounded struct{ http.RoundTripper }
 
 func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Response != nil && r.Response.Request.Method != r.Method {
-		return nil, fmt.Errorf("status %d", r.Response.StatusCode)
+		return nil, errRedirect
 	}
 	resp, err := b.RoundTripper.RoundTrip(r)
 	if err != nil {

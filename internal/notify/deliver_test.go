@@ -114,7 +114,7 @@ func TestRedirectIsNoDelivery(t *testing.T) {
 				http.Redirect(w, r, "/login", http.StatusFound)
 			})
 			to := target(t, strings.Replace(url, "HOST", strings.Split(login, "/")[2], 1))
-			wantFailure(t, child(t)(limited(t), to, message()), "not delivered")
+			wantFailure(t, child(t)(limited(t), to, message()), "not delivered: it redirects to a page")
 			if !redirected.Load() {
 				t.Error("it failed before it got the redirect")
 			}
@@ -137,7 +137,9 @@ func TestDeliverFails(t *testing.T) {
 	for _, c := range []struct{ name, url, want string }{
 		{"500", answers(500), "generic 127.0.0.1: not delivered: it answered 500 Internal Server Error"},
 		{"404", answers(404), "it answered 404 Not Found"},
-		{"redirects to itself", server(t, func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, r.URL.Path, http.StatusFound) }), "refused the message"},
+		{"redirects to itself", server(t, func(w http.ResponseWriter, r *http.Request) {
+			http.Redirect(w, r, r.URL.Path, http.StatusTemporaryRedirect)
+		}), "it redirects without end"},
 		{"refused", "generic+http://127.0.0.1:" + freePort(t) + "/" + canary, "the connection was refused"},
 		{"unknown certificate", strings.Replace(tls.URL, "https", "generic+https", 1) + "/" + canary, "its certificate is not trusted"},
 		{"unknown certificate of ntfy", strings.Replace(tls.URL, "https", "ntfy", 1) + "/" + canary, "its certificate is not trusted"},

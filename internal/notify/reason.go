@@ -28,6 +28,8 @@ func reason(err error, raw string) string {
 		{"Client.Timeout", timedOut},
 		{"i/o timeout", timedOut},
 		{"StartTLS", "it offers no TLS"},
+		{errRedirect.Error(), "it redirects to a page that does not take the message: check the URL"},
+		{"stopped after 10 redirects", "it redirects without end"},
 	} {
 		if strings.Contains(text, known.has) {
 			return known.say
@@ -39,7 +41,7 @@ func reason(err error, raw string) string {
 	if strings.Contains(text, "EOF") {
 		return "it closed the connection"
 	}
-	return "it refused the message"
+	return "the cause is unknown: check the URL and the server's log"
 }
 
 const timedOut = "it did not answer in time"
