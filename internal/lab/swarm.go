@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -60,13 +61,15 @@ func (l *Lab) awaitLogs(ctx context.Context) error {
 	defer cancel()
 	var want uint64
 	for _, n := range l.managers() {
+		var end raftlog.End
+		var readErr error // a log that is being written may fail to read
 		err := await.Done(ctx, func() (bool, error) {
-			end, err := raftlog.ReadEnd(os.DirFS(n.SwarmDir()), raftlog.End{}) // may fail while it is written
+			end, readErr = raftlog.ReadEnd(os.DirFS(n.SwarmDir()), raftlog.End{})
 			want = cmp.Or(want, end.Index)
-			return err == nil && want > 0 && end.Index >= want, nil
+			return readErr == nil && want > 0 && end.Index >= want, nil
 		})
 		if err != nil {
-			return fmt.Errorf("wait for %s to get the log: %w", n.Name, err)
+			return fmt.Errorf("wait for %s to get the log: %w", n.Name, errors.Join(err, readErr))
 		}
 	}
 	return nil
