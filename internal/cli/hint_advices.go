@@ -175,7 +175,7 @@ func damageAdvices() []advice {
 		{snapshot.ErrContents, exitDamaged, "do not restore from it: use another snapshot"},
 		{snapshot.ErrMalformed, exitDamaged, "the manifest was changed or cut after it was stored: use another snapshot"},
 		{snapshot.ErrIncomplete, exitDamaged, "use another copy"},
-		{raftlog.ErrNoCluster, exitDamaged, "use another copy"},
+		{raftlog.ErrNoCluster, exitDamaged, "if this manager has just joined, it has not received the log yet: use another manager or another copy"},
 		{unlock.ErrCannotDecrypt, exitDamaged, "the node key and the log are of different times or managers: use another copy"},
 		{unlock.ErrNotEscrow, exitDamaged, "name a file that `swarmdr key escrow` made"},
 		{snapshot.ErrBehind, exitFailed, "look at the connection of this manager to the leader, or back up the leader"},
