@@ -86,7 +86,8 @@ manager can take it again at once.
 Hot does not stop the engine, and its proof is just as strict. The copy holds
 every write that the swarm acknowledged earlier: swarmdr creates and at once
 removes a config named swarmdr-mark-NODE, and that write must be in the copy. A
-key that was rotated meanwhile is read again.
+key that was rotated meanwhile is read again. If the directory changes during the
+copy, swarmdr copies it again, for two minutes at most.
 
 With --all every manager is backed up by its own agent and its own configuration,
 one after another, followers first and the leader last, all under one such lease.

@@ -12,10 +12,14 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-// hotTries limits how often a hot copy is repeated because the directory changed
-// or the copy does not prove. A raft snapshot or a segment cut takes well under
-// a second.
-const hotTries = 8
+const (
+	// hotTries limits the hot copies that do not prove: a copy may catch a write
+	// half done, but damage stays.
+	hotTries = 8
+	// changeLimit is how long a hot copy is repeated because the directory or its key
+	// changed. A busy swarm on a busy machine spoils many copies in a row.
+	changeLimit = 2 * time.Minute
+)
 
 // StepStop is the step that BackupOptions.Progress gets before the engine is
 // stopped.
@@ -27,6 +31,7 @@ type capture struct {
 	begin   time.Time
 	scratch *os.File // holds what Stage copies
 	mark    Mark
+	faulty  int // hot copies that did not prove
 }
 
 func (c *capture) cold(ctx context.Context) error {
@@ -68,14 +73,13 @@ func (c *capture) hot(ctx context.Context) (err error) {
 		}
 	}
 	c.m.Unmarked = c.mark == (Mark{})
-	begin := time.Now()
-	for try := 1; ; try++ {
+	for try, first := 1, time.Now(); ; try++ {
 		c.Progress(fmt.Sprintf("copy %s while it is in use", c.Dir))
 		staged, err := Stage(ctx, c.Dir, Hot, c.scratch)
 		if err == nil {
 			err = errors.Join(c.publish(ctx, staged), staged.Close())
 		}
-		if err == nil || !c.shouldRetry(err, try, begin) {
+		if err == nil || !c.shouldRetry(err, time.Since(first)) {
 			return err
 		}
 		c.Progress(fmt.Sprintf("try again: %v", err))
@@ -88,24 +92,25 @@ func (c *capture) hot(ctx context.Context) (err error) {
 	}
 }
 
-// shouldRetry limits a lagging follower by time, and all other faults by the
-// number of tries.
-func (c *capture) shouldRetry(err error, try int, begin time.Time) bool {
-	if errors.Is(err, ErrBehind) {
-		return time.Since(begin) < behindLimit
+// shouldRetry limits by time what passes by itself, and counts the copies that may
+// show a real fault. The engine writes a new certificate shortly after its key, so a
+// copy can catch them apart.
+func (c *capture) shouldRetry(err error, elapsed time.Duration) bool {
+	switch {
+	case errors.Is(err, ErrBehind):
+		return elapsed < behindLimit
+	case errors.Is(err, ErrChanged) || c.keyChanged(err):
+		return elapsed < changeLimit
+	case isDamage(err) || errors.Is(err, ErrMismatch):
+		c.faulty++
+		return c.faulty < hotTries
 	}
-	return try < hotTries && c.worthRetry(err)
+	return false
 }
 
-// worthRetry reports whether another hot copy may prove. The engine writes a new
-// certificate shortly after its key, so a copy can catch them apart.
-func (o *BackupOptions) worthRetry(err error) bool {
-	return worthRetry(err) || o.keyChanged(err) || errors.Is(err, ErrMismatch)
-}
-
-func worthRetry(err error) bool {
+func isDamage(err error) bool {
 	damage := (*raftlog.DamageError)(nil)
-	return errors.Is(err, ErrChanged) || errors.As(err, &damage)
+	return errors.As(err, &damage)
 }
 
 func rewind(f *os.File) error {

@@ -9,9 +9,11 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/test/fixture"
 	"github.com/swarmdr/swarmdr/internal/test/require"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -94,24 +96,64 @@ func TestBackupHotRetriesChanges(t *testing.T) {
 	r.wantRestorable(t, m)
 }
 
-func TestBackupHotGivesUp(t *testing.T) {
+// Copies that a busy swarm spoiled do not use up the tries for a write half done.
+func TestBackupHotOutlastsChanges(t *testing.T) {
+	const spoiled = 3 * snapshot.HotTries
 	r := newRig(t, fixture.Autolock, snapshot.Hot)
+	left, n, copies := 0, 0, 0
+	r.Progress = func(step string) {
+		if !strings.HasPrefix(step, "copy ") {
+			return
+		}
+		if copies++; copies <= spoiled {
+			left = 1
+		} else { // damaged, then whole again
+			flip(t, segment(t, r.Dir), 4000)
+		}
+	}
+	synctest.Test(t, func(t *testing.T) { // the waits between the copies take no time
+		m, err := snapshot.Backup(changing{t.Context(), r.Dir, &left, &n}, r.BackupOptions)
+		if err != nil || copies != spoiled+2 {
+			t.Fatalf("%d copies, %v", copies, err)
+		}
+		r.wantRestorable(t, m)
+	})
+}
+
+func TestBackupHotGivesUpOnChanges(t *testing.T) {
+	r := newRig(t, fixture.Autolock, snapshot.Hot)
+	left, n := 0, 0
+	r.Progress = func(step string) {
+		if strings.HasPrefix(step, "copy ") {
+			left = 1
+			time.Sleep(5 * time.Second)
+		}
+	}
+	synctest.Test(t, func(t *testing.T) {
+		begin := time.Now()
+		_, err := snapshot.Backup(changing{t.Context(), r.Dir, &left, &n}, r.BackupOptions)
+		if took := time.Since(begin); !errors.Is(err, snapshot.ErrChanged) || took.Truncate(time.Minute) != 2*time.Minute {
+			t.Errorf("got %v after %v", err, took)
+		}
+	})
+	r.wantNothing(t)
+}
+
+func TestBackupHotGivesUpOnDamage(t *testing.T) {
+	r := newRig(t, fixture.Autolock, snapshot.Hot)
+	flip(t, segment(t, r.Dir), 4000)
 	copies := 0
 	r.Progress = func(step string) {
 		if strings.HasPrefix(step, "copy ") {
 			copies++
 		}
 	}
-	synctest.Test(t, func(t *testing.T) { // the waits between the copies take no time
-		left, n := 1<<20, 0
-		_, err := snapshot.Backup(changing{t.Context(), r.Dir, &left, &n}, r.BackupOptions)
-		if !errors.Is(err, snapshot.ErrChanged) {
-			t.Errorf("got %v", err)
+	synctest.Test(t, func(t *testing.T) {
+		_, err := snapshot.Backup(t.Context(), r.BackupOptions)
+		if damage := (*raftlog.DamageError)(nil); !errors.As(err, &damage) || copies != snapshot.HotTries {
+			t.Errorf("%d copies, %v", copies, err)
 		}
 	})
-	if copies != snapshot.HotTries {
-		t.Errorf("%d copies", copies)
-	}
 	r.wantNothing(t)
 }
 

@@ -184,7 +184,7 @@ func ProveLive(dir string, key unlock.Key) (p *Proof, err error) {
 	for try := range liveTries {
 		time.Sleep(time.Duration(try) * 100 * time.Millisecond)
 		p, err = Prove(os.DirFS(dir), key)
-		if err == nil || !worthRetry(err) && !errors.Is(err, fs.ErrNotExist) {
+		if err == nil || !isDamage(err) && !errors.Is(err, fs.ErrNotExist) {
 			return p, err
 		}
 	}
