@@ -13,8 +13,9 @@ import (
 )
 
 const (
-	hotSample    = 40 * time.Second // as long captures are taken outside of make soak
-	soakCaptures = 501              // in make soak, of all engines together
+	hotSample      = 40 * time.Second // captures go on for this long at least
+	sampleCaptures = 6                // at least, however slow the machine is
+	soakCaptures   = 501              // in make soak, of all engines together
 )
 
 // TestHot copies managers of a swarm under load, while raft snapshots are taken,
@@ -24,7 +25,7 @@ func TestHot(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	engines := installedFirst(t)
 	if tier.Now() < tier.Soak {
-		testHot(t, engines[0], 0)
+		testHot(t, engines[0], sampleCaptures)
 		return
 	}
 	for _, dockerd := range engines {
@@ -42,15 +43,14 @@ type hotRun struct {
 	seen     hotSeen
 }
 
-// testHot takes that many captures, by turns of the leader and of another; 0 for
-// as many as the time of a sample allows.
+// testHot takes at least that many captures, by turns of the leader and of another.
 func testHot(t *testing.T, dockerd string, captures int) {
 	f := newLoneFixture(t, lab.Options{Managers: 3, Autolock: true, Dockerd: dockerd})
 	h := &hotRun{fixture: f, store: file.New(f.storeDir()), identity: f.identities(), ledger: newLedger()}
 	f.setRaft("m1", hotRaft)
 	h.keys = f.rotateKeys("m1")
 	stop := f.load(h.ledger)
-	for begin := time.Now(); captures == 0 && time.Since(begin) < hotSample || h.seen.captures < captures; {
+	for begin := time.Now(); time.Since(begin) < hotSample || h.seen.captures < captures; {
 		leader := f.leader()
 		if turn := h.seen.captures; turn%2 == 0 {
 			h.capture(leader)
