@@ -16,8 +16,9 @@ import (
 const lastLines = 15
 
 // noise matches what every engine of a lab logs: clients that only read the certificate,
-// as our probes do, the states of gRPC channels, and settings that a network namespace lacks.
-var noise = regexp.MustCompile(`level=info .*module=grpc|failed to receive the preface from client|error reading the kernel parameter|default vlan`)
+// as our probes do, the states of gRPC channels, settings that a network namespace lacks,
+// and the VXLAN port at each change of the swarm.
+var noise = regexp.MustCompile(`level=info .*module=grpc|failed to receive the preface from client|error reading the kernel parameter|default vlan|initialized VXLAN UDP port`)
 
 func down(t testing.TB, l *lab.Lab) {
 	if t.Failed() {
