@@ -96,25 +96,34 @@ func TestBackupWaitsForTheNewKey(t *testing.T) {
 	}
 }
 
-// The key is rotated twice during one hot copy, so that no key read fits.
+// The key is rotated twice during a hot copy, so that no key read fits. That may
+// happen more often than a copy may look damaged.
 func TestBackupHotCopiesAnewForANewerKey(t *testing.T) {
+	const spoiled = 2 * snapshot.HotTries
 	r := newRig(t, fixture.Autolock, snapshot.Hot)
-	first, second, third, copies := r.Key, newUnlockKey(t), newUnlockKey(t), 0
-	r.ReadKey = func(context.Context) (unlock.Key, error) { return third, nil }
+	onDisk, published, copies := r.Key, r.Key, 0
+	lockWith := func(key unlock.Key) {
+		r.rotate(t, onDisk, key)
+		onDisk = key
+	}
+	r.ReadKey = func(context.Context) (unlock.Key, error) { return published, nil }
 	r.Progress = func(step string) {
 		switch {
 		case strings.HasPrefix(step, "copy "):
-			if copies++; copies == 1 {
-				r.rotate(t, first, second)
+			if copies++; copies <= spoiled {
+				lockWith(newUnlockKey(t))
+				published = newUnlockKey(t)
 			}
 		case strings.HasPrefix(step, "try again"):
-			r.rotate(t, second, third)
+			lockWith(published)
 		}
 	}
-	m, err := snapshot.Backup(t.Context(), r.BackupOptions)
-	if err != nil || copies != 2 || m.Contents.KeyFingerprint != third.Fingerprint() {
-		t.Fatalf("%d copies, %v, %v", copies, m, err)
-	}
+	synctest.Test(t, func(t *testing.T) { // the waits between the copies take no time
+		m, err := snapshot.Backup(t.Context(), r.BackupOptions)
+		if err != nil || copies != spoiled+1 || m.Contents.KeyFingerprint != published.Fingerprint() {
+			t.Fatalf("%d copies, %v, %v", copies, m, err)
+		}
+	})
 }
 
 func TestBackupGivesUpOnAWrongKey(t *testing.T) {
