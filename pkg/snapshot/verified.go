@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-
-	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
 // Loaded is a manifest, or the reason why it did not load.
@@ -128,9 +126,7 @@ func isAny(err error, targets ...error) bool {
 // the snapshot itself is damaged. An unreachable store, a wrong identity or a
 // wrong unlock key say nothing about the snapshot.
 func Condemns(err error) bool {
-	damage := (*raftlog.DamageError)(nil)
-	return errors.As(err, &damage) ||
-		isAny(err, ErrDigest, ErrNotSealed, ErrDamaged, ErrNotArchive, ErrContents, ErrMismatch, ErrIncomplete)
+	return isDamage(err) || isAny(err, ErrDigest, ErrNotSealed, ErrDamaged, ErrNotArchive, ErrContents, ErrMismatch, ErrIncomplete)
 }
 
 // Record saves the result of a verification for retention. It writes a bad
