@@ -87,7 +87,7 @@ Hot does not stop the engine, and its proof is just as strict. The copy holds
 every write that the swarm acknowledged earlier: swarmdr creates and at once
 removes a config named swarmdr-mark-NODE, and that write must be in the copy. A
 key that was rotated meanwhile is read again. If the directory changes during the
-copy, swarmdr copies it again, for two minutes at most.
+copy, swarmdr copies it again. It gives up once it has tried for two minutes.
 
 With --all every manager is backed up by its own agent and its own configuration,
 one after another, followers first and the leader last, all under one such lease.
