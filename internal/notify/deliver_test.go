@@ -128,12 +128,15 @@ func TestDeliverFails(t *testing.T) {
 	}
 	tls := httptest.NewTLSServer(http.NotFoundHandler())
 	t.Cleanup(tls.Close)
-	closing := server(t, func(w http.ResponseWriter, _ *http.Request) {
-		conn, _, err := w.(http.Hijacker).Hijack()
-		if err == nil {
-			conn.Close()
-		}
-	})
+	closesAfter := func(text string) string {
+		return server(t, func(w http.ResponseWriter, r *http.Request) {
+			_, _ = io.Copy(io.Discard, r.Body) // or closing would reset the connection
+			if conn, _, err := w.(http.Hijacker).Hijack(); err == nil {
+				fmt.Fprint(conn, text)
+				conn.Close()
+			}
+		})
+	}
 	for _, c := range []struct{ name, url, want string }{
 		{"500", answers(500), "generic 127.0.0.1: not delivered: it answered 500 Internal Server Error"},
 		{"404", answers(404), "it answered 404 Not Found"},
@@ -145,7 +148,8 @@ func TestDeliverFails(t *testing.T) {
 		{"unknown certificate of ntfy", strings.Replace(tls.URL, "https", "ntfy", 1) + "/" + canary, "its certificate is not trusted"},
 		{"ntfy told to trust it", strings.Replace(tls.URL, "https", "ntfy", 1) + "/" + canary + "?disabletlsverification=yes", "it answered 404"},
 		{"no TLS", strings.Replace(answers(200), "http:", "https:", 1), "it speaks no TLS"},
-		{"closes", closing, "it closed the connection"},
+		{"closes", closesAfter(""), "it closed the connection"},
+		{"no HTTP", closesAfter(canary + "\r\n"), "the cause is unknown: check the URL"},
 		{"mail refused", "smtp://u:" + canary + "@127.0.0.1:" + freePort(t) + "/?from=a@b.c&to=d@e.f", "smtp 127.0.0.1: not delivered: the connection was refused"},
 		{"mail without addresses", "smtp://u:" + canary + "@127.0.0.1/", "its service needs another form"},
 		{"a bad token", "telegram://" + canary + "@telegram?chats=1", "telegram: not delivered"},
