@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
+	"net/http/httptest"
 	"path/filepath"
 	"testing"
 
@@ -18,9 +18,8 @@ import (
 // playedEngine is a daemon that its Control starts and stops: a real one follows
 // no leader on demand. It answers as a manager, with a leader or without.
 type playedEngine struct {
-	t      *testing.T
 	socket string
-	server *http.Server
+	server *httptest.Server
 	leads  bool
 	starts int
 	fail   error // of Start
@@ -50,25 +49,25 @@ func (p *playedEngine) Start(context.Context) error {
 		}
 	})
 	p.starts++
-	server := &http.Server{Handler: mux}
-	go func() { _ = server.Serve(l) }()
-	p.server = server
+	// An http.Server may close its listener after Close has returned, and so unlink the
+	// socket of the next start. This one closes it at once.
+	p.server = &httptest.Server{Listener: l, Config: &http.Server{Handler: mux}}
+	p.server.Start()
 	return nil
 }
 
 func (p *playedEngine) Stop(context.Context) error {
-	if p.server == nil {
-		return nil
+	if p.server != nil {
+		p.server.Close()
+		p.server = nil
 	}
-	err := p.server.Close()
-	p.server = nil
-	return errors.Join(err, os.RemoveAll(p.socket))
+	return nil
 }
 
 func holdCase(t *testing.T) (*engine.Outage, *playedEngine) {
 	t.Helper()
 	dir := tempDir(t)
-	p := &playedEngine{t: t, socket: filepath.Join(dir, "sock")}
+	p := &playedEngine{socket: filepath.Join(dir, "sock")}
 	require.NoError(t, p.Start(t.Context()))
 	t.Cleanup(func() { _ = p.Stop(context.Background()) })
 	o := &engine.Outage{
