@@ -136,7 +136,8 @@ func newLabDownCommand(s *terminal.Streams) *cobra.Command {
 		Use:   "down",
 		Short: "Remove the lab without a trace",
 		Long: `Remove the lab's processes, namespaces, mounts, cgroups and files, even if its
-creation was killed. Without a lab this does nothing.
+creation was killed. Without a lab this does nothing. The directories /run/docker
+and /run/containerd stay: all engines of the machine share them.
 ` + exitHelp,
 		Example: "  swarmdr lab down",
 		Args:    cobra.NoArgs,

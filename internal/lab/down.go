@@ -24,7 +24,8 @@ const (
 // Down removes the lab: its processes, namespaces, mounts, cgroups and files,
 // even if Up was interrupted. It kills everything at once, because the data need
 // not survive. Down can be repeated: if it fails, lab.json remains. It does not
-// remove other files in the lab's directory.
+// remove other files in the lab's directory, nor the directories /run/docker and
+// /run/containerd: another engine may be about to use them.
 func (l *Lab) Down(ctx context.Context) error {
 	if err := l.refuseInside(); err != nil {
 		return err
@@ -123,23 +124,6 @@ func (l *Lab) shimSockets() []string {
 	return sockets
 }
 
-// removeRunDirs removes the directories that every containerd and dockerd
-// creates at fixed places, if nobody else uses them.
-func removeRunDirs() error {
-	for _, dir := range []string{"/run/containerd/s", "/run/docker/plugins"} {
-		parent := filepath.Dir(dir)
-		siblings, _ := os.ReadDir(parent)
-		children, _ := os.ReadDir(dir)
-		if len(siblings) != 1 || len(children) != 0 {
-			continue
-		}
-		if err := removeDirs(dir, parent); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // removeFiles removes lab.json last, so that Down can be repeated after an
 // error.
 func (l *Lab) removeFiles(sockets []string) error {
@@ -154,9 +138,6 @@ func (l *Lab) removeFiles(sockets []string) error {
 		if err := os.RemoveAll(path); err != nil {
 			return fmt.Errorf("remove %s: %w", path, err)
 		}
-	}
-	if err := removeRunDirs(); err != nil {
-		return fmt.Errorf("remove run directories: %w", err)
 	}
 	if err := os.Remove(statePath(l.dir)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("remove lab: %w", err)

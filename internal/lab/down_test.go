@@ -195,3 +195,21 @@ func TestDownKeepsFilesOfOthers(t *testing.T) {
 		t.Errorf("up in a directory of others: %v", err)
 	}
 }
+
+// Every dockerd and containerd of the machine uses the same two directories. One that has
+// just made them fails if they go, however empty they are.
+func TestDownKeepsSharedRunDirs(t *testing.T) {
+	labtest.Need(t)
+	shared := []string{"/run/containerd/s", "/run/docker/plugins"}
+	for _, dir := range shared {
+		require.NoError(t, os.MkdirAll(dir, 0o700))
+	}
+	l, err := lab.Remnants(labtest.Dir(t))
+	require.NoError(t, err)
+	require.NoError(t, l.Down(t.Context()))
+	for _, dir := range shared {
+		if _, err := os.Stat(dir); err != nil {
+			t.Error(err)
+		}
+	}
+}
