@@ -134,7 +134,7 @@ func newLabDownCommand(s *terminal.Streams) *cobra.Command {
 	o := labOptions{}
 	c := &cobra.Command{
 		Use:   "down",
-		Short: "Remove the lab without a trace",
+		Short: "Remove the lab",
 		Long: `Remove the lab's processes, namespaces, mounts, cgroups and files, even if its
 creation was killed. Without a lab this does nothing. The directories /run/docker
 and /run/containerd stay: all engines of the machine share them.
