@@ -32,7 +32,7 @@ build:
 # same commit and the same Go give the same bytes.
 packages: $(NFPM)
 	rm -rf dist
-	$(GO) run ./internal/packaging/cmd --version '$(VERSION)' --epoch "$${SOURCE_DATE_EPOCH:-$$(git log -1 --format=%ct)}" --nfpm $(NFPM)
+	$(GO) run ./internal/dev/packaging/cmd --version '$(VERSION)' --epoch "$${SOURCE_DATE_EPOCH:-$$(git log -1 --format=%ct)}" --nfpm $(NFPM)
 
 # A program of its own: as a library it would bring forty modules. Later releases
 # need modules that the Go module proxy does not have.
@@ -61,20 +61,20 @@ e2e: build setup $(NFPM)
 # Every engine, every method, autolocked and not; kills at every step; packages for
 # each architecture.
 matrix: build setup $(NFPM)
-	$(RUN) SWARMDR_TIER=matrix $(GO) test -count=1 -parallel 1 -timeout 600m -v ./internal/e2e ./internal/packaging
+	$(RUN) SWARMDR_TIER=matrix $(GO) test -count=1 -parallel 1 -timeout 600m -v ./internal/dev/e2e ./internal/dev/packaging
 
 soak: build setup
-	$(RUN) SWARMDR_TIER=soak $(GO) test -count=1 -timeout 600m -v -run 'TestHot|TestFire|TestRecordedMoments|TestSoakAgents|TestVerdictAmidTrouble|TestAutopilotAmidTrouble|TestDayOfSchedules' ./internal/e2e
+	$(RUN) SWARMDR_TIER=soak $(GO) test -count=1 -timeout 600m -v -run 'TestHot|TestFire|TestRecordedMoments|TestSoakAgents|TestVerdictAmidTrouble|TestAutopilotAmidTrouble|TestDayOfSchedules' ./internal/dev/e2e
 
 # The pairs of docs/performance.md, for benchstat. Takes some minutes and 5 GB
 # below the directory for temporary files.
 bench: build
-	$(GO) test -run '^$$' -bench . -benchtime 5x -timeout 60m ./internal/bench
-	$(GO) test -run '^$$' -bench . ./internal/page
+	$(GO) test -run '^$$' -bench . -benchtime 5x -timeout 60m ./internal/dev/bench
+	$(GO) test -run '^$$' -bench . ./internal/report/web
 
 # What the compiler is told of the hot paths: cmd/swarmdr/default.pgo.
 pgo:
-	$(GO) test -run '^$$' -bench 'Verify$$|State$$' -benchtime 5x -cpuprofile $(BIN)/verify.prof -o $(BIN)/bench.test ./internal/bench
+	$(GO) test -run '^$$' -bench 'Verify$$|State$$' -benchtime 5x -cpuprofile $(BIN)/verify.prof -o $(BIN)/bench.test ./internal/dev/bench
 	$(GO) test -run '^$$' -bench 'Show$$' -benchtime 8x -cpuprofile $(BIN)/show.prof -o $(BIN)/cli.test ./internal/cli
 	$(GO) tool pprof -proto $(BIN)/show.prof $(BIN)/verify.prof > cmd/swarmdr/default.pgo
 

@@ -5,7 +5,7 @@ import (
 	"os"
 
 	"github.com/swarmdr/swarmdr/internal/cli"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 func main() {

@@ -15,16 +15,16 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/swarmdr/swarmdr/internal/agent/autopilot"
+	"github.com/swarmdr/swarmdr/internal/agent/schedule"
+	"github.com/swarmdr/swarmdr/internal/agent/standby"
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/durable"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/fleet"
-	"github.com/swarmdr/swarmdr/internal/health"
-	"github.com/swarmdr/swarmdr/internal/notify"
-	"github.com/swarmdr/swarmdr/internal/pilot"
-	"github.com/swarmdr/swarmdr/internal/schedule"
-	"github.com/swarmdr/swarmdr/internal/ship"
-	"github.com/swarmdr/swarmdr/internal/standby"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/ops/ship"
+	"github.com/swarmdr/swarmdr/internal/report/notify"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -62,12 +62,12 @@ type Agent struct {
 	Options
 	conf     atomic.Pointer[config.Config]
 	client   *engine.Client
-	identity *fleet.Identity
+	identity *rpc.Identity
 	roots    *roots
-	fleet    *fleet.Client
-	roster   fleet.Roster
+	fleet    *rpc.Client
+	roster   rpc.Roster
 	runner   *schedule.Runner
-	pilot    *pilot.Pilot
+	pilot    *autopilot.Pilot
 	standby  *standby.Host
 	watcher  *watcher
 	store    *observer
@@ -102,14 +102,14 @@ func Run(ctx context.Context, o Options) error {
 		return err
 	}
 	a.runner.Set(all)
-	server, err := fleet.Listen(a.serverOptions())
+	server, err := rpc.Listen(a.serverOptions())
 	if err != nil {
 		return fmt.Errorf("answer others: %w", err)
 	}
 	return a.run(ctx, server)
 }
 
-func (a *Agent) run(ctx context.Context, server *fleet.Server) error {
+func (a *Agent) run(ctx context.Context, server *rpc.Server) error {
 	g := newGroup(ctx)
 	g.run("answer others", server.Serve)
 	g.run("run schedules", a.runner.Run)
@@ -130,7 +130,7 @@ func (a *Agent) run(ctx context.Context, server *fleet.Server) error {
 
 func (a *Agent) setUp() {
 	a.roots = &roots{a: a}
-	a.identity = fleet.NewIdentity(fleet.IdentityOptions{
+	a.identity = rpc.NewIdentity(rpc.IdentityOptions{
 		Dir: a.Dir, Manager: a.roster.Has, Roots: a.roots.list,
 		Key: func() (unlock.Key, error) {
 			ctx, cancel := context.WithTimeout(context.Background(), keyLimit)
@@ -138,7 +138,7 @@ func (a *Agent) setUp() {
 			return a.Key(ctx, *a.config())
 		},
 	})
-	a.fleet = fleet.NewClient(a.identity)
+	a.fleet = rpc.NewClient(a.identity)
 	a.store = newObserver(a, storeEvery, "store")
 	a.changes = newObserver(a, changesEvery, "changes")
 	a.shipping.changed = make(chan struct{}, 1)

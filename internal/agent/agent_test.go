@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/fleet"
-	"github.com/swarmdr/swarmdr/internal/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -73,13 +73,13 @@ func TestRun(t *testing.T) {
 	if run, err := s.Run(t.Context(), "bad"); err != nil || run.Exit != 6 || run.Error != "the store is full" {
 		t.Errorf("bad: %+v, %v", run, err)
 	}
-	if _, err := s.Run(t.Context(), "other"); !errors.Is(err, fleet.ErrUnknownSchedule) {
+	if _, err := s.Run(t.Context(), "other"); !errors.Is(err, rpc.ErrUnknownSchedule) {
 		t.Errorf("other: %v", err)
 	}
 	long := make(chan error, 1)
 	go func() { _, err := s.Run(t.Context(), "long"); long <- err }()
 	r.wantFile("running", "runs")
-	if _, err := s.Run(t.Context(), "long"); !errors.Is(err, fleet.ErrBusy) {
+	if _, err := s.Run(t.Context(), "long"); !errors.Is(err, rpc.ErrBusy) {
 		t.Errorf("long twice: %v", err)
 	}
 	r.eventually("the report has the runs", func() bool {
@@ -142,7 +142,7 @@ func TestReload(t *testing.T) {
 func TestInUse(t *testing.T) {
 	r := newRig(t)
 	r.start()
-	if err := Run(t.Context(), r.o); !errors.Is(err, fleet.ErrInUse) {
+	if err := Run(t.Context(), r.o); !errors.Is(err, rpc.ErrInUse) {
 		t.Errorf("the second agent: %v", err)
 	}
 }
@@ -161,16 +161,16 @@ func TestRecall(t *testing.T) {
 func TestBackup(t *testing.T) {
 	r := newRig(t)
 	s := r.start()
-	var steps []fleet.Step
-	onStep := func(step fleet.Step) { steps = append(steps, step) }
-	if _, err := s.Backup(t.Context(), fleet.BackupRequest{Mode: "cold"}, onStep); err == nil || !strings.Contains(err.Error(), "lease") {
+	var steps []rpc.Step
+	onStep := func(step rpc.Step) { steps = append(steps, step) }
+	if _, err := s.Backup(t.Context(), rpc.BackupRequest{Mode: "cold"}, onStep); err == nil || !strings.Contains(err.Error(), "lease") {
 		t.Errorf("a cold backup without a lease: %v", err)
 	}
-	result, err := s.Backup(t.Context(), fleet.BackupRequest{Mode: "cold", LeaseOwner: "n1", LeaseNonce: "abc"}, onStep)
+	result, err := s.Backup(t.Context(), rpc.BackupRequest{Mode: "cold", LeaseOwner: "n1", LeaseNonce: "abc"}, onStep)
 	if err != nil || result.Down != 1500*time.Millisecond || !strings.Contains(result.Snapshot, "--mode cold") || !strings.Contains(result.Snapshot, "--lease n1:abc") {
 		t.Errorf("%+v, %v", result, err)
 	}
-	if len(steps) != 1 || steps[0] != (fleet.Step{Text: snapshot.StepStop, Down: true}) {
+	if len(steps) != 1 || steps[0] != (rpc.Step{Text: snapshot.StepStop, Down: true}) {
 		t.Errorf("steps %+v", steps)
 	}
 }

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/pilot"
-	"github.com/swarmdr/swarmdr/internal/standby"
+	"github.com/swarmdr/swarmdr/internal/agent/autopilot"
+	"github.com/swarmdr/swarmdr/internal/agent/standby"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -18,7 +18,7 @@ func (a *Agent) setUpAutopilot() {
 		Serving: func() bool { return a.pilot.Serving() },
 		Reaches: func() []string { return a.pilot.Reaches() },
 	})
-	a.pilot = pilot.New(pilot.Options{
+	a.pilot = autopilot.New(autopilot.Options{
 		Config: a.config, Engine: a.client, Identity: a.identity, Self: a.standby, IsManager: a.standby.IsManager,
 		LogBytes: a.logBytes, Changed: a.watcher.wake, Log: a.Log,
 	})

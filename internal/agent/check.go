@@ -10,9 +10,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/fleet"
-	"github.com/swarmdr/swarmdr/internal/health"
-	"github.com/swarmdr/swarmdr/internal/quorum"
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -54,9 +54,9 @@ func newChecker(a *Agent) *checker {
 
 // setRoster admits the agents of these voters, and no others.
 func (l *checker) setRoster(m health.Members) {
-	var peers []fleet.Peer
+	var peers []rpc.Peer
 	for _, v := range m.Voters {
-		peers = append(peers, fleet.Peer{NodeID: v.ID, Hostname: v.Hostname, Addr: v.Addr})
+		peers = append(peers, rpc.Peer{NodeID: v.ID, Hostname: v.Hostname, Addr: v.Addr})
 	}
 	l.a.roster.Set(peers)
 }
@@ -74,8 +74,8 @@ func (l *checker) Local(ctx context.Context, nodeID, addr string) (health.Local,
 	if err != nil {
 		return health.Local{}, fmt.Errorf("find its agent: %v", err)
 	}
-	local, err := l.a.fleet.Local(ctx, fleet.Peer{NodeID: nodeID, Hostname: l.a.hostOf(nodeID), Addr: net.JoinHostPort(host, port)})
-	if errno := syscall.Errno(0); errors.Is(err, fleet.ErrNoAgent) && errors.As(err, &errno) {
+	local, err := l.a.fleet.Local(ctx, rpc.Peer{NodeID: nodeID, Hostname: l.a.hostOf(nodeID), Addr: net.JoinHostPort(host, port)})
+	if errno := syscall.Errno(0); errors.Is(err, rpc.ErrNoAgent) && errors.As(err, &errno) {
 		err = fmt.Errorf("port %s: %w", port, errno) // the finding names the manager
 	}
 	return local, err

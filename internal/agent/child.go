@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 const (

@@ -8,13 +8,13 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/await"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/fleet"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-var _ fleet.Holder = (*Agent)(nil)
+var _ rpc.Holder = (*Agent)(nil)
 
 const (
 	// heldPause is how long a held engine may run after a reboot.
@@ -26,7 +26,7 @@ const (
 	evidenceAge   = time.Second
 )
 
-// Evidence implements fleet.Holder.
+// Evidence implements rpc.Holder.
 func (a *Agent) Evidence(ctx context.Context) (recovery.Position, error) {
 	return a.evidence.Get(evidenceAge, func() (recovery.Position, error) {
 		return a.readPosition(context.WithoutCancel(ctx))
@@ -45,8 +45,8 @@ func (a *Agent) readPosition(ctx context.Context) (recovery.Position, error) {
 	return p, nil
 }
 
-// Hold implements fleet.Holder.
-func (a *Agent) Hold(ctx context.Context, r fleet.HoldRequest) (recovery.Position, error) {
+// Hold implements rpc.Holder.
+func (a *Agent) Hold(ctx context.Context, r rpc.HoldRequest) (recovery.Position, error) {
 	log := a.Log.With("recovery", r.Token, "of", r.From)
 	err := a.withOutage(func(o *engine.Outage) error {
 		return o.Hold(ctx, recovery.Hold{Token: r.Token, From: r.From})
@@ -54,9 +54,9 @@ func (a *Agent) Hold(ctx context.Context, r fleet.HoldRequest) (recovery.Positio
 	switch {
 	case errors.Is(err, recovery.ErrQuorumAlive):
 		log.Warn("the engine was not stopped for the recovery of another manager", "err", err)
-		return recovery.Position{}, fleet.ErrLeads
+		return recovery.Position{}, rpc.ErrLeads
 	case errors.Is(err, recovery.ErrHeld):
-		return recovery.Position{}, fmt.Errorf("%w: %v", fleet.ErrHeld, err)
+		return recovery.Position{}, fmt.Errorf("%w: %v", rpc.ErrHeld, err)
 	case err != nil:
 		log.Error("the engine cannot be stopped for the recovery of another manager", "err", err)
 		return recovery.Position{}, err
@@ -65,8 +65,8 @@ func (a *Agent) Hold(ctx context.Context, r fleet.HoldRequest) (recovery.Positio
 	return a.readPosition(ctx)
 }
 
-// Release implements fleet.Holder.
-func (a *Agent) Release(ctx context.Context, r fleet.HoldRequest) (recovery.Position, error) {
+// Release implements rpc.Holder.
+func (a *Agent) Release(ctx context.Context, r rpc.HoldRequest) (recovery.Position, error) {
 	err := a.withOutage(func(o *engine.Outage) error {
 		released, err := o.Release(ctx, r.From)
 		if released != nil {

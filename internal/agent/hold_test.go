@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/fleet"
-	"github.com/swarmdr/swarmdr/internal/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 )
 
 // countedControl is a daemon that is a listening socket, which Stop closes.
@@ -51,7 +51,7 @@ func (c *countedControl) listen(t *testing.T, host string) {
 	}()
 }
 
-// withControl gives the agent a fake daemon that counts starts and stops. internal/e2e has
+// withControl gives the agent a fake daemon that counts starts and stops. internal/dev/e2e has
 // real ones.
 func (r *rig) withControl() *countedControl {
 	c := &countedControl{}
@@ -76,24 +76,24 @@ func TestHold(t *testing.T) {
 	r := newRig(t)
 	c := r.withControl()
 	a := r.holder()
-	p, err := a.Hold(t.Context(), fleet.HoldRequest{Token: "token", From: "m3"})
+	p, err := a.Hold(t.Context(), rpc.HoldRequest{Token: "token", From: "m3"})
 	if err != nil || p.NodeID != "child" || !strings.Contains(p.Hostname, "--dir "+r.o.Dir) || c.stops.Load() != 1 {
 		t.Errorf("%+v, %v, %d stops", p, err, c.stops.Load())
 	}
 	if h, err := engine.ReadHold(r.o.Config.StateDir); err != nil || h == nil || h.Token != "token" || h.From != "m3" {
 		t.Errorf("held %+v, %v", h, err)
 	}
-	if _, err := a.Hold(t.Context(), fleet.HoldRequest{Token: "token", From: "m4"}); !errors.Is(err, fleet.ErrHeld) || c.stops.Load() != 1 {
+	if _, err := a.Hold(t.Context(), rpc.HoldRequest{Token: "token", From: "m4"}); !errors.Is(err, rpc.ErrHeld) || c.stops.Load() != 1 {
 		t.Errorf("for another: %v, %d stops", err, c.stops.Load())
 	}
 	c.fail = errors.New("systemd does not answer")
-	if _, err := a.Hold(t.Context(), fleet.HoldRequest{Token: "token", From: "m3"}); !errors.Is(err, c.fail) {
+	if _, err := a.Hold(t.Context(), rpc.HoldRequest{Token: "token", From: "m3"}); !errors.Is(err, c.fail) {
 		t.Errorf("%v", err)
 	}
-	if _, err := a.Release(t.Context(), fleet.HoldRequest{Token: "token", From: "m3"}); !errors.Is(err, c.fail) {
+	if _, err := a.Release(t.Context(), rpc.HoldRequest{Token: "token", From: "m3"}); !errors.Is(err, c.fail) {
 		t.Errorf("%v", err)
 	}
-	if _, err := a.Release(t.Context(), fleet.HoldRequest{Token: "token", From: "m4"}); err != nil {
+	if _, err := a.Release(t.Context(), rpc.HoldRequest{Token: "token", From: "m4"}); err != nil {
 		t.Errorf("what another one holds: %v", err)
 	}
 }
@@ -103,11 +103,11 @@ func TestReleaseIsCutOff(t *testing.T) {
 	r := newRig(t)
 	c := r.withControl()
 	a := r.holder()
-	if _, err := a.Hold(t.Context(), fleet.HoldRequest{Token: "token", From: "m3"}); err != nil {
+	if _, err := a.Hold(t.Context(), rpc.HoldRequest{Token: "token", From: "m3"}); err != nil {
 		t.Fatal(err)
 	}
 	c.fail = errors.New("systemd does not answer")
-	if _, err := a.Release(t.Context(), fleet.HoldRequest{Token: "token", From: "m3"}); !errors.Is(err, c.fail) {
+	if _, err := a.Release(t.Context(), rpc.HoldRequest{Token: "token", From: "m3"}); !errors.Is(err, c.fail) {
 		t.Fatal(err)
 	}
 	c.fail = nil
@@ -133,7 +133,7 @@ func TestEvidence(t *testing.T) {
 func TestKeepHeld(t *testing.T) {
 	r := newRig(t)
 	c := r.withControl()
-	if _, err := r.holder().Hold(t.Context(), fleet.HoldRequest{Token: "token", From: "m3"}); err != nil {
+	if _, err := r.holder().Hold(t.Context(), rpc.HoldRequest{Token: "token", From: "m3"}); err != nil {
 		t.Fatal(err)
 	}
 	c.listen(t, r.o.Host) // its host was rebooted

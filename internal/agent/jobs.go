@@ -10,13 +10,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/await"
+	"github.com/swarmdr/swarmdr/internal/agent/schedule"
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/drill"
-	"github.com/swarmdr/swarmdr/internal/fleet"
-	"github.com/swarmdr/swarmdr/internal/health"
-	"github.com/swarmdr/swarmdr/internal/lease"
-	"github.com/swarmdr/swarmdr/internal/schedule"
+	"github.com/swarmdr/swarmdr/internal/docker/lease"
+	"github.com/swarmdr/swarmdr/internal/ops/drill"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
 const (
@@ -115,16 +115,16 @@ func (a *Agent) onScheduleEvent(e schedule.Event) {
 	a.watcher.wake()
 }
 
-// Run implements fleet.Backend.
+// Run implements rpc.Backend.
 func (a *Agent) Run(ctx context.Context, name string) (health.Run, error) {
 	ended := a.waiters.add(name)
 	defer a.waiters.remove(name, ended)
 	err := a.runner.Start(name)
 	switch {
 	case errors.Is(err, schedule.ErrUnknown):
-		return health.Run{}, fmt.Errorf("schedule %q: %w", name, fleet.ErrUnknownSchedule)
+		return health.Run{}, fmt.Errorf("schedule %q: %w", name, rpc.ErrUnknownSchedule)
 	case errors.Is(err, schedule.ErrRunning):
-		return health.Run{}, fmt.Errorf("schedule %q: %w", name, fleet.ErrBusy)
+		return health.Run{}, fmt.Errorf("schedule %q: %w", name, rpc.ErrBusy)
 	case err != nil:
 		return health.Run{}, err
 	}

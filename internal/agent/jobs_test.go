@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/schedule"
+	"github.com/swarmdr/swarmdr/internal/agent/schedule"
 )
 
 // A waiter gets only the run that it requested.

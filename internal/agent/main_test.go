@@ -17,12 +17,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/agent/schedule"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/fleet"
-	"github.com/swarmdr/swarmdr/internal/notify"
-	"github.com/swarmdr/swarmdr/internal/schedule"
-	"github.com/swarmdr/swarmdr/internal/terminal"
-	"github.com/swarmdr/swarmdr/internal/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/report/notify"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -179,13 +179,13 @@ func yearly(name string, run ...string) config.Schedule {
 	return config.Schedule{Name: name, Cron: "@yearly", Run: run, Timeout: config.Duration(time.Hour)}
 }
 
-func (r *rig) start() *fleet.Socket {
+func (r *rig) start() *rpc.Socket {
 	r.Helper()
 	ctx, stop := context.WithCancel(context.Background())
 	r.stop, r.ended = stop, make(chan error, 1)
 	go func() { r.ended <- Run(ctx, r.o) }()
 	r.Cleanup(func() { stop(); r.wait() })
-	s := fleet.OpenSocket(r.o.Config.Agent.Socket)
+	s := rpc.OpenSocket(r.o.Config.Agent.Socket)
 	r.Cleanup(s.Close)
 	r.eventually("the agent answers", func() bool {
 		_, err := s.Report(r.Context())

@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/health"
-	"github.com/swarmdr/swarmdr/internal/notify"
+	"github.com/swarmdr/swarmdr/internal/report/notify"
 )
 
 const targetsRetry = time.Minute

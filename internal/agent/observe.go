@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 )
 
 // While a store fails, its last listing stays, so that an old backup still counts as old.

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/agent/schedule"
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/health"
-	"github.com/swarmdr/swarmdr/internal/schedule"
 )
 
 func (w *watcher) report() *health.Report {

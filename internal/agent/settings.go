@@ -5,34 +5,34 @@ import (
 	"net"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/await"
-	"github.com/swarmdr/swarmdr/internal/fleet"
-	"github.com/swarmdr/swarmdr/internal/install"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/smallfile"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/setup"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
-var _ fleet.Sharer = (*Agent)(nil)
+var _ rpc.Sharer = (*Agent)(nil)
 
 // ConfigCopy is the file in the state directory with the configuration that the agent
 // has accepted.
 const ConfigCopy = "agent.yaml"
 
-// Settings implements fleet.Sharer.
-func (a *Agent) Settings(caller string) (*fleet.Settings, error) {
+// Settings implements rpc.Sharer.
+func (a *Agent) Settings(caller string) (*rpc.Settings, error) {
 	cfg := *a.config()
 	if !cfg.Agent.ShareSettings {
 		return nil, nil
 	}
-	text, err := smallfile.Read(a.path(ConfigCopy))
+	text, err := textfile.Read(a.path(ConfigCopy))
 	if err != nil {
 		return nil, err
 	}
-	signers, err := setup.TrustedSigners(cfg)
+	signers, err := host.TrustedSigners(cfg)
 	if err != nil {
 		return nil, err
 	}
-	settings, err := install.Share(text, signers)
+	settings, err := setup.Share(text, signers)
 	if err != nil {
 		return nil, err
 	}
@@ -40,16 +40,16 @@ func (a *Agent) Settings(caller string) (*fleet.Settings, error) {
 	return &settings, nil
 }
 
-// ExchangeSigners implements fleet.Sharer.
+// ExchangeSigners implements rpc.Sharer.
 func (a *Agent) ExchangeSigners(caller, signer string) (string, error) {
 	if err := a.learnSigner(caller, signer); err != nil {
 		return "", err
 	}
-	return setup.OwnSigner(*a.config())
+	return host.OwnSigner(*a.config())
 }
 
 func (a *Agent) learnSigner(nodeID, signer string) error {
-	isNew, err := setup.LearnSigner(*a.config(), signer)
+	isNew, err := host.LearnSigner(*a.config(), signer)
 	if isNew {
 		a.Log.Info("the signer of another manager is now trusted", "manager", a.hostOf(nodeID), "signer", signer)
 		a.store.wake()
@@ -73,8 +73,8 @@ func (a *Agent) syncSigners(ctx context.Context) error {
 	}
 }
 
-func (a *Agent) exchangeWith(ctx context.Context, voter fleet.Peer) error {
-	own, err := setup.OwnSigner(*a.config())
+func (a *Agent) exchangeWith(ctx context.Context, voter rpc.Peer) error {
+	own, err := host.OwnSigner(*a.config())
 	if err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func (a *Agent) exchangeWith(ctx context.Context, voter fleet.Peer) error {
 }
 
 // agentOfVoter replaces the raft port in an entry of the roster by that of the agents.
-func (a *Agent) agentOfVoter(voter fleet.Peer) fleet.Peer {
+func (a *Agent) agentOfVoter(voter rpc.Peer) rpc.Peer {
 	_, port, _ := net.SplitHostPort(a.Config.Agent.Listen) // empty: the usual one
-	return fleet.PeersOf([]fleet.Member{{NodeID: voter.NodeID, Hostname: voter.Hostname, Addr: voter.Addr}}, port)[0]
+	return rpc.PeersOf([]rpc.Member{{NodeID: voter.NodeID, Hostname: voter.Hostname, Addr: voter.Addr}}, port)[0]
 }

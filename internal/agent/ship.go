@@ -13,16 +13,16 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/await"
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/fleet"
-	"github.com/swarmdr/swarmdr/internal/health"
-	"github.com/swarmdr/swarmdr/internal/ship"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/ops/ship"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-var _ fleet.Shipper = (*Agent)(nil)
+var _ rpc.Shipper = (*Agent)(nil)
 
 const (
 	// shippingRetry is the pause before stores or keys that did not open are tried again.
@@ -104,7 +104,7 @@ func failedShipping(c *config.Config, err error, since time.Time) func() ship.St
 	}
 }
 
-// Shipping implements fleet.Shipper.
+// Shipping implements rpc.Shipper.
 func (a *Agent) Shipping() *ship.Status {
 	if status := a.shipping.status.Load(); status != nil {
 		return new((*status)())

@@ -10,9 +10,9 @@ import (
 	"os"
 	"sync"
 
-	"github.com/swarmdr/swarmdr/internal/durable"
-	"github.com/swarmdr/swarmdr/internal/health"
-	"github.com/swarmdr/swarmdr/internal/quorum"
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
 // state survives a restart in a JSON file: without a quorum the API does not list the

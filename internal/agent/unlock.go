@@ -9,16 +9,16 @@ import (
 	"sync"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/await"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/fleet"
-	"github.com/swarmdr/swarmdr/internal/quorum"
-	"github.com/swarmdr/swarmdr/internal/quorum/probe"
-	"github.com/swarmdr/swarmdr/internal/standby"
+	"github.com/swarmdr/swarmdr/internal/agent/standby"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/probe"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-var _ fleet.UnlockVoter = (*Agent)(nil)
+var _ rpc.UnlockVoter = (*Agent)(nil)
 
 const (
 	unlockInterval = 2 * time.Second
@@ -115,34 +115,34 @@ func checkNoRecovery(stateDir string) error {
 	return nil
 }
 
-// UnlockVote implements fleet.UnlockVoter.
-func (a *Agent) UnlockVote(ctx context.Context, caller string) fleet.UnlockVote {
+// UnlockVote implements rpc.UnlockVoter.
+func (a *Agent) UnlockVote(ctx context.Context, caller string) rpc.UnlockVote {
 	if checkNoRecovery(a.Config.StateDir) != nil {
-		return fleet.VoteRecovering
+		return rpc.VoteRecovering
 	}
 	voters, err := a.currentVoters(ctx)
 	switch {
 	case errors.Is(err, engine.ErrLocked) && a.config().UnlockAtStart && a.checkMayUnlock() == nil:
-		return fleet.VoteReady
+		return rpc.VoteReady
 	case !slices.ContainsFunc(voters, func(v quorum.Voter) bool { return v.Leader }):
-		return fleet.VoteNone
+		return rpc.VoteNone
 	case slices.ContainsFunc(voters, func(v quorum.Voter) bool { return v.ID == caller }):
-		return fleet.VoteMember
+		return rpc.VoteMember
 	}
-	return fleet.VoteRemoved
+	return rpc.VoteRemoved
 }
 
 // ballot holds another voter's reply and state.
 type ballot struct {
 	name    string
-	vote    fleet.UnlockVote // empty if its agent gave none
-	foreign bool             // its agent refuses this manager, or belongs to another node
-	running bool             // an unlocked manager answers at its raft port
+	vote    rpc.UnlockVote // empty if its agent gave none
+	foreign bool           // its agent refuses this manager, or belongs to another node
+	running bool           // an unlocked manager answers at its raft port
 }
 
 func (a *Agent) collectBallots(ctx context.Context) []ballot {
 	self := a.name()
-	others := slices.DeleteFunc(slices.Clone(a.roster.Peers()), func(p fleet.Peer) bool { return p.NodeID == self })
+	others := slices.DeleteFunc(slices.Clone(a.roster.Peers()), func(p rpc.Peer) bool { return p.NodeID == self })
 	ballots := make([]ballot, len(others))
 	var wg sync.WaitGroup
 	for i, p := range others {
@@ -151,7 +151,7 @@ func (a *Agent) collectBallots(ctx context.Context) []ballot {
 			vote, err := a.fleet.UnlockVote(ctx, a.agentOfVoter(p))
 			ballots[i] = ballot{
 				name: cmp.Or(p.Hostname, p.NodeID), vote: vote, running: port.Err == nil || port.Slow(),
-				foreign: errors.Is(err, fleet.ErrRefused) || errors.Is(err, fleet.ErrUntrusted) || errors.Is(err, fleet.ErrImpostor),
+				foreign: errors.Is(err, rpc.ErrRefused) || errors.Is(err, rpc.ErrUntrusted) || errors.Is(err, rpc.ErrImpostor),
 			}
 		})
 	}
@@ -167,17 +167,17 @@ func checkBallots(others []ballot) error {
 	ready, member := 1, false
 	for _, b := range others {
 		switch {
-		case b.vote == fleet.VoteRemoved:
+		case b.vote == rpc.VoteRemoved:
 			return fmt.Errorf("%s does not count it as a manager", b.name)
-		case b.vote == fleet.VoteMember:
+		case b.vote == rpc.VoteMember:
 			member = true
-		case b.vote == fleet.VoteRecovering:
+		case b.vote == rpc.VoteRecovering:
 			doubt = fmt.Errorf("%s takes part in a recovery", b.name)
 		case b.foreign:
 			doubt = fmt.Errorf("%s does not count it as a manager", b.name)
 		case b.vote == "" && b.running:
 			doubt = fmt.Errorf("%s runs, and its agent does not say whether this is still a manager", b.name)
-		case b.vote == fleet.VoteReady, b.running:
+		case b.vote == rpc.VoteReady, b.running:
 			ready++
 		}
 	}

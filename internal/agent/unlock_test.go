@@ -7,18 +7,18 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/fleet"
-	"github.com/swarmdr/swarmdr/internal/test/require"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
 func TestCheckBallots(t *testing.T) {
 	const unlocks = "<nil>"
 	var (
 		off        = ballot{}
-		ready      = ballot{vote: fleet.VoteReady}
-		locked     = ballot{vote: fleet.VoteNone}
-		leaderless = ballot{vote: fleet.VoteNone, running: true}
-		serving    = ballot{vote: fleet.VoteMember, running: true}
+		ready      = ballot{vote: rpc.VoteReady}
+		locked     = ballot{vote: rpc.VoteNone}
+		leaderless = ballot{vote: rpc.VoteNone, running: true}
+		serving    = ballot{vote: rpc.VoteMember, running: true}
 	)
 	for name, c := range map[string]struct {
 		others []ballot
@@ -32,8 +32,8 @@ func TestCheckBallots(t *testing.T) {
 		"alone":                             {[]ballot{off, off}, "1 ready, 2 needed"},
 		"the others wait for a person":      {[]ballot{locked, locked}, "1 ready, 2 needed"},
 		"two of five":                       {[]ballot{ready, off, off, off}, "2 ready, 3 needed"},
-		"just replaced":                     {[]ballot{serving, {vote: fleet.VoteRemoved}}, "does not count it"},
-		"an old majority during a recovery": {[]ballot{ready, {vote: fleet.VoteRecovering}}, "recovery"},
+		"just replaced":                     {[]ballot{serving, {vote: rpc.VoteRemoved}}, "does not count it"},
+		"an old majority during a recovery": {[]ballot{ready, {vote: rpc.VoteRecovering}}, "recovery"},
 		"an old majority after a recovery":  {[]ballot{ready, {foreign: true}}, "does not count it"},
 		"the recovered one has no agent":    {[]ballot{ready, {running: true}}, "does not say"},
 	} {

@@ -12,30 +12,30 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/agent"
-	"github.com/swarmdr/swarmdr/internal/await"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/durable"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/smallfile"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 // loadAndCopy reads and checks the configuration and saves a copy for the children, so that
 // they never see a change that the agent has not accepted.
 func (o *agentOptions) loadAndCopy() (config.Config, error) {
-	before, err := smallfile.Read(o.ConfigPath())
+	before, err := textfile.Read(o.ConfigPath())
 	if o.IsDefault() && errors.Is(err, fs.ErrNotExist) {
 		return config.Default(), nil
 	}
 	if err != nil {
-		return config.Config{}, setup.UsageError{Err: fmt.Errorf("read configuration: %w", err)}
+		return config.Config{}, host.UsageError{Err: fmt.Errorf("read configuration: %w", err)}
 	}
 	cfg, err := config.Load(o.ConfigPath(), configChecks()...)
 	if err != nil {
-		return cfg, setup.UsageError{Err: err}
+		return cfg, host.UsageError{Err: err}
 	}
-	if after, err := smallfile.Read(o.ConfigPath()); err != nil || !bytes.Equal(before, after) {
+	if after, err := textfile.Read(o.ConfigPath()); err != nil || !bytes.Equal(before, after) {
 		return cfg, usagef("%s changes while it is read", o.ConfigPath())
 	}
 	if err := durable.MkdirAll(cfg.StateDir); err != nil {
@@ -74,16 +74,16 @@ const (
 
 // agentDir returns the swarm directory. If the engine stays down, it uses the one on disk:
 // the agent must start to report the outage.
-func agentDir(ctx context.Context, cfg config.Config, host string) (string, error) {
+func agentDir(ctx context.Context, cfg config.Config, dockerHost string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, startLimit(cfg))
 	defer cancel()
 	for {
-		dir, err := setup.ReportedDir(ctx, cfg, host)
+		dir, err := host.ReportedDir(ctx, cfg, dockerHost)
 		if err == nil {
 			return dir, nil
 		}
 		if await.Sleep(ctx, dirPause) != nil {
-			return setup.FallbackDir(host, err)
+			return host.FallbackDir(dockerHost, err)
 		}
 	}
 }

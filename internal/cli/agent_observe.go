@@ -6,11 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/swarmdr/swarmdr/internal/agent"
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/health"
-	"github.com/swarmdr/swarmdr/internal/logview"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/report/logview"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -38,7 +38,7 @@ func runAgentStore(ctx context.Context, s *terminal.Streams, o *metricsOptions, 
 	}
 	r := &health.Report{}
 	if dir == "" {
-		dir, err = setup.SwarmDir(ctx, cfg, o.Resolve(cfg))
+		dir, err = host.SwarmDir(ctx, cfg, o.Resolve(cfg))
 	}
 	if err == nil {
 		r.Local.ClusterID, err = health.ClusterID(dir)

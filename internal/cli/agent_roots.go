@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/swarmdr/swarmdr/internal/agent"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -27,7 +27,7 @@ func newAgentRootsCommand(s *terminal.Streams) *cobra.Command {
 	}
 	cfg.AddFlags(c)
 	keys.AddFlags(c)
-	c.Flags().StringVar(&dir, "dir", setup.UsualSwarmDir, "swarm `DIRECTORY`")
+	c.Flags().StringVar(&dir, "dir", host.UsualSwarmDir, "swarm `DIRECTORY`")
 	return c
 }
 

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/fleet"
-	"github.com/swarmdr/swarmdr/internal/health"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 type agentRunOptions struct {
@@ -62,7 +62,7 @@ func runAgentRun(ctx context.Context, s *terminal.Streams, o *agentRunOptions, s
 	if err != nil {
 		return err
 	}
-	socket := fleet.OpenSocket(cfg.Agent.Socket)
+	socket := rpc.OpenSocket(cfg.Agent.Socket)
 	defer socket.Close()
 	run, err := socket.Run(ctx, schedule)
 	if err != nil {

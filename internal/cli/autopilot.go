@@ -11,13 +11,13 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/swarmdr/swarmdr/internal/autopilot"
+	"github.com/swarmdr/swarmdr/internal/agent/autopilot"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/fleet"
-	"github.com/swarmdr/swarmdr/internal/pilot"
-	"github.com/swarmdr/swarmdr/internal/plain"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/rules/membership"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 var (
@@ -83,7 +83,7 @@ func runAutopilot(ctx context.Context, s *terminal.Streams, o *autopilotOptions)
 		return err
 	}
 	defer client.Close()
-	socket := fleet.OpenSocket(cfg.Agent.Socket)
+	socket := rpc.OpenSocket(cfg.Agent.Socket)
 	defer socket.Close()
 	report, err := socket.Report(ctx)
 	status := report.Autopilot
@@ -95,7 +95,7 @@ func runAutopilot(ctx context.Context, s *terminal.Streams, o *autopilotOptions)
 	}
 	ctx, cancel := context.WithTimeout(ctx, journalLimit)
 	defer cancel()
-	if journal, err := pilot.ReadJournal(ctx, client); err != nil {
+	if journal, err := autopilot.ReadJournal(ctx, client); err != nil {
 		slog.Info("showing the pause that the agent saw last", "err", err)
 	} else {
 		status.SetPause(journal.Pause, time.Now())
@@ -106,13 +106,13 @@ func runAutopilot(ctx context.Context, s *terminal.Streams, o *autopilotOptions)
 	return printAutopilot(s.Out, status)
 }
 
-func printAutopilot(w io.Writer, s *autopilot.Status) error {
+func printAutopilot(w io.Writer, s *membership.Status) error {
 	fmt.Fprintf(w, "mode %s: %d managers, replaced after %s by workers with the label %s\n",
 		s.Mode(), s.Policy.Managers, config.Duration(s.Policy.ReplaceAfter), s.Policy.Spares)
-	fmt.Fprintf(w, "next: %s\n\nas seen %s ago:\n", plain.Text(s.Next), time.Since(s.At).Round(time.Second))
+	fmt.Fprintf(w, "next: %s\n\nas seen %s ago:\n", sanitize.Text(s.Next), time.Since(s.At).Round(time.Second))
 	t := terminal.NewTable(w, "HOST", "ROLE", "ZONE", "STATE")
 	for _, m := range s.Members {
-		t.Row(plain.Text(m.Hostname), m.Role, plain.Text(cmp.Or(m.Zone, "-")), plain.Text(m.State))
+		t.Row(sanitize.Text(m.Hostname), m.Role, sanitize.Text(cmp.Or(m.Zone, "-")), sanitize.Text(m.State))
 	}
 	if err := t.Flush(); err != nil || len(s.Journal.Events) == 0 {
 		return err
@@ -120,7 +120,7 @@ func printAutopilot(w io.Writer, s *autopilot.Status) error {
 	fmt.Fprintln(w)
 	t = terminal.NewTable(w, "TIME (UTC)", "BY", "STEP")
 	for _, e := range s.Journal.Events {
-		t.Row(e.At.UTC().Format(time.DateTime), plain.Text(e.By), plain.Text(e.String()))
+		t.Row(e.At.UTC().Format(time.DateTime), sanitize.Text(e.By), sanitize.Text(e.String()))
 	}
 	return t.Flush()
 }
@@ -151,7 +151,7 @@ ends, it may be replaced at once.
 	return c
 }
 
-func newPause(duration, reason string) (*autopilot.Pause, error) {
+func newPause(duration, reason string) (*membership.Pause, error) {
 	d, err := config.ParseDuration(duration)
 	if err != nil || d <= 0 {
 		return nil, usagef("pause for %q: want a time such as 30m, 2h or 1d", duration)
@@ -160,7 +160,7 @@ func newPause(duration, reason string) (*autopilot.Pause, error) {
 		return nil, usagef("--reason has %d bytes: at most %d", len(reason), maxReason)
 	}
 	host, err := os.Hostname()
-	return &autopilot.Pause{Until: time.Now().Add(d).UTC(), Reason: reason, By: host}, err
+	return &membership.Pause{Until: time.Now().Add(d).UTC(), Reason: reason, By: host}, err
 }
 
 func newAutopilotResumeCommand(s *terminal.Streams) *cobra.Command {
@@ -180,20 +180,20 @@ leader.
 }
 
 // setPause ends the pause if it is nil.
-func setPause(ctx context.Context, s *terminal.Streams, o *autopilotOptions, pause *autopilot.Pause) error {
+func setPause(ctx context.Context, s *terminal.Streams, o *autopilotOptions, pause *membership.Pause) error {
 	_, client, err := o.connect()
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	err = pilot.UpdateJournal(ctx, client, func(j *autopilot.Journal) error {
+	err = autopilot.UpdateJournal(ctx, client, func(j *membership.Journal) error {
 		j.Pause = pause
 		return nil
 	})
 	switch {
 	case err != nil:
 	case o.json():
-		err = terminal.WriteJSON(s.Out, map[string]*autopilot.Pause{"pause": pause})
+		err = terminal.WriteJSON(s.Out, map[string]*membership.Pause{"pause": pause})
 	case pause == nil:
 		_, err = fmt.Fprintln(s.Out, "the autopilot is not paused")
 	default:

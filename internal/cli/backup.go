@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -170,7 +170,7 @@ func (o *backupOptions) newRun(ctx context.Context, s *terminal.Streams, cfg con
 	if r.BackupOptions, err = o.prepare(ctx, cfg); err != nil {
 		return nil, err
 	}
-	if r.trusted, err = setup.TrustedSigners(cfg); err != nil {
+	if r.trusted, err = host.TrustedSigners(cfg); err != nil {
 		return nil, err
 	}
 	if r.outage, err = newOutage(s, cfg, o.hostOptions.Resolve(cfg), &o.keyOptions, o.configOptions.Path); err != nil {
@@ -243,13 +243,13 @@ func (o *backupOptions) prepare(ctx context.Context, cfg config.Config) (snapsho
 	if b.Key, err = b.ReadKey(ctx); err != nil {
 		return b, err
 	}
-	if b.Signer, err = setup.Signer(cfg); err != nil {
+	if b.Signer, err = host.Signer(cfg); err != nil {
 		return b, err
 	}
-	if b.ScratchDir, err = setup.StateDir(cfg); err != nil {
+	if b.ScratchDir, err = host.StateDir(cfg); err != nil {
 		return b, err
 	}
-	b.Dir, err = setup.SwarmDir(ctx, cfg, o.hostOptions.Resolve(cfg))
+	b.Dir, err = host.SwarmDir(ctx, cfg, o.hostOptions.Resolve(cfg))
 	return b, err
 }
 

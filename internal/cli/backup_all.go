@@ -9,11 +9,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/lease"
-	"github.com/swarmdr/swarmdr/internal/roll"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/lease"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/backup"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -75,7 +75,7 @@ func runBackupAll(ctx context.Context, s *terminal.Streams, o *backupOptions) er
 	}
 	defer agents.Close()
 	say := s.Progress()
-	result, failed := roll.Roll(ctx, roll.Options{
+	result, failed := backup.Roll(ctx, backup.Options{
 		Swarm: client, Agent: agents, Mode: o.mode, Progress: say,
 		NewerThan: o.newerThan, Newest: o.newest(cfg, st.ClusterID),
 		Lease: lease.Options{
@@ -90,21 +90,21 @@ func runBackupAll(ctx context.Context, s *terminal.Streams, o *backupOptions) er
 // stoppedExit returns the exit code of the failed backup that ended a rolling one. An
 // engine that is still down takes precedence.
 func stoppedExit(err error) (int, bool) {
-	stopped := (*roll.StoppedError)(nil)
-	if !errors.As(err, &stopped) || stopped.Exit == 0 || errors.Is(err, roll.ErrNotUp) {
+	stopped := (*backup.StoppedError)(nil)
+	if !errors.As(err, &stopped) || stopped.Exit == 0 || errors.Is(err, backup.ErrNotUp) {
 		return 0, false
 	}
 	return stopped.Exit, true
 }
 
-func printRoll(s *terminal.Streams, r roll.Result, asJSON bool) error {
+func printRoll(s *terminal.Streams, r backup.Result, asJSON bool) error {
 	if asJSON {
 		return terminal.WriteJSON(s.Out, r)
 	}
 	t := terminal.NewTable(s.Out, "MANAGER", "STATE", "DOWN", "TOOK", "SNAPSHOT")
 	for _, m := range r.Managers {
 		state := string(m.State)
-		if m.State == roll.Failed {
+		if m.State == backup.Failed {
 			state += ", " + map[bool]string{true: "up again", false: "not known to be up"}[m.Up]
 		}
 		t.Row(m.Hostname, state, secondsText(m.Down), secondsText(m.Took), m.Snapshot)
@@ -127,7 +127,7 @@ func (o *backupOptions) newest(cfg config.Config, clusterID string) func(context
 		if err != nil {
 			return time.Time{}, err
 		}
-		trusted, err := setup.TrustedSigners(cfg)
+		trusted, err := host.TrustedSigners(cfg)
 		if err != nil {
 			return time.Time{}, err
 		}

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/terminal"
-	"github.com/swarmdr/swarmdr/internal/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 // brokenControl is a daemon that does not start: a real one cannot be had so in a

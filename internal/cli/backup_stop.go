@@ -7,11 +7,11 @@ import (
 	"os"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/await"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/lease"
-	"github.com/swarmdr/swarmdr/internal/setup"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/lease"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 
 	"github.com/spf13/cobra"
@@ -91,7 +91,7 @@ func (o *lockOptions) Validate() error {
 
 func (o *lockOptions) lockForLease(ctx context.Context, cfg config.Config, say func(string)) (*leaseWait, error) {
 	w := &leaseWait{until: time.Now().Add(o.wait), say: say, seen: seenFile(cfg)}
-	w.again = func(ctx context.Context) (*os.File, error) { return setup.Lock(ctx, cfg, o.wait) }
+	w.again = func(ctx context.Context) (*os.File, error) { return host.Lock(ctx, cfg, o.wait) }
 	var err error
 	w.lock, err = w.again(ctx)
 	return w, err

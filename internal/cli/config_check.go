@@ -9,12 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/swarmdr/swarmdr/internal/agent/schedule"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/notify"
-	"github.com/swarmdr/swarmdr/internal/plain"
-	"github.com/swarmdr/swarmdr/internal/schedule"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/report/notify"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -60,7 +60,7 @@ func runConfigCheck(s *terminal.Streams, o *configCheckOptions) error {
 	_, err := config.Load(o.ConfigPath(), append(configChecks(), checkServices, checkFiles(s.Err))...)
 	found := (*config.Error)(nil)
 	if err != nil && !errors.As(err, &found) {
-		return setup.UsageError{Err: err}
+		return host.UsageError{Err: err}
 	}
 	answer := checkedConfig{File: o.ConfigPath(), Good: err == nil, Problems: []config.Problem{}}
 	if found != nil {
@@ -80,10 +80,10 @@ func (a *checkedConfig) print(s *terminal.Streams, asJSON bool) error {
 		return terminal.WriteJSON(s.Out, a)
 	}
 	for _, p := range a.Problems {
-		fmt.Fprintln(s.Out, plain.Text(p.String()))
+		fmt.Fprintln(s.Out, sanitize.Text(p.String()))
 	}
 	if a.Good {
-		fmt.Fprintf(s.Out, "%s: good\n", plain.Text(a.File))
+		fmt.Fprintf(s.Out, "%s: good\n", sanitize.Text(a.File))
 	}
 	return nil
 }
@@ -126,7 +126,7 @@ func checkCron(s config.Schedule, at string, wrong func(field, text string)) {
 
 func checkStores(c *config.Config, wrong func(field, text string)) {
 	for i, store := range c.Stores {
-		if _, err := setup.OpenStore(store); err != nil {
+		if _, err := host.OpenStore(store); err != nil {
 			wrong(fmt.Sprintf("stores[%d]", i), err.Error())
 		}
 	}

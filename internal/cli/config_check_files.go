@@ -8,8 +8,8 @@ import (
 	"io/fs"
 
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/notify"
-	"github.com/swarmdr/swarmdr/internal/plain"
+	"github.com/swarmdr/swarmdr/internal/report/notify"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -28,7 +28,7 @@ func checkFiles(notes io.Writer) config.Check {
 			data, err := config.ReadSecretFile(file)
 			switch {
 			case errors.Is(err, config.ErrNoCredential), errors.Is(err, fs.ErrPermission):
-				fmt.Fprintf(notes, "note: %s was not checked: %s\n", field, plain.Text(err.Error()))
+				fmt.Fprintf(notes, "note: %s was not checked: %s\n", field, sanitize.Text(err.Error()))
 			case err != nil:
 				wrong(field, err.Error())
 			default:

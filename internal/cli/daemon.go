@@ -11,17 +11,17 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 // newOutage returns how to stop and start this manager's daemon.
-func newOutage(s *terminal.Streams, cfg config.Config, host string, keys *keyOptions, configFile string) (*engine.Outage, error) {
-	if _, err := setup.StateDir(cfg); err != nil {
+func newOutage(s *terminal.Streams, cfg config.Config, dockerHost string, keys *keyOptions, configFile string) (*engine.Outage, error) {
+	if _, err := host.StateDir(cfg); err != nil {
 		return nil, err
 	}
-	client, err := engine.Connect(host, engine.Options{})
+	client, err := engine.Connect(dockerHost, engine.Options{})
 	if err != nil {
 		return nil, err
 	}
@@ -31,7 +31,7 @@ func newOutage(s *terminal.Streams, cfg config.Config, host string, keys *keyOpt
 		return key.Reveal(), err
 	}
 	o.Guard = func(ctx context.Context) error {
-		argv, err := guardCommand(host, keys, cfg, configFile)
+		argv, err := guardCommand(dockerHost, keys, cfg, configFile)
 		if err != nil {
 			return err
 		}

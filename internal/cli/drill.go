@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/drill"
-	"github.com/swarmdr/swarmdr/internal/replay"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/drill"
+	"github.com/swarmdr/swarmdr/internal/store/pitr"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -156,20 +156,20 @@ func (o *drillOptions) prepare(ctx context.Context, s *terminal.Streams, cfg con
 		return d, err
 	}
 	d.Store = store.URL()
-	trusted, err := setup.TrustedSigners(cfg)
+	trusted, err := host.TrustedSigners(cfg)
 	if err != nil {
 		return d, err
 	}
 	d.Find = func(ctx context.Context) (*snapshot.Manifest, string, error) {
 		return o.findForDrill(ctx, cfg, store, trusted, d.Key)
 	}
-	d.Fetch = func(ctx context.Context, m *snapshot.Manifest) (*replay.Opened, error) {
+	d.Fetch = func(ctx context.Context, m *snapshot.Manifest) (*pitr.Opened, error) {
 		scratch, err := drill.Memory()
 		if err != nil {
 			return nil, err
 		}
 		defer scratch.Close()
-		r := &replay.Reader{Store: store, Identities: ids, Key: setup.OneKey(d.Key), Trusted: trusted, ScratchDir: scratch.Name()}
+		r := &pitr.Reader{Store: store, Identities: ids, Key: host.OneKey(d.Key), Trusted: trusted, ScratchDir: scratch.Name()}
 		return openDirectory(ctx, r, o.replayTarget(cmp.Or(o.snapshot, snapshot.Latest), m))
 	}
 	return d, nil
@@ -180,13 +180,13 @@ func (o *drillOptions) identities(cfg config.Config) (*snapshot.Identities, erro
 	if file := cfg.Drill.IdentityFile; file != "" && len(chosen.Files) == 0 && chosen.Passphrase == "" {
 		path, err := config.SecretPath(file)
 		if err != nil {
-			return nil, setup.KeyError{Err: err}
+			return nil, host.KeyError{Err: err}
 		}
 		chosen.Files = []string{path}
 	}
 	ids, err := chosen.Read()
 	if err == nil && ids == nil {
-		err = setup.KeyError{Err: setup.ErrNoIdentity}
+		err = host.KeyError{Err: host.ErrNoIdentity}
 	}
 	return ids, err
 }
@@ -204,7 +204,7 @@ func (o *drillOptions) findForDrill(ctx context.Context, cfg config.Config, stor
 		return m, signedBy, nil
 	}
 	if m.Contents.Autolock && key.IsZero() {
-		return nil, "", setup.KeyError{Err: fmt.Errorf("%s: %w", found.Name, unlock.ErrLocked)}
+		return nil, "", host.KeyError{Err: fmt.Errorf("%s: %w", found.Name, unlock.ErrLocked)}
 	}
-	return m, signedBy, setup.CheckKey(m, key)
+	return m, signedBy, host.CheckKey(m, key)
 }

@@ -6,10 +6,10 @@ import (
 	"path/filepath"
 
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/drill"
-	"github.com/swarmdr/swarmdr/internal/durable"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/drill"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 // reportForms maps the suffix of a file to the form of the report.
@@ -25,7 +25,7 @@ func suffix(file string) string { return filepath.Ext(file) }
 
 // keep writes the report to the state directory and to the files of --report.
 func (o *drillOptions) keep(cfg config.Config, r *drill.Report) error {
-	key, err := setup.Signer(cfg)
+	key, err := host.Signer(cfg)
 	failed := errors.Join(err, drill.SaveLast(cfg.StateDir, r, key))
 	if err != nil {
 		return failed

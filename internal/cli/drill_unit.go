@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"github.com/swarmdr/swarmdr/internal/drill"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/ops/drill"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"golang.org/x/sys/unix"
 )
 

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
 // TestEnvironmentOfADrill: what opens a bucket to a backup opens it to a drill that

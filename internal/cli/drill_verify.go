@@ -11,11 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/drill"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/smallfile"
-	"github.com/swarmdr/swarmdr/internal/terminal"
-	"github.com/swarmdr/swarmdr/internal/textfile"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/drill"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 type drillVerifyOptions struct {
@@ -105,14 +104,14 @@ func runDrillVerify(s *terminal.Streams, o *drillVerifyOptions, args []string) e
 func (o *drillVerifyOptions) trusted(cfg config.Config) ([]string, error) {
 	files, trusted := o.signers, []string{}
 	if len(files) == 0 {
-		configured, err := setup.TrustedSigners(cfg)
+		configured, err := host.TrustedSigners(cfg)
 		if err != nil {
 			return nil, err
 		}
-		files, trusted = []string{setup.VerifierFile(cfg)}, configured
+		files, trusted = []string{host.VerifierFile(cfg)}, configured
 	}
 	for _, file := range files {
-		key, err := smallfile.Read(file)
+		key, err := textfile.Read(file)
 		if errors.Is(err, fs.ErrNotExist) && len(o.signers) == 0 {
 			continue
 		}

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 // Exit codes of all commands except quorum, which uses Nagios codes.
@@ -57,7 +57,7 @@ func exitCodeOf(c *cobra.Command, err error) int {
 }
 
 // usagef returns an error about a command line that cannot be carried out as written.
-func usagef(format string, args ...any) error { return setup.Usagef(format, args...) }
+func usagef(format string, args ...any) error { return host.Usagef(format, args...) }
 
 // exitStatus ends the process with Code and prints nothing: the command has printed its
 // answer, or passes on the code of a child.

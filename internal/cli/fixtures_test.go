@@ -15,9 +15,9 @@ import (
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/cli"
-	"github.com/swarmdr/swarmdr/internal/terminal"
-	"github.com/swarmdr/swarmdr/internal/test/require"
-	"github.com/swarmdr/swarmdr/internal/test/tier"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 // managers are the recorded directories that hold a log, and the flags that

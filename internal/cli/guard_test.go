@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
-	"github.com/swarmdr/swarmdr/internal/test/require"
-	"github.com/swarmdr/swarmdr/internal/test/tier"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 const guardConfig = `engine: {stop: ["false"], start: ["false"]}
@@ -61,10 +61,10 @@ func TestGuardPaths(t *testing.T) {
 		configured string
 		want       []string
 	}{
-		{keyOptions{setup.UnlockKey{File: "key"}}, "other", []string{"--unlock-key-file", dir + "/key"}},
+		{keyOptions{host.UnlockKey{File: "key"}}, "other", []string{"--unlock-key-file", dir + "/key"}},
 		{keyOptions{}, "other", []string{"--unlock-key-file", dir + "/other"}},
-		{keyOptions{setup.UnlockKey{File: "credential:key"}}, "", []string{"--unlock-key-file", "credential:key"}},
-		{keyOptions{setup.UnlockKey{Command: "cat key"}}, "other", []string{"--unlock-key-command", "cat key"}},
+		{keyOptions{host.UnlockKey{File: "credential:key"}}, "", []string{"--unlock-key-file", "credential:key"}},
+		{keyOptions{host.UnlockKey{Command: "cat key"}}, "other", []string{"--unlock-key-command", "cat key"}},
 		{keyOptions{}, "", nil},
 	} {
 		argv, err := guardCommand("unix:///sock", &c.keys, config.Config{UnlockKeyFile: c.configured}, "config.yaml")
@@ -87,12 +87,12 @@ func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
 func endOfGuard(t *testing.T, ctx context.Context, start uint64, said io.Writer) error {
 	t.Helper()
 	dir := t.TempDir()
-	o := configOptions{setup.ConfigFile{Path: filepath.Join(dir, "config.yaml")}}
+	o := configOptions{host.ConfigFile{Path: filepath.Join(dir, "config.yaml")}}
 	require.NoError(t, os.WriteFile(o.Path, []byte(guardConfig+dir+"\n"), 0o600))
 	writeDown(t, dir, os.Getpid(), start)
 	ended := make(chan error, 1)
 	go func() {
-		ended <- runGuard(ctx, &terminal.Streams{Err: said}, &o, &hostOptions{setup.Host{URL: "unix://" + dir + "/none.sock"}}, &keyOptions{}, false)
+		ended <- runGuard(ctx, &terminal.Streams{Err: said}, &o, &hostOptions{host.Host{URL: "unix://" + dir + "/none.sock"}}, &keyOptions{}, false)
 	}()
 	select {
 	case err := <-ended:

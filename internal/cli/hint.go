@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/setup"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -69,7 +69,7 @@ func hint(err error) string {
 	if problems := (*config.Error)(nil); errors.As(err, &problems) {
 		return "`swarmdr config check` lists all, `swarmdr config reference` explains each field"
 	}
-	if usage := (setup.UsageError{}); errors.As(err, &usage) && !errors.Is(err, engine.ErrNoContext) {
+	if usage := (host.UsageError{}); errors.As(err, &usage) && !errors.Is(err, engine.ErrNoContext) {
 		return "see --help"
 	}
 	if a, ok := find(err); ok {
@@ -78,7 +78,7 @@ func hint(err error) string {
 	if key := (*unlock.KeyFormatError)(nil); errors.As(err, &key) {
 		return "a manager that is unlocked prints the key: docker swarm unlock-key -q"
 	}
-	if key := (setup.KeyError{}); errors.As(err, &key) {
+	if key := (host.KeyError{}); errors.As(err, &key) {
 		return "give a file that holds the key, or a command that prints it"
 	}
 	return ""
@@ -86,7 +86,7 @@ func hint(err error) string {
 
 // exitCode looks at the type of an error first, then at the table.
 func exitCode(err error) int {
-	status, usage, key := exitStatus{}, setup.UsageError{}, setup.KeyError{}
+	status, usage, key := exitStatus{}, host.UsageError{}, host.KeyError{}
 	if errors.As(err, &status) {
 		return status.Code
 	}

@@ -5,25 +5,25 @@ import (
 	"io/fs"
 	"syscall"
 
-	"github.com/swarmdr/swarmdr/internal/compose"
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/drill"
-	"github.com/swarmdr/swarmdr/internal/durable"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/fleet"
-	"github.com/swarmdr/swarmdr/internal/health"
-	"github.com/swarmdr/swarmdr/internal/install"
-	"github.com/swarmdr/swarmdr/internal/keyring"
-	"github.com/swarmdr/swarmdr/internal/lab"
-	"github.com/swarmdr/swarmdr/internal/lease"
-	"github.com/swarmdr/swarmdr/internal/notify"
-	"github.com/swarmdr/swarmdr/internal/privateengine"
-	"github.com/swarmdr/swarmdr/internal/replay"
-	"github.com/swarmdr/swarmdr/internal/roll"
-	"github.com/swarmdr/swarmdr/internal/setup"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+	"github.com/swarmdr/swarmdr/internal/docker/lease"
+	"github.com/swarmdr/swarmdr/internal/docker/sandbox"
+	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/backup"
+	"github.com/swarmdr/swarmdr/internal/ops/drill"
+	"github.com/swarmdr/swarmdr/internal/ops/setup"
+	"github.com/swarmdr/swarmdr/internal/report/compose"
+	"github.com/swarmdr/swarmdr/internal/report/notify"
 	"github.com/swarmdr/swarmdr/internal/store/file"
+	"github.com/swarmdr/swarmdr/internal/store/pitr"
 	"github.com/swarmdr/swarmdr/internal/store/s3"
-	"github.com/swarmdr/swarmdr/internal/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -51,12 +51,12 @@ func gravestAdvices() []advice {
 // stoppingAdvices are for managers that are stopped for a backup.
 func stoppingAdvices() []advice {
 	return []advice{
-		{roll.ErrNotUp, exitEngine, "look at `swarmdr quorum`, and at dockerd and the agent on that manager; then `swarmdr backup --all --newer-than 12h` goes on"},
-		{roll.ErrUnsafe, exitRefused, "look at `swarmdr quorum`; `swarmdr backup --all --mode hot` stops nothing"},
-		{roll.ErrNoAgent, exitRefused, "each manager needs an agent for --all: systemctl start swarmdr there; `swarmdr backup` backs up this manager without an agent"},
+		{backup.ErrNotUp, exitEngine, "look at `swarmdr quorum`, and at dockerd and the agent on that manager; then `swarmdr backup --all --newer-than 12h` goes on"},
+		{backup.ErrUnsafe, exitRefused, "look at `swarmdr quorum`; `swarmdr backup --all --mode hot` stops nothing"},
+		{backup.ErrNoAgent, exitRefused, "each manager needs an agent for --all: systemctl start swarmdr there; `swarmdr backup` backs up this manager without an agent"},
 		{lease.ErrHeld, exitRefused, "wait for it to end, or give --lock-wait; if its holder died, the lease expires within 5 minutes"},
 		{lease.ErrLost, exitRefused, "another swarmdr may be stopping managers now: look at `swarmdr quorum`, then run it again; --newer-than skips the managers that are done"},
-		{roll.ErrIncomplete, exitFailed, "bring them back (see `swarmdr quorum`); then `swarmdr backup --all --newer-than 12h` does the rest"},
+		{backup.ErrIncomplete, exitFailed, "bring them back (see `swarmdr quorum`); then `swarmdr backup --all --newer-than 12h` does the rest"},
 		{engine.ErrOtherHost, exitRefused, "run it on that manager, or give the docker host of this one: --host, DOCKER_HOST or host in the configuration"},
 		{engine.ErrUnsafe, exitRefused, "look at `swarmdr quorum`; `swarmdr backup --mode hot` stops nothing"},
 	}
@@ -121,7 +121,7 @@ func keysAdvices() []advice {
 		{unlock.ErrLocked, exitKey, "give the unlock key with --unlock-key-file, --unlock-key-command or the configuration; " + keyLost},
 		{unlock.ErrWrongKey, exitKey, "the key may have been rotated: try the key from before or after that; " + keyLost},
 		{config.ErrNoCredential, exitFailed, "the credential exists only while the agent runs, and only if LoadCredential= names it: systemctl status swarmdr; or name a file that holds the secret, as with --unlock-key-file"},
-		{setup.ErrNoIdentity, exitKey, "give the identity with --identity FILE"},
+		{host.ErrNoIdentity, exitKey, "give the identity with --identity FILE"},
 		{snapshot.ErrNeedPassphrase, exitKey, "give it with --identity-passphrase-file"},
 		{snapshot.ErrBadPassphrase, exitKey, ""},
 		{snapshot.ErrNoIdentity, exitKey, "`swarmdr snapshot show NAME` names the recipients: one of their identities is needed"},
@@ -164,10 +164,10 @@ func damageAdvices() []advice {
 		{delta.ErrMissing, exitDamaged, "try another --store; `swarmdr snapshot list` shows what is kept; a new backup begins a new chain"},
 		{delta.ErrDamaged, exitDamaged, "try another --store, or an --at before it; a new backup begins a new chain"},
 		{delta.ErrNotEndorsed, exitDamaged, "it was planted, or the CA was rotated since the snapshot: list your managers in trusted_signers"},
-		{replay.ErrNotKept, exitFailed, "`swarmdr snapshot list` shows how far each chain reaches"},
+		{pitr.ErrNotKept, exitFailed, "`swarmdr snapshot list` shows how far each chain reaches"},
 		{snapshot.ErrDamaged, exitDamaged, "the archive was already damaged when it was sealed: use another snapshot"},
 		{snapshot.ErrUntrusted, exitDamaged, "whoever can write the store may have planted it; add its signer to trusted_signers only if you know it"},
-		{setup.ErrUnvouched, exitRefused, "whoever can write the store may have planted it: put signing.pub of the manager that made it into trusted_signers, or give --any-signer if you know that nobody else wrote there"},
+		{host.ErrUnvouched, exitRefused, "whoever can write the store may have planted it: put signing.pub of the manager that made it into trusted_signers, or give --any-signer if you know that nobody else wrote there"},
 		{snapshot.ErrDigest, exitDamaged, "the object was changed or cut after it was stored: use another snapshot"},
 		{snapshot.ErrNotSealed, exitDamaged, "the object was replaced after it was stored: use another snapshot"},
 		{snapshot.ErrMismatch, exitDamaged, "directories of different managers were mixed: use another copy"},
@@ -201,7 +201,7 @@ func enginesAdvices() []advice {
 		{recovery.ErrSeveral, exitUsage, "`swarmdr log state node` shows which node has which address; every option that takes a host name takes a node id"},
 		{recovery.ErrUnknownManager, exitUsage, "name managers by their host names in the log: `swarmdr log state node`; for a new machine, use the name of the lost manager whose place it takes"},
 		{compose.ErrNotFound, exitFailed, "`swarmdr log state service` lists the services; " + removedAdvice},
-		{setup.ErrNoDir, exitFailed, "is dockerd running? --host or DOCKER_HOST names it; if it is stopped, name the swarm directory: --dir, or swarm_dir in the configuration"},
+		{host.ErrNoDir, exitFailed, "is dockerd running? --host or DOCKER_HOST names it; if it is stopped, name the swarm directory: --dir, or swarm_dir in the configuration"},
 		{engine.ErrUnavailable, exitFailed, "is dockerd running? --host or DOCKER_HOST names it"},
 		{engine.ErrNoLeader, exitFailed, "the quorum may be lost: check `swarmdr quorum`; `swarmdr recover plan` shows the way out"},
 		{engine.ErrNotManager, exitFailed, "run it on a manager"},
@@ -216,7 +216,7 @@ func labsAdvices() []advice {
 		{lab.ErrNotOurs, exitRefused, "name an empty or a new directory with --dir"},
 		{lab.ErrNoNode, exitUsage, "`swarmdr lab ls` lists the hosts"},
 		{lab.ErrNoLab, exitFailed, "`swarmdr lab up` makes one; --dir names another"},
-		{privateengine.ErrNoEngine, exitFailed, "apt-get install docker.io, or name another engine with --dockerd"},
+		{sandbox.ErrNoEngine, exitFailed, "apt-get install docker.io, or name another engine with --dockerd"},
 		{lab.ErrNotStatic, exitFailed, "build it with CGO_ENABLED=0"},
 		{lab.ErrNotRoot, exitFailed, "run it with sudo"},
 	}
@@ -247,23 +247,23 @@ func drillsAdvices() []advice {
 
 func agentsAdvices() []advice {
 	return []advice{
-		{errNoSettings, exitRefused, "start the agent there, with agent.share_settings, and open port 2378; or give --store and the --recipient of the other managers. To begin anew with another identity: docker config rm " + install.ClaimName},
-		{install.ErrNoSystemd, exitFailed, "give --no-agent, and have your init system run `swarmdr agent`"},
-		{install.ErrNotInstalled, exitFailed, "copy it to /usr/local/bin, or install the package"},
-		{install.ErrAgent, exitFailed, "journalctl -u swarmdr says why; then run `swarmdr setup` again"},
-		{fleet.ErrImpostor, exitFailed, "the address belongs to another manager now: `swarmdr quorum` shows who is where"},
-		{fleet.ErrUntrusted, exitFailed, "whatever listens there is not a manager of this swarm: is the address right, and its certificate valid?"},
-		{fleet.ErrRefused, exitFailed, "is this node still a manager? Check `docker node ls`; the others learn of a new manager within seconds"},
-		{fleet.ErrSilent, exitFailed, "the backup may still be running: `swarmdr snapshot list` on that manager shows the result"},
-		{fleet.ErrNewer, exitFailed, "use the same swarmdr on all managers"},
-		{fleet.ErrBusy, exitRefused, "wait for it to end"},
-		{fleet.ErrUnknownSchedule, exitUsage, "name one of the schedules in the configuration"},
-		{fleet.ErrInUse, exitRefused, "only one agent can run on a machine: systemctl status swarmdr"},
-		{fleet.ErrNotLoopback, exitUsage, "name 127.0.0.1:PORT or [::1]:PORT; use your own proxy for remote access"},
-		{fleet.ErrNoIdentity, exitFailed, "run it on a manager, as root"},
+		{errNoSettings, exitRefused, "start the agent there, with agent.share_settings, and open port 2378; or give --store and the --recipient of the other managers. To begin anew with another identity: docker config rm " + setup.ClaimName},
+		{setup.ErrNoSystemd, exitFailed, "give --no-agent, and have your init system run `swarmdr agent`"},
+		{setup.ErrNotInstalled, exitFailed, "copy it to /usr/local/bin, or install the package"},
+		{setup.ErrAgent, exitFailed, "journalctl -u swarmdr says why; then run `swarmdr setup` again"},
+		{rpc.ErrImpostor, exitFailed, "the address belongs to another manager now: `swarmdr quorum` shows who is where"},
+		{rpc.ErrUntrusted, exitFailed, "whatever listens there is not a manager of this swarm: is the address right, and its certificate valid?"},
+		{rpc.ErrRefused, exitFailed, "is this node still a manager? Check `docker node ls`; the others learn of a new manager within seconds"},
+		{rpc.ErrSilent, exitFailed, "the backup may still be running: `swarmdr snapshot list` on that manager shows the result"},
+		{rpc.ErrNewer, exitFailed, "use the same swarmdr on all managers"},
+		{rpc.ErrBusy, exitRefused, "wait for it to end"},
+		{rpc.ErrUnknownSchedule, exitUsage, "name one of the schedules in the configuration"},
+		{rpc.ErrInUse, exitRefused, "only one agent can run on a machine: systemctl status swarmdr"},
+		{rpc.ErrNotLoopback, exitUsage, "name 127.0.0.1:PORT or [::1]:PORT; use your own proxy for remote access"},
+		{rpc.ErrNoIdentity, exitFailed, "run it on a manager, as root"},
 		{errAutopilotOff, exitFailed, "set autopilot.managers on all managers and spares, and reload their agents: `swarmdr config reference` shows the settings"},
 		{errAutopilotIdle, exitFailed, "run it on a manager; if you have just changed the configuration: systemctl reload swarmdr"},
-		{fleet.ErrNoAgent, exitFailed, "is `swarmdr agent` running there, and its port, 2378, open between the managers? systemctl status swarmdr"},
+		{rpc.ErrNoAgent, exitFailed, "is `swarmdr agent` running there, and its port, 2378, open between the managers? systemctl status swarmdr"},
 	}
 }
 

@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/durable"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -127,8 +127,8 @@ func readSwarmKey(ctx context.Context, host, clusterID string) (*swarmKey, error
 
 // lockNewState locks a state directory that may not exist yet.
 func lockNewState(ctx context.Context, cfg config.Config) (*os.File, error) {
-	if _, err := setup.StateDir(cfg); err != nil {
+	if _, err := host.StateDir(cfg); err != nil {
 		return nil, err
 	}
-	return setup.Lock(ctx, cfg, 0)
+	return host.Lock(ctx, cfg, 0)
 }

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/keyring"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/swarmdir"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -94,7 +94,7 @@ func runKeyEscrow(ctx context.Context, s *terminal.Streams, o *keyEscrowOptions)
 		return err
 	}
 	if err := unlock.CheckRecipients(recipients); err != nil {
-		return setup.UsageError{Err: err}
+		return host.UsageError{Err: err}
 	}
 	p, err := o.prove(ctx, s, cfg)
 	if err != nil {

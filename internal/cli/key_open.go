@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/smallfile"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 type keyOpenOptions struct {
@@ -56,9 +56,9 @@ func runKeyOpen(s *terminal.Streams, path string, o *keyOpenOptions) error {
 		return err
 	}
 	if ids == nil {
-		return setup.KeyError{Err: setup.ErrNoIdentity}
+		return host.KeyError{Err: host.ErrNoIdentity}
 	}
-	file, err := smallfile.Read(path)
+	file, err := textfile.Read(path)
 	if err != nil {
 		return fmt.Errorf("read escrow: %w", err)
 	}

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/keyring"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -120,7 +120,7 @@ func (r *keyReport) readManifest(ctx context.Context, o *sourceOptions, cfg conf
 	if err != nil {
 		return err
 	}
-	trusted, err := setup.TrustedSigners(cfg)
+	trusted, err := host.TrustedSigners(cfg)
 	if err != nil {
 		return err
 	}

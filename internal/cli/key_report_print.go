@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 

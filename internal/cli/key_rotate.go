@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/swarmdr/swarmdr/internal/await"
+	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/keyring"
-	"github.com/swarmdr/swarmdr/internal/quorum"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -121,7 +121,7 @@ func (o *keyRotateOptions) rotation(s *terminal.Streams, cfg config.Config) (*ke
 	}
 	if len(r.Recipients) > 0 {
 		if err := unlock.CheckRecipients(r.Recipients); err != nil {
-			return nil, setup.UsageError{Err: err}
+			return nil, host.UsageError{Err: err}
 		}
 	}
 	if o.replace {

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/keyring"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 // TestRemindOfKeyFiles: a rotation replaces the key file of one host, and the other

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/test/labtest"
-	"github.com/swarmdr/swarmdr/internal/test/require"
-	"github.com/swarmdr/swarmdr/internal/test/tier"
+	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
 // TestLabRefused has `lab up` say in a line what is missing, and what to do,

@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/lab"
-	"github.com/swarmdr/swarmdr/internal/test/labtest"
-	"github.com/swarmdr/swarmdr/internal/test/require"
-	"github.com/swarmdr/swarmdr/internal/test/tier"
+	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
 // labRun is one run of the built swarmdr.

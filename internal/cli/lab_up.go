@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"github.com/spf13/cobra"
-	"github.com/swarmdr/swarmdr/internal/lab"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 type labUpOptions struct {
@@ -61,7 +61,7 @@ func (o *labUpOptions) Validate() error {
 		return usagef("0 managers: want at least 1")
 	}
 	if err := o.lab.Validate(); err != nil {
-		return setup.UsageError{Err: err}
+		return host.UsageError{Err: err}
 	}
 	return nil
 }

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/lease"
-	"github.com/swarmdr/swarmdr/internal/setup"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/lease"
+	"github.com/swarmdr/swarmdr/internal/host"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -25,7 +25,7 @@ func setFence(outage *engine.Outage, by string) error {
 	}
 	token, err := lease.ParseToken(by)
 	if err != nil {
-		return setup.UsageError{Err: err}
+		return host.UsageError{Err: err}
 	}
 	outage.Fence = func(ctx context.Context, nodeID string) error {
 		return lease.Confirm(ctx, outage.Client, token, nodeID)

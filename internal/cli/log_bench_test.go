@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/cli"
-	"github.com/swarmdr/swarmdr/internal/terminal"
-	"github.com/swarmdr/swarmdr/internal/test/swarmgen"
+	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 // BenchmarkShow shows 100,000 task updates, a WAL of about 250 MB; the bytes are

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/logview"
-	"github.com/swarmdr/swarmdr/internal/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/report/logview"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 

@@ -8,10 +8,10 @@ import (
 
 	"github.com/moby/swarmkit/v2/api"
 	"github.com/spf13/cobra"
-	"github.com/swarmdr/swarmdr/internal/compose"
-	"github.com/swarmdr/swarmdr/internal/logview"
-	"github.com/swarmdr/swarmdr/internal/swarmdir"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/report/compose"
+	"github.com/swarmdr/swarmdr/internal/report/logview"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/moby/swarmkit/v2/api"
 	"github.com/spf13/cobra"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/compose"
-	"github.com/swarmdr/swarmdr/internal/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/report/compose"
 )
 
 // TestWriteProjectWhole: an export that fails in the middle leaves nothing, and

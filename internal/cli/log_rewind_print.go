@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/swarmdr/swarmdr/internal/logview"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/report/logview"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )

@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/swarmdr/swarmdr/internal/logview"
-	"github.com/swarmdr/swarmdr/internal/replay"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/report/logview"
+	"github.com/swarmdr/swarmdr/internal/store/pitr"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -171,7 +171,7 @@ func (o *logShowOptions) showHistory(ctx context.Context, s *terminal.Streams, f
 	if err != nil {
 		return err
 	}
-	h := replay.History{
+	h := pitr.History{
 		Latest: found.Manifest, From: delta.Moment{Index: f.From, Time: f.Since}, To: delta.Moment{Index: f.To, Time: f.Until},
 		Warn: func(text string) { fmt.Fprintln(s.Err, text) },
 		Read: func(log *raftlog.Log, from uint64) error {

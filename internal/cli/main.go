@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 // Main runs one command line and returns the exit code of the process.
@@ -33,7 +33,7 @@ func Main(args []string, streams *terminal.Streams) int {
 		return exitOK
 	}
 	if !ran {
-		err = setup.UsageError{Err: err}
+		err = host.UsageError{Err: err}
 	}
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		err = interrupted(err)
@@ -90,7 +90,7 @@ rebuilds the managers from what is left, autolocked or not.`,
 	root.SetOut(s.Out)
 	root.SetErr(s.Err)
 	root.SetHelpFunc(printHelp)
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return setup.UsageError{Err: err} })
+	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return host.UsageError{Err: err} })
 	root.PersistentFlags().BoolVarP(&verbose, "verbose", "v", false, "log what is done to stderr")
 	root.AddCommand(
 		newSetupCommand(s),
@@ -136,7 +136,7 @@ func group(use, short string, commands ...*cobra.Command) *cobra.Command {
 			if len(args) == 0 {
 				return nil
 			}
-			return setup.UsageError{Err: fmt.Errorf("unknown command %q for %q", args[0], c.CommandPath())}
+			return host.UsageError{Err: fmt.Errorf("unknown command %q for %q", args[0], c.CommandPath())}
 		},
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 func TestHangUpEnds(t *testing.T) {

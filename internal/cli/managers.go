@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/lab"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/host"
 )
 
 // managerOptions choose the managers that a command talks to: this one or all of a lab,
@@ -53,7 +53,7 @@ func (o *managerOptions) connect(cfg config.Config) (all []manager, err error) {
 	add := func(name, url string, opts engine.Options) error {
 		client, err := engine.Connect(url, opts)
 		if err != nil {
-			return setup.UsageError{Err: err}
+			return host.UsageError{Err: err}
 		}
 		all = append(all, manager{name, client})
 		return nil
@@ -71,11 +71,11 @@ func (o *managerOptions) connect(cfg config.Config) (all []manager, err error) {
 		if !ok || name == "" || url == "" {
 			return all, usagef("--manager %q: want NAME=URL", m)
 		}
-		host, opts, err := resolveManager(url, o.tls)
+		dockerHost, opts, err := resolveManager(url, o.tls)
 		if err != nil {
-			return all, setup.UsageError{Err: err}
+			return all, host.UsageError{Err: err}
 		}
-		if err := add(name, host, opts); err != nil {
+		if err := add(name, dockerHost, opts); err != nil {
 			return all, err
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
 // TestManagersByContext: --manager takes a docker context, as its help says.

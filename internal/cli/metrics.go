@@ -7,13 +7,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/durable"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/health"
-	"github.com/swarmdr/swarmdr/internal/metrics"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/report/metrics"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -114,7 +114,7 @@ func (o *metricsOptions) addSnapshots(ctx context.Context, cfg config.Config, r 
 	if err != nil {
 		return err
 	}
-	trusted, err := setup.TrustedSigners(cfg)
+	trusted, err := host.TrustedSigners(cfg)
 	if err != nil {
 		return err
 	}

@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/notify"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/report/notify"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 // errNoTargets means that `notify test` has no URL to send to.
@@ -90,7 +90,7 @@ func runNotifyTest(ctx context.Context, s *terminal.Streams, o *notifyTestOption
 func notifyTargets(ctx context.Context, cfg config.Config) ([]notify.Target, []notify.Ping, error) {
 	urls, err := cfg.Notify.ReadURLs(ctx)
 	if err != nil {
-		return nil, nil, setup.UsageError{Err: err}
+		return nil, nil, host.UsageError{Err: err}
 	}
 	var targets []notify.Target
 	for i, url := range urls {
@@ -104,7 +104,7 @@ func notifyTargets(ctx context.Context, cfg config.Config) ([]notify.Target, []n
 	for _, h := range cfg.Notify.Heartbeats {
 		url, err := h.ReadURL()
 		if err != nil {
-			return nil, nil, setup.UsageError{Err: err}
+			return nil, nil, host.UsageError{Err: err}
 		}
 		p, err := notify.ParsePing(h.Schedule, "", url)
 		if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/setup"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -20,19 +20,19 @@ import (
 
 // configOptions choose the configuration file. Flags and environment override its
 // values.
-type configOptions struct{ setup.ConfigFile }
+type configOptions struct{ host.ConfigFile }
 
 func (o *configOptions) AddFlags(c *cobra.Command) {
 	c.Flags().StringVar(&o.Path, "config", "", "configuration `FILE` (default $SWARMDR_CONFIG, then "+config.DefaultPath+")")
 }
 
-type hostOptions struct{ setup.Host }
+type hostOptions struct{ host.Host }
 
 func (o *hostOptions) AddFlags(c *cobra.Command) {
 	c.Flags().StringVarP(&o.URL, "host", "H", "", "docker host `URL` of this manager (default $DOCKER_HOST, then the configuration)")
 }
 
-type keyOptions struct{ setup.UnlockKey }
+type keyOptions struct{ host.UnlockKey }
 
 func (o *keyOptions) AddFlags(c *cobra.Command) {
 	c.Flags().StringVar(&o.File, "unlock-key-file", "", "`FILE` that holds the unlock key, or credential:NAME of systemd")
@@ -40,26 +40,26 @@ func (o *keyOptions) AddFlags(c *cobra.Command) {
 	c.MarkFlagsMutuallyExclusive("unlock-key-file", "unlock-key-command")
 }
 
-type storeOptions struct{ setup.Stores }
+type storeOptions struct{ host.Stores }
 
 func (o *storeOptions) AddFlags(c *cobra.Command) {
 	c.Flags().StringArrayVar(&o.URLs, "store", nil, "`URL` of a store, file:///DIR or s3://BUCKET/PREFIX (repeatable; default: those of the configuration)")
 }
 
-type latestOptions struct{ setup.Latest }
+type latestOptions struct{ host.Latest }
 
 func (o *latestOptions) AddFlags(c *cobra.Command) {
 	c.Flags().StringVar(&o.Cluster, "cluster", "", "`ID` of the cluster to use (default: the only one in the store, or that of this host)")
 }
 
-type identityOptions struct{ setup.Identities }
+type identityOptions struct{ host.Identities }
 
 func (o *identityOptions) AddFlags(c *cobra.Command) {
 	c.Flags().StringArrayVarP(&o.Files, "identity", "i", nil, "`FILE` of age identities, or an ssh key, that opens the snapshot (repeatable)")
 	c.Flags().StringVar(&o.Passphrase, "identity-passphrase-file", "", "`FILE` that holds the passphrase of the identity, or of the snapshot if there is no identity")
 }
 
-type recipientOptions struct{ setup.Recipients }
+type recipientOptions struct{ host.Recipients }
 
 func (o *recipientOptions) AddFlags(c *cobra.Command) {
 	c.Flags().StringArrayVarP(&o.Names, "recipient", "r", nil, "age or ssh public `KEY` to seal to (repeatable)")

@@ -10,14 +10,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/drill"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/fleet"
-	"github.com/swarmdr/swarmdr/internal/health"
-	"github.com/swarmdr/swarmdr/internal/quorum"
-	"github.com/swarmdr/swarmdr/internal/quorum/probe"
-	"github.com/swarmdr/swarmdr/internal/setup"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/probe"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/drill"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -52,7 +52,7 @@ func newQuorumChecker(o *quorumOptions, cfg config.Config, client *engine.Client
 			Version: version, Dir: cfg.SwarmDir, StateDir: cfg.StateDir, Key: key,
 			Escrow: func() bool { return len(cfg.Recipients) > 0 },
 		},
-		FindDir: func(cause error) (string, error) { return setup.DirOnDisk(o.Resolve(cfg), cause) },
+		FindDir: func(cause error) (string, error) { return host.DirOnDisk(o.Resolve(cfg), cause) },
 	})
 	return &quorumChecker{o: o, cfg: cfg, client: client, monitor: monitor, log: health.MemberReader{Key: key}}
 }
@@ -88,7 +88,7 @@ func agentReport(ctx context.Context, path string) health.Report {
 func agentReportWithin(ctx context.Context, path string, limit time.Duration) health.Report {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	socket := fleet.OpenSocket(path)
+	socket := rpc.OpenSocket(path)
 	defer socket.Close()
 	report, err := socket.Report(ctx)
 	switch {
@@ -197,7 +197,7 @@ func (l *quorumChecker) newestBackup(ctx context.Context) (newest time.Time, err
 	if err != nil {
 		return newest, err
 	}
-	trusted, err := setup.TrustedSigners(l.cfg)
+	trusted, err := host.TrustedSigners(l.cfg)
 	if err != nil {
 		return newest, err
 	}

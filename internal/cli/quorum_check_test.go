@@ -8,17 +8,17 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/drill"
-	"github.com/swarmdr/swarmdr/internal/fleet"
-	"github.com/swarmdr/swarmdr/internal/health"
-	"github.com/swarmdr/swarmdr/internal/lease"
-	"github.com/swarmdr/swarmdr/internal/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/docker/lease"
+	"github.com/swarmdr/swarmdr/internal/ops/drill"
 )
 
 // backend has a report and nothing else.
 type backend struct {
-	fleet.Backend
+	rpc.Backend
 	report health.Report
 }
 
@@ -28,7 +28,7 @@ func (b backend) Report(context.Context) (health.Report, error) { return b.repor
 func serveReport(t *testing.T, r health.Report) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "agent.sock")
-	s, err := fleet.Listen(fleet.ServerOptions{Backend: backend{report: r}, Socket: path})
+	s, err := rpc.Listen(rpc.ServerOptions{Backend: backend{report: r}, Socket: path})
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)

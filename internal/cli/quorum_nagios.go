@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/durable"
-	"github.com/swarmdr/swarmdr/internal/health"
-	"github.com/swarmdr/swarmdr/internal/plain"
-	"github.com/swarmdr/swarmdr/internal/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
 // nagiosLine returns the status, the warnings and, after the bar, the performance data:
@@ -27,7 +27,7 @@ func nagiosLine(seen health.Result) string {
 }
 
 func nagiosFailed(err error) string {
-	return "QUORUM UNKNOWN - " + replaceBars(plain.Text(err.Error()))
+	return "QUORUM UNKNOWN - " + replaceBars(sanitize.Text(err.Error()))
 }
 
 // replaceBars keeps the text from looking like performance data.

@@ -14,9 +14,9 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
-	"github.com/swarmdr/swarmdr/internal/await"
-	"github.com/swarmdr/swarmdr/internal/plain"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 // watch redraws the screen, or prints each change if there is no terminal.
@@ -47,7 +47,7 @@ func (l *quorumChecker) watchLines(ctx context.Context, out io.Writer) error {
 func (l *quorumChecker) line(ctx context.Context) string {
 	seen, err := l.check(ctx)
 	if err != nil {
-		return "unknown: " + plain.Text(err.Error())
+		return "unknown: " + sanitize.Text(err.Error())
 	}
 	parts := append([]string{fmt.Sprintf("%s: %s", seen.Verdict.Status, seen.Verdict.Sentence())}, seen.Verdict.Warnings...)
 	return strings.Join(parts, "; ")
@@ -115,7 +115,7 @@ func (l *quorumChecker) screen(ctx context.Context) string {
 	seen, err := l.check(ctx)
 	head := fmt.Sprintf("swarmdr quorum  %s  every %s, q ends\n\n", time.Now().Format("15:04:05"), l.o.every)
 	if err != nil {
-		text := "unknown: " + plain.Text(err.Error()) + "\n"
+		text := "unknown: " + sanitize.Text(err.Error()) + "\n"
 		if h := hint(err); h != "" {
 			text += "hint: " + h + "\n"
 		}

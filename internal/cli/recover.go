@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -95,8 +95,8 @@ func (o *recoverOptions) open(ctx context.Context, s *terminal.Streams) (*target
 		Method: recovery.Method(strings.TrimPrefix(o.method, "auto")), Advertise: o.advertise,
 		DiscardTail: o.discardTail, AcceptLoss: o.acceptLoss, Fenced: o.fenced,
 	}}
-	host := o.hostOptions.Resolve(cfg)
-	if t.outage, err = newOutage(s, cfg, host, &o.keyOptions, o.configOptions.Path); err != nil {
+	dockerHost := o.hostOptions.Resolve(cfg)
+	if t.outage, err = newOutage(s, cfg, dockerHost, &o.keyOptions, o.configOptions.Path); err != nil {
 		return nil, err
 	}
 	t.outage.Anyway = true
@@ -106,7 +106,7 @@ func (o *recoverOptions) open(ctx context.Context, s *terminal.Streams) (*target
 	t.gather.Host, t.gather.Advertise = thisHost(), o.advertise
 	t.gather.DirUnverified = o.dir != "" && o.dir != cfg.SwarmDir
 	if t.gather.Dir == "" {
-		t.gather.Dir, err = setup.SwarmDir(ctx, cfg, host)
+		t.gather.Dir, err = host.SwarmDir(ctx, cfg, dockerHost)
 	}
 	if err != nil {
 		return nil, err
@@ -136,7 +136,7 @@ func (o *recoverOptions) connect(t *target) error {
 		}
 		d, client, err := o.dial(name, url)
 		if err != nil {
-			return setup.UsageError{Err: err}
+			return host.UsageError{Err: err}
 		}
 		t.others = append(t.others, client)
 		t.gather.Managers = append(t.gather.Managers, d)

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/fleet"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -21,7 +21,7 @@ const agentsLimit = 10 * time.Second
 // recoveryAgents are the agents of the managers in the log. Requests use the node
 // certificate of the manager being recovered. An agent that cannot take part says why.
 type recoveryAgents struct {
-	client *fleet.Client
+	client *rpc.Client
 	port   string
 	known  sync.Map // node ids that may answer
 }
@@ -36,7 +36,7 @@ func newRecoveryAgents(cfg config.Config, dir string, other func() fs.FS, key un
 		return nil
 	}
 	a := &recoveryAgents{port: port}
-	a.client = fleet.NewClient(fleet.NewIdentity(fleet.IdentityOptions{
+	a.client = rpc.NewClient(rpc.NewIdentity(rpc.IdentityOptions{
 		Dir: dir, Other: other,
 		Key: func() (unlock.Key, error) { return key, nil },
 		Manager: func(nodeID string) bool {
@@ -53,9 +53,9 @@ func (a *recoveryAgents) Close() {
 	}
 }
 
-func (a *recoveryAgents) peer(p recovery.Peer) fleet.Peer {
+func (a *recoveryAgents) peer(p recovery.Peer) rpc.Peer {
 	a.known.Store(p.NodeID, true)
-	return fleet.PeersOf([]fleet.Member{{NodeID: p.NodeID, Hostname: p.Hostname, Addr: p.Addr}}, a.port)[0]
+	return rpc.PeersOf([]rpc.Member{{NodeID: p.NodeID, Hostname: p.Hostname, Addr: p.Addr}}, a.port)[0]
 }
 
 func (a *recoveryAgents) Ask(ctx context.Context, peers []recovery.Peer) []recovery.AgentAnswer {
@@ -71,17 +71,17 @@ func (a *recoveryAgents) Ask(ctx context.Context, peers []recovery.Peer) []recov
 }
 
 func (a *recoveryAgents) Hold(ctx context.Context, p recovery.Peer, token string) (recovery.Position, error) {
-	says, err := a.client.Hold(ctx, a.peer(p), fleet.HoldRequest{Token: token})
+	says, err := a.client.Hold(ctx, a.peer(p), rpc.HoldRequest{Token: token})
 	switch {
-	case errors.Is(err, fleet.ErrLeads):
+	case errors.Is(err, rpc.ErrLeads):
 		err = fmt.Errorf("%w: %w", recovery.ErrQuorumAlive, err)
-	case errors.Is(err, fleet.ErrHeld):
+	case errors.Is(err, rpc.ErrHeld):
 		err = fmt.Errorf("%w: %w", recovery.ErrHeld, err)
 	}
 	return says, err
 }
 
 func (a *recoveryAgents) Release(ctx context.Context, p recovery.Peer, token string) error {
-	_, err := a.client.Release(ctx, a.peer(p), fleet.HoldRequest{Token: token})
+	_, err := a.client.Release(ctx, a.peer(p), rpc.HoldRequest{Token: token})
 	return err
 }

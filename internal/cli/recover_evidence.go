@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/plain"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -89,7 +89,7 @@ func runRecoverEvidence(ctx context.Context, s *terminal.Streams, o *evidenceOpt
 
 func positionText(p *recovery.Position) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "manager  %s, node %s, %s\n", plain.Text(p.Hostname), p.NodeID, p.Addr)
+	fmt.Fprintf(&b, "manager  %s, node %s, %s\n", sanitize.Text(p.Hostname), p.NodeID, p.Addr)
 	fmt.Fprintf(&b, "cluster  %s\n", p.ClusterID)
 	fmt.Fprintf(&b, "log      term %d, index %d, commit %d on disk\n", p.Term, p.Index, p.Commit)
 	if p.Torn {
@@ -105,7 +105,7 @@ func positionText(p *recovery.Position) string {
 	if p.Stopped {
 		engine = "stopped"
 	}
-	fmt.Fprintf(&b, "engine   %s\n", plain.Text(engine))
+	fmt.Fprintf(&b, "engine   %s\n", sanitize.Text(engine))
 	if h := p.Hold; h != nil {
 		fmt.Fprintf(&b, "held     since %s for the recovery %s of node %s; `swarmdr recover unfence` ends it\n", h.Since.UTC().Format(time.RFC3339), h.Token, h.From)
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/setup"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -38,11 +38,11 @@ func (o *recoverOptions) warnOfNewer(ctx context.Context, cfg config.Config, p *
 
 // newerIn returns "" if no snapshot in the store is ahead of the log.
 func newerIn(ctx context.Context, cfg config.Config, c config.Store, log snapshot.Contents) (string, error) {
-	store, err := setup.OpenStore(c)
+	store, err := host.OpenStore(c)
 	if err != nil {
 		return "", err
 	}
-	trusted, err := setup.TrustedSigners(cfg)
+	trusted, err := host.TrustedSigners(cfg)
 	if err != nil {
 		return "", err
 	}

@@ -8,9 +8,9 @@ import (
 	"sync"
 
 	"github.com/spf13/cobra"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/smallfile"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -71,9 +71,9 @@ func readSurvivor(s *terminal.Streams, arg string) (*recovery.Position, error) {
 
 func readAllOf(s *terminal.Streams, path string) ([]byte, error) {
 	if path == "-" {
-		return smallfile.ReadAll(s.In, "stdin")
+		return textfile.ReadAll(s.In, "stdin")
 	}
-	return smallfile.Read(path)
+	return textfile.Read(path)
 }
 
 // dial creates a client for another manager's daemon but sends no request.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/plain"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -22,7 +22,7 @@ func printPlan(w io.Writer, p *recovery.Plan, flags string) error {
 	fmt.Fprintln(&b, "SITUATION")
 	fmt.Fprintf(&b, "  survivor  %s, node %s, %s\n", e.Hostname, e.Contents.NodeID, e.Contents.Address)
 	fmt.Fprintf(&b, "  cluster   %s\n", e.Contents.ClusterID)
-	fmt.Fprintf(&b, "  engine    %s\n", plain.Text(engineWords(&e)))
+	fmt.Fprintf(&b, "  engine    %s\n", sanitize.Text(engineWords(&e)))
 	fmt.Fprintf(&b, "  log       term %d, index %d, %s\n", e.Contents.Term, e.Contents.Index, lockWords(&e))
 	o := e.Contents.Objects
 	fmt.Fprintf(&b, "  objects   %d services, %d secrets, %d configs, %d networks, %d nodes\n", o["service"], o["secret"], o["config"], o["network"], o["node"])
@@ -37,7 +37,7 @@ func printPlan(w io.Writer, p *recovery.Plan, flags string) error {
 	}
 	fmt.Fprintf(&b, "\nPLAN  %s: %s\n", p.Method, p.Why)
 	for i, step := range p.Steps {
-		fmt.Fprintf(&b, "  %d. %s\n", i+1, plain.Text(step.Text))
+		fmt.Fprintf(&b, "  %d. %s\n", i+1, sanitize.Text(step.Text))
 	}
 	printWarnings(&b, p)
 	printExpired(&b, &e)
@@ -79,7 +79,7 @@ func printTail(b *strings.Builder, p *recovery.Plan) {
 	}
 	fmt.Fprintf(b, "  tail      %s beyond the commit index %d on disk: %s\n", terminal.Count(len(tail), "entry", "entries"), p.Evidence.Contents.Commit, fate)
 	for _, t := range tail {
-		fmt.Fprintf(b, "            %d  %s\n", t.Index, plain.Text(t.What))
+		fmt.Fprintf(b, "            %d  %s\n", t.Index, sanitize.Text(t.What))
 	}
 }
 
@@ -89,7 +89,7 @@ func printWarnings(b *strings.Builder, p *recovery.Plan) {
 		if i == 0 {
 			fmt.Fprintln(b)
 		}
-		fmt.Fprintf(b, "  ! %s\n", plain.Text(text))
+		fmt.Fprintf(b, "  ! %s\n", sanitize.Text(text))
 	}
 	printWorkers(b, p)
 }

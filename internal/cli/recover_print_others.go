@@ -4,26 +4,26 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/swarmdr/swarmdr/internal/plain"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
 func printOthers(b *strings.Builder, p *recovery.Plan) {
 	e := &p.Evidence
 	for _, peer := range e.Elsewhere() {
-		fmt.Fprintf(b, "  voter     %s, %s: %s\n", peer.Hostname, peer.Addr, plain.Text(peerWords(*peer)))
+		fmt.Fprintf(b, "  voter     %s, %s: %s\n", peer.Hostname, peer.Addr, sanitize.Text(peerWords(*peer)))
 		if peer.Agent != nil || peer.AgentError != "" {
-			fmt.Fprintf(b, "            its agent %s\n", plain.Text(agentWords(*peer)))
+			fmt.Fprintf(b, "            its agent %s\n", sanitize.Text(agentWords(*peer)))
 		}
 	}
 	for _, m := range e.Managers {
-		fmt.Fprintf(b, "  daemon    %s, %s: %s\n", m.Name, m.Host, plain.Text(managerWords(m)))
+		fmt.Fprintf(b, "  daemon    %s, %s: %s\n", m.Name, m.Host, sanitize.Text(managerWords(m)))
 		if m.LogError != "" {
-			fmt.Fprintf(b, "            how far its log goes is not known: %s\n", plain.Text(m.LogError))
+			fmt.Fprintf(b, "            how far its log goes is not known: %s\n", sanitize.Text(m.LogError))
 		}
 	}
 	for _, o := range e.Others {
-		fmt.Fprintf(b, "  log of    %s: term %d, index %d: %s\n", plain.Text(o.Hostname), o.Term, o.Index, leadWords(e, o))
+		fmt.Fprintf(b, "  log of    %s: term %d, index %d: %s\n", sanitize.Text(o.Hostname), o.Term, o.Index, leadWords(e, o))
 	}
 }
 

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 

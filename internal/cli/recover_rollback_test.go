@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
 // Agents are shown the certificate of the recovered directory once that has been

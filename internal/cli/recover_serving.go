@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/swarmdr/swarmdr/internal/plain"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -33,10 +33,10 @@ func printServing(w io.Writer, p *recovery.Plan, flags string) error {
 		}
 	}
 	for _, broken := range p.Broken {
-		fmt.Fprintf(&b, "  broken    %s: %s\n", broken.Hostname, plain.Text(broken.Why))
+		fmt.Fprintf(&b, "  broken    %s: %s\n", broken.Hostname, sanitize.Text(broken.Why))
 	}
 	for _, m := range e.Managers {
-		fmt.Fprintf(&b, "  daemon    %s, %s: %s\n", m.Name, m.Host, plain.Text(managerWords(m)))
+		fmt.Fprintf(&b, "  daemon    %s, %s: %s\n", m.Name, m.Host, sanitize.Text(managerWords(m)))
 	}
 	fmt.Fprintf(&b, "\nPLAN  %s: %s\n", p.Situation, p.Why)
 	for i, step := range p.Steps {

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/setup"
+	"github.com/swarmdr/swarmdr/internal/host"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -53,7 +53,7 @@ func (o *vouchOptions) AddFlags(c *cobra.Command) {
 	c.Flags().BoolVar(&o.anySigner, "any-signer", false, "use a snapshot although neither a trusted signer nor the unlock key vouches for it")
 }
 
-func (o *vouchOptions) check(ctx context.Context, cfg config.Config, opened *setup.OpenedSnapshot, key unlock.Key) error {
+func (o *vouchOptions) check(ctx context.Context, cfg config.Config, opened *host.OpenedSnapshot, key unlock.Key) error {
 	if o.anySigner {
 		return nil
 	}
@@ -61,7 +61,7 @@ func (o *vouchOptions) check(ctx context.Context, cfg config.Config, opened *set
 }
 
 // fetchedSnapshot is opened at most once.
-type fetchedSnapshot struct{ opened *setup.OpenedSnapshot }
+type fetchedSnapshot struct{ opened *host.OpenedSnapshot }
 
 func (f *fetchedSnapshot) close() {
 	if f.opened != nil {
@@ -118,9 +118,9 @@ func (o *snapshotSource) add(t *target) error {
 }
 
 // fetch opens the snapshot as a directory that holds the shipped entries too.
-func (o *snapshotSource) fetch(ctx context.Context, t *target) (*setup.OpenedSnapshot, error) {
+func (o *snapshotSource) fetch(ctx context.Context, t *target) (*host.OpenedSnapshot, error) {
 	o.Dir = t.gather.Dir
-	ref := setup.SnapshotRef{
+	ref := host.SnapshotRef{
 		Name: o.snapshot, Stores: o.Stores, Identities: o.Identities, Latest: o.Latest, Key: t.gather.Key,
 		Shipped: true, Directory: true, At: o.at, AnySigner: o.anySigner,
 	}

@@ -3,8 +3,8 @@ package cli
 import (
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/terminal"
-	"github.com/swarmdr/swarmdr/internal/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 // The line that a plan prints is copied into a shell.

@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/logview"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/report/logview"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -128,7 +128,7 @@ func (o *undeleteOptions) state(ctx context.Context, s *terminal.Streams, cfg co
 	if err != nil {
 		return nil, err
 	}
-	if opened, ok := src.FS.(*setup.OpenedSnapshot); ok {
+	if opened, ok := src.FS.(*host.OpenedSnapshot); ok {
 		if err := o.vouchOptions.check(ctx, cfg, opened, src.Key); err != nil {
 			return nil, closeAfter(src, err)
 		}

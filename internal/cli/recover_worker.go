@@ -5,10 +5,10 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/relay"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/portforward"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -59,8 +59,8 @@ func runRecoverWorker(ctx context.Context, s *terminal.Streams, o *recoverWorker
 	if err != nil {
 		return err
 	}
-	host := o.hostOptions.Resolve(cfg)
-	outage, err := newOutage(s, cfg, host, &keyOptions{}, o.configOptions.Path)
+	dockerHost := o.hostOptions.Resolve(cfg)
+	outage, err := newOutage(s, cfg, dockerHost, &keyOptions{}, o.configOptions.Path)
 	if err != nil {
 		return err
 	}
@@ -74,12 +74,12 @@ func runRecoverWorker(ctx context.Context, s *terminal.Streams, o *recoverWorker
 		Progress: func(text string) { fmt.Fprintln(s.Err, text) },
 	}
 	if lead.Dir == "" {
-		if lead.Dir, err = setup.SwarmDir(ctx, cfg, host); err != nil {
+		if lead.Dir, err = host.SwarmDir(ctx, cfg, dockerHost); err != nil {
 			return err
 		}
 	}
 	if !o.restart {
-		lead.Relay = relay.Run
+		lead.Relay = portforward.Run
 	}
 	led, err := recovery.LeadWorker(ctx, lead)
 	if err != nil {

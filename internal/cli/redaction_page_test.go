@@ -12,10 +12,10 @@ import (
 	"github.com/moby/swarmkit/v2/api"
 	"github.com/moby/swarmkit/v2/manager/state/store"
 
-	"github.com/swarmdr/swarmdr/internal/health"
-	"github.com/swarmdr/swarmdr/internal/page"
-	"github.com/swarmdr/swarmdr/internal/test/require"
-	"github.com/swarmdr/swarmdr/internal/test/swarmgen"
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
+	"github.com/swarmdr/swarmdr/internal/report/web"
 )
 
 // typedService has a canary in each of the six places where people type freely.
@@ -60,7 +60,7 @@ func TestTypedValuesAreRedacted(t *testing.T) {
 	var observed struct{ Changes []health.Change }
 	require.NoError(t, json.Unmarshal([]byte(run("agent changes")), &observed))
 	w := httptest.NewRecorder()
-	page.Handler(func() *health.Report { return &health.Report{Changes: observed.Changes} }).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/", nil))
+	web.Handler(func() *health.Report { return &health.Report{Changes: observed.Changes} }).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/", nil))
 	if html := w.Body.String(); strings.Contains(html, canaryStem) || !strings.Contains(html, "label basicauth") {
 		t.Errorf("the page should name the label and show no value:\n%s", html)
 	}

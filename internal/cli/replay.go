@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/swarmdr/swarmdr/internal/replay"
+	"github.com/swarmdr/swarmdr/internal/store/pitr"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -36,14 +36,14 @@ func (o *atOptions) parseAt() error {
 }
 
 // replayTarget returns the target for m, the snapshot that ref resolved to.
-func (o *atOptions) replayTarget(ref string, m *snapshot.Manifest) replay.Target {
-	return replay.Target{Snapshot: m, Latest: ref == snapshot.Latest, At: o.at}
+func (o *atOptions) replayTarget(ref string, m *snapshot.Manifest) pitr.Target {
+	return pitr.Target{Snapshot: m, Latest: ref == snapshot.Latest, At: o.at}
 }
 
 func (m moment) inDeltas() delta.Moment { return delta.Moment{Index: m.index, Time: m.time} }
 
 // openDirectory opens a target as a swarm directory. The caller deals with a break.
-func openDirectory(ctx context.Context, r *replay.Reader, t replay.Target) (*replay.Opened, error) {
+func openDirectory(ctx context.Context, r *pitr.Reader, t pitr.Target) (*pitr.Opened, error) {
 	t.Directory = true
 	opened, err := r.Open(ctx, t)
 	if err != nil {

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cli"
-	"github.com/swarmdr/swarmdr/internal/terminal"
-	"github.com/swarmdr/swarmdr/internal/test/deltatest"
-	"github.com/swarmdr/swarmdr/internal/test/require"
-	"github.com/swarmdr/swarmdr/internal/test/swarmgen"
+	"github.com/swarmdr/swarmdr/internal/dev/test/deltatest"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 // TestCommandsReadDeltas has a secret that is created and removed between two snapshots,

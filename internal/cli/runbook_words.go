@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/health"
-	"github.com/swarmdr/swarmdr/internal/plain"
-	"github.com/swarmdr/swarmdr/internal/setup"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
 // runbookWords holds this host's values for runbook placeholders, the source of the
@@ -53,7 +53,7 @@ func (w *runbookWords) addQuorum(q health.Quorum) {
 }
 
 func configuredWords(cfg config.Config) map[string]string {
-	values := map[string]string{"SWARMDIR": setup.UsualSwarmDir, "RECIPIENT": recipientWords(cfg.Recipients)}
+	values := map[string]string{"SWARMDIR": host.UsualSwarmDir, "RECIPIENT": recipientWords(cfg.Recipients)}
 	if cfg.SwarmDir != "" {
 		values["SWARMDIR"] = cfg.SwarmDir
 	}
@@ -124,7 +124,7 @@ func (w *runbookWords) addManagers(managers []health.Member) {
 		if err != nil {
 			continue
 		}
-		name := plain.NameOrID(m.Hostname, m.NodeID, count[m.Hostname])
+		name := sanitize.NameOrID(m.Hostname, m.NodeID, count[m.Hostname])
 		flag := "--manager " + name + "=ssh://root@" + inURL(host)
 		if !m.Self {
 			others = append(others, flag)

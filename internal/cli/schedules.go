@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/swarmdr/swarmdr/internal/agent/schedule"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/schedule"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 // scheduled lists the commands that a schedule may run. They run unattended, and none
@@ -69,7 +69,7 @@ func schedulesOf(cfg config.Config) ([]schedule.Schedule, error) {
 	for _, s := range cfg.Schedules {
 		line, err := schedule.Parse(s.Cron, s.Zone)
 		if err != nil {
-			return nil, setup.UsageError{Err: fmt.Errorf("schedule %s: %w", s.Name, err)}
+			return nil, host.UsageError{Err: fmt.Errorf("schedule %s: %w", s.Name, err)}
 		}
 		all = append(all, schedule.Schedule{
 			Name: s.Name, Line: line, Lane: laneOf(s.Run),

@@ -20,7 +20,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 
-	"github.com/swarmdr/swarmdr/internal/drill"
+	"github.com/swarmdr/swarmdr/internal/ops/drill"
 )
 
 // exitsLimit is many times what any command in a script takes.

@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/install"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/smallfile"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/setup"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/schedules"
 )
@@ -110,8 +110,8 @@ func (o *setupOptions) Validate() error {
 }
 
 // answers reads the files that the flags name. Call it once: they may be pipes.
-func (o *setupOptions) answers() (a install.Answers, err error) {
-	a = install.Answers{
+func (o *setupOptions) answers() (a setup.Answers, err error) {
+	a = setup.Answers{
 		Stores: o.URLs, Endpoint: o.endpoint, Region: o.region, UnlockKeyCommand: o.Command,
 		UnlockAtStart: o.unlockAtStart, Schedules: o.schedules,
 	}
@@ -119,7 +119,7 @@ func (o *setupOptions) answers() (a install.Answers, err error) {
 		return a, err
 	}
 	if _, err := snapshot.ParseRecipients(a.Recipients); err != nil && len(a.Recipients) > 0 {
-		return a, setup.UsageError{Err: err}
+		return a, host.UsageError{Err: err}
 	}
 	if a.Credentials, err = readCredentials(o.credentials); err != nil {
 		return a, err
@@ -136,7 +136,7 @@ func readCredentials(path string) ([]byte, error) {
 	if path == "" {
 		return nil, nil
 	}
-	data, err := smallfile.Read(path)
+	data, err := textfile.Read(path)
 	if err != nil {
 		return nil, usagef("read the credentials of the bucket: %w", err)
 	}

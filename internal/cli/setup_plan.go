@@ -11,13 +11,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/await"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/fleet"
-	"github.com/swarmdr/swarmdr/internal/install"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/smallfile"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/setup"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -31,16 +31,16 @@ func (r *setupRun) readConfig() (err error) {
 	if m.ConfigPath, err = filepath.Abs(r.o.ConfigPath()); err != nil {
 		return err
 	}
-	if m.Config, err = smallfile.Read(m.ConfigPath); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if m.Config, err = textfile.Read(m.ConfigPath); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("read configuration: %w", err)
 	}
 	if r.before, err = config.Parse(m.ConfigPath, m.Config); err != nil {
-		return setup.UsageError{Err: err}
+		return host.UsageError{Err: err}
 	}
 	if host := r.o.Resolve(r.before); host != r.before.Host {
 		r.answers.Host = host
 	}
-	m.Signers, err = setup.TrustedSigners(r.before)
+	m.Signers, err = host.TrustedSigners(r.before)
 	return err
 }
 
@@ -66,7 +66,7 @@ func (r *setupRun) findEngine(ctx context.Context) (err error) {
 }
 
 // otherAgents returns the other managers' agents, sorted by host name.
-func (r *setupRun) otherAgents() (others []fleet.Peer) {
+func (r *setupRun) otherAgents() (others []rpc.Peer) {
 	if r.agents == nil {
 		return nil
 	}
@@ -75,7 +75,7 @@ func (r *setupRun) otherAgents() (others []fleet.Peer) {
 			others = append(others, p)
 		}
 	}
-	slices.SortFunc(others, func(a, b fleet.Peer) int { return strings.Compare(a.Hostname, b.Hostname) })
+	slices.SortFunc(others, func(a, b rpc.Peer) int { return strings.Compare(a.Hostname, b.Hostname) })
 	return others
 }
 
@@ -90,14 +90,14 @@ func (r *setupRun) findSettings(ctx context.Context) error {
 	if r.manager.Shared != nil {
 		return nil
 	}
-	first, err := install.ReadFirst(ctx, r.client)
+	first, err := setup.ReadFirst(ctx, r.client)
 	switch {
 	case err != nil:
 		return err
 	case len(r.answers.Recipients) > 0:
 	case first.NodeID != "" && first.NodeID != r.node.NodeID:
 		return r.awaitSettings(ctx, first)
-	case slices.ContainsFunc(failed, func(err error) bool { return !errors.Is(err, fleet.ErrNoAgent) }):
+	case slices.ContainsFunc(failed, func(err error) bool { return !errors.Is(err, rpc.ErrNoAgent) }):
 		return fmt.Errorf("%w:\n%v", errNoSettings, errors.Join(failed...))
 	}
 	return r.askQuestions(ctx)
@@ -118,7 +118,7 @@ func (r *setupRun) fetchSettings(ctx context.Context) (failed []error) {
 	return failed
 }
 
-func (r *setupRun) awaitSettings(ctx context.Context, first install.First) error {
+func (r *setupRun) awaitSettings(ctx context.Context, first setup.First) error {
 	r.print("Settings", "%s was set up first: waiting for its agent", first.Hostname)
 	for end := time.Now().Add(r.o.wait); ; {
 		failed := r.fetchSettings(ctx)
@@ -147,7 +147,7 @@ func (r *setupRun) makeIdentity(context.Context) error {
 	if err != nil {
 		return err
 	}
-	file, recipient, err := install.IdentityFile(path)
+	file, recipient, err := setup.IdentityFile(path)
 	r.identity, r.answers.Recipients = &file, []string{recipient}
 	return err
 }
@@ -156,12 +156,12 @@ func (r *setupRun) makePlan(context.Context) (err error) {
 	if r.isFirst() && len(r.answers.Stores) == 0 && !r.manager.Has("stores") {
 		return usagef("this is the first manager: say where the backups go, with --store s3://BUCKET/PREFIX or --store file:///DIRECTORY")
 	}
-	r.plan, err = install.NewPlan(r.manager, r.answers, checkSchedules, checkKeys, checkNotify)
+	r.plan, err = setup.NewPlan(r.manager, r.answers, checkSchedules, checkKeys, checkNotify)
 	if err == nil && !r.o.noAgent {
 		err = errors.Join(r.plan.AddUnits(r.manager.ConfigPath, r.node.DataRoot), checkShellVariables(r.plan.Config))
 	}
 	if err != nil {
-		return setup.UsageError{Err: err}
+		return host.UsageError{Err: err}
 	}
 	if slices.Contains(r.o.schedules, "drill") && r.plan.Config.Drill.IdentityFile == "" {
 		return usagef("the schedule drill needs an identity on this manager: set drill.identity_file in %s first", r.manager.ConfigPath)
@@ -176,7 +176,7 @@ func (r *setupRun) makePlan(context.Context) (err error) {
 func checkShellVariables(cfg config.Config) error {
 	for _, s := range cfg.Stores {
 		switch {
-		case install.IsBucket(s.URL) && s.CredentialsFile == "" && os.Getenv("AWS_ACCESS_KEY_ID") != "":
+		case setup.IsBucket(s.URL) && s.CredentialsFile == "" && os.Getenv("AWS_ACCESS_KEY_ID") != "":
 			return errors.New("the agent will not see AWS_ACCESS_KEY_ID of this shell: give --credentials-file")
 		case strings.HasPrefix(s.URL, "s3:") && s.Endpoint == "" && os.Getenv("AWS_ENDPOINT_URL")+os.Getenv("AWS_ENDPOINT_URL_S3") != "":
 			return errors.New("the agent will not see AWS_ENDPOINT_URL of this shell: give --endpoint")
@@ -192,7 +192,7 @@ func (r *setupRun) checkKeySource(ctx context.Context) error {
 	if config.IsCredential(cfg.UnlockKeyFile) {
 		return nil
 	}
-	key, err := (&setup.UnlockKey{}).Read(ctx, cfg)
+	key, err := (&host.UnlockKey{}).Read(ctx, cfg)
 	switch {
 	case cfg.UnlockKeyFile != "" && errors.Is(err, fs.ErrNotExist) && !want.IsZero():
 		return nil

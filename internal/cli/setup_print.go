@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/install"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/ops/setup"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -25,14 +25,14 @@ type setupResult struct {
 }
 
 type setupFile struct {
-	Path    string       `json:"path"`
-	Kind    install.Kind `json:"kind"`
-	Changed bool         `json:"changed"`
-	Text    string       `json:"text,omitempty"` // in a dry run, without secrets
+	Path    string     `json:"path"`
+	Kind    setup.Kind `json:"kind"`
+	Changed bool       `json:"changed"`
+	Text    string     `json:"text,omitempty"` // in a dry run, without secrets
 }
 
 // add lists a file, and reports whether it has to be written.
-func (r *setupResult) add(f install.File, preview string) bool {
+func (r *setupResult) add(f setup.File, preview string) bool {
 	changed := !f.IsCurrent()
 	r.Files, r.Changed = append(r.Files, setupFile{f.Path, f.Kind, changed, preview}), r.Changed || changed
 	return changed
@@ -56,11 +56,11 @@ func (r *setupRun) warn(format string, args ...any) {
 	r.write(r.s.Screen.Field("Note", setupIndent, terminal.Doubtful, text))
 }
 
-func purposeOf(kind install.Kind) string {
+func purposeOf(kind setup.Kind) string {
 	switch kind {
-	case install.Identity:
+	case setup.Identity:
 		return ": only this opens the backups"
-	case install.UnlockKey:
+	case setup.UnlockKey:
 		return ": whoever has this disk has the key"
 	}
 	return ""
@@ -91,7 +91,7 @@ func (r *setupRun) printFiles() error {
 
 func (r *setupRun) printResult() error {
 	cfg := r.plan.Config
-	if !slices.ContainsFunc(cfg.Stores, func(s config.Store) bool { return install.IsBucket(s.URL) }) {
+	if !slices.ContainsFunc(cfg.Stores, func(s config.Store) bool { return setup.IsBucket(s.URL) }) {
 		r.warn("unless the store is mounted from elsewhere, the backups are lost with this host")
 	}
 	if !r.manager.UnlockKey.IsZero() && !cfg.UnlockAtStart {

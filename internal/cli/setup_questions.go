@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/swarmdr/swarmdr/internal/install"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/ops/setup"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 // askQuestions prompts on a terminal for settings that no flag gave.
@@ -27,7 +27,7 @@ func (r *setupRun) askQuestions(ctx context.Context) error {
 		if strings.HasPrefix(url, "s3:") && a.Endpoint == "" {
 			a.Endpoint = p.prompt(ctx, "Which server has the bucket?", "URL [AWS]")
 		}
-		if install.IsBucket(url) && a.Credentials == nil {
+		if setup.IsBucket(url) && a.Credentials == nil {
 			credentials = p.prompt(ctx, "Which file has its credentials?", "File [the role of this machine]")
 		}
 	}

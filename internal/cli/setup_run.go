@@ -11,14 +11,14 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/agent"
-	"github.com/swarmdr/swarmdr/internal/await"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/engine"
-	"github.com/swarmdr/swarmdr/internal/fleet"
-	"github.com/swarmdr/swarmdr/internal/install"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/smallfile"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/setup"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -26,14 +26,14 @@ import (
 type setupRun struct {
 	o        *setupOptions
 	s        *terminal.Streams
-	answers  install.Answers
-	manager  install.Manager
+	answers  setup.Answers
+	manager  setup.Manager
 	before   config.Config
 	client   *engine.Client
 	node     engine.Status
-	agents   *agents       // nil if agents do not listen
-	identity *install.File // nil unless this run makes one
-	plan     *install.Plan
+	agents   *agents     // nil if agents do not listen
+	identity *setup.File // nil unless this run makes one
+	plan     *setup.Plan
 	result   setupResult
 }
 
@@ -82,16 +82,16 @@ func (r *setupRun) checkSystemd(context.Context) error {
 	if r.o.noAgent {
 		return nil
 	}
-	return install.CheckSystemd()
+	return setup.CheckSystemd()
 }
 
 // tryStores does what `store check` does. A dry run only checks the URLs, and so does a
 // run that changes no file.
 func (r *setupRun) tryStores(ctx context.Context) error {
-	changes := slices.ContainsFunc(r.plan.Files, func(f install.File) bool { return !f.IsCurrent() })
+	changes := slices.ContainsFunc(r.plan.Files, func(f setup.File) bool { return !f.IsCurrent() })
 	return r.plan.WithStores(func(stores []config.Store) error {
 		for _, c := range stores {
-			store, err := setup.OpenStore(c)
+			store, err := host.OpenStore(c)
 			if err == nil && changes && !r.o.dryRun {
 				err = r.tryStore(ctx, store)
 			}
@@ -128,7 +128,7 @@ func (r *setupRun) claimFirst(ctx context.Context) error {
 	if !r.isFirst() {
 		return nil
 	}
-	first, err := install.ClaimFirst(ctx, r.client, install.First{NodeID: r.node.NodeID, Hostname: r.node.Hostname})
+	first, err := setup.ClaimFirst(ctx, r.client, setup.First{NodeID: r.node.NodeID, Hostname: r.node.Hostname})
 	if err != nil || first.NodeID == r.node.NodeID || r.identity == nil {
 		return err
 	}
@@ -138,7 +138,7 @@ func (r *setupRun) claimFirst(ctx context.Context) error {
 
 // exchangeSigners comes before the first backup, so that the others trust it at once.
 func (r *setupRun) exchangeSigners(ctx context.Context) error {
-	own, err := setup.OwnSigner(r.plan.Config)
+	own, err := host.OwnSigner(r.plan.Config)
 	if err != nil || !r.plan.Config.TrustManagers {
 		return err
 	}
@@ -178,12 +178,12 @@ func (r *setupRun) startAgent(ctx context.Context) error {
 		return nil
 	}
 	cfg := r.plan.Config
-	wanted, err := smallfile.Read(r.manager.ConfigPath)
+	wanted, err := textfile.Read(r.manager.ConfigPath)
 	if err != nil {
 		return err
 	}
-	accepted, _ := smallfile.Read(filepath.Join(cfg.StateDir, agent.ConfigCopy)) // missing before its first start
-	started, err := install.StartAgent(ctx, cfg, r.result.Changed || !bytes.Equal(accepted, wanted))
+	accepted, _ := textfile.Read(filepath.Join(cfg.StateDir, agent.ConfigCopy)) // missing before its first start
+	started, err := setup.StartAgent(ctx, cfg, r.result.Changed || !bytes.Equal(accepted, wanted))
 	if err != nil {
 		return err
 	}
@@ -217,7 +217,7 @@ func (r *setupRun) backUp(ctx context.Context) error {
 }
 
 func (r *setupRun) findSnapshot(ctx context.Context) error {
-	store, err := (&setup.Stores{}).Open(r.plan.Config)
+	store, err := (&host.Stores{}).Open(r.plan.Config)
 	if err != nil {
 		return err
 	}
@@ -230,9 +230,9 @@ func (r *setupRun) findSnapshot(ctx context.Context) error {
 
 // backUpByAgent also proves that key and stores work in the agent's sandbox.
 func (r *setupRun) backUpByAgent(ctx context.Context) error {
-	socket := fleet.OpenSocket(r.plan.Config.Agent.Socket)
+	socket := rpc.OpenSocket(r.plan.Config.Agent.Socket)
 	defer socket.Close()
-	if _, err := socket.Backup(ctx, fleet.BackupRequest{Mode: string(snapshot.Hot)}, nil); err != nil {
+	if _, err := socket.Backup(ctx, rpc.BackupRequest{Mode: string(snapshot.Hot)}, nil); err != nil {
 		return hinted{err, "the agent runs, and sees neither /root nor the variables of this shell: correct the cause, and run `swarmdr setup` again"}
 	}
 	// Until the agent has listed the store again, it would warn that there is no backup.

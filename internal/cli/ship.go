@@ -11,9 +11,9 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/agent"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/ship"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/ship"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -73,14 +73,14 @@ func runShip(ctx context.Context, s *terminal.Streams, o *shipOptions) error {
 	if err != nil {
 		return err
 	}
-	host := o.hostOptions.Resolve(cfg)
-	if options.Dir, err = setup.SwarmDir(ctx, cfg, host); err != nil {
+	dockerHost := o.hostOptions.Resolve(cfg)
+	if options.Dir, err = host.SwarmDir(ctx, cfg, dockerHost); err != nil {
 		return err
 	}
 	if options.Log = slog.Default(); !options.Log.Enabled(ctx, slog.LevelInfo) {
 		options.Log = agentLogger(s, "text")
 	}
-	return agent.ShipAlone(ctx, options, host, o.backupFlags(host))
+	return agent.ShipAlone(ctx, options, dockerHost, o.backupFlags(dockerHost))
 }
 
 // open returns the options that follow from flags and configuration.
@@ -88,7 +88,7 @@ func (o *shipOptions) open(cfg config.Config) (s ship.Options, err error) {
 	s = ship.Options{
 		Every: time.Duration(cfg.Shipping.Every), StateDir: cfg.StateDir,
 		SpoolDir: cmp.Or(cfg.Spool.Dir, filepath.Join(cfg.StateDir, "spool")), SpoolMax: int64(cfg.Spool.Max),
-		Trusted: func() ([]string, error) { return setup.TrustedSigners(cfg) },
+		Trusted: func() ([]string, error) { return host.TrustedSigners(cfg) },
 		Key:     func(ctx context.Context) (unlock.Key, error) { return o.keyOptions.Read(ctx, cfg) },
 	}
 	if s.Recipients, err = o.Parse(cfg, ""); err != nil {
@@ -101,7 +101,7 @@ func (o *shipOptions) open(cfg config.Config) (s ship.Options, err error) {
 	for i, c := range o.Chosen(cfg) {
 		s.Stores = append(s.Stores, ship.Store{Store: stores[i], Endpoint: c.Endpoint})
 	}
-	s.Signer, err = setup.Signer(cfg)
+	s.Signer, err = host.Signer(cfg)
 	return s, err
 }
 

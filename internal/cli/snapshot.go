@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -73,7 +73,7 @@ func (o *snapshotOptions) openLibrary() (*library, error) {
 	if err != nil {
 		return nil, err
 	}
-	trusted, err := setup.TrustedSigners(cfg)
+	trusted, err := host.TrustedSigners(cfg)
 	if err != nil {
 		return nil, err
 	}

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -123,7 +123,7 @@ func runSnapshotDrain(ctx context.Context, s *terminal.Streams, o *snapshotOptio
 	if err != nil {
 		return err
 	}
-	lock, err := setup.Lock(ctx, lib.cfg, 0)
+	lock, err := host.Lock(ctx, lib.cfg, 0)
 	if err != nil {
 		return err
 	}

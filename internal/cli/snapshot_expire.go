@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -48,7 +48,7 @@ func (o *snapshotExpireOptions) policy(cfg config.Config) (snapshot.Policy, erro
 	if o.within != "" {
 		span, err := config.ParseDuration(o.within)
 		if err != nil {
-			return snapshot.Policy{}, setup.UsageError{Err: err}
+			return snapshot.Policy{}, host.UsageError{Err: err}
 		}
 		keep.Within = config.Duration(span)
 	}
@@ -115,7 +115,7 @@ func runSnapshotExpire(ctx context.Context, s *terminal.Streams, o *snapshotExpi
 	if _, err := snapshot.NewPlan(x.policy, nil, time.Now()); err != nil {
 		return err
 	}
-	if x.trusted, err = setup.TrustedSigners(cfg); err != nil {
+	if x.trusted, err = host.TrustedSigners(cfg); err != nil {
 		return err
 	}
 	var all []*expiry
@@ -165,7 +165,7 @@ func (x *expirer) scope(ctx context.Context, store snapshot.Store) (string, erro
 }
 
 func (x *expirer) store(ctx context.Context, c config.Store) (*expiry, error) {
-	store, err := setup.OpenStore(c)
+	store, err := host.OpenStore(c)
 	if err != nil {
 		return &expiry{}, err
 	}

@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 
 	"github.com/spf13/cobra"
-	"github.com/swarmdr/swarmdr/internal/replay"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/store/pitr"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -66,7 +66,7 @@ func runSnapshotFetch(ctx context.Context, s *terminal.Streams, o *snapshotFetch
 		return err
 	}
 	if ids == nil {
-		return setup.KeyError{Err: setup.ErrNoIdentity}
+		return host.KeyError{Err: host.ErrNoIdentity}
 	}
 	keys, err := o.keysOptions.read(ctx, lib.cfg)
 	if err != nil {
@@ -76,9 +76,9 @@ func runSnapshotFetch(ctx context.Context, s *terminal.Streams, o *snapshotFetch
 	if err != nil {
 		return err
 	}
-	r := &replay.Reader{Store: lib.Store, Identities: ids, Key: keys.forManifest, Trusted: lib.trusted, ScratchDir: filepath.Dir(o.out)}
+	r := &pitr.Reader{Store: lib.Store, Identities: ids, Key: keys.forManifest, Trusted: lib.trusted, ScratchDir: filepath.Dir(o.out)}
 	if len(keys) == 0 {
-		r.Key = setup.OneKey(unlock.Key{})
+		r.Key = host.OneKey(unlock.Key{})
 	}
 	opened, err := openDirectory(ctx, r, o.replayTarget(ref, l.Manifest))
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/setup"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -26,12 +26,12 @@ func (o *keysOptions) AddFlags(c *cobra.Command) {
 
 // read returns no keys if no source is named.
 func (o *keysOptions) read(ctx context.Context, cfg config.Config) (unlockKeys, error) {
-	sources := []setup.UnlockKey{{Command: o.command}}
+	sources := []host.UnlockKey{{Command: o.command}}
 	if len(o.files) > 0 {
 		sources = nil
 	}
 	for _, file := range o.files {
-		sources = append(sources, setup.UnlockKey{File: file})
+		sources = append(sources, host.UnlockKey{File: file})
 	}
 	var keys unlockKeys
 	for _, source := range sources {

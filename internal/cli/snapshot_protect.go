@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -103,7 +103,7 @@ func markEverywhere(ctx context.Context, stores []config.Store, name snapshot.Na
 	var unmarked, failed error
 	marked := false
 	for _, c := range stores {
-		store, err := setup.OpenStore(c)
+		store, err := host.OpenStore(c)
 		if err == nil {
 			err = mark(ctx, store, name)
 		}

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -71,7 +71,7 @@ func (o *snapshotResealOptions) options(s *terminal.Streams, lib *library) (r sn
 		return r, err
 	}
 	if r.With == nil {
-		return r, setup.KeyError{Err: setup.ErrNoIdentity}
+		return r, host.KeyError{Err: host.ErrNoIdentity}
 	}
 	if r.Recipients, err = o.recipients(lib.cfg); err != nil {
 		return r, err
@@ -79,9 +79,9 @@ func (o *snapshotResealOptions) options(s *terminal.Streams, lib *library) (r sn
 	if r.To, err = o.to.Open(lib.cfg); err != nil {
 		return r, err
 	}
-	if r.Signer, err = setup.Signer(lib.cfg); err != nil {
+	if r.Signer, err = host.Signer(lib.cfg); err != nil {
 		return r, err
 	}
-	r.ScratchDir, err = setup.StateDir(lib.cfg)
+	r.ScratchDir, err = host.StateDir(lib.cfg)
 	return r, err
 }

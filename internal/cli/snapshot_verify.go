@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/swarmdr/swarmdr/internal/replay"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/store/pitr"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -84,7 +84,7 @@ func (o *snapshotVerifyOptions) validate(args []string) error {
 	}
 	if o.sample != "" {
 		if _, err := snapshot.ParseSample(o.sample); err != nil {
-			return setup.UsageError{Err: err}
+			return host.UsageError{Err: err}
 		}
 	}
 	if o.all && o.atText != "" {
@@ -127,7 +127,7 @@ func runSnapshotVerify(ctx context.Context, s *terminal.Streams, o *snapshotVeri
 		return err
 	}
 	v := &verifier{library: &library{cfg: cfg}, o: o}
-	if v.trusted, err = setup.TrustedSigners(cfg); err != nil {
+	if v.trusted, err = host.TrustedSigners(cfg); err != nil {
 		return err
 	}
 	if v.ids, err = o.identityOptions.Read(); err != nil {
@@ -182,7 +182,7 @@ func (v *verifier) checkArchive(ctx context.Context, d *verdict, m *snapshot.Man
 		d.NeedsKey = m.Contents.KeyFingerprint
 		return v.checkUnopened(ctx, m, missing)
 	}
-	scratch, err := setup.StateDir(v.cfg)
+	scratch, err := host.StateDir(v.cfg)
 	if err != nil {
 		return err
 	}
@@ -256,15 +256,15 @@ func (v *verifier) verifyShipped(ctx context.Context, ref string, l snapshot.Loa
 }
 
 // checkReplay builds the directory that a recovery would begin with.
-func (v *verifier) checkReplay(ctx context.Context, d *verdict, t replay.Target) error {
+func (v *verifier) checkReplay(ctx context.Context, d *verdict, t pitr.Target) error {
 	if v.ids == nil {
-		return setup.KeyError{Err: setup.ErrNoIdentity}
+		return host.KeyError{Err: host.ErrNoIdentity}
 	}
-	scratch, err := setup.StateDir(v.cfg)
+	scratch, err := host.StateDir(v.cfg)
 	if err != nil {
 		return err
 	}
-	opened, err := openDirectory(ctx, &replay.Reader{Store: v.Store, Identities: v.ids, Key: v.keys.forManifest, Trusted: v.trusted, ScratchDir: scratch}, t)
+	opened, err := openDirectory(ctx, &pitr.Reader{Store: v.Store, Identities: v.ids, Key: v.keys.forManifest, Trusted: v.trusted, ScratchDir: scratch}, t)
 	if err != nil {
 		return err
 	}

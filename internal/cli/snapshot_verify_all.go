@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/terminal"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -46,7 +46,7 @@ func (v *verifier) verifyStores(ctx context.Context, s *terminal.Streams) error 
 }
 
 func (v *verifier) verifyStore(ctx context.Context, c config.Store, r *verdicts) (err error) {
-	if v.Store, err = setup.OpenStore(c); err != nil {
+	if v.Store, err = host.OpenStore(c); err != nil {
 		return err
 	}
 	r.Store = v.URL()
@@ -102,7 +102,7 @@ func (v *verifier) chosen(every []snapshot.Name) ([]snapshot.Name, error) {
 	}
 	sample, err := snapshot.ParseSample(v.o.sample)
 	if err != nil {
-		return nil, setup.UsageError{Err: err}
+		return nil, host.UsageError{Err: err}
 	}
 	return sample.Pick(every, time.Now()), nil
 }

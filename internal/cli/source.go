@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/setup"
-	"github.com/swarmdr/swarmdr/internal/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -67,8 +67,8 @@ func (o *sourceOptions) openSnapshot(ctx context.Context, cfg config.Config, key
 	return &swarmdir.Source{FS: opened, Key: key, Extended: opened.Log}, nil
 }
 
-func (o *sourceOptions) snapshotRef(key unlock.Key) *setup.SnapshotRef {
-	ref := &setup.SnapshotRef{Name: o.snapshot, Stores: o.Stores, Identities: o.Identities, Latest: o.Latest, Key: key, AnySigner: o.anyDelta}
+func (o *sourceOptions) snapshotRef(key unlock.Key) *host.SnapshotRef {
+	ref := &host.SnapshotRef{Name: o.snapshot, Stores: o.Stores, Identities: o.Identities, Latest: o.Latest, Key: key, AnySigner: o.anyDelta}
 	if o.shippedTo != nil {
 		ref.Shipped, ref.At = true, o.shippedTo.inDeltas()
 	}
@@ -85,11 +85,11 @@ func (o *sourceOptions) readKey(ctx context.Context) (unlock.Key, error) {
 }
 
 // thisDir returns dir, or this manager's swarm directory if dir is empty.
-func thisDir(ctx context.Context, cfg config.Config, host, dir string) (string, error) {
+func thisDir(ctx context.Context, cfg config.Config, dockerHost, dir string) (string, error) {
 	if dir != "" {
 		return dir, nil
 	}
-	return setup.SwarmDir(ctx, cfg, host)
+	return host.SwarmDir(ctx, cfg, dockerHost)
 }
 
 // closeAfter closes the source, and keeps err.

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/swarmdr/swarmdr/internal/smallfile"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 // DefaultPath is read when neither --config nor SWARMDR_CONFIG names a file;
@@ -111,7 +111,7 @@ func Default() Config {
 // Load reads path over the defaults and runs checks. For an unknown, repeated or
 // invalid field it returns an *Error with the line.
 func Load(path string, checks ...Check) (Config, error) {
-	data, err := smallfile.Read(path)
+	data, err := textfile.Read(path)
 	if err != nil {
 		return Config{}, fmt.Errorf("read configuration: %w", err)
 	}

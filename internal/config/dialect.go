@@ -7,7 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/swarmdr/swarmdr/internal/textfile"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 // normalize returns the file as UTF-8 and with the key notify.on restored. Each line

@@ -13,8 +13,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/swarmdr/swarmdr/internal/smallfile"
-	"github.com/swarmdr/swarmdr/internal/textfile"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 // credentialPrefix marks the name of a systemd credential.
@@ -62,7 +61,7 @@ func ReadSecretFile(file string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return smallfile.Read(path)
+	return textfile.Read(path)
 }
 
 // RunSecretCommand returns a command's output. The error quotes neither stdout nor
@@ -76,8 +75,8 @@ func RunSecretCommand(ctx context.Context, argv []string) ([]byte, error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	if len(out.text) > smallfile.Limit {
-		return nil, fmt.Errorf("%w: it prints more than %d bytes", smallfile.ErrTooLarge, smallfile.Limit)
+	if len(out.text) > textfile.MaxSize {
+		return nil, fmt.Errorf("%w: it prints more than %d bytes", textfile.ErrTooLarge, textfile.MaxSize)
 	}
 	return out.text, err
 }
@@ -144,8 +143,8 @@ type limitedBuffer struct{ text []byte }
 
 func (s *limitedBuffer) Write(p []byte) (int, error) {
 	s.text = append(s.text, p...)
-	if len(s.text) > smallfile.Limit {
-		return 0, smallfile.ErrTooLarge
+	if len(s.text) > textfile.MaxSize {
+		return 0, textfile.ErrTooLarge
 	}
 	return len(p), nil
 }

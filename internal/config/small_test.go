@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/smallfile"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 // A disk, or a file of zeros, is read no further than a file of people's can reach.
@@ -19,16 +19,16 @@ func TestTooLarge(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Load(path); !errors.Is(err, smallfile.ErrTooLarge) {
+	if _, err := Load(path); !errors.Is(err, textfile.ErrTooLarge) {
 		t.Errorf("configuration: %v", err)
 	}
-	if _, err := ReadSecretFile(path); !errors.Is(err, smallfile.ErrTooLarge) {
+	if _, err := ReadSecretFile(path); !errors.Is(err, textfile.ErrTooLarge) {
 		t.Errorf("secret: %v", err)
 	}
-	if _, err := ReadSecretFile("/dev/zero"); !errors.Is(err, smallfile.ErrTooLarge) {
+	if _, err := ReadSecretFile("/dev/zero"); !errors.Is(err, textfile.ErrTooLarge) {
 		t.Errorf("zeros: %v", err)
 	}
-	if out, err := RunSecretCommand(t.Context(), []string{"cat", "/dev/zero"}); !errors.Is(err, smallfile.ErrTooLarge) {
+	if out, err := RunSecretCommand(t.Context(), []string{"cat", "/dev/zero"}); !errors.Is(err, textfile.ErrTooLarge) {
 		t.Errorf("a command: %d bytes, %v", len(out), err)
 	}
 }

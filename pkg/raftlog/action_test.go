@@ -8,7 +8,7 @@ import (
 
 	"github.com/moby/swarmkit/v2/api"
 
-	"github.com/swarmdr/swarmdr/internal/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
 func request(t testing.TB, actions ...api.StoreAction) []byte {

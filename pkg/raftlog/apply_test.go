@@ -6,7 +6,7 @@ import (
 
 	"github.com/moby/swarmkit/v2/api"
 
-	"github.com/swarmdr/swarmdr/internal/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
 // stepOf returns an entry as a walk does, in its own buffer.

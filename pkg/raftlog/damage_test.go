@@ -19,7 +19,7 @@ import (
 	"github.com/moby/swarmkit/v2/manager/state/store"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/swarmdr/swarmdr/internal/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 

@@ -16,7 +16,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/swarmdr/swarmdr/internal/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
 // storm is a raft group whose network loses most messages of the leaders. So

@@ -18,8 +18,8 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/swarmdr/swarmdr/internal/test/require"
-	"github.com/swarmdr/swarmdr/internal/test/tier"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/moby/swarmkit/v2/api"
 
-	"github.com/swarmdr/swarmdr/internal/await"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
 // rejoin brings one manager back as a new member: it leaves the old swarm and joins

@@ -10,7 +10,7 @@ import (
 
 	"github.com/moby/swarmkit/v2/api"
 
-	"github.com/swarmdr/swarmdr/internal/test/fixture"
+	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 )

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
 // Journal is the record of one recovery on disk. It is written before the first change

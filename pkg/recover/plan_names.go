@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/swarmdr/swarmdr/internal/plain"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
 // ErrSeveral is returned by NewPlan for a host name that several nodes have. The operator
@@ -82,12 +82,12 @@ func (e *Evidence) nameOf(p Peer) string {
 	for _, other := range e.Peers {
 		count += boolToInt(other.Hostname == p.Hostname)
 	}
-	return plain.NameOrID(p.Hostname, p.NodeID, count)
+	return sanitize.NameOrID(p.Hostname, p.NodeID, count)
 }
 
 // nameOf returns the word by which options name the node: its host name or its id.
 func (s *Serving) nameOf(n Node) string {
-	return plain.NameOrID(n.Hostname, n.ID, len(s.nodesNamed(n.Hostname)))
+	return sanitize.NameOrID(n.Hostname, n.ID, len(s.nodesNamed(n.Hostname)))
 }
 
 func (e *Evidence) namesOf(peers []Peer) []string {

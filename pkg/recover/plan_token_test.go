@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/test/fixture"
-	"github.com/swarmdr/swarmdr/internal/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
 func TestTokenIsForOneHost(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/test/scenario"
+	"github.com/swarmdr/swarmdr/internal/dev/test/scenario"
 )
 
 // TestDowngrade runs cases of the form

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/await"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
 // poll calls ask until it returns true or an error, or until limit has passed.

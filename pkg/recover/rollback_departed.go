@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/swarmdr/swarmdr/internal/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
 // Departed describes what an interrupted rewind has already done: managers have left the

@@ -4,8 +4,8 @@ import (
 	"os"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/test/fixture"
-	"github.com/swarmdr/swarmdr/internal/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
 // The log is read once, so its answers remain when it is gone. After an error it is read

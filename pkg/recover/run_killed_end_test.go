@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/test/fixture"
+	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 )
 
 // The run is killed at each effect of the last two steps, which the crash matrix leaves

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
 // fakeLease records when it is held and through whom, or refuses.

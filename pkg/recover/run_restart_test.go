@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/test/fixture"
+	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 )
 
 // The survivor's host loses power while another manager joins. The steps that started the

@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
 // goneLimit bounds how long the managers may take to notice that a node is gone. The

@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/await"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/smallfile"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -63,7 +63,7 @@ func nameFromCertificate(fsys fs.FS, created time.Time) (Name, error) {
 }
 
 func readCertificates(fsys fs.FS, name string) ([]*x509.Certificate, error) {
-	rest, err := smallfile.ReadFS(fsys, name)
+	rest, err := textfile.ReadFS(fsys, name)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrIncomplete, err)
 	}

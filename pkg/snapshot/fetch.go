@@ -8,7 +8,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/swarmdr/swarmdr/internal/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
 // maxManifest limits the size of a manifest, in bytes.

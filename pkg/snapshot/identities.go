@@ -6,7 +6,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/swarmdr/swarmdr/internal/agekey"
+	"github.com/swarmdr/swarmdr/internal/sys/agekey"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 

@@ -16,9 +16,9 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/swarmdr/swarmdr/internal/test/fixture"
-	"github.com/swarmdr/swarmdr/internal/test/require"
-	"github.com/swarmdr/swarmdr/internal/test/swarmgen"
+	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )

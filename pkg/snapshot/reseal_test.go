@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/snapshot/snapshottest"
 )

@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/swarmdr/swarmdr/internal/smallfile"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 var (
@@ -67,7 +67,7 @@ func Stage(ctx context.Context, dir string, mode Mode, dst io.Writer) (*Staged, 
 	if err != nil {
 		return nil, err
 	}
-	key, err := smallfile.Read(filepath.Join(dir, nodeKeyPath))
+	key, err := textfile.Read(filepath.Join(dir, nodeKeyPath))
 	if err != nil {
 		return nil, fmt.Errorf("stage: %w", err)
 	}
@@ -89,7 +89,7 @@ func checkUnchanged(dir string, mode Mode, before []string, key []byte) error {
 	if err != nil {
 		return err
 	}
-	keyNow, err := smallfile.Read(filepath.Join(dir, nodeKeyPath))
+	keyNow, err := textfile.Read(filepath.Join(dir, nodeKeyPath))
 	if err != nil {
 		return fmt.Errorf("stage: %w", err)
 	}

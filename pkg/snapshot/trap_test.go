@@ -13,9 +13,9 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"golang.org/x/sys/unix"
 
-	"github.com/swarmdr/swarmdr/internal/test/fixture"
-	"github.com/swarmdr/swarmdr/internal/test/require"
-	"github.com/swarmdr/swarmdr/internal/test/swarmgen"
+	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -23,7 +23,7 @@ import (
 
 // Each TestTrapNN is a way in which another tool lost backups. It shows that
 // swarmdr does not do that, and where possible that it fails. Those that need a
-// server are in internal/store/s3, those that need an engine in internal/e2e.
+// server are in internal/store/s3, those that need an engine in internal/dev/e2e.
 
 // liveRig returns a hot backup of a manager whose log swarmkit's own logger has
 // open.

@@ -9,8 +9,8 @@ import (
 	"filippo.io/age"
 	"filippo.io/age/armor"
 
-	"github.com/swarmdr/swarmdr/internal/agekey"
-	"github.com/swarmdr/swarmdr/internal/textfile"
+	"github.com/swarmdr/swarmdr/internal/sys/agekey"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 var (

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/swarmdr/swarmdr/internal/textfile"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 // FindKey returns the one unlock key in a file or in the output of a command, whatever

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/test/textforms"
+	"github.com/swarmdr/swarmdr/internal/dev/test/textforms"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/moby/swarmkit/v2/manager/encryption"
 
-	"github.com/swarmdr/swarmdr/internal/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 

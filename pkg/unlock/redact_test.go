@@ -14,7 +14,7 @@ import (
 	"github.com/moby/swarmkit/v2/manager/encryption"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/swarmdr/swarmdr/internal/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 

@@ -1,4 +1,4 @@
-// Command generate writes swarm directories of internal/test/swarmgen, to look at
+// Command generate writes swarm directories of internal/dev/test/swarmgen, to look at
 // and to measure with.
 //
 //	go run ./testfixtures/generate                        list the cases
@@ -14,7 +14,7 @@ import (
 	"os"
 	"strconv"
 
-	"github.com/swarmdr/swarmdr/internal/test/swarmgen"
+	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
 )
 
 const updateBytes = 2400

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/swarmdr/swarmdr/internal/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"golang.org/x/sys/unix"
 )

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
 	"github.com/swarmdr/swarmdr/internal/store/s3"
-	"github.com/swarmdr/swarmdr/internal/test/s3test"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
-	"github.com/swarmdr/swarmdr/internal/await"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 

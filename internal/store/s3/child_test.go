@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
 	"github.com/swarmdr/swarmdr/internal/store/s3"
-	"github.com/swarmdr/swarmdr/internal/test/s3test"
 	"github.com/swarmdr/swarmdr/pkg/snapshot/snapshottest"
 )
 

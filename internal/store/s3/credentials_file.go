@@ -11,8 +11,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"github.com/swarmdr/swarmdr/internal/smallfile"
-	"github.com/swarmdr/swarmdr/internal/textfile"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 // fileProblem says what a credentials file lacks. It quotes no value.
@@ -42,7 +41,7 @@ func (f *credentialsFile) RetrieveWithCredContext(cc *credentials.CredContext) (
 }
 
 func readKeys(path, name string) (credentials.Value, error) {
-	data, err := smallfile.Read(path)
+	data, err := textfile.Read(path)
 	if err != nil {
 		return credentials.Value{}, err
 	}

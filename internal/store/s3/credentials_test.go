@@ -10,10 +10,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
+	"github.com/swarmdr/swarmdr/internal/dev/test/textforms"
 	"github.com/swarmdr/swarmdr/internal/store/s3"
-	"github.com/swarmdr/swarmdr/internal/test/require"
-	"github.com/swarmdr/swarmdr/internal/test/s3test"
-	"github.com/swarmdr/swarmdr/internal/test/textforms"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 

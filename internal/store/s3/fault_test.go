@@ -14,9 +14,9 @@ import (
 
 	toxiproxy "github.com/Shopify/toxiproxy/v2/client"
 	"github.com/minio/minio-go/v7"
+	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/store/s3"
-	"github.com/swarmdr/swarmdr/internal/test/s3test"
-	"github.com/swarmdr/swarmdr/internal/test/tier"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/snapshot/snapshottest"
 )

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/test/s3test"
+	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
 )
 
 // faulty is a proxy for a real server. It causes faults beyond a broken

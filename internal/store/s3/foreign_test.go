@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/minio/minio-go/v7"
-	"github.com/swarmdr/swarmdr/internal/test/s3test"
+	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
 )
 
 // Folders, invalid names and objects outside the prefix are not listed.

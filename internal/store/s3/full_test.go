@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
-	"github.com/swarmdr/swarmdr/internal/test/fixture"
-	"github.com/swarmdr/swarmdr/internal/test/s3test"
+	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
+	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/test/s3test"
+	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
 )
 
 // A server that sends the start of an object and then nothing, each time, does

@@ -16,8 +16,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/swarmdr/swarmdr/internal/smallfile"
-	"github.com/swarmdr/swarmdr/internal/textfile"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 // stallTimeout ends a connection without any traffic.
@@ -60,7 +59,7 @@ func newTransport(o Options) (*transport, error) {
 }
 
 func readCAs(path string) (*x509.CertPool, error) {
-	pem, err := smallfile.Read(path)
+	pem, err := textfile.Read(path)
 	if err != nil {
 		return nil, fmt.Errorf("read CA file: %w", err)
 	}

@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/smallfile"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -32,7 +32,7 @@ func ReadLeaf(fsys fs.FS) (*x509.Certificate, error) {
 // ReadChain reads the node certificate and those behind it. After a rotation of the root
 // that is the certificate which the old root signed for the new one.
 func ReadChain(fsys fs.FS) ([]*x509.Certificate, error) {
-	file, err := smallfile.ReadFS(fsys, NodeCertFile)
+	file, err := textfile.ReadFS(fsys, NodeCertFile)
 	if err != nil {
 		return nil, fmt.Errorf("read node certificate: %w", err)
 	}

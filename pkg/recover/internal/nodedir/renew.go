@@ -17,8 +17,8 @@ import (
 	"github.com/gogo/protobuf/types"
 	"github.com/moby/swarmkit/v2/api"
 
-	"github.com/swarmdr/swarmdr/internal/durable"
-	"github.com/swarmdr/swarmdr/internal/smallfile"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -64,7 +64,7 @@ func renew(dir string, p *snapshot.Proof, now time.Time) error {
 }
 
 func readRoots(fsys fs.FS) (*x509.CertPool, error) {
-	file, err := smallfile.ReadFS(fsys, RootCertFile)
+	file, err := textfile.ReadFS(fsys, RootCertFile)
 	if err != nil {
 		return nil, fmt.Errorf("read CA certificate: %w", err)
 	}

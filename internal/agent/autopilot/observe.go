@@ -1,0 +1,209 @@
+package autopilot
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/agent/standby"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/lease"
+	"github.com/swarmdr/swarmdr/internal/docker/probe"
+	"github.com/swarmdr/swarmdr/internal/rules/membership"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
+)
+
+const (
+	// The leader checks the port of a spare again after portCheckAge. Before a step, and
+	// while the port is closed, it does so after freshPortCheckAge.
+	portCheckAge      = 5 * time.Minute
+	freshPortCheckAge = 15 * time.Second
+	// agentLimit bounds one question to an agent.
+	agentLimit = 8 * time.Second
+)
+
+// observe asks the swarm, and then all hosts that matter at once.
+func (p *Pilot) observe(ctx context.Context, policy membership.Policy, portAge time.Duration) (membership.View, error) {
+	v, key, err := p.readSwarm(ctx)
+	if err != nil || len(v.Nodes) == 0 {
+		return v, err
+	}
+	p.absence.setVoters(v.Self, v.Voters())
+	leads := v.Leads()
+	var wg sync.WaitGroup
+	for i := range v.Nodes {
+		switch n := &v.Nodes[i]; {
+		case n.Manager:
+			wg.Go(func() { p.queryAgent(ctx, n, n.ID == v.Self, key) })
+		case policy.HasSpareLabel(*n) && !n.Down:
+			wg.Go(func() {
+				if p.queryAgent(ctx, n, false, key); leads && needsPortCheck(n, v.Self, portAge) {
+					p.checkPort(ctx, n, key)
+				}
+			})
+		}
+	}
+	v.Returned = p.findReturned(ctx, v.Journal.Replaced)
+	wg.Wait()
+	p.addDurations(&v)
+	return v, nil
+}
+
+func (p *Pilot) readSwarm(ctx context.Context) (v membership.View, key unlock.Key, err error) {
+	ctx, cancel := context.WithTimeout(ctx, apiLimit)
+	defer cancel()
+	if v.Self, err = p.o.Identity.NodeID(); err != nil {
+		return v, key, err
+	}
+	if v.Journal, err = ReadJournal(ctx, p.o.Engine); err != nil {
+		return v, key, err
+	}
+	holder, err := lease.Current(ctx, p.o.Engine)
+	if err != nil {
+		return v, key, err
+	}
+	// This only estimates whether the lease has expired. Acquire makes sure.
+	if !holder.Free() && holder.Purpose != leasePurpose && time.Since(holder.Renewed) < holder.TTL {
+		v.Lease = holder.String()
+	}
+	cluster, err := p.o.Engine.Cluster(ctx)
+	if err != nil {
+		return v, key, err
+	}
+	v.RotatingCA, v.Autolock, v.LogBytes = cluster.Rotating, cluster.Autolock, p.o.LogBytes()
+	daemon := engine.Daemon{Client: p.o.Engine}
+	if key, err = daemon.UnlockKey(ctx); err != nil {
+		return v, key, err
+	}
+	nodes, err := daemon.Nodes(ctx)
+	for _, n := range nodes {
+		v.Nodes = append(v.Nodes, nodeOf(n))
+	}
+	return v, key, err
+}
+
+func nodeOf(n recovery.Node) membership.Node {
+	ip := n.Host
+	if parsed := net.ParseIP(ip); parsed == nil || parsed.IsUnspecified() || parsed.IsLoopback() { // a leader lists itself so
+		ip, _, _ = net.SplitHostPort(n.Addr)
+	}
+	return membership.Node{
+		Host: membership.Host{ID: n.ID, Hostname: n.Hostname, IP: ip, Availability: n.Availability, Labels: n.Labels},
+		Addr: n.Addr, Manager: n.Manager, Voter: n.Voter, Leader: n.Leader, Reachable: n.Reachable, Ready: n.Ready, Down: n.Down,
+	}
+}
+
+func (p *Pilot) addDurations(v *membership.View) {
+	var voters, conditions []string
+	promoting := ""
+	for _, n := range v.Nodes {
+		if n.Voter {
+			voters = append(voters, n.ID)
+		}
+		if n.Voter && n.Availability == "drain" {
+			conditions = append(conditions, "drained "+n.ID)
+		}
+		if open := v.Journal.Promotion; open != nil && open.ID == n.ID && n.Manager {
+			promoting = "promoting " + n.ID
+			conditions = append(conditions, promoting)
+		}
+	}
+	slices.Sort(voters)
+	steady := "voters " + strings.Join(voters, " ")
+	p.timers = p.timers.keep(time.Now(), append(conditions, steady))
+	v.Steady, v.Promoting = p.timers.elapsed(steady), p.timers.elapsed(promoting)
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		n.Away, n.Drained = p.absence.away(n.ID), p.timers.elapsed("drained "+n.ID)
+	}
+}
+
+// send sends a request to the agent of a host. An empty nodeID accepts any node of the
+// swarm there.
+func (p *Pilot) send(ctx context.Context, h membership.Host, nodeID string, r membership.Request) (membership.Report, error) {
+	peer := rpc.Peer{NodeID: nodeID, Hostname: h.Name()}
+	if _, port, err := net.SplitHostPort(p.o.Config().Agent.Listen); err == nil && h.IP != "" {
+		peer.Addr = net.JoinHostPort(h.IP, port)
+	}
+	return rpc.CallStandby(ctx, p.o.Identity, peer, r)
+}
+
+// queryAgent adds to a node what its agent reports.
+func (p *Pilot) queryAgent(ctx context.Context, n *membership.Node, self bool, key unlock.Key) {
+	ctx, cancel := context.WithTimeout(ctx, agentLimit)
+	defer cancel()
+	request := membership.Request{Nonce: rand.Text()}
+	var report membership.Report
+	var err error
+	if self {
+		report, err = p.o.Self.Answer(ctx, request)
+	} else {
+		report, err = p.send(ctx, n.Host, n.ID, request)
+	}
+	if err != nil {
+		n.Agent, n.AgentError = nil, err.Error()
+		return
+	}
+	n.Agent, n.HasKey = &report, !key.IsZero() && report.KeyProof == standby.KeyProof(key, n.ID, request.Nonce)
+}
+
+func needsPortCheck(n *membership.Node, leader string, maxAge time.Duration) bool {
+	if n.Agent == nil || !n.Agent.Worker {
+		return false
+	}
+	last := n.Agent.Port
+	return last.By != leader || last.Age > maxAge || last.Error != "" && last.Age > freshPortCheckAge
+}
+
+// checkPort has the agent of a spare listen on the manager port, and sends a nonce there.
+// The agent reports whether it arrived, to the other managers too.
+func (p *Pilot) checkPort(ctx context.Context, n *membership.Node, key unlock.Key) {
+	limited, cancel := context.WithTimeout(ctx, agentLimit)
+	defer cancel()
+	nonce := rand.Text()
+	if _, err := p.send(limited, n.Host, n.ID, membership.Request{Order: membership.OrderListen, Nonce: nonce}); err != nil {
+		n.Agent, n.AgentError = nil, err.Error()
+		return
+	}
+	dialer := net.Dialer{Timeout: standby.ListenLimit}
+	if conn, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(n.IP, n.Agent.Port.Number)); err == nil {
+		_, _ = io.WriteString(conn, nonce)
+		_ = conn.Close()
+	}
+	p.queryAgent(ctx, n, false, key)
+}
+
+// findReturned looks for the agents and the managers of replaced hosts.
+func (p *Pilot) findReturned(ctx context.Context, replaced []membership.Replaced) map[string]membership.Returned {
+	ctx, cancel := context.WithTimeout(ctx, agentLimit)
+	defer cancel()
+	agents, addrs := make([]membership.Returned, len(replaced)), make([]string, len(replaced))
+	var wg sync.WaitGroup
+	for i, r := range replaced {
+		addrs[i] = r.IP
+		wg.Go(func() {
+			report, err := p.send(ctx, r.Host, "", membership.Request{})
+			agents[i].Refuses = errors.Is(err, rpc.ErrRefused)
+			if err == nil && r.AnswersAs(report.NodeID) {
+				agents[i].Agent = &report
+			}
+		})
+	}
+	ports := probe.Peers(ctx, addrs, probe.DefaultLimit)
+	wg.Wait()
+	returned := map[string]membership.Returned{}
+	for i, r := range replaced {
+		if agents[i].Agent != nil || r.AnswersAs(ports[i].Answer.NodeID) {
+			returned[r.ID] = agents[i]
+		}
+	}
+	return returned
+}

@@ -1,0 +1,210 @@
+// Package autopilot runs the autopilot in the agent of a manager. Every manager observes, so
+// that a new leader knows since when the old one is away. Only the leader acts.
+//
+// For each step it holds the lease, observes and decides anew, and notes the step in the
+// journal. Lease and journal are written by compare-and-set through raft, so an agent that
+// only believes that it leads changes nothing.
+package autopilot
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"reflect"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
+	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/lease"
+	"github.com/swarmdr/swarmdr/internal/rules/membership"
+)
+
+const (
+	leasePurpose = "a step of the autopilot"
+	// busyInterval is the time between two rounds while a step may become due at any moment.
+	busyInterval = time.Second
+	// apiLimit bounds questions to the engine: without a leader it takes 20 s to answer.
+	apiLimit = 8 * time.Second
+)
+
+// Options are what a Pilot needs, all of it. The functions are called concurrently.
+type Options struct {
+	Config   func() *config.Config
+	Engine   *engine.Client
+	Identity *rpc.Identity
+	// Self answers for this host as the other agents do for theirs.
+	Self rpc.Standby
+	// IsManager reports whether this host has the certificate of a manager.
+	IsManager func() bool
+	LogBytes  func() int64
+	// Changed is called when there is a new Status. It must not block.
+	Changed func()
+	Log     *slog.Logger
+}
+
+// Pilot is the autopilot of one manager. Its methods may be called concurrently.
+type Pilot struct {
+	o       Options
+	absence absence
+	timers  timers
+	wake    chan struct{}
+	status  atomic.Pointer[membership.Status]
+	serving atomic.Bool
+}
+
+// New returns a pilot that does nothing before Run.
+func New(o Options) *Pilot { return &Pilot{o: o, wake: make(chan struct{}, 1)} }
+
+// PolicyOf returns the policy that a configuration asks for.
+func PolicyOf(c *config.Config) membership.Policy {
+	a := c.Autopilot
+	return membership.Policy{
+		Act: a.Acts(), Managers: a.Managers, ReplaceAfter: time.Duration(a.ReplaceAfter), Cooldown: time.Duration(a.Cooldown),
+		Spares: a.Spares, ZoneLabel: c.ZoneLabel,
+	}
+}
+
+// Status returns the result of the last round. It is nil on a worker, and if the autopilot
+// is not configured. Do not change it.
+func (p *Pilot) Status() *membership.Status { return p.status.Load() }
+
+// Serving reports whether the swarm answered this manager in the last round.
+func (p *Pilot) Serving() bool { return p.serving.Load() }
+
+// Reaches returns the ids of the voters whose ports answer this manager.
+func (p *Pilot) Reaches() []string { return p.absence.present() }
+
+// Run observes and acts until ctx is done. Call it once.
+func (p *Pilot) Run(ctx context.Context) error {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { p.absence.watch(ctx, p.wake) })
+	for ctx.Err() == nil {
+		select {
+		case <-time.After(p.round(ctx)):
+		case <-p.wake:
+		case <-ctx.Done():
+		}
+	}
+	return nil
+}
+
+// round returns the time until the next one.
+func (p *Pilot) round(ctx context.Context) time.Duration {
+	c := p.o.Config()
+	interval := time.Duration(c.Agent.Interval)
+	if !c.Autopilot.Enabled() || !p.o.IsManager() {
+		p.status.Store(nil)
+		p.absence.setVoters("", nil)
+		p.timers = nil
+		return min(interval, probeInterval)
+	}
+	v, s := p.decide(ctx, portCheckAge)
+	acts := s.Policy.Act && v.Leads()
+	switch next := s.Decision; {
+	case acts && (next.Due() || v.Journal.Open()):
+		if err := p.actUnderLease(ctx, v); err != nil && ctx.Err() == nil {
+			p.o.Log.Warn("the autopilot cannot act now", "err", err)
+		}
+		return busyInterval
+	case !next.Until.IsZero():
+		return min(interval, time.Until(next.Until))
+	case acts && next.Stuck, v.Silence != "":
+		return min(interval, probeInterval)
+	case acts && !next.Idle():
+		return busyInterval
+	}
+	return interval
+}
+
+// decide observes, decides, and publishes the result.
+func (p *Pilot) decide(ctx context.Context, portAge time.Duration) (membership.View, *membership.Status) {
+	policy := PolicyOf(p.o.Config())
+	v, err := p.observe(ctx, policy, portAge)
+	if err != nil {
+		v = membership.View{Silence: err.Error()}
+	}
+	p.serving.Store(err == nil)
+	s, before := membership.Describe(v, policy, time.Now()), p.Status()
+	if len(v.Nodes) == 0 && before != nil {
+		s.Journal = before.Journal // the history stays on the page
+	}
+	if wait := s.Decision.Wait; wait != "" && ctx.Err() == nil && (before == nil || before.Decision.Wait != wait) {
+		p.o.Log.Info("the autopilot waits", "reason", wait)
+	}
+	p.status.Store(s)
+	p.o.Changed()
+	return v, s
+}
+
+func (p *Pilot) actUnderLease(ctx context.Context, v membership.View) error {
+	self, _ := v.Node(v.Self)
+	held, err := lease.Acquire(ctx, p.o.Engine, lease.Options{
+		Owner: self.ID, Host: self.Hostname, Purpose: leasePurpose, Seen: filepath.Join(p.o.Config().StateDir, "lease-seen.json"),
+		// A manager has one agent, so this is left from one that was killed.
+		Gone: func(h lease.Holder) bool { return h.Owner == self.ID && h.Purpose == leasePurpose },
+	})
+	if err != nil {
+		return err
+	}
+	err = held.Keep(ctx, func(ctx context.Context) error { return p.act(ctx, held) })
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), apiLimit)
+	defer cancel()
+	return errors.Join(err, held.Release(ctx))
+}
+
+// act takes steps as long as one is due.
+func (p *Pilot) act(ctx context.Context, held *lease.Lease) error {
+	for {
+		v, s := p.decide(ctx, freshPortCheckAge)
+		var err error
+		switch {
+		case !s.Policy.Act || !v.Leads():
+			return nil
+		case s.Decision.Due():
+			err = p.runStep(ctx, &action{Pilot: p, held: held, view: v, policy: s.Policy, step: *s.Decision.Step})
+		case v.Journal.Open():
+			err = p.endStep(ctx, held, v, membership.Interrupted, "")
+		default:
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// runStep returns an error only if the journal cannot be written. That of the step goes
+// into the journal.
+func (p *Pilot) runStep(ctx context.Context, a *action) error {
+	err := UpdateJournal(ctx, p.o.Engine, func(j *membership.Journal) error {
+		if !reflect.DeepEqual(*j, a.view.Journal) { // a pause, for example
+			return errors.New("the journal has changed since the decision")
+		}
+		j.Begin(a.step, a.view, a.policy, time.Now().UTC())
+		return a.held.Renew(ctx)
+	})
+	if err != nil {
+		return fmt.Errorf("note the step: %w", err)
+	}
+	p.o.Log.Warn("the autopilot begins", "step", a.step.Kind, "text", a.step.Text)
+	if err := a.run(ctx); err != nil {
+		p.o.Log.Error("the autopilot has failed", "step", a.step.Kind, "err", err)
+		return p.endStep(ctx, a.held, a.view, membership.Failed, err.Error())
+	}
+	p.o.Log.Info("the autopilot has finished", "step", a.step.Kind)
+	return p.endStep(ctx, a.held, a.view, membership.Done, "")
+}
+
+func (p *Pilot) endStep(ctx context.Context, held *lease.Lease, v membership.View, outcome membership.Outcome, failure string) error {
+	self, _ := v.Node(v.Self)
+	return UpdateJournal(ctx, p.o.Engine, func(j *membership.Journal) error {
+		j.End(outcome, failure, self.Name(), time.Now().UTC())
+		return held.Renew(ctx) // without the lease, the open step may be somebody else's
+	})
+}

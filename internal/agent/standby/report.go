@@ -1,0 +1,137 @@
+package standby
+
+import (
+	"cmp"
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/docker/probe"
+	"github.com/swarmdr/swarmdr/internal/rules/membership"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
+)
+
+// reportLimit bounds the questions to dockerd and to the source of the key.
+const reportLimit = 4 * time.Second
+
+// KeyProof returns what only a node with the unlock key can answer to a nonce.
+func KeyProof(key unlock.Key, nodeID, nonce string) string {
+	mac := hmac.New(sha256.New, []byte(key.Reveal()))
+	fmt.Fprintf(mac, "swarmdr-spare-v1:%s:%s", nodeID, nonce)
+	return hex.EncodeToString(mac.Sum(nil))
+}
+
+// report leaves out what cannot be found out. The leader takes that as a flaw.
+func (h *Host) report(ctx context.Context, nonce string) membership.Report {
+	ctx, cancel := context.WithTimeout(ctx, reportLimit)
+	defer cancel()
+	c := h.o.Config().Autopilot
+	r := membership.Report{Acts: c.Acts(), Managers: c.Managers, Busy: h.isBusy(ctx)}
+	nodeID, manager := h.certificate()
+	if manager {
+		r.Index, r.Reaches = h.logIndex(), h.o.Reaches()
+	} else {
+		h.addFitness(ctx, &r, nodeID, nonce)
+	}
+	if !r.Busy { // under systemd a question would wait for the stopped dockerd
+		r.Engine, _ = h.o.Engine.EngineVersion(ctx)
+	}
+	r.Port = h.port.result(h.settings().listenAddr())
+	return r
+}
+
+// logIndex returns 0 if there is no log that can be read.
+func (h *Host) logIndex() uint64 {
+	end, err := raftlog.ReadEnd(os.DirFS(h.o.Dir), *cmp.Or(h.logEnd.Load(), &raftlog.End{}))
+	if err != nil {
+		end = raftlog.End{}
+	}
+	h.logEnd.Store(&end)
+	return end.Index
+}
+
+func (h *Host) addFitness(ctx context.Context, r *membership.Report, nodeID, nonce string) {
+	r.Knows, r.JoinAddr = h.knownManagers(), h.joinAddr(ctx, nodeID)
+	var disk unix.Statfs_t
+	if unix.Statfs(h.o.Dir, &disk) == nil {
+		r.DiskFree = int64(disk.Bavail * uint64(disk.Bsize))
+	}
+	if key, err := h.o.Key(ctx); err == nil && !key.IsZero() {
+		r.KeyProof = KeyProof(key, nodeID, nonce)
+	}
+}
+
+// isBusy tests the locks of backups and recoveries: a hot backup takes no lease, nor does
+// the recovery of a lost quorum.
+func (h *Host) isBusy(ctx context.Context) bool {
+	h.testingLock.Lock()
+	defer h.testingLock.Unlock()
+	dir := h.o.Config().StateDir
+	return Rejoining(dir) || h.isHeld() || isLocked(ctx, filepath.Join(dir, "lock")) || isLocked(ctx, filepath.Join(dir, "recover.lock"))
+}
+
+func isLocked(ctx context.Context, path string) bool {
+	ctx, cancel := context.WithTimeout(ctx, time.Millisecond)
+	defer cancel()
+	lock, err := durable.LockFile(ctx, path)
+	if err == nil {
+		lock.Close()
+	}
+	return errors.Is(err, durable.ErrLocked)
+}
+
+// settings are the addresses in dockerd's docker-state.json.
+type settings struct{ RemoteAddr, ListenAddr, AdvertiseAddr, DataPathAddr string }
+
+// settings returns none if the file is missing or damaged. Then dockerd chooses.
+func (h *Host) settings() (s settings) {
+	if data, err := os.ReadFile(filepath.Join(h.o.Dir, "docker-state.json")); err == nil {
+		_ = json.Unmarshal(data, &s)
+	}
+	return s
+}
+
+func (s settings) listenAddr() string { return cmp.Or(s.ListenAddr, ":"+probe.Port) }
+
+// joinAddr returns membership.Report.JoinAddr, with an IP address if its name has only one.
+func (h *Host) joinAddr(ctx context.Context, nodeID string) string {
+	if _, done := h.restarted.Load(nodeID); done || startedAfterJoin(h.o.Dir) {
+		return ""
+	}
+	addr := h.settings().RemoteAddr
+	if host, port, err := net.SplitHostPort(addr); err == nil {
+		if ips, err := net.DefaultResolver.LookupHost(ctx, host); err == nil && len(ips) == 1 {
+			return net.JoinHostPort(ips[0], port)
+		}
+	}
+	return addr
+}
+
+// startedAfterJoin reports whether dockerd was surely started after it joined. Its API does
+// not say. But each start creates tmp in the data root anew (moby daemon.go,
+// prepareTempDir), and each join the directory of the certificates.
+func startedAfterJoin(dir string) bool {
+	joined := birthTime(filepath.Join(dir, "certificates"))
+	return !joined.IsZero() && birthTime(filepath.Join(filepath.Dir(dir), "tmp")).After(joined)
+}
+
+// birthTime returns zero if the file system keeps none.
+func birthTime(path string) time.Time {
+	var st unix.Statx_t
+	if unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_BTIME, &st) != nil || st.Mask&unix.STATX_BTIME == 0 {
+		return time.Time{}
+	}
+	return time.Unix(st.Btime.Sec, int64(st.Btime.Nsec))
+}

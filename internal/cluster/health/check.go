@@ -1,0 +1,202 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/probe"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+const (
+	// DefaultLimit bounds a check, except for reading a large log and waiting for a leader.
+	DefaultLimit = 1400 * time.Millisecond
+	// apiShare is the part of the limit that the API gets before the probes start. Without a
+	// leader it takes 20 s to fail.
+	apiShare = 0.5
+	// minProbeTime is left for the probes even after a slow API or log. It allows a round trip
+	// of one second.
+	minProbeTime = 1100 * time.Millisecond
+	// leaderTimeout is how long the API may take to name a leader while a majority accepts
+	// connections. It allows a latency of one second each way.
+	leaderTimeout = 5 * time.Second
+)
+
+// ErrNoSwarm is returned by Monitor.Check on a node that is in no swarm.
+var ErrNoSwarm = errors.New("this node is not part of a swarm")
+
+// Engine is the part of the Docker API that a check uses, concurrently.
+type Engine interface {
+	Status(ctx context.Context) (engine.Status, error)
+	Quorum(ctx context.Context) (quorum.View, error)
+	Tasks(ctx context.Context, nodes []string) (map[string]int, error)
+	RotatesCA(ctx context.Context) (bool, error)
+}
+
+// Agents queries the agents of other managers, concurrently. addr is the host:port of the
+// raft member; its agent listens on the same host. Local returns when ctx ends.
+type Agents interface {
+	Local(ctx context.Context, nodeID, addr string) (Local, error)
+}
+
+// Members are the voters from an earlier check or from the log on disk.
+type Members struct {
+	Self   string // node id of this manager
+	Voters []quorum.Voter
+	Lease  *Lease // as the log has it
+}
+
+// Options are the inputs of one check. All are optional.
+type Options struct {
+	// Known are the voters of an earlier check. They count if the API does not answer:
+	// without a quorum the members cannot change. If there are none, Log reads them from disk.
+	Known Members
+	Log   func(ctx context.Context) (Members, error)
+	// Reported are recent replies of other agents. Agents queries the rest.
+	Reported []Member
+	Agents   Agents
+	// LastLease counts until it expires, if the API does not answer.
+	LastLease *Lease
+
+	Ages      func(ctx context.Context) (backup, drill quorum.Age)
+	Failing   []quorum.Failing
+	Shipping  *Shipping // as the agent of this manager knows it
+	Autopilot []quorum.Finding
+	ZoneLabel string        // the node label that names the zone
+	Rates     quorum.Rates  // if zero, the monitor measures them
+	Limit     time.Duration // DefaultLimit if 0
+
+	// Monitor.Check sets these.
+	Engine Engine
+	Self   func(ctx context.Context) (Local, error)
+	Lease  func(ctx context.Context) *Lease
+}
+
+// Result is the outcome of a check.
+type Result struct {
+	Quorum   Quorum
+	Local    Local
+	LocalErr error // why this manager could not be inspected
+	Verdict  quorum.Verdict
+	// Members are the next check's Known.
+	Members Members
+	Lease   *Lease
+}
+
+func check(ctx context.Context, o Options) (Result, error) {
+	if o.Limit <= 0 {
+		o.Limit = DefaultLimit
+	}
+	begin := time.Now()
+	end := begin.Add(o.Limit)
+	api := startAPIQuery(ctx, o.Engine)
+	defer api.stop()
+	f, err := o.findVoters(ctx, api, end)
+	if err != nil {
+		return Result{}, err
+	}
+	if least := time.Now().Add(minProbeTime); end.Before(least) {
+		end = least
+	}
+	probing, cancel := context.WithDeadline(ctx, end)
+	defer cancel()
+	f.probeAll(probing, &o)
+	if f.source != "api" {
+		f.awaitAPI(probing, api)
+	}
+	if f.source != "api" && f.majorityResponds() {
+		waiting, cancel := context.WithDeadline(ctx, begin.Add(leaderTimeout))
+		defer cancel()
+		f.awaitAPI(waiting, api)
+	}
+	return f.result(o), nil
+}
+
+// survey collects the replies during a check.
+type survey struct {
+	source string // api, log
+	self   string
+	view   quorum.View
+
+	probedAt time.Time // when the probes began
+	replies  map[voterKey]voterReplies
+	local    Local
+	localErr error
+	apiErr   error
+	lease    *Lease
+}
+
+type voterKey struct{ id, addr string }
+
+type voterReplies struct {
+	port   probe.Result
+	closed []string // ports other than raft's
+	agent  agentReply
+}
+
+type agentReply struct {
+	queried bool
+	local   Local
+	skew    time.Duration
+	err     error
+}
+
+// findVoters uses the API, then the known voters, then the log. Only the API shows the
+// leader and ghosts.
+func (o *Options) findVoters(ctx context.Context, api *apiQuery, end time.Time) (*survey, error) {
+	first, cancel := context.WithTimeout(ctx, time.Duration(float64(o.Limit)*apiShare))
+	defer cancel()
+	st, err := o.Engine.Status(first)
+	if err == nil && st.State == engine.StateInactive && !o.hasLog(ctx) {
+		return nil, ErrNoSwarm
+	}
+	f := &survey{source: "api", self: cmp.Or(st.NodeID, o.Known.Self)}
+	if f.view, err = api.wait(first); err == nil {
+		return f, nil
+	}
+	known, err := o.fallbackVoters(ctx, err)
+	if err == nil {
+		return offlineSurvey(known), nil
+	}
+	// The API is the only source left.
+	last, cancelLast := context.WithDeadline(ctx, end)
+	defer cancelLast()
+	if view, lateErr := api.wait(last); lateErr == nil {
+		f.view = view
+		return f, nil
+	}
+	return nil, err
+}
+
+// hasLog reports whether this host has a manager's log. Its dockerd may be about to start
+// the manager, or unable to because files beside the log are lost.
+func (o *Options) hasLog(ctx context.Context) bool {
+	if o.Self == nil {
+		return false
+	}
+	local, err := o.Self(ctx)
+	return err == nil && local.Index > 0
+}
+
+func (o *Options) fallbackVoters(ctx context.Context, apiErr error) (Members, error) {
+	switch {
+	case len(o.Known.Voters) > 0:
+		return o.Known, nil
+	case o.Log == nil:
+		return Members{}, apiErr
+	}
+	return o.Log(ctx)
+}
+
+func offlineSurvey(known Members) *survey {
+	f := &survey{source: "log", self: known.Self, lease: known.Lease}
+	for _, v := range known.Voters {
+		f.view.Voters = append(f.view.Voters, quorum.Voter{
+			ID: v.ID, Hostname: v.Hostname, Addr: v.Addr, Labels: v.Labels, Availability: v.Availability, Engine: v.Engine,
+		})
+	}
+	return f
+}

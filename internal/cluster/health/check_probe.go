@@ -1,0 +1,182 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/probe"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+// probeAll queries all ports, agents and other sources in parallel, until ctx ends.
+func (f *survey) probeAll(ctx context.Context, o *Options) {
+	f.probedAt = time.Now()
+	voters := f.view.Voters
+	addrs, ids := make([]string, len(voters)), make([]string, len(voters))
+	for i, v := range voters {
+		addrs[i], ids[i] = v.Addr, v.ID
+	}
+	var ports []probe.Result
+	var gossip, data []bool
+	var agents []agentReply
+	ghosts := f.view.Ghosts
+	var wg sync.WaitGroup
+	wg.Go(func() { ports = probe.Peers(ctx, addrs, time.Hour) })
+	wg.Go(func() { gossip = probe.Ports(ctx, addrs, probe.Gossip) })
+	wg.Go(func() { data = probe.Refused(ctx, addrs, probe.Data) })
+	wg.Go(func() { agents = o.queryAgents(ctx, voters, f.self) })
+	f.lease = cmp.Or(f.lease, o.LastLease)
+	if o.Lease != nil && f.source == "api" {
+		wg.Go(func() { f.lease = o.Lease(ctx) })
+	}
+	if o.Ages != nil {
+		wg.Go(func() { f.view.Backup, f.view.Drill = o.Ages(ctx) })
+	}
+	if len(ghosts) > 0 {
+		wg.Go(func() { probeGhosts(ctx, ghosts) })
+	}
+	if o.Self != nil {
+		wg.Go(func() { f.local, f.localErr = o.Self(ctx) })
+	}
+	tasks := map[string]int{}
+	if f.source == "api" {
+		// After an error these stay unknown and cause no finding.
+		wg.Go(func() { tasks, _ = o.Engine.Tasks(ctx, ids) })
+		wg.Go(func() { f.view.Rotating, _ = o.Engine.RotatesCA(ctx) })
+	}
+	wg.Wait()
+	f.view.At = time.Now()
+	f.replies = map[voterKey]voterReplies{}
+	served := dataPortInUse(ports, data)
+	for i, v := range voters {
+		voters[i].Tasks = tasks[v.ID]
+		a := voterReplies{port: ports[i], agent: agents[i]}
+		if gossip[i] {
+			a.closed = append(a.closed, gossipPort)
+		}
+		if data[i] && served {
+			a.closed = append(a.closed, dataPort)
+		}
+		f.replies[voterKey{v.ID, v.Addr}] = a
+	}
+}
+
+func probeGhosts(ctx context.Context, ghosts []quorum.Ghost) {
+	addrs := make([]string, len(ghosts))
+	for i, g := range ghosts {
+		addrs[i] = g.Addr
+	}
+	for i, port := range probe.Peers(ctx, addrs, time.Hour) {
+		ghosts[i].Closed = port.Err != nil
+	}
+}
+
+// dataPortInUse reports whether a live manager accepts the overlay port. If all refuse it,
+// the swarm uses another port or has no overlay network.
+func dataPortInUse(ports []probe.Result, refused []bool) bool {
+	for i, p := range ports {
+		if p.Err == nil && !refused[i] {
+			return true
+		}
+	}
+	return false
+}
+
+// awaitAPI adopts the API's view if it arrives before ctx ends. Voters that only the API
+// names stay unprobed.
+func (f *survey) awaitAPI(ctx context.Context, api *apiQuery) {
+	view, err := api.wait(ctx)
+	f.apiErr = err
+	if err != nil {
+		return
+	}
+	view.At, view.Backup, view.Drill = f.view.At, f.view.Backup, f.view.Drill
+	f.source, f.view = "api", view
+}
+
+// majorityResponds reports whether the ports of a majority accept connections. Only the API
+// knows whether it has a leader.
+func (f *survey) majorityResponds() bool {
+	alive := 0
+	for _, v := range f.view.Voters {
+		if port := f.replies[voterKey{v.ID, v.Addr}].port; port.Slow() || port.Reach(v.ID) == quorum.Reachable {
+			alive++
+		}
+	}
+	return alive >= quorum.Majority(len(f.view.Voters))
+}
+
+// explainNoLeader returns why the API names no leader. A timeout on a reachable manager
+// means that there is none.
+func (f *survey) explainNoLeader() (why string, leaderless bool) {
+	switch err := f.apiErr; {
+	case errors.Is(err, engine.ErrUnavailable):
+		return "dockerd does not run here", false
+	case errors.Is(err, engine.ErrNotManager):
+		return "dockerd here does not run the manager whose log is on its disk", false
+	case errors.Is(err, engine.ErrLocked):
+		return "this manager is locked", false
+	case errors.Is(err, engine.ErrNoLeader):
+		return "", true
+	case errors.Is(err, context.DeadlineExceeded):
+		self := slices.IndexFunc(f.view.Voters, func(v quorum.Voter) bool { return v.ID == f.self })
+		return "", self >= 0 && f.view.Voters[self].Reach == quorum.Reachable
+	}
+	return "", false
+}
+
+// queryAgents skips this manager and those in o.Reported.
+func (o *Options) queryAgents(ctx context.Context, voters []quorum.Voter, self string) []agentReply {
+	all := make([]agentReply, len(voters))
+	var wg sync.WaitGroup
+	for i, v := range voters {
+		reported := slices.IndexFunc(o.Reported, func(m Member) bool { return m.NodeID == v.ID })
+		switch {
+		case v.ID == self:
+		case reported >= 0:
+			all[i] = reportedReply(o.Reported[reported])
+		case o.Agents != nil:
+			wg.Go(func() { all[i] = queryAgent(ctx, o.Agents, v) })
+		}
+	}
+	wg.Wait()
+	return all
+}
+
+func reportedReply(m Member) agentReply {
+	switch {
+	case m.Local != nil:
+		return agentReply{queried: true, local: *m.Local, skew: m.Skew}
+	case m.AgentError != "":
+		return agentReply{queried: true, err: errors.New(m.AgentError)}
+	}
+	return agentReply{}
+}
+
+func queryAgent(ctx context.Context, agents Agents, v quorum.Voter) agentReply {
+	begin := time.Now()
+	local, err := agents.Local(ctx, v.ID, v.Addr)
+	if err != nil {
+		return agentReply{queried: true, err: err}
+	}
+	return agentReply{queried: true, local: local, skew: skew(local.At, begin, time.Now())}
+}
+
+// skew returns the smallest possible offset of a clock, given its reading at some
+// moment between begin and end.
+func skew(at, begin, end time.Time) time.Duration {
+	switch {
+	case at.IsZero():
+		return 0
+	case at.Before(begin):
+		return at.Sub(begin)
+	case at.After(end):
+		return at.Sub(end)
+	}
+	return 0
+}

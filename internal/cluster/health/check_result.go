@@ -1,0 +1,165 @@
+package health
+
+import (
+	"cmp"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/docker/probe"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+func (f *survey) result(o Options) Result {
+	slices.SortFunc(f.view.Voters, func(a, b quorum.Voter) int {
+		return cmp.Or(cmp.Compare(a.Hostname, b.Hostname), cmp.Compare(a.ID, b.ID))
+	})
+	f.self = cmp.Or(f.self, f.local.NodeID) // a busy engine may not have answered
+	f.local.Peers, f.local.PeersAt, f.local.Shipping = f.peers(), f.probedAt, o.Shipping
+	for i := range f.view.Voters {
+		f.annotateVoter(i, o.ZoneLabel)
+	}
+	f.view.Rates, f.view.Failing, f.view.Work = o.Rates, o.Failing, f.work()
+	f.view.Autopilot = o.Autopilot
+	if f.source != "api" {
+		f.view.APIFailure, f.view.LeaderKnown = f.explainNoLeader()
+	}
+	v := quorum.Judge(f.view)
+	s := Result{LocalErr: f.localErr, Lease: f.lease, Verdict: v, Quorum: f.report(v), Members: Members{Self: f.self, Voters: f.view.Voters}}
+	for _, m := range s.Quorum.Managers {
+		if m.Self && m.Local != nil {
+			s.Local = *m.Local
+		}
+	}
+	if s.Local.NodeID == "" {
+		s.Local = f.local
+	}
+	return s
+}
+
+// annotateVoter adds the replies of a voter's port and agent.
+func (f *survey) annotateVoter(i int, zoneLabel string) {
+	v := &f.view.Voters[i]
+	v.Zone = v.Labels[zoneLabel]
+	a, queried := f.replies[voterKey{v.ID, v.Addr}]
+	if queried {
+		f.applyProbe(v, a.port)
+	}
+	switch {
+	case v.ID == f.self && f.localErr == nil && f.local.NodeID != "":
+		v.Facts = facts(f.local, 0)
+		v.Facts.Moved = a.port.Err != nil && v.Reach != quorum.Reachable && !isLocalAddr(v.Addr)
+	case a.agent.err != nil:
+		v.AgentError = a.agent.err.Error()
+	case a.agent.queried:
+		v.Facts = facts(a.agent.local, a.agent.skew)
+	}
+}
+
+// isLocalAddr reports whether this host has the address. Behind a NAT it does not, and is
+// still reachable.
+func isLocalAddr(addr string) bool {
+	host, _, _ := net.SplitHostPort(addr)
+	all, err := net.InterfaceAddrs()
+	return err != nil || slices.ContainsFunc(all, func(a net.Addr) bool {
+		ip, _, err := net.ParseCIDR(a.String())
+		return err == nil && ip.Equal(net.ParseIP(host))
+	})
+}
+
+func (f *survey) applyProbe(v *quorum.Voter, port probe.Result) {
+	switch {
+	case f.source != "api":
+		v.Reach = port.Reach(v.ID)
+	case port.Slow() && v.ID != f.self && v.Reach != quorum.Unreachable:
+		v.Reach = quorum.Unknown // a slow link or a hang: the leader will find out
+	case v.ID != f.self || v.Reach == quorum.Unknown:
+		v.Reach = quorum.Combine(v.Reach, port.Reach(v.ID))
+	}
+	switch {
+	case port.Err != nil:
+	case port.Answer.NodeID == v.ID:
+		v.Begins, v.Ends = port.Answer.NotBefore, port.Answer.NotAfter
+	default:
+		v.Stranger = port.Answer.NodeID
+	}
+}
+
+func (f *survey) peers() map[string]Peer {
+	peers := map[string]Peer{}
+	for _, v := range f.view.Voters {
+		a, queried := f.replies[voterKey{v.ID, v.Addr}]
+		if queried && v.ID != f.self {
+			peers[v.ID] = peer(v.ID, a.port, a.closed)
+		}
+	}
+	return peers
+}
+
+// The names in Peer.Closed.
+const (
+	raftPort   = probe.Port + "/tcp"
+	gossipPort = probe.Gossip + "/tcp"
+	dataPort   = probe.Data + "/udp"
+)
+
+func peer(id string, port probe.Result, closed []string) Peer {
+	p := Peer{Reach: port.Reach(id).String(), Closed: closed}
+	switch {
+	case port.Err != nil:
+		p.Closed, p.Error = append([]string{raftPort}, closed...), port.Err.Error()
+	case port.Answer.NodeID != id:
+		p.Error = "another node answers: " + port.Answer.NodeID
+	}
+	return p
+}
+
+func facts(l Local, skew time.Duration) *quorum.Facts {
+	f := &quorum.Facts{
+		Locked: l.State == "locked", Stopped: l.plannedOutage(),
+		Key: l.Key, KeyError: l.KeyError, SeenAt: l.PeersAt, UpSince: l.UpSince, Escrow: l.Escrow, Index: l.Index, DiskFree: l.DiskFree, DiskSize: l.DiskSize,
+		FsyncLeast: l.FsyncLeast, FsyncWorst: l.Fsync, CertificateBegins: l.CertificateBegins,
+		CertificateEnds: l.CertificateEnds, RootEnds: l.RootEnds, DynamicAddr: l.DynamicAddr, Skew: skew,
+		Sees: map[string]quorum.Reach{}, Closed: map[string][]string{}, Shipping: l.Shipping.Worst(),
+	}
+	if l.Held != nil {
+		f.Held = &quorum.Hold{Token: l.Held.Token, From: l.Held.From, Since: l.Held.Since}
+	}
+	for id, p := range l.Peers {
+		f.Sees[id], f.Closed[id] = quorum.ParseReach(p.Reach), p.Closed
+	}
+	return f
+}
+
+func (f *survey) report(v quorum.Verdict) Quorum {
+	safe, why := v.SafeToStop(f.self)
+	q := Quorum{
+		Status: v.Status.String(), Sentence: v.Sentence(), Source: f.source, Voters: v.Voters, Reachable: v.Reachable,
+		Majority: v.Majority, MayFail: v.MayFail, HasQuorum: v.HasQuorum, SafeToStop: safe, Why: why,
+		Findings: append([]quorum.Finding{}, v.Findings...), Managers: []Member{},
+		At: f.view.At, Unasked: v.Unasked, Zones: append([]quorum.Zone{}, v.Zones()...), Workers: f.view.Workers, Rates: f.view.Rates,
+	}
+	for _, m := range f.view.Voters {
+		q.Managers = append(q.Managers, f.member(m))
+	}
+	return q
+}
+
+func (f *survey) member(v quorum.Voter) Member {
+	agent := f.replies[voterKey{v.ID, v.Addr}].agent
+	m := Member{
+		NodeID: v.ID, Hostname: v.Hostname, Addr: v.Addr, Zone: v.Zone, Reach: v.Reach.String(), Leader: v.Leader,
+		Self: v.ID == f.self, AgentError: v.AgentError, Engine: v.Engine, Availability: v.Availability, Tasks: v.Tasks,
+		CertificateEnds: v.Ends, Stranger: v.Stranger, Skew: agent.skew,
+	}
+	if v.Facts == nil {
+		return m
+	}
+	local := agent.local
+	if m.Self {
+		local = f.local
+	}
+	local.Leader, local.Tasks, local.Drained = v.Leader, v.Tasks, v.Availability == "drain"
+	m.Local = &local
+	return m
+}

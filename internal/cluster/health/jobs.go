@@ -1,0 +1,97 @@
+package health
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+// Ages returns the newest good backup and drill, with the intervals of their schedules.
+func (r *Report) Ages() (backup, drill quorum.Age) {
+	backup.Every, drill.Every = r.shortestInterval("backup"), r.shortestInterval("drill")
+	for _, s := range r.Snapshots {
+		if s.Proof != "bad" && s.At.After(backup.At) {
+			backup.At = s.At
+		}
+	}
+	listed := !r.SnapshotsAt.IsZero() && r.SnapshotsError == ""
+	backup.Never = backup.Every > 0 && listed && backup.At.IsZero()
+	if good := r.Drill.Good(); good != nil {
+		drill.At = good.At
+	}
+	drill.Never = drill.Every > 0 && drill.At.IsZero()
+	return backup, drill
+}
+
+// shortestInterval returns 0 if no schedule runs the command.
+func (r *Report) shortestInterval(command string) (every time.Duration) {
+	for _, s := range r.Schedules {
+		name, _, _ := strings.Cut(s.Command, " ")
+		if name == command && s.Every > 0 && (every == 0 || s.Every < every) {
+			every = s.Every
+		}
+	}
+	return every
+}
+
+// LastDrill returns the latest drill, or nil. If it failed, its LastGood is the latest good
+// one of all.
+func LastDrill(drills ...*Drill) *Drill {
+	var last, good *Drill
+	for _, d := range drills {
+		last, good = later(last, d), later(good, d.Good())
+	}
+	if last == nil || last.OK {
+		return last
+	}
+	failed := *last
+	failed.LastGood = good
+	return &failed
+}
+
+// Good returns d if it succeeded, otherwise the last good drill before it, or nil.
+func (d *Drill) Good() *Drill {
+	if d == nil || d.OK {
+		return d
+	}
+	return d.LastGood
+}
+
+func later(a, b *Drill) *Drill {
+	if a == nil || b != nil && b.At.After(a.At) {
+		return b
+	}
+	return a
+}
+
+// Rejudge judges s again with the backups, drills and schedules of r, which change between
+// checks.
+func (s Result) Rejudge(r *Report) Result {
+	if len(s.Verdict.View.Voters) == 0 {
+		return s // the check failed
+	}
+	view := s.Verdict.View
+	view.Backup, view.Drill = r.Ages()
+	view.Failing, view.Autopilot = r.Failing(), r.Autopilot.QuorumFindings()
+	s.Verdict = quorum.Judge(view)
+	s.Quorum.Status, s.Quorum.Findings = s.Verdict.Status.String(), slices.Clone(s.Verdict.Findings)
+	return s
+}
+
+// Failing returns the schedules whose last run failed.
+func (r *Report) Failing() []quorum.Failing {
+	var all []quorum.Failing
+	for _, s := range r.Schedules {
+		if s.Failures == 0 {
+			continue
+		}
+		f := quorum.Failing{Name: s.Name, Runs: s.Failures, Runbook: s.Runbook()}
+		if s.Last != nil {
+			f.Error = s.Last.Error
+		}
+		all = append(all, f)
+	}
+	return all
+}

@@ -1,0 +1,116 @@
+package health
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
+)
+
+// LocalOptions configure an Inspector. Only Dir is required.
+type LocalOptions struct {
+	Version string // of swarmdr
+	// Dir is the swarm directory. It is only read: test writes go to an unnamed file in its
+	// parent.
+	Dir string
+	// StateDir holds swarmdr's records of holds, outages and escrows.
+	StateDir string
+	Status   func(ctx context.Context) (engine.Status, error)
+	// Key returns the unlock key, or the zero key if none is configured. It is called rarely,
+	// and its errors appear in reports.
+	Key func(ctx context.Context) (unlock.Key, error)
+	// Escrow reports whether recipients for an escrow are configured.
+	Escrow func() bool
+	// Limit is DefaultLimit if 0.
+	Limit time.Duration
+}
+
+// Inspector reads the state of this manager. It remembers where the log ended and that the
+// unlock key fits. It is safe for concurrent use.
+type Inspector struct {
+	o     LocalOptions
+	mu    sync.Mutex // guards end, key, up and down
+	end   raftlog.End
+	key   keyCheck
+	up    time.Time // when the engine last came up
+	down  bool
+	fsync fsyncProbe
+}
+
+// NewInspector returns an Inspector without reading anything.
+func NewInspector(o LocalOptions) *Inspector {
+	if o.Limit <= 0 {
+		o.Limit = DefaultLimit
+	}
+	return &Inspector{o: o}
+}
+
+// Inspect returns within the limit and lists partial failures in Local.Errors. It fails only
+// with raftlog.ErrNotSwarmDir or raftlog.ErrWorkerDir.
+//
+// The first call reads up to 64 MB of the log, later calls only what is new.
+func (l *Inspector) Inspect(ctx context.Context) (Local, error) {
+	ctx, cancel := context.WithTimeout(ctx, l.o.Limit)
+	defer cancel()
+	local := &Local{At: time.Now(), Version: l.o.Version}
+	local.Hostname, _ = os.Hostname()
+	if err := l.readLog(local); err != nil {
+		return Local{}, err
+	}
+	l.readCertificates(local)
+	l.readDisk(local)
+	l.readSettings(local)
+	l.readHold(local)
+
+	var st engine.Status
+	var stErr, fsyncErr error
+	var wg sync.WaitGroup
+	if l.o.Status != nil {
+		wg.Go(func() { st, stErr = l.o.Status(ctx) })
+	}
+	wg.Go(func() { local.FsyncLeast, local.Fsync, fsyncErr = l.fsync.run(ctx, filepath.Dir(l.o.Dir), l.o.Dir) })
+	wg.Go(func() { l.checkKey(ctx, local) })
+	wg.Wait()
+	local.setStatus(st, stErr, l.o.Status != nil)
+	local.UpSince = l.upSince(local.State == string(engine.StateActive) && !local.plannedOutage())
+	local.addError(fsyncErr)
+	local.At = time.Now()
+	return *local, nil
+}
+
+// upSince returns zero if the engine has run since the first inspection.
+func (l *Inspector) upSince(active bool) time.Time {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case !active:
+		l.down = true
+	case l.down:
+		l.down, l.up = false, time.Now()
+	}
+	return l.up
+}
+
+func (local *Local) setStatus(st engine.Status, err error, queried bool) {
+	switch {
+	case !queried:
+	case err != nil:
+		local.StateError = err.Error()
+	default:
+		local.State, local.StateError, local.Engine = string(st.State), st.Error, st.Version
+		if st.Hostname != "" {
+			local.Hostname = st.Hostname
+		}
+	}
+}
+
+func (local *Local) addError(err error) {
+	if err != nil {
+		local.Errors = append(local.Errors, err.Error())
+	}
+}

@@ -1,0 +1,121 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"path/filepath"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+// statusLimit bounds the request for the engine's status. Without a leader it takes 20 s.
+const statusLimit = 700 * time.Millisecond
+
+// MonitorOptions configure a Monitor.
+type MonitorOptions struct {
+	// Local describes this manager. If Local.Dir is empty, the engine names the directory, and
+	// FindDir does if the engine fails.
+	Local   LocalOptions
+	FindDir func(cause error) (string, error)
+	// ShareFor is how long callers share one inspection of this manager. If it is not 0,
+	// Monitor.Local is safe for concurrent use.
+	ShareFor time.Duration
+	// OnVoters, if set, gets the voters from the API before their agents are queried.
+	OnVoters func(Members)
+}
+
+// Monitor checks the quorum and this manager, one check at a time.
+type Monitor struct {
+	// Samples are the log's positions at earlier checks. A caller may save and restore them.
+	Samples []quorum.Sample
+
+	o         MonitorOptions
+	api       monitorEngine
+	local     Cache[Local]
+	lease     *Lease     // of the last check
+	inspector *Inspector // made on first use, under local's lock
+}
+
+// NewMonitor returns a Monitor without contacting anything.
+func NewMonitor(client *engine.Client, o MonitorOptions) *Monitor {
+	return &Monitor{o: o, api: monitorEngine{Client: client, shareFor: o.ShareFor, onVoters: o.OnVoters}}
+}
+
+// Check queries the API, all managers and their agents in parallel, and judges the replies. It
+// fails with ErrNoSwarm, or if neither the API nor the log names the voters.
+func (m *Monitor) Check(ctx context.Context, o Options) (Result, error) {
+	if m.o.ShareFor == 0 {
+		m.api.status = Cache[engine.Status]{}
+	}
+	o.Engine, o.Self = &m.api, m.Local
+	o.LastLease = cmp.Or(o.LastLease, m.lease)
+	o.Lease = func(ctx context.Context) *Lease { return readLease(ctx, m.api.Client, o.LastLease) }
+	if o.Rates.Span == 0 {
+		o.Rates = quorum.Measure(m.Samples)
+	}
+	r, err := check(ctx, o)
+	m.lease = r.Lease
+	m.Samples = quorum.AddSample(m.Samples, quorum.Sample{At: time.Now(), Term: r.Local.Term, Index: r.Local.Index, LogBytes: r.Local.LogBytes})
+	return r, err
+}
+
+// Local inspects this manager. Its errors are those of Dir and Inspector.Inspect.
+func (m *Monitor) Local(ctx context.Context) (Local, error) {
+	if m.o.ShareFor > 0 {
+		ctx = context.WithoutCancel(ctx) // others wait for the result
+	}
+	return m.local.Get(m.o.ShareFor, func() (Local, error) {
+		if m.inspector == nil {
+			dir, err := m.Dir(ctx)
+			if err != nil {
+				return Local{}, err
+			}
+			o := m.o.Local
+			o.Dir, o.Status = dir, m.api.Status
+			m.inspector = NewInspector(o)
+		}
+		return m.inspector.Inspect(ctx)
+	})
+}
+
+// Dir returns the swarm directory.
+func (m *Monitor) Dir(ctx context.Context) (string, error) {
+	if m.o.Local.Dir != "" {
+		return m.o.Local.Dir, nil
+	}
+	st, err := m.api.Status(ctx)
+	if err != nil {
+		return m.o.FindDir(err)
+	}
+	return filepath.Join(st.DataRoot, "swarm"), nil
+}
+
+// monitorEngine caches the status for shareFor or, if that is 0, until the next check.
+type monitorEngine struct {
+	*engine.Client
+	shareFor time.Duration
+	onVoters func(Members)
+	status   Cache[engine.Status]
+}
+
+func (e *monitorEngine) Status(ctx context.Context) (engine.Status, error) {
+	if e.shareFor > 0 {
+		ctx = context.WithoutCancel(ctx)
+	}
+	return e.status.Get(cmp.Or(e.shareFor, math.MaxInt64), func() (engine.Status, error) {
+		ctx, cancel := context.WithTimeout(ctx, statusLimit)
+		defer cancel()
+		return e.Client.Status(ctx)
+	})
+}
+
+func (e *monitorEngine) Quorum(ctx context.Context) (quorum.View, error) {
+	v, err := e.Client.Quorum(ctx)
+	if err == nil && e.onVoters != nil {
+		e.onVoters(Members{Voters: v.Voters})
+	}
+	return v, err
+}

@@ -1,0 +1,257 @@
+// Package health checks the swarm and this manager. Commands and the agent do that with a
+// [Monitor]. Metrics, the status page and notifications show the resulting [Report], which
+// holds no secrets.
+package health
+
+import (
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/membership"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+// Report is everything that one agent knows. It never changes once it is published.
+type Report struct {
+	At      time.Time `json:"at"`
+	Version string    `json:"version"` // of swarmdr
+	Local   Local     `json:"local"`   // the manager that reports
+	Quorum  Quorum    `json:"quorum"`
+	// Lease is nil if nobody holds it.
+	Lease     *Lease     `json:"lease,omitempty"`
+	Schedules []Schedule `json:"schedules"`
+	// Snapshots are the newest of each manager, as listed at SnapshotsAt. If a later listing
+	// fails, they stay and SnapshotsError says why.
+	Snapshots      []Snapshot `json:"snapshots"`
+	SnapshotsAt    time.Time  `json:"snapshots_at"`
+	SnapshotsError string     `json:"snapshots_error,omitempty"`
+	// Spool is nil if none is configured.
+	Spool *Spool `json:"spool,omitempty"`
+	// Drill is the last one, nil if there was none.
+	Drill *Drill `json:"drill,omitempty"`
+	// Changes are the latest in the log, newest first, as read at ChangesAt. If a later read
+	// fails, they stay and ChangesError says why.
+	Changes      []Change  `json:"changes"`
+	ChangesAt    time.Time `json:"changes_at,omitzero"`
+	ChangesError string    `json:"changes_error,omitempty"`
+	// Autopilot is nil if it is not configured.
+	Autopilot *membership.Status `json:"autopilot,omitempty"`
+}
+
+// Quorum is a verdict and its evidence.
+type Quorum struct {
+	Status     string           `json:"status"` // ok, warning, critical, unknown
+	Sentence   string           `json:"sentence"`
+	Source     string           `json:"source"` // api, log
+	Voters     int              `json:"voters"`
+	Reachable  int              `json:"reachable"`
+	Majority   int              `json:"majority"`
+	MayFail    int              `json:"may_fail"`
+	HasQuorum  bool             `json:"has_quorum"`
+	SafeToStop bool             `json:"safe_to_stop"`
+	Why        string           `json:"why_not_safe,omitempty"`
+	Findings   []quorum.Finding `json:"findings"`
+	Managers   []Member         `json:"managers"`
+
+	At      time.Time     `json:"at"`
+	Unasked int           `json:"unasked"` // neither reachable nor unreachable
+	Zones   []quorum.Zone `json:"zones"`
+	Workers int           `json:"workers"` // nodes that are ready for tasks
+	Rates   quorum.Rates  `json:"rates"`
+}
+
+// Member is a voter as the others see it. Local is its agent's reply; if that is nil,
+// AgentError says why.
+type Member struct {
+	NodeID     string `json:"node_id"`
+	Hostname   string `json:"hostname"`
+	Addr       string `json:"addr"`
+	Zone       string `json:"zone,omitempty"`
+	Reach      string `json:"reach"` // reachable, unreachable, unknown
+	Leader     bool   `json:"leader"`
+	Self       bool   `json:"self"`
+	Local      *Local `json:"local,omitempty"`
+	AgentError string `json:"agent_error,omitempty"`
+
+	Engine       string `json:"engine,omitempty"`       // version of dockerd
+	Availability string `json:"availability,omitempty"` // active, pause, drain
+	Tasks        int    `json:"tasks"`
+	// CertificateEnds is the expiry of the certificate on its port.
+	CertificateEnds time.Time `json:"certificate_ends"`
+	// Stranger is the node that answers at its address instead.
+	Stranger string `json:"stranger,omitempty"`
+	// Skew is a lower bound on how far its clock is ahead of ours.
+	Skew time.Duration `json:"skew_ns"`
+}
+
+// Local is what a manager reports about itself. Zero times and numbers mean unknown.
+type Local struct {
+	At         time.Time `json:"at"`
+	Version    string    `json:"version"` // of swarmdr
+	NodeID     string    `json:"node_id"`
+	Hostname   string    `json:"hostname"`
+	ClusterID  string    `json:"cluster_id"`
+	Engine     string    `json:"engine"` // version of dockerd
+	State      string    `json:"state"`  // inactive, pending, active, locked, error; empty: no answer
+	StateError string    `json:"state_error,omitempty"`
+	Leader     bool      `json:"leader"`
+	Autolock   bool      `json:"autolock"`
+	// KeyOpens is true if the unlock key opens the node key; KeyError says why not.
+	KeyOpens bool   `json:"key_opens"`
+	KeyError string `json:"key_error,omitempty"`
+	// Key distinguishes a wrong key from a missing one. It is empty without autolock.
+	Key    quorum.KeyState    `json:"key_state,omitempty"`
+	Escrow quorum.EscrowState `json:"escrow,omitempty"`
+	// Term, Index and Commit come from the log on disk. The engine does not show its applied
+	// index, but it applies before it writes more (swarmkit raft.go, Run): if applying hangs,
+	// the log falls behind.
+	Term   uint64 `json:"term"`
+	Index  uint64 `json:"index"`
+	Commit uint64 `json:"commit"`
+	// LogBytes is the size of the raft directory without preallocated zeros.
+	LogBytes int64 `json:"log_bytes"`
+	// DiskFree and DiskSize are bytes of the file system that holds the log.
+	DiskFree int64 `json:"disk_free"`
+	DiskSize int64 `json:"disk_size"`
+	// Fsync and FsyncLeast are the slowest and fastest of five synced 4 KiB writes.
+	Fsync      time.Duration `json:"fsync_ns"`
+	FsyncLeast time.Duration `json:"fsync_least_ns"`
+	// The validity of the node certificate, and the expiry of the CA.
+	CertificateBegins time.Time `json:"certificate_begins"`
+	CertificateEnds   time.Time `json:"certificate_ends"`
+	RootEnds          time.Time `json:"root_ends"`
+	// DynamicAddr is true if the advertise address follows the network interface.
+	DynamicAddr bool `json:"dynamic_addr"`
+	// Leader, Tasks and Drained come from the API: Check sets them, Inspect does not.
+	Tasks   int  `json:"tasks"`
+	Drained bool `json:"drained"`
+	// Peers is how this manager reaches the others, by node id.
+	Peers map[string]Peer `json:"peers"`
+	// PeersAt is the time of those probes, UpSince when the engine last came up.
+	PeersAt time.Time `json:"peers_at,omitzero"`
+	UpSince time.Time `json:"up_since,omitzero"`
+	// Errors lists what could not be inspected.
+	Errors []string `json:"errors,omitempty"`
+	// Drill is the last one on this manager. The agent sets it.
+	Drill *Drill `json:"drill,omitempty"`
+	// Shipping is nil unless an agent ships the log or stands by.
+	Shipping *Shipping `json:"shipping,omitempty"`
+	// OutageSince is when swarmdr stopped the engine, or zero.
+	OutageSince time.Time `json:"outage_since,omitzero"`
+	Held        *Hold     `json:"held,omitempty"`
+}
+
+// Hold is the recovery of another manager that keeps an engine stopped.
+type Hold struct {
+	Token string    `json:"token"`
+	From  string    `json:"from"` // node id of the manager that is recovered
+	Since time.Time `json:"since"`
+}
+
+// Peer is the result of one manager's probe of another.
+type Peer struct {
+	Reach string `json:"reach"`
+	// Closed are the ports that refuse or do not answer: 2377/tcp, 7946/tcp.
+	Closed []string `json:"closed,omitempty"`
+	Error  string   `json:"error,omitempty"`
+}
+
+// Lease is the right to stop managers.
+type Lease struct {
+	Owner   string    `json:"owner"`
+	Purpose string    `json:"purpose"`
+	Expires time.Time `json:"expires"`
+	// Node is the id of the manager that is stopped for it, empty for none.
+	Node  string    `json:"node,omitempty"`
+	Since time.Time `json:"since,omitzero"`
+}
+
+// Schedule is one of the agent's schedules and its results.
+type Schedule struct {
+	Name    string `json:"name"`
+	Cron    string `json:"cron"`
+	Zone    string `json:"zone"`
+	Command string `json:"command"` // without swarmdr; it holds no secret
+	// Every is the longest time between two runs by the cron line.
+	Every   time.Duration `json:"every_ns"`
+	Next    time.Time     `json:"next"`
+	Running bool          `json:"running"`
+	// Last is the last run that ended, nil if there was none.
+	Last        *Run      `json:"last,omitempty"`
+	LastSuccess time.Time `json:"last_success"`
+	// Failures and Missed count runs and slots since the last success. Successes and Failed are
+	// totals.
+	Failures  int `json:"failures"`
+	Missed    int `json:"missed"`
+	Successes int `json:"successes"`
+	Failed    int `json:"failed"`
+}
+
+// Runbook returns the name of the runbook for a failure of s.
+func (s Schedule) Runbook() string {
+	switch {
+	case strings.HasPrefix(s.Command, "drill"):
+		return "rehearsal"
+	case strings.HasPrefix(s.Command, "snapshot verify"):
+		return "snapshot-bad"
+	}
+	return "backup-failing"
+}
+
+// Run is one run of a schedule. Skipped says why this agent had nothing to do.
+type Run struct {
+	Slot    time.Time     `json:"slot"`
+	Begin   time.Time     `json:"begin"`
+	Took    time.Duration `json:"took_ns"`
+	Exit    int           `json:"exit"`
+	Error   string        `json:"error,omitempty"`
+	Skipped string        `json:"skipped,omitempty"`
+}
+
+// Snapshot describes a stored snapshot.
+type Snapshot struct {
+	Name     string    `json:"name"`
+	Hostname string    `json:"hostname"`
+	NodeID   string    `json:"node_id"`
+	At       time.Time `json:"at"`
+	Mode     string    `json:"mode"` // cold, hot
+	Index    uint64    `json:"index"`
+	Bytes    int64     `json:"bytes"`
+	// Proof is "proven", or "bad" if a later verification failed.
+	Proof string `json:"proof"`
+	// DownMS is how long the engine was down for it, in milliseconds.
+	DownMS int64 `json:"down_ms"`
+}
+
+// Spool counts the snapshots that wait for a store.
+type Spool struct {
+	Snapshots int   `json:"snapshots"`
+	Bytes     int64 `json:"bytes"`
+}
+
+// Drill is a recovery that was rehearsed.
+type Drill struct {
+	At       time.Time     `json:"at"`
+	Snapshot string        `json:"snapshot"`
+	Took     time.Duration `json:"took_ns"`
+	OK       bool          `json:"ok"`
+	Error    string        `json:"error,omitempty"`
+	// Recovery is Took without the steps that only a drill has, or 0 if unknown.
+	Recovery time.Duration `json:"recovery_ns,omitempty"`
+	Phases   []DrillPhase  `json:"phases,omitempty"`
+	// LastGood is set if this drill failed and an earlier one succeeded.
+	LastGood *Drill `json:"last_good,omitempty"`
+}
+
+// DrillPhase is a part of a rehearsed recovery.
+type DrillPhase struct {
+	Name string        `json:"name"`
+	Took time.Duration `json:"took_ns"`
+}
+
+// Change is one change of an object that the log holds.
+type Change struct {
+	Index uint64    `json:"index"`
+	At    time.Time `json:"at"`
+	Text  string    `json:"text"`
+}

@@ -1,0 +1,98 @@
+package rpc
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/ops/ship"
+	"github.com/swarmdr/swarmdr/internal/rules/membership"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+// Backend is the agent behind a Server. Its methods are called concurrently and
+// must end soon after ctx does. The caller gets the text of their errors.
+type Backend interface {
+	// Local returns the health of this manager. It should not take longer than a
+	// second.
+	Local(ctx context.Context) (health.Local, error)
+	// Report returns everything that the agent knows.
+	Report(ctx context.Context) (health.Report, error)
+	// Backup makes a snapshot of this manager. A failed run is a result with an exit code;
+	// an error means that it did not run. If the caller disconnects before a step with
+	// Down, ctx is canceled.
+	Backup(ctx context.Context, r BackupRequest, onStep func(Step)) (BackupResult, error)
+	// Run runs a schedule now and returns when it has ended. Errors are
+	// ErrUnknownSchedule and ErrBusy.
+	Run(ctx context.Context, schedule string) (health.Run, error)
+}
+
+// BackupRequest asks a manager to back itself up.
+type BackupRequest struct {
+	Mode string `json:"mode"` // cold, hot
+	// LeaseOwner and LeaseNonce identify the lease. The manager reads that lease
+	// before it stops anything.
+	LeaseOwner string `json:"lease_owner,omitempty"`
+	LeaseNonce string `json:"lease_nonce,omitempty"`
+}
+
+// Validate refuses values that cannot be arguments of a command.
+func (r BackupRequest) Validate() error {
+	if r.Mode != "cold" && r.Mode != "hot" {
+		return fmt.Errorf("unknown mode %.20q: cold or hot", r.Mode)
+	}
+	if !isWord(r.LeaseOwner) || !isWord(r.LeaseNonce) {
+		return fmt.Errorf("lease owner or nonce is malformed")
+	}
+	return nil
+}
+
+// isWord accepts letters, digits and some signs, but nothing that a command line
+// could mistake for a flag. s may be empty.
+func isWord(s string) bool {
+	const signs = "-_.+/=:"
+	for _, r := range s {
+		if (r < '0' || r > '9') && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && !strings.ContainsRune(signs, r) {
+			return false
+		}
+	}
+	return len(s) <= 128 && !strings.HasPrefix(s, "-")
+}
+
+// Step reports the progress of a backup.
+type Step struct {
+	Text string `json:"text"`
+	// Down means that the engine is being stopped or is down. From now on the
+	// backup continues even if the caller disconnects.
+	Down bool `json:"down,omitempty"`
+}
+
+// BackupResult is the result of a backup.
+type BackupResult struct {
+	Snapshot string        `json:"snapshot,omitempty"`
+	Down     time.Duration `json:"down_ns,omitempty"` // how long the engine was down
+	Exit     int           `json:"exit"`              // exit code of the command
+	Error    string        `json:"error,omitempty"`
+}
+
+// answer is any object or line that a Server sends.
+type answer struct {
+	Version int            `json:"version"`
+	Local   *health.Local  `json:"local,omitempty"`
+	Report  *health.Report `json:"report,omitempty"`
+	Step    *Step          `json:"step,omitempty"`
+	Backup  *BackupResult  `json:"backup,omitempty"`
+	Run     *health.Run    `json:"run,omitempty"`
+	Error   *failure       `json:"error,omitempty"`
+
+	Shipping *ship.Status       `json:"shipping,omitempty"`
+	Evidence *recovery.Position `json:"evidence,omitempty"`
+
+	Settings   *Settings  `json:"settings,omitempty"`
+	Signer     string     `json:"signer,omitempty"`
+	UnlockVote UnlockVote `json:"unlock_vote,omitempty"`
+
+	Standby *membership.Report `json:"standby,omitempty"`
+}

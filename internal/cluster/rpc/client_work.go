@@ -1,0 +1,80 @@
+package rpc
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+var errCutOff = errors.New("the connection ended before the work did")
+
+func (c caller) backup(ctx context.Context, base url.URL, r BackupRequest, onStep func(Step)) (BackupResult, error) {
+	if err := r.Validate(); err != nil {
+		return BackupResult{}, err
+	}
+	last, err := c.work(ctx, base, "/v1/backup", r, onStep)
+	if err == nil && last.Backup == nil {
+		err = errCutOff
+	}
+	if err != nil {
+		return BackupResult{}, err
+	}
+	return *last.Backup, last.Backup.err()
+}
+
+func (r BackupResult) err() error {
+	if r.Exit == 0 && r.Error == "" {
+		return nil
+	}
+	return fmt.Errorf("the backup failed with exit code %d: %s", r.Exit, r.Error)
+}
+
+// work sends a request and reads lines until the result. Other lines are steps
+// or signs of life.
+func (c caller) work(ctx context.Context, base url.URL, path string, body any, onStep func(Step)) (answer, error) {
+	ctx, alive, end := c.watchSilence(ctx)
+	defer end()
+	resp, err := c.do(ctx, http.MethodPost, base, path, body)
+	if err != nil {
+		return answer{}, err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return readAnswer(ctx, resp)
+	}
+	lines := bufio.NewScanner(resp.Body)
+	lines.Buffer(nil, maxLine)
+	for lines.Scan() {
+		if ctx.Err() != nil {
+			break
+		}
+		alive()
+		line, err := parseAnswer(lines.Bytes())
+		if err != nil || line.Backup != nil || line.Run != nil || line.Evidence != nil || line.Standby != nil {
+			return line, err
+		}
+		if line.Step != nil && onStep != nil {
+			onStep(*line.Step)
+		}
+	}
+	err = lines.Err()
+	switch {
+	case ctx.Err() != nil:
+		return answer{}, callError(ctx, ctx.Err())
+	case err != nil:
+		return answer{}, fmt.Errorf("%w: %v", errCutOff, err)
+	}
+	return answer{}, errCutOff
+}
+
+// watchSilence cancels ctx if no sign of life arrives in time. Call alive for
+// each one.
+func (c caller) watchSilence(ctx context.Context) (watched context.Context, alive func(), end func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	t := time.AfterFunc(c.limits.silence, func() { cancel(fmt.Errorf("%w for %v", ErrSilent, c.limits.silence)) })
+	return ctx, func() { t.Reset(c.limits.silence) }, func() { t.Stop(); cancel(nil) }
+}

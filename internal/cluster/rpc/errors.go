@@ -1,0 +1,128 @@
+package rpc
+
+import (
+	"errors"
+	"strings"
+	"unicode/utf8"
+)
+
+var (
+	// ErrNoIdentity is returned by calls of a Client, and by Identity.NodeID, if this
+	// node's certificate or key is unreadable. The error wraps the cause: fs.ErrNotExist,
+	// unlock.ErrLocked or unlock.ErrWrongKey.
+	ErrNoIdentity = errors.New("this node has no certificate for talking to other agents")
+
+	// ErrUntrusted is returned by calls of a Client if the peer's certificate does not
+	// belong to a manager of this cluster.
+	ErrUntrusted = errors.New("it is not a manager of this cluster")
+
+	// ErrImpostor is returned by calls of a Client if the wrong manager of this cluster
+	// answers.
+	ErrImpostor = errors.New("another manager answers")
+
+	// ErrRefused is returned by calls of a Client if the other agent does not
+	// accept this node as a manager.
+	ErrRefused = errors.New("the agent there does not accept this node as a manager of its cluster")
+
+	// ErrNoAgent is returned by calls of a Client and of a Socket when nobody
+	// answers there.
+	ErrNoAgent = errors.New("no agent answers")
+
+	// ErrSilent is returned by calls of a Client and of a Socket if the work began
+	// and no sign of life arrived for a while. The work may still continue.
+	ErrSilent = errors.New("the agent has stopped responding")
+
+	// ErrNewer is returned by calls of a Client and of a Socket if the agent uses
+	// a newer version of the protocol.
+	ErrNewer = errors.New("the agent speaks a newer version")
+
+	// ErrBusy is returned by a Backend, and by Client.Backup and Socket.Run, if
+	// the agent is already doing such work.
+	ErrBusy = errors.New("the agent is already doing that")
+
+	// ErrUnknownSchedule is returned by Backend.Run and Socket.Run.
+	ErrUnknownSchedule = errors.New("no such schedule")
+
+	// ErrLeads is returned by a Holder, and by Client.Hold, for a manager that
+	// must not be stopped because it follows a leader.
+	ErrLeads = errors.New("that manager follows a leader")
+
+	// ErrHeld is returned by a Holder, and by Client.Hold, for a manager that is
+	// already stopped for the recovery of another one.
+	ErrHeld = errors.New("that manager is held for another recovery")
+
+	// ErrInUse is returned by Listen when another agent listens on the socket.
+	ErrInUse = errors.New("another agent listens there")
+
+	// ErrNotLoopback is returned by Listen if other machines could reach the
+	// address of the plain listener.
+	ErrNotLoopback = errors.New("it is not a loopback address")
+)
+
+// Codes of errors between agents.
+const (
+	codeBusy     = "busy"
+	codeSchedule = "unknown-schedule"
+	codeLeads    = "leads"
+	codeHeld     = "held"
+	codeFailed   = "failed"
+	codeRequest  = "bad-request"
+	codeNotFound = "not-found"
+)
+
+type failure struct {
+	Code string `json:"code"`
+	Text string `json:"text"`
+}
+
+func failureOf(err error) *failure {
+	code := codeFailed
+	switch {
+	case errors.Is(err, ErrBusy):
+		code = codeBusy
+	case errors.Is(err, ErrUnknownSchedule):
+		code = codeSchedule
+	case errors.Is(err, ErrLeads):
+		code = codeLeads
+	case errors.Is(err, ErrHeld):
+		code = codeHeld
+	}
+	return &failure{Code: code, Text: clip(err.Error())}
+}
+
+// err rebuilds the peer's error, with its text.
+func (f *failure) err() error {
+	e := &remoteError{text: clip(f.Text)}
+	switch f.Code {
+	case codeBusy:
+		e.kind = ErrBusy
+	case codeSchedule:
+		e.kind = ErrUnknownSchedule
+	case codeLeads:
+		e.kind = ErrLeads
+	case codeHeld:
+		e.kind = ErrHeld
+	}
+	return e
+}
+
+type remoteError struct {
+	text string
+	kind error // nil if callers need not distinguish it
+}
+
+func (e *remoteError) Error() string { return e.text }
+func (e *remoteError) Unwrap() error { return e.kind }
+
+// clip returns text as one line of limited length.
+func clip(text string) string {
+	text = strings.Join(strings.Fields(strings.ToValidUTF8(text, "?")), " ")
+	if len(text) <= maxText {
+		return text
+	}
+	end := maxText
+	for !utf8.RuneStart(text[end]) {
+		end--
+	}
+	return text[:end] + "…"
+}

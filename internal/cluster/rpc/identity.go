@@ -1,0 +1,193 @@
+package rpc
+
+import (
+	"crypto"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/swarmdr/swarmdr/pkg/unlock"
+)
+
+// retryAfter is the pause before retrying unreadable files that have not changed. The
+// key command may be slow.
+const retryAfter = 5 * time.Second
+
+// IdentityOptions say where the identity of this node is, and whom it trusts.
+// The functions may be called at any time, several at once.
+type IdentityOptions struct {
+	// Dir is the swarm directory.
+	Dir string
+	// Other returns files to read instead of Dir, for example a snapshot. If it is
+	// nil or returns nil, Dir is read.
+	Other func() fs.FS
+	// Key returns the unlock key. It is called if the node key is locked. nil:
+	// there is none.
+	Key func() (unlock.Key, error)
+	// Roots returns CAs to trust in addition to the one in Dir: those in the log
+	// while the CA is rotated. nil: none.
+	Roots func() []*x509.Certificate
+	// Manager reports whether a node is a manager now. A demoted or removed one
+	// keeps a valid certificate for up to 90 days. It must be fast. nil: no node
+	// is.
+	Manager func(nodeID string) bool
+	// orWorker lets this node itself be a worker. Callers must still be managers.
+	orWorker bool
+}
+
+// Identity is how a node authenticates to other agents, and whom it trusts.
+// Concurrent use is safe. Printing it shows no secrets.
+type Identity struct {
+	o       IdentityOptions
+	loading sync.Mutex
+	last    atomic.Pointer[loaded]
+}
+
+// loaded is the result of the last reading: credentials or an error, or both if
+// the new files are unusable and the old credentials are still valid.
+type loaded struct {
+	creds *credentials
+	err   error
+	stamp string
+	at    time.Time
+}
+
+// credentials are immutable.
+type credentials struct {
+	nodeID    string
+	clusterID string
+	leaf      *x509.Certificate
+	chain     [][]byte
+	signer    func() crypto.Signer
+	roots     []*x509.Certificate
+}
+
+// NewIdentity does not read the files yet, because a node may get its
+// certificate later.
+func NewIdentity(o IdentityOptions) *Identity { return &Identity{o: o} }
+
+// NodeID returns the node id in the certificate. Its error is ErrNoIdentity.
+func (i *Identity) NodeID() (string, error) {
+	c, err := i.current()
+	if err != nil {
+		return "", err
+	}
+	return c.nodeID, nil
+}
+
+// ClusterID returns the cluster id in the certificate.
+func (i *Identity) ClusterID() (string, error) {
+	c, err := i.current()
+	if err != nil {
+		return "", err
+	}
+	return c.clusterID, nil
+}
+
+// String returns a constant.
+func (i *Identity) String() string { return "identity" }
+
+// GoString returns a constant.
+func (i *Identity) GoString() string { return "identity" }
+
+// current reads the files again if they changed. While another goroutine reads
+// them, it returns the old credentials.
+func (i *Identity) current() (*credentials, error) {
+	stamp := stampOf(i.o.files())
+	last := i.last.Load()
+	if last.fresh(stamp) {
+		return last.answer()
+	}
+	if !i.loading.TryLock() {
+		if last != nil && last.creds != nil {
+			return last.answer()
+		}
+		i.loading.Lock()
+	}
+	defer i.loading.Unlock()
+	if last = i.last.Load(); last.fresh(stamp) {
+		return last.answer()
+	}
+	next := &loaded{stamp: stamp}
+	next.creds, next.err = i.o.load(last.credentials())
+	next.at = time.Now()
+	i.last.Store(next)
+	return next.answer()
+}
+
+func (l *loaded) fresh(stamp string) bool {
+	return l != nil && l.stamp == stamp && (l.err == nil || time.Since(l.at) < retryAfter)
+}
+
+func (l *loaded) credentials() *credentials {
+	if l == nil {
+		return nil
+	}
+	return l.creds
+}
+
+func (l *loaded) answer() (*credentials, error) {
+	if l.creds != nil {
+		return l.creds, nil
+	}
+	return nil, fmt.Errorf("%w: %w", ErrNoIdentity, l.err)
+}
+
+// load reads the files. If they are temporarily unusable, the old certificate
+// and key of the same node stay in use. That happens between the two writes of
+// an engine that renews its certificate, or if the unlock key is an old one.
+func (o *IdentityOptions) load(old *credentials) (*credentials, error) {
+	c, err := o.read()
+	if errors.Is(err, errNoPair) { // one file was read before the engine wrote both
+		c, err = o.read()
+	}
+	if err == nil {
+		return c, nil
+	}
+	if old == nil || errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	if c != nil && (c.nodeID != old.nodeID || c.clusterID != old.clusterID) {
+		return nil, err
+	}
+	return old.withRoots(c), err
+}
+
+func (o *IdentityOptions) files() fs.FS {
+	if o.Other != nil {
+		if other := o.Other(); other != nil {
+			return other
+		}
+	}
+	return os.DirFS(o.Dir)
+}
+
+// read returns the certificates even if the key cannot be used.
+func (o *IdentityOptions) read() (*credentials, error) {
+	files := o.files()
+	c, err := readCertificates(files, o.orWorker)
+	if err == nil {
+		c.signer, err = o.readSigner(files, c.leaf)
+	}
+	return c, err
+}
+
+func (c *credentials) withRoots(read *credentials) *credentials {
+	kept := *c
+	if read != nil {
+		kept.roots = read.roots
+	}
+	return &kept
+}
+
+// pair returns the certificate for TLS. It contains the key, so it is created
+// for each use and not kept.
+func (c *credentials) pair() *tls.Certificate {
+	return &tls.Certificate{Certificate: c.chain, Leaf: c.leaf, PrivateKey: c.signer()}
+}

@@ -1,0 +1,89 @@
+// Package rpc lets the agents of a swarm's managers communicate.
+//
+// They authenticate with the node certificates from the swarm itself, so there
+// is no second PKI: an [Identity] reads certificate, key and CA from the swarm
+// directory, and again when they change. Both sides require TLS 1.3 and the
+// certificate of a node that is now a manager of this cluster. The caller also
+// checks that it is the expected node. For anybody else the handshake fails,
+// without an answer.
+//
+// A [Server] answers other agents, and on a unix socket everybody who may open
+// it. A [Client] sends requests to other agents, a [Socket] to the agent of this
+// machine.
+//
+// # Protocol
+//
+// HTTP/1.1 with JSON; both sides name it by ALPN. Each object has a field
+// version, 1.
+//
+//	GET  /v1/local             {"version":1,"local":{...}}   health.Local
+//	GET  /v1/shipping          {"version":1,"shipping":{...}}  ship.Status
+//	POST /v1/backup            BackupRequest; lines
+//	GET  /v1/report            {"version":1,"report":{...}}  health.Report; socket alone
+//	POST /v1/run?schedule=NAME lines; socket alone
+//	GET  /v1/settings          {"version":1,"settings":{...}}  Settings; agents alone
+//	POST /v1/signer            {"signer":"..."}, answered in kind; agents alone
+//	GET  /v1/unlock-vote       {"version":1,"unlock_vote":"..."}; agents alone
+//	GET  /v1/evidence          {"version":1,"evidence":{...}}  recovery.Position; agents alone
+//	POST /v1/hold              {"token":"..."}; lines; agents alone
+//	POST /v1/release           {"token":"..."}; lines; agents alone
+//	POST /v1/standby           autopilot.Request; lines; see [CallStandby]: workers answer it too
+//
+// Lines are JSON objects, one a line, as the work goes on: {"step":{...}}, an
+// empty one every 5 s as a sign of life, and at the end {"backup":{...}},
+// {"run":{...}}, {"evidence":{...}} or {"error":{...}}. An error is {"code":"...","text":"..."}.
+package rpc
+
+import "time"
+
+// DefaultPort is the port of the agents.
+const DefaultPort = "2378"
+
+const (
+	version = 1
+	// protocol is the ALPN protocol of both sides. The node certificate is also
+	// valid for port 2377; the name prevents mixing up the two.
+	protocol = "http/1.1"
+)
+
+// limits protect against callers that are slow or open many connections.
+type limits struct {
+	handshake time.Duration
+	header    time.Duration
+	read      time.Duration
+	write     time.Duration
+	idle      time.Duration
+	beat      time.Duration // between signs of life
+	silence   time.Duration // longest time without one
+	answer    time.Duration // for a short call
+
+	shaking     int // simultaneous handshakes
+	shakingHost int // of these, from one address
+	connections int
+}
+
+func usualLimits() limits {
+	return limits{
+		handshake: 5 * time.Second,
+		header:    5 * time.Second,
+		read:      10 * time.Second,
+		write:     15 * time.Second,
+		idle:      2 * time.Minute,
+		beat:      5 * time.Second,
+		silence:   30 * time.Second,
+		answer:    5 * time.Second,
+
+		shaking:     64,
+		shakingHost: 8,
+		connections: 128,
+	}
+}
+
+// In bytes.
+const (
+	maxHeader = 8 << 10
+	maxBody   = 16 << 10
+	maxAnswer = 4 << 20
+	maxLine   = 64 << 10
+	maxText   = 2 << 10
+)

@@ -1,0 +1,88 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+)
+
+const (
+	// idleFor has two looks at the store and one at the log in it.
+	idleFor = 11 * time.Minute
+	// ticks of /proc/PID/stat are 10 ms: sysconf(_SC_CLK_TCK) is 100 on Linux.
+	tick = 10 * time.Millisecond
+
+	idleMemory = 30 << 10 // KiB resident
+	idleShare  = 0.002    // of a core
+)
+
+// TestAgentIdle measures agents that have nothing to do but to look. What
+// their children need counts too: those look at the store and at the log.
+func TestAgentIdle(t *testing.T) {
+	tier.Need(t, tier.Matrix)
+	f := newLoneFixture(t, lab.Options{Managers: 3, Autolock: true})
+	f.populate("m1")
+	a := f.agents()
+	a.configure("  - {name: hot, cron: '@yearly', run: [backup, --mode, hot]}\n")
+	a.startAgent("m1", "m2", "m3")
+	first := map[string]time.Time{}
+	for _, name := range a.managers() {
+		first[name] = a.report(name).At
+	}
+	for _, name := range a.managers() { // the start is over
+		a.reportOf(name, "three looks", func(r health.Report) bool { return r.At.Sub(first[name]) > 30*time.Second })
+	}
+	begin := time.Now()
+	before := map[string]time.Duration{}
+	for _, name := range a.managers() {
+		before[name] = a.cpu(name)
+	}
+	most := map[string]int{}
+	for time.Since(begin) < idleFor {
+		for _, name := range a.managers() {
+			most[name] = max(most[name], a.resident(name))
+		}
+		time.Sleep(time.Second)
+	}
+	for _, name := range a.managers() {
+		share := float64(a.cpu(name)-before[name]) / float64(time.Since(begin))
+		t.Logf("%s: at most %.1f MiB resident, %.3f %% of a core", name, float64(most[name])/1024, share*100)
+		if most[name] > idleMemory || share > idleShare {
+			t.Errorf("the agent of %s needs more than %d MiB or %.1f %%", name, idleMemory>>10, idleShare*100)
+		}
+	}
+}
+
+// cpu is what the agent and its children that have ended used: proc(5), fields 14
+// to 17 of stat.
+func (a *agents) cpu(name string) time.Duration {
+	a.Helper()
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", a.running[name].cmd.Process.Pid))
+	a.check(err)
+	fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
+	var used time.Duration
+	for _, field := range fields[11:15] {
+		n, err := strconv.Atoi(field)
+		a.check(err)
+		used += time.Duration(n) * tick
+	}
+	return used
+}
+
+// resident is in KiB.
+func (a *agents) resident(name string) int {
+	a.Helper()
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", a.running[name].cmd.Process.Pid))
+	a.check(err)
+	n, err := strconv.Atoi(regexp.MustCompile(`VmRSS:\s+(\d+) kB`).FindStringSubmatch(string(status))[1])
+	a.check(err)
+	return n
+}

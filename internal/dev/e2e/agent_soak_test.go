@@ -1,0 +1,203 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/moby/moby/api/types/swarm"
+	"github.com/moby/moby/client"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+const soakTime = 30 * time.Minute
+
+// soakSchedules are those of a day in a minute.
+const soakSchedules = "  - {name: hot, cron: '@every 20s', jitter: 5s, run: [backup, --mode, hot, --lock-wait, 1m]}\n" +
+	"  - {name: cold, cron: '@every 1m', jitter: 5s, once: true, run: [backup, --all, --lock-wait, 30s], timeout: 5m}\n" +
+	"  - {name: check, cron: '@every 30s', once: true, run: [store, check]}\n"
+
+// TestSoakAgents lets five managers and their agents live for half an hour while services
+// and secrets come and go, agents are killed, and leaders. We stop one manager at a time at
+// most, beside those that are killed here; each snapshot is good; the lease is free in the
+// end.
+func TestSoakAgents(t *testing.T) {
+	tier.Need(t, tier.Soak)
+	f := newLoneFixture(t, lab.Options{Managers: 5, Workers: 1, Autolock: true})
+	f.populate("m1")
+	s := &soak{agents: f.agents(), seed: time.Now().UnixNano()}
+	t.Logf("seed %d", s.seed)
+	s.configure(soakSchedules)
+	s.startAgent(f.managers()...)
+	ctx, cancel := context.WithTimeout(t.Context(), soakTime)
+	defer cancel()
+	w := f.watch()
+	var churning sync.WaitGroup
+	churning.Go(func() { s.churn(ctx) })
+	s.disturb(ctx)
+	churning.Wait()
+	s.calm()
+	// One that is killed here, and one that is stopped for its backup.
+	w.end(2, f.managers()...)
+	s.wantGood()
+}
+
+type soak struct {
+	*agents
+	seed                int64
+	written, kills, led int
+	amid                int // leaders killed while another engine was down for its backup
+}
+
+// churn goes on over elections: a write that fails is tried on another manager.
+func (s *soak) churn(ctx context.Context) {
+	random := rand.New(rand.NewPCG(uint64(s.seed), 1))
+	for n := 0; ctx.Err() == nil; n++ {
+		c := s.client(fmt.Sprintf("m%d", 1+random.IntN(5)))
+		limited, cancel := context.WithTimeout(ctx, 5*time.Second)
+		name := fmt.Sprintf("soak-%d", n)
+		made, err := c.SecretCreate(limited, client.SecretCreateOptions{
+			Spec: swarm.SecretSpec{Annotations: swarm.Annotations{Name: name}, Data: []byte(canary + name)},
+		})
+		if err == nil {
+			s.written++
+			_, err = c.ServiceCreate(limited, client.ServiceCreateOptions{Spec: swarm.ServiceSpec{
+				Annotations:  swarm.Annotations{Name: name},
+				TaskTemplate: swarm.TaskSpec{ContainerSpec: &swarm.ContainerSpec{Image: lab.TaskImage}},
+			}})
+		}
+		if err == nil {
+			_, err = c.ServiceRemove(limited, name, client.ServiceRemoveOptions{})
+		}
+		if err == nil && random.IntN(2) == 0 {
+			_, err = c.SecretRemove(limited, made.ID, client.SecretRemoveOptions{})
+		}
+		cancel()
+		_ = c.Close()
+		pause := 200 * time.Millisecond
+		if err != nil {
+			pause = time.Second // there is no leader, or that manager is down
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(pause):
+		}
+	}
+}
+
+// disturb kills an agent, or the leader's engine, and has it back.
+func (s *soak) disturb(ctx context.Context) {
+	random := rand.New(rand.NewPCG(uint64(s.seed), 2))
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(time.Duration(10+random.IntN(20)) * time.Second):
+		}
+		if random.IntN(3) > 0 {
+			name := s.managers()[random.IntN(5)]
+			s.killAgent(name, random.IntN(2) == 0)
+			time.Sleep(time.Duration(random.IntN(3000)) * time.Millisecond)
+			s.startAgent(name)
+			s.kills++
+			continue
+		}
+		s.killLeader(time.Duration(5+random.IntN(55)) * time.Second)
+	}
+}
+
+// killAgent kills its children too, if asked, as systemd does: among them may be
+// the holder of the lease, or a backup that has the engine down.
+func (s *soak) killAgent(name string, children bool) {
+	var victims []int
+	if children {
+		victims = s.children(name)
+	}
+	s.endAgent(name, syscall.SIGKILL)
+	for _, pid := range victims {
+		_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
+	}
+}
+
+// killLeader strikes at any moment, also while another engine is down for its backup,
+// but not at a leader that is being backed up: its guard would start it. It stays dead
+// for up to that long, while backups go on.
+func (s *soak) killLeader(dead time.Duration) {
+	var leader string
+	s.eventually("one leads, and is not stopped for a backup", func() bool {
+		leader = s.leading(s.verdict("m1"))
+		return leader != "" && !s.backedUp(leader)
+	})
+	if s.anyDown() {
+		s.amid++
+	}
+	s.kill(leader)
+	s.led++
+	time.Sleep(dead)
+	s.start(leader)
+	s.unlock(leader)
+	s.eventually(leader+" is back", func() bool { return s.verdict(leader).Leader != "" })
+}
+
+func (s *soak) leading(d quorum.Verdict) string {
+	for _, v := range d.View.Voters {
+		if v.Leader {
+			return v.Hostname
+		}
+	}
+	return ""
+}
+
+func (s *soak) anyDown() bool {
+	return slices.ContainsFunc(s.managers(), s.backedUp)
+}
+
+// backedUp says that a manager is stopped for a backup, or about to be.
+func (s *soak) backedUp(name string) bool {
+	_, err := os.Stat(s.record(name))
+	return err == nil
+}
+
+// calm waits until what goes on has ended. The lease may be that of a holder that was
+// killed: whoever wants it has it in no more than its five minutes.
+func (s *soak) calm() {
+	s.configure("  - {name: later, cron: '@yearly', run: [store, check]}\n")
+	for _, name := range s.managers() {
+		s.check(s.running[name].cmd.Process.Signal(syscall.SIGHUP))
+	}
+	s.eventually("no engine is down for its backup", func() bool { return !s.anyDown() })
+	s.wantAllUp()
+	s.on("m1", "backup", "--all", "--lock-wait", "6m")
+	if h := s.held("m1"); !h.Free() {
+		s.Errorf("the lease is %s", h)
+	}
+	for _, name := range s.managers() {
+		s.reportOf(name, "a quorum of all", func(r health.Report) bool { return r.Quorum.Reachable == 5 && r.Lease == nil })
+	}
+}
+
+func (s *soak) wantGood() {
+	s.on("w1", "snapshot", "verify", "--all", "--store", s.store(), "-i", s.identity(), "--unlock-key-file", s.lab.UnlockKeyFile())
+	var all []manifest
+	s.decode(s.on("w1", "snapshot", "list", "--long", "-o", "json", "--store", s.store()), &all)
+	cold := 0
+	for _, m := range all {
+		if m.Mode == "cold" {
+			cold++
+		}
+	}
+	s.Logf("%d secrets written, %d agents and %d leaders killed, %d of these amid a cold backup, %d snapshots, %d of them cold", s.written, s.kills, s.led, s.amid, len(all), cold)
+	if cold == 0 || len(all) == cold || s.kills == 0 {
+		s.Error("it was no soak")
+	}
+}

@@ -1,0 +1,61 @@
+package e2e
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+)
+
+// TestAllLostByAgents recovers a swarm from a snapshot on a host that was never a
+// manager, while the old managers run and hear nobody. Their agents take the
+// certificate of the snapshot: they tell of newer logs, and stop the daemons.
+func TestAllLostByAgents(t *testing.T) {
+	tier.Need(t, tier.Matrix)
+	onSwarms(t, installedFirst(t), autolockFirst, allLostByAgents)
+}
+
+func allLostByAgents(t *testing.T, c swarmCase) {
+	f := newFixture(t, c.lab(3, 1))
+	f.populate("m1")
+	f.leave("w1")
+	f.removeDown("m1", 1)
+	a := f.agents()
+	a.configure("  []\n")
+	a.startAgent(a.managers()...)
+	a.awaitAgents()
+	acked := f.secrets("m1", "acked", 3)
+	f.backup("m1", "--mode", "hot")
+	f.secrets("m1", "late", 1)
+
+	addr := f.node("w1").Address.String()
+	flags := append(f.snapshotFlags(), "--advertise-addr", addr, "--manager", "m2="+f.node("m2").DockerHost())
+	if !c.autolock { // no unlock key vouches for the snapshot
+		flags = append(flags, "--any-signer")
+	}
+	for _, name := range f.managers() { // now the agents alone tell w1 of the leader
+		f.filter(name, "-I", "INPUT", "-s", addr, "-p", "tcp", "--dport", "2377", "-j", "DROP")
+	}
+	f.wantExit(3, "has a leader", "w1", append([]string{"recover", "plan"}, flags...)...)
+	f.cutPort(f.managers()...)
+	for _, name := range f.managers() {
+		f.eventually(name+" has no leader", func() bool { return !f.hasLeader(name) })
+	}
+	f.wantExit(3, ", without a snapshot", "w1", append([]string{"recover", "plan"}, flags...)...)
+
+	flags = append(flags, "--behind", "m1,m2,m3")
+	run := f.begin("w1", append([]string{"recover", "run", "--confirm", f.plan("w1", flags).Token}, flags...)...)
+	f.poll(20*time.Millisecond, "all are held", func() bool {
+		return !slices.ContainsFunc(f.managers(), func(name string) bool { return !f.isHeld(name) })
+	})
+	(&heldSwarm{agents: a}).heal()
+	run.wantFinished()
+
+	f.eventually("m2 has joined", func() bool { return slices.Equal(f.managersOf("w1"), []string{"m2", "w1"}) })
+	f.wantSecrets("m2", acked)
+	if !f.isHeld("m1") || f.isHeld("m2") || !f.isHeld("m3") || !strings.Contains(run.said.String(), "the agent of m1 keeps its dockerd stopped: set its old swarm directory aside") {
+		f.Errorf("m1 and m3 are to be held:\n%s", &run.said)
+	}
+}

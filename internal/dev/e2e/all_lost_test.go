@@ -1,0 +1,160 @@
+package e2e
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/moby/moby/client"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+)
+
+// TestAllLost loses all managers with their disks and brings the swarm
+// back from a snapshot, onto fresh hosts.
+func TestAllLost(t *testing.T) {
+	onSwarms(t, installedFirst(t), openFirst, loseAndStay, "rebuild", "force-new-cluster")
+}
+
+// TestAllLostAndMoved has the fresh hosts at other addresses.
+func TestAllLostAndMoved(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	onSwarms(t, installedFirst(t), autolockFirst, loseAndMove)
+}
+
+func loseAndStay(t *testing.T, c swarmCase) {
+	f := newFixture(t, c.lab(3, 1))
+	saved := f.leader()
+	l := f.loseAll(saved)
+	others := f.others(saved)
+	f.start(saved)
+	f.start(others...)
+
+	flags := append(f.snapshotFlags(), "--method", c.method)
+	for _, name := range others {
+		flags = append(flags, "--manager", name+"="+f.node(name).DockerHost())
+	}
+	plan := f.plan(saved, flags)
+	f.wantSaid(saved, append([]string{"recover", "plan"}, flags...), "LOST      everything written after index ", "s old, engine ")
+	f.runRecovery(saved, plan.Token, flags, others)
+	f.wantManagers(saved)
+	f.wantRestored(saved, l, c.autolock)
+	f.wantKey(saved, c.autolock)
+	f.wantLabel(saved, others[0])
+	f.wantReady(saved, "w1")
+	f.wantContainer(l.container)
+	f.wantNothingBeside(saved)
+}
+
+// lost is what was there when the snapshot was taken.
+type lost struct {
+	acked, late []string // secrets before and after it
+	container   string
+	worker      string // node id of w1
+}
+
+// loseAll takes a snapshot of a manager, writes on, and loses them all.
+func (f *fixture) loseAll(saved string) lost {
+	f.Helper()
+	l := f.save(saved)
+	f.loseManagers()
+	return l
+}
+
+// loseManagers kills all managers and takes their disks away.
+func (f *fixture) loseManagers() {
+	f.Helper()
+	all := f.others("")
+	f.kill(all...)
+	f.lose(all)
+}
+
+func (f *fixture) save(saved string) lost {
+	f.Helper()
+	others := f.others(saved)
+	f.populate(saved)
+	f.label(saved, others[0])
+	f.eventually("w1 runs a task", func() bool { return f.tasks("w1") == 1 })
+	l := lost{container: f.container("w1"), worker: f.w1(saved)}
+	l.acked = f.secrets(saved, "acked", 5)
+	f.backup(saved, "--mode", "hot")
+	l.late = f.secrets(saved, "late", 1)
+	return l
+}
+
+// w1 is the node id of the worker, as a manager tells it.
+func (f *fixture) w1(node string) string {
+	f.Helper()
+	for _, n := range f.nodes(node) {
+		if n.Description.Hostname == "w1" {
+			return n.ID
+		}
+	}
+	f.Fatal("no node w1")
+	return ""
+}
+
+func (f *fixture) snapshotFlags() []string {
+	return []string{"--snapshot", "latest", "--store", f.store(), "--identity", f.identity()}
+}
+
+// wantRestored is that what the snapshot holds is there, and what came after is
+// not, as was told.
+func (f *fixture) wantRestored(node string, l lost, autolock bool) {
+	f.Helper()
+	f.wantSecrets(node, l.acked)
+	r, err := f.client(node).SecretList(f.Context(), client.SecretListOptions{})
+	f.check(err)
+	if len(r.Items) != 3+len(l.acked) {
+		f.Errorf("%d secrets", len(r.Items))
+	}
+	configs, err := f.client(node).ConfigList(f.Context(), client.ConfigListOptions{})
+	f.check(err)
+	for _, c := range configs.Items { // a cold snapshot has the lease by which it was taken
+		if strings.HasPrefix(c.Spec.Name, "swarmdr-") {
+			f.Errorf("the config %s came back", c.Spec.Name)
+		}
+	}
+	key, err := f.client(node).SwarmGetUnlockKey(f.Context())
+	f.check(err)
+	if autolock != (key.Key != "") || autolock && key.Key != f.unlockKey() {
+		f.Error("the unlock key is another one")
+	}
+	if id := f.w1(node); id != l.worker {
+		f.Errorf("w1 was node %s and is %s", l.worker, id)
+	}
+}
+
+// wantContainer is that the container on the worker ran on.
+func (f *fixture) wantContainer(id string) {
+	f.Helper()
+	if got := f.container("w1"); got != id {
+		f.Errorf("the container on w1 was %s and is %s", id, got)
+	}
+}
+
+// wantNothingBeside is that neither the opened snapshot nor what was prepared is
+// left beside the swarm directory.
+func (f *fixture) wantNothingBeside(node string) {
+	f.Helper()
+	entries, err := os.ReadDir(f.node(node).DataRoot())
+	f.check(err)
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), "swarm.") && !strings.HasPrefix(e.Name(), "swarm.swarmdr-old-") {
+			f.Errorf("%s is left", e.Name())
+		}
+	}
+}
+
+// count is how many secrets have that name.
+func (f *fixture) count(node, name string) (n int) {
+	f.Helper()
+	r, err := f.client(node).SecretList(f.Context(), client.SecretListOptions{})
+	f.check(err)
+	for _, s := range r.Items {
+		if s.Spec.Name == name {
+			n++
+		}
+	}
+	return n
+}

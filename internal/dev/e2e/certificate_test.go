@@ -1,0 +1,173 @@
+package e2e
+
+import (
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/pem"
+	"math/big"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/moby/moby/client"
+	"github.com/moby/swarmkit/v2/api"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
+)
+
+// TestExpired is a swarm that was off for longer than its certificates are
+// valid: no engine serves any more.
+func TestExpired(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	onSwarms(t, labtest.Engines(t), openFirst, expireAndRecover, "rebuild", "force-new-cluster")
+}
+
+func expireAndRecover(t *testing.T, c swarmCase) {
+	f := newFixture(t, c.lab(3, 2))
+	f.populate("m1")
+	acked := f.secrets("m1", "acked", 3)
+	f.eventually("w1 and w2 run tasks", func() bool { return f.tasks("w1") == 1 && f.tasks("w2") == 1 })
+	all := []string{"m1", "m2", "m3", "w1", "w2"}
+	f.kill(all...)
+	survivor := f.newest()
+	others := f.others(survivor)
+	cluster := f.clusterOf(survivor)
+	flags := f.recoverFlags(c, others)
+	f.date(survivor, cluster, time.Now().Add(91*24*time.Hour)) // so it begins tomorrow
+	f.wantExit(3, "the clock of its host is behind", survivor, append([]string{"recover", "plan"}, flags...)...)
+
+	until := time.Now().Add(-time.Minute) // the CA is younger than an hour
+	for _, name := range []string{"m1", "m2", "m3", "w1"} {
+		f.date(name, cluster, until)
+	}
+	f.start(all...)
+	f.wantOff(survivor, c.autolock)
+
+	text := f.on(survivor, append([]string{"recover", "plan"}, flags...)...)
+	if !strings.Contains(text, "renew the node certificate, expired since") {
+		t.Errorf("the plan says\n%s", text)
+	}
+	f.bringBack(survivor, flags, others)
+	f.wantRecovered(survivor, acked)
+	f.wantReady(survivor, "w2")
+	f.workerAgain(survivor, "w1")
+	f.kill(survivor)
+	f.start(survivor)
+	f.unlocked(survivor, c.autolock)
+	f.wantManagers(survivor)
+}
+
+// newest is the manager whose log goes furthest; nothing runs.
+func (f *fixture) newest() string {
+	f.Helper()
+	best, index := "", uint64(0)
+	for _, name := range []string{"m1", "m2", "m3"} {
+		if p := f.proof(name); p.Contents.Index > index {
+			best, index = name, p.Contents.Index
+		}
+	}
+	return best
+}
+
+func (f *fixture) proof(name string) *snapshot.Proof {
+	f.Helper()
+	key := unlock.Key{}
+	if f.lab.Autolock() {
+		var err error
+		key, err = unlock.ParseKey(f.unlockKey())
+		f.check(err)
+	}
+	p, err := snapshot.Prove(os.DirFS(f.node(name).SwarmDir()), key)
+	f.check(err)
+	return p
+}
+
+func (f *fixture) clusterOf(name string) *api.Cluster {
+	f.Helper()
+	cluster, err := f.proof(name).State.Cluster()
+	f.check(err)
+	return cluster
+}
+
+// date signs the certificate of a node anew, with the key of the CA, as if it
+// had been made 90 days before.
+func (f *fixture) date(name string, cluster *api.Cluster, until time.Time) {
+	f.Helper()
+	f.dateBy(name, cluster.RootCA.CACert, cluster.RootCA.CAKey, until)
+}
+
+// dateBy is date for a CA of which both files are at hand.
+func (f *fixture) dateBy(name string, cert, key []byte, until time.Time) {
+	f.Helper()
+	path := filepath.Join(f.node(name).SwarmDir(), "certificates/swarm-node.crt")
+	file, err := os.ReadFile(path)
+	f.check(err)
+	leaf, issuer := f.parse(file), f.parse(cert)
+	block, _ := pem.Decode(key)
+	signer, err := x509.ParseECPrivateKey(block.Bytes)
+	f.check(err)
+	leaf.NotBefore, leaf.NotAfter = until.Add(-90*24*time.Hour), until
+	leaf.SerialNumber, err = rand.Int(rand.Reader, big.NewInt(1<<62))
+	f.check(err)
+	der, err := x509.CreateCertificate(rand.Reader, leaf, issuer, leaf.PublicKey, signer)
+	f.check(err)
+	f.check(os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o644))
+}
+
+func (f *fixture) parse(file []byte) *x509.Certificate {
+	f.Helper()
+	block, _ := pem.Decode(file)
+	cert, err := x509.ParseCertificate(block.Bytes)
+	f.check(err)
+	return cert
+}
+
+// wantOff: the engine itself does not get anywhere with that.
+func (f *fixture) wantOff(name string, autolock bool) {
+	f.Helper()
+	if autolock {
+		c := f.client(name)
+		defer c.Close()
+		_, err := c.SwarmUnlock(f.Context(), client.SwarmUnlockOptions{Key: f.unlockKey()})
+		f.Logf("unlock of an expired manager: %v", err)
+		if err == nil {
+			f.Error("a manager with an expired certificate was unlocked")
+		}
+		return
+	}
+	c := f.client(name)
+	defer c.Close()
+	r, err := c.Info(f.Context(), client.InfoOptions{})
+	f.Logf("an engine with an expired certificate says %q", r.Info.Swarm.Error)
+	if s := r.Info.Swarm; err != nil || s.LocalNodeState != "error" || !strings.Contains(s.Error, "expired") {
+		f.Errorf("an engine with an expired certificate is %q: %q, %v", s.LocalNodeState, s.Error, err)
+	}
+}
+
+// workerAgain does to a worker what the plan says of those that have expired.
+func (f *fixture) workerAgain(manager, worker string) {
+	f.Helper()
+	r, err := f.client(manager).SwarmInspect(f.Context(), client.SwarmInspectOptions{})
+	f.check(err)
+	c := f.client(worker)
+	_, err = c.SwarmLeave(f.Context(), client.SwarmLeaveOptions{Force: true})
+	f.check(err)
+	_, err = c.SwarmJoin(f.Context(), client.SwarmJoinOptions{
+		ListenAddr: "0.0.0.0:2377", JoinToken: r.Swarm.JoinTokens.Worker,
+		RemoteAddrs: []string{f.node(manager).Address.String() + ":2377"},
+	})
+	f.check(err)
+	f.wantReady(manager, worker)
+}
+
+func (f *fixture) unlocked(name string, autolock bool) {
+	f.Helper()
+	if autolock {
+		f.on(name, "key", "unlock")
+	}
+}

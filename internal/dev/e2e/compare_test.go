@@ -1,0 +1,152 @@
+package e2e
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/moby/moby/client"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+// dockerLimit is how long docker may take to name a leader. Without one it takes 20 s to
+// say so.
+const dockerLimit = 5 * time.Second
+
+// comparison asks docker and swarmdr on each manager again and again, and adds up for how
+// long they disagree, by what went on then.
+type comparison struct {
+	*fixture
+	now   func() (what, alone string) // what goes on, and which manager cannot have a quorum by it
+	stop  context.CancelFunc
+	tasks sync.WaitGroup
+
+	mu      sync.Mutex
+	seconds map[string]float64 // by disagreement
+	first   map[string]string  // the first one of each, in full
+	looks   int
+}
+
+func (f *fixture) compareVerdicts(now func() (what, alone string)) *comparison {
+	ctx, stop := context.WithCancel(f.Context())
+	c := &comparison{fixture: f, now: now, stop: stop, seconds: map[string]float64{}, first: map[string]string{}}
+	for _, name := range f.managers() {
+		c.tasks.Go(func() {
+			for ctx.Err() == nil {
+				next := time.After(time.Second)
+				c.compare(ctx, name)
+				<-next
+			}
+		})
+	}
+	return c
+}
+
+// compare counts what docker said both before and after: what changed meanwhile is no
+// disagreement.
+func (c *comparison) compare(ctx context.Context, name string) {
+	begin := time.Now()
+	what, alone := c.now()
+	before, leader := c.dockerSays(ctx, name)
+	said, text := c.swarmdrSays(ctx, name)
+	after, nextLeader := c.dockerSays(ctx, name)
+	if ctx.Err() != nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.looks++
+	wrong := map[string]string{"led": "lost", "leaderless": "well"}
+	if now, _ := c.now(); before != after || leader != nextLeader || wrong[before] != said || what != now {
+		return
+	}
+	if alone == name && before == "led" {
+		return // a leader that lost the others goes on calling itself one for up to 17 s
+	}
+	key := fmt.Sprintf("%-18s docker: %-10s  swarmdr: %s", what, before, said)
+	c.seconds[key] += time.Since(begin).Seconds()
+	if c.first[key] == "" {
+		c.first[key] = fmt.Sprintf("%s on %s\n%s", begin.Format("15:04:05"), name, text)
+		c.Log(key, c.first[key])
+	}
+}
+
+// dockerSays returns led, leaderless or silent, and who leads.
+func (c *comparison) dockerSays(ctx context.Context, name string) (word, leader string) {
+	ctx, cancel := context.WithTimeout(ctx, dockerLimit)
+	defer cancel()
+	api, err := c.node(name).Client()
+	if err != nil {
+		return "silent", ""
+	}
+	defer api.Close()
+	if _, err := api.Ping(ctx, client.PingOptions{}); err != nil {
+		return "silent", ""
+	}
+	info, err := api.Info(ctx, client.InfoOptions{})
+	if err == nil && !info.Info.Swarm.ControlAvailable {
+		return "silent", "" // it is locked, or no manager
+	}
+	list, err := api.NodeList(ctx, client.NodeListOptions{})
+	if err != nil {
+		return "leaderless", ""
+	}
+	voters, reachable := 0, 0
+	for _, n := range list.Items {
+		if n.ManagerStatus == nil {
+			continue
+		}
+		voters++
+		if n.ManagerStatus.Leader {
+			leader = n.ID
+		}
+		if n.ManagerStatus.Reachability == "reachable" {
+			reachable++
+		}
+	}
+	if leader != "" && reachable >= quorum.Majority(voters) {
+		return "led", leader
+	}
+	return "leaderless", ""
+}
+
+// swarmdrSays tells well, lost, or unknown.
+func (c *comparison) swarmdrSays(ctx context.Context, name string) (word, text string) {
+	cmd := c.node(name).Command(ctx, exe, "quorum", "-o", "json")
+	out, _ := cmd.Output() // the exit code tells the status again
+	var q health.Quorum
+	if err := json.Unmarshal(out, &q); err != nil {
+		return "unknown", ""
+	}
+	lost := slices.ContainsFunc(q.Findings, func(f quorum.Finding) bool { return f.Code == quorum.CodeLost || f.Code == quorum.CodeNoLeader })
+	switch {
+	case lost:
+		return "lost", string(out)
+	case q.HasQuorum:
+		return "well", string(out)
+	}
+	return "unknown", string(out)
+}
+
+// end tells the table.
+func (c *comparison) end() {
+	c.Helper()
+	c.stop()
+	c.tasks.Wait()
+	var table, examples []string
+	for key, seconds := range c.seconds {
+		table = append(table, fmt.Sprintf("%6.1f s  %s", seconds, key))
+		examples = append(examples, key+"\n"+c.first[key])
+	}
+	slices.Sort(table)
+	c.Logf("%d looks, disagreements:\n%s", c.looks, strings.Join(table, "\n"))
+	if len(table) > 0 {
+		c.Errorf("they disagree; the first of each kind:\n%s", strings.Join(examples, "\n"))
+	}
+}

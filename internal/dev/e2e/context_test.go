@@ -1,0 +1,101 @@
+package e2e
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
+	"github.com/swarmdr/swarmdr/internal/dev/test/pki"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+)
+
+// TestRecoverByContext joins the lost managers again through docker contexts,
+// made by docker itself: one by ssh, one by TCP with TLS.
+func TestRecoverByContext(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	onSwarms(t, labtest.Engines(t), autolockOnly, recoverByContext)
+}
+
+func recoverByContext(t *testing.T, c swarmCase) {
+	m2 := net.IPv4(10, 99, 0, 12)
+	ours, foreign := pki.New(t, m2), pki.New(t, m2)
+	f := newFixture(t, lab.Options{Managers: 3, Autolock: true, Dockerd: tlsDockerd(t, c.engine, ours)})
+	f.populate("m3")
+	acked := f.secrets("m3", "acked", 3)
+	f.renew("m1", "m2")
+	f.env = append(f.env, "DOCKER_CONFIG="+filepath.Join(f.dir, "docker"))
+	f.sshKeys()
+	f.sshd("m1")
+	f.putContext("first", fmt.Sprintf("host=ssh://root@%s", f.node("m1").Address))
+	f.putContext("second", f.tlsEndpoint("m2", ours))
+	f.putContext("stranger", f.tlsEndpoint("m2", foreign))
+	f.putContext("nobody", fmt.Sprintf("host=tcp://%s:2376,ca=%s", f.node("m2").Address, ours.CA))
+
+	f.wantExit(2, `"third": no docker host URL and no docker context of that name`, "m3", "recover", "plan", "--manager", "m2=third")
+	f.wantDenied("stranger", "certificate signed by unknown authority")
+	f.wantDenied("nobody", "certificate") // which side says so first is a matter of chance
+
+	const flags = " --manager m1=first --manager m2=second"
+	var p planJSON
+	out, code := f.shell("m3", "swarmdr recover plan -o json"+flags)
+	if code != 0 {
+		t.Fatal("no plan")
+	}
+	f.decode(out, &p)
+	f.succeed("m3", "swarmdr recover run --confirm "+p.Token+flags)
+	f.wantRecovered("m3", acked)
+}
+
+// putContext has docker make a context.
+func (f *fixture) putContext(name, endpoint string) {
+	f.Helper()
+	cmd := exec.Command("docker", "context", "create", name, "--docker", endpoint)
+	cmd.Env = append(os.Environ(), f.env...)
+	f.run(cmd)
+}
+
+// wantDenied is that a context with the wrong certificates is evidence of a
+// daemon that does not answer, told in its own words.
+func (f *fixture) wantDenied(name, words string) {
+	f.Helper()
+	var p struct {
+		Evidence struct {
+			Managers []struct {
+				Error string `json:"error"`
+			} `json:"managers"`
+		} `json:"evidence"`
+	}
+	f.decode(f.on("m3", "recover", "plan", "-o", "json", "--manager", "m2="+name), &p)
+	if all := p.Evidence.Managers; len(all) != 1 || !strings.Contains(all[0].Error, words) {
+		f.Errorf("by the context %s: %+v, want %q", name, all, words)
+	}
+}
+
+func (f *fixture) tlsEndpoint(name string, files pki.Files) string {
+	return fmt.Sprintf("host=tcp://%s:2376,ca=%s,cert=%s,key=%s", f.node(name).Address, files.CA, files.Cert, files.Key)
+}
+
+// tlsDockerd is an engine that listens with TLS as well: where dockerd is looked
+// for stands a script that gives it more flags.
+func tlsDockerd(t *testing.T, engine string, files pki.Files) string {
+	t.Helper()
+	tree, dir := filepath.Dir(filepath.Dir(engine)), t.TempDir()
+	script := filepath.Join(dir, "sbin/dockerd")
+	for _, err := range []error{
+		os.Mkdir(filepath.Join(dir, "sbin"), 0o755),
+		os.Symlink(filepath.Join(tree, "bin"), filepath.Join(dir, "bin")),
+		os.WriteFile(script, fmt.Appendf(nil, "#!/bin/sh\nexec %s \"$@\" --host tcp://0.0.0.0:2376 --tlsverify --tlscacert %s --tlscert %s --tlskey %s\n",
+			engine, files.CA, files.Cert, files.Key), 0o755),
+	} {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return script
+}

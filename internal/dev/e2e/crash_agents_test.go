@@ -1,0 +1,93 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+)
+
+// agentScenarios are recovered from with the help of agents.
+var agentScenarios = []scenario{
+	{"quorum lost, held by agents", lab.Options{Managers: 3, Autolock: true}, holding},
+	{"quorum lost, held by agents, open", lab.Options{Managers: 3}, holding},
+}
+
+// agentsKilled ends the recovery and the agents of the others, whatever they are
+// at; these are started again, as systemd would.
+var agentsKilled = strike{"run and agents killed", true, func(c *crash, run *os.Process) error {
+	err := run.Kill()
+	for _, name := range c.helpers.names {
+		c.helpers.endAgent(name, syscall.SIGKILL)
+	}
+	c.helpers.startAgent(c.helpers.names...)
+	return err
+}}
+
+// helpers are the agents that stop the daemons of the others.
+type helpers struct {
+	*agents
+	names []string
+}
+
+// holding cuts the managers' port between three managers that run: none has a
+// leader, and their agents hear each other. The recovery stops the others by their
+// agents and joins both again.
+func holding(f *fixture) situation {
+	founder := f.leader()
+	f.populate(founder)
+	f.label(founder, "m2")
+	acked := f.secrets(founder, "acked", 3)
+	a := f.agents()
+	a.mendsOnStop()
+	a.configure("  []\n")
+	a.startAgent(a.managers()...)
+	a.awaitAgents()
+	f.cutPort(f.managers()...)
+	for _, name := range f.managers() {
+		f.eventually(name+" has no leader", func() bool { return !f.hasLeader(name) })
+	}
+	survivor := f.electable()
+	others := f.others(survivor)
+	return situation{host: survivor, flags: f.managerFlags(others), helpers: helpers{a, others}, end: func() {
+		f.wantSame(survivor, acked)
+		f.wantLabel(survivor, "m2")
+		for _, name := range f.managers() {
+			f.eventually(name+" is not held", func() bool { return !f.isHeld(name) })
+		}
+	}}
+}
+
+// mendsOnStop has the managers' port of a host open again once the daemon there is
+// stopped, by its agent or by the recovery: whoever is joined again is heard, and
+// the old managers never hear each other.
+func (a *agents) mendsOnStop() {
+	a.Helper()
+	script := filepath.Join(a.dir, "stop-and-mend")
+	a.write(script, "\"$@\" && iptables -w -F INPUT\n")
+	for name, text := range a.base {
+		a.base[name] = strings.Replace(text, "stop: [", fmt.Sprintf("stop: [/bin/sh, %q, ", script), 1)
+	}
+}
+
+// electable is the manager that an election would prefer, or one of several: a plan
+// on another names it.
+func (f *fixture) electable() string {
+	f.Helper()
+	_, stderr, _ := f.try("m1", "recover", "plan")
+	if _, name, ahead := strings.Cut(stderr, "run it on "); ahead {
+		return strings.Fields(name)[0]
+	}
+	return "m1"
+}
+
+func (f *fixture) managerFlags(names []string) []string {
+	var flags []string
+	for _, name := range names {
+		flags = append(flags, "--manager", name+"="+f.node(name).DockerHost())
+	}
+	return flags
+}

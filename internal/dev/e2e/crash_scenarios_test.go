@@ -1,0 +1,122 @@
+package e2e
+
+import (
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+)
+
+// scenario is something that is recovered from.
+type scenario struct {
+	name string
+	lab  lab.Options
+	make func(f *fixture) situation
+}
+
+// situation is a host to run the recovery on, the flags of plan and run, and
+// what has to be in the end, however often it was cut off. The engine of the host
+// away is out of the recovery's reach: where it has to be restarted, the operator
+// is told. The helpers stop the others' daemons, without a word of the operator's.
+type situation struct {
+	host    string
+	flags   []string
+	end     func()
+	away    string
+	helpers helpers
+}
+
+// scenarios: outside of make matrix one of the first two is taken.
+var scenarios = []scenario{
+	{"quorum lost, force-new-cluster", lab.Options{Managers: 3, Autolock: true}, losing("force-new-cluster")},
+	{"quorum lost, rebuild", lab.Options{Managers: 3}, losing("rebuild")},
+	{"quorum lost, rebuild, autolock", lab.Options{Managers: 3, Autolock: true}, losing("rebuild")},
+	{"quorum lost, force-new-cluster, open", lab.Options{Managers: 3}, losing("force-new-cluster")},
+	{"all lost, force-new-cluster", lab.Options{Managers: 3, Workers: 1, Autolock: true}, losingAll("force-new-cluster")},
+	{"all lost, rebuild", lab.Options{Managers: 3, Workers: 1}, losingAll("rebuild")},
+	{"manager broken", lab.Options{Managers: 3, Autolock: true}, breaking},
+	{"manager broken, mended from elsewhere", lab.Options{Managers: 3, Autolock: true}, breakingElsewhere},
+	{"ghosts", lab.Options{Managers: 3, Workers: 1}, haunting},
+	{"rewind", lab.Options{Managers: 3, Workers: 1, Autolock: true}, rewinding},
+	{"all lost, moved", lab.Options{Managers: 3, Workers: 4, Autolock: true}, losingAllMoved},
+	{"quorum lost, at another address", lab.Options{Managers: 3, Autolock: true}, movingOne},
+	{"quorum lost, a worker promoted", lab.Options{Managers: 3, Workers: 1, Autolock: true}, promotingOne},
+	{"certificates expired", lab.Options{Managers: 3, Workers: 1, Autolock: true}, expiring},
+	{"log damaged", lab.Options{Managers: 3}, damaging},
+	{"log mended", lab.Options{Managers: 1}, mending},
+	{"several survivors", lab.Options{Managers: 5, Workers: 1, Autolock: true}, leavingTwo},
+	{"half-dead", lab.Options{Managers: 3, Autolock: true}, halfDead},
+	{"quorum lost, a manager demoted", lab.Options{Managers: 3, Autolock: true}, demoting},
+	{"all lost, onto a newer engine", lab.Options{Managers: 3}, inheriting},
+}
+
+// losing loses two of three managers, whose hosts come back new.
+func losing(method string) func(*fixture) situation {
+	return func(f *fixture) situation {
+		survivor, others, acked := f.establish()
+		f.label(survivor, others[0])
+		f.kill(survivor)
+		f.start(survivor)
+		f.renew(others...)
+		return situation{host: survivor, flags: f.recoverFlags(swarmCase{method: method}, others), end: func() {
+			f.wantSame(survivor, acked)
+			f.wantLabel(survivor, others[0])
+		}}
+	}
+}
+
+// losingAll loses all three; there is a snapshot.
+func losingAll(method string) func(*fixture) situation {
+	return func(f *fixture) situation {
+		saved := f.leader()
+		l := f.loseAll(saved)
+		others := f.others(saved)
+		f.start(append(others, saved)...)
+		flags := append(f.snapshotFlags(), f.recoverFlags(swarmCase{method: method}, others)...)
+		return situation{host: saved, flags: flags, end: func() {
+			f.wantSame(saved, l.acked)
+			f.wantRestored(saved, l, f.lab.Autolock())
+			f.wantReady(saved, "w1")
+			f.wantContainer(l.container)
+		}}
+	}
+}
+
+// breaking damages the log of one manager; the others serve.
+func breaking(f *fixture) situation {
+	leader, others, acked := f.establish()
+	f.label(leader, others[0])
+	f.corruptWAL(others[0], leader)
+	flags := []string{"--dir", f.node(others[0]).SwarmDir(), "--manager", others[1] + "=" + f.node(others[1]).DockerHost()}
+	return situation{host: others[0], flags: flags, end: func() {
+		f.wantSame(leader, acked)
+		f.wantLabel(leader, others[0])
+	}}
+}
+
+// breakingElsewhere is breaking, seen from the leader.
+func breakingElsewhere(f *fixture) situation {
+	leader := f.leader()
+	s := breaking(f)
+	f.unlock(s.host) // it finds out that it cannot
+	return situation{host: leader, flags: f.managerFlags([]string{s.host}), end: s.end, away: s.host}
+}
+
+// haunting loses a manager for good; a worker takes its place.
+func haunting(f *fixture) situation {
+	leader, others, acked := f.establish()
+	gone := others[1]
+	f.kill(gone)
+	f.awaitUnreachable(leader)
+	return situation{host: leader, flags: []string{"--remove", gone, "--promote", "w1"}, end: func() {
+		f.wantManagers(leader)
+		f.wantReady("w1", "w1") // its API comes up after its vote
+		f.wantSecrets("w1", acked)
+		if n := len(f.nodes(leader)); n != 3 {
+			f.Errorf("%d nodes", n)
+		}
+	}}
+}
+
+// rewinding takes the swarm back to before a mistake.
+func rewinding(f *fixture) situation {
+	then, flags := f.mistake()
+	return situation{host: "m1", flags: flags, end: func() { f.wantRewound("m1", then, true) }}
+}

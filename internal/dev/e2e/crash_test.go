@@ -1,0 +1,248 @@
+package e2e
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+// The crash matrix strikes at a recovery right before and right after every
+// step of its plan, and goes on with the same command each time. The points
+// come out of the plan, so that a new step is struck without a word here.
+
+// crashPoint is right before a step of the plan, or right after it. Steps are
+// counted from 1, as the progress is.
+type crashPoint struct {
+	step  int
+	after bool
+}
+
+func (p crashPoint) String() string {
+	if p.after {
+		return fmt.Sprintf("after step %d", p.step)
+	}
+	return fmt.Sprintf("before step %d", p.step)
+}
+
+// strike is what happens at a point. Ends says that it ends the recovery.
+type strike struct {
+	name string
+	ends bool
+	of   func(c *crash, run *os.Process) error
+}
+
+var strikes = []strike{
+	{"run killed", true, func(_ *crash, run *os.Process) error { return run.Kill() }},
+	{"power lost", true, (*crash).powerLoss},
+	{"engine killed", false, (*crash).engineKilled},
+}
+
+// powerLoss ends the recovery and the engine at once; the host boots, and the
+// engine comes up with what it finds.
+func (c *crash) powerLoss(run *os.Process) error {
+	err := errors.Join(run.Kill(), c.lab.Kill(c.host))
+	c.boot()
+	return err
+}
+
+// engineKilled ends the engine if it runs, and starts it again, as systemd
+// would; the recovery goes on if it can.
+func (c *crash) engineKilled(*os.Process) error {
+	if c.node(c.host).PID() == 0 {
+		return nil
+	}
+	err := c.lab.Kill(c.host)
+	c.boot()
+	return err
+}
+
+// boot starts the engine, unless the recovery stops it, or what it finds is not
+// whole: the recovery has to bear that.
+func (c *crash) boot() {
+	if err := c.lab.Start(c.Context(), c.host); err != nil {
+		c.Logf("the engine does not start: %v", err)
+	}
+}
+
+// crash is a recovery that is struck.
+type crash struct {
+	*fixture
+	situation
+	run     []string
+	steps   int
+	reached []crashPoint
+	told    int // how often a dockerd had to be restarted
+}
+
+// TestKillCrash is the crash matrix: with make matrix all engines, scenarios,
+// strikes and points, and otherwise one scenario with three points chosen at
+// random.
+func TestKillCrash(t *testing.T) {
+	t.Parallel()
+	if !inMatrix() {
+		s := scenarios[rand.IntN(2)]
+		t.Run(s.name, func(t *testing.T) { newCrash(t, s, "").strikeAll(strikes[0], 3) })
+		return
+	}
+	for _, engine := range labtest.Engines(t) {
+		strikeEach(t, engine, scenarios, strikes)
+		strikeEach(t, engine, agentScenarios, append(slices.Clone(strikes), agentsKilled))
+	}
+}
+
+func strikeEach(t *testing.T, engine string, scenarios []scenario, strikes []strike) {
+	for _, s := range scenarios {
+		for _, k := range strikes {
+			t.Run(engineName(engine)+"/"+s.name+"/"+k.name, func(t *testing.T) { newCrash(t, s, engine).strikeAll(k, 0) })
+		}
+	}
+}
+
+// newCrash makes the situation and plans. No engine is the installed one.
+func newCrash(t *testing.T, s scenario, engine string) *crash {
+	t.Helper()
+	o := s.lab
+	o.Dockerd = engine
+	f := newFixture(t, o)
+	c := &crash{fixture: f, situation: s.make(f)}
+	var p struct {
+		Token string
+		Steps []recovery.Step
+	}
+	c.decode(c.on(c.host, append([]string{"recover", "plan", "-o", "json"}, c.flags...)...), &p)
+	if p.Token == "" || len(p.Steps) == 0 {
+		t.Fatalf("no plan: %+v", p)
+	}
+	c.steps = len(p.Steps)
+	c.wantStruck(s.name, p.Steps)
+	for i := range c.helpers.names {
+		if p.Steps[i].Kind != recovery.StepHold {
+			t.Fatalf("step %d is no hold: %+v", i+1, p.Steps)
+		}
+	}
+	c.run = append([]string{"recover", "run", "--confirm", p.Token}, c.flags...)
+	return c
+}
+
+// points are those of the plan, or some of them at random.
+func (c *crash) points(some int) []crashPoint {
+	var all []crashPoint
+	for step := 1; step <= c.steps; step++ {
+		all = append(all, crashPoint{step, false}, crashPoint{step, true})
+	}
+	if some == 0 {
+		return all
+	}
+	var chosen []crashPoint
+	for _, i := range rand.Perm(len(all))[:some] {
+		chosen = append(chosen, all[i])
+	}
+	slices.SortFunc(chosen, func(a, b crashPoint) int { return slices.Index(all, a) - slices.Index(all, b) })
+	return chosen
+}
+
+func (c *crash) strikeAll(k strike, some int) {
+	points := c.points(some)
+	if !k.ends && some == 0 {
+		points = points[:len(points)-1] // after the last step it is over: tasks that an engine's death moves then stay there
+	}
+	for left := points; len(left) > 0; {
+		left = c.strikeNext(k, left)
+	}
+	out := c.finish()
+	if strings.Contains(out, "[ ]") || !strings.Contains(out, "finished") {
+		c.Errorf("unfinished:\n%s", out)
+	}
+	if again := c.on(c.host, c.run...); again != out {
+		c.Errorf("a second run said\n%s\nafter\n%s", again, out)
+	}
+	c.wantNothingPrepared()
+	c.unlock(c.host) // what boots after the last step is the operator's to unlock
+	c.end()
+	c.wantNames(c.host)
+	c.Logf("struck at %d of %d points", len(c.reached), len(points))
+	if missed := len(points) - len(c.reached); missed > max(1, len(points)/4) {
+		c.Errorf("struck at no more than %v", c.reached)
+	}
+}
+
+// strikeNext runs the recovery and strikes at the points that it comes to, until
+// it ends; it returns those that are left.
+func (c *crash) strikeNext(k strike, left []crashPoint) []crashPoint {
+	c.Helper()
+	cmd := c.command(c.host, c.run...)
+	stderr, err := cmd.StderrPipe()
+	c.check(err)
+	c.check(cmd.Start())
+	said, before := "", len(c.reached)
+	for line := range c.heard(stderr) {
+		said += line + "\n"
+		step := 0
+		if _, err := fmt.Sscanf(line, "[%d/", &step); err != nil || k.ends && len(c.reached) > before {
+			continue
+		}
+		left = slices.DeleteFunc(left, func(p crashPoint) bool { return p.step < step })
+		for len(left) > 0 && left[0].step == step {
+			c.strikeAt(k, left[0], cmd.Process)
+			left = left[1:]
+			if k.ends {
+				break
+			}
+		}
+	}
+	switch err := cmd.Wait(); {
+	case len(c.reached) > before:
+		c.Logf("%s %v: %v", k.name, c.reached[before:], cmd.ProcessState)
+		return left
+	case err != nil && c.doAsTold(said):
+		return c.strikeNext(k, left)
+	case err != nil:
+		c.Fatalf("on the way to %v: %v\n%s", left, err, said)
+	}
+	return nil // it has passed them
+}
+
+func (c *crash) strikeAt(k strike, p crashPoint, run *os.Process) {
+	c.Helper()
+	if p.after {
+		c.awaitDone(run, p.step)
+	}
+	if err := k.of(c, run); err != nil && !errors.Is(err, os.ErrProcessDone) {
+		c.Errorf("%s %s: %v", k.name, p, err)
+	}
+	c.reached = append(c.reached, p)
+}
+
+// awaitDone returns when the journal says that the step is done, or when the
+// recovery has ended.
+func (c *crash) awaitDone(run *os.Process, step int) {
+	for !c.journalSays(step) && !ended(run) {
+		time.Sleep(time.Millisecond)
+	}
+}
+
+// ended says whether a child has, before anybody waits for it.
+func ended(child *os.Process) bool {
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", child.Pid))
+	return err != nil || strings.Contains(string(stat), ") Z ")
+}
+
+func (c *crash) journalSays(step int) bool {
+	data, err := os.ReadFile(filepath.Join(c.node(c.host).Dir(), "swarmdr/recover.json"))
+	if err != nil {
+		return false
+	}
+	var j struct{ Done []struct{ Step int } }
+	c.check(json.Unmarshal(data, &j))
+	return slices.ContainsFunc(j.Done, func(d struct{ Step int }) bool { return d.Step == step-1 })
+}

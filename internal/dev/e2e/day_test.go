@@ -1,0 +1,102 @@
+package e2e
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/schedules"
+)
+
+// TestDayOfSchedules runs all that the shipped schedules do in a day within twelve minutes:
+// no agent has anything to complain of, and nobody is called.
+func TestDayOfSchedules(t *testing.T) {
+	tier.Need(t, tier.Soak)
+	f := newLoneFixture(t, lab.Options{Managers: 3, Workers: 1, Autolock: true})
+	f.populate("m1")
+	a := f.agents()
+	// What `swarmdr backup` and `swarmdr drill` say on the day before is known.
+	text := hurried(time.Now()) + "drill: {identity_file: " + f.identity() + "}\nretention: {last: 4, hourly: 24, daily: 7}\n"
+	calls := map[string]*mailbox{}
+	for _, name := range f.managers() {
+		a.configureOne(name, text)
+		calls[name] = f.notified(name)
+	}
+	for _, name := range f.managers() {
+		f.on(name, "backup", "--mode", "hot")
+	}
+	f.on("m1", "drill")
+	a.startAgent(f.managers()...)
+	for _, name := range f.managers() {
+		a.reportOf(name, "nothing to complain of", func(r health.Report) bool { return len(complaints(r)) == 0 })
+	}
+
+	found := map[string]string{}
+	for end := time.Now().Add(12 * time.Minute); time.Now().Before(end); time.Sleep(time.Second) {
+		for _, name := range f.managers() {
+			r := a.report(name)
+			for _, complaint := range complaints(r) {
+				if key := complaint.Code + " on " + name; found[key] == "" {
+					found[key] = r.At.Format("15:04:05 ") + complaint.Text
+					t.Logf("%s: %s\n%+v", key, found[key], r.Quorum)
+				}
+			}
+		}
+	}
+	for what, first := range found {
+		t.Errorf("%s: %s", what, first)
+	}
+	for name, m := range calls {
+		if m.String() != "" {
+			t.Errorf("%s called:\n%s", name, m)
+		}
+		a.wantAllRan(name)
+	}
+}
+
+// hurried are the shipped schedules: those of each quarter of an hour once a minute, those
+// of each day and each week once, two minutes apart.
+func hurried(now time.Time) string {
+	text := regexp.MustCompile(`(?m)^ +(jitter|catch_up):.*\n`).ReplaceAllString(schedules.Of(schedules.Names()...), "")
+	text = strings.TrimPrefix(text, "schedules:\n")
+	slot := now.UTC().Truncate(time.Minute).Add(time.Minute)
+	return regexp.MustCompile(`cron: ".*"`).ReplaceAllStringFunc(text, func(cron string) string {
+		if strings.Contains(cron, "*/15") {
+			return `cron: "@every 1m"`
+		}
+		slot = slot.Add(2 * time.Minute)
+		return slot.Format(`cron: "4 15 * * *"`)
+	})
+}
+
+// complaints are the findings of a report, but what is of this machine, and the election
+// after the leader was stopped for its backup.
+func complaints(r health.Report) []quorum.Finding {
+	return slices.DeleteFunc(slices.Clone(r.Quorum.Findings), func(f quorum.Finding) bool {
+		election := f.Code == quorum.CodeNoLeader && f.Status == quorum.StatusWarning
+		return f.Status == quorum.StatusOK || f.Code == quorum.CodeDisk || f.Code == quorum.CodeFsync || election
+	})
+}
+
+func (a *agents) wantAllRan(name string) {
+	a.Helper()
+	r := a.reportOf(name, "a run of each schedule", func(r health.Report) bool {
+		for _, s := range r.Schedules {
+			if s.Last == nil || s.Running {
+				return false
+			}
+		}
+		return true
+	})
+	for _, s := range r.Schedules {
+		if s.Failures > 0 || s.Missed > 0 {
+			a.Errorf("%s: %+v", name, s)
+		}
+	}
+}

@@ -1,0 +1,95 @@
+package e2e
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// claim says which test runs lines of a document: those of a section, or of all
+// for "", that begin so. The last claim that fits a line counts.
+type claim struct{ document, section, begins, test string }
+
+func claims() []claim {
+	all := []claim{
+		{"README.md", "", "swarmdr ", "TestReadme"},
+		{"README.md", "", "make ", "TestMakeTargets"},
+		{"README.md", "", "make demo", "TestDemo"},
+		{"README.md", "Set up", "", "TestFirstHalfHour"},
+		{"README.md", "Install", "CGO_ENABLED=0 ", "TestGoInstall"},
+		{"CONTRIBUTING.md", "", "make ", "TestMakeTargets"},
+		{"CONTRIBUTING.md", "", "go test ", "TestRewriteCommands"},
+		{"docs/autopilot.md", "", "", "TestAutopilotDocument"},
+		{"docs/backups.md", "", "", "TestBackupsDocument"},
+		{"docs/everyday.md", "", "", "TestEverydayDocument"},
+		{"docs/install.md", "Without a package", "", "TestSetupWithoutPackage"},
+		{"docs/install.md", "", "make ", "TestMakeTargets"},
+		{"docs/install.md", "A backup by hand", "", "TestBackupByHand"},
+		{"docs/threat-model.md", "Unlocking at start", "", "TestFirstHalfHour"},
+		{"docs/format.md", "", "", "TestOpenDeltaByHand"},
+		{"docs/restore-by-hand.md", "", "", "TestRestoreByHand"},
+	}
+	for _, begins := range exampleClaims() {
+		all = append(all, claim{"docs/cli.md", "", "swarmdr " + begins[0], begins[1]})
+	}
+	runbooks, err := filepath.Glob("../../../docs/runbooks/*.md")
+	if err != nil {
+		panic(err)
+	}
+	for _, path := range runbooks {
+		all = append(all, claim{"docs/runbooks/" + filepath.Base(path), "", "", "TestRunbook"})
+	}
+	return all
+}
+
+// exampleClaims are those of the examples in docs/cli.md.
+func exampleClaims() [][2]string {
+	return [][2]string{
+		{"", "TestExamples"},
+		{"agent", "TestExamplesOfWork"},
+		{"autopilot", "TestAutopilotDocument"},
+		{"backup --all", "TestExamplesOfWork"},
+		{"key rotate", "TestExamplesOfWork"},
+		{"key unlock --manager", "TestExamplesOfWork"},
+		{"lab ", "TestLabExamples"},
+		{"log show --follow", "TestExamplesOfWork"},
+		{"notify test", "TestScripts"},
+		{"quorum --watch", "TestExamplesOfWork"},
+		{"recover plan", "TestExamplesOfRecovery"},
+		{"recover plan --rewind-to", "TestExamplesOfWork"},
+		{"recover rollback", "TestExamplesOfRecovery"},
+		{"recover run", "TestExamplesOfRecovery"},
+		{"recover status", "TestExamplesOfRecovery"},
+		{"recover undelete", "TestExamplesOfWork"},
+		{"setup", "TestSetupWithoutPackage"},
+		{"recover worker", "TestExamplesOfRecovery"},
+		{"ship", "TestExamplesOfWork"},
+	}
+}
+
+func (l docLine) test() string {
+	test := ""
+	for _, c := range claims() {
+		if c.document == l.document && (c.section == "" || c.section == l.section) && strings.HasPrefix(l.line, c.begins) {
+			test = c.test
+		}
+	}
+	return test
+}
+
+// claimedBy are the lines that a test has to run, in their order.
+func claimedBy(t *testing.T, test string) []docLine {
+	t.Helper()
+	var lines []docLine
+	for _, path := range documents(t) {
+		for _, l := range docLines(document(t, path), path) {
+			if l.test() == test {
+				lines = append(lines, l)
+			}
+		}
+	}
+	if len(lines) == 0 {
+		t.Fatalf("no document has a line for %s", test)
+	}
+	return lines
+}

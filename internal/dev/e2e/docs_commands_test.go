@@ -1,0 +1,218 @@
+package e2e
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// docLine is a command in a document. The host is what a line "# on" of its block
+// says, as "the manager".
+type docLine struct{ document, section, host, line string }
+
+func docLines(text, path string) []docLine {
+	var all []docLine
+	for i, section := range strings.Split("\n"+text, "\n## ") {
+		title, body, _ := strings.Cut(section, "\n")
+		if i == 0 {
+			title, body = "", "\n"+section
+		}
+		for _, block := range blocks("\n"+body, "sh") {
+			all = append(all, blockLines(block, docLine{document: path, section: title})...)
+		}
+	}
+	return all
+}
+
+func blockLines(block string, l docLine) []docLine {
+	var all []docLine
+	for line := range strings.Lines(block) {
+		line, _, _ = strings.Cut(line, " # ")
+		l.line = strings.TrimSpace(line)
+		if on, found := strings.CutPrefix(l.line, "# on "); found {
+			l.host = on
+		}
+		if l.line != "" && !strings.HasPrefix(l.line, "#") {
+			all = append(all, l)
+		}
+	}
+	return all
+}
+
+// documents are those for people, of this repository. testfixtures/README.md tells
+// how fixtures were once made.
+func documents(t *testing.T) []string {
+	t.Helper()
+	var found []string
+	err := fs.WalkDir(os.DirFS("../../.."), ".", func(path string, d fs.DirEntry, err error) error {
+		if d != nil && d.IsDir() && slices.Contains([]string{".git", "bin", "dist", "testfixtures"}, path) {
+			return fs.SkipDir
+		}
+		if filepath.Ext(path) == ".md" {
+			found = append(found, path)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return found
+}
+
+// sources is the text of all tests.
+func sources(t *testing.T) string {
+	t.Helper()
+	var all strings.Builder
+	for _, dir := range []string{"../../../internal", "../../../pkg", "../../../docs"} {
+		err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+			if err != nil || !strings.HasSuffix(path, "_test.go") {
+				return err
+			}
+			text, err := os.ReadFile(path)
+			all.Write(text)
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return all.String()
+}
+
+// TestEveryCommandIsRun: each command of each document is claimed by a test that
+// there is; each claim is of use; and no command hides in another kind of block.
+func TestEveryCommandIsRun(t *testing.T) {
+	tests, claiming := sources(t), map[string]bool{}
+	for _, path := range documents(t) {
+		text := document(t, path)
+		for _, l := range docLines(text, path) {
+			claiming[path+l.test()] = true
+			if l.test() == "" {
+				t.Errorf("%s, %s: no test claims %q", path, l.section, l.line)
+			}
+		}
+		for _, line := range hiddenCommands(text) {
+			t.Errorf("%s: %q is a command and not in an sh block", path, line)
+		}
+	}
+	for _, c := range claims() {
+		if !claiming[c.document+c.test] && c.document != "docs/runbooks/README.md" {
+			t.Errorf("%s has no command for %s", c.document, c.test)
+		}
+		if !strings.Contains(tests, "\nfunc "+c.test+"(") {
+			t.Errorf("%s: there is no %s", c.document, c.test)
+		}
+	}
+}
+
+// hiddenCommands are lines of other blocks, fenced or indented, that look like
+// commands. What a recording shows begins with $, what usage tells ends in
+// [flags], and comments in YAML with #.
+func hiddenCommands(text string) []string {
+	var hidden []string
+	language, fenced := "", false
+	for line := range strings.Lines(text) {
+		if info, fence := strings.CutPrefix(line, "```"); fence {
+			language, fenced = strings.TrimSpace(info), !fenced
+			continue
+		}
+		indented := !fenced && strings.HasPrefix(line, "    ")
+		if (fenced && language != "sh" || indented) && aCommand.MatchString(line) && !strings.Contains(line, "[flags]") {
+			hidden = append(hidden, strings.TrimSpace(line))
+		}
+	}
+	return hidden
+}
+
+var aCommand = regexp.MustCompile(`^\s*(sudo )?(swarmdr|docker|make|go|apt|apt-get|dpkg|install|systemctl|curl|ssh) `)
+
+// TestEveryTestIsThere: a document names no test that is gone.
+func TestEveryTestIsThere(t *testing.T) {
+	tests := sources(t)
+	for _, path := range documents(t) {
+		for _, name := range regexp.MustCompile(`\bTest[A-Z]\w*`).FindAllString(document(t, path), -1) {
+			if !strings.Contains(tests, "\nfunc "+name+"(") {
+				t.Errorf("%s: there is no %s", path, name)
+			}
+		}
+	}
+}
+
+// TestLinks: what a document links to in this repository is there, a heading too.
+func TestLinks(t *testing.T) {
+	for _, path := range documents(t) {
+		for _, found := range regexp.MustCompile(`\]\(([^)\s]+)\)`).FindAllStringSubmatch(document(t, path), -1) {
+			target, anchor, _ := strings.Cut(found[1], "#")
+			if strings.Contains(target, "://") {
+				continue
+			}
+			file := filepath.Join(filepath.Dir(path), target)
+			if target == "" {
+				file = path
+			}
+			if _, err := os.Stat(filepath.Join("../../..", file)); err != nil {
+				t.Errorf("%s: %v", path, err)
+			} else if anchor != "" && !slices.Contains(anchors(document(t, file)), anchor) {
+				t.Errorf("%s: %s has no heading %s", path, file, anchor)
+			}
+		}
+	}
+}
+
+func anchors(text string) []string {
+	var all []string
+	for _, found := range regexp.MustCompile(`(?m)^#+ (.*)$`).FindAllStringSubmatch(text, -1) {
+		words := regexp.MustCompile(`[^a-z0-9 -]`).ReplaceAllString(strings.ToLower(found[1]), "")
+		all = append(all, strings.ReplaceAll(words, " ", "-"))
+	}
+	return all
+}
+
+// TestMakeTargets: make knows each target that a document names. What they run
+// is this test too, so none is carried out.
+func TestMakeTargets(t *testing.T) {
+	makefile := document(t, "Makefile")
+	for _, c := range claimedBy(t, "TestMakeTargets") {
+		for _, target := range strings.Fields(c.line)[1:] {
+			target, _, isVariable := strings.Cut(target, "=")
+			if isVariable {
+				target += " *\\?="
+			} else {
+				target = regexp.QuoteMeta(target) + ":"
+			}
+			if !regexp.MustCompile(`(?m)^` + target).MatchString(makefile) {
+				t.Errorf("%s: the Makefile has no %s", c.document, target)
+			}
+		}
+	}
+}
+
+// TestRewriteCommands: the tests that write references know the flag, and are
+// where a document says. The rest of them is run with every go test.
+func TestRewriteCommands(t *testing.T) {
+	form := regexp.MustCompile(`^go test \./(\S+) -run (\w+) -rewrite$`)
+	for _, c := range claimedBy(t, "TestRewriteCommands") {
+		found := form.FindStringSubmatch(c.line)
+		if found == nil {
+			t.Errorf("%s: %q is of another form", c.document, c.line)
+			continue
+		}
+		files, err := filepath.Glob(filepath.Join("../../..", found[1], "*_test.go"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var text strings.Builder
+		for _, path := range files {
+			text.WriteString(document(t, strings.TrimPrefix(path, "../../")))
+		}
+		for _, want := range []string{"\nfunc " + found[2] + "(", `flag.Bool("rewrite"`} {
+			if !strings.Contains(text.String(), want) {
+				t.Errorf("%s: %s has no %q", c.line, found[1], want)
+			}
+		}
+	}
+}

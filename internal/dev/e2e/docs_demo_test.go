@@ -1,0 +1,66 @@
+package e2e
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+)
+
+// TestDemo runs what make demo runs. It shows what docs/demo.txt has of every run, but
+// for numbers and names.
+func TestDemo(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	t.Parallel()
+	labtest.Need(t)
+	ctx, cancel := context.WithTimeout(t.Context(), longestRun)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "../../../docs/demo.sh")
+	cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(exe)+":"+os.Getenv("PATH"))
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	shown := strings.ReplaceAll(anonymous(string(out)), "warning: N more", "ok: N more") // of a busy disk
+	for _, line := range everyRun(t, document(t, "docs/demo.txt")) {
+		line, _ := strings.CutSuffix(line, "...")
+		if !strings.Contains(shown, anonymous(line)) {
+			t.Errorf("the demo does not show %q", line)
+		}
+	}
+	if t.Failed() {
+		t.Logf("%s", out)
+	}
+}
+
+// everyRun returns the lines of the recording that each run has: headings, results, and
+// what matters of the plan and its steps.
+func everyRun(t *testing.T, recording string) []string {
+	t.Helper()
+	wanted := regexp.MustCompile(`^(== |ok |\$ \[m\d\] (swarmdr backup|docker swarm init) |   \| (` +
+		`PLAN |To do just this: |all \d+ objects |ok: |Error .*needs to be unlocked|  cold copy of |  \d+ KiB, |` +
+		`  \d+\. |\[\d+/\d+\] (stop|compare|prove)))`)
+	var lines []string
+	for line := range strings.SplitSeq(recording, "\n") {
+		if wanted.MatchString(line) {
+			lines = append(lines, line)
+		}
+	}
+	if len(lines) < 20 {
+		t.Fatalf("docs/demo.txt has %d lines of every run", len(lines))
+	}
+	return lines
+}
+
+// anonymous text has no numbers, tokens and keys.
+func anonymous(text string) string {
+	text = regexp.MustCompile(`age1[a-z0-9]*`).ReplaceAllString(text, "KEY")
+	text = regexp.MustCompile(`--confirm \w+`).ReplaceAllString(text, "--confirm TOKEN")
+	return regexp.MustCompile(`[0-9]+`).ReplaceAllString(text, "N")
+}

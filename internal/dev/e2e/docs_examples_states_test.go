@@ -1,0 +1,113 @@
+package e2e
+
+import (
+	"syscall"
+	"testing"
+
+	"github.com/moby/moby/client"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+)
+
+// TestExamplesOfWork runs the examples that change the swarm, wait for something
+// to happen in it, or want the agents of its managers.
+func TestExamplesOfWork(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	r := newReader(t, lab.Options{Managers: 3, Autolock: true}, "m1")
+	r.prepareExamples()
+	r.endSoon("swarmdr agent", 0)
+	r.endSoon("swarmdr log show --follow", 130)
+	r.endSoon("swarmdr quorum --watch", 0)
+	r.endSoon("swarmdr ship", 0)
+	a := r.agents()
+	a.configure(onDemand + "  - {name: drill, cron: '@yearly', run: [drill, --identity, " + r.identity() + "]}\n")
+	r.words["swarmdr agent run"] = "swarmdr agent run" // it ends by itself
+	r.befores["swarmdr agent run hot"] = func() { a.startAgent("m1", "m2", "m3") }
+	r.befores["swarmdr recover undelete --stack"] = r.removeShop
+	r.befores["swarmdr recover undelete --all-missing"] = func() { r.first("swarmdr recover undelete --all-missing --at 4711") }
+	r.befores["swarmdr key rotate --unlock-key-file"] = func() {
+		r.wayTo("m2") // m1 refuses a second rotation within ten minutes
+		r.saveUnlockKey()
+	}
+	r.befores["swarmdr key unlock --manager"] = func() {
+		r.wayTo("m1")
+		for _, name := range r.managers() {
+			a.endAgent(name, syscall.SIGTERM)
+		}
+		r.kill("m2", "m3")
+		r.start("m2", "m3")
+	}
+	r.follow(inOrder(t, claimedBy(t, "TestExamplesOfWork"),
+		"agent", "log show --follow", "quorum --watch", "ship", "backup --all",
+		"recover undelete --stack", "recover undelete --secret", "recover undelete --all-missing", "recover plan --rewind-to",
+		"key rotate --recipients-file", "key rotate --unlock-key-file", "key unlock --manager",
+	))
+}
+
+// endSoon interrupts what begins so after a few seconds, and wants that exit code.
+func (r *reader) endSoon(begins string, code int) {
+	r.words[begins] = "timeout --preserve-status --signal INT 5 " + begins
+	r.codes[begins] = code
+}
+
+// first runs a line that an example needs before it.
+func (r *reader) first(line string) {
+	r.Helper()
+	out, code := r.shell(r.here, r.fill(line))
+	if code != 0 {
+		r.Fatalf("%s: exit %d", line, code)
+	}
+	r.learnToken(out)
+}
+
+// wayTo goes to another host, with the configuration that the lab gave it.
+func (r *reader) wayTo(host string) { r.here, r.config = host, r.node(host).ConfigFile() }
+
+// saveUnlockKey does what an operator does with the key of a swarm.
+func (r *reader) saveUnlockKey() {
+	r.Helper()
+	key, err := r.client(r.here).SwarmGetUnlockKey(r.Context())
+	r.check(err)
+	r.write(r.lab.UnlockKeyFile(), key.Key+"\n")
+}
+
+// removeShop is the accident that an undelete is for.
+func (r *reader) removeShop() {
+	r.Helper()
+	r.backup(r.here, "--mode", "hot")
+	c := r.client(r.here)
+	_, err := c.ServiceRemove(r.Context(), "shop_web", client.ServiceRemoveOptions{})
+	r.check(err)
+	_, err = c.SecretRemove(r.Context(), "db-pass", client.SecretRemoveOptions{})
+	r.check(err)
+}
+
+// TestExamplesOfRecovery runs the examples of a recovery, on the survivor of three
+// managers: first at a new address and alone, which is taken back, then with the
+// others.
+func TestExamplesOfRecovery(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	r := newReader(t, lab.Options{Managers: 3, Workers: 1, Autolock: true}, "m3")
+	r.populate("m3")
+	const moved = "10.99.0.200"
+	r.words["10.0.9.3,10.0.9.4"], r.words["10.0.9.3"] = moved, moved
+	r.befores["swarmdr recover plan --advertise-addr"] = func() {
+		r.destroy("m1", "m2")
+		r.addAddress("m3", moved+"/24")
+	}
+	r.befores["swarmdr recover status"] = func() {
+		r.first("swarmdr recover run --confirm k3jx7wq2ma --advertise-addr 10.0.9.3 --fenced m1,m2")
+	}
+	r.befores["swarmdr recover worker"] = func() { r.wayTo("w1") }
+	r.befores["swarmdr recover rollback"] = func() {
+		r.wantReady("m3", "w1")
+		r.wayTo("m3")
+	}
+	r.befores["swarmdr recover plan --manager"] = func() { r.start("m1", "m2") }
+	r.follow(inOrder(t, claimedBy(t, "TestExamplesOfRecovery"),
+		"recover plan --advertise-addr", "recover status", "recover worker", "recover rollback", "recover plan --manager", "recover run",
+	))
+	r.wantManagers("m3")
+	r.wantKey("m3", true)
+}

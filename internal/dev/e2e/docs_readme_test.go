@@ -1,0 +1,76 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+)
+
+// TestReadme follows the rehearsal of the README, which must end in a recovered swarm.
+// TestFirstHalfHour has Set up.
+func TestReadme(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	r := newReader(t, lab.Options{Managers: 1}, "m1")
+	r.words["/var/lib/swarmdr/lab"] = r.rehearsal
+	recovered := false
+	r.befores["swarmdr lab down"] = func() {
+		out, _ := r.shell("m1", r.fill("swarmdr lab exec m1 -- docker node ls"))
+		recovered = strings.Count(out, "Reachable") == 2 && strings.Count(out, "Leader") == 1
+	}
+	r.follow(claimedBy(t, "TestReadme"))
+	if !recovered {
+		t.Error("the rehearsal does not end with three managers")
+	}
+}
+
+// TestBackupByHand follows docs/install.md on the two hosts that it names.
+func TestBackupByHand(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	r := newReader(t, lab.Options{Managers: 3, Workers: 1, Autolock: true}, "m3")
+	r.newcomer()
+	r.follow(claimedBy(t, "TestBackupByHand"))
+}
+
+// newcomer has nothing but what the document told so far: no key or store in any
+// configuration, and no host sees the files of the other. A directory for each host
+// is both its /root and its /var/lib/swarmdr.
+func (r *reader) newcomer() {
+	r.Helper()
+	hosts := map[string]string{"": "m3", "the manager": "m3", "the machine with the identity": "w1"}
+	delete(r.words, "/root/unlock.key")
+	delete(r.words, "file unlock.key")
+	home := func(host string) string { return filepath.Join(r.dir, host) }
+	for _, host := range []string{"m3", "w1"} {
+		r.check(os.Mkdir(home(host), 0o700))
+		own := regexp.MustCompile(`(?m)^unlock_key_file: .*\n`).ReplaceAllString(r.read(r.node(host).ConfigFile()), "")
+		r.write(home(host)+"/config.yaml", fmt.Sprintf("%sstores: [%q]\n", own, "file://"+home(host)+"/snapshots"))
+	}
+	r.sshKeys()
+	r.sshd("m3")
+	r.check(os.WriteFile(r.dir+"/scp", []byte("#!/bin/sh\nexec /usr/bin/scp -S "+r.dir+"/ssh \"$@\"\n"), 0o700))
+	for _, dir := range []string{"/root/", "/var/lib/swarmdr/"} {
+		r.words["root@10.0.0.3:"+dir] = "root@" + r.node("m3").Address.String() + ":" + home("m3") + "/"
+	}
+	r.move = func(host string) {
+		if hosts[host] == "" {
+			r.Fatalf("which host is %q?", host)
+		}
+		r.here, r.home = hosts[host], home(hosts[host])
+		r.config = r.home + "/config.yaml"
+		r.words["/root/"], r.words["/var/lib/swarmdr"] = r.home+"/", r.home
+	}
+}
+
+// TestEverydayDocument follows docs/everyday.md on the only manager of a swarm.
+func TestEverydayDocument(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	r := newReader(t, lab.Options{Managers: 1, Autolock: true}, "m1")
+	r.populate("m1")
+	r.follow(claimedBy(t, "TestEverydayDocument"))
+}

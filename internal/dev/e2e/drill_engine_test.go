@@ -1,0 +1,116 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+	"github.com/swarmdr/swarmdr/internal/ops/drill"
+)
+
+// TestDrillEngineEnds kills the engine of a drill while it comes up on the log, as
+// the kernel does when memory is short: the drill says that it was killed, and where.
+func TestDrillEngineEnds(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	f := newFixture(t, lab.Options{Managers: 1, Autolock: true})
+	f.populate("m1")
+	f.backup("m1", "--mode", "hot")
+	b := f.begin("m1", f.drillArgs("", "--wait", "10s")...)
+	host := 0
+	f.soon("the engine of the drill has opened its log", func() bool {
+		if host == 0 {
+			host = hostOfDrill(b.cmd.Process.Pid)
+		}
+		return host != 0 && exists(fmt.Sprintf("/proc/%d/root/run/exec/swarm/control.sock", host))
+	})
+	f.check(b.cmd.Process.Signal(syscall.SIGSTOP)) // until it is dead
+	f.wantExpendable(f.dockerdOf(host))
+	f.wantInMemory(b.cmd.Process.Pid)
+	f.check(syscall.Kill(f.dockerdOf(host), syscall.SIGKILL))
+	f.check(b.cmd.Process.Signal(syscall.SIGCONT))
+	out, stderr, code := b.end()
+	if code != 1 || !strings.Contains(stderr, "the engine of the drill has ended: signal: killed: ") || !strings.Contains(stderr, "hint: its output says why") {
+		f.Errorf("exit %d\n%s%s", code, out, stderr)
+	}
+	last, err := drill.ReadLast(filepath.Join(f.node("m1").Dir(), "swarmdr"))
+	f.check(err)
+	if last == nil || last.OK || !strings.Contains(last.Error, "signal: killed") {
+		f.Errorf("the last drill is %+v", last)
+	}
+	f.wantNoDrill(host)
+}
+
+// wantExpendable is that the kernel ends a process before those of the machine.
+func (f *fixture) wantExpendable(pid int) {
+	f.Helper()
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid))
+	f.check(err)
+	if score, err := strconv.Atoi(strings.TrimSpace(string(text))); err != nil || score <= 0 {
+		f.Errorf("oom_score_adj of the engine is %s, want more than 0", text)
+	}
+}
+
+// wantInMemory is that no file without a name, as the opened snapshot is one, is on a
+// disk.
+func (f *fixture) wantInMemory(pid int) {
+	f.Helper()
+	files, err := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
+	f.check(err)
+	unnamed := 0
+	for _, file := range files {
+		name, err := os.Readlink(file)
+		f.check(err)
+		if !strings.HasSuffix(name, " (deleted)") {
+			continue
+		}
+		unnamed++
+		var st syscall.Statfs_t
+		f.check(syscall.Statfs(file, &st))
+		if st.Type != unix.TMPFS_MAGIC {
+			f.Errorf("%s is on a disk", name)
+		}
+	}
+	if unnamed == 0 {
+		f.Errorf("the opened snapshot is not among %q", files)
+	}
+}
+
+// dockerdOf is the one on the host of a drill.
+func (f *fixture) dockerdOf(host int) int {
+	f.Helper()
+	for _, p := range f.processesOf(fmt.Sprintf("/proc/%d", host)) {
+		name, err := os.ReadFile(filepath.Join(p, "comm"))
+		if err == nil && strings.TrimSpace(string(name)) == "dockerd" {
+			pid, err := strconv.Atoi(filepath.Base(p))
+			f.check(err)
+			return pid
+		}
+	}
+	f.Fatalf("no dockerd on the host of the drill, process %d", host)
+	return 0
+}
+
+// TestDrillBehindNAT drills the snapshot of a manager that advertises an address which no
+// interface of its host has.
+func TestDrillBehindNAT(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	f := newFixture(t, lab.Options{Managers: 1})
+	const outside = "203.0.113.5"
+	init := fmt.Sprintf("docker swarm leave --force && docker swarm init --listen-addr %s:2377 --advertise-addr %s > /dev/null", f.node("m1").Address, outside) // it prints a token
+	f.succeed("m1", init)
+	f.populate("m1")
+	f.backup("m1", "--mode", "hot")
+	var r drill.Report
+	f.decode(f.on("m1", f.drillArgs("", "-o", "json")...), &r)
+	if !r.OK || !strings.HasPrefix(r.Contents.Address, outside) {
+		t.Errorf("report %+v", r)
+	}
+}

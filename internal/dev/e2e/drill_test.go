@@ -1,0 +1,324 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/moby/moby/api/types/swarm"
+	"github.com/moby/moby/client"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+	"github.com/swarmdr/swarmdr/internal/ops/drill"
+)
+
+// TestDrill drills the snapshot of a swarm that goes on, on the host of one of
+// its managers.
+func TestDrill(t *testing.T) {
+	onSwarms(t, installedFirst(t), autolockFirst, func(t *testing.T, c swarmCase) {
+		f := newSharedFixture(t, c)
+		f.populate("m1")
+		for _, n := range f.lab.Nodes() {
+			f.eventually(n.Name+" runs a task", func() bool { return f.tasks(n.Name) == 1 })
+		}
+		older := f.backup("m2", "--mode", "hot")
+		f.backup("m2", "--mode", "hot")
+		f.testDrill("m2", c.engine)
+		t.Run("faults", func(t *testing.T) { f.with(t).testDrillFaults(c, older.Name) })
+	})
+}
+
+func (f *fixture) testDrillFaults(c swarmCase, older string) {
+	tier.Need(f, tier.E2E)
+	f.testDrillMeddled("m2", c.engine)
+	f.testDrillKilled("m2", c.engine)
+	f.testDrillUnreached("m2", "m1", c.engine, older)
+	f.testDrillRefused("m2", c.engine, c.autolock)
+}
+
+func (f *fixture) drillArgs(engine string, more ...string) []string {
+	args := []string{"drill", "--store", f.store(), "--identity", f.identity(), "--dockerd", engine}
+	if key := f.lab.UnlockKeyFile(); exists(key) {
+		args = append(args, "--unlock-key-file", key)
+	}
+	return append(args, more...)
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// testDrill drills on a host, watches from outside, and wants the swarm to be as it
+// was before.
+func (f *fixture) testDrill(node, engine string) {
+	f.Helper()
+	before := f.swarmNow("m1")
+	var (
+		reports string
+		r       drill.Report
+		w       *drillWatch
+	)
+	f.eventually("the engine of a drill is seen while it leads", func() bool { // it leads for a moment only
+		reports = filepath.Join(f.TempDir(), "report")
+		r, w = f.watchedDrill(node, f.drillArgs(engine, "-o", "json", "--report", reports+".json", "--report", reports+".xml", "--report", reports+".txt"))
+		return w.led > 0
+	})
+	if !r.OK || r.RecoveryMS <= 0 || r.Hostname != node || r.Store != f.store() || len(r.Closed.Routes) != 0 || r.Closed.Containers != 0 {
+		f.Errorf("report %+v", r)
+	}
+	for _, kind := range []string{"node", "service", "network", "secret", "config", "cluster"} {
+		if c := r.Compared[kind]; c.Snapshot == 0 || c.Same+c.Newer != c.Snapshot || c.Snapshot != r.Contents.Objects[kind] {
+			f.Errorf("%s: %+v of %d", kind, c, r.Contents.Objects[kind])
+		}
+	}
+	if c := r.Compared["secret"]; c.Same != c.Snapshot {
+		f.Errorf("secrets are not the same bytes: %+v", c)
+	}
+	f.Logf("a recovery takes %v, the drill took %v; %d looks at the host", r.Recovery(), r.Took(), w.looks)
+	f.wantSigned(node, reports)
+	f.wantVerified(node, reports, r)
+	f.wantUnharmed(before)
+	f.wantNoDrill(w.host)
+}
+
+// watchedDrill runs a drill that prints JSON, and wants it to succeed.
+func (f *fixture) watchedDrill(node string, args []string) (r drill.Report, w *drillWatch) {
+	f.Helper()
+	begun := f.begin(node, args...)
+	w = f.watchDrill(begun.cmd.Process.Pid, node)
+	out, stderr, code := begun.end()
+	w.end()
+	if code != 0 {
+		f.Fatalf("drill: exit %d\n%s%s", code, out, stderr)
+	}
+	f.wantNo(out + stderr)
+	f.decode(out, &r)
+	return r, w
+}
+
+// swarmNow is what must not change by a drill.
+func (f *fixture) swarmNow(node string) string {
+	f.Helper()
+	var lines []string
+	for _, n := range f.nodes(node) {
+		leads := n.ManagerStatus != nil && n.ManagerStatus.Leader
+		lines = append(lines, fmt.Sprint(n.ID, n.Description.Hostname, n.Spec.Availability, n.Status.State, leads))
+	}
+	slices.Sort(lines)
+	for _, m := range f.managers() {
+		pos := struct {
+			Term uint64 `json:"term"`
+		}{}
+		f.decode(f.on(m, "recover", "evidence", "-o", "json"), &pos)
+		lines = append(lines, fmt.Sprint(m, " term ", pos.Term))
+	}
+	for _, n := range f.lab.Nodes() {
+		lines = append(lines, n.Name+" runs "+f.container(n.Name))
+	}
+	return strings.Join(lines, "\n")
+}
+
+// wantUnharmed: the same nodes, the same leader and the same raft term, which any
+// election would have raised, and the same containers.
+func (f *fixture) wantUnharmed(before string) {
+	f.Helper()
+	if after := f.swarmNow("m1"); after != before {
+		f.Errorf("the swarm was\n%s\nand is\n%s", before, after)
+	}
+}
+
+func (f *fixture) wantSigned(node, reports string) {
+	f.Helper()
+	pub, err := os.ReadFile(filepath.Join(f.node(node).Dir(), "swarmdr/signing.pub"))
+	f.check(err)
+	for _, suffix := range []string{".json", ".xml", ".txt"} {
+		text, err := os.ReadFile(reports + suffix)
+		f.check(err)
+		signature, err := os.ReadFile(reports + suffix + ".sig")
+		f.check(err)
+		by, err := drill.Verify(text, signature, []string{strings.TrimSpace(string(pub))})
+		if err != nil || by == "" {
+			f.Errorf("%s: signed by %q, %v", suffix, by, err)
+		}
+		text[len(text)/2]++
+		if _, err := drill.Verify(text, signature, []string{strings.TrimSpace(string(pub))}); !errors.Is(err, drill.ErrUnsigned) {
+			f.Errorf("%s, changed: %v", suffix, err)
+		}
+		f.wantNo(string(text))
+	}
+}
+
+// drillWatch looks at the host of a drill, from outside, as often as it can.
+type drillWatch struct {
+	*fixture
+	peers []string
+	host  int // pid of its first process
+	looks int // at the engine
+	led   int // at one that leads its swarm
+	stop  chan struct{}
+	done  chan error
+}
+
+// watchDrill waits until the host is there.
+func (f *fixture) watchDrill(pid int, node string) *drillWatch {
+	f.Helper()
+	w := &drillWatch{fixture: f, stop: make(chan struct{}), done: make(chan error, 1)}
+	for _, other := range f.others(node) {
+		w.peers = append(w.peers, f.node(other).Address.String())
+	}
+	f.soon("the host of the drill listens", func() bool {
+		w.host = hostOfDrill(pid)
+		return w.host != 0 && exists(w.path("/run/docker.sock"))
+	})
+	go func() { w.done <- w.watch() }()
+	return w
+}
+
+// hostOfDrill is the child of a drill that is the first of a process namespace.
+func hostOfDrill(pid int) int {
+	own, _ := os.Readlink("/proc/self/ns/pid")
+	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
+	for _, file := range files {
+		data, _ := os.ReadFile(file)
+		for _, field := range strings.Fields(string(data)) {
+			ns, err := os.Readlink("/proc/" + field + "/ns/pid")
+			if child := 0; err == nil && ns != own {
+				_, _ = fmt.Sscan(field, &child)
+				return child
+			}
+		}
+	}
+	return 0
+}
+
+func (w *drillWatch) path(p string) string { return fmt.Sprintf("/proc/%d/root%s", w.host, p) }
+
+func (w *drillWatch) watch() error {
+	c, err := client.New(client.WithHost("unix://" + w.path("/run/docker.sock")))
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	for {
+		select {
+		case <-w.stop:
+			return nil
+		case <-time.After(10 * time.Millisecond):
+		}
+		if err := w.checkHost(c); err != nil {
+			return err
+		}
+	}
+}
+
+// checkHost wants no way out, no container and no image. An engine that is down, or a
+// host that is gone, is no answer.
+func (w *drillWatch) checkHost(c *client.Client) error {
+	if err := w.wantNoWay(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(w.Context()), time.Second)
+	defer cancel()
+	containers, err := c.ContainerList(ctx, client.ContainerListOptions{All: true})
+	if err == nil && len(containers.Items) > 0 {
+		return fmt.Errorf("it has containers: %+v", containers.Items)
+	}
+	images, err2 := c.ImageList(ctx, client.ImageListOptions{All: true})
+	if err2 == nil && len(images.Items) > 0 {
+		return fmt.Errorf("it has images: %+v", images.Items)
+	}
+	if err != nil || err2 != nil {
+		return nil
+	}
+	w.looks++
+	return w.wantDrained(ctx, c)
+}
+
+// wantDrained is that the swarm of the drill, once it has a leader, gives it no task.
+func (w *drillWatch) wantDrained(ctx context.Context, c *client.Client) error {
+	nodes, err := c.NodeList(ctx, client.NodeListOptions{})
+	if err != nil {
+		return nil //nolint:nilerr // not yet, or not any more
+	}
+	for _, n := range nodes.Items {
+		if n.ManagerStatus == nil || !n.ManagerStatus.Leader {
+			continue
+		}
+		w.led++
+		if n.Spec.Availability != swarm.NodeAvailabilityDrain {
+			return fmt.Errorf("its node is %s", n.Spec.Availability)
+		}
+		tasks, err := c.TaskList(ctx, client.TaskListOptions{Filters: make(client.Filters).Add("node", n.ID)})
+		if err == nil && len(tasks.Items) > 0 {
+			return fmt.Errorf("its node has tasks: %+v", tasks.Items)
+		}
+	}
+	return nil
+}
+
+// wantNoWay dials the real managers from the host's network: their ports are open,
+// and the kernel must know no way to them.
+func (w *drillWatch) wantNoWay() error {
+	err := lab.InNetwork(fmt.Sprintf("/proc/%d/ns/net", w.host), w.dialPeers)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil // it has ended
+	}
+	return err
+}
+
+func (w *drillWatch) dialPeers() error {
+	for _, peer := range w.peers {
+		for _, network := range []string{"tcp", "udp"} {
+			conn, err := net.DialTimeout(network, net.JoinHostPort(peer, "2377"), time.Second)
+			if err == nil {
+				_ = conn.Close()
+				return fmt.Errorf("there is a way to %s over %s", peer, network)
+			}
+			if !errors.Is(err, syscall.ENETUNREACH) {
+				return fmt.Errorf("%s over %s: %w, want that the network is unreachable", peer, network, err)
+			}
+		}
+	}
+	return nil
+}
+
+func (w *drillWatch) end() {
+	w.Helper()
+	close(w.stop)
+	if err := <-w.done; err != nil {
+		w.Errorf("the host of the drill: %v", err)
+	}
+}
+
+// wantNoDrill: no process and no mount is left, and nothing but the last report in
+// the state directory.
+func (f *fixture) wantNoDrill(host int) {
+	f.Helper()
+	f.eventually("the host of the drill is gone", func() bool { return !exists(fmt.Sprintf("/proc/%d", host)) })
+	mounts, err := os.ReadFile("/proc/self/mountinfo")
+	f.check(err)
+	if strings.Contains(string(mounts), "swarmdr-drill") {
+		f.Error("its memory is mounted here")
+	}
+	for _, m := range f.managers() {
+		entries, err := os.ReadDir(filepath.Join(f.node(m).Dir(), "swarmdr"))
+		if err != nil && !errors.Is(err, os.ErrNotExist) {
+			f.Error(err)
+		}
+		for _, e := range entries {
+			if strings.HasPrefix(e.Name(), "recover") {
+				f.Errorf("%s of %s: a drill is no recovery of its host", e.Name(), m)
+			}
+		}
+	}
+}

@@ -1,0 +1,52 @@
+package e2e
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/ops/drill"
+)
+
+// wantVerified has swarmdr itself check the reports of a drill: on the host that
+// drilled, on another one that is told whom to trust, on one that is told nothing,
+// and after a byte was changed.
+func (f *fixture) wantVerified(node, reports string, r drill.Report) {
+	f.Helper()
+	other := f.others(node)[0]
+	public := filepath.Join(f.node(node).Dir(), "swarmdr/signing.pub")
+	f.verifyDrill(0, "PROVEN: "+string(r.Snapshot), node)     // the last one
+	f.verifyDrill(1, "drill.json", other, "--signer", public) // which has none
+	for _, form := range []string{".json", ".xml", ".txt"} {
+		f.verifyDrill(0, "PROVEN: "+string(r.Snapshot), node, reports+form)
+		f.verifyDrill(0, "PROVEN: "+string(r.Snapshot), other, reports+form, "--signer", public)
+		f.verifyDrill(2, "no signer is trusted", other, reports+form)
+	}
+	verified := struct {
+		SignedBy string       `json:"signed_by"`
+		Proven   bool         `json:"proven"`
+		Report   drill.Report `json:"report"`
+	}{}
+	f.decode(f.on(node, "drill", "verify", reports+".json", "-o", "json"), &verified)
+	if verified.SignedBy != "swarmdr/"+node || !verified.Proven || !verified.Report.Begun.Equal(r.Begun) || verified.Report.SHA256 != r.SHA256 {
+		f.Errorf("verified %+v", verified)
+	}
+
+	text, err := os.ReadFile(reports + ".json")
+	f.check(err)
+	f.check(os.WriteFile(reports+".json", bytes.Replace(text, []byte(`"ok": true`), []byte(`"ok": null`), 1), 0o600))
+	f.verifyDrill(5, "the text is not what swarmdr/"+node+" signed", node, reports+".json")
+	f.check(os.WriteFile(reports+".json", text, 0o600))
+	f.check(os.Remove(reports + ".json.sig"))
+	f.verifyDrill(5, "not signed by a trusted signer", node, reports+".json")
+}
+
+func (f *fixture) verifyDrill(code int, words, node string, args ...string) {
+	f.Helper()
+	out, stderr, got := f.try(node, append([]string{"drill", "verify"}, args...)...)
+	if got != code || !strings.Contains(out+stderr, words) {
+		f.Errorf("drill verify %q on %s: exit %d, want %d and %q\n%s%s", args, node, got, code, words, out, stderr)
+	}
+	f.wantNo(out + stderr)
+}

@@ -1,0 +1,63 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+)
+
+// TestEvenNumbers loses half of an even number of managers: that is no
+// quorum, and who is left is no majority either. One of the four is a ghost once,
+// the old self of a host that was reinstalled.
+func TestEvenNumbers(t *testing.T) {
+	tier.Need(t, tier.Matrix)
+	t.Parallel()
+	t.Run("2 of 4 lost", func(t *testing.T) { onSwarms(t, installedFirst(t), autolockFirst, loseTwoOfFour) })
+	t.Run("1 of 2 lost", func(t *testing.T) { onSwarms(t, installedFirst(t), autolockFirst, loseOneOfTwo) })
+	t.Run("a ghost, and 1 of 3 lost", func(t *testing.T) { onSwarms(t, installedFirst(t), autolockFirst, loseBesideGhost) })
+}
+
+// loseTwoOfFour has one of the two that are lost come back as a new host.
+func loseTwoOfFour(t *testing.T, c swarmCase) {
+	f, survivor, others, _ := establish(t, c.lab(4, 0))
+	left, back, gone := others[0], others[1], others[2]
+	f.kill(gone)
+	f.wantExit(3, "the swarm has its quorum", survivor, "recover", "plan")
+	acked := f.secrets(survivor, "later", 3)
+	f.renew(back)
+
+	both := f.leftFlags([]string{left, back})
+	text := f.on(survivor, append([]string{"recover", "plan"}, both...)...)
+	if !strings.Contains(text, "No token yet") || !strings.Contains(text, "--fenced "+gone) || strings.Contains(text, "an even number") {
+		t.Errorf("%s is not asked for, or not three are counted in\n%s", gone, text)
+	}
+	f.recoverAs(survivor, []string{left, back}, []string{gone})
+	f.wantWhole(survivor, 3, acked)
+}
+
+// loseOneOfTwo makes a manager of a worker, so that the loss of one is borne.
+func loseOneOfTwo(t *testing.T, c swarmCase) {
+	f, survivor, others, acked := establish(t, c.lab(2, 1))
+	f.restartWorker(survivor, "w1")
+	f.renew(others...)
+
+	flags := f.managerFlags(others)
+	f.wantSaid(survivor, append([]string{"recover", "plan"}, flags...), "there will be 2 managers: an even number survives no more failures than 1 would")
+	flags = append(flags, "--promote", "w1")
+	f.runRecovery(survivor, f.plan(survivor, flags).Token, flags, nil)
+	f.wantWhole(survivor, 3, acked)
+}
+
+// loseBesideGhost has four voters on three hosts, two of which are left.
+func loseBesideGhost(t *testing.T, c swarmCase) {
+	f, survivor, others, _ := establish(t, c.lab(3, 0))
+	f.reinstall(others[0], survivor)
+	f.eventually("there are four voters, and a ghost is one", func() bool { return len(f.managersOf(survivor)) == 4 })
+	acked := f.secrets(survivor, "later", 3)
+	f.renew(others[1])
+
+	f.wantSaid(survivor, append([]string{"recover", "plan"}, f.leftFlags(others)...), "fenced: another voter has its address")
+	f.recoverAs(survivor, others, nil)
+	f.wantWhole(survivor, 3, acked)
+}

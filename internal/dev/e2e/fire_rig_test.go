@@ -1,0 +1,252 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/moby/moby/api/types/swarm"
+	"github.com/moby/moby/client"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
+)
+
+// shippers are three managers whose agents ship to a real S3 server.
+type shippers struct {
+	*agents
+	gate   *bucketGate
+	writes atomic.Int64 // numbers the secrets
+
+	mu   sync.Mutex
+	acks []timedAck // in the order of the log
+}
+
+// timedAck is a secret that the swarm acknowledged.
+type timedAck struct {
+	id string
+	at time.Time
+}
+
+// gateAddr is where each host reaches the bucket, on its own loopback.
+const gateAddr = "127.0.0.1:9000"
+
+func newShippers(t *testing.T, c swarmCase, every string) *shippers {
+	t.Helper()
+	s := &shippers{agents: newFixture(t, c.lab(3, 0)).agents()}
+	server := s3test.VersityGW(t)
+	to, err := url.Parse(server.Endpoint)
+	s.check(err)
+	s.gate = &bucketGate{proxy: httputil.NewSingleHostReverseProxy(to)}
+	s.gate.proxy.ErrorHandler = func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) }
+	settings := fmt.Sprintf("recipients: [%s]\nshipping: {every: %s}\nstores:\n- {url: 's3://%s/swarm', endpoint: 'http://%s', credentials_file: %s}\n",
+		s.recipient, every, server.Bucket(t), gateAddr, server.CredentialsFile)
+	for _, name := range s.managers() {
+		l, err := listenIn(s.node(name).NetNS(), gateAddr)
+		s.check(err)
+		front := &http.Server{Handler: s.gate.handler(name)}
+		go front.Serve(l)
+		t.Cleanup(func() { front.Close() })
+		s.write(s.node(name).ConfigFile(), s.base[name]+settings)
+	}
+	return s
+}
+
+// bucketGate stands before the S3 server. It notes requests, and cuts them off.
+type bucketGate struct {
+	proxy *httputil.ReverseProxy
+	away  atomic.Bool
+	// trap sees each request before and after the server does, and drops it with true.
+	trap atomic.Pointer[func(r gateRequest, served bool) bool]
+
+	mu   sync.Mutex
+	seen []gateRequest
+}
+
+type gateRequest struct{ host, method, path string }
+
+func (r gateRequest) putsDelta() bool {
+	return r.method == http.MethodPut && strings.HasSuffix(r.path, ".delta")
+}
+
+func (g *bucketGate) handler(host string) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		request := gateRequest{host, r.Method, r.URL.Path}
+		g.mu.Lock()
+		g.seen = append(g.seen, request)
+		g.mu.Unlock()
+		trap := g.trap.Load()
+		if g.away.Load() || trap != nil && (*trap)(request, false) {
+			panic(http.ErrAbortHandler)
+		}
+		g.proxy.ServeHTTP(w, r)
+		if trap != nil && (*trap)(request, true) {
+			panic(http.ErrAbortHandler)
+		}
+	})
+}
+
+// drain returns the requests since the last call.
+func (g *bucketGate) drain() (seen []gateRequest) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	seen, g.seen = g.seen, nil
+	return seen
+}
+
+// startWriter creates up to 20 secrets a second through a manager, one after the other.
+func (s *shippers) startWriter(node string) (stop func()) {
+	c := s.client(node)
+	ctx, cancel := context.WithCancel(s.Context())
+	var writer sync.WaitGroup
+	writer.Go(func() {
+		defer c.Close()
+		for await.Sleep(ctx, 50*time.Millisecond) == nil {
+			name := fmt.Sprint("fire-", s.writes.Add(1))
+			r, err := c.SecretCreate(ctx, client.SecretCreateOptions{Spec: swarm.SecretSpec{Annotations: swarm.Annotations{Name: name}, Data: []byte(canary)}})
+			if err == nil {
+				s.mu.Lock()
+				s.acks = append(s.acks, timedAck{r.ID, time.Now()})
+				s.mu.Unlock()
+			}
+		}
+	})
+	return func() { cancel(); writer.Wait() }
+}
+
+func (s *shippers) acknowledged() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.acks)
+}
+
+func (s *shippers) awaitWrites(n int) {
+	s.Helper()
+	want := s.acknowledged() + n
+	s.poll(20*time.Millisecond, "writes are acknowledged", func() bool { return s.acknowledged() >= want })
+}
+
+// shipping returns what the agent of a manager says of the bucket now.
+func (s *shippers) shipping(node string) health.ShippingStore {
+	var answer struct {
+		Shipping struct {
+			Stores []struct {
+				health.ShippingStore
+				Position struct{ Last struct{ Index uint64 } }
+			}
+		}
+	}
+	s.decode(s.get(node, "/v1/shipping"), &answer)
+	for _, store := range answer.Shipping.Stores {
+		store.Index = store.Position.Last.Index
+		return store.ShippingStore
+	}
+	return health.ShippingStore{}
+}
+
+// awaitShipped waits until these agents say that the bucket has all that is acknowledged
+// now, and returns how many writes that are.
+func (s *shippers) awaitShipped(nodes ...string) int {
+	s.Helper()
+	acked, newest := s.acknowledged(), raftlog.End{}
+	for _, name := range s.managers() {
+		s.soon("the log of "+name+" is read", func() bool {
+			end, err := raftlog.ReadEnd(os.DirFS(s.node(name).SwarmDir()), raftlog.End{})
+			if end.Term > newest.Term || end.Term == newest.Term && end.Index > newest.Index {
+				newest = end
+			}
+			return err == nil || len(s.segments(name)) == 0
+		})
+	}
+	for _, name := range nodes {
+		s.poll(100*time.Millisecond, name+" says that the log is shipped", func() bool { return s.shipping(name).Index >= newest.Index })
+	}
+	return acked
+}
+
+// burn kills agents and engines, removes all that they stored, and returns when it began.
+// From that moment nothing reaches the bucket.
+func (s *shippers) burn() time.Time {
+	s.Helper()
+	s.gate.away.Store(true)
+	begin := time.Now()
+	s.kill(s.managers()...)
+	for name := range s.running {
+		s.killAgent(name)
+	}
+	s.lose(s.managers())
+	for _, name := range s.managers() {
+		s.check(os.RemoveAll(filepath.Join(s.node(name).Dir(), "swarmdr")))
+	}
+	s.check(s.lab.Heal())
+	s.gate.away.Store(false)
+	return begin
+}
+
+// killAgent kills an agent with its children.
+func (s *shippers) killAgent(name string) {
+	s.Helper()
+	s.check(s.running[name].cmd.Process.Signal(syscall.SIGSTOP))
+	for _, pid := range s.children(name) {
+		syscall.Kill(pid, syscall.SIGKILL)
+	}
+	s.story.Tell("killed: the agent of %s, which said\n%s", name, s.log(name))
+	s.endAgent(name, syscall.SIGKILL)
+}
+
+// recoverFromBucket rebuilds three managers on the empty hosts, and returns the first.
+func (s *shippers) recoverFromBucket() string {
+	s.Helper()
+	s.start(s.managers()...)
+	var latest struct{ Hostname string }
+	s.decode(s.on("m1", "snapshot", "show", "latest", "-o", "json"), &latest)
+	here, flags := latest.Hostname, []string{"--snapshot", "latest", "--identity", s.identity()}
+	for _, name := range s.others(here) {
+		flags = append(flags, "--manager", name+"="+s.node(name).DockerHost())
+	}
+	var plan planJSON
+	s.decode(s.on(here, append([]string{"recover", "plan", "-o", "json"}, flags...)...), &plan)
+	defer s.revivePanicked()()
+	s.on(here, append([]string{"recover", "run", "--confirm", plan.Token}, flags...)...)
+	return here
+}
+
+// measureLoss returns how long before the fire the oldest missing write was acknowledged.
+// The first writes, so many, must be there, and none may follow a missing one.
+func (s *shippers) measureLoss(node string, fire time.Time, first int) time.Duration {
+	s.Helper()
+	c := s.client(node)
+	defer c.Close()
+	list, err := c.SecretList(s.Context(), client.SecretListOptions{})
+	s.check(err)
+	back := map[string]bool{}
+	for _, secret := range list.Items {
+		back[secret.ID] = true
+	}
+	kept := slices.IndexFunc(s.acks, func(a timedAck) bool { return !back[a.id] })
+	if kept < 0 {
+		return 0
+	}
+	lost := s.acks[kept:]
+	if kept < first {
+		s.Fatalf("%d writes came back, but the agents had said that %d were shipped", kept, first)
+	}
+	if slices.ContainsFunc(lost, func(a timedAck) bool { return back[a.id] }) {
+		s.Fatalf("write %d is missing, and later ones are there", kept)
+	}
+	s.acks = s.acks[:kept]
+	return max(fire.Sub(lost[0].at), 0)
+}

@@ -1,0 +1,84 @@
+package e2e
+
+import (
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+)
+
+// mostLost is the promise of `every: 1s`. Only make soak holds the fires to it: other
+// tiers share the processors.
+const mostLost = 2 * time.Second
+
+// TestFire kills three managers under a writer, removes their disks, and recovers from the
+// bucket alone.
+func TestFire(t *testing.T) {
+	onSwarms(t, installedFirst(t), autolockFirst, func(t *testing.T, c swarmCase) {
+		t.Logf("lost: %v", newShippers(t, c, "1s").fire(nil))
+	})
+}
+
+// TestFires has a hundred of them, shared among the engines. Each recovered swarm is the
+// next victim, so one bucket holds many histories of one cluster.
+func TestFires(t *testing.T) {
+	tier.Need(t, tier.Soak)
+	engines := labtest.Engines(t)
+	var mu sync.Mutex
+	var all []time.Duration
+	t.Cleanup(func() { logLosses(t, all) })
+	onEngines(t, func(t *testing.T, c swarmCase) {
+		s := newShippers(t, c, "1s")
+		var losses []time.Duration
+		for len(losses)*len(engines) < 100 {
+			losses = append(losses, s.fire(nil))
+			t.Logf("fire %d: lost %v", len(losses), losses[len(losses)-1])
+		}
+		logLosses(t, losses)
+		mu.Lock()
+		defer mu.Unlock()
+		all = append(all, losses...)
+	})
+}
+
+func logLosses(t *testing.T, losses []time.Duration) {
+	if n := len(losses); n > 0 {
+		slices.Sort(losses)
+		t.Logf("%d fires: lost %.2f s in the median, %.2f s at worst", n, losses[n/2].Seconds(), losses[n-1].Seconds())
+	}
+}
+
+// fire runs one round and returns what was lost. trouble, if not nil, happens under the
+// writer, which goes through the follower.
+func (s *shippers) fire(trouble func(s *shippers, leader, follower string)) time.Duration {
+	s.Helper()
+	leader := s.leader()
+	follower := s.others(leader)[0]
+	s.startAgent(s.managers()...)
+	s.awaitShipped(s.managers()...)
+	stop := s.startWriter(follower)
+	defer stop()
+	s.awaitWrites(5)
+	if trouble != nil {
+		trouble(s, leader, follower)
+		s.awaitWrites(5)
+	}
+	shipped := 0
+	if tier.Now() < tier.Soak {
+		shipped = s.awaitShipped(follower)
+	} else {
+		time.Sleep(mostLost) // so that more than that can be lost
+	}
+	time.Sleep(rand.N(time.Second))
+	fire := s.burn()
+	stop()
+	lost := s.measureLoss(s.recoverFromBucket(), fire, shipped)
+	if tier.Now() == tier.Soak && lost > mostLost {
+		s.Errorf("a write is missing that was acknowledged %v before the fire", lost)
+	}
+	return lost
+}

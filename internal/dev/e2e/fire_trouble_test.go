@@ -1,0 +1,233 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/moby/moby/api/types/swarm"
+	"github.com/moby/moby/client"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+)
+
+// TestFireAfterTrouble is TestFire after something else went wrong.
+func TestFireAfterTrouble(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	t.Parallel()
+	for name, trouble := range map[string]func(s *shippers, leader, follower string){
+		"leader-killed":   func(s *shippers, leader, _ string) { s.killAgent(leader); s.kill(leader) },
+		"leader-cut-off":  func(s *shippers, leader, _ string) { s.check(s.lab.Partition(leader)) },
+		"leader-replaced": (*shippers).demoteLeader,
+		"agent-killed":    func(s *shippers, leader, _ string) { s.killAgent(leader) },
+		"keys-rotated":    (*shippers).rotateKeys,
+		"log-compacted":   func(s *shippers, leader, _ string) { s.compactLog(leader) },
+		"bucket-away":     (*shippers).loseBucket,
+		"shipper-killed":  (*shippers).killAtEveryRequest,
+	} {
+		t.Run(name, func(t *testing.T) {
+			onSwarms(t, installedFirst(t), autolockOnly, func(t *testing.T, c swarmCase) { // keys need autolock
+				t.Logf("lost: %v", newShippers(t, c, "1s").fire(trouble))
+			})
+		})
+	}
+}
+
+// demoteLeader removes the manager that made the only snapshot.
+func (s *shippers) demoteLeader(leader, follower string) {
+	s.updateNode(follower, s.report(leader).Local.NodeID, func(n *swarm.NodeSpec) { n.Role = swarm.NodeRoleWorker })
+	s.eventually(leader+" has dropped its log", func() bool { return len(s.segments(leader)) == 0 })
+}
+
+func (f *fixture) segments(node string) []string {
+	all, err := filepath.Glob(filepath.Join(f.node(node).SwarmDir(), "raft/wal-v3-encrypted/*.wal"))
+	f.check(err)
+	return all
+}
+
+// rotateKeys switches autolock off and on, which changes the unlock key, the key of each
+// log and each node key. Then it rotates the unlock key once more.
+func (s *shippers) rotateKeys(leader, _ string) {
+	c := s.client(leader)
+	defer c.Close()
+	for i, locked := range []bool{false, true, true} {
+		s.check(updateSwarm(s.Context(), c, i == 2, func(spec *swarm.Spec) { spec.EncryptionConfig.AutoLockManagers = locked }))
+		key, err := c.SwarmGetUnlockKey(s.Context())
+		s.check(err)
+		if locked {
+			s.write(s.lab.UnlockKeyFile(), key.Key)
+		}
+		s.eventually("the latest snapshot has the new key", func() bool {
+			var latest struct{ Contents struct{ Autolock bool } }
+			s.decode(s.on(leader, "snapshot", "show", "latest", "-o", "json"), &latest)
+			_, _, code := s.try(leader, "snapshot", "verify", "latest", "-i", s.identity())
+			return latest.Contents.Autolock == locked && code == 0
+		})
+	}
+}
+
+// compactLog writes until the engine has removed the segment that the chain began in.
+func (s *shippers) compactLog(leader string) {
+	c, first := s.client(leader), s.segments(leader)[0]
+	defer c.Close()
+	s.check(updateSwarm(s.Context(), c, false, func(spec *swarm.Spec) { spec.Raft.SnapshotInterval = 100 }))
+	spec := swarm.ConfigSpec{Annotations: swarm.Annotations{Name: "bulk"}, Data: make([]byte, 400<<10)}
+	s.poll(250*time.Millisecond, "the first segment is removed", func() bool { // slower than uploads may be
+		made, err := c.ConfigCreate(s.Context(), client.ConfigCreateOptions{Spec: spec})
+		s.check(err)
+		_, err = c.ConfigRemove(s.Context(), made.ID, client.ConfigRemoveOptions{})
+		s.check(err)
+		return !slices.Contains(s.segments(leader), first)
+	})
+}
+
+// loseBucket keeps the bucket away until the log is compacted and people are told; in make
+// soak for three minutes. The chain must go on without a new snapshot.
+func (s *shippers) loseBucket(leader, follower string) {
+	s.gate.away.Store(true)
+	begin := time.Now()
+	s.compactLog(leader)
+	s.reportOf(follower, "a late store", func(r health.Report) bool { return strings.Contains(fmt.Sprint(r.Quorum.Findings), "shipping-late") })
+	said, _, _ := s.try(follower, "quorum")
+	status, _, _ := s.try(follower, "status")
+	for _, text := range []string{said, status, s.get(follower, "/")} {
+		if !strings.Contains(text, "he oldest unshipped write is") {
+			s.Errorf("no age in\n%s", text)
+		}
+	}
+	if tier.Now() == tier.Soak {
+		time.Sleep(3*time.Minute - time.Since(begin))
+	}
+	s.gate.drain()
+	s.gate.away.Store(false)
+	s.awaitShipped(s.managers()...)
+	if slices.ContainsFunc(s.gate.drain(), func(r gateRequest) bool { return r.method == http.MethodPut && strings.HasSuffix(r.path, ".age") }) {
+		s.Error("the spool did not bridge the outage: a snapshot was made")
+	}
+}
+
+// killAtEveryRequest leaves one shipper, and kills it before and after each kind of request,
+// until it lives through a start, a snapshot and two uploads. A request is all that the
+// bucket sees of a step.
+func (s *shippers) killAtEveryRequest(leader, follower string) {
+	for _, name := range s.managers() {
+		s.killAgent(name)
+	}
+	var steps sync.Map
+	kills := 0
+	for s.killAtNewStep(leader, &steps) {
+		kills++
+	}
+	s.Logf("the shipper was killed at %d steps", kills)
+	s.gate.trap.Store(nil)
+	s.startAgent(s.managers()...)
+	s.awaitShipped(follower)
+}
+
+func (s *shippers) killAtNewStep(node string, steps *sync.Map) (found bool) {
+	var trapped atomic.Bool
+	var uploads atomic.Int32
+	s.gate.trap.Store(new(func(r gateRequest, served bool) bool {
+		if trapped.Load() {
+			return true
+		}
+		if served && r.putsDelta() {
+			uploads.Add(1)
+		}
+		if _, known := steps.LoadOrStore(fmt.Sprint(r.method, filepath.Ext(r.path), served), true); !known {
+			trapped.Store(true)
+		}
+		return trapped.Load()
+	}))
+	s.write(filepath.Join(s.node(node).Dir(), "swarmdr", "shipping-trust"), "another key") // so it owes a snapshot
+	r := &runningAgent{cmd: s.command(node, "ship"), log: &lockedText{}, ended: make(chan error, 1)}
+	r.cmd.Stderr = r.log
+	s.check(r.cmd.Start())
+	go func() { r.ended <- r.cmd.Wait() }()
+	s.running[node] = r
+	s.soon("a new step, or the last", func() bool {
+		return trapped.Load() || uploads.Load() >= 2 && strings.Contains(r.log.String(), "the hot snapshot is stored")
+	})
+	s.killAgent(node)
+	return trapped.Load()
+}
+
+// TestShippersTakeTurns has an interval that outlasts the test. Yet a standby takes over
+// at once, and so does a survivor without a quorum.
+func TestShippersTakeTurns(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	s := newShippers(t, swarmCase{engine: installedFirst(t)[0]}, "1h")
+	leader := s.leader()
+	s.startAgent(leader)
+	s.eventually("the chain begins", func() bool { return s.shipping(leader).Index > 0 })
+	s.startAgent(s.others(leader)...)
+	s.secrets(leader, "waiting", 3)
+	for _, name := range s.others(leader) {
+		s.eventually(name+" stands by", func() bool { store := s.shipping(name); return store.Index > 0 && !store.Active })
+	}
+	begin := time.Now()
+	s.killAgent(leader)
+	s.awaitShipped(s.others(leader)...)
+	t.Logf("a standby had shipped %v after the kill", time.Since(begin))
+
+	survivor := s.others(leader)[0]
+	for name := range s.running {
+		s.killAgent(name)
+	}
+	s.secrets(survivor, "last", 1)
+	s.awaitLogs()
+	s.kill(s.others(survivor)...)
+	s.startAgent(survivor)
+	s.eventually("the survivor ships what it has", func() bool {
+		return strings.Contains(s.on(survivor, "log", "state", "secret", "--snapshot", "latest", "-i", s.identity()), "last-0")
+	})
+}
+
+// TestShippingCost counts what three agents ask of the bucket. It needs a quiet machine: a
+// standby steps in for a leader that is slow.
+func TestShippingCost(t *testing.T) {
+	tier.Need(t, tier.Matrix)
+	s := newShippers(t, swarmCase{engine: installedFirst(t)[0]}, "1s")
+	leader := s.leader()
+	s.startAgent(s.managers()...)
+	s.awaitShipped(s.managers()...)
+	time.Sleep(20 * time.Second) // the agents list the snapshots, and the new swarm settles
+	s.gate.drain()
+	time.Sleep(20 * time.Second)
+	if idle := s.gate.drain(); len(idle) > 0 {
+		t.Errorf("requests of an idle swarm: %v", idle)
+	}
+	begin := time.Now()
+	s.compactLog(leader)
+	busy, took := s.gate.drain(), time.Since(begin)
+	merges := slices.DeleteFunc(slices.Clone(busy), func(r gateRequest) bool { return !strings.Contains(r.path, "/merged/") })
+	t.Logf("%d requests in %v, %d of them merges", len(busy), took, len(merges))
+	if len(busy) > int(took/time.Second)+1 || len(merges) == 0 || slices.ContainsFunc(busy, func(r gateRequest) bool { return r.host != leader || !r.putsDelta() }) {
+		t.Errorf("%s leads; the requests were %v", leader, busy)
+	}
+}
+
+// TestShipCommand: without an agent, and without a write to the swarm.
+func TestShipCommand(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	f := newFixture(t, swarmCase{engine: installedFirst(t)[0], autolock: true}.lab(1, 0))
+	cmd, log := f.command("m1", "ship", "-v", "--every", "1h", "-r", f.recipient, "--store", f.store()), &lockedText{}
+	cmd.Stdout, cmd.Stderr = log, log
+	f.check(cmd.Start())
+	f.eventually("the chain begins", func() bool { return strings.Contains(log.String(), "the hot snapshot is stored") })
+	f.secrets("m1", "late", 1)
+	f.check(cmd.Process.Signal(os.Interrupt))
+	f.check(cmd.Wait())
+	f.wantNo(log.String())
+	if out := f.on("m1", append([]string{"log", "show"}, f.snapshotFlags()...)...); !strings.Contains(out, "late-0") || strings.Contains(out, "swarmdr-mark") {
+		t.Errorf("the shipped log is\n%s", out)
+	}
+}

@@ -1,0 +1,238 @@
+package e2e
+
+import (
+	"crypto/x509"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/moby/moby/api/types/swarm"
+	"github.com/moby/moby/client"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+)
+
+// fleetStory is a swarm with agents on some managers.
+type fleetStory struct {
+	*fixture
+	agent string // the executable
+	key   string // file of the unlock key, or empty
+	logs  map[string]*lockedText
+}
+
+func (s fleetStory) with(t *testing.T) fleetStory {
+	s.fixture = s.fixture.with(t)
+	return s
+}
+
+// TestFleet is one story on three managers and a worker, each part on what
+// the one before left: agents speak by the certificates that the engines made.
+func TestFleet(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	onSwarms(t, installedFirst(t), autolockFirst, testFleet)
+}
+
+func testFleet(t *testing.T, c swarmCase) {
+	f := newFixture(t, c.lab(3, 1))
+	s := fleetStory{fixture: f, agent: filepath.Join(f.dir, "fleetagent"), logs: map[string]*lockedText{}}
+	build := exec.Command("go", "build", "-o", s.agent, "./testdata/fleetagent")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	f.run(build)
+	if c.autolock {
+		s.key = f.lab.UnlockKeyFile()
+	}
+	for _, name := range []string{"m1", "m2"} {
+		s.serve(name)
+	}
+	for _, part := range []struct {
+		name string
+		test func(fleetStory)
+	}{
+		{"managers ask", fleetStory.testAsk},
+		{"a worker is refused", fleetStory.testWorker},
+		{"the CA is rotated", fleetStory.testRotation},
+		{"a manager is demoted", fleetStory.testDemoted},
+		{"quorum lost", fleetStory.testQuorumLost},
+	} {
+		if !t.Run(part.name, func(t *testing.T) { part.test(s.with(t)) }) {
+			break
+		}
+	}
+	for name, log := range s.logs {
+		if t.Failed() {
+			t.Logf("agent of %s:\n%s", name, log)
+		}
+		if c.autolock && strings.Contains(log.String(), strings.TrimPrefix(f.unlockKey(), "SWMKEY-1-")) {
+			t.Errorf("the agent of %s logs the unlock key", name)
+		}
+	}
+}
+
+func (s fleetStory) addr(name string) string {
+	return net.JoinHostPort(s.node(name).Address.String(), rpc.DefaultPort)
+}
+
+func (s fleetStory) command(name string, args ...string) *lab.Cmd {
+	n := s.node(name)
+	args = append([]string{args[0], n.SwarmDir(), s.keyOf(name)}, args[1:]...)
+	return n.Command(s.Context(), s.agent, args...)
+}
+
+// keyOf is empty for workers: their keys are never locked.
+func (s fleetStory) keyOf(name string) string {
+	if s.node(name).Role == lab.Worker {
+		return ""
+	}
+	return s.key
+}
+
+// serve runs an agent until the test ends.
+func (s fleetStory) serve(name string) {
+	s.Helper()
+	cmd := s.command(name, "serve", s.node(name).DockerHost(), s.addr(name))
+	log := &lockedText{}
+	cmd.Stdout, cmd.Stderr = log, log
+	s.check(cmd.Start())
+	s.Cleanup(func() {
+		_ = cmd.Process.Kill() // it runs until then
+		_ = cmd.Wait()
+	})
+	s.logs[name] = log
+	s.eventually("the agent of "+name+" is ready", func() bool { return strings.Contains(log.String(), "ready") })
+}
+
+// query has one manager ask another one's agent.
+func (s fleetStory) query(from, to string) (string, error) {
+	s.Helper()
+	out, err := s.command(from, "ask", s.node(from).DockerHost(), s.nodeID(to), s.addr(to)).CombinedOutput()
+	return string(out), err
+}
+
+func (s fleetStory) wantAnswer(from, to string) {
+	s.Helper()
+	out, err := s.query(from, to)
+	if err != nil || !strings.Contains(out, `"node_id":"`+s.nodeID(to)+`"`) {
+		s.Errorf("%s asks %s: %v\n%s", from, to, err, out)
+	}
+}
+
+// nodeID is by the certificate: it needs no quorum.
+func (s fleetStory) nodeID(name string) string {
+	s.Helper()
+	return s.certificate(name).Subject.CommonName
+}
+
+func (s fleetStory) certificate(name string) *x509.Certificate {
+	s.Helper()
+	file, err := os.ReadFile(filepath.Join(s.node(name).SwarmDir(), "certificates/swarm-node.crt"))
+	s.check(err)
+	return s.parse(file)
+}
+
+func (s fleetStory) testAsk() {
+	for _, from := range []string{"m1", "m2", "m3"} {
+		for _, to := range []string{"m1", "m2"} {
+			s.wantAnswer(from, to)
+		}
+	}
+	if out, err := s.query("m1", "m3"); err == nil || !strings.Contains(out, rpc.ErrNoAgent.Error()) {
+		s.Errorf("m3 has no agent: %v\n%s", err, out)
+	}
+}
+
+// raw is what the holder of a node's certificate gets without package fleet.
+func (s fleetStory) raw(from, to string) string {
+	out, _ := s.command(from, "raw", s.addr(to)).Output()
+	return string(out)
+}
+
+func (s fleetStory) testWorker() {
+	if out := s.raw("w1", "m1"); out != "" {
+		s.Errorf("a worker is answered\n%s", out)
+	}
+	s.eventually("the log says why", func() bool { return strings.Contains(s.logs["m1"].String(), "swarm-worker") })
+	if out := s.raw("m3", "m1"); !strings.HasPrefix(out, "HTTP/1.1 200 OK") {
+		s.Errorf("a manager is answered\n%s", out)
+	}
+}
+
+// testRotation: at no moment of the rotation do managers lose each other.
+func (s fleetStory) testRotation() {
+	before := s.certificate("m1")
+	done, asked := make(chan bool), 0
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for {
+			for _, pair := range [][2]string{{"m1", "m2"}, {"m2", "m1"}, {"m3", "m1"}} {
+				if out, err := s.query(pair[0], pair[1]); err != nil {
+					s.Errorf("%s asks %s: %v\n%s", pair[0], pair[1], err, out)
+				}
+				asked++
+			}
+			select {
+			case <-done:
+				return
+			case <-time.After(10 * time.Millisecond):
+			}
+		}
+	})
+	c := s.client("m1")
+	defer c.Close()
+	s.rotateCA(c)
+	time.Sleep(time.Second) // the last files are written after the API says so
+	close(done)
+	wg.Wait()
+	after := s.certificate("m1")
+	if string(after.AuthorityKeyId) == string(before.AuthorityKeyId) {
+		s.Error("the certificate is of the old CA")
+	}
+	s.Logf("asked %d times while the CA was rotated", asked)
+}
+
+// testDemoted: a manager that was demoted keeps its certificate for a while, and
+// is refused all the same.
+func (s fleetStory) testDemoted() {
+	id := s.nodeID("m3")
+	kept := filepath.Join(s.dir, "kept")
+	s.check(os.CopyFS(kept, os.DirFS(filepath.Join(s.node("m3").SwarmDir(), "certificates"))))
+	c := s.client("m1")
+	defer c.Close()
+	s.eventually("m3 is demoted", func() bool {
+		now, err := c.NodeInspect(s.Context(), id, client.NodeInspectOptions{})
+		s.check(err)
+		now.Node.Spec.Role = swarm.NodeRoleWorker
+		_, err = c.NodeUpdate(s.Context(), id, client.NodeUpdateOptions{Version: now.Node.Version, Spec: now.Node.Spec})
+		return err == nil
+	})
+	s.eventually("m3 is no manager", func() bool { return len(s.managersOf("m1")) == 2 })
+	old := filepath.Join(s.dir, "old")
+	s.check(os.MkdirAll(old, 0o700))
+	s.check(os.Rename(kept, filepath.Join(old, "certificates")))
+	s.eventually("its old certificate is refused", func() bool {
+		out, err := s.node("m3").Command(s.Context(), s.agent, "raw", old, s.key, s.addr("m1")).CombinedOutput()
+		return err != nil && !strings.Contains(string(out), "HTTP")
+	})
+	s.eventually("the log says why", func() bool {
+		return strings.Contains(s.logs["m1"].String(), id+" is not a manager now")
+	})
+}
+
+// testQuorumLost: agents go on when the engines do not, and one that is started
+// then finds the others in the log.
+func (s fleetStory) testQuorumLost() {
+	s.kill("m2")
+	s.wantAnswer("m1", "m2")
+	s.kill("m1")
+	s.wantAnswer("m1", "m2")
+	s.wantAnswer("m2", "m1")
+	s.eventually("the agents know each other by the log", func() bool {
+		return strings.Contains(s.logs["m1"].String(), "source=log count=2")
+	})
+}

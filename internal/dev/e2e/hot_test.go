@@ -1,0 +1,142 @@
+package e2e
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+	"github.com/swarmdr/swarmdr/internal/store/file"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+const (
+	hotSample      = 40 * time.Second // captures go on for this long at least
+	sampleCaptures = 6                // at least, however slow the machine is
+	soakCaptures   = 501              // in make soak, of all engines together
+)
+
+// TestHot copies managers of a swarm under load, while raft snapshots are taken,
+// the log is collected, and KEK and DEK are rotated. Each copy proves, and holds
+// every write that was acknowledged before it began, also that of a follower.
+func TestHot(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	engines := installedFirst(t)
+	if tier.Now() < tier.Soak {
+		testHot(t, engines[0], sampleCaptures)
+		return
+	}
+	for _, dockerd := range engines {
+		t.Run(engineName(dockerd), func(t *testing.T) { testHot(t, dockerd, soakCaptures/len(engines)) })
+	}
+}
+
+// hotRun is a swarm under load and what was seen of its captures.
+type hotRun struct {
+	*fixture
+	store    snapshot.Store
+	identity *snapshot.Identities
+	ledger   *ledger
+	keys     *rotator
+	seen     hotSeen
+}
+
+// testHot takes at least that many captures, by turns of the leader and of another.
+func testHot(t *testing.T, dockerd string, captures int) {
+	f := newLoneFixture(t, lab.Options{Managers: 3, Autolock: true, Dockerd: dockerd})
+	h := &hotRun{fixture: f, store: file.New(f.storeDir()), identity: f.identities(), ledger: newLedger()}
+	f.setRaft("m1", hotRaft)
+	h.keys = f.rotateKeys("m1")
+	stop := f.load(h.ledger)
+	for begin := time.Now(); time.Since(begin) < hotSample || h.seen.captures < captures; {
+		leader := f.leader()
+		if turn := h.seen.captures; turn%2 == 0 {
+			h.capture(leader)
+		} else {
+			h.capture(f.others(leader)[turn/2%2])
+		}
+		if t.Failed() {
+			break
+		}
+	}
+	stop()
+	h.keys.stop()
+	h.seen.report(t, h)
+	for _, name := range []string{"m1", "m2", "m3"} {
+		f.wantNothingLeft(name)
+	}
+}
+
+// capture takes a hot copy of a manager, proves it, and compares it with what
+// was acknowledged.
+func (h *hotRun) capture(node string) {
+	h.Helper()
+	leads, dir := h.leader() == node, h.node(node).SwarmDir()
+	before := h.ledger.now()
+	was, begin := glanceAt(h.T, dir), time.Now()
+	out, stderr, code := h.try(node, h.backupArgs("-v", "--mode", "hot", "--unlock-key-command", h.keys.command())...)
+	took := time.Since(begin)
+	after := h.ledger.now()
+	h.seen.add(was, glanceAt(h.T, dir), stderr, took)
+	if code != 0 {
+		h.Errorf("capture %d, of %s: exit %d after %v\n%s%s", h.seen.captures, node, code, took, out, stderr)
+		return
+	}
+	var m manifest
+	h.decode(out, &m)
+	p := h.prove(node, snapshot.Name(m.Name))
+	h.seen.proved(p)
+	if leads = leads && h.leader() == node; leads {
+		h.seen.leader++
+	}
+	warned := strings.Contains(stderr, "may lack the last acknowledged writes")
+	if m.Unmarked != warned {
+		h.Errorf("capture %d, of %s: the manifest says unmarked: %v, stderr %q", h.seen.captures, node, m.Unmarked, stderr)
+	}
+	if warned {
+		h.seen.unmarked++
+		return
+	}
+	for _, lost := range missing(before, after, inState(p.State)) {
+		h.Errorf("capture %d, of %s, leader: %v, %s: %s", h.seen.captures, node, leads, p.State, lost)
+	}
+}
+
+// prove opens the stored snapshot with the unlock key that its manifest names,
+// finds in it what the manifest says, and removes it.
+func (h *hotRun) prove(node string, name snapshot.Name) *snapshot.Proof {
+	h.Helper()
+	m, _, err := snapshot.Load(h.Context(), h.store, name, []string{h.verifier(node)})
+	h.check(err)
+	h.check(snapshot.Check(h.Context(), h.store, m))
+	opened, err := snapshot.Fetch(h.Context(), h.store, m, h.identity, h.dir)
+	h.check(err)
+	key := h.keys.find(h.T, m.Contents.KeyFingerprint)
+	h.check(snapshot.ProveManifest(opened, m, key))
+	p, err := snapshot.Prove(opened, key)
+	h.check(err)
+	h.check(opened.Close())
+	h.check(h.store.Delete(h.Context(), name.Manifest()))
+	h.check(h.store.Delete(h.Context(), name.Archive()))
+	return p
+}
+
+func (f *fixture) identities() *snapshot.Identities {
+	f.Helper()
+	file, err := os.Open(f.identity())
+	f.check(err)
+	defer file.Close()
+	ids, err := snapshot.ParseIdentities(file)
+	f.check(err)
+	return ids
+}
+
+// verifier is the public half of the key that a manager signs with.
+func (f *fixture) verifier(node string) string {
+	f.Helper()
+	public, err := os.ReadFile(f.node(node).Dir() + "/swarmdr/signing.pub")
+	f.check(err)
+	return strings.TrimSpace(string(public))
+}

@@ -1,0 +1,47 @@
+package e2e
+
+import (
+	"fmt"
+	"path"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+)
+
+// TestLatestOfACutOffManager: a manager that is cut off from its leader is backed
+// up all the same. Its snapshot is the newest by name, and lacks what the swarm
+// acknowledged meanwhile: it is not the latest, and is named.
+func TestLatestOfACutOffManager(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	f := newFixture(t, lab.Options{Managers: 3})
+	leader := f.leader()
+	cut := f.others(leader)[1]
+	f.backup(cut, "--mode", "hot")
+	f.check(f.lab.Partition(cut))
+	f.eventually("the others take writes", func() bool {
+		_, err := f.secret(leader, fmt.Sprintf("acknowledged-%d", time.Now().UnixNano()))
+		return err == nil
+	})
+	f.secrets(leader, "more", 5)
+	whole := f.backup(leader, "--mode", "hot")
+	behind := f.backup(cut, "--mode", "hot")
+	if behind.Contents.Index >= whole.Contents.Index || path.Base(behind.Name) < path.Base(whole.Name) {
+		t.Fatalf("%+v is not behind %+v", behind, whole)
+	}
+	flags := []string{"--store", f.store(), "-o", "json"}
+	for _, args := range [][]string{{"snapshot", "show", "latest"}, {"snapshot", "verify", "latest"}, {"log", "state", "--snapshot", "latest", "-i", f.identity()}} {
+		out, stderr, code := f.try(cut, append(args, flags...)...)
+		if code != 0 || !strings.Contains(stderr, behind.Name+", ") || !strings.Contains(stderr, "lags behind, or was cut off") {
+			t.Errorf("%s: exit %d, %s", strings.Join(args, " "), code, stderr)
+		}
+		if args[0] == "snapshot" && !strings.Contains(out, `"name": "`+whole.Name+`"`) {
+			t.Errorf("%s: not %s\n%s", strings.Join(args, " "), whole.Name, out)
+		}
+	}
+	if out := f.on(cut, "log", "state", "secret", "--snapshot", "latest", "-i", f.identity(), "--store", f.store()); !strings.Contains(out, "acknowledged") {
+		t.Errorf("the latest lacks what was acknowledged:\n%s", out)
+	}
+}

@@ -1,0 +1,158 @@
+package e2e
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
+)
+
+// TestNoWriteIsLost kills managers under load at random moments, and recovers
+// the swarm from what is left, again and again, with both methods by turns. No
+// write that was acknowledged is lost. Each fall leaves a log that has to hold
+// all of them: because raft says so, and not because we read it that way.
+func TestNoWriteIsLost(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	cases, rounds := ledgerSwarms(labtest.Engines(t))
+	onEach(t, cases, func(t *testing.T, c swarmCase) { fallAndRecover(t, c, (rounds+len(cases)-1)/len(cases)) })
+}
+
+// ledgerSwarms are the swarms, and how many rounds there are for all of them.
+func ledgerSwarms(engines []string) (swarms []swarmCase, rounds int) {
+	for i, engine := range engines {
+		for _, autolock := range []bool{true, false} {
+			if inMatrix() || autolock == (i == len(engines)-1) && i != 0 {
+				swarms = append(swarms, swarmCase{engine: engine, autolock: autolock})
+			}
+		}
+	}
+	if inMatrix() {
+		return swarms, 200
+	}
+	return swarms, 10
+}
+
+// ledgerRun is a swarm that falls again and again.
+type ledgerRun struct {
+	*fixture
+	ledger *ledger
+	rand   *rand.Rand
+	round  int
+	seen   ledgerSeen
+}
+
+// ledgerSeen is what the rounds put to the test.
+type ledgerSeen struct {
+	falls               map[string]int
+	leaders, others, up int // survivors
+	longest             time.Duration
+}
+
+func fallAndRecover(t *testing.T, c swarmCase, rounds int) {
+	seed := rand.Uint64()
+	t.Logf("seed %d", seed)
+	r := &ledgerRun{fixture: newFixture(t, c.lab(3, 0)), ledger: newLedger(), rand: rand.New(rand.NewPCG(seed, seed))}
+	r.seen.falls = map[string]int{}
+	r.setRaft("m1", hotRaft)
+	begin := time.Now()
+	for ; r.round < rounds && !t.Failed(); r.round++ {
+		r.one()
+	}
+	writes, failed := r.ledger.counts()
+	t.Logf("%d rounds in %v, the longest recovery %v: %v; %d survivors had led, %d had not, %d were not killed themselves; %d writes were acknowledged, %d were not",
+		r.round, time.Since(begin).Round(time.Second), r.seen.longest.Round(time.Millisecond), r.seen.falls, r.seen.leaders, r.seen.others, r.seen.up, writes, failed)
+	if writes == 0 || r.seen.leaders == 0 || r.seen.others == 0 {
+		t.Error("nothing was put to the test")
+	}
+}
+
+// one lets the swarm fall under load, recovers it, and asks for everything that
+// was acknowledged since the first round.
+func (r *ledgerRun) one() {
+	r.Helper()
+	leader := r.leader()
+	before := r.writes()
+	stop := r.writers()
+	r.acknowledged(before, 20)
+	r.pause(500)
+	fall := falls[r.round%len(falls)]
+	survivor := fall.of(r, leader)
+	stop()
+	r.count(fall.name, survivor == leader)
+	if fall.up && r.rand.IntN(8) > 0 { // a leader takes half a minute to give up
+		r.kill(survivor)
+	} else if fall.up {
+		r.seen.up++
+	}
+	begin := time.Now()
+	r.recover(survivor)
+	took := time.Since(begin)
+	r.seen.longest = max(r.seen.longest, took)
+	lives := r.ledger.now()
+	for _, lost := range missing(lives, lives, r.labels(survivor)) {
+		r.Errorf("round %d, %s, %s survived, leader was %s: %s", r.round, fall.name, survivor, leader, lost)
+	}
+	r.Logf("round %d: %s, %s survived, leader was %s, recovered in %v, %d writes", r.round, fall.name, survivor, leader, took.Round(time.Millisecond), r.writes()-before)
+}
+
+func (r *ledgerRun) count(fall string, led bool) {
+	r.seen.falls[fall]++
+	if led {
+		r.seen.leaders++
+	} else {
+		r.seen.others++
+	}
+}
+
+// recover brings back three managers, from that one, whose others have lost
+// their disks.
+func (r *ledgerRun) recover(survivor string) {
+	r.Helper()
+	others := r.others(survivor)
+	r.renew(others...)
+	method := []string{"force-new-cluster", "rebuild"}[r.round%2]
+	flags := r.recoverFlags(swarmCase{method: method}, others)
+	r.on(survivor, append([]string{"recover", "run", "--confirm", r.plan(survivor, flags).Token}, flags...)...)
+	aside, err := filepath.Glob(r.node(survivor).DataRoot() + "/swarm.swarmdr-old-*")
+	r.check(err)
+	if len(aside) != 1 {
+		r.Errorf("set aside: %v", aside)
+	}
+	for _, dir := range aside {
+		r.check(os.RemoveAll(dir))
+	}
+}
+
+// labels asks the engine what turn an object is at.
+func (r *ledgerRun) labels(node string) func(raftlog.Kind, string) (string, bool) {
+	all := r.toldByEngine(node)
+	return func(kind raftlog.Kind, id string) (string, bool) {
+		o, ok := all[fmt.Sprintf("%s %s", kind, id)]
+		return o.Labels[turnLabel], ok
+	}
+}
+
+func (r *ledgerRun) writes() int {
+	n, _ := r.ledger.counts()
+	return n
+}
+
+// acknowledged waits until so many more writes are acknowledged.
+func (r *ledgerRun) acknowledged(since, more int) {
+	r.Helper()
+	r.eventually(fmt.Sprintf("%d more writes are acknowledged", more), func() bool { return r.writes() >= since+more })
+}
+
+// pause is a random time of at most that many milliseconds.
+func (r *ledgerRun) pause(most int) {
+	time.Sleep(time.Duration(r.rand.IntN(most+1)) * time.Millisecond)
+}
+
+// oneOf picks one at random.
+func (r *ledgerRun) oneOf(names []string) string { return names[r.rand.IntN(len(names))] }

@@ -1,0 +1,93 @@
+package e2e
+
+import (
+	"fmt"
+	"path/filepath"
+
+	"github.com/moby/moby/api/types/swarm"
+	"github.com/moby/moby/client"
+	"github.com/vishvananda/netlink"
+	"github.com/vishvananda/netns"
+
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+func (f *fixture) nodes(node string) []swarm.Node {
+	f.Helper()
+	r, err := f.client(node).NodeList(f.Context(), client.NodeListOptions{})
+	f.check(err)
+	return r.Items
+}
+
+// updateNode changes what an operator wants of a node, and tries again where the
+// engine has just changed the node itself.
+func (f *fixture) updateNode(manager, id string, change func(*swarm.NodeSpec)) {
+	f.Helper()
+	c := f.client(manager)
+	defer c.Close()
+	f.eventually("node "+id+" is updated", func() bool {
+		now, err := c.NodeInspect(f.Context(), id, client.NodeInspectOptions{})
+		f.check(err)
+		change(&now.Node.Spec)
+		_, err = c.NodeUpdate(f.Context(), id, client.NodeUpdateOptions{Version: now.Node.Version, Spec: now.Node.Spec})
+		return err == nil
+	})
+}
+
+// addAddress gives the host one more address on its interface in the lab.
+func (f *fixture) addAddress(node, cidr string) {
+	f.Helper()
+	handle, err := netns.GetFromPath(f.node(node).NetNS())
+	f.check(err)
+	defer handle.Close()
+	h, err := netlink.NewHandleAt(handle)
+	f.check(err)
+	defer h.Close()
+	link, err := h.LinkByName("eth0")
+	f.check(err)
+	addr, err := netlink.ParseAddr(cidr)
+	f.check(err)
+	f.check(h.AddrAdd(link, addr))
+}
+
+// awaitLogs waits until every manager has the whole log and has committed it. One
+// that is killed right after it joined, before it has committed who the others
+// are, never comes back (seen on 26.1.5: "ignored message to unknown peer",
+// without end).
+func (f *fixture) awaitLogs() {
+	f.Helper()
+	f.eventually("every manager has the whole log", func() bool {
+		last := uint64(0)
+		for _, name := range f.others("") {
+			at, err := recovery.ReadPosition(f.node(name).SwarmDir())
+			if err != nil || at.Commit+2 < at.Index || last != 0 && at.Index != last {
+				return false
+			}
+			last = at.Index
+		}
+		return last > 0
+	})
+}
+
+// move gives the host another address instead of its own.
+func (f *fixture) move(node, addr string) {
+	f.Helper()
+	f.succeed(node, fmt.Sprintf("ip address del %s/24 dev eth0 && ip address add %s/24 dev eth0", f.node(node).Address, addr))
+}
+
+// blockStart keeps the lab from starting a host's engine until release is called. So no
+// cold backup is over before the test has seen the engine down.
+func (f *fixture) blockStart(node string) (release func()) {
+	f.Helper()
+	lock, err := durable.LockFile(f.Context(), filepath.Join(f.node(node).Dir(), "start.lock"))
+	f.check(err)
+	release = func() { lock.Close() }
+	f.Cleanup(release)
+	return release
+}
+
+func (f *fixture) awaitStopped(node string) {
+	f.Helper()
+	f.eventually("the engine of "+node+" is down", func() bool { return f.node(node).PID() == 0 })
+}

@@ -1,0 +1,245 @@
+package e2e
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/moby/moby/api/types/swarm"
+	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+// asker does not lead: m1 founded the swarm.
+const asker = "m3"
+
+// TestQuorum asks for the quorum of seven managers in three zones: all well,
+// three of them hanging, the leader among those, and the quorum lost.
+func TestQuorum(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	onSwarms(t, labtest.Engines(t), autolockFirst, testQuorum)
+}
+
+func testQuorum(t *testing.T, c swarmCase) {
+	f := newFixture(t, c.lab(7, 1))
+	t.Cleanup(func() { f.signal(syscall.SIGCONT, f.others("")...) })
+	f.labelZones(map[string][]string{"a": {"m1", "m2", "m3"}, "b": {"m4", "m5"}, "c": {"m6", "m7"}})
+	t.Run("well", func(t *testing.T) { f.with(t).testQuorumWell() })
+	leader := f.leader()
+	others := slices.DeleteFunc(f.others(leader), func(name string) bool { return name == asker })
+	t.Run("three hang", func(t *testing.T) { f.with(t).testQuorumHangs(others[:3]) })
+	t.Run("the leader hangs", func(t *testing.T) { f.with(t).testQuorumHangs([]string{leader, others[0], others[1]}) })
+	t.Run("port refused", func(t *testing.T) { f.with(t).testPortRefused() })
+	t.Run("watched", func(t *testing.T) { f.with(t).testQuorumWatched() })
+	t.Run("lost", func(t *testing.T) { f.with(t).testQuorumLost() })
+}
+
+func (f *fixture) labelZones(zones map[string][]string) {
+	f.Helper()
+	for _, n := range f.nodes("m1") {
+		for zone, names := range zones {
+			if slices.Contains(names, n.Description.Hostname) {
+				f.updateNode("m1", n.ID, func(spec *swarm.NodeSpec) { spec.Labels = map[string]string{"zone": zone} })
+			}
+		}
+	}
+}
+
+// signal goes to the daemons of these managers.
+func (f *fixture) signal(s syscall.Signal, names ...string) {
+	f.Helper()
+	for _, name := range names {
+		if pid := f.node(name).PID(); pid > 0 {
+			f.check(syscall.Kill(pid, s))
+		}
+	}
+}
+
+type seenQuorum struct {
+	health.Quorum
+	Warnings []string
+	Local    health.Local
+}
+
+// quorum runs the command on the asker.
+func (f *fixture) quorum() (seenQuorum, int) {
+	f.Helper()
+	var q seenQuorum
+	out, stderr, code := f.try(asker, "quorum", "-o", "json")
+	if code > 2 {
+		f.Fatalf("exit %d\n%s", code, stderr)
+	}
+	f.decode(out, &q)
+	f.Logf("%s by the %s: %s", q.Status, q.Source, q.Sentence)
+	return q, code
+}
+
+func (f *fixture) testQuorumWell() {
+	var q seenQuorum
+	f.eventually("all are reachable", func() bool {
+		code := 0
+		q, code = f.quorum()
+		return code == 0
+	})
+	if q.Source != "api" || q.Voters != 7 || q.Reachable != 7 || q.MayFail != 3 || q.Workers != 1 {
+		f.Errorf("%+v", q.Quorum)
+	}
+	here := q.Local
+	if here.Hostname != asker || here.Index == 0 || here.LogBytes == 0 || here.State != "active" || here.FsyncLeast == 0 || len(here.Errors) > 0 || here.Autolock != (here.Key == quorum.KeyOpens) {
+		f.Errorf("%+v", here)
+	}
+	for id, p := range here.Peers {
+		if p.Reach != "reachable" || len(p.Closed) > 0 {
+			f.Errorf("%s: %+v", id, p)
+		}
+	}
+	for _, m := range q.Managers {
+		if m.CertificateEnds.IsZero() || m.Engine == "" || m.Zone == "" || m.Availability != "active" {
+			f.Errorf("%+v", m)
+		}
+	}
+	text := f.on(asker, "quorum")
+	for _, words := range []string{"ok: you can lose 3 more managers", "zone a  m", "without it 4 of 7: the quorum stays", "this manager can be stopped safely"} {
+		if !strings.Contains(text, words) {
+			f.Errorf("no %q in\n%s", words, text)
+		}
+	}
+	f.Logf("\n%s", text)
+	if text := f.on(asker, "quorum", "--safe-to-stop"); text != "this manager can be stopped safely\n" {
+		f.Errorf("whether it may be stopped:\n%s", text)
+	}
+}
+
+func (f *fixture) testQuorumHangs(names []string) {
+	f.signal(syscall.SIGSTOP, names...)
+	for range 5 { // the API of an engine tells of the moment before
+		q, code := f.quorum()
+		want := 2 // until another one is elected
+		if slices.ContainsFunc(q.Managers, func(m health.Member) bool { return m.Leader }) {
+			want = 1
+		}
+		if code != want || q.Reachable != 4 || !q.HasQuorum || q.MayFail != 0 || q.SafeToStop {
+			f.Errorf("exit %d, want %d: %+v", code, want, q.Quorum)
+		}
+		for _, m := range q.Managers {
+			if slices.Contains(names, m.Hostname) == (m.Reach == "reachable") {
+				f.Errorf("%s is %s", m.Hostname, m.Reach)
+			}
+		}
+	}
+	text, _, _ := f.try(asker, "quorum")
+	if !strings.Contains(text, "the loss of zone a would take the quorum as it is") {
+		f.Errorf("of zones\n%s", text)
+	}
+	if text, _, code := f.try(asker, "quorum", "--safe-to-stop"); code != 2 || !strings.Contains(text, "this manager cannot be stopped safely: ") {
+		f.Errorf("whether it may be stopped: exit %d\n%s", code, text)
+	}
+	f.signal(syscall.SIGCONT, names...)
+	f.eventually("all are back", func() bool {
+		_, code := f.quorum()
+		return code == 0
+	})
+}
+
+// testPortRefused has a firewall refuse what overlay networks send to a manager.
+func (f *fixture) testPortRefused() {
+	const told = "port 4789/udp of m5 is closed to " + asker
+	rule := []string{"INPUT", "-p", "udp", "--dport", "4789", "-j", "REJECT"}
+	f.filter("m5", append([]string{"-I"}, rule...)...)
+	f.eventually(told, func() bool {
+		text, _, code := f.try(asker, "quorum")
+		return code == 1 && strings.Contains(text, told)
+	})
+	f.filter("m5", append([]string{"-D"}, rule...)...)
+	f.eventually("all is well", func() bool {
+		_, code := f.quorum()
+		return code == 0
+	})
+}
+
+// testQuorumLost goes on while the survivors still take themselves for a swarm
+// with a leader, and until the API is dead.
+func (f *fixture) testQuorumLost() {
+	f.kill("m4", "m5", "m6", "m7")
+	f.poll(time.Second, "the API does not tell any more", func() bool {
+		q, code := f.quorum()
+		if code != 2 || q.Reachable != 3 || q.Majority != 4 || q.HasQuorum {
+			f.Errorf("exit %d: %+v", code, q.Quorum)
+		}
+		return q.Source == "log"
+	})
+	q, _ := f.quorum()
+	if q.Voters != 7 || len(q.Zones) != 3 || q.Local.Index == 0 {
+		f.Errorf("%+v", q.Quorum)
+	}
+	out, _, code := f.try(asker, "quorum", "-o", "nagios")
+	want := "QUORUM CRITICAL - the quorum is lost (7 managers, 3 reachable, 4 needed); 4 managers unreachable"
+	if code != 2 || !strings.HasPrefix(out, want) || strings.Count(out, "\n") != 1 || !strings.Contains(out, "| may_fail=0;1:;;0;3 reachable=3;7:;4:;0;7 ") {
+		f.Errorf("exit %d\n%s", code, out)
+	}
+	f.Log(fmt.Sprint(out))
+}
+
+// testQuorumWatched looks at what a person would see.
+func (f *fixture) testQuorumWatched() {
+	for _, key := range []byte{'q', 3} {
+		t := openTerminal(f.T)
+		before, err := unix.IoctlGetTermios(int(t.tty.Fd()), unix.TCGETS)
+		f.check(err)
+		cmd := f.command(asker, "quorum", "--watch", "--every", "300ms")
+		cmd.Stdin, cmd.Stdout, cmd.Stderr = t.tty, t.tty, t.tty
+		f.check(cmd.Start())
+		f.eventually("some looks are drawn", func() bool { return strings.Count(t.written(), "\x1b[H") > 3 })
+		for _, words := range []string{"q ends", "ok: you can lose 3 more managers", "m7", "zone c", "this manager can be stopped safely"} {
+			f.eventually(words+" is on the screen", func() bool { return strings.Contains(t.text(), words) })
+		}
+		f.Logf("\n%s", t.text())
+		f.check(t.press(key))
+		if err := cmd.Wait(); err != nil {
+			f.Errorf("key %d: %v", key, err)
+		}
+		after, err := unix.IoctlGetTermios(int(t.tty.Fd()), unix.TCGETS)
+		f.check(err)
+		if *before != *after {
+			f.Errorf("the terminal is left as %+v, was %+v", after, before)
+		}
+		f.eventually("the first screen is back", func() bool { return strings.HasSuffix(t.written(), "\x1b[?25h\x1b[?1049l") })
+		if len(t.screen.mistakes) > 0 {
+			f.Errorf("mistakes: %q", t.screen.mistakes)
+		}
+	}
+	piped, code := f.watchPiped(asker, "quorum", "--watch")
+	if strings.Count(piped, "\n") != 1 || !strings.Contains(piped, "Z ok: you can lose 3 more managers") || strings.Contains(piped, "\x1b") || code != 0 {
+		f.Errorf("exit %d\n%q", code, piped)
+	}
+}
+
+// watchPiped is what the command says into a pipe until three seconds after its
+// first line, when it is interrupted.
+func (f *fixture) watchPiped(node string, args ...string) (stdout string, code int) {
+	f.Helper()
+	cmd := f.command(node, args...)
+	pipe, err := cmd.StdoutPipe()
+	f.check(err)
+	f.check(cmd.Start())
+	lines := bufio.NewReader(pipe)
+	first, err := lines.ReadString('\n')
+	time.AfterFunc(3*time.Second, func() { _ = cmd.Process.Signal(os.Interrupt) })
+	rest, err2 := io.ReadAll(lines)
+	f.check(errors.Join(err, err2))
+	if err := cmd.Wait(); err != nil && cmd.ProcessState == nil {
+		f.Fatal(err)
+	}
+	return first + string(rest), cmd.ProcessState.ExitCode()
+}

@@ -1,0 +1,60 @@
+package e2e
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+)
+
+// TestRewindTakenBack cuts a rewind off once the others have left, and takes it
+// back: who has left is told, and the command that is told brings them back with
+// all that the swarm had.
+func TestRewindTakenBack(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	onSwarms(t, labtest.Engines(t), autolockFirst, takeRewindBack)
+}
+
+func takeRewindBack(t *testing.T, c swarmCase) {
+	f := newFixture(t, c.lab(3, 1))
+	_, flags := f.mistake()
+	had := f.secretIDs("m1")
+	r := rollbackCut{f, "m1", flags}
+	token := r.cutAt("start", "")
+
+	const told = "m2 and m3 have left the swarm: with its old directory m1 has no quorum, 1 of 3 managers at most and 2 needed"
+	if status := f.on("m1", "recover", "status"); !strings.Contains(status, told) {
+		t.Errorf("not told before it:\n%s", status)
+	}
+	out := f.on("m1", "recover", "rollback", "--confirm", token)
+	next := lineWith(out, "swarmdr recover plan ")
+	if !strings.Contains(out, told) || next == "" {
+		t.Fatalf("not told after it:\n%s", out)
+	}
+	again := strings.Fields(next)[3:]
+	if c.autolock {
+		again = append(again, "--unlock-key-file", f.lab.UnlockKeyFile())
+	}
+	f.bringBack("m1", again, nil)
+	f.wantManagers("m1")
+	f.wantKey("m1", c.autolock)
+	f.wantReady("m1", "w1")
+	now := f.secretIDs("m1")
+	slices.Sort(had)
+	slices.Sort(now)
+	if !slices.Equal(now, had) {
+		t.Errorf("the swarm had the secrets %v and has %v", had, now)
+	}
+}
+
+// lineWith is what follows the words in their line, with them.
+func lineWith(text, words string) string {
+	_, rest, found := strings.Cut(text, words)
+	if !found {
+		return ""
+	}
+	line, _, _ := strings.Cut(rest, "\n")
+	return words + line
+}

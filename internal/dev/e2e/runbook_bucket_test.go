@@ -1,0 +1,87 @@
+package e2e
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"strings"
+	"sync"
+
+	toxiproxy "github.com/Shopify/toxiproxy/v2/client"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
+)
+
+// s3Stores are a real bucket with object lock, which can be cut off.
+type s3Stores struct {
+	server   *s3test.Server // past the cable
+	bucket   string
+	url      string
+	cable    *toxiproxy.Proxy
+	endpoint string // at the end of the cable
+	yaml     string // the bucket in a configuration
+}
+
+// s3 starts a server and leads these hosts there: the lab has no way out.
+func (r *runbook) s3(hosts ...string) s3Stores {
+	r.Helper()
+	s := s3Stores{server: s3test.MinIO(r.T)}
+	s.bucket = s.server.LockBucket(r.T)
+	s.url = "s3://" + s.bucket + "/swarm"
+	through, cable := s3test.Toxiproxy(r.T, s.server)
+	s.cable, s.endpoint = cable, through.Endpoint
+	for _, host := range hosts {
+		r.lead(host, strings.TrimPrefix(through.Endpoint, "http://"))
+	}
+	s.yaml = fmt.Sprintf("url: %s, endpoint: %q, credentials_file: %s, lock_mode: governance, lock_for: 1h",
+		s.url, through.Endpoint, through.CredentialsFile)
+	return s
+}
+
+// configure adds to the configuration that the lab wrote for a host.
+func (r *runbook) configure(host, more string) {
+	r.Helper()
+	path := r.node(host).ConfigFile()
+	text, err := os.ReadFile(path)
+	r.check(err)
+	r.write(path, string(text)+more)
+}
+
+// lead has a host reach an address of this machine's loopback as its own.
+func (r *runbook) lead(host, address string) {
+	r.Helper()
+	l, err := listenIn(r.node(host).NetNS(), address)
+	r.check(err)
+	var open sync.WaitGroup
+	open.Go(func() {
+		for {
+			c, err := l.Accept()
+			if err != nil {
+				return // it is closed
+			}
+			open.Go(func() { pipe(c, address) })
+		}
+	})
+	r.Cleanup(func() {
+		r.check(l.Close())
+		open.Wait()
+	})
+}
+
+func pipe(c net.Conn, address string) {
+	defer c.Close()
+	to, err := net.Dial("tcp", address)
+	if err != nil {
+		return
+	}
+	defer to.Close()
+	var back sync.WaitGroup
+	back.Go(func() {
+		_, _ = io.Copy(c, to)
+		_ = c.Close()
+	})
+	_, _ = io.Copy(to, c)
+	_ = to.Close()
+	back.Wait()
+}

@@ -1,0 +1,139 @@
+package e2e
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/docs/runbooks"
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+)
+
+// follow runs the commands of these sections, by default of all but To go back.
+func (r *runbook) follow(sections ...string) {
+	r.Helper()
+	if len(sections) == 0 {
+		sections = []string{"Be sure", "What to do", "See that it worked"}
+	}
+	for _, s := range sections {
+		for _, block := range blocks(r.section(s), "sh") {
+			r.block(s, block)
+		}
+	}
+	for _, n := range r.notes {
+		if !n.used {
+			r.Errorf("no line %q in %q", n.line, n.section)
+		}
+	}
+}
+
+// block runs one, on the host that its first line names: "# on m2".
+func (r *runbook) block(section, block string) {
+	r.Helper()
+	hosts := []string{r.here}
+	for line := range strings.Lines(block) {
+		line = strings.TrimSpace(line)
+		if on, found := strings.CutPrefix(line, "# on "); found {
+			hosts = r.hostsOf(on)
+			continue
+		}
+		line, _, _ = strings.Cut(line, " # ")
+		if line == "" || strings.HasPrefix(line, "#") {
+			continue
+		}
+		for _, host := range hosts {
+			r.line(section, host, line)
+		}
+	}
+}
+
+func (r *runbook) hostsOf(on string) []string {
+	if hosts := r.hosts[on]; len(hosts) > 0 {
+		return hosts
+	}
+	return []string{r.filled(on)}
+}
+
+// filled puts the values of the words into a line. SWARMDIR is another one on each
+// host of a lab.
+func (r *runbook) filled(line string) string {
+	r.Helper()
+	filled, left := runbooks.Runbook{Text: "`" + line + "`"}.Fill(r.words)
+	if len(left) > 0 {
+		r.Fatalf("%s: no value for %v", line, left)
+	}
+	return strings.Trim(filled, "`")
+}
+
+func (r *runbook) line(section, host, line string) {
+	r.Helper()
+	r.words["SWARMDIR"] = r.node(host).SwarmDir()
+	n := r.noteOf(section, line)
+	if n.before != nil {
+		n.before()
+	}
+	if strings.Contains(line, "swarmdr recover run") {
+		defer r.revivePanicked()()
+	}
+	filled := r.filled(line)
+	var out string
+	code := -1
+	run := func() bool {
+		out, code = r.shell(host, "{ "+filled+"\n} 2>&1")
+		return code == n.code || n.code == 0 && onlyGossip(out)
+	}
+	if strings.Contains(line, "swarmdr quorum") {
+		r.eventually(fmt.Sprintf("%s on %s: exit code %d", filled, host, n.code), run) // it tells of now
+	} else if !run() {
+		r.Fatalf("%s, %s, on %s: %s: exit %d, want %d", r.name, section, host, filled, code, n.code)
+	}
+	n.out = out
+	for _, words := range n.said {
+		if !strings.Contains(out, words) {
+			r.Errorf("%s on %s does not say %q", filled, host, words)
+		}
+	}
+	if found := regexp.MustCompile(`--confirm ([a-z0-9]{6,})`).FindStringSubmatch(out); found != nil {
+		r.words["TOKEN"] = found[1]
+	}
+	if n.after != nil {
+		n.after()
+	}
+}
+
+// onlyGossip: all that quorum finds is a closed port of the overlay networks. On
+// a machine under load an engine that was unlocked opens it at times only after
+// a restart (seen on 20.10.24); what the runbooks tell to look at is well.
+func onlyGossip(quorum string) bool {
+	found := regexp.MustCompile(`(?m)^  !.*$`).FindAllString(quorum, -1)
+	return len(found) > 0 && !slices.ContainsFunc(found, func(line string) bool {
+		return !strings.Contains(line, "port 7946/tcp of ")
+	})
+}
+
+// wantManagers waits until the three of them have a quorum and are reachable.
+func (r *runbook) wantManagers(node string) {
+	r.Helper()
+	r.wantReachable(node, 3)
+}
+
+func (r *runbook) wantReachable(node string, managers int) {
+	r.Helper()
+	r.eventually(fmt.Sprintf("%d managers are reachable", managers), func() bool {
+		var q health.Quorum
+		out, _, _ := r.try(node, "quorum", "-o", "json")
+		r.decode(out, &q)
+		return q.HasQuorum && q.Voters == managers && q.Reachable == managers
+	})
+}
+
+func (r *runbook) noteOf(section, line string) *note {
+	for _, n := range r.notes {
+		if n.section == section && strings.HasPrefix(line, n.line) {
+			n.used = true
+			return n
+		}
+	}
+	return &note{}
+}

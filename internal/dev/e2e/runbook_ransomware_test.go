@@ -1,0 +1,100 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+)
+
+// runbookRansomware has the manager's directory encrypted, one snapshot deleted
+// and the newest overwritten by somebody who may do everything in the bucket but
+// remove locked versions. w1 has left the swarm before: it is the clean machine.
+func runbookRansomware(t *testing.T) {
+	r := newRunbook(t, "ransomware", "w1", lab.Options{Managers: 1, Workers: 1, Autolock: true})
+	r.leave("w1")
+	r.removeDown("m1", 1)
+	s := r.s3("m1", "w1")
+	yaml := "stores: [{" + s.yaml + "}]\nrecipients: [" + r.recipient + "]\n"
+	r.configure("m1", yaml)
+	r.populate("m1")
+	r.on("m1", "backup", "--mode", "hot")
+	r.secrets("m1", "acked", 3)
+	r.on("m1", "backup", "--mode", "hot")
+	r.configure("w1", yaml+"trusted_signers: ["+r.verifier("m1")+"]\n")
+	good := r.newestSnapshot()
+	r.words["SNAPSHOT"], r.words["MOMENT"] = good, aSecondPasses()
+	r.attack(s, good)
+
+	r.kill("m1")
+	r.lose([]string{"m1"})
+	r.symptom("m1", "docker node ls")
+	r.symptom("w1", "swarmdr snapshot verify --all")
+	r.rclone(s)
+	r.words["STORE"] = "file://" + filepath.Join(r.dir, "rescued")
+	r.words["LOST"], r.words["ADDRESS"] = "m1", r.node("w1").Address.String()
+	r.words["KEYFILE"] = filepath.Join(r.dir, "unlock.key")
+	r.write(r.words["KEYFILE"], r.unlockKey()+"\n")
+
+	r.at("Be sure", "swarmdr snapshot verify").code = 5
+	r.at("What to do", "rclone lsf").said = []string{good + ".json"}
+	r.at("What to do", "swarmdr snapshot verify --all").said = []string{"2 verified, 0 left out, 0 breaks"}
+	r.at("What to do", "swarmdr log state secret").said = []string{"acked-2"}
+	r.at("What to do", "swarmdr key rotate").after = func() {
+		key, err := os.ReadFile(r.words["KEYFILE"])
+		r.check(err)
+		r.write(r.lab.UnlockKeyFile(), string(key)) // which the configuration names
+	}
+	r.at("See that it worked", "swarmdr quorum").code = 1 // a single manager
+	r.at("See that it worked", "docker secret ls").said = []string{"acked-0", "acked-2"}
+	r.at("See that it worked", "swarmdr snapshot show").said = []string{"locked"}
+	r.follow()
+}
+
+// aSecondPasses returns a time, in seconds, after all that was and before all
+// that comes.
+func aSecondPasses() string {
+	moment := time.Now().Add(time.Second).Truncate(time.Second)
+	time.Sleep(time.Until(moment.Add(100 * time.Millisecond)))
+	return moment.UTC().Format(time.RFC3339)
+}
+
+// attack overwrites a snapshot, and deletes the others.
+func (r *runbook) attack(s s3Stores, overwritten string) {
+	r.Helper()
+	c := s.server.Client(r.T)
+	for o := range c.ListObjectsIter(r.Context(), s.bucket, minio.ListObjectsOptions{Recursive: true, WithVersions: true}) {
+		r.check(o.Err)
+		err := c.RemoveObject(r.Context(), s.bucket, o.Key, minio.RemoveObjectOptions{VersionID: o.VersionID})
+		if err == nil {
+			r.Errorf("a locked version of %s could be removed", o.Key)
+		}
+		if !strings.Contains(o.Key, overwritten) {
+			r.check(c.RemoveObject(r.Context(), s.bucket, o.Key, minio.RemoveObjectOptions{}))
+		} else if strings.HasSuffix(o.Key, ".age") {
+			note := strings.NewReader("pay")
+			_, err = c.Client.PutObject(r.Context(), s.bucket, o.Key, note, note.Size(), minio.PutObjectOptions{})
+			r.check(err)
+		}
+	}
+}
+
+// rclone has the configuration that the runbook shows, with this server.
+func (r *runbook) rclone(s s3Stores) {
+	r.Helper()
+	shown := blocks(r.section("What to do"), "ini")
+	if len(shown) != 1 {
+		r.Fatalf("%d configurations of rclone", len(shown))
+	}
+	own := strings.NewReplacer("https://s3.example.com", s.endpoint, "READER", s.server.AccessKey,
+		"SECRET", s.server.SecretKey, "swarm-backups/prod", s.bucket+"/swarm").Replace(shown[0])
+	config := filepath.Join(r.dir, "rclone.conf")
+	r.write(config, own)
+	r.write(filepath.Join(r.dir, "rclone"), "#!/bin/sh\nexec env -i /usr/bin/rclone --config "+config+" \"$@\"\n")
+	r.shell("w1", "chmod +x rclone")
+}

@@ -1,0 +1,69 @@
+package e2e
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+)
+
+// runbookRehearsal has a schedule of drills that has never run. The lab of the
+// rehearsal is made in a directory of its own, beside that of the test.
+func runbookRehearsal(t *testing.T) {
+	r := newRunbook(t, "rehearsal", "m1", lab.Options{Managers: 1, Autolock: true})
+	dir := r.labElsewhere()
+	r.populate("m1")
+	a := r.agents()
+	a.configure("  - {name: drill, cron: '@yearly', run: [drill]}\n")
+	r.on("m1", "backup", "--mode", "hot")
+	a.startAgent("m1")
+	r.symptom("m1", "swarmdr quorum")
+
+	r.words["LOST"] = "m1,m2"
+	r.words["MANAGERS"] = fmt.Sprintf("--manager m1=unix://%s/m1/docker.sock --manager m2=unix://%s/m2/docker.sock", dir, dir)
+	seen := r.at("What to do", "swarmdr lab exec m1 -- swarmdr quorum")
+	seen.codes(0, 1, 0) // well, m2 cut off, well again
+	r.at("What to do", "swarmdr lab exec m3 -- swarmdr quorum").codes(2, 0, 0)
+	r.at("What to do", "swarmdr lab exec m3 -- swarmdr runbook").said = []string{"# Quorum lost", "m1,m2"}
+	r.at("What to do", "swarmdr lab exec m3 -- docker service ls").said = []string{"web"}
+	last := r.at("See that it worked", "swarmdr quorum")
+	last.code = 1 // a single manager
+	last.before = func() {
+		a.reportOf("m1", "the drill", func(h health.Report) bool { return h.Drill != nil && h.Drill.OK })
+	}
+	r.follow()
+	if out, _ := r.shell("m1", "swarmdr quorum"); strings.Contains(out, "drill") {
+		t.Errorf("a drill is still told of:\n%s", out)
+	}
+}
+
+// codes are the exit codes of a line that comes several times.
+func (n *note) codes(each ...int) {
+	n.code = each[0]
+	n.after = func() {
+		if each = each[1:]; len(each) > 0 {
+			n.code = each[0]
+		}
+	}
+}
+
+// labElsewhere has `swarmdr lab` of the runbook keep it in a directory of the
+// test, which is returned, not where it usually is.
+func (r *runbook) labElsewhere() string {
+	r.Helper()
+	dir := filepath.Join(filepath.Dir(r.lab.Dir()), "rehearsal")
+	r.write(filepath.Join(r.dir, "swarmdr"), "#!/bin/sh\n"+
+		"[ \"$1\" = lab ] || exec "+exe+" \"$@\"\n"+
+		"verb=$2; shift 2\nexec "+exe+" lab $verb --dir "+dir+" \"$@\"\n")
+	r.shell("m1", "chmod +x swarmdr")
+	r.Cleanup(func() {
+		if out, err := exec.Command(exe, "lab", "down", "--dir", dir).CombinedOutput(); err != nil {
+			r.Errorf("lab down: %v\n%s", err, out)
+		}
+	})
+	return dir
+}

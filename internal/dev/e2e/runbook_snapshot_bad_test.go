@@ -1,0 +1,93 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+)
+
+// runbookSnapshotBad has snapshots from before and after a recovery from an older
+// one; the newest is damaged in the first store and whole in the second.
+func runbookSnapshotBad(t *testing.T) {
+	r := newRunbook(t, "snapshot-bad", "m1", lab.Options{Managers: 1, Autolock: true})
+	second := "file://" + r.dir + "/second"
+	r.configure("m1", fmt.Sprintf("stores: [%s, %s]\nrecipients: [%s]\n", r.store(), second, r.recipient))
+	r.words["STORE"] = second
+	r.populate("m1")
+	r.on("m1", "backup", "--mode", "hot")
+	r.comeBackFrom(r.newestSnapshot())
+	r.on("m1", "backup", "--mode", "hot")
+	r.symptom("m1", "swarmdr snapshot verify --all")
+
+	bad := r.newestSnapshot()
+	r.flip(r.storeDir() + "/" + bad + ".tar.zst.age")
+	r.words["SNAPSHOT"] = bad
+	r.symptom("m1", "swarmdr snapshot verify latest")
+	manifest := r.storeDir() + "/" + bad + ".json"
+	whole, err := os.ReadFile(manifest)
+	r.check(err)
+	r.replace(manifest, whole[:len(whole)/2])
+	r.symptom("m1", "swarmdr snapshot verify "+bad+" --store "+r.store())
+	r.replace(manifest, whole)
+
+	sure := r.at("Be sure", "swarmdr snapshot verify --all --mark")
+	sure.code, sure.said = 8, []string{"backwards: ", " 1 breaks", bad}
+	r.at("What to do", "swarmdr snapshot verify --all").code = 8
+	r.at("What to do", "swarmdr quorum").code = 1 // a single manager
+	r.at("See that it worked", "swarmdr snapshot verify --all").said = []string{"backwards: ", "accepted: recovered"}
+	list := r.at("See that it worked", "swarmdr snapshot list")
+	list.said = []string{bad}
+	r.follow()
+	if newest := r.newestSnapshot(); newest == bad {
+		t.Error("there is no newer snapshot")
+	}
+	if out := r.on("m1", "snapshot", "list"); strings.Count(out, "bad") != 1 {
+		t.Errorf("not one is marked:\n%s", out)
+	}
+}
+
+// comeBackFrom loses m1, and what was written since that snapshot, and a backup of
+// that.
+func (r *runbook) comeBackFrom(snapshot string) {
+	r.Helper()
+	r.secrets("m1", "later", 200) // more than what a recovery writes itself
+	r.on("m1", "backup", "--mode", "hot")
+	r.kill("m1")
+	r.lose([]string{"m1"})
+	r.start("m1")
+	flags := []string{"--snapshot", snapshot, "--identity", r.identity()}
+	plan := r.plan("m1", flags)
+	r.on("m1", append([]string{"recover", "run", "--confirm", plan.Token}, flags...)...)
+}
+
+// newestSnapshot is the name of the newest snapshot in the first store.
+func (r *runbook) newestSnapshot() string {
+	r.Helper()
+	var entries []struct {
+		Name string `json:"name"`
+	}
+	r.decode(r.on(r.here, "snapshot", "list", "-o", "json"), &entries)
+	if len(entries) == 0 {
+		r.Fatal("no snapshots")
+	}
+	return entries[len(entries)-1].Name
+}
+
+// flip changes one bit in the middle of a file.
+func (r *runbook) flip(path string) {
+	r.Helper()
+	data, err := os.ReadFile(path)
+	r.check(err)
+	data[len(data)/2] ^= 1
+	r.replace(path, data)
+}
+
+// replace writes a file of a store, which are read-only.
+func (r *runbook) replace(path string, data []byte) {
+	r.Helper()
+	r.check(os.Chmod(path, 0o600))
+	r.check(os.WriteFile(path, data, 0o600))
+}

@@ -1,0 +1,109 @@
+package e2e
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
+	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+)
+
+func runbookTornWAL(t *testing.T) {
+	oldest := labtest.Engines(t)[0] // 26: newer and older ones mend a torn file by themselves
+	t.Run("repairable", func(t *testing.T) { followTornWAL(t, oldest, "What to do/Repairable", tornFile, 8) })
+	t.Run("a commit too far", func(t *testing.T) { followTornWAL(t, "", "What to do/Repairable", commitBehind, 8) })
+	t.Run("damaged", func(t *testing.T) {
+		followTornWAL(t, "", "What to do/Damaged, and the log goes further", damaged, 5)
+	})
+	t.Run("behind a snapshot", followBehindSnapshot)
+}
+
+func followTornWAL(t *testing.T, dockerd, section string, damage func(*swarmgen.Swarm) swarmgen.Expect, before int) {
+	r := newRunbook(t, "torn-wal", "m1", lab.Options{Dockerd: dockerd})
+	r.backups()
+	r.backup("m1", "--mode", "hot")
+	e := r.plant(mendCase{damage: damage}, true)
+	r.unlockedBy(e.UnlockKey)
+	if r.starts(e.UnlockKey) {
+		t.Fatal("the engine starts on it")
+	}
+	r.followTorn(section, before)
+	r.wantListed(e)
+	r.takeBackTorn(before)
+}
+
+// followBehindSnapshot: the log of m1 is damaged in the middle of an entry that a
+// snapshot holds.
+func followBehindSnapshot(t *testing.T) {
+	r := newRunbook(t, "torn-wal", "m1", lab.Options{Autolock: true})
+	r.backups()
+	r.secrets("m1", "before", 3)
+	end := len(r.written())
+	r.mustShell("head -c 100000 /dev/zero | docker secret create large -")
+	acked := r.secrets("m1", "behind", 3)
+	r.on("m1", "backup", "--mode", "hot")
+	key := r.unlockKey()
+	r.kill("m1")
+	data := r.written()
+	data[end+50_000] ^= 1
+	r.check(os.WriteFile(r.segment(), data, 0o600))
+	if r.starts(key) {
+		t.Fatal("the engine starts on it")
+	}
+	r.followTorn("What to do/Damaged, and the snapshot goes further", 5)
+	r.wantSecrets("m1", acked)
+	r.wantKey("m1", true)
+	r.takeBackTorn(5)
+}
+
+// followTorn follows what is said of a log of that exit code.
+func (r *runbook) followTorn(section string, before int) {
+	r.Helper()
+	r.symptom("m1", "docker info; cat "+r.node("m1").LogFile())
+	r.at("Be sure", "swarmdr log verify").code = before
+	sections := []string{"Be sure", section, "See that it worked"}
+	if before == 5 {
+		sections = []string{"Be sure", "What to do/Damaged", section, "See that it worked"}
+	}
+	r.follow(sections...)
+}
+
+// takeBackTorn wants the old log to be as it was.
+func (r *runbook) takeBackTorn(before int) {
+	r.Helper()
+	r.follow("To go back")
+	r.wantSaid("m1", []string{"recover", "status"}, "rolled back")
+	if out, code := r.shell("m1", "swarmdr log verify"); code != before {
+		r.Errorf("the old log is not back: exit %d\n%s", code, out)
+	}
+}
+
+// segment is the only one that m1 has written.
+func (r *runbook) segment() string {
+	r.Helper()
+	found, err := filepath.Glob(filepath.Join(r.node("m1").SwarmDir(), "raft", "wal-v3-encrypted", "*.wal"))
+	r.check(err)
+	if len(found) != 1 {
+		r.Fatalf("segments %v", found)
+	}
+	return found[0]
+}
+
+// written is the segment as far as it was written.
+func (r *runbook) written() []byte {
+	r.Helper()
+	data, err := os.ReadFile(r.segment())
+	r.check(err)
+	return bytes.TrimRight(data, "\x00")
+}
+
+// unlockedBy has the configuration of m1 name this unlock key.
+func (r *runbook) unlockedBy(key string) {
+	r.Helper()
+	path := filepath.Join(r.dir, "planted.key")
+	r.write(path, key+"\n")
+	r.configure("m1", "unlock_key_file: "+path+"\n")
+}

@@ -1,0 +1,57 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+)
+
+// TestScreen looks at quorum and log show on a terminal of 80 columns: no line is
+// longer, and there are colours unless they are unwanted.
+func TestScreen(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	f := newFixture(t, lab.Options{Managers: 1})
+	f.populate("m1")
+	for _, c := range []struct {
+		name string
+		env  []string
+		want bool
+	}{
+		{"colours", []string{"TERM=xterm", "NO_COLOR="}, true},
+		{"NO_COLOR", []string{"TERM=xterm", "NO_COLOR=1"}, false},
+		{"dumb", []string{"TERM=dumb", "NO_COLOR="}, false},
+	} {
+		for _, args := range [][]string{{"quorum"}, {"log", "show"}} {
+			f.with(t).wantOnScreen(c.name, c.env, c.want, args...)
+		}
+	}
+	if out := f.on("m1", "log", "show"); strings.Contains(out, "\x1b") {
+		t.Errorf("colours in a pipe: %q", out)
+	}
+}
+
+func (f *fixture) wantOnScreen(name string, env []string, colours bool, args ...string) {
+	f.Helper()
+	t := openTerminal(f.T)
+	cmd := f.command("m1", args...)
+	cmd.Env = append(cmd.Env, env...)
+	cmd.Stdout = t.tty
+	_ = cmd.Run() // a single manager is worth a warning
+	const end = "END"
+	_, err := t.tty.WriteString(end)
+	f.check(err)
+	f.eventually("all of it is read", func() bool { return strings.HasSuffix(t.written(), end) })
+	text := strings.TrimSuffix(t.written(), end)
+	if !strings.HasSuffix(text, "\n") || strings.Contains(text, "\x1b[3") != colours {
+		f.Errorf("%s: %v: %q", name, args, text)
+	}
+	shown := strings.NewReplacer("\x1b[31m", "", "\x1b[32m", "", "\x1b[33m", "", "\x1b[2m", "", "\x1b[m", "").Replace(text)
+	for line := range strings.Lines(shown) {
+		if n := len([]rune(strings.TrimRight(line, "\r\n"))); n > columns || strings.Contains(line, "\x1b") {
+			f.Errorf("%s: %v: %d columns: %q", name, args, n, line)
+		}
+	}
+	f.Logf("%v\n%s", args, shown)
+}

@@ -1,0 +1,126 @@
+package e2e
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+)
+
+// healthy are the swarms that tests have left so.
+var healthy struct {
+	sync.Mutex
+	labs map[swarmCase][]*lab.Lab
+}
+
+// newSharedFixture has three managers and a worker. It is for a test that leaves its swarm
+// as it found it: with all managers reachable, the same unlock key, and the configurations
+// of the hosts. The next such test takes it over.
+func newSharedFixture(t *testing.T, c swarmCase) *fixture {
+	t.Helper()
+	t.Parallel()
+	c.engine = cmp.Or(c.engine, installedFirst(t)[0])
+	l := takeHealthy(c)
+	if l == nil {
+		l = newSharedLab(t, c)
+	}
+	l.Report = func(line string) { t.Logf("lab: %s", line) }
+	f := newFixtureOn(t, l)
+	t.Cleanup(func() {
+		if t.Failed() {
+			labtest.Show(t, l)
+		} else if f.tidied() {
+			leaveHealthy(c, l)
+			return
+		}
+		f.check(endShared(l))
+	})
+	return f
+}
+
+func newSharedLab(t *testing.T, c swarmCase) *lab.Lab {
+	t.Helper()
+	labtest.Need(t)
+	dir, err := os.MkdirTemp("", "lab-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	o := c.lab(3, 1)
+	o.Dir, o.Swarmdr = filepath.Join(dir, "lab"), exe
+	l, err := lab.Up(t.Context(), o)
+	if err != nil {
+		t.Fatalf("lab up: %v", err)
+	}
+	return l
+}
+
+func takeHealthy(c swarmCase) *lab.Lab {
+	healthy.Lock()
+	defer healthy.Unlock()
+	free := healthy.labs[c]
+	if len(free) == 0 {
+		return nil
+	}
+	healthy.labs[c] = free[1:]
+	return free[0]
+}
+
+func leaveHealthy(c swarmCase, l *lab.Lab) {
+	l.Report = nil
+	healthy.Lock()
+	defer healthy.Unlock()
+	if healthy.labs == nil {
+		healthy.labs = map[swarmCase][]*lab.Lab{}
+	}
+	healthy.labs[c] = append(healthy.labs[c], l)
+}
+
+func endShared(l *lab.Lab) error {
+	return errors.Join(l.Down(context.Background()), os.RemoveAll(filepath.Dir(l.Dir())))
+}
+
+// endAllShared takes down what no test wants any more.
+func endAllShared() error {
+	var failed []error
+	for _, labs := range healthy.labs {
+		for _, l := range labs {
+			failed = append(failed, endShared(l))
+		}
+	}
+	return errors.Join(failed...)
+}
+
+// tidy removes all objects. A network goes once no task uses it.
+const tidy = `set -e
+docker service ls -q | xargs -r docker service rm
+docker secret ls -q | xargs -r docker secret rm
+docker config ls -q | xargs -r docker config rm
+docker node ls -q | xargs -rn 1 docker node update --availability active
+for i in $(seq 60); do
+	docker network prune -f
+	test "$(docker network ls -q -f driver=overlay | wc -l)" -gt 1 || exit 0
+	sleep 1
+done
+exit 1`
+
+// tidied takes away what the test has made, and says whether the swarm is whole.
+func (f *fixture) tidied() bool {
+	d := f.verdict("m1")
+	if d.Reachable != len(f.managers()) || d.Leader == "" {
+		return false
+	}
+	if out, err := f.node("m1").Command(context.Background(), "bash", "-c", tidy).CombinedOutput(); err != nil {
+		f.Logf("tidy: %v\n%s", err, out)
+		return false
+	}
+	for _, n := range f.lab.Nodes() {
+		f.check(os.RemoveAll(filepath.Join(n.Dir(), "swarmdr")))
+	}
+	return true
+}

@@ -1,0 +1,151 @@
+package e2e
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/moby/moby/api/types/swarm"
+	"github.com/moby/moby/client"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+)
+
+// TestSurvivors loses three of five managers. Of the two that are left one was
+// down while writes were acknowledged: its log is refused. The other one is
+// recovered, a worker promoted, the tasks spread, and the leader stopped once.
+func TestSurvivors(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	onSwarms(t, installedFirst(t), autolockFirst, recoverSurvivor)
+}
+
+func recoverSurvivor(t *testing.T, c swarmCase) {
+	f := newFixture(t, c.lab(5, 1))
+	gone, acked := f.loseThreeOfFive()
+	f.wantExit(3, "the log of a living manager goes is not known: m3", "m2", append([]string{"recover", "plan", "--manager", "m3=" + f.node("m3").DockerHost()}, gone...)...)
+	behind := append(gone, "--manager", "m3="+f.node("m3").DockerHost(), "--survivor", "m3="+f.node("m3").SwarmDir())
+	f.wantExit(3, "run it on m3", "m2", append([]string{"recover", "plan"}, behind...)...)
+	flags := f.fromNewest(gone)
+	text := f.on("m3", append([]string{"recover", "plan"}, flags...)...)
+	if !strings.Contains(text, "the survivor's is ahead by ") {
+		t.Errorf("the plan says\n%s", text)
+	}
+	p := f.plan("m3", flags)
+	_, said, code := f.try("m3", append([]string{"recover", "run", "--confirm", p.Token}, flags...)...)
+	t.Log(said)
+	if code != 0 {
+		t.Fatalf("exit %d", code)
+	}
+	for _, words := range []string{"a write was accepted and seen by 2 managers", "after the leader was stopped"} {
+		if !strings.Contains(said, words) {
+			t.Errorf("it did not say %q", words)
+		}
+	}
+	f.wantRecoveredNewest(acked)
+}
+
+// loseThreeOfFive leaves m2 and m3, and m3 has the newer log. It returns the flags that
+// name the others, and the secrets that only m3 has.
+func (f *fixture) loseThreeOfFive() (gone, acked []string) {
+	f.Helper()
+	f.populate("m1")
+	f.replicas("m1", "busy", 6)
+	f.restartWorker("m1", "w1")
+	f.kill("m2")
+	acked = f.secrets("m1", "acked", 3)
+	f.eventually("m3 has written what the other three may have acknowledged", func() bool {
+		return strings.Contains(f.on("m3", "log", "state", "secret"), "acked-2")
+	})
+	lost := []string{"m1", "m4", "m5"}
+	f.kill("m3")
+	f.destroy(lost...)
+	f.start("m2", "m3")
+	return []string{"--fenced", strings.Join(lost, ",")}, acked
+}
+
+// fromNewest are the flags of the recovery on m3 that does all that can be asked.
+func (f *fixture) fromNewest(gone []string) []string {
+	f.Helper()
+	return append(slices.Clone(gone), "--manager", "m2="+f.node("m2").DockerHost(), "--survivor", "m2="+f.node("m2").SwarmDir(),
+		"--promote", "w1", "--rebalance", "--prove-failover")
+}
+
+func (f *fixture) wantRecoveredNewest(acked []string) {
+	f.Helper()
+	f.wantManagers("m3")
+	f.wantSecrets("m3", acked)
+	f.wantUnlockKey("m3", f.lab.Autolock())
+	if got := f.managersOf("m3"); !slices.Equal(got, []string{"m2", "m3", "w1"}) {
+		f.Errorf("managers %v", got)
+	}
+	f.wantSpread("m3", "busy", 3)
+	f.wantNoProofs("m3")
+}
+
+func (f *fixture) replicas(node, name string, n uint64) {
+	f.Helper()
+	_, err := f.client(node).ServiceCreate(f.Context(), client.ServiceCreateOptions{Spec: swarm.ServiceSpec{
+		Annotations:  swarm.Annotations{Name: name},
+		TaskTemplate: swarm.TaskSpec{ContainerSpec: &swarm.ContainerSpec{Image: lab.TaskImage}},
+		Mode:         swarm.ServiceMode{Replicated: &swarm.ReplicatedService{Replicas: &n}},
+	}})
+	f.check(err)
+}
+
+// wantSpread wants the tasks of a service on that many nodes, as many on each.
+func (f *fixture) wantSpread(node, service string, nodes int) {
+	f.Helper()
+	f.eventually(service+" is spread", func() bool {
+		r, err := f.client(node).TaskList(f.Context(), client.TaskListOptions{
+			Filters: make(client.Filters).Add("service", service).Add("desired-state", "running"),
+		})
+		count := map[string]int{}
+		for _, task := range r.Items {
+			if task.Status.State == swarm.TaskStateRunning {
+				count[task.NodeID]++
+			}
+		}
+		least, most := len(r.Items), 0
+		for _, n := range count {
+			least, most = min(least, n), max(most, n)
+		}
+		return err == nil && len(count) == nodes && most-least <= 1
+	})
+}
+
+func (f *fixture) wantNoProofs(node string) {
+	f.Helper()
+	r, err := f.client(node).ConfigList(f.Context(), client.ConfigListOptions{})
+	f.check(err)
+	for _, c := range r.Items {
+		if strings.HasPrefix(c.Spec.Name, "swarmdr-proof") {
+			f.Errorf("the config %s is left", c.Spec.Name)
+		}
+	}
+}
+
+// TestEvidenceOverSSH has a manager that is named by ssh:// tell how far its log
+// goes, over the connection that its daemon is reached by, and says so where
+// swarmdr is not installed.
+func TestEvidenceOverSSH(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	f := newFixture(t, lab.Options{Managers: 3, Autolock: true})
+	f.awaitLogs()
+	f.kill("m1", "m2", "m3")
+	f.start("m2", "m3")
+	f.sshKeys()
+	plan := fmt.Sprintf("swarmdr recover plan --fenced m1,m2 --manager m2=ssh://root@%s", f.node("m2").Address)
+	stop := f.sshd("m2")
+	out, code := f.shell("m3", plan)
+	if code != 0 || !strings.Contains(out, "how far its log goes is not known") || !strings.Contains(out, "swarmdr is not installed there") {
+		t.Errorf("exit %d", code)
+	}
+	stop()
+	f.sshd("m2", filepath.Dir(exe))
+	if out, code := f.shell("m3", plan); code != 0 || !strings.Contains(out, "  log of    m2: term ") {
+		t.Errorf("exit %d", code)
+	}
+}

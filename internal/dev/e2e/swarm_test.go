@@ -1,0 +1,168 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/moby/moby/api/types/swarm"
+	"github.com/moby/moby/client"
+
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+)
+
+// canary is in every secret of these tests; no output may show it.
+const canary = "canary-7f3a-"
+
+// populate makes one of each object, and a running task on every node.
+func (f *fixture) populate(node string) {
+	f.Helper()
+	c, ctx := f.client(node), f.Context()
+	defer c.Close()
+	f.secrets(node, "secret", 3)
+	_, err := c.ConfigCreate(ctx, client.ConfigCreateOptions{Spec: swarm.ConfigSpec{
+		Annotations: swarm.Annotations{Name: "config"}, Data: []byte("plain"),
+	}})
+	f.check(err)
+	_, err = c.NetworkCreate(ctx, "front", client.NetworkCreateOptions{Driver: "overlay"})
+	f.check(err)
+	_, err = c.ServiceCreate(ctx, client.ServiceCreateOptions{Spec: swarm.ServiceSpec{
+		Annotations:  swarm.Annotations{Name: "web"},
+		TaskTemplate: swarm.TaskSpec{ContainerSpec: &swarm.ContainerSpec{Image: lab.TaskImage, Env: []string{"PASSWORD=" + canary}}},
+		Mode:         swarm.ServiceMode{Global: &swarm.GlobalService{}},
+	}})
+	f.check(err)
+}
+
+// secrets creates n secrets and returns the ids of those that the engine
+// acknowledged; the first that it does not acknowledge ends it.
+func (f *fixture) secrets(node, prefix string, n int) []string {
+	f.Helper()
+	var ids []string
+	for i := range n {
+		id, err := f.secret(node, fmt.Sprintf("%s-%d", prefix, i))
+		if err != nil {
+			f.Fatalf("create secret %d: %v", i, err)
+		}
+		ids = append(ids, id)
+	}
+	return ids
+}
+
+func (f *fixture) secret(node, name string) (string, error) {
+	c := f.client(node)
+	defer c.Close()
+	r, err := c.SecretCreate(f.Context(), client.SecretCreateOptions{
+		Spec: swarm.SecretSpec{Annotations: swarm.Annotations{Name: name}, Data: []byte(canary + name)},
+	})
+	return r.ID, err
+}
+
+// bulk brings that many bytes into the log.
+func (f *fixture) bulk(size int) {
+	f.Helper()
+	c := f.client("m1")
+	defer c.Close()
+	const each = 400 << 10
+	for i := range size / each {
+		_, err := c.SecretCreate(f.Context(), client.SecretCreateOptions{Spec: swarm.SecretSpec{
+			Annotations: swarm.Annotations{Name: fmt.Sprintf("bulk-%d", i)}, Data: []byte(strings.Repeat(canary, each/len(canary))),
+		}})
+		f.check(err)
+	}
+}
+
+// leader is the name of the manager that leads.
+func (f *fixture) leader() (name string) {
+	f.Helper()
+	f.eventually("a manager leads", func() bool {
+		name = f.toldLeader()
+		return name != ""
+	})
+	return name
+}
+
+// toldLeader is empty while the engine does not tell who leads, or not in time.
+func (f *fixture) toldLeader() string {
+	f.Helper()
+	var q struct {
+		Managers []struct {
+			Hostname string `json:"hostname"`
+			Leader   bool   `json:"leader"`
+		} `json:"managers"`
+	}
+	out, _, _ := f.try("m1", "quorum", "-o", "json") // a disk or a zone may be worth a warning
+	f.decode(out, &q)
+	for _, m := range q.Managers {
+		if m.Leader {
+			return m.Hostname
+		}
+	}
+	return ""
+}
+
+func (f *fixture) managers() []string { return f.others("") }
+
+// others are the managers but one.
+func (f *fixture) others(name string) []string {
+	var names []string
+	for _, n := range f.lab.Nodes() {
+		if n.Role == lab.Manager && n.Name != name {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+func without(names []string, name string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(n string) bool { return n == name })
+}
+
+func (f *fixture) kill(names ...string) {
+	f.Helper()
+	f.story.Tell("killed: dockerd of %s", strings.Join(names, ", "))
+	f.check(f.lab.Kill(names...))
+}
+
+func (f *fixture) start(names ...string) {
+	f.Helper()
+	f.story.Tell("started: dockerd of %s", strings.Join(names, ", "))
+	f.check(f.lab.Start(f.Context(), names...))
+}
+
+func (f *fixture) stop(node string) {
+	f.Helper()
+	f.story.Tell("stopped: dockerd of %s", node)
+	f.check(f.lab.Stop(f.Context(), longestStop, node))
+}
+
+// lose takes the disks of killed managers away: their hosts come back new.
+func (f *fixture) lose(names []string) {
+	f.Helper()
+	f.story.Tell("lost: the swarm directories of %s", strings.Join(names, ", "))
+	for _, name := range names {
+		f.check(os.RemoveAll(f.node(name).SwarmDir()))
+	}
+}
+
+// renew replaces hosts by new ones of the same address.
+func (f *fixture) renew(names ...string) {
+	f.Helper()
+	f.kill(names...)
+	f.lose(names)
+	f.start(names...)
+}
+
+func (f *fixture) unlockKey() string {
+	f.Helper()
+	return strings.TrimSpace(f.read(f.lab.UnlockKeyFile()))
+}
+
+// unlock hands the key to the engine, which may not survive it.
+func (f *fixture) unlock(node string) {
+	f.Helper()
+	if f.lab.Autolock() {
+		_, _ = f.client(node).SwarmUnlock(f.Context(), client.SwarmUnlockOptions{Key: f.unlockKey()})
+	}
+}

@@ -1,0 +1,192 @@
+package e2e
+
+import (
+	"math/rand/v2"
+	"os/exec"
+	"slices"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/moby/moby/api/types/swarm"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+)
+
+const troubleTime = time.Hour
+
+// TestVerdictAmidTrouble gives three managers an hour of random trouble, and compares what
+// `swarmdr quorum` says on each of them, second by second, with what docker answers there.
+// It never says that all is well without a leader, nor that the quorum is lost with one, and
+// each alarm has its all-clear.
+func TestVerdictAmidTrouble(t *testing.T) {
+	tier.Need(t, tier.Soak)
+	engines := labtest.Engines(t)
+	newer, oldest := engines[:len(engines)-1], engines[len(engines)-1]
+	f := newLoneFixture(t, lab.Options{Managers: 3, Workers: 1, Autolock: true, Dockerd: oldest})
+	f.populate("m1")
+	tr := &trouble{agents: f.agents(), seed: uint64(time.Now().UnixNano()), calls: map[string]*mailbox{}, newer: newer, engines: map[string]int{}}
+	t.Logf("seed %d", tr.seed)
+	tr.configure("  - {name: later, cron: '@yearly', run: [store, check]}\n")
+	for _, name := range f.managers() {
+		tr.calls[name] = f.notified(name, "quorum")
+	}
+	tr.startAgent(f.managers()...)
+
+	watched := f.compareVerdicts(tr.now)
+	defer watched.end()
+	end := time.Now().Add(troubleTime)
+	if limit, ok := t.Deadline(); ok && limit.Add(-longestWait).Before(end) {
+		end = limit.Add(-longestWait)
+	}
+	tr.until(end)
+	tr.rest()
+	tr.wantAllClear()
+}
+
+// trouble is what happens to the managers, one thing at a time.
+type trouble struct {
+	*agents
+	seed    uint64
+	calls   map[string]*mailbox
+	newer   []string       // engines than the installed one, the oldest first
+	engines map[string]int // how many of them a manager has had
+
+	mu          sync.Mutex
+	what, alone string
+}
+
+func (tr *trouble) now() (what, alone string) {
+	tr.mu.Lock()
+	defer tr.mu.Unlock()
+	return tr.what, tr.alone
+}
+
+// begin notes what goes on, and who cannot have a quorum by it.
+func (tr *trouble) begin(what, alone string) {
+	tr.mu.Lock()
+	defer tr.mu.Unlock()
+	tr.what, tr.alone = what, alone
+}
+
+// kinds are in words; each function brings one manager into trouble, and out of it.
+func (tr *trouble) kinds() map[string]func(name string, long time.Duration) {
+	return map[string]func(string, time.Duration){
+		"frozen":      func(name string, long time.Duration) { tr.freeze(long, name) },
+		"two frozen":  func(name string, long time.Duration) { tr.freeze(long, tr.others(name)...) },
+		"cut off":     func(name string, long time.Duration) { tr.cut(long, name) },
+		"link cut":    func(name string, long time.Duration) { tr.cut(long, name, tr.others(name)[0]) },
+		"slow line":   tr.slow,
+		"demoted":     tr.demote,
+		"restarted":   tr.restart,
+		"upgraded":    tr.upgrade,
+		"cold backup": func(name string, _ time.Duration) { tr.on(name, "backup", "--mode", "cold", "--lock-wait", "1m") },
+		"rolled over": func(name string, _ time.Duration) {
+			tr.on(name, "backup", "--all", "--mode", "cold", "--lock-wait", "1m")
+		},
+		"nothing at all": func(_ string, long time.Duration) { time.Sleep(long) },
+	}
+}
+
+func (tr *trouble) until(end time.Time) {
+	random := rand.New(rand.NewPCG(tr.seed, 0))
+	kinds := tr.kinds()
+	names := make([]string, 0, len(kinds))
+	for name := range kinds {
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	for time.Now().Before(end) {
+		random.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+		for _, what := range names {
+			if time.Now().After(end) {
+				return
+			}
+			victim, long := tr.managers()[random.IntN(3)], time.Duration(10+random.IntN(50))*time.Second
+			tr.Logf("%s  %s: %s for %v", time.Now().Format("15:04:05"), victim, what, long)
+			alone := ""
+			if what == "cut off" || what == "two frozen" {
+				alone = victim
+			}
+			tr.begin(what, alone)
+			kinds[what](victim, long)
+			tr.begin("after "+what, "")
+			tr.rest()
+		}
+	}
+}
+
+// rest waits until docker calls all managers well.
+func (tr *trouble) rest() {
+	tr.wantAllUp()
+	time.Sleep(5 * time.Second)
+}
+
+func (tr *trouble) freeze(long time.Duration, names ...string) {
+	tr.fixture.signal(syscall.SIGSTOP, names...)
+	time.Sleep(long)
+	tr.fixture.signal(syscall.SIGCONT, names...)
+}
+
+func (tr *trouble) cut(long time.Duration, name string, others ...string) {
+	tr.check(tr.lab.Partition(name, others...))
+	time.Sleep(long)
+	tr.check(tr.lab.Heal())
+}
+
+func (tr *trouble) slow(name string, long time.Duration) {
+	mend, err := tr.lab.Slow(name, 400*time.Millisecond)
+	tr.check(err)
+	time.Sleep(long)
+	tr.check(mend())
+}
+
+func (tr *trouble) demote(name string, long time.Duration) {
+	other, id := tr.others(name)[0], tr.nodeID(name)
+	tr.updateNode(other, id, func(s *swarm.NodeSpec) { s.Role = swarm.NodeRoleWorker })
+	time.Sleep(long)
+	tr.updateNode(other, id, func(s *swarm.NodeSpec) { s.Role = swarm.NodeRoleManager })
+}
+
+func (tr *trouble) restart(name string, long time.Duration) {
+	tr.stop(name)
+	time.Sleep(long / 4)
+	tr.startAsNow(name)
+}
+
+// upgrade takes a manager to the next engine, if there is one.
+func (tr *trouble) upgrade(name string, long time.Duration) {
+	if tr.engines[name] < len(tr.newer) {
+		tr.stop(name)
+		tr.newEngine(name, tr.newer[tr.engines[name]])
+		tr.engines[name]++
+	}
+	tr.restart(name, long)
+}
+
+// startAsNow starts the engine that the host has now.
+func (tr *trouble) startAsNow(name string) {
+	tr.run(exec.Command(exe, "lab", "start", "--dir", tr.lab.Dir(), name))
+	tr.unlock(name)
+}
+
+// wantAllClear wants an end of each alarm that was told.
+func (tr *trouble) wantAllClear() {
+	tr.Helper()
+	alarms := 0
+	tr.Cleanup(func() {
+		for name, m := range tr.calls {
+			tr.Logf("%s was told:\n%s", name, m)
+		}
+	})
+	for name, m := range tr.calls {
+		tr.eventually("the alarms of "+name+" are over", func() bool { return m.open() == 0 })
+		alarms += m.alarms()
+	}
+	if alarms == 0 {
+		tr.Error("there was no alarm")
+	}
+}

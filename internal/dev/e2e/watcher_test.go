@@ -1,0 +1,114 @@
+package e2e
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+const watchEvery = 50 * time.Millisecond
+
+// watcher records which voters are up. A manager that is down, or up and locked,
+// refuses connections to its port.
+type watcher struct {
+	*testing.T
+	addrs map[string]string // by name
+	first chan struct{}     // closed when all were looked at once
+	stop  chan struct{}
+	done  chan error
+
+	samples int
+	most    int             // down at once
+	seen    map[string]bool // those that were down at some time
+	wrong   []string
+}
+
+// watch begins to look at the managers from within the network of a worker.
+func (f *fixture) watch() *watcher {
+	f.Helper()
+	w := &watcher{T: f.T, addrs: map[string]string{}, first: make(chan struct{}), stop: make(chan struct{}), done: make(chan error, 1), seen: map[string]bool{}}
+	for _, n := range f.lab.Nodes() {
+		if n.Role == lab.Manager {
+			w.addrs[n.Name] = n.Address.String() + ":2377"
+		}
+	}
+	go func() { w.done <- lab.InNetwork(f.node("w1").NetNS(), w.run) }()
+	select {
+	case <-w.first: // what is watched may be over in a moment
+	case err := <-w.done:
+		f.Fatal(err)
+	}
+	return w
+}
+
+func (w *watcher) run() error {
+	w.sample()
+	close(w.first)
+	for {
+		select {
+		case <-w.stop:
+			return nil
+		case <-time.After(watchEvery):
+			w.sample()
+		}
+	}
+}
+
+func (w *watcher) sample() {
+	var down []string
+	for name, addr := range w.addrs {
+		if !isUp(addr) {
+			down = append(down, name)
+			w.seen[name] = true
+		}
+	}
+	w.samples++
+	w.most = max(w.most, len(down))
+	if up := len(w.addrs) - len(down); up < quorum.Majority(len(w.addrs)) {
+		w.wrong = append(w.wrong, fmt.Sprintf("%s: %d of %d up, down: %s", time.Now().Format("05.000"), up, len(w.addrs), strings.Join(down, ", ")))
+	}
+}
+
+// isUp takes no slow answer of a busy machine for none.
+func isUp(addr string) bool {
+	for _, limit := range []time.Duration{time.Second, 3 * time.Second} {
+		conn, err := net.DialTimeout("tcp", addr, limit)
+		if err == nil {
+			conn.Close()
+			return true
+		}
+		if !errors.Is(err, os.ErrDeadlineExceeded) {
+			return false
+		}
+	}
+	return false
+}
+
+// end wants that there always was a majority, that no more than most were down
+// at once, and that each of wasDown was.
+func (w *watcher) end(most int, wasDown ...string) {
+	w.Helper()
+	close(w.stop)
+	if err := <-w.done; err != nil {
+		w.Fatal(err)
+	}
+	if len(w.wrong) > 0 {
+		w.Errorf("no majority was up: %v", w.wrong)
+	}
+	if w.most > most {
+		w.Errorf("%d managers were down at once, want %d at most", w.most, most)
+	}
+	for _, name := range wasDown {
+		if !w.seen[name] {
+			w.Errorf("%s was never seen down: is the watcher blind?", name)
+		}
+	}
+	w.Logf("watcher: %d samples, at most %d down at once", w.samples, w.most)
+}

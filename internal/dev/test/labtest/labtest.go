@@ -1,0 +1,127 @@
+// Package labtest provides real swarms for tests. A test calls Up and gets a
+// lab, which is removed when the test ends. If a lab is impossible here, the
+// test is skipped with a message, or fails if CI is set in the environment.
+package labtest
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+)
+
+// Command is the default package for the lab's executable.
+const Command = "github.com/swarmdr/swarmdr/cmd/swarmdr"
+
+// Need skips or fails the test unless this process is root and has a dockerd.
+func Need(t testing.TB) {
+	t.Helper()
+	if os.Geteuid() != 0 {
+		tier.Missing(t, "a real swarm needs root")
+	}
+	if _, err := exec.LookPath("dockerd"); err != nil {
+		if _, err := os.Stat("/usr/sbin/dockerd"); err != nil {
+			tier.Missing(t, "a real swarm needs dockerd: apt-get install docker.io")
+		}
+	}
+}
+
+// building allows one Build at a time: two would compile the same packages,
+// while the second one can use the cache of the first.
+var building sync.Mutex
+
+// Build builds the command in pkg as a static executable named swarmdr. Unlike
+// go build, go run caches the linked executable. Without the profile, packages
+// are compiled as for the tests.
+func Build(t testing.TB, pkg string) string {
+	t.Helper()
+	exe := filepath.Join(t.TempDir(), "swarmdr")
+	cmd := exec.Command("go", "run", "-pgo=off", "-buildvcs=false", "-exec", "cp -T", pkg, exe)
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+	building.Lock()
+	defer building.Unlock()
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("build %s: %v\n%s", pkg, err, out)
+	}
+	return exe
+}
+
+// Dir returns a new directory for a lab with a short path, because sockets need
+// that. It is removed after the test.
+func Dir(t testing.TB) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "lab-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := os.RemoveAll(dir); err != nil {
+			t.Errorf("remove lab directory: %v", err)
+		}
+	})
+	return filepath.Join(dir, "lab")
+}
+
+// Up creates a lab for the duration of the test. By default it has its own
+// directory and an executable built from Command.
+func Up(t testing.TB, o lab.Options) *lab.Lab {
+	t.Helper()
+	Need(t)
+	if o.Dir == "" {
+		o.Dir = Dir(t)
+	}
+	if o.Swarmdr == "" {
+		o.Swarmdr = Build(t, Command)
+	}
+	if o.Report == nil {
+		o.Report = func(line string) { t.Logf("lab: %s", line) }
+	}
+	l, err := lab.Up(t.Context(), o)
+	if err != nil {
+		t.Fatalf("lab up: %v", err)
+	}
+	t.Cleanup(func() { down(t, l) })
+	return l
+}
+
+// Engines returns the dockerds on this machine, the installed one last. The
+// others were unpacked by testfixtures/engines.sh to $SWARMDR_ENGINES or its
+// default. The quick tests do not use them.
+func Engines(t testing.TB) []string {
+	t.Helper()
+	Need(t)
+	if tier.Now() == tier.Quick {
+		return []string{installed(t)}
+	}
+	found, err := filepath.Glob(filepath.Join(enginesDir(), "[0-9]*/usr/sbin/dockerd"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(found) == 0 {
+		tier.Missing(t, "no further engines: run testfixtures/engines.sh")
+	}
+	return append(found, installed(t))
+}
+
+func installed(t testing.TB) string {
+	t.Helper()
+	dockerd, err := exec.LookPath("dockerd")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return dockerd
+}
+
+func enginesDir() string {
+	if dir := os.Getenv("SWARMDR_ENGINES"); dir != "" {
+		return dir
+	}
+	if cache := os.Getenv("XDG_CACHE_HOME"); cache != "" {
+		return filepath.Join(cache, "swarmdr/engines")
+	}
+	return "/var/cache/swarmdr/engines"
+}

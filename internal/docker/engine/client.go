@@ -1,0 +1,195 @@
+// Package engine talks to a Docker engine. It calls the API ([Client]), stops and
+// starts the daemon ([Control]), and restarts a stopped daemon if swarmdr dies
+// ([WaitGone]).
+//
+// An engine without a quorum answers some calls after 20 seconds and others never, so
+// every call has a timeout and obeys its context. Errors include the engine's message;
+// test them with errors.Is.
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/docker/cli/cli/connhelper"
+	"github.com/docker/go-connections/tlsconfig"
+	"github.com/moby/moby/client"
+	"github.com/moby/moby/client/pkg/versions"
+
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
+)
+
+// DefaultHost is where the engine of this machine listens.
+const DefaultHost = client.DefaultDockerHost
+
+// callLimit exceeds the engine's own 20 s timeout for swarm requests (moby
+// daemon/cluster/cluster.go, swarmRequestTimeout), because the engine's error says more
+// than our timeout.
+const callLimit = 30 * time.Second
+
+// Options say how to reach an engine. The zero value works for unix://, and for ssh://
+// with the user's ssh configuration.
+type Options struct {
+	TLS      TLS
+	SSHFlags []string // put before the host, as in ssh(1)
+	// FromContext is true if the host comes from a docker context. The TLS environment
+	// variables then do not apply.
+	FromContext bool
+}
+
+// TLS names PEM files. It applies only to tcp:// hosts.
+type TLS struct {
+	CACert string // empty: the system's authorities
+	Cert   string // with Key: the client's certificate
+	Key    string
+	// SkipVerify accepts any server certificate, like SkipTLSVerify in a docker context.
+	SkipVerify bool
+}
+
+func (t TLS) isSet() bool { return t != TLS{} }
+
+// Client is one engine's API. It may be used concurrently.
+type Client struct {
+	api        *client.Client
+	host       string
+	negotiated atomic.Bool
+}
+
+// Connect makes a client for a docker host URL:
+//
+//	unix:///var/run/docker.sock   (DefaultHost, also if host is empty)
+//	[tcp://]HOST[:PORT]           with TLS by opts, or else by DOCKER_TLS_VERIFY
+//	ssh://[USER@]HOST[:PORT]      by the ssh and the remote docker command
+//
+// Connect sends no request. The first call negotiates the API version and returns
+// ErrTooOld if it is below 1.40 (Docker 19.03).
+func Connect(host string, opts Options) (*Client, error) {
+	host, err := completeHost(host)
+	if err != nil {
+		return nil, fmt.Errorf("connect to engine: %w", err)
+	}
+	if !opts.TLS.isSet() && !opts.FromContext {
+		opts.TLS = environmentTLS()
+	}
+	u, err := url.Parse(host)
+	if err != nil {
+		// The parser's error would quote the URL, which may hold a password.
+		return nil, errors.New("connect to engine: malformed docker host URL")
+	}
+	settings, err := transport(host, opts)
+	if err != nil {
+		return nil, fmt.Errorf("connect to %s: %w", u.Redacted(), err)
+	}
+	api, err := client.New(settings...)
+	if err != nil {
+		return nil, fmt.Errorf("connect to %s: %w", u.Redacted(), err)
+	}
+	return &Client{api: api, host: host}, nil
+}
+
+// Host is the docker host URL of the engine.
+func (c *Client) Host() string { return c.host }
+
+// Close ends idle connections, and with them the ssh processes.
+func (c *Client) Close() error { return c.api.Close() }
+
+func transport(host string, opts Options) ([]client.Opt, error) {
+	scheme, _, _ := strings.Cut(host, "://")
+	switch scheme {
+	case "unix":
+		return []client.Opt{client.WithHost(host)}, nil
+	case "tcp":
+		return overTCP(host, opts.TLS)
+	case "ssh":
+		return overSSH(host, opts.SSHFlags)
+	default:
+		return nil, fmt.Errorf("%q is not unix, tcp or ssh", scheme)
+	}
+}
+
+func overTCP(host string, t TLS) ([]client.Opt, error) {
+	if !t.isSet() {
+		return []client.Opt{client.WithHost(host)}, nil
+	}
+	if err := textfile.CheckSize(t.CACert, t.Cert, t.Key); err != nil {
+		return nil, err
+	}
+	conf, err := tlsconfig.Client(tlsconfig.Options{
+		CAFile: t.CACert, CertFile: t.Cert, KeyFile: t.Key,
+		InsecureSkipVerify: t.SkipVerify, ExclusiveRootPools: true,
+	})
+	if err != nil {
+		return nil, err
+	}
+	http := &http.Client{
+		Transport:     &http.Transport{TLSClientConfig: conf},
+		CheckRedirect: client.CheckRedirect,
+	}
+	return []client.Opt{client.WithHTTPClient(http), client.WithHost(host)}, nil
+}
+
+// sshConnect limits the wait for a connection. loginLimit limits the whole login, which
+// is slow on a busy host.
+const (
+	sshConnect = "-o ConnectTimeout=8" // seconds
+	loginLimit = 30 * time.Second
+)
+
+func overSSH(host string, flags []string) ([]client.Opt, error) {
+	if !strings.Contains(strings.Join(flags, " "), "ConnectTimeout") {
+		flags = append(slices.Clone(flags), sshConnect)
+	}
+	helper, err := connhelper.GetConnectionHelperWithSSHOpts(host, flags)
+	if err != nil {
+		return nil, err
+	}
+	return []client.Opt{client.WithHost(helper.Host), client.WithDialContext(helper.Dialer)}, nil
+}
+
+// login connects to an ssh:// engine in advance, so that a slow login does not look
+// like a silent engine.
+func (c *Client) login(ctx context.Context) error {
+	if !strings.HasPrefix(c.host, "ssh://") {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, loginLimit)
+	defer cancel()
+	_, err := c.api.Ping(ctx, client.PingOptions{})
+	if err != nil && (ctx.Err() != nil || strings.Contains(err.Error(), "timed out")) {
+		err = fmt.Errorf("no answer over ssh: %w", context.DeadlineExceeded)
+	}
+	return classify("log in over ssh", c.explainSSH(err))
+}
+
+// call runs one request within limit and adds verb to its error.
+func (c *Client) call(ctx context.Context, verb string, limit time.Duration, request func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	err := c.negotiate(ctx)
+	if err == nil {
+		err = request(ctx)
+	}
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		err = fmt.Errorf("no answer from the engine: %w", context.DeadlineExceeded)
+	}
+	return classify(verb, c.explainSSH(err))
+}
+
+func (c *Client) negotiate(ctx context.Context) error {
+	if c.negotiated.Load() {
+		return nil
+	}
+	ping, err := c.api.Ping(ctx, client.PingOptions{NegotiateAPIVersion: true})
+	if ping.APIVersion != "" && versions.LessThan(ping.APIVersion, client.MinAPIVersion) {
+		return fmt.Errorf("%w: %s", ErrTooOld, ping.APIVersion)
+	}
+	c.negotiated.Store(err == nil)
+	return err
+}

@@ -1,0 +1,264 @@
+package engine_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+// serveEngine answers as an engine would whose every request but a ping ends
+// in handle. It is for what a real engine does not do on demand.
+func serveEngine(t *testing.T, apiVersion string, handle http.HandlerFunc) *engine.Client {
+	t.Helper()
+	socket := filepath.Join(tempDir(t), "sock")
+	l, err := net.Listen("unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	mux := http.NewServeMux()
+	mux.HandleFunc("/_ping", func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Api-Version", apiVersion) })
+	mux.HandleFunc("/", handle)
+	srv := &http.Server{Handler: mux}
+	go func() { _ = srv.Serve(l) }()
+	t.Cleanup(func() { _ = srv.Close() })
+	return connect(t, "unix://"+socket, engine.Options{})
+}
+
+func connect(t *testing.T, host string, opts engine.Options) *engine.Client {
+	t.Helper()
+	c, err := engine.Connect(host, opts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = c.Close() })
+	return c
+}
+
+func answer(code int, words string) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(code)
+		_, _ = w.Write([]byte(`{"message":"` + words + `"}`))
+	}
+}
+
+func TestEngineWords(t *testing.T) {
+	const locked = "Swarm is encrypted and needs to be unlocked before it can be used."
+	for _, c := range []struct {
+		code  int
+		words string
+		want  error
+	}{
+		{503, locked, engine.ErrLocked},
+		{503, "This node is not a swarm manager. Use x to connect.", engine.ErrNotManager},
+		{503, "This node is not part of a swarm", engine.ErrNotManager},
+		{500, "rpc error: code = Unknown desc = The swarm does not have a leader. It's possible", engine.ErrNoLeader},
+		{500, "rpc error: code = DeadlineExceeded desc = context deadline exceeded", engine.ErrNoLeader},
+		{500, "rpc error: code = Unknown desc = context deadline exceeded", engine.ErrNoLeader},
+		{503, "context deadline exceeded", engine.ErrNoLeader},
+		{500, "failed to listen on remote API address: listen tcp 0.0.0.0:2377: bind: address already in use", recovery.ErrPortHeld},
+	} {
+		_, err := serveEngine(t, "1.41", answer(c.code, c.words)).Nodes(t.Context())
+		if !errors.Is(err, c.want) {
+			t.Errorf("%q: %v, want %v", c.words, err, c.want)
+		}
+		if want := "list nodes: " + c.words; err.Error() != want {
+			t.Errorf("got %q, want %q", err, want)
+		}
+	}
+}
+
+// A daemon in error tells in its status what a call would have told.
+func TestStatusTellsAHeldPort(t *testing.T) {
+	for words, want := range map[string]bool{
+		"failed to listen on remote API address: listen tcp 0.0.0.0:2377: bind: address already in use": true,
+		"can't initialize raft node: irreparable WAL error: wal: crc mismatch":                          false,
+		"": false,
+	} {
+		info := func(w http.ResponseWriter, _ *http.Request) {
+			_, _ = w.Write([]byte(`{"Swarm":{"LocalNodeState":"error","Error":"` + words + `"}}`))
+		}
+		st, err := engine.Daemon{Client: serveEngine(t, "1.41", info)}.Status(t.Context())
+		if err != nil || st.PortHeld != want || st.Error != words || st.State != recovery.StateError {
+			t.Errorf("%q: %+v, %v", words, st, err)
+		}
+	}
+}
+
+func TestUnlockAnswers(t *testing.T) {
+	const key = "SWMKEY-1-hunter2"
+	hang := func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
+	for _, c := range []struct {
+		name   string
+		handle http.HandlerFunc
+		limit  time.Duration
+		want   error
+	}{
+		{"done", func(http.ResponseWriter, *http.Request) {}, tier.Patience, nil},
+		{"unlocked already", answer(409, "swarm is not locked"), tier.Patience, nil},
+		{"wrong key", answer(401, "swarm could not be unlocked: invalid key provided"), tier.Patience, engine.ErrUnlockRefused},
+		{"no key at all", answer(400, "invalid key string"), tier.Patience, engine.ErrUnlockRefused},
+		{"hangs", hang, 300 * time.Millisecond, engine.ErrUnlockHangs},
+		{"no manager", answer(503, "This node is not a swarm manager."), tier.Patience, engine.ErrNotManager},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			manager := serveEngine(t, "1.41", c.handle)
+			if err := manager.WaitAPI(t.Context()); err != nil { // the limit is for the unlock alone
+				t.Fatal(err)
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), c.limit)
+			defer cancel()
+			err := manager.Unlock(ctx, key)
+			if !errors.Is(err, c.want) {
+				t.Errorf("got %v, want %v", err, c.want)
+			}
+			if err != nil && strings.Contains(err.Error(), "hunter2") {
+				t.Errorf("the key is in the error: %v", err)
+			}
+		})
+	}
+}
+
+func TestUnlockInterrupted(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	c := serveEngine(t, "1.41", func(_ http.ResponseWriter, r *http.Request) {
+		cancel()
+		<-r.Context().Done()
+	})
+	if err := c.Unlock(ctx, "key"); !errors.Is(err, context.Canceled) || errors.Is(err, engine.ErrUnlockHangs) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestOldEngineIsRefused(t *testing.T) {
+	var asked atomic.Int32
+	c := serveEngine(t, "1.39", func(http.ResponseWriter, *http.Request) { asked.Add(1) })
+	err := c.LeaveForce(t.Context())
+	if !errors.Is(err, engine.ErrTooOld) || !strings.Contains(err.Error(), "1.39") {
+		t.Errorf("leave: %v", err)
+	}
+	if asked.Load() != 0 {
+		t.Error("an engine that is too old was asked to leave")
+	}
+	if err := c.WaitAPI(t.Context()); !errors.Is(err, engine.ErrTooOld) {
+		t.Errorf("wait: %v", err)
+	}
+	if err := c.Unlock(t.Context(), "key"); !errors.Is(err, engine.ErrTooOld) {
+		t.Errorf("unlock: %v", err)
+	}
+}
+
+func TestAPIVersionIsNegotiated(t *testing.T) {
+	var path atomic.Value
+	c := serveEngine(t, "1.41", func(w http.ResponseWriter, r *http.Request) {
+		path.Store(r.URL.Path)
+		answer(500, "no")(w, r)
+	})
+	_, err := c.Nodes(t.Context())
+	if err == nil || path.Load() != "/v1.41/nodes" {
+		t.Errorf("asked for %v: %v", path.Load(), err)
+	}
+}
+
+func TestForceNewClusterNeedsAnAddress(t *testing.T) {
+	c := serveEngine(t, "1.41", func(http.ResponseWriter, *http.Request) { t.Error("the engine was asked") })
+	if _, err := c.ForceNewCluster(t.Context(), engine.ForceNewClusterOptions{}); err == nil {
+		t.Error("no error without an advertise address")
+	}
+}
+
+func TestRemoveNodeThatIsGone(t *testing.T) {
+	if err := serveEngine(t, "1.41", answer(404, "node x not found")).RemoveNode(t.Context(), "x", true); err != nil {
+		t.Error(err)
+	}
+}
+
+// A node that the swarm changes between the look and the update is looked at again.
+func TestRoleOfAChangingNode(t *testing.T) {
+	var versions []string
+	c := serveEngine(t, "1.41", func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			fmt.Fprintf(w, `{"ID":"n1","Version":{"Index":%d},"Spec":{"Role":"worker","Labels":{"a":"b"}}}`, len(versions))
+			return
+		}
+		body, _ := io.ReadAll(r.Body)
+		if !strings.Contains(string(body), `"Role":"manager"`) || !strings.Contains(string(body), `"a":"b"`) {
+			t.Errorf("asked for %s", body)
+		}
+		versions = append(versions, r.URL.Query().Get("version"))
+		if len(versions) < 3 {
+			answer(500, "rpc error: code = Unknown desc = update out of sequence")(w, r)
+		}
+	})
+	if err := c.SetRole(t.Context(), "n1", "manager"); err != nil || strings.Join(versions, " ") != "0 1 2" {
+		t.Errorf("updates of the versions %v: %v", versions, err)
+	}
+}
+
+func TestNobodyListens(t *testing.T) {
+	c := connect(t, "unix:///nonexistent/docker.sock", engine.Options{})
+	if _, err := c.Status(t.Context()); !errors.Is(err, engine.ErrUnavailable) {
+		t.Errorf("status: %v", err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+	defer cancel()
+	err := c.WaitAPI(ctx)
+	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "no such file") {
+		t.Errorf("wait: %v", err)
+	}
+}
+
+func TestConnectRefuses(t *testing.T) {
+	for _, c := range []struct {
+		host string
+		opts engine.Options
+	}{
+		{"fd://", engine.Options{}},
+		{"docker.sock", engine.Options{}},
+		{"/run/docker.sock", engine.Options{}},
+		{"tcp://u:hunter2@h:x", engine.Options{}},
+		{"ssh://", engine.Options{}},
+		{"ssh://u:hunter2@h", engine.Options{}},
+		{"ssh://u:hunter2@h:x", engine.Options{}},
+		{"tcp://h:1", engine.Options{TLS: engine.TLS{CACert: "/nonexistent"}}},
+	} {
+		if _, err := engine.Connect(c.host, c.opts); err == nil {
+			t.Errorf("%q: no error", c.host)
+		} else if strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("the password is in the error: %v", err)
+		}
+	}
+}
+
+// A socket that takes connections and never answers, as docker.socket does
+// when the daemon does not come up: nobody has the key, so nothing hangs on it.
+func TestSilentSocket(t *testing.T) {
+	socket := filepath.Join(tempDir(t), "sock")
+	l, err := net.Listen("unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	c := connect(t, "unix://"+socket, engine.Options{})
+	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	defer cancel()
+	err = c.Unlock(ctx, "key")
+	if !errors.Is(err, context.DeadlineExceeded) || errors.Is(err, engine.ErrUnlockHangs) {
+		t.Errorf("unlock: %v", err)
+	}
+	if err == nil || err.Error() != "unlock manager: no answer from the engine: context deadline exceeded" {
+		t.Errorf("unlock: %v", err)
+	}
+}

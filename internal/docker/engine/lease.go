@@ -1,0 +1,78 @@
+package engine
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/containerd/errdefs"
+	"github.com/moby/moby/api/types/swarm"
+	"github.com/moby/moby/client"
+
+	"github.com/swarmdr/swarmdr/internal/docker/lease"
+)
+
+var _ lease.Store = (*Client)(nil)
+
+// LeaseStore returns the store of the swarm's lease.
+func (d Daemon) LeaseStore() lease.Store { return d.Client }
+
+// leaseText is the content of the lease's config. Every update must repeat it.
+const leaseText = "made by swarmdr to agree on one manager at a time: its labels say who\n"
+
+// ReadLabels implements lease.Store. It needs a leader. It lists instead of inspecting: an
+// inspect by name answers "not found" if the leader is lost halfway (moby
+// daemon/cluster/helpers.go).
+func (c *Client) ReadLabels(ctx context.Context, name string) (lease.Object, error) {
+	var r client.ConfigListResult
+	err := c.call(ctx, "read config "+name, callLimit, func(ctx context.Context) (err error) {
+		r, err = c.api.ConfigList(ctx, client.ConfigListOptions{Filters: make(client.Filters).Add("name", name)})
+		return err
+	})
+	if err != nil {
+		return lease.Object{}, err
+	}
+	for _, o := range r.Items { // the filter matches prefixes
+		if o.Spec.Name == name {
+			return lease.Object{ID: o.ID, Name: name, Version: o.Version.Index, Labels: o.Spec.Labels}, nil
+		}
+	}
+	return lease.Object{}, fmt.Errorf("read config %s: %w", name, lease.ErrNotExist)
+}
+
+// CreateLabels implements lease.Store. It needs a leader.
+func (c *Client) CreateLabels(ctx context.Context, name string, labels map[string]string) error {
+	err := c.call(ctx, "create config "+name, callLimit, func(ctx context.Context) error {
+		_, err := c.api.ConfigCreate(ctx, client.ConfigCreateOptions{Spec: labelled(name, labels)})
+		return err
+	})
+	if errdefs.IsConflict(err) || errdefs.IsAlreadyExists(err) {
+		return fmt.Errorf("%w: %w", lease.ErrConflict, err)
+	}
+	return err
+}
+
+// UpdateLabels implements lease.Store. It needs a leader.
+func (c *Client) UpdateLabels(ctx context.Context, o lease.Object) error {
+	err := c.call(ctx, "update config "+o.Name, callLimit, func(ctx context.Context) error {
+		_, err := c.api.ConfigUpdate(ctx, o.ID, client.ConfigUpdateOptions{
+			Version: swarm.Version{Index: o.Version}, Spec: labelled(o.Name, o.Labels),
+		})
+		return err
+	})
+	if errdefs.IsNotFound(err) {
+		return fmt.Errorf("%w: %w", lease.ErrNotExist, err)
+	}
+	if err != nil && outOfSequence(err) {
+		return fmt.Errorf("%w: %w", lease.ErrConflict, err)
+	}
+	return err
+}
+
+// outOfSequence matches the text of ErrSequenceConflict (swarmkit
+// manager/state/store/memory.go), because the status is only 500.
+func outOfSequence(err error) bool { return strings.Contains(err.Error(), "update out of sequence") }
+
+func labelled(name string, labels map[string]string) swarm.ConfigSpec {
+	return swarm.ConfigSpec{Annotations: swarm.Annotations{Name: name, Labels: labels}, Data: []byte(leaseText)}
+}

@@ -1,0 +1,156 @@
+package engine
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/moby/moby/client"
+	"github.com/moby/swarmkit/v2/api"
+
+	"github.com/swarmdr/swarmdr/internal/docker/spec"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+// Living adapts a Client to recovery.Living.
+type Living struct {
+	Client *Client
+	// SecretData returns a secret's content, which the API never does.
+	SecretData func(ctx context.Context, id string) ([]byte, error)
+}
+
+var _ recovery.Living = Living{}
+
+// ClusterID implements recovery.Living.
+func (l Living) ClusterID(ctx context.Context) (id string, err error) {
+	err = l.Client.call(ctx, "read swarm", callLimit, func(ctx context.Context) error {
+		r, err := l.Client.api.SwarmInspect(ctx, client.SwarmInspectOptions{})
+		id = r.Swarm.ID
+		return err
+	})
+	return id, err
+}
+
+// List implements recovery.Living.
+func (l Living) List(ctx context.Context, kind raftlog.Kind) (all []recovery.LivingObject, err error) {
+	list, ok := map[raftlog.Kind]func(context.Context) ([]recovery.LivingObject, error){
+		raftlog.KindSecret: l.secrets, raftlog.KindConfig: l.configs,
+		raftlog.KindNetwork: l.networks, raftlog.KindService: l.services,
+		raftlog.KindVolume: l.volumes,
+	}[kind]
+	if !ok {
+		return nil, fmt.Errorf("list %ss: users cannot create objects of that kind", kind)
+	}
+	err = l.Client.call(ctx, fmt.Sprintf("list %ss", kind), callLimit, func(ctx context.Context) (err error) {
+		all, err = list(ctx)
+		return err
+	})
+	return all, err
+}
+
+func (l Living) secrets(ctx context.Context) (all []recovery.LivingObject, _ error) {
+	r, err := l.Client.api.SecretList(ctx, client.SecretListOptions{})
+	for _, s := range r.Items {
+		all = append(all, recovery.LivingObject{ID: s.ID, Name: s.Spec.Name})
+	}
+	return all, err
+}
+
+func (l Living) configs(ctx context.Context) (all []recovery.LivingObject, _ error) {
+	r, err := l.Client.api.ConfigList(ctx, client.ConfigListOptions{})
+	for _, s := range r.Items {
+		all = append(all, recovery.LivingObject{ID: s.ID, Name: s.Spec.Name})
+	}
+	return all, err
+}
+
+func (l Living) services(ctx context.Context) (all []recovery.LivingObject, _ error) {
+	r, err := l.Client.api.ServiceList(ctx, client.ServiceListOptions{})
+	for _, s := range r.Items {
+		all = append(all, recovery.LivingObject{ID: s.ID, Name: s.Spec.Name})
+	}
+	return all, err
+}
+
+func (l Living) networks(ctx context.Context) (all []recovery.LivingObject, _ error) {
+	r, err := l.Client.api.NetworkList(ctx, client.NetworkListOptions{Filters: make(client.Filters).Add("scope", "swarm")})
+	for _, n := range r.Items {
+		o := recovery.LivingObject{ID: n.ID, Name: n.Name}
+		for _, c := range n.IPAM.Config {
+			if c.Subnet.IsValid() {
+				o.Subnets = append(o.Subnets, c.Subnet)
+			}
+		}
+		all = append(all, o)
+	}
+	return all, err
+}
+
+func (l Living) volumes(ctx context.Context) (all []recovery.LivingObject, _ error) {
+	r, err := l.Client.api.VolumeList(ctx, client.VolumeListOptions{})
+	for _, v := range r.Items {
+		if v.ClusterVolume != nil {
+			all = append(all, recovery.LivingObject{ID: v.ClusterVolume.ID, Name: v.Name})
+		}
+	}
+	return all, err
+}
+
+// Unsaid implements recovery.Living.
+func (l Living) Unsaid(v api.StoreObject) (fields []string, err error) {
+	switch v := v.(type) {
+	case *api.Secret:
+		_, fields = spec.Secret(&v.Spec)
+	case *api.Config:
+		_, fields = spec.Config(&v.Spec)
+	case *api.Network:
+		_, fields = spec.Network(&v.Spec)
+	case *api.Service:
+		var r spec.ServiceRequest
+		r, err = spec.ServiceFor(&v.Spec, l.Client.api.ClientVersion())
+		fields = r.Unsaid
+	default:
+		err = fmt.Errorf("users cannot create a %T", v)
+	}
+	return fields, err
+}
+
+// Create implements recovery.Living.
+func (l Living) Create(ctx context.Context, v api.StoreObject) (id string, err error) {
+	verb := "create object"
+	if o, err := raftlog.NewObject(v); err == nil {
+		verb = fmt.Sprintf("create %s %s", o.Kind, o.Name)
+	}
+	err = l.Client.call(ctx, verb, callLimit, func(ctx context.Context) (err error) {
+		id, err = l.create(ctx, v)
+		return err
+	})
+	return id, err
+}
+
+func (l Living) create(ctx context.Context, v api.StoreObject) (string, error) {
+	switch v := v.(type) {
+	case *api.Secret:
+		spec, _ := spec.Secret(&v.Spec)
+		r, err := l.Client.api.SecretCreate(ctx, client.SecretCreateOptions{Spec: spec})
+		return r.ID, err
+	case *api.Config:
+		spec, _ := spec.Config(&v.Spec)
+		r, err := l.Client.api.ConfigCreate(ctx, client.ConfigCreateOptions{Spec: spec})
+		return r.ID, err
+	case *api.Network:
+		o, _ := spec.Network(&v.Spec)
+		r, err := l.Client.api.NetworkCreate(ctx, v.Spec.Annotations.Name, o)
+		return r.ID, err
+	case *api.Service:
+		request, err := spec.ServiceFor(&v.Spec, l.Client.api.ClientVersion())
+		if err != nil {
+			return "", err
+		}
+		r, err := l.Client.api.ServiceCreate(ctx, client.ServiceCreateOptions{
+			Spec: request.Spec, EncodedRegistryAuth: request.RegistryAuth,
+		})
+		return r.ID, err
+	}
+	return "", fmt.Errorf("users cannot create a %T", v)
+}

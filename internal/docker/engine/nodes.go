@@ -1,0 +1,183 @@
+package engine
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/containerd/errdefs"
+	"github.com/moby/moby/api/types/swarm"
+	"github.com/moby/moby/client"
+
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+)
+
+// Node is a member of the swarm, as the API lists it.
+type Node struct {
+	ID           string
+	Hostname     string
+	Addr         string // IP address that the managers see it come from
+	Role         string // desired: manager, worker
+	State        string // ready, down, unknown, disconnected
+	Availability string // active, pause, drain
+	Engine       string // version
+}
+
+// Manager is a node of role manager. Its Addr is that of its raft member.
+type Manager struct {
+	NodeID       string
+	Hostname     string
+	Addr         string // host:port, empty for a ghost
+	Reachability string // reachable, unreachable, unknown; empty for a ghost
+	Leader       bool
+	State        string
+	Availability string
+	// Ghost is true if the node is not a raft member: a dead manager after a recovery, or a
+	// promotion in progress.
+	Ghost bool
+}
+
+// Nodes lists all nodes. It needs a leader.
+func (c *Client) Nodes(ctx context.Context) ([]Node, error) {
+	list, err := c.nodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var nodes []Node
+	for _, n := range list {
+		nodes = append(nodes, Node{
+			ID:           n.ID,
+			Hostname:     sanitize.Text(n.Description.Hostname),
+			Addr:         n.Status.Addr,
+			Role:         string(n.Spec.Role),
+			State:        string(n.Status.State),
+			Availability: string(n.Spec.Availability),
+			Engine:       sanitize.Text(n.Description.Engine.EngineVersion),
+		})
+	}
+	return nodes, nil
+}
+
+// Managers lists the managers, ghosts among them. It needs a leader.
+//
+// The list outlives the quorum. With two of three killed, it showed both as unreachable
+// within 1.5 s, and the survivor as leader for 17 s. Calls then took 20 s to fail; after 28
+// s ErrNoLeader came at once (Docker 20.10.24).
+func (c *Client) Managers(ctx context.Context) ([]Manager, error) {
+	list, err := c.nodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var managers []Manager
+	for _, n := range list {
+		if n.ManagerStatus != nil || n.Spec.Role == swarm.NodeRoleManager {
+			managers = append(managers, manager(n))
+		}
+	}
+	return managers, nil
+}
+
+func manager(n swarm.Node) Manager {
+	m := Manager{
+		NodeID:       n.ID,
+		Hostname:     sanitize.Text(n.Description.Hostname),
+		State:        string(n.Status.State),
+		Availability: string(n.Spec.Availability),
+		Ghost:        n.ManagerStatus == nil,
+	}
+	if !m.Ghost {
+		m.Addr = n.ManagerStatus.Addr
+		m.Reachability = string(n.ManagerStatus.Reachability)
+		m.Leader = n.ManagerStatus.Leader
+	}
+	return m
+}
+
+func (c *Client) nodes(ctx context.Context) ([]swarm.Node, error) {
+	var list client.NodeListResult
+	err := c.call(ctx, "list nodes", callLimit, func(ctx context.Context) (err error) {
+		list, err = c.api.NodeList(ctx, client.NodeListOptions{})
+		return err
+	})
+	return list.Items, err
+}
+
+// SetRole sets a node's desired role, manager or worker. It does not wait: see
+// WaitReachable.
+func (c *Client) SetRole(ctx context.Context, nodeID, role string) error {
+	return c.call(ctx, "set role of node "+nodeID, callLimit, func(ctx context.Context) error {
+		return c.updateNode(ctx, nodeID, func(spec *swarm.NodeSpec) { spec.Role = swarm.NodeRole(role) })
+	})
+}
+
+func (c *Client) updateNode(ctx context.Context, nodeID string, change func(*swarm.NodeSpec)) error {
+	return retryOnConflict(ctx, func() error {
+		n, err := c.api.NodeInspect(ctx, nodeID, client.NodeInspectOptions{})
+		if err != nil {
+			return err
+		}
+		change(&n.Node.Spec)
+		_, err = c.api.NodeUpdate(ctx, nodeID, client.NodeUpdateOptions{Version: n.Node.Version, Spec: n.Node.Spec})
+		return err
+	})
+}
+
+// retryOnConflict repeats a read-modify-write. The swarm may change the status of a node or
+// service at any time.
+func retryOnConflict(ctx context.Context, update func() error) error {
+	for {
+		err := update()
+		if err == nil || !outOfSequence(err) || ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+// RemoveNode succeeds if the node is already gone. force also removes a live node or a
+// ghost, whose demotion fails with "can't find manager in raft memberlist".
+func (c *Client) RemoveNode(ctx context.Context, nodeID string, force bool) error {
+	return c.call(ctx, "remove node "+nodeID, callLimit, func(ctx context.Context) error {
+		_, err := c.api.NodeRemove(ctx, nodeID, client.NodeRemoveOptions{Force: force})
+		if errdefs.IsNotFound(err) {
+			return nil
+		}
+		return err
+	})
+}
+
+// WaitReachable polls until this engine is an active manager and lists the node as
+// reachable. If ctx ends first, the error has the last state.
+func (c *Client) WaitReachable(ctx context.Context, nodeID string) error {
+	var last string
+	err := await.Done(ctx, func() (bool, error) {
+		done, seen := c.reachable(ctx, nodeID)
+		if last == "" || ctx.Err() == nil { // a cancelled call says nothing
+			last = seen
+		}
+		return done, nil
+	})
+	if err != nil {
+		return fmt.Errorf("wait for manager %s: %w (last: %s)", nodeID, err, last)
+	}
+	return nil
+}
+
+func (c *Client) reachable(ctx context.Context, nodeID string) (ok bool, seen string) {
+	st, err := c.Status(ctx)
+	if err != nil {
+		return false, err.Error()
+	}
+	if st.State != StateActive || !st.ControlAvailable {
+		return false, fmt.Sprintf("the engine asked is %s %s", st.State, st.Error)
+	}
+	managers, err := c.Managers(ctx)
+	if err != nil {
+		return false, err.Error()
+	}
+	for _, m := range managers {
+		if m.NodeID == nodeID {
+			return m.Reachability == string(swarm.ReachabilityReachable), "it is listed as " + m.Reachability
+		}
+	}
+	return false, "it is not listed"
+}

@@ -1,0 +1,94 @@
+package engine_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/moby/moby/api/types/swarm"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+// TestOwnDaemonIsStopped where nobody listens at its socket, be it there or not. A
+// daemon that hangs may run.
+func TestOwnDaemonIsStopped(t *testing.T) {
+	dir := tempDir(t)
+	left := filepath.Join(dir, "left")
+	socket, err := net.ListenUnix("unix", &net.UnixAddr{Name: left})
+	require.NoError(t, err)
+	socket.SetUnlinkOnClose(false) // as a daemon that is killed
+	require.NoError(t, socket.Close())
+	silent := filepath.Join(dir, "silent")
+	l, err := net.Listen("unix", silent)
+	require.NoError(t, err)
+	defer l.Close()
+	port, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	require.NoError(t, port.Close())
+	for _, c := range []struct {
+		host    string
+		limit   time.Duration
+		stopped bool
+	}{
+		{"unix://" + left, tier.Patience, true},
+		{"unix://" + filepath.Join(dir, "none"), tier.Patience, true},
+		{"unix://" + silent, 200 * time.Millisecond, false},
+		{"tcp://" + port.Addr().String(), tier.Patience, false},
+	} {
+		ctx, cancel := context.WithTimeout(t.Context(), c.limit)
+		_, err := engine.OwnDaemon{Daemon: engine.Daemon{Client: connect(t, c.host, engine.Options{})}}.Status(ctx)
+		cancel()
+		if err == nil || errors.Is(err, recovery.ErrStopped) != c.stopped {
+			t.Errorf("%s: %v", c.host, err)
+		}
+	}
+}
+
+// TestHostNameOfANodeIsOneLine: a worker tells it, and nobody checks it.
+func TestHostNameOfANodeIsOneLine(t *testing.T) {
+	c := serveEngine(t, "1.41", func(w http.ResponseWriter, _ *http.Request) {
+		node := swarm.Node{ID: "n"}
+		node.Description.Hostname = "w1\nswarmdr recover run --confirm x\x1b[2J"
+		if err := json.NewEncoder(w).Encode([]swarm.Node{node}); err != nil {
+			t.Error(err)
+		}
+	})
+	nodes, err := (engine.Daemon{Client: c}).Nodes(t.Context())
+	if err != nil || len(nodes) != 1 || strings.ContainsAny(nodes[0].Hostname, "\n\x1b") {
+		t.Errorf("%+v, %v", nodes, err)
+	}
+}
+
+// TestJoinListens where the others look for it: not each swarm uses port 2377.
+func TestJoinListens(t *testing.T) {
+	var asked struct{ ListenAddr, AdvertiseAddr, DataPathAddr, Availability string }
+	c := serveEngine(t, "1.41", func(_ http.ResponseWriter, r *http.Request) {
+		if err := json.NewDecoder(r.Body).Decode(&asked); err != nil {
+			t.Error(err)
+		}
+	})
+	for advertise, want := range map[string]string{
+		"10.0.0.1:2377": "0.0.0.0:2377", "10.0.0.1:2400": "0.0.0.0:2400", "[fd00::1]:2400": "[::]:2400", "10.0.0.1": "0.0.0.0:2377", "": "0.0.0.0:2377",
+	} {
+		if err := (engine.Daemon{Client: c}).Join(t.Context(), recovery.Join{Remote: "10.0.0.2:2400", Advertise: advertise, DataPath: "10.1.0.1"}); err != nil {
+			t.Fatal(err)
+		}
+		if asked.ListenAddr != want || asked.AdvertiseAddr != advertise || asked.DataPathAddr != "10.1.0.1" {
+			t.Errorf("%q: the engine is asked for %+v, want %s", advertise, asked, want)
+		}
+	}
+	kept := recovery.Join{Remote: "10.0.0.2:2377", Advertise: "10.0.0.1:2377", Listen: "10.0.0.1:2377", Availability: "drain"}
+	if err := (engine.Daemon{Client: c}).Join(t.Context(), kept); err != nil || asked.ListenAddr != kept.Listen || asked.Availability != "drain" {
+		t.Errorf("asked for %+v, %v", asked, err)
+	}
+}

@@ -1,0 +1,96 @@
+// Package sandbox configures engines that run beside the machine's own dockerd and
+// containerd without affecting them. A lab and a drill start such engines.
+package sandbox
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+)
+
+// Engine is an engine with all its files and sockets below Dir.
+type Engine struct {
+	Dir string
+	// Version is the version that dockerd reports, such as "20.10.24+dfsg1".
+	Version string
+}
+
+func (e Engine) path(name string) string { return filepath.Join(e.Dir, name) }
+
+// DataRoot returns dockerd's data root, which contains the swarm directory.
+func (e Engine) DataRoot() string { return e.path("data") }
+
+// Host returns the docker host URL.
+func (e Engine) Host() string { return "unix://" + e.path("docker.sock") }
+
+// PIDFile returns the path of dockerd's pid file.
+func (e Engine) PIDFile() string { return e.path("docker.pid") }
+
+func (e Engine) containerdSocket() string { return e.path("containerd.sock") }
+
+// containerdConfig disables the plugins that listen, or keep files, at fixed
+// places of the machine (CRI; NRI and the /opt plugin since containerd 1.7). The
+// format is version 2, which containerd 1.4 to 2.x read.
+//
+// An idle containerd wakes up at the time of a garbage collection divided by
+// pause_threshold. With its files in memory, the default makes that milliseconds.
+const containerdConfig = `version = 2
+root = %q
+state = %q
+disabled_plugins = [
+  "io.containerd.grpc.v1.cri",
+  "io.containerd.cri.v1.images",
+  "io.containerd.cri.v1.runtime",
+  "io.containerd.nri.v1.nri",
+  "io.containerd.internal.v1.opt",
+]
+[grpc]
+  address = %q
+[plugins."io.containerd.gc.v1.scheduler"]
+  pause_threshold = 0.0001
+`
+
+// WriteConfigs writes the configuration files of both daemons.
+func (e Engine) WriteConfigs() error {
+	ctrd := fmt.Sprintf(containerdConfig, e.path("containerd/root"), e.path("containerd/state"), e.containerdSocket())
+	return errors.Join(
+		os.WriteFile(e.path("containerd.toml"), []byte(ctrd), 0o600),
+		os.WriteFile(e.path("daemon.json"), []byte(e.daemonJSON()), 0o600),
+	)
+}
+
+// daemonJSON makes engines before 23.0 keep their trust key outside of
+// /etc/docker. Later engines refuse that option (moby 20.10, daemon/config).
+func (e Engine) daemonJSON() string {
+	if major(e.Version) >= 23 {
+		return "{}\n"
+	}
+	return fmt.Sprintf("{%q: %q}\n", "deprecated-key-path", e.path("key.json"))
+}
+
+// ContainerdArgs returns the arguments for containerd. Start it first: otherwise
+// dockerd uses the machine's containerd.
+func (e Engine) ContainerdArgs() []string { return []string{"--config", e.path("containerd.toml")} }
+
+// DockerdArgs returns the arguments for dockerd. It must not change the
+// firewall, which all engines share, and creates no default bridge. The cgroup
+// driver is cgroupfs, so that it needs no systemd.
+func (e Engine) DockerdArgs() []string {
+	args := []string{
+		"--config-file", e.path("daemon.json"),
+		"--data-root", e.DataRoot(),
+		"--exec-root", e.path("exec"),
+		"--pidfile", e.PIDFile(),
+		"--host", e.Host(),
+		"--containerd", e.containerdSocket(),
+		"--exec-opt", "native.cgroupdriver=cgroupfs",
+		"--storage-driver", "vfs",
+		"--bridge", "none",
+		"--iptables=false",
+	}
+	if major(e.Version) >= 20 {
+		args = append(args, "--ip6tables=false")
+	}
+	return args
+}

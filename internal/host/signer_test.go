@@ -1,0 +1,77 @@
+package host
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+// wantPair: what this host signs it trusts.
+func wantPair(t *testing.T, cfg config.Config, private string) {
+	t.Helper()
+	verifier, err := snapshot.VerifierOf(private)
+	require.NoError(t, err)
+	cfg.TrustedSigners = []string{"another"}
+	trusted, err := TrustedSigners(cfg)
+	if err != nil || len(trusted) != 2 || trusted[0] != verifier {
+		t.Errorf("trusted are %q, %v; the key belongs to %q", trusted, err, verifier)
+	}
+}
+
+// TestFirstSigners: of several first runs at once all sign with the one key that
+// stays.
+func TestFirstSigners(t *testing.T) {
+	for range 20 {
+		cfg := config.Config{StateDir: filepath.Join(t.TempDir(), "state")}
+		keys, errs := make([]string, 8), make([]error, 8)
+		var wg sync.WaitGroup
+		for i := range keys {
+			wg.Go(func() { keys[i], errs[i] = Signer(cfg) })
+		}
+		wg.Wait()
+		for i, key := range keys {
+			if errs[i] != nil || key != keys[0] {
+				t.Fatalf("run %d has another key than run 0: %v", i, errs[i])
+			}
+		}
+		wantPair(t, cfg, keys[0])
+	}
+}
+
+// TestSignerMendsItsVerifier: otherwise a verifier of another key would stay for ever.
+func TestSignerMendsItsVerifier(t *testing.T) {
+	cfg := config.Config{StateDir: t.TempDir()}
+	first, err := Signer(cfg)
+	require.NoError(t, err)
+	_, other, err := snapshot.GenerateSigner("swarmdr/other")
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(VerifierFile(cfg), []byte(other), 0o644))
+	again, err := Signer(cfg)
+	if err != nil || again != first {
+		t.Errorf("another key than before: %v", err)
+	}
+	wantPair(t, cfg, again)
+	before, err := os.Stat(VerifierFile(cfg))
+	require.NoError(t, err)
+	if _, err := Signer(cfg); err != nil {
+		t.Fatal(err)
+	}
+	if after, err := os.Stat(VerifierFile(cfg)); err != nil || !os.SameFile(before, after) {
+		t.Errorf("a verifier that fits was written anew: %v", err)
+	}
+}
+
+func TestMalformedSigner(t *testing.T) {
+	cfg := config.Config{StateDir: t.TempDir()}
+	path := filepath.Join(cfg.StateDir, "signing.key")
+	require.NoError(t, os.WriteFile(path, []byte("PRIVATE+KEY+cut"), 0o600))
+	if _, err := Signer(cfg); err == nil || !strings.Contains(err.Error(), path) || strings.Contains(err.Error(), "PRIVATE") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -1,0 +1,115 @@
+package host
+
+import (
+	"cmp"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/store/file"
+	"github.com/swarmdr/swarmdr/internal/store/s3"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+// Stores are the URLs of the stores that were named, if any were.
+type Stores struct{ URLs []string }
+
+// Open opens the first store, the one that is read.
+func (s *Stores) Open(cfg config.Config) (snapshot.Store, error) {
+	return openMounted(cfg, s.Chosen(cfg)[0])
+}
+
+// OpenAll opens every store, to write to them.
+func (s *Stores) OpenAll(cfg config.Config) ([]snapshot.Store, error) {
+	var stores []snapshot.Store
+	for _, c := range s.Chosen(cfg) {
+		store, err := openMounted(cfg, c)
+		if err != nil {
+			return nil, err
+		}
+		stores = append(stores, store)
+	}
+	return stores, nil
+}
+
+// Chosen returns the stores that were named, with their settings in the
+// configuration. If none was named, it returns all of the configuration.
+func (s *Stores) Chosen(cfg config.Config) []config.Store {
+	if len(s.URLs) == 0 {
+		return cfg.Stores
+	}
+	var chosen []config.Store
+	for _, text := range s.URLs {
+		store := config.Store{URL: text}
+		for _, known := range cfg.Stores {
+			if known.URL == text {
+				store = known
+			}
+		}
+		chosen = append(chosen, store)
+	}
+	return chosen
+}
+
+// openMounted opens a store that refuses to write to the directory below a mount
+// point whose disk is missing. A bucket remembers what its server supports.
+func openMounted(cfg config.Config, c config.Store) (snapshot.Store, error) {
+	s, err := OpenStore(c)
+	if r, ok := s.(interface{ RememberIn(dir string) }); ok {
+		r.RememberIn(cfg.StateDir)
+	}
+	return s, err
+}
+
+// OpenStore opens one store. Its errors quote no URL that may hold a password.
+func OpenStore(c config.Store) (snapshot.Store, error) {
+	u, err := url.Parse(c.URL)
+	if err != nil {
+		return nil, Usagef("a store is not a URL: want file:///DIRECTORY or s3://BUCKET/PREFIX")
+	}
+	if u.User != nil {
+		return nil, Usagef("store %s: credentials belong in the environment or in a file, not in the URL", u.Redacted())
+	}
+	switch {
+	case u.Scheme == "file" && u.Host == "" && filepath.IsAbs(u.Path):
+		return file.New(filepath.Clean(u.Path)), nil
+	case u.Scheme == "s3" || u.Scheme == "https" || u.Scheme == "http":
+		return openS3(c)
+	}
+	return nil, Usagef("store %q: want file:///DIRECTORY or s3://BUCKET/PREFIX", c.URL)
+}
+
+// openS3 reads endpoint, region and CA from the variables of the AWS tools if the
+// configuration does not name them.
+func openS3(c config.Store) (snapshot.Store, error) {
+	at, err := s3.ParseURL(c.URL)
+	if err != nil {
+		shown, _, _ := strings.Cut(c.URL, "?") // a query may hold a token
+		return nil, Usagef("store %q: %w", shown, err)
+	}
+	if at.EndpointInURL && c.Endpoint != "" {
+		return nil, Usagef("store %s: the URL names the server: leave out endpoint", c.URL)
+	}
+	credentials, err := config.SecretPath(c.CredentialsFile)
+	if err != nil {
+		return nil, Usagef("store %s: credentials_file: %w", c.URL, err)
+	}
+	store, err := s3.New(s3.Options{
+		Bucket: at.Bucket, Prefix: at.Prefix, EndpointInURL: at.EndpointInURL,
+		Endpoint: cmp.Or(at.Endpoint, c.Endpoint, os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL")),
+		Region:   cmp.Or(c.Region, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
+		CAFile:   cmp.Or(c.CAFile, os.Getenv("AWS_CA_BUNDLE")), PathStyle: c.PathStyle, Proxy: c.Proxy,
+		CredentialsFile: credentials, Profile: c.Profile,
+		SSE: c.SSE, KMSKey: c.KMSKey, StorageClass: c.StorageClass,
+		LockMode: c.LockMode, LockFor: time.Duration(c.LockFor),
+		UploadLimit: int(c.UploadLimit), DownloadLimit: int(c.DownloadLimit),
+		Checksum: c.Checksum, PartSize: int(c.PartSize),
+	})
+	if err != nil {
+		return nil, Usagef("store %s: %w", c.URL, err)
+	}
+	return store, nil
+}

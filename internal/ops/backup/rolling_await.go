@@ -1,0 +1,127 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/docker/lease"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+)
+
+const (
+	// upLimit is how long a manager may take after its backup until it is
+	// reachable and has caught up.
+	upLimit = 3 * time.Minute
+	// lookLimit is how long to wait for a manager after a failure, only to report
+	// its state.
+	lookLimit = 30 * time.Second
+	pollEvery = 100 * time.Millisecond
+)
+
+// errRemoved ends the wait for a removed manager, which never returns by itself.
+var errRemoved = errors.New("it is no manager any more")
+
+// awaitAfter waits until the manager is up again and records that.
+func (r *run) awaitAfter(ctx context.Context, m *Manager, failed error) error {
+	var err error
+	if failed == nil && ctx.Err() == nil {
+		err = r.awaitUp(ctx, m.NodeID)
+	} else {
+		looking, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookLimit)
+		defer cancel()
+		err = r.awaitReachable(looking, m.NodeID)
+	}
+	m.Up = err == nil
+	return err
+}
+
+// awaitUp waits until the leader sees the manager and its own log has what the
+// swarm acknowledged before.
+func (r *run) awaitUp(ctx context.Context, nodeID string) error {
+	ctx, cancel := context.WithTimeout(ctx, upLimit)
+	defer cancel()
+	if err := r.awaitReachable(ctx, nodeID); err != nil {
+		return err
+	}
+	return r.awaitCommit(ctx, nodeID)
+}
+
+func (r *run) awaitReachable(ctx context.Context, nodeID string) error {
+	return poll(ctx, func() error {
+		v, err := r.Swarm.Quorum(ctx)
+		if err != nil {
+			return err
+		}
+		for _, voter := range v.Voters {
+			if voter.ID == nodeID && voter.Reach != quorum.Reachable {
+				return fmt.Errorf("it is %s", voter.Reach)
+			}
+			if voter.ID == nodeID && voter.State == "down" {
+				return errors.New("docker still calls it down: does it reach port 2377 of the leader?")
+			}
+			if voter.ID == nodeID {
+				return nil
+			}
+		}
+		return errRemoved
+	})
+}
+
+// awaitCommit checks the commit index on the manager's disk: everything below it
+// is safe there. Raft writes it with later entries, so each renewal of the lease
+// makes the previous index appear on disk.
+func (r *run) awaitCommit(ctx context.Context, nodeID string) error {
+	mark, err := r.lease.Mark(ctx)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrNotUp, err)
+	}
+	return poll(ctx, func() error {
+		local, err := r.Agent.Local(ctx, nodeID)
+		if err != nil {
+			return err
+		}
+		if local.Commit >= mark {
+			return nil
+		}
+		if err := r.lease.Renew(ctx); err != nil {
+			return err
+		}
+		return fmt.Errorf("its log is committed up to %d of %d", local.Commit, mark)
+	})
+}
+
+// poll repeats try until it succeeds. It returns the last error when ctx ends,
+// the lease is lost or the manager was removed.
+func poll(ctx context.Context, try func() error) error {
+	for {
+		err := try()
+		if err == nil {
+			return nil
+		}
+		if ctx.Err() != nil || errors.Is(err, lease.ErrLost) || errors.Is(err, errRemoved) {
+			return fmt.Errorf("%w: %w", ErrNotUp, errors.Join(context.Cause(ctx), err))
+		}
+		_ = await.Sleep(ctx, pollEvery)
+	}
+}
+
+// stoppedError returns the error for a run that ends before it stops the next manager.
+func (r *run) stoppedError(err error) error {
+	waiting := r.result.in(Waiting)
+	if len(waiting) == 0 {
+		return err
+	}
+	return &StoppedError{Hostname: waiting[0], NotBegun: waiting, Err: err}
+}
+
+func (r *run) stoppedErrorAt(m *Manager, err error) error {
+	stopped := &StoppedError{Hostname: m.Hostname, NotBegun: r.result.in(Waiting), Err: err}
+	exit := (*exitError)(nil)
+	if errors.As(err, &exit) {
+		stopped.Exit = exit.code
+	}
+	return stopped
+}

@@ -1,0 +1,76 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+// begin lists the managers, and refuses now what would otherwise fail in the
+// middle.
+func (r *run) begin(ctx context.Context) error {
+	verdict, err := r.countManagers(ctx)
+	if err != nil {
+		return err
+	}
+	for _, id := range verdict.StopOrder() {
+		m, err := r.newManager(ctx, verdict.View, id)
+		if err != nil {
+			return err
+		}
+		r.result.Managers = append(r.result.Managers, m)
+	}
+	if m, _ := r.next(verdict); m != nil {
+		if err := r.checkSafe(verdict, m); err != nil {
+			return err
+		}
+	}
+	return r.checkAgents(ctx)
+}
+
+func (r *run) newManager(ctx context.Context, view quorum.View, id string) (Manager, error) {
+	i := slices.IndexFunc(view.Voters, func(v quorum.Voter) bool { return v.ID == id })
+	v := view.Voters[i]
+	m := Manager{NodeID: v.ID, Hostname: cmp.Or(v.Hostname, v.ID), State: Waiting}
+	recent, err := r.hasRecentSnapshot(ctx, v.ID)
+	switch {
+	case err != nil:
+		return m, fmt.Errorf("look for snapshots of %s: %w", m.Hostname, err)
+	case recent:
+		m.State = Recent
+	case v.Reach != quorum.Reachable:
+		m.State, m.Error = Unreachable, "it is "+v.Reach.String()
+	}
+	return m, nil
+}
+
+func (r *run) hasRecentSnapshot(ctx context.Context, nodeID string) (bool, error) {
+	if r.NewerThan == 0 || r.Newest == nil {
+		return false, nil
+	}
+	at, err := r.Newest(ctx, nodeID)
+	return err == nil && !at.IsZero() && time.Since(at) < r.NewerThan, err
+}
+
+func (r *run) checkAgents(ctx context.Context) error {
+	errs := make([]error, len(r.result.Managers))
+	var asking sync.WaitGroup
+	for i, m := range r.result.Managers {
+		if m.State != Waiting {
+			continue
+		}
+		asking.Go(func() {
+			if _, err := r.Agent.Local(ctx, m.NodeID); err != nil {
+				errs[i] = fmt.Errorf("%s: %w: %w", m.Hostname, ErrNoAgent, err)
+			}
+		})
+	}
+	asking.Wait()
+	return errors.Join(errs...)
+}

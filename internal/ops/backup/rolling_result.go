@@ -1,0 +1,71 @@
+package backup
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Result lists the managers in the order of their backups.
+type Result struct {
+	Begun    time.Time     `json:"begun"`
+	Took     time.Duration `json:"took_ns"`
+	Mode     string        `json:"mode"`
+	Managers []Manager     `json:"managers"`
+}
+
+// State is the state of one manager.
+type State string
+
+// The states. A manager that is Done or Recent has a snapshot.
+const (
+	Done        State = "done"
+	Recent      State = "recent"      // skipped: its newest snapshot is young enough
+	Failed      State = "failed"      // begun, and perhaps not up again
+	Unreachable State = "unreachable" // from the beginning, so it was skipped
+	Waiting     State = "waiting"     // not begun
+)
+
+// Manager is the result for one manager.
+type Manager struct {
+	NodeID   string        `json:"node_id"`
+	Hostname string        `json:"hostname"`
+	State    State         `json:"state"`
+	Snapshot string        `json:"snapshot,omitempty"`
+	Down     time.Duration `json:"down_ns,omitempty"` // how long its engine was down
+	Took     time.Duration `json:"took_ns,omitempty"` // until the next one could begin
+	// Up is true if it was seen reachable and caught up after its backup.
+	Up    bool   `json:"up,omitempty"`
+	Error string `json:"error,omitempty"`
+}
+
+// StoppedError means that Roll ended early because something was wrong or
+// unclear.
+type StoppedError struct {
+	Hostname string
+	NotBegun []string // host names
+	Exit     int      // of the backup there, 0 if unknown
+	Err      error
+}
+
+func (e *StoppedError) Error() string {
+	text := fmt.Sprintf("stopped at %s: %v", e.Hostname, e.Err)
+	if len(e.NotBegun) > 0 {
+		text += "; not begun: " + strings.Join(e.NotBegun, ", ")
+	}
+	return text
+}
+
+// Unwrap returns the reason.
+func (e *StoppedError) Unwrap() error { return e.Err }
+
+// in returns the host names of the managers in a state.
+func (r *Result) in(s State) []string {
+	var names []string
+	for _, m := range r.Managers {
+		if m.State == s {
+			names = append(names, m.Hostname)
+		}
+	}
+	return names
+}

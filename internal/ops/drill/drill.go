@@ -1,0 +1,170 @@
+package drill
+
+import (
+	"context"
+	"errors"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/docker/sandbox"
+	"github.com/swarmdr/swarmdr/internal/store/pitr"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
+)
+
+// Options configure a drill. Find, Fetch, Inside and Wait are required.
+type Options struct {
+	// Find reads the manifest of the snapshot, and Fetch opens it as a directory.
+	// For an earlier moment, Fetch may open another snapshot.
+	Find  func(ctx context.Context) (m *snapshot.Manifest, signedBy string, err error)
+	Fetch func(ctx context.Context, m *snapshot.Manifest) (*pitr.Opened, error)
+	// Store is the name of the store, without credentials.
+	Store string
+	// Key is the unlock key at the time of the snapshot; zero without autolock.
+	Key unlock.Key
+	// Inside is the command line of a process that calls the function Inside.
+	Inside []string
+	// Dockerd is the engine's executable; the one in PATH if it is empty.
+	Dockerd string
+	// Tool is the name and version of this program.
+	Tool string
+	// Wait is the longest time to wait for the manager.
+	Wait     time.Duration
+	Progress func(text string)
+}
+
+// Run drills once. It always returns a report, even with an error. Errors are
+// those of Find, Fetch and the recovery (see package recover), ErrNoEngine,
+// ErrNotAllowed, ErrHost, ErrEngine, ErrSlow, ErrDiffers and ErrNotClosed.
+// Nothing of the drill is left when Run returns, even if this process is killed
+// before.
+func Run(ctx context.Context, o Options) (*Report, error) {
+	if o.Progress == nil {
+		o.Progress = func(string) {}
+	}
+	r := &Report{Format: FormatVersion, Tool: o.Tool, Store: o.Store, Begun: time.Now().UTC(), Phases: []Phase{}}
+	r.Host, _ = os.Hostname() // empty if unknown
+	d := &driller{Options: o, report: r}
+	err := d.run(ctx)
+	r.end(err)
+	return r, err
+}
+
+type driller struct {
+	Options
+	report   *Report
+	manifest *snapshot.Manifest
+	opened   *pitr.Opened
+	host     *host
+}
+
+func (d *driller) run(ctx context.Context) error {
+	if err := d.phase("find", "find the snapshot and check its signature", false, func() error { return d.find(ctx) }); err != nil {
+		return err
+	}
+	if err := d.phase("open", "fetch it, open it and compare each file with the manifest", false, func() (err error) {
+		d.opened, err = d.Fetch(ctx, d.manifest)
+		return err
+	}); err != nil {
+		return err
+	}
+	defer d.opened.Close()
+	d.setManifest(d.opened.Manifest)
+	d.report.Replayed = d.opened.Replayed
+	err := d.phase("host", "make a closed host and start its engine", true, func() error { return d.makeHost(ctx) })
+	if d.host == nil {
+		return err
+	}
+	if err == nil {
+		err = d.recover(ctx)
+	}
+	if err == nil && d.opened.Break != nil { // the recovery works, but loses writes
+		err = d.phase("deltas", "check that the shipped log is whole", true, func() error { return d.opened.Break })
+	}
+	begin := time.Now()
+	d.host.close()
+	d.report.phase("teardown", "remove the host and everything on it", true, time.Since(begin), nil)
+	return err
+}
+
+// phase runs a part of the drill, measures its time and adds it to the report.
+func (d *driller) phase(name, text string, drill bool, part func() error) error {
+	d.Progress(text)
+	begin := time.Now()
+	err := part()
+	d.report.phase(name, text, drill, time.Since(begin), err)
+	return err
+}
+
+func (d *driller) find(ctx context.Context) (err error) {
+	r := d.report
+	if d.manifest, r.SignedBy, err = d.Find(ctx); err != nil {
+		return err
+	}
+	d.setManifest(d.manifest)
+	return nil
+}
+
+func (d *driller) setManifest(m *snapshot.Manifest) {
+	r := d.report
+	if m.Signer != d.manifest.Signer && r.SignedBy != "" {
+		r.SignedBy, _, _ = strings.Cut(m.Signer, "+")
+	}
+	d.manifest = m
+	r.Snapshot, r.Created, r.SHA256, r.Hostname, r.SnapshotEngine, r.Contents = m.Name, m.Created, m.SealedSHA256, m.Hostname, m.Engine, m.Contents
+}
+
+func (d *driller) makeHost(ctx context.Context) error {
+	dockerd, err := sandbox.Find(d.Dockerd)
+	if err != nil {
+		return err
+	}
+	if d.report.Engine, err = sandbox.Version(ctx, dockerd); err != nil {
+		return err
+	}
+	addresses, err := addressesOf(d.opened, d.manifest.Contents.Address)
+	if err != nil {
+		return err
+	}
+	name := d.manifest.Hostname
+	if name == "" {
+		name = "drill"
+	}
+	spec := hostSpec{Name: name, Addresses: addresses, Dockerd: dockerd, Engine: d.report.Engine}
+	if d.host, err = startHost(ctx, d.Inside, spec); err != nil {
+		return err
+	}
+	return d.host.Start(ctx)
+}
+
+var (
+	// ErrNotAllowed is returned by Run if this process may not create the host.
+	// That needs CAP_SYS_ADMIN.
+	ErrNotAllowed = errors.New("a drill needs root with all its capabilities")
+	// ErrNotClosed is returned by Run if the drill's host had a connection to the
+	// outside, or if a container was started on it.
+	ErrNotClosed = errors.New("the host of the drill was not closed")
+	// ErrDiffers is returned by Run if objects of the snapshot are missing or
+	// different in the recovered swarm.
+	ErrDiffers = errors.New("the recovered swarm differs from the snapshot")
+	// ErrHost is in the tree of Run's error if the drill's host cannot be created,
+	// or its engine does not run.
+	ErrHost = errors.New("the host of the drill")
+	// ErrEngine is in the tree of Run's error if the engine ended during the
+	// recovery.
+	ErrEngine = errors.New("the engine of the drill has ended")
+	// ErrSlow is in the tree of Run's error if the engine took too long.
+	ErrSlow = errors.New("the engine of the drill is too slow")
+	// ErrNewerFormat is returned by Parse and Open for a report from a newer
+	// swarmdr.
+	ErrNewerFormat = errors.New("written by a newer swarmdr")
+	// ErrMalformed is returned by Parse and Open for data that is not a drill's
+	// report.
+	ErrMalformed = errors.New("not the report of a drill")
+	// ErrNotProven means that a report is genuine, but its drill has failed.
+	ErrNotProven = errors.New("it reports a failed drill")
+	// ErrUnsigned is returned by Verify and Open if none of the verifiers has
+	// signed this text.
+	ErrUnsigned = errors.New("not signed by a trusted signer")
+)

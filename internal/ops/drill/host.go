@@ -1,0 +1,220 @@
+package drill
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"runtime"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/sandbox"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+// host controls the drill's host from outside. It implements recovery.Control
+// without draining, which recovered adds.
+type host struct {
+	cmd    *exec.Cmd
+	orders *json.Encoder
+	out    *json.Decoder
+	client *engine.Client
+	ended  chan struct{}
+	words  bytes.Buffer // output on stderr; valid after the end
+}
+
+// hostFlags create the namespaces for the first process of a host.
+const hostFlags = syscall.CLONE_NEWNS | syscall.CLONE_NEWNET | syscall.CLONE_NEWPID | syscall.CLONE_NEWUTS | syscall.CLONE_NEWIPC
+
+// startHost starts argv as a host. The host ends with close, or with this
+// process.
+func startHost(ctx context.Context, argv []string, spec hostSpec) (*host, error) {
+	h := &host{ended: make(chan struct{})}
+	if err := h.launch(argv); err != nil {
+		if errors.Is(err, syscall.EPERM) {
+			err = ErrNotAllowed
+		}
+		return nil, err
+	}
+	err := h.send(ctx, order{Do: doSetUp, Host: &spec}, nil)
+	if err == nil {
+		h.client, err = engine.Connect("unix://"+h.path(dockerSocket), engine.Options{})
+	}
+	if err != nil {
+		h.close()
+		return nil, err
+	}
+	return h, nil
+}
+
+// launch keeps the thread that started the process until the process has ended,
+// because the kernel kills the process when that thread ends.
+func (h *host) launch(argv []string) error {
+	h.cmd = exec.Command(argv[0], argv[1:]...)
+	h.cmd.Env = []string{"PATH=" + sandbox.SystemPath}
+	h.cmd.Dir, h.cmd.Stderr = "/", &h.words
+	h.cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: hostFlags, Setsid: true, Pdeathsig: syscall.SIGKILL}
+	in, err := h.cmd.StdinPipe()
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrHost, err)
+	}
+	out, err := h.cmd.StdoutPipe()
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrHost, err)
+	}
+	h.orders, h.out = json.NewEncoder(in), json.NewDecoder(out)
+	started := make(chan error, 1)
+	go func() {
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		err := h.cmd.Start()
+		started <- err
+		if err == nil {
+			_ = h.cmd.Wait() // it gets killed
+			close(h.ended)
+		}
+	}()
+	if err := <-started; err != nil {
+		return fmt.Errorf("%w: start it: %w", ErrHost, err)
+	}
+	return nil
+}
+
+// path converts a path on the drill's host to one that this process can open.
+func (h *host) path(p string) string { return fmt.Sprintf("/proc/%d/root%s", h.cmd.Process.Pid, p) }
+
+// send sends an order and waits for the answer. If ctx ends first, it kills the
+// host.
+func (h *host) send(ctx context.Context, o order, into *answer) error {
+	if into == nil {
+		into = &answer{}
+	}
+	var err error
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		if err = h.orders.Encode(o); err == nil {
+			err = h.out.Decode(into)
+		}
+	}()
+	select {
+	case <-done:
+	case <-ctx.Done():
+		_ = h.cmd.Process.Kill()
+		<-done
+		return context.Cause(ctx)
+	}
+	if err != nil {
+		h.close()
+		return fmt.Errorf("%w ended: %s: %w: %s", ErrHost, o.Do, err, strings.TrimSpace(h.words.String()))
+	}
+	if into.Error != "" {
+		return fmt.Errorf("%w: %s", ErrHost, into.Error)
+	}
+	return nil
+}
+
+func (h *host) Start(ctx context.Context) error {
+	if err := h.send(ctx, order{Do: doStart}, nil); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, startLimit)
+	defer cancel()
+	if err := h.client.WaitAPI(ctx); err != nil {
+		return fmt.Errorf("%w: its engine does not answer: %w: %s", ErrHost, err, sandbox.LastWords(h.path(dockerLog)))
+	}
+	return nil
+}
+
+func (h *host) Stop(ctx context.Context) error { return h.send(ctx, order{Do: doStop}, nil) }
+
+func (h *host) inspect(ctx context.Context) (*Closed, error) {
+	a := answer{}
+	err := h.send(ctx, order{Do: doInspect}, &a)
+	return a.Closed, err
+}
+
+// explain adds the cause to a recovery error: how the engine exited, or that it was too
+// slow. It hides recovery.ErrLeftDown: nobody has to start the engine of a drill.
+func (h *host) explain(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	if errors.Is(err, recovery.ErrLeftDown) {
+		return fmt.Errorf("%w: %v", ErrHost, err)
+	}
+	if errors.Is(err, ErrHost) {
+		return err
+	}
+	if ended := h.exitReason(ctx); ended != "" {
+		return fmt.Errorf("%w: %s: %w", ErrEngine, ended, err)
+	}
+	if errors.Is(err, recovery.ErrTimeout) {
+		return fmt.Errorf("%w: %w", ErrSlow, err)
+	}
+	return err
+}
+
+// answerLimit is the time for a running engine to return its version.
+const answerLimit = 5 * time.Second
+
+// exitReason returns "" if the engine runs. An engine that closed a connection
+// may be about to end, and still accepts connections until then.
+func (h *host) exitReason(ctx context.Context) string {
+	short, cancel := context.WithTimeout(ctx, answerLimit)
+	defer cancel()
+	if h.client.WaitAPI(short) == nil {
+		return ""
+	}
+	a := answer{}
+	_ = h.send(ctx, order{Do: doExplain}, &a) // the error of the recovery matters more
+	return a.Ended
+}
+
+// close kills the host. When it returns, nothing is left.
+func (h *host) close() {
+	if h.client != nil {
+		h.client.Close()
+	}
+	_ = h.cmd.Process.Kill() // it may have ended already
+	<-h.ended
+}
+
+// Memory opens a directory in memory that no other process can find, because it
+// is not mounted anywhere. Its name is valid for this process while it is open.
+// Open files in it remain usable after that. Without the right to mount, the
+// error is ErrNotAllowed.
+func Memory() (*os.File, error) {
+	fd, err := mountNowhere()
+	if errors.Is(err, unix.EPERM) {
+		return nil, ErrNotAllowed
+	}
+	if err != nil {
+		return nil, fmt.Errorf("mount memory: %w", err)
+	}
+	return os.NewFile(uintptr(fd), fmt.Sprintf("/proc/self/fd/%d", fd)), nil
+}
+
+func mountNowhere() (int, error) {
+	fs, err := unix.Fsopen("tmpfs", unix.FSOPEN_CLOEXEC)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = unix.Close(fs) }()
+	_ = unix.FsconfigSetFlag(fs, "noswap") // since Linux 6.4
+	if err := unix.FsconfigSetString(fs, "mode", "0700"); err != nil {
+		return 0, err
+	}
+	if err := unix.FsconfigCreate(fs); err != nil {
+		return 0, err
+	}
+	return unix.Fsmount(fs, unix.FSMOUNT_CLOEXEC, unix.MOUNT_ATTR_NOSUID|unix.MOUNT_ATTR_NODEV|unix.MOUNT_ATTR_NOEXEC)
+}

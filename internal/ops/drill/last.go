@@ -1,0 +1,93 @@
+package drill
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+)
+
+// LastPath returns the file with the last report in a state directory. Its
+// signature is in LastPath + ".sig".
+func LastPath(stateDir string) string { return filepath.Join(stateDir, "drill.json") }
+
+// GoodPath returns the file with the last report of a successful drill.
+func GoodPath(stateDir string) string { return filepath.Join(stateDir, "drill-good.json") }
+
+// SaveLast saves the report as this host's last drill, signed if there is a
+// signing key. A failed drill does not replace the report of the last good one.
+func SaveLast(stateDir string, r *Report, signer string) error {
+	text, err := r.JSON()
+	if err != nil {
+		return err
+	}
+	if r.OK {
+		if err := save(GoodPath(stateDir), text, signer); err != nil {
+			return err
+		}
+	}
+	return save(LastPath(stateDir), text, signer)
+}
+
+func save(path string, text []byte, signer string) error {
+	if err := errors.Join(durable.Remove(path+".sig"), durable.WriteFile(path, text, 0o600)); err != nil {
+		return fmt.Errorf("save the report of the drill: %w", err)
+	}
+	if signer == "" {
+		return nil
+	}
+	signature, err := Sign(text, signer)
+	if err != nil {
+		return err
+	}
+	if err := durable.WriteFile(path+".sig", signature, 0o600); err != nil {
+		return fmt.Errorf("save the signature of the drill's report: %w", err)
+	}
+	return nil
+}
+
+// ReadLast returns the report last saved by SaveLast, nil if there is none.
+func ReadLast(stateDir string) (*Report, error) { return read(LastPath(stateDir)) }
+
+// read returns nil if there is no such report.
+func read(path string) (*Report, error) {
+	text, err := os.ReadFile(path)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the report of the last drill: %w", err)
+	}
+	return Parse(text)
+}
+
+// Last returns the last drill for package health, with the last good one if it
+// failed. It returns nil if there is none.
+func Last(stateDir string) (*health.Drill, error) {
+	last, err := ReadLast(stateDir)
+	if err != nil || last == nil {
+		return nil, err
+	}
+	good, err := read(GoodPath(stateDir))
+	if err != nil {
+		return nil, err
+	}
+	return health.LastDrill(forHealth(last), forHealth(good)), nil
+}
+
+func forHealth(r *Report) *health.Drill {
+	if r == nil {
+		return nil
+	}
+	d := &health.Drill{
+		At: r.Ended, Snapshot: string(r.Snapshot), Took: r.Took(), OK: r.OK, Error: r.Error, Recovery: r.Recovery(),
+	}
+	for _, p := range r.Phases {
+		d.Phases = append(d.Phases, health.DrillPhase{Name: p.Name, Took: time.Duration(p.MS) * time.Millisecond})
+	}
+	return d
+}

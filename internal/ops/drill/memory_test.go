@@ -1,0 +1,39 @@
+package drill
+
+import (
+	"errors"
+	"io"
+	"os"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+)
+
+// TestMemory checks that files there are on no disk, and stay until it is
+// closed.
+func TestMemory(t *testing.T) {
+	dir, err := Memory()
+	if os.Geteuid() != 0 && errors.Is(err, ErrNotAllowed) {
+		tier.Missing(t, "root")
+	}
+	require.NoError(t, err)
+	f, err := durable.Scratch(dir.Name())
+	require.NoError(t, err)
+	defer f.Close()
+	require.NoError(t, dir.Close())
+	if _, err := f.WriteString("plain"); err != nil {
+		t.Fatal(err)
+	}
+	text, err := io.ReadAll(io.NewSectionReader(f, 0, 10))
+	if err != nil || string(text) != "plain" {
+		t.Errorf("it holds %q, %v", text, err)
+	}
+	var st unix.Statfs_t
+	if err := unix.Fstatfs(int(f.Fd()), &st); err != nil || st.Type != unix.TMPFS_MAGIC {
+		t.Errorf("file system %x, %v", st.Type, err)
+	}
+}

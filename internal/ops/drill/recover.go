@@ -1,0 +1,114 @@
+package drill
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"regexp"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+// recover plans and runs the recovery on the host. For the recovery, all
+// managers of the swarm are lost.
+func (d *driller) recover(ctx context.Context) error {
+	manager := &recovered{Daemon: engine.Daemon{Client: d.host.client}, driller: d}
+	gather := recovery.GatherOptions{
+		Dir: d.host.path(swarmDir), Key: d.Key, Survivor: manager, Prober: noPeers{}, Snapshot: d.source(),
+	}
+	var plan *recovery.Plan
+	options := recovery.PlanOptions{}
+	err := d.phase("plan", "decrypt and replay the log, plan the recovery", false, func() (err error) {
+		plan, options, err = planFor(ctx, gather)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	d.report.Method = string(plan.Method)
+	j, err := recovery.Run(ctx, plan.Token, recovery.RunOptions{
+		Gather: gather, Plan: options, Control: manager, StateDir: d.host.path(stateDir), Wait: d.Wait,
+		Progress: func(text string) { d.Progress(inClosedHost(text)) },
+	})
+	if err != nil {
+		err = d.host.explain(ctx, err)
+	}
+	d.addSteps(j, err)
+	if err != nil {
+		return err
+	}
+	return d.phase("closed", "check that the host had no way out and that nothing was started", true, func() error { return d.checkClosed(ctx) })
+}
+
+// inClosedHost rewords a step of the recovery. The closed host has the name of the real
+// manager, whose engine a drill never touches.
+func inClosedHost(step string) string {
+	return regexp.MustCompile(`\b(stop|start) dockerd( on (this host|[\w.-]+))?`).ReplaceAllString(step, "$1 dockerd in the closed host")
+}
+
+// planFor declares the other managers as fenced, because the host cannot reach
+// them.
+func planFor(ctx context.Context, g recovery.GatherOptions) (*recovery.Plan, recovery.PlanOptions, error) {
+	o := recovery.PlanOptions{}
+	e, err := recovery.Gather(ctx, g)
+	if err != nil {
+		return nil, o, err
+	}
+	for _, p := range e.Peers {
+		o.Fenced = append(o.Fenced, p.NodeID)
+	}
+	plan, err := recovery.NewPlan(e, o)
+	return plan, o, err
+}
+
+// source returns the opened snapshot. It belongs to the manager whose address
+// the host has.
+func (d *driller) source() *recovery.SnapshotSource {
+	s := &recovery.SnapshotSource{Open: func(context.Context) (*snapshot.Manifest, recovery.OpenedSnapshot, error) {
+		return d.manifest, d.opened, nil
+	}}
+	if at, err := netip.ParseAddrPort(d.manifest.Contents.Address); err == nil {
+		s.Addrs = []netip.Addr{at.Addr()}
+	}
+	return s
+}
+
+// addSteps adds the steps of the recovery to the report as phases, with the
+// times in its journal. The failed step gets the error.
+func (d *driller) addSteps(j *recovery.Journal, failed error) {
+	if j == nil {
+		return
+	}
+	last := j.Begun
+	for _, done := range j.Done {
+		s := j.Plan.Steps[done.Step]
+		d.report.phase(string(s.Kind), inClosedHost(s.Text), false, done.At.Sub(last), nil)
+		last = done.At
+	}
+	if next := len(j.Done); failed != nil && next < len(j.Plan.Steps) {
+		d.report.phase(string(j.Plan.Steps[next].Kind), inClosedHost(j.Plan.Steps[next].Text), false, time.Since(last), failed)
+	}
+}
+
+func (d *driller) checkClosed(ctx context.Context) error {
+	c, err := d.host.inspect(ctx)
+	d.report.Closed = c
+	if err != nil {
+		return err
+	}
+	if len(c.Routes) > 0 || c.Containers > 0 {
+		return fmt.Errorf("%w: %d routes out, %d containers", ErrNotClosed, len(c.Routes), c.Containers)
+	}
+	return nil
+}
+
+// noPeers is the Prober of a host that cannot reach anybody.
+type noPeers struct{}
+
+// Probe implements recovery.Prober.
+func (noPeers) Probe(_ context.Context, addrs []string) []recovery.Answer {
+	return make([]recovery.Answer, len(addrs))
+}

@@ -1,0 +1,163 @@
+package drill
+
+import (
+	"encoding/json"
+	"encoding/xml"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
+)
+
+// JSON returns the report as indented JSON with a final newline.
+func (r *Report) JSON() ([]byte, error) {
+	text, err := json.MarshalIndent(r, "", "  ")
+	if err != nil {
+		return nil, fmt.Errorf("encode report: %w", err)
+	}
+	return append(text, '\n'), nil
+}
+
+// The text report begins with one of these.
+const (
+	proven = "PROVEN: "
+	failed = "FAILED: "
+)
+
+// Text returns the report for people.
+func (r *Report) Text() []byte {
+	var b strings.Builder
+	if r.OK {
+		fmt.Fprintf(&b, proven+"%s can be recovered, in %.1f s\n", r.Snapshot, r.Recovery().Seconds())
+	} else {
+		fmt.Fprintf(&b, failed+"%s\n", sanitize.Text(r.Error))
+	}
+	r.source(&b)
+	r.phases(&b)
+	r.objects(&b)
+	if c := r.Closed; c != nil {
+		fmt.Fprintf(&b, "host      links %s; routes out: %d; containers: %d\n", strings.Join(c.Links, ", "), len(c.Routes), c.Containers)
+	}
+	fmt.Fprintf(&b, "drilled   on %s at %s, in %.1f s, by %s\n", sanitize.Text(r.Host), r.Begun.Format(time.RFC3339), r.Took().Seconds(), r.Tool)
+	return []byte(b.String())
+}
+
+func (r *Report) source(b *strings.Builder) {
+	if r.Store != "" {
+		fmt.Fprintf(b, "store     %s\n", sanitize.Text(r.Store))
+	}
+	if r.Snapshot == "" {
+		return
+	}
+	signed := "signature not checked"
+	if r.SignedBy != "" {
+		signed = "signed by " + sanitize.Text(r.SignedBy)
+	}
+	fmt.Fprintf(b, "snapshot  %s, of %s, index %d; %s\n", r.Snapshot, sanitize.Text(r.Hostname), r.Contents.Index, signed)
+	if r.Replayed != nil {
+		fmt.Fprintf(b, "replayed  %s\n", r.Replayed)
+	}
+	if r.Engine != "" {
+		fmt.Fprintf(b, "engine    %s; that of the manager was %s; method %s\n", sanitize.Text(r.Engine), sanitize.Text(r.SnapshotEngine), r.Method)
+	}
+}
+
+func (r *Report) phases(b *strings.Builder) {
+	for _, p := range r.Phases {
+		mark := ""
+		if p.Drill {
+			mark = " (only in a drill)"
+		}
+		if p.Error != "" {
+			mark = " FAILED: " + sanitize.Text(p.Error)
+		}
+		fmt.Fprintf(b, "%9.3f s  %-8s %s%s\n", float64(p.MS)/1000, p.Name, sanitize.Text(p.Text), mark)
+	}
+}
+
+func (r *Report) objects(b *strings.Builder) {
+	for _, kind := range raftlog.Kinds() {
+		c, ok := r.Compared[string(kind)]
+		if !ok {
+			continue
+		}
+		fmt.Fprintf(b, "objects   %s: %d of %d the same, %d newer\n", kind, c.Same, c.Snapshot, c.Newer)
+		for _, l := range c.Lost {
+			fmt.Fprintf(b, "          %s\n", sanitize.Text(l))
+		}
+	}
+}
+
+// The JUnit format of CI servers. Times are in seconds.
+type junitSuite struct {
+	XMLName  xml.Name    `xml:"testsuite"`
+	Name     string      `xml:"name,attr"`
+	Tests    int         `xml:"tests,attr"`
+	Failures int         `xml:"failures,attr"`
+	Time     string      `xml:"time,attr"`
+	At       string      `xml:"timestamp,attr"`
+	Host     string      `xml:"hostname,attr"`
+	Props    []junitProp `xml:"properties>property"`
+	Cases    []junitCase `xml:"testcase"`
+}
+
+type junitProp struct {
+	Name  string `xml:"name,attr"`
+	Value string `xml:"value,attr"`
+}
+
+type junitCase struct {
+	Class   string        `xml:"classname,attr"`
+	Name    string        `xml:"name,attr"`
+	Time    string        `xml:"time,attr"`
+	Failure *junitFailure `xml:"failure"`
+}
+
+type junitFailure struct {
+	Message string `xml:"message,attr"`
+}
+
+const suiteName = "swarmdr drill"
+
+// JUnit returns the report as XML, with a test case for each phase and for each
+// kind of object.
+func (r *Report) JUnit() ([]byte, error) {
+	s := junitSuite{
+		Name: suiteName, Time: seconds(r.Took()), At: r.Begun.Format("2006-01-02T15:04:05"), Host: sanitize.Text(r.Host),
+		Props: []junitProp{
+			{"store", sanitize.Text(r.Store)}, {"snapshot", string(r.Snapshot)}, {"sealed_sha256", r.SHA256}, {"engine", sanitize.Text(r.Engine)},
+			{"recovery_seconds", seconds(r.Recovery())}, {"tool", r.Tool},
+		},
+	}
+	for _, p := range r.Phases {
+		s.add("phase", p.Name, time.Duration(p.MS)*time.Millisecond, p.Error)
+	}
+	for _, kind := range raftlog.Kinds() {
+		if c, ok := r.Compared[string(kind)]; ok {
+			s.add("objects", string(kind), 0, strings.Join(c.Lost, "; "))
+		}
+	}
+	if !r.OK && s.Failures == 0 {
+		s.add("drill", "drill", 0, r.Error)
+	}
+	text, err := xml.MarshalIndent(s, "", "  ")
+	if err != nil {
+		return nil, fmt.Errorf("encode report: %w", err)
+	}
+	return slices.Concat([]byte(xml.Header), text, []byte("\n")), nil
+}
+
+func (s *junitSuite) add(class, name string, took time.Duration, failure string) {
+	c := junitCase{Class: "drill." + class, Name: name, Time: seconds(took)}
+	if failure != "" {
+		c.Failure = &junitFailure{Message: sanitize.Text(failure)}
+		s.Failures++
+	}
+	s.Tests++
+	s.Cases = append(s.Cases, c)
+}
+
+func seconds(d time.Duration) string { return fmt.Sprintf("%.3f", d.Seconds()) }

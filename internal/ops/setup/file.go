@@ -1,0 +1,150 @@
+package setup
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"filippo.io/age"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
+	"github.com/swarmdr/swarmdr/internal/sys/agekey"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
+)
+
+// Kind says what a file holds.
+type Kind string
+
+// The kinds of files. Only a Unit can be read by others than root.
+const (
+	Configuration Kind = "configuration"
+	Unit          Kind = "unit"
+	Identity      Kind = "identity"
+	UnlockKey     Kind = "unlock key"
+	Secret        Kind = "credentials"
+)
+
+// File is a file as it should be.
+type File struct {
+	Path string
+	Kind Kind
+	data []byte
+	key  unlock.Key
+}
+
+// Mode returns its permissions.
+func (f File) Mode() fs.FileMode {
+	if f.Kind == Unit {
+		return 0o644
+	}
+	return 0o600
+}
+
+// Preview returns the content without secrets: nothing of a key, and a configuration
+// without the fields that may hold a token or a password.
+func (f File) Preview() (string, error) {
+	if f.Kind == Unit {
+		return string(f.data), nil
+	}
+	if f.Kind != Configuration {
+		return "", nil
+	}
+	doc, err := parseDocument(f.data)
+	if err != nil {
+		return "", err
+	}
+	for _, url := range get(doc.root(), "notify.urls").Content {
+		url.Value = "(redacted)"
+	}
+	for _, store := range get(doc.root(), "stores").Content {
+		get(store, "proxy").Value = "(redacted)"
+	}
+	text, err := doc.text()
+	return string(text), err
+}
+
+// IsCurrent reports whether the disk has the file as it should be.
+func (f File) IsCurrent() bool {
+	info, err := os.Stat(f.Path)
+	return err == nil && info.Mode().Perm()&^f.Mode() == 0 && f.hasContent()
+}
+
+func (f File) hasContent() bool {
+	if f.Kind == UnlockKey {
+		old, err := keyring.Read(f.Path)
+		return err == nil && old.Equal(f.key)
+	}
+	old, err := textfile.Read(f.Path)
+	return err == nil && bytes.Equal(old, f.data)
+}
+
+// Write writes the file durably. If it replaces a configuration, credentials or an unlock
+// key, it returns where it has kept them. It never replaces an identity.
+func (f File) Write() (kept string, err error) {
+	if f.hasContent() {
+		return "", os.Chmod(f.Path, f.Mode())
+	}
+	if target, err := filepath.EvalSymlinks(f.Path); err == nil {
+		f.Path = target
+	}
+	old, err := textfile.Read(f.Path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist), f.Kind == Identity:
+		return "", f.create()
+	case err != nil:
+		return "", err
+	case f.Kind == UnlockKey:
+		return keyring.Replace(f.Path, f.key)
+	case f.Kind != Unit:
+		kept = f.Path + ".old"
+		if err := durable.WriteFile(kept, old, f.Mode()); err != nil {
+			return "", err
+		}
+	}
+	return kept, durable.WriteFile(f.Path, f.data, f.Mode())
+}
+
+func (f File) create() error {
+	mkdir := durable.MkdirAll
+	if f.Kind == Unit {
+		mkdir = makePublicDir
+	}
+	if err := mkdir(filepath.Dir(f.Path)); err != nil {
+		return err
+	}
+	if f.Kind == UnlockKey {
+		return keyring.Write(f.Path, f.key)
+	}
+	return durable.CreateFile(f.Path, f.Mode(), func(w io.Writer) error {
+		_, err := w.Write(f.data)
+		return err
+	})
+}
+
+func makePublicDir(dir string) error { return os.MkdirAll(dir, 0o755) }
+
+// IdentityFile returns a new identity for path, and its recipient. If path holds one
+// already, as after an interrupted run, it returns that.
+func IdentityFile(path string) (f File, recipient string, err error) {
+	data, err := textfile.Read(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		identity, recipient, err := snapshot.GenerateIdentity()
+		return File{Path: path, Kind: Identity, data: fmt.Appendf(nil, "# recipient: %s\n%s\n", recipient, identity)}, recipient, err
+	}
+	if err != nil {
+		return f, "", fmt.Errorf("read identity: %w", err)
+	}
+	if ids, err := agekey.ParseIdentities(data, nil); err == nil {
+		if id, ok := ids[0].(*age.X25519Identity); ok {
+			return File{Path: path, Kind: Identity, data: data}, id.Recipient().String(), nil
+		}
+	}
+	return f, "", fmt.Errorf("%s exists and is not overwritten: name another file, or give a --recipient", path)
+}

@@ -1,0 +1,259 @@
+// Package setup decides which files `swarmdr setup` writes on a manager, writes them,
+// and starts the agent.
+//
+// A value of the configuration comes from the first of these that has it: the answers,
+// the file that is there, the settings of another manager, the defaults. [NewPlan]
+// changes nothing; [File.Write] and [StartAgent] can run twice.
+package setup
+
+import (
+	"cmp"
+	_ "embed"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
+	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
+	"github.com/swarmdr/swarmdr/schedules"
+)
+
+//go:embed defaults.yaml
+var defaults []byte
+
+// Answers are what a person said, by flags or when asked. An empty one changes nothing.
+type Answers struct {
+	Host   string
+	Stores []string // URLs
+	// Endpoint, Region and Credentials, the content of such a file, are for every bucket.
+	Endpoint, Region string
+	Credentials      []byte
+	Recipients       []string
+	UnlockKeyFile    string
+	UnlockKeyCommand string // for sh -c
+	UnlockAtStart    *bool
+	Textfile         string
+	Schedules        []string // of schedules.Names
+}
+
+// Manager is what is known of the manager to set up.
+type Manager struct {
+	ConfigPath string        // absolute
+	Config     []byte        // what that file holds now
+	Shared     *rpc.Settings // of another manager; nil for the first one
+	UnlockKey  unlock.Key    // zero without autolock
+	Signers    []string      // its own, and those that it has learned
+}
+
+// Has reports whether the configuration sets a field already.
+func (m Manager) Has(field string) bool {
+	doc, err := parseDocument(m.Config)
+	return err == nil && (get(doc.root(), field).Value != "" || len(get(doc.root(), field).Content) > 0)
+}
+
+// IsNew reports whether the manager was never set up, by hand or by this package.
+func (m Manager) IsNew() bool { return !m.Has("recipients") }
+
+// Plan is a configuration and the files that it needs, in the order to write them.
+type Plan struct {
+	Config config.Config
+	Files  []File
+}
+
+// NewPlan returns an error if the result would be no valid configuration.
+func NewPlan(m Manager, a Answers, checks ...config.Check) (*Plan, error) {
+	doc, err := parseDocument(m.Config)
+	if err != nil {
+		return nil, err
+	}
+	e := &editor{Manager: m, Answers: a, root: doc.root(), secrets: map[string][]byte{}}
+	for _, edit := range []func() error{e.addShared, e.setAnswers, e.setBuckets, e.setKeySource, e.addDefaults, e.setSchedules} {
+		if err := edit(); err != nil {
+			return nil, err
+		}
+	}
+	if len(m.Config) == 0 {
+		doc.file.HeadComment = "Written by `swarmdr setup`. `swarmdr config reference` explains each field.\nAfter a change, run `swarmdr setup` again: it keeps what you wrote."
+	}
+	text := m.Config
+	if !doc.hasValuesOf(text) {
+		if text, err = doc.text(); err != nil {
+			return nil, err
+		}
+	}
+	cfg, err := config.Parse("the new "+m.ConfigPath, text, checks...)
+	if err != nil {
+		return nil, err
+	}
+	// The configuration comes last: with it the manager counts as set up.
+	return &Plan{cfg, append(e.secretFiles(cfg), File{Path: m.ConfigPath, Kind: Configuration, data: text})}, nil
+}
+
+// editor makes the new configuration.
+type editor struct {
+	Manager
+	Answers
+	root    *yaml.Node
+	secrets map[string][]byte // by path
+}
+
+func (e *editor) besideConfig(name string) string {
+	return filepath.Join(filepath.Dir(e.ConfigPath), name)
+}
+
+// addShared chooses the paths of the files itself: another manager cannot name them.
+func (e *editor) addShared() error {
+	if e.Shared == nil {
+		return nil
+	}
+	doc, err := parseDocument(e.Shared.Config)
+	if err != nil {
+		return err
+	}
+	theirs := fileFields(doc.root())
+	addMissing(e.root, doc.root())
+	for _, f := range fileFields(e.root) {
+		if slices.Contains(theirs, f) {
+			path := e.besideConfig(f.name)
+			e.secrets[path], f.path.Value = e.Shared.Files[f.path.Value], path
+		}
+	}
+	if e.IsNew() && len(get(e.root, "recipients").Content) == 0 {
+		set(e.root, "recipients", sequence(values(get(doc.root(), "recipients"))))
+	}
+	return nil
+}
+
+func (e *editor) setAnswers() error {
+	setIfGiven(e.root, "host", e.Host)
+	if len(e.Recipients) > 0 {
+		set(e.root, "recipients", sequence(e.Recipients))
+	}
+	if len(e.Stores) > 0 {
+		set(e.root, "stores", e.namedStores())
+	}
+	setIfGiven(e.root, "metrics.textfile", e.Textfile)
+	if e.UnlockAtStart != nil {
+		set(e.root, "unlock_at_start", &yaml.Node{Kind: yaml.ScalarNode, Value: strconv.FormatBool(*e.UnlockAtStart)})
+	}
+	return nil
+}
+
+// namedStores keeps the settings of stores that are configured already.
+func (e *editor) namedStores() *yaml.Node {
+	named := sequence(e.Stores)
+	for _, old := range get(e.root, "stores").Content {
+		if i := slices.Index(e.Stores, storeURL(old)); i >= 0 {
+			named.Content[i] = old
+		}
+	}
+	return named
+}
+
+func storeURL(store *yaml.Node) string { return cmp.Or(get(store, "url").Value, store.Value) }
+
+// IsBucket reports whether the URL of a store is not that of a directory.
+func IsBucket(url string) bool { return !strings.HasPrefix(url, "file:") }
+
+func (e *editor) buckets() []*yaml.Node {
+	return slices.DeleteFunc(slices.Clone(get(e.root, "stores").Content), func(s *yaml.Node) bool { return !IsBucket(storeURL(s)) })
+}
+
+func (e *editor) setBuckets() error {
+	if e.Endpoint == "" && e.Region == "" && e.Credentials == nil {
+		return nil
+	}
+	if len(e.buckets()) == 0 {
+		return fmt.Errorf("endpoint, region and credentials are for a bucket, and no store is one")
+	}
+	for _, bucket := range e.buckets() {
+		set(bucket, "url", scalar(storeURL(bucket)))
+		setIfGiven(bucket, "endpoint", e.Endpoint)
+		setIfGiven(bucket, "region", e.Region)
+		if e.Credentials != nil {
+			path := e.besideConfig(credentialsName)
+			e.secrets[path] = e.Credentials
+			set(bucket, "credentials_file", scalar(path))
+		}
+	}
+	return nil
+}
+
+func (e *editor) setKeySource() error {
+	switch {
+	case e.UnlockKeyCommand != "":
+		remove(e.root, "unlock_key_file")
+		set(e.root, "unlock_key_command", sequence([]string{"sh", "-c", e.UnlockKeyCommand}))
+	case e.UnlockKeyFile != "":
+		remove(e.root, "unlock_key_command")
+		set(e.root, "unlock_key_file", scalar(e.UnlockKeyFile))
+	case e.UnlockKey.IsZero(), e.Has("unlock_key_file"), e.Has("unlock_key_command"):
+	case e.Shared != nil && e.Shared.KeyProtected:
+		return fmt.Errorf("the other manager keeps the unlock key out of plain files: say where this one gets it, with --unlock-key-file or --unlock-key-command")
+	default:
+		set(e.root, "unlock_key_file", scalar(e.besideConfig("unlock-key")))
+	}
+	return nil
+}
+
+// addDefaults leaves a configuration alone that is in use: a retention or signers that
+// nobody asked for would remove or refuse snapshots.
+func (e *editor) addDefaults() error {
+	if e.IsNew() && e.Shared == nil {
+		doc, err := parseDocument(defaults)
+		if err != nil {
+			return err
+		}
+		addMissing(e.root, doc.root())
+	}
+	if trusts := false; get(e.root, "trust_managers").Decode(&trusts) == nil && trusts {
+		addSigners(e.root, e.Signers)
+	}
+	return nil
+}
+
+func (e *editor) setSchedules() error {
+	names := e.Schedules
+	switch {
+	case len(names) > 0:
+	case get(e.root, "schedules").Kind == yaml.SequenceNode:
+		return nil
+	case e.IsNew():
+		names = []string{"hot", "verify", "expire"}
+	default:
+		names = []string{"hot"}
+	}
+	doc, err := parseDocument([]byte(schedules.Of(names...)))
+	if err != nil {
+		return err
+	}
+	list := get(doc.root(), "schedules")
+	onlyBuckets := len(e.buckets()) > 0 && len(e.buckets()) == len(get(e.root, "stores").Content)
+	for i, s := range list.Content {
+		// A directory may be on this disk alone, and so is the identity of a drill.
+		if names[i] == "drill" || !onlyBuckets && names[i] != "cold" {
+			remove(s, "once")
+		}
+	}
+	set(e.root, "schedules", list)
+	return nil
+}
+
+// secretFiles returns the files that the configuration names and this host lacks.
+func (e *editor) secretFiles(cfg config.Config) (files []File) {
+	for _, f := range fileFields(e.root) {
+		if data, ok := e.secrets[f.path.Value]; ok {
+			files = append(files, File{Path: f.path.Value, Kind: Secret, data: data})
+			delete(e.secrets, f.path.Value)
+		}
+	}
+	if path := cfg.UnlockKeyFile; path != "" && !config.IsCredential(path) && !e.UnlockKey.IsZero() {
+		files = append(files, File{Path: path, Kind: UnlockKey, key: e.UnlockKey})
+	}
+	return files
+}

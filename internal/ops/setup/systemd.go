@@ -1,0 +1,161 @@
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/schedules"
+)
+
+const (
+	unitName   = "swarmdr.service"
+	unitDir    = "/etc/systemd/system"
+	dropInPath = unitDir + "/" + unitName + ".d/setup.conf"
+	dropInHead = "# Written by `swarmdr setup`. Put your own lines into another file.\n[Service]\n"
+)
+
+var (
+	// ErrNoSystemd is returned by CheckSystemd.
+	ErrNoSystemd = errors.New("systemd does not run this host")
+	// ErrNotInstalled is returned by CheckSystemd.
+	ErrNotInstalled = errors.New("swarmdr is in no directory where systemd looks for programs")
+	// ErrAgent is returned by StartAgent.
+	ErrAgent = errors.New("the agent does not start")
+)
+
+// CheckSystemd returns an error if systemd could not run the agent on this host.
+func CheckSystemd() error {
+	if !existsIn("system", "/run/systemd") {
+		return ErrNoSystemd
+	}
+	if !existsIn("swarmdr", "/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin") {
+		return ErrNotInstalled
+	}
+	return nil
+}
+
+func existsIn(name string, dirs ...string) bool {
+	return slices.ContainsFunc(dirs, func(dir string) bool {
+		_, err := os.Stat(filepath.Join(dir, name))
+		return err == nil
+	})
+}
+
+// AddUnits adds the agent's unit if no package has brought it, and a drop-in if the
+// sandbox must be opened for this configuration. It refuses paths that the sandbox hides.
+func (p *Plan) AddUnits(configPath, dataRoot string) error {
+	if err := checkVisible(p.Config, configPath); err != nil {
+		return err
+	}
+	if !existsIn(unitName, unitDir, "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system") {
+		p.Files = append(p.Files, File{Path: filepath.Join(unitDir, unitName), Kind: Unit, data: []byte(schedules.AgentUnit)})
+	}
+	if lines := dropIn(p.Config, configPath, dataRoot); lines != "" || existsIn(dropInPath, "/") {
+		p.Files = append(p.Files, File{Path: dropInPath, Kind: Unit, data: []byte(dropInHead + lines)})
+	}
+	return nil
+}
+
+// checkVisible follows ProtectHome= and PrivateTmp= of the unit.
+func checkVisible(cfg config.Config, configPath string) error {
+	paths := append(writableDirs(cfg), configPath, cfg.UnlockKeyFile, cfg.Notify.URLsFile)
+	for _, s := range cfg.Stores {
+		paths = append(paths, s.CredentialsFile, s.CAFile)
+	}
+	for _, path := range paths {
+		for _, hidden := range []string{"/root", "/home", "/tmp", "/var/tmp"} {
+			if isBelow(path, hidden) {
+				return fmt.Errorf("%s: the agent's sandbox hides %s: choose another place", path, hidden)
+			}
+		}
+	}
+	return nil
+}
+
+func isBelow(path, dir string) bool { return strings.HasPrefix(filepath.Clean(path)+"/", dir+"/") }
+
+// writableDirs returns where the agent writes, besides its unit's state directory.
+func writableDirs(cfg config.Config) []string {
+	dirs := []string{cfg.StateDir, cfg.Spool.Dir}
+	for _, s := range cfg.Stores {
+		if u, err := url.Parse(s.URL); err == nil && u.Scheme == "file" {
+			dirs = append(dirs, u.Path)
+		}
+	}
+	if cfg.Metrics.Textfile != "" {
+		dirs = append(dirs, filepath.Dir(cfg.Metrics.Textfile))
+	}
+	return slices.DeleteFunc(dirs, func(dir string) bool { return dir == "" || isBelow(dir, "/var/lib/swarmdr") })
+}
+
+func dropIn(cfg config.Config, configPath, dataRoot string) string {
+	var b strings.Builder
+	line := func(key, value string) {
+		fmt.Fprintf(&b, "%s=%s\n", key, strconv.Quote(strings.ReplaceAll(value, "%", "%%")))
+	}
+	if configPath != config.DefaultPath {
+		line("Environment", "SWARMDR_CONFIG="+configPath)
+	}
+	if dataRoot != "/var/lib/docker" {
+		line("ReadWritePaths", "-"+dataRoot)
+		line("ReadOnlyPaths", "-"+dataRoot+"/swarm")
+	}
+	for _, dir := range writableDirs(cfg) {
+		line("ReadWritePaths", "-"+dir)
+	}
+	if slices.ContainsFunc(writableDirs(cfg), belongsToOtherUser) {
+		b.WriteString("# One of them belongs to another user.\nCapabilityBoundingSet=CAP_DAC_OVERRIDE\n")
+	}
+	return b.String()
+}
+
+func belongsToOtherUser(dir string) bool {
+	var st unix.Stat_t
+	return unix.Stat(dir, &st) == nil && st.Uid != 0
+}
+
+// StartAgent enables the agent and returns when it is ready. One that runs is restarted
+// if it is outdated, or its unit has changed. It reports whether there was anything to do.
+func StartAgent(ctx context.Context, cfg config.Config, outdated bool) (changed bool, err error) {
+	state, err := systemctl(ctx, "show", "--property=ActiveState,UnitFileState,NeedDaemonReload", unitName)
+	if err != nil {
+		return false, err
+	}
+	wanted := []string{"ActiveState=active", "NeedDaemonReload=no", "UnitFileState=enabled"}
+	if !outdated && slices.Equal(slices.Sorted(strings.FieldsSeq(state)), wanted) {
+		return false, nil
+	}
+	for _, dir := range writableDirs(cfg) { // the sandbox opens only what exists
+		if err := makePublicDir(dir); err != nil {
+			return false, err
+		}
+	}
+	for _, args := range [][]string{{"daemon-reload"}, {"enable", unitName}, {"restart", unitName}} {
+		if _, err := systemctl(ctx, args...); err != nil {
+			return true, err
+		}
+	}
+	return true, nil
+}
+
+func systemctl(ctx context.Context, args ...string) (string, error) {
+	out, err := exec.CommandContext(ctx, "systemctl", args...).CombinedOutput()
+	if ctx.Err() != nil {
+		return "", ctx.Err()
+	}
+	if err != nil {
+		return "", fmt.Errorf("%w: systemctl %s: %v: %s", ErrAgent, args[0], err, strings.TrimSpace(string(out)))
+	}
+	return string(out), nil
+}

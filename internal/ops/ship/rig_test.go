@@ -1,0 +1,227 @@
+package ship_test
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"io"
+	"iter"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/ops/ship"
+	"github.com/swarmdr/swarmdr/internal/store/file"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/pkg/delta"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
+)
+
+// rig has a log that swarmkit's own code writes, in segments of 1 MiB, without an engine:
+// an engine does not replace a tail or drop a segment on demand.
+type rig struct {
+	*testing.T
+	swarm     *swarmgen.Swarm
+	dir       *file.Store
+	options   ship.Options
+	identity  *snapshot.Identities
+	key       atomic.Pointer[unlock.Key]
+	snapshots atomic.Int32
+}
+
+func newRig(t *testing.T, o swarmgen.Options) *rig {
+	t.Parallel()
+	r := &rig{T: t, swarm: swarmgen.New(t, filepath.Join(t.TempDir(), "swarm"), o), dir: file.New(t.TempDir())}
+	r.swarm.Secrets("first", 3)
+	r.saveKey()
+	identity, recipient, err := snapshot.GenerateIdentity()
+	require.NoError(t, err)
+	r.identity, err = snapshot.ParseIdentities(strings.NewReader(identity))
+	require.NoError(t, err)
+	node := r.swarm.NodeID()
+	r.options = ship.Options{
+		Dir: r.swarm.Dir, StateDir: t.TempDir(), Every: 20 * time.Millisecond, SpoolDir: t.TempDir(), SpoolMax: 1 << 30,
+		Log:     slog.New(slog.NewTextHandler(t.Output(), nil)),
+		Trusted: func() ([]string, error) { return nil, nil },
+		Key:     func(context.Context) (unlock.Key, error) { return *r.key.Load(), nil },
+		Leader:  func(context.Context) (string, error) { return node, nil },
+	}
+	r.options.Recipients, err = snapshot.ParseRecipients([]string{recipient})
+	require.NoError(t, err)
+	r.options.Signer, _, err = snapshot.GenerateSigner("test")
+	require.NoError(t, err)
+	r.options.Snapshot = r.snapshot
+	return r
+}
+
+func (r *rig) snapshot(ctx context.Context) ([]string, error) {
+	_, err := snapshot.Backup(ctx, snapshot.BackupOptions{
+		Dir: r.swarm.Dir, ScratchDir: r.options.StateDir, Mode: snapshot.Hot, Key: *r.key.Load(),
+		Store: r.dir, Recipients: r.options.Recipients, Signer: r.options.Signer,
+	})
+	if err != nil {
+		return nil, err
+	}
+	r.snapshots.Add(1)
+	return []string{r.dir.URL()}, nil
+}
+
+// saveKey configures the unlock key that the swarm has now.
+func (r *rig) saveKey() {
+	key, _ := unlock.ParseKey(r.swarm.UnlockKey()) // zero without autolock
+	r.key.Store(&key)
+}
+
+// flakyStore counts requests, and fails them while it is away.
+type flakyStore struct {
+	snapshot.Store
+	away     atomic.Bool
+	requests atomic.Int32
+}
+
+func (s *flakyStore) Put(ctx context.Context, name string, fill func(io.Writer) error) error {
+	if s.requests.Add(1); s.away.Load() {
+		return errors.New("away")
+	}
+	return s.Store.Put(ctx, name, fill)
+}
+
+func (s *flakyStore) List(ctx context.Context, prefix string) iter.Seq2[snapshot.Object, error] {
+	if s.requests.Add(1); s.away.Load() {
+		return func(yield func(snapshot.Object, error) bool) { yield(snapshot.Object{}, errors.New("away")) }
+	}
+	return s.Store.List(ctx, prefix)
+}
+
+func (s *flakyStore) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+	s.requests.Add(1)
+	return s.Store.Get(ctx, name)
+}
+
+type running struct {
+	*ship.Shipper
+	store *flakyStore
+	stop  func()
+}
+
+func (s running) first() ship.StoreStatus { return s.Status().Stores[0] }
+
+// launch starts a shipper. start also waits until it has caught up.
+func (r *rig) launch(changes ...func(*ship.Options)) running {
+	o, store := r.options, &flakyStore{Store: r.dir}
+	o.Stores = []ship.Store{{Store: store}}
+	for _, change := range changes {
+		change(&o)
+	}
+	ctx, cancel := context.WithCancel(r.Context())
+	var wg sync.WaitGroup
+	s := running{ship.New(o), store, func() { cancel(); wg.Wait() }}
+	wg.Go(func() { s.Run(ctx) })
+	r.Cleanup(s.stop)
+	return s
+}
+
+func (r *rig) start(changes ...func(*ship.Options)) running {
+	r.Helper()
+	s := r.launch(changes...)
+	r.awaitShipped(s)
+	return s
+}
+
+// standbyOf makes a shipper that of a follower. It hears the leader until cut is set.
+func standbyOf(leader running, cut *atomic.Bool) func(*ship.Options) {
+	return func(o *ship.Options) {
+		o.Leader = func(context.Context) (string, error) { return "another", nil }
+		o.Peers = func(context.Context) []ship.Status {
+			if cut.Load() {
+				return nil
+			}
+			return []ship.Status{leader.Status()}
+		}
+	}
+}
+
+func (r *rig) eventually(what string, ok func() bool) {
+	r.Helper()
+	ctx, cancel := context.WithTimeout(r.Context(), tier.Patience)
+	defer cancel()
+	if await.Done(ctx, func() (bool, error) { return ok(), nil }) != nil {
+		r.Fatal("never:", what)
+	}
+}
+
+func (r *rig) awaitShipped(s running) {
+	r.Helper()
+	r.eventually("the log is shipped", func() bool {
+		store := s.first()
+		return store.Position != nil && store.Position.Last.Index == r.swarm.Index() && store.Unshipped == 0
+	})
+}
+
+func (r *rig) awaitRead(s running) {
+	r.Helper()
+	r.eventually("the log is read", func() bool { return s.Status().Last == r.swarm.Index() })
+}
+
+// bulk writes about so many MiB that do not pack.
+func (r *rig) bulk(mib int) {
+	for range 4 * mib {
+		data := make([]byte, 256<<10)
+		rand.Read(data)
+		r.swarm.RemoveSecret(r.swarm.Secret("bulk", data))
+	}
+}
+
+// base returns the end of the log, as a snapshot made now would have it.
+func (r *rig) base() delta.Base {
+	r.Helper()
+	key, _ := unlock.ParseKey(r.swarm.UnlockKey())
+	log, err := (&swarmdir.Source{FS: os.DirFS(r.swarm.Dir), Key: key}).Log()
+	require.NoError(r, err)
+	tail, err := delta.TailOf(log)
+	require.NoError(r, err)
+	return delta.Base{Cluster: r.swarm.ClusterID(), Time: time.Now(), Tail: tail}
+}
+
+// wantChain checks that a reader gets from a base to the end of the log, and that there
+// were so many snapshots.
+func (r *rig) wantChain(from delta.Base, snapshots int32) {
+	r.Helper()
+	chain, err := delta.Resolve(r.Context(), r.dir, delta.ResolveOptions{Base: from, With: r.identity, ScratchDir: r.TempDir()})
+	require.NoError(r, err)
+	defer chain.Close()
+	if tail := r.base().Tail; chain.Break != nil || chain.Last != tail[len(tail)-1] {
+		r.Errorf("the chain ends at %d in term %d, the log at %d: %v", chain.Last.Index, chain.Last.Term, r.swarm.Index(), chain.Break)
+	}
+	if got := r.snapshots.Load(); got != snapshots {
+		r.Errorf("%d snapshots, want %d", got, snapshots)
+	}
+}
+
+func (r *rig) deltas(merged bool) (all []delta.Stored) {
+	r.Helper()
+	for d, err := range delta.List(r.Context(), r.dir, r.swarm.ClusterID(), merged, 0) {
+		require.NoError(r, err)
+		all = append(all, d)
+	}
+	return all
+}
+
+func (r *rig) spooledBytes() (total int64) {
+	r.Helper()
+	for o, err := range file.New(r.options.SpoolDir).List(r.Context(), "") {
+		require.NoError(r, err)
+		total += o.Size
+	}
+	return total
+}

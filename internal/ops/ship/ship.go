@@ -1,0 +1,112 @@
+// Package ship sends the raft log of a running manager to stores as it is written,
+// in the deltas of package delta.
+//
+// A [Shipper] runs on each manager. All of them follow their own log, but for each
+// store only the first one that is able to ships: the leader's, then the others by
+// node id. The standbys learn from it how far the store is, so they take over
+// without asking the store. This needs no agreement: two at once store the same
+// entries twice.
+//
+// One goroutine owns all state. Whatever can wait, such as a store, a peer or a
+// snapshot, runs beside it and hands its result back: see session.start.
+package ship
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
+)
+
+// Options are what a shipper needs. Peers and FreeMemory are optional. The
+// functions may be called at the same time, and must end with their context.
+type Options struct {
+	Dir      string // the swarm directory
+	StateDir string
+	// Every is the least time between two uploads to one store.
+	Every      time.Duration
+	Stores     []Store
+	Recipients *snapshot.Recipients
+	Signer     string
+	// Trusted returns the verifiers of the other managers, none to check no signature.
+	Trusted func() ([]string, error)
+	// SpoolDir keeps at most SpoolMax bytes of deltas for stores that are away.
+	SpoolDir string
+	SpoolMax int64
+	// Key returns the unlock key, the zero key if none is configured.
+	Key func(context.Context) (unlock.Key, error)
+	// Leader returns the node id of the leader, or an error if this manager knows none.
+	Leader func(context.Context) (string, error)
+	// Snapshot makes a hot snapshot, and returns the URLs of the stores that have it.
+	Snapshot func(context.Context) ([]string, error)
+	// Peers returns the status of the other shippers that answer in time.
+	Peers func(context.Context) []Status
+	// FreeMemory returns unused memory to the system.
+	FreeMemory func()
+	Log        *slog.Logger
+}
+
+// Store is a store to ship to.
+type Store struct {
+	snapshot.Store
+	// Endpoint tells buckets of one name on different servers apart.
+	Endpoint string
+}
+
+// Shipper ships the log of one manager. Status may be called while it runs.
+type Shipper struct {
+	Options
+	status atomic.Pointer[Status]
+}
+
+// New returns a shipper that does nothing before Run.
+func New(o Options) *Shipper {
+	s := &Shipper{Options: o}
+	s.publishStopped("")
+	return s
+}
+
+// Run ships until ctx is done, and then what is left, for a few seconds. It outlasts
+// every failure: the log and Status tell of them.
+func (s *Shipper) Run(ctx context.Context) {
+	for pause := (backoff{}); ctx.Err() == nil; {
+		begin := time.Now()
+		err := s.runSession(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		if errors.Is(err, raftlog.ErrReplaced) {
+			s.Log.Info("the raft log was replaced: shipping starts again")
+		} else if err.Error() != s.Status().Error {
+			s.Log.Error("the log cannot be shipped", "err", err)
+		}
+		s.publishStopped(err.Error())
+		if time.Since(begin) > longestRetry {
+			pause = backoff{}
+		}
+		pause.fail(longestRetry)
+		if await.Sleep(ctx, pause.delay) != nil {
+			return
+		}
+	}
+}
+
+// longestRetry is the longest pause before something cheap is tried again.
+const longestRetry = 5 * time.Second
+
+// backoff doubles the pause after each failure. The zero value has no pause.
+type backoff struct {
+	delay time.Duration
+	until time.Time
+}
+
+func (b *backoff) fail(longest time.Duration) {
+	b.delay = min(max(2*b.delay, 250*time.Millisecond), longest)
+	b.until = time.Now().Add(b.delay)
+}

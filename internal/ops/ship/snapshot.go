@@ -1,0 +1,120 @@
+package ship
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+)
+
+const (
+	// A chain gets a new snapshot after so many entries, which bounds a replay, or with
+	// the first write after so long, which lets old deltas expire.
+	chainEntries = 100_000
+	chainAge     = 24 * time.Hour
+
+	snapshotLimit        = time.Hour
+	longestSnapshotRetry = 5 * time.Minute
+)
+
+// snapshots is what decides when a hot snapshot is due.
+type snapshots struct {
+	// index and at are those of the last one, or of the start of the session.
+	index uint64
+	at    time.Time
+	// trust is that of the last one: a recovery takes the node's keys from a snapshot.
+	trust     string
+	requested time.Time // one that began before does not close a gap
+	running   bool
+	retry     backoff
+	err       error
+}
+
+func (s *session) trustFile() string { return filepath.Join(s.StateDir, "shipping-trust") }
+
+// openSnapshots remembers unlock key and CA, which may change while no shipper runs.
+func (s *session) openSnapshots() error {
+	trust, err := os.ReadFile(s.trustFile())
+	if errors.Is(err, fs.ErrNotExist) {
+		trust = []byte(s.keys.trust)
+		err = durable.WriteFile(s.trustFile(), trust, 0o600)
+	}
+	s.snapshots = snapshots{at: time.Now(), trust: string(trust)}
+	return err
+}
+
+// snapshotReason returns why a snapshot is due, "" if none is.
+func (s *session) snapshotReason() string {
+	n := &s.snapshots
+	since := max(n.index, s.log.initial)
+	switch {
+	case slices.ContainsFunc(s.lanes, func(l *lane) bool { return l.works() && !l.gap.IsZero() }):
+		return "a chain begins with one"
+	case !slices.ContainsFunc(s.lanes, (*lane).works):
+		return ""
+	case n.trust != s.keys.trust:
+		return "the unlock key or the CA changed"
+	case s.log.removal > n.index:
+		return "a manager was removed"
+	case s.log.last() >= since+chainEntries || s.log.seen(s.log.last()).Sub(n.at) >= chainAge:
+		return "the chain is long"
+	}
+	return ""
+}
+
+// works reports whether this manager ships to the store, and can.
+func (l *lane) works() bool { return l.active && l.at != nil && l.err == nil }
+
+func (s *session) startSnapshot() {
+	n, reason := &s.snapshots, s.snapshotReason()
+	if reason == "" || n.running || s.ending || !s.due(n.retry.until) {
+		return
+	}
+	n.running = true
+	made := snapshots{index: s.log.last(), at: time.Now(), trust: s.keys.trust}
+	s.start(snapshotLimit, func(ctx context.Context) func() {
+		// The log of a manager that is cut off must not become the latest snapshot.
+		if _, err := s.Leader(ctx); err != nil {
+			return func() { s.endSnapshot(err, longestRetry) }
+		}
+		s.Log.Info("a hot snapshot begins", "reason", reason)
+		stored, err := s.Snapshot(ctx)
+		return func() {
+			if len(stored) > 0 {
+				err = errors.Join(err, s.recordSnapshot(made, stored))
+			}
+			s.endSnapshot(err, longestSnapshotRetry)
+		}
+	})
+}
+
+func (s *session) recordSnapshot(made snapshots, stored []string) error {
+	n := &s.snapshots
+	n.index, n.at, n.trust = made.index, made.at, made.trust
+	for _, l := range s.lanes {
+		if l.at != nil && slices.Contains(stored, l.store.URL()) && !made.at.Before(n.requested) {
+			l.gap = time.Time{}
+		}
+	}
+	s.Log.Info("the hot snapshot is stored")
+	return durable.WriteFile(s.trustFile(), []byte(n.trust), 0o600)
+}
+
+func (s *session) endSnapshot(err error, longestPause time.Duration) {
+	n := &s.snapshots
+	if n.running = false; err == nil {
+		n.err, n.retry = nil, backoff{}
+		return
+	}
+	if n.err == nil {
+		s.Log.Error("the hot snapshot has failed", "err", err)
+	}
+	n.err = fmt.Errorf("make a snapshot: %w", err)
+	n.retry.fail(longestPause)
+}

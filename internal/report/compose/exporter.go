@@ -1,0 +1,133 @@
+package compose
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+)
+
+// exporter holds the state of one export.
+type exporter struct {
+	swarm     Swarm
+	namespace string // name of the stack, empty for a service without one
+	reveal    bool
+	project   *Project
+	minor     int // minor version of Compose
+	err       error
+
+	services, networks, volumes, secrets, configs shelf
+	variables                                     names
+}
+
+func newExporter(s Swarm, namespace string, reveal bool) *exporter {
+	return &exporter{
+		swarm: s, namespace: namespace, reveal: reveal, project: &Project{}, minor: 9,
+		services: newShelf(), networks: newShelf(), volumes: newShelf(), secrets: newShelf(), configs: newShelf(),
+		variables: names{},
+	}
+}
+
+// shelf is a top-level section with the keys of its entries.
+type shelf struct {
+	section
+	names names
+	keys  map[string]string
+}
+
+func newShelf() shelf { return shelf{newSection(), names{}, map[string]string{}} }
+
+// keyOf returns the key of the object with this ID. known is false if the key is
+// new.
+func (s *shelf) keyOf(id, wanted string) (key string, known bool) {
+	key, known = s.keys[id]
+	if !known {
+		key = s.names.key(wanted)
+		s.keys[id] = key
+	}
+	return key, known
+}
+
+// requireVersion raises the version of the file to at least 3.minor.
+func (x *exporter) requireVersion(minor int) { x.minor = max(x.minor, minor) }
+
+func (x *exporter) fail(err error) {
+	if x.err == nil {
+		x.err = err
+	}
+}
+
+func (x *exporter) note(format string, args ...any) {
+	x.project.Notes = append(x.project.Notes, sanitize.Text(fmt.Sprintf(format, args...)))
+}
+
+// omit lists parts of an object that were not exported.
+func (x *exporter) omit(what string, paths ...string) {
+	for _, path := range paths {
+		line := what + ": " + path
+		if reason := reasons()[path]; reason != "" {
+			line += " (" + reason + ")"
+		}
+		x.project.NotExported = append(x.project.NotExported, sanitize.Text(line))
+	}
+}
+
+// reasons explains why some fields are not exported.
+func reasons() map[string]string {
+	return map[string]string{
+		"task.placement.platforms":                  "docker stack deploy asks the registry for them",
+		"task.force_update":                         "a counter",
+		"task.container.pull_options.registry_auth": "docker stack deploy --with-registry-auth gives it anew",
+		"replicated_job.max_concurrent":             "Compose makes it the number of completions",
+	}
+}
+
+// value returns the value itself only if values were requested.
+func (x *exporter) value(owner, name, value string) *yaml.Node {
+	if x.reveal {
+		return text(value)
+	}
+	return scalar(x.variable(owner, name))
+}
+
+// variable returns a reference that docker stack deploy replaces. If the
+// environment lacks the variable, docker reports an error.
+func (x *exporter) variable(owner, name string) string {
+	v := x.variables.variable(owner, name)
+	x.project.Variables = append(x.project.Variables, v)
+	return "${" + v + "?its value was not exported}"
+}
+
+// options adds the options of a driver. Their values are secrets.
+func (x *exporter) options(s section, key, owner string, values map[string]string) {
+	sub := newSection()
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		sub.add(name, x.value(owner, name, values[name]))
+	}
+	s.nonEmpty(key, sub)
+}
+
+// header returns the comment at the top of the file.
+func (x *exporter) header(what string) string {
+	lines := []string{"# " + sanitize.Text(what) + ", exported by swarmdr. To deploy it:", "#   " + sanitize.Text(deployCommand(x.project.Stack))}
+	lines = append(lines, fmt.Sprintf("# It needs a docker command that reads Compose version 3.%d.", x.minor))
+	lines = append(lines, paragraph("Needed in the environment:", x.project.Variables)...)
+	lines = append(lines, paragraph("Not exported, because Compose cannot express it:", x.project.NotExported)...)
+	lines = append(lines, paragraph("To know before:", x.project.Notes)...)
+	return strings.Join(lines, "\n") + "\n\n"
+}
+
+func paragraph(title string, lines []string) []string {
+	if len(lines) == 0 {
+		return nil
+	}
+	out := []string{"#", "# " + title}
+	for _, line := range lines {
+		out = append(out, "#   "+line)
+	}
+	return out
+}

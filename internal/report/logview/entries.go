@@ -1,0 +1,174 @@
+// Package logview shows a raft log to a person or a program: its entries, the
+// state after replaying it, and the difference between two states.
+//
+// Show and Follow write entries; WriteSummary and WriteObjects a state; Diff.Write
+// a difference. All of them redact secrets unless told otherwise.
+package logview
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
+)
+
+// Form holds the output options.
+type Form struct {
+	Format string // "table" or "json", for entries also "text", for a state "yaml"
+	Reveal bool   // show secrets instead of (redacted)
+}
+
+// Show writes the entries that pass the filter.
+func Show(ctx context.Context, s *terminal.Streams, log *raftlog.Log, f *Filter, form Form) error {
+	out := bufio.NewWriterSize(s.Out, outputBytes)
+	v := newViewer(f, newPrinter(out, log, form, s.Screen))
+	err := errors.Join(v.printer.header(), v.startAt(log, max(f.From, log.FirstIndex())))
+	if err == nil {
+		err = v.walk(ctx, log, v.next, v.show)
+	}
+	if err := errors.Join(err, out.Flush()); err != nil {
+		return err
+	}
+	if v.tail && form.Format != "json" {
+		fmt.Fprintf(s.Err, "* is beyond the commit index on disk, %d: it may still have been acknowledged\n", log.HardState().Commit)
+	}
+	WarnOfDamage(s, log)
+	return nil
+}
+
+// outputBytes is the size of one write.
+const outputBytes = 256 << 10
+
+// WarnOfDamage lists unreadable parts of the log that the engine does not need.
+func WarnOfDamage(s *terminal.Streams, log *raftlog.Log) {
+	if d := log.Unread(); d != nil {
+		fmt.Fprintf(s.Err, "what lies before entry %d is damaged, and the engine does not read it: %s at byte %d: %s\n", log.FirstIndex(), d.File, d.Offset, d.What)
+	}
+	if torn := log.Torn(); torn != nil {
+		fmt.Fprintf(s.Err, "the last record is torn and was never acknowledged: %s at byte %d: %s\n", torn.File, torn.Offset, torn.What)
+	}
+}
+
+// entry is a log entry on its way to the output.
+type entry struct {
+	raftlog.Entry
+	passed []int // the actions that pass the filter
+	show   bool
+	text   *[]byte // what the printer has rendered so far
+
+	// These need the entries before this one.
+
+	time    time.Time // its own, or that of the entry before
+	what    []string  // a sentence for each of passed, or one for an entry without actions
+	refused string    // why the entry had no effect
+}
+
+// printer writes entries in one format. header runs once and prepare runs concurrently.
+// The others run in log order: describe with the state before the entry, print after
+// it.
+type printer interface {
+	header() error
+	prepare(e *entry) error
+	describe(e *entry, r *replay) error
+	print(e *entry) error
+}
+
+func newPrinter(out *bufio.Writer, log *raftlog.Log, form Form, screen terminal.Screen) printer {
+	switch form.Format {
+	case "json":
+		return newJSONPrinter(out, form.Reveal)
+	case "text":
+		return &textPrinter{out: out, reveal: form.Reveal}
+	}
+	return newTablePrinter(out, log, screen)
+}
+
+// viewer replays a log and prints its entries. It needs the state before each
+// entry to tell what an update changed.
+type viewer struct {
+	filter  *Filter
+	printer printer
+	replay  *replay
+	next    uint64 // the expected index
+	time    time.Time
+	tail    bool // an entry beyond the commit index was shown
+}
+
+func newViewer(f *Filter, p printer) *viewer { return &viewer{filter: f, printer: p} }
+
+// startAt sets the index of the next entry.
+func (v *viewer) startAt(log *raftlog.Log, index uint64) (err error) {
+	v.next = index
+	v.replay, err = newReplay(log, index)
+	return err
+}
+
+// walk calls do for the entries from an index on, in the order of the log. It ends
+// with the last one that the filter may show.
+func (v *viewer) walk(ctx context.Context, log *raftlog.Log, from uint64, do func(*raftlog.Log, *entry) error) error {
+	for e, err := range raftlog.Walk(log, from, v.prepare) {
+		if err == nil {
+			err = ctx.Err()
+		}
+		if err != nil {
+			return err
+		}
+		if v.filter.To != 0 && e.Index > v.filter.To {
+			return nil
+		}
+		if err := do(log, e); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (v *viewer) prepare(read raftlog.Entry) (*entry, error) {
+	e := &entry{Entry: read, time: read.Time()}
+	e.passed = v.filter.actions(&e.Entry)
+	e.show = v.filter.matches(&e.Entry, e.passed) && (e.time.IsZero() || v.filter.matchesTime(e.time))
+	if !e.show {
+		return e, nil
+	}
+	return e, v.printer.prepare(e)
+}
+
+// show prints the next entry if it passes the filter.
+func (v *viewer) show(log *raftlog.Log, e *entry) error {
+	if err := v.replay.refresh(log, e.Index); err != nil {
+		return err
+	}
+	v.next = e.Index + 1
+	if e.time.IsZero() {
+		e.time = v.time
+	}
+	v.time = e.time
+	e.show = e.show && v.filter.matchesTime(e.time)
+	if err := v.describe(e); err != nil {
+		return err
+	}
+	var err error
+	if e.refused, err = v.replay.apply(e.Entry); err != nil || !e.show {
+		return err
+	}
+	v.tail = v.tail || !e.Committed
+	return v.printer.print(e)
+}
+
+// describe needs the state before the entry.
+func (v *viewer) describe(e *entry) error {
+	if !e.show {
+		return nil
+	}
+	for _, i := range e.passed {
+		e.what = append(e.what, v.replay.describe(&e.Entry, i))
+	}
+	if len(e.passed) == 0 {
+		e.what = append(e.what, v.replay.describeOther(&e.Entry))
+	}
+	return v.printer.describe(e, v.replay)
+}

@@ -1,0 +1,59 @@
+package metrics
+
+import (
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/rules/membership"
+)
+
+func autopilotMetrics() []metric {
+	return []metric{
+		{
+			name: "swarmdr_autopilot_acts", agent: true,
+			help:    "1 in the mode act, 0 in the mode advise. Nothing without an autopilot.",
+			collect: ofAutopilot(func(s *membership.Status, emit series) { emit(boolValue(s.Policy.Act)) }),
+		},
+		{
+			name: "swarmdr_autopilot_paused", agent: true,
+			help:    "1 during a pause.",
+			collect: ofAutopilot(func(s *membership.Status, emit series) { emit(boolValue(s.Journal.Pause.Active(s.At))) }),
+		},
+		{
+			name: "swarmdr_autopilot_spares", labels: []string{"state"}, agent: true,
+			help: "Spares by state: fit or unfit. Nothing while the swarm does not answer.",
+			collect: ofAutopilot(func(s *membership.Status, emit series) {
+				if fit, unfit := s.Spares(); len(s.Members) > 0 {
+					emit(float64(fit), "fit")
+					emit(float64(unfit), "unfit")
+				}
+			}),
+		},
+		{
+			name: "swarmdr_autopilot_steps_total", labels: []string{"step"}, counter: true, agent: true,
+			help: "Steps that were done in this swarm, by any manager.",
+			collect: ofAutopilot(func(s *membership.Status, emit series) {
+				for _, kind := range membership.Kinds() {
+					if len(s.Members) > 0 { // a 0 for unknown would look like a reset
+						emit(float64(s.Journal.Done[kind]), string(kind))
+					}
+				}
+			}),
+		},
+		{
+			name: "swarmdr_autopilot_failed_steps_total", counter: true, agent: true,
+			help: "Steps that failed in this swarm.",
+			collect: ofAutopilot(func(s *membership.Status, emit series) {
+				if len(s.Members) > 0 {
+					emit(float64(s.Journal.Failed))
+				}
+			}),
+		},
+	}
+}
+
+func ofAutopilot(collect func(*membership.Status, series)) func(*health.Report, series) {
+	return func(r *health.Report, emit series) {
+		if r.Autopilot != nil {
+			collect(r.Autopilot, emit)
+		}
+	}
+}

@@ -1,0 +1,182 @@
+package metrics
+
+import (
+	"runtime"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+func localMetrics() []metric {
+	return []metric{
+		{
+			name: "swarmdr_build_info", labels: []string{"version", "goversion"},
+			help:    "1, with the version of swarmdr.",
+			collect: func(r *health.Report, emit series) { emit(1, r.Version, runtime.Version()) },
+		},
+		{
+			name: "swarmdr_engine_info", labels: []string{"version"},
+			help: "1, with the version of dockerd.",
+			collect: func(r *health.Report, emit series) {
+				if r.Local.Engine != "" {
+					emit(1, r.Local.Engine)
+				}
+			},
+		},
+		{
+			name: "swarmdr_engine_state", labels: []string{"state"},
+			help: "1 for the state of the engine: inactive, pending, active, locked, error, or silent: it does not answer.",
+			collect: ofLocal(func(l health.Local, emit series) {
+				state := l.State
+				if state == "" {
+					state = "silent"
+				}
+				emitStates(emit, state, "inactive", "pending", "active", "locked", "error", "silent")
+			}),
+		},
+		{
+			name:    "swarmdr_engine_held",
+			help:    "1 while the engine is kept stopped for the recovery of another manager, 0 if it is not.",
+			collect: ofLocal(func(l health.Local, emit series) { emit(boolValue(l.Held != nil)) }),
+		},
+		{
+			name: "swarmdr_engine_held_timestamp_seconds",
+			help: "Since when it is kept stopped. Nothing while it is not.",
+			collect: ofLocal(func(l health.Local, emit series) {
+				if l.Held != nil {
+					emitTime(emit, l.Held.Since)
+				}
+			}),
+		},
+		{
+			name: "swarmdr_cluster_info", labels: []string{"cluster_id", "node_id"},
+			help: "1, with the ids of the swarm and of this manager.",
+			collect: ofLocal(func(l health.Local, emit series) {
+				if l.ClusterID != "" {
+					emit(1, l.ClusterID, l.NodeID)
+				}
+			}),
+		},
+		{
+			name:    "swarmdr_autolock_enabled",
+			help:    "1 if this manager asks for the unlock key when it starts.",
+			collect: ofLocal(func(l health.Local, emit series) { emit(boolValue(l.Autolock)) }),
+		},
+		{
+			name: "swarmdr_unlock_key_opens",
+			help: "1 if the configured unlock key opens this manager, 0 if not. Nothing without autolock, without a key, or if that is unknown.",
+			collect: ofLocal(func(l health.Local, emit series) {
+				if l.Key == quorum.KeyOpens || l.Key == quorum.KeyWrong {
+					emit(boolValue(l.Key == quorum.KeyOpens))
+				}
+			}),
+		},
+		{
+			name: "swarmdr_unlock_key_escrowed",
+			help: "1 if this manager knows of an escrow of that unlock key, 0 if not. It knows only its own escrows. Nothing if the key does not open, or without both escrows and recipients.",
+			collect: ofLocal(func(l health.Local, emit series) {
+				if l.Escrow != "" {
+					emit(boolValue(l.Escrow == quorum.EscrowKnown))
+				}
+			}),
+		},
+		{
+			name: "swarmdr_certificate_expiry_timestamp_seconds", labels: []string{"certificate"},
+			help: "When a certificate ends: node, that of this manager, or root, that of the swarm's CA.",
+			collect: ofLocal(func(l health.Local, emit series) {
+				emitTime(emit, l.CertificateEnds, "node")
+				emitTime(emit, l.RootEnds, "root")
+			}),
+		},
+		{
+			name:    "swarmdr_node_tasks",
+			help:    "Tasks that run on this manager.",
+			collect: ofActive(func(l health.Local, emit series) { emit(float64(l.Tasks)) }),
+		},
+		{
+			name:    "swarmdr_node_drained",
+			help:    "1 if this manager takes no tasks.",
+			collect: ofActive(func(l health.Local, emit series) { emit(boolValue(l.Drained)) }),
+		},
+		{
+			name: "swarmdr_peer_reachable", labels: []string{"node_id"},
+			help: "1 if this manager reaches the other one, 0 if not, nothing if it is not known.",
+			collect: ofLocal(func(l health.Local, emit series) {
+				for id, p := range l.Peers {
+					if p.Reach == "reachable" || p.Reach == "unreachable" {
+						emit(boolValue(p.Reach == "reachable"), id)
+					}
+				}
+			}),
+		},
+	}
+}
+
+func diskMetrics() []metric {
+	return []metric{
+		{
+			name:    "swarmdr_raft_term",
+			help:    "Term of the log on disk. Each election raises it.",
+			collect: ofLocal(func(l health.Local, emit series) { emitKnown(emit, l.Term) }),
+		},
+		{
+			name:    "swarmdr_raft_last_index",
+			help:    "Last entry of the log on disk.",
+			collect: ofLocal(func(l health.Local, emit series) { emitKnown(emit, l.Index) }),
+		},
+		{
+			name:    "swarmdr_raft_commit_index",
+			help:    "Last entry of the log on disk that is marked as committed there.",
+			collect: ofLocal(func(l health.Local, emit series) { emitKnown(emit, l.Commit) }),
+		},
+		{
+			name:    "swarmdr_raft_log_bytes",
+			help:    "Size of the raft directory, without zeros that were written ahead.",
+			collect: ofLocal(func(l health.Local, emit series) { emitKnown(emit, l.LogBytes) }),
+		},
+		{
+			name: "swarmdr_raft_fsync_seconds", labels: []string{"write"},
+			help: "How long a small durable write beside the log took: the fastest and the slowest of some.",
+			collect: ofLocal(func(l health.Local, emit series) {
+				emitDuration(emit, l.FsyncLeast, "fastest")
+				emitDuration(emit, l.Fsync, "slowest")
+			}),
+		},
+		{
+			name:    "swarmdr_disk_free_bytes",
+			help:    "Free space of the file system of the swarm directory.",
+			collect: ofDisk(func(l health.Local, emit series) { emit(float64(l.DiskFree)) }),
+		},
+		{
+			name:    "swarmdr_disk_size_bytes",
+			help:    "Size of the file system of the swarm directory.",
+			collect: ofDisk(func(l health.Local, emit series) { emit(float64(l.DiskSize)) }),
+		},
+	}
+}
+
+func ofLocal(collect func(health.Local, series)) func(*health.Report, series) {
+	return func(r *health.Report, emit series) {
+		if !r.Local.At.IsZero() {
+			collect(r.Local, emit)
+		}
+	}
+}
+
+// ofActive skips a metric unless the engine is active.
+func ofActive(collect func(health.Local, series)) func(*health.Report, series) {
+	return ofLocal(func(l health.Local, emit series) {
+		if l.State == "active" {
+			collect(l, emit)
+		}
+	})
+}
+
+// ofDisk tests the size, because 0 free bytes is a valid value.
+func ofDisk(collect func(health.Local, series)) func(*health.Report, series) {
+	return ofLocal(func(l health.Local, emit series) {
+		if l.DiskSize > 0 {
+			collect(l, emit)
+		}
+	})
+}

@@ -1,0 +1,90 @@
+// Package metrics exports a health.Report to Prometheus.
+//
+// The agent serves [Handler]; [Text] is for node_exporter's textfile collector. Unknown
+// values are left out, never exported as 0. A time of 0 means never. The names are stable;
+// docs/metrics.md lists them.
+package metrics
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+)
+
+type metric struct {
+	name, help string
+	labels     []string
+	counter    bool
+	agent      bool // only an agent has the data
+	collect    func(r *health.Report, emit series)
+}
+
+// series emits one value with its label values.
+type series func(value float64, labels ...string)
+
+// with prepends label values.
+func (s series) with(first ...string) series {
+	return func(value float64, labels ...string) { s(value, slices.Concat(first, labels)...) }
+}
+
+// metrics returns all metrics, in the order of the document.
+func metrics() []metric {
+	var all []metric
+	for _, group := range groups() {
+		all = append(all, group.metrics...)
+	}
+	return all
+}
+
+type group struct {
+	title   string
+	metrics []metric
+}
+
+func groups() []group {
+	return []group{
+		{"The report", reportMetrics()},
+		{"The quorum", quorumMetrics()},
+		{"Each manager, as it is seen from here", memberMetrics()},
+		{"This manager", localMetrics()},
+		{"The log and the disk of this manager", diskMetrics()},
+		{"Schedules", scheduleMetrics()},
+		{"Snapshots", snapshotMetrics()},
+		{"Shipping of the log", shippingMetrics()},
+		{"Drill and lease", drillMetrics()},
+		{"Autopilot", autopilotMetrics()},
+	}
+}
+
+func reportMetrics() []metric {
+	return []metric{
+		{
+			name:    "swarmdr_report_timestamp_seconds",
+			help:    "Time of the report behind all other metrics. It stands still when the agent hangs.",
+			collect: func(r *health.Report, emit series) { emitTime(emit, r.At) },
+		},
+		{
+			name: "swarmdr_finding", labels: []string{"code", "severity", "subject"},
+			help: "1 for each finding. The subject is a host name, or empty. At most " + strconv.Itoa(maxSeries) + ".",
+			collect: func(r *health.Report, emit series) {
+				for _, f := range r.Quorum.Findings {
+					emit(1, f.Code, f.Status.String(), f.Subject)
+				}
+			},
+		},
+	}
+}
+
+func (m metric) desc() *prometheus.Desc {
+	return prometheus.NewDesc(m.name, m.help, m.labels, nil)
+}
+
+func (m metric) kind() prometheus.ValueType {
+	if m.counter {
+		return prometheus.CounterValue
+	}
+	return prometheus.GaugeValue
+}

@@ -1,0 +1,126 @@
+package metrics
+
+import "github.com/swarmdr/swarmdr/internal/cluster/health"
+
+func quorumMetrics() []metric {
+	return []metric{
+		{
+			name: "swarmdr_quorum_status", labels: []string{"status"},
+			help:    "1 for the status that the swarm has: ok, warning, critical or unknown, as `swarmdr quorum` reports. Critical is no quorum, or no leader.",
+			collect: ofQuorum(func(q health.Quorum, emit series) { emitStates(emit, q.Status, "ok", "warning", "critical", "unknown") }),
+		},
+		{
+			name: "swarmdr_quorum_source", labels: []string{"source"},
+			help:    "1 for where the voters were learned: api, or log, the raft log on disk, while the API does not answer.",
+			collect: ofQuorum(func(q health.Quorum, emit series) { emitStates(emit, q.Source, "api", "log") }),
+		},
+		{
+			name: "swarmdr_quorum_voters", labels: []string{"reach"},
+			help:    "Managers whose votes count, by whether they are reachable, unreachable, or unknown: could not be asked.",
+			collect: ofVoters(emitVoters),
+		},
+		{
+			name:    "swarmdr_quorum_majority",
+			help:    "Reachable managers that a quorum needs.",
+			collect: ofVoters(func(q health.Quorum, emit series) { emit(float64(q.Majority)) }),
+		},
+		{
+			name:    "swarmdr_quorum_margin",
+			help:    "Managers that are surely reachable less those needed: how many more may fail. Below 0 there is no quorum, or not enough could be asked.",
+			collect: ofVoters(func(q health.Quorum, emit series) { emit(float64(q.Reachable - q.Majority)) }),
+		},
+		{
+			name:    "swarmdr_quorum_safe_to_stop",
+			help:    "1 if this manager can be stopped for a while without harm.",
+			collect: ofVoters(func(q health.Quorum, emit series) { emit(boolValue(q.SafeToStop)) }),
+		},
+	}
+}
+
+// ofQuorum skips a metric before the first check.
+func ofQuorum(collect func(health.Quorum, series)) func(*health.Report, series) {
+	return func(r *health.Report, emit series) {
+		if r.Quorum.Status != "" {
+			collect(r.Quorum, emit)
+		}
+	}
+}
+
+func ofVoters(collect func(health.Quorum, series)) func(*health.Report, series) {
+	return ofQuorum(func(q health.Quorum, emit series) {
+		if q.Voters > 0 {
+			collect(q, emit)
+		}
+	})
+}
+
+func emitVoters(q health.Quorum, emit series) {
+	unreachable := 0
+	for _, m := range q.Managers {
+		if m.Reach == "unreachable" {
+			unreachable++
+		}
+	}
+	emit(float64(q.Reachable), "reachable")
+	emit(float64(unreachable), "unreachable")
+	emit(float64(q.Voters-q.Reachable-unreachable), "unknown")
+}
+
+func memberMetrics() []metric {
+	return []metric{
+		{
+			name: "swarmdr_manager_info", labels: []string{"node_id", "hostname", "zone"},
+			help:    "1 for each manager whose vote counts.",
+			collect: eachMember(func(m health.Member, emit series) { emit(1, m.NodeID, m.Hostname, m.Zone) }),
+		},
+		{
+			name: "swarmdr_manager_reachable", labels: []string{"node_id", "hostname"},
+			help: "1 if the manager is reachable, 0 if not, nothing if it could not be asked.",
+			collect: eachMember(func(m health.Member, emit series) {
+				if m.Reach == "reachable" || m.Reach == "unreachable" {
+					emit(boolValue(m.Reach == "reachable"), m.NodeID, m.Hostname)
+				}
+			}),
+		},
+		{
+			name: "swarmdr_manager_leader", labels: []string{"node_id", "hostname"},
+			help: "1 for the manager that leads. Nothing while the API does not answer.",
+			collect: func(r *health.Report, emit series) {
+				if r.Quorum.Source == "api" {
+					eachMember(func(m health.Member, emit series) { emit(boolValue(m.Leader), m.NodeID, m.Hostname) })(r, emit)
+				}
+			},
+		},
+		{
+			name: "swarmdr_manager_agent_up", labels: []string{"node_id", "hostname"}, agent: true,
+			help: "1 if the agent of the manager answers, 0 if not.",
+			collect: eachMember(func(m health.Member, emit series) {
+				if m.Self || m.Local != nil || m.AgentError != "" {
+					emit(boolValue(m.Self || m.Local != nil), m.NodeID, m.Hostname)
+				}
+			}),
+		},
+		{
+			name: "swarmdr_manager_clock_skew_seconds", labels: []string{"node_id", "hostname"}, agent: true,
+			help: "How far the manager's clock is ahead of this one, at least; below 0 it is behind. Nothing if its agent does not answer.",
+			collect: eachMember(func(m health.Member, emit series) {
+				if m.Local != nil && !m.Self {
+					emit(m.Skew.Seconds(), m.NodeID, m.Hostname)
+				}
+			}),
+		},
+		{
+			name: "swarmdr_manager_certificate_expiry_timestamp_seconds", labels: []string{"node_id", "hostname"},
+			help:    "Expiry of the certificate on the port of the manager.",
+			collect: eachMember(func(m health.Member, emit series) { emitTime(emit, m.CertificateEnds, m.NodeID, m.Hostname) }),
+		},
+	}
+}
+
+func eachMember(collect func(health.Member, series)) func(*health.Report, series) {
+	return func(r *health.Report, emit series) {
+		for _, m := range r.Quorum.Managers {
+			collect(m, emit)
+		}
+	}
+}

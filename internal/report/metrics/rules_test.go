@@ -1,0 +1,148 @@
+package metrics_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/swarmdr/swarmdr/docs/runbooks"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/report/metrics"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+const rulesDir = "../../../schedules/prometheus/"
+
+type rule struct {
+	Alert, Expr string
+	Labels      map[string]string
+	Annotations struct {
+		Summary, Description, Runbook string
+		URL                           string `yaml:"runbook_url"`
+	}
+}
+
+func rules(t *testing.T) []rule {
+	t.Helper()
+	data, err := os.ReadFile(rulesDir + "swarmdr.rules.yaml")
+	require.NoError(t, err)
+	var file struct{ Groups []struct{ Rules []rule } }
+	require.NoError(t, yaml.Unmarshal(data, &file))
+	var all []rule
+	for _, g := range file.Groups {
+		all = append(all, g.Rules...)
+	}
+	if len(all) < 25 {
+		t.Fatalf("%d rules", len(all))
+	}
+	return all
+}
+
+func promtool(t *testing.T, args ...string) {
+	t.Helper()
+	cmd := exec.Command("promtool", args...)
+	cmd.Dir = rulesDir
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("promtool %s: %v\n%s", strings.Join(args, " "), err, out)
+	}
+}
+
+func TestRules(t *testing.T) {
+	promtool(t, "check", "rules", "--lint=all", "--lint-fatal", "swarmdr.rules.yaml")
+	promtool(t, "test", "rules", "swarmdr.test.yaml", "swarmdr.days.test.yaml")
+}
+
+// TestEveryAlertIsTested: each alert fires in a test.
+func TestEveryAlertIsTested(t *testing.T) {
+	files, err := filepath.Glob(rulesDir + "*.test.yaml")
+	require.NoError(t, err)
+	var tests []byte
+	for _, file := range files {
+		data, err := os.ReadFile(file)
+		require.NoError(t, err)
+		tests = append(tests, data...)
+	}
+	fires := regexp.MustCompile(`(?m)(labels: '\{alertname="(\w+)".*value: 1|alertname: (\w+)\n\s+exp_alerts:\n)`)
+	var fired []string
+	for _, m := range fires.FindAllStringSubmatch(string(tests), -1) {
+		fired = append(fired, m[2]+m[3])
+	}
+	for _, r := range rules(t) {
+		if !slices.Contains(fired, r.Alert) {
+			t.Errorf("%s fires in no test", r.Alert)
+		}
+	}
+}
+
+func TestEveryAlertHasARunbook(t *testing.T) {
+	for _, r := range rules(t) {
+		a := r.Annotations
+		if a.Summary == "" || a.Description == "" || r.Labels["severity"] == "" {
+			t.Errorf("%s says too little", r.Alert)
+		}
+		if a.URL != "https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/"+a.Runbook+".md" {
+			t.Errorf("%s: runbook_url %q, runbook %q", r.Alert, a.URL, a.Runbook)
+		}
+		if !slices.Contains(runbooks.Names(), a.Runbook) {
+			t.Errorf("%s: no runbook %q", r.Alert, a.Runbook)
+		}
+	}
+}
+
+// wantOurs fails for a metric of ours that does not exist.
+func wantOurs(t *testing.T, where, expr string) {
+	t.Helper()
+	known := metrics.Document()
+	for _, name := range regexp.MustCompile(`\bswarmdr_\w+`).FindAllString(expr, -1) {
+		if !strings.Contains(known, "`"+name+"`") {
+			t.Errorf("%s: there is no metric %s", where, name)
+		}
+	}
+}
+
+func TestRulesNameOurMetrics(t *testing.T) {
+	for _, r := range rules(t) {
+		wantOurs(t, r.Alert, r.Expr)
+		for _, code := range codes(r) {
+			if !slices.Contains(quorum.Codes(), code) {
+				t.Errorf("%s: there is no finding %s", r.Alert, code)
+			}
+		}
+	}
+}
+
+// codes are those of the findings that a rule asks for.
+func codes(r rule) []string {
+	var all []string
+	for _, m := range regexp.MustCompile(`code=~?"([^"]+)"`).FindAllStringSubmatch(r.Expr, -1) {
+		all = append(all, strings.Split(m[1], "|")...)
+	}
+	return all
+}
+
+// TestEveryFindingAlerts: a code is in a rule, or another metric alerts of it.
+func TestEveryFindingAlerts(t *testing.T) {
+	otherwise := []string{
+		quorum.CodeUnknown, quorum.CodeLost, quorum.CodeNoLeader, quorum.CodeLeader, // status
+		quorum.CodeNoMargin, quorum.CodeUnreachable, quorum.CodeUnasked, quorum.CodeEven,
+		quorum.CodeLocked, quorum.CodeHeld, quorum.CodeKeyWrong, quorum.CodeDisk, quorum.CodeFsync, quorum.CodeRoot, quorum.CodeChurn,
+		quorum.CodeAgent, quorum.CodeBackup, quorum.CodeNoBackup, quorum.CodeDrill, quorum.CodeNoDrill,
+		quorum.CodeSchedule, quorum.CodeShipping,
+		quorum.CodeSingle, quorum.CodeZoneless, quorum.CodeTasks, quorum.CodeDynamic, quorum.CodeWork, // advice
+	}
+	var named []string
+	for _, r := range rules(t) {
+		named = append(named, codes(r)...)
+	}
+	for _, code := range quorum.Codes() {
+		if slices.Contains(named, code) == slices.Contains(otherwise, code) {
+			t.Errorf("%s: is it in a rule, or does another metric alert of it?", code)
+		}
+	}
+}

@@ -1,0 +1,155 @@
+package notify
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os/exec"
+	"strings"
+	"time"
+
+	"github.com/nicholas-fedor/shoutrrr/pkg/router"
+
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+)
+
+// ErrNotTaken is wrapped by every error of a Deliver.
+var ErrNotTaken = errors.New("not delivered")
+
+// Deliver sends one message to one target. It returns when the target has
+// accepted it, when that failed, or when ctx ends.
+type Deliver func(ctx context.Context, t Target, m Message) error
+
+// deliverLimit is the time for one message.
+const deliverLimit = 30 * time.Second
+
+// mostAnswer limits how much of an answer is read, in bytes.
+const mostAnswer = 1 << 20
+
+// order is the input of the child process.
+type order struct {
+	URL   string `json:"url"`
+	Title string `json:"title"`
+	Text  string `json:"text"`
+}
+
+// Child returns a Deliver that runs argv as a child process for each message,
+// which must call Serve. The library ignores contexts, reads answers of any size
+// and can wait forever; a process can be killed. The URL is passed through a
+// pipe.
+func Child(argv ...string) Deliver {
+	return func(ctx context.Context, t Target, m Message) error {
+		input, err := json.Marshal(order{t.url(), m.Title, m.Text})
+		if err != nil {
+			return fmt.Errorf("%s: %w: %v", t, ErrNotTaken, err)
+		}
+		limited, cancel := context.WithTimeout(ctx, deliverLimit)
+		defer cancel()
+		said := &cut{most: 256}
+		cmd := exec.CommandContext(limited, argv[0], argv[1:]...)
+		cmd.Stdin, cmd.Stdout, cmd.WaitDelay = bytes.NewReader(input), said, time.Second
+		err = cmd.Run()
+		switch {
+		case err == nil:
+			return nil
+		case ctx.Err() != nil:
+			return fmt.Errorf("%s: %w: %w", t, ErrNotTaken, ctx.Err())
+		case limited.Err() != nil:
+			return fmt.Errorf("%s: %w: %s", t, ErrNotTaken, timedOut)
+		case said.String() == "":
+			return fmt.Errorf("%s: %w: %v", t, ErrNotTaken, err)
+		}
+		return fmt.Errorf("%s: %w: %s", t, ErrNotTaken, sanitize.Text(strings.TrimSpace(said.String())))
+	}
+}
+
+// cut keeps only the beginning of what is written.
+type cut struct {
+	strings.Builder
+	most int
+}
+
+func (c *cut) Write(p []byte) (int, error) {
+	c.Builder.Write(p[:min(len(p), c.most-c.Len())])
+	return len(p), nil
+}
+
+// errSaid is returned when the reason was already written to the output.
+var errSaid = errors.New("the message was not delivered")
+
+// Serve is the child's side: it reads one order, delivers it, and writes the
+// reason of a failure to out. It changes the HTTP client of the whole process,
+// so the process must do nothing else.
+func Serve(in io.Reader, out io.Writer) error {
+	var o order
+	if err := json.NewDecoder(io.LimitReader(in, 1<<20)).Decode(&o); err != nil {
+		return fmt.Errorf("read order: %v", err)
+	}
+	http.DefaultTransport = bounded{http.DefaultTransport}
+	http.DefaultClient = &http.Client{Timeout: deliverLimit}
+	if why := send(o); why != "" {
+		fmt.Fprintln(out, why)
+		return errSaid
+	}
+	return nil
+}
+
+// send returns why the message was not delivered, or "".
+func send(o order) (why string) {
+	defer func() {
+		if recover() != nil { // the library's zulip panics if the request fails
+			why = "it could not be reached"
+		}
+	}()
+	if err := CheckService(o.URL); err != nil {
+		return err.Error()
+	}
+	if hook := teamsWorkflow(o.URL); hook != "" {
+		return reason(sendTeams(hook, o), o.URL)
+	}
+	switch scheme, _, _ := strings.Cut(o.URL, ":"); strings.ToLower(scheme) {
+	case "matrix":
+		return sendMatrix(o)
+	case "telegram":
+		return sendTelegram(o)
+	case "discord":
+		http.DefaultTransport = discordTransport{http.DefaultTransport}
+	case "join":
+		http.DefaultTransport = joinTransport{http.DefaultTransport}
+	}
+	return sendWithLibrary(o)
+}
+
+func sendWithLibrary(o order) (why string) {
+	services := router.ServiceRouter{}
+	service, err := services.Locate(o.URL)
+	if err != nil {
+		return "its service needs another form of URL, see shoutrrr.nickfedor.com"
+	}
+	return reason(sendBy(service, o), o.URL)
+}
+
+var errRedirect = errors.New("a redirect drops the message")
+
+// bounded reads at most mostAnswer of an answer. It refuses a redirect that drops the
+// message: the login page behind it would answer 200.
+type bounded struct{ http.RoundTripper }
+
+func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Response != nil && r.Response.Request.Method != r.Method {
+		return nil, errRedirect
+	}
+	resp, err := b.RoundTripper.RoundTrip(r)
+	if err != nil {
+		return nil, err
+	}
+	resp.Body = struct {
+		io.Reader
+		io.Closer
+	}{io.LimitReader(resp.Body, mostAnswer), resp.Body}
+	return resp, nil
+}

@@ -1,0 +1,144 @@
+package notify
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+// finding is a problem in a report.
+type finding struct {
+	key  string
+	kind Kind
+	// swarm means that all agents see it, and only one of them reports it.
+	swarm         bool
+	text, runbook string
+}
+
+// Prefixes of keys; a name follows.
+const (
+	failing    = "failing "
+	missing    = "missed "
+	critical   = "critical "
+	bad        = "bad "
+	lostQuorum = "quorum"
+)
+
+// findings returns the problems to report. Warnings are not among them: they
+// belong on the status page and in Prometheus. People who get messages for every
+// warning stop reading them.
+func findings(r *health.Report) []finding {
+	all := autopilotFindings(r)
+	for _, s := range r.Schedules {
+		all = append(all, scheduleFindings(s)...)
+	}
+	if isQuorumCritical(r) {
+		all = append(all, finding{lostQuorum, Quorum, true, "critical: " + r.Quorum.Sentence, "quorum-lost"})
+	}
+	for _, f := range r.Quorum.Findings {
+		if f.Status == quorum.StatusCritical && !aboutQuorum(f.Code) {
+			all = append(all, finding{critical + f.Code + " " + f.Subject, Quorum, true, "critical: " + f.Text, f.Runbook})
+		}
+	}
+	for _, s := range r.Snapshots {
+		if s.Proof == "bad" {
+			text := fmt.Sprintf("critical: the snapshot %s is bad: it is not what its manifest says", s.Name)
+			all = append(all, finding{bad + s.Name, Quorum, true, text, "snapshot-bad"})
+		}
+	}
+	return all
+}
+
+// aboutQuorum reports whether the verdict's sentence already covers this finding.
+func aboutQuorum(code string) bool {
+	return code == quorum.CodeLost || code == quorum.CodeNoLeader || code == quorum.CodeUnknown
+}
+
+// isQuorumCritical reports whether the quorum itself is critical. The report's status
+// can stay critical for other reasons, such as too many elections in the last hour.
+func isQuorumCritical(r *health.Report) bool {
+	return slices.ContainsFunc(r.Quorum.Findings, func(f quorum.Finding) bool {
+		return f.Status == quorum.StatusCritical && aboutQuorum(f.Code)
+	})
+}
+
+func scheduleFindings(s health.Schedule) []finding {
+	var all []finding
+	if s.Failures > 0 {
+		all = append(all, finding{failing + s.Name, Failure, false, failure(s), s.Runbook()})
+	}
+	if s.Missed > 0 {
+		text := fmt.Sprintf("the schedule %s was missed: %s without a run, last success %s", s.Name, count(s.Missed, "slot"), formatTime(s.LastSuccess))
+		all = append(all, finding{missing + s.Name, Missed, false, text, s.Runbook()})
+	}
+	return all
+}
+
+func failure(s health.Schedule) string {
+	text := fmt.Sprintf("the schedule %s fails: %s in a row, last success %s", s.Name, count(s.Failures, "run"), formatTime(s.LastSuccess))
+	if s.Last != nil && s.Last.Error != "" {
+		text += fmt.Sprintf("\nswarmdr %s: exit code %d: %s", s.Command, s.Last.Exit, s.Last.Error)
+	}
+	return text
+}
+
+// ended checks a condition that the report no longer shows. known means that it
+// has really ended. gone means that its subject no longer exists, which is no
+// recovery.
+func ended(r *health.Report, key string) (gone, known bool) {
+	for _, prefix := range []string{failing, missing} {
+		if name, ok := strings.CutPrefix(key, prefix); ok {
+			return !hasSchedule(r, name), len(r.Schedules) > 0
+		}
+	}
+	decided := r.Quorum.Status != "unknown" && !isQuorumCritical(r)
+	if of, ok := strings.CutPrefix(key, critical); ok {
+		code, subject, _ := strings.Cut(of, " ")
+		return false, decided && reportsItself(r, subject) && isAgeKnown(r, code)
+	}
+	if strings.HasPrefix(key, bad) {
+		return true, hasSnapshotList(r) // a newer snapshot replaced it; it did not become good
+	}
+	return false, decided && !slices.ContainsFunc(r.Quorum.Findings, func(f quorum.Finding) bool {
+		return f.Code == quorum.CodeNoLeader || f.Code == quorum.CodeLeader // no all-clear without a leader
+	})
+}
+
+func hasSnapshotList(r *health.Report) bool { return r.SnapshotsError == "" && !r.SnapshotsAt.IsZero() }
+
+// isAgeKnown reports whether the age of the newest backup or drill is known, if
+// the condition is about that.
+func isAgeKnown(r *health.Report, code string) bool {
+	backup, drill := r.Ages()
+	switch code {
+	case quorum.CodeBackup:
+		return !backup.At.IsZero()
+	case quorum.CodeDrill:
+		return !drill.At.IsZero()
+	}
+	return true
+}
+
+func hasSchedule(r *health.Report, name string) bool {
+	for _, s := range r.Schedules {
+		if s.Name == name {
+			return true
+		}
+	}
+	return false
+}
+
+// reportsItself reports whether the data about a manager comes from itself,
+// because silence does not end a problem. A node that is no longer a manager
+// has no problems.
+func reportsItself(r *health.Report, hostname string) bool {
+	for _, m := range r.Quorum.Managers {
+		if hostname != "" && m.Hostname == hostname {
+			return m.Self || m.Local != nil
+		}
+	}
+	return true
+}

@@ -1,0 +1,83 @@
+package notify_test
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/report/notify"
+)
+
+// asChild makes the test binary behave like `swarmdr notify deliver`.
+const asChild = "SWARMDR_TEST_NOTIFY_CHILD"
+
+func TestMain(m *testing.M) {
+	if os.Getenv(asChild) == "" {
+		os.Exit(m.Run())
+	}
+	if err := notify.Serve(os.Stdin, os.Stdout); err != nil {
+		os.Exit(1)
+	}
+}
+
+func child(t *testing.T) notify.Deliver {
+	t.Helper()
+	t.Setenv(asChild, "1")
+	return notify.Child(os.Args[0])
+}
+
+func target(t *testing.T, url string) notify.Target {
+	t.Helper()
+	to, err := notify.ParseTarget(url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return to
+}
+
+func limited(t *testing.T) context.Context {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+// freePort returns a port without a listener.
+func freePort(t *testing.T) string {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	return fmt.Sprint(l.Addr().(*net.TCPAddr).Port)
+}
+
+// mailServer starts Debian's aiosmtpd, which stores mails in a directory.
+func mailServer(t *testing.T) (port, maildir string) {
+	t.Helper()
+	port, maildir = freePort(t), t.TempDir()+"/mail"
+	cmd := exec.Command("aiosmtpd", "-n", "-l", "127.0.0.1:"+port, "-c", "aiosmtpd.handlers.Mailbox", maildir)
+	var said strings.Builder
+	cmd.Stdout, cmd.Stderr = &said, &said
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		cmd.Process.Kill()
+		cmd.Wait()
+	})
+	for begin := time.Now(); time.Since(begin) < time.Minute; time.Sleep(20 * time.Millisecond) {
+		if conn, err := net.Dial("tcp", "127.0.0.1:"+port); err == nil {
+			conn.Close()
+			return port, maildir
+		}
+	}
+	t.Fatalf("no mail server: %s", said.String())
+	return "", ""
+}

@@ -1,0 +1,102 @@
+package notify
+
+import (
+	"fmt"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+)
+
+const (
+	mostTitle = 120
+	mostLine  = 400
+)
+
+func (f finding) message(r *health.Report, c Condition) Message {
+	reminder := ""
+	if !c.Told.IsZero() {
+		reminder = "still: "
+	}
+	lines := strings.Split(f.text, "\n")
+	if f.runbook != "" {
+		lines = append(lines, "Runbook: "+f.runbook)
+	}
+	lines = append(lines, fmt.Sprintf("Since %s. %s", formatTime(c.Since), origin(r)))
+	return compose("swarmdr "+r.Local.Hostname+": "+reminder+lines[0], lines)
+}
+
+func recoveryMessage(r *health.Report, key string, c Condition) Message {
+	text := "well again: "
+	switch {
+	case strings.HasPrefix(key, failing):
+		text = afterFailure(r, strings.TrimPrefix(key, failing))
+	case strings.HasPrefix(key, missing):
+		text += "the schedule " + strings.TrimPrefix(key, missing) + " ran"
+	case key == lostQuorum:
+		text += r.Quorum.Sentence
+	default:
+		code, subject, _ := strings.Cut(strings.TrimPrefix(key, critical), " ")
+		text += strings.TrimSpace("no more " + code + " " + subject)
+	}
+	lines := []string{text, fmt.Sprintf("It lasted from %s to %s. %s", formatTime(c.Since), formatTime(r.At), origin(r))}
+	return compose("swarmdr "+r.Local.Hostname+": "+text, lines)
+}
+
+// afterFailure must not claim success if another manager has the slot now.
+func afterFailure(r *health.Report, name string) string {
+	for _, s := range r.Schedules {
+		if s.Name == name && s.Last != nil && s.Last.Skipped != "" {
+			return "the schedule " + name + " no longer fails here: " + s.Last.Skipped
+		}
+	}
+	return "well again: the schedule " + name + " succeeds"
+}
+
+// Test returns the message of `swarmdr notify test`.
+func Test(hostname string, at time.Time) Message {
+	text := "a test: notifications arrive"
+	return compose("swarmdr "+hostname+": "+text, []string{text, "Sent by swarmdr on " + hostname + " at " + formatTime(at) + "."})
+}
+
+func origin(r *health.Report) string {
+	text := "Told by swarmdr on " + r.Local.Hostname
+	if id := r.Local.ClusterID; id != "" {
+		text += " of the swarm " + id[:min(len(id), 8)]
+	}
+	return text + "."
+}
+
+func compose(title string, lines []string) Message {
+	for i, line := range lines {
+		lines[i] = shorten(sanitize.Text(line), mostLine)
+	}
+	return Message{shorten(sanitize.Text(title), mostTitle), strings.Join(lines, "\n")}
+}
+
+// shorten truncates text to a limit in bytes, without splitting a rune.
+func shorten(text string, most int) string {
+	if len(text) <= most {
+		return text
+	}
+	for most > 0 && !utf8.RuneStart(text[most]) {
+		most--
+	}
+	return text[:most] + "…"
+}
+
+func formatTime(at time.Time) string {
+	if at.IsZero() {
+		return "never"
+	}
+	return at.UTC().Format("2006-01-02 15:04:05 UTC")
+}
+
+func count(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}

@@ -1,0 +1,177 @@
+package notify_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/report/notify"
+)
+
+// recorder is a fake target that records its messages at once.
+type recorder struct {
+	mutex  sync.Mutex
+	titles []string
+	texts  []string
+	err    error
+}
+
+func (r *recorder) deliver(_ context.Context, _ notify.Target, m notify.Message) error {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if r.err != nil {
+		return r.err
+	}
+	r.titles, r.texts = append(r.titles, m.Title), append(r.texts, m.Text)
+	return nil
+}
+
+func (r *recorder) messages() []string {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	titles := r.titles
+	r.titles = nil
+	return titles
+}
+
+func (r *recorder) fail(err error) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	r.err = err
+}
+
+func quiet() *slog.Logger { return slog.New(slog.NewTextHandler(io.Discard, nil)) }
+
+// start runs a notifier in a bubble. Call the returned function to end it.
+func start(t *testing.T, o notify.Options) (*notify.Notifier, func()) {
+	t.Helper()
+	if o.Log == nil {
+		o.Log = quiet()
+	}
+	n := notify.New(o)
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan struct{})
+	go func() {
+		n.Run(ctx)
+		close(done)
+	}()
+	return n, func() {
+		cancel()
+		<-done
+	}
+}
+
+// TestRetries checks that a target that fails for hours gets the message in the
+// end, once, and that the agent never waits. The errors come from a fake.
+func TestRetries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		to := &recorder{err: errors.New("refused")}
+		n, stop := start(t, notify.Options{Targets: []notify.Target{target(t, "ntfy://127.0.0.1/x")}, Deliver: to.deliver})
+		begin := time.Now()
+		for i := range 10_000 {
+			n.Update(report(t, []string{fmt.Sprint(i, "s"), "fail=hot:1"}))
+		}
+		if took := time.Since(begin); took != 0 {
+			t.Errorf("looks took %s", took)
+		}
+		time.Sleep(3 * time.Hour)
+		to.fail(nil)
+		time.Sleep(11 * time.Minute)
+		if titles := to.messages(); len(titles) != 1 {
+			t.Errorf("told %q", titles)
+		}
+		stop()
+	})
+}
+
+// TestQueueIsBounded checks that a full queue keeps the newest messages.
+func TestQueueIsBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		to := &recorder{err: errors.New("refused")}
+		n, stop := start(t, notify.Options{Targets: []notify.Target{target(t, "ntfy://127.0.0.1/x")}, Deliver: to.deliver})
+		for i := range 500 {
+			n.Update(report(t, []string{fmt.Sprint(2*i, "s"), "fail=hot:1"}))
+			n.Update(report(t, []string{fmt.Sprint(2*i+1, "s"), "runs=hot"}))
+		}
+		to.fail(nil)
+		time.Sleep(time.Hour)
+		if titles := to.messages(); len(titles) < 60 || len(titles) > 66 || !strings.Contains(titles[len(titles)-1], "well again") {
+			t.Errorf("%d messages", len(titles))
+		}
+		stop()
+	})
+}
+
+// TestGivesUp checks that a message is dropped after a day, and the next one is
+// sent.
+func TestGivesUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		to := &recorder{err: errors.New("refused")}
+		var log strings.Builder
+		n, stop := start(t, notify.Options{
+			Targets: []notify.Target{target(t, "ntfy://127.0.0.1/"+canary)}, Deliver: to.deliver, Log: slog.New(slog.NewTextHandler(&log, nil)),
+		})
+		n.Update(report(t, []string{"0s", "fail=hot:1"}))
+		time.Sleep(25 * time.Hour)
+		to.fail(nil)
+		n.Update(report(t, []string{"1s", "runs=hot"}))
+		synctest.Wait()
+		if titles := to.messages(); len(titles) != 1 || !strings.Contains(titles[0], "well again") {
+			t.Errorf("told %q", titles)
+		}
+		stop()
+		if !strings.Contains(log.String(), "notification given up") || strings.Contains(log.String(), canary) {
+			t.Errorf("log: %s", log.String())
+		}
+	})
+}
+
+// TestHostileTexts has names and errors from nodes that nobody trusts.
+func TestHostileTexts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		to := &recorder{}
+		n, stop := start(t, notify.Options{Targets: []notify.Target{target(t, "ntfy://127.0.0.1/x")}, Deliver: to.deliver})
+		r := report(t, []string{"0s", "fail=a\r\nBcc:x@example.org:1"})
+		r.Schedules[0].Name = "a\r\nBcc: x@example.org\x1b[2J\xff"
+		r.Schedules[0].Failures, r.Schedules[0].Last.Error = 1, strings.Repeat("ä", 1<<20)
+		n.Update(r)
+		synctest.Wait()
+		stop()
+		if len(to.titles) != 1 || strings.ContainsAny(to.titles[0], "\r\n\x1b") || len(to.titles[0]) > 140 || len(to.texts[0]) > 2000 {
+			t.Errorf("%q", to.titles)
+		}
+		if !strings.Contains(to.texts[0], "\nRunbook: backup-failing\n") {
+			t.Errorf("%q", to.texts[0])
+		}
+	})
+}
+
+// The command that fails decides which runbook is named.
+func TestRunbookOfASchedule(t *testing.T) {
+	for command, want := range map[string]string{
+		"backup --mode hot": "backup-failing",
+		"drill":             "rehearsal",
+		"snapshot verify --all --sample 10% --mark": "snapshot-bad",
+		"snapshot expire --delete":                  "backup-failing",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			to := &recorder{}
+			n, stop := start(t, notify.Options{Targets: []notify.Target{target(t, "ntfy://127.0.0.1/x")}, Deliver: to.deliver})
+			r := report(t, []string{"0s", "fail=daily:1"})
+			r.Schedules[0].Command = command
+			n.Update(r)
+			synctest.Wait()
+			stop()
+			if len(to.texts) != 1 || !strings.Contains(to.texts[0], "\nRunbook: "+want+"\n") {
+				t.Errorf("%s: %q", command, to.texts)
+			}
+		})
+	}
+}

@@ -1,0 +1,151 @@
+// Package notify tells people about problems, and when they are over: by mail,
+// chat or webhook, each given as a URL of the shoutrrr library. It also pings
+// dead-man switches after successful runs.
+//
+// [New] returns a [Notifier]. Its Run delivers the messages; Update takes each
+// new report and never waits. There is one message when a problem begins, one
+// when it ends, and a daily reminder in between; condition.go decides.
+//
+// URLs are secrets: errors, logs and messages contain only the scheme and, if
+// there is one, the name of the server.
+package notify
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+)
+
+// Kind is a kind of message, for Options.On.
+type Kind string
+
+// The kinds of messages.
+const (
+	Failure  Kind = "failure"  // a schedule fails
+	Missed   Kind = "missed"   // a slot of a schedule passed without a run
+	Quorum   Kind = "quorum"   // the quorum is lost or something else in the swarm is critical; also the end of that
+	Recovery Kind = "recovery" // the end of one of these
+)
+
+// Message is short and contains no secrets.
+type Message struct{ Title, Text string }
+
+// Options configure a Notifier.
+type Options struct {
+	Targets []Target
+	// Deliver sends a message to a target, usually Child.
+	Deliver Deliver
+	// Pings are dead-man switches.
+	Pings []Ping
+	// On lists the kinds to report; empty means all.
+	On []Kind
+	// Remind is the time until a reminder; default 24 h.
+	Remind time.Duration
+	// State is what an earlier Notifier saved. Save stores the new state; it is
+	// called by one goroutine at a time. Without them, existing problems are
+	// reported again after a restart.
+	State State
+	Save  func(State) error
+	Log   *slog.Logger
+}
+
+// Notifier may be used by one goroutine that calls Update and one that calls
+// Run.
+type Notifier struct {
+	o     Options
+	mails []*queue
+	pings []*pinger
+
+	mutex sync.Mutex // guards the fields below
+	state State
+}
+
+// New returns a notifier. It delivers nothing before Run.
+func New(o Options) *Notifier {
+	if o.Remind <= 0 {
+		o.Remind = 24 * time.Hour
+	}
+	if o.Log == nil {
+		o.Log = slog.Default()
+	}
+	n := &Notifier{o: o, state: o.State.clone()}
+	for _, t := range o.Targets {
+		n.mails = append(n.mails, newQueue(t, o.Deliver, o.Log))
+	}
+	for _, p := range o.Pings {
+		n.pings = append(n.pings, newPinger(p, o.Log))
+	}
+	return n
+}
+
+// Update takes the newest report. It never waits for a target.
+func (n *Notifier) Update(r *health.Report) {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	for _, e := range n.state.change(r, n.o.Remind) {
+		ofQuorum := e.kind == Recovery && isOfSwarm(e.key) && n.o.wants(Quorum)
+		if !n.o.wants(e.kind) && !ofQuorum {
+			n.state.delivered(e.key)
+			continue
+		}
+		for _, q := range n.mails {
+			q.add(e)
+		}
+	}
+	for _, p := range n.pings {
+		p.update(r, n.state.Pinged)
+	}
+	n.save()
+}
+
+func (o Options) wants(k Kind) bool {
+	for _, on := range o.On {
+		if on == k {
+			return true
+		}
+	}
+	return len(o.On) == 0
+}
+
+// Run delivers messages until ctx ends, and returns when no delivery is in
+// progress.
+func (n *Notifier) Run(ctx context.Context) {
+	var all sync.WaitGroup
+	for _, q := range n.mails {
+		all.Go(func() { q.run(ctx, n.accepted) })
+	}
+	for _, p := range n.pings {
+		all.Go(func() { p.run(ctx, n.pinged) })
+	}
+	all.Wait()
+}
+
+// accepted records that a target has the message, so that it is not sent again
+// after a restart.
+func (n *Notifier) accepted(e event) {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	n.state.delivered(e.key)
+	n.save()
+}
+
+func (n *Notifier) pinged(schedule string, success time.Time) {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	n.state.Pinged[schedule], n.state.changed = success, true
+	n.save()
+}
+
+// save must be called with the mutex held.
+func (n *Notifier) save() {
+	if n.o.Save == nil || !n.state.changed {
+		return
+	}
+	n.state.changed = false
+	if err := n.o.Save(n.state.clone()); err != nil {
+		n.o.Log.Error("save what was notified", "err", err)
+	}
+}

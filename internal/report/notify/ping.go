@@ -1,0 +1,130 @@
+package notify
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+)
+
+// pingLimit is the time for one ping.
+const pingLimit = 10 * time.Second
+
+// ErrPing is returned by ParsePing for a URL that cannot be pinged.
+var ErrPing = errors.New("not a URL that can be pinged")
+
+// Ping is a dead-man switch: a URL that is requested after each successful run
+// of a schedule. The service behind it raises an alarm when the pings stop. The
+// URL is a secret.
+type Ping struct {
+	schedule, method, host string
+	url                    func() string
+}
+
+// ParsePing accepts an http or https URL, and GET, POST or HEAD. An empty method
+// means GET.
+func ParsePing(schedule, method, raw string) (Ping, error) {
+	raw = strings.TrimSpace(raw)
+	u, err := url.Parse(raw)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
+		return Ping{}, fmt.Errorf("%w: want https://HOST/…", ErrPing)
+	}
+	switch method {
+	case "":
+		method = http.MethodGet
+	case http.MethodGet, http.MethodPost, http.MethodHead:
+	default:
+		return Ping{}, fmt.Errorf("%w by %q: want GET, POST or HEAD", ErrPing, method)
+	}
+	return Ping{schedule, method, sanitize.Text(u.Hostname()), func() string { return raw }}, nil
+}
+
+// String returns the schedule and the host.
+func (p Ping) String() string { return fmt.Sprintf("ping of %s to %s", p.schedule, p.host) }
+
+// Send sends one ping.
+func (p Ping) Send(ctx context.Context) error {
+	limited, cancel := context.WithTimeout(ctx, pingLimit)
+	defer cancel()
+	req, err := http.NewRequestWithContext(limited, p.method, p.url(), http.NoBody)
+	if err != nil {
+		return fmt.Errorf("%s: the URL cannot be requested", p)
+	}
+	req.Header.Set("User-Agent", "swarmdr")
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return fmt.Errorf("%s: %s", p, reason(err, p.url()))
+	}
+	defer resp.Body.Close()
+	// The connection can be reused only if the answer was read completely.
+	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, mostAnswer))
+	if resp.StatusCode < 200 || resp.StatusCode > 299 {
+		return fmt.Errorf("%s: it answered %d %s", p, resp.StatusCode, http.StatusText(resp.StatusCode))
+	}
+	return nil
+}
+
+// pinger sends a ping only for the newest success.
+type pinger struct {
+	ping Ping
+	log  *slog.Logger
+	due  chan time.Time // holds one
+	// last is the success of the last requested ping; only update uses it.
+	last time.Time
+}
+
+func newPinger(p Ping, log *slog.Logger) *pinger {
+	return &pinger{ping: p, log: log, due: make(chan time.Time, 1)}
+}
+
+// update requests a ping if the schedule succeeded since the last one. It never
+// waits: it replaces a ping that is still due.
+func (p *pinger) update(r *health.Report, pinged map[string]time.Time) {
+	for _, s := range r.Schedules {
+		if s.Name != p.ping.schedule || !s.LastSuccess.After(pinged[s.Name]) || !s.LastSuccess.After(p.last) {
+			continue
+		}
+		p.last = s.LastSuccess
+		select {
+		case <-p.due:
+		default:
+		}
+		p.due <- s.LastSuccess
+	}
+}
+
+func (p *pinger) run(ctx context.Context, pinged func(schedule string, success time.Time)) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case success := <-p.due:
+			p.send(ctx, success, pinged)
+		}
+	}
+}
+
+// send retries until it succeeds, or until the next success replaces this one.
+func (p *pinger) send(ctx context.Context, success time.Time, pinged func(string, time.Time)) {
+	err := retry(ctx, time.Now(), func() error {
+		if len(p.due) > 0 {
+			return nil
+		}
+		err := p.ping.Send(ctx)
+		if err == nil {
+			pinged(p.ping.schedule, success)
+		}
+		return err
+	}, func(err error) { p.log.Warn("ping will be tried again", "err", err) })
+	if err != nil && ctx.Err() == nil {
+		p.log.Error("ping given up", "err", err)
+	}
+}

@@ -1,0 +1,144 @@
+package notify
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+)
+
+// State must survive a restart, so that nothing is reported twice.
+type State struct {
+	Conditions map[string]Condition `json:"conditions"`
+	// Pinged is the last success of each schedule that was pinged.
+	Pinged map[string]time.Time `json:"pinged"`
+	// Step is the time of the autopilot's last step that was reported.
+	Step time.Time `json:"step,omitzero"`
+
+	changed bool
+}
+
+// Condition is a problem that was found.
+type Condition struct {
+	Since time.Time `json:"since"`
+	Seen  time.Time `json:"seen"`
+	// Told is when a message about it was last queued.
+	Told time.Time `json:"told"`
+	// Delivered means that a target has that message, or that nobody wants it.
+	Delivered bool `json:"delivered"`
+}
+
+// clone copies s. Messages that no target has yet are lost when the process
+// ends, so the copy does not count them as told.
+func (s State) clone() State {
+	c := State{Conditions: map[string]Condition{}, Pinged: map[string]time.Time{}, Step: s.Step}
+	maps.Copy(c.Pinged, s.Pinged)
+	for key, condition := range s.Conditions {
+		if !condition.Delivered {
+			condition.Told = time.Time{}
+		}
+		c.Conditions[key] = condition
+	}
+	return c
+}
+
+func (s *State) delivered(key string) {
+	if c, ok := s.Conditions[key]; ok && !c.Delivered {
+		c.Delivered = true
+		s.Conditions[key], s.changed = c, true
+	}
+}
+
+// event is a message about a condition.
+type event struct {
+	key  string
+	kind Kind
+	Message
+}
+
+const (
+	// lasts is how long a problem of the swarm must last before it is reported,
+	// and settle how long it must be absent before its end is reported: an
+	// election takes some seconds.
+	lasts  = 30 * time.Second
+	settle = time.Minute
+	// mostConditions limits how much a report can make us remember.
+	mostConditions = 256
+)
+
+// change updates s and returns the messages to send.
+func (s *State) change(r *health.Report, remind time.Duration) []event {
+	told := s.newSteps(r)
+	now := findings(r)
+	for _, f := range now {
+		if e := s.begin(r, f, remind); e != nil {
+			told = append(told, *e)
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(s.Conditions)) {
+		if e := s.end(r, now, key, s.Conditions[key]); e != nil {
+			told = append(told, *e)
+		}
+	}
+	return told
+}
+
+func (s *State) begin(r *health.Report, f finding, remind time.Duration) *event {
+	c, before := s.Conditions[f.key]
+	if !before {
+		if len(s.Conditions) >= mostConditions && f.key != lostQuorum {
+			return nil
+		}
+		c, s.changed = Condition{Since: r.At}, true
+	}
+	c.Seen = r.At
+	due := c.Told.IsZero() || r.At.Sub(c.Told) >= remind
+	if !due || f.swarm && (!reportsForSwarm(r) || r.At.Sub(c.Since) < lasts) {
+		s.Conditions[f.key] = c
+		return nil
+	}
+	m := f.message(r, c)
+	c.Told, c.Delivered, s.changed = r.At, false, true
+	s.Conditions[f.key] = c
+	return &event{f.key, f.kind, m}
+}
+
+func (s *State) end(r *health.Report, now []finding, key string, c Condition) *event {
+	for _, f := range now {
+		if f.key == key {
+			return nil
+		}
+	}
+	gone, known := ended(r, key)
+	told, swarm := !c.Told.IsZero(), isOfSwarm(key)
+	if !known || told && swarm && r.At.Sub(c.Seen) < settle {
+		return nil
+	}
+	delete(s.Conditions, key)
+	s.changed = true
+	if gone || !told {
+		return nil // the agent that reported it also reports its end
+	}
+	return &event{key, Recovery, recoveryMessage(r, key, c)}
+}
+
+// reportsForSwarm reports whether this agent reports problems of the whole
+// swarm: it is the first of those that answer each other.
+func reportsForSwarm(r *health.Report) bool {
+	self, first := "", ""
+	for _, m := range r.Quorum.Managers {
+		if m.Self {
+			self = m.NodeID
+		}
+		if (m.Self || m.Local != nil) && (first == "" || m.NodeID < first) {
+			first = m.NodeID
+		}
+	}
+	return self == first || self == ""
+}
+
+func isOfSwarm(key string) bool {
+	return !strings.HasPrefix(key, failing) && !strings.HasPrefix(key, missing)
+}

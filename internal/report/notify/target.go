@@ -1,0 +1,59 @@
+package notify
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"github.com/nicholas-fedor/shoutrrr/pkg/router"
+
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+)
+
+// ErrTarget is returned by ParseTarget for a URL that is not a target.
+var ErrTarget = errors.New("not a URL that notifications can go to")
+
+// Target is a destination for messages. Its URL is never printed.
+type Target struct {
+	name string
+	url  func() string
+}
+
+// ParseTarget accepts a URL in the format of shoutrrr, such as
+// smtp://USER:PASSWORD@HOST:587/?from=A&to=B or generic+https://HOST/PATH. It
+// sends no request: only the first message shows whether the URL is right.
+func ParseTarget(raw string) (Target, error) {
+	raw = strings.TrimSpace(raw)
+	parsed, err := url.Parse(raw)
+	if err != nil || parsed.Scheme == "" {
+		return Target{}, fmt.Errorf("%w: want SCHEME://…", ErrTarget)
+	}
+	service, _, _ := strings.Cut(parsed.Scheme, "+")
+	if service == "http" || service == "https" {
+		return Target{}, fmt.Errorf("%w: a webhook is written generic+%s://…", ErrTarget, service)
+	}
+	known := router.ServiceRouter{}
+	if _, err := known.NewService(service); err != nil || service == "logger" {
+		return Target{}, fmt.Errorf("%w: unknown scheme %q", ErrTarget, service)
+	}
+	return Target{name: nameOf(service, parsed), url: func() string { return raw }}, nil
+}
+
+// String returns the scheme, and the host if there is one.
+func (t Target) String() string { return t.name }
+
+// MarshalText returns the same as String.
+func (t Target) MarshalText() ([]byte, error) { return []byte(t.name), nil }
+
+// nameOf omits the host for services whose URLs have a key, a token or a channel
+// in its place.
+func nameOf(service string, u *url.URL) string {
+	switch service {
+	case "generic", "gotify", "lark", "matrix", "mattermost", "ntfy", "opsgenie", "rocketchat", "signal", "smtp", "zulip":
+		if host := u.Hostname(); host != "" {
+			return service + " " + sanitize.Text(host)
+		}
+	}
+	return service
+}

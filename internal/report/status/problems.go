@@ -1,0 +1,86 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+)
+
+// Summarize collects the findings of the quorum, and what is wrong with the backups.
+// agent says whether one answers on this manager, scheduled whether it has work to do.
+func Summarize(r health.Report, agent, scheduled bool) Summary {
+	s := Summary{Report: r, Agent: agent, Problems: append([]quorum.Finding{}, r.Quorum.Findings...)}
+	if scheduled && !agent {
+		s.warn("agent-down", "agent-down", "the agent of this manager does not answer: its schedules do not run")
+	}
+	if r.SnapshotsError != "" {
+		s.warn("store-error", "backup-failing", "a store cannot be read: "+r.SnapshotsError)
+	} else if len(r.Snapshots) == 0 && !r.SnapshotsAt.IsZero() {
+		s.warn(quorum.CodeNoBackup, "backup-failing", "no backup has succeeded yet")
+	}
+	if r.Spool != nil && r.Spool.Snapshots > 0 {
+		s.warn("spooled", "backup-failing", terminal.Count(r.Spool.Snapshots, "snapshot waits", "snapshots wait")+" here for a store")
+	}
+	for _, one := range r.Snapshots {
+		if one.Proof == "bad" {
+			s.warn("snapshot-bad", "snapshot-bad", "the newest snapshot of "+cmp.Or(one.Hostname, one.NodeID)+" is bad")
+		}
+	}
+	if r.Drill != nil && !r.Drill.OK {
+		s.warn("drill-failed", "rehearsal", "the last drill failed: "+r.Drill.Error)
+	}
+	slices.SortStableFunc(s.Problems, func(a, b quorum.Finding) int { return severity(b.Status) - severity(a.Status) })
+	if len(s.Problems) > 0 {
+		s.Status = s.Problems[0].Status
+	}
+	return s
+}
+
+func (s *Summary) warn(code, runbook, text string) {
+	if !slices.ContainsFunc(s.Quorum.Findings, func(f quorum.Finding) bool { return f.Code == code }) {
+		s.Problems = append(s.Problems, quorum.Finding{Code: code, Status: quorum.StatusWarning, Text: text, Runbook: runbook})
+	}
+}
+
+func severity(s quorum.Status) int {
+	return slices.Index([]quorum.Status{quorum.StatusOK, quorum.StatusWarning, quorum.StatusUnknown, quorum.StatusCritical}, s)
+}
+
+// maxProblems keeps the summary on one screen.
+const maxProblems = 5
+
+func (s Summary) problems() (rows []row) {
+	if s.Status == quorum.StatusOK {
+		rows = append(rows, row{"ok", "nothing is wrong", terminal.Good})
+	}
+	for _, p := range s.Problems {
+		switch {
+		case p.Text == s.Quorum.Sentence: // the first line has it
+		case p.Status != quorum.StatusOK:
+			rows = append(rows, row{p.Status.String(), p.Text, styleOf(p.Status)})
+		case s.Status == quorum.StatusOK:
+			rows = append(rows, row{"advice", p.Text, terminal.Faint})
+		}
+	}
+	if more := len(rows) - maxProblems; more > 0 {
+		rows = append(rows[:maxProblems], row{text: fmt.Sprintf("and %d more: -o json has all", more)})
+	}
+	if name := (quorum.Verdict{Findings: s.Problems}).Runbook(); name != "" {
+		rows = append(rows, row{"To do", "swarmdr runbook " + name, terminal.Plain})
+	}
+	return rows
+}
+
+func styleOf(s quorum.Status) terminal.Style {
+	switch s {
+	case quorum.StatusOK:
+		return terminal.Good
+	case quorum.StatusCritical:
+		return terminal.Bad
+	}
+	return terminal.Doubtful
+}

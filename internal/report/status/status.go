@@ -1,0 +1,175 @@
+// Package status shows a health.Report on one screen of a terminal, as package page does
+// in a browser.
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+)
+
+// Summary is a report with all that is wrong in it.
+type Summary struct {
+	Status   quorum.Status    `json:"status"`   // of the worst problem
+	Agent    bool             `json:"agent"`    // whether one answers on this manager
+	Problems []quorum.Finding `json:"problems"` // the worst first, advice last
+	health.Report
+}
+
+// row is a label and its text.
+type row struct {
+	label, text string
+	style       terminal.Style
+}
+
+// labelWidth has room for "critical".
+const labelWidth = 10
+
+// Text returns the summary for a person. Ages count from the time of the report.
+func (s Summary) Text(screen terminal.Screen) string {
+	var blocks []string
+	for _, rows := range [][]row{s.verdict(), s.managers(), s.facts(), s.problems()} {
+		width, block := labelWidth, ""
+		for _, r := range rows {
+			if need := len(r.label) + 2; screen.Columns == 0 || need <= screen.Columns/3 {
+				width = max(width, need)
+			}
+		}
+		for _, r := range rows {
+			block += screen.Field(r.label, width, r.style, r.text)
+		}
+		if block != "" {
+			blocks = append(blocks, block)
+		}
+	}
+	return strings.Join(blocks, "\n")
+}
+
+func (s Summary) verdict() []row {
+	style := terminal.Good
+	for _, p := range s.Problems {
+		if p.Text == s.Quorum.Sentence {
+			style = styleOf(p.Status)
+		}
+	}
+	return []row{{"Quorum", s.Quorum.Sentence, style}}
+}
+
+func (s Summary) managers() (rows []row) {
+	for _, m := range s.Quorum.Managers {
+		state, style := stateOf(m)
+		backup := "no backup"
+		if i := slices.IndexFunc(s.Snapshots, func(one health.Snapshot) bool { return one.NodeID == m.NodeID }); i >= 0 {
+			backup = "backup " + s.ago(s.Snapshots[i].At)
+		} else if s.SnapshotsAt.IsZero() {
+			backup = "backup not known"
+		}
+		text := state + ", " + backup
+		if m.Self {
+			text += " (here)"
+		}
+		rows = append(rows, row{cmp.Or(m.Hostname, m.NodeID), text, style})
+	}
+	return rows
+}
+
+func stateOf(m health.Member) (string, terminal.Style) {
+	switch {
+	case m.Local != nil && m.Local.Held != nil:
+		return "held for a recovery", terminal.Doubtful
+	case m.Local != nil && m.Local.State == "locked":
+		return "locked", terminal.Bad
+	case m.Reach == "unreachable":
+		return m.Reach, terminal.Bad
+	case m.Reach != "reachable":
+		return "no answer yet", terminal.Doubtful
+	case m.Leader:
+		return "leader", terminal.Plain
+	}
+	return m.Reach, terminal.Plain
+}
+
+func (s Summary) facts() []row {
+	return slices.Concat(s.backup(), s.shipping(), s.drill(), s.next(), s.autopilot())
+}
+
+func (s Summary) autopilot() []row {
+	if s.Autopilot == nil {
+		return nil
+	}
+	return []row{{"Autopilot", s.Autopilot.Mode() + ": " + s.Autopilot.Next, terminal.Plain}}
+}
+
+func (s Summary) backup() []row {
+	if len(s.Snapshots) == 0 && s.SnapshotsAt.IsZero() {
+		return []row{{"Backup", "not known", terminal.Doubtful}}
+	}
+	if len(s.Snapshots) == 0 {
+		return []row{{"Backup", "none yet", terminal.Doubtful}}
+	}
+	last := slices.MaxFunc(s.Snapshots, func(a, b health.Snapshot) int { return a.At.Compare(b.At) })
+	proof := row{"Proof", "decrypted, replayed, read back", terminal.Plain}
+	if last.Proof == "bad" {
+		proof = row{"Proof", "bad: do not recover from it", terminal.Bad}
+	}
+	return []row{{"Backup", fmt.Sprintf("%s, %s, of %s", s.ago(last.At), last.Mode, cmp.Or(last.Hostname, last.NodeID)), terminal.Plain}, proof}
+}
+
+func (s Summary) shipping() []row {
+	worst := s.Local.Shipping.Worst()
+	if worst == nil {
+		return nil
+	}
+	return []row{{"Shipping", worst.Sentence(), styleOf(worst.Status())}}
+}
+
+func (s Summary) drill() []row {
+	switch d := s.Drill; {
+	case d == nil:
+		return []row{{"Drill", "none yet on a manager", terminal.Plain}}
+	case d.OK:
+		return []row{{"Drill", fmt.Sprintf("%s, recovered in %.1f s", s.ago(d.At), cmp.Or(d.Recovery, d.Took).Seconds()), terminal.Plain}}
+	default:
+		return []row{{"Drill", "failed " + s.ago(d.At), terminal.Bad}}
+	}
+}
+
+func (s Summary) next() (rows []row) {
+	for _, one := range slices.SortedStableFunc(slices.Values(s.Schedules), func(a, b health.Schedule) int { return a.Next.Compare(b.Next) }) {
+		switch {
+		case one.Running:
+			rows = append(rows, row{text: one.Name + " runs now"})
+		case !one.Next.IsZero():
+			rows = append(rows, row{text: one.Name + " in " + span(one.Next.Sub(s.At))})
+		}
+	}
+	switch {
+	case !s.Agent:
+		return []row{{"Next", "nothing: no agent answers here", terminal.Doubtful}}
+	case len(rows) == 0:
+		return []row{{"Next", "nothing is scheduled", terminal.Doubtful}}
+	}
+	rows[0].label = "Next"
+	return rows
+}
+
+func (s Summary) ago(at time.Time) string { return span(s.At.Sub(at)) + " ago" }
+
+func span(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d >= 2*day:
+		return fmt.Sprintf("%d days", d/day)
+	case d >= 2*time.Hour:
+		return fmt.Sprintf("%d h", d/time.Hour)
+	case d >= 2*time.Minute:
+		return fmt.Sprintf("%d min", d/time.Minute)
+	}
+	return fmt.Sprintf("%d s", max(d, 0)/time.Second)
+}

@@ -1,0 +1,84 @@
+package status_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/report/status"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+)
+
+func healthy() health.Report {
+	now := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+	return health.Report{
+		At: now, SnapshotsAt: now,
+		Quorum: health.Quorum{Sentence: "you can lose 1 more manager (3 managers, 3 reachable, 2 needed)", Managers: []health.Member{
+			{NodeID: "a", Hostname: "m1", Reach: "reachable", Leader: true, Self: true},
+			{NodeID: "b", Hostname: "m2", Reach: "reachable"},
+			{NodeID: "c", Hostname: "m3", Reach: "reachable"},
+		}},
+		Snapshots: []health.Snapshot{
+			{NodeID: "a", Hostname: "m1", At: now.Add(-9 * time.Minute), Mode: "hot", Proof: "proven"},
+			{NodeID: "b", Hostname: "m2", At: now.Add(-time.Minute), Mode: "hot", Proof: "proven"},
+		},
+		Drill:     &health.Drill{At: now.Add(-72 * time.Hour), OK: true, Recovery: 2100 * time.Millisecond},
+		Schedules: []health.Schedule{{Name: "expire", Next: now.Add(18 * time.Hour)}, {Name: "hot", Next: now.Add(6 * time.Minute)}},
+	}
+}
+
+func TestHealthy(t *testing.T) {
+	const want = `Quorum    you can lose 1 more manager (3 managers, 3 reachable, 2 needed)
+
+m1        leader, backup 9 min ago (here)
+m2        reachable, backup 60 s ago
+m3        reachable, no backup
+
+Backup    60 s ago, hot, of m2
+Proof     decrypted, replayed, read back
+Drill     3 days ago, recovered in 2.1 s
+Next      hot in 6 min
+          expire in 18 h
+
+ok        nothing is wrong
+`
+	if got := status.Summarize(healthy(), true, true).Text(terminal.Screen{}); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestProblems(t *testing.T) {
+	for want, spoil := range map[string]func(r *health.Report, agent *bool){
+		"runbook agent-down":       func(_ *health.Report, agent *bool) { *agent = false },
+		"cannot be read: 403":      func(r *health.Report, _ *bool) { r.SnapshotsError = "403" },
+		"no backup has succeeded":  func(r *health.Report, _ *bool) { r.Snapshots = nil },
+		"2 snapshots wait":         func(r *health.Report, _ *bool) { r.Spool = &health.Spool{Snapshots: 2} },
+		"snapshot of m1 is bad":    func(r *health.Report, _ *bool) { r.Snapshots[0].Proof = "bad" },
+		"drill failed: no network": func(r *health.Report, _ *bool) { r.Drill.OK, r.Drill.Error = false, "no network" },
+	} {
+		r, agent := healthy(), true
+		spoil(&r, &agent)
+		s := status.Summarize(r, agent, true)
+		if got := s.Text(terminal.Screen{}); s.Status != quorum.StatusWarning || !strings.Contains(got, want) || strings.Contains(got, "nothing is wrong") {
+			t.Errorf("%s, want a warning and %q:\n%s", s.Status, want, got)
+		}
+	}
+}
+
+func TestFitsTheScreen(t *testing.T) {
+	r := healthy()
+	r.Quorum.Managers[1].Hostname = "manager-2.example.net\x1b[2J"
+	for range 30 {
+		r.Quorum.Findings = append(r.Quorum.Findings, quorum.Finding{Status: quorum.StatusCritical, Text: "m1 has 1.2 GB of disk left"})
+	}
+	for _, columns := range []int{42, 80} {
+		text := status.Summarize(r, true, true).Text(terminal.Screen{Columns: columns})
+		for i, line := range strings.Split(text, "\n") {
+			if len(line) > columns || i >= 24 || strings.Contains(line, "\x1b") {
+				t.Fatalf("line %d does not fit %d columns:\n%s", i+1, columns, text)
+			}
+		}
+	}
+}

@@ -1,0 +1,59 @@
+package web_test
+
+import (
+	"context"
+	"os"
+	"sync"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+)
+
+const chromium = "/usr/bin/chromium"
+
+// endBrowser ends what startBrowser has started, if it has.
+var endBrowser = func() {}
+
+func TestMain(m *testing.M) {
+	code := m.Run()
+	endBrowser()
+	os.Exit(code)
+}
+
+// startBrowser starts the one Chromium of all tests; each has a tab of its own.
+var startBrowser = sync.OnceValues(func() (context.Context, error) {
+	profile, err := os.MkdirTemp("", "swarmdr-page")
+	if err != nil {
+		return nil, err
+	}
+	// The proxy that nobody listens at ends whatever is not for loopback.
+	options := append(
+		chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(chromium), chromedp.NoSandbox, chromedp.UserDataDir(profile),
+		chromedp.ProxyServer("127.0.0.1:9"), chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-domain-reliability", true),
+		chromedp.Env("TMPDIR="+profile), // it leaves its socket there
+	)
+	ctx, end := chromedp.NewExecAllocator(context.Background(), options...)
+	ctx, quit := chromedp.NewContext(ctx)
+	endBrowser = func() {
+		quit()
+		end()
+		os.RemoveAll(profile)
+	}
+	return ctx, chromedp.Do(ctx)
+})
+
+// browser is that of make e2e.
+func browser(t *testing.T) context.Context {
+	t.Helper()
+	tier.Need(t, tier.E2E)
+	if _, err := os.Stat(chromium); err != nil {
+		tier.Missing(t, "a browser: make setup installs it")
+	}
+	ctx, err := startBrowser()
+	if err != nil {
+		t.Fatalf("start %s: %v", chromium, err)
+	}
+	return ctx
+}

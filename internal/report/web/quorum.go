@@ -1,0 +1,161 @@
+package web
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+const (
+	runbooks    = "runbooks/" // see RunbookPattern
+	maxFindings = 100
+	maxZones    = 40
+)
+
+type finding struct {
+	Grade, Word, Text, Code, Runbook, Link string
+}
+
+// findings returns the worst first, and the number left out.
+func findings(all []quorum.Finding) ([]finding, int) {
+	sorted := slices.SortedStableFunc(slices.Values(all), func(a, b quorum.Finding) int {
+		return cmp.Compare(b.Status, a.Status)
+	})
+	more := max(len(sorted)-maxFindings, 0)
+	var shown []finding
+	for _, f := range sorted[:len(sorted)-more] {
+		s := finding{Grade: f.Status.String(), Word: f.Status.String(), Text: text(f.Text), Code: name(f.Code), Runbook: name(f.Runbook)}
+		if f.Status == quorum.StatusOK {
+			s.Grade, s.Word = "info", "advice"
+		}
+		if f.Runbook != "" {
+			s.Link = runbooks + url.PathEscape(f.Runbook)
+		}
+		shown = append(shown, s)
+	}
+	return shown, more
+}
+
+// worstFinding explains a status that the verdict's sentence does not explain.
+func worstFinding(q health.Quorum) []line {
+	for _, f := range q.Findings {
+		if f.Text == q.Sentence && f.Status.String() == q.Status {
+			return nil
+		}
+	}
+	for _, f := range q.Findings {
+		if f.Status != quorum.StatusOK && f.Status.String() == q.Status {
+			return []line{{Grade: q.Status, Text: text(f.Text)}}
+		}
+	}
+	return nil
+}
+
+func (c clock) facts(r *health.Report) []fact {
+	q := r.Quorum
+	facts := []fact{
+		{"Votes", []line{{Text: votes(q)}}},
+		{"Needed", []line{{Text: fmt.Sprintf("%d for a majority", q.Majority)}}},
+		{"You can lose", []line{mayFail(q)}},
+		{"Leader", []line{leader(q)}},
+		{"Workers", []line{workers(q)}},
+		{"Learned from", []line{source(q.Source), {Text: "seen", When: c.when(q.At), Quiet: true}}},
+	}
+	if q.Rates.Span > 0 {
+		facts = append(facts, fact{"Last " + span(q.Rates.Span), []line{{Text: fmt.Sprintf("%s, %.1f entries/s, %s of log", count(int(q.Rates.Terms), "election"), q.Rates.EntriesPerSecond(), size(q.Rates.Bytes))}}})
+	}
+	return facts
+}
+
+func workers(q health.Quorum) line {
+	if q.Source != "api" {
+		return line{Text: "not known", Quiet: true}
+	}
+	return line{Text: fmt.Sprintf("%d ready", q.Workers)}
+}
+
+func votes(q health.Quorum) string {
+	parts := []string{fmt.Sprintf("%d of %d reachable", q.Reachable, q.Voters)}
+	if gone := q.Voters - q.Reachable - q.Unasked; gone > 0 {
+		parts = append(parts, fmt.Sprintf("%d unreachable", gone))
+	}
+	if q.Unasked > 0 {
+		parts = append(parts, fmt.Sprintf("%d not asked", q.Unasked))
+	}
+	return strings.Join(parts, ", ")
+}
+
+func mayFail(q health.Quorum) line {
+	switch {
+	case q.Voters == 0:
+		return line{Grade: unknown, Text: "not known"}
+	case !q.HasQuorum && q.Reachable+q.Unasked >= q.Majority:
+		return line{Grade: unknown, Text: "not known: too few could be asked"}
+	case !q.HasQuorum:
+		return line{Grade: critical, Text: "none: the quorum is lost"}
+	case q.MayFail == 0:
+		return line{Grade: warning, Text: "none"}
+	default:
+		return line{Text: count(q.MayFail, "manager")}
+	}
+}
+
+func leader(q health.Quorum) line {
+	for _, m := range q.Managers {
+		if m.Leader {
+			return line{Text: hostOf(m)}
+		}
+	}
+	if q.Source == "api" {
+		return line{Grade: critical, Text: "none"}
+	}
+	return line{Grade: unknown, Text: "not known"}
+}
+
+func source(s string) line {
+	switch s {
+	case "api":
+		return line{Text: "the engine's API"}
+	case "log":
+		return line{Grade: warning, Text: "the raft log on disk: the API does not answer"}
+	default:
+		return line{Grade: unknown, Text: "nowhere yet"}
+	}
+}
+
+func zones(q health.Quorum) []line {
+	var lines []line
+	for i, z := range q.Zones {
+		if i == maxZones {
+			return append(lines, line{Text: fmt.Sprintf("and %d more zones", len(q.Zones)-i), Quiet: true})
+		}
+		l := line{Grade: ok, Text: fmt.Sprintf("%s: without it %d of %d would be left, the quorum stays", name(z.Name), z.LeftNow, q.Voters)}
+		if !z.HoldsNow {
+			l.Grade, l.Text = warning, fmt.Sprintf("%s: without it %d of %d would be left, no quorum", name(z.Name), z.LeftNow, q.Voters)
+		}
+		lines = append(lines, l)
+	}
+	return lines
+}
+
+// nameOf returns a manager's name, or its node id if it is unknown.
+func nameOf(q health.Quorum, nodeID string) string {
+	for _, m := range q.Managers {
+		if m.NodeID == nodeID {
+			return hostOf(m)
+		}
+	}
+	return name(nodeID)
+}
+
+func hostOf(m health.Member) string {
+	if m.Hostname != "" {
+		return name(m.Hostname)
+	}
+	return name(m.NodeID)
+}

@@ -1,0 +1,110 @@
+package web
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+)
+
+func (c clock) store(r *health.Report) []line {
+	var lines []line
+	switch {
+	case r.SnapshotsError != "":
+		lines = append(lines, line{Grade: critical, Text: "The store could not be listed: " + text(r.SnapshotsError)})
+	case r.SnapshotsAt.IsZero():
+		lines = append(lines, line{Grade: unknown, Text: "The store was not listed yet."})
+	case len(r.Snapshots) == 0:
+		lines = append(lines, line{Grade: warning, Text: "The store holds no snapshot of this swarm."})
+	}
+	if !r.SnapshotsAt.IsZero() {
+		lines = append(lines, line{Text: "Last listed", When: c.when(r.SnapshotsAt), Quiet: true})
+	}
+	if s := r.Local.Shipping.Worst(); s != nil {
+		lines = append(lines, line{Grade: s.Status().String(), Text: sentence(text(s.Sentence()))})
+	}
+	if r.Spool != nil && r.Spool.Snapshots > 0 {
+		lines = append(lines, line{Grade: warning, Text: fmt.Sprintf("%s (%s) on this machine not yet in a store.", count(r.Spool.Snapshots, "snapshot"), size(r.Spool.Bytes))})
+	}
+	return lines
+}
+
+func (c clock) snapshots(all []health.Snapshot) table {
+	sorted := slices.SortedStableFunc(slices.Values(all), func(a, b health.Snapshot) int { return b.At.Compare(a.At) })
+	t := table{Columns: []string{"Snapshot of", "Taken", "Proof", "Mode", "Size", "Name"}}
+	t.fill(len(sorted), func(i int) []cell {
+		s := sorted[i]
+		return []cell{
+			{{Text: firstKnown(s.Hostname, s.NodeID)}},
+			{{When: c.when(s.At)}},
+			{proof(s.Proof)},
+			mode(s),
+			{{Text: size(s.Bytes)}, {Text: fmt.Sprintf("index %d", s.Index), Quiet: true}},
+			{{Text: name(s.Name), Quiet: true, Code: true}},
+		}
+	})
+	return t
+}
+
+func proof(word string) line {
+	switch word {
+	case "proven":
+		return line{Grade: ok, Text: "proven"}
+	case "bad":
+		return line{Grade: critical, Text: "bad: do not restore from it"}
+	case "":
+		return line{Grade: unknown, Text: "not proven"}
+	default:
+		return line{Grade: unknown, Text: name(word)}
+	}
+}
+
+func mode(s health.Snapshot) cell {
+	c := cell{{Text: firstKnown(s.Mode)}}
+	if s.DownMS > 0 {
+		c = append(c, line{Text: "engine down " + preciseSpan(time.Duration(s.DownMS)*time.Millisecond), Quiet: true})
+	}
+	return c
+}
+
+func (c clock) drill(d *health.Drill, q health.Quorum) []line {
+	if d == nil {
+		return []line{{Grade: warning, Text: "No recovery has been rehearsed yet."}}
+	}
+	from := line{Text: "from " + firstKnown(d.Snapshot), Quiet: true}
+	if parts := strings.Split(d.Snapshot, "/"); len(parts) == 3 { // CLUSTER/NODE/TIME
+		from.Text = "from a snapshot of " + nameOf(q, parts[1]) + ": " + name(d.Snapshot)
+	}
+	if d.OK {
+		lines := []line{{Grade: ok, Text: "Succeeded in " + preciseSpan(d.Took) + " on", When: c.when(d.At)}, from}
+		if d.Recovery > 0 {
+			lines = append(lines, line{Text: "A recovery takes " + preciseSpan(d.Recovery) + " by that."})
+		}
+		return lines
+	}
+	lines := []line{{Grade: critical, Text: "Failed after " + preciseSpan(d.Took) + " on", When: c.when(d.At)}, from}
+	if d.Error != "" {
+		lines = append(lines, line{Text: text(d.Error)})
+	}
+	if d.LastGood != nil {
+		lines = append(lines, line{Text: "Before that:"})
+		lines = append(lines, c.drill(d.LastGood, q)...)
+	}
+	return lines
+}
+
+func (c clock) changes(all []health.Change, q health.Quorum) table {
+	var names []string
+	for _, m := range q.Managers {
+		names = append(names, "manager "+m.NodeID+" ", "manager "+hostOf(m)+" ")
+	}
+	byHost := strings.NewReplacer(names...)
+	t := table{Columns: []string{"Index", "When", "Change"}}
+	t.fill(len(all), func(i int) []cell {
+		ch := all[i]
+		return []cell{{{Text: fmt.Sprint(ch.Index)}}, {{When: c.when(ch.At)}}, {{Text: text(byHost.Replace(ch.Text))}}}
+	})
+	return t
+}

@@ -1,0 +1,185 @@
+package membership
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+const (
+	// maintenanceLimit is how long a drained manager may be away before it counts as lost.
+	maintenanceLimit = 24 * time.Hour
+	// overdueAfter is how long a replacement may be held up before a person hears of it.
+	overdueAfter = 15 * time.Minute
+	// A failed step is tried again after firstRetry, then ever more rarely.
+	firstRetry = 10 * time.Second
+	lastRetry  = 24 * time.Hour
+)
+
+// decider holds the input of one decision.
+type decider struct {
+	View
+	Policy
+	now           time.Time
+	voters, alive []Node
+}
+
+func newDecider(v View, p Policy, now time.Time) *decider {
+	v.Nodes = slices.SortedFunc(slices.Values(v.Nodes), func(a, b Node) int {
+		return cmp.Or(cmp.Compare(a.Hostname, b.Hostname), cmp.Compare(a.ID, b.ID))
+	})
+	return &decider{View: v, Policy: p, now: now, voters: v.Voters(), alive: v.filter(Node.alive)}
+}
+
+// Decide returns the next step towards the wanted shape, or the reason to wait. No step
+// costs the quorum, even if a new manager never comes up. The mode makes no difference.
+func Decide(v View, p Policy, now time.Time) Decision {
+	d := newDecider(v, p, now)
+	if blind := d.checkQuorum(); !blind.Idle() {
+		return blind
+	}
+	next := d.next()
+	if pause := v.Journal.Pause; pause.Active(now) {
+		return pause.hold(next)
+	}
+	if work := d.otherWork(); work != "" && next.Due() {
+		next.Wait = work
+	}
+	if _, overdue := d.find(func(n Node) bool { return n.Away > p.ReplaceAfter+overdueAfter }); overdue {
+		next.Stuck = next.Wait != "" && next.Until.IsZero()
+	}
+	return next
+}
+
+func (d *decider) checkQuorum() Decision {
+	self, _ := d.Node(d.Self)
+	_, led := d.find(func(n Node) bool { return n.Leader })
+	switch {
+	case d.Silence != "":
+		return wait("the swarm does not answer: %s", d.Silence)
+	case !self.Voter: // a leader that was just restarted may list no nodes at all
+		return wait("the swarm does not list this manager")
+	case !led:
+		return wait("the swarm has no leader")
+	case len(d.alive) < quorum.Majority(len(d.voters)):
+		return wait("only %d of %d managers are surely alive", len(d.alive), len(d.voters))
+	}
+	return Decision{}
+}
+
+// next puts votes first. While they have to wait, it looks after the replaced hosts: one
+// of them may be the spare that is missing.
+func (d *decider) next() Decision {
+	if promotion := d.followPromotion(); !promotion.Idle() {
+		return d.backOff(promotion)
+	}
+	votes := d.backOff(d.reshape())
+	if doubt := d.doubt(); doubt != "" {
+		return Decision{Step: votes.Step, Wait: doubt}
+	}
+	if votes.Due() {
+		return votes
+	}
+	for _, chore := range d.chores() {
+		if d.backOff(chore).Due() {
+			return chore
+		}
+	}
+	return votes
+}
+
+// doubt says where the leader, the ports and the other agents disagree on who is alive.
+func (d *decider) doubt() string {
+	for _, n := range d.voters {
+		witness, reached := d.find(func(o Node) bool {
+			return o.alive() && o.Agent != nil && slices.Contains(o.Agent.Reaches, n.ID)
+		})
+		switch {
+		case !n.Manager:
+			return n.Name() + " is being demoted"
+		case n.alive() && n.Down:
+			return n.Name() + " takes part in raft, but its node is down"
+		case n.alive():
+		case n.Reachable:
+			return "the leader lists " + n.Name() + " as reachable, but its port is silent"
+		case n.Away == 0:
+			return "the leader lists " + n.Name() + " as unreachable, but its port answers"
+		case n.Ready:
+			return n.Name() + " is unreachable, but its node is still ready"
+		case reached:
+			return n.Name() + " is unreachable, but " + witness.Name() + " reaches it"
+		}
+	}
+	if n, ok := d.find(func(n Node) bool { return n.Manager && !n.Voter && !n.Down }); ok {
+		return n.Name() + " has the role manager, but no vote yet"
+	}
+	return ""
+}
+
+// otherWork says what must end before any step.
+func (d *decider) otherWork() string {
+	switch {
+	case d.Lease != "":
+		return "the lease is " + d.Lease
+	case d.RotatingCA:
+		return "the CA is being rotated"
+	}
+	for _, n := range d.voters {
+		switch {
+		case n.Agent != nil && n.Agent.Busy:
+			return "a backup or a recovery runs on " + n.Name()
+		case n.Agent != nil && n.Agent.Managers != d.Managers:
+			return fmt.Sprintf("autopilot.managers is %d on %s, and %d here", n.Agent.Managers, n.Name(), d.Managers)
+		case d.inMaintenance(n):
+			return n.Name() + " is drained for maintenance"
+		}
+	}
+	return ""
+}
+
+// inMaintenance reports whether a voter was just drained, or is drained and away. Where
+// all managers are drained, a drain means nothing.
+func (d *decider) inMaintenance(n Node) bool {
+	if !n.drained() || allDrained(d.voters, d.Journal.promotes) {
+		return false
+	}
+	if n.alive() {
+		return n.Drained < d.ReplaceAfter
+	}
+	return n.Away < maintenanceLimit
+}
+
+func allDrained(nodes []Node, except func(id string) bool) bool {
+	return !slices.ContainsFunc(nodes, func(n Node) bool { return !n.drained() && !except(n.ID) })
+}
+
+// notBefore makes a decision wait for some time, unless it waits longer anyway.
+func (d *decider) notBefore(next Decision, until time.Time, why string) Decision {
+	if until.After(d.now) && until.After(next.Until) {
+		if next.Stuck {
+			why += ", and " + next.Wait
+		}
+		next.Wait, next.Until, next.Stuck = why, until, false
+	}
+	return next
+}
+
+// backOff delays a step that has failed before.
+func (d *decider) backOff(next Decision) Decision {
+	if next.Step == nil {
+		return next
+	}
+	n, e := d.failures(next.Step.Kind, next.Step.NodeID)
+	if n == 0 {
+		return next
+	}
+	pause := min(firstRetry<<(2*min(n-1, 8)), lastRetry)
+	return d.notBefore(next, e.At.Add(pause), "the last attempt failed: "+e.Error)
+}
+
+func (d *decider) failures(kind Kind, nodeID string) (int, Event) {
+	return d.Journal.count(func(e Event) bool { return e.Outcome == Failed && e.Kind == kind && e.NodeID == nodeID })
+}

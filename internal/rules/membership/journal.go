@@ -1,0 +1,237 @@
+package membership
+
+import (
+	"slices"
+	"time"
+)
+
+// The journal is one object of the swarm, so it stays small.
+const (
+	maxEvents   = 30
+	maxReplaced = 16
+)
+
+// Journal is what the autopilot keeps in the swarm. Its times are by the clock of the
+// host that wrote them.
+type Journal struct {
+	Pause *Pause `json:"pause,omitempty"`
+	// LastReplacement starts the cooldown.
+	LastReplacement time.Time `json:"last_replacement,omitzero"`
+	// Unfinished is when a step left another number of voters than the wanted one. The
+	// next step then follows at once.
+	Unfinished time.Time  `json:"unfinished,omitzero"`
+	Promotion  *Promotion `json:"promotion,omitempty"`
+	Replaced   []Replaced `json:"replaced,omitempty"`
+	Events     []Event    `json:"events,omitempty"` // the oldest first
+	// Done and Failed count all steps.
+	Done   map[Kind]int `json:"done,omitempty"`
+	Failed int          `json:"failed,omitempty"`
+}
+
+// Pause holds the autopilot of the whole swarm.
+type Pause struct {
+	Until  time.Time `json:"until"`
+	Reason string    `json:"reason,omitempty"`
+	By     string    `json:"by"` // host name
+}
+
+// Active reports whether the pause lasts. p may be nil.
+func (p *Pause) Active(now time.Time) bool { return p != nil && now.Before(p.Until) }
+
+func (p *Pause) hold(next Decision) Decision {
+	why := "paused on " + p.By
+	if p.Reason != "" {
+		why += " (" + p.Reason + ")"
+	}
+	return Decision{Step: next.Step, Wait: why, Until: p.Until}
+}
+
+// Promotion is one that is not confirmed yet.
+type Promotion struct {
+	Host
+	// Index is where the leader's log ended before. The new manager must get that far.
+	Index uint64 `json:"index"`
+	// Voters are the managers before it. A worker that gets the certificate of one of them
+	// overwrites that one's name and address in the swarm.
+	Voters []Host `json:"voters"`
+}
+
+// Replaced is a host that lost its place and is not a spare yet.
+type Replaced struct {
+	Host
+	At time.Time `json:"at"`
+	// Witnesses are the ids of the voters that stayed. If the host's own log has none of
+	// them, somebody forced it into a cluster of its own.
+	Witnesses []string `json:"witnesses"`
+	// Evicted says that its node must go even if it is alive.
+	Evicted bool `json:"evicted,omitempty"`
+	// Twin is the id of the manager whose certificate it got.
+	Twin string `json:"twin,omitempty"`
+}
+
+// Outcome is how a step ended.
+type Outcome string
+
+// The outcomes. An interrupted step may or may not have had its effect.
+const (
+	Begun       Outcome = "begun"
+	Done        Outcome = "done"
+	Failed      Outcome = "failed"
+	Interrupted Outcome = "interrupted"
+)
+
+// Event is a step that was taken. At and By say when and on which host its outcome was
+// noted.
+type Event struct {
+	Step
+	At      time.Time `json:"at"`
+	By      string    `json:"by"`
+	Outcome Outcome   `json:"outcome"`
+	Error   string    `json:"error,omitempty"`
+}
+
+// String returns the outcome and the step.
+func (e Event) String() string {
+	text := string(e.Outcome) + ": " + e.Text
+	if e.Error != "" {
+		text += ": " + e.Error
+	}
+	return text
+}
+
+// Begin notes a step before it is taken, with all that another leader needs to continue.
+func (j *Journal) Begin(s Step, v View, p Policy, now time.Time) {
+	self, _ := v.Node(v.Self)
+	j.End(Interrupted, "", self.Name(), now)
+	j.Events = last(append(j.Events, Event{Step: s, At: now, By: self.Name(), Outcome: Begun}), maxEvents)
+	n, _ := v.Node(s.NodeID)
+	voters := len(v.Voters())
+	switch s.Kind {
+	case Demote:
+		j.LastReplacement = now
+		j.addReplaced(Replaced{Host: n.Host, At: now}, v)
+		j.setUnfinished(voters-1 != p.Managers, now)
+	case Promote:
+		if voters >= p.Managers { // for the sake of the zones
+			j.LastReplacement = now
+		}
+		j.Promotion = newPromotion(n, self, v)
+		j.setUnfinished(true, now)
+	case Confirm:
+		if j.promotes(n.ID) {
+			j.setUnfinished(voters != p.Managers, now)
+		}
+	case Retire:
+		j.setUnfinished(voters-1 != p.Managers, now)
+	case Evict, Separate:
+		j.beginEviction(s, v, now)
+	}
+}
+
+func newPromotion(n, leader Node, v View) *Promotion {
+	p := &Promotion{Host: n.Host}
+	if leader.Agent != nil {
+		p.Index = leader.Agent.Index
+	}
+	for _, voter := range v.Voters() {
+		p.Voters = append(p.Voters, voter.Host)
+	}
+	return p
+}
+
+func (j *Journal) beginEviction(s Step, v View, now time.Time) {
+	if r, _ := j.FindReplaced(s.NodeID); !r.Evicted {
+		n, _ := v.Node(s.NodeID)
+		j.addReplaced(Replaced{Host: j.beforePromotion(n), At: now, Evicted: true}, v)
+	}
+	if worker, ok := v.Node(s.Other); ok {
+		j.addReplaced(Replaced{Host: worker.Host, At: now, Evicted: true, Twin: s.NodeID}, v)
+	}
+	j.Promotion, j.Unfinished = nil, now
+}
+
+// beforePromotion returns a voter as it was when the open promotion began.
+func (j *Journal) beforePromotion(n Node) Host {
+	if j.Promotion != nil {
+		if i := slices.IndexFunc(j.Promotion.Voters, func(h Host) bool { return h.ID == n.ID }); i >= 0 {
+			return j.Promotion.Voters[i]
+		}
+	}
+	return n.Host
+}
+
+// Open reports whether the last step has no outcome yet.
+func (j *Journal) Open() bool { return len(j.Events) > 0 && j.Events[len(j.Events)-1].Outcome == Begun }
+
+// End notes the outcome of the open step, if there is one. by is a host name.
+func (j *Journal) End(outcome Outcome, failure, by string, now time.Time) {
+	if !j.Open() {
+		return
+	}
+	e := &j.Events[len(j.Events)-1]
+	e.Outcome, e.Error, e.By, e.At = outcome, failure, by, now
+	switch outcome {
+	case Failed:
+		j.Failed++
+	case Done:
+		j.complete(e.Step)
+	}
+}
+
+func (j *Journal) complete(s Step) {
+	if j.Done == nil {
+		j.Done = map[Kind]int{}
+	}
+	j.Done[s.Kind]++
+	switch {
+	case s.Kind == Confirm && j.promotes(s.NodeID):
+		j.Promotion = nil
+	case s.Kind == Adopt:
+		j.dropReplaced(s.Other)
+	case s.Kind == Forget:
+		j.dropReplaced(s.NodeID)
+	}
+}
+
+func (j *Journal) promotes(id string) bool { return j.Promotion != nil && j.Promotion.ID == id }
+
+func (j *Journal) setUnfinished(unfinished bool, now time.Time) {
+	j.Unfinished = time.Time{}
+	if unfinished {
+		j.Unfinished = now
+	}
+}
+
+// FindReplaced returns the replaced host that had this node id.
+func (j *Journal) FindReplaced(id string) (Replaced, bool) {
+	if i := slices.IndexFunc(j.Replaced, func(r Replaced) bool { return r.ID == id }); i >= 0 {
+		return j.Replaced[i], true
+	}
+	return Replaced{}, false
+}
+
+func (j *Journal) addReplaced(r Replaced, v View) {
+	for _, n := range v.filter(Node.alive) {
+		if n.ID != r.ID && n.ID != r.Twin {
+			r.Witnesses = append(r.Witnesses, n.ID)
+		}
+	}
+	j.dropReplaced(r.ID)
+	j.Replaced = last(append(j.Replaced, r), maxReplaced)
+}
+
+func (j *Journal) dropReplaced(id string) {
+	j.Replaced = slices.DeleteFunc(j.Replaced, func(r Replaced) bool { return r.ID == id })
+}
+
+// count returns how many events match, and the newest of them.
+func (j *Journal) count(match func(Event) bool) (n int, newest Event) {
+	for _, e := range j.Events {
+		if match(e) {
+			n, newest = n+1, e
+		}
+	}
+	return n, newest
+}
+
+func last[T any](all []T, n int) []T { return all[max(0, len(all)-n):] }

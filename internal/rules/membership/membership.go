@@ -1,0 +1,125 @@
+// Package membership decides how a swarm gets back to the managers that it should have.
+//
+// It is pure: [Decide] turns a [View], a [Policy] and the time into one next step, or the
+// reason to wait. There is no plan of several steps. Each step follows from the swarm and
+// the [Journal] in it, so any leader can continue after any other.
+//
+// Package pilot observes and acts on the leader. Package standby answers it on the other
+// hosts.
+package membership
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Label is the node label that names the autopilot's last step on that node.
+const Label = "swarmdr.autopilot"
+
+// Policy is the wanted shape of the swarm.
+type Policy struct {
+	Act          bool          `json:"act"` // false: only advise
+	Managers     int           `json:"managers"`
+	ReplaceAfter time.Duration `json:"replace_after_ns"`
+	// Cooldown is the least time between two replacements.
+	Cooldown  time.Duration `json:"cooldown_ns"`
+	Spares    string        `json:"spares"` // node label, KEY=VALUE
+	ZoneLabel string        `json:"zone_label"`
+}
+
+// SpareLabel returns the label that marks spares.
+func (p Policy) SpareLabel() (key, value string) {
+	key, value, _ = strings.Cut(p.Spares, "=")
+	return key, value
+}
+
+// HasSpareLabel reports whether the node has that label, whatever its role.
+func (p Policy) HasSpareLabel(n Node) bool {
+	key, want := p.SpareLabel()
+	value, ok := n.Labels[key]
+	return ok && value == want
+}
+
+// View is what one manager sees. Its durations are measured by that manager's clock.
+type View struct {
+	// Silence is why the swarm did not answer. Then the rest is empty.
+	Silence string
+	Self    string // node id
+	Nodes   []Node
+	Journal Journal
+	// Returned has the hosts of Journal.Replaced that answer, by their old node id.
+	Returned map[string]Returned
+	// Lease describes who else holds the lease, empty for nobody.
+	Lease      string
+	RotatingCA bool
+	Autolock   bool
+	LogBytes   int64
+	// Steady is how long the voters have been the same, Promoting how long the node of
+	// Journal.Promotion has had the role manager.
+	Steady, Promoting time.Duration
+}
+
+// Host is what is kept of a node after its object is removed.
+type Host struct {
+	ID           string            `json:"node_id"`
+	Hostname     string            `json:"hostname"`
+	IP           string            `json:"ip"`
+	Availability string            `json:"availability,omitempty"`
+	Labels       map[string]string `json:"labels,omitempty"`
+}
+
+// Name returns the host name, or else the node id.
+func (h Host) Name() string { return cmp.Or(h.Hostname, h.ID) }
+
+func (h Host) drained() bool { return h.Availability == "drain" }
+
+// Node is a node as the leader lists it, and what the observer found out about it.
+type Node struct {
+	Host
+	Addr string // of its raft member, HOST:PORT
+	// Manager is the role that it should have. Voter says that it is a raft member.
+	Manager, Voter, Leader, Reachable bool
+	// After an election a node is neither Ready nor Down for a while.
+	Ready, Down bool
+	// Away is how long a voter's port has been silent, 0 if it answers. Drained is how
+	// long the voter has been drained.
+	Away, Drained time.Duration
+	// Agent is nil if its agent did not answer, and AgentError says why.
+	Agent      *Report
+	AgentError string
+	HasKey     bool // its agent proved that it has the unlock key
+}
+
+func (n Node) alive() bool { return n.Voter && n.Reachable && n.Away == 0 }
+
+// Returned is a replaced host that answers.
+type Returned struct {
+	Agent *Report // nil if only its manager answers
+	// Refuses says that its agent does not accept this manager.
+	Refuses bool
+}
+
+func (v View) filter(keep func(Node) bool) []Node {
+	return slices.DeleteFunc(slices.Clone(v.Nodes), func(n Node) bool { return !keep(n) })
+}
+
+func (v View) find(match func(Node) bool) (Node, bool) {
+	if i := slices.IndexFunc(v.Nodes, match); i >= 0 {
+		return v.Nodes[i], true
+	}
+	return Node{}, false
+}
+
+// Node returns the node with that id.
+func (v View) Node(id string) (Node, bool) { return v.find(func(n Node) bool { return n.ID == id }) }
+
+// Voters returns the raft members.
+func (v View) Voters() []Node { return v.filter(func(n Node) bool { return n.Voter }) }
+
+// Leads reports whether the observer's manager is listed as the leader.
+func (v View) Leads() bool {
+	self, _ := v.Node(v.Self)
+	return self.Leader
+}

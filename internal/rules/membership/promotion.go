@@ -1,0 +1,85 @@
+package membership
+
+import (
+	"net"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+const (
+	// voteLimit is how long a promoted node may take to get its vote. It needs about a
+	// second, and after an election up to 25 s for its certificate (swarmkit ca/renewer.go).
+	voteLimit = time.Minute
+	// slowestSend is the rate in bytes a second below which a leader gives up sending its log.
+	slowestSend = 2 << 20
+)
+
+// followPromotion sees a promotion through, or clears up after it. Nothing else happens
+// meanwhile.
+func (d *decider) followPromotion() Decision {
+	for _, r := range d.Journal.Replaced {
+		if n, listed := d.Node(r.ID); listed && r.Evicted {
+			return d.ifDispensable(n, step(Evict, n.ID, "remove %s, so that it can join anew", r.Name()))
+		}
+	}
+	if manager, worker, found := d.twins(); found {
+		name := d.Journal.beforePromotion(manager).Name()
+		next := step(Separate, manager.ID, "remove %s, as %s was given its certificate: both join anew", name, worker.Name())
+		next.Step.Other = worker.ID
+		return d.ifDispensable(manager, next)
+	}
+	n, found := d.find(func(n Node) bool { return n.Manager && d.Journal.promotes(n.ID) })
+	if !found {
+		return Decision{}
+	}
+	return d.awaitPromoted(n)
+}
+
+func (d *decider) awaitPromoted(n Node) Decision {
+	limit := voteLimit
+	if n.Voter {
+		limit = 2*voteLimit + time.Duration(d.LogBytes/slowestSend)*time.Second
+	}
+	late := d.Promoting >= limit
+	hasLog := n.Agent != nil && n.Agent.Index >= d.Journal.Promotion.Index
+	switch {
+	case n.alive() && (hasLog || late && n.Agent == nil): // a silent agent is no reason to lose a vote
+		next := step(Confirm, n.ID, "confirm %s as a manager", n.Name())
+		if next.Step.Drain = !n.drained() && allDrained(d.voters, d.Journal.promotes); next.Step.Drain {
+			next.Step.Text += ", and drain it like the others"
+		}
+		return next
+	case !late || n.Voter && !n.alive() && n.Away < voteLimit:
+		return wait("%s is becoming a manager", n.Name())
+	}
+	return d.ifDispensable(n, step(Evict, n.ID, "remove %s, whose manager did not come up", n.Name()))
+}
+
+// twins finds a manager whose vote has moved to the address of a promoted worker.
+//
+// If the leader dies while it issues the worker's certificate, the worker may get that of
+// the manager which forwarded the request (swarmkit ca/forward.go). Then it takes that
+// manager's place in raft.
+func (d *decider) twins() (manager, worker Node, found bool) {
+	for _, m := range d.voters {
+		ip, _, _ := net.SplitHostPort(m.Addr)
+		if d.Journal.beforePromotion(m).IP == ip {
+			continue // an old node of the same host is no twin
+		}
+		if w, ok := d.find(func(w Node) bool { return w.Manager && !w.Voter && !w.Ready && w.IP == ip }); ok {
+			return m, w, true
+		}
+	}
+	return Node{}, Node{}, false
+}
+
+// ifDispensable lets a step remove a node only if the others have a quorum without it, both
+// before and after.
+func (d *decider) ifDispensable(n Node, next Decision) Decision {
+	others := d.filter(func(o Node) bool { return o.alive() && o.ID != n.ID })
+	if n.Voter && (n.Leader || len(others) < quorum.Majority(len(d.voters))) {
+		next.Wait, next.Stuck = "the quorum depends on the vote of "+n.Name(), true
+	}
+	return next
+}

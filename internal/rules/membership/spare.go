@@ -1,0 +1,104 @@
+package membership
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+func (d *decider) spares() []Node {
+	return d.filter(func(n Node) bool {
+		_, replaced := d.Journal.FindReplaced(n.ID)
+		return !n.Manager && !n.Voter && !replaced && d.HasSpareLabel(n)
+	})
+}
+
+// bestSpare returns a fit spare of the emptiest zone, if possible one that needs no restart.
+// One whose restart has failed comes last.
+func (d *decider) bestSpare() (Node, bool) {
+	fit := slices.DeleteFunc(d.spares(), func(n Node) bool { return d.flaw(n) != "" })
+	if len(fit) == 0 {
+		return Node{}, false
+	}
+	return slices.MinFunc(fit, func(a, b Node) int {
+		return cmp.Or(
+			compareBool(d.restartFails(a), d.restartFails(b)),
+			cmp.Compare(d.crowding(a), d.crowding(b)),
+			compareBool(d.needsRestart(a), d.needsRestart(b)),
+		)
+	}), true
+}
+
+// flaw says why a spare must not be promoted, empty if it may.
+func (d *decider) flaw(n Node) string {
+	a := n.Agent
+	// The log, a raft snapshot of it, and segments to grow.
+	room := 2*d.LogBytes + 2*quorum.DiskCritical
+	switch {
+	case n.Down:
+		return "it is down"
+	case n.Availability != "active" && !allDrained(d.voters, d.Journal.promotes):
+		return "its availability is " + n.Availability
+	case a == nil:
+		return "its agent does not answer, or has no autopilot configured: " + n.AgentError
+	case !a.Worker:
+		return "it still has the certificate of a manager"
+	case d.Act && !a.Acts:
+		return "autopilot.mode is not act there"
+	case a.Managers != d.Managers:
+		return fmt.Sprintf("autopilot.managers is %d there, and %d here", a.Managers, d.Managers)
+	case a.Engine == "" && !a.Busy:
+		return "its dockerd does not answer"
+	case d.isOlder(a.Engine):
+		return "its engine " + a.Engine + " is older than those of the managers"
+	case a.DiskFree < room:
+		return fmt.Sprintf("its disk has %d MB free, and a manager needs %d MB", a.DiskFree/1e6, room/1e6)
+	case d.Autolock && !n.HasKey:
+		return "its agent does not have the unlock key of the swarm"
+	case a.Port.Error != "":
+		return "the leader cannot use its port " + a.Port.Number + ": " + a.Port.Error
+	}
+	return ""
+}
+
+// isOlder reports whether all managers that name their engine run a newer major version.
+func (d *decider) isOlder(engine string) bool {
+	var majors []int
+	for _, n := range d.alive {
+		if n.Agent != nil && major(n.Agent.Engine) > 0 {
+			majors = append(majors, major(n.Agent.Engine))
+		}
+	}
+	return len(majors) > 0 && major(engine) > 0 && major(engine) < slices.Min(majors)
+}
+
+// major returns 0 for a version that is no release.
+func major(version string) int {
+	text, _, _ := strings.Cut(version, ".")
+	n, _ := strconv.Atoi(text)
+	return n
+}
+
+// isSettling reports whether a fit spare needs some more seconds after an election, a
+// restart or a demotion. If it still knows a removed manager, it may dial that one.
+func (d *decider) isSettling(n Node) bool {
+	checker, _ := d.Node(n.Agent.Port.By)
+	return !n.Ready || n.Agent.Busy || !checker.Leader || slices.ContainsFunc(n.Agent.Knows, func(id string) bool {
+		known, _ := d.Node(id)
+		return !known.Voter
+	})
+}
+
+func (d *decider) needsRestart(n Node) bool {
+	addr := n.Agent.JoinAddr
+	return addr != "" && !slices.ContainsFunc(d.alive, func(m Node) bool { return m.Addr == addr })
+}
+
+func (d *decider) restartFails(n Node) bool {
+	failed, _ := d.failures(Restart, n.ID)
+	return failed > 0 && d.needsRestart(n)
+}

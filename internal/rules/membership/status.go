@@ -1,0 +1,167 @@
+package membership
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+)
+
+// Runbook is the name of the runbook about the autopilot's steps.
+const Runbook = "manager-replaced"
+
+// Status is what the autopilot sees, would do and did. Names and errors in it come from
+// other hosts: make them plain before you print them.
+type Status struct {
+	At       time.Time `json:"at"`
+	Policy   Policy    `json:"policy"`
+	Next     string    `json:"next"` // Decision as a sentence
+	Decision Decision  `json:"decision"`
+	Members  []Member  `json:"members"`
+	Journal  Journal   `json:"journal"`
+	// Findings go into the verdict on the quorum.
+	Findings []quorum.Finding `json:"findings"`
+}
+
+// The roles of a Member.
+const (
+	RoleManager  = "manager"
+	RoleSpare    = "spare"
+	RoleReplaced = "replaced"
+)
+
+// Member is a host that matters to the autopilot.
+type Member struct {
+	Hostname string `json:"hostname"`
+	NodeID   string `json:"node_id"`
+	Role     string `json:"role"`
+	Zone     string `json:"zone,omitempty"`
+	// Fit says that a manager is alive, or that a spare may be promoted.
+	Fit   bool   `json:"fit"`
+	State string `json:"state"`
+}
+
+// Describe decides, and returns the decision with what it rests on.
+func Describe(v View, p Policy, now time.Time) *Status {
+	next := Decide(v, p, now)
+	s := &Status{At: now, Policy: p, Next: sanitize.Text(next.String()), Decision: next, Journal: v.Journal, Members: []Member{}, Findings: []quorum.Finding{}}
+	d := newDecider(v, p, now)
+	for _, n := range d.voters {
+		s.addMember(n.Host, RoleManager, n.alive(), n.state())
+	}
+	for _, n := range d.spares() {
+		s.addSpare(d, n)
+	}
+	for _, r := range v.Journal.Replaced {
+		s.addReplaced(d, r)
+	}
+	switch {
+	case next.Stuck:
+		s.addFinding(quorum.StatusWarning, quorum.CodeAutopilot, "", "the autopilot needs help: %s", next.Wait)
+	case next.Due() && !p.Act:
+		s.addFinding(quorum.StatusWarning, quorum.CodeAutopilot, "", "the autopilot advises: %s", next)
+	case len(d.voters) > 0 && len(d.spares()) == 0:
+		s.addFinding(quorum.StatusWarning, quorum.CodeSpare, "", "the autopilot has no spare: no worker has the label %s", p.Spares)
+	}
+	return s
+}
+
+// SetPause brings the status up to date with a pause that began or ended since it was made.
+func (s *Status) SetPause(pause *Pause, now time.Time) {
+	switch {
+	case pause.Active(now):
+		s.Decision = pause.hold(s.Decision)
+	case s.Journal.Pause.Active(s.At):
+		s.Decision = wait("the pause has just ended")
+	}
+	s.Journal.Pause, s.Next = pause, s.Decision.String()
+}
+
+// Mode returns act or advise.
+func (s *Status) Mode() string {
+	if s.Policy.Act {
+		return "act"
+	}
+	return "advise"
+}
+
+// Spares counts the spares that may be promoted, and the others.
+func (s *Status) Spares() (fit, unfit int) {
+	for _, m := range s.Members {
+		switch {
+		case m.Role != RoleSpare:
+		case m.Fit:
+			fit++
+		default:
+			unfit++
+		}
+	}
+	return fit, unfit
+}
+
+// QuorumFindings returns the findings. s may be nil.
+func (s *Status) QuorumFindings() []quorum.Finding {
+	if s == nil {
+		return nil
+	}
+	return s.Findings
+}
+
+func (n Node) state() string {
+	switch {
+	case n.Away > 0:
+		return "away for " + n.Away.Round(time.Second).String()
+	case n.Leader:
+		return "leader"
+	case n.Reachable:
+		return "reachable"
+	}
+	return "unreachable"
+}
+
+func (s *Status) addSpare(d *decider, n Node) {
+	switch flaw := d.flaw(n); {
+	case flaw != "":
+		s.addMember(n.Host, RoleSpare, false, flaw)
+		s.addFinding(quorum.StatusWarning, quorum.CodeSpare, n.Name(), "the spare %s cannot become a manager: %s", n.Name(), flaw)
+	case d.needsRestart(n):
+		s.addMember(n.Host, RoleSpare, true, "fit after a restart of its dockerd")
+	case n.Agent.JoinAddr != "":
+		s.addMember(n.Host, RoleSpare, true, "fit; its dockerd needs a restart if "+n.Agent.JoinAddr+" is lost")
+	default:
+		s.addMember(n.Host, RoleSpare, true, "fit")
+	}
+}
+
+func (s *Status) addReplaced(d *decider, r Replaced) {
+	const byHand = "run `docker swarm leave --force` there unless `docker node ls` still works there, then the command that `docker swarm join-token worker` prints here"
+	if old, _ := d.Node(r.ID); old.Voter {
+		return
+	}
+	back, answers := d.Returned[r.ID]
+	failed, e := d.failures(Rejoin, r.ID)
+	state := "back"
+	switch {
+	case !answers: // a locked manager is silent too
+		state = "away"
+		s.addFinding(quorum.StatusOK, quorum.CodeReplaced, r.Name(), "%s was replaced. If it comes back without an agent, %s", r.Name(), byHand)
+	case back.Refuses:
+		s.addFinding(quorum.StatusWarning, quorum.CodeReplaced, r.Name(), "%s was replaced and is back, but its agent refuses the managers: it has a cluster of its own, or no autopilot configured", r.Name())
+	case back.Agent == nil || !back.Agent.Acts:
+		s.addFinding(quorum.StatusWarning, quorum.CodeReplaced, r.Name(), "%s was replaced and is back without an agent that acts: %s", r.Name(), byHand)
+	case failed > 0 && !back.Agent.Busy:
+		s.addFinding(quorum.StatusWarning, quorum.CodeReplaced, r.Name(), "%s was replaced and is back, but does not join: %s", r.Name(), e.Error)
+	}
+	s.addMember(r.Host, RoleReplaced, false, state)
+}
+
+func (s *Status) addMember(h Host, role string, fit bool, state string) {
+	s.Members = append(s.Members, Member{Hostname: h.Name(), NodeID: h.ID, Role: role, Zone: h.Labels[s.Policy.ZoneLabel], Fit: fit, State: state})
+}
+
+func (s *Status) addFinding(status quorum.Status, code, subject, format string, args ...any) {
+	s.Findings = append(s.Findings, quorum.Finding{
+		Code: code, Status: status, Subject: sanitize.Text(subject), Text: sanitize.Text(fmt.Sprintf(format, args...)), Runbook: Runbook,
+	})
+}

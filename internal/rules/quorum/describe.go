@@ -1,0 +1,130 @@
+package quorum
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+)
+
+// Describe renders the verdict: a summary, the managers, the zones and the findings.
+//
+//	ok: you can lose 1 more manager (3 managers, 3 reachable, 2 needed)
+//	  m1  10.0.0.1:2377  reachable  leader
+//	  m2  10.0.0.2:2377  reachable
+//	  m3  10.0.0.3:2377  reachable
+//	  zone east   m1 m2  without it 1 of 3: the quorum is lost
+//	  zone west   m3     without it 2 of 3: the quorum stays
+//	  ! the loss of zone east would take the quorum: 2 of 3 managers are there
+//
+// The worst finding comes first; !! marks critical ones and - advice. The text is for people
+// and may change.
+func (d Verdict) Describe() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s: %s\n", d.Status, d.Sentence())
+	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', tabwriter.TabIndent)
+	for _, m := range d.View.Voters {
+		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", m.name(), sanitize.Text(m.Addr), m.Reach, mark(m.Leader, "leader"))
+	}
+	// A strings.Builder never fails.
+	_ = w.Flush()
+	for _, z := range d.Zones() {
+		fmt.Fprintf(w, "  zone %s\t%s\twithout it %d of %d: %s\n", sanitize.Text(z.Name), strings.Join(z.Voters, " "), z.LeftNow, d.Voters, d.zoneLossText(z))
+	}
+	_ = w.Flush()
+	if s, _ := d.View.worstShipping(); s != nil && s.Status() == StatusOK {
+		fmt.Fprintf(&b, "  %s\n", sanitize.Text(s.Sentence()))
+	}
+	worstFirst := func(a, b Finding) int { return cmp.Compare(b.Status, a.Status) }
+	for _, f := range slices.SortedStableFunc(slices.Values(d.Findings), worstFirst) {
+		if !f.isHeadline() {
+			fmt.Fprintf(&b, "  %s %s\n", f.mark(), f.Text)
+		}
+	}
+	return trimLines(b.String())
+}
+
+func (d Verdict) zoneLossText(z Zone) string {
+	if z.HoldsNow {
+		return "the quorum stays"
+	}
+	return "the quorum is lost"
+}
+
+func (f Finding) mark() string {
+	switch f.Status {
+	case StatusOK:
+		return "-"
+	case StatusCritical:
+		return "!!"
+	default:
+		return "!"
+	}
+}
+
+// Sentence summarizes the quorum alone, without other findings.
+func (d Verdict) Sentence() string {
+	count := fmt.Sprintf("(%s, %d reachable, %d needed)", managers(d.Voters), d.Reachable, d.Majority)
+	switch {
+	case d.Voters == 0:
+		return "no manager is known"
+	case d.undecided():
+		return fmt.Sprintf("whether there is a quorum depends on %s that could not be asked %s", managers(d.Unasked), count)
+	case !d.HasQuorum:
+		return "the quorum is lost " + count
+	case d.leaderless() && d.View.Work != nil:
+		return "there is no leader at the moment " + count
+	case d.leaderless():
+		return "there is no leader " + count
+	case d.MayFail == 0:
+		return "you cannot lose another manager " + count
+	default:
+		return fmt.Sprintf("you can lose %d more %s %s", d.MayFail, plural(d.MayFail, "manager"), count)
+	}
+}
+
+func (m Voter) name() string {
+	if m.Hostname != "" {
+		return sanitize.Text(m.Hostname)
+	}
+	return sanitize.Text(m.ID)
+}
+
+// nameOf returns a voter's name, or id for any other node.
+func (v View) nameOf(id string) string {
+	for _, m := range v.Voters {
+		if m.ID == id {
+			return m.name()
+		}
+	}
+	return id
+}
+
+func managers(n int) string { return count(n, "manager") }
+
+func count(n int, noun string) string { return fmt.Sprintf("%d %s", n, plural(n, noun)) }
+
+func plural(n int, noun string) string {
+	if n == 1 {
+		return noun
+	}
+	return noun + "s"
+}
+
+func mark(on bool, word string) string {
+	if on {
+		return word
+	}
+	return ""
+}
+
+func trimLines(s string) string {
+	lines := strings.Split(s, "\n")
+	for i, l := range lines {
+		lines[i] = strings.TrimRight(l, " ")
+	}
+	return strings.Join(lines, "\n")
+}

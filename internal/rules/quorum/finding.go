@@ -1,0 +1,155 @@
+package quorum
+
+import (
+	"fmt"
+
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+)
+
+// Finding is one problem or piece of advice.
+type Finding struct {
+	// Code is a stable word in lower case with dashes, such as even-voters.
+	Code string `json:"code"`
+	// Status is the severity. StatusOK marks advice.
+	Status Status `json:"status"`
+	// Subject is the host name of the affected manager, or empty. Text names it too.
+	Subject string `json:"subject,omitempty"`
+	Text    string `json:"text"`
+	// Runbook is the name of the runbook that helps, without .md, or empty.
+	Runbook string `json:"runbook,omitempty"`
+}
+
+// The codes are stable: metrics, alerts and scripts depend on them.
+const (
+	CodeUnknown     = "quorum-unknown"
+	CodeLost        = "quorum-lost"
+	CodeNoLeader    = "no-leader"
+	CodeNoMargin    = "no-margin"
+	CodeUnreachable = "unreachable"
+	CodeUnasked     = "unasked"
+	CodeSingle      = "single-manager"
+	CodeEven        = "even-voters"
+	CodeTooMany     = "too-many-voters"
+	CodeLeader      = "leader-unknown"
+	CodeGhost       = "ghost"
+	CodeStale       = "stale-voter"
+	CodeZone        = "zone-majority"
+	CodeZoneNow     = "zone-margin"
+	CodeZoneless    = "zone-missing"
+	CodeTasks       = "manager-tasks"
+	CodeEngines     = "engine-skew"
+	CodeDynamic     = "dynamic-address"
+	CodeLocked      = "locked"
+	CodeHeld        = "held"
+	CodeKeyWrong    = "unlock-key-wrong"
+	CodeKeyUnknown  = "unlock-key-unproven"
+	CodeNoEscrow    = "no-escrow"
+	CodeDisk        = "disk-low"
+	CodeFsync       = "fsync-slow"
+	CodeCertificate = "certificate-ends"
+	CodeRoot        = "root-ends"
+	CodeClock       = "clock-skew"
+	CodeLag         = "log-lag"
+	CodeChurn       = "term-churn"
+	CodeGrowth      = "log-growth"
+	CodePort        = "port-closed"
+	CodeOneWay      = "one-way"
+	CodeCut         = "link-cut"
+	CodeAgent       = "agent-silent"
+	CodeBackup      = "backup-stale"
+	CodeNoBackup    = "no-backup"
+	CodeShipping    = "shipping-late"
+	CodeDrill       = "drill-stale"
+	CodeNoDrill     = "no-drill"
+	CodeWork        = "work"
+	CodeRotation    = "ca-rotation"
+	CodeSchedule    = "schedule-fails"
+	CodeAutopilot   = "autopilot-advice"
+	CodeSpare       = "spare-unfit"
+	CodeReplaced    = "replaced"
+)
+
+// Codes returns all codes.
+func Codes() []string {
+	return []string{
+		CodeUnknown, CodeLost, CodeNoLeader, CodeNoMargin, CodeUnreachable, CodeUnasked, CodeSingle, CodeEven,
+		CodeTooMany, CodeLeader, CodeGhost, CodeStale, CodeZone, CodeZoneNow, CodeZoneless, CodeTasks, CodeEngines,
+		CodeDynamic, CodeLocked, CodeHeld, CodeKeyWrong, CodeKeyUnknown, CodeNoEscrow, CodeDisk, CodeFsync, CodeCertificate, CodeRoot,
+		CodeClock, CodeLag, CodeChurn, CodeGrowth, CodePort, CodeOneWay, CodeCut, CodeAgent,
+		CodeBackup, CodeNoBackup, CodeShipping, CodeDrill, CodeNoDrill, CodeWork, CodeRotation, CodeSchedule,
+		CodeAutopilot, CodeSpare, CodeReplaced,
+	}
+}
+
+// isHeadline reports whether Verdict.Sentence already says this.
+func (f Finding) isHeadline() bool {
+	switch f.Code {
+	case CodeUnknown, CodeLost, CodeNoLeader, CodeNoMargin:
+		return true
+	}
+	return false
+}
+
+// Runbook returns the runbook of the worst finding, or "" if there is only advice. A locked
+// manager, a full disk or a changed address comes first: fixing that may be enough.
+func (d Verdict) Runbook() string {
+	worst := Finding{}
+	for _, f := range d.Findings {
+		moved := f.Runbook == "new-addresses" && f.Status > StatusOK
+		if moved || f.Code == CodeLocked || f.Code == CodeDisk && f.Status == StatusCritical {
+			return f.Runbook
+		}
+		if f.Runbook != "" && f.Status > worst.Status {
+			worst = f
+		}
+	}
+	return worst.Runbook
+}
+
+func runbook(code string) string {
+	switch code {
+	case CodeLost, CodeNoLeader, CodeUnknown, CodeHeld:
+		return "quorum-lost"
+	case CodeUnreachable, CodeNoMargin, CodeLag:
+		return "manager-broken"
+	case CodeGhost, CodeStale, CodeOneWay, CodeCut, CodePort:
+		return "split-brain"
+	case CodeLocked:
+		return "locked-after-reboot"
+	case CodeKeyWrong, CodeKeyUnknown, CodeNoEscrow:
+		return "unlock-key-lost"
+	case CodeDisk, CodeFsync, CodeGrowth:
+		return "disk-full"
+	case CodeCertificate, CodeClock:
+		return "certificates-expired"
+	case CodeRoot, CodeRotation:
+		return "ca-certificate"
+	case CodeEven, CodeSingle:
+		return "too-few-managers"
+	case CodeEngines:
+		return "engine-upgrade"
+	case CodeDynamic:
+		return "new-addresses"
+	case CodeAgent:
+		return "agent-down"
+	case CodeBackup, CodeNoBackup, CodeShipping:
+		return "backup-failing"
+	case CodeDrill, CodeNoDrill:
+		return "rehearsal"
+	}
+	return ""
+}
+
+type findings []Finding
+
+func (f *findings) add(status Status, code, subject, format string, args ...any) {
+	f.addFor(runbook(code), status, code, subject, format, args...)
+}
+
+// addFor is add with a runbook other than the code's default.
+func (f *findings) addFor(runbook string, status Status, code, subject, format string, args ...any) {
+	*f = append(*f, Finding{
+		Code: code, Status: status, Subject: sanitize.Text(subject),
+		Text: sanitize.Text(fmt.Sprintf(format, args...)), Runbook: runbook,
+	})
+}

@@ -1,0 +1,23 @@
+package quorum_test
+
+import (
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+// Who is told of several things is told where to begin.
+func TestRunbookOfVerdict(t *testing.T) {
+	for view, want := range map[string]string{
+		"find\nm1 reachable leader\nm2 reachable\nm3 reachable":                       "",
+		"find\nm1 reachable leader key=none\nm2 reachable\nm3 reachable":              "",
+		"find\nm1 reachable leader\nm2 reachable\nm3 unreachable":                     "manager-broken",
+		"find\nm1 reachable leader key=unknown\nm2 reachable key=wrong\nm3 reachable": "unlock-key-lost",
+		"find\nm1 reachable\nm2 unreachable\nm3 unreachable":                          "quorum-lost",
+		"find\nm1 unreachable locked\nm2 unreachable\nm3 unreachable":                 "locked-after-reboot",
+	} {
+		if got := quorum.Judge(parseView(t, view)).Runbook(); got != want {
+			t.Errorf("%s: %q, want %q", view, got, want)
+		}
+	}
+}

@@ -1,0 +1,226 @@
+package quorum_test
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/scenario"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+// TestScenarios runs the files in testdata. A file is comments and cases:
+//
+//	judge [no-leader-info]
+//	HOSTNAME reachable|unreachable|unknown [leader] [NAME=VALUE...]
+//	ghost HOSTNAME [ready and closed [AGE]]
+//	rotation [HOSTNAME...] of nodes that are down
+//	failing SCHEDULE RUNS
+//	untold WORDS
+//	work HOSTNAME | -
+//	workers COUNT
+//	rates SPAN TERMS ENTRIES
+//	backup|drill AGE EVERY | never
+//	----
+//	the drawing, then a line a manager: may it be stopped
+//
+// With find instead of judge the answer is the findings, each with its code,
+// status and subject. Node ids are the host names with id- before them; what
+// NAME may be is in attribute.
+func TestScenarios(t *testing.T) {
+	scenario.Run(t, "testdata/*.txt", func(t *testing.T, input string) string {
+		if strings.HasPrefix(input, "find") {
+			return list(quorum.Judge(parseView(t, input)))
+		}
+		return draw(parseView(t, input))
+	})
+}
+
+func list(d quorum.Verdict) string {
+	lines := []string{d.Status.String()}
+	for _, f := range d.Findings {
+		lines = append(lines, strings.TrimSpace(fmt.Sprintf("%s %s %s", f.Code, f.Status, f.Subject))+": "+f.Text)
+	}
+	return strings.Join(lines, "\n")
+}
+
+func draw(v quorum.View) string {
+	d := quorum.Judge(v)
+	text := d.Describe()
+	for _, m := range v.Voters {
+		answer := "yes"
+		if safe, reason := d.SafeToStop(m.ID); !safe {
+			answer = "no, " + reason
+		}
+		text += fmt.Sprintf("stop %s? %s\n", m.Hostname, answer)
+	}
+	return strings.TrimRight(text, "\n")
+}
+
+// now is when all views are seen.
+func now() time.Time { return time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC) }
+
+func parseView(t *testing.T, input string) quorum.View {
+	v := quorum.View{LeaderKnown: true, At: now()}
+	for _, line := range strings.Split(input, "\n") {
+		f := strings.Fields(line)
+		switch f[0] {
+		case "judge", "find":
+			v.LeaderKnown = len(f) == 1
+		case "ghost":
+			g := quorum.Ghost{Name: f[1], Ready: len(f) > 2, Closed: len(f) > 2}
+			if len(f) > 4 {
+				g.Changed = now().Add(-span(t, f[4]))
+			}
+			v.Ghosts = append(v.Ghosts, g)
+		case "rotation":
+			v.Rotating, v.Down = true, f[1:]
+		case "failing":
+			v.Failing = append(v.Failing, quorum.Failing{Name: f[1], Runs: int(number(t, f[2])), Error: "store: no room", Runbook: "backup-failing"})
+		case "shipping": // of the manager in the line before
+			s := &quorum.Shipping{Store: "s3://b", Every: span(t, f[1]), Unshipped: span(t, f[2]), Error: "no room"}
+			v.Voters[len(v.Voters)-1].Facts = &quorum.Facts{Shipping: s}
+		case "untold":
+			v.APIFailure = strings.Join(f[1:], " ")
+		case "work":
+			v.Work = &quorum.Work{Text: "rolling backup by m1 since 02:10 UTC", Node: "id-" + f[1]}
+		case "workers":
+			v.Workers = int(number(t, f[1]))
+		case "rates":
+			v.Rates = quorum.Rates{Span: span(t, f[1]), Terms: uint64(number(t, f[2])), Entries: uint64(number(t, f[3]))}
+		case "backup":
+			v.Backup = parseAge(t, f)
+		case "drill":
+			v.Drill = parseAge(t, f)
+		default:
+			v.Voters = append(v.Voters, parseVoter(t, f, len(v.Voters)+1))
+		}
+	}
+	return v
+}
+
+func parseAge(t *testing.T, f []string) quorum.Age {
+	if f[1] == "never" {
+		return quorum.Age{Never: true}
+	}
+	return quorum.Age{At: now().Add(-span(t, f[1])), Every: span(t, f[2])}
+}
+
+func parseVoter(t *testing.T, f []string, n int) quorum.Voter {
+	v := quorum.Voter{ID: "id-" + f[0], Hostname: f[0], Addr: fmt.Sprintf("10.0.0.%d:2377", n), Reach: quorum.ParseReach(f[1])}
+	if v.Reach.String() != f[1] {
+		t.Fatalf("bad line %v", f)
+	}
+	for _, word := range f[2:] {
+		name, value, _ := strings.Cut(word, "=")
+		attribute(t, &v, name, value)
+	}
+	return v
+}
+
+func attribute(t *testing.T, v *quorum.Voter, name, value string) {
+	switch name {
+	case "leader":
+		v.Leader = true
+	case "zone":
+		v.Zone = value
+	case "drained":
+		v.Availability = "drain"
+	case "tasks":
+		v.Tasks = int(number(t, value))
+	case "engine":
+		v.Engine = value
+	case "down":
+		v.State = "down"
+	case "changed": // how long ago
+		v.Changed = now().Add(-span(t, value))
+	case "stranger":
+		v.Stranger = value
+	case "agent-error":
+		v.AgentError = value
+	case "port-cert":
+		v.Begins, v.Ends = life(t, value)
+	default:
+		if v.Facts == nil {
+			v.Facts = &quorum.Facts{Sees: map[string]quorum.Reach{}, Closed: map[string][]string{}}
+		}
+		fact(t, v.Facts, name, value)
+	}
+}
+
+func fact(t *testing.T, f *quorum.Facts, name, value string) {
+	switch name {
+	case "locked":
+		f.Locked = true
+	case "held": // TOKEN@HOSTNAME
+		token, from, _ := strings.Cut(value, "@")
+		f.Held = &quorum.Hold{Token: token, From: "id-" + from, Since: now().Add(-20 * time.Minute)}
+	case "key":
+		f.Key = quorum.KeyState(value)
+	case "escrow":
+		f.Escrow = quorum.EscrowState(value)
+	case "index":
+		f.Index = uint64(number(t, value))
+	case "disk":
+		f.DiskFree, f.DiskSize = number(t, value), 1<<40
+	case "fsync": // SHORTEST..LONGEST
+		least, worst, _ := strings.Cut(value, "..")
+		f.FsyncLeast, f.FsyncWorst = span(t, least), span(t, worst)
+	case "cert":
+		f.CertificateBegins, f.CertificateEnds = life(t, value)
+	case "root":
+		f.RootEnds = now().Add(span(t, value))
+	case "moved":
+		f.Moved = true
+	case "key-error":
+		f.KeyError = value
+	case "saw": // how long ago it looked at the others
+		f.SeenAt = now().Add(-span(t, value))
+	case "up":
+		f.UpSince = now().Add(-span(t, value))
+	case "dynamic":
+		f.DynamicAddr = true
+	case "skew":
+		f.Skew = span(t, value)
+	case "sees", "not": // HOSTNAME
+		f.Sees["id-"+value] = map[string]quorum.Reach{"sees": quorum.Reachable, "not": quorum.Unreachable}[name]
+	case "closed": // HOSTNAME:PORT
+		host, port, _ := strings.Cut(value, ":")
+		f.Closed["id-"+host] = append(f.Closed["id-"+host], port)
+	default:
+		t.Fatalf("bad attribute %s", name)
+	}
+}
+
+// life is BEGIN..END, counted from now; BEGIN may be missing.
+func life(t *testing.T, s string) (begins, ends time.Time) {
+	from, to, _ := strings.Cut(s, "..")
+	if from != "" {
+		begins = now().Add(span(t, from))
+	}
+	return begins, now().Add(span(t, to))
+}
+
+// span also takes days.
+func span(t *testing.T, s string) time.Duration {
+	t.Helper()
+	if days, ok := strings.CutSuffix(s, "d"); ok {
+		return time.Duration(number(t, days)) * 24 * time.Hour
+	}
+	d, err := time.ParseDuration(s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return d
+}
+
+func number(t *testing.T, s string) int64 {
+	t.Helper()
+	n, err := strconv.ParseInt(s, 10, 64)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return n
+}

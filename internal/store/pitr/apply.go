@@ -1,0 +1,96 @@
+package pitr
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"reflect"
+
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+// Apply makes o the directory that the snapshot's manager would have had at the
+// moment, and proves it. Call it once. It does nothing for a snapshot that stands
+// alone. Errors are those of snapshot.ProveManifest and raftlog.Log.State.
+func (o *Opened) Apply() error {
+	if o.Replayed == nil && o.at.IsZero() {
+		return nil
+	}
+	before, err := snapshot.Prove(o.fetched, o.Key)
+	if err != nil {
+		return fmt.Errorf("%s: %w", o.Manifest.Name, err)
+	}
+	if err := before.Matches(o.Manifest); err != nil {
+		return err
+	}
+	state, err := o.stateAtMoment()
+	if err != nil || o.Replayed == nil && state.Index == before.Contents.Index {
+		return err
+	}
+	o.Replayed = cmp.Or(o.Replayed, &snapshot.Replayed{Index: state.Index, Time: o.at.Time})
+	if !isManager(state, before.Contents.NodeID) {
+		o.Notes = append(o.Notes, o.demotedNote(state.Index))
+	}
+	amendment, err := o.keepKeys(before.State, state)
+	if err != nil {
+		return err
+	}
+	if err := o.replaceSegment(state.Index, amendment); err != nil {
+		return err
+	}
+	after, err := snapshot.Prove(o, o.Key)
+	if err != nil {
+		return fmt.Errorf("%s, replayed to index %d: %w", o.Manifest.Name, state.Index, err)
+	}
+	m := *o.Manifest
+	m.Contents, o.Manifest = after.Contents, &m
+	return nil
+}
+
+// keepKeys returns a change that gives the swarm the snapshot's unlock key and CA,
+// if it has others at the moment. The manager's key file and certificates are not
+// in the log, and fit only those.
+func (o *Opened) keepKeys(ofSnapshot, atMoment *raftlog.State) ([]raftlog.Action, error) {
+	kept, err1 := ofSnapshot.Cluster()
+	cluster, err2 := atMoment.Cluster()
+	if err := errors.Join(err1, err2); err != nil {
+		return nil, err
+	}
+	otherKey := !reflect.DeepEqual(kept.UnlockKeys, cluster.UnlockKeys)
+	otherCA := !bytes.Equal(kept.RootCA.CACert, cluster.RootCA.CACert)
+	if !otherKey && !otherCA {
+		return nil, nil
+	}
+	if otherKey {
+		cluster.UnlockKeys, cluster.Spec.EncryptionConfig = kept.UnlockKeys, kept.Spec.EncryptionConfig
+		o.Notes = append(o.Notes, "the unlock key changed between the snapshot and this moment: one more entry sets it, and autolock, as in the snapshot")
+	}
+	if otherCA {
+		cluster.RootCA, cluster.Spec.CAConfig = kept.RootCA, kept.Spec.CAConfig
+		o.Notes = append(o.Notes, "the CA changed between the snapshot and this moment: one more entry sets it as in the snapshot; workers that trust the other must join again")
+	}
+	cluster.Meta.Version.Index = atMoment.Index
+	object, err := raftlog.NewObject(cluster)
+	return []raftlog.Action{{Op: raftlog.Update, Object: object}}, err
+}
+
+func (o *Opened) replaceSegment(through uint64, amendment []raftlog.Action) (err error) {
+	if o.segment, err = durable.Scratch(o.scratchDir); err != nil {
+		return err
+	}
+	log := cmp.Or(o.Log, o.own)
+	if err := log.WriteLastSegment(o.segment, o.deks, through, amendment); err != nil {
+		return err
+	}
+	size, err := o.segment.Seek(0, io.SeekCurrent)
+	if err != nil {
+		return err
+	}
+	segments := log.Segments()
+	o.Archive, err = o.WithFile(segments[len(segments)-1], io.NewSectionReader(o.segment, 0, size))
+	return err
+}

@@ -1,0 +1,190 @@
+package pitr
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/swarmdr/swarmdr/pkg/delta"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+// ErrNotKept is returned by Open for a moment that no snapshot and no chain of
+// deltas reaches.
+var ErrNotKept = errors.New("that moment is not kept")
+
+// shortChain is the error for a chain that ends at the index last, before the moment.
+type shortChain struct {
+	error
+	last uint64
+}
+
+func (e shortChain) Unwrap() error { return e.error }
+
+// Target says what to open.
+type Target struct {
+	// Snapshot was named, or is the latest. One that was named stands alone unless
+	// At is given.
+	Snapshot *snapshot.Manifest
+	// Latest means the cluster's whole history: the last shipped entry, or At from
+	// the nearest snapshot before it.
+	Latest bool
+	At     delta.Moment
+	// Directory says that Apply will follow. Latest then prefers the snapshot of a node
+	// that is still a manager at the moment.
+	Directory bool
+}
+
+// Open opens a target. Errors are ErrNotKept and those of Key, snapshot.Fetch,
+// raftlog.Open and delta.Resolve.
+func (r *Reader) Open(ctx context.Context, t Target) (*Opened, error) {
+	o, err := r.openNearest(ctx, t)
+	if err != nil || !t.Directory || !t.Latest || o.Replayed == nil {
+		return o, err
+	}
+	return r.preferManager(ctx, o)
+}
+
+func (r *Reader) openNearest(ctx context.Context, t Target) (*Opened, error) {
+	if !t.Latest && (t.At.IsZero() || !beginsBefore(t.Snapshot, t.At)) {
+		return r.fetch(ctx, t.Snapshot, t.At)
+	}
+	shipped, err := delta.Exists(ctx, r.Store, t.Snapshot.Name.Cluster())
+	switch {
+	case err != nil:
+		return nil, err
+	case !shipped:
+		return r.fetch(ctx, t.Snapshot, t.At)
+	case t.At.IsZero():
+		return r.openEnd(ctx, t.Snapshot)
+	case !t.Latest || endsBefore(t.Snapshot, t.At):
+		return r.openAt(ctx, t.Snapshot, t)
+	}
+	return r.openEarlier(ctx, t)
+}
+
+func beginsBefore(m *snapshot.Manifest, at delta.Moment) bool {
+	return !at.Precedes(m.Contents.Index, m.Created)
+}
+
+// endsBefore reports whether a snapshot has no entry after the moment. A copy takes
+// time, and holds what was written meanwhile.
+func endsBefore(m *snapshot.Manifest, at delta.Moment) bool {
+	return !at.Precedes(m.Contents.Index, m.Created.Add(time.Duration(m.DurationMS)*time.Millisecond))
+}
+
+// openEnd goes to the last shipped entry. Right after a recovery the latest
+// snapshot may be of the history that has ended, because its indexes are higher.
+// Then a newer one leads to later entries.
+func (r *Reader) openEnd(ctx context.Context, latest *snapshot.Manifest) (*Opened, error) {
+	o, err := r.follow(ctx, latest, delta.Moment{})
+	if err != nil || o.chain == nil {
+		return o, err
+	}
+	heads, err := r.basesBefore(ctx, latest.Name.Cluster(), delta.Moment{Time: time.Now()})
+	if err != nil {
+		return nil, errors.Join(err, o.Close())
+	}
+	if len(heads) == 0 || !heads[0].Created.After(o.chain.Time) || !heads[0].Created.After(latest.Created) {
+		return o, nil
+	}
+	other, err := r.follow(ctx, heads[0], delta.Moment{})
+	if err != nil {
+		o.Notes = append(o.Notes, fmt.Sprintf("a newer snapshot may lead further, but does not open: %v", err))
+		return o, nil
+	}
+	if other.Replayed != nil && other.Replayed.Time.After(heads[0].Created) {
+		o, other = other, o
+	}
+	other.Close()
+	return o, nil
+}
+
+// openAt fails unless the deltas lead from base to the moment.
+func (r *Reader) openAt(ctx context.Context, base *snapshot.Manifest, t Target) (*Opened, error) {
+	o, err := r.follow(ctx, base, t.At)
+	if err != nil {
+		return nil, err
+	}
+	c, newest := o.chain, t.Snapshot.Contents
+	nothingSince := base.Name == t.Snapshot.Name || c.Last.Index == newest.Index && c.Last.Term == newest.Term
+	if c.Complete || c.Break == nil && t.At.Index == 0 && nothingSince {
+		return o, nil
+	}
+	why := cmp.Or(c.Break, fmt.Errorf("the shipped log ends at index %d, %s", c.Last.Index, c.Time.Format(time.RFC3339)))
+	return nil, errors.Join(shortChain{fmt.Errorf("%s: %w: %w", t.At, ErrNotKept, why), c.Last.Index}, o.Close())
+}
+
+// openEarlier opens a moment before the latest snapshot. If no deltas lead there,
+// the log in that snapshot may still hold it.
+func (r *Reader) openEarlier(ctx context.Context, t Target) (*Opened, error) {
+	bases, err := r.basesBefore(ctx, t.Snapshot.Name.Cluster(), t.At)
+	if err != nil {
+		return nil, err
+	}
+	var first error
+	for _, base := range bases {
+		o, err := r.openAt(ctx, base, t)
+		if err == nil || errors.Is(err, snapshot.ErrStore) {
+			return o, err
+		}
+		first = cmp.Or(first, err)
+	}
+	o, err := r.fetch(ctx, t.Snapshot, t.At)
+	if err != nil {
+		return nil, cmp.Or(first, err)
+	}
+	// A log that had less than the chain at that time was taken back by a recovery.
+	var short shortChain
+	if state, err := o.stateAtMoment(); err != nil || errors.As(first, &short) && state.Index < short.last {
+		return nil, errors.Join(cmp.Or(first, err), o.Close())
+	}
+	if first != nil {
+		o.Notes = append(o.Notes, fmt.Sprintf("the log in %s is read, in which removals have no time, because no deltas lead there: %v", t.Snapshot.Name, first))
+	}
+	return o, nil
+}
+
+// basesBefore returns each manager's last good snapshot before a moment, the
+// newest first. If there is none, one that was being taken will do.
+func (r *Reader) basesBefore(ctx context.Context, cluster string, at delta.Moment) ([]*snapshot.Manifest, error) {
+	bases, err := r.newestThat(ctx, cluster, endsBefore, at)
+	if err != nil || len(bases) > 0 {
+		return bases, err
+	}
+	return r.newestThat(ctx, cluster, beginsBefore, at)
+}
+
+func (r *Reader) newestThat(ctx context.Context, cluster string, fits func(*snapshot.Manifest, delta.Moment) bool, at delta.Moment) ([]*snapshot.Manifest, error) {
+	newest, err := snapshot.NewestOfEach(ctx, r.Store, cluster+"/", snapshot.NewestOptions{
+		Trusted: r.Trusted, Now: at.Time, Fits: func(m *snapshot.Manifest) bool { return fits(m, at) },
+	})
+	var bases []*snapshot.Manifest
+	for _, n := range newest {
+		if err = cmp.Or(err, n.Err); n.Manifest != nil {
+			bases = append(bases, n.Manifest)
+		}
+	}
+	slices.SortFunc(bases, func(a, b *snapshot.Manifest) int { return b.Created.Compare(a.Created) })
+	return bases, err
+}
+
+// stateAtMoment replays the log. A chain ends at the moment by itself; the log of
+// the snapshot may go further.
+func (o *Opened) stateAtMoment() (*raftlog.State, error) {
+	if o.endState != nil {
+		return o.endState()
+	}
+	through, err := o.at.Index, o.openOwnLog()
+	if err == nil && !o.at.Time.IsZero() {
+		through, err = o.own.IndexAt(o.at.Time)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return o.own.State(raftlog.StateOptions{Through: through})
+}

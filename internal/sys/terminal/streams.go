@@ -1,0 +1,93 @@
+// Package terminal writes the answers of commands: to streams, fitted to the
+// screen of a person, as tables, JSON or YAML.
+//
+// A command gets its Streams from main, writes its answer to Out and everything
+// else to Err:
+//
+//	t := terminal.NewTable(s.Out, "KIND", "OBJECTS")
+//	t.Row("service", 2)
+//	err := t.Flush()
+package terminal
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"golang.org/x/term"
+
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+)
+
+// Streams are the three streams of a run. The answer goes to Out, everything
+// else to Err. Terminal is true if a person watches Err; Screen describes the
+// terminal behind Out.
+type Streams struct {
+	In       io.Reader
+	Out, Err io.Writer
+	Terminal bool
+	Screen   Screen
+	Steps    Steps
+}
+
+// Standard returns the streams of this process.
+func Standard() *Streams {
+	return &Streams{
+		In:       os.Stdin,
+		Out:      os.Stdout,
+		Err:      os.Stderr,
+		Terminal: term.IsTerminal(int(os.Stderr.Fd())),
+		Screen:   screenOf(os.Stdout),
+	}
+}
+
+// Safe returns streams that escape control characters, since names and errors may
+// come from others. A pipe or a file gets the answer unchanged: it may be binary.
+func (s *Streams) Safe() *Streams {
+	safe := *s
+	safe.Err = sanitize.NewWriter(s.Err)
+	if s.Screen.Columns > 0 {
+		safe.Out = sanitize.NewWriter(s.Out, sequences()...)
+	}
+	return &safe
+}
+
+// Quiet returns streams that drop answers and progress, and keep warnings and
+// errors.
+func (s *Streams) Quiet() *Streams {
+	return &Streams{In: s.In, Out: io.Discard, Err: s.Err}
+}
+
+// Progress returns a function that prints a step with the time since the start
+// to a person, and reports it to s.Steps otherwise.
+func (s *Streams) Progress() func(step string) {
+	if !s.Terminal {
+		return s.Steps.Report
+	}
+	begin := time.Now()
+	return func(step string) {
+		fmt.Fprintf(s.Err, "%6.1f s  %s\n", time.Since(begin).Seconds(), step)
+	}
+}
+
+// IsInteractive reports whether a person can be asked.
+func (s *Streams) IsInteractive() bool {
+	in, ok := s.In.(*os.File)
+	return ok && s.Terminal && term.IsTerminal(int(in.Fd()))
+}
+
+// OutIsTerminal reports whether the answer goes to a terminal.
+func (s *Streams) OutIsTerminal() bool {
+	f := File(s.Out)
+	return f != nil && term.IsTerminal(int(f.Fd()))
+}
+
+// File returns the file behind a stream, nil if there is none.
+func File(w io.Writer) *os.File {
+	if safe, ok := w.(*sanitize.Writer); ok {
+		w = safe.Unwrap()
+	}
+	f, _ := w.(*os.File)
+	return f
+}

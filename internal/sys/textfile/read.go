@@ -1,0 +1,61 @@
+package textfile
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+)
+
+// MaxSize is the size of the largest file that is read, in bytes.
+const MaxSize = 1 << 20
+
+// ErrTooLarge is in the tree of the error for a file above MaxSize.
+var ErrTooLarge = errors.New("too large")
+
+// Read is os.ReadFile up to MaxSize.
+func Read(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return ReadAll(f, path)
+}
+
+// ReadFS is fs.ReadFile up to MaxSize.
+func ReadFS(fsys fs.FS, name string) ([]byte, error) {
+	f, err := fsys.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return ReadAll(f, name)
+}
+
+// ReadAll is io.ReadAll up to MaxSize. The name is for the error.
+func ReadAll(r io.Reader, name string) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(r, MaxSize+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(data) > MaxSize {
+		return nil, fmt.Errorf("%s: %w: it has more than %d bytes", name, ErrTooLarge, MaxSize)
+	}
+	return data, nil
+}
+
+// CheckSize returns ErrTooLarge for files that a library is about to read whole. It leaves
+// other errors to that library, and skips pipes, which can be read only once.
+func CheckSize(paths ...string) error {
+	for _, path := range paths {
+		if info, err := os.Stat(path); err != nil || info.Mode()&fs.ModeNamedPipe != 0 {
+			continue
+		}
+		if _, err := Read(path); errors.Is(err, ErrTooLarge) {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,88 @@
+// Package textfile reads small text files, such as keys, certificates and settings.
+//
+// It reads at most a megabyte, because a mistyped path may lead to a disk. It decodes files
+// as people save them: with a byte-order mark (Notepad), in UTF-16 (PowerShell's >), and
+// with the line ends of any system.
+package textfile
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"iter"
+	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+const byteOrderMark = "\uFEFF"
+
+// Normalize returns a copy of data as UTF-8 with \n line ends and without byte-order
+// marks. Bytes of other encodings stay as they are. Use it for files whose values are
+// ASCII, such as keys: there, an umlaut in a comment does no harm.
+func Normalize(data []byte) []byte {
+	if order := utf16Order(data); order != nil {
+		data = fromUTF16(data, order)
+	}
+	data = bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n"))
+	data = bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
+	// Files that were joined with cat have a mark at the start of each part.
+	data = bytes.ReplaceAll(data, []byte("\n"+byteOrderMark), []byte("\n"))
+	return bytes.TrimPrefix(data, []byte(byteOrderMark))
+}
+
+// Decode is Normalize for files whose values may be any text. It does not guess among
+// Latin-1 and its kin: such a file is an *EncodingError.
+func Decode(data []byte) ([]byte, error) {
+	text, number := Normalize(data), 0
+	for line := range bytes.Lines(text) {
+		number++
+		if !utf8.Valid(line) {
+			return nil, &EncodingError{Line: number}
+		}
+	}
+	return text, nil
+}
+
+// Lines yields the lines of a file with their numbers, from 1. It normalizes the file,
+// trims each line, and skips blank lines and comments.
+func Lines(file []byte) iter.Seq2[int, string] {
+	return func(yield func(int, string) bool) {
+		for i, line := range strings.Split(string(Normalize(file)), "\n") {
+			line = strings.TrimSpace(line)
+			if line != "" && !strings.HasPrefix(line, "#") && !yield(i+1, line) {
+				return
+			}
+		}
+	}
+}
+
+// EncodingError names the first line that is not UTF-8. It quotes nothing of the file.
+type EncodingError struct {
+	Line int // from 1
+}
+
+func (e *EncodingError) Error() string {
+	return fmt.Sprintf("line %d: a character is not UTF-8, perhaps an umlaut in Latin-1: save the file as UTF-8", e.Line)
+}
+
+// utf16Order returns nil if data is not UTF-16. Without a mark, it goes by the zero bytes
+// of two ASCII characters at the start.
+func utf16Order(data []byte) binary.ByteOrder {
+	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
+		ascii := func(at int) bool { c := order.Uint16(data[at:]); return c > 0 && c < utf8.RuneSelf }
+		if len(data) >= 2 && order.Uint16(data) == 0xFEFF || len(data) >= 4 && ascii(0) && ascii(2) {
+			return order
+		}
+	}
+	return nil
+}
+
+// fromUTF16 keeps an odd last byte, such as the newline that echo >> adds.
+func fromUTF16(data []byte, order binary.ByteOrder) []byte {
+	units := make([]uint16, len(data)/2)
+	for i := range units {
+		units[i] = order.Uint16(data[2*i:])
+	}
+	return append([]byte(string(utf16.Decode(units))), data[2*len(units):]...)
+}
