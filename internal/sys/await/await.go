@@ -7,18 +7,23 @@ import (
 	"time"
 )
 
-// Interval is the time between two calls of ask in Done.
+// Interval is the time between two calls of check in Done.
 const Interval = 50 * time.Millisecond
 
-// Done calls ask until it returns true or an error. When ctx ends first, Done returns its
-// cause.
-func Done(ctx context.Context, ask func() (bool, error)) error {
+// Done is Until with the default Interval.
+func Done(ctx context.Context, check func() (bool, error)) error {
+	return Until(ctx, Interval, check)
+}
+
+// Until calls check at once, and then after each interval, until check returns true or an
+// error. If ctx ends first, Until returns the cause of ctx.
+func Until(ctx context.Context, interval time.Duration, check func() (bool, error)) error {
 	for {
-		done, err := ask()
+		done, err := check()
 		if done || err != nil {
 			return err
 		}
-		if err := Sleep(ctx, Interval); err != nil {
+		if err := Sleep(ctx, interval); err != nil {
 			return err
 		}
 	}
