@@ -103,9 +103,9 @@ func TestTmpfsOptions(t *testing.T) {
 
 // A replica count of zero and the place where networks stood once.
 func TestService(t *testing.T) {
-	spec := serviceWith(&api.ContainerSpec{Image: "a", PidsLimit: 7, PullOptions: &api.ContainerSpec_PullOptions{RegistryAuth: "auth"}})
-	spec.Networks = []*api.NetworkAttachmentConfig{{Target: "old"}}
-	r, err := spec.Service(spec)
+	given := serviceWith(&api.ContainerSpec{Image: "a", PidsLimit: 7, PullOptions: &api.ContainerSpec_PullOptions{RegistryAuth: "auth"}})
+	given.Networks = []*api.NetworkAttachmentConfig{{Target: "old"}}
+	r, err := spec.Service(given)
 	require.NoError(t, err)
 	s := r.Spec
 	if s.Mode.Replicated == nil || s.Mode.Replicated.Replicas == nil || *s.Mode.Replicated.Replicas != 0 {
@@ -117,8 +117,8 @@ func TestService(t *testing.T) {
 	if s.TaskTemplate.Resources.Limits.Pids != 7 || r.RegistryAuth != "auth" || len(r.Unsaid) != 0 {
 		t.Errorf("pids %+v, auth %q, unsaid %v", s.TaskTemplate.Resources.Limits, r.RegistryAuth, r.Unsaid)
 	}
-	spec.Task.Runtime = &api.TaskSpec_Generic{Generic: &api.GenericRuntimeSpec{Kind: string(swarm.RuntimePlugin)}}
-	if _, err := spec.Service(spec); err != spec.ErrNotContainer { //nolint:errorlint // it is returned as it is
+	given.Task.Runtime = &api.TaskSpec_Generic{Generic: &api.GenericRuntimeSpec{Kind: string(swarm.RuntimePlugin)}}
+	if _, err := spec.Service(given); err != spec.ErrNotContainer { //nolint:errorlint // it is returned as it is
 		t.Errorf("a plugin: %v", err)
 	}
 }
