@@ -35,7 +35,7 @@ const (
 // process: it holds a few MiB of the log at most.
 type shipping struct {
 	changed chan struct{}
-	status  atomic.Pointer[func() ship.Status] // nil while shipping is off
+	status  atomic.Pointer[func() rpc.ShippingStatus] // nil while shipping is off
 }
 
 // reload restarts the shipper if a setting changed that it uses.
@@ -97,15 +97,15 @@ func (a *Agent) shipWith(ctx context.Context, c *config.Config) {
 }
 
 // failedShipping names no URL: one that does not open may hold a password.
-func failedShipping(c *config.Config, err error, since time.Time) func() ship.Status {
-	return func() ship.Status {
-		all := ship.StoreStatus{URL: "all stores", Unshipped: time.Since(since), Error: err.Error()}
-		return ship.Status{Every: time.Duration(c.Shipping.Every), Error: err.Error(), Stores: []ship.StoreStatus{all}}
+func failedShipping(c *config.Config, err error, since time.Time) func() rpc.ShippingStatus {
+	return func() rpc.ShippingStatus {
+		all := rpc.ShippingStore{URL: "all stores", Unshipped: time.Since(since), Error: err.Error()}
+		return rpc.ShippingStatus{Every: time.Duration(c.Shipping.Every), Error: err.Error(), Stores: []rpc.ShippingStore{all}}
 	}
 }
 
 // Shipping implements rpc.Shipper.
-func (a *Agent) Shipping() *ship.Status {
+func (a *Agent) Shipping() *rpc.ShippingStatus {
 	if status := a.shipping.status.Load(); status != nil {
 		return new((*status)())
 	}
@@ -129,7 +129,7 @@ func (a *Agent) shippingHealth() *health.Shipping {
 	return h
 }
 
-func (a *Agent) shippingPeers(ctx context.Context) (all []ship.Status) {
+func (a *Agent) shippingPeers(ctx context.Context) (all []rpc.ShippingStatus) {
 	_, port, err := net.SplitHostPort(a.Config.Agent.Listen)
 	if err != nil {
 		return nil

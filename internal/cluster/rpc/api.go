@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
-	"github.com/swarmdr/swarmdr/internal/ops/ship"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -87,7 +86,7 @@ type answer struct {
 	Run     *health.Run    `json:"run,omitempty"`
 	Error   *failure       `json:"error,omitempty"`
 
-	Shipping *ship.Status       `json:"shipping,omitempty"`
+	Shipping *ShippingStatus    `json:"shipping,omitempty"`
 	Evidence *recovery.Position `json:"evidence,omitempty"`
 
 	Settings   *Settings  `json:"settings,omitempty"`

@@ -17,7 +17,7 @@
 // version, 1.
 //
 //	GET  /v1/local             {"version":1,"local":{...}}   health.Local
-//	GET  /v1/shipping          {"version":1,"shipping":{...}}  ship.Status
+//	GET  /v1/shipping          {"version":1,"shipping":{...}}  ShippingStatus
 //	POST /v1/backup            BackupRequest; lines
 //	GET  /v1/report            {"version":1,"report":{...}}  health.Report; socket alone
 //	POST /v1/run?schedule=NAME lines; socket alone

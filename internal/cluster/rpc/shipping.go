@@ -4,14 +4,54 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"time"
 
-	"github.com/swarmdr/swarmdr/internal/ops/ship"
+	"github.com/swarmdr/swarmdr/pkg/delta"
 )
+
+// ShippingStatus is what a shipper reports to its peers and its agent. It holds no secret.
+type ShippingStatus struct {
+	NodeID string        `json:"node_id"`
+	Leader bool          `json:"leader"`
+	Every  time.Duration `json:"every_ns"`
+	// Last and Leadership are the index and the term of the last entry of its log.
+	Last       uint64          `json:"last"`
+	Leadership uint64          `json:"leadership"`
+	Stores     []ShippingStore `json:"stores"`
+	// Error says why it cannot read the log. Each store has that error too.
+	Error string `json:"error,omitempty"`
+}
+
+// ShippingStore is the part of a ShippingStatus about one store.
+type ShippingStore struct {
+	ID  string `json:"id"`
+	URL string `json:"url"`
+	// Active is false for a standby.
+	Active bool `json:"active"`
+	// Position is nil unless it is known and a recovery can reach it.
+	Position *ShippingPosition `json:"position,omitempty"`
+	// Unshipped is the age of the oldest write that the store lacks, 0 without one.
+	Unshipped time.Duration `json:"unshipped_ns"`
+	Error     string        `json:"error,omitempty"`
+}
+
+// ShippingPosition says how much of the log a store has.
+type ShippingPosition struct {
+	// Last is the last entry, as the leader of the term Leadership wrote it.
+	Last       delta.Point `json:"last"`
+	Leadership uint64      `json:"leadership"`
+	// Committed is the last entry in the store that was known to be committed.
+	Committed delta.Point `json:"committed"`
+	// Merged is the index after which the next merged delta begins. Small deltas
+	// hold about Unmerged bytes of entries after it.
+	Merged   uint64 `json:"merged"`
+	Unmerged int    `json:"unmerged"`
+}
 
 // Shipper is a Backend that may ship the log.
 type Shipper interface {
 	// Shipping returns at once; nil if shipping is off.
-	Shipping() *ship.Status
+	Shipping() *ShippingStatus
 }
 
 func (a *api) getShipping(w http.ResponseWriter, _ *http.Request) {
@@ -23,17 +63,17 @@ func (a *api) getShipping(w http.ResponseWriter, _ *http.Request) {
 }
 
 // Shipping returns how far another manager has shipped the log. It takes at most 5 s.
-func (c *Client) Shipping(ctx context.Context, p Peer) (ship.Status, error) {
+func (c *Client) Shipping(ctx context.Context, p Peer) (ShippingStatus, error) {
 	base, err := c.base(p)
 	if err != nil {
-		return ship.Status{}, err
+		return ShippingStatus{}, err
 	}
 	ans, err := c.caller.get(ctx, base, "/v1/shipping")
 	if err == nil && ans.Shipping == nil {
 		err = errors.New("it does not ship the log")
 	}
 	if err != nil {
-		return ship.Status{}, wrapError(p, err)
+		return ShippingStatus{}, wrapError(p, err)
 	}
 	return *ans.Shipping, nil
 }

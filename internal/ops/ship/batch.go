@@ -17,7 +17,7 @@ const (
 type parcel struct {
 	name delta.Name
 	data []byte
-	end  *Position
+	end  *position
 }
 
 // batchLimit is how many bytes of new entries one upload takes. It grows with the
@@ -28,7 +28,7 @@ func (s *session) batchLimit() int {
 
 // sealNext seals the next upload. To a store that has just failed it offers little:
 // sealing the whole backlog for each try would cost more and more.
-func (s *session) sealNext(from Position, healthy bool) (parcel, error) {
+func (s *session) sealNext(from position, healthy bool) (parcel, error) {
 	const probeBytes = 256 << 10
 	switch {
 	case !healthy:
@@ -42,7 +42,7 @@ func (s *session) sealNext(from Position, healthy bool) (parcel, error) {
 	return s.seal(from, false, s.batchLimit())
 }
 
-func (s *session) mergeIsDue(p Position) bool {
+func (s *session) mergeIsDue(p position) bool {
 	removed, kept := s.log.Removed()
 	return s.log.last()-p.Merged >= mergeEntries || p.Unmerged >= mergeBytes ||
 		time.Since(s.log.seen(p.Merged+1)) >= mergeAge || removed > 0 && p.Merged < kept
@@ -50,7 +50,7 @@ func (s *session) mergeIsDue(p Position) bool {
 
 // mergeDelaysNothing reports whether a merged delta can take the place of a small one.
 // It holds committed entries only, so the others must be young enough to wait.
-func (s *session) mergeDelaysNothing(p Position) bool {
+func (s *session) mergeDelaysNothing(p position) bool {
 	commit := s.log.commit()
 	if s.ending || commit < p.Last.Index || commit == p.Merged {
 		return false
@@ -59,7 +59,7 @@ func (s *session) mergeDelaysNothing(p Position) bool {
 }
 
 // seal seals about limit bytes of the entries that follow a position. There must be one.
-func (s *session) seal(from Position, merged bool, limit int) (p parcel, err error) {
+func (s *session) seal(from position, merged bool, limit int) (p parcel, err error) {
 	batch, last := delta.Batch{Prev: from.Last, Leadership: s.log.leadership(), Merged: merged}, s.log.last()
 	if merged {
 		s.freeMemory(from.Unmerged)

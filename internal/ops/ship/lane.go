@@ -23,7 +23,7 @@ type lane struct {
 	id    string // names the store to peers; empty until it is ready
 	spool *spool
 	// at counts what is in the spool as stored. It is nil while it is not known.
-	at     *Position
+	at     *position
 	active bool
 	// gap is since when the deltas may follow from no snapshot, zero if they do.
 	gap     time.Time
@@ -173,8 +173,8 @@ func (s *session) put(l *lane, name delta.Name, data []byte, done func()) {
 
 // moveTo keeps the position that is further: a peer or the spool may have overtaken
 // an upload.
-func (l *lane) moveTo(p *Position) {
-	if l.at == nil || p.reaches(l.at.Leadership, l.at.Last.Index) {
+func (l *lane) moveTo(p *position) {
+	if l.at == nil || reaches(p, l.at.Leadership, l.at.Last.Index) {
 		l.at = p
 	}
 }

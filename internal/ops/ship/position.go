@@ -1,29 +1,18 @@
 package ship
 
-import "github.com/swarmdr/swarmdr/pkg/delta"
+import "github.com/swarmdr/swarmdr/internal/cluster/rpc"
 
-// Position says how far a store has the log.
-type Position struct {
-	// Last is the last entry, as the leader of the term Leadership wrote it.
-	Last       delta.Point `json:"last"`
-	Leadership uint64      `json:"leadership"`
-	// Committed is the last of them that was known to be committed.
-	Committed delta.Point `json:"committed"`
-	// Merged is the index after which the next merged delta begins. Small deltas
-	// hold about Unmerged bytes of entries after it.
-	Merged   uint64 `json:"merged"`
-	Unmerged int    `json:"unmerged"`
-}
+type position = rpc.ShippingPosition
 
 // reaches compares as raft does: the later leadership counts, then the longer log.
-func (p *Position) reaches(leadership, index uint64) bool {
+func reaches(p *position, leadership, index uint64) bool {
 	return p.Leadership > leadership || p.Leadership == leadership && p.Last.Index >= index
 }
 
 // positionAt returns the position of a store that has this log up to index, with
 // nothing to merge.
-func (t *tail) positionAt(index uint64) *Position {
-	p := &Position{Leadership: t.leadership(), Merged: index}
+func (t *tail) positionAt(index uint64) *position {
+	p := &position{Leadership: t.leadership(), Merged: index}
 	p.Last, _ = t.point(index)
 	p.Committed, _ = t.point(max(min(index, t.commit()), t.FirstIndex()-1))
 	return p
@@ -31,7 +20,7 @@ func (t *tail) positionAt(index uint64) *Position {
 
 // chainStart returns where deltas begin that a snapshot made from now on overlaps. It
 // leaves at least one entry to ship if it can: the next shipper finds its place by a delta.
-func (t *tail) chainStart() *Position {
+func (t *tail) chainStart() *position {
 	if _, ok := t.point(t.commit() - 1); ok {
 		return t.positionAt(t.commit() - 1)
 	}
@@ -42,7 +31,7 @@ func (t *tail) chainStart() *Position {
 //
 // A new leadership ships the uncommitted tail again even if it kept it: the store may
 // hold another tail from a leader in between (figure 8 of the raft paper).
-func (t *tail) resume(p Position) *Position {
+func (t *tail) resume(p position) *position {
 	if p.Leadership != t.leadership() {
 		p.Last, p.Leadership, p.Merged = p.Committed, t.leadership(), min(p.Merged, p.Committed.Index)
 	}
@@ -56,7 +45,7 @@ func (t *tail) resume(p Position) *Position {
 
 // adopt is resume for the position of a peer, whose log may be ahead. That cannot be
 // checked against this log, so it counts only if both are known to be one history.
-func (t *tail) adopt(p Position, sameHistory bool) *Position {
+func (t *tail) adopt(p position, sameHistory bool) *position {
 	switch {
 	case p.Leadership > t.leadership():
 		return nil

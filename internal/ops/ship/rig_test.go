@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
@@ -114,7 +115,7 @@ type running struct {
 	stop  func()
 }
 
-func (s running) first() ship.StoreStatus { return s.Status().Stores[0] }
+func (s running) first() rpc.ShippingStore { return s.Status().Stores[0] }
 
 // launch starts a shipper. start also waits until it has caught up.
 func (r *rig) launch(changes ...func(*ship.Options)) running {
@@ -142,11 +143,11 @@ func (r *rig) start(changes ...func(*ship.Options)) running {
 func standbyOf(leader running, cut *atomic.Bool) func(*ship.Options) {
 	return func(o *ship.Options) {
 		o.Leader = func(context.Context) (string, error) { return "another", nil }
-		o.Peers = func(context.Context) []ship.Status {
+		o.Peers = func(context.Context) []rpc.ShippingStatus {
 			if cut.Load() {
 				return nil
 			}
-			return []ship.Status{leader.Status()}
+			return []rpc.ShippingStatus{leader.Status()}
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/store/file"
 )
 
@@ -30,8 +31,8 @@ type role struct {
 
 // peer is another shipper, with its stores by the lanes that lead to the same ones.
 type peer struct {
-	Status
-	stores map[*lane]StoreStatus
+	rpc.ShippingStatus
+	stores map[*lane]rpc.ShippingStore
 }
 
 func (s Store) address() string { return s.Endpoint + " " + s.URL() }
@@ -99,8 +100,8 @@ func (s *session) pollPeers() {
 	})
 }
 
-func matchStores(status Status, lanes []*lane) peer {
-	p := peer{status, map[*lane]StoreStatus{}}
+func matchStores(status rpc.ShippingStatus, lanes []*lane) peer {
+	p := peer{status, map[*lane]rpc.ShippingStore{}}
 	for _, l := range lanes {
 		for _, theirs := range status.Stores {
 			// A peer that is still connecting knows only the URL.
@@ -133,7 +134,7 @@ func (s *session) adoptPositions() {
 func (s *session) storeIsAhead(l *lane) bool {
 	return slices.ContainsFunc(s.role.peers, func(p peer) bool {
 		at := p.stores[l].Position
-		return at != nil && at.reaches(s.log.leadership(), s.log.last())
+		return at != nil && reaches(at, s.log.leadership(), s.log.last())
 	})
 }
 
@@ -159,11 +160,11 @@ func (s *session) assignRole(l *lane) {
 
 func (s *session) yieldsTo(p peer, l *lane) bool {
 	theirs, shared := p.stores[l]
-	return shared && theirs.Error == "" && (p.Leader || p.NodeID < s.nodeID()) && !s.lags(p.Status)
+	return shared && theirs.Error == "" && (p.Leader || p.NodeID < s.nodeID()) && !s.lags(p.ShippingStatus)
 }
 
 // lags reports whether a peer lacked entries that it should have had when it answered.
-func (s *session) lags(p Status) bool {
+func (s *session) lags(p rpc.ShippingStatus) bool {
 	if p.Leadership != s.log.leadership() {
 		return p.Leadership < s.log.leadership() && s.role.answered.Sub(s.log.elected) > peerLag
 	}

@@ -61,7 +61,7 @@ func (s *session) open(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		s.lanes = append(s.lanes, &lane{store: store, spool: spool, gap: s.Status().Stores[i].waiting})
+		s.lanes = append(s.lanes, &lane{store: store, spool: spool, gap: s.status.Load().times[i].waiting})
 	}
 	return s.openSnapshots()
 }

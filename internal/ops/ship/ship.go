@@ -18,6 +18,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -46,7 +47,7 @@ type Options struct {
 	// Snapshot makes a hot snapshot, and returns the URLs of the stores that have it.
 	Snapshot func(context.Context) ([]string, error)
 	// Peers returns the status of the other shippers that answer in time.
-	Peers func(context.Context) []Status
+	Peers func(context.Context) []rpc.ShippingStatus
 	// FreeMemory returns unused memory to the system.
 	FreeMemory func()
 	Log        *slog.Logger
@@ -62,7 +63,7 @@ type Store struct {
 // Shipper ships the log of one manager. Status may be called while it runs.
 type Shipper struct {
 	Options
-	status atomic.Pointer[Status]
+	status atomic.Pointer[published]
 }
 
 // New returns a shipper that does nothing before Run.

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
 	"github.com/swarmdr/swarmdr/internal/ops/ship"
@@ -272,12 +273,12 @@ func TestStandbyStepsInForALeaderWithoutTheStore(t *testing.T) {
 func TestStandbyShipsToItsOwnDirectory(t *testing.T) {
 	r := newRig(t, swarmgen.Options{})
 	r.dir.RememberIn(t.TempDir())
-	base, far := r.base(), &ship.Position{Leadership: 1 << 20}
+	base, far := r.base(), &rpc.ShippingPosition{Leadership: 1 << 20}
 	s := r.start(func(o *ship.Options) {
 		o.Stores = []ship.Store{{Store: r.dir}}
 		o.Leader = func(context.Context) (string, error) { return "another", nil }
-		o.Peers = func(context.Context) []ship.Status {
-			return []ship.Status{{Leader: true, Leadership: far.Leadership, Stores: []ship.StoreStatus{{ID: ".swarmdr-store-X", URL: r.dir.URL(), Position: far}}}}
+		o.Peers = func(context.Context) []rpc.ShippingStatus {
+			return []rpc.ShippingStatus{{Leader: true, Leadership: far.Leadership, Stores: []rpc.ShippingStore{{ID: ".swarmdr-store-X", URL: r.dir.URL(), Position: far}}}}
 		}
 	})
 	r.swarm.Secrets("later", 2)

@@ -3,6 +3,8 @@ package ship
 import (
 	"slices"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 )
 
 // A request that takes longer counts as a failure, so that a standby steps in.
@@ -11,66 +13,54 @@ const (
 	connectStall = 10 * time.Second
 )
 
-// Status is what a shipper tells its peers and its agent. It holds no secret.
-type Status struct {
-	NodeID string        `json:"node_id"`
-	Leader bool          `json:"leader"`
-	Every  time.Duration `json:"every_ns"`
-	// Last and Leadership are index and term of the last entry of its log.
-	Last       uint64        `json:"last"`
-	Leadership uint64        `json:"leadership"`
-	Stores     []StoreStatus `json:"stores"`
-	// Error says why it cannot read the log. Each store has that error too.
-	Error string `json:"error,omitempty"`
+// published is the status after the last step. What depends on the clock is computed
+// when it is read, from the times of each store.
+type published struct {
+	rpc.ShippingStatus
+	times []storeTimes
 }
 
-// StoreStatus is the part of a Status about one store.
-type StoreStatus struct {
-	ID  string `json:"id"`
-	URL string `json:"url"`
-	// Active is false for a standby.
-	Active bool `json:"active"`
-	// Position is nil unless it is known, and a recovery can reach it.
-	Position *Position `json:"position,omitempty"`
-	// Unshipped is the age of the oldest write that the store lacks, 0 without one.
-	Unshipped time.Duration `json:"unshipped_ns"`
-	Error     string        `json:"error,omitempty"`
-
-	waiting time.Time // since when
+type storeTimes struct {
+	waiting time.Time // when the oldest write appeared that the store lacks
 	stalls  time.Time // when the request under way has taken too long
 }
 
+func (p *published) add(store rpc.ShippingStore, times storeTimes) {
+	p.Stores, p.times = append(p.Stores, store), append(p.times, times)
+}
+
 // Status returns the state of the shipper. It never waits.
-func (s *Shipper) Status() Status {
+func (s *Shipper) Status() rpc.ShippingStatus {
 	status := *s.status.Load()
 	status.Stores = slices.Clone(status.Stores)
-	for i := range status.Stores {
+	for i, times := range status.times {
 		store := &status.Stores[i]
-		if !store.waiting.IsZero() {
-			store.Unshipped = max(time.Since(store.waiting), 1)
+		if !times.waiting.IsZero() {
+			store.Unshipped = max(time.Since(times.waiting), 1)
 		}
-		if store.Error == "" && !store.stalls.IsZero() && time.Now().After(store.stalls) {
+		if store.Error == "" && !times.stalls.IsZero() && time.Now().After(times.stalls) {
 			store.Error = "the store is slow to answer"
 		}
 	}
-	return status
+	return status.ShippingStatus
 }
 
 func (s *session) publish() {
-	status := &Status{NodeID: s.nodeID(), Leader: s.leads(), Every: s.Every, Last: s.log.last(), Leadership: s.log.leadership()}
+	status := &published{ShippingStatus: rpc.ShippingStatus{NodeID: s.nodeID(), Leader: s.leads(), Every: s.Every, Last: s.log.last(), Leadership: s.log.leadership()}}
 	for _, l := range s.lanes {
-		status.Stores = append(status.Stores, s.storeStatus(l))
+		status.add(s.storeStatus(l))
 	}
 	s.status.Store(status)
 }
 
-func (s *session) storeStatus(l *lane) StoreStatus {
-	store := StoreStatus{ID: l.id, URL: l.store.URL(), Active: l.active, waiting: s.waitingSince(l)}
+func (s *session) storeStatus(l *lane) (rpc.ShippingStore, storeTimes) {
+	store := rpc.ShippingStore{ID: l.id, URL: l.store.URL(), Active: l.active}
+	times := storeTimes{waiting: s.waitingSince(l)}
 	if l.gap.IsZero() && len(l.spool.waiting) == 0 && (!l.active || s.log.removal <= s.snapshots.index) {
 		store.Position = l.at
 	}
 	if !l.active && s.storeIsAhead(l) {
-		store.waiting = time.Time{}
+		times.waiting = time.Time{}
 	}
 	switch {
 	case l.err != nil:
@@ -78,22 +68,22 @@ func (s *session) storeStatus(l *lane) StoreStatus {
 	case !l.gap.IsZero() && s.snapshots.err != nil:
 		store.Error = s.snapshots.err.Error()
 	case l.busy() && l.at == nil:
-		store.stalls = l.started.Add(connectStall)
+		times.stalls = l.started.Add(connectStall)
 	case l.busy():
-		store.stalls = l.started.Add(putStall)
+		times.stalls = l.started.Add(putStall)
 	}
-	return store
+	return store, times
 }
 
 // publishStopped publishes that no session runs, and why if that is known. Ages go on.
 func (s *Shipper) publishStopped(why string) {
-	status := &Status{Every: s.Every, Error: why}
+	status := &published{ShippingStatus: rpc.ShippingStatus{Every: s.Every, Error: why}}
 	for i, store := range s.Stores {
 		waiting := time.Now()
 		if before := s.status.Load(); before != nil {
-			waiting = earliest(before.Stores[i].waiting, waiting)
+			waiting = earliest(before.times[i].waiting, waiting)
 		}
-		status.Stores = append(status.Stores, StoreStatus{URL: store.URL(), Error: why, waiting: waiting})
+		status.add(rpc.ShippingStore{URL: store.URL(), Error: why}, storeTimes{waiting: waiting})
 	}
 	s.status.Store(status)
 }
