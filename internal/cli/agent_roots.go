@@ -50,7 +50,7 @@ func runAgentRoots(ctx context.Context, s *terminal.Streams, o *configOptions, k
 // loggedRoots returns the CA certificates in the log, in PEM. During a rotation they include
 // the next one, which the API does not show.
 func loggedRoots(dir string, key unlock.Key) (string, error) {
-	proof, err := snapshot.ProveLive(dir, key)
+	proof, err := snapshot.VerifyLiveDir(dir, key)
 	if err != nil {
 		return "", err
 	}

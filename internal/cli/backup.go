@@ -213,7 +213,7 @@ func (r *backupRun) holdEngine(ctx context.Context, s *terminal.Streams, o *back
 // makeSnapshot makes the snapshot and delivers it. With both a result and an error, some store
 // does not have the snapshot yet.
 func (r *backupRun) makeSnapshot(ctx context.Context) (*backupResult, error) {
-	need, err := snapshot.RoomFor(r.Dir, r.Mode)
+	need, err := snapshot.RequiredSpace(r.Dir, r.Mode)
 	if err != nil {
 		return nil, err
 	}
@@ -266,13 +266,13 @@ func (d *destination) sweep(ctx context.Context) {
 
 // mark makes a write that a hot copy must contain. A swarm without a leader
 // acknowledges nothing, so the copy is taken without a mark.
-func mark(s *terminal.Streams, c *engine.Client, nodeID string) func(context.Context) (snapshot.Mark, error) {
-	return func(ctx context.Context) (snapshot.Mark, error) {
+func mark(s *terminal.Streams, c *engine.Client, nodeID string) func(context.Context) (snapshot.WriteBarrier, error) {
+	return func(ctx context.Context) (snapshot.WriteBarrier, error) {
 		id, index, err := c.Mark(ctx, "swarmdr-mark-"+nodeID)
 		if errors.Is(err, engine.ErrNoLeader) || errors.Is(err, engine.ErrLocked) || errors.Is(err, context.DeadlineExceeded) {
 			fmt.Fprintf(s.Err, "warning: this copy may lack the last acknowledged writes: %v\n", err)
-			return snapshot.Mark{}, nil
+			return snapshot.WriteBarrier{}, nil
 		}
-		return snapshot.Mark{ID: id, Index: index}, err
+		return snapshot.WriteBarrier{ID: id, Index: index}, err
 	}
 }

@@ -28,7 +28,7 @@ const reserve = 256 << 20
 
 // chooseFirst returns the spool, or the first store that can take the snapshot now, and moves
 // that store to the front.
-func (d *destination) chooseFirst(ctx context.Context, need snapshot.Room) (snapshot.Store, error) {
+func (d *destination) chooseFirst(ctx context.Context, need snapshot.DiskSpace) (snapshot.Store, error) {
 	detectFeatures(ctx, d.stores)
 	var missed error
 	if d.spool != nil {
@@ -75,7 +75,7 @@ func placeError(s snapshot.Store, err error) error {
 
 // checkSpool checks the room in the spool. It does not count older snapshots: Trim
 // drops them once the new one is proved.
-func (d *destination) checkSpool(ctx context.Context, need snapshot.Room) error {
+func (d *destination) checkSpool(ctx context.Context, need snapshot.DiskSpace) error {
 	if need.Archive > uint64(d.max) {
 		return fmt.Errorf("the snapshot needs %d MiB: %w, %d MiB", mib(need.Archive), errSpoolMax, d.max>>20)
 	}
@@ -84,7 +84,7 @@ func (d *destination) checkSpool(ctx context.Context, need snapshot.Room) error 
 
 // checkRoom returns why a store cannot take a snapshot now. A directory needs room for the
 // working copy too, which may lie on the same disk.
-func checkRoom(ctx context.Context, s snapshot.Store, need snapshot.Room) error {
+func checkRoom(ctx context.Context, s snapshot.Store, need snapshot.DiskSpace) error {
 	if err := s.Ready(ctx); err != nil {
 		return err
 	}

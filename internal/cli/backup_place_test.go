@@ -17,7 +17,9 @@ import (
 )
 
 // mebibytes is what the snapshot of these tests needs.
-func mebibytes(n uint64) snapshot.Room { return snapshot.Room{Copy: 1 << 20, Archive: n << 20} }
+func mebibytes(n uint64) snapshot.DiskSpace {
+	return snapshot.DiskSpace{Copy: 1 << 20, Archive: n << 20}
+}
 
 // fullDisk is a directory on a file system with less room than is to stay free.
 func fullDisk(t *testing.T) string {

@@ -98,7 +98,7 @@ func (o *logRewindOptions) rewind(ctx context.Context, src *swarmdir.Source, to 
 		return nil, err
 	}
 	debug.SetGCPercent(leanGC)
-	proof, err := snapshot.Prove(src, src.Key)
+	proof, err := snapshot.VerifyDir(src, src.Key)
 	if err != nil {
 		return nil, err
 	}

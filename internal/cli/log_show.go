@@ -172,7 +172,7 @@ func (o *logShowOptions) showHistory(ctx context.Context, s *terminal.Streams, f
 		return err
 	}
 	h := pitr.History{
-		Latest: found.Manifest, From: delta.Moment{Index: f.From, Time: f.Since}, To: delta.Moment{Index: f.To, Time: f.Until},
+		Latest: found.Manifest, From: delta.PointInTime{Index: f.From, Time: f.Since}, To: delta.PointInTime{Index: f.To, Time: f.Until},
 		Warn: func(text string) { fmt.Fprintln(s.Err, text) },
 		Read: func(log *raftlog.Log, from uint64) error {
 			rest := *f

@@ -22,7 +22,7 @@ moment that is kept. A snapshot that you name stands alone, unless --at is given
 // atOptions choose a moment in a snapshot, or in the shipped log.
 type atOptions struct {
 	atText string
-	at     delta.Moment // set by parseAt
+	at     delta.PointInTime // set by parseAt
 }
 
 func (o *atOptions) AddFlags(c *cobra.Command) {
@@ -40,7 +40,7 @@ func (o *atOptions) replayTarget(ref string, m *snapshot.Manifest) pitr.Target {
 	return pitr.Target{Snapshot: m, Latest: ref == snapshot.Latest, At: o.at}
 }
 
-func (m moment) inDeltas() delta.Moment { return delta.Moment{Index: m.index, Time: m.time} }
+func (m moment) inDeltas() delta.PointInTime { return delta.PointInTime{Index: m.index, Time: m.time} }
 
 // openDirectory opens a target as a swarm directory. The caller deals with a break.
 func openDirectory(ctx context.Context, r *pitr.Reader, t pitr.Target) (*pitr.Opened, error) {

@@ -89,7 +89,7 @@ func runSnapshotFetch(ctx context.Context, s *terminal.Streams, o *snapshotFetch
 	}
 	proven := !opened.Manifest.Contents.Autolock || !opened.Key.IsZero()
 	if proven {
-		err = snapshot.ProveManifest(opened, opened.Manifest, opened.Key)
+		err = snapshot.VerifyContents(opened, opened.Manifest, opened.Key)
 	}
 	if err == nil {
 		err = opened.Extract(ctx, o.out)

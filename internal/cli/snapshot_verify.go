@@ -192,7 +192,7 @@ func (v *verifier) checkArchive(ctx context.Context, d *verdict, m *snapshot.Man
 	}
 	defer opened.Close()
 	d.Replayed = true
-	return snapshot.ProveManifest(opened, m, key)
+	return snapshot.VerifyContents(opened, m, key)
 }
 
 // checkUnopened checks a snapshot without its unlock key. With --all, a missing key is an

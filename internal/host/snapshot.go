@@ -68,7 +68,7 @@ type SnapshotRef struct {
 	Key        unlock.Key
 	// Shipped adds the shipped entries. See pitr.Target and pitr.Reader for the rest.
 	Shipped, Directory, AnySigner bool
-	At                            delta.Moment
+	At                            delta.PointInTime
 }
 
 // OpenedSnapshot is a snapshot, with the store where it was found.
@@ -177,5 +177,5 @@ func isLogLocked(fsys fs.FS, key unlock.Key) (bool, error) {
 		return false, err
 	}
 	log, err := raftlog.OpenDamaged(fsys, nil)
-	return err == nil && !log.Clear(), err
+	return err == nil && !log.Unencrypted(), err
 }

@@ -48,7 +48,7 @@ func TestUnlockKeyVouchesForTheLog(t *testing.T) {
 			t.Errorf("%s: %v, %v", name, got, err)
 		}
 	}
-	if _, err := snapshot.Prove(os.DirFS(inClear.Dir), key); !errors.Is(err, snapshot.ErrMismatch) || !strings.Contains(err.Error(), "unencrypted") {
+	if _, err := snapshot.VerifyDir(os.DirFS(inClear.Dir), key); !errors.Is(err, snapshot.ErrMismatch) || !strings.Contains(err.Error(), "unencrypted") {
 		t.Errorf("proof of a log in clear: %v", err)
 	}
 }

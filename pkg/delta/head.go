@@ -46,7 +46,7 @@ func FindHead(ctx context.Context, s snapshot.Store, cluster string, trusted []s
 		return Head{NeedSnapshot: true}, err
 	}
 	for _, from := range slices.Compact([]uint64{base.Contents.Commit, min(base.Contents.Commit, own.First)}) {
-		all, err := listRange(ctx, s, cluster, from, Moment{})
+		all, err := listRange(ctx, s, cluster, from, PointInTime{})
 		if err != nil {
 			return Head{}, err
 		}

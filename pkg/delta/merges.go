@@ -13,7 +13,7 @@ const maxSkew = time.Minute
 type merges []Stored
 
 // newMerges picks those that end before a moment. all is sorted byFirst.
-func newMerges(all []Stored, before Moment) merges {
+func newMerges(all []Stored, before PointInTime) merges {
 	return slices.DeleteFunc(slices.Clone(all), func(d Stored) bool { return !d.Merged || !before.holdsAll(d.Name) })
 }
 

@@ -43,7 +43,7 @@ func TailOf(log *raftlog.Log) ([]Point, error) {
 // ResolveOptions say which chain to read. To, Trusted and Roots are optional.
 type ResolveOptions struct {
 	Base Base
-	To   Moment
+	To   PointInTime
 	With *snapshot.Identities
 	// Trusted are the verifiers of which one must have signed each delta.
 	Trusted []string

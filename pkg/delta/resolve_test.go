@@ -54,19 +54,19 @@ func TestResolveToMoment(t *testing.T) {
 	const recovered = "a1 [b1 c1]; a1 b1 c1 [d1]; a1 {b1 x2 y2}"
 	for _, c := range []struct {
 		deltas   string
-		to       delta.Moment
+		to       delta.PointInTime
 		want     string
 		complete bool
 	}{
-		{"a1 [b1 c1 d1]", delta.Moment{Index: 3}, "a1 b1 c1", true},
-		{"a1 [b1]", delta.Moment{Index: 3}, "a1 b1", false},
-		{"a1 [b1 c1 d1]", delta.Moment{Time: at('c')}, "a1 b1 c1", true},
-		{"a1 [b1 c1 d1]", delta.Moment{Time: at('c').Add(-1)}, "a1 b1", true},
-		{"a1 [b1]; a1 b1 [f1]", delta.Moment{Time: at('d')}, "a1 b1", true},
-		{"a1 [b1]; a1 b1 c1 [f1]", delta.Moment{Time: at('d')}, "a1 b1", false},
-		{"a1 [b1]; a1 b1 [c1 f1]!", delta.Moment{Time: at('d')}, "a1 b1", false},
-		{recovered, delta.Moment{Time: at('c')}, "a1 b1 c1", true},
-		{recovered, delta.Moment{Time: at('x')}, "a1 b1 x2", true},
+		{"a1 [b1 c1 d1]", delta.PointInTime{Index: 3}, "a1 b1 c1", true},
+		{"a1 [b1]", delta.PointInTime{Index: 3}, "a1 b1", false},
+		{"a1 [b1 c1 d1]", delta.PointInTime{Time: at('c')}, "a1 b1 c1", true},
+		{"a1 [b1 c1 d1]", delta.PointInTime{Time: at('c').Add(-1)}, "a1 b1", true},
+		{"a1 [b1]; a1 b1 [f1]", delta.PointInTime{Time: at('d')}, "a1 b1", true},
+		{"a1 [b1]; a1 b1 c1 [f1]", delta.PointInTime{Time: at('d')}, "a1 b1", false},
+		{"a1 [b1]; a1 b1 [c1 f1]!", delta.PointInTime{Time: at('d')}, "a1 b1", false},
+		{recovered, delta.PointInTime{Time: at('c')}, "a1 b1 c1", true},
+		{recovered, delta.PointInTime{Time: at('x')}, "a1 b1 x2", true},
 	} {
 		r := newRig(t)
 		r.shipAll(c.deltas)

@@ -30,7 +30,7 @@ type Plan struct {
 // the cluster's good snapshots. It changes nothing. Errors are those of the store
 // and of snapshot.Load.
 func PlanExpiry(ctx context.Context, s snapshot.Store, cluster string, verified []snapshot.Name, keep time.Duration, now time.Time) (*Plan, error) {
-	all, err := listRange(ctx, s, cluster, 0, Moment{})
+	all, err := listRange(ctx, s, cluster, 0, PointInTime{})
 	if err != nil || len(all) == 0 {
 		return &Plan{}, err
 	}
@@ -97,7 +97,7 @@ func (p *Plan) addOld(deltas []Stored, oldest *snapshot.Manifest) (rest []Stored
 // addMerged takes the small deltas that a merged one repeats, and returns the
 // rest. Small ones that overlap stay: they may be of two histories.
 func (p *Plan) addMerged(deltas []Stored) (rest []Stored) {
-	merged := newMerges(deltas, Moment{})
+	merged := newMerges(deltas, PointInTime{})
 	small := slices.DeleteFunc(deltas, func(d Stored) bool { return d.Merged })
 	reach := uint64(0)
 	for i, d := range small {

@@ -22,12 +22,12 @@ type Span struct {
 // object, and jumps over long runs of small deltas that are merged. Only Resolve
 // proves that they follow from each other. Errors are those of the store.
 func Spans(ctx context.Context, s snapshot.Store, cluster string) ([]Span, error) {
-	all, err := listKind(ctx, s, cluster, true, 0, Moment{})
+	all, err := listKind(ctx, s, cluster, true, 0, PointInTime{})
 	if err != nil {
 		return nil, err
 	}
 	slices.SortFunc(all, byFirst)
-	merged := newMerges(all, Moment{})
+	merged := newMerges(all, PointInTime{})
 	for from := uint64(1); from != 0; {
 		var small []Stored
 		if small, from, err = listUnmerged(ctx, s, cluster, from, merged); err != nil {

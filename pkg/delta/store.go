@@ -83,7 +83,7 @@ func Exists(ctx context.Context, s snapshot.Store, cluster string) (bool, error)
 
 // listRange is listKind for both kinds, sorted byFirst. It lists the small ones
 // first, because they are removed after their merge.
-func listRange(ctx context.Context, s snapshot.Store, cluster string, from uint64, to Moment) ([]Stored, error) {
+func listRange(ctx context.Context, s snapshot.Store, cluster string, from uint64, to PointInTime) ([]Stored, error) {
 	small, err := listKind(ctx, s, cluster, false, from, to)
 	if err != nil {
 		return nil, err
@@ -97,7 +97,7 @@ func listRange(ctx context.Context, s snapshot.Store, cluster string, from uint6
 const longRun = 500
 
 // listKind collects List until it is well beyond a moment.
-func listKind(ctx context.Context, s snapshot.Store, cluster string, merged bool, from uint64, to Moment) ([]Stored, error) {
+func listKind(ctx context.Context, s snapshot.Store, cluster string, merged bool, from uint64, to PointInTime) ([]Stored, error) {
 	var all []Stored
 	run := 0
 	for d, err := range List(ctx, s, cluster, merged, from) {

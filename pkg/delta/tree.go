@@ -25,7 +25,7 @@ func newTree(base Base, reader linkReader) *tree {
 
 // add links the part of a delta up to the moment to, if it follows from the tree.
 // Deltas must come in the order of their first indexes.
-func (t *tree) add(d opened, to Moment) error {
+func (t *tree) add(d opened, to PointInTime) error {
 	l := &link{name: d.name, header: d.header, last: d.header.Last, time: d.name.Until, offset: t.used, size: len(d.packed)}
 	if _, err := t.reader.scratch.WriteAt(d.packed, l.offset); err != nil {
 		return fmt.Errorf("keep opened deltas: %w", err)
@@ -42,7 +42,7 @@ func (t *tree) add(d opened, to Moment) error {
 }
 
 // trim ends l before its first entry after the moment.
-func (t *tree) trim(l *link, to Moment) error {
+func (t *tree) trim(l *link, to PointInTime) error {
 	if to.holdsAll(l.name) {
 		return nil
 	}

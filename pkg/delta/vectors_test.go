@@ -53,7 +53,7 @@ func followVectors(t *testing.T, s snapshot.Store) (entries string, broken error
 	opened, err := snapshot.Fetch(t.Context(), s, m, o.With, o.ScratchDir)
 	require.NoError(t, err)
 	defer opened.Close()
-	proof, err := snapshot.Prove(opened, unlock.Key{})
+	proof, err := snapshot.VerifyDir(opened, unlock.Key{})
 	require.NoError(t, err)
 	cluster, err := proof.State.Cluster()
 	require.NoError(t, err)

@@ -25,7 +25,7 @@ func Amend(dir string, dec Decrypter, enc Encrypter, actions []Action) error {
 	if err != nil {
 		return err
 	}
-	if l.Torn() != nil || l.Clear() {
+	if l.Torn() != nil || l.Unencrypted() {
 		return fmt.Errorf("amend raft log in %s: its end is torn, or it is unencrypted", dir)
 	}
 	next := l.LastIndex() + 1

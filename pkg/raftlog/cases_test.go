@@ -64,8 +64,8 @@ func checkLog(t *testing.T, l *raftlog.Log, want swarmgen.Expect) {
 	if l.Self().NodeID != want.NodeID || l.Self().RaftID != want.Self.RaftID || l.Self().Addr != want.Self.Addr {
 		t.Errorf("self %+v, want %+v", l.Self(), want.Self)
 	}
-	if l.Clear() != want.Warns(swarmgen.PlaintextLog) || len(l.OldDirs()) > 0 != want.Warns(swarmgen.PlaintextLeftover) {
-		t.Errorf("in clear %t, beside it %v", l.Clear(), l.OldDirs())
+	if l.Unencrypted() != want.Warns(swarmgen.PlaintextLog) || len(l.OldDirs()) > 0 != want.Warns(swarmgen.PlaintextLeftover) {
+		t.Errorf("in clear %t, beside it %v", l.Unencrypted(), l.OldDirs())
 	}
 	switch torn := l.Torn(); {
 	case torn == nil && want.TornFile != "":

@@ -27,7 +27,7 @@ func (l *Log) WriteLastSegment(dst io.Writer, enc Encrypter, through uint64, ame
 	if through < base.Index || through == base.Index && len(amendment) == 0 || through > l.LastIndex() {
 		return fmt.Errorf("%w: it can end at %d to %d, not at %d", ErrNotInLog, base.Index+1, l.LastIndex(), through)
 	}
-	if l.Clear() {
+	if l.Unencrypted() {
 		return errors.New("write segment: the log is unencrypted")
 	}
 	w := &recordWriter{out: bufio.NewWriterSize(dst, windowBytes), enc: enc, index: base.Index, term: base.Term}

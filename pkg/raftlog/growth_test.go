@@ -20,7 +20,7 @@ import (
 func TestRebuildAllocatesFewCopies(t *testing.T) {
 	const objects, each = 1000, 8 << 10
 	s := fixture.Copy(t, fixture.Plain)
-	p, err := snapshot.Prove(os.DirFS(s.Dir), s.Key)
+	p, err := snapshot.VerifyDir(os.DirFS(s.Dir), s.Key)
 	require.NoError(t, err)
 	for i := range objects {
 		spec := api.ConfigSpec{Annotations: api.Annotations{Name: strconv.Itoa(i)}, Data: make([]byte, each)}

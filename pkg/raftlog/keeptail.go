@@ -23,11 +23,11 @@ import (
 // system.
 func KeepTail(dir string) error { return mend(dir, (*Log).LastIndex) }
 
-// Mend makes a log startable without committing its tail. It cuts off a torn
+// Repair makes a log startable without committing its tail. It cuts off a torn
 // tail, on which some engines refuse to start. It also raises a commit index
 // below the raft snapshot, on which raft panics (moby#46825). Like KeepTail it
 // is for copies.
-func Mend(dir string) error {
+func Repair(dir string) error {
 	return mend(dir, func(l *Log) uint64 { return max(l.HardState().Commit, l.RaftSnapshot().Index) })
 }
 

@@ -88,9 +88,9 @@ func (l *Log) Torn() *TornTail { return l.scan.torn }
 // intact.
 func (l *Log) Damage() *DamageError { return l.damage }
 
-// Clear reports whether the log is unencrypted, as Docker 1.12 and development
+// Unencrypted reports whether the log is plaintext, as Docker 1.12 and development
 // builds wrote it.
-func (l *Log) Clear() bool { return l.layout.clear }
+func (l *Log) Unencrypted() bool { return l.layout.clear }
 
 // OldDirs returns the directories of older log formats that are still beside the
 // log, below the swarm directory. They contain unencrypted secrets.

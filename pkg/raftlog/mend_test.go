@@ -10,9 +10,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-// After Mend, every directory that an engine can have left can be started. After
+// After Repair, every directory that an engine can have left can be started. After
 // KeepTail all its entries are also committed. Neither loses an entry.
-func TestMend(t *testing.T) {
+func TestRepair(t *testing.T) {
 	for _, c := range swarmgen.Cases() {
 		t.Run(c.Name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "swarm")
@@ -20,7 +20,7 @@ func TestMend(t *testing.T) {
 			if want.Warns(swarmgen.PlaintextLog) || want.Warns(swarmgen.FileWithoutMarker) {
 				return // engines migrate the one, and start on the other
 			}
-			require.NoError(t, raftlog.Mend(dir))
+			require.NoError(t, raftlog.Repair(dir))
 			l := opened(t, dir, want)
 			if st := l.HardState(); st.Commit != max(want.Commit, l.RaftSnapshot().Index) {
 				t.Errorf("commit %d, want %d", st.Commit, max(want.Commit, l.RaftSnapshot().Index))

@@ -51,7 +51,7 @@ type fakeSwarm struct {
 
 	proving   sync.Mutex
 	proven    string // what lastProof is of
-	lastProof *snapshot.Proof
+	lastProof *snapshot.VerifiedDir
 }
 
 // event happens by itself, in the first call after its time.
@@ -165,14 +165,14 @@ func (s *fakeSwarm) keyInfo() unlock.Info {
 
 // proof reads a directory again only if it has changed: deriving the key takes most of
 // the time of these tests.
-func (s *fakeSwarm) proof() *snapshot.Proof {
+func (s *fakeSwarm) proof() *snapshot.VerifiedDir {
 	now := s.swarm.Key.Reveal() + string(s.keyFile()) + filesIn(s.t, s.swarm.Dir)
 	s.proving.Lock()
 	defer s.proving.Unlock()
 	if s.proven == now {
 		return s.lastProof
 	}
-	p, err := snapshot.Prove(os.DirFS(s.swarm.Dir), s.swarm.Key)
+	p, err := snapshot.VerifyDir(os.DirFS(s.swarm.Dir), s.swarm.Key)
 	if err != nil {
 		s.t.Fatal(err)
 	}

@@ -59,7 +59,7 @@ type GatherOptions struct {
 }
 
 // Gather reads the survivor's directory, asks its daemon and the named ones, and probes
-// every other voter. It changes nothing. Its errors are those of snapshot.Prove. A daemon
+// every other voter. It changes nothing. Its errors are those of snapshot.VerifyDir. A daemon
 // that does not answer is evidence, not an error.
 //
 // A leader that lost its quorum keeps writing to its log until it notices. Gather waits
@@ -126,7 +126,7 @@ func (o *GatherOptions) otherPositions() ([]Position, error) {
 	return slices.Clone(all), err
 }
 
-func (e *Evidence) read(key unlock.Key) (*snapshot.Proof, error) {
+func (e *Evidence) read(key unlock.Key) (*snapshot.VerifiedDir, error) {
 	proof, damage, err := proveSurvivor(e.Dir, key)
 	if err != nil {
 		return nil, err
@@ -136,7 +136,7 @@ func (e *Evidence) read(key unlock.Key) (*snapshot.Proof, error) {
 	return proof, nil
 }
 
-func (e *Evidence) setContents(p *snapshot.Proof) {
+func (e *Evidence) setContents(p *snapshot.VerifiedDir) {
 	e.Contents, e.state = p.Contents, p.State
 	e.Hostname = e.hostname(e.Contents.NodeID)
 	e.Zone = e.zone(e.Contents.NodeID)
@@ -145,7 +145,7 @@ func (e *Evidence) setContents(p *snapshot.Proof) {
 
 // readSettledLog reads the log again once nobody writes to it any more. A node that has
 // given up its leader stands for election, in a higher term than that of its last entry.
-func (e *Evidence) readSettledLog(ctx context.Context, key unlock.Key) (proof *snapshot.Proof, err error) {
+func (e *Evidence) readSettledLog(ctx context.Context, key unlock.Key) (proof *snapshot.VerifiedDir, err error) {
 	lost := !e.Leads && len(e.alive()) < e.majority()
 	running := e.hangs || e.Engine.State == StateActive || e.Engine.State == StatePending
 	err = poll(ctx, staleLead, "the log settles", func() (bool, error) {
@@ -203,7 +203,7 @@ func (e *Evidence) probe(ctx context.Context, p Prober) {
 	e.resolveReplaced()
 }
 
-func tailEntries(p *snapshot.Proof) ([]TailEntry, error) {
+func tailEntries(p *snapshot.VerifiedDir) ([]TailEntry, error) {
 	var entries []TailEntry
 	for entry, err := range p.Log.Entries(p.Contents.Commit + 1) {
 		if err != nil {

@@ -118,15 +118,15 @@ type Damage struct {
 }
 
 // proveSurvivor proves a directory, or the part of its log before the damage.
-func proveSurvivor(dir string, key unlock.Key) (*snapshot.Proof, *Damage, error) {
-	proof, err := snapshot.ProveLive(dir, key)
+func proveSurvivor(dir string, key unlock.Key) (*snapshot.VerifiedDir, *Damage, error) {
+	proof, err := snapshot.VerifyLiveDir(dir, key)
 	if errors.Is(err, unlock.ErrWrongKey) {
 		return nil, nil, fmt.Errorf("%s, key %s: %w", dir, key.Fingerprint(), err)
 	}
 	if damage := (*raftlog.DamageError)(nil); !errors.As(err, &damage) {
 		return proof, nil, err
 	}
-	proof, again := snapshot.ProveDamaged(os.DirFS(dir), key)
+	proof, again := snapshot.VerifyDamagedDir(os.DirFS(dir), key)
 	if again != nil { // not even the beginning is readable
 		return nil, nil, err
 	}

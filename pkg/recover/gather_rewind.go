@@ -74,7 +74,7 @@ func (r Rewinding) Changes(then *raftlog.State) (Changes, error) {
 // readRewind finds the entry of the moment and what a rewind changes. It returns
 // raftlog.ErrNotInLog for a moment before the swarm was founded, and the errors of
 // raftlog.Log.State.
-func readRewind(p *snapshot.Proof, key unlock.Key, dir string, to Moment) (*Rewind, error) {
+func readRewind(p *snapshot.VerifiedDir, key unlock.Key, dir string, to Moment) (*Rewind, error) {
 	index := to.Index
 	if index == 0 {
 		var err error

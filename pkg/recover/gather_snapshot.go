@@ -86,7 +86,7 @@ func gatherSnapshot(ctx context.Context, e *Evidence, o GatherOptions) (*Evidenc
 }
 
 func (e *Evidence) readSnapshot(m *snapshot.Manifest, opened fs.FS, key unlock.Key) error {
-	proof, err := snapshot.Prove(opened, key)
+	proof, err := snapshot.VerifyDir(opened, key)
 	if err != nil {
 		return fmt.Errorf("%s: %w", m.Name, err)
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // lostAgentsCase is lostCase with silent old managers that have agents.
-func lostAgentsCase(t *testing.T) (*fakeSwarm, *fakeAgents, *snapshot.Proof, RunOptions) {
+func lostAgentsCase(t *testing.T) (*fakeSwarm, *fakeAgents, *snapshot.VerifiedDir, RunOptions) {
 	t.Helper()
 	s := newFakeSwarm(t, fixture.Autolock)
 	a := newFakeAgents(s)
@@ -25,7 +25,7 @@ func lostAgentsCase(t *testing.T) (*fakeSwarm, *fakeAgents, *snapshot.Proof, Run
 
 // movedCase is lostAgentsCase on a new host. The snapshot's manager, m3, has an agent
 // too.
-func movedCase(t *testing.T) (*fakeSwarm, *fakeAgents, *snapshot.Proof, RunOptions) {
+func movedCase(t *testing.T) (*fakeSwarm, *fakeAgents, *snapshot.VerifiedDir, RunOptions) {
 	t.Helper()
 	s := newFakeSwarm(t, fixture.Autolock)
 	s.others["m3"] = &fakeDaemon{swarm: s, name: "m3"}

@@ -27,7 +27,7 @@ func (d savedDir) Extract(_ context.Context, dst string) error {
 
 // lostCase returns a new host that replaces a manager, and that manager's snapshot. The
 // whole swarm is gone.
-func lostCase(t *testing.T) (s *fakeSwarm, before *snapshot.Proof, source *SnapshotSource) {
+func lostCase(t *testing.T) (s *fakeSwarm, before *snapshot.VerifiedDir, source *SnapshotSource) {
 	t.Helper()
 	s = newFakeSwarm(t, fixture.Autolock)
 	before, source = s.lose(t)
@@ -35,7 +35,7 @@ func lostCase(t *testing.T) (s *fakeSwarm, before *snapshot.Proof, source *Snaps
 }
 
 // lose replaces the survivor by a new host and returns a snapshot of it.
-func (s *fakeSwarm) lose(t *testing.T) (before *snapshot.Proof, source *SnapshotSource) {
+func (s *fakeSwarm) lose(t *testing.T) (before *snapshot.VerifiedDir, source *SnapshotSource) {
 	t.Helper()
 	before = s.proof()
 	saved := savedDir{dir: filepath.Join(t.TempDir(), "saved")}
@@ -54,7 +54,7 @@ func (s *fakeSwarm) lostOptions(stateDir string, source *SnapshotSource, plan Pl
 }
 
 // wantRestored checks the result that every recovery from a snapshot must have.
-func (s *fakeSwarm) wantRestored(t *testing.T, j *Journal, before *snapshot.Proof) {
+func (s *fakeSwarm) wantRestored(t *testing.T, j *Journal, before *snapshot.VerifiedDir) {
 	t.Helper()
 	if j.Finished.IsZero() || len(j.Done) != len(j.Plan.Steps) || j.Plan.Situation != AllLost {
 		t.Errorf("%s, unfinished: %+v", j.Plan.Situation, j.Done)

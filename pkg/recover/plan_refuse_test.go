@@ -93,7 +93,7 @@ func TestDiscardedTailOfATornLog(t *testing.T) {
 	s := fixture.Copy(t, fixture.Autolock)
 	require.NoError(t, cutLog(&fakeSwarm{swarm: s}))
 	dst := prepared(t, s, PlanOptions{Method: ForceNewCluster, DiscardTail: true})
-	p, err := snapshot.Prove(os.DirFS(dst), s.Key)
+	p, err := snapshot.VerifyDir(os.DirFS(dst), s.Key)
 	if err != nil || p.Log.Torn() != nil {
 		t.Errorf("%+v, %v", p, err)
 	}

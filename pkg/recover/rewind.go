@@ -15,7 +15,7 @@ import (
 type Rewinding struct {
 	// Source is the old directory. Proof holds its log and keys, Key opens it.
 	Source fs.FS
-	Proof  *snapshot.Proof
+	Proof  *snapshot.VerifiedDir
 	Key    unlock.Key
 	// Index is the last entry of the log that counts.
 	Index uint64
@@ -41,7 +41,7 @@ func (r Rewinding) State() (*raftlog.State, error) {
 //
 // It writes beside dst, reads the result back, syncs and renames it. On error nothing
 // remains. The errors are those of State, [fs.ErrExist], and those of the file system and
-// of snapshot.Prove.
+// of snapshot.VerifyDir.
 func (r Rewinding) Write(ctx context.Context, dst string) error {
 	st, err := r.State()
 	if err != nil {

@@ -24,13 +24,13 @@ import (
 
 func rewinding(t *testing.T, dir string, key unlock.Key, index uint64) Rewinding {
 	t.Helper()
-	proof, err := snapshot.Prove(os.DirFS(dir), key)
+	proof, err := snapshot.VerifyDir(os.DirFS(dir), key)
 	require.NoError(t, err)
 	return Rewinding{Source: os.DirFS(dir), Proof: proof, Key: key, Index: index}
 }
 
 // rewound writes the directory and checks that the old one is unchanged.
-func rewound(t *testing.T, dir string, key unlock.Key, index uint64) (string, *snapshot.Proof) {
+func rewound(t *testing.T, dir string, key unlock.Key, index uint64) (string, *snapshot.VerifiedDir) {
 	t.Helper()
 	before := fingerprint(t, dir)
 	dst := filepath.Join(t.TempDir(), "rewound")
@@ -38,7 +38,7 @@ func rewound(t *testing.T, dir string, key unlock.Key, index uint64) (string, *s
 	if fingerprint(t, dir) != before {
 		t.Error("the old directory was changed")
 	}
-	p, err := snapshot.Prove(os.DirFS(dst), key)
+	p, err := snapshot.VerifyDir(os.DirFS(dst), key)
 	require.NoError(t, err)
 	return dst, p
 }

@@ -144,7 +144,7 @@ func (j *Journal) isSwapped() (bool, error) {
 // refuseRollbackByLog decides from the log if the daemon does not answer; cause is its error.
 // An interrupted rollback has already asked the daemon and stopped it.
 func (j *Journal) refuseRollbackByLog(key unlock.Key, cause error) error {
-	proof, err := snapshot.Prove(os.DirFS(j.Plan.Evidence.Dir), key)
+	proof, err := snapshot.VerifyDir(os.DirFS(j.Plan.Evidence.Dir), key)
 	switch {
 	case j.Joining && j.Undo == nil, err == nil && j.Plan.Evidence.hasStrangers(proof):
 		return fmt.Errorf("%w, as far as is known: %w", ErrJoined, cause)
@@ -220,7 +220,7 @@ func (j *Journal) lockNodeKey(key unlock.Key) error {
 	if info, err := unlock.InspectNodeKey(file); err == nil && info.Locked {
 		return nil
 	}
-	if proof, err := snapshot.Prove(os.DirFS(j.Plan.Evidence.Dir), unlock.Key{}); err == nil {
+	if proof, err := snapshot.VerifyDir(os.DirFS(j.Plan.Evidence.Dir), unlock.Key{}); err == nil {
 		cluster, err := proof.State.Cluster()
 		if err != nil {
 			return err

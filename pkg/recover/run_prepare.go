@@ -45,11 +45,11 @@ func (r *run) prepareDir(src, dst string) error {
 }
 
 // proveFrom proves a directory. Damage in the log is accepted if the plan knows of it.
-func (r *run) proveFrom(dir string) (*snapshot.Proof, error) {
+func (r *run) proveFrom(dir string) (*snapshot.VerifiedDir, error) {
 	if r.plan().Evidence.Damage == nil {
-		return snapshot.Prove(os.DirFS(dir), r.o.Gather.Key)
+		return snapshot.VerifyDir(os.DirFS(dir), r.o.Gather.Key)
 	}
-	return snapshot.ProveDamaged(os.DirFS(dir), r.o.Gather.Key)
+	return snapshot.VerifyDamagedDir(os.DirFS(dir), r.o.Gather.Key)
 }
 
 func inode(path string) (uint64, error) {

@@ -21,7 +21,7 @@ import (
 // preparation returns a run for a recorded survivor, and the path of its new directory.
 func preparation(t *testing.T, s *fixture.Swarm, o PlanOptions) (r *run, dst string) {
 	t.Helper()
-	proof, err := snapshot.Prove(os.DirFS(s.Dir), s.Key)
+	proof, err := snapshot.VerifyDir(os.DirFS(s.Dir), s.Key)
 	require.NoError(t, err)
 	p, err := NewPlan(&Evidence{Dir: s.Dir, Contents: proof.Contents}, o)
 	require.NoError(t, err)
@@ -60,7 +60,7 @@ func fingerprint(t *testing.T, root string) string {
 
 func prove(t *testing.T, dir string, key unlock.Key) snapshot.Contents {
 	t.Helper()
-	p, err := snapshot.Prove(os.DirFS(dir), key)
+	p, err := snapshot.VerifyDir(os.DirFS(dir), key)
 	require.NoError(t, err)
 	return p.Contents
 }
@@ -154,7 +154,7 @@ func TestPrepareOfATornLog(t *testing.T) {
 		require.NoError(t, cutLog(&fakeSwarm{swarm: s}))
 		want := prove(t, s.Dir, s.Key)
 		dst := prepared(t, s, o)
-		p, err := snapshot.Prove(os.DirFS(dst), s.Key)
+		p, err := snapshot.VerifyDir(os.DirFS(dst), s.Key)
 		if err != nil || p.Log.Torn() != nil || p.Contents.Objects["secret"] != want.Objects["secret"] {
 			t.Errorf("%s: %+v, %v", o.Method, p, err)
 		}

@@ -169,11 +169,11 @@ func (j *Journal) isGone() bool {
 // know, because somebody joined them by hand. A log that does not open counts as having
 // none.
 func (j *Journal) hasStrangers(key unlock.Key) bool {
-	proof, err := snapshot.Prove(os.DirFS(j.Plan.Evidence.Dir), key)
+	proof, err := snapshot.VerifyDir(os.DirFS(j.Plan.Evidence.Dir), key)
 	return err == nil && j.Plan.Evidence.hasStrangers(proof)
 }
 
-func (e *Evidence) hasStrangers(p *snapshot.Proof) bool {
+func (e *Evidence) hasStrangers(p *snapshot.VerifiedDir) bool {
 	return slices.ContainsFunc(p.State.Members, func(m raftlog.Member) bool { return !e.wasVoter(m.NodeID) })
 }
 

@@ -188,7 +188,7 @@ func (v *revival) prepareAgain(ctx context.Context) error {
 // standsAlone reports whether the survivor is the only voter in the committed log. Then
 // it may have acknowledged writes.
 func (v *revival) standsAlone(dir string) (bool, error) {
-	proof, err := snapshot.Prove(os.DirFS(dir), v.o.Gather.Key)
+	proof, err := snapshot.VerifyDir(os.DirFS(dir), v.o.Gather.Key)
 	if err != nil {
 		return false, err
 	}

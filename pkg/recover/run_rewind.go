@@ -9,7 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-func (r *run) rewinding(p *snapshot.Proof, dir string) Rewinding {
+func (r *run) rewinding(p *snapshot.VerifiedDir, dir string) Rewinding {
 	return Rewinding{Source: os.DirFS(dir), Proof: p, Key: r.o.Gather.Key, Index: r.plan().Evidence.Rewind.Index}
 }
 
@@ -17,7 +17,7 @@ func (r *run) rewinding(p *snapshot.Proof, dir string) Rewinding {
 // the plan. Changes that it makes by itself do not matter. But if the rewind would now
 // change other objects than the plan showed, prepareRewind refuses while that is still
 // possible.
-func (r *run) prepareRewind(src, dst string, p *snapshot.Proof) error {
+func (r *run) prepareRewind(src, dst string, p *snapshot.VerifiedDir) error {
 	planned := r.plan().Evidence
 	if p.Contents.NodeID != planned.Contents.NodeID {
 		return ErrEvidenceChanged

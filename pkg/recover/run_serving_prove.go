@@ -63,7 +63,7 @@ func (r *run) proveDir(ctx context.Context, b Broken, manager Survivor) error {
 // provesAs checks that the log is whole and that the key file is locked if autolock is
 // on. The engine locks it about 2 s after the join.
 func provesAs(dir string, key unlock.Key) error {
-	p, err := snapshot.ProveLive(dir, key)
+	p, err := snapshot.VerifyLiveDir(dir, key)
 	if err != nil {
 		return err
 	}

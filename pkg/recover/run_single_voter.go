@@ -22,7 +22,7 @@ const electionLimit = 30 * time.Second
 // one more manager have a vote. The other one may be locked after a reboot, or have no
 // log.
 func (r *run) restoreLeader(ctx context.Context, cause error) error {
-	proof, err := snapshot.Prove(os.DirFS(r.plan().Evidence.Dir), r.o.Gather.Key)
+	proof, err := snapshot.VerifyDir(os.DirFS(r.plan().Evidence.Dir), r.o.Gather.Key)
 	if err != nil {
 		return errors.Join(cause, err)
 	}
@@ -60,7 +60,7 @@ func (r *run) restoreLeader(ctx context.Context, cause error) error {
 	return errors.Join(r.dropOtherVoter(ctx, m, d, st), fault.LeftDown(r.start(context.WithoutCancel(ctx))))
 }
 
-func otherVoter(p *snapshot.Proof) (raftlog.Member, error) {
+func otherVoter(p *snapshot.VerifiedDir) (raftlog.Member, error) {
 	others := slices.DeleteFunc(slices.Clone(p.State.Members), func(m raftlog.Member) bool { return m.NodeID == p.Contents.NodeID })
 	if len(others) != 1 {
 		return raftlog.Member{}, fmt.Errorf("%d managers beside the survivor have a vote", len(others))
@@ -134,7 +134,7 @@ func (r *run) becomeOnlyVoter(ctx context.Context, without string) error {
 	}
 	r.o.Progress("the survivor was cut off while " + without + " joined: making it the only member again, with all that it holds")
 	dir, beside := r.plan().Evidence.Dir, r.newDir()
-	proof, err := snapshot.Prove(os.DirFS(dir), r.o.Gather.Key)
+	proof, err := snapshot.VerifyDir(os.DirFS(dir), r.o.Gather.Key)
 	if err != nil {
 		return err
 	}

@@ -71,7 +71,7 @@ func TestRun(t *testing.T) {
 }
 
 // wantRecovered checks the result that every recovery must have.
-func (s *fakeSwarm) wantRecovered(t *testing.T, j *Journal, before *snapshot.Proof) {
+func (s *fakeSwarm) wantRecovered(t *testing.T, j *Journal, before *snapshot.VerifiedDir) {
 	t.Helper()
 	if j.Finished.IsZero() || len(j.Done) != len(j.Plan.Steps) {
 		t.Errorf("unfinished: %+v", j.Done)
@@ -107,9 +107,9 @@ func (s *fakeSwarm) wantRecovered(t *testing.T, j *Journal, before *snapshot.Pro
 
 // wantAside checks that the old directory is complete, and that nothing else lies beside
 // the new one.
-func (s *fakeSwarm) wantAside(t *testing.T, j *Journal, before *snapshot.Proof) {
+func (s *fakeSwarm) wantAside(t *testing.T, j *Journal, before *snapshot.VerifiedDir) {
 	t.Helper()
-	old, err := snapshot.Prove(os.DirFS(j.Aside), s.swarm.Key)
+	old, err := snapshot.VerifyDir(os.DirFS(j.Aside), s.swarm.Key)
 	if err != nil || old.Contents.Index != before.Contents.Index || old.Contents.Commit != before.Contents.Commit {
 		t.Errorf("aside: %+v, %v", old, err)
 	}

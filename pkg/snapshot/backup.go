@@ -46,7 +46,7 @@ type BackupOptions struct {
 	ReadKey func(context.Context) (unlock.Key, error)
 	// Mark writes to the swarm before a hot capture. The capture must then contain
 	// that write.
-	Mark       func(context.Context) (Mark, error)
+	Mark       func(context.Context) (WriteBarrier, error)
 	Store      Store
 	Recipients *Recipients
 	Signer     string

@@ -55,7 +55,7 @@ func (r *rig) wantRestorable(t *testing.T, m *snapshot.Manifest) {
 	opened, err := snapshot.Fetch(t.Context(), r.store, loaded, r.pair.identity, r.ScratchDir)
 	require.NoError(t, err)
 	wantEmpty(t, r.ScratchDir)
-	if err := snapshot.ProveManifest(opened, loaded, r.Key); err != nil {
+	if err := snapshot.VerifyContents(opened, loaded, r.Key); err != nil {
 		t.Error(err)
 	}
 	for _, f := range loaded.Files {

@@ -94,7 +94,7 @@ func (v vector) wantProof(t *testing.T, fsys fs.FS) {
 	t.Helper()
 	m, _, err := snapshot.Load(t.Context(), v.store(t), v.Name, nil)
 	require.NoError(t, err)
-	if err := snapshot.ProveManifest(fsys, m, v.key(t)); err != nil {
+	if err := snapshot.VerifyContents(fsys, m, v.key(t)); err != nil {
 		t.Error(err)
 	}
 }

@@ -30,7 +30,7 @@ type capture struct {
 	m       *Manifest
 	begin   time.Time
 	scratch *os.File // holds what Stage copies
-	mark    Mark
+	mark    WriteBarrier
 	faulty  int // hot copies that did not prove
 }
 
@@ -72,7 +72,7 @@ func (c *capture) hot(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	c.m.Unmarked = c.mark == (Mark{})
+	c.m.Unmarked = c.mark == (WriteBarrier{})
 	for try, first := 1, time.Now(); ; try++ {
 		c.Progress(fmt.Sprintf("copy %s while it is in use", c.Dir))
 		staged, err := Stage(ctx, c.Dir, Hot, c.scratch)
@@ -154,12 +154,12 @@ func (c *capture) publish(ctx context.Context, staged *Staged) error {
 // prove replays the copy and fills in the manifest. If the key was rotated just
 // before the copy, it reads the new key.
 func (c *capture) prove(ctx context.Context, archive *Archive) error {
-	p, err := Prove(archive, c.Key)
+	p, err := VerifyDir(archive, c.Key)
 	if c.keyChanged(err) {
 		if err := c.readKey(ctx); err != nil {
 			return err
 		}
-		p, err = Prove(archive, c.Key)
+		p, err = VerifyDir(archive, c.Key)
 	}
 	if err == nil && NewName(p.Contents.ClusterID, p.Contents.NodeID, c.m.Created) != c.m.Name {
 		err = ErrMismatch

@@ -12,5 +12,5 @@
 // there is no snapshot. docs/format.md is the normative description.
 //
 // [Backup] is the only way to make one: stage, engine up again, prove, seal,
-// put, read back, manifest. [Fetch] and [Prove] are the way back.
+// put, read back, manifest. [Fetch] and [VerifyDir] are the way back.
 package snapshot

@@ -27,7 +27,7 @@ func TestExtract(t *testing.T) {
 			t.Errorf("%s: %v, %v", f.Path, got, err)
 		}
 	}
-	if _, err := snapshot.Prove(os.DirFS(dst), s.Key); err != nil {
+	if _, err := snapshot.VerifyDir(os.DirFS(dst), s.Key); err != nil {
 		t.Error(err)
 	}
 	if err := a.Extract(t.Context(), dst); !errors.Is(err, fs.ErrExist) {

@@ -71,7 +71,7 @@ func recordsIn(t testing.TB, name string, data []byte) []placed {
 
 func (m *inMemory) readStates(t testing.TB, s *swarmgen.Swarm) {
 	t.Helper()
-	p, err := snapshot.Prove(m.files, m.o.Key)
+	p, err := snapshot.VerifyDir(m.files, m.o.Key)
 	require.NoError(t, err)
 	for index := max(1, p.Log.FirstIndex()-1); index <= p.Log.LastIndex(); index++ {
 		st, err := p.Log.State(raftlog.StateOptions{Through: index})

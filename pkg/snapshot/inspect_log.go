@@ -128,7 +128,7 @@ func (i *inspector) checkKey() {
 	const check = "node-key"
 	format := (*unlock.FormatError)(nil)
 	switch {
-	case i.log.Clear():
+	case i.log.Unencrypted():
 		i.note(check, StatusOK, "not needed: Docker 1.12 did not encrypt its log")
 	case i.o.NoKey:
 		i.note(check, StatusSkipped, "not opened, as asked")
@@ -200,7 +200,7 @@ func (i *inspector) checkLeftovers() {
 	if old := i.log.OldDirs(); len(old) > 0 {
 		i.note(check, StatusWarning, "%s of an older engine hold unencrypted secrets", strings.Join(old, ", "))
 	}
-	if i.log.Clear() {
+	if i.log.Unencrypted() {
 		i.note(check, StatusWarning, "the log is that of Docker 1.12 or a development build and holds unencrypted secrets")
 	}
 	if _, err := fs.Stat(i.fsys, rootKeyPath); err == nil {

@@ -27,7 +27,7 @@ type latest struct {
 type head struct {
 	m      *Manifest
 	all    []Entry // of the manager, oldest first
-	passed []Passed
+	passed []Skipped
 	err    error
 }
 
@@ -53,7 +53,7 @@ func (l *latest) find(ctx context.Context) (Found, error) {
 
 // newest returns the newest snapshot when none is good. Whoever opens it learns
 // what is wrong with it.
-func (l *latest) newest(skipped []Passed) Found {
+func (l *latest) newest(skipped []Skipped) Found {
 	f := Found{}
 	for _, all := range l.managers {
 		if name := all[len(all)-1].Name; f.Name == "" || name.Time().After(f.Name.Time()) {
@@ -70,7 +70,7 @@ func (l *latest) newest(skipped []Passed) Found {
 
 // heads returns the newest first. It skips snapshots from after now, unless now
 // is zero.
-func (l *latest) heads(ctx context.Context, now time.Time) (heads []head, skipped []Passed, err error) {
+func (l *latest) heads(ctx context.Context, now time.Time) (heads []head, skipped []Skipped, err error) {
 	found := make([]head, len(l.managers))
 	inParallel(len(l.managers), func(i int) { found[i] = l.head(ctx, l.managers[i], now) })
 	for _, h := range found {

@@ -30,7 +30,7 @@ func describeAge(age time.Duration) string {
 	return formatDuration(age) + " newer"
 }
 
-func (f *Found) addSkipped(skipped []Passed, now time.Time) {
+func (f *Found) addSkipped(skipped []Skipped, now time.Time) {
 	var why []error
 	for _, p := range skipped {
 		if !p.Name.Time().After(f.Name.Time()) {
@@ -49,6 +49,6 @@ func (f *Found) addSkipped(skipped []Passed, now time.Time) {
 
 // isSkippedByListing reports whether the listing alone was enough to skip it,
 // without its manifest.
-func (p Passed) isSkippedByListing() bool { return isAny(p.Err, ErrFuture, ErrMarkedBad) }
+func (p Skipped) isSkippedByListing() bool { return isAny(p.Err, ErrFuture, ErrMarkedBad) }
 
 func formatDuration(d time.Duration) string { return d.Round(time.Second).String() }

@@ -41,7 +41,7 @@ type Manifest struct {
 	Tool    string    `json:"tool"`
 
 	Mode Mode `json:"mode"`
-	// Unmarked is true for a hot copy without a Mark, because the swarm had no
+	// Unmarked is true for a hot copy without a WriteBarrier: the swarm had no
 	// leader or the shipped log continues it. Nothing proves that such a copy holds
 	// all writes acknowledged before it.
 	Unmarked bool  `json:"unmarked,omitempty"`

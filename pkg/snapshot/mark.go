@@ -12,11 +12,11 @@ import (
 // the swarm had acknowledged before the capture.
 var ErrBehind = errors.New("the manager lags behind its leader")
 
-// Mark is an object that was created in the swarm right before a hot capture,
-// and removed again. All writes acknowledged before it are at or below Index in
-// the raft log; the entries that create and remove ID are above. The zero Mark
-// proves nothing.
-type Mark struct {
+// WriteBarrier is an object that was created in the swarm right before a hot
+// capture, and removed again. All writes acknowledged before it are at or below
+// Index in the raft log; the entries that create and remove ID are above. The
+// zero value guarantees nothing.
+type WriteBarrier struct {
 	ID    string
 	Index uint64
 }
@@ -28,8 +28,8 @@ const behindLimit = 20 * time.Second
 // checkIn returns ErrBehind unless the log contains the removal of the mark. If
 // it does, it also has every entry before it, as the leader has them (raft, log
 // matching). A raft snapshot at or after Index contains them all.
-func (k Mark) checkIn(log *raftlog.Log) error {
-	if k == (Mark{}) || log.RaftSnapshot().Index >= k.Index {
+func (k WriteBarrier) checkIn(log *raftlog.Log) error {
+	if k == (WriteBarrier{}) || log.RaftSnapshot().Index >= k.Index {
 		return nil
 	}
 	for entry, err := range log.Entries(k.Index + 1) {

@@ -28,9 +28,9 @@ func write(s *swarmgen.Swarm, id string) {
 
 // marks makes the swarm acknowledge a write before the capture. The manager has
 // its first entries only.
-func marks(r *rig, m snapshot.Mark) (copies *int) {
+func marks(r *rig, m snapshot.WriteBarrier) (copies *int) {
 	copies = new(int)
-	r.Mark = func(context.Context) (snapshot.Mark, error) { return m, nil }
+	r.Mark = func(context.Context) (snapshot.WriteBarrier, error) { return m, nil }
 	r.Progress = func(step string) {
 		if strings.HasPrefix(step, "copy ") {
 			*copies++
@@ -44,7 +44,7 @@ func TestBackupHoldsTheMark(t *testing.T) {
 	s.Secrets("before", 3)
 	index := s.Index()
 	write(s, "mark")
-	if copies := marks(r, snapshot.Mark{ID: "mark", Index: index}); r.backUp(t) == nil || *copies != 1 {
+	if copies := marks(r, snapshot.WriteBarrier{ID: "mark", Index: index}); r.backUp(t) == nil || *copies != 1 {
 		t.Errorf("%d copies", *copies)
 	}
 }
@@ -52,7 +52,7 @@ func TestBackupHoldsTheMark(t *testing.T) {
 func TestBackupWaitsForTheMark(t *testing.T) {
 	r, s := liveRig(t, swarmgen.Options{})
 	s.Secrets("before", 3)
-	copies := marks(r, snapshot.Mark{ID: "mark", Index: s.Index()})
+	copies := marks(r, snapshot.WriteBarrier{ID: "mark", Index: s.Index()})
 	create(s, "mark") // without its removal
 	count := r.Progress
 	r.Progress = func(step string) {
@@ -71,7 +71,7 @@ func TestBackupWaitsForTheMark(t *testing.T) {
 func TestBackupOfAManagerThatStaysBehind(t *testing.T) {
 	r, s := liveRig(t, swarmgen.Options{})
 	write(s, "mark")
-	mark := snapshot.Mark{ID: "mark", Index: s.Index()}
+	mark := snapshot.WriteBarrier{ID: "mark", Index: s.Index()}
 	s.Secrets("later", 2)
 	synctest.Test(t, func(t *testing.T) {
 		copies := marks(r, mark)
@@ -84,7 +84,7 @@ func TestBackupOfAManagerThatStaysBehind(t *testing.T) {
 
 func TestBackupFailsWithTheMark(t *testing.T) {
 	r, _ := liveRig(t, swarmgen.Options{})
-	r.Mark = func(context.Context) (snapshot.Mark, error) { return snapshot.Mark{}, errFault }
+	r.Mark = func(context.Context) (snapshot.WriteBarrier, error) { return snapshot.WriteBarrier{}, errFault }
 	if _, err := snapshot.Backup(t.Context(), r.BackupOptions); !errors.Is(err, errFault) {
 		t.Error(err)
 	}
@@ -94,12 +94,12 @@ func TestBackupFailsWithTheMark(t *testing.T) {
 // The manifest of a hot copy says if nothing proves how far it goes.
 func TestBackupWithoutAMark(t *testing.T) {
 	r, s := liveRig(t, swarmgen.Options{})
-	if marks(r, snapshot.Mark{}); !r.backUp(t).Unmarked {
+	if marks(r, snapshot.WriteBarrier{}); !r.backUp(t).Unmarked {
 		t.Error("the manifest does not tell that there was no mark")
 	}
 	index := s.Index()
 	write(s, "mark")
-	if marks(r, snapshot.Mark{ID: "mark", Index: index}); r.backUp(t).Unmarked {
+	if marks(r, snapshot.WriteBarrier{ID: "mark", Index: index}); r.backUp(t).Unmarked {
 		t.Error("the manifest tells that there was no mark")
 	}
 }

@@ -21,20 +21,20 @@ var (
 type Newest struct {
 	Entry    Entry
 	Manifest *Manifest // nil if none counts
-	Passed   []Passed  // why newer ones do not count, one for each reason
+	Passed   []Skipped // why newer ones do not count, one for each reason
 	Err      error     // of the store or of Trusted, or ErrNewerFormat
 }
 
-// Passed is a snapshot that does not count. More is the number of older ones
+// Skipped is a snapshot that does not count. More is the number of older ones
 // that do not count for the same reason.
-type Passed struct {
+type Skipped struct {
 	Name Name
 	Err  error
 	More int
 }
 
 // Error returns the reason and the number of older ones.
-func (p Passed) Error() string {
+func (p Skipped) Error() string {
 	if p.More == 0 {
 		return p.Err.Error()
 	}
@@ -42,7 +42,7 @@ func (p Passed) Error() string {
 }
 
 // Unwrap returns the reason.
-func (p Passed) Unwrap() error { return p.Err }
+func (p Skipped) Unwrap() error { return p.Err }
 
 // NewestOptions say which snapshots count.
 type NewestOptions struct {
@@ -134,7 +134,7 @@ func (n *Newest) pass(name Name, why error) {
 			return
 		}
 	}
-	n.Passed = append(n.Passed, Passed{Name: name, Err: why})
+	n.Passed = append(n.Passed, Skipped{Name: name, Err: why})
 }
 
 func sameReason(a, b error) bool {

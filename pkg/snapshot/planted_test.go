@@ -23,7 +23,7 @@ func (s *stored) restore(t *testing.T, store snapshot.Store, name snapshot.Name)
 	if err != nil {
 		return err
 	}
-	return errors.Join(snapshot.ProveManifest(opened, m, s.Key), opened.Close())
+	return errors.Join(snapshot.VerifyContents(opened, m, s.Key), opened.Close())
 }
 
 func (s *stored) manifest(t *testing.T) []byte {

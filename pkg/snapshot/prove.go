@@ -38,40 +38,40 @@ type Contents struct {
 }
 
 var (
-	// ErrMismatch is in the error's tree when Prove finds parts of different
+	// ErrMismatch is in the error's tree when VerifyDir finds parts of different
 	// nodes or clusters in one directory; Load returns it for a manifest that is
 	// stored under another snapshot's name.
 	ErrMismatch = errors.New("parts of different origin in one directory")
-	// ErrIncomplete is in the error's tree when Prove finds no readable
+	// ErrIncomplete is in the error's tree when VerifyDir finds no readable
 	// certificate. An engine that starts without its node certificate deletes the
 	// whole directory; without the root certificate it creates a new swarm.
 	ErrIncomplete = errors.New("a file that the engine needs is missing or damaged")
 )
 
-// Proof is an opened and replayed swarm directory.
-type Proof struct {
+// VerifiedDir is an opened and replayed swarm directory.
+type VerifiedDir struct {
 	Contents Contents
 	Log      *raftlog.Log
 	State    *raftlog.State
 	NodeKey  *unlock.NodeKey
 }
 
-// Prove opens the swarm directory at the root of fsys with key, decrypts and
+// VerifyDir opens the swarm directory at the root of fsys with key, decrypts and
 // replays its whole log, and checks that key, certificates, log and cluster
 // object belong together. It writes nothing.
 //
 // The key can cause unlock.ErrLocked and unlock.ErrWrongKey, the log
 // *raftlog.DamageError, the certificates ErrIncomplete and ErrMismatch. Other
 // errors are those of raftlog.Open and Log.State.
-func Prove(fsys fs.FS, key unlock.Key) (*Proof, error) { return prove(fsys, key, replay) }
+func VerifyDir(fsys fs.FS, key unlock.Key) (*VerifiedDir, error) { return prove(fsys, key, replay) }
 
-// ProveDamaged is Prove for a log that may be damaged after its beginning. It
-// proves the part before the damage, which Proof.Log.Damage returns.
-func ProveDamaged(fsys fs.FS, key unlock.Key) (*Proof, error) {
+// VerifyDamagedDir is VerifyDir for a log that may be damaged after its
+// beginning. It verifies the part before the damage, which Log.Damage locates.
+func VerifyDamagedDir(fsys fs.FS, key unlock.Key) (*VerifiedDir, error) {
 	return prove(fsys, key, replayDamaged)
 }
 
-func prove(fsys fs.FS, key unlock.Key, replay func(fs.FS, raftlog.Decrypter) (*raftlog.Log, *raftlog.State, error)) (*Proof, error) {
+func prove(fsys fs.FS, key unlock.Key, replay func(fs.FS, raftlog.Decrypter) (*raftlog.Log, *raftlog.State, error)) (*VerifiedDir, error) {
 	nodeKey, err := OpenNodeKey(fsys, key)
 	if err != nil {
 		return nil, err
@@ -80,7 +80,7 @@ func prove(fsys fs.FS, key unlock.Key, replay func(fs.FS, raftlog.Decrypter) (*r
 	if err != nil {
 		return nil, err
 	}
-	if log.Clear() && nodeKey.Locked() { // autolock came after the encryption of logs
+	if log.Unencrypted() && nodeKey.Locked() { // autolock came after the encryption of logs
 		return nil, fmt.Errorf("an unencrypted log beside a locked node key: %w", ErrMismatch)
 	}
 	cluster, err := state.Cluster()
@@ -102,7 +102,7 @@ func prove(fsys fs.FS, key unlock.Key, replay func(fs.FS, raftlog.Decrypter) (*r
 	if c.Autolock {
 		c.KeyFingerprint = key.Fingerprint()
 	}
-	return &Proof{c, log, state, nodeKey}, nil
+	return &VerifiedDir{c, log, state, nodeKey}, nil
 }
 
 // replay treats any damage as an error.
@@ -151,13 +151,13 @@ func ReadNodeKey(fsys fs.FS) ([]byte, error) {
 	return file, nil
 }
 
-// ErrContents is returned by ProveManifest and Matches when the replayed log and
+// ErrContents is returned by VerifyContents and Matches when the replayed log and
 // the manifest differ.
 var ErrContents = errors.New("the log holds other objects than the manifest says")
 
-// ProveManifest proves an opened snapshot and compares it with its manifest.
-func ProveManifest(fsys fs.FS, m *Manifest, key unlock.Key) error {
-	p, err := Prove(fsys, key)
+// VerifyContents verifies an opened snapshot and compares it with its manifest.
+func VerifyContents(fsys fs.FS, m *Manifest, key unlock.Key) error {
+	p, err := VerifyDir(fsys, key)
 	if err != nil {
 		return err
 	}
@@ -165,8 +165,8 @@ func ProveManifest(fsys fs.FS, m *Manifest, key unlock.Key) error {
 }
 
 // Matches returns ErrContents if the manifest says something else than what was
-// proved.
-func (p *Proof) Matches(m *Manifest) error {
+// verified.
+func (p *VerifiedDir) Matches(m *Manifest) error {
 	got, want := p.Contents, m.Contents
 	if got.ClusterID != want.ClusterID || got.NodeID != want.NodeID || got.Index != want.Index ||
 		got.Term != want.Term || !maps.Equal(got.Objects, want.Objects) {
@@ -177,13 +177,13 @@ func (p *Proof) Matches(m *Manifest) error {
 
 const liveTries = 5
 
-// ProveLive proves the directory of a manager that may be running. A log that is
-// being written can look damaged at its end, and files can vanish while they are
-// read, so it tries several times.
-func ProveLive(dir string, key unlock.Key) (p *Proof, err error) {
+// VerifyLiveDir verifies the directory of a manager that may be running. A log
+// that is being written can look damaged at its end, and files can vanish while
+// they are read, so it tries several times.
+func VerifyLiveDir(dir string, key unlock.Key) (p *VerifiedDir, err error) {
 	for try := range liveTries {
 		time.Sleep(time.Duration(try) * 100 * time.Millisecond)
-		p, err = Prove(os.DirFS(dir), key)
+		p, err = VerifyDir(os.DirFS(dir), key)
 		if err == nil || !isDamage(err) && !errors.Is(err, fs.ErrNotExist) {
 			return p, err
 		}

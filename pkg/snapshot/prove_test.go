@@ -29,9 +29,9 @@ const (
 	rootCert = "certificates/swarm-root-ca.crt"
 )
 
-func prove(t testing.TB, s *fixture.Swarm) *snapshot.Proof {
+func prove(t testing.TB, s *fixture.Swarm) *snapshot.VerifiedDir {
 	t.Helper()
-	p, err := snapshot.Prove(os.DirFS(s.Dir), s.Key)
+	p, err := snapshot.VerifyDir(os.DirFS(s.Dir), s.Key)
 	require.NoError(t, err)
 	return p
 }
@@ -63,7 +63,7 @@ func TestProve(t *testing.T) {
 func TestProveOfAnArchive(t *testing.T) {
 	s := fixture.Copy(t, fixture.Autolock)
 	a, _ := stage(t, s.Dir, snapshot.Cold)
-	p, err := snapshot.Prove(a, s.Key)
+	p, err := snapshot.VerifyDir(a, s.Key)
 	require.NoError(t, err)
 	if got, want := p.Contents, prove(t, s).Contents; got.Index != want.Index || got.NodeID != want.NodeID {
 		t.Errorf("got %+v, want %+v", got, want)
@@ -94,12 +94,12 @@ func TestProveKeys(t *testing.T) {
 		"not locked, no key": {plain.Dir, unlock.Key{}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if _, err := snapshot.Prove(os.DirFS(c.dir), c.key); !errors.Is(err, c.want) {
+			if _, err := snapshot.VerifyDir(os.DirFS(c.dir), c.key); !errors.Is(err, c.want) {
 				t.Errorf("got %v", err)
 			}
 		})
 	}
-	p, err := snapshot.Prove(os.DirFS(plain.Dir), wrong)
+	p, err := snapshot.VerifyDir(os.DirFS(plain.Dir), wrong)
 	if err != nil || p.Contents.KeyFingerprint != "" {
 		t.Errorf("a key that opens nothing is named: %+v, %v", p, err)
 	}
@@ -137,7 +137,7 @@ func TestProveRefuses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := fixture.Copy(t, fixture.Autolock)
 			c.change(t, s)
-			if _, err := snapshot.Prove(os.DirFS(s.Dir), s.Key); !errors.Is(err, c.want) {
+			if _, err := snapshot.VerifyDir(os.DirFS(s.Dir), s.Key); !errors.Is(err, c.want) {
 				t.Errorf("got %v, want %v", err, c.want)
 			}
 		})
@@ -147,7 +147,7 @@ func TestProveRefuses(t *testing.T) {
 func TestProveOfDamage(t *testing.T) {
 	s := fixture.Copy(t, fixture.Autolock)
 	flip(t, segment(t, s.Dir), 4000)
-	_, err := snapshot.Prove(os.DirFS(s.Dir), s.Key)
+	_, err := snapshot.VerifyDir(os.DirFS(s.Dir), s.Key)
 	damage := (*raftlog.DamageError)(nil)
 	if !errors.As(err, &damage) || !strings.HasSuffix(damage.File, ".wal") {
 		t.Errorf("got %v", err)
@@ -156,7 +156,7 @@ func TestProveOfDamage(t *testing.T) {
 
 func TestProveOfAWorker(t *testing.T) {
 	s := fixture.Copy(t, fixture.Worker)
-	if _, err := snapshot.Prove(os.DirFS(s.Dir), s.Key); !errors.Is(err, raftlog.ErrWorkerDir) {
+	if _, err := snapshot.VerifyDir(os.DirFS(s.Dir), s.Key); !errors.Is(err, raftlog.ErrWorkerDir) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -175,14 +175,14 @@ func TestProveManifest(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			m := testManifest()
 			m.Contents = prove(t, s).Contents
-			require.NoError(t, snapshot.ProveManifest(fsys, m, s.Key))
+			require.NoError(t, snapshot.VerifyContents(fsys, m, s.Key))
 			change(&m.Contents)
-			if err := snapshot.ProveManifest(fsys, m, s.Key); !errors.Is(err, snapshot.ErrContents) {
+			if err := snapshot.VerifyContents(fsys, m, s.Key); !errors.Is(err, snapshot.ErrContents) {
 				t.Errorf("got %v", err)
 			}
 		})
 	}
-	if err := snapshot.ProveManifest(fsys, testManifest(), unlock.Key{}); !errors.Is(err, unlock.ErrLocked) {
+	if err := snapshot.VerifyContents(fsys, testManifest(), unlock.Key{}); !errors.Is(err, unlock.ErrLocked) {
 		t.Errorf("without a key: %v", err)
 	}
 }

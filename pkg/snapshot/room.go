@@ -12,9 +12,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Room is the disk space that a backup needs, in bytes. It counts blocks, not
+// DiskSpace is the disk space that a backup needs, in bytes. It counts blocks, not
 // apparent sizes, because WAL segments are preallocated.
-type Room struct {
+type DiskSpace struct {
 	Copy    uint64 // in the scratch directory, until the backup ends
 	Archive uint64 // in the store, at most
 }
@@ -23,17 +23,17 @@ type Room struct {
 // bytes.
 const headerSize = 1024
 
-// RoomFor measures the swarm directory dir. It returns ErrNotManager like Stage.
-func RoomFor(dir string, mode Mode) (Room, error) {
+// RequiredSpace measures the swarm directory dir. It returns ErrNotManager like Stage.
+func RequiredSpace(dir string, mode Mode) (DiskSpace, error) {
 	names, err := listDir(dir, mode)
 	if err != nil {
-		return Room{}, err
+		return DiskSpace{}, err
 	}
-	r, hold := Room{}, closedFiles(names)
+	r, hold := DiskSpace{}, closedFiles(names)
 	for _, name := range names {
 		size, err := dataSize(filepath.Join(dir, name))
 		if err != nil {
-			return Room{}, fmt.Errorf("measure the copy: %w", err)
+			return DiskSpace{}, fmt.Errorf("measure the copy: %w", err)
 		}
 		r.Archive += size + headerSize
 		if !slices.Contains(hold, name) {
@@ -45,7 +45,7 @@ func RoomFor(dir string, mode Mode) (Room, error) {
 
 // checkRoom fails if the copy that Stage makes of dir would not fit.
 func checkRoom(dir string, mode Mode, scratchDir string) error {
-	need, err := RoomFor(dir, mode)
+	need, err := RequiredSpace(dir, mode)
 	if err != nil {
 		return err
 	}

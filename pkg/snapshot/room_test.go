@@ -37,13 +37,13 @@ func TestDataSize(t *testing.T) {
 // archive.
 func TestRoomFor(t *testing.T) {
 	swarm := fixture.Copy(t, fixture.Plain)
-	before, err := snapshot.RoomFor(swarm.Dir, snapshot.Hot)
+	before, err := snapshot.RequiredSpace(swarm.Dir, snapshot.Hot)
 	require.NoError(t, err)
 	raft := filepath.Join(swarm.Dir, "raft", "snap-v3-encrypted", "0000000000000001-0000000000000001.snap")
 	if err := errors.Join(os.MkdirAll(filepath.Dir(raft), 0o700), os.WriteFile(raft, make([]byte, 1<<20), 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	after, err := snapshot.RoomFor(swarm.Dir, snapshot.Hot)
+	after, err := snapshot.RequiredSpace(swarm.Dir, snapshot.Hot)
 	if err != nil || after.Archive < before.Archive+1<<20 || after.Copy > before.Copy+1<<14 {
 		t.Errorf("%+v before, %+v after a raft snapshot of 1 MiB, %v", before, after, err)
 	}

@@ -78,7 +78,7 @@ func deliver(ctx context.Context, spool, to Store, names []Name, trusted []strin
 // isSnapshotError reports whether an error of Copy concerns only that snapshot,
 // so that the others need not wait.
 func isSnapshotError(err error) bool {
-	return Condemns(err) || isManifestError(err) || errors.Is(err, ErrExist)
+	return IsCorrupt(err) || isManifestError(err) || errors.Is(err, ErrExist)
 }
 
 // Trim removes the oldest snapshots from spool until it holds at most most

@@ -115,7 +115,7 @@ func TestTrap02PendingDEKInUse(t *testing.T) {
 	r.wantRestorable(t, m)
 
 	withoutHeader(t, filepath.Join(r.Dir, keyFile), "raft-dek-pending")
-	if _, err := snapshot.Prove(os.DirFS(r.Dir), r.Key); !errors.Is(err, unlock.ErrCannotDecrypt) {
+	if _, err := snapshot.VerifyDir(os.DirFS(r.Dir), r.Key); !errors.Is(err, unlock.ErrCannotDecrypt) {
 		t.Errorf("with the current DEK alone: %v", err)
 	}
 
@@ -149,13 +149,13 @@ func TestTrap03UnlockKeyRotatedSinceTheBackup(t *testing.T) {
 	opened, err := snapshot.Fetch(t.Context(), r.store, of, r.pair.identity, r.ScratchDir)
 	require.NoError(t, err)
 	defer opened.Close()
-	if err := snapshot.ProveManifest(opened, of, now); !errors.Is(err, unlock.ErrWrongKey) {
+	if err := snapshot.VerifyContents(opened, of, now); !errors.Is(err, unlock.ErrWrongKey) {
 		t.Errorf("with the key of today: %v", err)
 	}
 	if of.Contents.KeyFingerprint != then.Fingerprint() || then.Equal(now) {
 		t.Errorf("the manifest names the key %s, it was %s", of.Contents.KeyFingerprint, then.Fingerprint())
 	}
-	if err := snapshot.ProveManifest(opened, of, then); err != nil {
+	if err := snapshot.VerifyContents(opened, of, then); err != nil {
 		t.Errorf("with the key of that day: %v", err)
 	}
 	r.Key = now
@@ -201,7 +201,7 @@ func TestTrap04LogCollectedBehindTheCopiedRaftSnapshot(t *testing.T) {
 	require.NoError(t, os.Remove(only(t, s.SnapDir(), "*.snap")))
 	require.NoError(t, os.WriteFile(old, oldSnapshot, 0o600))
 	damage := (*raftlog.DamageError)(nil)
-	if _, err := snapshot.Prove(os.DirFS(r.Dir), r.Key); !errors.As(err, &damage) {
+	if _, err := snapshot.VerifyDir(os.DirFS(r.Dir), r.Key); !errors.As(err, &damage) {
 		t.Errorf("the old raft snapshot with the new segments: %v", err)
 	}
 }

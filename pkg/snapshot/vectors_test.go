@@ -112,7 +112,7 @@ func (v vector) restore(t *testing.T, scratch string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(snapshot.ProveManifest(opened, m, v.key(t)), opened.Close())
+	return errors.Join(snapshot.VerifyContents(opened, m, v.key(t)), opened.Close())
 }
 
 // TestVectors reads all of testfixtures/vectors.

@@ -122,10 +122,10 @@ func isAny(err error, targets ...error) bool {
 	return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
 }
 
-// Condemns reports whether an error of Check, Fetch or ProveManifest means that
+// IsCorrupt reports whether an error of Check, Fetch or VerifyContents means that
 // the snapshot itself is damaged. An unreachable store, a wrong identity or a
 // wrong unlock key say nothing about the snapshot.
-func Condemns(err error) bool {
+func IsCorrupt(err error) bool {
 	return isDamage(err) || isAny(err, ErrDigest, ErrNotSealed, ErrDamaged, ErrNotArchive, ErrContents, ErrMismatch, ErrIncomplete)
 }
 
@@ -137,7 +137,7 @@ func Record(ctx context.Context, s Store, name Name, outcome error, full bool, b
 	switch {
 	case outcome == nil && full:
 		err = s.Delete(ctx, name.bad())
-	case Condemns(outcome):
+	case IsCorrupt(outcome):
 		err = putMarker(ctx, s, name.bad(), Marker{Name: name, Reason: shorten(outcome), By: by})
 		return err == nil || errors.Is(err, ErrExist), ignoreExist(err)
 	}

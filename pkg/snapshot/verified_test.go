@@ -171,7 +171,7 @@ func TestCondemns(t *testing.T) {
 		snapshot.ErrDigest, snapshot.ErrNotSealed, snapshot.ErrNotArchive, snapshot.ErrContents,
 		snapshot.ErrMismatch, snapshot.ErrIncomplete, &raftlog.DamageError{},
 	} {
-		if !snapshot.Condemns(fmt.Errorf("x: %w", err)) {
+		if !snapshot.IsCorrupt(fmt.Errorf("x: %w", err)) {
 			t.Errorf("%v does not", err)
 		}
 	}
@@ -179,7 +179,7 @@ func TestCondemns(t *testing.T) {
 		nil, errFault, snapshot.ErrStore, snapshot.ErrNoIdentity, snapshot.ErrUntrusted, snapshot.ErrNotExist,
 		unlock.ErrWrongKey, unlock.ErrLocked, context.Canceled, io.ErrUnexpectedEOF,
 	} {
-		if snapshot.Condemns(err) {
+		if snapshot.IsCorrupt(err) {
 			t.Errorf("%v does", err)
 		}
 	}

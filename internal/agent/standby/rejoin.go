@@ -119,7 +119,7 @@ func (h *Host) loggedState(ctx context.Context) (*raftlog.State, error) {
 	if err != nil {
 		return nil, err
 	}
-	proof, err := snapshot.ProveLive(h.o.Dir, key)
+	proof, err := snapshot.VerifyLiveDir(h.o.Dir, key)
 	if err != nil {
 		return nil, err
 	}

@@ -26,7 +26,7 @@ func TestWhoMayInvite(t *testing.T) {
 		cluster.BlacklistedCertificates = map[string]*api.BlacklistedCertificate{"stolen": {}}
 		return store.UpdateCluster(tx, cluster)
 	})
-	proof, err := snapshot.Prove(os.DirFS(s.Dir), unlock.Key{})
+	proof, err := snapshot.VerifyDir(os.DirFS(s.Dir), unlock.Key{})
 	require.NoError(t, err)
 
 	for name, c := range map[string]struct{ from, witness, refusal string }{

@@ -34,7 +34,7 @@ func (r *MemberReader) replay(ctx context.Context, dir string) (Members, error) 
 	if err != nil {
 		return Members{}, err
 	}
-	proof, err := snapshot.ProveLive(dir, key)
+	proof, err := snapshot.VerifyLiveDir(dir, key)
 	if err != nil {
 		return Members{}, err
 	}

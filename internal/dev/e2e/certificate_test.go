@@ -74,7 +74,7 @@ func (f *fixture) newest() string {
 	return best
 }
 
-func (f *fixture) proof(name string) *snapshot.Proof {
+func (f *fixture) proof(name string) *snapshot.VerifiedDir {
 	f.Helper()
 	key := unlock.Key{}
 	if f.lab.Autolock() {
@@ -82,7 +82,7 @@ func (f *fixture) proof(name string) *snapshot.Proof {
 		key, err = unlock.ParseKey(f.unlockKey())
 		f.check(err)
 	}
-	p, err := snapshot.Prove(os.DirFS(f.node(name).SwarmDir()), key)
+	p, err := snapshot.VerifyDir(os.DirFS(f.node(name).SwarmDir()), key)
 	f.check(err)
 	return p
 }

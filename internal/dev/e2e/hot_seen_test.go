@@ -84,7 +84,7 @@ func gone(a, b []string, ext string) bool {
 	return slices.ContainsFunc(a, func(name string) bool { return path.Ext(name) == ext && !slices.Contains(b, name) })
 }
 
-func (s *hotSeen) proved(p *snapshot.Proof) {
+func (s *hotSeen) proved(p *snapshot.VerifiedDir) {
 	if s.fingerprints == nil {
 		s.fingerprints = map[string]bool{}
 	}

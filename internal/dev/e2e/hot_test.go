@@ -106,7 +106,7 @@ func (h *hotRun) capture(node string) {
 
 // prove opens the stored snapshot with the unlock key that its manifest names,
 // finds in it what the manifest says, and removes it.
-func (h *hotRun) prove(node string, name snapshot.Name) *snapshot.Proof {
+func (h *hotRun) prove(node string, name snapshot.Name) *snapshot.VerifiedDir {
 	h.Helper()
 	m, _, err := snapshot.Load(h.Context(), h.store, name, []string{h.verifier(node)})
 	h.check(err)
@@ -114,8 +114,8 @@ func (h *hotRun) prove(node string, name snapshot.Name) *snapshot.Proof {
 	opened, err := snapshot.Fetch(h.Context(), h.store, m, h.identity, h.dir)
 	h.check(err)
 	key := h.keys.find(h.T, m.Contents.KeyFingerprint)
-	h.check(snapshot.ProveManifest(opened, m, key))
-	p, err := snapshot.Prove(opened, key)
+	h.check(snapshot.VerifyContents(opened, m, key))
+	p, err := snapshot.VerifyDir(opened, key)
 	h.check(err)
 	h.check(opened.Close())
 	h.check(h.store.Delete(h.Context(), name.Manifest()))

@@ -124,7 +124,7 @@ func (f *fixture) dropped(node string) bool {
 // isMember says that the log of a node, which is not locked, has a member there,
 // committed or not.
 func (f *fixture) isMember(node, address string) bool {
-	p, err := snapshot.Prove(os.DirFS(f.node(node).SwarmDir()), unlock.Key{})
+	p, err := snapshot.VerifyDir(os.DirFS(f.node(node).SwarmDir()), unlock.Key{})
 	return err == nil && slices.ContainsFunc(p.State.Members, func(m raftlog.Member) bool { return m.Addr == address+":2377" })
 }
 

@@ -58,7 +58,7 @@ func (s *Source) openLog() (*raftlog.Log, error) {
 		return s.Extended, nil
 	}
 	log, err := raftlog.Open(s, nil)
-	if err != nil || log.Clear() {
+	if err != nil || log.Unencrypted() {
 		return log, err
 	}
 	key, err := snapshot.OpenNodeKey(s, s.Key)

@@ -53,7 +53,7 @@ func (m *recovered) drain() error {
 	if _, err := os.Stat(filepath.Join(dir, "raft")); errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
-	p, err := snapshot.Prove(os.DirFS(dir), m.Key)
+	p, err := snapshot.VerifyDir(os.DirFS(dir), m.Key)
 	if err != nil {
 		return err
 	}
@@ -101,11 +101,11 @@ func drainActions(st *raftlog.State, id string, index uint64) ([]raftlog.Action,
 // compare checks that the log of the recovered manager has every object of the
 // snapshot.
 func (m *recovered) compare() error {
-	want, err := snapshot.Prove(m.opened, m.Key)
+	want, err := snapshot.VerifyDir(m.opened, m.Key)
 	if err != nil {
 		return err
 	}
-	have, err := snapshot.ProveLive(m.host.path(swarmDir), m.Key)
+	have, err := snapshot.VerifyLiveDir(m.host.path(swarmDir), m.Key)
 	if err != nil {
 		return fmt.Errorf("read the log of the recovered manager: %w", err)
 	}

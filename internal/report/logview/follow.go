@@ -68,7 +68,7 @@ func newFollower(ctx context.Context, s *terminal.Streams, l Following, flt *Fil
 	if flt.From != 0 || !flt.Since.IsZero() {
 		start = max(flt.From, l.Log.FirstIndex())
 	}
-	if !l.Log.Clear() {
+	if !l.Log.Unencrypted() {
 		if err := f.openNodeKey(ctx); err != nil {
 			return nil, err
 		}
@@ -187,7 +187,7 @@ func (f *follower) forgetCommitted(commit uint64) {
 // on.
 func (f *follower) open(ctx context.Context) (*raftlog.Log, error) {
 	log, err := raftlog.Open(f.Source, nil)
-	if err != nil || log.Clear() {
+	if err != nil || log.Unencrypted() {
 		return log, err
 	}
 	if err := f.openNodeKey(ctx); err != nil {

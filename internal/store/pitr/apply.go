@@ -15,12 +15,12 @@ import (
 
 // Apply makes o the directory that the snapshot's manager would have had at the
 // moment, and proves it. Call it once. It does nothing for a snapshot that stands
-// alone. Errors are those of snapshot.ProveManifest and raftlog.Log.State.
+// alone. Errors are those of snapshot.VerifyContents and raftlog.Log.State.
 func (o *Opened) Apply() error {
 	if o.Replayed == nil && o.at.IsZero() {
 		return nil
 	}
-	before, err := snapshot.Prove(o.fetched, o.Key)
+	before, err := snapshot.VerifyDir(o.fetched, o.Key)
 	if err != nil {
 		return fmt.Errorf("%s: %w", o.Manifest.Name, err)
 	}
@@ -42,7 +42,7 @@ func (o *Opened) Apply() error {
 	if err := o.replaceSegment(state.Index, amendment); err != nil {
 		return err
 	}
-	after, err := snapshot.Prove(o, o.Key)
+	after, err := snapshot.VerifyDir(o, o.Key)
 	if err != nil {
 		return fmt.Errorf("%s, replayed to index %d: %w", o.Manifest.Name, state.Index, err)
 	}

@@ -33,7 +33,7 @@ type Target struct {
 	// Latest means the cluster's whole history: the last shipped entry, or At from
 	// the nearest snapshot before it.
 	Latest bool
-	At     delta.Moment
+	At     delta.PointInTime
 	// Directory says that Apply will follow. Latest then prefers the snapshot of a node
 	// that is still a manager at the moment.
 	Directory bool
@@ -67,13 +67,13 @@ func (r *Reader) openNearest(ctx context.Context, t Target) (*Opened, error) {
 	return r.openEarlier(ctx, t)
 }
 
-func beginsBefore(m *snapshot.Manifest, at delta.Moment) bool {
+func beginsBefore(m *snapshot.Manifest, at delta.PointInTime) bool {
 	return !at.Precedes(m.Contents.Index, m.Created)
 }
 
 // endsBefore reports whether a snapshot has no entry after the moment. A copy takes
 // time, and holds what was written meanwhile.
-func endsBefore(m *snapshot.Manifest, at delta.Moment) bool {
+func endsBefore(m *snapshot.Manifest, at delta.PointInTime) bool {
 	return !at.Precedes(m.Contents.Index, m.Created.Add(time.Duration(m.DurationMS)*time.Millisecond))
 }
 
@@ -81,18 +81,18 @@ func endsBefore(m *snapshot.Manifest, at delta.Moment) bool {
 // snapshot may be of the history that has ended, because its indexes are higher.
 // Then a newer one leads to later entries.
 func (r *Reader) openEnd(ctx context.Context, latest *snapshot.Manifest) (*Opened, error) {
-	o, err := r.follow(ctx, latest, delta.Moment{})
+	o, err := r.follow(ctx, latest, delta.PointInTime{})
 	if err != nil || o.chain == nil {
 		return o, err
 	}
-	heads, err := r.basesBefore(ctx, latest.Name.Cluster(), delta.Moment{Time: time.Now()})
+	heads, err := r.basesBefore(ctx, latest.Name.Cluster(), delta.PointInTime{Time: time.Now()})
 	if err != nil {
 		return nil, errors.Join(err, o.Close())
 	}
 	if len(heads) == 0 || !heads[0].Created.After(o.chain.Time) || !heads[0].Created.After(latest.Created) {
 		return o, nil
 	}
-	other, err := r.follow(ctx, heads[0], delta.Moment{})
+	other, err := r.follow(ctx, heads[0], delta.PointInTime{})
 	if err != nil {
 		o.Notes = append(o.Notes, fmt.Sprintf("a newer snapshot may lead further, but does not open: %v", err))
 		return o, nil
@@ -151,7 +151,7 @@ func (r *Reader) openEarlier(ctx context.Context, t Target) (*Opened, error) {
 
 // basesBefore returns each manager's last good snapshot before a moment, the
 // newest first. If there is none, one that was being taken will do.
-func (r *Reader) basesBefore(ctx context.Context, cluster string, at delta.Moment) ([]*snapshot.Manifest, error) {
+func (r *Reader) basesBefore(ctx context.Context, cluster string, at delta.PointInTime) ([]*snapshot.Manifest, error) {
 	bases, err := r.newestThat(ctx, cluster, endsBefore, at)
 	if err != nil || len(bases) > 0 {
 		return bases, err
@@ -159,7 +159,7 @@ func (r *Reader) basesBefore(ctx context.Context, cluster string, at delta.Momen
 	return r.newestThat(ctx, cluster, beginsBefore, at)
 }
 
-func (r *Reader) newestThat(ctx context.Context, cluster string, fits func(*snapshot.Manifest, delta.Moment) bool, at delta.Moment) ([]*snapshot.Manifest, error) {
+func (r *Reader) newestThat(ctx context.Context, cluster string, fits func(*snapshot.Manifest, delta.PointInTime) bool, at delta.PointInTime) ([]*snapshot.Manifest, error) {
 	newest, err := snapshot.NewestOfEach(ctx, r.Store, cluster+"/", snapshot.NewestOptions{
 		Trusted: r.Trusted, Now: at.Time, Fits: func(m *snapshot.Manifest) bool { return fits(m, at) },
 	})

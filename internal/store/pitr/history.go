@@ -16,7 +16,7 @@ import (
 type History struct {
 	Latest *snapshot.Manifest
 	// From is where to begin, zero for the latest snapshot. To is where to end.
-	From, To delta.Moment
+	From, To delta.PointInTime
 	// Read gets each chain, oldest first. Entries before the index from were in
 	// the chain before.
 	Read func(log *raftlog.Log, from uint64) error
@@ -56,7 +56,7 @@ func (r *Reader) Walk(ctx context.Context, h History) error {
 
 // snapshotsFrom returns the last snapshot before a moment and all later ones, by
 // time.
-func (r *Reader) snapshotsFrom(ctx context.Context, cluster string, from delta.Moment) ([]snapshot.Name, error) {
+func (r *Reader) snapshotsFrom(ctx context.Context, cluster string, from delta.PointInTime) ([]snapshot.Name, error) {
 	if from.Index > 1 {
 		from.Index--
 	}
@@ -152,7 +152,7 @@ const searchRate = 100_000
 
 // estimate says how long it takes to read from one moment to another. It returns
 // "" if nobody would wait.
-func estimate(spans []delta.Span, from, to delta.Moment) string {
+func estimate(spans []delta.Span, from, to delta.PointInTime) string {
 	var entries, size float64
 	for _, s := range spans {
 		share := max(0, shareBefore(s, to)-shareBefore(s, from))
@@ -167,7 +167,7 @@ func estimate(spans []delta.Span, from, to delta.Moment) string {
 
 // shareBefore returns how much of a span lies before a moment, from 0 to 1, if
 // the swarm wrote evenly.
-func shareBefore(s delta.Span, m delta.Moment) float64 {
+func shareBefore(s delta.Span, m delta.PointInTime) float64 {
 	share := 1.0
 	if m.Index != 0 {
 		share = (float64(m.Index) - float64(s.First)) / float64(s.Last-s.First+1)

@@ -33,7 +33,7 @@ func (r *Reader) preferManager(ctx context.Context, o *Opened) (*Opened, error) 
 	if isManager(state, o.Manifest.Contents.NodeID) {
 		return o, nil
 	}
-	end := delta.Moment{Index: state.Index}
+	end := delta.PointInTime{Index: state.Index}
 	bases, err := r.basesBefore(ctx, o.Manifest.Name.Cluster(), end)
 	if err != nil {
 		return nil, errors.Join(err, o.Close())

@@ -54,7 +54,7 @@ type Opened struct {
 	// Notes are for the person who relies on the result.
 	Notes []string
 
-	at         delta.Moment
+	at         delta.PointInTime
 	scratchDir string
 	fetched    *snapshot.Opened
 	own        *raftlog.Log // of the snapshot alone
@@ -85,7 +85,7 @@ func (o *Opened) Warnings() []string {
 }
 
 // fetch opens a snapshot alone.
-func (r *Reader) fetch(ctx context.Context, m *snapshot.Manifest, at delta.Moment) (*Opened, error) {
+func (r *Reader) fetch(ctx context.Context, m *snapshot.Manifest, at delta.PointInTime) (*Opened, error) {
 	key, err := r.Key(m)
 	if err != nil {
 		return nil, err
@@ -98,7 +98,7 @@ func (r *Reader) fetch(ctx context.Context, m *snapshot.Manifest, at delta.Momen
 }
 
 // follow opens a snapshot and its deltas, up to a moment or a break.
-func (r *Reader) follow(ctx context.Context, m *snapshot.Manifest, at delta.Moment) (*Opened, error) {
+func (r *Reader) follow(ctx context.Context, m *snapshot.Manifest, at delta.PointInTime) (*Opened, error) {
 	o, err := r.fetch(ctx, m, at)
 	if err != nil {
 		return nil, err

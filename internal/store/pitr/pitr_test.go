@@ -54,7 +54,7 @@ func (r *rig) write(name string) delta.Name {
 }
 
 // wantSecrets opens a moment, and checks the directory after etcd has read it too.
-func (r *rig) wantSecrets(at delta.Moment, want string, broken error) *snapshot.Proof {
+func (r *rig) wantSecrets(at delta.PointInTime, want string, broken error) *snapshot.VerifiedDir {
 	r.t.Helper()
 	o, err := r.reader.Open(r.t.Context(), pitr.Target{Snapshot: r.latest, Latest: true, At: at})
 	require.NoError(r.t, err)
@@ -62,7 +62,7 @@ func (r *rig) wantSecrets(at delta.Moment, want string, broken error) *snapshot.
 	require.NoError(r.t, o.Apply())
 	dir := filepath.Join(r.t.TempDir(), "swarm")
 	require.NoError(r.t, o.Extract(r.t.Context(), dir))
-	p, err := snapshot.Prove(os.DirFS(dir), o.Key)
+	p, err := snapshot.VerifyDir(os.DirFS(dir), o.Key)
 	require.NoError(r.t, err)
 	require.NoError(r.t, p.Matches(o.Manifest))
 	require.NoError(r.t, raftlog.Amend(dir, p.NodeKey.DEKs(), p.NodeKey.DEKs(), nil))
@@ -77,9 +77,9 @@ func (r *rig) wantSecrets(at delta.Moment, want string, broken error) *snapshot.
 	return p
 }
 
-var end = delta.Moment{}
+var end = delta.PointInTime{}
 
-func now() delta.Moment { return delta.Moment{Time: time.Now()} }
+func now() delta.PointInTime { return delta.PointInTime{Time: time.Now()} }
 
 func TestEachMoment(t *testing.T) {
 	r := newRig(t)
@@ -99,7 +99,7 @@ func TestEachMoment(t *testing.T) {
 	r.wantSecrets(empty, "", nil)
 	r.wantSecrets(beforeRemoval, "a", nil)
 	r.wantSecrets(removed, "", nil)
-	r.wantSecrets(delta.Moment{Index: a.Last}, "a", nil)
+	r.wantSecrets(delta.PointInTime{Index: a.Last}, "a", nil)
 	r.wantSecrets(now(), "b c d", nil)
 	live, err := r.Log().State(raftlog.StateOptions{})
 	require.NoError(t, err)
@@ -113,7 +113,7 @@ func TestMomentInsideTheSnapshot(t *testing.T) {
 	r.swarm.Secret("a", []byte("a"))
 	r.swarm.Secret("b", []byte("b"))
 	r.latest = r.Backup()
-	a := delta.Moment{Index: r.swarm.Index() - 1}
+	a := delta.PointInTime{Index: r.swarm.Index() - 1}
 	r.wantSecrets(a, "a", nil)
 	r.write("c")
 	r.wantSecrets(a, "a", nil)

@@ -18,7 +18,7 @@ import (
 type Recovered struct {
 	// Source is the old directory. Proof holds its log and keys.
 	Source fs.FS
-	Proof  *snapshot.Proof
+	Proof  *snapshot.VerifiedDir
 	// Address is the manager's address from now on.
 	Address string
 	// HostAddrs are the addresses of its host, if they are known.
@@ -88,7 +88,7 @@ func (r Recovered) without(names ...string) []string {
 // commit index on disk, so a tail that is kept has to be committed first.
 func (r Recovered) repairLog(dst string) error {
 	if r.DiscardTail {
-		return raftlog.Mend(dst)
+		return raftlog.Repair(dst)
 	}
 	return raftlog.KeepTail(dst)
 }
@@ -105,7 +105,7 @@ func (r Recovered) keptState() (*raftlog.State, error) {
 // that is dropped: behind it, they would commit it.
 func (r Recovered) appendRepairs(dst string) error {
 	state, err := r.keptState()
-	if err != nil || r.Proof.Log.Clear() {
+	if err != nil || r.Proof.Log.Unencrypted() {
 		return err
 	}
 	changes, err := swarmstate.Repairs(state, r.Demoted, state.Index+1)
@@ -147,7 +147,7 @@ func (r Recovered) fillRebuilt(dst string) error {
 
 // WriteSingleVoter writes the directory of a manager to dst with itself as the only member,
 // and replaces whatever is in dst.
-func WriteSingleVoter(src, dst string, p *snapshot.Proof) error {
+func WriteSingleVoter(src, dst string, p *snapshot.VerifiedDir) error {
 	if err := durable.Remove(dst); err != nil {
 		return err
 	}

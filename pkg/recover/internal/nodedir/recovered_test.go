@@ -28,12 +28,12 @@ func TestForcedWithoutTailAndLease(t *testing.T) {
 			s.Secrets("kept", 1)
 			before(s)
 			s.Uncommitted(func() { s.Secrets("dropped", 3) })
-			old, err := snapshot.Prove(os.DirFS(s.Dir), unlock.Key{})
+			old, err := snapshot.VerifyDir(os.DirFS(s.Dir), unlock.Key{})
 			require.NoError(t, err)
 
 			dst := filepath.Join(t.TempDir(), "new")
 			require.NoError(t, Recovered{Source: os.DirFS(s.Dir), Proof: old, DiscardTail: true}.WriteForced(dst))
-			p, err := snapshot.Prove(os.DirFS(dst), unlock.Key{})
+			p, err := snapshot.VerifyDir(os.DirFS(dst), unlock.Key{})
 			require.NoError(t, err)
 			if c := p.Contents; c.Objects["config"] != 0 || c.Objects["secret"] != 1 || c.Commit != c.Index {
 				t.Errorf("%v, commit %d of %d; want one secret and no config, all committed", c.Objects, c.Commit, c.Index)

@@ -28,7 +28,7 @@ var ErrExternalCA = errors.New("the swarm's CA is external and has to sign anoth
 // HasCAKey reports whether the log holds a CA key to sign certificates with.
 func HasCAKey(ca *api.RootCA) bool { return len(authorities(ca)) > 0 }
 
-func renewExpired(dir string, p *snapshot.Proof) error {
+func renewExpired(dir string, p *snapshot.VerifiedDir) error {
 	chain, err := ReadChain(os.DirFS(dir))
 	if err != nil {
 		return err
@@ -43,7 +43,7 @@ func renewExpired(dir string, p *snapshot.Proof) error {
 // renew writes a new node certificate into a copy. It is for the same node and the same
 // key, so the key file and its lock stay as they are. It is valid from now on, for as
 // long as the cluster is configured.
-func renew(dir string, p *snapshot.Proof, now time.Time) error {
+func renew(dir string, p *snapshot.VerifiedDir, now time.Time) error {
 	cluster, err := p.State.Cluster()
 	if err != nil {
 		return err

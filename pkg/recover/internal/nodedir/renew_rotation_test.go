@@ -41,7 +41,7 @@ func TestRenewWhileTheRootIsRotated(t *testing.T) {
 	proofOf(t, s.Dir, s.Key)
 }
 
-func clusterOf(t *testing.T, p *snapshot.Proof) *api.Cluster {
+func clusterOf(t *testing.T, p *snapshot.VerifiedDir) *api.Cluster {
 	t.Helper()
 	cluster, err := p.State.Cluster()
 	require.NoError(t, err)

@@ -20,9 +20,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-func proofOf(t *testing.T, dir string, key unlock.Key) *snapshot.Proof {
+func proofOf(t *testing.T, dir string, key unlock.Key) *snapshot.VerifiedDir {
 	t.Helper()
-	p, err := snapshot.Prove(os.DirFS(dir), key)
+	p, err := snapshot.VerifyDir(os.DirFS(dir), key)
 	require.NoError(t, err)
 	return p
 }

@@ -17,7 +17,7 @@ import (
 type Rewound struct {
 	// Source is the old directory. Proof holds its log and keys, Key opens it.
 	Source fs.FS
-	Proof  *snapshot.Proof
+	Proof  *snapshot.VerifiedDir
 	Key    unlock.Key
 	// State is what the new log holds.
 	State *raftlog.State
@@ -76,7 +76,7 @@ func (r Rewound) fill(dir string, without ...string) error {
 
 // readBack checks that the directory opens with the same key and holds the wanted state.
 func (r Rewound) readBack(dir string) error {
-	p, err := snapshot.Prove(os.DirFS(dir), r.Key)
+	p, err := snapshot.VerifyDir(os.DirFS(dir), r.Key)
 	if err != nil {
 		return fmt.Errorf("read back: %w", err)
 	}

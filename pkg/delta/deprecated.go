@@ -1,0 +1,4 @@
+package delta
+
+// Deprecated: Use [PointInTime].
+type Moment = PointInTime
