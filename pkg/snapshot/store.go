@@ -6,6 +6,8 @@ import (
 	"io"
 	"iter"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 var (
@@ -60,4 +62,19 @@ type Object struct {
 	Name     string
 	Size     int64
 	Modified time.Time
+}
+
+// maxRequests is how many objects are read at once: enough to hide the latency
+// of a distant store, and few enough because a manifest may take 16 MiB.
+const maxRequests = 8
+
+// inParallel calls request for 0 to n-1 and waits for all calls. Callers keep an
+// error for each index, so one failure does not cancel the other requests.
+func inParallel(n int, request func(i int)) {
+	var g errgroup.Group
+	g.SetLimit(maxRequests)
+	for i := range n {
+		g.Go(func() error { request(i); return nil })
+	}
+	_ = g.Wait()
 }
