@@ -31,7 +31,8 @@ func updates(b *testing.B, n int) string {
 }
 
 // BenchmarkVerify pairs what `log verify` does with what secretbox.Open alone
-// takes for the same records on the same processors.
+// takes for the same records on the same processors. The target for of-cipher
+// is at least 0.55.
 func BenchmarkVerify(b *testing.B) {
 	dir := updates(b, 100_000)
 	records, key := readBoxes(b, dir)
