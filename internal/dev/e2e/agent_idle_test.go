@@ -20,7 +20,7 @@ const (
 	// ticks of /proc/PID/stat are 10 ms: sysconf(_SC_CLK_TCK) is 100 on Linux.
 	tick = 10 * time.Millisecond
 
-	idleMemory = 30 << 10 // KiB resident
+	idleMemory = 30 << 10 // KiB of anonymous resident memory
 	idleShare  = 0.002    // of a core
 )
 
@@ -48,13 +48,13 @@ func TestAgentIdle(t *testing.T) {
 	most := map[string]int{}
 	for time.Since(begin) < idleFor {
 		for _, name := range a.managers() {
-			most[name] = max(most[name], a.resident(name))
+			most[name] = max(most[name], a.anonMemory(name))
 		}
 		time.Sleep(time.Second)
 	}
 	for _, name := range a.managers() {
 		share := float64(a.cpu(name)-before[name]) / float64(time.Since(begin))
-		t.Logf("%s: at most %.1f MiB resident, %.3f %% of a core", name, float64(most[name])/1024, share*100)
+		t.Logf("%s: at most %.1f MiB anonymous resident, %.3f %% of a core", name, float64(most[name])/1024, share*100)
 		if most[name] > idleMemory || share > idleShare {
 			t.Errorf("the agent of %s needs more than %d MiB or %.1f %%", name, idleMemory>>10, idleShare*100)
 		}
@@ -77,12 +77,13 @@ func (a *agents) cpu(name string) time.Duration {
 	return used
 }
 
-// resident is in KiB.
-func (a *agents) resident(name string) int {
+// anonMemory returns the agent's anonymous resident memory in KiB. It omits the
+// pages of the executable, which the kernel can reclaim.
+func (a *agents) anonMemory(name string) int {
 	a.Helper()
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", a.running[name].cmd.Process.Pid))
 	a.check(err)
-	n, err := strconv.Atoi(regexp.MustCompile(`VmRSS:\s+(\d+) kB`).FindStringSubmatch(string(status))[1])
+	n, err := strconv.Atoi(regexp.MustCompile(`RssAnon:\s+(\d+) kB`).FindStringSubmatch(string(status))[1])
 	a.check(err)
 	return n
 }
