@@ -144,18 +144,11 @@ func (p *Pilot) decide(ctx context.Context, portAge time.Duration) (membership.V
 
 func (p *Pilot) actUnderLease(ctx context.Context, v membership.View) error {
 	self, _ := v.Node(v.Self)
-	held, err := lease.Acquire(ctx, p.o.Engine, lease.Options{
+	return lease.With(ctx, p.o.Engine, lease.Options{
 		Owner: self.ID, Host: self.Hostname, Purpose: leasePurpose, Seen: filepath.Join(p.o.Config().StateDir, "lease-seen.json"),
 		// A manager has one agent, so this is left from one that was killed.
 		Gone: func(h lease.Holder) bool { return h.Owner == self.ID && h.Purpose == leasePurpose },
-	})
-	if err != nil {
-		return err
-	}
-	err = held.Keep(ctx, func(ctx context.Context) error { return p.act(ctx, held) })
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), apiLimit)
-	defer cancel()
-	return errors.Join(err, held.Release(ctx))
+	}, p.act)
 }
 
 // act takes steps as long as one is due.

@@ -33,6 +33,9 @@ type Options struct {
 	// Gone reports that this holder is known to have ended, so that there is no
 	// need to wait. It may be nil.
 	Gone func(Holder) bool
+	// ReleaseFailed receives the error of a failed release, which [With] then does
+	// not return. It may be nil.
+	ReleaseFailed func(error)
 }
 
 // Acquire takes the lease if it is free or has expired. A HeldError says who

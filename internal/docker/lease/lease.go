@@ -3,7 +3,7 @@
 // object in the swarm. So they are available exactly when managers may be
 // stopped, that is with a quorum.
 //
-// [Acquire] takes the lease, and [Lease.Keep] renews it during the work.
+// [With] takes the lease, renews it during the work, and releases it.
 // [Lease.Raise] announces which manager is stopped next, and that manager calls
 // [Confirm] before it stops anything. Every write is a compare-and-set on the
 // object's version, so a deposed leader that does not know it yet cannot grant
