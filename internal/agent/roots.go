@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/await"
-	"github.com/swarmdr/swarmdr/pkg/snapshot"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 )
 
 const (
@@ -81,7 +81,7 @@ func (r *roots) readFromLog(ctx context.Context) ([]byte, error) {
 }
 
 func (r *roots) set(pem []byte) {
-	certificates, err := snapshot.ParseCertificates(pem)
+	certificates, err := nodecert.Parse(pem)
 	if err != nil {
 		r.a.Log.Warn("the CA of the swarm cannot be read", "err", err)
 		return

@@ -17,7 +17,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
-	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
@@ -151,7 +151,7 @@ func (f engineFiles) swarmDir() (string, error) {
 		return "", err
 	}
 	dir := filepath.Join(root, "swarm")
-	for _, name := range []string{swarmdir.NodeCertFile, "raft"} {
+	for _, name := range []string{nodecert.CertFile, "raft"} {
 		if _, err := os.Stat(filepath.Join(dir, name)); err == nil {
 			return dir, nil
 		}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
-	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -43,7 +43,7 @@ func TestUnlockKeyVouchesForTheLog(t *testing.T) {
 				delete(locked.Headers, header)
 			}
 		}
-		require.NoError(t, os.WriteFile(filepath.Join(c.dir, swarmdir.NodeKeyFile), pem.EncodeToMemory(locked), 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(c.dir, nodecert.KeyFile), pem.EncodeToMemory(locked), 0o600))
 		if got, err := isLogLocked(os.DirFS(c.dir), key); err != nil || got != (c.dir == own.Dir) {
 			t.Errorf("%s: %v, %v", name, got, err)
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/probe"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -123,7 +124,7 @@ func (h *Host) joinAddr(ctx context.Context, nodeID string) string {
 // not say. But each start creates tmp in the data root anew (moby daemon.go,
 // prepareTempDir), and each join the directory of the certificates.
 func startedAfterJoin(dir string) bool {
-	joined := birthTime(filepath.Join(dir, "certificates"))
+	joined := birthTime(filepath.Join(dir, nodecert.Dir))
 	return !joined.IsZero() && birthTime(filepath.Join(filepath.Dir(dir), "tmp")).After(joined)
 }
 

@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -22,9 +21,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
-	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -64,15 +63,11 @@ func New(o Options) *Host { return &Host{o: o, invited: make(chan struct{}, 1)} 
 
 // certificate returns who this node is. nodeID is empty outside of a swarm.
 func (h *Host) certificate() (nodeID string, manager bool) {
-	file, err := os.ReadFile(filepath.Join(h.o.Dir, "certificates", "swarm-node.crt"))
+	chain, err := nodecert.Read(filepath.Join(h.o.Dir, nodecert.CertFile))
 	if err != nil {
 		return "", false
 	}
-	chain, err := snapshot.ParseCertificates(file)
-	if err != nil {
-		return "", false
-	}
-	return chain[0].Subject.CommonName, slices.Contains(chain[0].Subject.OrganizationalUnit, "swarm-manager")
+	return chain[0].Subject.CommonName, slices.Contains(chain[0].Subject.OrganizationalUnit, nodecert.ManagerRole)
 }
 
 // IsManager reports whether this host has the certificate of a manager.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
-	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -28,7 +28,7 @@ type keyCheck struct {
 }
 
 func (l *Inspector) checkKey(ctx context.Context, local *Local) {
-	file, err := textfile.Read(filepath.Join(l.o.Dir, "certificates", "swarm-node.key"))
+	file, err := textfile.Read(filepath.Join(l.o.Dir, nodecert.KeyFile))
 	info := unlock.Info{}
 	if err == nil {
 		info, err = unlock.InspectNodeKey(file)
@@ -114,7 +114,7 @@ func (l *Inspector) tryKey(ctx context.Context, file []byte) (state quorum.KeySt
 
 // readCertificates finds the earliest expiry in the node's chain and among the roots.
 func (l *Inspector) readCertificates(local *Local) {
-	node, err := l.readPEM("swarm-node.crt")
+	node, err := readCertificates(l.o.Dir, nodecert.CertFile)
 	local.addError(err)
 	for i, c := range node {
 		if i == 0 {
@@ -130,7 +130,7 @@ func (l *Inspector) readCertificates(local *Local) {
 			local.CertificateEnds = c.NotAfter
 		}
 	}
-	roots, err := l.readPEM("swarm-root-ca.crt")
+	roots, err := readCertificates(l.o.Dir, nodecert.RootFile)
 	local.addError(err)
 	for i, c := range roots {
 		if i == 0 || c.NotAfter.Before(local.RootEnds) {
@@ -141,25 +141,24 @@ func (l *Inspector) readCertificates(local *Local) {
 
 // ClusterID reads the cluster id from the node certificate in a swarm directory.
 func ClusterID(dir string) (string, error) {
-	l := Inspector{o: LocalOptions{Dir: dir}}
-	node, err := l.readPEM("swarm-node.crt")
+	node, err := readCertificates(dir, nodecert.CertFile)
 	if err != nil {
 		return "", err
 	}
-	if len(node) == 0 || len(node[0].Subject.Organization) == 0 {
+	if len(node[0].Subject.Organization) == 0 {
 		return "", errors.New("read certificate swarm-node.crt: it names no cluster")
 	}
 	return node[0].Subject.Organization[0], nil
 }
 
-func (l *Inspector) readPEM(name string) ([]*x509.Certificate, error) {
-	data, err := textfile.Read(filepath.Join(l.o.Dir, "certificates", name))
+func readCertificates(dir, name string) ([]*x509.Certificate, error) {
+	data, err := textfile.Read(filepath.Join(dir, name))
 	if err != nil {
 		return nil, fmt.Errorf("read certificate: %v", err)
 	}
-	certs, err := snapshot.ParseCertificates(data)
+	certs, err := nodecert.Parse(data)
 	if err != nil {
-		return nil, fmt.Errorf("read certificate %s: %v", name, err)
+		return nil, fmt.Errorf("read certificate %s: %v", filepath.Base(name), err)
 	}
 	return certs, nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -169,7 +170,7 @@ func (r *Rotation) checkTaken() error {
 
 // openNodeKey reads the node key of a swarm directory.
 func openNodeKey(dir string, key unlock.Key) (*unlock.NodeKey, error) {
-	file, err := textfile.Read(filepath.Join(dir, "certificates", "swarm-node.key"))
+	file, err := textfile.Read(filepath.Join(dir, nodecert.KeyFile))
 	if err != nil {
 		return nil, err
 	}

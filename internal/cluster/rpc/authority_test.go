@@ -19,6 +19,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -73,7 +74,7 @@ func (n node) filled() node {
 		n.cluster = cluster
 	}
 	if n.roles == nil {
-		n.roles = []string{managerRole}
+		n.roles = []string{nodecert.ManagerRole}
 	}
 	if n.from.IsZero() {
 		n.from = time.Now().Add(-time.Hour)
@@ -93,7 +94,7 @@ func (a *authority) issue(n node) *tls.Certificate {
 	n = n.filled()
 	key := newKey(a.t)
 	names := append(slices.Clone(n.roles), n.id)
-	if slices.Contains(n.roles, managerRole) {
+	if slices.Contains(n.roles, nodecert.ManagerRole) {
 		names = append(names, "swarm-ca")
 	}
 	leaf := create(a.t, &x509.Certificate{
@@ -149,9 +150,9 @@ func writeIdentity(t testing.TB, dir string, pair *tls.Certificate, lock unlock.
 	for _, r := range roots {
 		rootPEM = append(rootPEM, pemOf("CERTIFICATE", r.Raw)...)
 	}
-	replace(t, dir, certFile, chainPEM(pair))
-	replace(t, dir, keyFile, keyPEM(t, pair, lock))
-	replace(t, dir, rootFile, rootPEM)
+	replace(t, dir, nodecert.CertFile, chainPEM(pair))
+	replace(t, dir, nodecert.KeyFile, keyPEM(t, pair, lock))
+	replace(t, dir, nodecert.RootFile, rootPEM)
 }
 
 // replace writes like an engine: to another file, which it then renames.
@@ -192,7 +193,7 @@ func pemOf(kind string, der []byte) []byte {
 func TestAuthorityMakesWhatEnginesMake(t *testing.T) {
 	a := newAuthority(t)
 	for _, name := range []string{fixture.Autolock, fixture.Plain, fixture.Worker} {
-		made, err := readPEM(os.DirFS(filepath.Join(fixture.Dir(t, name), "swarm")), certFile)
+		made, err := readPEM(os.DirFS(filepath.Join(fixture.Dir(t, name), "swarm")), nodecert.CertFile)
 		require.NoError(t, err)
 		s := made[0].Subject
 		ours := a.issue(node{id: s.CommonName, cluster: s.Organization[0], roles: s.OrganizationalUnit}).Leaf

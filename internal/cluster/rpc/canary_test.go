@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -52,10 +53,10 @@ func TestNothingSecretIsTold(t *testing.T) {
 		_, bytes := rawCall(t, a.Addr, showing(s.ca.issue(node{roles: []string{"swarm-worker"}})))
 		said.WriteString(bytes)
 		// the same with unusable files
-		keyFileOf := filepath.Join(dir, keyFile)
+		keyFileOf := filepath.Join(dir, nodecert.KeyFile)
 		file, err := os.ReadFile(keyFileOf)
 		require.NoError(t, err)
-		replace(t, dir, keyFile, append([]byte("-----BEGIN "), file...))
+		replace(t, dir, nodecert.KeyFile, append([]byte("-----BEGIN "), file...))
 		fresh := NewIdentity(id.o)
 		_, err = fresh.NodeID()
 		note(err)

@@ -9,15 +9,9 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
-	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
-)
-
-const (
-	certFile = "certificates/swarm-node.crt"
-	keyFile  = "certificates/swarm-node.key"
-	rootFile = "certificates/swarm-root-ca.crt"
 )
 
 var errNoPair = errors.New("certificate and key of the node do not match")
@@ -25,7 +19,7 @@ var errNoPair = errors.New("certificate and key of the node do not match")
 // stampOf returns a value that changes when any of the files is modified or replaced.
 func stampOf(files fs.FS) string {
 	var b strings.Builder
-	for _, name := range []string{certFile, keyFile, rootFile} {
+	for _, name := range []string{nodecert.CertFile, nodecert.KeyFile, nodecert.RootFile} {
 		info, err := fs.Stat(files, name)
 		if err != nil {
 			fmt.Fprintf(&b, "none ")
@@ -42,11 +36,11 @@ func stampOf(files fs.FS) string {
 
 // readCertificates reads everything except the key.
 func readCertificates(files fs.FS, orWorker bool) (*credentials, error) {
-	chain, err := readPEM(files, certFile)
+	chain, err := readPEM(files, nodecert.CertFile)
 	if err != nil {
 		return nil, err
 	}
-	roots, err := readPEM(files, rootFile)
+	roots, err := readPEM(files, nodecert.RootFile)
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +49,7 @@ func readCertificates(files fs.FS, orWorker bool) (*credentials, error) {
 		c.chain = append(c.chain, cert.Raw)
 	}
 	if c.nodeID, c.clusterID, err = nodeOf(c.leaf, orWorker); err != nil {
-		return nil, fmt.Errorf("read %s: %w", certFile, err)
+		return nil, fmt.Errorf("read %s: %w", nodecert.CertFile, err)
 	}
 	return c, nil
 }
@@ -65,7 +59,7 @@ func readPEM(files fs.FS, name string) ([]*x509.Certificate, error) {
 	if err != nil {
 		return nil, err
 	}
-	certs, err := snapshot.ParseCertificates(file)
+	certs, err := nodecert.Parse(file)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %v", name, err)
 	}
@@ -75,7 +69,7 @@ func readPEM(files fs.FS, name string) ([]*x509.Certificate, error) {
 // readSigner opens the node key. It requests the unlock key only if the node key
 // is locked.
 func (o *IdentityOptions) readSigner(files fs.FS, leaf *x509.Certificate) (func() crypto.Signer, error) {
-	file, err := textfile.ReadFS(files, keyFile)
+	file, err := textfile.ReadFS(files, nodecert.KeyFile)
 	if err != nil {
 		return nil, err
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -44,11 +45,11 @@ func TestIdentityThatIsNone(t *testing.T) {
 	wrong, err := unlock.GenerateKey()
 	require.NoError(t, err)
 	broken := fixture.Copy(t, fixture.Plain)
-	replace(t, broken.Dir, certFile, []byte("nothing"))
+	replace(t, broken.Dir, nodecert.CertFile, []byte("nothing"))
 	mixed := fixture.Copy(t, fixture.Plain)
-	otherKey, err := os.ReadFile(filepath.Join(fixture.Dir(t, fixture.RootRotation), "swarm", keyFile))
+	otherKey, err := os.ReadFile(filepath.Join(fixture.Dir(t, fixture.RootRotation), "swarm", nodecert.KeyFile))
 	require.NoError(t, err)
-	replace(t, mixed.Dir, keyFile, otherKey)
+	replace(t, mixed.Dir, nodecert.KeyFile, otherKey)
 	errVault := errors.New("the vault is closed")
 	for _, c := range []struct {
 		name string
@@ -147,11 +148,11 @@ func TestIdentityFollowsTheFiles(t *testing.T) {
 	}
 	first := leafOf()
 	renewed := ca.issue(node{id: m1})
-	replace(t, dir, keyFile, keyPEM(t, renewed, unlock.Key{}))
+	replace(t, dir, nodecert.KeyFile, keyPEM(t, renewed, unlock.Key{}))
 	if leafOf() != first {
 		t.Error("the new key went with the old certificate")
 	}
-	replace(t, dir, certFile, chainPEM(renewed))
+	replace(t, dir, nodecert.CertFile, chainPEM(renewed))
 	if leafOf() != renewed.Leaf.SerialNumber.String() {
 		t.Error("the renewed certificate is not taken")
 	}
@@ -167,7 +168,7 @@ func TestIdentityFollowsTheFiles(t *testing.T) {
 		t.Errorf("in another swarm: %v", err)
 	}
 	writeIdentity(t, dir, again, unlock.Key{}, ca.cert)
-	require.NoError(t, os.Remove(filepath.Join(dir, keyFile)))
+	require.NoError(t, os.Remove(filepath.Join(dir, nodecert.KeyFile)))
 	if _, err := id.NodeID(); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("after leaving: %v", err)
 	}
@@ -181,9 +182,9 @@ func TestIdentityReadDuringARenewal(t *testing.T) {
 	require.NoError(t, err)
 	renewed := ca.issue(node{id: m1})
 	dir := swarmDir(t, renewed, lock, ca.cert)
-	replace(t, dir, certFile, chainPEM(ca.issue(node{id: m1})))
+	replace(t, dir, nodecert.CertFile, chainPEM(ca.issue(node{id: m1})))
 	id := NewIdentity(IdentityOptions{Dir: dir, Key: func() (unlock.Key, error) { // the certificate was already read
-		replace(t, dir, certFile, chainPEM(renewed))
+		replace(t, dir, nodecert.CertFile, chainPEM(renewed))
 		return lock, nil
 	}})
 	if c, err := id.current(); err != nil || !c.leaf.Equal(renewed.Leaf) {
@@ -198,8 +199,8 @@ func TestRootsFollowTheFile(t *testing.T) {
 	id := NewIdentity(IdentityOptions{Dir: dir})
 	_, err := id.current()
 	require.NoError(t, err)
-	replace(t, dir, keyFile, keyPEM(t, ca.issue(node{id: m1}), unlock.Key{}))
-	replace(t, dir, rootFile, pemOf("CERTIFICATE", next.cert.Raw))
+	replace(t, dir, nodecert.KeyFile, keyPEM(t, ca.issue(node{id: m1}), unlock.Key{}))
+	replace(t, dir, nodecert.RootFile, pemOf("CERTIFICATE", next.cert.Raw))
 	c, err := id.current()
 	require.NoError(t, err)
 	if len(c.roots) != 1 || !c.roots[0].Equal(next.cert) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 )
 
 const rawRequest = "GET /v1/local HTTP/1.1\r\nHost: m1\r\nConnection: close\r\n\r\n"
@@ -78,7 +79,7 @@ func TestWhoIsRefused(t *testing.T) {
 		why  string
 	}{
 		{"a worker", showing(s.ca.issue(node{roles: []string{"swarm-worker"}})), "its role is"},
-		{"a worker that is also a manager", showing(s.ca.issue(node{roles: []string{"swarm-worker", managerRole}})), "not a node certificate"},
+		{"a worker that is also a manager", showing(s.ca.issue(node{roles: []string{"swarm-worker", nodecert.ManagerRole}})), "not a node certificate"},
 		{"expired", showing(s.ca.issue(node{from: ago(48), until: ago(1)})), "has expired"},
 		{"not yet valid", showing(s.ca.issue(node{from: ago(-1)})), "is not yet valid"},
 		{"another swarm", showing(other.issue(node{cluster: "anotheranotheranotheranot"})), "unknown authority"},

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 )
 
 const (
@@ -95,7 +96,7 @@ func CallStandby(ctx context.Context, id *Identity, p Peer, r membership.Request
 		return membership.Report{}, wrapError(p, err)
 	}
 	report, subject := *last.Standby, leaf.Load().Subject
-	report.NodeID, report.Worker = subject.CommonName, subject.OrganizationalUnit[0] == workerRole
+	report.NodeID, report.Worker = subject.CommonName, subject.OrganizationalUnit[0] == nodecert.WorkerRole
 	return report, nil
 }
 

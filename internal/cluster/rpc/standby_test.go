@@ -7,6 +7,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -22,7 +23,7 @@ func (echo) Answer(_ context.Context, r membership.Request) (membership.Report, 
 // TestStandby: a worker answers the autopilot of a manager, and nothing else works.
 func TestStandby(t *testing.T) {
 	s := newSwarm(t)
-	dir := swarmDir(t, s.ca.issue(node{id: "w1", roles: []string{workerRole}}), unlock.Key{}, s.ca.cert)
+	dir := swarmDir(t, s.ca.issue(node{id: "w1", roles: []string{nodecert.WorkerRole}}), unlock.Key{}, s.ca.cert)
 	serve := func(id *Identity, nodeID string) Peer {
 		a := s.serve(ServerOptions{Identity: id, Standby: echo{}, Listen: "127.0.0.1:0"}, usualLimits())
 		return Peer{NodeID: nodeID, Addr: a.Addr}

@@ -5,11 +5,8 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-)
 
-const (
-	managerRole = "swarm-manager"
-	workerRole  = "swarm-worker"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 )
 
 // maxChain is more than any engine sends: a certificate, and during a rotation
@@ -95,8 +92,8 @@ func (c *credentials) verifyChain(chain, extra []*x509.Certificate, usage x509.E
 		return "", untrusted("it shows %d certificates", len(chain))
 	}
 	_, err = chain[0].Verify(x509.VerifyOptions{
-		Roots:         poolOf(c.roots, extra),
-		Intermediates: poolOf(chain[1:]),
+		Roots:         nodecert.Pool(c.roots, extra),
+		Intermediates: nodecert.Pool(chain[1:]),
 		KeyUsages:     []x509.ExtKeyUsage{usage},
 	})
 	if err != nil {
@@ -119,8 +116,8 @@ func nodeOf(leaf *x509.Certificate, orWorker bool) (nodeID, clusterID string, er
 	if len(s.OrganizationalUnit) != 1 || len(s.Organization) != 1 {
 		return "", "", errors.New("it is not a node certificate")
 	}
-	if role := s.OrganizationalUnit[0]; role != managerRole && (!orWorker || role != workerRole) {
-		return "", "", fmt.Errorf("its role is %.40q, not %s", role, managerRole)
+	if role := s.OrganizationalUnit[0]; role != nodecert.ManagerRole && (!orWorker || role != nodecert.WorkerRole) {
+		return "", "", fmt.Errorf("its role is %.40q, not %s", role, nodecert.ManagerRole)
 	}
 	if !isID(s.CommonName) || s.Organization[0] == "" {
 		return "", "", errors.New("it names no node")
@@ -136,16 +133,6 @@ func isID(s string) bool {
 		}
 	}
 	return len(s) > 0 && len(s) <= 64
-}
-
-func poolOf(lists ...[]*x509.Certificate) *x509.CertPool {
-	p := x509.NewCertPool()
-	for _, list := range lists {
-		for _, c := range list {
-			p.AddCert(c)
-		}
-	}
-	return p
 }
 
 func untrusted(format string, args ...any) error {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
@@ -147,7 +148,7 @@ func (l *Lab) saveUnlockKey(ctx context.Context) error {
 func (n *Node) waitLocked(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, lockTimeout)
 	defer cancel()
-	key := filepath.Join(n.SwarmDir(), "certificates/swarm-node.key")
+	key := filepath.Join(n.SwarmDir(), nodecert.KeyFile)
 	err := await.Done(ctx, func() (bool, error) {
 		pem, err := os.ReadFile(key)
 		return err == nil && bytes.Contains(pem, []byte("ENCRYPTED")), nil

@@ -6,17 +6,15 @@ import (
 	"io/fs"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// The node's key and certificate, below a swarm directory.
-const (
-	NodeKeyFile  = "certificates/swarm-node.key"
-	NodeCertFile = "certificates/swarm-node.crt"
-)
+// NodeKeyFile is nodecert.KeyFile.
+const NodeKeyFile = nodecert.KeyFile
 
 // ReadNodeKey reads the node key of a manager without opening it.
 func ReadNodeKey(fsys fs.FS) ([]byte, unlock.Info, error) {
@@ -35,9 +33,9 @@ func ReadNodeKey(fsys fs.FS) ([]byte, unlock.Info, error) {
 }
 
 // ClusterID returns the cluster that the node certificate names, or "" if there
-// is no certificate.
+// is no certificate. Damage after the first certificate of the file does not matter.
 func ClusterID(fsys fs.FS) string {
-	file, err := textfile.ReadFS(fsys, NodeCertFile)
+	file, err := textfile.ReadFS(fsys, nodecert.CertFile)
 	if err != nil {
 		return ""
 	}

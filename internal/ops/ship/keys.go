@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -69,7 +70,7 @@ func (s *session) nodeID() string { return s.log.End().Self.NodeID }
 // keysWritten returns when the engine last wrote key, certificate or CA. It renames
 // each into place, which changes the directory.
 func (s *Shipper) keysWritten() time.Time {
-	info, err := fs.Stat(os.DirFS(s.Dir), "certificates")
+	info, err := fs.Stat(os.DirFS(s.Dir), nodecert.Dir)
 	if err != nil {
 		return time.Time{}
 	}
@@ -99,7 +100,7 @@ func (s *Shipper) readCredentials(ctx context.Context) (c credentials, err error
 		return c, err
 	}
 	root, errRoot := fs.ReadFile(dir, delta.RootFile)
-	c.cert, err = fs.ReadFile(dir, swarmdir.NodeCertFile)
+	c.cert, err = fs.ReadFile(dir, nodecert.CertFile)
 	c.trust = fmt.Sprintf("%x %s\n", sha256.Sum256(root), key.Fingerprint())
 	return c, errors.Join(err, errRoot)
 }

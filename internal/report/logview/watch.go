@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 )
 
 // watch detects changes to a log's files by name, size and time. Size is not enough:
@@ -43,7 +43,7 @@ func (w *watch) forget() { w.seen = "" }
 func (w *watch) list() (string, time.Time) {
 	var b strings.Builder
 	var newest time.Time
-	for _, root := range []string{"raft", swarmdir.NodeKeyFile} {
+	for _, root := range []string{"raft", nodecert.KeyFile} {
 		err := fs.WalkDir(w.fsys, root, func(name string, d fs.DirEntry, err error) error {
 			if err != nil {
 				return err

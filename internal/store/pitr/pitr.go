@@ -12,10 +12,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"sync"
 
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -143,11 +143,7 @@ func (r *Reader) resolveOptions(o *Opened) (options delta.ResolveOptions, err er
 	if options.Base.Tail, err = delta.TailOf(o.own); err != nil || len(r.Trusted) > 0 || r.AnySigner {
 		return options, err
 	}
-	roots, err := fs.ReadFile(o, delta.RootFile)
-	if err == nil {
-		options.Roots, err = snapshot.ParseCertificates(roots)
-	}
-	if err != nil {
+	if options.Roots, err = nodecert.ReadFS(o, nodecert.RootFile); err != nil {
 		return options, fmt.Errorf("%w: %v", snapshot.ErrIncomplete, err)
 	}
 	return options, nil

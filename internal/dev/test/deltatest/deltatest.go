@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
 	"github.com/swarmdr/swarmdr/internal/store/file"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -71,7 +72,7 @@ func (w *Writer) Sealer(cluster string) *delta.Sealer {
 	w.t.Helper()
 	s, err := delta.NewSealer(cluster, "node", w.Recipients, w.Signer)
 	require.NoError(w.t, err)
-	cert, err := os.ReadFile(filepath.Join(w.Dir, swarmdir.NodeCertFile))
+	cert, err := os.ReadFile(filepath.Join(w.Dir, nodecert.CertFile))
 	require.NoError(w.t, err)
 	key, err := snapshot.OpenNodeKey(os.DirFS(w.Dir), w.Key)
 	require.NoError(w.t, err)
