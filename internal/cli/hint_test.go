@@ -38,13 +38,13 @@ func TestHintOfUndeleteWithAnotherToken(t *testing.T) {
 
 // emptySwarm has nothing but its id.
 type emptySwarm struct {
-	recovery.Living
+	recovery.UndeleteTarget
 	id string
 }
 
 func (s emptySwarm) ClusterID(context.Context) (string, error) { return s.id, nil }
 
-func (emptySwarm) List(context.Context, raftlog.Kind) ([]recovery.LivingObject, error) {
+func (emptySwarm) List(context.Context, raftlog.Kind) ([]recovery.TargetObject, error) {
 	return nil, nil
 }
 

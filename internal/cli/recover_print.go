@@ -14,7 +14,7 @@ import (
 // printPlan writes a plan for a person who decides at 3 am. flags are those that the
 // run needs.
 func printPlan(w io.Writer, p *recovery.Plan, flags string) error {
-	if p.Situation == recovery.ManagerBroken || p.Situation == recovery.Ghosts {
+	if p.Situation == recovery.ManagerBroken || p.Situation == recovery.StaleNodes {
 		return printServing(w, p, flags)
 	}
 	var b strings.Builder

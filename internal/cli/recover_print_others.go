@@ -86,7 +86,7 @@ func fenceWords(f recovery.Fence) string {
 		return "fenced: its host reports that its daemon does not run"
 	case recovery.FencedAgent:
 		return "fenced by its agent, which stops dockerd first"
-	case recovery.FencedWord:
+	case recovery.FencedConfirmed:
 		return "fenced, by your word"
 	}
 	return "NOT FENCED"

@@ -37,9 +37,9 @@ func printUndelete(w io.Writer, u *recovery.Undelete, done bool, flags string) e
 
 func fateWords(f recovery.Fate) string {
 	switch f {
-	case recovery.FateLives:
+	case recovery.FateExists:
 		return "left alone"
-	case recovery.FateBack:
+	case recovery.FateRecreated:
 		return "there again"
 	case recovery.FateRefused:
 		return "cannot come back"
@@ -49,7 +49,7 @@ func fateWords(f recovery.Fate) string {
 	return string(f)
 }
 
-func undeleteNote(o recovery.Undeleted) string {
+func undeleteNote(o recovery.UndeleteItem) string {
 	var notes []string
 	if o.Why != "" {
 		notes = append(notes, o.Why)

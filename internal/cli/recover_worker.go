@@ -81,14 +81,14 @@ func runRecoverWorker(ctx context.Context, s *terminal.Streams, o *recoverWorker
 	if !o.restart {
 		lead.Relay = portforward.Run
 	}
-	led, err := recovery.LeadWorker(ctx, lead)
+	led, err := recovery.RedirectWorker(ctx, lead)
 	if err != nil {
 		return err
 	}
 	return printLed(s, led, o.json())
 }
 
-func printLed(s *terminal.Streams, led *recovery.LedWorker, asJSON bool) error {
+func printLed(s *terminal.Streams, led *recovery.RedirectResult, asJSON bool) error {
 	if asJSON {
 		return terminal.WriteJSON(s.Out, led)
 	}

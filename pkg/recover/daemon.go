@@ -95,7 +95,7 @@ type Daemon interface {
 	// Witness calls write, which creates an object and returns its id, and returns once
 	// the daemon's own copy of the swarm holds that id. The daemon's API proves nothing
 	// here, because it answers with the leader's objects. Witness may call write several
-	// times. Its error has ErrMoving in its tree if the copy changed meanwhile.
+	// times. Its error has ErrCatchingUp in its tree if the copy changed meanwhile.
 	Witness(ctx context.Context, write func(ctx context.Context) (id string, err error)) error
 }
 
@@ -174,16 +174,16 @@ type Answer struct {
 	NotAfter  time.Time `json:"not_after"`
 }
 
-// Patient is a Daemon with a slower call for the status, for use after Status timed out.
+// SlowStatuser is a Daemon with a slower call for the status, for use after Status timed out.
 // A daemon that joins and knows no leader needs the engine's 20 s to answer.
-type Patient interface {
+type SlowStatuser interface {
 	PatientStatus(ctx context.Context) (Status, error)
 }
 
 // statusOf returns the status of a daemon that may be joining right now.
 func statusOf(ctx context.Context, d Daemon) (Status, error) {
 	st, err := d.Status(ctx)
-	if p, ok := d.(Patient); ok && errors.Is(err, ErrTimeout) {
+	if p, ok := d.(SlowStatuser); ok && errors.Is(err, ErrTimeout) {
 		return p.PatientStatus(ctx)
 	}
 	return st, err

@@ -24,9 +24,9 @@ var (
 	// ErrEvidenceChanged is returned by Run when the plan that the token
 	// confirms is no longer the plan that the evidence leads to.
 	ErrEvidenceChanged = fault.ErrEvidenceChanged
-	// ErrLost is returned by Run when an object of the log is missing in the
+	// ErrObjectsMissing is returned by Run when an object of the log is missing in the
 	// recovered swarm.
-	ErrLost = errors.New("objects are missing after the recovery")
+	ErrObjectsMissing = errors.New("objects are missing after the recovery")
 	// ErrOtherSwarm is returned by Run for a manager that belongs to another
 	// swarm and is not touched, and by NewPlan for a survivor whose daemon is
 	// another node than its log, and for a snapshot of another swarm than that of
@@ -49,18 +49,18 @@ var (
 	// ErrAddressTaken is returned by NewPlan and Run while a manager answers at the
 	// address that this one is to have.
 	ErrAddressTaken = errors.New("a manager answers at the new address")
-	// ErrCopy is returned by NewPlan on a host whose directory is a copy of that of a
+	// ErrClonedManager is returned by NewPlan on a host whose directory is a copy of that of a
 	// manager which takes part in the swarm from another host.
-	ErrCopy = errors.New("this host holds a copy of another host's manager")
+	ErrClonedManager = errors.New("this host holds a copy of another host's manager")
 	// ErrClock is returned by NewPlan when the node certificate begins in the
 	// future: no engine starts with it, whatever it is told.
 	ErrClock = errors.New("the clock of its host is behind")
 	// ErrExternalCA is returned by NewPlan and Run for an expired certificate of
 	// a swarm whose log holds no CA key to renew it with.
 	ErrExternalCA = nodedir.ErrExternalCA
-	// ErrCASilent is returned by Run for a manager that gets no certificate to join
+	// ErrCAUnavailable is returned by Run for a manager that gets no certificate to join
 	// with, in a swarm that has another CA sign them. ErrTimeout is in its tree.
-	ErrCASilent = errors.New("it waits for a certificate, which the swarm's external CA has to sign")
+	ErrCAUnavailable = errors.New("it waits for a certificate, which the swarm's external CA has to sign")
 	// ErrDamaged is returned by NewPlan for a log that is damaged before its
 	// end, unless it is told to accept the loss.
 	ErrDamaged = errors.New("the log is damaged, and the entries after the damage are lost")
@@ -76,15 +76,15 @@ var (
 	// ErrUnknownWorker is returned by NewPlan for a node to promote that is no
 	// worker of the log.
 	ErrUnknownWorker = errors.New("no worker of that name in the log")
-	// ErrGoesOn is returned by NewPlan and Run for a rewind while a manager that
+	// ErrManagersRunning is returned by NewPlan and Run for a rewind while a manager that
 	// is not made to leave answers.
-	ErrGoesOn = errors.New("managers would go on with what is rewound")
+	ErrManagersRunning = errors.New("managers would go on with what is rewound")
 	// ErrForeign is returned by NewUndelete and RunUndelete for a state that is
 	// of another swarm than the living one.
 	ErrForeign = undelete.ErrForeign
-	// ErrNotHeld is returned by NewUndelete and RunUndelete for a name that the
+	// ErrNotInState is returned by NewUndelete and RunUndelete for a name that the
 	// state does not hold.
-	ErrNotHeld = undelete.ErrNotHeld
+	ErrNotInState = undelete.ErrNotInState
 	// ErrRefused is returned by Undelete.Refused: objects cannot come back.
 	ErrRefused = undelete.ErrRefused
 	// ErrCostsQuorum is returned by NewPlan and Run: without that manager the
@@ -96,9 +96,9 @@ var (
 	// ErrAlive is returned by NewPlan for a node to remove that the managers
 	// hear of.
 	ErrAlive = errors.New("the node is alive")
-	// ErrNoWay is returned by NewPlan for a broken manager that cannot be
+	// ErrManagerUnreachable is returned by NewPlan for a broken manager that cannot be
 	// reached from this host.
-	ErrNoWay = errors.New("cannot be repaired from here")
+	ErrManagerUnreachable = errors.New("cannot be repaired from here")
 	// ErrPortHeld is returned by Run for a daemon whose manager cannot listen on
 	// its port. Mostly the daemon itself holds it, of a manager that ended while it
 	// came up: the listener that it had opened is never closed (swarmkit
@@ -108,7 +108,7 @@ var (
 	// again after a run was killed, it is the join of that run that has just
 	// succeeded: the engine goes on with it when the caller is gone.
 	ErrInSwarm = errors.New("the daemon is in a swarm already")
-	// ErrLeftDown is in the tree of the error of Run, Rollback and LeadWorker when a
+	// ErrLeftDown is in the tree of the error of Run, Rollback and RedirectWorker when a
 	// daemon that was stopped could not be started again.
 	ErrLeftDown = fault.ErrLeftDown
 	// ErrUnlocking is in the tree of the error of Daemon.Unlock for a daemon that has
@@ -120,9 +120,9 @@ var (
 	// ErrNoExchange is returned by NewPlan and Run where the swarm directory cannot be exchanged
 	// for another one in one step.
 	ErrNoExchange = errors.New("the swarm directory cannot be exchanged")
-	// ErrNoRoom is returned by NewPlan and Run while the file system of the swarm
+	// ErrNoSpaceForCopy is returned by NewPlan and Run while the file system of the swarm
 	// directory has no room for the copy that the recovery works on.
-	ErrNoRoom = errors.New("no room for the copy")
+	ErrNoSpaceForCopy = errors.New("no room for the copy")
 	// ErrDiskFull is returned by NewPlan while there is no room for a raft log.
 	ErrDiskFull = errors.New("the disk is full")
 )

@@ -57,7 +57,7 @@ func (e *Evidence) checkOwnDir(ctx context.Context, o GatherOptions) {
 		e.Fixed = err.Error()
 	}
 	st := e.Engine
-	if slow, ok := o.Survivor.(Patient); ok && e.hangs && o.DirUnverified { // as every daemon without a leader does
+	if slow, ok := o.Survivor.(SlowStatuser); ok && e.hangs && o.DirUnverified { // as every daemon without a leader does
 		st, _ = slow.PatientStatus(ctx) // if it stays silent, the run checks after the restart
 	}
 	e.OwnDir = st.dirOtherThan(e.Dir)

@@ -98,9 +98,9 @@ func (p *Position) Ask(ctx context.Context, d Daemon) {
 	p.Leads = err == nil && st.Control && hasLeader(ctx, d)
 }
 
-// Follows reports whether the daemon has a leader and lists a majority as reachable. It
+// HasQuorum reports whether the daemon has a leader and lists a majority as reachable. It
 // gives a daemon that has just lost its quorum the time to notice.
-func Follows(ctx context.Context, d Daemon) bool {
+func HasQuorum(ctx context.Context, d Daemon) bool {
 	st, err := statusOf(ctx, d)
 	return err == nil && st.Control && hasLeader(ctx, d)
 }

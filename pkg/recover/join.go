@@ -158,14 +158,14 @@ func (r *run) awaitReachable(ctx context.Context, m Manager, d Daemon) error {
 	return r.explainMissingCA(err, st)
 }
 
-// explainMissingCA adds ErrCASilent to a timeout if the daemon still waits for a
+// explainMissingCA adds ErrCAUnavailable to a timeout if the daemon still waits for a
 // certificate from an external CA.
 func (r *run) explainMissingCA(err error, st Status) error {
 	c := r.plan().Evidence.Certificate
 	if !errors.Is(err, ErrTimeout) || !c.ExternalCA && !c.AsksOutside || st.State != StatePending || st.NodeID != "" {
 		return err
 	}
-	return fmt.Errorf("%w: %w", ErrCASilent, err)
+	return fmt.Errorf("%w: %w", ErrCAUnavailable, err)
 }
 
 func (r *run) namedManager(name string) (Manager, Daemon, error) {

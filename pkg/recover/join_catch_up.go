@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// ErrMoving is in the tree of the error of Daemon.Witness if the daemon's copy of the
+// ErrCatchingUp is in the tree of the error of Daemon.Witness if the daemon's copy of the
 // swarm changes but does not hold the write yet. The daemon is slow, not stuck.
-var ErrMoving = errors.New("it is behind, and catching up")
+var ErrCatchingUp = errors.New("it is behind, and catching up")
 
 // slowestSend is the rate in bytes a second below which a leader gives up sending its
 // raft snapshot: 4 MB in 2 s (swarmkit peer.go, GRPCMaxMsgSize; raft.go, SendTimeout).
@@ -74,7 +74,7 @@ type standstill struct {
 // ends evaluates one more try and reports whether the daemon is stuck. A try without an
 // accepted write, or one that could not be observed, proves nothing.
 func (s *standstill) ends(taken bool, unseen error, end logEnd, took time.Duration) bool {
-	stands := taken && errors.Is(unseen, ErrTimeout) && !errors.Is(unseen, ErrMoving) && end == s.end
+	stands := taken && errors.Is(unseen, ErrTimeout) && !errors.Is(unseen, ErrCatchingUp) && end == s.end
 	s.end = end
 	if !stands {
 		s.lasted = 0

@@ -29,7 +29,7 @@ func (d deafDaemon) Witness(ctx context.Context, write func(context.Context) (st
 		select {
 		case <-ctx.Done():
 			if d.slow {
-				return fmt.Errorf("%w: %w", ErrMoving, context.Cause(ctx))
+				return fmt.Errorf("%w: %w", ErrCatchingUp, context.Cause(ctx))
 			}
 			return context.Cause(ctx)
 		case <-time.After(3 * time.Second):

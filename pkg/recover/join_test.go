@@ -323,7 +323,7 @@ func TestCompare(t *testing.T) {
 		r, s, _ := rejoinCase(t)
 		r.o.Gather.Survivor = forgetful{s}
 		err := r.compare(t.Context())
-		if !errors.Is(err, ErrLost) || strings.Count(err.Error(), "secret ") != 2 || strings.Contains(err.Error(), "service ") {
+		if !errors.Is(err, ErrObjectsMissing) || strings.Count(err.Error(), "secret ") != 2 || strings.Contains(err.Error(), "service ") {
 			t.Errorf("got %v", err)
 		}
 	})
@@ -371,7 +371,7 @@ func TestProve(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.write(nodedir.NodeKeyFile, open)
-		if err := r.prove(t.Context()); !errors.Is(err, ErrLost) {
+		if err := r.prove(t.Context()); !errors.Is(err, ErrObjectsMissing) {
 			t.Errorf("got %v", err)
 		}
 	})

@@ -32,7 +32,7 @@ func TestSeparateTwins(t *testing.T) {
 		r, s, m1 := rejoinCase(t)
 		r.journal.Plan.Evidence.Managers = r.journal.Plan.Evidence.Managers[:1]
 		r.journal.Plan.Evidence.Workers = []Worker{{NodeID: "id-w", Hostname: "w1"}}
-		r.journal.Plan.Steps = []Step{{Kind: StepRejoin, Target: "m1"}, {Kind: StepPromote, Target: "w1"}, {Kind: StepProve}}
+		r.journal.Plan.Steps = []Step{{Kind: StepRejoin, Target: "m1"}, {Kind: StepPromote, Target: "w1"}, {Kind: StepVerify}}
 		r.journal.Done = nil
 		s.joined = []Node{{ID: "id-w", Hostname: "w1", Host: "10.0.0.101", Ready: true}}
 		s.hook = func(call string, after bool) error {

@@ -21,7 +21,7 @@ type Membership struct {
 func (m Membership) run() *run {
 	return &run{
 		o:       RunOptions{Gather: GatherOptions{Survivor: m.Manager}, Wait: m.Wait, Progress: func(string) {}},
-		journal: &Journal{Plan: Plan{Situation: Ghosts, Evidence: Evidence{Serving: &Serving{}}}},
+		journal: &Journal{Plan: Plan{Situation: StaleNodes, Evidence: Evidence{Serving: &Serving{}}}},
 	}
 }
 

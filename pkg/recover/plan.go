@@ -79,7 +79,7 @@ type Plan struct {
 
 // NewPlan decides from the evidence. It refuses with ErrQuorumAlive,
 // ErrRevivable, ErrNothingToDo, ErrNotVoter, ErrOtherSwarm, ErrOtherDir, ErrUnknownManager,
-// ErrSeveral, ErrAddressTaken or ErrNoRoom; any other error tells of the options.
+// ErrAmbiguousName, ErrAddressTaken or ErrNoSpaceForCopy; any other error tells of the options.
 func NewPlan(e *Evidence, o PlanOptions) (*Plan, error) {
 	if err := errors.Join(refuseOtherDir(e.OwnDir, e.Dir), e.refuseSeveral(o), e.refuseTaken()); err != nil {
 		return nil, err
@@ -244,9 +244,9 @@ const (
 	AllLost Situation = "all-lost"
 	// ManagerBroken: the swarm serves, but a manager does not take part.
 	ManagerBroken Situation = "manager-broken"
-	// Ghosts: the swarm serves, but has remnants of managers that are gone, or an even
+	// StaleNodes: the swarm serves, but has remnants of managers that are gone, or an even
 	// number of voters.
-	Ghosts Situation = "ghosts"
+	StaleNodes Situation = "ghosts"
 	// Rewound: the swarm goes back to an earlier moment.
 	Rewound Situation = "rewind"
 )
@@ -257,7 +257,7 @@ var planners = map[Situation]func(*Plan, *Evidence, PlanOptions) error{
 	AllLost:    planAllLost,
 
 	ManagerBroken: planBroken,
-	Ghosts:        planGhosts,
+	StaleNodes:    planGhosts,
 
 	Rewound: planRewind,
 }
@@ -271,7 +271,7 @@ func situationOf(e *Evidence, o PlanOptions) Situation {
 	case isBroken(e, o):
 		return ManagerBroken
 	case e.Serving != nil && e.Leads:
-		return Ghosts
+		return StaleNodes
 	}
 	return QuorumLost
 }

@@ -206,7 +206,7 @@ func TestPlanAllLostGoesOn(t *testing.T) {
 		e := gather(t, s.lostOptions("", source, PlanOptions{}).Gather)
 		e.Peers[0].Alive = true
 		e.Snapshot.Local = &Position{NodeID: "own", Term: e.Contents.Term + 1, Index: e.Contents.Index + 23}
-		if _, err := NewPlan(e, PlanOptions{Behind: []string{"own"}}); !errors.Is(err, ErrUnread) {
+		if _, err := NewPlan(e, PlanOptions{Behind: []string{"own"}}); !errors.Is(err, ErrLogPositionUnknown) {
 			t.Errorf("got %v", err)
 		}
 		p, err := NewPlan(e, PlanOptions{Behind: []string{"own", e.Peers[0].Hostname}})

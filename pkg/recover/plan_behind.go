@@ -88,9 +88,9 @@ func plural(n uint64, one, many string) string {
 	return fmt.Sprintf("%d %s", n, many)
 }
 
-// ErrUnread is returned by NewPlan if nobody reported how far the log of a living manager
+// ErrLogPositionUnknown is returned by NewPlan if nobody reported how far the log of a living manager
 // goes. It may be newer than the survivor's, and the recovery would delete it.
-var ErrUnread = errors.New("how far the log of a living manager goes is not known")
+var ErrLogPositionUnknown = errors.New("how far the log of a living manager goes is not known")
 
 // unread returns the living managers whose logs were not compared with the survivor's,
 // except those that are given up.
@@ -144,7 +144,7 @@ func (e *Evidence) refuseUnread(o PlanOptions) error {
 			names[i] += " (" + why + ")"
 		}
 	}
-	return fmt.Errorf("%w: %s", ErrUnread, strings.Join(names, ", "))
+	return fmt.Errorf("%w: %s", ErrLogPositionUnknown, strings.Join(names, ", "))
 }
 
 // whyUnread returns the errors that its host and its agent reported instead.

@@ -48,7 +48,7 @@ manager m3 pending`)
 		}
 	}
 	_, err := NewPlan(e, o)
-	if !errors.Is(err, ErrUnread) || !strings.HasSuffix(err.Error(), ": m3 (ssh://m3: swarmdr is not installed there; its agent: no agent answers)") {
+	if !errors.Is(err, ErrLogPositionUnknown) || !strings.HasSuffix(err.Error(), ": m3 (ssh://m3: swarmdr is not installed there; its agent: no agent answers)") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -116,7 +116,7 @@ func (e *Evidence) refuseCopy(n Node, twin string) error {
 	if !n.Reachable || twin != "" || isHere(n.Addr, e.Addrs) || isHere(n.Host, e.Addrs) {
 		return nil
 	}
-	return fmt.Errorf("%w: node %s is %s at %s, and serves", ErrCopy, n.ID, n.Hostname, n.Addr)
+	return fmt.Errorf("%w: node %s is %s at %s, and serves", ErrClonedManager, n.ID, n.Hostname, n.Addr)
 }
 
 // twin returns the node at whose address the swarm has this host's vote. It returns an
@@ -150,7 +150,7 @@ func (e *Evidence) brokenThere(m Manager, o PlanOptions) (Broken, error) {
 	told := slices.Contains(o.Replace, m.Name) || slices.Contains(o.Replace, n.ID)
 	switch {
 	case m.Error != "":
-		return b, fmt.Errorf("%s, whose daemon does not answer (%s): %w", m.Name, m.Error, ErrNoWay)
+		return b, fmt.Errorf("%s, whose daemon does not answer (%s): %w", m.Name, m.Error, ErrManagerUnreachable)
 	case m.Status.ClusterID != "" && m.Status.ClusterID != e.Serving.ClusterID:
 		return b, fmt.Errorf("%s is in the swarm %s: %w", m.Name, m.Status.ClusterID, ErrOtherSwarm)
 	case m.Status.ClusterID == "" && m.Status.NodeID != "" && !e.Serving.hasNode(m.Status.NodeID): // as of a worker
@@ -197,7 +197,7 @@ func planBroken(p *Plan, e *Evidence, o PlanOptions) error {
 		}
 	}
 	p.Why = "the swarm serves: the broken manager is removed and joined anew, and no directory is copied"
-	p.Steps = append(p.Steps, Step{Kind: StepServes, Text: fmt.Sprintf("prove: %s, a write is accepted", left.tally())})
+	p.Steps = append(p.Steps, Step{Kind: StepVerifyRepair, Text: fmt.Sprintf("prove: %s, a write is accepted", left.tally())})
 	return nil
 }
 
@@ -208,7 +208,7 @@ func (b Broken) steps(left *Serving, e *Evidence) ([]Step, error) {
 	var all []Step
 	if b.Here {
 		if e.Serving.Through == e.Hostname && !slices.ContainsFunc(e.Managers, func(m Manager) bool { return m.Leads }) {
-			return nil, fmt.Errorf("%s asked itself, name another manager with --manager: %w", e.Hostname, ErrNoWay)
+			return nil, fmt.Errorf("%s asked itself, name another manager with --manager: %w", e.Hostname, ErrManagerUnreachable)
 		}
 		if room := e.Serving.Free; room < logRoom {
 			return nil, fmt.Errorf("%s: %w: %d MiB are left, a manager needs %d", e.Dir, ErrDiskFull, room>>20, logRoom>>20)
@@ -233,5 +233,5 @@ func (b Broken) steps(left *Serving, e *Evidence) ([]Step, error) {
 	left.Nodes = append(left.Nodes, Node{Hostname: b.Hostname, Manager: true, Voter: true, Reachable: true})
 	return append(all,
 		Step{StepJoin, b.Hostname, fmt.Sprintf("join %s at %s, wait until it is Reachable and has caught up: %s", b.Hostname, cmp.Or(b.Addr, "an address of the engine's choice"), left.tally())},
-		Step{StepDress, b.Hostname, "give it the labels and the availability of its old node object, and remove that"}), nil
+		Step{StepRestoreLabels, b.Hostname, "give it the labels and the availability of its old node object, and remove that"}), nil
 }

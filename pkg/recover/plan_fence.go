@@ -37,8 +37,8 @@ const (
 	FencedReached FencedBy = "reached"
 	// FencedStopped: its own host reports that nobody listens on the daemon's socket.
 	FencedStopped FencedBy = "stopped"
-	// FencedWord: the operator says so.
-	FencedWord FencedBy = "word"
+	// FencedConfirmed: the operator says so.
+	FencedConfirmed FencedBy = "word"
 )
 
 // planFences fills in the plan's fences. It refuses if the evidence contradicts the
@@ -90,7 +90,7 @@ func (e *Evidence) fencedBy(p Peer, o PlanOptions) FencedBy {
 	case p.Replaced():
 		return FencedReplaced
 	case word:
-		return FencedWord
+		return FencedConfirmed
 	case p.holdable(e.Contents.NodeID):
 		return FencedAgent
 	case i >= 0 && e.Managers[i].Error == "":

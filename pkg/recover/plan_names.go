@@ -9,9 +9,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
-// ErrSeveral is returned by NewPlan for a host name that several nodes have. The operator
+// ErrAmbiguousName is returned by NewPlan for a host name that several nodes have. The operator
 // can name the node by its id.
-var ErrSeveral = errors.New("several nodes have that host name, name one by its id")
+var ErrAmbiguousName = errors.New("several nodes have that host name, name one by its id")
 
 // refuseSeveral refuses host names in the options that fit several managers or workers.
 func (e *Evidence) refuseSeveral(o PlanOptions) error {
@@ -56,7 +56,7 @@ func refuseAmbiguous(name string, ids []string) error {
 	if len(ids) < 2 {
 		return nil
 	}
-	return fmt.Errorf("%s: %w: %s", name, ErrSeveral, strings.Join(ids, ", "))
+	return fmt.Errorf("%s: %w: %s", name, ErrAmbiguousName, strings.Join(ids, ", "))
 }
 
 // managersCalled returns the node ids of the voters with that host name. The old node of

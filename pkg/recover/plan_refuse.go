@@ -30,7 +30,7 @@ func (e *Evidence) refuseRoom() error {
 	if e.Room == nil || e.Room.Free >= e.Room.Needed {
 		return nil
 	}
-	return fmt.Errorf("%s: %w: %d MiB are left, and %d needed", filepath.Dir(e.Dir), ErrNoRoom, e.Room.Free>>20, e.Room.Needed>>20)
+	return fmt.Errorf("%s: %w: %d MiB are left, and %d needed", filepath.Dir(e.Dir), ErrNoSpaceForCopy, e.Room.Free>>20, e.Room.Needed>>20)
 }
 
 // refuseUnfit refuses a survivor whose log or certificate does not allow a recovery.

@@ -64,7 +64,7 @@ func (e *Evidence) refuseUnheld() error {
 		}
 	}
 	if len(names) > 0 {
-		return fmt.Errorf("%w: %s", ErrGoesOn, strings.Join(names, ", "))
+		return fmt.Errorf("%w: %s", ErrManagersRunning, strings.Join(names, ", "))
 	}
 	return nil
 }
@@ -104,7 +104,7 @@ func rewindSteps(p *Plan, o PlanOptions) []Step {
 	}...)
 	for _, m := range e.Managers {
 		if m.Error == "" || m.hangs {
-			all = append(all, Step{StepFence, m.Name, fmt.Sprintf("let %s leave the swarm, and check that it has left", m.Name)})
+			all = append(all, Step{StepLeaveForRewind, m.Name, fmt.Sprintf("let %s leave the swarm, and check that it has left", m.Name)})
 		}
 	}
 	all = append(all,

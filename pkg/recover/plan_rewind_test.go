@@ -19,7 +19,7 @@ func TestRewindReachesManagersThatHang(t *testing.T) {
 		t.Errorf("it hangs: %v", err)
 	}
 	e.Managers[0].hangs = false
-	if err := e.refuseUnheld(); !errors.Is(err, ErrGoesOn) {
+	if err := e.refuseUnheld(); !errors.Is(err, ErrManagersRunning) {
 		t.Errorf("it is not reached: %v", err)
 	}
 }

@@ -68,7 +68,7 @@ func drawServingRefusal(err error) string {
 	text := drawRefusal(err)
 	for name, sentinel := range map[string]error{
 		"ErrCostsQuorum": ErrCostsQuorum, "ErrMayReturn": ErrMayReturn, "ErrAlive": ErrAlive,
-		"ErrNoWay": ErrNoWay, "ErrCopy": ErrCopy, "ErrClock": ErrClock, "ErrDiskFull": ErrDiskFull, "ErrUnknownWorker": ErrUnknownWorker,
+		"ErrManagerUnreachable": ErrManagerUnreachable, "ErrClonedManager": ErrClonedManager, "ErrClock": ErrClock, "ErrDiskFull": ErrDiskFull, "ErrUnknownWorker": ErrUnknownWorker,
 	} {
 		if errors.Is(err, sentinel) {
 			text += " [" + name + "]"

@@ -27,7 +27,7 @@ func finalSteps(p *Plan, o PlanOptions) []Step {
 	e := &p.Evidence
 	var all []Step
 	if ghosts := silentPeers(e); len(ghosts) > 0 {
-		all = append(all, Step{Kind: StepGhosts, Text: "remove the node objects of the managers that are silent: " + strings.Join(ghosts, ", ")})
+		all = append(all, Step{Kind: StepRemoveStale, Text: "remove the node objects of the managers that are silent: " + strings.Join(ghosts, ", ")})
 	}
 	for _, m := range e.Managers {
 		all = append(all, Step{StepRejoin, m.Name, rejoinText(m)})
@@ -38,7 +38,7 @@ func finalSteps(p *Plan, o PlanOptions) []Step {
 	for _, w := range e.Demoted {
 		all = append(all, Step{StepSettle, w.NodeID, fmt.Sprintf("%s was demoted just before and still holds a manager's certificate: let it come back as one, and demote it then", w.Hostname)})
 	}
-	all = append(all, Step{Kind: StepProve, Text: "prove: every manager Reachable, unlock key and autolock as before, a write accepted, tasks running"})
+	all = append(all, Step{Kind: StepVerify, Text: "prove: every manager Reachable, unlock key and autolock as before, a write accepted, tasks running"})
 	if o.ProveFailover {
 		all = append(all, Step{Kind: StepFailover, Text: "stop the leader, wait until another one leads, start it again"})
 	}

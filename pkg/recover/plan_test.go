@@ -68,9 +68,9 @@ func drawRest(p *Plan) []string {
 func drawRefusal(err error) string {
 	for name, sentinel := range map[string]error{
 		"ErrQuorumAlive": ErrQuorumAlive, "ErrNoLeader": ErrNoLeader, "ErrRevivable": ErrRevivable, "ErrNothingToDo": ErrNothingToDo,
-		"ErrNotVoter": ErrNotVoter, "ErrGoesOn": ErrGoesOn, "ErrOtherSwarm": ErrOtherSwarm, "ErrUnknownManager": ErrUnknownManager,
-		"ErrNoRoom": ErrNoRoom, "ErrNotFenced": ErrNotFenced, "ErrBehind": ErrBehind, "ErrUnread": ErrUnread, "ErrUnknownWorker": ErrUnknownWorker,
-		"ErrSeveral": ErrSeveral, "ErrOtherDir": ErrOtherDir,
+		"ErrNotVoter": ErrNotVoter, "ErrManagersRunning": ErrManagersRunning, "ErrOtherSwarm": ErrOtherSwarm, "ErrUnknownManager": ErrUnknownManager,
+		"ErrNoSpaceForCopy": ErrNoSpaceForCopy, "ErrNotFenced": ErrNotFenced, "ErrBehind": ErrBehind, "ErrLogPositionUnknown": ErrLogPositionUnknown, "ErrUnknownWorker": ErrUnknownWorker,
+		"ErrAmbiguousName": ErrAmbiguousName, "ErrOtherDir": ErrOtherDir,
 		"ErrNoExchange": ErrNoExchange, "ErrAddressTaken": ErrAddressTaken,
 	} {
 		if errors.Is(err, sentinel) {

@@ -20,8 +20,8 @@ var (
 	// ErrJoined is returned by Rollback if managers have joined the recovered one. With
 	// the old directory it would be in another swarm than they are.
 	ErrJoined = errors.New("there is no way back: managers have joined")
-	// ErrServed is returned by Rollback if the swarm served all the time.
-	ErrServed = errors.New("the swarm went on without the old directory, which has no way back into it")
+	// ErrSwarmContinued is returned by Rollback if the swarm served all the time.
+	ErrSwarmContinued = errors.New("the swarm went on without the old directory, which has no way back into it")
 	// ErrUndoing is returned by Run while a rollback is not finished.
 	ErrUndoing = errors.New("a rollback is under way")
 )
@@ -109,7 +109,7 @@ func Rollback(ctx context.Context, token string, o RollbackOptions) (*Journal, e
 // did.
 func (j *Journal) refuseRollback(ctx context.Context, s Survivor, key unlock.Key) error {
 	if j.Plan.serves() {
-		return ErrServed
+		return ErrSwarmContinued
 	}
 	if j.hasJoined() {
 		return ErrJoined

@@ -32,7 +32,7 @@ func (j *Journal) Departed() *Departed {
 	d := &Departed{Voters: len(e.Peers) + 1, Needed: quorum.Majority(len(e.Peers) + 1), Survivor: e.Hostname, Next: j.Plan.replanCommand()}
 	for i, s := range j.Plan.Steps {
 		switch {
-		case s.Kind != StepFence:
+		case s.Kind != StepLeaveForRewind:
 		case j.IsDone(i), j.Plan.hadLeft(s.Target):
 			d.Left = append(d.Left, s.Target)
 		case j.IsDone(i - 1):
@@ -75,7 +75,7 @@ func (p *Plan) replanCommand() string {
 		words = append(words, fmt.Sprintf("--manager %s=%s", m.Name, m.Host))
 	}
 	for _, f := range p.Fences {
-		if f.By == FencedWord {
+		if f.By == FencedConfirmed {
 			words = append(words, "--fenced "+f.Name)
 		}
 	}

@@ -145,7 +145,7 @@ func TestFailedRewindTellsWhoHasLeft(t *testing.T) {
 
 func TestDeparted(t *testing.T) {
 	five := []Peer{{NodeID: "id-m2", Hostname: "m2"}, {NodeID: "id-m3", Hostname: "m3"}, {NodeID: "id-m4", Hostname: "m4"}, {NodeID: "id-m5", Hostname: "m5"}}
-	steps := []Step{{Kind: StepPrepare}, {Kind: StepFence, Target: "m2"}, {Kind: StepFence, Target: "m3"}, {Kind: StepSwap}}
+	steps := []Step{{Kind: StepPrepare}, {Kind: StepLeaveForRewind, Target: "m2"}, {Kind: StepLeaveForRewind, Target: "m3"}, {Kind: StepSwap}}
 	for name, c := range map[string]struct {
 		done   int
 		fences []Fence
@@ -154,7 +154,7 @@ func TestDeparted(t *testing.T) {
 		"nobody yet":        {done: 0},
 		"about to":          {1, nil, "m2 was about to leave the swarm: 5 of 5 managers at most are left, and 3 needed"},
 		"a quorum is left":  {3, nil, "m2 and m3 have left the swarm: 3 of 5 managers at most are left, and 3 needed"},
-		"one is given up":   {3, []Fence{{Name: "m5", NodeID: "id-m5", By: FencedWord}}, "m2 and m3 have left the swarm: with its old directory m1 has no quorum, 2 of 5 managers at most and 3 needed"},
+		"one is given up":   {3, []Fence{{Name: "m5", NodeID: "id-m5", By: FencedConfirmed}}, "m2 and m3 have left the swarm: with its old directory m1 has no quorum, 2 of 5 managers at most and 3 needed"},
 		"one is held":       {3, []Fence{{Name: "m5", NodeID: "id-m5", By: FencedAgent}}, "m2 and m3 have left the swarm: 3 of 5 managers at most are left, and 3 needed"},
 		"it was silent too": {3, []Fence{{Name: "m3", NodeID: "id-m3", By: FencedLeft}}, "m2 and m3 have left the swarm: 3 of 5 managers at most are left, and 3 needed"},
 	} {
@@ -184,8 +184,8 @@ func TestDepartedBeforeThePlan(t *testing.T) {
 		Evidence: Evidence{Hostname: "m1", Dir: "/data/swarm",
 			Peers:    []Peer{{NodeID: "id-m2", Hostname: "m2"}, {NodeID: "id-m3", Hostname: "m3"}},
 			Managers: []Manager{{Name: "m2", Host: "ssh://m2", NodeID: "id-m2", Status: Status{State: StateInactive}}}},
-		Fences: []Fence{{Name: "m2", NodeID: "id-m2", By: FencedLeft}, {Name: "m3", NodeID: "id-m3", By: FencedWord}},
-		Steps:  []Step{{Kind: StepPrepare}, {Kind: StepFence, Target: "m2"}},
+		Fences: []Fence{{Name: "m2", NodeID: "id-m2", By: FencedLeft}, {Name: "m3", NodeID: "id-m3", By: FencedConfirmed}},
+		Steps:  []Step{{Kind: StepPrepare}, {Kind: StepLeaveForRewind, Target: "m2"}},
 	}}
 	d := j.Departed()
 	if d == nil || len(d.Left) != 1 || d.Leaving != "" || d.Remain != 1 || d.Next != "swarmdr recover plan --dir /data/swarm --manager m2=ssh://m2 --fenced m3" {

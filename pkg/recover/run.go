@@ -46,7 +46,7 @@ func (r *run) plan() *Plan { return &r.journal.Plan }
 // is in place, an error leaves everything as it was, with the engine running.
 //
 // Its errors are those of Gather, NewPlan and the Lease, durable.ErrLocked while another
-// process runs a recovery, ErrTimeout, ErrOtherSwarm, ErrLost, and those of the daemons
+// process runs a recovery, ErrTimeout, ErrOtherSwarm, ErrObjectsMissing, and those of the daemons
 // with the name of the step in front.
 func Run(ctx context.Context, token string, o RunOptions) (*Journal, error) {
 	if o.Progress == nil {

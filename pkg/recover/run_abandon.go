@@ -95,5 +95,5 @@ func (r *run) untouched(s Step) bool {
 	if s.Kind == StepAside {
 		return !r.isAside()
 	}
-	return s.Kind == StepHold || s.Kind == StepStop || s.Kind == StepFetch || s.Kind == StepPrepare || s.Kind == StepFence
+	return s.Kind == StepHold || s.Kind == StepStop || s.Kind == StepFetch || s.Kind == StepPrepare || s.Kind == StepLeaveForRewind
 }

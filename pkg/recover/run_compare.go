@@ -27,7 +27,7 @@ func (r *run) compare(ctx context.Context) error {
 		return err
 	}
 	if lost := missingObjects(was.objects, have); len(lost) > 0 {
-		return fmt.Errorf("%w: %s", ErrLost, strings.Join(lost, ", "))
+		return fmt.Errorf("%w: %s", ErrObjectsMissing, strings.Join(lost, ", "))
 	}
 	total := 0
 	for _, versions := range was.objects {

@@ -270,7 +270,7 @@ func TestRunCutOffReleasesInTheEnd(t *testing.T) {
 			t.Errorf("what was prepared is known still: %+v, %v", j, err)
 		}
 		s.hook = nil
-		if err := again(); !errors.Is(err, ErrNoWay) || len(a.held) > 0 { // unlocked, it serves with the others
+		if err := again(); !errors.Is(err, ErrManagerUnreachable) || len(a.held) > 0 { // unlocked, it serves with the others
 			t.Errorf("got %v, held %v", err, a.held)
 		}
 	})
@@ -367,10 +367,10 @@ func TestRejoinNamesTheCA(t *testing.T) {
 				return nil
 			}
 			err := r.rejoin(t.Context(), "m1")
-			if !errors.Is(err, ErrTimeout) || errors.Is(err, ErrCASilent) != c.want {
+			if !errors.Is(err, ErrTimeout) || errors.Is(err, ErrCAUnavailable) != c.want {
 				t.Errorf("%v", err)
 			}
-			if err := r.rejoin(t.Context(), "m1"); errors.Is(err, ErrCASilent) != c.want {
+			if err := r.rejoin(t.Context(), "m1"); errors.Is(err, ErrCAUnavailable) != c.want {
 				t.Errorf("again: %v", err)
 			}
 		})
@@ -386,13 +386,13 @@ func TestFollows(t *testing.T) {
 		bubble(t, c.name, func(t *testing.T) {
 			s := newFakeSwarm(t, fixture.Autolock)
 			s.state = StateActive
-			if got := Follows(t.Context(), leading{s, time.Now().Add(c.for_)}); got != c.want {
+			if got := HasQuorum(t.Context(), leading{s, time.Now().Add(c.for_)}); got != c.want {
 				t.Errorf("follows %v", got)
 			}
 		})
 	}
 	bubble(t, "in no swarm", func(t *testing.T) {
-		if Follows(t.Context(), newFakeSwarm(t, fixture.Autolock).others["m1"]) {
+		if HasQuorum(t.Context(), newFakeSwarm(t, fixture.Autolock).others["m1"]) {
 			t.Error("it does not")
 		}
 	})

@@ -168,7 +168,7 @@ func (r *run) proveKey(ctx context.Context) error {
 		return err
 	}
 	if !key.Equal(was.key) {
-		return fmt.Errorf("the unlock key is not the one from before: %w", ErrLost)
+		return fmt.Errorf("the unlock key is not the one from before: %w", ErrObjectsMissing)
 	}
 	if key.IsZero() {
 		return nil

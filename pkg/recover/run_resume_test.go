@@ -35,7 +35,7 @@ func TestRunReplacesWhatCannotEnd(t *testing.T) {
 		token := planned(t, o).Token
 		o.Gather.Survivor = forgetful{s}
 		for range 2 {
-			if _, err := Run(t.Context(), token, o); !errors.Is(err, ErrLost) {
+			if _, err := Run(t.Context(), token, o); !errors.Is(err, ErrObjectsMissing) {
 				t.Fatalf("got %v", err)
 			}
 		}

@@ -87,7 +87,7 @@ func (r *run) isSilent(ctx context.Context, nodeID string) bool {
 func (r *run) refuseAnswering(ctx context.Context) error {
 	for _, p := range r.plan().Evidence.Peers {
 		if !r.isSilent(ctx, p.NodeID) {
-			return fmt.Errorf("%w: %s", ErrGoesOn, p.Hostname)
+			return fmt.Errorf("%w: %s", ErrManagersRunning, p.Hostname)
 		}
 	}
 	return nil

@@ -19,7 +19,7 @@ const goneLimit = time.Minute
 // serves reports whether the plan is for a swarm that serves. Its steps always ask the
 // living swarm what is left to do, so an interrupted plan is always continued and never
 // begun again.
-func (p *Plan) serves() bool { return p.Situation == ManagerBroken || p.Situation == Ghosts }
+func (p *Plan) serves() bool { return p.Situation == ManagerBroken || p.Situation == StaleNodes }
 
 // servingFacts returns what the token of such a plan stands for. Writes to the swarm and
 // reports of daemons do not change it.

@@ -22,15 +22,15 @@ type StepKind string
 
 // The steps, in the order in which they occur.
 const (
-	StepStop    StepKind = "stop"
-	StepPrepare StepKind = "prepare"
-	StepSwap    StepKind = "swap"
-	StepStart   StepKind = "start"
-	StepRevive  StepKind = "revive"
-	StepCompare StepKind = "compare"
-	StepRejoin  StepKind = "rejoin"
-	StepGhosts  StepKind = "ghosts"
-	StepProve   StepKind = "prove"
+	StepStop        StepKind = "stop"
+	StepPrepare     StepKind = "prepare"
+	StepSwap        StepKind = "swap"
+	StepStart       StepKind = "start"
+	StepRevive      StepKind = "revive"
+	StepCompare     StepKind = "compare"
+	StepRejoin      StepKind = "rejoin"
+	StepRemoveStale StepKind = "ghosts"
+	StepVerify      StepKind = "prove"
 	// StepFetch opens a snapshot beside the swarm directory, StepClean removes
 	// it again.
 	StepFetch StepKind = "fetch"
@@ -42,13 +42,13 @@ const (
 
 	// These are for a swarm that serves. The target of StepDemote and StepRemoveNode is a
 	// node id.
-	StepAside      StepKind = "aside"
-	StepDemote     StepKind = "demote"
-	StepLeave      StepKind = "leave"
-	StepJoin       StepKind = "join"
-	StepDress      StepKind = "dress"
-	StepRemoveNode StepKind = "remove-node"
-	StepServes     StepKind = "serves"
+	StepAside         StepKind = "aside"
+	StepDemote        StepKind = "demote"
+	StepLeave         StepKind = "leave"
+	StepJoin          StepKind = "join"
+	StepRestoreLabels StepKind = "dress"
+	StepRemoveNode    StepKind = "remove-node"
+	StepVerifyRepair  StepKind = "serves"
 
 	// StepSettle waits for a node that was demoted just before the quorum was lost, and
 	// demotes it again. Its target is a node id.
@@ -58,41 +58,41 @@ const (
 	// node id.
 	StepHold StepKind = "hold"
 
-	// StepFence makes a manager leave a swarm that is rewound.
-	StepFence StepKind = "fence"
+	// StepLeaveForRewind makes a manager leave a swarm that is rewound.
+	StepLeaveForRewind StepKind = "fence"
 )
 
 // doers run the steps. After an interruption at any point each can be called again, and
 // then does the rest.
 var doers = map[StepKind]func(*run, context.Context, Step) error{
-	StepStop:    func(r *run, ctx context.Context, _ Step) error { return r.stop(ctx) },
-	StepPrepare: func(r *run, ctx context.Context, _ Step) error { return r.prepare(ctx) },
-	StepSwap:    func(r *run, ctx context.Context, _ Step) error { return r.swap(ctx) },
-	StepStart:   func(r *run, ctx context.Context, _ Step) error { return fault.LeftDown(r.start(ctx)) },
-	StepRevive:  func(r *run, ctx context.Context, _ Step) error { return r.revive(ctx) },
-	StepCompare: func(r *run, ctx context.Context, _ Step) error { return r.compare(ctx) },
-	StepRejoin:  func(r *run, ctx context.Context, s Step) error { return r.rejoin(ctx, s.Target) },
-	StepGhosts:  func(r *run, ctx context.Context, _ Step) error { return r.removeGhosts(ctx) },
-	StepProve:   func(r *run, ctx context.Context, _ Step) error { return r.prove(ctx) },
-	StepFetch:   func(r *run, ctx context.Context, _ Step) error { return r.fetch(ctx) },
-	StepClean:   func(r *run, _ context.Context, _ Step) error { return r.removeFetched() },
+	StepStop:        func(r *run, ctx context.Context, _ Step) error { return r.stop(ctx) },
+	StepPrepare:     func(r *run, ctx context.Context, _ Step) error { return r.prepare(ctx) },
+	StepSwap:        func(r *run, ctx context.Context, _ Step) error { return r.swap(ctx) },
+	StepStart:       func(r *run, ctx context.Context, _ Step) error { return fault.LeftDown(r.start(ctx)) },
+	StepRevive:      func(r *run, ctx context.Context, _ Step) error { return r.revive(ctx) },
+	StepCompare:     func(r *run, ctx context.Context, _ Step) error { return r.compare(ctx) },
+	StepRejoin:      func(r *run, ctx context.Context, s Step) error { return r.rejoin(ctx, s.Target) },
+	StepRemoveStale: func(r *run, ctx context.Context, _ Step) error { return r.removeGhosts(ctx) },
+	StepVerify:      func(r *run, ctx context.Context, _ Step) error { return r.prove(ctx) },
+	StepFetch:       func(r *run, ctx context.Context, _ Step) error { return r.fetch(ctx) },
+	StepClean:       func(r *run, _ context.Context, _ Step) error { return r.removeFetched() },
 
 	StepPromote:   func(r *run, ctx context.Context, s Step) error { return r.promote(ctx, s.Target) },
 	StepRebalance: func(r *run, ctx context.Context, _ Step) error { return r.rebalance(ctx) },
 	StepFailover:  func(r *run, ctx context.Context, _ Step) error { return r.proveFailover(ctx) },
 
-	StepAside:      func(r *run, ctx context.Context, s Step) error { return r.setAside(ctx, s.Target) },
-	StepDemote:     func(r *run, ctx context.Context, s Step) error { return r.demote(ctx, s.Target) },
-	StepLeave:      func(r *run, ctx context.Context, s Step) error { return r.leaveBroken(ctx, s.Target) },
-	StepJoin:       func(r *run, ctx context.Context, s Step) error { return r.joinAnew(ctx, s.Target) },
-	StepDress:      func(r *run, ctx context.Context, s Step) error { return r.finishJoin(ctx, s.Target) },
-	StepRemoveNode: func(r *run, ctx context.Context, s Step) error { return r.removeGone(ctx, s.Target) },
-	StepServes:     func(r *run, ctx context.Context, _ Step) error { return r.proveServes(ctx) },
+	StepAside:         func(r *run, ctx context.Context, s Step) error { return r.setAside(ctx, s.Target) },
+	StepDemote:        func(r *run, ctx context.Context, s Step) error { return r.demote(ctx, s.Target) },
+	StepLeave:         func(r *run, ctx context.Context, s Step) error { return r.leaveBroken(ctx, s.Target) },
+	StepJoin:          func(r *run, ctx context.Context, s Step) error { return r.joinAnew(ctx, s.Target) },
+	StepRestoreLabels: func(r *run, ctx context.Context, s Step) error { return r.finishJoin(ctx, s.Target) },
+	StepRemoveNode:    func(r *run, ctx context.Context, s Step) error { return r.removeGone(ctx, s.Target) },
+	StepVerifyRepair:  func(r *run, ctx context.Context, _ Step) error { return r.proveServes(ctx) },
 
 	StepSettle: func(r *run, ctx context.Context, s Step) error { return r.demoteAgain(ctx, s.Target) },
 
-	StepHold:  func(r *run, ctx context.Context, s Step) error { return r.hold(ctx, s.Target) },
-	StepFence: func(r *run, ctx context.Context, s Step) error { return r.leaveRewound(ctx, s.Target) },
+	StepHold:           func(r *run, ctx context.Context, s Step) error { return r.hold(ctx, s.Target) },
+	StepLeaveForRewind: func(r *run, ctx context.Context, s Step) error { return r.leaveRewound(ctx, s.Target) },
 }
 
 // StepKinds returns all kinds of steps, sorted.

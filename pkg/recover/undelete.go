@@ -8,36 +8,36 @@ import (
 
 // Restoring deleted objects into a living swarm: [NewUndelete] plans, [RunUndelete] creates.
 type (
-	// Living is the swarm that objects are restored into.
-	Living = undelete.Swarm
-	// LivingObject is an object of the living swarm.
-	LivingObject = undelete.Object
+	// UndeleteTarget is the swarm that objects are restored into.
+	UndeleteTarget = undelete.Swarm
+	// TargetObject is an object of the living swarm.
+	TargetObject = undelete.Object
 	// UndeleteOptions say what is restored, and where.
 	UndeleteOptions = undelete.Options
 	// Selection says what to restore.
 	Selection = undelete.Selection
 	// Undelete lists the objects to restore, with the token of the plan.
 	Undelete = undelete.Plan
-	// Undeleted is an object and what happens to it.
-	Undeleted = undelete.Item
+	// UndeleteItem is an object and what happens to it.
+	UndeleteItem = undelete.Item
 	// Fate is what happens to an object.
 	Fate = undelete.Fate
 )
 
 // What happens to an object.
 const (
-	FateCreate  = undelete.FateCreate  // it is missing
-	FateCreated = undelete.FateCreated // it was missing
-	FateLives   = undelete.FateLives   // it still exists and is not touched
-	FateBack    = undelete.FateBack    // another object with the same name and content exists
-	FateRefused = undelete.FateRefused // it cannot come back
-	FateOmitted = undelete.FateOmitted // it is a cluster volume, or a job that the caller did not name
+	FateCreate    = undelete.FateCreate    // it is missing
+	FateCreated   = undelete.FateCreated   // it was missing
+	FateExists    = undelete.FateExists    // it still exists and is not touched
+	FateRecreated = undelete.FateRecreated // another object with the same name and content exists
+	FateRefused   = undelete.FateRefused   // it cannot come back
+	FateOmitted   = undelete.FateOmitted   // it is a cluster volume, or a job that the caller did not name
 )
 
 // NewUndelete compares a state with the living swarm and changes nothing. Objects that
 // cannot be restored are part of the answer, not an error. It returns ErrForeign for the
-// state of another swarm, ErrNotHeld for a name that is not in the state, and the errors
-// of Living.
+// state of another swarm, ErrNotInState for a name that is not in the state, and the errors
+// of UndeleteTarget.
 func NewUndelete(ctx context.Context, o UndeleteOptions) (*Undelete, error) {
 	return undelete.NewPlan(ctx, o)
 }

@@ -7,19 +7,19 @@ import (
 )
 
 var (
-	// ErrNotWorker is returned by LeadWorker for the directory of a manager.
+	// ErrNotWorker is returned by RedirectWorker for the directory of a manager.
 	ErrNotWorker = worker.ErrNotWorker
-	// ErrSilent is returned by LeadWorker when no manager of the worker's swarm answers at
+	// ErrNoManagerReachable is returned by RedirectWorker when no manager of the worker's swarm answers at
 	// any of the addresses.
-	ErrSilent = worker.ErrSilent
+	ErrNoManagerReachable = worker.ErrNoManagerReachable
 )
 
 // Remote is a manager as a worker knows it, in the format of state.json.
 type Remote = worker.Remote
 
-// LedWorker lists the managers that a worker knows now. Changed is false if it knew them
+// RedirectResult lists the managers that a worker knows now. Changed is false if it knew them
 // before.
-type LedWorker = worker.Result
+type RedirectResult = worker.Result
 
 // WorkerOptions lead a worker to managers that have moved.
 type WorkerOptions struct {
@@ -34,13 +34,13 @@ type WorkerOptions struct {
 	Progress func(text string)
 }
 
-// LeadWorker makes a worker find its managers at new addresses. It identifies the managers
+// RedirectWorker makes a worker find its managers at new addresses. It identifies the managers
 // by the certificates that they present there; the worker still checks them itself. It can
 // be repeated at any time.
 //
-// Errors are ErrNotWorker, ErrSilent, ErrOtherSwarm, ErrTimeout, and those of the file
+// Errors are ErrNotWorker, ErrNoManagerReachable, ErrOtherSwarm, ErrTimeout, and those of the file
 // system, of Relay and of Control.
-func LeadWorker(ctx context.Context, o WorkerOptions) (*LedWorker, error) {
+func RedirectWorker(ctx context.Context, o WorkerOptions) (*RedirectResult, error) {
 	probe := func(ctx context.Context, addrs []string) []worker.Identity {
 		all := make([]worker.Identity, len(addrs))
 		for i, a := range o.Prober.Probe(ctx, addrs) {

@@ -12,14 +12,14 @@ import (
 func struck() map[string][]recovery.StepKind {
 	lost := []recovery.StepKind{
 		recovery.StepStop, recovery.StepPrepare, recovery.StepSwap, recovery.StepStart, recovery.StepRevive,
-		recovery.StepCompare, recovery.StepGhosts, recovery.StepRejoin, recovery.StepProve,
+		recovery.StepCompare, recovery.StepRemoveStale, recovery.StepRejoin, recovery.StepVerify,
 	}
 	with := func(more ...recovery.StepKind) []recovery.StepKind { return append(slices.Clone(lost), more...) }
 	alone := []recovery.StepKind{
 		recovery.StepStop, recovery.StepPrepare, recovery.StepSwap, recovery.StepStart, recovery.StepRevive,
-		recovery.StepCompare, recovery.StepProve,
+		recovery.StepCompare, recovery.StepVerify,
 	}
-	anew := []recovery.StepKind{recovery.StepDemote, recovery.StepJoin, recovery.StepDress, recovery.StepServes}
+	anew := []recovery.StepKind{recovery.StepDemote, recovery.StepJoin, recovery.StepRestoreLabels, recovery.StepVerifyRepair}
 	return map[string][]recovery.StepKind{
 		"quorum lost, force-new-cluster":        lost,
 		"quorum lost, rebuild":                  lost,
@@ -29,12 +29,12 @@ func struck() map[string][]recovery.StepKind {
 		"all lost, rebuild":                     with(recovery.StepFetch, recovery.StepClean),
 		"manager broken":                        append(slices.Clone(anew), recovery.StepAside, recovery.StepStart),
 		"manager broken, mended from elsewhere": append(slices.Clone(anew), recovery.StepLeave),
-		"ghosts":                                {recovery.StepDemote, recovery.StepRemoveNode, recovery.StepPromote, recovery.StepServes},
-		"rewind":                                {recovery.StepStop, recovery.StepPrepare, recovery.StepFence, recovery.StepSwap, recovery.StepRejoin, recovery.StepProve},
+		"ghosts":                                {recovery.StepDemote, recovery.StepRemoveNode, recovery.StepPromote, recovery.StepVerifyRepair},
+		"rewind":                                {recovery.StepStop, recovery.StepPrepare, recovery.StepLeaveForRewind, recovery.StepSwap, recovery.StepRejoin, recovery.StepVerify},
 		"all lost, moved":                       with(recovery.StepFetch, recovery.StepClean),
 		"quorum lost, at another address":       lost,
 		"quorum lost, a worker promoted":        with(recovery.StepPromote),
-		"quorum lost, a manager demoted":        append(slices.Clone(alone), recovery.StepGhosts, recovery.StepSettle),
+		"quorum lost, a manager demoted":        append(slices.Clone(alone), recovery.StepRemoveStale, recovery.StepSettle),
 		"certificates expired":                  lost,
 		"log damaged":                           lost,
 		"log mended":                            alone,

@@ -80,7 +80,7 @@ func (o *Outage) Hold(ctx context.Context, h recovery.Hold) error {
 	if now != nil && now.From != h.From {
 		return heldError(now)
 	}
-	if recovery.Follows(ctx, OwnDaemon{Daemon{o.Client}}) {
+	if recovery.HasQuorum(ctx, OwnDaemon{Daemon{o.Client}}) {
 		return fmt.Errorf("%w: this manager follows a leader", recovery.ErrQuorumAlive)
 	}
 	h.Since = time.Now().UTC()

@@ -12,16 +12,16 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// Living adapts a Client to recovery.Living.
+// Living adapts a Client to recovery.UndeleteTarget.
 type Living struct {
 	Client *Client
 	// SecretData returns a secret's content, which the API never does.
 	SecretData func(ctx context.Context, id string) ([]byte, error)
 }
 
-var _ recovery.Living = Living{}
+var _ recovery.UndeleteTarget = Living{}
 
-// ClusterID implements recovery.Living.
+// ClusterID implements recovery.UndeleteTarget.
 func (l Living) ClusterID(ctx context.Context) (id string, err error) {
 	err = l.Client.call(ctx, "read swarm", callLimit, func(ctx context.Context) error {
 		r, err := l.Client.api.SwarmInspect(ctx, client.SwarmInspectOptions{})
@@ -31,9 +31,9 @@ func (l Living) ClusterID(ctx context.Context) (id string, err error) {
 	return id, err
 }
 
-// List implements recovery.Living.
-func (l Living) List(ctx context.Context, kind raftlog.Kind) (all []recovery.LivingObject, err error) {
-	list, ok := map[raftlog.Kind]func(context.Context) ([]recovery.LivingObject, error){
+// List implements recovery.UndeleteTarget.
+func (l Living) List(ctx context.Context, kind raftlog.Kind) (all []recovery.TargetObject, err error) {
+	list, ok := map[raftlog.Kind]func(context.Context) ([]recovery.TargetObject, error){
 		raftlog.KindSecret: l.secrets, raftlog.KindConfig: l.configs,
 		raftlog.KindNetwork: l.networks, raftlog.KindService: l.services,
 		raftlog.KindVolume: l.volumes,
@@ -48,34 +48,34 @@ func (l Living) List(ctx context.Context, kind raftlog.Kind) (all []recovery.Liv
 	return all, err
 }
 
-func (l Living) secrets(ctx context.Context) (all []recovery.LivingObject, _ error) {
+func (l Living) secrets(ctx context.Context) (all []recovery.TargetObject, _ error) {
 	r, err := l.Client.api.SecretList(ctx, client.SecretListOptions{})
 	for _, s := range r.Items {
-		all = append(all, recovery.LivingObject{ID: s.ID, Name: s.Spec.Name})
+		all = append(all, recovery.TargetObject{ID: s.ID, Name: s.Spec.Name})
 	}
 	return all, err
 }
 
-func (l Living) configs(ctx context.Context) (all []recovery.LivingObject, _ error) {
+func (l Living) configs(ctx context.Context) (all []recovery.TargetObject, _ error) {
 	r, err := l.Client.api.ConfigList(ctx, client.ConfigListOptions{})
 	for _, s := range r.Items {
-		all = append(all, recovery.LivingObject{ID: s.ID, Name: s.Spec.Name})
+		all = append(all, recovery.TargetObject{ID: s.ID, Name: s.Spec.Name})
 	}
 	return all, err
 }
 
-func (l Living) services(ctx context.Context) (all []recovery.LivingObject, _ error) {
+func (l Living) services(ctx context.Context) (all []recovery.TargetObject, _ error) {
 	r, err := l.Client.api.ServiceList(ctx, client.ServiceListOptions{})
 	for _, s := range r.Items {
-		all = append(all, recovery.LivingObject{ID: s.ID, Name: s.Spec.Name})
+		all = append(all, recovery.TargetObject{ID: s.ID, Name: s.Spec.Name})
 	}
 	return all, err
 }
 
-func (l Living) networks(ctx context.Context) (all []recovery.LivingObject, _ error) {
+func (l Living) networks(ctx context.Context) (all []recovery.TargetObject, _ error) {
 	r, err := l.Client.api.NetworkList(ctx, client.NetworkListOptions{Filters: make(client.Filters).Add("scope", "swarm")})
 	for _, n := range r.Items {
-		o := recovery.LivingObject{ID: n.ID, Name: n.Name}
+		o := recovery.TargetObject{ID: n.ID, Name: n.Name}
 		for _, c := range n.IPAM.Config {
 			if c.Subnet.IsValid() {
 				o.Subnets = append(o.Subnets, c.Subnet)
@@ -86,17 +86,17 @@ func (l Living) networks(ctx context.Context) (all []recovery.LivingObject, _ er
 	return all, err
 }
 
-func (l Living) volumes(ctx context.Context) (all []recovery.LivingObject, _ error) {
+func (l Living) volumes(ctx context.Context) (all []recovery.TargetObject, _ error) {
 	r, err := l.Client.api.VolumeList(ctx, client.VolumeListOptions{})
 	for _, v := range r.Items {
 		if v.ClusterVolume != nil {
-			all = append(all, recovery.LivingObject{ID: v.ClusterVolume.ID, Name: v.Name})
+			all = append(all, recovery.TargetObject{ID: v.ClusterVolume.ID, Name: v.Name})
 		}
 	}
 	return all, err
 }
 
-// Unsaid implements recovery.Living.
+// Unsaid implements recovery.UndeleteTarget.
 func (l Living) Unsaid(v api.StoreObject) (fields []string, err error) {
 	switch v := v.(type) {
 	case *api.Secret:
@@ -115,7 +115,7 @@ func (l Living) Unsaid(v api.StoreObject) (fields []string, err error) {
 	return fields, err
 }
 
-// Create implements recovery.Living.
+// Create implements recovery.UndeleteTarget.
 func (l Living) Create(ctx context.Context, v api.StoreObject) (id string, err error) {
 	verb := "create object"
 	if o, err := raftlog.NewObject(v); err == nil {

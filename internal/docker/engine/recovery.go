@@ -24,8 +24,8 @@ const askLimit = 8 * time.Second
 type Daemon struct{ Client *Client }
 
 var (
-	_ recovery.Survivor = Daemon{}
-	_ recovery.Patient  = Daemon{}
+	_ recovery.Survivor     = Daemon{}
+	_ recovery.SlowStatuser = Daemon{}
 )
 
 // Status implements recovery.Daemon.
@@ -38,7 +38,7 @@ func (d Daemon) Status(ctx context.Context) (recovery.Status, error) {
 	return d.PatientStatus(ctx)
 }
 
-// PatientStatus implements recovery.Patient.
+// PatientStatus implements recovery.SlowStatuser.
 func (d Daemon) PatientStatus(ctx context.Context) (recovery.Status, error) {
 	st, err := d.Client.Status(ctx)
 	return recovery.Status{

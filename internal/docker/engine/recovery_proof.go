@@ -64,7 +64,7 @@ func (d Daemon) Witness(ctx context.Context, write func(ctx context.Context) (id
 			err = context.Cause(ctx)
 		}
 		if err != nil && moves {
-			return fmt.Errorf("%w: %w", recovery.ErrMoving, err)
+			return fmt.Errorf("%w: %w", recovery.ErrCatchingUp, err)
 		}
 		if err != nil {
 			return err

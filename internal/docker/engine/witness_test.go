@@ -45,7 +45,7 @@ func TestWitness(t *testing.T) {
 				}
 				return "ours", nil
 			})
-			if (err == nil) != c.seen || !c.seen && !errors.Is(err, recovery.ErrTimeout) || errors.Is(err, recovery.ErrMoving) != c.moves {
+			if (err == nil) != c.seen || !c.seen && !errors.Is(err, recovery.ErrTimeout) || errors.Is(err, recovery.ErrCatchingUp) != c.moves {
 				t.Errorf("%v", err)
 			}
 		})

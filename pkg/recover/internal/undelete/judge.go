@@ -15,14 +15,14 @@ import (
 func (d *decision) judge(ctx context.Context, o *Item) {
 	key := objectKey{o.Kind, o.OldID}
 	if d.isLiving(o.Kind, o.OldID) {
-		o.Fate, o.ID = FateLives, o.OldID
+		o.Fate, o.ID = FateExists, o.OldID
 		d.ids[key] = o.ID
 		return
 	}
 	why := d.refusal(ctx, o)
 	switch {
 	case o.ID != "":
-		o.Fate = FateBack
+		o.Fate = FateRecreated
 		d.ids[key] = o.ID
 	case o.unnamed:
 		o.Fate, o.Why = FateOmitted, "a job: it would run again; --service "+o.Name+" creates it"

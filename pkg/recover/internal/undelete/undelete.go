@@ -18,8 +18,8 @@ import (
 var (
 	// ErrForeign is returned by NewPlan and Run for the state of another swarm.
 	ErrForeign = errors.New("the source belongs to another swarm")
-	// ErrNotHeld is returned by NewPlan and Run for a name that is not in the state.
-	ErrNotHeld = errors.New("not in the log at that moment")
+	// ErrNotInState is returned by NewPlan and Run for a name that is not in the state.
+	ErrNotInState = errors.New("not in the log at that moment")
 	// ErrRefused is returned by Plan.Refused: some objects cannot be restored.
 	ErrRefused = errors.New("not all can come back")
 )
@@ -96,17 +96,17 @@ type Item struct {
 type Fate string
 
 const (
-	FateCreate  Fate = "create"  // it is missing
-	FateCreated Fate = "created" // it was missing
-	FateLives   Fate = "lives"   // it still exists and is not touched
-	FateBack    Fate = "back"    // another object with the same name and content exists
-	FateRefused Fate = "refused" // it cannot come back
-	FateOmitted Fate = "omitted" // it is a cluster volume, or a job that the caller did not name
+	FateCreate    Fate = "create"  // it is missing
+	FateCreated   Fate = "created" // it was missing
+	FateExists    Fate = "lives"   // it still exists and is not touched
+	FateRecreated Fate = "back"    // another object with the same name and content exists
+	FateRefused   Fate = "refused" // it cannot come back
+	FateOmitted   Fate = "omitted" // it is a cluster volume, or a job that the caller did not name
 )
 
 // NewPlan compares the state with the living swarm and changes nothing. Objects that
 // cannot be restored are part of the plan, not an error. It returns ErrForeign for the
-// state of another swarm, ErrNotHeld for a name that is not in the state, and the errors
+// state of another swarm, ErrNotInState for a name that is not in the state, and the errors
 // of Swarm.
 func NewPlan(ctx context.Context, o Options) (*Plan, error) {
 	d, err := newDecision(ctx, o)
@@ -148,7 +148,7 @@ func newDecision(ctx context.Context, o Options) (*decision, error) {
 func tokenOf(u *Plan) string {
 	facts := []any{u.Of, u.Into}
 	for _, o := range u.Objects {
-		if o.Fate != FateLives && !o.unnamed {
+		if o.Fate != FateExists && !o.unnamed {
 			facts = append(facts, o.Kind, o.Name, o.OldID, o.version, o.Fate == FateRefused)
 		}
 	}

@@ -70,7 +70,7 @@ func drawFates(u *Plan) []string {
 }
 
 func drawUndeleteError(err error) string {
-	for name, sentinel := range map[string]error{"ErrForeign": ErrForeign, "ErrNotHeld": ErrNotHeld, "ErrEvidenceChanged": fault.ErrEvidenceChanged} {
+	for name, sentinel := range map[string]error{"ErrForeign": ErrForeign, "ErrNotInState": ErrNotInState, "ErrEvidenceChanged": fault.ErrEvidenceChanged} {
 		if errors.Is(err, sentinel) {
 			return fmt.Sprintf("error: %v [%s]", err, name)
 		}

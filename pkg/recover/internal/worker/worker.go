@@ -23,8 +23,8 @@ import (
 var (
 	// ErrNotWorker is returned by Redirect for the directory of a manager.
 	ErrNotWorker = errors.New("not the directory of a worker")
-	// ErrSilent is returned by Redirect when no manager of the worker's swarm answers.
-	ErrSilent = errors.New("no manager of the swarm answers")
+	// ErrNoManagerReachable is returned by Redirect when no manager of the worker's swarm answers.
+	ErrNoManagerReachable = errors.New("no manager of the swarm answers")
 )
 
 // findLimit bounds how long a worker may take to find a manager: it waits up to 8 s
@@ -126,7 +126,7 @@ func (o Options) findManagers(ctx context.Context, cluster []string) ([]Remote, 
 		}
 	}
 	if len(found) == 0 {
-		return nil, fmt.Errorf("%w: at %v", ErrSilent, addrs)
+		return nil, fmt.Errorf("%w: at %v", ErrNoManagerReachable, addrs)
 	}
 	return found, nil
 }

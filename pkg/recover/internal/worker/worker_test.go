@@ -119,7 +119,7 @@ func TestRedirectRefuses(t *testing.T) {
 		want   error
 	}{
 		{"a manager", func(o *Options) { o.Dir = fixture.Copy(t, fixture.Plain).Dir }, ErrNotWorker},
-		{"silence", func(o *Options) { o.Managers = []string{"10.98.0.9:2377"} }, ErrSilent},
+		{"silence", func(o *Options) { o.Managers = []string{"10.98.0.9:2377"} }, ErrNoManagerReachable},
 		{"another swarm", func(o *Options) {
 			o.Probe = answering(map[string]Identity{"10.98.0.3:2377": {"new", "other"}})
 		}, fault.ErrOtherSwarm},
