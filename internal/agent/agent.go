@@ -17,7 +17,6 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/agent/autopilot"
 	"github.com/swarmdr/swarmdr/internal/agent/schedule"
-	"github.com/swarmdr/swarmdr/internal/agent/standby"
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
@@ -68,7 +67,7 @@ type Agent struct {
 	roster   rpc.Roster
 	runner   *schedule.Runner
 	pilot    *autopilot.Pilot
-	standby  *standby.Host
+	spare    *autopilot.Spare
 	watcher  *watcher
 	store    *observer
 	changes  *observer
@@ -123,7 +122,7 @@ func (a *Agent) run(ctx context.Context, server *rpc.Server) error {
 	g.run("exchange signers", a.syncSigners)
 	g.run("track the CA", a.roots.run)
 	g.run("run the autopilot", a.pilot.Run)
-	g.run("join as a worker", a.standby.Run)
+	g.run("join as a worker", a.spare.Run)
 	g.run("watch", a.watcher.run)
 	return g.wait()
 }

@@ -34,7 +34,7 @@ func (a *Agent) serverOptions() rpc.ServerOptions {
 	}
 	return rpc.ServerOptions{
 		Identity: a.identity, Backend: a, Listen: c.Listen, Socket: c.Socket, Plain: c.HTTP, Local: local, Log: a.Log,
-		Standby: a.standby,
+		Standby: a.spare,
 	}
 }
 

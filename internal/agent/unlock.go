@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/agent/standby"
+	"github.com/swarmdr/swarmdr/internal/agent/autopilot"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/probe"
@@ -84,7 +84,7 @@ func (a *Agent) unlockIfSafe(ctx context.Context) error {
 
 // checkMayUnlock returns an error if this host must stay locked.
 func (a *Agent) checkMayUnlock() error {
-	if standby.Rejoining(a.Config.StateDir) {
+	if autopilot.Rejoining(a.Config.StateDir) {
 		return errors.New("it was replaced, and joins as a worker")
 	}
 	if err := checkNoRecovery(a.Config.StateDir); err != nil {

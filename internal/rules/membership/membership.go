@@ -4,8 +4,7 @@
 // reason to wait. There is no plan of several steps. Each step follows from the swarm and
 // the [Journal] in it, so any leader can continue after any other.
 //
-// Package pilot observes and acts on the leader. Package standby answers it on the other
-// hosts.
+// Package autopilot observes the swarm and takes the steps.
 package membership
 
 import (

@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/agent/standby"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
@@ -152,7 +151,7 @@ func (p *Pilot) queryAgent(ctx context.Context, n *membership.Node, self bool, k
 		n.Agent, n.AgentError = nil, err.Error()
 		return
 	}
-	n.Agent, n.HasKey = &report, !key.IsZero() && report.KeyProof == standby.KeyProof(key, n.ID, request.Nonce)
+	n.Agent, n.HasKey = &report, !key.IsZero() && report.KeyProof == KeyProof(key, n.ID, request.Nonce)
 }
 
 func needsPortCheck(n *membership.Node, leader string, maxAge time.Duration) bool {
@@ -173,7 +172,7 @@ func (p *Pilot) checkPort(ctx context.Context, n *membership.Node, key unlock.Ke
 		n.Agent, n.AgentError = nil, err.Error()
 		return
 	}
-	dialer := net.Dialer{Timeout: standby.ListenLimit}
+	dialer := net.Dialer{Timeout: ListenLimit}
 	if conn, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(n.IP, n.Agent.Port.Number)); err == nil {
 		_, _ = io.WriteString(conn, nonce)
 		_ = conn.Close()

@@ -1,4 +1,4 @@
-package standby
+package autopilot
 
 import (
 	"context"
@@ -49,22 +49,22 @@ func Rejoining(stateDir string) bool {
 	return err == nil
 }
 
-func (h *Host) accept(ctx context.Context, i membership.Invitation) error {
-	if nodeID, _ := h.certificate(); nodeID != i.NodeID {
+func (s *Spare) accept(ctx context.Context, i membership.Invitation) error {
+	if nodeID, _ := s.certificate(); nodeID != i.NodeID {
 		return fmt.Errorf("the invitation is for node %s, and this is node %s", i.NodeID, nodeID)
 	}
-	if err := h.refuseLoss(ctx, i); err != nil {
+	if err := s.refuseLoss(ctx, i); err != nil {
 		return err
 	}
-	data, err := json.Marshal(rejoinNote{i, h.settings(), time.Now()})
+	data, err := json.Marshal(rejoinNote{i, s.settings(), time.Now()})
 	if err != nil {
 		return fmt.Errorf("encode the invitation: %w", err)
 	}
-	if err := durable.WriteFile(notePath(h.o.Config().StateDir), data, 0o600); err != nil {
+	if err := durable.WriteFile(notePath(s.o.Config().StateDir), data, 0o600); err != nil {
 		return err
 	}
 	select {
-	case h.invited <- struct{}{}:
+	case s.invited <- struct{}{}:
 	default:
 	}
 	return nil
@@ -72,8 +72,8 @@ func (h *Host) accept(ctx context.Context, i membership.Invitation) error {
 
 // refuseLoss returns errKeepsLog unless this host's log is only an old copy of the swarm's.
 // It reads the log itself, because a locked manager says nothing.
-func (h *Host) refuseLoss(ctx context.Context, i membership.Invitation) error {
-	state, err := h.loggedState(ctx)
+func (s *Spare) refuseLoss(ctx context.Context, i membership.Invitation) error {
+	state, err := s.loggedState(ctx)
 	if err != nil {
 		return fmt.Errorf("%w, as it cannot be read: %v", errKeepsLog, err)
 	}
@@ -82,7 +82,7 @@ func (h *Host) refuseLoss(ctx context.Context, i membership.Invitation) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, leaderLimit)
 	defer cancel()
-	managers, _ := h.o.Engine.Managers(ctx) // without a leader there are none
+	managers, _ := s.o.Engine.Managers(ctx) // without a leader there are none
 	if slices.ContainsFunc(managers, func(m engine.Manager) bool { return m.Leader }) {
 		return fmt.Errorf("%w, as it has a leader", errKeepsLog)
 	}
@@ -110,16 +110,16 @@ func refuseByLog(state *raftlog.State, i membership.Invitation) error {
 
 // loggedState returns nil if there is no log, or an empty one. dockerd deletes it when it
 // learns that it was removed.
-func (h *Host) loggedState(ctx context.Context) (*raftlog.State, error) {
-	end, err := raftlog.ReadEnd(os.DirFS(h.o.Dir), raftlog.End{})
+func (s *Spare) loggedState(ctx context.Context) (*raftlog.State, error) {
+	end, err := raftlog.ReadEnd(os.DirFS(s.o.Dir), raftlog.End{})
 	if errors.Is(err, raftlog.ErrWorkerDir) || errors.Is(err, raftlog.ErrNotSwarmDir) || err == nil && end.Index == 0 {
 		return nil, nil
 	}
-	key, err := h.o.Key(ctx)
+	key, err := s.o.Key(ctx)
 	if err != nil {
 		return nil, err
 	}
-	proof, err := snapshot.VerifyLiveDir(h.o.Dir, key)
+	proof, err := snapshot.VerifyLiveDir(s.o.Dir, key)
 	if err != nil {
 		return nil, err
 	}
@@ -127,55 +127,55 @@ func (h *Host) loggedState(ctx context.Context) (*raftlog.State, error) {
 }
 
 // Run follows invitations until ctx is done, first one that a killed agent left.
-func (h *Host) Run(ctx context.Context) error {
+func (s *Spare) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
-		for try := 0; ctx.Err() == nil && Rejoining(h.o.Config().StateDir); try++ {
-			err := h.withLock(ctx, func(ctx context.Context) error { return h.followNote(ctx, try) })
+		for try := 0; ctx.Err() == nil && Rejoining(s.o.Config().StateDir); try++ {
+			err := s.withLock(ctx, func(ctx context.Context) error { return s.followNote(ctx, try) })
 			if err != nil && ctx.Err() == nil {
-				h.o.Log.Error("this host has not joined as a worker", "err", err)
+				s.o.Log.Error("this host has not joined as a worker", "err", err)
 				_ = await.Sleep(ctx, rejoinPause) // the loop ends with ctx
 			}
 		}
 		select {
 		case <-ctx.Done():
-		case <-h.invited:
+		case <-s.invited:
 		}
 	}
 	return nil
 }
 
 // followNote removes the note unless another attempt could help.
-func (h *Host) followNote(ctx context.Context, try int) error {
-	path := notePath(h.o.Config().StateDir)
+func (s *Spare) followNote(ctx context.Context, try int) error {
+	path := notePath(s.o.Config().StateDir)
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return err
 	}
 	var note rejoinNote
-	if json.Unmarshal(data, &note) != nil || note.Validate() != nil || time.Since(note.At) > rejoinLimit || !h.o.Config().Autopilot.Acts() {
+	if json.Unmarshal(data, &note) != nil || note.Validate() != nil || time.Since(note.At) > rejoinLimit || !s.o.Config().Autopilot.Acts() {
 		return errors.Join(errors.New("the invitation no longer counts"), durable.Remove(path))
 	}
-	err = h.rejoin(ctx, note, note.Managers[try%len(note.Managers)])
+	err = s.rejoin(ctx, note, note.Managers[try%len(note.Managers)])
 	if err != nil && !errors.Is(err, errKeepsLog) {
 		return err
 	}
 	return errors.Join(err, durable.Remove(path))
 }
 
-func (h *Host) rejoin(ctx context.Context, note rejoinNote, manager string) error {
-	nodeID, _ := h.certificate()
+func (s *Spare) rejoin(ctx context.Context, note rejoinNote, manager string) error {
+	nodeID, _ := s.certificate()
 	if nodeID != "" && nodeID != note.NodeID {
 		return nil // it has joined
 	}
-	if err := h.refuseLoss(ctx, note.Invitation); err != nil {
+	if err := s.refuseLoss(ctx, note.Invitation); err != nil {
 		return err
 	}
-	h.o.Log.Warn("this manager was replaced: it leaves the swarm")
-	if err := h.leave(ctx); err != nil {
+	s.o.Log.Warn("this manager was replaced: it leaves the swarm")
+	if err := s.leave(ctx); err != nil {
 		return err
 	}
-	h.o.Log.Warn("this host joins as a worker", "through", manager)
-	return h.o.Engine.Join(ctx, engine.JoinOptions{
+	s.o.Log.Warn("this host joins as a worker", "through", manager)
+	return s.o.Engine.Join(ctx, engine.JoinOptions{
 		Remotes: []string{manager}, Token: engine.NewSecret(note.Token), Availability: note.Availability,
 		AdvertiseAddr: note.Settings.AdvertiseAddr, ListenAddr: note.Settings.ListenAddr, DataPathAddr: note.Settings.DataPathAddr,
 	})
@@ -183,16 +183,16 @@ func (h *Host) rejoin(ctx context.Context, note rejoinNote, manager string) erro
 
 // leave restarts a dockerd that does not obey. One that was unlocked and finds no leader
 // hangs in that call for good.
-func (h *Host) leave(ctx context.Context) error {
+func (s *Spare) leave(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, leaveLimit)
 	defer cancel()
-	err := h.o.Engine.LeaveForce(limited)
+	err := s.o.Engine.LeaveForce(limited)
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	h.o.Log.Warn("dockerd does not leave, and is restarted", "err", err)
-	if err := h.o.Restart(ctx); err != nil {
+	s.o.Log.Warn("dockerd does not leave, and is restarted", "err", err)
+	if err := s.o.Restart(ctx); err != nil {
 		return fmt.Errorf("restart dockerd: %w", err)
 	}
-	return h.o.Engine.LeaveForce(ctx)
+	return s.o.Engine.LeaveForce(ctx)
 }

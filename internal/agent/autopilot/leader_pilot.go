@@ -1,9 +1,3 @@
-// Package autopilot runs the autopilot in the agent of a manager. Every manager observes, so
-// that a new leader knows since when the old one is away. Only the leader acts.
-//
-// For each step it holds the lease, observes and decides anew, and notes the step in the
-// journal. Lease and journal are written by compare-and-set through raft, so an agent that
-// only believes that it leads changes nothing.
 package autopilot
 
 import (
@@ -32,8 +26,8 @@ const (
 	apiLimit = 8 * time.Second
 )
 
-// Options are what a Pilot needs, all of it. The functions are called concurrently.
-type Options struct {
+// PilotOptions are what a Pilot needs, all of it. The functions are called concurrently.
+type PilotOptions struct {
 	Config   func() *config.Config
 	Engine   *engine.Client
 	Identity *rpc.Identity
@@ -49,7 +43,7 @@ type Options struct {
 
 // Pilot is the autopilot of one manager. Its methods may be called concurrently.
 type Pilot struct {
-	o       Options
+	o       PilotOptions
 	absence absence
 	timers  timers
 	wake    chan struct{}
@@ -57,8 +51,8 @@ type Pilot struct {
 	serving atomic.Bool
 }
 
-// New returns a pilot that does nothing before Run.
-func New(o Options) *Pilot { return &Pilot{o: o, wake: make(chan struct{}, 1)} }
+// NewPilot returns a pilot that does nothing before Run.
+func NewPilot(o PilotOptions) *Pilot { return &Pilot{o: o, wake: make(chan struct{}, 1)} }
 
 // PolicyOf returns the policy that a configuration asks for.
 func PolicyOf(c *config.Config) membership.Policy {

@@ -1,9 +1,4 @@
-// Package standby is the autopilot's counterpart on every host. It reports whether a spare
-// is fit, restarts its dockerd, and joins a replaced manager as a worker.
-//
-// It only answers. It never calls the agent of a manager, and it changes nothing unless
-// the mode on its own host is act.
-package standby
+package autopilot
 
 import (
 	"context"
@@ -30,8 +25,8 @@ import (
 // orderLimit bounds a restart, and one attempt to join.
 const orderLimit = 4 * time.Minute
 
-// Options are what a Host needs, all of it. The functions are called concurrently.
-type Options struct {
+// SpareOptions are what a Spare needs, all of it. The functions are called concurrently.
+type SpareOptions struct {
 	Config func() *config.Config
 	Dir    string // swarm directory
 	Engine *engine.Client
@@ -45,9 +40,9 @@ type Options struct {
 	Log     *slog.Logger
 }
 
-// Host answers for this host. Its methods may be called concurrently.
-type Host struct {
-	o       Options
+// Spare answers the pilots for this host, whatever its role. Its methods may be called concurrently.
+type Spare struct {
+	o       SpareOptions
 	port    port
 	invited chan struct{}
 	// restarted has the node ids under which this process has restarted dockerd.
@@ -58,12 +53,12 @@ type Host struct {
 	logEnd atomic.Pointer[raftlog.End]
 }
 
-// New returns a host. It accepts invitations at once, and follows them in Run.
-func New(o Options) *Host { return &Host{o: o, invited: make(chan struct{}, 1)} }
+// NewSpare returns a Spare. It accepts invitations at once, and follows them in Run.
+func NewSpare(o SpareOptions) *Spare { return &Spare{o: o, invited: make(chan struct{}, 1)} }
 
 // certificate returns who this node is. nodeID is empty outside of a swarm.
-func (h *Host) certificate() (nodeID string, manager bool) {
-	chain, err := nodecert.Read(filepath.Join(h.o.Dir, nodecert.CertFile))
+func (s *Spare) certificate() (nodeID string, manager bool) {
+	chain, err := nodecert.Read(filepath.Join(s.o.Dir, nodecert.CertFile))
 	if err != nil {
 		return "", false
 	}
@@ -71,80 +66,80 @@ func (h *Host) certificate() (nodeID string, manager bool) {
 }
 
 // IsManager reports whether this host has the certificate of a manager.
-func (h *Host) IsManager() bool {
-	_, manager := h.certificate()
+func (s *Spare) IsManager() bool {
+	_, manager := s.certificate()
 	return manager
 }
 
 // Trusts reports whether to answer a node that has a manager's certificate of this swarm.
 // It must be a manager that dockerd knows. But a manager that has lost its swarm cannot know
 // who was promoted since.
-func (h *Host) Trusts(nodeID string) bool {
-	return h.o.Config().Autopilot.Enabled() && (slices.Contains(h.knownManagers(), nodeID) || h.IsManager() && !h.o.Serving())
+func (s *Spare) Trusts(nodeID string) bool {
+	return s.o.Config().Autopilot.Enabled() && (slices.Contains(s.knownManagers(), nodeID) || s.IsManager() && !s.o.Serving())
 }
 
-func (h *Host) knownManagers() (ids []string) {
-	remotes, _ := recovery.ReadRemotes(h.o.Dir) // without the file it knows none
+func (s *Spare) knownManagers() (ids []string) {
+	remotes, _ := recovery.ReadRemotes(s.o.Dir) // without the file it knows none
 	for _, r := range remotes {
 		ids = append(ids, r.NodeID)
 	}
 	return ids
 }
 
-// Answer implements fleet.Standby. The answer to an order is an empty report.
-func (h *Host) Answer(ctx context.Context, r membership.Request) (none membership.Report, err error) {
+// Answer implements rpc.Standby. The answer to an order is an empty report.
+func (s *Spare) Answer(ctx context.Context, r membership.Request) (none membership.Report, err error) {
 	switch {
 	case r.Order == "":
-		return h.report(ctx, r.Nonce), nil
-	case r.Order != membership.OrderRejoin && h.IsManager():
+		return s.report(ctx, r.Nonce), nil
+	case r.Order != membership.OrderRejoin && s.IsManager():
 		return none, errors.New("this node is not a worker")
 	case r.Order == membership.OrderListen:
-		h.port.listen(h.settings().listenAddr(), r)
+		s.port.listen(s.settings().listenAddr(), r)
 		return none, nil
-	case !h.o.Config().Autopilot.Acts():
+	case !s.o.Config().Autopilot.Acts():
 		return none, errors.New("autopilot.mode is not act on this host")
 	}
-	return none, h.withLock(context.WithoutCancel(ctx), func(ctx context.Context) error {
+	return none, s.withLock(context.WithoutCancel(ctx), func(ctx context.Context) error {
 		if r.Order == membership.OrderRejoin {
 			r.Invitation.From = r.From
-			return h.accept(ctx, *r.Invitation)
+			return s.accept(ctx, *r.Invitation)
 		}
-		return h.restartSpare(ctx)
+		return s.restartSpare(ctx)
 	})
 }
 
 // withLock runs work while no backup and no recovery runs on this host.
-func (h *Host) withLock(ctx context.Context, work func(context.Context) error) error {
+func (s *Spare) withLock(ctx context.Context, work func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, orderLimit)
 	defer cancel()
-	lock, err := host.Lock(ctx, *h.o.Config(), 0)
+	lock, err := host.Lock(ctx, *s.o.Config(), 0)
 	if err != nil {
 		return err
 	}
 	defer lock.Close()
-	if h.isHeld() {
+	if s.isHeld() {
 		return errors.New("this host is held for a recovery")
 	}
 	return work(ctx)
 }
 
-func (h *Host) isHeld() bool {
-	hold, err := engine.ReadHold(h.o.Config().StateDir)
+func (s *Spare) isHeld() bool {
+	hold, err := engine.ReadHold(s.o.Config().StateDir)
 	return hold != nil || err != nil
 }
 
-func (h *Host) restartSpare(ctx context.Context) error {
-	nodeID, _ := h.certificate()
-	if h.joinAddr(ctx, nodeID) == "" {
+func (s *Spare) restartSpare(ctx context.Context) error {
+	nodeID, _ := s.certificate()
+	if s.joinAddr(ctx, nodeID) == "" {
 		return nil
 	}
-	h.o.Log.Warn("the autopilot restarts dockerd here, so that this spare can become a manager")
-	if err := h.o.Restart(ctx); err != nil {
+	s.o.Log.Warn("the autopilot restarts dockerd here, so that this spare can become a manager")
+	if err := s.o.Restart(ctx); err != nil {
 		return fmt.Errorf("restart dockerd: %w", err)
 	}
-	h.restarted.Store(nodeID, true)
+	s.restarted.Store(nodeID, true)
 	return await.Done(ctx, func() (bool, error) {
-		st, err := h.o.Engine.Status(ctx)
+		st, err := s.o.Engine.Status(ctx)
 		return st.State == engine.StateActive, err
 	})
 }

@@ -1,4 +1,4 @@
-package standby
+package autopilot
 
 import (
 	"cmp"
@@ -35,52 +35,52 @@ func KeyProof(key unlock.Key, nodeID, nonce string) string {
 }
 
 // report leaves out what cannot be found out. The leader takes that as a flaw.
-func (h *Host) report(ctx context.Context, nonce string) membership.Report {
+func (s *Spare) report(ctx context.Context, nonce string) membership.Report {
 	ctx, cancel := context.WithTimeout(ctx, reportLimit)
 	defer cancel()
-	c := h.o.Config().Autopilot
-	r := membership.Report{Acts: c.Acts(), Managers: c.Managers, Busy: h.isBusy(ctx)}
-	nodeID, manager := h.certificate()
+	c := s.o.Config().Autopilot
+	r := membership.Report{Acts: c.Acts(), Managers: c.Managers, Busy: s.isBusy(ctx)}
+	nodeID, manager := s.certificate()
 	if manager {
-		r.Index, r.Reaches = h.logIndex(), h.o.Reaches()
+		r.Index, r.Reaches = s.logIndex(), s.o.Reaches()
 	} else {
-		h.addFitness(ctx, &r, nodeID, nonce)
+		s.addFitness(ctx, &r, nodeID, nonce)
 	}
 	if !r.Busy { // under systemd a question would wait for the stopped dockerd
-		r.Engine, _ = h.o.Engine.EngineVersion(ctx)
+		r.Engine, _ = s.o.Engine.EngineVersion(ctx)
 	}
-	r.Port = h.port.result(h.settings().listenAddr())
+	r.Port = s.port.result(s.settings().listenAddr())
 	return r
 }
 
 // logIndex returns 0 if there is no log that can be read.
-func (h *Host) logIndex() uint64 {
-	end, err := raftlog.ReadEnd(os.DirFS(h.o.Dir), *cmp.Or(h.logEnd.Load(), &raftlog.End{}))
+func (s *Spare) logIndex() uint64 {
+	end, err := raftlog.ReadEnd(os.DirFS(s.o.Dir), *cmp.Or(s.logEnd.Load(), &raftlog.End{}))
 	if err != nil {
 		end = raftlog.End{}
 	}
-	h.logEnd.Store(&end)
+	s.logEnd.Store(&end)
 	return end.Index
 }
 
-func (h *Host) addFitness(ctx context.Context, r *membership.Report, nodeID, nonce string) {
-	r.Knows, r.JoinAddr = h.knownManagers(), h.joinAddr(ctx, nodeID)
+func (s *Spare) addFitness(ctx context.Context, r *membership.Report, nodeID, nonce string) {
+	r.Knows, r.JoinAddr = s.knownManagers(), s.joinAddr(ctx, nodeID)
 	var disk unix.Statfs_t
-	if unix.Statfs(h.o.Dir, &disk) == nil {
+	if unix.Statfs(s.o.Dir, &disk) == nil {
 		r.DiskFree = int64(disk.Bavail * uint64(disk.Bsize))
 	}
-	if key, err := h.o.Key(ctx); err == nil && !key.IsZero() {
+	if key, err := s.o.Key(ctx); err == nil && !key.IsZero() {
 		r.KeyProof = KeyProof(key, nodeID, nonce)
 	}
 }
 
 // isBusy tests the locks of backups and recoveries: a hot backup takes no lease, nor does
 // the recovery of a lost quorum.
-func (h *Host) isBusy(ctx context.Context) bool {
-	h.testingLock.Lock()
-	defer h.testingLock.Unlock()
-	dir := h.o.Config().StateDir
-	return Rejoining(dir) || h.isHeld() || isLocked(ctx, filepath.Join(dir, "lock")) || isLocked(ctx, filepath.Join(dir, "recover.lock"))
+func (s *Spare) isBusy(ctx context.Context) bool {
+	s.testingLock.Lock()
+	defer s.testingLock.Unlock()
+	dir := s.o.Config().StateDir
+	return Rejoining(dir) || s.isHeld() || isLocked(ctx, filepath.Join(dir, "lock")) || isLocked(ctx, filepath.Join(dir, "recover.lock"))
 }
 
 func isLocked(ctx context.Context, path string) bool {
@@ -97,21 +97,21 @@ func isLocked(ctx context.Context, path string) bool {
 type settings struct{ RemoteAddr, ListenAddr, AdvertiseAddr, DataPathAddr string }
 
 // settings returns none if the file is missing or damaged. Then dockerd chooses.
-func (h *Host) settings() (s settings) {
-	if data, err := os.ReadFile(filepath.Join(h.o.Dir, "docker-state.json")); err == nil {
-		_ = json.Unmarshal(data, &s)
+func (s *Spare) settings() (saved settings) {
+	if data, err := os.ReadFile(filepath.Join(s.o.Dir, "docker-state.json")); err == nil {
+		_ = json.Unmarshal(data, &saved)
 	}
-	return s
+	return saved
 }
 
 func (s settings) listenAddr() string { return cmp.Or(s.ListenAddr, ":"+probe.Port) }
 
 // joinAddr returns membership.Report.JoinAddr, with an IP address if its name has only one.
-func (h *Host) joinAddr(ctx context.Context, nodeID string) string {
-	if _, done := h.restarted.Load(nodeID); done || startedAfterJoin(h.o.Dir) {
+func (s *Spare) joinAddr(ctx context.Context, nodeID string) string {
+	if _, done := s.restarted.Load(nodeID); done || startedAfterJoin(s.o.Dir) {
 		return ""
 	}
-	addr := h.settings().RemoteAddr
+	addr := s.settings().RemoteAddr
 	if host, port, err := net.SplitHostPort(addr); err == nil {
 		if ips, err := net.DefaultResolver.LookupHost(ctx, host); err == nil && len(ips) == 1 {
 			return net.JoinHostPort(ips[0], port)
