@@ -17,8 +17,8 @@ func (a *Agent) setUpAutopilot() {
 		Reaches: func() []string { return a.pilot.Reaches() },
 	})
 	a.pilot = autopilot.NewPilot(autopilot.PilotOptions{
-		Config: a.config, Engine: a.client, Identity: a.identity, Self: a.spare, IsManager: a.spare.IsManager,
-		LogBytes: a.logBytes, Changed: a.watcher.wake, Log: a.Log,
+		Config: a.config, Engine: a.client, Manager: engine.Daemon{Client: a.client}, Network: autopilot.NewNetwork(a.identity),
+		Self: a.spare, LogBytes: a.logBytes, Changed: a.watcher.wake, Log: a.Log,
 	})
 }
 

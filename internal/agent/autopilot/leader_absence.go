@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/docker/probe"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
@@ -15,8 +14,6 @@ import (
 
 const (
 	probeInterval = 3 * time.Second
-	// probeLimit is enough for a handshake with a round trip of two seconds.
-	probeLimit = 5 * time.Second
 	// blindLimit is the longest gap between two probes. After a longer one nobody knows
 	// who was there in between.
 	blindLimit = 30 * time.Second
@@ -48,10 +45,10 @@ func (a *absence) setVoters(self string, voters []membership.Node) {
 }
 
 // watch probes until ctx is done. It signals when a voter has gone or come back.
-func (a *absence) watch(ctx context.Context, changed chan<- struct{}) {
+func (a *absence) watch(ctx context.Context, network Network, changed chan<- struct{}) {
 	for await.Sleep(ctx, probeInterval) == nil {
 		before, began := a.present(), time.Now()
-		a.record(began, a.probe(ctx))
+		a.record(began, a.probe(ctx, network))
 		if !slices.Equal(before, a.present()) {
 			select {
 			case changed <- struct{}{}:
@@ -62,14 +59,14 @@ func (a *absence) watch(ctx context.Context, changed chan<- struct{}) {
 }
 
 // probe returns the ids of the silent voters.
-func (a *absence) probe(ctx context.Context) (silent []string) {
+func (a *absence) probe(ctx context.Context, network Network) (silent []string) {
 	var ids, addrs []string
 	a.mu.Lock()
 	for id, addr := range a.addrs {
 		ids, addrs = append(ids, id), append(addrs, addr)
 	}
 	a.mu.Unlock()
-	for i, r := range probe.QuietPeers(ctx, addrs, probeLimit) {
+	for i, r := range network.ProbeQuietly(ctx, addrs) {
 		if r.Reach(ids[i]) != quorum.Reachable {
 			silent = append(silent, ids[i])
 		}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/moby/moby/api/types/swarm"
 
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
@@ -36,7 +35,7 @@ type action struct {
 func (a *action) run(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, stepLimit)
 	defer cancel()
-	members := recovery.Membership{Manager: fencedDaemon{engine.Daemon{Client: a.o.Engine}, a}, Wait: effectLimit}
+	members := recovery.Membership{Manager: fencedDaemon{a.o.Manager, a}, Wait: effectLimit}
 	switch id := a.step.NodeID; a.step.Kind {
 	case membership.Restart:
 		return a.restart(ctx)
@@ -154,7 +153,7 @@ func (a *action) invite(ctx context.Context) error {
 
 // fencedDaemon makes the writes of a recovery's steps through action.updateNode.
 type fencedDaemon struct {
-	engine.Daemon
+	recovery.Survivor
 	a *action
 }
 
@@ -175,5 +174,5 @@ func (d fencedDaemon) RemoveNode(ctx context.Context, id string) error {
 	if err := d.a.labelNode(ctx, id); err != nil {
 		return err
 	}
-	return d.Daemon.RemoveNode(ctx, id)
+	return d.Survivor.RemoveNode(ctx, id)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"io"
 	"net"
 	"slices"
 	"strings"
@@ -12,9 +11,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
-	"github.com/swarmdr/swarmdr/internal/docker/probe"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -59,7 +56,7 @@ func (p *Pilot) observe(ctx context.Context, policy membership.Policy, portAge t
 func (p *Pilot) readSwarm(ctx context.Context) (v membership.View, key unlock.Key, err error) {
 	ctx, cancel := context.WithTimeout(ctx, apiLimit)
 	defer cancel()
-	if v.Self, err = p.o.Identity.NodeID(); err != nil {
+	if v.Self, err = p.o.Network.NodeID(); err != nil {
 		return v, key, err
 	}
 	if v.Journal, err = ReadJournal(ctx, p.o.Engine); err != nil {
@@ -78,11 +75,10 @@ func (p *Pilot) readSwarm(ctx context.Context) (v membership.View, key unlock.Ke
 		return v, key, err
 	}
 	v.RotatingCA, v.Autolock, v.LogBytes = cluster.Rotating, cluster.Autolock, p.o.LogBytes()
-	daemon := engine.Daemon{Client: p.o.Engine}
-	if key, err = daemon.UnlockKey(ctx); err != nil {
+	if key, err = p.o.Manager.UnlockKey(ctx); err != nil {
 		return v, key, err
 	}
-	nodes, err := daemon.Nodes(ctx)
+	nodes, err := p.o.Manager.Nodes(ctx)
 	for _, n := range nodes {
 		v.Nodes = append(v.Nodes, nodeOf(n))
 	}
@@ -132,7 +128,7 @@ func (p *Pilot) send(ctx context.Context, h membership.Host, nodeID string, r me
 	if _, port, err := net.SplitHostPort(p.o.Config().Agent.Listen); err == nil && h.IP != "" {
 		peer.Addr = net.JoinHostPort(h.IP, port)
 	}
-	return rpc.CallStandby(ctx, p.o.Identity, peer, r)
+	return p.o.Network.Call(ctx, peer, r)
 }
 
 // queryAgent adds to a node what its agent reports.
@@ -172,11 +168,7 @@ func (p *Pilot) checkPort(ctx context.Context, n *membership.Node, key unlock.Ke
 		n.Agent, n.AgentError = nil, err.Error()
 		return
 	}
-	dialer := net.Dialer{Timeout: ListenLimit}
-	if conn, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(n.IP, n.Agent.Port.Number)); err == nil {
-		_, _ = io.WriteString(conn, nonce)
-		_ = conn.Close()
-	}
+	p.o.Network.SendNonce(ctx, net.JoinHostPort(n.IP, n.Agent.Port.Number), nonce)
 	p.queryAgent(ctx, n, false, key)
 }
 
@@ -196,7 +188,7 @@ func (p *Pilot) findReturned(ctx context.Context, replaced []membership.Replaced
 			}
 		})
 	}
-	ports := probe.Peers(ctx, addrs, probe.DefaultLimit)
+	ports := p.o.Network.Probe(ctx, addrs)
 	wg.Wait()
 	returned := map[string]membership.Returned{}
 	for i, r := range replaced {

@@ -11,11 +11,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
+	"github.com/moby/moby/api/types/swarm"
+
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
 const (
@@ -26,16 +28,30 @@ const (
 	apiLimit = 8 * time.Second
 )
 
-// PilotOptions are what a Pilot needs, all of it. The functions are called concurrently.
+// SwarmAPI is the part of [engine.Client] that a Pilot uses.
+type SwarmAPI interface {
+	lease.Store
+	Cluster(ctx context.Context) (engine.Cluster, error)
+	JoinTokens(ctx context.Context) (engine.JoinTokens, error)
+	Nodes(ctx context.Context) ([]engine.Node, error)
+	UpdateNode(ctx context.Context, nodeID string, change func(*swarm.NodeSpec)) error
+}
+
+// Local is the part of this host's [Spare] that a Pilot uses.
+type Local interface {
+	IsManager() bool
+	Answer(ctx context.Context, r membership.Request) (membership.Report, error)
+}
+
+// PilotOptions configure a Pilot. All fields are required, and are used concurrently.
 type PilotOptions struct {
-	Config   func() *config.Config
-	Engine   *engine.Client
-	Identity *rpc.Identity
-	// Self answers for this host as the other agents do for theirs.
-	Self rpc.Standby
-	// IsManager reports whether this host has the certificate of a manager.
-	IsManager func() bool
-	LogBytes  func() int64
+	Config func() *config.Config
+	Engine SwarmAPI
+	// Manager is the same dockerd as Engine, in the form that recovery.Membership needs.
+	Manager  recovery.Survivor
+	Network  Network
+	Self     Local
+	LogBytes func() int64
 	// Changed is called when there is a new Status. It must not block.
 	Changed func()
 	Log     *slog.Logger
@@ -77,7 +93,7 @@ func (p *Pilot) Reaches() []string { return p.absence.present() }
 func (p *Pilot) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	wg.Go(func() { p.absence.watch(ctx, p.wake) })
+	wg.Go(func() { p.absence.watch(ctx, p.o.Network, p.wake) })
 	for ctx.Err() == nil {
 		select {
 		case <-time.After(p.round(ctx)):
@@ -92,7 +108,7 @@ func (p *Pilot) Run(ctx context.Context) error {
 func (p *Pilot) round(ctx context.Context) time.Duration {
 	c := p.o.Config()
 	interval := time.Duration(c.Agent.Interval)
-	if !c.Autopilot.Enabled() || !p.o.IsManager() {
+	if !c.Autopilot.Enabled() || !p.o.Self.IsManager() {
 		p.status.Store(nil)
 		p.absence.setVoters("", nil)
 		p.timers = nil

@@ -25,11 +25,20 @@ import (
 // orderLimit bounds a restart, and one attempt to join.
 const orderLimit = 4 * time.Minute
 
-// SpareOptions are what a Spare needs, all of it. The functions are called concurrently.
+// NodeAPI is the part of [engine.Client] that a Spare uses.
+type NodeAPI interface {
+	EngineVersion(ctx context.Context) (string, error)
+	Status(ctx context.Context) (engine.Status, error)
+	Managers(ctx context.Context) ([]engine.Manager, error)
+	LeaveForce(ctx context.Context) error
+	Join(ctx context.Context, o engine.JoinOptions) error
+}
+
+// SpareOptions configure a Spare. All fields are required, and are used concurrently.
 type SpareOptions struct {
 	Config func() *config.Config
 	Dir    string // swarm directory
-	Engine *engine.Client
+	Engine NodeAPI
 	// Key returns the zero key if none is configured.
 	Key func(context.Context) (unlock.Key, error)
 	// Restart stops and starts dockerd. It comes up even if this process is killed.

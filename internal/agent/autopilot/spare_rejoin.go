@@ -56,11 +56,7 @@ func (s *Spare) accept(ctx context.Context, i membership.Invitation) error {
 	if err := s.refuseLoss(ctx, i); err != nil {
 		return err
 	}
-	data, err := json.Marshal(rejoinNote{i, s.settings(), time.Now()})
-	if err != nil {
-		return fmt.Errorf("encode the invitation: %w", err)
-	}
-	if err := durable.WriteFile(notePath(s.o.Config().StateDir), data, 0o600); err != nil {
+	if err := durable.WriteJSON(notePath(s.o.Config().StateDir), rejoinNote{i, s.settings(), time.Now()}); err != nil {
 		return err
 	}
 	select {

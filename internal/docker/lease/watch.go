@@ -57,14 +57,10 @@ func (w watch) save(path string) error {
 	if err != nil {
 		return err
 	}
-	data, err := json.Marshal(sighting{boot, w.id, w.version, now - time.Since(w.since)})
-	if err != nil {
-		return fmt.Errorf("encode the observation of the lease: %w", err)
-	}
 	if err := durable.MkdirAll(filepath.Dir(path)); err != nil {
 		return fmt.Errorf("create state directory: %w", err)
 	}
-	return durable.WriteFile(path, data, 0o600)
+	return durable.WriteJSON(path, sighting{boot, w.id, w.version, now - time.Since(w.since)})
 }
 
 // hostClock is the same for all processes until the next boot.
