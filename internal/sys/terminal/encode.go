@@ -45,53 +45,34 @@ func JSONToYAML(w io.Writer, text []byte) error {
 	return enc.Close()
 }
 
+// yamlNode reads the next JSON value. yaml.Unmarshal cannot do that: it rejects keys longer
+// than 1024 characters and some control characters, and it reads U+0085 as a space.
 func yamlNode(dec *json.Decoder) (*yaml.Node, error) {
 	token, err := dec.Token()
-	if err != nil {
-		return nil, err
-	}
+	node := &yaml.Node{Kind: yaml.ScalarNode, Value: fmt.Sprint(token)}
 	switch token := token.(type) {
-	case json.Delim:
-		return yamlBranch(dec, token)
+	case nil:
+		node.Value = "null"
 	case string:
-		return yamlScalar("!!str", token), nil
+		node.Tag = "!!str"
 	case json.Number:
-		return yamlScalar(numberTag(token), token.String()), nil
-	case bool:
-		return yamlScalar("!!bool", fmt.Sprint(token)), nil
-	}
-	return yamlScalar("!!null", "null"), nil
-}
-
-// yamlBranch reads the names and values behind { or the values behind [.
-func yamlBranch(dec *json.Decoder, open json.Delim) (*yaml.Node, error) {
-	branch := &yaml.Node{Kind: yaml.MappingNode}
-	if open == '[' {
-		branch.Kind = yaml.SequenceNode
-	}
-	for dec.More() {
-		child, err := yamlNode(dec)
-		if err != nil {
-			return nil, err
+		if node.Tag = "!!int"; strings.ContainsAny(node.Value, ".eE") {
+			node.Tag = "!!float"
 		}
-		branch.Content = append(branch.Content, child)
+	case json.Delim:
+		if node.Kind = yaml.MappingNode; token == '[' {
+			node.Kind = yaml.SequenceNode
+		}
+		for dec.More() {
+			child, err := yamlNode(dec)
+			if err != nil {
+				return nil, err
+			}
+			node.Content = append(node.Content, child)
+		}
+		_, err = dec.Token() // the closing delimiter
 	}
-	if len(branch.Content) == 0 {
-		branch.Style = yaml.FlowStyle
-	}
-	_, err := dec.Token() // the end
-	return branch, err
-}
-
-func yamlScalar(tag, value string) *yaml.Node {
-	return &yaml.Node{Kind: yaml.ScalarNode, Tag: tag, Value: value}
-}
-
-func numberTag(n json.Number) string {
-	if strings.ContainsAny(n.String(), ".eE") {
-		return "!!float"
-	}
-	return "!!int"
+	return node, err
 }
 
 // Table aligns its rows in columns.

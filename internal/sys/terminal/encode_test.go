@@ -3,6 +3,7 @@ package terminal
 import (
 	"bytes"
 	"encoding/json"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -49,5 +50,28 @@ func TestYAMLKeepsTheOrder(t *testing.T) {
 	}
 	if err := JSONToYAML(&out, []byte(`{"id":`)); err == nil {
 		t.Error("half a value was taken")
+	}
+}
+
+// TestJSONToYAMLBytes pins the exact output. The last four inputs are valid JSON that a YAML
+// parser rejects or reads differently. Labels and environment variables can contain them.
+func TestJSONToYAMLBytes(t *testing.T) {
+	longText, longKey := strings.Repeat("word ", 40)+"end", strings.Repeat("k", 1100)
+	for _, c := range []struct{ name, json, yaml string }{
+		{"other types", `[1,-0.5,1e21,18446744073709551615,true,null]`, "- 1\n- -0.5\n- 1e21\n- 18446744073709551615\n- true\n- null\n"},
+		{"integer above 64 bits", `100000000000000000000`, "!!int 100000000000000000000\n"},
+		{"strings like other types", `["1","1e3","true","null","","yes"]`, "- \"1\"\n- \"1e3\"\n- \"true\"\n- \"null\"\n- \"\"\n- yes\n"},
+		{"empty collections", `{"a":{},"b":[],"c":[[]]}`, "a: {}\nb: []\nc:\n  - []\n"},
+		{"several lines", `{"a":"x\ny\n"}`, "a: |\n  x\n  y\n"},
+		{"long line", `{"a":"` + longText + `"}`, "a: " + longText + "\n"},
+		{"long key", `{"` + longKey + `":1}`, "? " + longKey + "\n: 1\n"},
+		{"DEL and C1 control", "\"a\x7f\u009b\"", `"a\x7F\x9B"` + "\n"},
+		{"next line", "\"a\u0085b\"", `"a\Nb"` + "\n"},
+		{"surrogate pair", `"\ud83d\ude00"`, `"\U0001F600"` + "\n"},
+	} {
+		var out bytes.Buffer
+		if err := JSONToYAML(&out, []byte(c.json)); err != nil || out.String() != c.yaml {
+			t.Errorf("%s: got %q and %v, want %q", c.name, &out, err, c.yaml)
+		}
 	}
 }
