@@ -116,14 +116,11 @@ func peer(id string, port probe.Result, closed []string) Peer {
 
 func facts(l Local, skew time.Duration) *quorum.Facts {
 	f := &quorum.Facts{
-		Locked: l.State == "locked", Stopped: l.plannedOutage(),
+		Locked: l.State == "locked", Stopped: l.plannedOutage(), Held: l.Held,
 		Key: l.Key, KeyError: l.KeyError, SeenAt: l.PeersAt, UpSince: l.UpSince, Escrow: l.Escrow, Index: l.Index, DiskFree: l.DiskFree, DiskSize: l.DiskSize,
 		FsyncLeast: l.FsyncLeast, FsyncWorst: l.Fsync, CertificateBegins: l.CertificateBegins,
 		CertificateEnds: l.CertificateEnds, RootEnds: l.RootEnds, DynamicAddr: l.DynamicAddr, Skew: skew,
 		Sees: map[string]quorum.Reach{}, Closed: map[string][]string{}, Shipping: l.Shipping.Worst(),
-	}
-	if l.Held != nil {
-		f.Held = &quorum.Hold{Token: l.Held.Token, From: l.Held.From, Since: l.Held.Since}
 	}
 	for id, p := range l.Peers {
 		f.Sees[id], f.Closed[id] = quorum.ParseReach(p.Reach), p.Closed

@@ -27,7 +27,7 @@ func TestInspectHold(t *testing.T) {
 	data, err := json.Marshal(recovery.Hold{Token: "7c1e", From: "n3", Since: since})
 	require.NoError(t, err)
 	writeHold(t, state, string(data))
-	if h := inspect(t, l).Held; h == nil || *h != (health.Hold{Token: "7c1e", From: "n3", Since: since}) {
+	if h := inspect(t, l).Held; h == nil || *h != (quorum.Hold{Token: "7c1e", From: "n3", Since: since}) {
 		t.Errorf("%+v", h)
 	}
 	writeHold(t, state, "{")
@@ -44,7 +44,7 @@ func writeHold(t *testing.T, stateDir, text string) {
 // A hold is seen on the manager itself, and by others through its agent.
 func TestCheckFindsHolds(t *testing.T) {
 	voters := seven(t)[:4]
-	hold := &health.Hold{Token: "7c1e", From: "n4", Since: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)}
+	hold := &quorum.Hold{Token: "7c1e", From: "n4", Since: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)}
 	result := check(t, health.Options{
 		Engine: api{hangs: true}, Known: health.Members{Self: "n1", Voters: voters},
 		Self: func(context.Context) (health.Local, error) { return health.Local{NodeID: "n1", Held: hold}, nil },

@@ -12,7 +12,7 @@ import (
 func (r *Report) Ages() (backup, drill quorum.Age) {
 	backup.Every, drill.Every = r.shortestInterval("backup"), r.shortestInterval("drill")
 	for _, s := range r.Snapshots {
-		if s.Proof != "bad" && s.At.After(backup.At) {
+		if !s.IsBad() && s.At.After(backup.At) {
 			backup.At = s.At
 		}
 	}

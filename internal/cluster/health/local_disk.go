@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
@@ -77,9 +78,7 @@ func (l *Inspector) readHold(local *Local) {
 	}
 	h, err := engine.ReadHold(l.o.StateDir)
 	local.addError(err)
-	if h != nil {
-		local.Held = &Hold{h.Token, h.From, h.Since}
-	}
+	local.Held = (*quorum.Hold)(h)
 	local.OutageSince, err = engine.OutageSince(l.o.StateDir)
 	local.addError(err)
 }

@@ -137,15 +137,8 @@ type Local struct {
 	// Shipping is nil unless an agent ships the log or stands by.
 	Shipping *Shipping `json:"shipping,omitempty"`
 	// OutageSince is when swarmdr stopped the engine, or zero.
-	OutageSince time.Time `json:"outage_since,omitzero"`
-	Held        *Hold     `json:"held,omitempty"`
-}
-
-// Hold is the recovery of another manager that keeps an engine stopped.
-type Hold struct {
-	Token string    `json:"token"`
-	From  string    `json:"from"` // node id of the manager that is recovered
-	Since time.Time `json:"since"`
+	OutageSince time.Time    `json:"outage_since,omitzero"`
+	Held        *quorum.Hold `json:"held,omitempty"`
 }
 
 // Peer is the result of one manager's probe of another.
@@ -222,6 +215,9 @@ type Snapshot struct {
 	// DownMS is how long the engine was down for it, in milliseconds.
 	DownMS int64 `json:"down_ms"`
 }
+
+// IsBad reports whether a verification of the snapshot failed.
+func (s Snapshot) IsBad() bool { return s.Proof == "bad" }
 
 // Spool counts the snapshots that wait for a store.
 type Spool struct {

@@ -32,7 +32,7 @@ func full() *health.Report {
 		At: at, Version: "1.0", NodeID: "id1", Hostname: "m1", ClusterID: "c1", Engine: "28.5.2", State: "active",
 		StateError: noted, Autolock: true, KeyOpens: true, KeyError: noted, Term: 3, Index: 120, Commit: 118,
 		LogBytes: 4096, DiskFree: 10, DiskSize: 100, Fsync: 3 * time.Millisecond, FsyncLeast: time.Millisecond, Key: quorum.KeyOpens, Escrow: quorum.EscrowNone, CertificateEnds: at.Add(time.Hour),
-		RootEnds: at.Add(2 * time.Hour), Tasks: 2, Drained: true, Held: &health.Hold{Token: noted, From: noted, Since: at},
+		RootEnds: at.Add(2 * time.Hour), Tasks: 2, Drained: true, Held: &quorum.Hold{Token: noted, From: noted, Since: at},
 		Shipping: &health.Shipping{Every: time.Second, Stores: []health.ShippingStore{{URL: noted, Active: true}, {Unshipped: time.Minute, Error: noted}}},
 		Peers:    map[string]health.Peer{"id2": {Reach: "reachable", Error: noted}, "id3": {Reach: "unreachable"}, "id4": {Reach: "unknown"}},
 	}

@@ -33,7 +33,7 @@ func snapshotMetrics() []metric {
 			name: "swarmdr_snapshot_proven", labels: each,
 			help: "1 if that snapshot was replayed and read back, 0 if a later verification found it bad.",
 			collect: eachSnapshot(func(s health.Snapshot, emit series) {
-				if s.Proof == "proven" || s.Proof == "bad" {
+				if s.Proof == "proven" || s.IsBad() {
 					emit(boolValue(s.Proof == "proven"))
 				}
 			}),

@@ -26,7 +26,7 @@ func Summarize(r health.Report, agent, scheduled bool) Summary {
 		s.warn("spooled", "backup-failing", terminal.Count(r.Spool.Snapshots, "snapshot waits", "snapshots wait")+" here for a store")
 	}
 	for _, one := range r.Snapshots {
-		if one.Proof == "bad" {
+		if one.IsBad() {
 			s.warn("snapshot-bad", "snapshot-bad", "the newest snapshot of "+cmp.Or(one.Hostname, one.NodeID)+" is bad")
 		}
 	}

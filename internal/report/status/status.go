@@ -115,7 +115,7 @@ func (s Summary) backup() []row {
 	}
 	last := slices.MaxFunc(s.Snapshots, func(a, b health.Snapshot) int { return a.At.Compare(b.At) })
 	proof := row{"Proof", "decrypted, replayed, read back", terminal.Plain}
-	if last.Proof == "bad" {
+	if last.IsBad() {
 		proof = row{"Proof", "bad: do not recover from it", terminal.Bad}
 	}
 	return []row{{"Backup", fmt.Sprintf("%s, %s, of %s", s.ago(last.At), last.Mode, cmp.Or(last.Hostname, last.NodeID)), terminal.Plain}, proof}

@@ -228,7 +228,7 @@ func silent() *health.Report {
 func held() *health.Report {
 	r := lost()
 	q := &r.Quorum
-	hold := &health.Hold{Token: "7c1e9a02", From: id(2), Since: time.Now().Add(-20 * time.Minute)}
+	hold := &quorum.Hold{Token: "7c1e9a02", From: id(2), Since: time.Now().Add(-20 * time.Minute)}
 	q.Reachable = 0
 	q.Sentence = "the quorum is lost (3 managers, 0 reachable, 2 needed)"
 	q.Findings[0].Text = q.Sentence
@@ -275,7 +275,7 @@ func hostile() *health.Report {
 	q.Managers[1].Reach, q.Zones[0].Name, q.Managers[1].Hostname = evil, evil, long
 	found(r, quorum.Finding{Code: evil, Status: quorum.StatusWarning, Subject: evil, Text: long, Runbook: `../../x" onclick="window.owned=1`})
 	r.Lease = &health.Lease{Owner: evil, Purpose: evil}
-	r.Local.Held = &health.Hold{Token: long, From: evil, Since: time.Now()}
+	r.Local.Held = &quorum.Hold{Token: long, From: evil, Since: time.Now()}
 	r.Schedules = []health.Schedule{{Name: evil, Cron: evil, Zone: evil, Command: long, Last: &health.Run{Error: evil}}, {Last: &health.Run{Skipped: evil}}}
 	r.Snapshots = []health.Snapshot{{Name: evil, Hostname: evil, Mode: evil, Proof: evil, At: time.Now()}}
 	r.Drill = &health.Drill{Snapshot: evil, Error: evil}

@@ -30,11 +30,12 @@ type Facts struct {
 	SeenAt, UpSince time.Time
 }
 
-// Hold is the recovery of another manager that keeps a daemon stopped.
+// Hold records that a daemon is kept stopped for the recovery of another manager. It must
+// have the fields of the Hold in pkg/recover, which this layer cannot import.
 type Hold struct {
-	Token string
-	From  string // node id of the manager that is recovered
-	Since time.Time
+	Token string    `json:"token"`
+	From  string    `json:"from"` // node id of the manager that is recovered
+	Since time.Time `json:"since"`
 }
 
 // KeyState says whether the configured unlock key opens the node key.
