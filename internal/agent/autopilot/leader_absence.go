@@ -14,19 +14,19 @@ import (
 
 const (
 	probeInterval = 3 * time.Second
-	// blindLimit is the longest gap between two probes. After a longer one nobody knows
+	// maxProbeGap is the longest gap between two probes. After a longer one nobody knows
 	// who was there in between.
-	blindLimit = 30 * time.Second
-	// noticeLimit is how long the leader may take to notice a loss, with an election.
-	noticeLimit = time.Minute
+	maxProbeGap = 30 * time.Second
+	// detectionTimeout is how long the leader may take to notice a loss, with an election.
+	detectionTimeout = time.Minute
 )
 
-// absence measures how long the ports of the other voters have been silent. It does not
+// absence measures how long the ports of the other voters have been unreachable. It does not
 // need the API, so it goes on counting during an election.
 type absence struct {
 	mu     sync.Mutex
 	addrs  map[string]string // by node id
-	since  timers            // of the silent ones
+	since  timers            // of the unreachable ones
 	probed time.Time
 }
 
@@ -38,7 +38,7 @@ func (a *absence) setVoters(self string, voters []membership.Node) {
 		if n.ID != self {
 			a.addrs[n.ID] = n.Addr
 		}
-		if since, silent := a.since[n.ID]; silent && n.Reachable && time.Since(since) > noticeLimit {
+		if since, unreachable := a.since[n.ID]; unreachable && n.Reachable && time.Since(since) > detectionTimeout {
 			a.since[n.ID] = time.Now() // it takes part: only the probes fail
 		}
 	}
@@ -58,8 +58,8 @@ func (a *absence) watch(ctx context.Context, network Network, changed chan<- str
 	}
 }
 
-// probe returns the ids of the silent voters.
-func (a *absence) probe(ctx context.Context, network Network) (silent []string) {
+// probe returns the ids of the unreachable voters.
+func (a *absence) probe(ctx context.Context, network Network) (unreachable []string) {
 	var ids, addrs []string
 	a.mu.Lock()
 	for id, addr := range a.addrs {
@@ -68,22 +68,22 @@ func (a *absence) probe(ctx context.Context, network Network) (silent []string) 
 	a.mu.Unlock()
 	for i, r := range network.ProbeQuietly(ctx, addrs) {
 		if r.Reach(ids[i]) != quorum.Reachable {
-			silent = append(silent, ids[i])
+			unreachable = append(unreachable, ids[i])
 		}
 	}
-	return silent
+	return unreachable
 }
 
-// record notes who was silent at that time. A manager that reaches no majority may be the
+// record notes who was unreachable at that time. A manager that reaches no majority may be the
 // one that is away, so its count starts again.
-func (a *absence) record(at time.Time, silent []string) {
+func (a *absence) record(at time.Time, unreachable []string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	voters := len(a.addrs) + 1
-	if at.Sub(a.probed) > blindLimit || voters-len(silent) < quorum.Majority(voters) {
+	if at.Sub(a.probed) > maxProbeGap || voters-len(unreachable) < quorum.Majority(voters) {
 		a.since = nil
 	}
-	a.since, a.probed = a.since.keep(at, silent), at
+	a.since, a.probed = a.since.keep(at, unreachable), at
 }
 
 // away returns 0 for a voter that answers.
@@ -91,7 +91,7 @@ func (a *absence) away(id string) time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	away := a.since.elapsed(id)
-	if time.Since(a.probed) > blindLimit {
+	if time.Since(a.probed) > maxProbeGap {
 		return min(away, time.Nanosecond)
 	}
 	return away

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	stepLimit = 5 * time.Minute
-	// effectLimit is how long a step waits for the swarm to add or remove a vote.
-	effectLimit = 20 * time.Second
+	stepTimeout = 5 * time.Minute
+	// voteChangeTimeout is how long a step waits for the swarm to add or remove a vote.
+	voteChangeTimeout = 20 * time.Second
 )
 
 // action is one step, with the view from which it was decided.
@@ -33,9 +33,9 @@ type action struct {
 }
 
 func (a *action) run(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, stepLimit)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	members := recovery.Membership{Manager: fencedDaemon{a.o.Manager, a}, Wait: effectLimit}
+	members := recovery.Membership{Manager: leasedManager{a.o.Manager, a}, Wait: voteChangeTimeout}
 	switch id := a.step.NodeID; a.step.Kind {
 	case membership.Restart:
 		return a.restart(ctx)
@@ -151,17 +151,17 @@ func (a *action) invite(ctx context.Context) error {
 	return err
 }
 
-// fencedDaemon makes the writes of a recovery's steps through action.updateNode.
-type fencedDaemon struct {
+// leasedManager makes the writes of a recovery's steps through action.updateNode.
+type leasedManager struct {
 	recovery.Survivor
 	a *action
 }
 
-func (d fencedDaemon) Promote(ctx context.Context, id string) error {
+func (d leasedManager) Promote(ctx context.Context, id string) error {
 	return d.a.updateNode(ctx, id, func(spec *swarm.NodeSpec) { spec.Role = swarm.NodeRoleManager })
 }
 
-func (d fencedDaemon) Demote(ctx context.Context, id string) error {
+func (d leasedManager) Demote(ctx context.Context, id string) error {
 	return d.a.updateNode(ctx, id, func(spec *swarm.NodeSpec) {
 		spec.Role = swarm.NodeRoleWorker
 		if d.a.step.Kind == membership.Retire {
@@ -170,7 +170,7 @@ func (d fencedDaemon) Demote(ctx context.Context, id string) error {
 	})
 }
 
-func (d fencedDaemon) RemoveNode(ctx context.Context, id string) error {
+func (d leasedManager) RemoveNode(ctx context.Context, id string) error {
 	if err := d.a.labelNode(ctx, id); err != nil {
 		return err
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 )
 
-// probeLimit is enough for a handshake with a round trip of two seconds.
-const probeLimit = 5 * time.Second
+// probeTimeout is enough for a handshake with a round trip of two seconds.
+const probeTimeout = 5 * time.Second
 
 // Network is how a Pilot reaches the other hosts.
 type Network interface {
@@ -42,11 +42,11 @@ func (tcpNetwork) Probe(ctx context.Context, addrs []string) []probe.Result {
 }
 
 func (tcpNetwork) ProbeQuietly(ctx context.Context, addrs []string) []probe.Result {
-	return probe.QuietPeers(ctx, addrs, probeLimit)
+	return probe.QuietPeers(ctx, addrs, probeTimeout)
 }
 
 func (tcpNetwork) SendNonce(ctx context.Context, addr, nonce string) {
-	dialer := net.Dialer{Timeout: ListenLimit}
+	dialer := net.Dialer{Timeout: listenTimeout}
 	if conn, err := dialer.DialContext(ctx, "tcp", addr); err == nil {
 		_, _ = io.WriteString(conn, nonce)
 		_ = conn.Close()

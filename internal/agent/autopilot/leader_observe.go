@@ -22,8 +22,8 @@ const (
 	// while the port is closed, it does so after freshPortCheckAge.
 	portCheckAge      = 5 * time.Minute
 	freshPortCheckAge = 15 * time.Second
-	// agentLimit bounds one question to an agent.
-	agentLimit = 8 * time.Second
+	// agentTimeout bounds one question to an agent.
+	agentTimeout = 8 * time.Second
 )
 
 // observe asks the swarm, and then all hosts that matter at once.
@@ -54,7 +54,7 @@ func (p *Pilot) observe(ctx context.Context, policy membership.Policy, portAge t
 }
 
 func (p *Pilot) readSwarm(ctx context.Context) (v membership.View, key unlock.Key, err error) {
-	ctx, cancel := context.WithTimeout(ctx, apiLimit)
+	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
 	defer cancel()
 	if v.Self, err = p.o.Network.NodeID(); err != nil {
 		return v, key, err
@@ -133,7 +133,7 @@ func (p *Pilot) send(ctx context.Context, h membership.Host, nodeID string, r me
 
 // queryAgent adds to a node what its agent reports.
 func (p *Pilot) queryAgent(ctx context.Context, n *membership.Node, self bool, key unlock.Key) {
-	ctx, cancel := context.WithTimeout(ctx, agentLimit)
+	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
 	defer cancel()
 	request := membership.Request{Nonce: rand.Text()}
 	var report membership.Report
@@ -147,7 +147,7 @@ func (p *Pilot) queryAgent(ctx context.Context, n *membership.Node, self bool, k
 		n.Agent, n.AgentError = nil, err.Error()
 		return
 	}
-	n.Agent, n.HasKey = &report, !key.IsZero() && report.KeyProof == KeyProof(key, n.ID, request.Nonce)
+	n.Agent, n.HasKey = &report, !key.IsZero() && report.KeyProof == keyProof(key, n.ID, request.Nonce)
 }
 
 func needsPortCheck(n *membership.Node, leader string, maxAge time.Duration) bool {
@@ -161,7 +161,7 @@ func needsPortCheck(n *membership.Node, leader string, maxAge time.Duration) boo
 // checkPort has the agent of a spare listen on the manager port, and sends a nonce there.
 // The agent reports whether it arrived, to the other managers too.
 func (p *Pilot) checkPort(ctx context.Context, n *membership.Node, key unlock.Key) {
-	limited, cancel := context.WithTimeout(ctx, agentLimit)
+	limited, cancel := context.WithTimeout(ctx, agentTimeout)
 	defer cancel()
 	nonce := rand.Text()
 	if _, err := p.send(limited, n.Host, n.ID, membership.Request{Order: membership.OrderListen, Nonce: nonce}); err != nil {
@@ -174,7 +174,7 @@ func (p *Pilot) checkPort(ctx context.Context, n *membership.Node, key unlock.Ke
 
 // findReturned looks for the agents and the managers of replaced hosts.
 func (p *Pilot) findReturned(ctx context.Context, replaced []membership.Replaced) map[string]membership.Returned {
-	ctx, cancel := context.WithTimeout(ctx, agentLimit)
+	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
 	defer cancel()
 	agents, addrs := make([]membership.Returned, len(replaced)), make([]string, len(replaced))
 	var wg sync.WaitGroup

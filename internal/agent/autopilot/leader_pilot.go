@@ -24,8 +24,8 @@ const (
 	leasePurpose = "a step of the autopilot"
 	// busyInterval is the time between two rounds while a step may become due at any moment.
 	busyInterval = time.Second
-	// apiLimit bounds questions to the engine: without a leader it takes 20 s to answer.
-	apiLimit = 8 * time.Second
+	// apiTimeout bounds questions to the engine: without a leader it takes 20 s to answer.
+	apiTimeout = 8 * time.Second
 )
 
 // SwarmAPI is the part of [engine.Client] that a Pilot uses.
@@ -70,8 +70,8 @@ type Pilot struct {
 // NewPilot returns a pilot that does nothing before Run.
 func NewPilot(o PilotOptions) *Pilot { return &Pilot{o: o, wake: make(chan struct{}, 1)} }
 
-// PolicyOf returns the policy that a configuration asks for.
-func PolicyOf(c *config.Config) membership.Policy {
+// policyOf returns the policy that a configuration asks for.
+func policyOf(c *config.Config) membership.Policy {
 	a := c.Autopilot
 	return membership.Policy{
 		Act: a.Acts(), Managers: a.Managers, ReplaceAfter: time.Duration(a.ReplaceAfter), Cooldown: time.Duration(a.Cooldown),
@@ -124,7 +124,7 @@ func (p *Pilot) round(ctx context.Context) time.Duration {
 		return busyInterval
 	case !next.Until.IsZero():
 		return min(interval, time.Until(next.Until))
-	case acts && next.Stuck, v.Silence != "":
+	case acts && next.Stuck, v.Err != nil:
 		return min(interval, probeInterval)
 	case acts && !next.Idle():
 		return busyInterval
@@ -134,10 +134,10 @@ func (p *Pilot) round(ctx context.Context) time.Duration {
 
 // decide observes, decides, and publishes the result.
 func (p *Pilot) decide(ctx context.Context, portAge time.Duration) (membership.View, *membership.Status) {
-	policy := PolicyOf(p.o.Config())
+	policy := policyOf(p.o.Config())
 	v, err := p.observe(ctx, policy, portAge)
 	if err != nil {
-		v = membership.View{Silence: err.Error()}
+		v = membership.View{Err: err}
 	}
 	p.serving.Store(err == nil)
 	s, before := membership.Describe(v, policy, time.Now()), p.Status()

@@ -22,8 +22,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// orderLimit bounds a restart, and one attempt to join.
-const orderLimit = 4 * time.Minute
+// orderTimeout bounds a restart, and one attempt to join.
+const orderTimeout = 4 * time.Minute
 
 // NodeAPI is the part of [engine.Client] that a Spare uses.
 type NodeAPI interface {
@@ -119,7 +119,7 @@ func (s *Spare) Answer(ctx context.Context, r membership.Request) (none membersh
 
 // withLock runs work while no backup and no recovery runs on this host.
 func (s *Spare) withLock(ctx context.Context, work func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, orderLimit)
+	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
 	lock, err := host.Lock(ctx, *s.o.Config(), 0)
 	if err != nil {

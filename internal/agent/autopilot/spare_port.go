@@ -10,9 +10,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 )
 
-// ListenLimit is how long a worker keeps its manager port open for a check. It is short
+// listenTimeout is how long a worker keeps its manager port open for a check. It is short
 // because dockerd needs that port if somebody promotes the node.
-const ListenLimit = 3 * time.Second
+const listenTimeout = 3 * time.Second
 
 // port proves that the leader reaches the manager port. A refused connection would prove
 // nothing: a firewall may refuse it too.
@@ -23,7 +23,7 @@ type port struct {
 }
 
 // listen returns when the port is open. It closes when the nonce has arrived, or after
-// ListenLimit.
+// listenTimeout.
 func (p *port) listen(addr string, r membership.Request) {
 	p.mu.Lock()
 	l, err := net.Listen("tcp", addr)
@@ -40,7 +40,7 @@ func (p *port) listen(addr string, r membership.Request) {
 }
 
 func awaitNonce(l *net.TCPListener, nonce string) error {
-	deadline := time.Now().Add(ListenLimit)
+	deadline := time.Now().Add(listenTimeout)
 	if err := l.SetDeadline(deadline); err != nil {
 		return err
 	}

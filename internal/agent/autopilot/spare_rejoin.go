@@ -19,14 +19,14 @@ import (
 )
 
 const (
-	rejoinPause = 5 * time.Second
-	// rejoinLimit is how long an invitation counts. Later, somebody may have other plans for
+	rejoinInterval = 5 * time.Second
+	// invitationTTL is how long an invitation counts. Later, somebody may have other plans for
 	// this host.
-	rejoinLimit = time.Hour
-	// leaveLimit is above the 15 s that dockerd gives its node to stop.
-	leaveLimit = 20 * time.Second
-	// leaderLimit is how long a manager with a leader takes at most to list the nodes.
-	leaderLimit = 5 * time.Second
+	invitationTTL = time.Hour
+	// leaveTimeout is above the 15 s that dockerd gives its node to stop.
+	leaveTimeout = 20 * time.Second
+	// leaderTimeout is how long a manager with a leader takes at most to list the nodes.
+	leaderTimeout = 5 * time.Second
 )
 
 // errKeepsLog means that leaving could destroy writes that exist nowhere else.
@@ -76,7 +76,7 @@ func (s *Spare) refuseLoss(ctx context.Context, i membership.Invitation) error {
 	if err := refuseByLog(state, i); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, leaderLimit)
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	managers, _ := s.o.Engine.Managers(ctx) // without a leader there are none
 	if slices.ContainsFunc(managers, func(m engine.Manager) bool { return m.Leader }) {
@@ -129,7 +129,7 @@ func (s *Spare) Run(ctx context.Context) error {
 			err := s.withLock(ctx, func(ctx context.Context) error { return s.followNote(ctx, try) })
 			if err != nil && ctx.Err() == nil {
 				s.o.Log.Error("this host has not joined as a worker", "err", err)
-				_ = await.Sleep(ctx, rejoinPause) // the loop ends with ctx
+				_ = await.Sleep(ctx, rejoinInterval) // the loop ends with ctx
 			}
 		}
 		select {
@@ -148,7 +148,7 @@ func (s *Spare) followNote(ctx context.Context, try int) error {
 		return err
 	}
 	var note rejoinNote
-	if json.Unmarshal(data, &note) != nil || note.Validate() != nil || time.Since(note.At) > rejoinLimit || !s.o.Config().Autopilot.Acts() {
+	if json.Unmarshal(data, &note) != nil || note.Validate() != nil || time.Since(note.At) > invitationTTL || !s.o.Config().Autopilot.Acts() {
 		return errors.Join(errors.New("the invitation no longer counts"), durable.Remove(path))
 	}
 	err = s.rejoin(ctx, note, note.Managers[try%len(note.Managers)])
@@ -180,7 +180,7 @@ func (s *Spare) rejoin(ctx context.Context, note rejoinNote, manager string) err
 // leave restarts a dockerd that does not obey. One that was unlocked and finds no leader
 // hangs in that call for good.
 func (s *Spare) leave(ctx context.Context) error {
-	limited, cancel := context.WithTimeout(ctx, leaveLimit)
+	limited, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()
 	err := s.o.Engine.LeaveForce(limited)
 	if err == nil || ctx.Err() != nil {

@@ -24,19 +24,19 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// reportLimit bounds the questions to dockerd and to the source of the key.
-const reportLimit = 4 * time.Second
+// reportTimeout bounds the questions to dockerd and to the source of the key.
+const reportTimeout = 4 * time.Second
 
-// KeyProof returns what only a node with the unlock key can answer to a nonce.
-func KeyProof(key unlock.Key, nodeID, nonce string) string {
+// keyProof returns what only a node with the unlock key can answer to a nonce.
+func keyProof(key unlock.Key, nodeID, nonce string) string {
 	mac := hmac.New(sha256.New, []byte(key.Reveal()))
 	fmt.Fprintf(mac, "swarmdr-spare-v1:%s:%s", nodeID, nonce)
 	return hex.EncodeToString(mac.Sum(nil))
 }
 
-// report leaves out what cannot be found out. The leader takes that as a flaw.
+// report leaves out what cannot be found out. The leader takes that as a reason not to promote.
 func (s *Spare) report(ctx context.Context, nonce string) membership.Report {
-	ctx, cancel := context.WithTimeout(ctx, reportLimit)
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	c := s.o.Config().Autopilot
 	r := membership.Report{Acts: c.Acts(), Managers: c.Managers, Busy: s.isBusy(ctx)}
@@ -44,7 +44,7 @@ func (s *Spare) report(ctx context.Context, nonce string) membership.Report {
 	if manager {
 		r.Index, r.Reaches = s.logIndex(), s.o.Reaches()
 	} else {
-		s.addFitness(ctx, &r, nodeID, nonce)
+		s.addEligibility(ctx, &r, nodeID, nonce)
 	}
 	if !r.Busy { // under systemd a question would wait for the stopped dockerd
 		r.Engine, _ = s.o.Engine.EngineVersion(ctx)
@@ -63,14 +63,14 @@ func (s *Spare) logIndex() uint64 {
 	return end.Index
 }
 
-func (s *Spare) addFitness(ctx context.Context, r *membership.Report, nodeID, nonce string) {
+func (s *Spare) addEligibility(ctx context.Context, r *membership.Report, nodeID, nonce string) {
 	r.Knows, r.JoinAddr = s.knownManagers(), s.joinAddr(ctx, nodeID)
 	var disk unix.Statfs_t
 	if unix.Statfs(s.o.Dir, &disk) == nil {
 		r.DiskFree = int64(disk.Bavail * uint64(disk.Bsize))
 	}
 	if key, err := s.o.Key(ctx); err == nil && !key.IsZero() {
-		r.KeyProof = KeyProof(key, nodeID, nonce)
+		r.KeyProof = keyProof(key, nodeID, nonce)
 	}
 }
 

@@ -8,11 +8,11 @@ import (
 
 const (
 	// grace is how late a run may begin without counting as a late one. The runner
-	// sleeps at most longestSleep.
+	// sleeps at most maxSleep.
 	grace = time.Minute
-	// setBack is how far the last slot may be in the future. If it is further, the
+	// maxClockSetback is how far the last slot may be in the future. If it is further, the
 	// clock was set back. Otherwise the runner waits, so that no slot runs twice.
-	setBack = 10 * time.Minute
+	maxClockSetback = 10 * time.Minute
 )
 
 // entry is a schedule with its state. All slots up to state.Slot are decided;
@@ -22,15 +22,15 @@ type entry struct {
 	state   State
 	waits   *Slot
 	running bool
-	lane    string // of the current run
+	group   string // of the current run
 	gone    bool   // no longer configured
 }
 
-// decide decides the slots that are due: the newest one waits for its lane, the
+// decide decides the slots that are due: the newest one waits for its concurrency group, the
 // others are missed. It decides at most MaxMissed slots at once.
 func (e *entry) decide(node string, now time.Time) (missed int) {
 	line := e.Line.String()
-	if e.state.Slot.IsZero() || e.state.Line != line || e.state.Slot.Sub(now) > setBack {
+	if e.state.Slot.IsZero() || e.state.Line != line || e.state.Slot.Sub(now) > maxClockSetback {
 		e.state.Line, e.state.Slot = line, now
 	}
 	slot := e.Line.Next(e.seen())
@@ -79,24 +79,24 @@ func (e *entry) begin(now time.Time) *work {
 	w := &work{slot: *e.waits, begin: now, timeout: e.Timeout}
 	e.state.Slot = e.seen()
 	e.state.Open = &Run{Slot: w.slot.At, Manual: w.slot.Manual, Begin: now}
-	e.running, e.lane, e.waits = true, e.Lane, nil
+	e.running, e.group, e.waits = true, e.Lane, nil
 	return w
 }
 
 // resume restores the saved state. An interrupted run has failed and is not
 // repeated: if it ended the agent, it might do so again.
-func (e *entry) resume(s State) (cut *Run) {
+func (e *entry) resume(s State) (interrupted *Run) {
 	e.state = s
 	if s.Open == nil {
 		return nil
 	}
 	run := *s.Open
-	run.Exit, run.Error = exitCut, "interrupted: swarmdr ended while it ran"
+	run.Exit, run.Error = exitInterrupted, "interrupted: swarmdr ended while it ran"
 	e.state = s.ended(run)
 	return &run
 }
 
-const exitCut = 130
+const exitInterrupted = 130
 
 // due returns when the run of a slot begins on a node. For the zero slot it
 // returns the zero time.
@@ -107,12 +107,12 @@ func due(node string, s Schedule, slot time.Time) time.Time {
 	return slot.Add(jitter(node, s.Name, slot, s.Jitter))
 }
 
-// jitter returns whole milliseconds, at most longest.
-func jitter(node, schedule string, slot time.Time, longest time.Duration) time.Duration {
-	if longest < time.Millisecond {
+// jitter returns whole milliseconds, at most maxDelay.
+func jitter(node, schedule string, slot time.Time, maxDelay time.Duration) time.Duration {
+	if maxDelay < time.Millisecond {
 		return 0
 	}
 	sum := sha256.Sum256([]byte(node + "\x00" + schedule + "\x00" + slot.UTC().Format(time.RFC3339)))
-	n := binary.BigEndian.Uint64(sum[:]) % uint64(longest/time.Millisecond+1)
+	n := binary.BigEndian.Uint64(sum[:]) % uint64(maxDelay/time.Millisecond+1)
 	return time.Duration(n) * time.Millisecond
 }

@@ -55,7 +55,7 @@ type Runner struct {
 	mu      sync.Mutex
 	entries map[string]*entry
 	order   []string        // names in the order of Set
-	busy    map[string]bool // by lane
+	busy    map[string]bool // by concurrency group
 }
 
 type ending struct {
@@ -81,9 +81,9 @@ func NewRunner(o Options) *Runner {
 	}
 }
 
-// longestSleep is how late the runner may notice that the clock was changed, or
+// maxSleep is how late the runner may notice that the clock was changed, or
 // that the host was suspended.
-const longestSleep = 30 * time.Second
+const maxSleep = 30 * time.Second
 
 // Run runs the schedules until ctx is done, and returns when the last job has
 // ended. It returns an error only if the states could not be read. Call it only
@@ -163,7 +163,7 @@ func (r *Runner) Set(schedules []Schedule) {
 	r.wakeUp()
 }
 
-// Start runs a schedule outside of its slots, as soon as its lane is free.
+// Start runs a schedule outside of its slots, as soon as its concurrency group is free.
 func (r *Runner) Start(name string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -193,7 +193,7 @@ type Status struct {
 	// Next is the time of the next run with its jitter, the zero time if there is
 	// none.
 	Next time.Time
-	// Running is true during a run, Waiting while a run waits for its lane.
+	// Running is true during a run, Waiting while a run waits for its concurrency group.
 	Running, Waiting bool
 }
 

@@ -196,7 +196,7 @@ func TestOverlapIsMissed(t *testing.T) {
 	})
 }
 
-func TestLanes(t *testing.T) {
+func TestConcurrencyGroups(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBench(t)
 		b.takes = func(schedule.Slot) time.Duration { return 2 * time.Minute }
@@ -273,7 +273,7 @@ func TestStart(t *testing.T) {
 }
 
 // TestStartWaits checks that a slot does not replace a requested run that waits
-// for its lane, because somebody waits for the result.
+// for its concurrency group, because somebody waits for the result.
 func TestStartWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBench(t)

@@ -24,7 +24,7 @@ type Schedule struct {
 	CatchUp time.Duration
 	// Timeout limits a run; 0: no limit.
 	Timeout time.Duration
-	// Lane is the same for schedules that must not run at the same time.
+	// Lane names the concurrency group. Schedules of one group never run at the same time.
 	Lane string
 }
 
@@ -39,7 +39,7 @@ type Slot struct {
 
 // Job does the work for a slot. It must return soon after ctx is done, and sets
 // Exit, Error and Skipped; the runner sets the rest of the Run. Jobs in
-// different lanes run at the same time.
+// different concurrency groups run at the same time.
 type Job func(ctx context.Context, slot Slot) Run
 
 // Run is one run of a job.

@@ -7,8 +7,8 @@ func (r *Runner) restore(states map[string]State) {
 	r.mu.Lock()
 	for _, name := range r.order {
 		e := r.entries[name]
-		if cut := e.resume(states[name]); cut != nil {
-			events = append(events, Event{Schedule: name, State: e.state, Ended: cut})
+		if interrupted := e.resume(states[name]); interrupted != nil {
+			events = append(events, Event{Schedule: name, State: e.state, Ended: interrupted})
 		}
 	}
 	r.mu.Unlock()
@@ -33,7 +33,7 @@ func (r *Runner) decide() {
 	r.publish(changed, events)
 }
 
-// startNext starts the run that has waited longest and whose lane is free.
+// startNext starts the run that has waited longest and whose concurrency group is free.
 func (r *Runner) startNext() *work {
 	r.mu.Lock()
 	e := r.next()
@@ -42,7 +42,7 @@ func (r *Runner) startNext() *work {
 		return nil
 	}
 	w := e.begin(r.now())
-	r.busy[e.lane] = true
+	r.busy[e.group] = true
 	event := Event{Schedule: e.Name, State: e.state, Began: e.state.Open}
 	r.mu.Unlock()
 	r.publish(true, []Event{event})
@@ -75,7 +75,7 @@ func (r *Runner) end(end ending) {
 	}
 	e.state = e.state.ended(end.run)
 	e.running = false
-	delete(r.busy, e.lane)
+	delete(r.busy, e.group)
 	events = append(events, Event{Schedule: e.Name, State: e.state, Ended: &end.run})
 	if e.gone {
 		delete(r.entries, e.Name)
@@ -111,7 +111,7 @@ func (r *Runner) states() map[string]State {
 func (r *Runner) untilNext() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	now, rest := r.now(), longestSleep
+	now, rest := r.now(), maxSleep
 	for _, name := range r.order {
 		e := r.entries[name]
 		if slot := e.Line.Next(e.seen()); !slot.IsZero() {

@@ -9,8 +9,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
-// watchEvery is how often to check a lease that somebody else holds.
-const watchEvery = time.Second
+// watchInterval is how often to check a lease that somebody else holds.
+const watchInterval = time.Second
 
 // Options say who wants the lease. If TTL is zero, the package's TTL is used,
 // which is right except in tests.
@@ -55,7 +55,7 @@ func Acquire(ctx context.Context, s Store, o Options) (*Lease, error) {
 	if err != nil {
 		return nil, err
 	}
-	said, limit := "", time.Now().Add(o.Wait)
+	reported, deadline := "", time.Now().Add(o.Wait)
 	for {
 		before := w
 		err := l.acquire(ctx, &w, o.Gone)
@@ -63,23 +63,23 @@ func Acquire(ctx context.Context, s Store, o Options) (*Lease, error) {
 			return l, nil
 		}
 		if w != before {
-			if unsaved := w.save(o.Seen); unsaved != nil {
-				return nil, errors.Join(unsaved, err)
+			if saveErr := w.save(o.Seen); saveErr != nil {
+				return nil, errors.Join(saveErr, err)
 			}
 		}
-		if said == "" {
-			limit = later(limit, waitLimit(err))
+		if reported == "" {
+			deadline = later(deadline, waitDeadline(err))
 		}
-		left := time.Until(limit)
+		left := time.Until(deadline)
 		if left <= 0 || ctx.Err() != nil {
 			return nil, err
 		}
-		if err.Error() != said {
-			said = err.Error()
+		if err.Error() != reported {
+			reported = err.Error()
 			o.reportWaiting(err)
 		}
-		if slept := o.Sleep(ctx, min(left, watchEvery)); slept != nil {
-			return nil, errors.Join(slept, err)
+		if sleepErr := o.Sleep(ctx, min(left, watchInterval)); sleepErr != nil {
+			return nil, errors.Join(sleepErr, err)
 		}
 	}
 }
@@ -90,15 +90,15 @@ func (o *Options) reportWaiting(err error) {
 	}
 }
 
-// waitLimit returns the deadline for a holder whose renewal is overdue by its own
+// waitDeadline returns the deadline for a holder whose renewal is overdue by its own
 // clock. By then our clock proves the expiry too. If the holder is alive after all, we
 // lose only that time.
-func waitLimit(err error) time.Time {
+func waitDeadline(err error) time.Time {
 	held, now := (*HeldError)(nil), time.Now()
 	if !errors.As(err, &held) || now.Before(held.Holder.Renewed.Add(held.Holder.TTL)) {
 		return now
 	}
-	return now.Add(min(held.Holder.TTL, TTLRaised) + 2*watchEvery)
+	return now.Add(min(held.Holder.TTL, TTLRaised) + 2*watchInterval)
 }
 
 func later(a, b time.Time) time.Time {
@@ -111,7 +111,7 @@ func later(a, b time.Time) time.Time {
 func newLease(s Store, o Options) *Lease {
 	token := Token{Owner: o.Owner, Nonce: rand.Text()}
 	return &Lease{
-		store: s, token: token, every: o.TTL / 3, write: make(chan struct{}, 1),
+		store: s, token: token, renewInterval: o.TTL / 3, write: make(chan struct{}, 1),
 		held: Holder{Owner: o.Owner, Host: o.Host, Purpose: o.Purpose, TTL: o.TTL, Since: time.Now(), Nonce: token.Nonce},
 	}
 }

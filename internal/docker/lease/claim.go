@@ -21,7 +21,7 @@ const labelSlot = "slot"
 func Claim(ctx context.Context, s Store, schedule string, slot time.Time, owner string) (claimed bool, by string, err error) {
 	labels := map[string]string{labelSlot: stamp(slot), labelOwner: owner, labelNonce: rand.Text()}
 	var last error
-	for range claimTries {
+	for range maxClaimAttempts {
 		has, err := claim(ctx, s, slotPrefix+schedule, slot, labels)
 		if err == nil {
 			return has[labelNonce] == labels[labelNonce], has[labelOwner], nil
@@ -33,14 +33,14 @@ func Claim(ctx context.Context, s Store, schedule string, slot time.Time, owner 
 	return false, "", last
 }
 
-// claimTries allows for lost answers and for others that claim at the same time.
+// maxClaimAttempts allows for lost answers and for others that claim at the same time.
 // By then one of them has the slot.
-const claimTries = 4
+const maxClaimAttempts = 4
 
-// tooEarly is how far a claimed slot may be in the future by our clock. A later
+// maxClaimLead is how far a claimed slot may be in the future by our clock. A later
 // one was claimed by a manager with a wrong clock, and would block the schedule
 // until then.
-const tooEarly = 10 * time.Minute
+const maxClaimLead = 10 * time.Minute
 
 // claim returns the labels of the slot's owner.
 func claim(ctx context.Context, s Store, name string, slot time.Time, labels map[string]string) (map[string]string, error) {
@@ -52,7 +52,7 @@ func claim(ctx context.Context, s Store, name string, slot time.Time, labels map
 		return nil, err
 	}
 	last, err := time.Parse(time.RFC3339Nano, o.Labels[labelSlot])
-	if err == nil && !last.Before(slot) && time.Until(last) <= tooEarly {
+	if err == nil && !last.Before(slot) && time.Until(last) <= maxClaimLead {
 		return o.Labels, nil
 	}
 	o.Labels = labels

@@ -85,7 +85,7 @@ func TestASlotThatWasClaimedTooEarly(t *testing.T) {
 	})
 }
 
-func TestTheOthersAreToldWhoHasTheSlot(t *testing.T) {
+func TestClaimReportsTheOwnerOfTheSlot(t *testing.T) {
 	m, slot := &memory{}, time.Now()
 	claim(t, m, slot, "a")
 	for _, owner := range []string{"a", "b"} { // a is an agent that was restarted

@@ -61,7 +61,7 @@ func (l *Lease) Keep(ctx context.Context, work func(context.Context) error) erro
 
 // renewUntil returns nil when ctx is done.
 func (l *Lease) renewUntil(ctx context.Context) error {
-	for await.Sleep(ctx, l.every) == nil {
+	for await.Sleep(ctx, l.renewInterval) == nil {
 		if err := l.Renew(ctx); err != nil && ctx.Err() == nil {
 			return err
 		}

@@ -88,7 +88,7 @@ func TestConfirm(t *testing.T) {
 		other := l.Token()
 		other.Nonce = "of-yesterday"
 		want(t, "of an older lease", lease.Confirm(t.Context(), m, other, "m2"), lease.ErrLost)
-		want(t, "sound", lease.Confirm(t.Context(), m, l.Token(), "m2"), nil)
+		want(t, "valid", lease.Confirm(t.Context(), m, l.Token(), "m2"), nil)
 		if h := m.holder(); h.TTL != lease.TTLRaised || h.Owner != "a" {
 			t.Errorf("holder %+v", h)
 		}

@@ -72,13 +72,13 @@ type Store interface {
 
 // Lease is an acquired lease. Its methods may be called concurrently.
 type Lease struct {
-	store  Store
-	token  Token
-	every  time.Duration // between renewals
-	former Holder
-	write  chan struct{} // held by the current writer
-	held   Holder        // as last written, guarded by write
-	seen   uint64        // older versions are outdated answers; guarded by write
+	store         Store
+	token         Token
+	renewInterval time.Duration
+	former        Holder
+	write         chan struct{} // held by the current writer
+	held          Holder        // as last written, guarded by write
+	seen          uint64        // older versions are outdated answers; guarded by write
 
 	mu    sync.Mutex
 	until time.Time // guarded by mu
@@ -138,15 +138,15 @@ func (l *Lease) read(ctx context.Context) (Object, error) {
 	return o, nil
 }
 
-// removalLimit is how long the lease must be missing to count as removed. A leader that was
+// removalTimeout is how long the lease must be missing to count as removed. A leader that was
 // restarted answers from an empty store until the others call an election, within 20 s.
-const removalLimit = 22 * time.Second
+const removalTimeout = 22 * time.Second
 
 // readExisting reads a lease that is known to have existed.
 func readExisting(ctx context.Context, s Store) (Object, error) {
 	for begin := time.Now(); ; {
 		o, err := s.ReadLabels(ctx, Name)
-		if !errors.Is(err, ErrNotExist) || time.Since(begin) >= removalLimit || await.Sleep(ctx, retryEvery) != nil {
+		if !errors.Is(err, ErrNotExist) || time.Since(begin) >= removalTimeout || await.Sleep(ctx, retryInterval) != nil {
 			return o, err
 		}
 	}

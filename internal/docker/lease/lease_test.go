@@ -32,7 +32,7 @@ func want(t *testing.T, what string, got, want error) {
 	}
 }
 
-func TestTheSecondIsToldWhoHasIt(t *testing.T) {
+func TestAcquireReportsTheHolder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &memory{takes: 4 * time.Millisecond}
 		first := acquire(t, m, "a")
@@ -115,12 +115,12 @@ func TestALivingHolderIsNotSucceeded(t *testing.T) {
 		m := &memory{takes: 10 * time.Millisecond}
 		first := acquire(t, m, "a")
 		err := first.Keep(t.Context(), func(ctx context.Context) error {
-			o, said := options("b"), 0
-			o.Wait, o.Waiting = 10*time.Minute, func(error) { said++ }
+			o, reports := options("b"), 0
+			o.Wait, o.Waiting = 10*time.Minute, func(error) { reports++ }
 			_, err := lease.Acquire(ctx, m, o)
 			want(t, "waiter", err, lease.ErrHeld)
-			if said != 1 {
-				t.Errorf("it was said %d times", said)
+			if reports != 1 {
+				t.Errorf("reported %d times", reports)
 			}
 			return first.Check(ctx)
 		})
@@ -214,7 +214,7 @@ func once(request string, f fault) func(string) fault {
 	done := false
 	return func(name string) fault {
 		if done || name != request {
-			return sound
+			return noFault
 		}
 		done = true
 		return f

@@ -26,7 +26,7 @@ type memory struct {
 type fault int
 
 const (
-	sound fault = iota
+	noFault fault = iota
 	dropped
 	answerLost
 	late // carried out after the caller gave up
@@ -73,7 +73,7 @@ func (m *memory) next(request string) fault {
 	f := m.fault
 	m.mu.Unlock()
 	if f == nil {
-		return sound
+		return noFault
 	}
 	return f(request)
 }

@@ -28,8 +28,8 @@ func drawTurn(t *rapid.T) turn {
 	}
 }
 
-func seconds(t *rapid.T, most int, what string) time.Duration {
-	return time.Duration(rapid.IntRange(0, 10*most).Draw(t, what)) * 100 * time.Millisecond
+func seconds(t *rapid.T, maxSeconds int, what string) time.Duration {
+	return time.Duration(rapid.IntRange(0, 10*maxSeconds).Draw(t, what)) * 100 * time.Millisecond
 }
 
 // outage is a time without answers for one actor.
@@ -74,7 +74,7 @@ func (c *cut) UpdateLabels(ctx context.Context, o lease.Object) error {
 
 // drawFaults draws a list of faults, which the requests of a run repeat.
 func drawFaults(t *rapid.T) func(string) fault {
-	one := rapid.SampledFrom([]fault{sound, sound, sound, sound, sound, sound, sound, dropped, answerLost, late})
+	one := rapid.SampledFrom([]fault{noFault, noFault, noFault, noFault, noFault, noFault, noFault, dropped, answerLost, late})
 	plan := rapid.SliceOfN(one, 1, 60).Draw(t, "faults")
 	mu, n := sync.Mutex{}, 0
 	return func(string) fault {

@@ -10,8 +10,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
-// retryEvery is the pause before a failed write is repeated.
-const retryEvery = 500 * time.Millisecond
+// retryInterval is the pause before a failed write is repeated.
+const retryInterval = 500 * time.Millisecond
 
 // Renew extends the lease by its TTL. All methods that write retry during
 // elections and after lost answers. When the lease may have expired, they return
@@ -112,7 +112,7 @@ func (l *Lease) retry(ctx context.Context, try func(context.Context) error) erro
 			return cmp.Or(last, err)
 		}
 		last = err
-		_ = await.Sleep(ctx, retryEvery) // the loop ends with ctx
+		_ = await.Sleep(ctx, retryInterval) // the loop ends with ctx
 	}
 }
 

@@ -17,9 +17,9 @@ import (
 
 const bootIDFile = "/proc/sys/kernel/random/boot_id"
 
-// sighting saves a watch for the next process on this host. Otherwise processes
+// observation saves a watch for the next process on this host. Otherwise processes
 // that are restarted often would never see the lease unchanged for long enough.
-type sighting struct {
+type observation struct {
 	Boot    string        `json:"boot"`
 	ID      string        `json:"id"`
 	Version uint64        `json:"version"`
@@ -42,7 +42,7 @@ func loadWatch(path string) (watch, error) {
 	if err != nil {
 		return watch{}, err
 	}
-	s := sighting{}
+	s := observation{}
 	if err := json.Unmarshal(data, &s); err != nil || s.Boot != boot || s.Since > now {
 		return watch{}, nil //nolint:nilerr // an unusable file starts a new watch
 	}
@@ -60,7 +60,7 @@ func (w watch) save(path string) error {
 	if err := durable.MkdirAll(filepath.Dir(path)); err != nil {
 		return fmt.Errorf("create state directory: %w", err)
 	}
-	return durable.WriteJSON(path, sighting{boot, w.id, w.version, now - time.Since(w.since)})
+	return durable.WriteJSON(path, observation{boot, w.id, w.version, now - time.Since(w.since)})
 }
 
 // hostClock is the same for all processes until the next boot.

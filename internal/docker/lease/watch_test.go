@@ -11,21 +11,21 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 )
 
-// deadFor is how long the lease of the dead holder lasts, and glance how long
+// deadFor is how long the lease of the dead holder lasts, and attemptTime how long
 // each process runs: too short to see the lease unchanged for long enough. The
 // file uses the real clock, so this test does too.
 const (
-	deadFor = 400 * time.Millisecond
-	glance  = 100 * time.Millisecond
+	deadFor     = 400 * time.Millisecond
+	attemptTime = 100 * time.Millisecond
 )
 
-// tryOnce tries to acquire the lease for the time of a glance.
+// tryOnce tries to acquire the lease for attemptTime.
 func tryOnce(t *testing.T, m *memory, seen string) error {
 	t.Helper()
 	_, err := lease.Acquire(t.Context(), m, lease.Options{
 		Owner: "b", TTL: deadFor, Wait: time.Minute, Seen: seen,
 		Sleep: func(context.Context, time.Duration) error {
-			time.Sleep(glance)
+			time.Sleep(attemptTime)
 			return context.DeadlineExceeded
 		},
 	})
@@ -69,7 +69,7 @@ func TestWhatWasSeenIsKept(t *testing.T) {
 
 // An unusable file never makes a process take the lease too early.
 func TestWhatWasSeenCannotBeUsed(t *testing.T) {
-	for name, spoil := range map[string]func(string) string{
+	for name, corrupt := range map[string]func(string) string{
 		"torn":         func(s string) string { return s[:len(s)/2] },
 		"another boot": func(s string) string { return strings.Replace(s, `"boot":"`, `"boot":"x`, 1) },
 		"the future":   func(s string) string { return strings.Replace(s, `"since":`, `"since":9`, 1) },
@@ -80,7 +80,7 @@ func TestWhatWasSeenCannotBeUsed(t *testing.T) {
 			want(t, "the first look", tryOnce(t, m, seen), lease.ErrHeld)
 			text, err := os.ReadFile(seen)
 			want(t, "read", err, nil)
-			want(t, "spoil", os.WriteFile(seen, []byte(spoil(string(text))), 0o600), nil)
+			want(t, "corrupt", os.WriteFile(seen, []byte(corrupt(string(text))), 0o600), nil)
 			time.Sleep(deadFor)
 			want(t, "the next look", tryOnce(t, m, seen), lease.ErrHeld)
 		})

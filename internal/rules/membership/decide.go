@@ -10,13 +10,13 @@ import (
 )
 
 const (
-	// maintenanceLimit is how long a drained manager may be away before it counts as lost.
-	maintenanceLimit = 24 * time.Hour
+	// maintenanceTimeout is how long a drained manager may be away before it counts as lost.
+	maintenanceTimeout = 24 * time.Hour
 	// overdueAfter is how long a replacement may be held up before a person hears of it.
 	overdueAfter = 15 * time.Minute
-	// A failed step is tried again after firstRetry, then ever more rarely.
-	firstRetry = 10 * time.Second
-	lastRetry  = 24 * time.Hour
+	// A failed step is tried again after minRetryDelay, then ever more rarely.
+	minRetryDelay = 10 * time.Second
+	maxRetryDelay = 24 * time.Hour
 )
 
 // decider holds the input of one decision.
@@ -38,8 +38,8 @@ func newDecider(v View, p Policy, now time.Time) *decider {
 // costs the quorum, even if a new manager never comes up. The mode makes no difference.
 func Decide(v View, p Policy, now time.Time) Decision {
 	d := newDecider(v, p, now)
-	if blind := d.checkQuorum(); !blind.Idle() {
-		return blind
+	if noQuorum := d.checkQuorum(); !noQuorum.Idle() {
+		return noQuorum
 	}
 	next := d.next()
 	if pause := v.Journal.Pause; pause.Active(now) {
@@ -58,8 +58,8 @@ func (d *decider) checkQuorum() Decision {
 	self, _ := d.Node(d.Self)
 	_, led := d.find(func(n Node) bool { return n.Leader })
 	switch {
-	case d.Silence != "":
-		return wait("the swarm does not answer: %s", d.Silence)
+	case d.Err != nil:
+		return wait("the swarm does not answer: %s", d.Err)
 	case !self.Voter: // a leader that was just restarted may list no nodes at all
 		return wait("the swarm does not list this manager")
 	case !led:
@@ -149,7 +149,7 @@ func (d *decider) inMaintenance(n Node) bool {
 	if n.alive() {
 		return n.Drained < d.ReplaceAfter
 	}
-	return n.Away < maintenanceLimit
+	return n.Away < maintenanceTimeout
 }
 
 func allDrained(nodes []Node, except func(id string) bool) bool {
@@ -176,8 +176,8 @@ func (d *decider) backOff(next Decision) Decision {
 	if n == 0 {
 		return next
 	}
-	pause := min(firstRetry<<(2*min(n-1, 8)), lastRetry)
-	return d.notBefore(next, e.At.Add(pause), "the last attempt failed: "+e.Error)
+	delay := min(minRetryDelay<<(2*min(n-1, 8)), maxRetryDelay)
+	return d.notBefore(next, e.At.Add(delay), "the last attempt failed: "+e.Error)
 }
 
 func (d *decider) failures(kind Kind, nodeID string) (int, Event) {

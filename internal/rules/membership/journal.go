@@ -65,8 +65,8 @@ type Replaced struct {
 	Witnesses []string `json:"witnesses"`
 	// Evicted says that its node must go even if it is alive.
 	Evicted bool `json:"evicted,omitempty"`
-	// Twin is the id of the manager whose certificate it got.
-	Twin string `json:"twin,omitempty"`
+	// DuplicateID is the id of the manager whose certificate it got.
+	DuplicateID string `json:"twin,omitempty"`
 }
 
 // Outcome is how a step ended.
@@ -145,7 +145,7 @@ func (j *Journal) beginEviction(s Step, v View, now time.Time) {
 		j.addReplaced(Replaced{Host: j.beforePromotion(n), At: now, Evicted: true}, v)
 	}
 	if worker, ok := v.Node(s.Other); ok {
-		j.addReplaced(Replaced{Host: worker.Host, At: now, Evicted: true, Twin: s.NodeID}, v)
+		j.addReplaced(Replaced{Host: worker.Host, At: now, Evicted: true, DuplicateID: s.NodeID}, v)
 	}
 	j.Promotion, j.Unfinished = nil, now
 }
@@ -212,7 +212,7 @@ func (j *Journal) FindReplaced(id string) (Replaced, bool) {
 
 func (j *Journal) addReplaced(r Replaced, v View) {
 	for _, n := range v.filter(Node.alive) {
-		if n.ID != r.ID && n.ID != r.Twin {
+		if n.ID != r.ID && n.ID != r.DuplicateID {
 			r.Witnesses = append(r.Witnesses, n.ID)
 		}
 	}

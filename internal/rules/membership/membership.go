@@ -22,7 +22,7 @@ type Policy struct {
 	Act          bool          `json:"act"` // false: only advise
 	Managers     int           `json:"managers"`
 	ReplaceAfter time.Duration `json:"replace_after_ns"`
-	// Cooldown is the least time between two replacements.
+	// Cooldown is the minimum time between two replacements.
 	Cooldown  time.Duration `json:"cooldown_ns"`
 	Spares    string        `json:"spares"` // node label, KEY=VALUE
 	ZoneLabel string        `json:"zone_label"`
@@ -43,8 +43,8 @@ func (p Policy) HasSpareLabel(n Node) bool {
 
 // View is what one manager sees. Its durations are measured by that manager's clock.
 type View struct {
-	// Silence is why the swarm did not answer. Then the rest is empty.
-	Silence string
+	// Err is why the swarm did not answer. Then the rest is empty.
+	Err     error
 	Self    string // node id
 	Nodes   []Node
 	Journal Journal

@@ -8,11 +8,11 @@ import (
 )
 
 const (
-	// voteLimit is how long a promoted node may take to get its vote. It needs about a
+	// voteTimeout is how long a promoted node may take to get its vote. It needs about a
 	// second, and after an election up to 25 s for its certificate (swarmkit ca/renewer.go).
-	voteLimit = time.Minute
-	// slowestSend is the rate in bytes a second below which a leader gives up sending its log.
-	slowestSend = 2 << 20
+	voteTimeout = time.Minute
+	// minSendRate is the rate in bytes a second below which a leader gives up sending its log.
+	minSendRate = 2 << 20
 )
 
 // followPromotion sees a promotion through, or clears up after it. Nothing else happens
@@ -23,7 +23,7 @@ func (d *decider) followPromotion() Decision {
 			return d.ifDispensable(n, step(Evict, n.ID, "remove %s, so that it can join anew", r.Name()))
 		}
 	}
-	if manager, worker, found := d.twins(); found {
+	if manager, worker, found := d.findDuplicateID(); found {
 		name := d.Journal.beforePromotion(manager).Name()
 		next := step(Separate, manager.ID, "remove %s, as %s was given its certificate: both join anew", name, worker.Name())
 		next.Step.Other = worker.ID
@@ -37,11 +37,11 @@ func (d *decider) followPromotion() Decision {
 }
 
 func (d *decider) awaitPromoted(n Node) Decision {
-	limit := voteLimit
+	timeout := voteTimeout
 	if n.Voter {
-		limit = 2*voteLimit + time.Duration(d.LogBytes/slowestSend)*time.Second
+		timeout = 2*voteTimeout + time.Duration(d.LogBytes/minSendRate)*time.Second
 	}
-	late := d.Promoting >= limit
+	late := d.Promoting >= timeout
 	hasLog := n.Agent != nil && n.Agent.Index >= d.Journal.Promotion.Index
 	switch {
 	case n.alive() && (hasLog || late && n.Agent == nil): // a silent agent is no reason to lose a vote
@@ -50,22 +50,22 @@ func (d *decider) awaitPromoted(n Node) Decision {
 			next.Step.Text += ", and drain it like the others"
 		}
 		return next
-	case !late || n.Voter && !n.alive() && n.Away < voteLimit:
+	case !late || n.Voter && !n.alive() && n.Away < voteTimeout:
 		return wait("%s is becoming a manager", n.Name())
 	}
 	return d.ifDispensable(n, step(Evict, n.ID, "remove %s, whose manager did not come up", n.Name()))
 }
 
-// twins finds a manager whose vote has moved to the address of a promoted worker.
+// findDuplicateID finds a manager whose vote has moved to the address of a promoted worker.
 //
 // If the leader dies while it issues the worker's certificate, the worker may get that of
 // the manager which forwarded the request (swarmkit ca/forward.go). Then it takes that
 // manager's place in raft.
-func (d *decider) twins() (manager, worker Node, found bool) {
+func (d *decider) findDuplicateID() (manager, worker Node, found bool) {
 	for _, m := range d.voters {
 		ip, _, _ := net.SplitHostPort(m.Addr)
 		if d.Journal.beforePromotion(m).IP == ip {
-			continue // an old node of the same host is no twin
+			continue // an old node of the same host is no duplicate
 		}
 		if w, ok := d.find(func(w Node) bool { return w.Manager && !w.Voter && !w.Ready && w.IP == ip }); ok {
 			return m, w, true

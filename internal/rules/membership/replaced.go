@@ -56,5 +56,5 @@ func (r Replaced) canRejoin(agent *Report) bool {
 // AnswersAs reports whether a certificate with that node id at the host's address shows
 // that the host is back. After a failed promotion it may have that of any manager.
 func (r Replaced) AnswersAs(nodeID string) bool {
-	return nodeID != "" && (nodeID == r.ID || nodeID == r.Twin || r.Evicted && slices.Contains(r.Witnesses, nodeID))
+	return nodeID != "" && (nodeID == r.ID || nodeID == r.DuplicateID || r.Evicted && slices.Contains(r.Witnesses, nodeID))
 }

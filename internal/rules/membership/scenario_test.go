@@ -1,6 +1,7 @@
 package membership_test
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -106,7 +107,7 @@ func (w *world) setSwarm(t *testing.T, word string) {
 		"leased":   func() { w.Lease = "held by m2 for a rolling backup" },
 		"rotating": func() { w.RotatingCA = true },
 		"open":     func() { w.Autolock = false },
-		"silent":   func() { w.Silence = "no leader" },
+		"silent":   func() { w.Err = errors.New("no leader") },
 	})
 }
 

@@ -13,8 +13,8 @@ const (
 	// restartLead is how long before a replacement a spare's dockerd is restarted, if it
 	// has to be. So the restart does not add to the time without a margin.
 	restartLead = time.Minute
-	// unfinishedLimit is how long a change continues without a new wait.
-	unfinishedLimit = time.Hour
+	// unfinishedTimeout is how long a change continues without a new wait.
+	unfinishedTimeout = time.Hour
 	// maxEvictions within an hour stop all promotions: the fault is not with the spares.
 	maxEvictions = 3
 )
@@ -40,7 +40,7 @@ func (d *decider) reshape() Decision {
 
 // whenSteady leaves people the time to finish what they do to the managers.
 func (d *decider) whenSteady(next Decision) Decision {
-	if d.now.Sub(d.Journal.Unfinished) < unfinishedLimit {
+	if d.now.Sub(d.Journal.Unfinished) < unfinishedTimeout {
 		return next
 	}
 	return d.notBefore(next, d.now.Add(d.ReplaceAfter-d.Steady), "the managers must stay the same for replace_after")
@@ -61,11 +61,11 @@ func (d *decider) replace(lost Node) Decision {
 			next, lead = grow, min(restartLead, d.ReplaceAfter/2)
 		}
 	}
-	limit, why := d.ReplaceAfter, lost.Name()+" may still come back"
+	timeout, why := d.ReplaceAfter, lost.Name()+" may still come back"
 	if d.inMaintenance(lost) {
-		limit, lead, why = max(limit, maintenanceLimit), 0, lost.Name()+" is drained for maintenance"
+		timeout, lead, why = max(timeout, maintenanceTimeout), 0, lost.Name()+" is drained for maintenance"
 	}
-	next = d.notBefore(next, d.now.Add(limit-lost.Away-lead), why)
+	next = d.notBefore(next, d.now.Add(timeout-lost.Away-lead), why)
 	if _, begun := d.Journal.FindReplaced(lost.ID); begun {
 		return next
 	}

@@ -17,14 +17,14 @@ func (d *decider) spares() []Node {
 	})
 }
 
-// bestSpare returns a fit spare of the emptiest zone, if possible one that needs no restart.
+// bestSpare returns an eligible spare of the emptiest zone, if possible one that needs no restart.
 // One whose restart has failed comes last.
 func (d *decider) bestSpare() (Node, bool) {
-	fit := slices.DeleteFunc(d.spares(), func(n Node) bool { return d.flaw(n) != "" })
-	if len(fit) == 0 {
+	eligible := slices.DeleteFunc(d.spares(), func(n Node) bool { return d.ineligibility(n) != "" })
+	if len(eligible) == 0 {
 		return Node{}, false
 	}
-	return slices.MinFunc(fit, func(a, b Node) int {
+	return slices.MinFunc(eligible, func(a, b Node) int {
 		return cmp.Or(
 			compareBool(d.restartFails(a), d.restartFails(b)),
 			cmp.Compare(d.crowding(a), d.crowding(b)),
@@ -33,11 +33,11 @@ func (d *decider) bestSpare() (Node, bool) {
 	}), true
 }
 
-// flaw says why a spare must not be promoted, empty if it may.
-func (d *decider) flaw(n Node) string {
+// ineligibility returns why a spare must not be promoted, empty if it may.
+func (d *decider) ineligibility(n Node) string {
 	a := n.Agent
 	// The log, a raft snapshot of it, and segments to grow.
-	room := 2*d.LogBytes + 2*quorum.DiskCritical
+	needed := 2*d.LogBytes + 2*quorum.DiskCritical
 	switch {
 	case n.Down:
 		return "it is down"
@@ -55,8 +55,8 @@ func (d *decider) flaw(n Node) string {
 		return "its dockerd does not answer"
 	case d.isOlder(a.Engine):
 		return "its engine " + a.Engine + " is older than those of the managers"
-	case a.DiskFree < room:
-		return fmt.Sprintf("its disk has %d MB free, and a manager needs %d MB", a.DiskFree/1e6, room/1e6)
+	case a.DiskFree < needed:
+		return fmt.Sprintf("its disk has %d MB free, and a manager needs %d MB", a.DiskFree/1e6, needed/1e6)
 	case d.Autolock && !n.HasKey:
 		return "its agent does not have the unlock key of the swarm"
 	case a.Port.Error != "":
@@ -83,7 +83,7 @@ func major(version string) int {
 	return n
 }
 
-// isSettling reports whether a fit spare needs some more seconds after an election, a
+// isSettling reports whether an eligible spare needs some more seconds after an election, a
 // restart or a demotion. If it still knows a removed manager, it may dial that one.
 func (d *decider) isSettling(n Node) bool {
 	checker, _ := d.Node(n.Agent.Port.By)

@@ -121,10 +121,10 @@ func (n Node) state() string {
 }
 
 func (s *Status) addSpare(d *decider, n Node) {
-	switch flaw := d.flaw(n); {
-	case flaw != "":
-		s.addMember(n.Host, RoleSpare, false, flaw)
-		s.addFinding(quorum.StatusWarning, quorum.CodeSpare, n.Name(), "the spare %s cannot become a manager: %s", n.Name(), flaw)
+	switch reason := d.ineligibility(n); {
+	case reason != "":
+		s.addMember(n.Host, RoleSpare, false, reason)
+		s.addFinding(quorum.StatusWarning, quorum.CodeSpare, n.Name(), "the spare %s cannot become a manager: %s", n.Name(), reason)
 	case d.needsRestart(n):
 		s.addMember(n.Host, RoleSpare, true, "fit after a restart of its dockerd")
 	case n.Agent.JoinAddr != "":

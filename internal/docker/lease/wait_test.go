@@ -21,7 +21,7 @@ func TestADeadHolderIsWaitedForInAnyCase(t *testing.T) {
 		_, err := lease.Acquire(t.Context(), m, options("b"))
 		want(t, "while it lives", err, lease.ErrHeld)
 		if took := time.Since(begin); took > time.Second {
-			t.Errorf("told after %v", took)
+			t.Errorf("refused after %v", took)
 		}
 		time.Sleep(time.Hour)
 		begin = time.Now()
