@@ -20,6 +20,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/ops/ship"
 	"github.com/swarmdr/swarmdr/internal/report/notify"
@@ -50,7 +51,7 @@ type Options struct {
 	RestartEngine func(context.Context, config.Config) (bool, error)
 	// Outage stops and starts the engine for another manager's recovery. The caller closes its
 	// client.
-	Outage func(config.Config) (*engine.Outage, error)
+	Outage func(config.Config) (*dockerd.Outage, error)
 	// Ship opens the stores and keys for shipping. The agent sets the other options.
 	Ship func(config.Config) (ship.Options, error)
 	Log  *slog.Logger

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/swarmdr/swarmdr/internal/agent/autopilot"
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -31,8 +32,8 @@ func (a *Agent) logBytes() int64 {
 
 // stopAndStartEngine restarts the dockerd of a node without a vote.
 func (a *Agent) stopAndStartEngine(ctx context.Context) error {
-	return a.withOutage(func(o *engine.Outage) error {
-		o.Anyway = true
+	return a.withOutage(func(o *dockerd.Outage) error {
+		o.SkipQuorumCheck = true
 		return errors.Join(o.Stop(ctx), o.Start(context.WithoutCancel(ctx)))
 	})
 }

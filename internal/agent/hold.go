@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -48,7 +48,7 @@ func (a *Agent) readPosition(ctx context.Context) (recovery.Position, error) {
 // Hold implements rpc.Holder.
 func (a *Agent) Hold(ctx context.Context, r rpc.HoldRequest) (recovery.Position, error) {
 	log := a.Log.With("recovery", r.Token, "of", r.From)
-	err := a.withOutage(func(o *engine.Outage) error {
+	err := a.withOutage(func(o *dockerd.Outage) error {
 		return o.Hold(ctx, recovery.Hold{Token: r.Token, From: r.From})
 	})
 	switch {
@@ -67,7 +67,7 @@ func (a *Agent) Hold(ctx context.Context, r rpc.HoldRequest) (recovery.Position,
 
 // Release implements rpc.Holder.
 func (a *Agent) Release(ctx context.Context, r rpc.HoldRequest) (recovery.Position, error) {
-	err := a.withOutage(func(o *engine.Outage) error {
+	err := a.withOutage(func(o *dockerd.Outage) error {
 		released, err := o.Release(ctx, r.From)
 		if released != nil {
 			a.Log.Warn("the engine was started again by the recovery that held it", "recovery", released.Token)
@@ -80,7 +80,7 @@ func (a *Agent) Release(ctx context.Context, r rpc.HoldRequest) (recovery.Positi
 	return a.readPosition(ctx)
 }
 
-func (a *Agent) withOutage(do func(*engine.Outage) error) error {
+func (a *Agent) withOutage(do func(*dockerd.Outage) error) error {
 	o, err := a.Outage(*a.config())
 	if err != nil {
 		return err
@@ -101,14 +101,14 @@ func (a *Agent) keepHeld(ctx context.Context) error {
 }
 
 func (a *Agent) enforceHold(ctx context.Context) error {
-	held, err := engine.ReadHold(a.Options.Config.StateDir)
+	held, err := dockerd.ReadHold(a.Options.Config.StateDir)
 	if err != nil {
 		return err
 	}
 	if held != nil {
 		return a.stopHeld(ctx, held)
 	}
-	released, err := engine.ReadRelease(a.Options.Config.StateDir)
+	released, err := dockerd.ReadRelease(a.Options.Config.StateDir)
 	if released == nil || err != nil {
 		return err
 	}
@@ -116,7 +116,7 @@ func (a *Agent) enforceHold(ctx context.Context) error {
 }
 
 func (a *Agent) stopHeld(ctx context.Context, h *recovery.Hold) error {
-	return a.withOutage(func(o *engine.Outage) error {
+	return a.withOutage(func(o *dockerd.Outage) error {
 		ran, err := o.KeepHeld(ctx)
 		if ran && err == nil {
 			a.Log.Warn("somebody started the engine while a recovery holds it: the agent stopped it again; `swarmdr recover unfence` ends that", "recovery", h.Token, "of", h.From)
@@ -126,7 +126,7 @@ func (a *Agent) stopHeld(ctx context.Context, h *recovery.Hold) error {
 }
 
 func (a *Agent) startReleased(ctx context.Context) error {
-	return a.withOutage(func(o *engine.Outage) error {
+	return a.withOutage(func(o *dockerd.Outage) error {
 		h, err := o.FinishRelease(ctx)
 		if h != nil && err == nil {
 			a.Log.Warn("the agent finished an interrupted release from a recovery, and started the engine", "recovery", h.Token, "of", h.From)

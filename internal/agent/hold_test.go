@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 )
 
@@ -55,9 +56,9 @@ func (c *countedControl) listen(t *testing.T, host string) {
 // real ones.
 func (r *rig) withControl() *countedControl {
 	c := &countedControl{}
-	r.o.Outage = func(cfg config.Config) (*engine.Outage, error) {
+	r.o.Outage = func(cfg config.Config) (*dockerd.Outage, error) {
 		client, err := engine.Connect(r.o.Host, engine.Options{})
-		return &engine.Outage{Client: client, Control: c, StateDir: cfg.StateDir}, err
+		return &dockerd.Outage{Client: client, Control: c, StateDir: cfg.StateDir}, err
 	}
 	return c
 }
@@ -80,7 +81,7 @@ func TestHold(t *testing.T) {
 	if err != nil || p.NodeID != "child" || !strings.Contains(p.Hostname, "--dir "+r.o.Dir) || c.stops.Load() != 1 {
 		t.Errorf("%+v, %v, %d stops", p, err, c.stops.Load())
 	}
-	if h, err := engine.ReadHold(r.o.Config.StateDir); err != nil || h == nil || h.Token != "token" || h.From != "m3" {
+	if h, err := dockerd.ReadHold(r.o.Config.StateDir); err != nil || h == nil || h.Token != "token" || h.From != "m3" {
 		t.Errorf("held %+v, %v", h, err)
 	}
 	if _, err := a.Hold(t.Context(), rpc.HoldRequest{Token: "token", From: "m4"}); !errors.Is(err, rpc.ErrHeld) || c.stops.Load() != 1 {

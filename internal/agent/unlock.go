@@ -11,6 +11,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/agent/autopilot"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/probe"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
@@ -90,7 +91,7 @@ func (a *Agent) checkMayUnlock() error {
 	if err := checkNoRecovery(a.Config.StateDir); err != nil {
 		return err
 	}
-	if since, err := engine.OutageSince(a.Config.StateDir); err != nil || !since.IsZero() {
+	if since, err := dockerd.OutageSince(a.Config.StateDir); err != nil || !since.IsZero() {
 		return cmp.Or(err, errors.New("the command that stopped the engine unlocks it"))
 	}
 	if r := a.Newest(); r == nil || !r.Local.KeyOpens {
@@ -100,7 +101,7 @@ func (a *Agent) checkMayUnlock() error {
 }
 
 func checkNoRecovery(stateDir string) error {
-	if hold, err := engine.ReadHold(stateDir); err != nil || hold != nil {
+	if hold, err := dockerd.ReadHold(stateDir); err != nil || hold != nil {
 		return cmp.Or(err, errors.New("it is held for the recovery of another manager"))
 	}
 	j, err := recovery.OpenJournal(stateDir)

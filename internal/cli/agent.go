@@ -9,23 +9,24 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
+
 	"github.com/swarmdr/swarmdr/internal/agent"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 type agentOptions struct {
 	configOptions
-	hostOptions
+	dockerHostOptions
 	log  string
 	copy string // see loadAndCopy; empty without a configuration file
 }
 
 func (o *agentOptions) AddFlags(c *cobra.Command) {
 	o.configOptions.AddFlags(c)
-	o.hostOptions.AddFlags(c)
+	o.dockerHostOptions.AddFlags(c)
 	c.Flags().StringVar(&o.log, "log", "text", "how to log to stderr: text or json")
 }
 
@@ -75,7 +76,7 @@ func runAgent(ctx context.Context, s *terminal.Streams, o *agentOptions) error {
 	if err != nil {
 		return err
 	}
-	host := o.hostOptions.Resolve(cfg)
+	host := o.dockerHostOptions.Resolve(cfg)
 	dir, err := agentDir(ctx, cfg, host)
 	if err != nil {
 		return err
@@ -96,7 +97,7 @@ func runAgent(ctx context.Context, s *terminal.Streams, o *agentOptions) error {
 		RestartEngine: func(ctx context.Context, cfg config.Config) (bool, error) {
 			return recallEngine(ctx, s, cfg, host)
 		},
-		Outage: func(cfg config.Config) (*engine.Outage, error) {
+		Outage: func(cfg config.Config) (*dockerd.Outage, error) {
 			return newOutage(s, cfg, host, &keyOptions{}, "")
 		},
 	})

@@ -13,7 +13,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/agent"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
@@ -91,7 +91,7 @@ func agentDir(ctx context.Context, cfg config.Config, dockerHost string) (string
 // startLimit is short if a recovery holds the engine: nobody will start it, and the
 // recovery is waiting for this agent.
 func startLimit(cfg config.Config) time.Duration {
-	if h, err := engine.ReadHold(cfg.StateDir); h != nil || err != nil {
+	if h, err := dockerd.ReadHold(cfg.StateDir); h != nil || err != nil {
 		return heldLimit
 	}
 	return dirLimit
@@ -105,5 +105,5 @@ func recallEngine(ctx context.Context, s *terminal.Streams, cfg config.Config, h
 		return false, err
 	}
 	defer outage.Client.Close()
-	return bringUp(ctx, outage, true)
+	return outage.RestartAfterCrash(ctx, true)
 }

@@ -26,7 +26,7 @@ func newAgentStoreCommand(s *terminal.Streams) *cobra.Command {
 		RunE:   func(c *cobra.Command, _ []string) error { return runAgentStore(c.Context(), s, &o, dir) },
 	}
 	o.configOptions.AddFlags(c)
-	o.hostOptions.AddFlags(c)
+	o.dockerHostOptions.AddFlags(c)
 	c.Flags().StringVar(&dir, "dir", "", "swarm `DIRECTORY` (default: that of this manager)")
 	return c
 }
@@ -84,7 +84,7 @@ func newAgentChangesCommand(s *terminal.Streams) *cobra.Command {
 		RunE:   func(c *cobra.Command, _ []string) error { return runAgentChanges(c.Context(), s, &o) },
 	}
 	o.configOptions.AddFlags(c)
-	o.hostOptions.AddFlags(c)
+	o.dockerHostOptions.AddFlags(c)
 	c.Flags().StringVar(&o.dir, "dir", "", "swarm `DIRECTORY` (default: that of this manager)")
 	return c
 }

@@ -33,13 +33,13 @@ const (
 
 type autopilotOptions struct {
 	configOptions
-	hostOptions
+	dockerHostOptions
 	outputOptions
 }
 
 func (o *autopilotOptions) AddFlags(c *cobra.Command) {
 	o.configOptions.AddFlags(c)
-	o.hostOptions.AddFlags(c)
+	o.dockerHostOptions.AddFlags(c)
 	o.outputOptions.AddFlags(c)
 }
 
@@ -52,7 +52,7 @@ func (o *autopilotOptions) connect() (config.Config, *engine.Client, error) {
 	if err != nil {
 		return cfg, nil, err
 	}
-	client, err := engine.Connect(o.hostOptions.Resolve(cfg), engine.Options{})
+	client, err := engine.Connect(o.dockerHostOptions.Resolve(cfg), engine.Options{})
 	return cfg, client, err
 }
 

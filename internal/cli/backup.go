@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
@@ -19,7 +20,7 @@ import (
 
 type backupOptions struct {
 	configOptions
-	hostOptions
+	dockerHostOptions
 	keyOptions
 	storeOptions
 	sealOptions
@@ -36,7 +37,7 @@ type backupOptions struct {
 
 func (o *backupOptions) AddFlags(c *cobra.Command) {
 	o.configOptions.AddFlags(c)
-	o.hostOptions.AddFlags(c)
+	o.dockerHostOptions.AddFlags(c)
 	o.keyOptions.AddFlags(c)
 	o.storeOptions.AddFlags(c)
 	o.sealOptions.AddFlags(c)
@@ -157,7 +158,7 @@ type backupRun struct {
 	snapshot.BackupOptions
 	to      *destination
 	trusted []string
-	outage  *engine.Outage
+	outage  *dockerd.Outage
 }
 
 // newRun does all checks that need no engine.
@@ -173,11 +174,11 @@ func (o *backupOptions) newRun(ctx context.Context, s *terminal.Streams, cfg con
 	if r.trusted, err = host.TrustedSigners(cfg); err != nil {
 		return nil, err
 	}
-	if r.outage, err = newOutage(s, cfg, o.hostOptions.Resolve(cfg), &o.keyOptions, o.configOptions.Path); err != nil {
+	if r.outage, err = newOutage(s, cfg, o.dockerHostOptions.Resolve(cfg), &o.keyOptions, o.configOptions.Path); err != nil {
 		return nil, err
 	}
-	if systemd, ok := r.outage.Control.(*engine.Systemd); ok {
-		systemd.Patient = true
+	if systemd, ok := r.outage.Control.(*dockerd.Systemd); ok {
+		systemd.WaitForUnit = true
 	}
 	if err := setFence(r.outage, o.lease); err != nil {
 		return nil, errors.Join(err, r.outage.Client.Close())
@@ -190,7 +191,7 @@ func (o *backupOptions) newRun(ctx context.Context, s *terminal.Streams, cfg con
 // cleanUp finishes the work of runs that were killed.
 func (r *backupRun) cleanUp(ctx context.Context, s *terminal.Streams) error {
 	r.to.sweep(ctx)
-	return recall(ctx, s, r.outage)
+	return r.outage.EnsureStarted(ctx)
 }
 
 // holdEngine waits until the engine answers, and takes the lease to stop it.
@@ -249,7 +250,7 @@ func (o *backupOptions) prepare(ctx context.Context, cfg config.Config) (snapsho
 	if b.ScratchDir, err = host.StateDir(cfg); err != nil {
 		return b, err
 	}
-	b.Dir, err = host.SwarmDir(ctx, cfg, o.hostOptions.Resolve(cfg))
+	b.Dir, err = host.SwarmDir(ctx, cfg, o.dockerHostOptions.Resolve(cfg))
 	return b, err
 }
 

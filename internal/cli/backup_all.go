@@ -57,7 +57,7 @@ func runBackupAll(ctx context.Context, s *terminal.Streams, o *backupOptions) er
 	if err != nil {
 		return err
 	}
-	client, err := engine.Connect(o.hostOptions.Resolve(cfg), engine.Options{})
+	client, err := engine.Connect(o.dockerHostOptions.Resolve(cfg), engine.Options{})
 	if err != nil {
 		return err
 	}

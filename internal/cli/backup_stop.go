@@ -7,14 +7,15 @@ import (
 	"os"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
-
-	"github.com/spf13/cobra"
 )
 
 const (
@@ -27,7 +28,7 @@ const (
 // leasedEngine is stopped only while the lease of the swarm is held. It implements
 // snapshot.Engine.
 type leasedEngine struct {
-	*engine.Outage
+	*dockerd.Outage
 	lease *lease.Lease // nil if it is not held
 }
 
@@ -98,7 +99,7 @@ func (o *lockOptions) lockForLease(ctx context.Context, cfg config.Config, say f
 }
 
 // hold acquires the lease if one is needed and --lease gives none.
-func (o *backupOptions) hold(ctx context.Context, w *leaseWait, outage *engine.Outage, st engine.Status) (*leasedEngine, error) {
+func (o *backupOptions) hold(ctx context.Context, w *leaseWait, outage *dockerd.Outage, st engine.Status) (*leasedEngine, error) {
 	if o.mode != string(snapshot.Cold) || o.lease != "" {
 		return &leasedEngine{Outage: outage}, nil
 	}
@@ -107,12 +108,12 @@ func (o *backupOptions) hold(ctx context.Context, w *leaseWait, outage *engine.O
 
 // hold takes the lease for a cold backup of this manager. The only manager of a swarm
 // needs none. Without a leader no lease can be taken, and nothing is stopped.
-func (w *leaseWait) hold(ctx context.Context, outage *engine.Outage, st engine.Status) (*leasedEngine, error) {
+func (w *leaseWait) hold(ctx context.Context, outage *dockerd.Outage, st engine.Status) (*leasedEngine, error) {
 	e := &leasedEngine{Outage: outage}
 	voters, unknown, err := w.countVoters(ctx, outage.Client)
 	if unknown != nil {
 		outage.Fence = func(context.Context, string) error {
-			return fmt.Errorf("%w: the managers could not be counted: %w", engine.ErrUnsafe, unknown)
+			return fmt.Errorf("%w: the managers could not be counted: %w", dockerd.ErrUnsafe, unknown)
 		}
 	}
 	if err != nil || voters <= 1 {
@@ -126,7 +127,7 @@ func (w *leaseWait) hold(ctx context.Context, outage *engine.Outage, st engine.S
 		Gone: func(h lease.Holder) bool { return h.Owner == st.NodeID && h.Purpose == coldPurpose },
 	})
 	if err != nil {
-		return nil, fmt.Errorf("back up %s: %w: %w", st.Hostname, engine.ErrUnsafe, err)
+		return nil, fmt.Errorf("back up %s: %w: %w", st.Hostname, dockerd.ErrUnsafe, err)
 	}
 	outage.Fence = func(ctx context.Context, nodeID string) error {
 		return e.lease.Raise(ctx, nodeID, lease.TTLRaised)

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
 	"github.com/swarmdr/swarmdr/internal/store/pitr"
@@ -115,7 +117,7 @@ func runDrill(c *cobra.Command, s *terminal.Streams, o *drillOptions) error {
 		return drillInUnit(c, s)
 	}
 	if o.inUnit {
-		if err := loadEnvironment(s.In); err != nil {
+		if err := dockerd.ImportEnvironment(s.In); err != nil {
 			return err
 		}
 	}

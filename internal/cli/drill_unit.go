@@ -1,18 +1,16 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
-	"io"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
-	"golang.org/x/sys/unix"
 )
 
 // drillHostCommand runs inside the host of a drill.
@@ -48,12 +46,12 @@ func drillInUnit(c *cobra.Command, s *terminal.Streams) error {
 	if out == nil || errs == nil {
 		return drill.ErrNotAllowed
 	}
-	env, err := environment()
+	env, err := dockerd.ExportEnvironment()
 	if err != nil {
 		return err
 	}
 	defer env.Close()
-	code, err := (&engine.Systemd{}).RunOneShot(c.Context(), engine.OneShot{
+	code, err := (&dockerd.Systemd{}).RunOneShot(c.Context(), dockerd.OneShot{
 		Name: fmt.Sprintf("swarmdr-drill-%d.service", os.Getpid()),
 		Argv: append([]string{self, "drill", "--in-unit"}, changedFlags(c)...),
 		In:   env, Out: out, Err: errs,
@@ -81,44 +79,4 @@ func changedFlags(c *cobra.Command) []string {
 		args = append(args, "--"+f.Name+"="+f.Value.String())
 	})
 	return args
-}
-
-// maxEnvironmentBytes is more than execve accepts.
-const maxEnvironmentBytes = 4 << 20
-
-// environment returns a file in memory with the variables of this process, separated by
-// zero bytes. They may hold keys to a bucket and the password of a proxy: everybody
-// could read them in the environment of a unit.
-func environment(overrides ...string) (*os.File, error) {
-	fd, err := unix.MemfdCreate("environment", unix.MFD_CLOEXEC)
-	if err != nil {
-		return nil, fmt.Errorf("pass the environment on: %w", err)
-	}
-	f := os.NewFile(uintptr(fd), "environment")
-	_, err = f.WriteString(strings.Join(append(os.Environ(), overrides...), "\x00"))
-	if err == nil {
-		_, err = f.Seek(0, io.SeekStart)
-	}
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("pass the environment on: %w", err), f.Close())
-	}
-	return f, nil
-}
-
-// loadEnvironment sets the variables that environment wrote.
-func loadEnvironment(in io.Reader) error {
-	text, err := io.ReadAll(io.LimitReader(in, maxEnvironmentBytes))
-	if err != nil {
-		return fmt.Errorf("take the environment over: %w", err)
-	}
-	for entry := range strings.SplitSeq(string(text), "\x00") {
-		name, value, ok := strings.Cut(entry, "=")
-		if !ok || name == "" {
-			continue
-		}
-		if err := os.Setenv(name, value); err != nil {
-			return fmt.Errorf("take the environment over: %w", err)
-		}
-	}
-	return nil
 }

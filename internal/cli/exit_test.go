@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -25,7 +26,7 @@ func TestInterrupted(t *testing.T) {
 		said string
 	}{
 		"and no more":          {fmt.Errorf("hold: %w", stop), exitInterrupted, "swarmdr: interrupted\n"},
-		"with its kind":        {fmt.Errorf("back up m1: %w: %w", engine.ErrUnsafe, stop), exitInterrupted, "swarmdr: interrupted\n"},
+		"with its kind":        {fmt.Errorf("back up m1: %w: %w", dockerd.ErrUnsafe, stop), exitInterrupted, "swarmdr: interrupted\n"},
 		"all of them":          {errors.Join(stop, errors.Join(stop, nil)), exitInterrupted, "swarmdr: interrupted\n"},
 		"and a failure":        {fmt.Errorf("copy: %w", errors.Join(stop, errors.New("close scratch: no room"))), exitInterrupted, "swarmdr: copy: stop the engine: context canceled\n  close scratch: no room\n"},
 		"a backup, still down": {errors.Join(stop, fmt.Errorf("%w: %w", snapshot.ErrEngineDown, errors.New("no room"))), exitEngine, "the engine did not come up again: no room"},

@@ -9,6 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
@@ -57,8 +58,8 @@ func stoppingAdvices() []advice {
 		{lease.ErrHeld, exitRefused, "wait for it to end, or give --lock-wait; if its holder died, the lease expires within 5 minutes"},
 		{lease.ErrLost, exitRefused, "another swarmdr may be stopping managers now: look at `swarmdr quorum`, then run it again; --newer-than skips the managers that are done"},
 		{backup.ErrIncomplete, exitFailed, "bring them back (see `swarmdr quorum`); then `swarmdr backup --all --newer-than 12h` does the rest"},
-		{engine.ErrOtherHost, exitRefused, "run it on that manager, or give the docker host of this one: --host, DOCKER_HOST or host in the configuration"},
-		{engine.ErrUnsafe, exitRefused, "look at `swarmdr quorum`; `swarmdr backup --mode hot` stops nothing"},
+		{dockerd.ErrOtherHost, exitRefused, "run it on that manager, or give the docker host of this one: --host, DOCKER_HOST or host in the configuration"},
+		{dockerd.ErrUnsafe, exitRefused, "look at `swarmdr quorum`; `swarmdr backup --mode hot` stops nothing"},
 	}
 }
 
@@ -106,7 +107,7 @@ func recoveringAdvices() []advice {
 // busyAdvices are for work that is going on elsewhere.
 func busyAdvices() []advice {
 	return []advice{
-		{engine.ErrBusy, exitRefused, "wait for it to end"},
+		{dockerd.ErrBusy, exitRefused, "wait for it to end"},
 		{durable.ErrLocked, exitRefused, "another swarmdr works on this manager: wait for it to end"},
 	}
 }

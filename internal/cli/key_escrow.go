@@ -20,7 +20,7 @@ import (
 
 type keyEscrowOptions struct {
 	configOptions
-	hostOptions
+	dockerHostOptions
 	keyOptions
 	recipientOptions
 	outOption
@@ -58,7 +58,7 @@ directory.
 		},
 	}
 	o.configOptions.AddFlags(c)
-	o.hostOptions.AddFlags(c)
+	o.dockerHostOptions.AddFlags(c)
 	o.keyOptions.AddFlags(c)
 	o.recipientOptions.AddFlags(c)
 	o.outOption.AddFlags(c)
@@ -125,7 +125,7 @@ func (o *keyEscrowOptions) given() bool { return o.keyOptions.File != "" || o.Co
 
 // prove reads the key, and proves that it is the swarm's.
 func (o *keyEscrowOptions) prove(ctx context.Context, s *terminal.Streams, cfg config.Config) (*proven, error) {
-	host := o.hostOptions.Resolve(cfg)
+	host := o.dockerHostOptions.Resolve(cfg)
 	living, asked := readSwarmKey(ctx, host, "")
 	if !o.given() {
 		if asked != nil {

@@ -79,7 +79,7 @@ func newKeyReport(ctx context.Context, o *sourceOptions) (*keyReport, error) {
 	if r.Source == "" {
 		return nil, logErr
 	}
-	r.compareKey(ctx, o.hostOptions.Resolve(cfg), key, inLog, history)
+	r.compareKey(ctx, o.dockerHostOptions.Resolve(cfg), key, inLog, history)
 	return r, logErr
 }
 
@@ -104,7 +104,7 @@ func openUnproven(ctx context.Context, o *sourceOptions, cfg config.Config) (src
 		return src, "snapshot " + o.snapshot, err
 	}
 	at := *o
-	if at.dir, err = thisDir(ctx, cfg, o.hostOptions.Resolve(cfg), o.dir); err != nil {
+	if at.dir, err = thisDir(ctx, cfg, o.dockerHostOptions.Resolve(cfg), o.dir); err != nil {
 		return nil, "", err
 	}
 	src, err = at.openSource(ctx)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/host"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -19,7 +19,7 @@ func seenFile(cfg config.Config) string { return filepath.Join(cfg.StateDir, "le
 
 // setFence confirms the lease given with --lease before the engine is stopped: its
 // holder may have died, and another one may be at work.
-func setFence(outage *engine.Outage, by string) error {
+func setFence(outage *dockerd.Outage, by string) error {
 	if by == "" {
 		return nil
 	}

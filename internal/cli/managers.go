@@ -18,14 +18,14 @@ import (
 // managerOptions choose the managers that a command talks to: this one or all of a lab,
 // and others by name.
 type managerOptions struct {
-	hostOptions
+	dockerHostOptions
 	managers []string
 	lab      string
 	tls      engine.TLS
 }
 
 func (o *managerOptions) AddFlags(c *cobra.Command) {
-	o.hostOptions.AddFlags(c)
+	o.dockerHostOptions.AddFlags(c)
 	f := c.Flags()
 	f.StringArrayVar(&o.managers, "manager", nil, "`NAME=URL` of another manager: its host name and docker host or context (repeatable, in this order)")
 	f.StringVar(&o.lab, "lab", "", "all managers of the lab in `DIR`, instead of this one")

@@ -21,7 +21,7 @@ const storeLimit = 30 * time.Second
 
 type metricsOptions struct {
 	configOptions
-	hostOptions
+	dockerHostOptions
 	keyOptions
 	storeOptions
 	textfile string
@@ -47,7 +47,7 @@ docs/metrics.md explains each metric.
 		RunE: func(c *cobra.Command, _ []string) error { return runMetrics(c.Context(), s, &o) },
 	}
 	o.configOptions.AddFlags(c)
-	o.hostOptions.AddFlags(c)
+	o.dockerHostOptions.AddFlags(c)
 	o.keyOptions.AddFlags(c)
 	o.storeOptions.AddFlags(c)
 	c.Flags().StringVar(&o.textfile, "textfile", "", "write to `FILE` instead of stdout; its name should end in .prom")
@@ -93,7 +93,7 @@ func (o *metricsOptions) gather(ctx context.Context, cfg config.Config) (*health
 		return r, err
 	}
 	defer client.Close()
-	l := newQuorumChecker(&quorumOptions{configOptions: o.configOptions, hostOptions: o.hostOptions, keyOptions: o.keyOptions}, cfg, client)
+	l := newQuorumChecker(&quorumOptions{configOptions: o.configOptions, dockerHostOptions: o.dockerHostOptions, keyOptions: o.keyOptions}, cfg, client)
 	seen, err := l.check(ctx)
 	if err != nil {
 		// This manager may answer although the swarm does not.

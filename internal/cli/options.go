@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,37 +14,73 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// Flags shared by several commands. Package setup opens what they name.
+// hostOptions are the flags that package host opens. They override the configuration.
+type hostOptions struct{ host.Options }
 
-// configOptions choose the configuration file. Flags and environment override its
-// values.
-type configOptions struct{ host.ConfigFile }
+// hostFlags is a set of the flags that a command takes besides --config.
+type hostFlags int
 
-func (o *configOptions) AddFlags(c *cobra.Command) {
-	c.Flags().StringVar(&o.Path, "config", "", "configuration `FILE` (default $SWARMDR_CONFIG, then "+config.DefaultPath+")")
+const (
+	configOnly hostFlags = 0
+	withEngine hostFlags = 1 << iota
+	withKey
+	withStores
+)
+
+func (o *hostOptions) AddFlags(c *cobra.Command, with hostFlags) {
+	c.Flags().StringVar(&o.ConfigFile, "config", "", "configuration `FILE` (default $SWARMDR_CONFIG, then "+config.DefaultPath+")")
+	if with&withEngine != 0 {
+		c.Flags().StringVarP(&o.DockerHost, "host", "H", "", "docker host `URL` of this manager (default $DOCKER_HOST, then the configuration)")
+	}
+	if with&withKey != 0 {
+		c.Flags().StringVar(&o.KeyFile, "unlock-key-file", "", "`FILE` that holds the unlock key, or credential:NAME of systemd")
+		c.Flags().StringVar(&o.KeyCommand, "unlock-key-command", "", "shell `COMMAND` that prints the unlock key")
+		c.MarkFlagsMutuallyExclusive("unlock-key-file", "unlock-key-command")
+	}
+	if with&withStores != 0 {
+		c.Flags().StringArrayVar(&o.Stores, "store", nil, "`URL` of a store, file:///DIR or s3://BUCKET/PREFIX (repeatable; default: those of the configuration)")
+	}
 }
 
-type hostOptions struct{ host.Host }
-
-func (o *hostOptions) AddFlags(c *cobra.Command) {
-	c.Flags().StringVarP(&o.URL, "host", "H", "", "docker host `URL` of this manager (default $DOCKER_HOST, then the configuration)")
+// openHost reads the configuration. The host prints its notices on stderr.
+func (o *hostOptions) openHost(s *terminal.Streams) (*host.Host, error) {
+	o.Version, o.Notice = version, notice(s)
+	return host.Open(o.Options)
 }
 
-type keyOptions struct{ host.UnlockKey }
-
-func (o *keyOptions) AddFlags(c *cobra.Command) {
-	c.Flags().StringVar(&o.File, "unlock-key-file", "", "`FILE` that holds the unlock key, or credential:NAME of systemd")
-	c.Flags().StringVar(&o.Command, "unlock-key-command", "", "shell `COMMAND` that prints the unlock key")
-	c.MarkFlagsMutuallyExclusive("unlock-key-file", "unlock-key-command")
+func notice(s *terminal.Streams) func(string) {
+	return func(text string) { fmt.Fprintln(s.Err, text) }
 }
 
-type storeOptions struct{ host.Stores }
+// flagGroup is a set of flags that several commands share.
+type flagGroup interface{ AddFlags(c *cobra.Command) }
 
-func (o *storeOptions) AddFlags(c *cobra.Command) {
-	c.Flags().StringArrayVar(&o.URLs, "store", nil, "`URL` of a store, file:///DIR or s3://BUCKET/PREFIX (repeatable; default: those of the configuration)")
+func addFlags(c *cobra.Command, groups ...flagGroup) {
+	for _, g := range groups {
+		g.AddFlags(c)
+	}
+}
+
+// hostRun returns the RunE of a command that works on this host. It validates the options,
+// and opens the host for the duration of run.
+func (o *hostOptions) hostRun(s *terminal.Streams, validate func() error, run func(ctx context.Context, h *host.Host, args []string) error) func(*cobra.Command, []string) error {
+	return func(c *cobra.Command, args []string) error {
+		if validate != nil {
+			if err := validate(); err != nil {
+				return err
+			}
+		}
+		h, err := o.openHost(s)
+		if err != nil {
+			return err
+		}
+		defer h.Close()
+		return run(c.Context(), h, args)
+	}
 }
 
 type latestOptions struct{ host.Latest }

@@ -17,7 +17,7 @@ import (
 
 type quorumOptions struct {
 	configOptions
-	hostOptions
+	dockerHostOptions
 	keyOptions
 	outputOptions
 	watch bool
@@ -94,7 +94,7 @@ With --safe-to-stop:
 
 func (o *quorumOptions) AddFlags(c *cobra.Command) {
 	o.configOptions.AddFlags(c)
-	o.hostOptions.AddFlags(c)
+	o.dockerHostOptions.AddFlags(c)
 	o.keyOptions.AddFlags(c)
 	o.outputOptions.AddFlags(c)
 	c.Flags().BoolVarP(&o.watch, "watch", "w", false, "redraw until q or Ctrl-C")

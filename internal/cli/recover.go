@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
@@ -18,7 +19,7 @@ import (
 // recoverOptions are the flags of plan and run. The same flags give the same token.
 type recoverOptions struct {
 	configOptions
-	hostOptions
+	dockerHostOptions
 	keyOptions
 	outputOptions
 	snapshotSource
@@ -35,7 +36,7 @@ type recoverOptions struct {
 
 func (o *recoverOptions) AddFlags(c *cobra.Command) {
 	o.configOptions.AddFlags(c)
-	o.hostOptions.AddFlags(c)
+	o.dockerHostOptions.AddFlags(c)
 	o.keyOptions.AddFlags(c)
 	o.outputOptions.AddFlags(c)
 	o.snapshotSource.AddFlags(c)
@@ -68,7 +69,7 @@ type target struct {
 	cfg     config.Config
 	gather  recovery.GatherOptions
 	plan    recovery.PlanOptions
-	outage  *engine.Outage
+	outage  *dockerd.Outage
 	others  []*engine.Client
 	agents  *recoveryAgents
 	fetched fetchedSnapshot
@@ -95,11 +96,11 @@ func (o *recoverOptions) open(ctx context.Context, s *terminal.Streams) (*target
 		Method: recovery.Method(strings.TrimPrefix(o.method, "auto")), Advertise: o.advertise,
 		DiscardTail: o.discardTail, AcceptLoss: o.acceptLoss, Fenced: o.fenced,
 	}}
-	dockerHost := o.hostOptions.Resolve(cfg)
+	dockerHost := o.dockerHostOptions.Resolve(cfg)
 	if t.outage, err = newOutage(s, cfg, dockerHost, &o.keyOptions, o.configOptions.Path); err != nil {
 		return nil, err
 	}
-	t.outage.Anyway = true
+	t.outage.SkipQuorumCheck = true
 	debug.SetGCPercent(leanGC)
 	t.gather = recovery.GatherOptions{Dir: o.dir, Survivor: engine.Daemon{Client: t.outage.Client}, Prober: engine.Prober{}, ZoneLabel: cfg.ZoneLabel}
 	t.gather.Addrs, _ = hostAddrs() // not known where a unit allows no netlink

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
@@ -16,7 +18,7 @@ import (
 
 type evidenceOptions struct {
 	configOptions
-	hostOptions
+	dockerHostOptions
 	outputOptions
 	dir   string
 	limit time.Duration
@@ -40,7 +42,7 @@ manager.
 		RunE: func(c *cobra.Command, _ []string) error { return runRecoverEvidence(c.Context(), s, &o) },
 	}
 	o.configOptions.AddFlags(c)
-	o.hostOptions.AddFlags(c)
+	o.dockerHostOptions.AddFlags(c)
 	o.outputOptions.AddFlags(c)
 	c.Flags().StringVar(&o.dir, "dir", "", "swarm `DIRECTORY` (default: that of this manager)")
 	c.Flags().DurationVar(&o.limit, "limit", evidenceLimit, "how long to wait for the daemon")
@@ -75,7 +77,7 @@ func runRecoverEvidence(ctx context.Context, s *terminal.Streams, o *evidenceOpt
 		return err
 	}
 	pos.Hostname, _ = os.Hostname()
-	if pos.Hold, err = engine.ReadHold(cfg.StateDir); err != nil {
+	if pos.Hold, err = dockerd.ReadHold(cfg.StateDir); err != nil {
 		return err
 	}
 	pos.Addrs, _ = hostAddrs() // not known to a child of an agent whose unit allows no netlink

@@ -16,7 +16,7 @@ import (
 
 type recoverRollbackOptions struct {
 	configOptions
-	hostOptions
+	dockerHostOptions
 	keyOptions
 	outputOptions
 	token, again string
@@ -45,7 +45,7 @@ damaged. After an interruption, run the same command again.
 		},
 	}
 	o.configOptions.AddFlags(c)
-	o.hostOptions.AddFlags(c)
+	o.dockerHostOptions.AddFlags(c)
 	o.keyOptions.AddFlags(c)
 	o.outputOptions.AddFlags(c)
 	c.Flags().StringVar(&o.token, "confirm", "", "`TOKEN` of the plan")
@@ -60,13 +60,13 @@ func runRecoverRollback(ctx context.Context, s *terminal.Streams, o *recoverRoll
 	if err != nil {
 		return err
 	}
-	outage, err := newOutage(s, cfg, o.hostOptions.Resolve(cfg), &o.keyOptions, o.configOptions.Path)
+	outage, err := newOutage(s, cfg, o.dockerHostOptions.Resolve(cfg), &o.keyOptions, o.configOptions.Path)
 	if err != nil {
 		return err
 	}
 	defer outage.Client.Close()
-	outage.Anyway = true
-	if err := recallOrGoOn(ctx, s, outage); err != nil {
+	outage.SkipQuorumCheck = true
+	if err := outage.TakeOver(ctx); err != nil {
 		return err
 	}
 	key, err := o.keyOptions.Read(ctx, cfg)

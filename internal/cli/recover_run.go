@@ -53,7 +53,7 @@ func runRecoverRun(ctx context.Context, s *terminal.Streams, o *recoverOptions, 
 	if err := refuseHeld(t.cfg); err != nil {
 		return err
 	}
-	if err := recallOrGoOn(ctx, s, t.outage); err != nil {
+	if err := t.outage.TakeOver(ctx); err != nil {
 		return err
 	}
 	say := func(text string) {

@@ -103,7 +103,7 @@ func runRecoverUndelete(ctx context.Context, s *terminal.Streams, o *undeleteOpt
 	if err != nil {
 		return err
 	}
-	client, err := engine.Connect(o.hostOptions.Resolve(cfg), engine.Options{})
+	client, err := engine.Connect(o.dockerHostOptions.Resolve(cfg), engine.Options{})
 	if err != nil {
 		return err
 	}

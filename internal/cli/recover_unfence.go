@@ -5,15 +5,16 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
+
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
 type unfenceOptions struct {
 	configOptions
-	hostOptions
+	dockerHostOptions
 	outputOptions
 }
 
@@ -38,7 +39,7 @@ If dockerd is not kept stopped, the command does nothing.
 		RunE:    func(c *cobra.Command, _ []string) error { return runRecoverUnfence(c.Context(), s, &o) },
 	}
 	o.configOptions.AddFlags(c)
-	o.hostOptions.AddFlags(c)
+	o.dockerHostOptions.AddFlags(c)
 	o.outputOptions.AddFlags(c)
 	return c
 }
@@ -76,7 +77,7 @@ func runRecoverUnfence(ctx context.Context, s *terminal.Streams, o *unfenceOptio
 // refuseHeld refuses to recover a manager that is stopped for the recovery of another
 // one.
 func refuseHeld(cfg config.Config) error {
-	h, err := engine.ReadHold(cfg.StateDir)
+	h, err := dockerd.ReadHold(cfg.StateDir)
 	if err != nil || h == nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 
 type recoverWorkerOptions struct {
 	configOptions
-	hostOptions
+	dockerHostOptions
 	outputOptions
 	dir      string
 	managers []string
@@ -41,7 +41,7 @@ Afterwards, check on a manager that the worker is Ready: docker node ls.
 		RunE:    func(c *cobra.Command, _ []string) error { return runRecoverWorker(c.Context(), s, &o) },
 	}
 	o.configOptions.AddFlags(c)
-	o.hostOptions.AddFlags(c)
+	o.dockerHostOptions.AddFlags(c)
 	o.outputOptions.AddFlags(c)
 	f := c.Flags()
 	f.StringSliceVar(&o.managers, "managers", nil, "`ADDRESSES` of managers, IP or IP:PORT")
@@ -59,14 +59,14 @@ func runRecoverWorker(ctx context.Context, s *terminal.Streams, o *recoverWorker
 	if err != nil {
 		return err
 	}
-	dockerHost := o.hostOptions.Resolve(cfg)
+	dockerHost := o.dockerHostOptions.Resolve(cfg)
 	outage, err := newOutage(s, cfg, dockerHost, &keyOptions{}, o.configOptions.Path)
 	if err != nil {
 		return err
 	}
 	defer outage.Client.Close()
-	outage.Anyway = true
-	if err := recall(ctx, s, outage); err != nil {
+	outage.SkipQuorumCheck = true
+	if err := outage.EnsureStarted(ctx); err != nil {
 		return err
 	}
 	lead := recovery.WorkerOptions{

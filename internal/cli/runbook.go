@@ -20,7 +20,7 @@ const runbookLimit = 2 * time.Second
 
 type runbookOptions struct {
 	configOptions
-	hostOptions
+	dockerHostOptions
 	keyOptions
 	outputOptions
 }
@@ -56,7 +56,7 @@ that helps.
 		},
 	}
 	o.configOptions.AddFlags(c)
-	o.hostOptions.AddFlags(c)
+	o.dockerHostOptions.AddFlags(c)
 	o.keyOptions.AddFlags(c)
 	o.outputOptions.AddFlags(c)
 	return c

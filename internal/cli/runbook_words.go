@@ -88,7 +88,7 @@ func (o *runbookOptions) readQuorum(ctx context.Context, cfg config.Config) (hea
 	if err != nil {
 		return health.Result{}, err
 	}
-	l := newQuorumChecker(&quorumOptions{configOptions: o.configOptions, hostOptions: o.hostOptions, keyOptions: o.keyOptions}, cfg, client)
+	l := newQuorumChecker(&quorumOptions{configOptions: o.configOptions, dockerHostOptions: o.dockerHostOptions, keyOptions: o.keyOptions}, cfg, client)
 	ctx, cancel := context.WithTimeout(ctx, runbookLimit*9/10)
 	defer cancel()
 	type answer struct {

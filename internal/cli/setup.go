@@ -21,7 +21,7 @@ import (
 
 type setupOptions struct {
 	configOptions
-	hostOptions
+	dockerHostOptions
 	keyOptions
 	storeOptions
 	recipientOptions
@@ -74,7 +74,7 @@ With -o json, "changed" says whether it had anything to do.
 
 func (o *setupOptions) AddFlags(c *cobra.Command) {
 	o.configOptions.AddFlags(c)
-	o.hostOptions.AddFlags(c)
+	o.dockerHostOptions.AddFlags(c)
 	o.keyOptions.AddFlags(c)
 	o.storeOptions.AddFlags(c)
 	o.recipientOptions.AddFlags(c)
@@ -124,10 +124,10 @@ func (o *setupOptions) answers() (a setup.Answers, err error) {
 	if a.Credentials, err = readCredentials(o.credentials); err != nil {
 		return a, err
 	}
-	if a.UnlockKeyFile, err = absolute(o.keyOptions.File); err != nil {
+	if a.UnlockKeyFile, err = host.AbsPath(o.keyOptions.File); err != nil {
 		return a, err
 	}
-	a.Textfile, err = absolute(o.textfile)
+	a.Textfile, err = host.AbsPath(o.textfile)
 	return a, err
 }
 

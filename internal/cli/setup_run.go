@@ -246,7 +246,7 @@ func (r *setupRun) backUpByAgent(ctx context.Context) error {
 }
 
 func (r *setupRun) backUpDirectly(ctx context.Context) error {
-	b := &backupOptions{configOptions: r.o.configOptions, hostOptions: r.o.hostOptions, mode: string(snapshot.Hot)}
+	b := &backupOptions{configOptions: r.o.configOptions, dockerHostOptions: r.o.dockerHostOptions, mode: string(snapshot.Hot)}
 	b.lockOptions.wait = time.Minute
 	return runBackup(ctx, r.s.Quiet(), b)
 }

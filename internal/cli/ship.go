@@ -19,7 +19,7 @@ import (
 
 type shipOptions struct {
 	configOptions
-	hostOptions
+	dockerHostOptions
 	keyOptions
 	storeOptions
 	recipientOptions
@@ -28,7 +28,7 @@ type shipOptions struct {
 
 func (o *shipOptions) AddFlags(c *cobra.Command) {
 	o.configOptions.AddFlags(c)
-	o.hostOptions.AddFlags(c)
+	o.dockerHostOptions.AddFlags(c)
 	o.keyOptions.AddFlags(c)
 	o.storeOptions.AddFlags(c)
 	o.recipientOptions.AddFlags(c)
@@ -73,7 +73,7 @@ func runShip(ctx context.Context, s *terminal.Streams, o *shipOptions) error {
 	if err != nil {
 		return err
 	}
-	dockerHost := o.hostOptions.Resolve(cfg)
+	dockerHost := o.dockerHostOptions.Resolve(cfg)
 	if options.Dir, err = host.SwarmDir(ctx, cfg, dockerHost); err != nil {
 		return err
 	}

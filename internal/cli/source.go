@@ -16,7 +16,7 @@ import (
 // or a snapshot.
 type sourceOptions struct {
 	configOptions
-	hostOptions
+	dockerHostOptions
 	keyOptions
 	storeOptions
 	identityOptions
@@ -29,7 +29,7 @@ type sourceOptions struct {
 
 func (o *sourceOptions) AddFlags(c *cobra.Command) {
 	o.configOptions.AddFlags(c)
-	o.hostOptions.AddFlags(c)
+	o.dockerHostOptions.AddFlags(c)
 	o.keyOptions.AddFlags(c)
 	o.storeOptions.AddFlags(c)
 	o.identityOptions.AddFlags(c)

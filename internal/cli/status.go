@@ -47,7 +47,7 @@ Exit codes, as those of quorum:
 		RunE:        func(c *cobra.Command, _ []string) error { return runStatus(c.Context(), s, &o) },
 	}
 	o.configOptions.AddFlags(c)
-	o.hostOptions.AddFlags(c)
+	o.dockerHostOptions.AddFlags(c)
 	o.keyOptions.AddFlags(c)
 	o.outputOptions.AddFlags(c)
 	return c

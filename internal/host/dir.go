@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
@@ -115,7 +116,7 @@ const UsualSwarmDir = usualRoot + "/swarm"
 func commandLine() []string {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	argv, err := (&engine.Systemd{}).CommandLine(ctx)
+	argv, err := (&dockerd.Systemd{}).CommandLine(ctx)
 	if err != nil {
 		slog.Debug("systemd does not report how it starts the engine", "err", err)
 	}

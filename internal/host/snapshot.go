@@ -52,7 +52,7 @@ func (l *Latest) ClusterHere(ctx context.Context, cfg config.Config) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, clusterLimit)
 	defer cancel()
-	dir, err := SwarmDir(ctx, cfg, (&Host{}).Resolve(cfg))
+	dir, err := SwarmDir(ctx, cfg, (&DockerURL{}).Resolve(cfg))
 	if err != nil {
 		return ""
 	}

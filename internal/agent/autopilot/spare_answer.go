@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
@@ -133,7 +134,7 @@ func (s *Spare) withLock(ctx context.Context, work func(context.Context) error) 
 }
 
 func (s *Spare) isHeld() bool {
-	hold, err := engine.ReadHold(s.o.Config().StateDir)
+	hold, err := dockerd.ReadHold(s.o.Config().StateDir)
 	return hold != nil || err != nil
 }
 

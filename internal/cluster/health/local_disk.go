@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
@@ -76,10 +76,10 @@ func (l *Inspector) readHold(local *Local) {
 	if l.o.StateDir == "" {
 		return
 	}
-	h, err := engine.ReadHold(l.o.StateDir)
+	h, err := dockerd.ReadHold(l.o.StateDir)
 	local.addError(err)
 	local.Held = (*quorum.Hold)(h)
-	local.OutageSince, err = engine.OutageSince(l.o.StateDir)
+	local.OutageSince, err = dockerd.OutageSince(l.o.StateDir)
 	local.addError(err)
 }
 

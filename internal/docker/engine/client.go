@@ -1,6 +1,4 @@
-// Package engine talks to a Docker engine. It calls the API ([Client]), stops and
-// starts the daemon ([Control]), and restarts a stopped daemon if swarmdr dies
-// ([WaitGone]).
+// Package engine is the client of the Docker API. Package dockerd stops and starts the daemon.
 //
 // An engine without a quorum answers some calls after 20 seconds and others never, so
 // every call has a timeout and obeys its context. Errors include the engine's message;

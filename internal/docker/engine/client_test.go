@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -22,7 +23,7 @@ import (
 // in handle. It is for what a real engine does not do on demand.
 func serveEngine(t *testing.T, apiVersion string, handle http.HandlerFunc) *engine.Client {
 	t.Helper()
-	socket := filepath.Join(tempDir(t), "sock")
+	socket := filepath.Join(require.TempDir(t), "sock")
 	l, err := net.Listen("unix", socket)
 	if err != nil {
 		t.Fatal(err)
@@ -245,7 +246,7 @@ func TestConnectRefuses(t *testing.T) {
 // A socket that takes connections and never answers, as docker.socket does
 // when the daemon does not come up: nobody has the key, so nothing hangs on it.
 func TestSilentSocket(t *testing.T) {
-	socket := filepath.Join(tempDir(t), "sock")
+	socket := filepath.Join(require.TempDir(t), "sock")
 	l, err := net.Listen("unix", socket)
 	if err != nil {
 		t.Fatal(err)

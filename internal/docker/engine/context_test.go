@@ -22,7 +22,7 @@ func putContext(t *testing.T, dir, name, meta string) (tlsDir string) {
 	for _, d := range []string{metaDir, tlsDir} {
 		require.NoError(t, os.MkdirAll(d, 0o700))
 	}
-	writeFile(t, filepath.Join(metaDir, "meta.json"), meta)
+	require.WriteFile(t, filepath.Join(metaDir, "meta.json"), meta)
 	return tlsDir
 }
 
@@ -31,7 +31,7 @@ func TestResolve(t *testing.T) {
 	putContext(t, dir, "m2", `{"Name":"m2","Metadata":{},"Endpoints":{"docker":{"Host":"ssh://root@m2","SkipTLSVerify":false}}}`)
 	tlsDir := putContext(t, dir, "m3", `{"Name":"m3","Endpoints":{"docker":{"Host":"tcp://m3:2376","SkipTLSVerify":true}}}`)
 	for _, name := range []string{"ca.pem", "cert.pem", "key.pem"} {
-		writeFile(t, filepath.Join(tlsDir, name), "x")
+		require.WriteFile(t, filepath.Join(tlsDir, name), "x")
 	}
 	putContext(t, dir, "broken", `{`)
 	putContext(t, dir, "k8s", `{"Name":"k8s","Endpoints":{"kubernetes":{"Host":"https://x"}}}`)

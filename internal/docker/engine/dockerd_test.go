@@ -28,9 +28,9 @@ type dockerd struct {
 func startDockerd(t *testing.T, args ...string) *dockerd {
 	t.Helper()
 	labtest.Need(t)
-	d := &dockerd{dir: tempDir(t)}
+	d := &dockerd{dir: require.TempDir(t)}
 	d.socket = filepath.Join(d.dir, "docker.sock")
-	writeFile(t, filepath.Join(d.dir, "daemon.json"), d.config(t))
+	require.WriteFile(t, filepath.Join(d.dir, "daemon.json"), d.config(t))
 	cmd := exec.Command("dockerd", append([]string{
 		"--config-file", filepath.Join(d.dir, "daemon.json"),
 		"--data-root", filepath.Join(d.dir, "data"),

@@ -31,7 +31,7 @@ func TestProbeProcess(t *testing.T) {
 	}
 	data, err := json.Marshal(results)
 	require.NoError(t, err)
-	writeFile(t, out, string(data))
+	require.WriteFile(t, out, string(data))
 }
 
 type probed struct {
@@ -43,7 +43,7 @@ func runProbe(t *testing.T, m member, args []string) []probe.Result {
 	t.Helper()
 	self, err := os.Executable()
 	require.NoError(t, err)
-	out := tempDir(t) + "/results"
+	out := require.TempDir(t) + "/results"
 	cmd := m.Command(t.Context(), self, args...)
 	cmd.Env = append(cmd.Env, probeOutEnv+"="+out)
 	if words, err := cmd.CombinedOutput(); err != nil {

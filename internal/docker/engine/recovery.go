@@ -82,7 +82,7 @@ func (c *Client) closed(ctx context.Context) bool {
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ENOENT)
 }
 
-func (c *Client) isLocal() bool { return strings.HasPrefix(c.Host(), "unix://") }
+func (c *Client) IsLocal() bool { return strings.HasPrefix(c.Host(), "unix://") }
 
 // Nodes implements recovery.Daemon.
 func (d Daemon) Nodes(ctx context.Context) ([]recovery.Node, error) {

@@ -22,7 +22,7 @@ import (
 // TestOwnDaemonIsStopped where nobody listens at its socket, be it there or not. A
 // daemon that hangs may run.
 func TestOwnDaemonIsStopped(t *testing.T) {
-	dir := tempDir(t)
+	dir := require.TempDir(t)
 	left := filepath.Join(dir, "left")
 	socket, err := net.ListenUnix("unix", &net.UnixAddr{Name: left})
 	require.NoError(t, err)

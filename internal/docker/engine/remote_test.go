@@ -47,7 +47,7 @@ func TestTCPWithTLS(t *testing.T) {
 func TestSSH(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
-	needCommands(t, "ssh", "ssh-keygen", "docker")
+	tier.NeedCommands(t, "ssh", "ssh-keygen", "docker")
 	d := startDockerd(t)
 	addr, flags := startSSHD(t)
 	c := connect(t, "ssh://root@"+addr+d.socket, engine.Options{SSHFlags: flags})
@@ -64,7 +64,7 @@ func TestSSH(t *testing.T) {
 // engine may be silent, and one behind an ssh that never answers.
 func TestSlowLogin(t *testing.T) {
 	tier.Need(t, tier.E2E) // and beside no other test: an ssh dies with the thread that started it
-	needCommands(t, "ssh", "ssh-keygen", "docker")
+	tier.NeedCommands(t, "ssh", "ssh-keygen", "docker")
 	d := startDockerd(t)
 	addr, flags := startSSHD(t, `ForceCommand sleep 9; exec sh -c "$SSH_ORIGINAL_COMMAND"`)
 	slow := engine.Daemon{Client: connect(t, "ssh://root@"+addr+d.socket, engine.Options{SSHFlags: flags})}
@@ -97,24 +97,24 @@ func wantStatus(t *testing.T, c *engine.Client, ok bool) {
 func startSSHD(t *testing.T, lines ...string) (addr string, flags []string) {
 	t.Helper()
 	const sshd = "/usr/sbin/sshd"
-	needRoot(t)
+	tier.NeedRoot(t)
 	if _, err := os.Stat(sshd); err != nil {
 		tier.Missing(t, "openssh-server")
 	}
-	dir := tempDir(t)
+	dir := require.TempDir(t)
 	for _, key := range []string{"host", "user"} {
 		if out, err := exec.Command("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", dir+"/"+key).CombinedOutput(); err != nil {
 			t.Fatalf("make key: %v: %s", err, out)
 		}
 	}
 	addr = freeAddr(t)
-	writeFile(t, dir+"/conf", fmt.Sprintf(
+	require.WriteFile(t, dir+"/conf", fmt.Sprintf(
 		"ListenAddress %s\nHostKey %s/host\nAuthorizedKeysFile %s/user.pub\nStrictModes no\nUsePAM yes\n"+
 			"PidFile none\nPasswordAuthentication no\nKbdInteractiveAuthentication no\nPermitRootLogin yes\nSetEnv PATH=%s\n%s\n",
 		addr, dir, dir, os.Getenv("PATH"), strings.Join(lines, "\n")))
 	require.NoError(t, os.MkdirAll("/run/sshd", 0o755))
 	run(t, exec.Command(sshd, "-D", "-e", "-f", dir+"/conf"))
-	eventually(t, "sshd", func() error {
+	require.Eventually(t, "sshd", func() error {
 		conn, err := net.Dial("tcp", addr)
 		if err != nil {
 			return err

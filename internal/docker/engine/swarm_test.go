@@ -94,7 +94,7 @@ func testStatus(t *testing.T, _ *lab.Lab, ms []member) {
 	for _, m := range ms {
 		var st engine.Status
 		// The managers tell each node who they are after it has joined.
-		eventually(t, m.Name+" is well and knows three managers", func() (err error) {
+		require.Eventually(t, m.Name+" is well and knows three managers", func() (err error) {
 			st, err = m.engine.Status(t.Context())
 			if err == nil && (st.State != engine.StateActive || !st.ControlAvailable || st.ClusterID == "" || st.NodeID == "" || st.Error != "" || len(st.Remotes) != 3) {
 				err = fmt.Errorf("%+v", st)
@@ -227,7 +227,7 @@ func testReplace(t *testing.T, _ *lab.Lab, ms []member) {
 	tokens, err := leader.engine.JoinTokens(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, leader.engine.SetRole(t.Context(), old, "worker"))
-	eventually(t, "demotion", func() error {
+	require.Eventually(t, "demotion", func() error {
 		st, err := m.engine.Status(t.Context())
 		if err == nil && st.ControlAvailable {
 			err = errors.New("still a manager")
@@ -262,7 +262,7 @@ func testQuorumLost(t *testing.T, l *lab.Lab, ms []member) {
 	require.NoError(t, err)
 	require.NoError(t, l.Kill(ms[1].Name, ms[2].Name))
 	start := time.Now()
-	eventually(t, "loss of the quorum", func() error {
+	require.Eventually(t, "loss of the quorum", func() error {
 		_, err := m.engine.Managers(t.Context())
 		if !errors.Is(err, engine.ErrNoLeader) {
 			return errors.Join(errors.New("not yet"), err)
@@ -360,7 +360,7 @@ func changeSpec(t *testing.T, m member) swarm.Swarm {
 	if _, err := m.raw.SwarmUpdate(t.Context(), client.SwarmUpdateOptions{Version: s.Version, Spec: s.Spec}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "rotation of the CA", func() error {
+	require.Eventually(t, "rotation of the CA", func() error {
 		s = inspect(t, m)
 		if s.RootRotationInProgress {
 			return errors.New("in progress")

@@ -13,6 +13,7 @@ package tier
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"slices"
 	"testing"
 	"time"
@@ -71,4 +72,22 @@ func Missing(t testing.TB, what string) {
 		t.Fatalf("missing: %s", what)
 	}
 	t.Skipf("NOT TESTED, missing: %s", what)
+}
+
+// NeedRoot reports Missing unless the test runs as root.
+func NeedRoot(t testing.TB) {
+	t.Helper()
+	if os.Getuid() != 0 {
+		Missing(t, "root")
+	}
+}
+
+// NeedCommands reports Missing unless the commands are installed.
+func NeedCommands(t testing.TB, names ...string) {
+	t.Helper()
+	for _, n := range names {
+		if _, err := exec.LookPath(n); err != nil {
+			Missing(t, "the command "+n)
+		}
+	}
 }

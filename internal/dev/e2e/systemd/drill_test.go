@@ -1,0 +1,123 @@
+package systemd_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+)
+
+const drillConfig = `unlock_key_file: credential:unlock-key
+recipients: [%s]
+schedules:
+  - {name: hot, cron: "@yearly", run: [backup, --mode, hot]}
+  - {name: drill, cron: "@yearly", run: [drill, --report, /var/lib/swarmdr/drill.txt]}
+  - {name: wrong, cron: "@yearly", run: [drill, --dockerd, /nowhere]}
+drill: {identity_file: credential:drill-identity}
+`
+
+const drillCredential = "[Service]\nLoadCredential=drill-identity:/root/identity.txt\n"
+
+// TestDrillUnderSystemd has the agent in the sandbox of its unit drill on a host
+// with systemd, where dockerd and containerd are those of the machine: the drill
+// leaves the sandbox, and nothing of the machine's is touched.
+func TestDrillUnderSystemd(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	t.Parallel()
+	h := agentHost{startHost(t)}
+	h.install(t)
+	require.WriteFile(t, h.path("/etc/systemd/system/swarmdr.service.d/drill.conf"), drillCredential)
+	recipient := h.must(t, "sed", "-n", `s/^recipients: \[\(.*\)\]/\1/p`, "/etc/swarmdr/config.yaml")
+	h.configure(t, fmt.Sprintf(drillConfig, recipient))
+	h.must(t, "systemctl", "daemon-reload")
+	h.must(t, "systemctl", "start", agentUnit)
+	if run, err := h.runSchedule(t.Context(), "hot"); err != nil || run.Exit != 0 {
+		t.Fatalf("hot: %+v, %v", run, err)
+	}
+	t.Run("drill", func(t *testing.T) { h.testDrill(t) })
+	t.Run("its exit code comes back", func(t *testing.T) { h.testDrillFails(t) })
+	t.Run("stopped with the agent", func(t *testing.T) { h.testDrillStopped(t) })
+}
+
+func (h agentHost) testDrill(t *testing.T) {
+	before := h.ofTheMachine(t)
+	run, err := h.runSchedule(t.Context(), "drill")
+	if err != nil || run.Exit != 0 {
+		t.Fatalf("%+v, %v", run, err)
+	}
+	if after := h.ofTheMachine(t); after != before {
+		t.Errorf("of the machine there was\n%s\nand is\n%s", before, after)
+	}
+	require.Eventually(t, "the report tells of the drill", func() error {
+		if d := h.report(t).Drill; d == nil || !d.OK || d.Recovery <= 0 {
+			return fmt.Errorf("it has %+v", d)
+		}
+		return nil
+	})
+	text := h.must(t, "cat", "/var/lib/swarmdr/drill.txt", "/var/lib/swarmdr/drill.txt.sig")
+	// A slow engine has made its own bridge by then, which leads nowhere.
+	if !strings.HasPrefix(text, "PROVEN: ") || !strings.Contains(text, "; routes out: 0; containers: 0") || !strings.Contains(text, "\n— swarmdr/") {
+		t.Errorf("report\n%s", text)
+	}
+	t.Log(text)
+}
+
+// ofTheMachine is what a drill must not touch: the daemons, their containers and
+// cgroups, the links, the units.
+func (h agentHost) ofTheMachine(t *testing.T) string {
+	t.Helper()
+	return h.must(t, "sh", "-c", `
+		systemctl show --property=MainPID docker.service containerd.service
+		ctr namespaces ls -q; ctr -n moby containers ls -q
+		docker node ls --format '{{.ID}} {{.Availability}} {{.ManagerStatus}}'
+		docker ps -aq; ip -o link | cut -d: -f2; ls /etc/docker /run/netns 2>&1
+		systemctl list-units --all --no-legend 'swarmdr-drill-*'
+		grep -c swarmdr-drill /proc/self/mountinfo; ls /var/lib/docker`)
+}
+
+func (h agentHost) testDrillFails(t *testing.T) {
+	run, err := h.runSchedule(t.Context(), "wrong")
+	if err != nil || run.Exit != 1 || !strings.Contains(run.Error, "engine not found: /nowhere") {
+		t.Errorf("%+v, %v", run, err)
+	}
+	if units := h.must(t, "systemctl", "list-units", "--all", "--no-legend", "swarmdr-drill-*"); units != "" {
+		t.Errorf("a unit is left: %s", units)
+	}
+	require.Eventually(t, "the report tells that it failed", func() error {
+		if d := h.report(t).Drill; d == nil || d.OK {
+			return fmt.Errorf("the last drill is %+v", d)
+		}
+		return nil
+	})
+}
+
+// testDrillStopped: with the agent ends the drill that it has begun, and all that
+// was started for that.
+func (h agentHost) testDrillStopped(t *testing.T) {
+	s := h.socket()
+	t.Cleanup(s.Close)
+	go func() { _, _ = s.Run(context.WithoutCancel(t.Context()), "drill") }() // it is cut off
+	require.Eventually(t, "a drill runs", func() error {
+		out, err := h.run("pgrep", "-f", "drill-host")
+		if err == nil && out == "" {
+			err = errors.New("no process")
+		}
+		return err
+	})
+	h.must(t, "systemctl", "stop", agentUnit)
+	if out, err := h.run("pgrep", "-fa", "drill-host|/run/data"); err == nil {
+		t.Errorf("processes are left: %s", out)
+	}
+	if units := h.must(t, "systemctl", "list-units", "--all", "--no-legend", "swarmdr-drill-*"); units != "" {
+		t.Errorf("a unit is left: %s", units)
+	}
+	wantUp(t, h.host)
+	if _, err := os.Stat(h.path("/run/data")); err == nil {
+		t.Error("the data of the drill is on the machine")
+	}
+}

@@ -1,0 +1,178 @@
+package systemd_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+)
+
+// TestFirstHalfHour copies the README's commands to three fresh Debian hosts with an
+// autolocked swarm and a real bucket. Then it cuts the power of all three.
+func TestFirstHalfHour(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	t.Parallel()
+	const deb = "swarmdr_1.2.3_amd64.deb"
+	dist, server, rack := release(t), s3test.VersityGW(t), startRack(t, 3)
+	own := strings.NewReplacer(
+		"swarm-backups", server.Bucket(t), "https://s3.example.com", rack.forward(t, server.Endpoint),
+		"YOUR-KEY", server.AccessKey, "YOUR-SECRET", server.SecretKey, "--with-key=tpm2", "--with-key=host",
+	)
+	readme := own.Replace(documentSection(t, "README.md", "Set up"))
+	require.WriteFile(t, rack.hosts[0].path("/root/s3-credentials"), codeBlocks(readme, "ini")[0])
+	said := ""
+	for i, h := range rack.hosts {
+		copyFile(t, filepath.Join(dist, deb), h.path("/root/"+deb))
+		begin, lines := time.Now(), commandLines(codeBlocks(readme, "sh")[min(i, 1)])
+		said += h.follow(t, lines...)
+		t.Logf("m%d: %d commands in %.1f s", i+1, len(lines), time.Since(begin).Seconds())
+		if len(lines) > 5 || time.Since(begin) > 5*time.Minute {
+			t.Error("want 5 commands and 5 minutes at most")
+		}
+	}
+	wantWords(t, said, "PROVEN", "stop dockerd in the closed host", "taken from the agent of m1", "you can lose 1 more manager")
+	if regexp.MustCompile("SWMKEY|AGE-SECRET|" + server.SecretKey).MatchString(said) {
+		t.Error("a secret was printed")
+	}
+	for _, h := range rack.hosts {
+		// --long fails for a signer that is not trusted.
+		wantWords(t, h.must(t, "swarmdr", "snapshot", "list", "--long"), " m1 ", " m2 ", " m3 ")
+		if open := h.must(t, "find", "/etc/swarmdr", "-perm", "/077"); open != "" {
+			t.Errorf("others may read %s", open)
+		}
+	}
+	last := rack.hosts[2]
+	wantWords(t, last.must(t, "cat", "/etc/swarmdr/config.yaml"), "swarmdr/m1+", "swarmdr/m2+", "swarmdr/m3+")
+	wantWords(t, last.page(t, "/runbooks/replace-host"), "--manager m1=ssh://root@10.0.0.1")
+	last.wantSetupHarmless(t)
+
+	last.follow(t, commandLines(own.Replace(codeBlocks(documentSection(t, "docs/threat-model.md", "Unlocking at start"), "sh")[0]))...)
+	begin := time.Now()
+	rack.cutPower(t)
+	rack.awaitManagers(t)
+	t.Logf("three managers were back %.1f s after the power cut", time.Since(begin).Seconds())
+	for _, h := range rack.hosts {
+		h.must(t, "swarmdr", "backup", "--mode", "hot", "--lock-wait", "1m")
+	}
+	rack.hosts[1].testTextfileAndPurge(t)
+}
+
+// testTextfileAndPurge: the unit as it is installed can write where Debian's node_exporter
+// reads, and a purge leaves only keys.
+func (h agentHost) testTextfileAndPurge(t *testing.T) {
+	const textfile = "/var/lib/prometheus/node-exporter/swarmdr.prom"
+	h.follow(t, "mkdir -p "+filepath.Dir(textfile), "echo 'metrics: {textfile: "+textfile+"}' >> /etc/swarmdr/config.yaml", "systemctl restart swarmdr")
+	wantWords(t, h.must(t, "cat", textfile), "swarmdr_quorum_margin")
+	wantWords(t, h.follow(t, "dpkg --purge swarmdr"), "left in /etc/swarmdr", "docker config ls --filter name=swarmdr-")
+	wantWords(t, h.follow(t, "docker config ls --filter name=swarmdr-"), "swarmdr-setup")
+	left := h.follow(t, "find /etc /usr /var/lib -xdev -path '*swarmdr*' -not -type d | sort")
+	if left != "/etc/swarmdr/s3-credentials\n/etc/swarmdr/unlock-key\n" {
+		t.Errorf("purge leaves\n%s", left)
+	}
+}
+
+// TestSetupWithoutPackage runs the examples of setup on a host that has only the binary,
+// with a store and a textfile outside of the agent's sandbox.
+func TestSetupWithoutPackage(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	t.Parallel()
+	h := agentHost{startHost(t)}
+	h.must(t, "mkdir", "/root/bin")
+	copyFile(t, labtest.Build(t, labtest.Command), h.path("/root/bin/swarmdr"))
+	h.must(t, "docker", "swarm", "init", "--advertise-addr", "127.0.0.1", "--autolock")
+	out, _ := h.run("/root/bin/swarmdr", "setup")
+	wantWords(t, out, "copy it to /usr/local/bin")
+	h.follow(t, commandLines(codeBlocks(documentSection(t, "docs/install.md", "Without a package"), "sh")[0])...)
+	out, _ = h.run("swarmdr", "setup", "--store", "file:///tmp/backup")
+	wantWords(t, out, "sandbox hides /tmp")
+
+	h.follow(t, commandLines(codeBlocks(documentSection(t, "docs/cli.md", "swarmdr setup"), "sh")[0])...)
+	h.must(t, "systemctl", "is-enabled", agentUnit)
+	wantWords(t, h.page(t, "/"), "<html")
+	h.follow(t, "install -d -o nobody '/srv/100% metrics'", "swarmdr setup --metrics-textfile '/srv/100% metrics/swarmdr.prom'")
+	wantWords(t, h.must(t, "cat", "/srv/100% metrics/swarmdr.prom"), "swarmdr_quorum_margin")
+	h.follow(t, "swarmdr agent run verify", "swarmdr agent run expire")
+	h.wantSetupHarmless(t)
+
+	h.must(t, "systemctl", "restart", "docker")
+	require.Eventually(t, "the only manager unlocks itself", func() error {
+		_, err := h.run("docker", "node", "ls")
+		return err
+	})
+}
+
+func (h agentHost) wantSetupHarmless(t *testing.T) {
+	t.Helper()
+	before := h.show(t, "MainPID")
+	wantWords(t, h.follow(t, "swarmdr setup"), "nothing needed to change")
+	if h.show(t, "MainPID") != before {
+		t.Error("a second setup has restarted the agent")
+	}
+}
+
+func (h agentHost) page(t *testing.T, path string) string {
+	t.Helper()
+	return h.must(t, "bash", "-c", fmt.Sprintf(`exec 3<>/dev/tcp/127.0.0.1/2379; printf 'GET %s HTTP/1.0\r\nHost: 127.0.0.1:2379\r\n\r\n' >&3; cat <&3`, path))
+}
+
+// follow runs lines in root's home, and returns what they print.
+func (h agentHost) follow(t *testing.T, lines ...string) (said string) {
+	t.Helper()
+	for _, line := range lines {
+		out, err := h.run("bash", "-c", "cd && "+line)
+		t.Logf("$ %s\n%s", line, out)
+		// status warns until every manager has its agent.
+		if code := exitCode(t, err); code != 0 && (line != "swarmdr status" || code != 1) {
+			t.Fatalf("%s: %v", line, err)
+		}
+		said += out + "\n"
+	}
+	return said
+}
+
+func wantWords(t *testing.T, text string, words ...string) {
+	t.Helper()
+	for _, w := range words {
+		if !strings.Contains(text, w) {
+			t.Errorf("no %q in\n%s", w, text)
+		}
+	}
+}
+
+func documentSection(t *testing.T, path, title string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join("../../../..", path))
+	require.NoError(t, err)
+	_, section, found := strings.Cut(string(text), "\n## "+title+"\n")
+	if !found {
+		t.Fatalf("%s has no section %q", path, title)
+	}
+	section, _, _ = strings.Cut(section, "\n## ")
+	return section
+}
+
+func codeBlocks(section, language string) (blocks []string) {
+	for _, part := range strings.Split(section, "\n```"+language+"\n")[1:] {
+		block, _, _ := strings.Cut(part, "```")
+		blocks = append(blocks, block)
+	}
+	return blocks
+}
+
+// commandLines leaves out comments, and make: the test has built the program.
+func commandLines(block string) (lines []string) {
+	for line := range strings.Lines(block) {
+		if !strings.HasPrefix(line, "#") && !strings.HasPrefix(line, "make ") {
+			lines = append(lines, strings.TrimSpace(line))
+		}
+	}
+	return lines
+}

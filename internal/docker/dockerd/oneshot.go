@@ -1,0 +1,124 @@
+package dockerd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/coreos/go-systemd/v22/dbus"
+	godbus "github.com/godbus/dbus/v5"
+	"golang.org/x/sys/unix"
+)
+
+// OneShot is a command to run as a systemd unit. It gets no environment from this process,
+// because everybody can read a unit's variables.
+type OneShot struct {
+	Name         string
+	Argv         []string
+	In, Out, Err *os.File
+}
+
+// RunOneShot runs a command in its own unit, outside this process's sandbox, and returns the
+// exit code. Death by a signal is an error. When ctx ends, it stops the unit and waits for
+// it.
+func (s *Systemd) RunOneShot(ctx context.Context, o OneShot) (code int, err error) {
+	conn, err := s.connect(ctx)
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close()
+	dir, err := os.Getwd()
+	if err != nil {
+		return 0, fmt.Errorf("find working directory: %w", err)
+	}
+	result := make(chan string, 1)
+	_, err = conn.StartTransientUnitContext(ctx, o.Name, "fail", []dbus.Property{
+		dbus.PropDescription(strings.Join(o.Argv, " ")),
+		dbus.PropExecStart(escapeDollars(o.Argv), false), // true would ignore a failure, whatever its name says
+		dbus.PropType("oneshot"),
+		noCore(),
+		{Name: "OOMScoreAdjust", Value: godbus.MakeVariant(int32(500))}, // killed before the host's engine and containers
+		{Name: "WorkingDirectory", Value: godbus.MakeVariant(dir)},
+		{Name: "StandardInputFileDescriptor", Value: godbus.MakeVariant(godbus.UnixFD(o.In.Fd()))},
+		{Name: "StandardOutputFileDescriptor", Value: godbus.MakeVariant(godbus.UnixFD(o.Out.Fd()))},
+		{Name: "StandardErrorFileDescriptor", Value: godbus.MakeVariant(godbus.UnixFD(o.Err.Fd()))},
+	}, result)
+	if err != nil {
+		return 0, fmt.Errorf("start %s: %w", o.Name, err)
+	}
+	select {
+	case word := <-result:
+		return oneShotEnded(ctx, conn, o.Name, word)
+	case <-ctx.Done():
+		return 0, stopOneShot(context.WithoutCancel(ctx), conn, o.Name, ctx.Err())
+	}
+}
+
+// oneShotEnded returns the exit code and resets a failed unit. result is that of the job
+// (org.freedesktop.systemd1(5), JobRemoved).
+func oneShotEnded(ctx context.Context, conn *dbus.Conn, name, result string) (int, error) {
+	if result == "done" {
+		return 0, nil
+	}
+	code, err := oneShotCode(ctx, conn, name, result)
+	if forgot := conn.ResetFailedUnitContext(ctx, name); forgot != nil {
+		err = errors.Join(err, fmt.Errorf("forget %s: %w", name, forgot))
+	}
+	return code, err
+}
+
+func oneShotCode(ctx context.Context, conn *dbus.Conn, name, result string) (int, error) {
+	how, err := serviceNumber(ctx, conn, name, "ExecMainCode")
+	if err != nil {
+		return 0, err
+	}
+	status, err := serviceNumber(ctx, conn, name, "ExecMainStatus")
+	if err != nil {
+		return 0, err
+	}
+	const exited, killed, dumped = 1, 2, 3 // CLD_* of siginfo.h
+	switch {
+	case how == exited && status != 0:
+		return status, nil
+	case how == killed || how == dumped:
+		return 0, fmt.Errorf("%s was ended by %s (%s)", name, unix.SignalName(unix.Signal(status)), serviceResult(ctx, conn, name))
+	}
+	return 0, fmt.Errorf("%s ended: %s", name, result)
+}
+
+// serviceResult returns systemd's reason, such as oom-kill.
+func serviceResult(ctx context.Context, conn *dbus.Conn, name string) string {
+	p, err := conn.GetServicePropertyContext(ctx, name, "Result")
+	if err != nil {
+		return err.Error()
+	}
+	return fmt.Sprint(p.Value.Value())
+}
+
+func serviceNumber(ctx context.Context, conn *dbus.Conn, name, of string) (int, error) {
+	p, err := conn.GetServicePropertyContext(ctx, name, of)
+	if err != nil {
+		return 0, fmt.Errorf("read how %s ended: %w", name, err)
+	}
+	n, ok := p.Value.Value().(int32)
+	if !ok {
+		return 0, fmt.Errorf("read how %s ended: %s is not a number", name, of)
+	}
+	return int(n), nil
+}
+
+func stopOneShot(ctx context.Context, conn *dbus.Conn, name string, cause error) error {
+	ctx, cancel := context.WithTimeout(ctx, systemdStopTimeout)
+	defer cancel()
+	result := make(chan string, 1)
+	if _, err := conn.StopUnitContext(ctx, name, "replace", result); err != nil {
+		return fmt.Errorf("stop %s: %w: %w", name, err, cause)
+	}
+	if err := awaitJobs(ctx, result, 1, systemdStopTimeout); err != nil {
+		return fmt.Errorf("stop %s: %w: %w", name, err, cause)
+	}
+	_ = conn.ResetFailedUnitContext(ctx, name) // it need not have failed
+	return cause
+}

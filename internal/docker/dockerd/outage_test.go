@@ -1,0 +1,95 @@
+package dockerd_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/pki"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
+)
+
+// stoppedBy is an outage that this process did not begin.
+func stoppedBy(t *testing.T, pid int, start uint64) *dockerd.Outage {
+	t.Helper()
+	o := &dockerd.Outage{StateDir: require.TempDir(t)}
+	require.WriteFile(t, filepath.Join(o.StateDir, "engine-down.json"), fmt.Sprintf(`{"pid":%d,"start_time":%d}`, pid, start))
+	return o
+}
+
+// Only a process that is at work is busy: whoever waits for the end of one that
+// cannot be looked at waits for ever.
+func TestRestartAfterABusyProcess(t *testing.T) {
+	cmd, start := sleeper(t)
+	o := stoppedBy(t, cmd.Process.Pid, start)
+	if restarted, err := o.RestartAfterCrash(t.Context(), false); restarted || !errors.Is(err, dockerd.ErrBusy) {
+		t.Errorf("at work: %v, %v", restarted, err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for _, wait := range []bool{false, true} {
+		if _, err := o.RestartAfterCrash(ctx, wait); errors.Is(err, dockerd.ErrBusy) || !errors.Is(err, context.Canceled) {
+			t.Errorf("cut off: %v", err)
+		}
+	}
+	o = stoppedBy(t, 0, 1) // pidfd_open refuses it
+	if _, err := o.RestartAfterCrash(t.Context(), false); err == nil || errors.Is(err, dockerd.ErrBusy) {
+		t.Errorf("cannot be looked at: %v", err)
+	}
+}
+
+// One that has ended and was not waited for is gone, however late that is seen.
+func TestWaitGoneLooksOnce(t *testing.T) {
+	cmd, start := sleeper(t)
+	require.NoError(t, cmd.Process.Kill())
+	require.NoError(t, dockerd.WaitGone(t.Context(), cmd.Process.Pid, start))
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := dockerd.WaitGone(ctx, cmd.Process.Pid, start); err != nil {
+		t.Errorf("a zombie: %v", err)
+	}
+}
+
+// Who goes on without a daemon that does not start takes the record over; nobody
+// else does.
+func TestTakeOver(t *testing.T) {
+	o, p := holdCase(t)
+	require.NoError(t, p.Stop(t.Context()))
+	require.WriteFile(t, filepath.Join(o.StateDir, "engine-down.json"), fmt.Sprintf(`{"pid":%d,"start_time":1,"node_id":""}`, os.Getpid()))
+	p.fail = errors.New("no room")
+	for range 2 {
+		if tried, err := o.RestartAfterCrash(t.Context(), false); tried || !errors.Is(err, p.fail) {
+			t.Errorf("restarted %v, %v", tried, err)
+		}
+	}
+	require.NoError(t, o.TakeOver(t.Context()))
+	if tried, err := o.RestartAfterCrash(t.Context(), false); tried || !errors.Is(err, dockerd.ErrBusy) {
+		t.Errorf("restarted by another: %v, %v", tried, err)
+	}
+	p.fail = nil
+	if err := o.Start(t.Context()); err != nil || p.server == nil {
+		t.Errorf("start: %v", err)
+	}
+	o.Notice = func(text string) { t.Errorf("nothing is down, and yet: %s", text) }
+	require.NoError(t, o.TakeOver(t.Context()))
+}
+
+// With DOCKER_HOST on another manager, that one is asked whether it may be stopped.
+func TestStopOfAnotherHost(t *testing.T) {
+	o, p := holdCase(t)
+	o.SkipQuorumCheck, o.AllowOutage = false, true
+	p.root, p.leads = o.StateDir, true
+	dir := filepath.Join(p.root, "swarm", "certificates")
+	require.NoError(t, os.MkdirAll(dir, 0o700))
+	for _, id := range []string{"b", "a"} {
+		require.NoError(t, os.Rename(pki.Named(t, id).Cert, filepath.Join(dir, "swarm-node.crt")))
+		err := o.Stop(t.Context())
+		if errors.Is(err, dockerd.ErrOtherHost) != (id == "b") || (p.server == nil) != (id == "a") {
+			t.Errorf("this host is %s, the engine a: %v", id, err)
+		}
+	}
+}

@@ -1,0 +1,296 @@
+package dockerd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"strconv"
+	"time"
+
+	"github.com/coreos/go-systemd/v22/dbus"
+	godbus "github.com/godbus/dbus/v5"
+	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+)
+
+// Timeouts of one Stop or Start over systemd. An idle manager stops in 2 to 4
+// s, one with containers in up to 15 s more (dockerd --shutdown-timeout).
+const (
+	systemdStopTimeout  = time.Minute
+	systemdKillTimeout  = 30 * time.Second
+	systemdStartTimeout = 2 * time.Minute
+)
+
+// Systemd controls the daemon over D-Bus. It is not for concurrent use.
+//
+// It stops the socket first. Otherwise any client of docker.sock would start
+// docker.service again.
+type Systemd struct {
+	Service string // docker.service if empty
+	Socket  string // docker.socket if empty; a host without one is fine
+	// Address of the bus, as in unix:path=/run/dbus/system_bus_socket; the
+	// system's own if empty.
+	Address string
+	// StopTimeout is how long the daemon has to obey SIGTERM before SIGKILL; a
+	// minute if 0. One without a leader ignores it for minutes.
+	StopTimeout time.Duration
+	// WaitForUnit extends StopTimeout to the unit's TimeoutStopSec=, for containers that stop slowly.
+	// Use it only for a daemon that has a leader.
+	WaitForUnit bool
+	// Note is the file in which Stop lists the units for StartDependents. If it is empty, they
+	// stay down.
+	Note string
+	// Notice, if set, gets a message when the daemon is killed or a unit does not restart.
+	Notice Notice
+
+	socketWasActive *bool // nil before Stop
+}
+
+// Stop stops the socket and the service. If the daemon hangs, Stop kills only its main
+// process: containers and shims stay.
+func (s *Systemd) Stop(ctx context.Context) error {
+	conn, err := s.connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	units, err := s.units(ctx, conn)
+	if err != nil {
+		return fmt.Errorf("stop %s: %w", s.service(), err)
+	}
+	if err := s.stopDependents(ctx, conn, units); err != nil {
+		return fmt.Errorf("stop what needs %s: %w", s.service(), err)
+	}
+	if err := s.stopUnits(ctx, conn, units); err != nil {
+		return fmt.Errorf("stop %s: %w", s.service(), err)
+	}
+	return s.checkDown(ctx, conn, units)
+}
+
+func (s *Systemd) stopUnits(ctx context.Context, conn *dbus.Conn, units []string) error {
+	results := make(chan string, len(units))
+	for _, u := range units {
+		if _, err := conn.StopUnitContext(ctx, u, "replace", results); err != nil {
+			return err
+		}
+	}
+	limit, err := s.stopTimeout(ctx, conn)
+	if err != nil {
+		return err
+	}
+	err = awaitJobs(ctx, results, len(units), limit)
+	if !errors.Is(err, errJobTimeout) {
+		return err
+	}
+	state, err := property(ctx, conn, s.service(), "ActiveState")
+	if err != nil {
+		return err
+	}
+	if !isDown(state) && state != "deactivating" {
+		return fmt.Errorf("it is %s: its stop waits for that of another unit", state)
+	}
+	s.Notice.printf("%s ignores SIGTERM: killing it", s.service())
+	if err := conn.KillUnitWithTarget(ctx, s.service(), dbus.Main, int32(unix.SIGKILL)); err != nil {
+		return fmt.Errorf("kill it: %w", err)
+	}
+	return s.awaitDown(ctx, conn, units)
+}
+
+// unitGrace gives systemd time to kill the daemon after the unit's timeout.
+const unitGrace = 10 * time.Second
+
+// stopTimeout is endless if s is WaitForUnit and the unit has no limit.
+func (s *Systemd) stopTimeout(ctx context.Context, conn *dbus.Conn) (time.Duration, error) {
+	limit := orDefault(s.StopTimeout, systemdStopTimeout)
+	if !s.WaitForUnit {
+		return limit, nil
+	}
+	p, err := conn.GetUnitTypePropertyContext(ctx, s.service(), "Service", "TimeoutStopUSec")
+	if err != nil {
+		return 0, fmt.Errorf("read its time to stop: %w", err)
+	}
+	usec, _ := p.Value.Value().(uint64) // all ones for infinity
+	if usec > uint64(math.MaxInt64/time.Microsecond)/2 {
+		return math.MaxInt64, nil
+	}
+	return max(limit, time.Duration(usec)*time.Microsecond+unitGrace), nil
+}
+
+// Start starts the service, and the socket if it was active before Stop. Without an earlier
+// Stop, as in a guard, it starts the socket if that is enabled.
+func (s *Systemd) Start(ctx context.Context) error {
+	conn, err := s.connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	// A kill leaves the unit failed, and systemd refuses both units after three starts in a
+	// minute (StartLimitBurst=3 in docker.service). Ignore the error: a unit that is not
+	// loaded has nothing to reset.
+	_ = conn.ResetFailedUnitContext(ctx, s.socket())
+	_ = conn.ResetFailedUnitContext(ctx, s.service())
+	units := []string{s.service()}
+	if s.wantsSocket(ctx, conn) {
+		units = []string{s.socket(), s.service()}
+	}
+	for _, u := range units {
+		if err := startUnit(ctx, conn, u); err != nil {
+			return fmt.Errorf("start %s: %w", u, err)
+		}
+	}
+	return nil
+}
+
+func startUnit(ctx context.Context, conn *dbus.Conn, unit string) error {
+	result := make(chan string, 1)
+	if _, err := conn.StartUnitContext(ctx, unit, "replace", result); err != nil {
+		return err
+	}
+	return awaitJobs(ctx, result, 1, systemdStartTimeout)
+}
+
+// units lists what has to be stopped, in order, and remembers the socket.
+func (s *Systemd) units(ctx context.Context, conn *dbus.Conn) ([]string, error) {
+	service, err := property(ctx, conn, s.service(), "LoadState")
+	if err != nil {
+		return nil, err
+	}
+	if service == "not-found" {
+		return nil, errors.New("systemd knows no such unit")
+	}
+	state, err := property(ctx, conn, s.socket(), "ActiveState")
+	if err != nil {
+		return nil, err
+	}
+	active := state == "active"
+	if s.socketWasActive == nil {
+		s.socketWasActive = &active
+	}
+	if isDown(state) {
+		return []string{s.service()}, nil
+	}
+	return []string{s.socket(), s.service()}, nil
+}
+
+func (s *Systemd) wantsSocket(ctx context.Context, conn *dbus.Conn) bool {
+	if s.socketWasActive != nil {
+		return *s.socketWasActive
+	}
+	state, err := property(ctx, conn, s.socket(), "UnitFileState")
+	return err == nil && (state == "enabled" || state == "enabled-runtime")
+}
+
+// awaitDown polls the units after a kill, because their stop jobs may have timed out.
+func (s *Systemd) awaitDown(ctx context.Context, conn *dbus.Conn, units []string) error {
+	ctx, cancel := context.WithTimeout(ctx, systemdKillTimeout)
+	defer cancel()
+	var last error
+	err := await.Done(ctx, func() (bool, error) {
+		last = s.checkDown(ctx, conn, units)
+		return last == nil, nil
+	})
+	if err != nil {
+		return fmt.Errorf("%w (last: %v)", err, last)
+	}
+	return nil
+}
+
+func (s *Systemd) checkDown(ctx context.Context, conn *dbus.Conn, units []string) error {
+	for _, u := range units {
+		state, err := property(ctx, conn, u, "ActiveState")
+		if err != nil {
+			return fmt.Errorf("check %s: %w", u, err)
+		}
+		if !isDown(state) {
+			return fmt.Errorf("stop %s: it is %s", u, state)
+		}
+	}
+	return nil
+}
+
+func isDown(state string) bool { return state == "inactive" || state == "failed" }
+
+func (s *Systemd) connect(ctx context.Context) (*dbus.Conn, error) {
+	dial := func() (*godbus.Conn, error) {
+		return godbus.Connect(s.Address, godbus.WithContext(ctx), godbus.WithAuth(godbus.AuthExternal(strconv.Itoa(os.Getuid()))))
+	}
+	var conn *dbus.Conn
+	var err error
+	if s.Address == "" {
+		conn, err = dbus.NewWithContext(ctx)
+	} else {
+		conn, err = dbus.NewConnection(dial)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("connect to systemd: %w", err)
+	}
+	return conn, nil
+}
+
+func property(ctx context.Context, conn *dbus.Conn, unit, name string) (string, error) {
+	p, err := conn.GetUnitPropertyContext(ctx, unit, name)
+	if err != nil {
+		return "", err
+	}
+	text, ok := p.Value.Value().(string)
+	if !ok {
+		return "", fmt.Errorf("property %s is not a string", name)
+	}
+	return text, nil
+}
+
+// CommandLine returns the unit's ExecStart without expanding variables, or nil if there is
+// no such unit.
+func (s *Systemd) CommandLine(ctx context.Context) ([]string, error) {
+	conn, err := s.connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	p, err := conn.GetUnitTypePropertyContext(ctx, s.service(), "Service", "ExecStart")
+	if err != nil {
+		return nil, fmt.Errorf("read the command of %s: %w", s.service(), err)
+	}
+	commands, _ := p.Value.Value().([][]any) // path, argv and result (org.freedesktop.systemd1(5))
+	if len(commands) == 0 || len(commands[0]) < 2 {
+		return nil, nil
+	}
+	argv, _ := commands[0][1].([]string)
+	return argv, nil
+}
+
+var errJobTimeout = errors.New("systemd's job has not ended within its limit")
+
+// awaitJobs waits for n jobs, which must all succeed.
+func awaitJobs(ctx context.Context, results <-chan string, n int, limit time.Duration) error {
+	timer := time.NewTimer(limit)
+	defer timer.Stop()
+	for range n {
+		select {
+		case r := <-results:
+			if r != "done" {
+				return fmt.Errorf("systemd's job ended as %q", r)
+			}
+		case <-timer.C:
+			return errJobTimeout
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+func orDefault(limit, standard time.Duration) time.Duration {
+	if limit <= 0 {
+		return standard
+	}
+	return limit
+}
+
+func (s *Systemd) service() string { return cmp.Or(s.Service, "docker.service") }
+
+func (s *Systemd) socket() string { return cmp.Or(s.Socket, "docker.socket") }
