@@ -8,6 +8,7 @@ LDFLAGS  := -s -w -X github.com/swarmdr/swarmdr/internal/cli.version=$(VERSION)
 ENGINES  ?= /var/cache/swarmdr/engines
 SERVERS  ?= /var/cache/swarmdr/servers
 LINT     := $(BIN)/golangci-lint-2.15.0
+APIDIFF  := $(BIN)/apidiff-2c960c75c82f
 NFPM     := $(BIN)/nfpm-2.45.2
 
 # Where the tests find what make setup puts there.
@@ -22,7 +23,7 @@ export CGO_ENABLED = 0
 # No test asks a cloud for the credentials of this machine.
 export AWS_EC2_METADATA_DISABLED = true
 
-.PHONY: build packages demo test e2e lint matrix soak fuzz bench pgo setup clean
+.PHONY: build packages demo test e2e lint api matrix soak fuzz bench pgo setup clean
 
 build:
 	$(GO) build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN)/swarmdr ./cmd/swarmdr
@@ -86,8 +87,17 @@ fuzz:
 		done; \
 	done
 
-lint: $(LINT)
+lint: api $(LINT)
 	$(LINT) run ./...
+
+# Fails if the API of pkg/ is incompatible with the last release. To record a new
+# release: go run ./internal/dev/apicheck -record
+api: $(APIDIFF)
+	$(GO) run ./internal/dev/apicheck -apidiff $(APIDIFF)
+
+$(APIDIFF):
+	GOBIN=$(BIN) $(GO) install golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
+	mv $(BIN)/apidiff $@
 
 $(LINT):
 	GOBIN=$(BIN) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
