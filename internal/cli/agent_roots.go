@@ -2,16 +2,13 @@ package cli
 
 import (
 	"context"
-	"crypto/x509"
-	"fmt"
 
 	"github.com/spf13/cobra"
+
 	"github.com/swarmdr/swarmdr/internal/agent"
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
-	"github.com/swarmdr/swarmdr/pkg/snapshot"
-	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 // newAgentRootsCommand reads the CA from the log for the agent. It is a child because the
@@ -40,50 +37,9 @@ func runAgentRoots(ctx context.Context, s *terminal.Streams, o *configOptions, k
 	if err != nil {
 		return err
 	}
-	pem, err := loggedRoots(dir, key)
+	pem, err := health.LoggedRoots(dir, key)
 	if err != nil {
 		return err
 	}
 	return terminal.WriteJSON(s.Out, agent.Observed{Roots: pem})
-}
-
-// loggedRoots returns the CA certificates in the log, in PEM. During a rotation they include
-// the next one, which the API does not show.
-func loggedRoots(dir string, key unlock.Key) (string, error) {
-	proof, err := snapshot.VerifyLiveDir(dir, key)
-	if err != nil {
-		return "", err
-	}
-	cluster, err := proof.State.Cluster()
-	if err != nil {
-		return "", err
-	}
-	pem := string(cluster.RootCA.CACert)
-	if next := cluster.RootCA.RootRotation; next != nil {
-		pem += "\n" + string(next.CACert)
-	}
-	return pem, nil
-}
-
-// swarmRoots returns the CA certificates of a swarm that has a leader.
-func swarmRoots(ctx context.Context, client *engine.Client, dir string, key func() (unlock.Key, error)) ([]*x509.Certificate, error) {
-	cluster, err := client.Cluster(ctx)
-	if err != nil {
-		return nil, err
-	}
-	pem := cluster.Root
-	if cluster.Rotating {
-		key, err := key()
-		if err != nil {
-			return nil, err
-		}
-		if pem, err = loggedRoots(dir, key); err != nil {
-			return nil, err
-		}
-	}
-	roots, err := snapshot.ParseCertificates([]byte(pem))
-	if err != nil {
-		return nil, fmt.Errorf("read the CA of the swarm: %v", err)
-	}
-	return roots, nil
 }

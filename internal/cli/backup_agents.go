@@ -41,7 +41,7 @@ func newAgents(ctx context.Context, cfg config.Config, client *engine.Client, ke
 	if err != nil {
 		return nil, err
 	}
-	roots, err := swarmRoots(ctx, client, dir, key)
+	roots, err := health.SwarmRoots(ctx, client, dir, key)
 	if err != nil {
 		return nil, err
 	}
