@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
-	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,25 +13,12 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/ship"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
-	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 type shipOptions struct {
-	configOptions
-	dockerHostOptions
-	keyOptions
-	storeOptions
+	hostOptions
 	recipientOptions
 	every time.Duration
-}
-
-func (o *shipOptions) AddFlags(c *cobra.Command) {
-	o.configOptions.AddFlags(c)
-	o.dockerHostOptions.AddFlags(c)
-	o.keyOptions.AddFlags(c)
-	o.storeOptions.AddFlags(c)
-	o.recipientOptions.AddFlags(c)
-	c.Flags().DurationVar(&o.every, "every", 0, "minimum `TIME` between two uploads to a store (default: shipping.every of the configuration, then 1s)")
 }
 
 func newShipCommand(s *terminal.Streams) *cobra.Command {
@@ -54,59 +40,35 @@ store is failing then.
 		Example: `  swarmdr ship
   swarmdr ship --every 5s --store s3://swarm-backups/prod -R /etc/swarmdr/recipients.txt`,
 		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error { return runShip(c.Context(), s, &o) },
+		RunE: o.hostRun(s, nil, func(ctx context.Context, h *host.Host, _ []string) error { return runShip(ctx, s, h, &o) }),
 	}
-	o.AddFlags(c)
+	o.hostOptions.AddFlags(c, withEngine|withKey|withStores)
+	o.recipientOptions.AddFlags(c)
+	c.Flags().DurationVar(&o.every, "every", 0, "minimum `TIME` between two uploads to a store (default: shipping.every of the configuration, then 1s)")
 	return c
 }
 
-func runShip(ctx context.Context, s *terminal.Streams, o *shipOptions) error {
-	cfg, err := o.Load()
-	if err != nil {
-		return err
-	}
+func runShip(ctx context.Context, s *terminal.Streams, h *host.Host, o *shipOptions) error {
+	cfg := h.Config
 	cfg.Shipping.Every = cmp.Or(config.Duration(o.every), cfg.Shipping.Every, config.Duration(time.Second))
 	if !cfg.Shipping.ValidEvery() {
 		return usagef("--every %v: want %s", o.every, config.ShippingRange)
 	}
-	options, err := o.open(cfg)
+	options, err := ship.HostOptions(h.WithConfig(cfg), o.Recipients)
 	if err != nil {
 		return err
 	}
-	dockerHost := o.dockerHostOptions.Resolve(cfg)
-	if options.Dir, err = host.SwarmDir(ctx, cfg, dockerHost); err != nil {
+	if options.Dir, err = h.SwarmDir(ctx); err != nil {
 		return err
 	}
 	if options.Log = slog.Default(); !options.Log.Enabled(ctx, slog.LevelInfo) {
 		options.Log = agentLogger(s, "text")
 	}
-	return agent.ShipAlone(ctx, options, dockerHost, o.backupFlags(dockerHost))
-}
-
-// open returns the options that follow from flags and configuration.
-func (o *shipOptions) open(cfg config.Config) (s ship.Options, err error) {
-	s = ship.Options{
-		Every: time.Duration(cfg.Shipping.Every), StateDir: cfg.StateDir,
-		SpoolDir: cmp.Or(cfg.Spool.Dir, filepath.Join(cfg.StateDir, "spool")), SpoolMax: int64(cfg.Spool.Max),
-		Trusted: func() ([]string, error) { return host.TrustedSigners(cfg) },
-		Key:     func(ctx context.Context) (unlock.Key, error) { return o.keyOptions.Read(ctx, cfg) },
-	}
-	if s.Recipients, err = o.Parse(cfg, ""); err != nil {
-		return s, err
-	}
-	stores, err := o.OpenAll(cfg)
-	if err != nil {
-		return s, err
-	}
-	for i, c := range o.Chosen(cfg) {
-		s.Stores = append(s.Stores, ship.Store{Store: stores[i], Endpoint: c.Endpoint})
-	}
-	s.Signer, err = host.Signer(cfg)
-	return s, err
+	return agent.ShipAlone(ctx, options, h.DockerHost(), o.backupFlags(h.DockerHost()))
 }
 
 // backupFlags returns the flags that give a backup the same sources and stores.
-func (o *shipOptions) backupFlags(host string) (flags []string) {
+func (o *shipOptions) backupFlags(dockerHost string) (flags []string) {
 	add := func(flag string, values ...string) {
 		for _, value := range values {
 			if value != "" {
@@ -114,12 +76,16 @@ func (o *shipOptions) backupFlags(host string) (flags []string) {
 			}
 		}
 	}
-	add("--host", host)
-	add("--config", o.Path)
-	add("--unlock-key-file", o.keyOptions.File)
-	add("--unlock-key-command", o.Command)
-	add("--store", o.URLs...)
+	add("--host", dockerHost)
+	add("--config", o.ConfigFile)
+	add("--unlock-key-file", o.KeyFile)
+	add("--unlock-key-command", o.KeyCommand)
+	add("--store", o.Stores...)
 	add("--recipient", o.Names...)
-	add("--recipients-file", o.recipientOptions.File)
+	add("--recipients-file", o.File)
 	return flags
+}
+
+func configuredShipping(cfg config.Config) (ship.Options, error) {
+	return ship.HostOptions(host.New(cfg, host.Options{}), host.Recipients{})
 }
