@@ -88,7 +88,8 @@ func (s *session) setError(l *lane, err error) {
 	switch l.err = err; {
 	case err == nil:
 		l.retry = backoff{}
-	case time.Now().After(l.next):
+	case !time.Now().Before(l.next), l.at == nil && len(l.spool.waiting) == 0:
+		// Only an upload waits for l.next, and findHead is none.
 		l.retry.fail(longestRetry)
 	}
 }
