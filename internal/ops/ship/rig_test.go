@@ -13,6 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
@@ -40,11 +41,18 @@ type rig struct {
 	snapshots atomic.Int32
 }
 
-func newRig(t *testing.T, o swarmgen.Options) *rig {
+// withRig runs a test on a fake clock, which advances only while all goroutines wait.
+func withRig(t *testing.T, o swarmgen.Options, test func(*testing.T, *rig)) {
 	t.Parallel()
+	synctest.Test(t, func(t *testing.T) { test(t, newRig(t, o)) })
+}
+
+func newRig(t *testing.T, o swarmgen.Options) *rig {
 	r := &rig{T: t, swarm: swarmgen.New(t, filepath.Join(t.TempDir(), "swarm"), o), dir: file.New(t.TempDir())}
 	r.swarm.Secrets("first", 3)
 	r.saveKey()
+	// File times follow the real clock, on which the next key may be written within one tick.
+	require.NoError(t, os.Chtimes(filepath.Join(r.swarm.Dir, "certificates"), time.Time{}, time.Now()))
 	identity, recipient, err := snapshot.GenerateIdentity()
 	require.NoError(t, err)
 	r.identity, err = snapshot.ParseIdentities(strings.NewReader(identity))
@@ -83,7 +91,8 @@ func (r *rig) saveKey() {
 	r.key.Store(&key)
 }
 
-// flakyStore counts requests, and fails them while it is away.
+// flakyStore is a fake, because a directory cannot fail on demand. It counts requests, and
+// fails them while it is away.
 type flakyStore struct {
 	snapshot.Store
 	away     atomic.Bool
@@ -99,6 +108,7 @@ func (s *flakyStore) Put(ctx context.Context, name string, fill func(io.Writer) 
 
 func (s *flakyStore) List(ctx context.Context, prefix string) iter.Seq2[snapshot.Object, error] {
 	if s.requests.Add(1); s.away.Load() {
+		time.Sleep(10 * time.Millisecond) // Otherwise a retry without a delay would stop the fake clock.
 		return func(yield func(snapshot.Object, error) bool) { yield(snapshot.Object{}, errors.New("away")) }
 	}
 	return s.Store.List(ctx, prefix)
@@ -127,6 +137,7 @@ func (r *rig) launch(changes ...func(*ship.Options)) running {
 	ctx, cancel := context.WithCancel(r.Context())
 	var wg sync.WaitGroup
 	s := running{ship.New(o), store, func() { cancel(); wg.Wait() }}
+	s.DisableInotify()
 	wg.Go(func() { s.Run(ctx) })
 	r.Cleanup(s.stop)
 	return s
@@ -152,18 +163,20 @@ func standbyOf(leader running, cut *atomic.Bool) func(*ship.Options) {
 	}
 }
 
-func (r *rig) eventually(what string, ok func() bool) {
+// waitFor checks a condition only between two steps of the shippers. During a step, the
+// files are ahead of the status.
+func (r *rig) waitFor(what string, ok func() bool) {
 	r.Helper()
 	ctx, cancel := context.WithTimeout(r.Context(), tier.Patience)
 	defer cancel()
-	if await.Done(ctx, func() (bool, error) { return ok(), nil }) != nil {
+	if await.Done(ctx, func() (bool, error) { synctest.Wait(); return ok(), nil }) != nil {
 		r.Fatal("never:", what)
 	}
 }
 
 func (r *rig) awaitShipped(s running) {
 	r.Helper()
-	r.eventually("the log is shipped", func() bool {
+	r.waitFor("the log is shipped", func() bool {
 		store := s.first()
 		return store.Position != nil && store.Position.Last.Index == r.swarm.Index() && store.Unshipped == 0
 	})
@@ -171,7 +184,7 @@ func (r *rig) awaitShipped(s running) {
 
 func (r *rig) awaitRead(s running) {
 	r.Helper()
-	r.eventually("the log is read", func() bool { return s.Status().Last == r.swarm.Index() })
+	r.waitFor("the log is read", func() bool { return s.Status().Last == r.swarm.Index() })
 }
 
 // bulk writes about so many MiB that do not pack.

@@ -45,7 +45,7 @@ func (sh *Shipper) runSession(stop context.Context) error {
 		return err
 	}
 	changed := make(chan struct{})
-	s.tasks.Go(func() { watch(ctx, log.Dir(), changed) })
+	s.tasks.Go(func() { s.watch(ctx, log.Dir(), changed) })
 	if err := s.loop(stop, changed); err != nil {
 		return err
 	}

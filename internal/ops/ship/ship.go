@@ -15,6 +15,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"os"
 	"sync/atomic"
 	"time"
 
@@ -64,11 +65,13 @@ type Store struct {
 type Shipper struct {
 	Options
 	status atomic.Pointer[published]
+	// openEvents is openInotify. Tests on a fake clock cannot block on a real file.
+	openEvents func(dir string) (*os.File, error)
 }
 
 // New returns a shipper that does nothing before Run.
 func New(o Options) *Shipper {
-	s := &Shipper{Options: o}
+	s := &Shipper{Options: o, openEvents: openInotify}
 	s.publishStopped("")
 	return s
 }

@@ -16,8 +16,8 @@ const watchPause = 25 * time.Millisecond
 
 // watch reports changes of the files in dir until ctx is done. If the host has no
 // inotify instance left, it reports one after each pause.
-func watch(ctx context.Context, dir string, changed chan<- struct{}) {
-	events, err := openInotify(dir)
+func (s *Shipper) watch(ctx context.Context, dir string, changed chan<- struct{}) {
+	events, err := s.openEvents(dir)
 	if err == nil {
 		context.AfterFunc(ctx, func() { events.Close() })
 	}
