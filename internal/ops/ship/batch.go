@@ -13,33 +13,33 @@ const (
 	mergeAge     = time.Hour
 )
 
-// parcel is a sealed delta, and the position of a store that has taken it.
-type parcel struct {
+// sealedDelta is a sealed delta, and the position of a store that has taken it.
+type sealedDelta struct {
 	name delta.Name
 	data []byte
 	end  *position
 }
 
-// batchLimit is how many bytes of new entries one upload takes. It grows with the
+// maxBatchBytes is how many bytes of new entries one upload takes. It grows with the
 // interval, so that a long one keeps up with the log.
-func (s *session) batchLimit() int {
+func (s *session) maxBatchBytes() int {
 	return delta.BatchSize * min(max(int(s.Every/time.Second), 1), 8)
 }
 
 // sealNext seals the next upload. To a store that has just failed it offers little:
 // sealing the whole backlog for each try would cost more and more.
-func (s *session) sealNext(from position, healthy bool) (parcel, error) {
+func (s *session) sealNext(from position, healthy bool) (sealedDelta, error) {
 	const probeBytes = 256 << 10
 	switch {
 	case !healthy:
 		return s.seal(from, false, probeBytes)
 	case s.mergeIsDue(from) && s.mergeDelaysNothing(from):
-		if p, err := s.seal(from, true, min(from.Unmerged, mergeBytes)+s.batchLimit()); err == nil {
+		if p, err := s.seal(from, true, min(from.Unmerged, mergeBytes)+s.maxBatchBytes()); err == nil {
 			return p, nil
 		}
 		from.Merged, from.Unmerged = from.Last.Index, 0 // the small deltas stay as they are
 	}
-	return s.seal(from, false, s.batchLimit())
+	return s.seal(from, false, s.maxBatchBytes())
 }
 
 func (s *session) mergeIsDue(p position) bool {
@@ -59,7 +59,7 @@ func (s *session) mergeDelaysNothing(p position) bool {
 }
 
 // seal seals about limit bytes of the entries that follow a position. There must be one.
-func (s *session) seal(from position, merged bool, limit int) (p parcel, err error) {
+func (s *session) seal(from position, merged bool, limit int) (p sealedDelta, err error) {
 	batch, last := delta.Batch{Prev: from.Last, Leadership: s.log.leadership(), Merged: merged}, s.log.last()
 	if merged {
 		s.freeMemory(from.Unmerged)
@@ -82,7 +82,7 @@ func (s *session) seal(from position, merged bool, limit int) (p parcel, err err
 	return p, nil
 }
 
-// freeMemory makes room before each copy of a large delta.
+// freeMemory frees memory before each copy of a large delta.
 func (s *session) freeMemory(deltaBytes int) {
 	if s.FreeMemory != nil && deltaBytes >= delta.BatchSize/2 {
 		s.FreeMemory()

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	keyLimit = 30 * time.Second
+	keyTimeout = 30 * time.Second
 	// keptDEKs is how many earlier sets still open entries that wait for a store.
 	keptDEKs = 8
 )
@@ -121,7 +121,7 @@ func (s *session) refreshKeys() {
 		return
 	}
 	k.loading = true
-	s.start(keyLimit, func(ctx context.Context) func() {
+	s.start(keyTimeout, func(ctx context.Context) func() {
 		c, err := s.readCredentials(ctx)
 		return func() {
 			if err == nil {
@@ -131,7 +131,7 @@ func (s *session) refreshKeys() {
 				s.Log.Warn("the new node key cannot be used: shipping keeps the old one", "err", err)
 			}
 			if k.loading, k.err = false, err; err != nil {
-				k.retry.fail(longestRetry)
+				k.retry.fail(maxRetryDelay)
 			}
 		}
 	})

@@ -92,22 +92,22 @@ func (r *rig) saveKey() {
 }
 
 // flakyStore is a fake, because a directory cannot fail on demand. It counts requests, and
-// fails them while it is away.
+// fails them while it is down.
 type flakyStore struct {
 	snapshot.Store
-	away     atomic.Bool
+	down     atomic.Bool
 	requests atomic.Int32
 }
 
 func (s *flakyStore) Put(ctx context.Context, name string, fill func(io.Writer) error) error {
-	if s.requests.Add(1); s.away.Load() {
+	if s.requests.Add(1); s.down.Load() {
 		return errors.New("away")
 	}
 	return s.Store.Put(ctx, name, fill)
 }
 
 func (s *flakyStore) List(ctx context.Context, prefix string) iter.Seq2[snapshot.Object, error] {
-	if s.requests.Add(1); s.away.Load() {
+	if s.requests.Add(1); s.down.Load() {
 		time.Sleep(10 * time.Millisecond) // Otherwise a retry without a delay would stop the fake clock.
 		return func(yield func(snapshot.Object, error) bool) { yield(snapshot.Object{}, errors.New("away")) }
 	}

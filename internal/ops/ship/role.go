@@ -11,12 +11,12 @@ import (
 
 const (
 	// A standby asks its peers every peerInterval while a store lacks something, and
-	// waits peerLimit for them. Their sum is the time of a takeover.
+	// waits peerTimeout for them. Their sum is the time of a takeover.
 	peerInterval = 400 * time.Millisecond
-	peerLimit    = 500 * time.Millisecond
+	peerTimeout  = 500 * time.Millisecond
 	// peerLag is how long a peer may take to see an entry that this manager has.
-	peerLag     = time.Second
-	leaderLimit = 5 * time.Second
+	peerLag       = time.Second
+	leaderTimeout = 5 * time.Second
 )
 
 // role is what decides whether this manager ships.
@@ -29,10 +29,10 @@ type role struct {
 	polling     bool
 }
 
-// peer is another shipper, with its stores by the lanes that lead to the same ones.
+// peer is another shipper, with its stores by the uploaders that lead to the same ones.
 type peer struct {
 	rpc.ShippingStatus
-	stores map[*lane]rpc.ShippingStore
+	stores map[*uploader]rpc.ShippingStore
 }
 
 func (s Store) address() string { return s.Endpoint + " " + s.URL() }
@@ -68,7 +68,7 @@ func (s *session) confirmLeadership() {
 		return
 	}
 	s.role.checkedTerm = term
-	s.start(leaderLimit, func(ctx context.Context) func() {
+	s.start(leaderTimeout, func(ctx context.Context) func() {
 		leader, err := s.Leader(ctx)
 		return func() {
 			if err == nil && leader != s.nodeID() {
@@ -80,18 +80,18 @@ func (s *session) confirmLeadership() {
 
 func (s *session) pollPeers() {
 	r := &s.role
-	needsPeers := func(l *lane) bool {
-		return (s.lacks(l) || !l.gap.IsZero()) && (!s.leads() || l.at == nil || l.err != nil)
+	needsPeers := func(u *uploader) bool {
+		return (s.lacks(u) || !u.gap.IsZero()) && (!s.leads() || u.at == nil || u.err != nil)
 	}
-	if s.Peers == nil || r.polling || !slices.ContainsFunc(s.lanes, needsPeers) || !s.due(r.polled.Add(peerInterval)) {
+	if s.Peers == nil || r.polling || !slices.ContainsFunc(s.uploaders, needsPeers) || !s.due(r.polled.Add(peerInterval)) {
 		return
 	}
 	begin := time.Now()
 	r.polling, r.polled = true, begin
-	s.start(peerLimit, func(ctx context.Context) func() {
+	s.start(peerTimeout, func(ctx context.Context) func() {
 		var peers []peer
 		for _, status := range s.Peers(ctx) {
-			peers = append(peers, matchStores(status, s.lanes))
+			peers = append(peers, matchStores(status, s.uploaders))
 		}
 		return func() {
 			r.polling, r.peers, r.answered = false, peers, begin
@@ -100,13 +100,13 @@ func (s *session) pollPeers() {
 	})
 }
 
-func matchStores(status rpc.ShippingStatus, lanes []*lane) peer {
-	p := peer{status, map[*lane]rpc.ShippingStore{}}
-	for _, l := range lanes {
+func matchStores(status rpc.ShippingStatus, uploaders []*uploader) peer {
+	p := peer{status, map[*uploader]rpc.ShippingStore{}}
+	for _, u := range uploaders {
 		for _, theirs := range status.Stores {
 			// A peer that is still connecting knows only the URL.
-			if l.store.hasID(theirs.ID) || theirs.ID == "" && theirs.URL == l.store.URL() {
-				p.stores[l] = theirs
+			if u.store.hasID(theirs.ID) || theirs.ID == "" && theirs.URL == u.store.URL() {
+				p.stores[u] = theirs
 			}
 		}
 	}
@@ -115,14 +115,14 @@ func matchStores(status rpc.ShippingStatus, lanes []*lane) peer {
 
 func (s *session) adoptPositions() {
 	for _, p := range s.role.peers {
-		for l, theirs := range p.stores {
+		for u, theirs := range p.stores {
 			if theirs.Position == nil {
 				continue
 			}
-			if at := s.log.adopt(*theirs.Position, l.gap.IsZero() && !s.leads()); at != nil {
-				// Only a position that is used says something about this lane's gap.
-				if l.moveTo(at); l.at == at {
-					l.gap = time.Time{}
+			if at := s.log.adopt(*theirs.Position, u.gap.IsZero() && !s.leads()); at != nil {
+				// Only a position that is used says something about this uploader's gap.
+				if u.moveTo(at); u.at == at {
+					u.gap = time.Time{}
 				}
 			}
 		}
@@ -131,9 +131,9 @@ func (s *session) adoptPositions() {
 
 // storeIsAhead reports whether a peer has shipped more than this log has, as when the
 // engine here is stopped.
-func (s *session) storeIsAhead(l *lane) bool {
+func (s *session) storeIsAhead(u *uploader) bool {
 	return slices.ContainsFunc(s.role.peers, func(p peer) bool {
-		at := p.stores[l].Position
+		at := p.stores[u].Position
 		return at != nil && reaches(at, s.log.leadership(), s.log.last())
 	})
 }
@@ -142,24 +142,24 @@ func (s *session) storeIsAhead(l *lane) bool {
 // for a follower after the swarm was idle.
 func (s *session) awaitsPeers() bool {
 	r := &s.role
-	return r.polling && !s.ending && (r.answered.IsZero() || !s.leads() && r.polled.Sub(r.answered) > 4*peerLimit)
+	return r.polling && !s.ending && (r.answered.IsZero() || !s.leads() && r.polled.Sub(r.answered) > 4*peerTimeout)
 }
 
-// assignRole makes a lane active unless a peer before this manager ships to its store.
-func (s *session) assignRole(l *lane) {
+// assignRole makes an uploader active unless a peer before this manager ships to its store.
+func (s *session) assignRole(u *uploader) {
 	active := s.Peers == nil || s.leads() ||
-		!s.role.answered.IsZero() && !slices.ContainsFunc(s.role.peers, func(p peer) bool { return s.yieldsTo(p, l) })
+		!s.role.answered.IsZero() && !slices.ContainsFunc(s.role.peers, func(p peer) bool { return s.yieldsTo(p, u) })
 	switch {
-	case active && !l.active:
-		s.Log.Info("this manager ships the log", "store", l.store.URL())
-	case !active && l.active:
-		s.Log.Info("another manager ships the log", "store", l.store.URL())
+	case active && !u.active:
+		s.Log.Info("this manager ships the log", "store", u.store.URL())
+	case !active && u.active:
+		s.Log.Info("another manager ships the log", "store", u.store.URL())
 	}
-	l.active = active
+	u.active = active
 }
 
-func (s *session) yieldsTo(p peer, l *lane) bool {
-	theirs, shared := p.stores[l]
+func (s *session) yieldsTo(p peer, u *uploader) bool {
+	theirs, shared := p.stores[u]
 	return shared && theirs.Error == "" && (p.Leader || p.NodeID < s.nodeID()) && !s.lags(p.ShippingStatus)
 }
 

@@ -8,11 +8,11 @@ import (
 )
 
 const (
-	// idleCheck is how often the log is read although no change was reported: a
+	// idleInterval is how often the log is read although no change was reported: a
 	// directory that is swapped reports none.
-	idleCheck = 2 * time.Second
-	// flushLimit is how long the last upload may delay the end.
-	flushLimit = 3 * time.Second
+	idleInterval = 2 * time.Second
+	// flushTimeout is how long the last upload may delay the end.
+	flushTimeout = 3 * time.Second
 )
 
 // session ships one log, until it is replaced or cannot be read.
@@ -26,7 +26,7 @@ type session struct {
 
 	log       *tail
 	keys      keys
-	lanes     []*lane
+	uploaders []*uploader
 	role      role
 	snapshots snapshots
 }
@@ -61,7 +61,7 @@ func (s *session) open(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		s.lanes = append(s.lanes, &lane{store: store, spool: spool, gap: s.status.Load().times[i].waiting})
+		s.uploaders = append(s.uploaders, &uploader{store: store, spool: spool, gap: s.status.Load().times[i].waiting})
 	}
 	return s.openSnapshots()
 }
@@ -73,7 +73,7 @@ func (s *session) loop(stop context.Context, changed <-chan struct{}) error {
 		if err := s.step(); err != nil {
 			return err
 		}
-		if s.ending && !slices.ContainsFunc(s.lanes, (*lane).busy) {
+		if s.ending && !slices.ContainsFunc(s.uploaders, (*uploader).busy) {
 			return nil
 		}
 		timer.Reset(time.Until(s.wake))
@@ -91,25 +91,25 @@ func (s *session) loop(stop context.Context, changed <-chan struct{}) error {
 // flush makes one more upload to each store that lacks something.
 func (s *session) flush() error {
 	s.ending = true
-	for _, l := range s.lanes {
-		l.next = time.Time{}
+	for _, u := range s.uploaders {
+		u.next = time.Time{}
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, flushLimit)
+	ctx, cancel := context.WithTimeout(s.ctx, flushTimeout)
 	defer cancel()
 	return s.loop(ctx, nil)
 }
 
 // step reads what is new, and starts all that is due.
 func (s *session) step() error {
-	s.wake = time.Now().Add(idleCheck)
+	s.wake = time.Now().Add(idleInterval)
 	if err := s.log.update(); err != nil {
 		return err
 	}
 	s.refreshKeys()
 	s.confirmLeadership()
 	s.pollPeers()
-	for _, l := range s.lanes {
-		s.advance(l)
+	for _, u := range s.uploaders {
+		s.advance(u)
 	}
 	s.releaseSegments()
 	s.startSnapshot()
@@ -128,11 +128,11 @@ func (s *session) due(at time.Time) bool {
 	return false
 }
 
-// start runs work in a goroutine, for at most limit. work must not touch the state
+// start runs work in a goroutine, for at most timeout. work must not touch the state
 // of the session; the function that it returns may, and is followed by a step.
-func (s *session) start(limit time.Duration, work func(context.Context) (apply func())) {
+func (s *session) start(timeout time.Duration, work func(context.Context) (apply func())) {
 	s.tasks.Go(func() {
-		ctx, cancel := context.WithTimeout(s.ctx, limit)
+		ctx, cancel := context.WithTimeout(s.ctx, timeout)
 		defer cancel()
 		s.inLoop(work(ctx))
 	})

@@ -31,14 +31,14 @@ import (
 type Options struct {
 	Dir      string // the swarm directory
 	StateDir string
-	// Every is the least time between two uploads to one store.
+	// Every is the minimum time between two uploads to one store.
 	Every      time.Duration
 	Stores     []Store
 	Recipients *snapshot.Recipients
 	Signer     string
 	// Trusted returns the verifiers of the other managers, none to check no signature.
 	Trusted func() ([]string, error)
-	// SpoolDir keeps at most SpoolMax bytes of deltas for stores that are away.
+	// SpoolDir keeps at most SpoolMax bytes of deltas for stores that are unavailable.
 	SpoolDir string
 	SpoolMax int64
 	// Key returns the unlock key, the zero key if none is configured.
@@ -77,9 +77,9 @@ func New(o Options) *Shipper {
 }
 
 // Run ships until ctx is done, and then what is left, for a few seconds. It outlasts
-// every failure: the log and Status tell of them.
+// every failure: the log and Status report them.
 func (s *Shipper) Run(ctx context.Context) {
-	for pause := (backoff{}); ctx.Err() == nil; {
+	for retry := (backoff{}); ctx.Err() == nil; {
 		begin := time.Now()
 		err := s.runSession(ctx)
 		if ctx.Err() != nil {
@@ -91,26 +91,26 @@ func (s *Shipper) Run(ctx context.Context) {
 			s.Log.Error("the log cannot be shipped", "err", err)
 		}
 		s.publishStopped(err.Error())
-		if time.Since(begin) > longestRetry {
-			pause = backoff{}
+		if time.Since(begin) > maxRetryDelay {
+			retry = backoff{}
 		}
-		pause.fail(longestRetry)
-		if await.Sleep(ctx, pause.delay) != nil {
+		retry.fail(maxRetryDelay)
+		if await.Sleep(ctx, retry.delay) != nil {
 			return
 		}
 	}
 }
 
-// longestRetry is the longest pause before something cheap is tried again.
-const longestRetry = 5 * time.Second
+// maxRetryDelay is the longest delay before something cheap is tried again.
+const maxRetryDelay = 5 * time.Second
 
-// backoff doubles the pause after each failure. The zero value has no pause.
+// backoff doubles the delay after each failure. The zero value has no delay.
 type backoff struct {
 	delay time.Duration
 	until time.Time
 }
 
-func (b *backoff) fail(longest time.Duration) {
-	b.delay = min(max(2*b.delay, 250*time.Millisecond), longest)
+func (b *backoff) fail(maxDelay time.Duration) {
+	b.delay = min(max(2*b.delay, 250*time.Millisecond), maxDelay)
 	b.until = time.Now().Add(b.delay)
 }

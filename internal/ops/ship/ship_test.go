@@ -111,7 +111,7 @@ func (r *rig) compact(s running) {
 func TestSpoolOutlastsCompactionAndRestart(t *testing.T) {
 	withRig(t, swarmgen.Options{}, func(t *testing.T, r *rig) {
 		s, base := r.start(), r.base()
-		s.store.away.Store(true)
+		s.store.down.Store(true)
 		r.compact(s)
 		r.waitFor("the store is missed", func() bool { return r.spooledBytes() > 2<<20 && strings.Contains(s.first().Error, "away") })
 		if store := s.first(); store.Position != nil || store.Unshipped == 0 {
@@ -152,7 +152,7 @@ func TestSpoolNeverCountsAsShipped(t *testing.T) {
 			}}
 		})
 		stored := r.swarm.Index()
-		s.store.away.Store(true)
+		s.store.down.Store(true)
 		r.bulk(3)
 		r.waitFor("the store is missed", func() bool { return s.first().Error != "" })
 		r.swarm.Snapshot(0)
@@ -169,12 +169,12 @@ func TestSpoolNeverCountsAsShipped(t *testing.T) {
 func TestFullSpoolLeadsToASnapshot(t *testing.T) {
 	withRig(t, swarmgen.Options{}, func(t *testing.T, r *rig) {
 		s := r.start(func(o *ship.Options) { o.SpoolMax = 1 << 20 })
-		s.store.away.Store(true)
+		s.store.down.Store(true)
 		r.compact(s)
 		if n := r.spooledBytes(); n > 1<<20 {
 			t.Errorf("%d bytes in the spool", n)
 		}
-		s.store.away.Store(false)
+		s.store.down.Store(false)
 		r.wantNewChain(s)
 	})
 }
@@ -184,7 +184,7 @@ func TestFullSpoolLeadsToASnapshot(t *testing.T) {
 func TestFailedSearchForThePositionBacksOff(t *testing.T) {
 	withRig(t, swarmgen.Options{}, func(t *testing.T, r *rig) {
 		s := r.start(func(o *ship.Options) { o.Every, o.SpoolMax = 10*time.Second, 1<<20 })
-		s.store.away.Store(true)
+		s.store.down.Store(true)
 		r.bulk(3)
 		r.waitFor("an upload fails", func() bool { return s.first().Error != "" })
 		s.store.requests.Store(0)
@@ -330,11 +330,11 @@ func TestStandbyStepsInForALeaderWithoutTheStore(t *testing.T) {
 	withRig(t, swarmgen.Options{}, func(t *testing.T, r *rig) {
 		leader, base := r.start(), r.base()
 		standby := r.start(standbyOf(leader, new(atomic.Bool)))
-		leader.store.away.Store(true)
+		leader.store.down.Store(true)
 		r.swarm.Secrets("later", 2)
 		r.awaitShipped(standby)
 		r.wantChain(base, 1)
-		leader.store.away.Store(false)
+		leader.store.down.Store(false)
 		r.waitFor("it stands by again", func() bool {
 			r.swarm.Secrets(rand.Text(), 1)
 			return !standby.first().Active
@@ -368,7 +368,7 @@ func TestStandbyShipsToItsOwnDirectory(t *testing.T) {
 func TestAStoreThatIsAwayHoldsUpNoOther(t *testing.T) {
 	withRig(t, swarmgen.Options{}, func(t *testing.T, r *rig) {
 		other := &flakyStore{Store: file.New(t.TempDir())}
-		other.away.Store(true)
+		other.down.Store(true)
 		s, base := r.start(func(o *ship.Options) { o.Stores = append(o.Stores, ship.Store{Store: other}) }), r.base()
 		r.compact(s)
 		r.awaitShipped(s)

@@ -19,8 +19,8 @@ const (
 	chainEntries = 100_000
 	chainAge     = 24 * time.Hour
 
-	snapshotLimit        = time.Hour
-	longestSnapshotRetry = 5 * time.Minute
+	snapshotTimeout       = time.Hour
+	maxSnapshotRetryDelay = 5 * time.Minute
 )
 
 // snapshots is what decides when a hot snapshot is due.
@@ -54,9 +54,9 @@ func (s *session) snapshotReason() string {
 	n := &s.snapshots
 	since := max(n.index, s.log.initial)
 	switch {
-	case slices.ContainsFunc(s.lanes, func(l *lane) bool { return l.works() && !l.gap.IsZero() }):
+	case slices.ContainsFunc(s.uploaders, func(u *uploader) bool { return u.works() && !u.gap.IsZero() }):
 		return "a chain begins with one"
-	case !slices.ContainsFunc(s.lanes, (*lane).works):
+	case !slices.ContainsFunc(s.uploaders, (*uploader).works):
 		return ""
 	case n.trust != s.keys.trust:
 		return "the unlock key or the CA changed"
@@ -69,7 +69,7 @@ func (s *session) snapshotReason() string {
 }
 
 // works reports whether this manager ships to the store, and can.
-func (l *lane) works() bool { return l.active && l.at != nil && l.err == nil }
+func (u *uploader) works() bool { return u.active && u.at != nil && u.err == nil }
 
 func (s *session) startSnapshot() {
 	n, reason := &s.snapshots, s.snapshotReason()
@@ -78,10 +78,10 @@ func (s *session) startSnapshot() {
 	}
 	n.running = true
 	made := snapshots{index: s.log.last(), at: time.Now(), trust: s.keys.trust}
-	s.start(snapshotLimit, func(ctx context.Context) func() {
+	s.start(snapshotTimeout, func(ctx context.Context) func() {
 		// The log of a manager that is cut off must not become the latest snapshot.
 		if _, err := s.Leader(ctx); err != nil {
-			return func() { s.endSnapshot(err, longestRetry) }
+			return func() { s.endSnapshot(err, maxRetryDelay) }
 		}
 		s.Log.Info("a hot snapshot begins", "reason", reason)
 		stored, err := s.Snapshot(ctx)
@@ -89,7 +89,7 @@ func (s *session) startSnapshot() {
 			if len(stored) > 0 {
 				err = errors.Join(err, s.recordSnapshot(made, stored))
 			}
-			s.endSnapshot(err, longestSnapshotRetry)
+			s.endSnapshot(err, maxSnapshotRetryDelay)
 		}
 	})
 }
@@ -97,16 +97,16 @@ func (s *session) startSnapshot() {
 func (s *session) recordSnapshot(made snapshots, stored []string) error {
 	n := &s.snapshots
 	n.index, n.at, n.trust = made.index, made.at, made.trust
-	for _, l := range s.lanes {
-		if l.at != nil && slices.Contains(stored, l.store.URL()) && !made.at.Before(n.requested) {
-			l.gap = time.Time{}
+	for _, u := range s.uploaders {
+		if u.at != nil && slices.Contains(stored, u.store.URL()) && !made.at.Before(n.requested) {
+			u.gap = time.Time{}
 		}
 	}
 	s.Log.Info("the hot snapshot is stored")
 	return durable.WriteFile(s.trustFile(), []byte(n.trust), 0o600)
 }
 
-func (s *session) endSnapshot(err error, longestPause time.Duration) {
+func (s *session) endSnapshot(err error, maxDelay time.Duration) {
 	n := &s.snapshots
 	if n.running = false; err == nil {
 		n.err, n.retry = nil, backoff{}
@@ -116,5 +116,5 @@ func (s *session) endSnapshot(err error, longestPause time.Duration) {
 		s.Log.Error("the hot snapshot has failed", "err", err)
 	}
 	n.err = fmt.Errorf("make a snapshot: %w", err)
-	n.retry.fail(longestPause)
+	n.retry.fail(maxDelay)
 }

@@ -19,31 +19,31 @@ const diskReserve = 256 << 20
 
 var errSpoolFull = errors.New("the spool is full")
 
-// spool keeps sealed deltas for one store. While a store is away, entries wait in the
+// spool keeps sealed deltas for one store. While a store is unavailable, entries wait in the
 // log itself; only those that the engine removes from it come here.
 type spool struct {
-	dir     *file.Store
-	waiting []delta.Stored // the oldest first
-	room    int64          // in bytes
+	dir       *file.Store
+	waiting   []delta.Stored // the oldest first
+	freeBytes int64          // below the configured maximum
 }
 
-func openSpool(ctx context.Context, root string, to Store, room int64) (*spool, error) {
+func openSpool(ctx context.Context, root string, to Store, freeBytes int64) (*spool, error) {
 	digest := sha256.Sum256([]byte(to.address()))
-	s := &spool{dir: file.New(filepath.Join(root, fmt.Sprintf("deltas-%x", digest[:8]))), room: room}
+	s := &spool{dir: file.New(filepath.Join(root, fmt.Sprintf("deltas-%x", digest[:8]))), freeBytes: freeBytes}
 	for object, err := range s.dir.List(ctx, "") {
 		if err != nil {
 			return nil, fmt.Errorf("read the spool: %w", err)
 		}
 		if name, err := delta.ParseName(object.Name); err == nil {
-			s.waiting, s.room = append(s.waiting, delta.Stored{Name: name, Size: object.Size}), s.room-object.Size
+			s.waiting, s.freeBytes = append(s.waiting, delta.Stored{Name: name, Size: object.Size}), s.freeBytes-object.Size
 		}
 	}
 	return s, nil
 }
 
-func (s *spool) push(ctx context.Context, p parcel) error {
+func (s *spool) push(ctx context.Context, p sealedDelta) error {
 	size := int64(len(p.data))
-	if size > s.room {
+	if size > s.freeBytes {
 		return errSpoolFull
 	}
 	if err := s.dir.Ready(ctx); err != nil {
@@ -55,7 +55,7 @@ func (s *spool) push(ctx context.Context, p parcel) error {
 	if err := delta.Put(ctx, s.dir, p.name, p.data); err != nil {
 		return err
 	}
-	s.waiting, s.room = append(s.waiting, delta.Stored{Name: p.name, Size: size}), s.room-size
+	s.waiting, s.freeBytes = append(s.waiting, delta.Stored{Name: p.name, Size: size}), s.freeBytes-size
 	return nil
 }
 
@@ -70,25 +70,25 @@ func (s *spool) readOldest(ctx context.Context) ([]byte, error) {
 
 func (s *spool) dropOldest(ctx context.Context) error {
 	oldest := s.waiting[0]
-	s.waiting, s.room = s.waiting[1:], s.room+oldest.Size
+	s.waiting, s.freeBytes = s.waiting[1:], s.freeBytes+oldest.Size
 	return s.dir.Delete(ctx, oldest.String())
 }
 
-func (s *session) uploadSpooled(l *lane) {
+func (s *session) uploadSpooled(u *uploader) {
 	drop := func() {
-		if err := l.spool.dropOldest(s.ctx); err != nil {
+		if err := u.spool.dropOldest(s.ctx); err != nil {
 			s.Log.Warn("a delta cannot be removed from the spool", "err", err)
 		}
 	}
-	data, err := l.spool.readOldest(s.ctx)
+	data, err := u.spool.readOldest(s.ctx)
 	if err != nil {
-		s.Log.Error("a delta in the spool is lost: a snapshot will close the gap", "store", l.store.URL(), "err", err)
-		l.gap, s.snapshots.requested = s.waitingSince(l), time.Now()
+		s.Log.Error("a delta in the spool is lost: a snapshot will close the gap", "store", u.store.URL(), "err", err)
+		u.gap, s.snapshots.requested = s.waitingSince(u), time.Now()
 		drop()
 		return
 	}
-	l.next = time.Now().Add(s.Every)
-	s.put(l, l.spool.waiting[0].Name, data, drop)
+	u.next = time.Now().Add(s.Every)
+	s.put(u, u.spool.waiting[0].Name, data, drop)
 }
 
 // releaseSegments closes the segments that the engine has removed. One stays open until
@@ -96,18 +96,18 @@ func (s *session) uploadSpooled(l *lane) {
 func (s *session) releaseSegments() {
 	removed, kept := s.log.Removed()
 	oldest, needed := s.log.commit(), false
-	for _, l := range s.lanes {
-		if l.at == nil {
+	for _, u := range s.uploaders {
+		if u.at == nil {
 			oldest = 0
 			continue
 		}
-		oldest = min(oldest, l.at.Merged, l.at.Committed.Index)
+		oldest = min(oldest, u.at.Merged, u.at.Committed.Index)
 		switch {
-		case removed == 0 || l.at.Merged >= kept:
-		case removed == 1 && l.err == nil:
+		case removed == 0 || u.at.Merged >= kept:
+		case removed == 1 && u.err == nil:
 			needed = true
-		case l.active:
-			s.spoolUpTo(l, kept)
+		case u.active:
+			s.spoolUpTo(u, kept)
 		}
 	}
 	s.log.forget(max(oldest, s.log.FirstIndex()))
@@ -116,18 +116,18 @@ func (s *session) releaseSegments() {
 	}
 }
 
-func (s *session) spoolUpTo(l *lane, index uint64) {
-	for from := s.log.resume(*l.at); from != nil && from.Merged < min(index, s.log.commit()); from = l.at {
-		p, err := s.seal(*from, true, s.batchLimit())
+func (s *session) spoolUpTo(u *uploader, index uint64) {
+	for from := s.log.resume(*u.at); from != nil && from.Merged < min(index, s.log.commit()); from = u.at {
+		p, err := s.seal(*from, true, s.maxBatchBytes())
 		if err == nil {
-			err = l.spool.push(s.ctx, p)
+			err = u.spool.push(s.ctx, p)
 		}
 		if err != nil {
 			s.Log.Error("entries leave the log before the store has them: a snapshot will close the gap",
-				"store", l.store.URL(), "after", from.Last.Index, "err", err)
-			l.at, l.gap = nil, earliest(s.waitingSince(l), time.Now())
+				"store", u.store.URL(), "after", from.Last.Index, "err", err)
+			u.at, u.gap = nil, earliest(s.waitingSince(u), time.Now())
 			return
 		}
-		l.at = p.end
+		u.at = p.end
 	}
 }

@@ -47,30 +47,30 @@ func (s *Shipper) Status() rpc.ShippingStatus {
 
 func (s *session) publish() {
 	status := &published{ShippingStatus: rpc.ShippingStatus{NodeID: s.nodeID(), Leader: s.leads(), Every: s.Every, Last: s.log.last(), Leadership: s.log.leadership()}}
-	for _, l := range s.lanes {
-		status.add(s.storeStatus(l))
+	for _, u := range s.uploaders {
+		status.add(s.storeStatus(u))
 	}
 	s.status.Store(status)
 }
 
-func (s *session) storeStatus(l *lane) (rpc.ShippingStore, storeTimes) {
-	store := rpc.ShippingStore{ID: l.id, URL: l.store.URL(), Active: l.active}
-	times := storeTimes{waiting: s.waitingSince(l)}
-	if l.gap.IsZero() && len(l.spool.waiting) == 0 && (!l.active || s.log.removal <= s.snapshots.index) {
-		store.Position = l.at
+func (s *session) storeStatus(u *uploader) (rpc.ShippingStore, storeTimes) {
+	store := rpc.ShippingStore{ID: u.id, URL: u.store.URL(), Active: u.active}
+	times := storeTimes{waiting: s.waitingSince(u)}
+	if u.gap.IsZero() && len(u.spool.waiting) == 0 && (!u.active || s.log.removal <= s.snapshots.index) {
+		store.Position = u.at
 	}
-	if !l.active && s.storeIsAhead(l) {
+	if !u.active && s.storeIsAhead(u) {
 		times.waiting = time.Time{}
 	}
 	switch {
-	case l.err != nil:
-		store.Error = l.err.Error()
-	case !l.gap.IsZero() && s.snapshots.err != nil:
+	case u.err != nil:
+		store.Error = u.err.Error()
+	case !u.gap.IsZero() && s.snapshots.err != nil:
 		store.Error = s.snapshots.err.Error()
-	case l.busy() && l.at == nil:
-		times.stalls = l.started.Add(connectStall)
-	case l.busy():
-		times.stalls = l.started.Add(putStall)
+	case u.busy() && u.at == nil:
+		times.stalls = u.started.Add(connectStall)
+	case u.busy():
+		times.stalls = u.started.Add(putStall)
 	}
 	return store, times
 }

@@ -10,12 +10,12 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
-// watchPause limits how often a busy log is read. A removal has no time of its own,
+// watchInterval limits how often a busy log is read. A removal has no time of its own,
 // so this is also how exact its time is.
-const watchPause = 25 * time.Millisecond
+const watchInterval = 25 * time.Millisecond
 
 // watch reports changes of the files in dir until ctx is done. If the host has no
-// inotify instance left, it reports one after each pause.
+// inotify instance left, it reports one after each interval.
 func (s *Shipper) watch(ctx context.Context, dir string, changed chan<- struct{}) {
 	events, err := s.openEvents(dir)
 	if err == nil {
@@ -27,7 +27,7 @@ func (s *Shipper) watch(ctx context.Context, dir string, changed chan<- struct{}
 		case changed <- struct{}{}:
 		case <-ctx.Done():
 		}
-		if await.Sleep(ctx, watchPause) != nil {
+		if await.Sleep(ctx, watchInterval) != nil {
 			return
 		}
 		if err == nil {

@@ -24,7 +24,7 @@ func TestWatchReportsWrites(t *testing.T) {
 	select {
 	case <-changed:
 		t.Fatal("a change was reported without a write")
-	case <-time.After(4 * watchPause):
+	case <-time.After(4 * watchInterval):
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "0.wal"), []byte("entry"), 0o600))
 	select {

@@ -1,0 +1,202 @@
+package ship
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/swarmdr/swarmdr/pkg/delta"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
+)
+
+const (
+	connectTimeout = 2 * time.Minute
+	// An upload has putTimeout, and a second more for each minUploadRate bytes.
+	putTimeout    = 10 * time.Second
+	minUploadRate = 32 << 10
+)
+
+// uploader ships to one store. It has one request under way at most.
+type uploader struct {
+	store Store
+	id    string // names the store to peers; empty until it is ready
+	spool *spool
+	// at counts what is in the spool as stored. It is nil while it is not known.
+	at     *position
+	active bool
+	// gap is since when the deltas may follow from no snapshot, zero if they do.
+	gap     time.Time
+	next    time.Time // of the next upload, at the earliest
+	retry   backoff   // of everything but uploads
+	started time.Time // of the request under way
+	err     error
+}
+
+func (u *uploader) busy() bool { return !u.started.IsZero() }
+
+// lacks reports whether the store may lack entries of the log.
+func (s *session) lacks(u *uploader) bool {
+	return u.at == nil || u.at.Last.Index < s.log.last() || u.at.Leadership != s.log.leadership()
+}
+
+// advance starts the next request to a store, if one is due.
+func (s *session) advance(u *uploader) {
+	s.assignRole(u)
+	if u.busy() || !s.due(u.retry.until) {
+		return
+	}
+	switch {
+	case u.id == "":
+		s.connect(u)
+	case len(u.spool.waiting) > 0:
+		if s.due(u.next) {
+			s.uploadSpooled(u)
+		}
+	case !u.active || !s.lacks(u):
+		u.err = nil
+	case s.awaitsPeers():
+	case u.at == nil:
+		s.findHead(u)
+	case s.due(u.next):
+		s.upload(u)
+	}
+}
+
+// request runs work beside the session, and then done within it if work succeeded.
+func (s *session) request(u *uploader, timeout time.Duration, work func(context.Context) error, done func()) {
+	u.started = time.Now()
+	s.start(timeout, func(ctx context.Context) func() {
+		err := work(ctx)
+		return func() {
+			u.started = time.Time{}
+			if s.setError(u, err); err == nil {
+				done()
+			}
+		}
+	})
+}
+
+// setError logs only when a failure begins and ends.
+func (s *session) setError(u *uploader, err error) {
+	switch {
+	case err != nil && u.err == nil:
+		s.Log.Error("the log is not shipped", "store", u.store.URL(), "err", err)
+	case err == nil && u.err != nil:
+		s.Log.Info("the store answers again", "store", u.store.URL())
+	}
+	switch u.err = err; {
+	case err == nil:
+		u.retry = backoff{}
+	case !time.Now().Before(u.next), u.at == nil && len(u.spool.waiting) == 0:
+		// Only an upload waits for u.next, and findHead is none.
+		u.retry.fail(maxRetryDelay)
+	}
+}
+
+// connect prepares a standby too, so that it can take over with one request.
+func (s *session) connect(u *uploader) {
+	id := ""
+	s.request(u, connectTimeout, func(ctx context.Context) error {
+		err := u.store.Ready(ctx)
+		id = u.store.id()
+		return err
+	}, func() { u.id = id })
+}
+
+// findHead asks the store how far it has the log.
+func (s *session) findHead(u *uploader) {
+	cluster, begin := s.keys.cluster, s.log.chainStart()
+	own := delta.OwnLog{First: s.log.FirstIndex(), Last: s.log.last(), Point: func(index uint64) (p delta.Point, ok bool) {
+		s.inLoop(func() { p, ok = s.log.point(index) })
+		return p, ok
+	}}
+	var head delta.Head
+	s.request(u, connectTimeout, func(ctx context.Context) error {
+		trusted, err := s.Trusted()
+		if err == nil {
+			head, err = delta.FindHead(ctx, u.store.Store, cluster, trusted, own)
+		}
+		return err
+	}, func() {
+		found := head.Found && s.log.continues(head.After)
+		if u.at = begin; found {
+			u.at = s.log.positionAt(head.After.Index)
+		}
+		if found && !head.NeedSnapshot {
+			u.gap = time.Time{}
+			return
+		}
+		s.Log.Info("no snapshot in the store leads to this log: a new chain begins", "store", u.store.URL())
+		u.gap = earliest(u.gap, time.Now())
+		s.snapshots.requested = time.Now()
+	})
+}
+
+func (s *session) upload(u *uploader) {
+	from := s.log.resume(*u.at)
+	if from == nil {
+		u.at, u.gap = nil, s.waitingSince(u)
+		s.findHead(u)
+		return
+	}
+	if u.at = from; !s.lacks(u) {
+		return
+	}
+	begin := time.Now()
+	p, err := s.sealNext(*from, u.err == nil)
+	if errors.Is(err, unlock.ErrCannotDecrypt) {
+		if s.keys.loading {
+			return
+		}
+		if s.keys.err != nil {
+			err = fmt.Errorf("the log has a new key: %w", s.keys.err)
+		} else { // the key is gone for good: only a snapshot leads past the entry
+			u.at, u.gap, s.snapshots.requested = s.log.chainStart(), s.waitingSince(u), begin
+		}
+	}
+	if err != nil {
+		s.setError(u, err)
+		return
+	}
+	u.next = begin.Add(s.Every)
+	s.put(u, p.name, p.data, func() { u.moveTo(p.end) })
+}
+
+func (s *session) put(u *uploader, name delta.Name, data []byte, done func()) {
+	s.freeMemory(len(data))
+	timeout := putTimeout + time.Duration(len(data)/minUploadRate)*time.Second
+	s.request(u, timeout, func(ctx context.Context) error { return delta.Put(ctx, u.store.Store, name, data) }, func() {
+		s.Log.Debug("shipped", "store", u.store.URL(), "first", name.First, "last", name.Last, "merged", name.Merged, "bytes", len(data))
+		done()
+	})
+}
+
+// moveTo keeps the position that is further: a peer or the spool may have overtaken
+// an upload.
+func (u *uploader) moveTo(p *position) {
+	if u.at == nil || reaches(p, u.at.Leadership, u.at.Last.Index) {
+		u.at = p
+	}
+}
+
+// waitingSince returns when the oldest write appeared that cannot be recovered from
+// the store, the zero time if there is none.
+func (s *session) waitingSince(u *uploader) time.Time {
+	since := u.gap
+	if len(u.spool.waiting) > 0 {
+		since = earliest(since, u.spool.waiting[0].From)
+	}
+	if u.at != nil && s.lacks(u) {
+		since = earliest(since, s.log.seen(u.at.Last.Index+1))
+	}
+	return since
+}
+
+// earliest ignores a zero time.
+func earliest(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
+}
