@@ -136,9 +136,9 @@ func (m Manager) revivable() bool {
 	return m.Error == "" && m.Status.State != StateInactive && !m.expired()
 }
 
-// refuseStranger refuses a daemon that is locked, and so tells neither its swarm nor its
+// refuseUnexpected refuses a daemon that is locked, and so tells neither its swarm nor its
 // node, if it has neither the host name nor the address of the manager it is named as.
-func (m Manager) refuseStranger(st Status) error {
+func (m Manager) refuseUnexpected(st Status) error {
 	host, _ := hostport.Split(m.Addr)
 	// Only its address shows whether a daemon that is named by its id has joined already.
 	named := st.Hostname == m.Name || m.Addr != "" && m.Hostname != "" && st.Hostname == m.Hostname
@@ -231,8 +231,8 @@ func (e *Evidence) alive() []string {
 func (e *Evidence) revivable(abandoned []string) []string {
 	var names []string
 	for _, m := range e.Managers {
-		silent := slices.ContainsFunc(e.Peers, func(p Peer) bool { return p.NodeID == m.NodeID && !p.Alive })
-		if silent && !e.isCutOff(m) && m.revivable() && !e.hasExpired(m.NodeID) && !slices.Contains(abandoned, m.Name) && !slices.Contains(abandoned, m.NodeID) {
+		unreachable := slices.ContainsFunc(e.Peers, func(p Peer) bool { return p.NodeID == m.NodeID && !p.Alive })
+		if unreachable && !e.isCutOff(m) && m.revivable() && !e.hasExpired(m.NodeID) && !slices.Contains(abandoned, m.Name) && !slices.Contains(abandoned, m.NodeID) {
 			names = append(names, m.Name)
 		}
 	}

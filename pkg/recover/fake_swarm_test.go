@@ -141,7 +141,7 @@ func (s *fakeSwarm) bootState() string {
 	if s.keyInfo().Locked {
 		return StateLocked
 	}
-	if p := s.proof(); len(p.State.Members) > 1 {
+	if p := s.verified(); len(p.State.Members) > 1 {
 		return StatePending
 	}
 	return StateActive
@@ -163,9 +163,9 @@ func (s *fakeSwarm) keyInfo() unlock.Info {
 	return info
 }
 
-// proof reads a directory again only if it has changed: deriving the key takes most of
+// verified reads a directory again only if it has changed: deriving the key takes most of
 // the time of these tests.
-func (s *fakeSwarm) proof() *snapshot.VerifiedDir {
+func (s *fakeSwarm) verified() *snapshot.VerifiedDir {
 	now := s.swarm.Key.Reveal() + string(s.keyFile()) + filesIn(s.t, s.swarm.Dir)
 	s.proving.Lock()
 	defer s.proving.Unlock()
@@ -202,7 +202,7 @@ func (s *fakeSwarm) Status(ctx context.Context) (Status, error) {
 	}
 	st := Status{Hostname: "m3", Engine: "28.5.2", State: s.state, Control: s.state == StateActive}
 	if s.state == StateActive || s.state == StatePending {
-		st.NodeID = s.proof().Contents.NodeID
+		st.NodeID = s.verified().Contents.NodeID
 	}
 	return st, ctx.Err()
 }
@@ -222,7 +222,7 @@ func (s *fakeSwarm) Nodes(context.Context) ([]Node, error) {
 	if err := s.leads(); err != nil {
 		return nil, err
 	}
-	p := s.proof()
+	p := s.verified()
 	nodes := slices.Clone(s.joined)
 	for _, n := range p.State.OfKind(raftlog.KindNode) {
 		id := n.ID
@@ -248,9 +248,9 @@ func (s *fakeSwarm) Unlock(_ context.Context, key unlock.Key) error {
 			return err
 		}
 		if s.slowUnlock > 0 {
-			time.Sleep(callLimit)
+			time.Sleep(callTimeout)
 			s.state = StateError // until then, so that nobody reads the log again and again
-			s.after(s.slowUnlock-callLimit, func() { s.state = StateActive })
+			s.after(s.slowUnlock-callTimeout, func() { s.state = StateActive })
 			return ErrUnlocking
 		}
 		s.state = StateActive
@@ -258,13 +258,13 @@ func (s *fakeSwarm) Unlock(_ context.Context, key unlock.Key) error {
 	})
 }
 
-// callLimit is the time limit of a call in package engine.
-const callLimit = time.Minute
+// callTimeout is the time limit of a call in package engine.
+const callTimeout = time.Minute
 
 // ForceNewCluster refuses what the engine refuses, and locks the key again.
 func (s *fakeSwarm) ForceNewCluster(_ context.Context, r ForceRequest) error {
-	if limit := max(callLimit, r.Limit); s.slowForce > limit {
-		time.Sleep(limit)
+	if timeout := max(callTimeout, r.Limit); s.slowForce > timeout {
+		time.Sleep(timeout)
 		return fmt.Errorf("no answer from the engine: %w", context.DeadlineExceeded)
 	}
 	time.Sleep(s.slowForce)
@@ -312,7 +312,7 @@ func (s *fakeSwarm) Objects(context.Context) (map[string]Versions, error) {
 	if err := s.leads(); err != nil {
 		return nil, err
 	}
-	return versionsByKind(s.proof().State), nil
+	return versionsByKind(s.verified().State), nil
 }
 
 func (s *fakeSwarm) WriteProof(context.Context) (string, error) {
@@ -383,7 +383,7 @@ func (s *fakeSwarm) RemoveNode(_ context.Context, id string) error {
 }
 
 func (s *fakeSwarm) hostname(id string) string {
-	n, _ := s.proof().State.Object(raftlog.KindNode, id)
+	n, _ := s.verified().State.Object(raftlog.KindNode, id)
 	return n.Name
 }
 

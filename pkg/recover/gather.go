@@ -79,7 +79,7 @@ func Gather(ctx context.Context, o GatherOptions) (*Evidence, error) {
 	if _, err := e.read(o.Key); err != nil {
 		return e.gatherWithoutLog(ctx, o, err)
 	}
-	if e.Room, err = measureRoom(e.Dir, os.DirFS(e.Dir), 1); err != nil {
+	if e.Room, err = measureSpace(e.Dir, os.DirFS(e.Dir), 1); err != nil {
 		return nil, err
 	}
 	e.probe(ctx, o.Prober)
@@ -88,23 +88,23 @@ func Gather(ctx context.Context, o GatherOptions) (*Evidence, error) {
 	}
 	e.checkOwnDir(ctx, o)
 	e.probeNewAddress(ctx, o.Prober, o.Advertise)
-	proof, err := e.readSettledLog(ctx, o.Key)
+	verified, err := e.readSettledLog(ctx, o.Key)
 	if err != nil {
 		return nil, err
 	}
 	if set, err := nodedir.ReadSettings(e.Dir); err == nil {
 		e.DataPath, e.listen = set.DataPathAddr, set.ListenAddr
 	}
-	e.Torn = proof.Log.Torn() != nil
-	e.CommitLags = proof.Contents.Commit < proof.Log.RaftSnapshot().Index
-	if e.Tail, err = tailEntries(proof); err != nil {
+	e.Torn = verified.Log.Torn() != nil
+	e.CommitLags = verified.Contents.Commit < verified.Log.RaftSnapshot().Index
+	if e.Tail, err = tailEntries(verified); err != nil {
 		return nil, err
 	}
-	if e.Demoted, err = e.demotedLately(); err != nil {
+	if e.Demoted, err = e.recentlyDemoted(); err != nil {
 		return nil, err
 	}
 	if o.RewindTo != nil {
-		if e.Rewind, err = readRewind(proof, o.Key, e.Dir, *o.RewindTo); err != nil {
+		if e.Rewind, err = readRewind(verified, o.Key, e.Dir, *o.RewindTo); err != nil {
 			return nil, err
 		}
 	}
@@ -127,13 +127,13 @@ func (o *GatherOptions) otherPositions() ([]Position, error) {
 }
 
 func (e *Evidence) read(key unlock.Key) (*snapshot.VerifiedDir, error) {
-	proof, damage, err := proveSurvivor(e.Dir, key)
+	verified, damage, err := verifySurvivor(e.Dir, key)
 	if err != nil {
 		return nil, err
 	}
 	e.Damage = damage
-	e.setContents(proof)
-	return proof, nil
+	e.setContents(verified)
+	return verified, nil
 }
 
 func (e *Evidence) setContents(p *snapshot.VerifiedDir) {
@@ -145,23 +145,23 @@ func (e *Evidence) setContents(p *snapshot.VerifiedDir) {
 
 // readSettledLog reads the log again once nobody writes to it any more. A node that has
 // given up its leader stands for election, in a higher term than that of its last entry.
-func (e *Evidence) readSettledLog(ctx context.Context, key unlock.Key) (proof *snapshot.VerifiedDir, err error) {
+func (e *Evidence) readSettledLog(ctx context.Context, key unlock.Key) (verified *snapshot.VerifiedDir, err error) {
 	lost := !e.Leads && len(e.alive()) < e.majority()
 	running := e.hangs || e.Engine.State == StateActive || e.Engine.State == StatePending
-	err = poll(ctx, staleLead, "the log settles", func() (bool, error) {
+	err = poll(ctx, stepDownTimeout, "the log settles", func() (bool, error) {
 		var err error
-		proof, err = e.read(key)
-		return err == nil && (!lost || !running || proof.Log.HardState().Term > proof.Log.LastTerm()), err
+		verified, err = e.read(key)
+		return err == nil && (!lost || !running || verified.Log.HardState().Term > verified.Log.LastTerm()), err
 	})
 	if errors.Is(err, ErrTimeout) {
-		return proof, nil
+		return verified, nil
 	}
-	return proof, err
+	return verified, err
 }
 
-// staleLead bounds how long a leader that lost its quorum may keep leading. It steps down
+// stepDownTimeout bounds how long a leader that lost its quorum may keep leading. It steps down
 // after an election timeout, measured at 12 s (Docker 20.10.24).
-const staleLead = 30 * time.Second
+const stepDownTimeout = 30 * time.Second
 
 // querySurvivor asks the daemon for its state and for a leader. It gives a leader whose
 // peers are silent the time to notice.
@@ -175,7 +175,7 @@ func (e *Evidence) querySurvivor(ctx context.Context, d Survivor) error {
 	if !status.Control {
 		return nil
 	}
-	err = poll(ctx, staleLead, "the leader steps down", func() (bool, error) {
+	err = poll(ctx, stepDownTimeout, "the leader steps down", func() (bool, error) {
 		nodes, err := d.Nodes(ctx)
 		e.Leads = err == nil && slices.ContainsFunc(nodes, func(n Node) bool { return n.Leader })
 		return !e.Leads || len(e.alive()) >= e.majority(), nil
@@ -215,15 +215,15 @@ func tailEntries(p *snapshot.VerifiedDir) ([]TailEntry, error) {
 }
 
 func describeEntry(e raftlog.Entry) string {
-	var words []string
+	var parts []string
 	for _, a := range e.Actions {
-		words = append(words, strings.TrimSpace(fmt.Sprintf("%s %s %s", a.Op, a.Object.Kind, a.Object.Name)))
+		parts = append(parts, strings.TrimSpace(fmt.Sprintf("%s %s %s", a.Op, a.Object.Kind, a.Object.Name)))
 	}
 	if e.ConfChange != nil {
-		words = append(words, fmt.Sprintf("%s member %x", e.ConfChange.Op, e.ConfChange.Member.RaftID))
+		parts = append(parts, fmt.Sprintf("%s member %x", e.ConfChange.Op, e.ConfChange.Member.RaftID))
 	}
-	if len(words) == 0 {
+	if len(parts) == 0 {
 		return "empty"
 	}
-	return strings.Join(words, ", ")
+	return strings.Join(parts, ", ")
 }

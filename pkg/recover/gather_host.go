@@ -14,9 +14,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 )
 
-// segmentRoom is the space that the engine allocates in advance for its next log file
+// segmentSize is the space that the engine allocates in advance for its next log file
 // (etcd wal, SegmentSizeBytes).
-const segmentRoom = 64 << 20
+const segmentSize = 64 << 20
 
 // Room is the free space on the file system of the swarm directory, and the space that
 // the copies and the engine need, in bytes.
@@ -25,7 +25,7 @@ type Room struct {
 	Needed uint64 `json:"needed"`
 }
 
-func measureRoom(dir string, src fs.FS, copies uint64) (*Room, error) {
+func measureSpace(dir string, src fs.FS, copies uint64) (*Room, error) {
 	size, err := nodedir.CopySize(src)
 	if err != nil {
 		return nil, fmt.Errorf("measure the copy: %w", err)
@@ -34,7 +34,7 @@ func measureRoom(dir string, src fs.FS, copies uint64) (*Room, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Room{Free: free, Needed: copies*size + segmentRoom}, nil
+	return &Room{Free: free, Needed: copies*size + segmentSize}, nil
 }
 
 // freeSpaceAbove returns the free space where dir will be. The directory and its parents may

@@ -21,11 +21,11 @@ func TestGatherSeesRoom(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r := gather(t, s.options("", PlanOptions{}).Gather).Room; r == nil || r.Free == 0 || r.Needed != one+segmentRoom {
+	if r := gather(t, s.options("", PlanOptions{}).Gather).Room; r == nil || r.Free == 0 || r.Needed != one+segmentSize {
 		t.Errorf("%+v, a copy has %d", r, one)
 	}
 	above := filepath.Join(t.TempDir(), "not", "there")
-	if r, err := measureRoom(above, os.DirFS(s.swarm.Dir), 2); err != nil || r.Free == 0 || r.Needed != 2*one+segmentRoom {
+	if r, err := measureSpace(above, os.DirFS(s.swarm.Dir), 2); err != nil || r.Free == 0 || r.Needed != 2*one+segmentSize {
 		t.Errorf("%+v, %v", r, err)
 	}
 }

@@ -117,30 +117,30 @@ type Damage struct {
 	Lost  uint64 `json:"lost"`
 }
 
-// proveSurvivor proves a directory, or the part of its log before the damage.
-func proveSurvivor(dir string, key unlock.Key) (*snapshot.VerifiedDir, *Damage, error) {
-	proof, err := snapshot.VerifyLiveDir(dir, key)
+// verifySurvivor proves a directory, or the part of its log before the damage.
+func verifySurvivor(dir string, key unlock.Key) (*snapshot.VerifiedDir, *Damage, error) {
+	verified, err := snapshot.VerifyLiveDir(dir, key)
 	if errors.Is(err, unlock.ErrWrongKey) {
 		return nil, nil, fmt.Errorf("%s, key %s: %w", dir, key.Fingerprint(), err)
 	}
 	if damage := (*raftlog.DamageError)(nil); !errors.As(err, &damage) {
-		return proof, nil, err
+		return verified, nil, err
 	}
-	proof, again := snapshot.VerifyDamagedDir(os.DirFS(dir), key)
+	verified, again := snapshot.VerifyDamagedDir(os.DirFS(dir), key)
 	if again != nil { // not even the beginning is readable
 		return nil, nil, err
 	}
-	damage := proof.Log.Damage()
+	damage := verified.Log.Damage()
 	if damage == nil { // the first try met a write
-		return proof, nil, nil
+		return verified, nil, nil
 	}
-	b, err := proof.Log.Beyond()
+	b, err := verified.Log.Beyond()
 	if err != nil {
 		return nil, nil, err
 	}
-	return proof, &Damage{
+	return verified, &Damage{
 		File: damage.File, Offset: damage.Offset, What: damage.What,
-		Index: b.Index, Term: b.Term, Lost: b.Index - proof.Log.LastIndex(),
+		Index: b.Index, Term: b.Term, Lost: b.Index - verified.Log.LastIndex(),
 	}, nil
 }
 

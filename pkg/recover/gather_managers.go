@@ -28,7 +28,7 @@ func (e *Evidence) queryManagers(ctx context.Context, daemons []NamedDaemon) {
 func (e *Evidence) queryManager(ctx context.Context, d NamedDaemon) (Manager, *Position) {
 	m := Manager{Name: d.Name, Host: d.Host}
 	for _, p := range e.Peers {
-		if p.isCalled(d.Name) && !p.Replaced() {
+		if p.hasName(d.Name) && !p.Replaced() {
 			m.NodeID, m.Hostname, m.Addr, m.Zone = p.NodeID, p.Hostname, p.Addr, p.Zone
 		}
 	}
@@ -43,7 +43,7 @@ func (e *Evidence) queryManager(ctx context.Context, d NamedDaemon) (Manager, *P
 // hasLeader reports whether the daemon has a leader. If the daemon lists no majority as
 // reachable, it may have lost its quorum just now and gets the time to notice.
 func hasLeader(ctx context.Context, d Daemon) (leads bool) {
-	err := poll(ctx, staleLead, "the leader steps down", func() (bool, error) {
+	err := poll(ctx, stepDownTimeout, "the leader steps down", func() (bool, error) {
 		nodes, err := d.Nodes(ctx)
 		leads = err == nil && slices.ContainsFunc(nodes, func(n Node) bool { return n.Leader })
 		return !leads || tallyOf(nodes).hasQuorum(), nil

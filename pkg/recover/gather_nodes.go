@@ -26,10 +26,10 @@ func (e *Evidence) workers() []Worker {
 	return all
 }
 
-// demotedLately returns nodes that were demoted but still have a manager's certificate.
+// recentlyDemoted returns nodes that were demoted but still have a manager's certificate.
 // Such a node would join the recovered swarm as a manager, learn that it is a worker,
 // stop, and leave its vote behind. The quorum would be lost again.
-func (e *Evidence) demotedLately() ([]Worker, error) {
+func (e *Evidence) recentlyDemoted() ([]Worker, error) {
 	var all []Worker
 	for _, o := range e.state.OfKind(raftlog.KindNode) {
 		n, err := e.state.Node(o.ID)

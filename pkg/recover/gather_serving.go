@@ -59,7 +59,7 @@ func (e *Evidence) findServing(ctx context.Context, o GatherOptions) {
 // awaitStableServing gives the leader the time to find out which of two voters with one
 // address is gone. It returns nil if that stays open.
 func awaitStableServing(ctx context.Context, d NamedDaemon, clusterID string) (s *Serving) {
-	err := poll(ctx, goneLimit, "one voter of each address is down", func() (bool, error) {
+	err := poll(ctx, goneTimeout, "one voter of each address is down", func() (bool, error) {
 		s = readServing(ctx, d, clusterID)
 		return s == nil || !s.isAmbiguous(), nil
 	})
@@ -141,7 +141,7 @@ func (e *Evidence) identifySelf() {
 	s := e.Serving
 	if n, ok := s.node(s.Self); ok {
 		e.Hostname = n.Hostname
-		if e.twin(n) != "" {
+		if e.duplicateOf(n) != "" {
 			e.Hostname = cmp.Or(e.Engine.Hostname, n.Hostname)
 		}
 		return

@@ -68,7 +68,7 @@ func gatherSnapshot(ctx context.Context, e *Evidence, o GatherOptions) (*Evidenc
 	if err := e.readSnapshot(m, opened, o.Key); err != nil {
 		return nil, err
 	}
-	if e.Room, err = measureRoom(e.Dir, opened, 2); err != nil {
+	if e.Room, err = measureSpace(e.Dir, opened, 2); err != nil {
 		return nil, err
 	}
 	e.Snapshot.Notes, e.Snapshot.Replayed = o.Snapshot.Notes, o.Snapshot.Replayed
@@ -86,16 +86,16 @@ func gatherSnapshot(ctx context.Context, e *Evidence, o GatherOptions) (*Evidenc
 }
 
 func (e *Evidence) readSnapshot(m *snapshot.Manifest, opened fs.FS, key unlock.Key) error {
-	proof, err := snapshot.VerifyDir(opened, key)
+	verified, err := snapshot.VerifyDir(opened, key)
 	if err != nil {
 		return fmt.Errorf("%s: %w", m.Name, err)
 	}
-	if err := proof.Matches(m); err != nil {
+	if err := verified.Matches(m); err != nil {
 		return err
 	}
-	e.setContents(proof)
-	e.Torn = proof.Log.Torn() != nil
-	if e.Tail, err = tailEntries(proof); err != nil {
+	e.setContents(verified)
+	e.Torn = verified.Log.Torn() != nil
+	if e.Tail, err = tailEntries(verified); err != nil {
 		return err
 	}
 	e.Snapshot = &Fetched{

@@ -104,8 +104,8 @@ func TestGatherProbes(t *testing.T) {
 	bubble(t, "answers", func(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)
 		o := s.options("", PlanOptions{}).Gather
-		silent := gather(t, o)
-		o.Prober = answers{silent.Peers[0].NodeID, "another"}
+		unreachable := gather(t, o)
+		o.Prober = answers{unreachable.Peers[0].NodeID, "another"}
 		e := gather(t, o)
 		if !e.Peers[0].Alive || e.Peers[0].AnswersAs != "" || !e.Peers[1].Alive || e.Peers[1].AnswersAs != "another" {
 			t.Errorf("%+v", e.Peers)
@@ -122,10 +122,10 @@ func TestGatherProbes(t *testing.T) {
 	})
 }
 
-// heard implements Prober. One voter answers.
-type heard Answer
+// fixedProber implements Prober. One voter answers.
+type fixedProber Answer
 
-func (h heard) Probe(_ context.Context, addrs []string) []Answer {
+func (h fixedProber) Probe(_ context.Context, addrs []string) []Answer {
 	return append([]Answer{Answer(h)}, make([]Answer, len(addrs)-1)...)
 }
 
@@ -140,7 +140,7 @@ func TestGatherTellsSwarmsApart(t *testing.T) {
 			cluster string
 			alive   bool
 		}{{cluster, true}, {"other", false}, {"", true}} {
-			o.Prober = heard{NodeID: "x", ClusterID: c.cluster, Role: "swarm-manager"}
+			o.Prober = fixedProber{NodeID: "x", ClusterID: c.cluster, Role: "swarm-manager"}
 			p := gather(t, o).Peers[0]
 			if p.Alive != c.alive || p.foreign() == c.alive || p.Answer == nil || p.Answer.ClusterID != c.cluster {
 				t.Errorf("of %q: %+v", c.cluster, p)
@@ -189,10 +189,10 @@ func (l leading) Nodes(context.Context) ([]Node, error) {
 
 func TestGatherWaitsForAStaleLeader(t *testing.T) {
 	for _, c := range []struct {
-		name  string
-		for_  time.Duration
-		alive bool
-		leads bool
+		name     string
+		duration time.Duration
+		alive    bool
+		leads    bool
 	}{
 		{"steps down", 17 * time.Second, false, false},
 		{"stays", time.Hour, false, true},
@@ -203,7 +203,7 @@ func TestGatherWaitsForAStaleLeader(t *testing.T) {
 			s.state = StateActive
 			begin := time.Now()
 			o := s.options("", PlanOptions{}).Gather
-			o.Survivor = leading{s, begin.Add(c.for_)}
+			o.Survivor = leading{s, begin.Add(c.duration)}
 			if c.alive {
 				o.Prober = answers{"x", "y"}
 			}

@@ -38,10 +38,10 @@ func (r *run) rejoin(ctx context.Context, name string) error {
 // awaitNodeID returns the status of a daemon that takes part, once it reports its node
 // id. During an election that can take a while.
 func awaitNodeID(ctx context.Context, name string, d Daemon) (st Status, err error) {
-	err = poll(ctx, leadLimit, name+" reports its node id", func() (bool, error) {
-		var silence error
-		st, silence = statusOf(ctx, d)
-		return silence == nil && st.NodeID != "", nil
+	err = poll(ctx, leaderTimeout, name+" reports its node id", func() (bool, error) {
+		var statusErr error
+		st, statusErr = statusOf(ctx, d)
+		return statusErr == nil && st.NodeID != "", nil
 	})
 	return st, err
 }
@@ -97,12 +97,12 @@ func (r *run) hasJoined(ctx context.Context, m Manager, st Status) (joined bool,
 	if st.State == StateInactive {
 		return false, nil
 	}
-	err = poll(ctx, leadLimit, "the survivor lists its nodes", func() (bool, error) {
+	err = poll(ctx, leaderTimeout, "the survivor lists its nodes", func() (bool, error) {
 		nodes, err := r.nodes(ctx)
 		if err != nil {
 			return false, nil //nolint:nilerr // a joining voter may cost the leader its seat for a moment
 		}
-		joined = slices.ContainsFunc(nodes, func(n Node) bool { return isNode(n, m, st) && r.plan().twin(nodes, n) == "" })
+		joined = slices.ContainsFunc(nodes, func(n Node) bool { return isNode(n, m, st) && r.plan().duplicateOf(nodes, n) == "" })
 		return true, nil
 	})
 	if errors.Is(err, ErrTimeout) {
@@ -125,13 +125,13 @@ func isNode(n Node, m Manager, st Status) bool {
 func (r *run) awaitReachable(ctx context.Context, m Manager, d Daemon) error {
 	var pending, failed stopwatch
 	var st Status
-	led, limit := time.Now(), leadLimit+r.loadLimit()
+	lastLeader, timeout := time.Now(), leaderTimeout+r.loadTimeout()
 	err := poll(ctx, r.o.Wait, m.Name+" is Reachable", func() (bool, error) {
 		nodes, nodesErr := r.nodes(ctx) // first, as this unlocks the survivor, which the joining daemon may wait for
 		if nodesErr == nil {
-			led = time.Now()
+			lastLeader = time.Now()
 		}
-		if time.Since(led) > limit {
+		if time.Since(lastLeader) > timeout {
 			return false, fmt.Errorf("%s joins: %w: %w", m.Name, errLeaderless, nodesErr)
 		}
 		var err error
@@ -146,11 +146,11 @@ func (r *run) awaitReachable(ctx context.Context, m Manager, d Daemon) error {
 			return false, fmt.Errorf("join %s: its daemon: %w", m.Name, st.failure())
 		}
 		member := slices.ContainsFunc(nodes, func(n Node) bool { return isNode(n, m, st) })
-		if failed.exceeds(st.State == StateError && !member, failedLimit) {
+		if failed.exceeds(st.State == StateError && !member, joinErrorTimeout) {
 			return false, fmt.Errorf("join %s: %w: %w", m.Name, errJoinFailed, st.failure())
 		}
 		n, _ := (&Serving{Nodes: nodes}).node(st.NodeID)
-		if pending.exceeds(n.Voter && st.State == StatePending, stuckLimit) {
+		if pending.exceeds(n.Voter && st.State == StatePending, stuckTimeout) {
 			return false, fmt.Errorf("%s: %w", m.Name, ErrStuck)
 		}
 		return st.State == StateActive && n.Voter && n.Reachable, nil
@@ -179,31 +179,31 @@ func (r *run) namedManager(name string) (Manager, Daemon, error) {
 	return Manager{}, nil, fmt.Errorf("the plan joins %s again: name it with the same --manager as in the plan", name)
 }
 
-// retryEvery is the pause between two tries to reach a silent daemon. Over ssh each try
+// retryInterval is the pause between two tries to reach a silent daemon. Over ssh each try
 // is a login.
-const retryEvery = time.Second
+const retryInterval = time.Second
 
 func (r *run) awaitDaemon(ctx context.Context, m Manager, d Daemon) (st Status, err error) {
 	var asked time.Time
-	var silence error
+	var statusErr error
 	err = poll(ctx, r.o.Wait, "dockerd on "+m.Name+" answers", func() (bool, error) {
-		if st, silence = statusOf(ctx, d); silence == nil {
+		if st, statusErr = statusOf(ctx, d); statusErr == nil {
 			return st.State != StatePending || st.NodeID != "", nil
 		}
-		told := !asked.IsZero()
-		if time.Since(asked) >= releaseEvery {
+		warned := !asked.IsZero()
+		if time.Since(asked) >= releaseInterval {
 			r.releaseHeld(ctx, m)
 			r.releaseForgotten(ctx, m)
 			asked = time.Now()
 		}
-		if !told {
-			r.o.Progress(fmt.Sprintf("waiting for dockerd on %s: start it now, and no other manager (%v)", m.Name, silence))
+		if !warned {
+			r.o.Progress(fmt.Sprintf("waiting for dockerd on %s: start it now, and no other manager (%v)", m.Name, statusErr))
 		}
-		_ = await.Sleep(ctx, retryEvery) // the next call tells that ctx has ended
+		_ = await.Sleep(ctx, retryInterval) // the next call tells that ctx has ended
 		return false, nil
 	})
-	if err != nil && silence != nil {
-		err = fmt.Errorf("%w: %w", err, silence)
+	if err != nil && statusErr != nil {
+		err = fmt.Errorf("%w: %w", err, statusErr)
 	}
 	return st, r.explainMissingCA(err, st)
 }
@@ -228,10 +228,10 @@ func (r *run) replaceNode(ctx context.Context, m Manager, st Status) error {
 
 func availability(n *api.Node) string { return strings.ToLower(n.Spec.Availability.String()) }
 
-// removeGhosts removes the node objects of old voters that were silent. It keeps those
+// removeUnreachablePeers removes the node objects of old voters that were silent. It keeps those
 // that are voters again: a manager that was only cut off finds its way back by itself and
 // needs its node object for that.
-func (r *run) removeGhosts(ctx context.Context) error {
+func (r *run) removeUnreachablePeers(ctx context.Context) error {
 	for _, p := range r.plan().Evidence.Peers {
 		if p.Alive {
 			continue

@@ -14,21 +14,21 @@ import (
 // swarm changes but does not hold the write yet. The daemon is slow, not stuck.
 var ErrCatchingUp = errors.New("it is behind, and catching up")
 
-// slowestSend is the rate in bytes a second below which a leader gives up sending its
+// minSendRate is the rate in bytes a second below which a leader gives up sending its
 // raft snapshot: 4 MB in 2 s (swarmkit peer.go, GRPCMaxMsgSize; raft.go, SendTimeout).
 // The receiver shows nothing until it has the whole snapshot.
-const slowestSend = 2 << 20
+const minSendRate = 2 << 20
 
-// witnessTry bounds one try to see a new write. After each try the daemon is checked: its
+// witnessTimeout bounds one try to see a new write. After each try the daemon is checked: its
 // host may have rebooted, and then it needs its unlock key.
-const witnessTry = 30 * time.Second
+const witnessTimeout = 30 * time.Second
 
 // catchUp waits until the daemon's own log holds a new write. takesPart waits until the
 // daemon is a reachable voter, and returns the daemon that accepts writes. ErrStuck means
 // that writes were accepted and nothing shows that the daemon makes progress.
 func (r *run) catchUp(ctx context.Context, name string, d Daemon, takesPart func() (Survivor, error)) error {
-	var unseen error
-	still := standstill{limit: r.standLimit()}
+	var witnessErr error
+	stall := stallDetector{timeout: r.stallTimeout()}
 	err := poll(ctx, r.o.Wait, name+" has caught up", func() (bool, error) {
 		writer, err := takesPart()
 		if err != nil {
@@ -36,17 +36,17 @@ func (r *run) catchUp(ctx context.Context, name string, d Daemon, takesPart func
 		}
 		counted := &countedWriter{Survivor: writer}
 		began := time.Now()
-		unseen = awaitWriteWithin(ctx, witnessTry, name, d, counted)
-		if unseen != nil && still.ends(counted.taken > 0, unseen, r.logEnd(ctx, name), time.Since(began)) {
-			return false, fmt.Errorf("%s: %w: its own log holds no write of the last %s", name, ErrStuck, still.lasted.Round(time.Second))
+		witnessErr = awaitWriteWithin(ctx, witnessTimeout, name, d, counted)
+		if witnessErr != nil && stall.ends(counted.taken > 0, witnessErr, r.logEnd(ctx, name), time.Since(began)) {
+			return false, fmt.Errorf("%s: %w: its own log holds no write of the last %s", name, ErrStuck, stall.elapsed.Round(time.Second))
 		}
-		return unseen == nil, nil
+		return witnessErr == nil, nil
 	})
 	if errors.Is(err, ErrStuck) {
 		return err
 	}
 	if err != nil {
-		return errors.Join(err, unseen)
+		return errors.Join(err, witnessErr)
 	}
 	return nil
 }
@@ -64,24 +64,24 @@ func (w *countedWriter) WriteProof(ctx context.Context) (string, error) {
 	return id, err
 }
 
-// standstill measures how long a daemon has shown no progress, and remembers where its
+// stallDetector measures how long a daemon has shown no progress, and remembers where its
 // log ended.
-type standstill struct {
-	lasted, limit time.Duration
-	end           logEnd
+type stallDetector struct {
+	elapsed, timeout time.Duration
+	end              logEnd
 }
 
 // ends evaluates one more try and reports whether the daemon is stuck. A try without an
 // accepted write, or one that could not be observed, proves nothing.
-func (s *standstill) ends(taken bool, unseen error, end logEnd, took time.Duration) bool {
-	stands := taken && errors.Is(unseen, ErrTimeout) && !errors.Is(unseen, ErrCatchingUp) && end == s.end
+func (s *stallDetector) ends(taken bool, witnessErr error, end logEnd, took time.Duration) bool {
+	stalled := taken && errors.Is(witnessErr, ErrTimeout) && !errors.Is(witnessErr, ErrCatchingUp) && end == s.end
 	s.end = end
-	if !stands {
-		s.lasted = 0
+	if !stalled {
+		s.elapsed = 0
 		return false
 	}
-	s.lasted += took
-	return s.lasted >= s.limit
+	s.elapsed += took
+	return s.elapsed >= s.timeout
 }
 
 // logEnd is where the log of a manager ends on its disk, zero if its host does not report
@@ -100,11 +100,11 @@ func (r *run) logEnd(ctx context.Context, name string) logEnd {
 	return logEnd{}
 }
 
-// standLimit returns how long a daemon may show no progress: the time to send it the
+// stallTimeout returns how long a daemon may show no progress: the time to send it the
 // whole log. The leader's log is about as large as the one on this host.
-func (r *run) standLimit() time.Duration {
+func (r *run) stallTimeout() time.Duration {
 	bytes := max(logBytes(r.plan().Evidence.Dir), logBytes(r.asideDir()))
-	return max(stuckLimit, witnessTry+time.Duration(bytes/slowestSend)*time.Second)
+	return max(stuckTimeout, witnessTimeout+time.Duration(bytes/minSendRate)*time.Second)
 }
 
 // logBytes returns the size of the log in a swarm directory, 0 if there is none. The real

@@ -12,16 +12,16 @@ import (
 	"time"
 )
 
-// deafDaemon plays m1 with a copy of the swarm that shows no new write until a given time
+// stalledDaemon plays m1 with a copy of the swarm that shows no new write until a given time
 // and number of joins. A real engine cannot be brought into that state quickly enough.
-type deafDaemon struct {
+type stalledDaemon struct {
 	*fakeDaemon
 	until time.Time
 	joins int
 	slow  bool // it shows other changes meanwhile
 }
 
-func (d deafDaemon) Witness(ctx context.Context, write func(context.Context) (string, error)) error {
+func (d stalledDaemon) Witness(ctx context.Context, write func(context.Context) (string, error)) error {
 	for d.swarm.count("join m1") < d.joins || time.Now().Before(d.until) {
 		if _, err := write(ctx); err != nil {
 			return err
@@ -57,8 +57,8 @@ const (
 	joinedTwice = "join m1,demote ,remove ,leave m1," + joinedOnce
 )
 
-// deafCase returns a run in which m1 is about to join, after another manager.
-func deafCase(t *testing.T) (*run, *fakeSwarm, *deafDaemon) {
+// stalledCase returns a run in which m1 is about to join, after another manager.
+func stalledCase(t *testing.T) (*run, *fakeSwarm, *stalledDaemon) {
 	r, s, m1 := rejoinCase(t)
 	r.o.Wait = longWait
 	s.joined = []Node{{ID: "new-m2", Hostname: "m2", Manager: true, Voter: true, Reachable: true}}
@@ -69,7 +69,7 @@ func deafCase(t *testing.T) (*run, *fakeSwarm, *deafDaemon) {
 		return nil
 	}
 	r.o.Gather.Survivor = quickly(s)
-	d := &deafDaemon{fakeDaemon: m1}
+	d := &stalledDaemon{fakeDaemon: m1}
 	r.o.Gather.Managers[0].Daemon = d
 	return r, s, d
 }
@@ -77,36 +77,36 @@ func deafCase(t *testing.T) (*run, *fakeSwarm, *deafDaemon) {
 // A manager that is active and reachable but shows no new write has to join again. A slow
 // one only needs more time.
 func TestRejoinOfAManagerThatStandsStill(t *testing.T) {
-	const slow = 3 * stuckLimit
+	const slow = 3 * stuckTimeout
 	position := func(r *run, index func() uint64) {
 		r.o.Gather.Managers[0].Position = func(context.Context) (*Position, error) { return &Position{Index: index()}, nil }
 	}
 	for _, c := range []struct {
 		name string
-		make func(r *run, s *fakeSwarm, d *deafDaemon)
+		make func(r *run, s *fakeSwarm, d *stalledDaemon)
 		want string
 		err  error
 	}{
-		{"still", func(_ *run, _ *fakeSwarm, d *deafDaemon) { d.joins = 2 }, joinedTwice, nil},
-		{"still, as its log says", func(r *run, _ *fakeSwarm, d *deafDaemon) {
+		{"still", func(_ *run, _ *fakeSwarm, d *stalledDaemon) { d.joins = 2 }, joinedTwice, nil},
+		{"still, as its log says", func(r *run, _ *fakeSwarm, d *stalledDaemon) {
 			d.joins = 2
 			position(r, func() uint64 { return 7 })
 		}, joinedTwice, nil},
-		{"still again and again", func(_ *run, _ *fakeSwarm, d *deafDaemon) { d.joins = 3 },
+		{"still again and again", func(_ *run, _ *fakeSwarm, d *stalledDaemon) { d.joins = 3 },
 			"join m1,demote ,remove ,leave m1,join m1", ErrStuck},
-		{"slow", func(_ *run, _ *fakeSwarm, d *deafDaemon) { d.slow, d.until = true, time.Now().Add(slow) }, joinedOnce, nil},
-		{"slow, as its log says", func(r *run, _ *fakeSwarm, d *deafDaemon) {
+		{"slow", func(_ *run, _ *fakeSwarm, d *stalledDaemon) { d.slow, d.until = true, time.Now().Add(slow) }, joinedOnce, nil},
+		{"slow, as its log says", func(r *run, _ *fakeSwarm, d *stalledDaemon) {
 			d.until = time.Now().Add(slow)
 			position(r, func() uint64 { return uint64(time.Now().Unix()) })
 		}, joinedOnce, nil},
-		{"silent for less", func(_ *run, _ *fakeSwarm, d *deafDaemon) { d.until = time.Now().Add(stuckLimit * 2 / 3) }, joinedOnce, nil},
-		{"no write is taken", func(r *run, s *fakeSwarm, d *deafDaemon) {
+		{"silent for less", func(_ *run, _ *fakeSwarm, d *stalledDaemon) { d.until = time.Now().Add(stuckTimeout * 2 / 3) }, joinedOnce, nil},
+		{"no write is taken", func(r *run, s *fakeSwarm, d *stalledDaemon) {
 			d.until = time.Now().Add(slow)
 			r.o.Gather.Survivor = fullSwarm{quickly(s), d.until}
 		}, joinedOnce, nil},
 	} {
 		bubble(t, c.name, func(t *testing.T) {
-			r, s, d := deafCase(t)
+			r, s, d := stalledCase(t)
 			c.make(r, s, d)
 			began := time.Now()
 			if err := r.rejoin(t.Context(), "m1"); !errors.Is(err, c.err) || errors.Is(err, ErrTimeout) {
@@ -115,7 +115,7 @@ func TestRejoinOfAManagerThatStandsStill(t *testing.T) {
 			if got := strings.Join(s.calls, ","); got != c.want {
 				t.Errorf("calls %s, want %s", got, c.want)
 			}
-			if took := time.Since(began); s.count("demote") > 0 && (took < stuckLimit || took > longWait) {
+			if took := time.Since(began); s.count("demote") > 0 && (took < stuckTimeout || took > longWait) {
 				t.Errorf("given up after %s", took)
 			}
 			if s.proofs > 0 {
@@ -128,7 +128,7 @@ func TestRejoinOfAManagerThatStandsStill(t *testing.T) {
 // The join of a killed run has just succeeded, and the manager is stuck.
 func TestRejoinAfterAnotherJoinThatIsStuck(t *testing.T) {
 	bubble(t, "joined", func(t *testing.T) {
-		r, s, d := deafCase(t)
+		r, s, d := stalledCase(t)
 		d.joins = 2
 		dropped := s.hook
 		s.hook = func(call string, after bool) error {
@@ -146,10 +146,10 @@ func TestRejoinAfterAnotherJoinThatIsStuck(t *testing.T) {
 	})
 }
 
-// deafManager plays m2 in a swarm that serves. It shows no write until it joins again.
-type deafManager struct{ fakeManager }
+// stalledManager plays m2 in a swarm that serves. It shows no write until it joins again.
+type stalledManager struct{ fakeManager }
 
-func (m deafManager) Witness(ctx context.Context, write func(context.Context) (string, error)) error {
+func (m stalledManager) Witness(ctx context.Context, write func(context.Context) (string, error)) error {
 	if slices.Contains(m.f.calls, "join m2") {
 		return m.fakeManager.Witness(ctx, write)
 	}
@@ -168,10 +168,10 @@ func TestJoinAnewOfAManagerThatStandsStill(t *testing.T) {
 		r.o.Wait = longWait
 		for i, d := range r.o.Gather.Managers {
 			if d.Name == "m2" {
-				r.o.Gather.Managers[i].Daemon = deafManager{d.Daemon.(fakeManager)}
+				r.o.Gather.Managers[i].Daemon = stalledManager{d.Daemon.(fakeManager)}
 			}
 		}
-		if err := r.joinAnew(t.Context(), "m2"); err != nil {
+		if err := r.joinAsNew(t.Context(), "m2"); err != nil {
 			t.Error(err)
 		}
 		f.wantCalls(t, "demote new-m2, remove new-m2, leave m2, join m2")
@@ -182,12 +182,12 @@ func TestJoinAnewOfAManagerThatStandsStill(t *testing.T) {
 }
 
 // A large raft snapshot takes long to send, and nothing shows before it is complete.
-func TestStandLimit(t *testing.T) {
+func TestStallTimeout(t *testing.T) {
 	for _, c := range []struct {
 		bytes int64
 		want  time.Duration
 	}{
-		{0, stuckLimit}, {64 << 20, stuckLimit}, {1 << 30, witnessTry + 512*time.Second},
+		{0, stuckTimeout}, {64 << 20, stuckTimeout}, {1 << 30, witnessTimeout + 512*time.Second},
 	} {
 		dir := t.TempDir()
 		for _, name := range []string{"raft/snap-v3-encrypted/1-2.snap", "raft/wal-v3-encrypted/0-0.wal"} {
@@ -198,7 +198,7 @@ func TestStandLimit(t *testing.T) {
 			}
 		}
 		r := &run{journal: &Journal{Plan: Plan{Evidence: Evidence{Dir: dir}}}}
-		if got := r.standLimit(); got != c.want {
+		if got := r.stallTimeout(); got != c.want {
 			t.Errorf("%d bytes: %s, want %s", c.bytes, got, c.want)
 		}
 	}

@@ -16,7 +16,7 @@ func (r *run) leaveLost(ctx context.Context, m Manager, d Daemon, st Status) err
 	if other := st.ClusterID; other != "" && other != r.plan().Evidence.Contents.ClusterID {
 		return fmt.Errorf("%s is in the swarm %s: %w", m.Name, other, ErrOtherSwarm)
 	}
-	if err := m.refuseStranger(st); err != nil {
+	if err := m.refuseUnexpected(st); err != nil {
 		return err
 	}
 	if err := r.refuseUnknown(ctx, m, st); err != nil {

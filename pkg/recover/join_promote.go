@@ -35,28 +35,28 @@ func (r *run) awaitPromoted(ctx context.Context, name string) error {
 // none. If there is no leader for longer than elections take, pollNodes returns
 // errLeaderless.
 func (r *run) pollNodes(ctx context.Context, what string, ask func([]Node) (bool, error)) error {
-	led, limit := time.Now(), leadLimit+r.loadLimit()
+	lastLeader, timeout := time.Now(), leaderTimeout+r.loadTimeout()
 	return poll(ctx, r.o.Wait, what, func() (bool, error) {
 		nodes, err := r.nodes(ctx)
 		if err == nil {
-			led = time.Now()
+			lastLeader = time.Now()
 			return ask(nodes)
 		}
-		if time.Since(led) > limit {
+		if time.Since(lastLeader) > timeout {
 			return false, fmt.Errorf("%w: %w", errLeaderless, err)
 		}
 		return false, nil
 	})
 }
 
-// demotedLimit is the pause after a demotion. A node that is promoted before it notices
+// repromoteDelay is the pause after a demotion. A node that is promoted before it notices
 // the demotion keeps its raft log, no manager lets it in, and it cannot be demoted again
 // (Docker 28.5.2). It asks for its new certificate after 10 s, then after 15 s at most
 // (swarmkit ca/renewer.go).
-const demotedLimit = 30 * time.Second
+const repromoteDelay = 30 * time.Second
 
-// downLimit is how long a node takes at most to report to a new leader.
-const downLimit = 30 * time.Second
+// downTimeout is how long a node takes at most to report to a new leader.
+const downTimeout = 30 * time.Second
 
 // promotion is the state of one promotion: when the worker was last found, since when its
 // manager is away, whether its node is ready meanwhile, and when it was demoted for a new
@@ -64,13 +64,13 @@ const downLimit = 30 * time.Second
 type promotion struct {
 	name                  string
 	found, since, demoted time.Time
-	ready, told           bool
+	ready, warned         bool
 }
 
 // notFound returns an error only if the worker is missing, or listed twice, for some
 // time. Both happen briefly when a worker leaves and joins again.
 func (p *promotion) notFound(err error) error {
-	if time.Since(p.found) < downLimit {
+	if time.Since(p.found) < downTimeout {
 		return nil
 	}
 	return fmt.Errorf("promote %s: %w", p.name, err)
@@ -79,7 +79,7 @@ func (p *promotion) notFound(err error) error {
 // continuePromotion reports whether the worker takes part as a manager. If it is a
 // worker, it promotes it.
 func (r *run) continuePromotion(ctx context.Context, p *promotion, nodes []Node) (bool, error) {
-	if err := r.separateTwins(ctx, nodes); err != nil {
+	if err := r.resolveDuplicates(ctx, nodes); err != nil {
 		return false, err
 	}
 	n, err := r.worker(nodes, p.name)
@@ -94,7 +94,7 @@ func (r *run) continuePromotion(ctx context.Context, p *promotion, nodes []Node)
 		return false, r.repairPromotion(ctx, p, nodes)
 	}
 	p.since = time.Time{}
-	if time.Since(p.demoted) < demotedLimit {
+	if time.Since(p.demoted) < repromoteDelay {
 		return false, nil
 	}
 	return false, r.o.Gather.Survivor.Promote(ctx, n.ID)
@@ -117,12 +117,12 @@ func (r *run) repairPromotion(ctx context.Context, p *promotion, nodes []Node) e
 	if p.since.IsZero() || p.ready != n.Ready {
 		p.since, p.ready = time.Now(), n.Ready
 	}
-	away, spared := time.Since(p.since), s.refuseRemoval(n) == nil
+	elapsed, removable := time.Since(p.since), s.refuseRemoval(n) == nil
 	switch {
-	case !n.Ready && away > downLimit && !p.told:
-		p.told = true
+	case !n.Ready && elapsed > downTimeout && !p.warned:
+		p.warned = true
 		r.o.Progress(p.name + " is down: start dockerd there, and if it is locked, run swarmdr key unlock; if neither helps: restart it, docker swarm leave --force, and join it as a worker")
-	case n.Ready && away > stuckLimit && spared:
+	case n.Ready && elapsed > stuckTimeout && removable:
 		r.o.Progress(p.name + " was promoted, and its manager does not take part: demoting it, to promote it anew")
 		return r.demoteAbsent(ctx, p, n)
 	}
@@ -151,12 +151,12 @@ func (r *run) worker(nodes []Node, name string) (Node, error) {
 	if n, ok := (&Serving{Nodes: nodes}).node(known); ok && n.alive() {
 		return n, nil
 	}
-	return livingNode(nodes, name)
+	return liveNode(nodes, name)
 }
 
-// livingNode returns the living node with that name or id, zero if there is none. A
+// liveNode returns the living node with that name or id, zero if there is none. A
 // reinstalled host leaves its old node object behind.
-func livingNode(nodes []Node, name string) (Node, error) {
+func liveNode(nodes []Node, name string) (Node, error) {
 	all := (&Serving{Nodes: nodes}).nodesNamed(name)
 	if len(all) == 0 {
 		return Node{}, fmt.Errorf("no such node in the swarm")
@@ -185,10 +185,10 @@ func (p *Plan) promoted() []string {
 // then demotes it. A node that does not come back stays a manager. As a worker it would
 // endanger the quorum when it returns.
 func (r *run) demoteAgain(ctx context.Context, id string) error {
-	name, began, told := r.plan().Evidence.demoted(id), time.Now(), false
+	name, began, warned := r.plan().Evidence.demoted(id), time.Now(), false
 	err := r.pollNodes(ctx, name+" comes back", func(nodes []Node) (bool, error) {
-		if time.Since(began) > downLimit && !told {
-			told = true
+		if time.Since(began) > downTimeout && !warned {
+			warned = true
 			r.o.Progress(name + " is down: start dockerd there, and if it is locked, run swarmdr key unlock. If that fails, restart dockerd, and unlock it again")
 		}
 		n, ok := (&Serving{Nodes: nodes}).node(id)

@@ -29,10 +29,10 @@ func TestPromote(t *testing.T) {
 		r, s, _ := rejoinCase(t)
 		s.joined = []Node{{ID: "id-w", Hostname: "w1", Ready: true}}
 		r.journal.Plan.Address = "10.98.0.3:2377"
-		told := ""
-		r.o.Progress = func(text string) { told += text }
-		if err := r.promote(t.Context(), "w1"); err != nil || !strings.Contains(told, "swarmdr recover worker --managers 10.98.0.3:2377") {
-			t.Errorf("told %q, %v", told, err)
+		messages := ""
+		r.o.Progress = func(text string) { messages += text }
+		if err := r.promote(t.Context(), "w1"); err != nil || !strings.Contains(messages, "swarmdr recover worker --managers 10.98.0.3:2377") {
+			t.Errorf("told %q, %v", messages, err)
 		}
 	})
 	bubble(t, "gone", func(t *testing.T) {
@@ -108,8 +108,8 @@ func TestPromoteAnew(t *testing.T) {
 			after time.Duration
 			calls string
 		}{
-			{0, ""}, {stuckLimit, ""}, {time.Second, "demote "}, // its name is in no log
-			{time.Second, "demote "}, {demotedLimit, "demote ,promote id-w"},
+			{0, ""}, {stuckTimeout, ""}, {time.Second, "demote "}, // its name is in no log
+			{time.Second, "demote "}, {repromoteDelay, "demote ,promote id-w"},
 		} {
 			time.Sleep(step.after)
 			nodes, err := r.nodes(t.Context())
@@ -123,24 +123,24 @@ func TestPromoteAnew(t *testing.T) {
 		}
 	})
 	for _, c := range []struct {
-		name  string
-		nodes []Node
-		told  string
+		name     string
+		nodes    []Node
+		messages string
 	}{
 		{"its host is down", []Node{{ID: "m1", Voter: true, Reachable: true}, {ID: "id-w", Hostname: "w1", Down: true, Manager: true, Voter: true}}, "if it is locked"},
 		{"the others are no majority without it", []Node{{ID: "m1", Voter: true, Reachable: true}, {ID: "m2", Voter: true},
 			{ID: "id-w", Hostname: "w1", Ready: true, Manager: true, Voter: true}}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			var told []string
-			r := &run{o: RunOptions{Progress: func(text string) { told = append(told, text) }}, journal: &Journal{}}
+			var messages []string
+			r := &run{o: RunOptions{Progress: func(text string) { messages = append(messages, text) }}, journal: &Journal{}}
 			p := promotion{name: "w1", since: time.Now().Add(-time.Hour), ready: c.nodes[len(c.nodes)-1].Ready}
 			for range 2 {
 				if done, err := r.continuePromotion(t.Context(), &p, c.nodes); done || err != nil {
 					t.Errorf("%v, %v", done, err)
 				}
 			}
-			if text := strings.Join(told, "\n"); len(told) > 1 || !strings.Contains(text, c.told) || c.told == "" && text != "" {
+			if text := strings.Join(messages, "\n"); len(messages) > 1 || !strings.Contains(text, c.messages) || c.messages == "" && text != "" {
 				t.Errorf("told %q", text)
 			}
 		})
@@ -187,12 +187,12 @@ func TestPromotedTakesPart(t *testing.T) {
 		r, s := wholeCase(t, "")
 		r.journal.Plan.Steps = append(r.journal.Plan.Steps, Step{Kind: StepPromote, Target: "w1"})
 		s.joined = append(s.joined, Node{ID: "id-w", Hostname: "w1", Manager: true, Ready: true})
-		if err := r.prove(t.Context()); !errors.Is(err, ErrTimeout) || !strings.Contains(err.Error(), "timed out: w1: start and unlock dockerd there") {
+		if err := r.verify(t.Context()); !errors.Is(err, ErrTimeout) || !strings.Contains(err.Error(), "timed out: w1: start and unlock dockerd there") {
 			t.Errorf("without w1: %v", err)
 		}
 		w1 := &s.joined[len(s.joined)-1]
 		w1.Voter, w1.Reachable = true, true
-		if err := r.prove(t.Context()); err != nil {
+		if err := r.verify(t.Context()); err != nil {
 			t.Errorf("with w1: %v", err)
 		}
 	})

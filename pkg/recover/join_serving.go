@@ -9,9 +9,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 )
 
-// errorLimit is how long an engine may report an error and still recover by itself. It
+// errorTimeout is how long an engine may report an error and still recover by itself. It
 // waits up to 30 s between two tries (moby cluster.go, maxReconnectDelay).
-const errorLimit = 40 * time.Second
+const errorTimeout = 40 * time.Second
 
 func (r *run) daemonOf(b Broken) (Daemon, error) {
 	if b.Here {
@@ -76,9 +76,9 @@ func (r *run) isMember(ctx context.Context, b Broken, st Status) (bool, error) {
 	return false, nil
 }
 
-// joinAnew joins a daemon as a new manager, and waits until it takes part and its own log
+// joinAsNew joins a daemon as a new manager, and waits until it takes part and its own log
 // holds a new write.
-func (r *run) joinAnew(ctx context.Context, hostname string) error {
+func (r *run) joinAsNew(ctx context.Context, hostname string) error {
 	_, d, _, err := r.awaitBroken(ctx, hostname)
 	if err != nil {
 		return err
@@ -152,7 +152,7 @@ func (s *Serving) leaderAddr() string {
 // awaitVoter waits until the daemon takes part, and unlocks it if necessary. Each round
 // asks for a serving manager again, because that may change.
 func (r *run) awaitVoter(ctx context.Context, hostname string, d Daemon) error {
-	sound := time.Now()
+	lastHealthy := time.Now()
 	var pending stopwatch
 	return poll(ctx, r.o.Wait, hostname+" is Reachable", func() (bool, error) {
 		manager, s, err := r.servingManager(ctx) // a joining voter may cost the leader its seat for a moment
@@ -171,13 +171,13 @@ func (r *run) awaitVoter(ctx context.Context, hostname string, d Daemon) error {
 			return false, unlockDaemon(ctx, d, key)
 		}
 		if st.State != StateError {
-			sound = time.Now()
+			lastHealthy = time.Now()
 		}
-		if time.Since(sound) > errorLimit {
+		if time.Since(lastHealthy) > errorTimeout {
 			return false, fmt.Errorf("join %s: its daemon: %w", hostname, st.failure())
 		}
 		n, _ := s.node(st.NodeID)
-		if pending.exceeds(n.Voter && st.State == StatePending, stuckLimit) {
+		if pending.exceeds(n.Voter && st.State == StatePending, stuckTimeout) {
 			return false, fmt.Errorf("%s: %w", hostname, ErrStuck)
 		}
 		return st.State == StateActive && n.Voter && n.Reachable, nil
@@ -229,7 +229,7 @@ func (r *run) replaceBrokenNode(ctx context.Context, hostname string) (self Node
 	case !ok || st.NodeID == old.ID:
 		return self, nil
 	case st.NodeID == "" || old.Voter:
-		return self, fmt.Errorf("%s is %s, and its old node %s: %w", hostname, st.State, old.roleText(), ErrEvidenceChanged)
+		return self, fmt.Errorf("%s is %s, and its old node %s: %w", hostname, st.State, old.describeRole(), ErrEvidenceChanged)
 	}
 	if err := manager.DressNode(ctx, st.NodeID, old.Labels, old.Availability); err != nil {
 		return self, err

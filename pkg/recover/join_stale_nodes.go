@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// namelessLimit is how long a joining node may have no name. It reports its name after it
+// namelessTimeout is how long a joining node may have no name. It reports its name after it
 // has its certificate. That takes an election, at most 20 s, and the agent's next try, at
 // most 8 s (swarmkit agent/config.go, maxSessionFailureBackoff).
-const namelessLimit = 30 * time.Second
+const namelessTimeout = 30 * time.Second
 
 // isNameless reports whether the node has a certificate and nothing else. That is what an
 // interrupted join as a manager leaves, but a join under way looks the same. A node that
@@ -47,13 +47,13 @@ func (r *run) removeStaleNodes(ctx context.Context, self Node) error {
 		return err
 	}
 	began := time.Now()
-	err = poll(ctx, leadLimit, "nodes without a name get one", func() (bool, error) {
+	err = poll(ctx, leaderTimeout, "nodes without a name get one", func() (bool, error) {
 		now, err := r.staleNodes(ctx, self)
 		if err != nil {
 			return false, err
 		}
 		left = slices.DeleteFunc(left, func(id string) bool { return !slices.Contains(now, id) })
-		return len(left) == 0 || time.Since(began) > namelessLimit, nil
+		return len(left) == 0 || time.Since(began) > namelessTimeout, nil
 	})
 	if err != nil {
 		return err
@@ -111,7 +111,7 @@ func (r *run) listNodes(ctx context.Context) (asked Survivor, nodes []Node, err 
 		}
 		return asked, s.Nodes, nil
 	}
-	err = poll(ctx, leadLimit, "the survivor lists its nodes", func() (bool, error) {
+	err = poll(ctx, leaderTimeout, "the survivor lists its nodes", func() (bool, error) {
 		nodes, err = r.nodes(ctx)
 		return err == nil, nil
 	})

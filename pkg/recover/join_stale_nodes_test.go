@@ -13,9 +13,9 @@ import (
 // has a name.
 func namelessNode(id string) Node { return Node{ID: id, Manager: true} }
 
-// dressed returns a run in which m2 has joined the swarm of m1 and m3 again, and its old
+// rejoinedRun returns a run in which m2 has joined the swarm of m1 and m3 again, and its old
 // node remains.
-func dressed(t *testing.T) (*fakeManagers, *run) {
+func rejoinedRun(t *testing.T) (*fakeManagers, *run) {
 	f := newFakeManagers(t)
 	f.rejoined("m2", StateActive)
 	r := f.run("m1", Broken{Hostname: "m2", NodeID: "id-m2"})
@@ -23,48 +23,48 @@ func dressed(t *testing.T) (*fakeManagers, *run) {
 	return f, r
 }
 
-const justDressed = "dress new-m2 drain, remove id-m2"
+const labelsRestored = "dress new-m2 drain, remove id-m2"
 
 func TestFinishJoinRemovesWhatAJoinHasLeft(t *testing.T) {
 	bubble(t, "left", func(t *testing.T) {
-		f, r := dressed(t)
+		f, r := rejoinedRun(t)
 		f.nodes = append(f.nodes, namelessNode("half"))
 		began := time.Now()
 		if err := r.finishJoin(t.Context(), "m2"); err != nil {
 			t.Error(err)
 		}
-		f.wantCalls(t, justDressed+", remove half")
-		if waited := time.Since(began); waited < namelessLimit {
+		f.wantCalls(t, labelsRestored+", remove half")
+		if waited := time.Since(began); waited < namelessTimeout {
 			t.Errorf("removed after %s, while it might still join", waited)
 		}
 	})
 	bubble(t, "left under its name", func(t *testing.T) {
-		f, r := dressed(t)
+		f, r := rejoinedRun(t)
 		f.nodes = append(f.nodes, Node{ID: "half", Manager: true, Ready: true, Hostname: "m2"})
 		if err := r.finishJoin(t.Context(), "m2"); err != nil {
 			t.Error(err)
 		}
-		f.wantCalls(t, justDressed+", remove half")
+		f.wantCalls(t, labelsRestored+", remove half")
 	})
 	bubble(t, "left with a vote", func(t *testing.T) {
-		f, r := dressed(t)
+		f, r := rejoinedRun(t)
 		f.nodes = append(f.nodes, Node{ID: "half", Hostname: "m2", Manager: true, Voter: true, Down: true})
 		if err := r.finishJoin(t.Context(), "m2"); err != nil {
 			t.Error(err)
 		}
-		f.wantCalls(t, justDressed+", demote half, remove half")
+		f.wantCalls(t, labelsRestored+", demote half, remove half")
 	})
 	bubble(t, "left with a vote before it had a name", func(t *testing.T) {
-		f, r := dressed(t)
+		f, r := rejoinedRun(t)
 		i := slices.IndexFunc(f.nodes, func(n Node) bool { return n.ID == "new-m2" })
 		f.nodes = append(f.nodes, Node{ID: "half", Addr: f.nodes[i].Addr, Manager: true, Voter: true, Down: true})
 		if err := r.finishJoin(t.Context(), "m2"); err != nil {
 			t.Error(err)
 		}
-		f.wantCalls(t, justDressed+", demote half, remove half")
+		f.wantCalls(t, labelsRestored+", demote half, remove half")
 	})
 	bubble(t, "the old node is gone already", func(t *testing.T) {
-		f, r := dressed(t)
+		f, r := rejoinedRun(t)
 		f.nodes = append(f.nodes[:1], f.nodes[2:]...)
 		f.nodes = append(f.nodes, namelessNode("half"), namelessNode("quarter"))
 		if err := r.finishJoin(t.Context(), "m2"); err != nil {
@@ -83,22 +83,22 @@ func TestFinishJoinLeavesOthersAlone(t *testing.T) {
 		"a ghost that has a name":  {ID: "x", Manager: true, Hostname: "m9"},
 	} {
 		bubble(t, name, func(t *testing.T) {
-			f, r := dressed(t)
+			f, r := rejoinedRun(t)
 			f.nodes = append(f.nodes, node)
 			if err := r.finishJoin(t.Context(), "m2"); err != nil {
 				t.Error(err)
 			}
-			f.wantCalls(t, justDressed)
+			f.wantCalls(t, labelsRestored)
 		})
 	}
 	bubble(t, "one from before the plan", func(t *testing.T) {
-		f, r := dressed(t)
+		f, r := rejoinedRun(t)
 		f.nodes = append(f.nodes, namelessNode("before"))
 		r.plan().Evidence.Serving.Nodes = append(r.plan().Evidence.Serving.Nodes, namelessNode("before"))
 		if err := r.finishJoin(t.Context(), "m2"); err != nil {
 			t.Error(err)
 		}
-		f.wantCalls(t, justDressed)
+		f.wantCalls(t, labelsRestored)
 	})
 }
 
@@ -120,12 +120,12 @@ func (j joiner) Nodes(ctx context.Context) ([]Node, error) {
 
 func TestFinishJoinLeavesAJoinUnderWayAlone(t *testing.T) {
 	bubble(t, "slow", func(t *testing.T) {
-		f, r := dressed(t)
+		f, r := rejoinedRun(t)
 		r.o.Gather.Survivor = joiner{fakeManager{f: f, name: "m1"}, time.Now().Add(20 * time.Second)}
 		if err := r.finishJoin(t.Context(), "m2"); err != nil {
 			t.Error(err)
 		}
-		f.wantCalls(t, justDressed)
+		f.wantCalls(t, labelsRestored)
 	})
 }
 
@@ -147,7 +147,7 @@ func TestRejoinRemovesWhatAJoinHasLeft(t *testing.T) {
 func TestPortHeld(t *testing.T) {
 	broken := Broken{Hostname: "m2", NodeID: "id-m2", Addr: "m2:2377"}
 	for name, step := range map[string]func(*run, context.Context, string) error{
-		"leave": (*run).leaveBroken, "join": (*run).joinAnew,
+		"leave": (*run).leaveBroken, "join": (*run).joinAsNew,
 	} {
 		bubble(t, name, func(t *testing.T) {
 			f := newFakeManagers(t)
@@ -157,11 +157,11 @@ func TestPortHeld(t *testing.T) {
 				t.Errorf("%v", err)
 			}
 			f.wantCalls(t, "leave m2")
-			if err := r.joinAnew(t.Context(), "m2"); !errors.Is(err, ErrPortHeld) {
+			if err := r.joinAsNew(t.Context(), "m2"); !errors.Is(err, ErrPortHeld) {
 				t.Errorf("without a restart: %v", err)
 			}
 			f.portHeld = "" // restarted
-			if err := r.joinAnew(t.Context(), "m2"); err != nil {
+			if err := r.joinAsNew(t.Context(), "m2"); err != nil {
 				t.Error(err)
 			}
 			f.wantCalls(t, "leave m2, join m2")

@@ -19,10 +19,10 @@ import (
 // accepts writes, and the manager's own log shows none.
 var ErrStuck = errors.New("it has a vote and does not take part")
 
-// stuckLimit is how long a voter may be pending while the swarm has a leader, and how
+// stuckTimeout is how long a voter may be pending while the swarm has a leader, and how
 // long an active one may show no progress while writes are accepted. It may be catching
 // up.
-const stuckLimit = 90 * time.Second
+const stuckTimeout = 90 * time.Second
 
 // errLeaderless means that the swarm has had no leader for longer than elections take.
 // The manager that was joining has a vote but ended without its log.
@@ -33,8 +33,8 @@ var errLeaderless = errors.New("the swarm has no leader any more")
 // member before (moby daemon/cluster/noderunner.go).
 var errJoinFailed = errors.New("its engine has given up")
 
-// failedLimit is how long a joining daemon may report an error without being a member.
-const failedLimit = 15 * time.Second
+// joinErrorTimeout is how long a joining daemon may report an error without being a member.
+const joinErrorTimeout = 15 * time.Second
 
 // joinWithRetry joins a daemon. It tries again if a killed run has just joined it, if the
 // daemon crashed, or if the join cost the leader its seat. If the daemon is stuck, it is
@@ -46,7 +46,7 @@ func (r *run) joinWithRetry(ctx context.Context, name string, d Daemon, join fun
 		err = join()
 	case errors.Is(err, errLeaderless):
 		err = r.joinAfterCrash(ctx, name, d, join)
-	case err != nil && !errors.Is(err, ErrTimeout) && r.hasEnded(ctx, name, d):
+	case err != nil && !errors.Is(err, ErrTimeout) && r.hasCrashed(ctx, name, d):
 		err = r.joinAfterCrash(ctx, name, d, join)
 	}
 	if !errors.Is(err, ErrStuck) {
@@ -58,10 +58,10 @@ func (r *run) joinWithRetry(ctx context.Context, name string, d Daemon, join fun
 	return join()
 }
 
-// hasEnded reports whether the daemon crashed during a join; a slow daemon does not
+// hasCrashed reports whether the daemon crashed during a join; a slow daemon does not
 // count. Its host restarts it. Docker 20.10.24 may panic if a host joins right after it
 // left (libnetwork, clusterAgentInit).
-func (r *run) hasEnded(ctx context.Context, name string, d Daemon) bool {
+func (r *run) hasCrashed(ctx context.Context, name string, d Daemon) bool {
 	_, err := statusOf(ctx, d)
 	if err == nil || errors.Is(err, ErrTimeout) || ctx.Err() != nil {
 		return false

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// longWait is longer than stuckLimit, as in the command.
+// longWait is longer than stuckTimeout, as in the command.
 const longWait = 10 * time.Minute
 
 // stuckOnce lets the first join of the daemon end as a pending voter.
@@ -60,7 +60,7 @@ func TestRejoinOfAStuckManager(t *testing.T) {
 		if got := strings.Join(s.calls, ","); got != want {
 			t.Errorf("calls %s, want %s", got, want)
 		}
-		if waited := time.Since(began); waited < stuckLimit {
+		if waited := time.Since(began); waited < stuckTimeout {
 			t.Errorf("given up after %s", waited)
 		}
 	})
@@ -116,7 +116,7 @@ func stuckCase(t *testing.T, up time.Time) (*fakeManagers, *run) {
 func TestJoinAnewOfAStuckManager(t *testing.T) {
 	bubble(t, "once", func(t *testing.T) {
 		f, r := stuckCase(t, time.Time{})
-		if err := r.joinAnew(t.Context(), "m2"); err != nil {
+		if err := r.joinAsNew(t.Context(), "m2"); err != nil {
 			t.Error(err)
 		}
 		f.wantCalls(t, "demote new-m2, remove new-m2, leave m2, join m2")
@@ -124,14 +124,14 @@ func TestJoinAnewOfAStuckManager(t *testing.T) {
 	bubble(t, "again and again", func(t *testing.T) {
 		f, r := stuckCase(t, time.Time{})
 		f.joinsAs = StatePending
-		if err := r.joinAnew(t.Context(), "m2"); !errors.Is(err, ErrStuck) {
+		if err := r.joinAsNew(t.Context(), "m2"); !errors.Is(err, ErrStuck) {
 			t.Errorf("%v", err)
 		}
 		f.wantCalls(t, "demote new-m2, remove new-m2, leave m2, join m2")
 	})
 	bubble(t, "slow", func(t *testing.T) {
-		f, r := stuckCase(t, time.Now().Add(stuckLimit/2))
-		if err := r.joinAnew(t.Context(), "m2"); err != nil {
+		f, r := stuckCase(t, time.Now().Add(stuckTimeout/2))
+		if err := r.joinAsNew(t.Context(), "m2"); err != nil {
 			t.Error(err)
 		}
 		f.wantCalls(t, "")
@@ -139,7 +139,7 @@ func TestJoinAnewOfAStuckManager(t *testing.T) {
 	bubble(t, "the others are no majority", func(t *testing.T) {
 		f, r := stuckCase(t, time.Time{})
 		f.state["m3"] = ""
-		if err := r.joinAnew(t.Context(), "m2"); !errors.Is(err, ErrCostsQuorum) {
+		if err := r.joinAsNew(t.Context(), "m2"); !errors.Is(err, ErrCostsQuorum) {
 			t.Errorf("%v", err)
 		}
 		f.wantCalls(t, "")

@@ -28,7 +28,7 @@ func rejoinCase(t *testing.T) (r *run, s *fakeSwarm, m1 *fakeDaemon) {
 
 // oldID returns the node id of a lost manager.
 func (s *fakeSwarm) oldID(hostname string) string {
-	for _, n := range s.proof().State.OfKind(raftlog.KindNode) {
+	for _, n := range s.verified().State.OfKind(raftlog.KindNode) {
 		if n.Name == hostname {
 			return n.ID
 		}
@@ -102,7 +102,7 @@ func TestRejoin(t *testing.T) {
 }
 
 // An old node of the same host, from an earlier installation, has no vote.
-func TestRejoinBesideAGhost(t *testing.T) {
+func TestRejoinBesideAStaleNode(t *testing.T) {
 	bubble(t, "ghost", func(t *testing.T) {
 		r, s, m1 := rejoinCase(t)
 		s.joined = append(s.joined, Node{ID: "ghost", Hostname: "m1", Manager: true})
@@ -273,25 +273,25 @@ func TestRejoinRefuses(t *testing.T) {
 func TestRejoinTells(t *testing.T) {
 	bubble(t, "waiting", func(t *testing.T) {
 		r, s, m1 := rejoinCase(t)
-		told := []string{}
-		r.o.Progress = func(text string) { told = append(told, text) }
+		messages := []string{}
+		r.o.Progress = func(text string) { messages = append(messages, text) }
 		m1.down = true
 		s.after(20*time.Second, func() { m1.down = false })
 		if err := r.rejoin(t.Context(), "m1"); err != nil {
 			t.Error(err)
 		}
-		if len(told) != 1 || !strings.Contains(told[0], "dockerd on m1") {
-			t.Errorf("told %q", told)
+		if len(messages) != 1 || !strings.Contains(messages[0], "dockerd on m1") {
+			t.Errorf("told %q", messages)
 		}
 	})
 }
 
-func TestRemoveGhosts(t *testing.T) {
+func TestRemoveUnreachablePeers(t *testing.T) {
 	bubble(t, "ghosts", func(t *testing.T) {
 		r, s, m1 := rejoinCase(t)
 		m1.asVoter(s.oldID("m1")) // it came back by itself
 		for range 2 {
-			if err := r.removeGhosts(t.Context()); err != nil {
+			if err := r.removeUnreachablePeers(t.Context()); err != nil {
 				t.Error(err)
 			}
 		}
@@ -304,7 +304,7 @@ func TestRemoveGhosts(t *testing.T) {
 		for i := range r.plan().Evidence.Peers {
 			r.plan().Evidence.Peers[i].Alive = true
 		}
-		if err := r.removeGhosts(t.Context()); err != nil || len(s.calls) > 0 {
+		if err := r.removeUnreachablePeers(t.Context()); err != nil || len(s.calls) > 0 {
 			t.Errorf("calls %v, %v", s.calls, err)
 		}
 	})
@@ -313,15 +313,15 @@ func TestRemoveGhosts(t *testing.T) {
 func TestCompare(t *testing.T) {
 	bubble(t, "all there", func(t *testing.T) {
 		r, _, _ := rejoinCase(t)
-		told := ""
-		r.o.Progress = func(text string) { told = text }
-		if err := r.compare(t.Context()); err != nil || !strings.HasPrefix(told, "all ") {
-			t.Errorf("%q, %v", told, err)
+		messages := ""
+		r.o.Progress = func(text string) { messages = text }
+		if err := r.compare(t.Context()); err != nil || !strings.HasPrefix(messages, "all ") {
+			t.Errorf("%q, %v", messages, err)
 		}
 	})
 	bubble(t, "lost", func(t *testing.T) {
 		r, s, _ := rejoinCase(t)
-		r.o.Gather.Survivor = forgetful{s}
+		r.o.Gather.Survivor = missingObjectSwarm{s}
 		err := r.compare(t.Context())
 		if !errors.Is(err, ErrObjectsMissing) || strings.Count(err.Error(), "secret ") != 2 || strings.Contains(err.Error(), "service ") {
 			t.Errorf("got %v", err)
@@ -332,16 +332,16 @@ func TestCompare(t *testing.T) {
 		if err := errors.Join(r.revive(t.Context()), r.compare(t.Context())); err != nil {
 			t.Error(err)
 		}
-		if s.proof().Contents.Objects["secret"] != 1 {
+		if s.verified().Contents.Objects["secret"] != 1 {
 			t.Error("the tail is there")
 		}
 	})
 }
 
-// forgetful plays a survivor that lost its secrets.
-type forgetful struct{ *fakeSwarm }
+// missingObjectSwarm plays a survivor that lost its secrets.
+type missingObjectSwarm struct{ *fakeSwarm }
 
-func (f forgetful) Objects(ctx context.Context) (map[string]Versions, error) {
+func (f missingObjectSwarm) Objects(ctx context.Context) (map[string]Versions, error) {
 	all, err := f.fakeSwarm.Objects(ctx)
 	delete(all, "secrets")
 	return all, err
@@ -350,7 +350,7 @@ func (f forgetful) Objects(ctx context.Context) (map[string]Versions, error) {
 func TestProve(t *testing.T) {
 	bubble(t, "too few", func(t *testing.T) {
 		r, _, _ := rejoinCase(t)
-		if err := r.prove(t.Context()); !errors.Is(err, ErrTimeout) {
+		if err := r.verify(t.Context()); !errors.Is(err, ErrTimeout) {
 			t.Errorf("got %v", err)
 		}
 	})
@@ -358,7 +358,7 @@ func TestProve(t *testing.T) {
 		r, s, m1 := rejoinCase(t)
 		m1.asVoter("new-m1")
 		s.after(10*time.Second, func() { s.others["m2"].asVoter("new-m2") })
-		if err := r.prove(t.Context()); err != nil {
+		if err := r.verify(t.Context()); err != nil {
 			t.Error(err)
 		}
 	})
@@ -366,12 +366,12 @@ func TestProve(t *testing.T) {
 		r, s, m1 := rejoinCase(t)
 		m1.asVoter("new-m1")
 		s.others["m2"].asVoter("new-m2")
-		open, err := s.proof().NodeKey.Strip()
+		open, err := s.verified().NodeKey.Strip()
 		if err != nil {
 			t.Fatal(err)
 		}
 		s.write(nodedir.NodeKeyFile, open)
-		if err := r.prove(t.Context()); !errors.Is(err, ErrObjectsMissing) {
+		if err := r.verify(t.Context()); !errors.Is(err, ErrObjectsMissing) {
 			t.Errorf("got %v", err)
 		}
 	})
@@ -383,7 +383,7 @@ func TestProveOfAnOnlyManager(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Plain)
 		r := &run{o: s.options(t.TempDir(), PlanOptions{}), journal: &Journal{Aside: s.swarm.Dir}}
 		r.o.Progress = func(string) {}
-		if err := r.prove(t.Context()); err != nil {
+		if err := r.verify(t.Context()); err != nil {
 			t.Error(err)
 		}
 	})
@@ -397,18 +397,18 @@ func TestRejoinKeepsTheDataPath(t *testing.T) {
 			r, s, m1 := rejoinCase(t)
 			e := &r.journal.Plan.Evidence
 			at := e.Managers[0].Addr
-			said := Position{NodeID: s.oldID("m1"), DataPath: "10.1.0.1", Addr: at, Listen: at}
+			report := Position{NodeID: s.oldID("m1"), DataPath: "10.1.0.1", Addr: at, Listen: at}
 			was, err := r.initialSwarm()
 			if err != nil {
 				t.Fatal(err)
 			}
-			was.nodes[said.NodeID].Spec.Availability = api.NodeAvailabilityDrain
+			was.nodes[report.NodeID].Spec.Availability = api.NodeAvailabilityDrain
 			if by == "host" {
-				e.Others = append(e.Others, said)
+				e.Others = append(e.Others, report)
 			}
 			for _, p := range e.Elsewhere() {
-				if by == "agent" && p.NodeID == said.NodeID {
-					p.Agent = &said
+				if by == "agent" && p.NodeID == report.NodeID {
+					p.Agent = &report
 				}
 			}
 			if err := r.rejoin(t.Context(), "m1"); err != nil || m1.join.DataPath != "10.1.0.1" || m1.join.Listen != at || m1.join.Availability != "drain" {
@@ -422,7 +422,7 @@ func TestRejoinKeepsTheDataPath(t *testing.T) {
 func TestPlanWarnsOfDataPaths(t *testing.T) {
 	p := &Plan{Evidence: Evidence{DataPath: "10.1.0.3", Managers: []Manager{{Name: "m1", NodeID: "id-1"}, {Name: "m2", NodeID: "id-2"}}}}
 	p.Evidence.Others = []Position{{NodeID: "id-2", DataPath: "10.1.0.2"}}
-	p.warnManagers(seats{}, PlanOptions{})
+	p.warnManagers(zoneCounts{}, PlanOptions{})
 	if got := strings.Join(p.Warnings, "\n"); !strings.Contains(got, "m1 will have its overlay networks") || strings.Contains(got, "m2 will have") {
 		t.Errorf("warned %s", got)
 	}
@@ -432,7 +432,7 @@ func TestPlanWarnsOfListenAddresses(t *testing.T) {
 	const at = "10.0.0.2:2377"
 	p := &Plan{Evidence: Evidence{listen: "10.0.0.3:2377", Managers: []Manager{{Name: "m1", NodeID: "id-1"}, {Name: "m2", NodeID: "id-2", Addr: at}}}}
 	p.Evidence.Others = []Position{{NodeID: "id-2", Listen: at}}
-	p.warnManagers(seats{}, PlanOptions{})
+	p.warnManagers(zoneCounts{}, PlanOptions{})
 	if got := strings.Join(p.Warnings, "\n"); !strings.Contains(got, "m1 will listen on all") || strings.Contains(got, "m2 will listen") {
 		t.Errorf("warned %s", got)
 	}

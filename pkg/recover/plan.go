@@ -81,14 +81,14 @@ type Plan struct {
 // ErrRevivable, ErrNothingToDo, ErrNotVoter, ErrOtherSwarm, ErrOtherDir, ErrUnknownManager,
 // ErrAmbiguousName, ErrAddressTaken or ErrNoSpaceForCopy; any other error tells of the options.
 func NewPlan(e *Evidence, o PlanOptions) (*Plan, error) {
-	if err := errors.Join(refuseOtherDir(e.OwnDir, e.Dir), e.refuseSeveral(o), e.refuseTaken()); err != nil {
+	if err := errors.Join(refuseOtherDir(e.OwnDir, e.Dir), e.refuseAmbiguousNames(o), e.refuseTaken()); err != nil {
 		return nil, err
 	}
 	p := &Plan{Situation: situationOf(e, o), Method: o.Method, Address: e.Contents.Address, DiscardTail: o.DiscardTail, Evidence: *e}
 	if err := planners[p.Situation](p, e, o); err != nil {
 		return nil, err
 	}
-	if err := p.refuseFixed(); err != nil {
+	if err := p.refuseUnrenamable(); err != nil {
 		return nil, err
 	}
 	if len(p.Unfenced()) == 0 {
@@ -102,7 +102,7 @@ func planQuorumLost(p *Plan, e *Evidence, o PlanOptions) error {
 	if err := refuse(e, o); err != nil {
 		return err
 	}
-	if err := errors.Join(e.refuseUnfit(o), e.refuseRoom()); err != nil {
+	if err := errors.Join(e.refuseIneligible(o), e.refuseNoSpace()); err != nil {
 		return err
 	}
 	if err := errors.Join(p.refuseBehind(e, o), p.planFences(e, o)); err != nil {
@@ -165,8 +165,8 @@ func refuse(e *Evidence, o PlanOptions) error {
 // own vote, unless it is told how or where to, or no engine may start on what it has.
 func refuseOnly(e *Evidence, o PlanOptions) error {
 	waits := e.Engine.State == StateLocked || e.Engine.State == StatePending
-	unfit := e.Damage != nil || e.Torn || e.CommitLags || e.Certificate.State == Expired
-	if waits && !unfit && o.Method == Auto && o.Advertise == "" {
+	ineligible := e.Damage != nil || e.Torn || e.CommitLags || e.Certificate.State == Expired
+	if waits && !ineligible && o.Method == Auto && o.Advertise == "" {
 		return fmt.Errorf("%w: %s, which is %s", ErrRevivable, e.Hostname, e.Engine.State)
 	}
 	return nil
@@ -177,7 +177,7 @@ func refuseManagers(e *Evidence) error {
 		if m.NodeID == "" {
 			return fmt.Errorf("%s: %w: beside this one it has %s", m.Name, ErrUnknownManager, e.peerNames())
 		}
-		if err := m.refuseStranger(m.Status); err != nil {
+		if err := m.refuseUnexpected(m.Status); err != nil {
 			return err
 		}
 	}
@@ -257,7 +257,7 @@ var planners = map[Situation]func(*Plan, *Evidence, PlanOptions) error{
 	AllLost:    planAllLost,
 
 	ManagerBroken: planBroken,
-	StaleNodes:    planGhosts,
+	StaleNodes:    planStaleNodes,
 
 	Rewound: planRewind,
 }

@@ -79,10 +79,10 @@ func (m Manager) reachedAt() string {
 
 // isElsewhere reports whether the daemon has another address than in the log. The address
 // of a tunnel proves nothing.
-func isElsewhere(logged, told string) bool {
+func isElsewhere(logged, reported string) bool {
 	host, _ := hostport.Split(logged)
 	was, wasErr := netip.ParseAddr(host)
-	now, nowErr := netip.ParseAddr(told)
+	now, nowErr := netip.ParseAddr(reported)
 	return wasErr == nil && nowErr == nil && was.Unmap() != now.Unmap() && !now.IsUnspecified() && !now.IsLoopback()
 }
 

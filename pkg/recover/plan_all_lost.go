@@ -16,7 +16,7 @@ var ErrNotHere = errors.New("this host does not have the address of the snapshot
 // planAllLost makes this host the manager that the snapshot was taken from, as the only
 // voter, and joins the others to it.
 func planAllLost(p *Plan, e *Evidence, o PlanOptions) error {
-	if err := errors.Join(e.refuseCertificate(), refuseAllLost(e, o), e.refuseRoom()); err != nil {
+	if err := errors.Join(e.refuseCertificate(), refuseAllLost(e, o), e.refuseNoSpace()); err != nil {
 		return err
 	}
 	if err := errors.Join(p.refuseBehind(e, o), p.planFences(e, o), p.setAddresses(o)); err != nil {
@@ -82,7 +82,7 @@ func refuseAllLost(e *Evidence, o PlanOptions) error {
 	if err := refuseTwice(e.Managers); err != nil {
 		return err
 	}
-	if err := refuseLiving(e); err != nil {
+	if err := refuseRunning(e); err != nil {
 		return err
 	}
 	return refuseNewer(e, o)
@@ -110,9 +110,9 @@ func refuseDir(e *Evidence, o PlanOptions) error {
 	return fmt.Errorf("%s is of the swarm %s, the snapshot of the swarm %s: %w", e.Dir, id, e.Contents.ClusterID, ErrOtherSwarm)
 }
 
-// refuseLiving refuses if a majority of the old managers answers, or the manager that
+// refuseRunning refuses if a majority of the old managers answers, or the manager that
 // this host would replace.
-func refuseLiving(e *Evidence) error {
+func refuseRunning(e *Evidence) error {
 	peers := append([]Peer{e.Snapshot.Manager}, e.Peers...)
 	var alive []string
 	for _, p := range peers {
@@ -174,10 +174,10 @@ func allLostSteps(p *Plan, o PlanOptions) []Step {
 	all := append(p.holdSteps(), []Step{
 		{Kind: StepStop, Text: "stop dockerd on " + e.thisHost()},
 		{Kind: StepFetch, Text: fmt.Sprintf("open %s beside the swarm directory", e.Snapshot.Name)},
-		{Kind: StepPrepare, Text: prepareText(p, e)},
+		{Kind: StepPrepare, Text: describePrepare(p, e)},
 		{Kind: StepSwap, Text: "set whatever directory is there aside, complete, and put the copy in its place by one rename"},
 		{Kind: StepStart, Text: "start dockerd on " + e.thisHost()},
-		{Kind: StepRevive, Text: reviveText(p, e)},
+		{Kind: StepRevive, Text: describeRevive(p, e)},
 		{Kind: StepCompare, Text: "compare every object with the snapshot"},
 	}...)
 	all = append(all, finalSteps(p, o)...)

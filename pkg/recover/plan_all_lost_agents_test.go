@@ -52,14 +52,14 @@ func TestAllLostWithAgentsKilledAnywhere(t *testing.T) {
 
 // Another host takes the identity of the snapshot's manager. That manager stays stopped
 // and starts only after a rollback.
-func TestAllLostHoldsTheTwin(t *testing.T) {
+func TestAllLostHoldsTheDuplicate(t *testing.T) {
 	bubble(t, "recovered", func(t *testing.T) {
 		s, a, before, o := movedCase(t)
 		j, err := Run(t.Context(), planned(t, o).Token, o)
 		require.NoError(t, err)
 		s.wantRestored(t, j, before)
 		held := j.Plan.Held()
-		if !slices.Equal(a.held, []string{"m3"}) || len(held) != 1 || held[0].Return != returnsTwinHeld {
+		if !slices.Equal(a.held, []string{"m3"}) || len(held) != 1 || held[0].Return != returnsDuplicateHeld {
 			t.Errorf("held %v, told %+v", a.held, held)
 		}
 	})
@@ -84,12 +84,12 @@ func TestPlanAllLostHearsAgents(t *testing.T) {
 	for _, name := range []string{"m2", "m3"} {
 		bubble(t, name, func(t *testing.T) {
 			_, a, before, o := movedCase(t)
-			says := a.says[name]
-			says.Leads = true
+			report := a.report[name]
+			report.Leads = true
 			if _, err := NewPlan(gather(t, o.Gather), o.Plan); !errors.Is(err, ErrQuorumAlive) {
 				t.Errorf("a leader: %v", err)
 			}
-			says.Leads, says.Term, says.Index = false, before.Contents.Term, before.Contents.Index+2
+			report.Leads, report.Term, report.Index = false, before.Contents.Term, before.Contents.Index+2
 			e := gather(t, o.Gather)
 			if _, err := NewPlan(e, o.Plan); !errors.Is(err, ErrBehind) || !strings.Contains(err.Error(), "2 entries ahead: run it on "+name+", without a snapshot") {
 				t.Errorf("a newer log: %v", err)

@@ -37,7 +37,7 @@ func lostCase(t *testing.T) (s *fakeSwarm, before *snapshot.VerifiedDir, source 
 // lose replaces the survivor by a new host and returns a snapshot of it.
 func (s *fakeSwarm) lose(t *testing.T) (before *snapshot.VerifiedDir, source *SnapshotSource) {
 	t.Helper()
-	before = s.proof()
+	before = s.verified()
 	saved := savedDir{dir: filepath.Join(t.TempDir(), "saved")}
 	saved.FS = os.DirFS(saved.dir)
 	require.NoError(t, os.Rename(s.swarm.Dir, saved.dir))
@@ -59,7 +59,7 @@ func (s *fakeSwarm) wantRestored(t *testing.T, j *Journal, before *snapshot.Veri
 	if j.Finished.IsZero() || len(j.Done) != len(j.Plan.Steps) || j.Plan.Situation != AllLost {
 		t.Errorf("%s, unfinished: %+v", j.Plan.Situation, j.Done)
 	}
-	p, want := s.proof(), before.Contents
+	p, want := s.verified(), before.Contents
 	if s.state != StateActive || s.down || !s.keyInfo().Locked {
 		t.Errorf("the manager is %s, down %v, locked %v", s.state, s.down, s.keyInfo().Locked)
 	}
@@ -89,8 +89,8 @@ func (s *fakeSwarm) wantBeside(t *testing.T, names ...string) {
 	}
 }
 
-// lostWays returns the kinds of recovery from a snapshot.
-func lostWays() map[string]PlanOptions {
+// lostMethods returns the kinds of recovery from a snapshot.
+func lostMethods() map[string]PlanOptions {
 	return map[string]PlanOptions{
 		"force-new-cluster": {Method: ForceNewCluster},
 		"rebuild":           {Method: Rebuild},
@@ -100,7 +100,7 @@ func lostWays() map[string]PlanOptions {
 
 // The next run ends as if nothing had happened, killed or not.
 func TestAllLostKilledAnywhere(t *testing.T) {
-	for name, plan := range lostWays() {
+	for name, plan := range lostMethods() {
 		t.Run(name, func(t *testing.T) {
 			killedAnywhere(t, 20, func(t *testing.T) (*fakeSwarm, RunOptions, func(*Journal)) {
 				s, before, source := lostCase(t)
@@ -218,7 +218,7 @@ func TestPlanAllLostGoesOn(t *testing.T) {
 }
 
 // The manager whose identity is taken must not come back, unless this is its host.
-func TestPlanAllLostFencesTheTwin(t *testing.T) {
+func TestPlanAllLostFencesTheDuplicate(t *testing.T) {
 	bubble(t, "twin", func(t *testing.T) {
 		s, _, source := lostCase(t)
 		source.Addrs = []netip.Addr{netip.MustParseAddr("10.98.0.3")}

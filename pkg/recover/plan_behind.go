@@ -52,25 +52,25 @@ func (p *Plan) refuseBehind(e *Evidence, o PlanOptions) (err error) {
 	if p.Ahead, err = e.ahead(e.Others, o.Behind); err != nil {
 		return err
 	}
-	var words []string
+	var parts []string
 	for _, a := range p.Ahead {
 		if !a.Given {
-			words = append(words, fmt.Sprintf("%s, %s", a, a.leadText(e.Contents.Term)))
+			parts = append(parts, fmt.Sprintf("%s, %s", a, a.describeLead(e.Contents.Term)))
 		}
 	}
-	if len(words) == 0 {
-		return e.refuseUnread(o)
+	if len(parts) == 0 {
+		return e.refuseUnknownPosition(o)
 	}
 	what, how := e.Hostname, ""
 	if e.Snapshot != nil {
 		what, how = "the snapshot", ", without a snapshot"
 	}
 	return fmt.Errorf("%w: %s ends at index %d of term %d; %s: run it on %s%s", ErrBehind,
-		what, e.Contents.Index, e.Contents.Term, strings.Join(words, "; "), p.Ahead[0].Hostname, how)
+		what, e.Contents.Index, e.Contents.Term, strings.Join(parts, "; "), p.Ahead[0].Hostname, how)
 }
 
-// leadText describes how far the log is ahead of one that ends in term.
-func (a Ahead) leadText(term uint64) string {
+// describeLead describes how far the log is ahead of one that ends in term.
+func (a Ahead) describeLead(term uint64) string {
 	if a.Term == term {
 		return plural(a.Entries, "entry", "entries") + " ahead"
 	}
@@ -92,9 +92,9 @@ func plural(n uint64, one, many string) string {
 // goes. It may be newer than the survivor's, and the recovery would delete it.
 var ErrLogPositionUnknown = errors.New("how far the log of a living manager goes is not known")
 
-// unread returns the living managers whose logs were not compared with the survivor's,
+// unknownPositions returns the living managers whose logs were not compared with the survivor's,
 // except those that are given up.
-func (e *Evidence) unread(given []string) []string {
+func (e *Evidence) unknownPositions(given []string) []string {
 	var names []string
 	called := e.namesOf(e.Peers)
 	for i, p := range e.Peers {
@@ -107,16 +107,16 @@ func (e *Evidence) unread(given []string) []string {
 
 // logOf returns how far the peer's log goes, if anybody reported it.
 func (e *Evidence) logOf(p Peer) (Position, bool) {
-	told := e.Others
+	positions := e.Others
 	if s := e.Snapshot; s != nil && s.Local != nil {
-		told = append(slices.Clone(told), *s.Local)
+		positions = append(slices.Clone(positions), *s.Local)
 	}
-	i := slices.IndexFunc(told, func(o Position) bool {
+	i := slices.IndexFunc(positions, func(o Position) bool {
 		return o.NodeID == p.NodeID || p.AnswersAs != "" && o.NodeID == p.AnswersAs
 	})
 	switch {
 	case i >= 0:
-		return told[i], true
+		return positions[i], true
 	case p.Agent != nil:
 		return *p.Agent, true
 	}
@@ -134,21 +134,21 @@ func (e *Evidence) holdsLog(p Peer) bool {
 	})
 }
 
-func (e *Evidence) refuseUnread(o PlanOptions) error {
-	names := e.unread(slices.Concat(o.Behind, o.Fenced))
+func (e *Evidence) refuseUnknownPosition(o PlanOptions) error {
+	names := e.unknownPositions(slices.Concat(o.Behind, o.Fenced))
 	if len(names) == 0 {
 		return nil
 	}
 	for i, name := range names {
-		if why := e.whyUnread(name); why != "" {
+		if why := e.describeUnknownPosition(name); why != "" {
 			names[i] += " (" + why + ")"
 		}
 	}
 	return fmt.Errorf("%w: %s", ErrLogPositionUnknown, strings.Join(names, ", "))
 }
 
-// whyUnread returns the errors that its host and its agent reported instead.
-func (e *Evidence) whyUnread(name string) string {
+// describeUnknownPosition returns the errors that its host and its agent reported instead.
+func (e *Evidence) describeUnknownPosition(name string) string {
 	var why []string
 	for _, m := range e.Managers {
 		if m.Name == name && m.LogError != "" {
@@ -156,16 +156,16 @@ func (e *Evidence) whyUnread(name string) string {
 		}
 	}
 	for _, p := range e.Peers {
-		if p.isCalled(name) && p.AgentError != "" {
+		if p.hasName(name) && p.AgentError != "" {
 			why = append(why, "its agent: "+p.AgentError)
 		}
 	}
 	return strings.Join(why, "; ")
 }
 
-// lostLogText describes what is lost with the log of a silent manager that comes back
+// describeLostLog describes what is lost with the log of a silent manager that comes back
 // without it. It is empty if nothing is lost.
-func (e *Evidence) lostLogText(p Peer, by FencedBy) string {
+func (e *Evidence) describeLostLog(p Peer, by FencedBy) string {
 	if by == FencedLeft || by == FencedReplaced {
 		return ""
 	}
@@ -177,5 +177,5 @@ func (e *Evidence) lostLogText(p Peer, by FencedBy) string {
 	if err != nil || len(newer) == 0 {
 		return ""
 	}
-	return "its log, " + newer[0].leadText(e.Contents.Term)
+	return "its log, " + newer[0].describeLead(e.Contents.Term)
 }

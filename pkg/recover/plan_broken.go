@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// logRoom is the space that a manager needs for its log: two files of 64 MB that the
+// logSpace is the space that a manager needs for its log: two files of 64 MB that the
 // engine allocates in advance, and as much again for everything else.
-const logRoom = 256 << 20
+const logSpace = 256 << 20
 
 // Broken is a manager that does not take part in a swarm that serves.
 type Broken struct {
@@ -78,12 +78,12 @@ func (e *Evidence) brokenHere(o PlanOptions) ([]Broken, error) {
 	if b.Addr == "" {
 		b.Addr = e.Contents.Address
 	}
-	told := slices.Contains(o.Replace, e.Hostname) || slices.Contains(o.Replace, n.ID)
-	twin := e.twin(n)
-	if n.Voter && n.Reachable && e.Leads && e.DirError == "" && e.Damage == nil && !told {
+	requested := slices.Contains(o.Replace, e.Hostname) || slices.Contains(o.Replace, n.ID)
+	duplicate := e.duplicateOf(n)
+	if n.Voter && n.Reachable && e.Leads && e.DirError == "" && e.Damage == nil && !requested {
 		return nil, nil
 	}
-	if err := errors.Join(e.refuseClock(), e.refuseCopy(n, twin)); err != nil {
+	if err := errors.Join(e.refuseClock(), e.refuseClone(n, duplicate)); err != nil {
 		return nil, err
 	}
 	switch {
@@ -95,14 +95,14 @@ func (e *Evidence) brokenHere(o PlanOptions) ([]Broken, error) {
 		b.Why = fmt.Sprintf("its log is damaged: %s at byte %d: %s", e.Damage.File, e.Damage.Offset, e.Damage.What)
 	case !n.Voter:
 		b.Why = "the swarm does not count it among its voters any more"
-	case twin != "" && n.Reachable:
-		return nil, fmt.Errorf("%s takes part with the node id of %s, whose certificate it may have been given by mistake: first have %s leave (docker swarm leave --force): %w", twin, e.Hostname, twin, ErrAlive)
-	case twin != "":
+	case duplicate != "" && n.Reachable:
+		return nil, fmt.Errorf("%s takes part with the node id of %s, whose certificate it may have been given by mistake: first have %s leave (docker swarm leave --force): %w", duplicate, e.Hostname, duplicate, ErrAlive)
+	case duplicate != "":
 		b.Addr = e.Engine.withPort(n.Addr)
-		b.Why = fmt.Sprintf("its vote is at the address of %s, which may have been given its certificate by mistake: have %s leave (docker swarm leave --force), and join it again", twin, twin)
+		b.Why = fmt.Sprintf("its vote is at the address of %s, which may have been given its certificate by mistake: have %s leave (docker swarm leave --force), and join it again", duplicate, duplicate)
 	case e.Engine.State == StateError && !n.Reachable:
 		b.Why = "its daemon: " + e.Engine.Error
-	case told:
+	case requested:
 		b.Why = "as asked with --replace"
 	default:
 		return nil, fmt.Errorf("%w: %s, whose log is whole as of entry %d; its daemon: %s", ErrMayReturn, e.Hostname, e.Contents.Index, e.daemonState())
@@ -110,18 +110,18 @@ func (e *Evidence) brokenHere(o PlanOptions) ([]Broken, error) {
 	return []Broken{b}, nil
 }
 
-// refuseCopy refuses if the manager lives on another host and this host only has a copy
+// refuseClone refuses if the manager lives on another host and this host only has a copy
 // of it, for example a cloned virtual machine.
-func (e *Evidence) refuseCopy(n Node, twin string) error {
-	if !n.Reachable || twin != "" || isHere(n.Addr, e.Addrs) || isHere(n.Host, e.Addrs) {
+func (e *Evidence) refuseClone(n Node, duplicate string) error {
+	if !n.Reachable || duplicate != "" || isHere(n.Addr, e.Addrs) || isHere(n.Host, e.Addrs) {
 		return nil
 	}
 	return fmt.Errorf("%w: node %s is %s at %s, and serves", ErrClonedManager, n.ID, n.Hostname, n.Addr)
 }
 
-// twin returns the node at whose address the swarm has this host's vote. It returns an
+// duplicateOf returns the node at whose address the swarm has this host's vote. It returns an
 // empty string if there is none, or if the addresses of this host are not known.
-func (e *Evidence) twin(n Node) string {
+func (e *Evidence) duplicateOf(n Node) string {
 	i := slices.IndexFunc(e.Serving.Nodes, n.isVoteOf)
 	if i < 0 || isHere(n.Addr, e.Addrs) {
 		return ""
@@ -144,10 +144,10 @@ func (e *Evidence) brokenThere(m Manager, o PlanOptions) (Broken, error) {
 	n := lost[0]
 	b := Broken{Hostname: m.Name, NodeID: n.ID, Addr: n.Addr}
 	m.Hostname, m.Addr = n.Hostname, n.Addr
-	if err := m.refuseStranger(m.Status); err != nil {
+	if err := m.refuseUnexpected(m.Status); err != nil {
 		return b, err
 	}
-	told := slices.Contains(o.Replace, m.Name) || slices.Contains(o.Replace, n.ID)
+	requested := slices.Contains(o.Replace, m.Name) || slices.Contains(o.Replace, n.ID)
 	switch {
 	case m.Error != "":
 		return b, fmt.Errorf("%s, whose daemon does not answer (%s): %w", m.Name, m.Error, ErrManagerUnreachable)
@@ -161,7 +161,7 @@ func (e *Evidence) brokenThere(m Manager, o PlanOptions) (Broken, error) {
 		b.Why = "its daemon is in no swarm"
 	case m.Status.State == StateError:
 		b.Why = "its daemon: " + m.Status.Error
-	case told:
+	case requested:
 		b.Why = "as asked with --replace"
 	default:
 		return b, fmt.Errorf("%w: %s, which is %s", ErrMayReturn, m.Name, strings.TrimSpace(m.Status.State+" "+m.Status.Error))
@@ -210,8 +210,8 @@ func (b Broken) steps(left *Serving, e *Evidence) ([]Step, error) {
 		if e.Serving.Through == e.Hostname && !slices.ContainsFunc(e.Managers, func(m Manager) bool { return m.Leads }) {
 			return nil, fmt.Errorf("%s asked itself, name another manager with --manager: %w", e.Hostname, ErrManagerUnreachable)
 		}
-		if room := e.Serving.Free; room < logRoom {
-			return nil, fmt.Errorf("%s: %w: %d MiB are left, a manager needs %d", e.Dir, ErrDiskFull, room>>20, logRoom>>20)
+		if room := e.Serving.Free; room < logSpace {
+			return nil, fmt.Errorf("%s: %w: %d MiB are left, a manager needs %d", e.Dir, ErrDiskFull, room>>20, logSpace>>20)
 		}
 		if err := left.refuseStop(n); err != nil {
 			return nil, err
@@ -222,7 +222,7 @@ func (b Broken) steps(left *Serving, e *Evidence) ([]Step, error) {
 		if err := left.refuseRemoval(n); err != nil {
 			return nil, err
 		}
-		all = append(all, Step{StepDemote, b.NodeID, fmt.Sprintf("demote %s, node %s (%s): from %s to %s", b.Hostname, b.NodeID, n.roleText(), left.tally(), left.tally().without(n))})
+		all = append(all, Step{StepDemote, b.NodeID, fmt.Sprintf("demote %s, node %s (%s): from %s to %s", b.Hostname, b.NodeID, n.describeRole(), left.tally(), left.tally().without(n))})
 	}
 	if b.Here {
 		all = append(all, Step{StepStart, b.Hostname, "start dockerd on " + b.Hostname + ", in no swarm"})

@@ -20,7 +20,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-func proofOf(t *testing.T, dir string, key unlock.Key) *snapshot.VerifiedDir {
+func verifiedDirOf(t *testing.T, dir string, key unlock.Key) *snapshot.VerifiedDir {
 	t.Helper()
 	p, err := snapshot.VerifyDir(os.DirFS(dir), key)
 	require.NoError(t, err)
@@ -49,7 +49,7 @@ func date(t *testing.T, s *fixture.Swarm, until time.Time) {
 
 func caOf(t *testing.T, s *fixture.Swarm) (*x509.Certificate, crypto.PrivateKey) {
 	t.Helper()
-	cluster, err := proofOf(t, s.Dir, s.Key).State.Cluster()
+	cluster, err := verifiedDirOf(t, s.Dir, s.Key).State.Cluster()
 	require.NoError(t, err)
 	pair, err := tls.X509KeyPair(cluster.RootCA.CACert, cluster.RootCA.CAKey)
 	require.NoError(t, err)
@@ -126,7 +126,7 @@ func wantRefusal(t *testing.T, s *fakeSwarm, want error) {
 // The certificates in the recordings are valid for 90 days.
 func TestExpiredNodes(t *testing.T) {
 	s := fixture.Copy(t, fixture.Autolock)
-	p := proofOf(t, s.Dir, s.Key)
+	p := verifiedDirOf(t, s.Dir, s.Key)
 	issued := certOf(t, s.Dir).NotBefore
 	if none, err := expiredNodes(p.State, p.Contents.NodeID, issued.Add(day)); err != nil || len(none) > 0 {
 		t.Errorf("%+v, %v", none, err)
@@ -145,7 +145,7 @@ func TestExpiredNodes(t *testing.T) {
 // The evidence says if the CA is external.
 func TestExternalCA(t *testing.T) {
 	s := fixture.Copy(t, fixture.ExternalCA)
-	c, err := readCertificate(os.DirFS(s.Dir), proofOf(t, s.Dir, s.Key).State, time.Now())
+	c, err := readCertificate(os.DirFS(s.Dir), verifiedDirOf(t, s.Dir, s.Key).State, time.Now())
 	if err != nil || !c.ExternalCA || !c.AsksOutside {
 		t.Errorf("%+v, %v", c, err)
 	}

@@ -46,9 +46,9 @@ const (
 func (p *Plan) planFences(e *Evidence, o PlanOptions) error {
 	peers := e.Elsewhere()
 	for _, name := range o.Fenced {
-		i := slices.IndexFunc(peers, func(p *Peer) bool { return p.isCalled(name) && !p.Replaced() })
+		i := slices.IndexFunc(peers, func(p *Peer) bool { return p.hasName(name) && !p.Replaced() })
 		if i < 0 {
-			i = slices.IndexFunc(peers, func(p *Peer) bool { return p.isCalled(name) })
+			i = slices.IndexFunc(peers, func(p *Peer) bool { return p.hasName(name) })
 		}
 		if i < 0 {
 			return fmt.Errorf("fenced %s: %w", name, ErrUnknownManager)
@@ -65,12 +65,12 @@ func (p *Plan) planFences(e *Evidence, o PlanOptions) error {
 			continue
 		}
 		f := Fence{Name: e.nameOf(*peer), NodeID: peer.NodeID, By: e.fencedBy(*peer, o)}
-		f.Return = returnText(f.By, e.isNamed(peer.NodeID))
+		f.Return = describeReturn(f.By, e.isNamed(peer.NodeID))
 		if peer.NodeID == e.Contents.NodeID {
-			f.Return = returnTextOfTwin(f.By)
+			f.Return = describeDuplicateReturn(f.By)
 		}
 		if p.Situation == QuorumLost {
-			f.Lost = e.lostLogText(*peer, f.By)
+			f.Lost = e.describeLostLog(*peer, f.By)
 		}
 		p.Fences = append(p.Fences, f)
 		if f.By == FencedAgent && p.Situation != Rewound {
@@ -82,14 +82,14 @@ func (p *Plan) planFences(e *Evidence, o PlanOptions) error {
 }
 
 func (e *Evidence) fencedBy(p Peer, o PlanOptions) FencedBy {
-	word := slices.Contains(o.Fenced, p.Hostname) || slices.Contains(o.Fenced, p.NodeID)
+	confirmed := slices.Contains(o.Fenced, p.Hostname) || slices.Contains(o.Fenced, p.NodeID)
 	i := slices.IndexFunc(e.Managers, func(m Manager) bool { return m.NodeID == p.NodeID })
 	switch {
 	case i >= 0 && e.Managers[i].Error == "" && e.Managers[i].Status.State == StateInactive:
 		return FencedLeft
 	case p.Replaced():
 		return FencedReplaced
-	case word:
+	case confirmed:
 		return FencedConfirmed
 	case p.holdable(e.Contents.NodeID):
 		return FencedAgent
@@ -110,16 +110,16 @@ const (
 	returnsNamed     = "this swarm does not let it in until the recovery asks for it; then it leaves the lost swarm and joins"
 	returnsHeld      = "its agent keeps it stopped until the recovery asks for it; then it leaves the lost swarm and joins"
 	returnsReleased  = "its agent keeps it stopped until `swarmdr recover unfence` there; then "
-	returnsStranger  = "this swarm does not let it in: alone it finds no leader; old managers that make a majority" +
+	returnsRejected  = "this swarm does not let it in: alone it finds no leader; old managers that make a majority" +
 		" go on as a swarm of their own beside this one, and none of its writes come over; a worker that looks for" +
 		" a manager anew may end up in either, which replaces its containers;" +
 		" `docker swarm leave --force` on it ends that"
-	returnsTwin     = "it is the same node as the recovered one: never start it with its old directory"
-	returnsTwinHeld = "its agent keeps it stopped; it is the same node as the recovered one:" +
+	returnsDuplicate     = "it is the same node as the recovered one: never start it with its old directory"
+	returnsDuplicateHeld = "its agent keeps it stopped; it is the same node as the recovered one:" +
 		" set its old directory aside before `swarmdr recover unfence` there"
 )
 
-func returnText(by FencedBy, named bool) string {
+func describeReturn(by FencedBy, named bool) string {
 	switch {
 	case by == FencedLeft:
 		return returnsToNothing
@@ -128,20 +128,20 @@ func returnText(by FencedBy, named bool) string {
 	case by == FencedAgent && named:
 		return returnsHeld
 	case by == FencedAgent:
-		return returnsReleased + returnsStranger
+		return returnsReleased + returnsRejected
 	case named:
 		return returnsNamed
 	}
-	return returnsStranger
+	return returnsRejected
 }
 
-// returnTextOfTwin describes the same for the manager that a snapshot was taken from, if
+// describeDuplicateReturn describes the same for the manager that a snapshot was taken from, if
 // another host replaces it.
-func returnTextOfTwin(by FencedBy) string {
+func describeDuplicateReturn(by FencedBy) string {
 	if by == FencedAgent {
-		return returnsTwinHeld
+		return returnsDuplicateHeld
 	}
-	return returnsTwin
+	return returnsDuplicate
 }
 
 // Unfenced returns the silent managers that nothing proves to be fenced.

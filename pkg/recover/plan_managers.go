@@ -18,10 +18,10 @@ func (p *Plan) planManagers(e *Evidence, o PlanOptions) error {
 	if err := e.refuseFailover(o); err != nil {
 		return err
 	}
-	seats := e.seats()
-	p.Evidence.Managers = spreadOverZones(p.Evidence.Managers, seats, func(m Manager) string { return m.Zone })
-	p.promote = spreadOverZones(o.Promote, seats, func(name string) string { return e.worker(name).Zone })
-	p.warnManagers(seats, o)
+	zoneCounts := e.zoneCounts()
+	p.Evidence.Managers = spreadOverZones(p.Evidence.Managers, zoneCounts, func(m Manager) string { return m.Zone })
+	p.promote = spreadOverZones(o.Promote, zoneCounts, func(name string) string { return e.worker(name).Zone })
+	p.warnManagers(zoneCounts, o)
 	return nil
 }
 
@@ -55,15 +55,15 @@ func (e *Evidence) refuseFailover(o PlanOptions) error {
 	return nil
 }
 
-func (p *Plan) warnManagers(seats seats, o PlanOptions) {
-	managers := seats.total()
+func (p *Plan) warnManagers(zoneCounts zoneCounts, o PlanOptions) {
+	managers := zoneCounts.total()
 	if managers%2 == 0 {
 		p.Warnings = append(p.Warnings, fmt.Sprintf("there will be %d managers: an even number survives no more failures than %d would", managers, managers-1))
 	}
 	if o.ProveFailover && managers < 3 {
 		p.Warnings = append(p.Warnings, fmt.Sprintf("no leader will be stopped: %d managers cannot lose one", managers))
 	}
-	p.Warnings = append(p.Warnings, seats.majorities()...)
+	p.Warnings = append(p.Warnings, zoneCounts.majorities()...)
 	for _, name := range o.Promote {
 		p.Warnings = append(p.Warnings, fmt.Sprintf("%s must have had its dockerd restarted since it joined the swarm: until then it would dial the manager that it joined through, which may be gone", name))
 	}
@@ -94,19 +94,19 @@ func (p *Plan) warnLabels() {
 // warnLost names what only other managers have and this recovery gives up.
 func (p *Plan) warnLost(o PlanOptions) {
 	for _, a := range p.Ahead {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("LOST as asked: %s, %s", a, a.leadText(p.Evidence.Contents.Term)))
+		p.Warnings = append(p.Warnings, fmt.Sprintf("LOST as asked: %s, %s", a, a.describeLead(p.Evidence.Contents.Term)))
 	}
-	for _, name := range p.Evidence.unread(o.Fenced) {
+	for _, name := range p.Evidence.unknownPositions(o.Fenced) {
 		p.Warnings = append(p.Warnings, fmt.Sprintf("LOST as asked: what %s alone has in its log; how far that goes is not known", name))
 	}
 }
 
-// seats counts the managers of each zone. Nodes without a label share one zone.
-type seats map[string]int
+// zoneCounts counts the managers of each zone. Nodes without a label share one zone.
+type zoneCounts map[string]int
 
-// seats returns the managers that are there before any other joins.
-func (e *Evidence) seats() seats {
-	taken := seats{e.Zone: 1}
+// zoneCounts returns the managers that are there before any other joins.
+func (e *Evidence) zoneCounts() zoneCounts {
+	taken := zoneCounts{e.Zone: 1}
 	for _, p := range e.Peers {
 		if p.Alive && !e.isNamed(p.NodeID) {
 			taken[p.Zone]++
@@ -117,7 +117,7 @@ func (e *Evidence) seats() seats {
 
 // spreadOverZones orders the joining managers so that each goes to a zone with the fewest. Between
 // equal zones the order of the options decides.
-func spreadOverZones[T any](all []T, taken seats, zone func(T) string) []T {
+func spreadOverZones[T any](all []T, taken zoneCounts, zone func(T) string) []T {
 	left := slices.Clone(all)
 	var order []T
 	for len(left) > 0 {
@@ -134,7 +134,7 @@ func spreadOverZones[T any](all []T, taken seats, zone func(T) string) []T {
 	return order
 }
 
-func (s seats) total() int {
+func (s zoneCounts) total() int {
 	sum := 0
 	for _, n := range s {
 		sum += n
@@ -143,7 +143,7 @@ func (s seats) total() int {
 }
 
 // majorities returns a warning for each zone whose loss would cost the quorum.
-func (s seats) majorities() []string {
+func (s zoneCounts) majorities() []string {
 	var all []string
 	managers := s.total()
 	for _, zone := range slices.Sorted(maps.Keys(s)) {

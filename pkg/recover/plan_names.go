@@ -13,14 +13,14 @@ import (
 // can name the node by its id.
 var ErrAmbiguousName = errors.New("several nodes have that host name, name one by its id")
 
-// refuseSeveral refuses host names in the options that fit several managers or workers.
-func (e *Evidence) refuseSeveral(o PlanOptions) error {
+// refuseAmbiguousNames refuses host names in the options that fit several managers or workers.
+func (e *Evidence) refuseAmbiguousNames(o PlanOptions) error {
 	names := slices.Concat(o.Fenced, o.Behind, o.Replace)
 	for _, m := range e.Managers {
 		names = append(names, m.Name)
 	}
 	for _, name := range names {
-		if err := refuseAmbiguous(name, e.managersCalled(name)); err != nil {
+		if err := refuseAmbiguous(name, e.managersNamed(name)); err != nil {
 			return err
 		}
 	}
@@ -59,9 +59,9 @@ func refuseAmbiguous(name string, ids []string) error {
 	return fmt.Errorf("%s: %w: %s", name, ErrAmbiguousName, strings.Join(ids, ", "))
 }
 
-// managersCalled returns the node ids of the voters with that host name. The old node of
+// managersNamed returns the node ids of the voters with that host name. The old node of
 // a reinstalled host does not count.
-func (e *Evidence) managersCalled(name string) []string {
+func (e *Evidence) managersNamed(name string) []string {
 	var ids []string
 	if e.Serving != nil {
 		return oneNodePerHost(slices.DeleteFunc(e.Serving.nodesNamed(name), func(n Node) bool { return !n.Voter }))
@@ -74,7 +74,7 @@ func (e *Evidence) managersCalled(name string) []string {
 	return ids
 }
 
-func (p Peer) isCalled(name string) bool { return p.Hostname == name || p.NodeID == name }
+func (p Peer) hasName(name string) bool { return p.Hostname == name || p.NodeID == name }
 
 // nameOf returns the word by which options name the peer: its host name or its node id.
 func (e *Evidence) nameOf(p Peer) string {

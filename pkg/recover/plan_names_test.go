@@ -16,7 +16,7 @@ func TestSuggestedNames(t *testing.T) {
 		t.Errorf("%v, %v", p.Unfenced(), err)
 	}
 	e.Managers = []Manager{{Name: "ubuntu", NodeID: "id-1"}}
-	if err := e.refuseSeveral(PlanOptions{}); !errors.Is(err, ErrAmbiguousName) {
+	if err := e.refuseAmbiguousNames(PlanOptions{}); !errors.Is(err, ErrAmbiguousName) {
 		t.Errorf("a name that the survivor has too: %v", err)
 	}
 }

@@ -25,25 +25,25 @@ func (e *Evidence) refuseTaken() error {
 	return fmt.Errorf("%w %s: node %s of the swarm %s", ErrAddressTaken, e.Taken.Addr, e.Taken.Answer.NodeID, e.Taken.Answer.ClusterID)
 }
 
-// refuseRoom refuses if the disk would be full before the copy is complete.
-func (e *Evidence) refuseRoom() error {
+// refuseNoSpace refuses if the disk would be full before the copy is complete.
+func (e *Evidence) refuseNoSpace() error {
 	if e.Room == nil || e.Room.Free >= e.Room.Needed {
 		return nil
 	}
 	return fmt.Errorf("%s: %w: %d MiB are left, and %d needed", filepath.Dir(e.Dir), ErrNoSpaceForCopy, e.Room.Free>>20, e.Room.Needed>>20)
 }
 
-// refuseUnfit refuses a survivor whose log or certificate does not allow a recovery.
-func (e *Evidence) refuseUnfit(o PlanOptions) error {
+// refuseIneligible refuses a survivor whose log or certificate does not allow a recovery.
+func (e *Evidence) refuseIneligible(o PlanOptions) error {
 	if err := e.refuseCertificate(); err != nil {
 		return err
 	}
 	return e.refuseDamage(o)
 }
 
-// refuseFixed refuses a plan that would fail later because the directory cannot be
+// refuseUnrenamable refuses a plan that would fail later because the directory cannot be
 // exchanged.
-func (p *Plan) refuseFixed() error {
+func (p *Plan) refuseUnrenamable() error {
 	aside := func(s Step) bool { return s.Kind == StepSwap || s.Kind == StepAside }
 	if p.Evidence.Fixed == "" || !slices.ContainsFunc(p.Steps, aside) {
 		return nil
@@ -73,7 +73,7 @@ func (e *Evidence) refuseDamage(o PlanOptions) error {
 	return fmt.Errorf("%s at byte %d: %s: %w: %s", d.File, d.Offset, d.What, ErrDamaged, d.loss(e.Contents.Index))
 }
 
-func repairText(e *Evidence) string {
+func describeRepair(e *Evidence) string {
 	text := ""
 	if e.Torn {
 		text += ", cut off the last record, which is half written and was never acknowledged"

@@ -45,8 +45,8 @@ func flipBit(t *testing.T, path string, at int64) {
 // part before the damage only on request.
 func TestDamagedLog(t *testing.T) {
 	s := newFakeSwarm(t, fixture.Autolock)
-	unharmed := fixture.Copy(t, fixture.Autolock)
-	whole := proofOf(t, unharmed.Dir, unharmed.Key)
+	intact := fixture.Copy(t, fixture.Autolock)
+	whole := verifiedDirOf(t, intact.Dir, intact.Key)
 	damageMiddle(t, s.swarm)
 	o := s.options(t.TempDir(), PlanOptions{})
 	e, err := Gather(t.Context(), o.Gather)
@@ -69,7 +69,7 @@ func TestDamagedLog(t *testing.T) {
 	r := &run{o: RunOptions{Gather: o.Gather}, journal: &Journal{Plan: *p}}
 	dst := filepath.Join(t.TempDir(), "new")
 	require.NoError(t, r.prepareDir(s.swarm.Dir, dst))
-	rebuilt := proofOf(t, dst, s.swarm.Key)
+	rebuilt := verifiedDirOf(t, dst, s.swarm.Key)
 	if changes := raftlog.Diff(before, rebuilt.State); len(changes) > 0 {
 		t.Errorf("%s differs", changes[0].Object())
 	}
@@ -82,7 +82,7 @@ func TestDamagedLog(t *testing.T) {
 func TestDamagedFromTheBegin(t *testing.T) {
 	s := fixture.Copy(t, fixture.Plain)
 	flipBit(t, onlySegment(t, s), 30)
-	_, _, err := proveSurvivor(s.Dir, s.Key)
+	_, _, err := verifySurvivor(s.Dir, s.Key)
 	if damage := (*raftlog.DamageError)(nil); !errors.As(err, &damage) {
 		t.Errorf("got %v", err)
 	}

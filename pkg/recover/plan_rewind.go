@@ -12,7 +12,7 @@ import (
 // The swarm may still serve. The others would continue with what is rewound, so each of
 // them leaves first, or the operator says that it will not come back.
 func planRewind(p *Plan, e *Evidence, o PlanOptions) error {
-	if err := errors.Join(refuseRewind(e, o), e.refuseRoom()); err != nil {
+	if err := errors.Join(refuseRewind(e, o), e.refuseNoSpace()); err != nil {
 		return err
 	}
 	if err := p.planFences(e, o); err != nil {
@@ -110,7 +110,7 @@ func rewindSteps(p *Plan, o PlanOptions) []Step {
 	all = append(all,
 		Step{Kind: StepSwap, Text: "set the old directory aside, complete, and put the copy in its place by one rename"},
 		Step{Kind: StepStart, Text: "start dockerd on " + e.Hostname},
-		Step{Kind: StepRevive, Text: reviveText(p, e)},
+		Step{Kind: StepRevive, Text: describeRevive(p, e)},
 		Step{Kind: StepCompare, Text: fmt.Sprintf("compare every object with the state of index %d", e.Rewind.Index)},
 	)
 	return append(all, finalSteps(p, o)...)

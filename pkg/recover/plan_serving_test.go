@@ -29,7 +29,7 @@ func TestServingPlans(t *testing.T) {
 		e, o := parseServing(t, input)
 		p, err := NewPlan(e, o)
 		if err != nil {
-			return drawServingRefusal(err)
+			return formatServingRefusal(err)
 		}
 		lines := []string{string(p.Situation)}
 		for _, b := range p.Broken {
@@ -64,8 +64,8 @@ node m3 manager unreachable down`)
 	}
 }
 
-func drawServingRefusal(err error) string {
-	text := drawRefusal(err)
+func formatServingRefusal(err error) string {
+	text := formatRefusal(err)
 	for name, sentinel := range map[string]error{
 		"ErrCostsQuorum": ErrCostsQuorum, "ErrMayReturn": ErrMayReturn, "ErrAlive": ErrAlive,
 		"ErrManagerUnreachable": ErrManagerUnreachable, "ErrClonedManager": ErrClonedManager, "ErrClock": ErrClock, "ErrDiskFull": ErrDiskFull, "ErrUnknownWorker": ErrUnknownWorker,

@@ -9,10 +9,10 @@ import (
 func steps(p *Plan, e *Evidence, o PlanOptions) []Step {
 	all := append(p.holdSteps(), []Step{
 		{Kind: StepStop, Text: "stop dockerd on " + e.Hostname},
-		{Kind: StepPrepare, Text: prepareText(p, e)},
+		{Kind: StepPrepare, Text: describePrepare(p, e)},
 		{Kind: StepSwap, Text: "set the old directory aside, complete, and put the copy in its place by one rename"},
 		{Kind: StepStart, Text: "start dockerd on " + e.Hostname},
-		{Kind: StepRevive, Text: reviveText(p, e)},
+		{Kind: StepRevive, Text: describeRevive(p, e)},
 		{Kind: StepCompare, Text: "compare every object with the log"},
 	}...)
 	return append(all, finalSteps(p, o)...)
@@ -26,11 +26,11 @@ func steps(p *Plan, e *Evidence, o PlanOptions) []Step {
 func finalSteps(p *Plan, o PlanOptions) []Step {
 	e := &p.Evidence
 	var all []Step
-	if ghosts := silentPeers(e); len(ghosts) > 0 {
-		all = append(all, Step{Kind: StepRemoveStale, Text: "remove the node objects of the managers that are silent: " + strings.Join(ghosts, ", ")})
+	if stale := unreachablePeers(e); len(stale) > 0 {
+		all = append(all, Step{Kind: StepRemoveStale, Text: "remove the node objects of the managers that are silent: " + strings.Join(stale, ", ")})
 	}
 	for _, m := range e.Managers {
-		all = append(all, Step{StepRejoin, m.Name, rejoinText(m)})
+		all = append(all, Step{StepRejoin, m.Name, describeRejoin(m)})
 	}
 	for _, name := range p.promote {
 		all = append(all, Step{StepPromote, name, fmt.Sprintf("promote %s once it has found the new managers, wait until Reachable", name)})
@@ -48,19 +48,19 @@ func finalSteps(p *Plan, o PlanOptions) []Step {
 	return all
 }
 
-func rejoinText(m Manager) string {
+func describeRejoin(m Manager) string {
 	if m.NodeID == "" {
 		return fmt.Sprintf("join %s as a new manager: wait for its dockerd at %s, join, wait until Reachable and caught up", m.Name, m.Host)
 	}
 	return fmt.Sprintf("join %s again: wait for its dockerd at %s, let it leave the lost swarm, join, wait until Reachable and caught up", m.Name, m.Host)
 }
 
-func prepareText(p *Plan, e *Evidence) string {
+func describePrepare(p *Plan, e *Evidence) string {
 	keep := "keep the whole log"
 	if p.DiscardTail {
 		keep = fmt.Sprintf("drop the %d entries of the tail", len(e.Tail))
 	}
-	keep += repairText(e)
+	keep += describeRepair(e)
 	if p.Method == Rebuild {
 		return fmt.Sprintf("in a copy: %s, write a fresh raft log with %s at %s as the only member", keep, e.Hostname, p.Address)
 	}
@@ -70,7 +70,7 @@ func prepareText(p *Plan, e *Evidence) string {
 	return "in a copy: " + keep
 }
 
-func reviveText(p *Plan, e *Evidence) string {
+func describeRevive(p *Plan, e *Evidence) string {
 	switch {
 	case p.Method == ForceNewCluster && e.Contents.Autolock:
 		return "force a new cluster with autolock on"
@@ -82,9 +82,9 @@ func reviveText(p *Plan, e *Evidence) string {
 	return "wait until it leads"
 }
 
-// silentPeers returns the peers that do not answer. The others, a minority, notice the
+// unreachablePeers returns the peers that do not answer. The others, a minority, notice the
 // recovery and come back by themselves.
-func silentPeers(e *Evidence) []string {
+func unreachablePeers(e *Evidence) []string {
 	dead := slices.DeleteFunc(slices.Clone(e.Peers), func(p Peer) bool { return p.Alive })
 	return e.namesOf(dead)
 }

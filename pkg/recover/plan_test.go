@@ -29,24 +29,24 @@ import (
 //
 // Node ids are the names with id- before them, host names the names unless they are told.
 func TestPlans(t *testing.T) {
-	scenario.Run(t, "testdata/*.txt", drawCase)
+	scenario.Run(t, "testdata/*.txt", formatCase)
 }
 
-func drawCase(t *testing.T, input string) string {
+func formatCase(t *testing.T, input string) string {
 	e, o := parseCase(t, input)
 	p, err := NewPlan(e, o)
 	if err != nil {
-		return drawRefusal(err)
+		return formatRefusal(err)
 	}
 	lines := []string{fmt.Sprintf("%s at %s: %s", p.Method, p.Address, p.Why)}
 	for i, s := range p.Steps {
 		lines = append(lines, fmt.Sprintf("%d. %-7s %s", i+1, s.Kind, s.Text))
 	}
-	return strings.Join(append(lines, drawRest(p)...), "\n")
+	return strings.Join(append(lines, formatRest(p)...), "\n")
 }
 
-// drawRest returns the remaining parts of a plan.
-func drawRest(p *Plan) []string {
+// formatRest returns the remaining parts of a plan.
+func formatRest(p *Plan) []string {
 	var lines []string
 	for _, f := range p.Fences {
 		by := string(f.By)
@@ -64,8 +64,8 @@ func drawRest(p *Plan) []string {
 	return lines
 }
 
-// drawRefusal adds the name of the error that a caller may check for.
-func drawRefusal(err error) string {
+// formatRefusal adds the name of the error that a caller may check for.
+func formatRefusal(err error) string {
 	for name, sentinel := range map[string]error{
 		"ErrQuorumAlive": ErrQuorumAlive, "ErrNoLeader": ErrNoLeader, "ErrRevivable": ErrRevivable, "ErrNothingToDo": ErrNothingToDo,
 		"ErrNotVoter": ErrNotVoter, "ErrManagersRunning": ErrManagersRunning, "ErrOtherSwarm": ErrOtherSwarm, "ErrUnknownManager": ErrUnknownManager,
@@ -233,7 +233,7 @@ func parsePeer(f []string, n int) Peer {
 func parseManager(f []string, peers []Peer) Manager {
 	m := Manager{Name: f[1], Host: "ssh://" + f[1], Status: Status{Hostname: f[1]}}
 	for _, p := range peers {
-		if p.isCalled(m.Name) {
+		if p.hasName(m.Name) {
 			m.NodeID, m.Addr, m.Zone = p.NodeID, p.Addr, p.Zone
 		}
 	}
@@ -283,24 +283,24 @@ func parseAgent(t *testing.T, f []string, peers []Peer) {
 		peers[i].AgentError = "no agent answers"
 		return
 	}
-	says := &Position{Hostname: f[1], NodeID: peers[i].NodeID}
+	report := &Position{Hostname: f[1], NodeID: peers[i].NodeID}
 	switch f[2] {
 	case "leads":
-		says.Engine.State, says.Leads = StateActive, true
+		report.Engine.State, report.Leads = StateActive, true
 	case "stopped":
-		says.EngineError, says.Stopped = "no answer", true
+		report.EngineError, report.Stopped = "no answer", true
 	case "hangs":
-		says.EngineError = "no answer"
+		report.EngineError = "no answer"
 	default:
-		says.Engine.State = f[2]
+		report.Engine.State = f[2]
 	}
 	for _, word := range f[3:] {
 		if from, ok := strings.CutPrefix(word, "held-by="); ok {
-			says.Hold = &Hold{Token: "a-token", From: from}
+			report.Hold = &Hold{Token: "a-token", From: from}
 		}
-		says.Addrs = append(says.Addrs, parseHost(word)...)
+		report.Addrs = append(report.Addrs, parseHost(word)...)
 	}
-	peers[i].Agent = says
+	peers[i].Agent = report
 }
 
 func parseLog(t *testing.T, f []string) Position {

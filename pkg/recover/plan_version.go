@@ -11,25 +11,25 @@ import (
 // That is no reason to refuse, because it mostly works.
 func (p *Plan) warnDowngrade() {
 	e := &p.Evidence
-	p.Warnings = append(p.Warnings, downgradeText(e.thisHost(), e.Snapshot.Engine, e.Engine.Engine)...)
+	p.Warnings = append(p.Warnings, describeDowngrade(e.thisHost(), e.Snapshot.Engine, e.Engine.Engine)...)
 	for _, m := range e.Managers {
-		p.Warnings = append(p.Warnings, downgradeText(m.Name, e.Snapshot.Engine, m.Status.Engine)...)
+		p.Warnings = append(p.Warnings, describeDowngrade(m.Name, e.Snapshot.Engine, m.Status.Engine)...)
 	}
 }
 
 // warnOlder names the managers whose engines are older than the one that wrote the log.
 func (p *Plan) warnOlder() {
 	for _, m := range p.Evidence.Managers {
-		p.Warnings = append(p.Warnings, olderText(m.Name, "the survivor runs", p.Evidence.Engine.Engine, m.Status.Engine)...)
+		p.Warnings = append(p.Warnings, describeOlder(m.Name, "the survivor runs", p.Evidence.Engine.Engine, m.Status.Engine)...)
 	}
 }
 
-func downgradeText(host, snapshot, there string) []string {
-	return olderText(host, "the snapshot is of", snapshot, there)
+func describeDowngrade(host, snapshot, there string) []string {
+	return describeOlder(host, "the snapshot is of", snapshot, there)
 }
 
-// olderText returns a warning if both versions are known and the host has the older one.
-func olderText(host, whose, version, there string) []string {
+// describeOlder returns a warning if both versions are known and the host has the older one.
+func describeOlder(host, whose, version, there string) []string {
 	from, to := parseVersion(version), parseVersion(there)
 	if from == nil || to == nil || slices.Compare(to, from) >= 0 {
 		return nil

@@ -19,7 +19,7 @@ func TestDowngrade(t *testing.T) {
 		if _, err := fmt.Sscanf(input, "snapshot %s here %s", &from, &to); err != nil {
 			t.Fatal(err)
 		}
-		warnings := downgradeText("m3", known(from), known(to))
+		warnings := describeDowngrade("m3", known(from), known(to))
 		if len(warnings) == 0 {
 			return "no warning"
 		}

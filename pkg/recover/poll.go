@@ -8,9 +8,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
-// poll calls ask until it returns true or an error, or until limit has passed.
-func poll(ctx context.Context, limit time.Duration, what string, ask func() (bool, error)) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, ErrTimeout)
+// poll calls ask until it returns true or an error, or until timeout has passed.
+func poll(ctx context.Context, timeout time.Duration, what string, ask func() (bool, error)) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, ErrTimeout)
 	defer cancel()
 	var asked error
 	err := await.Done(ctx, func() (done bool, err error) {
@@ -25,9 +25,9 @@ func poll(ctx context.Context, limit time.Duration, what string, ask func() (boo
 
 type stopwatch struct{ since time.Time }
 
-// exceeds reports whether the condition has lasted longer than limit. now says whether it
+// exceeds reports whether the condition has lasted longer than timeout. now says whether it
 // holds at the moment.
-func (s *stopwatch) exceeds(now bool, limit time.Duration) bool {
+func (s *stopwatch) exceeds(now bool, timeout time.Duration) bool {
 	if !now {
 		s.since = time.Time{}
 		return false
@@ -35,5 +35,5 @@ func (s *stopwatch) exceeds(now bool, limit time.Duration) bool {
 	if s.since.IsZero() {
 		s.since = time.Now()
 	}
-	return time.Since(s.since) > limit
+	return time.Since(s.since) > timeout
 }

@@ -24,9 +24,9 @@ import (
 
 func rewinding(t *testing.T, dir string, key unlock.Key, index uint64) Rewinding {
 	t.Helper()
-	proof, err := snapshot.VerifyDir(os.DirFS(dir), key)
+	verified, err := snapshot.VerifyDir(os.DirFS(dir), key)
 	require.NoError(t, err)
-	return Rewinding{Source: os.DirFS(dir), Proof: proof, Key: key, Index: index}
+	return Rewinding{Source: os.DirFS(dir), Proof: verified, Key: key, Index: index}
 }
 
 // rewound writes the directory and checks that the old one is unchanged.

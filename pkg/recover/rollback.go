@@ -144,9 +144,9 @@ func (j *Journal) isSwapped() (bool, error) {
 // refuseRollbackByLog decides from the log if the daemon does not answer; cause is its error.
 // An interrupted rollback has already asked the daemon and stopped it.
 func (j *Journal) refuseRollbackByLog(key unlock.Key, cause error) error {
-	proof, err := snapshot.VerifyDir(os.DirFS(j.Plan.Evidence.Dir), key)
+	verified, err := snapshot.VerifyDir(os.DirFS(j.Plan.Evidence.Dir), key)
 	switch {
-	case j.Joining && j.Undo == nil, err == nil && j.Plan.Evidence.hasStrangers(proof):
+	case j.Joining && j.Undo == nil, err == nil && j.Plan.Evidence.hasUnexpectedVoters(verified):
 		return fmt.Errorf("%w, as far as is known: %w", ErrJoined, cause)
 	case errors.Is(err, unlock.ErrLocked) || errors.Is(err, unlock.ErrWrongKey):
 		return fmt.Errorf("read who has joined: %w", err)
@@ -164,7 +164,7 @@ func (j *Journal) undo(ctx context.Context, o RollbackOptions) error {
 	if err := o.Control.Stop(ctx); err != nil {
 		return err
 	}
-	if err := j.putBack(o.Key); err != nil {
+	if err := j.restoreOldDir(o.Key); err != nil {
 		return errors.Join(err, startAgain(ctx, o.Control))
 	}
 	j.Undo.Finished = time.Now().UTC()
@@ -174,9 +174,9 @@ func (j *Journal) undo(ctx context.Context, o RollbackOptions) error {
 	return fault.LeftDown(o.Control.Start(ctx)) // the recovered log may have been one with which no dockerd starts
 }
 
-// putBack exchanges the directories. It can continue after an interruption at any point,
+// restoreOldDir exchanges the directories. It can continue after an interruption at any point,
 // also one of swap.
-func (j *Journal) putBack(key unlock.Key) error {
+func (j *Journal) restoreOldDir(key unlock.Key) error {
 	swapped, err := j.finishSwap()
 	if err != nil {
 		return err
@@ -220,8 +220,8 @@ func (j *Journal) lockNodeKey(key unlock.Key) error {
 	if info, err := unlock.InspectNodeKey(file); err == nil && info.Locked {
 		return nil
 	}
-	if proof, err := snapshot.VerifyDir(os.DirFS(j.Plan.Evidence.Dir), unlock.Key{}); err == nil {
-		cluster, err := proof.State.Cluster()
+	if verified, err := snapshot.VerifyDir(os.DirFS(j.Plan.Evidence.Dir), unlock.Key{}); err == nil {
+		cluster, err := verified.State.Cluster()
 		if err != nil {
 			return err
 		}

@@ -59,8 +59,8 @@ func (p *Plan) hadLeft(name string) bool {
 func (p *Plan) countAbsent(left []string) int {
 	n := 0
 	for _, peer := range p.Evidence.Peers {
-		silent := slices.ContainsFunc(p.Fences, func(f Fence) bool { return f.NodeID == peer.NodeID && f.By != FencedAgent && f.By != FencedReached })
-		if silent || slices.ContainsFunc(left, peer.isCalled) {
+		unreachable := slices.ContainsFunc(p.Fences, func(f Fence) bool { return f.NodeID == peer.NodeID && f.By != FencedAgent && f.By != FencedReached })
+		if unreachable || slices.ContainsFunc(left, peer.hasName) {
 			n++
 		}
 	}
@@ -70,16 +70,16 @@ func (p *Plan) countAbsent(left []string) int {
 // replanCommand returns the command that plans to join the same managers without a
 // rewind.
 func (p *Plan) replanCommand() string {
-	words := []string{"swarmdr recover plan --dir " + p.Evidence.Dir}
+	parts := []string{"swarmdr recover plan --dir " + p.Evidence.Dir}
 	for _, m := range p.Evidence.Managers {
-		words = append(words, fmt.Sprintf("--manager %s=%s", m.Name, m.Host))
+		parts = append(parts, fmt.Sprintf("--manager %s=%s", m.Name, m.Host))
 	}
 	for _, f := range p.Fences {
 		if f.By == FencedConfirmed {
-			words = append(words, "--fenced "+f.Name)
+			parts = append(parts, "--fenced "+f.Name)
 		}
 	}
-	return strings.Join(words, " ")
+	return strings.Join(parts, " ")
 }
 
 // String describes who has left and what that means for the quorum.
@@ -87,22 +87,22 @@ func (d Departed) String() string {
 	left := fmt.Sprintf("%d of %d managers", d.Remain, d.Voters)
 	switch {
 	case d.Remain < d.Needed:
-		return fmt.Sprintf("%s: with its old directory %s has no quorum, %s at most and %d needed", d.leftText(), d.Survivor, left, d.Needed)
+		return fmt.Sprintf("%s: with its old directory %s has no quorum, %s at most and %d needed", d.describeLeft(), d.Survivor, left, d.Needed)
 	case d.Remain == d.Needed && d.Leaving != "":
-		return fmt.Sprintf("%s: if it has, %s has no quorum with its old directory, %d needed of %d", d.leftText(), d.Survivor, d.Needed, d.Voters)
+		return fmt.Sprintf("%s: if it has, %s has no quorum with its old directory, %d needed of %d", d.describeLeft(), d.Survivor, d.Needed, d.Voters)
 	}
-	return fmt.Sprintf("%s: %s at most are left, and %d needed", d.leftText(), left, d.Needed)
+	return fmt.Sprintf("%s: %s at most are left, and %d needed", d.describeLeft(), left, d.Needed)
 }
 
-func (d Departed) leftText() string {
-	var words []string
+func (d Departed) describeLeft() string {
+	var parts []string
 	if len(d.Left) == 1 {
-		words = append(words, d.Left[0]+" has left the swarm")
+		parts = append(parts, d.Left[0]+" has left the swarm")
 	} else if len(d.Left) > 1 {
-		words = append(words, strings.Join(d.Left, " and ")+" have left the swarm")
+		parts = append(parts, strings.Join(d.Left, " and ")+" have left the swarm")
 	}
 	if d.Leaving != "" {
-		words = append(words, d.Leaving+" was about to leave the swarm")
+		parts = append(parts, d.Leaving+" was about to leave the swarm")
 	}
-	return strings.Join(words, ", ")
+	return strings.Join(parts, ", ")
 }

@@ -19,8 +19,8 @@ func rewindCase(t *testing.T) (*fakeSwarm, RunOptions) {
 		d.state, d.id = StateActive, s.oldID(d.name)
 	}
 	o := s.options(t.TempDir(), PlanOptions{})
-	o.Gather.RewindTo = &Moment{Index: beforeRemoval(t, s.proof().Log)}
-	members := s.proof().State.Members
+	o.Gather.RewindTo = &Moment{Index: beforeRemoval(t, s.verified().Log)}
+	members := s.verified().State.Members
 	o.Gather.Prober = proberFunc(func(addr string) Answer { // they answer until they have left
 		for _, m := range members {
 			for _, d := range s.others {
@@ -63,8 +63,8 @@ func TestRollbackOfRewindTellsWhoHasLeft(t *testing.T) {
 		if fingerprint(t, s.swarm.Dir) != before {
 			t.Error("the old directory is not as it was")
 		}
-		if words := want.String(); words != "m1 and m2 have left the swarm: with its old directory m3 has no quorum, 1 of 3 managers at most and 2 needed" {
-			t.Errorf("%q", words)
+		if got := want.String(); got != "m1 and m2 have left the swarm: with its old directory m3 has no quorum, 1 of 3 managers at most and 2 needed" {
+			t.Errorf("%q", got)
 		}
 		wantNextPlan(t, o)
 	})
@@ -98,8 +98,8 @@ func TestRollbackOfRewindKilledWhileTheyLeave(t *testing.T) {
 		if j, err = rollback(t, s, j, o); err != nil || !reflect.DeepEqual(j.Undo.Departed, want) {
 			t.Errorf("%+v, %v", j, err)
 		}
-		if words := want.String(); words != "m1 has left the swarm, m2 was about to leave the swarm: if it has, m3 has no quorum with its old directory, 2 needed of 3" {
-			t.Errorf("%q", words)
+		if got := want.String(); got != "m1 has left the swarm, m2 was about to leave the swarm: if it has, m3 has no quorum with its old directory, 2 needed of 3" {
+			t.Errorf("%q", got)
 		}
 	})
 }
@@ -128,17 +128,17 @@ func killedAt(t *testing.T, s *fakeSwarm, effect string, run func() error) {
 func TestFailedRewindTellsWhoHasLeft(t *testing.T) {
 	bubble(t, "failed", func(t *testing.T) {
 		s, o := rewindCase(t)
-		var told []string
-		o.Progress = func(text string) { told = append(told, text) }
+		var messages []string
+		o.Progress = func(text string) { messages = append(messages, text) }
 		s.hook = failOn("leave m2")
 		if _, err := Run(t.Context(), planned(t, o).Token, o); !errors.Is(err, errFault) {
 			t.Fatal(err)
 		}
 		s.hook = nil
-		if !slices.ContainsFunc(told, func(text string) bool {
+		if !slices.ContainsFunc(messages, func(text string) bool {
 			return strings.HasPrefix(text, "m1 has left the swarm, m2 was about to") && strings.HasSuffix(text, "; next: "+nextOfRewind(s))
 		}) {
-			t.Errorf("told %q", told)
+			t.Errorf("told %q", messages)
 		}
 	})
 }
@@ -149,7 +149,7 @@ func TestDeparted(t *testing.T) {
 	for name, c := range map[string]struct {
 		done   int
 		fences []Fence
-		said   string
+		text   string
 	}{
 		"nobody yet":        {done: 0},
 		"about to":          {1, nil, "m2 was about to leave the swarm: 5 of 5 managers at most are left, and 3 needed"},
@@ -164,13 +164,13 @@ func TestDeparted(t *testing.T) {
 				j.Done = append(j.Done, Done{Step: i})
 			}
 			d := j.Departed()
-			if c.said == "" {
+			if c.text == "" {
 				if d != nil {
 					t.Errorf("got %s", d)
 				}
 				return
 			}
-			if d == nil || d.String() != c.said {
+			if d == nil || d.String() != c.text {
 				t.Errorf("got %v", d)
 			}
 		})
@@ -194,7 +194,7 @@ func TestDepartedBeforeThePlan(t *testing.T) {
 }
 
 // A daemon in another swarm does not have to leave it, even if it reports no cluster.
-func TestRewindLetsNoStrangerGo(t *testing.T) {
+func TestRewindRefusesUnexpectedDaemon(t *testing.T) {
 	bubble(t, "stranger", func(t *testing.T) {
 		r, s, m1 := rejoinCase(t)
 		m1.state, m1.id = StatePending, "x"

@@ -13,8 +13,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 )
 
-// harms are ways to damage the directory that was set aside.
-var harms = []struct {
+// corruptions are ways to damage the directory that was set aside.
+var corruptions = []struct {
 	name string
 	do   func(t *testing.T, dir string)
 	want string
@@ -76,7 +76,7 @@ func damageLog(t *testing.T, dir string) {
 // Without the complete old directory nothing is changed and the recovered swarm goes on.
 // A rollback is possible as soon as the directory is back.
 func TestRollbackNeedsTheOldDirectory(t *testing.T) {
-	for _, h := range harms {
+	for _, h := range corruptions {
 		bubble(t, h.name, func(t *testing.T) {
 			s, j, o, before := undoCase(t, PlanOptions{})
 			now, saved := fingerprint(t, s.swarm.Dir), filepath.Join(t.TempDir(), "saved")

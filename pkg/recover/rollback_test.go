@@ -36,7 +36,7 @@ func undoCase(t *testing.T, plan PlanOptions) (s *fakeSwarm, j *Journal, o RunOp
 // The old directory is restored byte for byte. The recovered one is kept, with its key
 // locked. A new recovery can begin.
 func TestRollback(t *testing.T) {
-	for name, plan := range ways() {
+	for name, plan := range methods() {
 		bubble(t, name, func(t *testing.T) {
 			s, j, o, before := undoCase(t, plan)
 			for range 2 {

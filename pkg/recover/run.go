@@ -104,8 +104,8 @@ func (r *run) runStep(ctx context.Context, s Step) error {
 		return err
 	}
 	r.o.Progress(fmt.Sprintf("starting dockerd here, then continuing (%v)", err))
-	if silence := r.restartSurvivor(ctx); silence != nil {
-		return errors.Join(err, silence)
+	if restartErr := r.restartSurvivor(ctx); restartErr != nil {
+		return errors.Join(err, restartErr)
 	}
 	if !r.journal.isNext(s) {
 		return errReopened
@@ -117,8 +117,8 @@ func (r *run) survivorFailed(ctx context.Context, err error) bool {
 	if errors.Is(err, errLeaderless) || errors.Is(err, ErrTimeout) {
 		return errors.Is(err, errLeaderless)
 	}
-	st, silence := r.o.Gather.Survivor.Status(ctx)
-	return silence != nil || st.State != StateActive
+	st, statusErr := r.o.Gather.Survivor.Status(ctx)
+	return statusErr != nil || st.State != StateActive
 }
 
 func lockStateDir(ctx context.Context, stateDir string) (*os.File, error) {

@@ -46,12 +46,12 @@ func (r *run) failStep(ctx context.Context, s Step, err error) error {
 	if d := r.journal.Departed(); d != nil {
 		r.o.Progress(fmt.Sprintf("%s; next: %s", d, d.Next))
 	}
-	return errors.Join(err, r.journal.giveUp(ctx, r.o))
+	return errors.Join(err, r.journal.abort(ctx, r.o))
 }
 
-// giveUp ends a recovery that has changed nothing, and starts the daemons that were
+// abort ends a recovery that has changed nothing, and starts the daemons that were
 // stopped for it. The journal stays while one of them could not be released.
-func (j *Journal) giveUp(ctx context.Context, o RunOptions) error {
+func (j *Journal) abort(ctx context.Context, o RunOptions) error {
 	ctx = context.WithoutCancel(ctx)
 	unreleased := j.release(ctx, o.Gather.Agents)
 	err := startAgain(ctx, o.Control)

@@ -122,15 +122,15 @@ func (r *run) initialSwarm() (*initialSwarm, error) {
 
 // initialState replays the directory that the recovery began with.
 func (r *run) initialState() (*raftlog.State, error) {
-	proof, err := r.proveFrom(r.origin())
+	verified, err := r.verifyFrom(r.origin())
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", r.origin(), err)
 	}
 	if r.plan().Situation == Rewound {
-		return r.rewinding(proof, r.origin()).State()
+		return r.rewinding(verified, r.origin()).State()
 	}
 	if r.plan().DiscardTail {
-		return proof.Log.State(raftlog.StateOptions{CommittedOnly: true})
+		return verified.Log.State(raftlog.StateOptions{CommittedOnly: true})
 	}
-	return proof.State, nil
+	return verified.State, nil
 }

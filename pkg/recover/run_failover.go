@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// proveFailover stops the leader's daemon if the survivor leads, waits until another manager
+// verifyFailover stops the leader's daemon if the survivor leads, waits until another manager
 // leads, and starts the daemon again. Only this host's daemon can be stopped from here.
 // If another manager leads already, nothing is proven, and the journal says so.
-func (r *run) proveFailover(ctx context.Context) error {
+func (r *run) verifyFailover(ctx context.Context) error {
 	d := r.o.Gather.Survivor
 	if _, err := d.Nodes(ctx); err != nil { // an election is under way, or an earlier run ended while the daemon was down
 		if err := r.awaitSurvivorReady(ctx); err != nil {
@@ -66,7 +66,7 @@ func (r *run) switchLeader(ctx context.Context, self string) error {
 		return err
 	}
 	leader := ""
-	err := poll(ctx, leadLimit, "another manager leads", func() (bool, error) {
+	err := poll(ctx, leaderTimeout, "another manager leads", func() (bool, error) {
 		leader = r.otherLeader(ctx, self)
 		return leader != "", nil
 	})
@@ -98,7 +98,7 @@ func (r *run) awaitSurvivorReady(ctx context.Context) error {
 		return err
 	}
 	d := r.o.Gather.Survivor
-	return poll(ctx, leadLimit, "the survivor is Reachable and Ready", func() (bool, error) {
+	return poll(ctx, leaderTimeout, "the survivor is Reachable and Ready", func() (bool, error) {
 		st, err := d.Status(ctx)
 		if err != nil {
 			return false, nil //nolint:nilerr // it may not be up yet

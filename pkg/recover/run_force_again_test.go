@@ -30,7 +30,7 @@ func TestForceAgain(t *testing.T) {
 	} {
 		bubble(t, name, func(t *testing.T) {
 			r, s := revivalCase(t, PlanOptions{Method: ForceNewCluster})
-			before := versionsByKind(s.proof().State)
+			before := versionsByKind(s.verified().State)
 			s.halfForced(c.locked)
 			s.hook = func(call string, after bool) error {
 				if call == "unlock" && after {
@@ -53,7 +53,7 @@ func TestForceAgain(t *testing.T) {
 			if swapped, err := r.journal.swapped(); !swapped || err != nil {
 				t.Errorf("in place is another directory: %v", err)
 			}
-			if now := s.proof(); !reflect.DeepEqual(before, versionsByKind(now.State)) {
+			if now := s.verified(); !reflect.DeepEqual(before, versionsByKind(now.State)) {
 				t.Error("the objects are others")
 			}
 		})
@@ -65,7 +65,7 @@ func TestForceAgainKeepsWhatIsForced(t *testing.T) {
 	bubble(t, "forced", func(t *testing.T) {
 		r, s := revivalCase(t, PlanOptions{Method: ForceNewCluster})
 		alone := filepath.Join(t.TempDir(), "alone")
-		require.NoError(t, nodedir.WriteSingleVoter(s.swarm.Dir, alone, s.proof()))
+		require.NoError(t, nodedir.WriteSingleVoter(s.swarm.Dir, alone, s.verified()))
 		require.NoError(t, os.RemoveAll(filepath.Join(s.swarm.Dir, "raft")))
 		require.NoError(t, os.Rename(filepath.Join(alone, "raft"), filepath.Join(s.swarm.Dir, "raft")))
 		s.write(nodedir.SettingsFile, []byte("{}"))

@@ -20,14 +20,14 @@ func (r *run) hold(ctx context.Context, nodeID string) error {
 	if r.o.Gather.Agents == nil {
 		return fmt.Errorf("%w: %s: %w", ErrNotFenced, p.Hostname, errNoAgents)
 	}
-	says, err := r.o.Gather.Agents.Hold(ctx, p, r.plan().Token)
+	report, err := r.o.Gather.Agents.Hold(ctx, p, r.plan().Token)
 	if err != nil {
 		return fmt.Errorf("%s: %w", p.Hostname, err)
 	}
-	if !says.Stopped || says.NodeID != nodeID {
+	if !report.Stopped || report.NodeID != nodeID {
 		return fmt.Errorf("%w: %s: its agent does not say that its dockerd has ended", ErrNotFenced, p.Hostname)
 	}
-	newer, err := r.plan().Evidence.ahead([]Position{says}, r.o.Plan.Behind)
+	newer, err := r.plan().Evidence.ahead([]Position{report}, r.o.Plan.Behind)
 	if err == nil && len(newer) > 0 && !newer[0].Given {
 		err = fmt.Errorf("%w: %s", ErrBehind, newer[0])
 	}
@@ -43,8 +43,8 @@ func (r *run) peer(nodeID string) (Peer, error) {
 	return Peer{}, fmt.Errorf("the plan knows no manager %s", nodeID)
 }
 
-// releaseEvery is the pause before an agent is asked again to release a daemon.
-const releaseEvery = 5 * time.Second
+// releaseInterval is the pause before an agent is asked again to release a daemon.
+const releaseInterval = 5 * time.Second
 
 // releaseHeld tells the agent to start a daemon that this recovery holds, and reports
 // whether it did. If the agent does not answer, the operator has to start the daemon.

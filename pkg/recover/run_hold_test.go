@@ -16,23 +16,23 @@ import (
 type fakeAgents struct {
 	swarm  *fakeSwarm
 	refuse map[string]error     // by host name, of Ask and Hold
-	says   map[string]*Position // what Ask adds to
+	report map[string]*Position // what Ask adds to
 	held   []string
-	lies   bool // says after a Hold that the daemon runs
+	lies   bool // report after a Hold that the daemon runs
 	from   string
 }
 
 func newFakeAgents(s *fakeSwarm) *fakeAgents {
-	a := &fakeAgents{swarm: s, refuse: map[string]error{}, says: map[string]*Position{}, from: s.oldID("m3")}
+	a := &fakeAgents{swarm: s, refuse: map[string]error{}, report: map[string]*Position{}, from: s.oldID("m3")}
 	for name, d := range s.others {
 		d.state, d.id = StatePending, s.oldID(name)
-		a.says[name] = &Position{Hostname: name, NodeID: d.id, ClusterID: s.proof().Contents.ClusterID, Term: 1, Index: 5}
+		a.report[name] = &Position{Hostname: name, NodeID: d.id, ClusterID: s.verified().Contents.ClusterID, Term: 1, Index: 5}
 	}
 	return a
 }
 
 func (a *fakeAgents) position(name string) Position {
-	p := *a.says[name]
+	p := *a.report[name]
 	p.Stopped = a.swarm.others[name].down && !a.lies
 	if slices.Contains(a.held, name) {
 		p.Hold = &Hold{From: a.from}
@@ -93,7 +93,7 @@ func agentsCase(t testing.TB) (*fakeSwarm, *fakeAgents, RunOptions) {
 func TestRunHoldsByAgents(t *testing.T) {
 	bubble(t, "both", func(t *testing.T) {
 		s, a, o := agentsCase(t)
-		before := s.proof()
+		before := s.verified()
 		p := planned(t, o)
 		j, err := Run(t.Context(), p.Token, o)
 		require.NoError(t, err)
@@ -131,21 +131,21 @@ func TestRunLeavesHeld(t *testing.T) {
 // the other daemons start again.
 func TestRunTakesHoldsBack(t *testing.T) {
 	for name, c := range map[string]struct {
-		spoil func(*fakeSwarm, *fakeAgents)
-		want  error
+		corrupt func(*fakeSwarm, *fakeAgents)
+		want    error
 	}{
 		"a leader":        {func(_ *fakeSwarm, a *fakeAgents) { a.refuse["hold m2"] = ErrQuorumAlive }, ErrQuorumAlive},
 		"another's":       {func(_ *fakeSwarm, a *fakeAgents) { a.refuse["hold m2"] = ErrHeld }, ErrHeld},
 		"it does not say": {func(_ *fakeSwarm, a *fakeAgents) { a.lies = true }, ErrNotFenced},
 		"a longer log": {func(s *fakeSwarm, a *fakeAgents) {
-			s.hook = func(string, bool) error { a.says["m2"].Term = 1000; return nil }
+			s.hook = func(string, bool) error { a.report["m2"].Term = 1000; return nil }
 		}, ErrBehind},
 		"the engine": {func(s *fakeSwarm, _ *fakeAgents) { s.hook = failOn("stop") }, errFault},
 	} {
 		bubble(t, name, func(t *testing.T) {
 			s, a, o := agentsCase(t)
 			token := planned(t, o).Token
-			c.spoil(s, a)
+			c.corrupt(s, a)
 			if _, err := Run(t.Context(), token, o); !errors.Is(err, c.want) {
 				t.Errorf("got %v", err)
 			}
@@ -201,7 +201,7 @@ func TestRunAsksAgainToRelease(t *testing.T) {
 func TestRunWithAgentsKilledAnywhere(t *testing.T) {
 	killedAnywhere(t, 25, func(t *testing.T) (*fakeSwarm, RunOptions, func(*Journal)) {
 		s, a, o := agentsCase(t)
-		before := s.proof()
+		before := s.verified()
 		return s, o, func(j *Journal) {
 			s.wantRecovered(t, j, before)
 			if len(a.held) > 0 {
@@ -236,8 +236,8 @@ func TestRunCutOffReleases(t *testing.T) {
 func TestRunCutOffWaitsForAgents(t *testing.T) {
 	bubble(t, "held", func(t *testing.T) {
 		s, a, o := agentsCase(t)
-		before := s.proof()
-		o.Progress = s.tell
+		before := s.verified()
+		o.Progress = s.progress
 		token := planned(t, o).Token
 		if was, err := runKilled(s, 4, func() error { _, err := Run(t.Context(), token, o); return err }); !was || err != nil || len(a.held) == 0 {
 			t.Fatalf("killed %v, %v, held %v", was, err, a.held)
@@ -317,14 +317,14 @@ func TestRollbackReleases(t *testing.T) {
 func TestGatherAsksAgents(t *testing.T) {
 	bubble(t, "all", func(t *testing.T) {
 		s, a, o := agentsCase(t)
-		a.says["m2"].Term = 1000
+		a.report["m2"].Term = 1000
 		e := gather(t, o.Gather)
 		if _, err := NewPlan(e, o.Plan); !errors.Is(err, ErrBehind) || !strings.Contains(err.Error(), "run it on m2") {
 			t.Errorf("%v", err)
 		}
-		a.says["m2"].Term = 1
+		a.report["m2"].Term = 1
 		a.refuse["m1"] = errors.New("no agent answers")
-		a.says["m2"].NodeID = "id-other"
+		a.report["m2"].NodeID = "id-other"
 		e = gather(t, o.Gather)
 		for _, p := range e.Peers {
 			want := map[string]string{"m1": "no agent answers", "m2": "it speaks for node id-other"}[p.Hostname]
@@ -377,16 +377,16 @@ func TestRejoinNamesTheCA(t *testing.T) {
 	}
 }
 
-func TestFollows(t *testing.T) {
+func TestHasQuorum(t *testing.T) {
 	for _, c := range []struct {
-		name string
-		for_ time.Duration
-		want bool
+		name     string
+		duration time.Duration
+		want     bool
 	}{{"steps down", 17 * time.Second, false}, {"stays", time.Hour, true}} {
 		bubble(t, c.name, func(t *testing.T) {
 			s := newFakeSwarm(t, fixture.Autolock)
 			s.state = StateActive
-			if got := HasQuorum(t.Context(), leading{s, time.Now().Add(c.for_)}); got != c.want {
+			if got := HasQuorum(t.Context(), leading{s, time.Now().Add(c.duration)}); got != c.want {
 				t.Errorf("follows %v", got)
 			}
 		})

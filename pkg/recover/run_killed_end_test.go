@@ -42,7 +42,7 @@ func endCase(t *testing.T) (s *fakeSwarm, run func() error) {
 	s = newFakeSwarm(t, fixture.Autolock)
 	s.others["m1"].leader = "new-m2"
 	o := s.options(t.TempDir(), PlanOptions{Method: Rebuild, ProveFailover: true, Rebalance: true})
-	o.Progress = s.tell
+	o.Progress = s.progress
 	token := planned(t, o).Token
 	s.joined = []Node{{ID: "a", Free: true}, {ID: "b", Free: true}}
 	s.services = []Service{{ID: "id-web", Name: "web", Desired: 8, Replicated: true, Tasks: map[string]int{"a": 8}}}

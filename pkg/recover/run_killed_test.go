@@ -40,8 +40,8 @@ func runKilled(s *fakeSwarm, n int, run func() error) (wasKilled bool, err error
 	return false, run()
 }
 
-// tell makes the beginning of each step such a moment.
-func (s *fakeSwarm) tell(text string) {
+// progress makes the beginning of each step such a moment.
+func (s *fakeSwarm) progress(text string) {
 	if s.hook != nil && strings.HasPrefix(text, "[") {
 		_ = s.hook(text, true) // a kill panics
 	}
@@ -57,20 +57,20 @@ func stride() int {
 
 // killedAnywhere kills a recovery before and after each of its effects and steps,
 // continues it, and checks the result. There must be at least that many effects.
-func killedAnywhere(t *testing.T, least int, begin func(t *testing.T) (s *fakeSwarm, o RunOptions, end func(*Journal))) {
+func killedAnywhere(t *testing.T, minCalls int, begin func(t *testing.T) (s *fakeSwarm, o RunOptions, end func(*Journal))) {
 	t.Helper()
 	for n, reached := 1, true; reached; n += stride() {
 		reached = false
 		bubble(t, fmt.Sprint(n), func(t *testing.T) {
 			s, o, end := begin(t)
-			o.Progress = s.tell
+			o.Progress = s.progress
 			token := planned(t, o).Token
 			var err error
 			reached, err = runKilled(s, n, func() error {
 				_, err := Run(t.Context(), token, o)
 				return err
 			})
-			if err != nil || !reached && n <= least {
+			if err != nil || !reached && n <= minCalls {
 				t.Fatalf("killed %v: %v", reached, err)
 			}
 			j, err := Run(t.Context(), token, o)
@@ -89,8 +89,8 @@ func TestRunKilledAnywhere(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			killedAnywhere(t, 20, func(t *testing.T) (*fakeSwarm, RunOptions, func(*Journal)) {
 				s := newFakeSwarm(t, fixture.Autolock)
-				before := s.proof()
-				return s, s.options(t.TempDir(), ways()[name]), func(j *Journal) {
+				before := s.verified()
+				return s, s.options(t.TempDir(), methods()[name]), func(j *Journal) {
 					s.wantRecovered(t, j, before)
 					wantOnce(t, s)
 				}
@@ -105,12 +105,12 @@ var errFault = errors.New("fault")
 // continues.
 func TestRunFailsAnywhere(t *testing.T) {
 	for _, name := range []string{"force-new-cluster", "readdress"} {
-		plan := ways()[name]
+		plan := methods()[name]
 		for n := 1; ; n += stride() {
 			reached := false
 			bubble(t, fmt.Sprintf("%s/%d", name, n), func(t *testing.T) {
 				s := newFakeSwarm(t, fixture.Autolock)
-				before := s.proof()
+				before := s.verified()
 				o := s.options(t.TempDir(), plan)
 				token := planned(t, o).Token
 				moment := 0
@@ -151,7 +151,7 @@ func swapped(s *fakeSwarm) bool {
 func TestRunGoesOnWithoutTheOthers(t *testing.T) {
 	bubble(t, "left", func(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)
-		before := s.proof()
+		before := s.verified()
 		o := s.options(t.TempDir(), PlanOptions{})
 		token := planned(t, o).Token
 		s.hook = failOn("join m1")

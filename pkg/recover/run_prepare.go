@@ -16,20 +16,20 @@ import (
 // prepareDir writes the directory that will replace the survivor's, complete and durable,
 // to dst, which must not exist.
 func (r *run) prepareDir(src, dst string) error {
-	proof, err := r.proveFrom(src)
+	verified, err := r.verifyFrom(src)
 	if err != nil {
 		return err
 	}
 	p := r.plan()
 	if p.Situation == Rewound {
-		return r.prepareRewind(src, dst, proof)
+		return r.prepareRewind(src, dst, verified)
 	}
-	c, planned := proof.Contents, p.Evidence.Contents
+	c, planned := verified.Contents, p.Evidence.Contents
 	if c.Index != planned.Index || c.Term != planned.Term || c.NodeID != planned.NodeID {
 		return ErrEvidenceChanged
 	}
 	dir := nodedir.Recovered{
-		Source: os.DirFS(src), Proof: proof, Address: p.Address, HostAddrs: p.Evidence.Addrs,
+		Source: os.DirFS(src), Proof: verified, Address: p.Address, HostAddrs: p.Evidence.Addrs,
 		NewHost: p.Situation == AllLost, DiscardTail: p.DiscardTail,
 	}
 	for _, w := range p.Evidence.Demoted {
@@ -44,8 +44,8 @@ func (r *run) prepareDir(src, dst string) error {
 	return dir.WriteForced(dst)
 }
 
-// proveFrom proves a directory. Damage in the log is accepted if the plan knows of it.
-func (r *run) proveFrom(dir string) (*snapshot.VerifiedDir, error) {
+// verifyFrom proves a directory. Damage in the log is accepted if the plan knows of it.
+func (r *run) verifyFrom(dir string) (*snapshot.VerifiedDir, error) {
 	if r.plan().Evidence.Damage == nil {
 		return snapshot.VerifyDir(os.DirFS(dir), r.o.Gather.Key)
 	}

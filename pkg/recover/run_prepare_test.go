@@ -21,9 +21,9 @@ import (
 // preparation returns a run for a recorded survivor, and the path of its new directory.
 func preparation(t *testing.T, s *fixture.Swarm, o PlanOptions) (r *run, dst string) {
 	t.Helper()
-	proof, err := snapshot.VerifyDir(os.DirFS(s.Dir), s.Key)
+	verified, err := snapshot.VerifyDir(os.DirFS(s.Dir), s.Key)
 	require.NoError(t, err)
-	p, err := NewPlan(&Evidence{Dir: s.Dir, Contents: proof.Contents}, o)
+	p, err := NewPlan(&Evidence{Dir: s.Dir, Contents: verified.Contents}, o)
 	require.NoError(t, err)
 	return &run{o: RunOptions{Gather: GatherOptions{Key: s.Key}}, journal: &Journal{Plan: *p}}, filepath.Join(t.TempDir(), "new")
 }
@@ -58,7 +58,7 @@ func fingerprint(t *testing.T, root string) string {
 	return b.String()
 }
 
-func prove(t *testing.T, dir string, key unlock.Key) snapshot.Contents {
+func verify(t *testing.T, dir string, key unlock.Key) snapshot.Contents {
 	t.Helper()
 	p, err := snapshot.VerifyDir(os.DirFS(dir), key)
 	require.NoError(t, err)
@@ -82,9 +82,9 @@ func TestPrepareForce(t *testing.T) {
 	for _, name := range fixture.Managers(t) {
 		t.Run(name, func(t *testing.T) {
 			s := fixture.Copy(t, name)
-			want := prove(t, s.Dir, s.Key)
+			want := verify(t, s.Dir, s.Key)
 			dst := prepared(t, s, PlanOptions{Method: ForceNewCluster})
-			got := prove(t, dst, unlock.Key{}) // without the key: the engine has none
+			got := verify(t, dst, unlock.Key{}) // without the key: the engine has none
 			if got.Autolock || got.Commit != got.Index || got.Index != want.Index || got.Objects["secret"] != want.Objects["secret"] {
 				t.Errorf("%+v", got)
 			}
@@ -108,8 +108,8 @@ func TestPrepareForce(t *testing.T) {
 
 func TestPrepareForceDiscardingTheTail(t *testing.T) {
 	s := fixture.Copy(t, fixture.Autolock)
-	want := prove(t, s.Dir, s.Key)
-	got := prove(t, prepared(t, s, PlanOptions{Method: ForceNewCluster, DiscardTail: true}), unlock.Key{})
+	want := verify(t, s.Dir, s.Key)
+	got := verify(t, prepared(t, s, PlanOptions{Method: ForceNewCluster, DiscardTail: true}), unlock.Key{})
 	if got.Commit != want.Commit || got.Commit == got.Index {
 		t.Errorf("commit %d, index %d: the engine drops what lies beyond", got.Commit, got.Index)
 	}
@@ -119,9 +119,9 @@ func TestPrepareRebuild(t *testing.T) {
 	for _, name := range fixture.Managers(t) {
 		t.Run(name, func(t *testing.T) {
 			s := fixture.Copy(t, name)
-			want := prove(t, s.Dir, s.Key)
+			want := verify(t, s.Dir, s.Key)
 			dst := prepared(t, s, PlanOptions{Advertise: "10.98.0.3"})
-			got := prove(t, dst, s.Key)
+			got := verify(t, dst, s.Key)
 			if got.Voters != 1 || got.Address != "10.98.0.3:2377" || got.NodeID != want.NodeID || got.RaftID != want.RaftID {
 				t.Errorf("%+v", got)
 			}
@@ -140,8 +140,8 @@ func TestPrepareRebuild(t *testing.T) {
 
 func TestPrepareRebuildDiscardingTheTail(t *testing.T) {
 	s := fixture.Copy(t, fixture.Autolock)
-	want := prove(t, s.Dir, s.Key)
-	got := prove(t, prepared(t, s, PlanOptions{Method: Rebuild, DiscardTail: true}), s.Key)
+	want := verify(t, s.Dir, s.Key)
+	got := verify(t, prepared(t, s, PlanOptions{Method: Rebuild, DiscardTail: true}), s.Key)
 	if got.Objects["secret"] != want.Objects["secret"]-1 || got.Address != want.Address {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
@@ -152,7 +152,7 @@ func TestPrepareOfATornLog(t *testing.T) {
 	for _, o := range []PlanOptions{{Method: ForceNewCluster}, {Method: Rebuild}} {
 		s := fixture.Copy(t, fixture.Autolock)
 		require.NoError(t, cutLog(&fakeSwarm{swarm: s}))
-		want := prove(t, s.Dir, s.Key)
+		want := verify(t, s.Dir, s.Key)
 		dst := prepared(t, s, o)
 		p, err := snapshot.VerifyDir(os.DirFS(dst), s.Key)
 		if err != nil || p.Log.Torn() != nil || p.Contents.Objects["secret"] != want.Objects["secret"] {
@@ -165,7 +165,7 @@ func TestPrepareOfATornLog(t *testing.T) {
 // Engines do not start with them, so they count as missing.
 func TestPrepareAfterAFullDisk(t *testing.T) {
 	for _, name := range []string{nodedir.SettingsFile, "state.json", nodedir.TasksFile} {
-		for what, spoil := range map[string]func([]byte) []byte{
+		for what, corrupt := range map[string]func([]byte) []byte{
 			"empty":    func([]byte) []byte { return nil },
 			"half":     func(data []byte) []byte { return data[:len(data)/2] },
 			"one page": func(data []byte) []byte { return data[:min(4096, len(data)-1)] },
@@ -176,7 +176,7 @@ func TestPrepareAfterAFullDisk(t *testing.T) {
 				path := filepath.Join(s.Dir, name)
 				data, err := os.ReadFile(path)
 				if err == nil {
-					err = os.WriteFile(path, spoil(data), 0o600)
+					err = os.WriteFile(path, corrupt(data), 0o600)
 				}
 				require.NoError(t, err)
 				dst := prepared(t, s, PlanOptions{Method: method})

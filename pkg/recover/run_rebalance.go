@@ -8,16 +8,16 @@ import (
 	"time"
 )
 
-// settleFor is how long all tasks must run before they count as settled, settleLimit how
+// settlePeriod is how long all tasks must run before they count as settled, settleTimeout how
 // long to wait for that. A swarm notices a dead node within 15 s.
 const (
-	settleFor   = 20 * time.Second
-	settleLimit = 90 * time.Second
+	settlePeriod  = 20 * time.Second
+	settleTimeout = 90 * time.Second
 )
 
-// beginLimit is how long an update may take to begin. If it has no task to replace, it
+// updateStartTimeout is how long an update may take to begin. If it has no task to replace, it
 // never begins (swarmkit manager/orchestrator/update/updater.go, Run).
-const beginLimit = 30 * time.Second
+const updateStartTimeout = 30 * time.Second
 
 const updateCompleted = "completed"
 
@@ -62,15 +62,15 @@ func Piles(services []Service, free []string) []Pile {
 		if !s.Replicated || s.Bound {
 			continue
 		}
-		most, nodes := 0, 0
+		maxTasks, nodes := 0, 0
 		for _, tasks := range s.Tasks {
-			most, nodes = max(most, tasks), nodes+1
+			maxTasks, nodes = max(maxTasks, tasks), nodes+1
 		}
-		least := most
+		minTasks := maxTasks
 		for _, id := range free {
-			least = min(least, s.Tasks[id])
+			minTasks = min(minTasks, s.Tasks[id])
 		}
-		if most-least > 1 {
+		if maxTasks-minTasks > 1 {
 			piles = append(piles, Pile{s.ID, s.Name, s.Running(), nodes, len(free)})
 		}
 	}
@@ -123,7 +123,7 @@ func (r *run) rebalance(ctx context.Context) error {
 // the others are spread all the same.
 func (r *run) awaitSettledTasks(ctx context.Context) error {
 	var since time.Time
-	err := poll(ctx, settleLimit, "all tasks run", func() (bool, error) {
+	err := poll(ctx, settleTimeout, "all tasks run", func() (bool, error) {
 		services, err := r.o.Gather.Survivor.Services(ctx)
 		if err != nil || slices.ContainsFunc(services, func(s Service) bool { return s.Updating || s.Running() < s.Desired }) {
 			since = time.Time{}
@@ -132,7 +132,7 @@ func (r *run) awaitSettledTasks(ctx context.Context) error {
 		if since.IsZero() {
 			since = time.Now()
 		}
-		return time.Since(since) >= settleFor, nil
+		return time.Since(since) >= settlePeriod, nil
 	})
 	if errors.Is(err, ErrTimeout) {
 		return nil
@@ -158,7 +158,7 @@ func (r *run) awaitUpdate(ctx context.Context, p Pile) error {
 			r.o.Progress(fmt.Sprintf("the update of service %s ended as %s: `docker service ps %s` shows why", p.Name, s.Ended, p.Name))
 			return true, nil
 		}
-		over := s.Ended != "" || !s.Updating && time.Since(asked) > beginLimit
+		over := s.Ended != "" || !s.Updating && time.Since(asked) > updateStartTimeout
 		return over && s.Running() >= s.Desired, nil
 	})
 }

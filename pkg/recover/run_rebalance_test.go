@@ -70,10 +70,10 @@ func TestRebalance(t *testing.T) {
 		r, s, _ := rejoinCase(t)
 		s.joined, s.updateEnd = []Node{{ID: "a", Free: true}, {ID: "b", Free: true}}, "paused"
 		s.services = []Service{{ID: "1", Name: "one", Replicated: true, Desired: 99, Tasks: map[string]int{"a": 3}}}
-		var told string
-		r.o.Progress = func(text string) { told = text }
-		if err := r.rebalance(t.Context()); err != nil || !strings.Contains(told, "service one ended as paused") {
-			t.Errorf("%v, told %q", err, told)
+		var messages string
+		r.o.Progress = func(text string) { messages = text }
+		if err := r.rebalance(t.Context()); err != nil || !strings.Contains(messages, "service one ended as paused") {
+			t.Errorf("%v, told %q", err, messages)
 		}
 	})
 	bubble(t, "no task is left to update", func(t *testing.T) {
@@ -98,16 +98,16 @@ func TestProveTellsOfTasks(t *testing.T) {
 	bubble(t, "short", func(t *testing.T) {
 		r, s, _ := rejoinCase(t)
 		s.services = []Service{{Name: "web", Desired: 4, Tasks: map[string]int{"a": 1, "b": 1}}, {Name: "db", Desired: 1, Tasks: map[string]int{"a": 1}}}
-		var told []string
-		r.o.Progress = func(text string) { told = append(told, text) }
+		var messages []string
+		r.o.Progress = func(text string) { messages = append(messages, text) }
 		begin := time.Now()
 		if err := r.awaitTasks(t.Context()); err != nil {
 			t.Error(err)
 		}
-		if !slices.Equal(told, []string{"service web runs 2 of 4 tasks"}) {
-			t.Errorf("told %q", told)
+		if !slices.Equal(messages, []string{"service web runs 2 of 4 tasks"}) {
+			t.Errorf("told %q", messages)
 		}
-		if took := time.Since(begin); took < convergeStill || took > convergeLimit {
+		if took := time.Since(begin); took < convergeStallTimeout || took > convergeTimeout {
 			t.Errorf("after %v", took)
 		}
 	})
@@ -135,7 +135,7 @@ func TestReadPosition(t *testing.T) {
 	s := fixture.Copy(t, fixture.Autolock)
 	p, err := ReadPosition(s.Dir)
 	require.NoError(t, err)
-	c := newFakeSwarm(t, fixture.Autolock).proof().Contents
+	c := newFakeSwarm(t, fixture.Autolock).verified().Contents
 	if p.NodeID != c.NodeID || p.ClusterID != c.ClusterID || p.Term != c.Term || p.Index != c.Index || p.Commit != c.Commit || p.Addr != c.Address || p.Torn || p.Damage != "" {
 		t.Errorf("%+v, want %+v", p, c)
 	}

@@ -26,14 +26,14 @@ func (r *run) restartSurvivor(ctx context.Context) error {
 	if err := durable.Remove(r.newDir()); err != nil { // left by an interrupted dropOtherVoter
 		return err
 	}
-	err := r.awaitLeader(ctx, electionLimit+r.loadLimit())
+	err := r.awaitLeader(ctx, electionTimeout+r.loadTimeout())
 	if !errors.Is(err, ErrTimeout) {
 		return err
 	}
 	if err := r.restoreLeader(ctx, err); err != nil {
 		return err
 	}
-	if err := r.awaitLeader(ctx, leadLimit+r.loadLimit()); err != nil {
+	if err := r.awaitLeader(ctx, leaderTimeout+r.loadTimeout()); err != nil {
 		return fmt.Errorf("%w: if that stays so, see what `swarmdr recover plan` says on the other managers", err)
 	}
 	return nil
@@ -46,8 +46,8 @@ func startIfDown(ctx context.Context, s Survivor, c Control) error {
 	return nil
 }
 
-func (r *run) awaitLeader(ctx context.Context, limit time.Duration) error {
-	return poll(ctx, limit, "the survivor has a leader", func() (bool, error) {
+func (r *run) awaitLeader(ctx context.Context, timeout time.Duration) error {
+	return poll(ctx, timeout, "the survivor has a leader", func() (bool, error) {
 		nodes, err := r.nodes(ctx)
 		return err == nil && slices.ContainsFunc(nodes, func(n Node) bool { return n.Leader }), nil
 	})
@@ -73,14 +73,14 @@ func (r *run) nodes(ctx context.Context) ([]Node, error) {
 	return nil, err
 }
 
-// unlockEvery is longer than most elections. A daemon without a leader takes seconds to
+// unlockInterval is longer than most elections. A daemon without a leader takes seconds to
 // report its state.
-const unlockEvery = 10 * time.Second
+const unlockInterval = 10 * time.Second
 
 // unlockJoined unlocks managers that have joined and were restarted since. It does so
 // only in a step that waits for some time.
 func (r *run) unlockJoined(ctx context.Context) {
-	if time.Since(r.asked) < unlockEvery {
+	if time.Since(r.asked) < unlockInterval {
 		return
 	}
 	r.asked = time.Now()

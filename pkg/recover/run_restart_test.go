@@ -16,7 +16,7 @@ func TestRunWakesSurvivor(t *testing.T) {
 	} {
 		bubble(t, name, func(t *testing.T) {
 			s := newFakeSwarm(t, fixture.Autolock)
-			before := s.proof()
+			before := s.verified()
 			o := s.options(t.TempDir(), PlanOptions{Method: Rebuild})
 			token := planned(t, o).Token
 			s.hook = func(call string, _ bool) error {

@@ -50,7 +50,7 @@ func resume(ctx context.Context, token string, o RunOptions) (*Journal, error) {
 		return beginNew(ctx, token, o)
 	case swapped && same && !lost:
 		return j, nil
-	case swapped && (same || j.Joining || j.hasStrangers(o.Gather.Key)):
+	case swapped && (same || j.Joining || j.hasUnexpectedVoters(o.Gather.Key)):
 		return j.supersede(ctx, token, o)
 	case swapped:
 		return j.replaceRevived(ctx, token, o)
@@ -60,20 +60,20 @@ func resume(ctx context.Context, token string, o RunOptions) (*Journal, error) {
 	}
 	again, err := j.beginAgain(ctx, token, o)
 	if err != nil {
-		return nil, errors.Join(err, j.giveUp(ctx, o))
+		return nil, errors.Join(err, j.abort(ctx, o))
 	}
 	return again, nil
 }
 
-// agentLimit bounds how long to wait for the agents that hold daemons. The power cut that
+// agentTimeout bounds how long to wait for the agents that hold daemons. The power cut that
 // interrupted the recovery may have hit them too.
-const agentLimit = 30 * time.Second
+const agentTimeout = 30 * time.Second
 
 func (j *Journal) beginAgain(ctx context.Context, token string, o RunOptions) (again *Journal, err error) {
 	if !slices.ContainsFunc(j.Plan.Steps, func(s Step) bool { return s.Kind == StepHold }) {
 		return beginNew(ctx, token, o)
 	}
-	_ = poll(ctx, agentLimit, "the agents answer", func() (bool, error) {
+	_ = poll(ctx, agentTimeout, "the agents answer", func() (bool, error) {
 		again, err = beginNew(ctx, token, o)
 		return !errors.Is(err, ErrNotFenced), nil
 	})
@@ -165,15 +165,15 @@ func (j *Journal) isGone() bool {
 	return !j.Plan.serves() && !(pathExists(filepath.Join(dir, nodedir.NodeCertFile)) && pathExists(filepath.Join(dir, "raft")))
 }
 
-// hasStrangers reports whether the log in place has voters that the recovery does not
+// hasUnexpectedVoters reports whether the log in place has voters that the recovery does not
 // know, because somebody joined them by hand. A log that does not open counts as having
 // none.
-func (j *Journal) hasStrangers(key unlock.Key) bool {
-	proof, err := snapshot.VerifyDir(os.DirFS(j.Plan.Evidence.Dir), key)
-	return err == nil && j.Plan.Evidence.hasStrangers(proof)
+func (j *Journal) hasUnexpectedVoters(key unlock.Key) bool {
+	verified, err := snapshot.VerifyDir(os.DirFS(j.Plan.Evidence.Dir), key)
+	return err == nil && j.Plan.Evidence.hasUnexpectedVoters(verified)
 }
 
-func (e *Evidence) hasStrangers(p *snapshot.VerifiedDir) bool {
+func (e *Evidence) hasUnexpectedVoters(p *snapshot.VerifiedDir) bool {
 	return slices.ContainsFunc(p.State.Members, func(m raftlog.Member) bool { return !e.wasVoter(m.NodeID) })
 }
 

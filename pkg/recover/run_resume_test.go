@@ -16,7 +16,7 @@ import (
 
 // A host that was down when the plan was made turns out to be a locked manager of another
 // swarm.
-func TestRejoinLeavesStrangersAlone(t *testing.T) {
+func TestRejoinRefusesUnexpectedDaemons(t *testing.T) {
 	bubble(t, "locked", func(t *testing.T) {
 		r, s, m1 := rejoinCase(t)
 		m1.name, m1.state = "elsewhere", StateLocked
@@ -33,7 +33,7 @@ func TestRunReplacesWhatCannotEnd(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)
 		o := s.options(t.TempDir(), PlanOptions{})
 		token := planned(t, o).Token
-		o.Gather.Survivor = forgetful{s}
+		o.Gather.Survivor = missingObjectSwarm{s}
 		for range 2 {
 			if _, err := Run(t.Context(), token, o); !errors.Is(err, ErrObjectsMissing) {
 				t.Fatalf("got %v", err)
@@ -73,7 +73,7 @@ func TestRunBeginsAnewAfterALeave(t *testing.T) {
 		s.hook = nil
 		s.wipe()
 		j, err := Run(t.Context(), token, o)
-		if err != nil || !slices.Contains(s.calls, "join m1") || s.proof().Contents.NodeID != before.Contents.NodeID {
+		if err != nil || !slices.Contains(s.calls, "join m1") || s.verified().Contents.NodeID != before.Contents.NodeID {
 			t.Errorf("%+v, %v after %v", j, err, s.calls)
 		}
 	})
@@ -109,7 +109,7 @@ func TestTokenKnowsWhatLiesThere(t *testing.T) {
 func TestRollbackKeepsTheKeyOfNow(t *testing.T) {
 	bubble(t, "in clear", func(t *testing.T) {
 		s, j, o, _ := undoCase(t, PlanOptions{})
-		open, err := s.proof().NodeKey.Strip()
+		open, err := s.verified().NodeKey.Strip()
 		require.NoError(t, err)
 		s.write(nodedir.NodeKeyFile, open)
 		back := RollbackOptions{Survivor: s, Control: s, StateDir: o.StateDir} // the log tells the key
@@ -163,9 +163,9 @@ func TestRollbackNeedsTheKeyToTell(t *testing.T) {
 func TestAbandon(t *testing.T) {
 	bubble(t, "killed before the swap", func(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)
-		before := s.proof()
+		before := s.verified()
 		o := s.options(t.TempDir(), PlanOptions{})
-		o.Progress = s.tell
+		o.Progress = s.progress
 		token := planned(t, o).Token
 		if was, err := runKilled(s, 5, func() error { _, err := Run(t.Context(), token, o); return err }); !was || err != nil {
 			t.Fatalf("killed %v, %v", was, err)
@@ -214,16 +214,16 @@ func TestRunSeesWhoFallsSilent(t *testing.T) {
 		s, _, source := lostCase(t)
 		o := s.lostOptions(t.TempDir(), source, PlanOptions{Fenced: []string{"m1", "m2"}})
 		o.Gather.Managers = nil
-		m1, silent := planned(t, o).Evidence.Peers[0], false
+		m1, unreachable := planned(t, o).Evidence.Peers[0], false
 		o.Plan = PlanOptions{Behind: []string{m1.Hostname}, Fenced: slices.DeleteFunc(o.Plan.Fenced, func(name string) bool { return name == m1.Hostname })}
 		o.Gather.Prober = proberFunc(func(addr string) Answer {
-			if !silent && addr == m1.Addr {
+			if !unreachable && addr == m1.Addr {
 				return Answer{NodeID: m1.NodeID}
 			}
 			return Answer{}
 		})
 		s.hook = func(call string, _ bool) error {
-			silent = silent || call == "stop"
+			unreachable = unreachable || call == "stop"
 			return nil
 		}
 		if _, err := Run(t.Context(), planned(t, o).Token, o); !errors.Is(err, ErrEvidenceChanged) || s.down {

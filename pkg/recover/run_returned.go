@@ -24,19 +24,19 @@ func (e *Evidence) answering(ctx context.Context, p Prober) []Peer {
 	return slices.DeleteFunc(now.Peers, func(p Peer) bool { return !p.Alive })
 }
 
-// answerLimit bounds how long to wait for a manager that answered when the plan was made.
-const answerLimit = 5 * time.Second
+// answerTimeout bounds how long to wait for a manager that answered when the plan was made.
+const answerTimeout = 5 * time.Second
 
-// refuseSilenced refuses if a manager that answered for the plan is silent now. Somebody
+// refuseNewlyUnreachable refuses if a manager that answered for the plan is silent now. Somebody
 // may be recovering the swarm there at this moment, and there would be two. During a
 // rewind the managers are silent because they have left.
-func (r *run) refuseSilenced(ctx context.Context) error {
+func (r *run) refuseNewlyUnreachable(ctx context.Context) error {
 	e, names := &r.plan().Evidence, []string{}
 	wasAlive := func(p *Peer) bool { return p.Alive && !e.isSelf(p.NodeID) }
 	if r.plan().Situation == Rewound || !slices.ContainsFunc(e.Elsewhere(), wasAlive) {
 		return nil
 	}
-	err := poll(ctx, answerLimit, "the others that were alive answer", func() (bool, error) {
+	err := poll(ctx, answerTimeout, "the others that were alive answer", func() (bool, error) {
 		names = nil
 		now := e.answering(ctx, r.o.Gather.Prober)
 		for _, p := range e.Elsewhere() {

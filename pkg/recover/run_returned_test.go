@@ -39,8 +39,8 @@ func TestRunTakenBackStaysLocked(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)
 		o := s.options(t.TempDir(), PlanOptions{})
 		token := planned(t, o).Token
-		told := ""
-		o.Progress = func(text string) { told += text + "\n" }
+		messages := ""
+		o.Progress = func(text string) { messages += text + "\n" }
 		s.hook = func(call string, after bool) error {
 			if call == "stop" && after {
 				return errFault
@@ -50,8 +50,8 @@ func TestRunTakenBackStaysLocked(t *testing.T) {
 		if _, err := Run(t.Context(), token, o); !errors.Is(err, errFault) {
 			t.Errorf("got %v", err)
 		}
-		if slices.Contains(s.calls, "unlock") || !strings.Contains(told, "`swarmdr key unlock` unlocks it") {
-			t.Errorf("calls %v, told %s", s.calls, told)
+		if slices.Contains(s.calls, "unlock") || !strings.Contains(messages, "`swarmdr key unlock` unlocks it") {
+			t.Errorf("calls %v, told %s", s.calls, messages)
 		}
 	})
 }
@@ -142,14 +142,14 @@ func TestRollbackToWhatDoesNotStart(t *testing.T) {
 }
 
 // If no daemon answers, the log shows who was joined by hand.
-func TestHasStrangers(t *testing.T) {
+func TestHasUnexpectedVoters(t *testing.T) {
 	s := newFakeSwarm(t, fixture.Autolock)
 	j := &Journal{Plan: *planned(t, s.options(t.TempDir(), PlanOptions{}))}
-	if j.hasStrangers(s.swarm.Key) {
+	if j.hasUnexpectedVoters(s.swarm.Key) {
 		t.Error("all were planned with")
 	}
 	j.Plan.Evidence.Peers = j.Plan.Evidence.Peers[1:]
-	if !j.hasStrangers(s.swarm.Key) {
+	if !j.hasUnexpectedVoters(s.swarm.Key) {
 		t.Error("one was not")
 	}
 }
@@ -166,7 +166,7 @@ func (f proberFunc) Probe(_ context.Context, addrs []string) []Answer {
 }
 
 // The manager whose identity this host takes comes back while its snapshot is opened.
-func TestRunSeesTheTwin(t *testing.T) {
+func TestRunSeesTheDuplicate(t *testing.T) {
 	bubble(t, "back", func(t *testing.T) {
 		s, _, _, o := movedCase(t)
 		token, back := planned(t, o).Token, false
@@ -174,10 +174,10 @@ func TestRunSeesTheTwin(t *testing.T) {
 			back = back || call == "stop"
 			return nil
 		}
-		twin := planned(t, o).Evidence.Snapshot.Manager
+		original := planned(t, o).Evidence.Snapshot.Manager
 		o.Gather.Prober = proberFunc(func(addr string) Answer {
-			if back && addr == twin.Addr {
-				return Answer{NodeID: twin.NodeID}
+			if back && addr == original.Addr {
+				return Answer{NodeID: original.NodeID}
 			}
 			return Answer{}
 		})

@@ -19,23 +19,23 @@ import (
 )
 
 const (
-	// leadLimit bounds how long the survivor may take to lead. An election timeout is at
+	// leaderTimeout bounds how long the survivor may take to lead. An election timeout is at
 	// most 20 s (swarmkit raft.go: 10 ticks of 1 s, doubled).
-	leadLimit = 90 * time.Second
-	// slowestLoad is the lowest rate, in bytes a second, at which an engine loads its
+	leaderTimeout = 90 * time.Second
+	// minLoadRate is the lowest rate, in bytes a second, at which an engine loads its
 	// log. It is a seventh of the measured rate: Docker 28.5.2 took 135 s on two busy
 	// cores to load 240 MB with 96,192 tasks and to check all tasks as the new leader.
-	slowestLoad = 256 << 10
-	// mostlyEmpty is the size of the last file of a log, which the engine allocates in
+	minLoadRate = 256 << 10
+	// preallocatedSize is the size of the last file of a log, which the engine allocates in
 	// advance.
-	mostlyEmpty = 64 << 20
+	preallocatedSize = 64 << 20
 )
 
-// loadLimit returns the extra time that the survivor may take to load the contents of its
+// loadTimeout returns the extra time that the survivor may take to load the contents of its
 // log.
-func (r *run) loadLimit() time.Duration {
-	held := max(0, logBytes(r.plan().Evidence.Dir)-mostlyEmpty)
-	return time.Duration(held/slowestLoad) * time.Second
+func (r *run) loadTimeout() time.Duration {
+	held := max(0, logBytes(r.plan().Evidence.Dir)-preallocatedSize)
+	return time.Duration(held/minLoadRate) * time.Second
 }
 
 // revive makes the survivor the leader of its swarm, in whatever state an interrupted run
@@ -44,24 +44,24 @@ func (r *run) revive(ctx context.Context) error {
 	if err := durable.Remove(r.newDir()); err != nil { // left by an interrupted forceAgain
 		return err
 	}
-	v := &revival{run: r, limit: leadLimit + r.loadLimit()}
-	err := poll(ctx, v.limit, "the survivor leads", func() (bool, error) { return v.advance(ctx) })
+	v := &revival{run: r, timeout: leaderTimeout + r.loadTimeout()}
+	err := poll(ctx, v.timeout, "the survivor leads", func() (bool, error) { return v.advance(ctx) })
 	switch {
 	case errors.Is(err, ErrTimeout):
-		return fmt.Errorf("%w after %v: dockerd is %s", err, v.limit, strings.TrimSpace(v.last.State+" "+v.last.Error))
+		return fmt.Errorf("%w after %v: dockerd is %s", err, v.timeout, strings.TrimSpace(v.last.State+" "+v.last.Error))
 	case errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil: // that of a call
-		return fmt.Errorf("wait until the survivor leads: %w after %v: %w", ErrTimeout, v.limit, err)
+		return fmt.Errorf("wait until the survivor leads: %w after %v: %w", ErrTimeout, v.timeout, err)
 	}
 	return err
 }
 
 type revival struct {
 	*run
-	limit  time.Duration
-	last   Status
-	forced bool
-	since  time.Time // when it was first seen running without leading
-	again  bool
+	timeout time.Duration
+	last    Status
+	forced  bool
+	since   time.Time // when it was first seen running without leading
+	again   bool
 }
 
 // advance does the next thing that the survivor needs, and reports whether it leads.
@@ -114,7 +114,7 @@ func (v *revival) force(ctx context.Context) error {
 	}
 	return r.o.Gather.Survivor.ForceNewCluster(ctx, ForceRequest{
 		Listen: set.ListenAddr, Advertise: e.Contents.Address, DataPath: set.DataPathAddr,
-		Autolock: !was.key.IsZero(), ForceRotate: was.forceRotate, Limit: v.limit,
+		Autolock: !was.key.IsZero(), ForceRotate: was.forceRotate, Limit: v.timeout,
 	})
 }
 
@@ -129,7 +129,7 @@ func (r *run) leads(ctx context.Context, st Status) bool {
 // awaitLocked waits until the node key is locked again. Other managers may join
 // meanwhile.
 func (r *run) awaitLocked(ctx context.Context) error {
-	return poll(ctx, leadLimit+r.loadLimit(), "the node key is locked again", r.keyLocked)
+	return poll(ctx, leaderTimeout+r.loadTimeout(), "the node key is locked again", r.keyLocked)
 }
 
 // keyLocked reports whether the engine has encrypted the node key again. After a
@@ -149,7 +149,7 @@ func (v *revival) stalls() bool {
 	if v.since.IsZero() {
 		v.since = time.Now()
 	}
-	return time.Since(v.since) > electionLimit+v.loadLimit()
+	return time.Since(v.since) > electionTimeout+v.loadTimeout()
 }
 
 // forceAgain repeats a force-new-cluster during which the engine crashed, once.
@@ -188,17 +188,17 @@ func (v *revival) prepareAgain(ctx context.Context) error {
 // standsAlone reports whether the survivor is the only voter in the committed log. Then
 // it may have acknowledged writes.
 func (v *revival) standsAlone(dir string) (bool, error) {
-	proof, err := snapshot.VerifyDir(os.DirFS(dir), v.o.Gather.Key)
+	verified, err := snapshot.VerifyDir(os.DirFS(dir), v.o.Gather.Key)
 	if err != nil {
 		return false, err
 	}
-	if v.plan().Evidence.hasStrangers(proof) {
+	if v.plan().Evidence.hasUnexpectedVoters(verified) {
 		return false, fmt.Errorf("%w since: what is in place has gone on, and needs a plan of its own", ErrJoined)
 	}
-	state, err := proof.Log.State(raftlog.StateOptions{CommittedOnly: true})
+	state, err := verified.Log.State(raftlog.StateOptions{CommittedOnly: true})
 	if err != nil {
 		return false, err
 	}
-	others := slices.ContainsFunc(state.Members, func(m raftlog.Member) bool { return m.NodeID != proof.Contents.NodeID })
+	others := slices.ContainsFunc(state.Members, func(m raftlog.Member) bool { return m.NodeID != verified.Contents.NodeID })
 	return !others, nil
 }

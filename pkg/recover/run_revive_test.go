@@ -97,7 +97,7 @@ func TestReviveLargeLog(t *testing.T) {
 				t.Error(err)
 			case c.failed && (!errors.Is(err, ErrTimeout) || !strings.Contains(err.Error(), "the survivor leads") || !strings.Contains(err.Error(), "after 1m30s")):
 				t.Errorf("got %v", err)
-			case c.failed && time.Since(begin) > 2*leadLimit:
+			case c.failed && time.Since(begin) > 2*leaderTimeout:
 				t.Errorf("after %v", time.Since(begin))
 			}
 		})
@@ -110,7 +110,7 @@ func (s *fakeSwarm) holds(bytes int64) {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		s.t.Fatal(err)
 	}
-	for name, size := range map[string]int64{"1.snap": bytes, "1.wal": mostlyEmpty} {
+	for name, size := range map[string]int64{"1.snap": bytes, "1.wal": preallocatedSize} {
 		file := filepath.Join(dir, name)
 		if err := errors.Join(os.WriteFile(file, nil, 0o600), os.Truncate(file, size)); err != nil {
 			s.t.Fatal(err)
@@ -133,7 +133,7 @@ func TestReviveFails(t *testing.T) {
 		plan  PlanOptions
 		state func(r *run, s *fakeSwarm)
 		want  error
-		words string
+		text  string
 	}{
 		{"a wrong key", PlanOptions{Method: Rebuild}, func(r *run, _ *fakeSwarm) { r.o.Gather.Key = wrong }, unlock.ErrWrongKey, ""},
 		{"outside of the swarm", PlanOptions{Method: Rebuild}, func(_ *run, s *fakeSwarm) { s.state = StateInactive }, nil, "outside"},
@@ -154,7 +154,7 @@ func TestReviveFails(t *testing.T) {
 			r, s := revivalCase(t, c.plan)
 			c.state(r, s)
 			err := reviveLocked(t, r)
-			if err == nil || c.want != nil && !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.words) {
+			if err == nil || c.want != nil && !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.text) {
 				t.Errorf("got %v", err)
 			}
 			if s.count("force") > 1 || s.count("unlock") > 1 {

@@ -56,11 +56,11 @@ func (r *run) leaveRewound(ctx context.Context, name string) error {
 		if st.ClusterID == "" && st.NodeID != "" && !r.plan().Evidence.wasVoter(st.NodeID) {
 			return false, fmt.Errorf("%s is node %s, which is not a manager of this swarm: %w", name, st.NodeID, ErrOtherSwarm)
 		}
-		if err := m.refuseStranger(st); err != nil {
+		if err := m.refuseUnexpected(st); err != nil {
 			return false, err
 		}
 		if st.State == StateInactive {
-			return r.isSilent(ctx, m.NodeID), nil
+			return r.isUnreachable(ctx, m.NodeID), nil
 		}
 		if err := d.Leave(ctx); err != nil {
 			return false, fmt.Errorf("%s leaves the swarm: %w", name, err)
@@ -69,8 +69,8 @@ func (r *run) leaveRewound(ctx context.Context, name string) error {
 	})
 }
 
-// isSilent reports whether no manager of the swarm answers at that node's address.
-func (r *run) isSilent(ctx context.Context, nodeID string) bool {
+// isUnreachable reports whether no manager of the swarm answers at that node's address.
+func (r *run) isUnreachable(ctx context.Context, nodeID string) bool {
 	for _, p := range r.plan().Evidence.Peers {
 		if p.NodeID != nodeID {
 			continue
@@ -86,7 +86,7 @@ func (r *run) isSilent(ctx context.Context, nodeID string) bool {
 // continues with what is rewound.
 func (r *run) refuseAnswering(ctx context.Context) error {
 	for _, p := range r.plan().Evidence.Peers {
-		if !r.isSilent(ctx, p.NodeID) {
+		if !r.isUnreachable(ctx, p.NodeID) {
 			return fmt.Errorf("%w: %s", ErrManagersRunning, p.Hostname)
 		}
 	}

@@ -11,10 +11,10 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
-// goneLimit bounds how long the managers may take to notice that a node is gone. The
+// goneTimeout bounds how long the managers may take to notice that a node is gone. The
 // heartbeat of a worker expires after 15 s (swarmkit dispatcher.go: 5 s, three times),
 // after an election later.
-const goneLimit = time.Minute
+const goneTimeout = time.Minute
 
 // serves reports whether the plan is for a swarm that serves. Its steps always ask the
 // living swarm what is left to do, so an interrupted plan is always continued and never
@@ -54,8 +54,8 @@ func (p *Plan) joins(id string) bool {
 func (r *run) servingManager(ctx context.Context) (Survivor, *Serving, error) {
 	var found Survivor
 	var seen *Serving
-	var here error
-	err := poll(ctx, leadLimit, "a manager of the swarm answers with a leader", func() (bool, error) {
+	var unlockErr error
+	err := poll(ctx, leaderTimeout, "a manager of the swarm answers with a leader", func() (bool, error) {
 		for _, d := range r.servingManagers() {
 			if s := readStableServing(ctx, d, r.plan().Evidence.Serving.ClusterID); s != nil {
 				seen, found = s, d.Daemon.(Survivor)
@@ -63,11 +63,11 @@ func (r *run) servingManager(ctx context.Context) (Survivor, *Serving, error) {
 				return true, nil
 			}
 		}
-		here = r.unlockHere(ctx)
+		unlockErr = r.unlockHere(ctx)
 		return false, nil
 	})
 	if err != nil {
-		return nil, nil, errors.Join(err, here)
+		return nil, nil, errors.Join(err, unlockErr)
 	}
 	return found, seen, nil
 }
@@ -186,7 +186,7 @@ func (r *run) demote(ctx context.Context, id string) error {
 
 // awaitUnreachable gives the leader the time to notice that a manager is down.
 func (r *run) awaitUnreachable(ctx context.Context, id string) (manager Survivor, s *Serving, err error) {
-	err = poll(ctx, goneLimit, "the managers have lost sight of node "+id, func() (bool, error) {
+	err = poll(ctx, goneTimeout, "the managers have lost sight of node "+id, func() (bool, error) {
 		if manager, s, err = r.servingManager(ctx); err != nil {
 			return false, err
 		}
@@ -205,7 +205,7 @@ func (r *run) removeGone(ctx context.Context, id string) error {
 	var manager Survivor
 	var s *Serving
 	var node Node
-	err := poll(ctx, goneLimit, "node "+id+" is down", func() (bool, error) {
+	err := poll(ctx, goneTimeout, "node "+id+" is down", func() (bool, error) {
 		var err error
 		if manager, s, err = r.servingManager(ctx); err != nil {
 			return false, err

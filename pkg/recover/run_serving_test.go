@@ -39,7 +39,7 @@ func TestJoinAnewAfterAFailedOne(t *testing.T) {
 	bubble(t, "no member", func(t *testing.T) {
 		f := newFakeManagers(t)
 		f.nodes[1].Voter, f.nodes[1].Down, f.state["m2"] = false, true, StateError
-		if err := f.run("m1", broken).joinAnew(t.Context(), "m2"); err != nil {
+		if err := f.run("m1", broken).joinAsNew(t.Context(), "m2"); err != nil {
 			t.Error(err)
 		}
 		f.wantCalls(t, "leave m2, join m2")
@@ -48,7 +48,7 @@ func TestJoinAnewAfterAFailedOne(t *testing.T) {
 		f := newFakeManagers(t)
 		f.rejoined("m2", StateError)
 		f.nodes[3].Hostname = ""
-		if err := f.run("m1", broken).joinAnew(t.Context(), "m2"); err == nil || !strings.Contains(err.Error(), "its daemon") {
+		if err := f.run("m1", broken).joinAsNew(t.Context(), "m2"); err == nil || !strings.Contains(err.Error(), "its daemon") {
 			t.Errorf("%v", err)
 		}
 		f.wantCalls(t, "")
@@ -65,7 +65,7 @@ func TestJoinAnewElsewhere(t *testing.T) {
 			r := f.run("m1", Broken{Hostname: "m2", NodeID: "id-m2", Addr: "10.1.0.2:2377"})
 			e := &r.journal.Plan.Evidence
 			e.Serving.Nodes, e.Others = f.nodes, []Position{{NodeID: "id-m2", DataPath: path}}
-			if err := r.joinAnew(t.Context(), "m2"); err != nil {
+			if err := r.joinAsNew(t.Context(), "m2"); err != nil {
 				t.Error(err)
 			}
 			if f.join.Advertise != "10.1.0.2:2377" || f.join.DataPath != want {
@@ -84,7 +84,7 @@ func TestJoinAnewUnlocks(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		begin := time.Now()
-		if err := f.run("m1", Broken{Hostname: "m2", NodeID: "id-m2", Addr: "m2:2377"}).joinAnew(ctx, "m2"); err != nil {
+		if err := f.run("m1", Broken{Hostname: "m2", NodeID: "id-m2", Addr: "m2:2377"}).joinAsNew(ctx, "m2"); err != nil {
 			t.Error(err)
 		}
 		f.wantCalls(t, "join m2, unlock m2")
@@ -132,20 +132,20 @@ func TestServingManagerUnlocksHere(t *testing.T) {
 	})
 }
 
-// twins lists m3 twice at one address. The old node is reported as down at a given time
+// sameAddress lists m3 twice at one address. The old node is reported as down at a given time
 // or never.
-type twins struct {
+type sameAddress struct {
 	Daemon
 	down           time.Time
 	never          bool
 	oldUnreachable bool
 }
 
-func (d twins) Status(context.Context) (Status, error) {
+func (d sameAddress) Status(context.Context) (Status, error) {
 	return Status{State: StateActive, Control: true}, nil
 }
 
-func (d twins) Nodes(context.Context) ([]Node, error) {
+func (d sameAddress) Nodes(context.Context) ([]Node, error) {
 	var nodes []Node
 	for _, id := range []string{"m1", "m2", "old-m3", "m3"} {
 		nodes = append(nodes, Node{ID: id, Addr: strings.TrimPrefix(id, "old-") + ":2377", Voter: true, Reachable: true, Leader: id == "m1", Ready: true})
@@ -160,11 +160,11 @@ func (d twins) Nodes(context.Context) ([]Node, error) {
 }
 
 // A reinstalled host answers for its old node too, until that one's heartbeat expires.
-func TestServingTellsTwinsApart(t *testing.T) {
+func TestServingDistinguishesVotersAtOneAddress(t *testing.T) {
 	for _, unreachable := range []bool{false, true} {
 		bubble(t, fmt.Sprintf("old unreachable %v", unreachable), func(t *testing.T) {
 			began := time.Now()
-			d := NamedDaemon{Daemon: twins{down: began.Add(15 * time.Second), oldUnreachable: unreachable}}
+			d := NamedDaemon{Daemon: sameAddress{down: began.Add(15 * time.Second), oldUnreachable: unreachable}}
 			if s := readStableServing(t.Context(), d, ""); s != nil {
 				t.Errorf("believed %s", s.tally())
 			}
@@ -178,7 +178,7 @@ func TestServingTellsTwinsApart(t *testing.T) {
 		})
 	}
 	bubble(t, "never told", func(t *testing.T) {
-		if s := awaitStableServing(t.Context(), NamedDaemon{Daemon: twins{never: true}}, ""); s != nil {
+		if s := awaitStableServing(t.Context(), NamedDaemon{Daemon: sameAddress{never: true}}, ""); s != nil {
 			t.Errorf("believed %s", s.tally())
 		}
 	})

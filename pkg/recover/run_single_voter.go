@@ -15,34 +15,34 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// electionLimit is longer than an election takes (see leadLimit).
-const electionLimit = 30 * time.Second
+// electionTimeout is longer than an election takes (see leaderTimeout).
+const electionTimeout = 30 * time.Second
 
 // restoreLeader restores a leader if none comes up by itself and only the survivor and
 // one more manager have a vote. The other one may be locked after a reboot, or have no
 // log.
 func (r *run) restoreLeader(ctx context.Context, cause error) error {
-	proof, err := snapshot.VerifyDir(os.DirFS(r.plan().Evidence.Dir), r.o.Gather.Key)
+	verified, err := snapshot.VerifyDir(os.DirFS(r.plan().Evidence.Dir), r.o.Gather.Key)
 	if err != nil {
 		return errors.Join(cause, err)
 	}
-	if n := len(proof.State.Members) - 1; n > 1 { // the others may have acknowledged a write that the survivor does not have
+	if n := len(verified.State.Members) - 1; n > 1 { // the others may have acknowledged a write that the survivor does not have
 		r.o.Progress(fmt.Sprintf("waiting for a leader: %d other managers have a vote; start and unlock their dockerd", n))
 		return nil
 	}
-	voter, err := otherVoter(proof)
+	voter, err := otherVoter(verified)
 	if err != nil {
 		return errors.Join(cause, err)
 	}
-	if first := r.firstJoinStep(); first.Kind == StepPromote && isWorker(proof.State, voter, first.Target) {
+	if first := r.firstJoinStep(); first.Kind == StepPromote && isWorker(verified.State, voter, first.Target) {
 		return r.dropPromotedWorker(ctx, first, voter)
 	}
 	settles := slices.IndexFunc(r.plan().Steps, func(s Step) bool { return s.Kind == StepSettle && s.Target == voter.NodeID })
 	if settles >= 0 {
 		return r.dropPromotedWorker(ctx, r.plan().Steps[settles], voter)
 	}
-	if worker := r.plan().twinInLog(proof.State, voter); worker != "" {
-		return r.dropTwin(ctx, worker, voter)
+	if worker := r.plan().duplicateInLog(verified.State, voter); worker != "" {
+		return r.dropDuplicate(ctx, worker, voter)
 	}
 	m, d, err := r.managerOfVoter(voter)
 	if err != nil {
@@ -134,11 +134,11 @@ func (r *run) becomeOnlyVoter(ctx context.Context, without string) error {
 	}
 	r.o.Progress("the survivor was cut off while " + without + " joined: making it the only member again, with all that it holds")
 	dir, beside := r.plan().Evidence.Dir, r.newDir()
-	proof, err := snapshot.VerifyDir(os.DirFS(dir), r.o.Gather.Key)
+	verified, err := snapshot.VerifyDir(os.DirFS(dir), r.o.Gather.Key)
 	if err != nil {
 		return err
 	}
-	if err := nodedir.WriteSingleVoter(dir, beside, proof); err != nil {
+	if err := nodedir.WriteSingleVoter(dir, beside, verified); err != nil {
 		return err
 	}
 	return r.replace(beside, dir)

@@ -37,7 +37,7 @@ func aloneCase(t *testing.T, more ...string) (*run, *fakeSwarm) {
 	}
 	state := t.TempDir()
 	steps := []Step{{Kind: StepStart}, {Kind: StepRevive}, {Kind: StepRejoin, Target: "m1"}}
-	evidence := Evidence{Dir: gen.Dir, Contents: s.proof().Contents, Managers: []Manager{{Name: "m1", Addr: otherAddr}}}
+	evidence := Evidence{Dir: gen.Dir, Contents: s.verified().Contents, Managers: []Manager{{Name: "m1", Addr: otherAddr}}}
 	j := &Journal{Plan: Plan{Token: "token", Evidence: evidence, Steps: steps}, Done: []Done{{Step: 0}, {Step: 1}}, path: journalPath(state)}
 	o := s.options(state, PlanOptions{})
 	o.Progress = func(string) {}
@@ -50,9 +50,9 @@ func TestWakeStandsAlone(t *testing.T) {
 		bubble(t, state, func(t *testing.T) {
 			r, s := aloneCase(t)
 			s.others["m1"].state = state
-			before := versionsByKind(s.proof().State)
+			before := versionsByKind(s.verified().State)
 			require.NoError(t, r.restartSurvivor(t.Context()))
-			now := s.proof()
+			now := s.verified()
 			if len(now.State.Members) != 1 || now.State.Members[0].NodeID != now.Contents.NodeID {
 				t.Errorf("members %v", now.State.Members)
 			}
@@ -90,7 +90,7 @@ func TestWakeStandsAloneWithoutAddress(t *testing.T) {
 		r.journal.Plan.Evidence.Managers = []Manager{{Name: "m2"}, {Name: "m1"}}
 		s.others["m1"].state = StatePending
 		require.NoError(t, r.restartSurvivor(t.Context()))
-		if got := strings.Join(s.calls, ","); got != "leave m1,stop,start,unlock" || len(s.proof().State.Members) != 1 {
+		if got := strings.Join(s.calls, ","); got != "leave m1,stop,start,unlock" || len(s.verified().State.Members) != 1 {
 			t.Errorf("calls %s", got)
 		}
 	})
@@ -114,7 +114,7 @@ func TestWakeWithoutThePromoted(t *testing.T) {
 			r.journal.Plan.Steps[2].Kind = StepPromote
 			c.change(r, s)
 			err := r.restartSurvivor(t.Context())
-			if (err == nil) != c.alone || c.alone != (len(s.proof().State.Members) == 1) || !c.alone && len(s.calls) > 0 {
+			if (err == nil) != c.alone || c.alone != (len(s.verified().State.Members) == 1) || !c.alone && len(s.calls) > 0 {
 				t.Errorf("%v, calls %v", err, s.calls)
 			}
 		})
@@ -126,9 +126,9 @@ func TestRollbackOfWhatStandsAlone(t *testing.T) {
 	bubble(t, "alone", func(t *testing.T) {
 		s, j, o, before := undoCase(t, PlanOptions{Method: Rebuild})
 		r := &run{o: o, journal: j}
-		proof := s.proof()
+		verified := s.verified()
 		dir, beside := j.Plan.Evidence.Dir, j.newDir()
-		require.NoError(t, nodedir.WriteSingleVoter(dir, beside, proof))
+		require.NoError(t, nodedir.WriteSingleVoter(dir, beside, verified))
 		require.NoError(t, r.replace(beside, dir))
 		undone, err := rollback(t, s, j, o)
 		require.NoError(t, err)
@@ -144,11 +144,11 @@ func TestRollbackOfWhatWasToStandAlone(t *testing.T) {
 		s, j, o, before := undoCase(t, PlanOptions{Method: Rebuild})
 		r := &run{o: o, journal: j}
 		dir, beside := j.Plan.Evidence.Dir, j.newDir()
-		require.NoError(t, nodedir.WriteSingleVoter(dir, beside, s.proof()))
+		require.NoError(t, nodedir.WriteSingleVoter(dir, beside, s.verified()))
 		require.NoError(t, r.replace(beside, dir))
 		placed, err := inode(dir)
 		require.NoError(t, err)
-		require.NoError(t, nodedir.WriteSingleVoter(dir, beside, s.proof()))
+		require.NoError(t, nodedir.WriteSingleVoter(dir, beside, s.verified()))
 		require.NoError(t, j.notePlaced(beside))
 		undone, err := rollback(t, s, j, o)
 		require.NoError(t, err)

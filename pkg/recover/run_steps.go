@@ -62,9 +62,9 @@ const (
 	StepLeaveForRewind StepKind = "fence"
 )
 
-// doers run the steps. After an interruption at any point each can be called again, and
+// handlers run the steps. After an interruption at any point each can be called again, and
 // then does the rest.
-var doers = map[StepKind]func(*run, context.Context, Step) error{
+var handlers = map[StepKind]func(*run, context.Context, Step) error{
 	StepStop:        func(r *run, ctx context.Context, _ Step) error { return r.stop(ctx) },
 	StepPrepare:     func(r *run, ctx context.Context, _ Step) error { return r.prepare(ctx) },
 	StepSwap:        func(r *run, ctx context.Context, _ Step) error { return r.swap(ctx) },
@@ -72,22 +72,22 @@ var doers = map[StepKind]func(*run, context.Context, Step) error{
 	StepRevive:      func(r *run, ctx context.Context, _ Step) error { return r.revive(ctx) },
 	StepCompare:     func(r *run, ctx context.Context, _ Step) error { return r.compare(ctx) },
 	StepRejoin:      func(r *run, ctx context.Context, s Step) error { return r.rejoin(ctx, s.Target) },
-	StepRemoveStale: func(r *run, ctx context.Context, _ Step) error { return r.removeGhosts(ctx) },
-	StepVerify:      func(r *run, ctx context.Context, _ Step) error { return r.prove(ctx) },
+	StepRemoveStale: func(r *run, ctx context.Context, _ Step) error { return r.removeUnreachablePeers(ctx) },
+	StepVerify:      func(r *run, ctx context.Context, _ Step) error { return r.verify(ctx) },
 	StepFetch:       func(r *run, ctx context.Context, _ Step) error { return r.fetch(ctx) },
 	StepClean:       func(r *run, _ context.Context, _ Step) error { return r.removeFetched() },
 
 	StepPromote:   func(r *run, ctx context.Context, s Step) error { return r.promote(ctx, s.Target) },
 	StepRebalance: func(r *run, ctx context.Context, _ Step) error { return r.rebalance(ctx) },
-	StepFailover:  func(r *run, ctx context.Context, _ Step) error { return r.proveFailover(ctx) },
+	StepFailover:  func(r *run, ctx context.Context, _ Step) error { return r.verifyFailover(ctx) },
 
 	StepAside:         func(r *run, ctx context.Context, s Step) error { return r.setAside(ctx, s.Target) },
 	StepDemote:        func(r *run, ctx context.Context, s Step) error { return r.demote(ctx, s.Target) },
 	StepLeave:         func(r *run, ctx context.Context, s Step) error { return r.leaveBroken(ctx, s.Target) },
-	StepJoin:          func(r *run, ctx context.Context, s Step) error { return r.joinAnew(ctx, s.Target) },
+	StepJoin:          func(r *run, ctx context.Context, s Step) error { return r.joinAsNew(ctx, s.Target) },
 	StepRestoreLabels: func(r *run, ctx context.Context, s Step) error { return r.finishJoin(ctx, s.Target) },
 	StepRemoveNode:    func(r *run, ctx context.Context, s Step) error { return r.removeGone(ctx, s.Target) },
-	StepVerifyRepair:  func(r *run, ctx context.Context, _ Step) error { return r.proveServes(ctx) },
+	StepVerifyRepair:  func(r *run, ctx context.Context, _ Step) error { return r.verifyRepair(ctx) },
 
 	StepSettle: func(r *run, ctx context.Context, s Step) error { return r.demoteAgain(ctx, s.Target) },
 
@@ -96,10 +96,10 @@ var doers = map[StepKind]func(*run, context.Context, Step) error{
 }
 
 // StepKinds returns all kinds of steps, sorted.
-func StepKinds() []StepKind { return slices.Sorted(maps.Keys(doers)) }
+func StepKinds() []StepKind { return slices.Sorted(maps.Keys(handlers)) }
 
 func (r *run) runStepOnce(ctx context.Context, s Step) error {
-	do, ok := doers[s.Kind]
+	do, ok := handlers[s.Kind]
 	if !ok {
 		return fmt.Errorf("unknown step %q in the journal", s.Kind)
 	}

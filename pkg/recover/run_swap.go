@@ -53,7 +53,7 @@ func (r *run) swap(ctx context.Context) error {
 		if err := r.stopAgain(ctx); err != nil {
 			return err
 		}
-		if err := errors.Join(r.refuseReturned(ctx), r.refuseSilenced(ctx), r.refuseTaken(ctx)); err != nil {
+		if err := errors.Join(r.refuseReturned(ctx), r.refuseNewlyUnreachable(ctx), r.refuseTaken(ctx)); err != nil {
 			return err
 		}
 		if err := durable.Exchange(r.newDir(), r.plan().Evidence.Dir); err != nil {

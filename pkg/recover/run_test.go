@@ -20,8 +20,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// ways returns the kinds of recovery.
-func ways() map[string]PlanOptions {
+// methods returns the kinds of recovery.
+func methods() map[string]PlanOptions {
 	return map[string]PlanOptions{
 		"force-new-cluster":         {Method: ForceNewCluster},
 		"force-new-cluster discard": {Method: ForceNewCluster, DiscardTail: true},
@@ -46,20 +46,20 @@ func bubble(t *testing.T, name string, test func(t *testing.T)) {
 }
 
 func TestRun(t *testing.T) {
-	for name, plan := range ways() {
+	for name, plan := range methods() {
 		bubble(t, name, func(t *testing.T) {
 			s, stateDir := newFakeSwarm(t, fixture.Autolock), t.TempDir()
-			before := s.proof()
+			before := s.verified()
 			o := s.options(stateDir, plan)
-			var told []string
-			o.Progress = func(text string) { told = append(told, text) }
+			var messages []string
+			o.Progress = func(text string) { messages = append(messages, text) }
 			p := planned(t, o)
 			j, err := Run(t.Context(), p.Token, o)
 			require.NoError(t, err)
 			s.wantRecovered(t, j, before)
 			wantOnce(t, s)
-			if n := len(j.Plan.Steps); !strings.HasPrefix(told[0], fmt.Sprintf("[1/%d] stop", n)) || len(told) < n {
-				t.Errorf("told %q", told)
+			if n := len(j.Plan.Steps); !strings.HasPrefix(messages[0], fmt.Sprintf("[1/%d] stop", n)) || len(messages) < n {
+				t.Errorf("told %q", messages)
 			}
 			again, err := Run(t.Context(), p.Token, o)
 			if err != nil || len(again.Done) != len(j.Done) {
@@ -76,7 +76,7 @@ func (s *fakeSwarm) wantRecovered(t *testing.T, j *Journal, before *snapshot.Ver
 	if j.Finished.IsZero() || len(j.Done) != len(j.Plan.Steps) {
 		t.Errorf("unfinished: %+v", j.Done)
 	}
-	p, want := s.proof(), before.Contents
+	p, want := s.verified(), before.Contents
 	if s.state != StateActive || s.down || !s.keyInfo().Locked {
 		t.Errorf("the survivor is %s, down %v, locked %v", s.state, s.down, s.keyInfo().Locked)
 	}
@@ -165,7 +165,7 @@ func runAll(t *testing.T, s *fakeSwarm, plan PlanOptions) *Journal {
 
 // An only manager without autolock: nobody joins again.
 func TestRunOfAnOnlyManager(t *testing.T) {
-	for name, plan := range ways() {
+	for name, plan := range methods() {
 		bubble(t, name, func(t *testing.T) {
 			s := newFakeSwarm(t, fixture.Plain)
 			s.state = StateError
@@ -175,7 +175,7 @@ func TestRunOfAnOnlyManager(t *testing.T) {
 			if err != nil || j.Finished.IsZero() {
 				t.Fatalf("%+v, %v", j, err)
 			}
-			if p := s.proof(); s.keyInfo().Locked || len(p.State.Members) != 1 || s.state != StateActive {
+			if p := s.verified(); s.keyInfo().Locked || len(p.State.Members) != 1 || s.state != StateActive {
 				t.Errorf("%+v, %s", p.Contents, s.state)
 			}
 		})
@@ -225,7 +225,7 @@ func TestRunTakesBack(t *testing.T) {
 		bubble(t, name, func(t *testing.T) {
 			s := newFakeSwarm(t, fixture.Autolock)
 			o := s.options(t.TempDir(), PlanOptions{})
-			o.Progress = s.tell
+			o.Progress = s.progress
 			token := planned(t, o).Token
 			c.fail(s)
 			if _, err := Run(t.Context(), token, o); !errors.Is(err, c.want) {
@@ -300,7 +300,7 @@ func TestRunGoesOnByItself(t *testing.T) {
 	bubble(t, "ended in a step", func(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)
 		o := s.options(t.TempDir(), PlanOptions{})
-		before, token := s.proof(), planned(t, o).Token
+		before, token := s.verified(), planned(t, o).Token
 		s.hook = func(call string, after bool) error {
 			if after && strings.HasPrefix(call, "dress new-m1") && s.count("dress new-m1") == 1 {
 				s.down = true
@@ -373,7 +373,7 @@ func TestRunCutOffEarly(t *testing.T) {
 	bubble(t, "early", func(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)
 		o := s.options(t.TempDir(), PlanOptions{})
-		o.Progress = s.tell
+		o.Progress = s.progress
 		token := planned(t, o).Token
 		if was, err := runKilled(s, 5, func() error { _, err := Run(t.Context(), token, o); return err }); !was || err != nil {
 			t.Fatalf("killed %v, %v", was, err)
@@ -438,7 +438,7 @@ func TestRunWithAnOldDirectoryInTheWay(t *testing.T) {
 func TestRunWithAPartOfACopy(t *testing.T) {
 	bubble(t, "part", func(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)
-		before := s.proof()
+		before := s.verified()
 		o := s.options(t.TempDir(), PlanOptions{})
 		token := planned(t, o).Token
 		part := s.swarm.Dir + ".swarmdr-new-" + token

@@ -117,7 +117,7 @@ func (s *Serving) remove(id string) {
 	s.Nodes = slices.DeleteFunc(s.Nodes, func(n Node) bool { return n.ID == id })
 }
 
-func (n Node) roleText() string {
+func (n Node) describeRole() string {
 	switch {
 	case n.Voter && n.Reachable:
 		return "voter, reachable"

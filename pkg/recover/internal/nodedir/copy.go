@@ -18,7 +18,7 @@ func copyTree(src fs.FS, dst string, without ...string) error {
 		if err != nil || name == "." {
 			return err
 		}
-		if slices.Contains(without, name) || isWaste(name) {
+		if slices.Contains(without, name) || isLeftover(name) {
 			return skip(d)
 		}
 		info, err := d.Info()
@@ -43,8 +43,8 @@ func skip(d fs.DirEntry) error {
 	return nil
 }
 
-// isWaste reports whether no manager needs the file: preallocated or broken WAL files.
-func isWaste(name string) bool {
+// isLeftover reports whether no manager needs the file: preallocated or broken WAL files.
+func isLeftover(name string) bool {
 	return strings.HasSuffix(name, ".tmp") || strings.HasSuffix(name, ".broken")
 }
 
@@ -66,7 +66,7 @@ func copyFile(src fs.FS, name, to string, info fs.FileInfo) error {
 // disappear do not count.
 func CopySize(src fs.FS) (size uint64, err error) {
 	err = fs.WalkDir(src, ".", func(name string, d fs.DirEntry, err error) error {
-		if err == nil && d.Type().IsRegular() && !isWaste(name) {
+		if err == nil && d.Type().IsRegular() && !isLeftover(name) {
 			var info fs.FileInfo
 			if info, err = d.Info(); err == nil {
 				size += uint64(info.Size())

@@ -28,7 +28,7 @@ func TestCopyTree(t *testing.T) {
 	for name, mode := range modes {
 		require.NoError(t, os.Chmod(filepath.Join(src, name), mode))
 	}
-	addWaste(t, src)
+	addLeftovers(t, src)
 	require.NoError(t, copyTree(os.DirFS(src), dst, "out", "h"))
 	var got []string
 	err := fs.WalkDir(os.DirFS(dst), ".", func(name string, d fs.DirEntry, err error) error {
@@ -50,8 +50,8 @@ func TestCopyTree(t *testing.T) {
 	}
 }
 
-// addWaste adds what no manager needs.
-func addWaste(t *testing.T, dir string) {
+// addLeftovers adds what no manager needs.
+func addLeftovers(t *testing.T, dir string) {
 	t.Helper()
 	for _, name := range []string{"b/0.tmp", "b/1.wal.broken"} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))

@@ -84,12 +84,12 @@ func pool(certs []*x509.Certificate) *x509.CertPool {
 }
 
 // The engine backdates a certificate, for clocks that differ (swarmkit
-// ca/certificates.go, CertBackdate). Its lifetime is at least leastExpiry, and
-// usualExpiry by default (ca/config.go, SigningPolicy).
+// ca/certificates.go, CertBackdate). Its lifetime is at least minExpiry, and
+// defaultExpiry by default (ca/config.go, SigningPolicy).
 const (
-	backdate    = time.Hour
-	leastExpiry = time.Hour
-	usualExpiry = 90 * 24 * time.Hour
+	backdate      = time.Hour
+	minExpiry     = time.Hour
+	defaultExpiry = 90 * 24 * time.Hour
 )
 
 // authority is a CA whose key is in the log. behind is appended to the certificates that
@@ -179,11 +179,11 @@ func sign(old, issuer *x509.Certificate, key crypto.Signer, from, until time.Tim
 
 func expiryOf(cluster *api.Cluster) time.Duration {
 	if set := cluster.Spec.CAConfig.NodeCertExpiry; set != nil {
-		if d, err := types.DurationFromProto(set); err == nil && d >= leastExpiry {
+		if d, err := types.DurationFromProto(set); err == nil && d >= minExpiry {
 			return d
 		}
 	}
-	return usualExpiry
+	return defaultExpiry
 }
 
 // signer returns the CA key and the certificate that belongs to it.

@@ -21,13 +21,13 @@ import (
 // nodes of the old one take: it stays good when the rotation ends.
 func TestRenewWhileTheRootIsRotated(t *testing.T) {
 	s := fixture.Copy(t, fixture.RootRotation)
-	p := proofOf(t, s.Dir, s.Key)
+	p := verifiedDirOf(t, s.Dir, s.Key)
 	cluster := clusterOf(t, p)
 	if cluster.RootCA.RootRotation == nil {
 		t.Fatal("the recording has no rotation")
 	}
 	require.NoError(t, renew(s.Dir, p, time.Now()))
-	engineTakes(t, s)
+	engineAccepts(t, s)
 	for name, root := range map[string][]byte{"old": cluster.RootCA.CACert, "new": cluster.RootCA.RootRotation.CACert} {
 		roots := x509.NewCertPool()
 		roots.AppendCertsFromPEM(root)
@@ -38,7 +38,7 @@ func TestRenewWhileTheRootIsRotated(t *testing.T) {
 	if leaf := certOf(t, s.Dir); !bytes.Equal(leaf.RawIssuer, parsed(t, cluster.RootCA.RootRotation.CACert).RawSubject) {
 		t.Errorf("issued by %s", leaf.Issuer)
 	}
-	proofOf(t, s.Dir, s.Key)
+	verifiedDirOf(t, s.Dir, s.Key)
 }
 
 func clusterOf(t *testing.T, p *snapshot.VerifiedDir) *api.Cluster {
@@ -59,7 +59,7 @@ func parsed(t *testing.T, file []byte) *x509.Certificate {
 // one; one that does not help is left for the other.
 func TestRenewTakesTheRootThatCan(t *testing.T) {
 	s := fixture.Copy(t, fixture.RootRotation)
-	cluster := clusterOf(t, proofOf(t, s.Dir, s.Key))
+	cluster := clusterOf(t, verifiedDirOf(t, s.Dir, s.Key))
 	roots, err := readRoots(os.DirFS(s.Dir))
 	require.NoError(t, err)
 	for _, c := range []struct {
@@ -98,7 +98,7 @@ func TestRenewTakesTheRootThatCan(t *testing.T) {
 // Without a CA key in the log nothing is renewed.
 func TestRenewOfExternalCA(t *testing.T) {
 	s := fixture.Copy(t, fixture.ExternalCA)
-	p := proofOf(t, s.Dir, s.Key)
+	p := verifiedDirOf(t, s.Dir, s.Key)
 	before := readFile(t, s.Dir, NodeCertFile)
 	if err := renew(s.Dir, p, time.Now()); !errors.Is(err, ErrExternalCA) {
 		t.Errorf("got %v", err)
@@ -111,7 +111,7 @@ func TestRenewOfExternalCA(t *testing.T) {
 // No engine takes a chain in which the certificate behind has expired.
 func TestLifeOfAChain(t *testing.T) {
 	s := fixture.Copy(t, fixture.RootRotation)
-	require.NoError(t, renew(s.Dir, proofOf(t, s.Dir, s.Key), time.Now()))
+	require.NoError(t, renew(s.Dir, verifiedDirOf(t, s.Dir, s.Key), time.Now()))
 	chain, err := ReadChain(os.DirFS(s.Dir))
 	if err != nil || len(chain) != 2 {
 		t.Fatalf("%d certificates, %v", len(chain), err)
@@ -128,14 +128,14 @@ func TestLifeOfAChain(t *testing.T) {
 
 func TestRenewWithoutRoot(t *testing.T) {
 	s := fixture.Copy(t, fixture.Plain)
-	p := proofOf(t, s.Dir, s.Key)
+	p := verifiedDirOf(t, s.Dir, s.Key)
 	path := filepath.Join(s.Dir, RootCertFile)
-	for what, spoil := range map[string]func() error{
+	for what, corrupt := range map[string]func() error{
 		"damaged": func() error { return os.WriteFile(path, []byte("x"), 0o600) },
 		"missing": func() error { return os.Remove(path) },
 	} {
 		before := readFile(t, s.Dir, NodeCertFile)
-		require.NoError(t, spoil())
+		require.NoError(t, corrupt())
 		if err := renew(s.Dir, p, time.Now()); err == nil {
 			t.Errorf("%s: renewed all the same", what)
 		}

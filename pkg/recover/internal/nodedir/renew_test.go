@@ -20,7 +20,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-func proofOf(t *testing.T, dir string, key unlock.Key) *snapshot.VerifiedDir {
+func verifiedDirOf(t *testing.T, dir string, key unlock.Key) *snapshot.VerifiedDir {
 	t.Helper()
 	p, err := snapshot.VerifyDir(os.DirFS(dir), key)
 	require.NoError(t, err)
@@ -52,7 +52,7 @@ func TestRenew(t *testing.T) {
 			key := readFile(t, s.Dir, NodeKeyFile)
 			before := certOf(t, s.Dir)
 			now := time.Now().Truncate(time.Second)
-			require.NoError(t, renew(s.Dir, proofOf(t, s.Dir, s.Key), now))
+			require.NoError(t, renew(s.Dir, verifiedDirOf(t, s.Dir, s.Key), now))
 			after := certOf(t, s.Dir)
 			if d := cmp.Diff(profile(before), profile(after)); d != "" {
 				t.Errorf("another profile (-engine +ours):\n%s", d)
@@ -66,8 +66,8 @@ func TestRenew(t *testing.T) {
 			if readFile(t, s.Dir, NodeKeyFile) != key {
 				t.Error("the key file was written")
 			}
-			engineTakes(t, s)
-			proofOf(t, s.Dir, s.Key)
+			engineAccepts(t, s)
+			verifiedDirOf(t, s.Dir, s.Key)
 		})
 	}
 }
@@ -83,8 +83,8 @@ func profile(c *x509.Certificate) []any {
 		c.NotAfter.Sub(c.NotBefore).Round(time.Minute)}
 }
 
-// engineTakes reads the certificate as swarmkit does when a node starts.
-func engineTakes(t *testing.T, s *fixture.Swarm) {
+// engineAccepts reads the certificate as swarmkit does when a node starts.
+func engineAccepts(t *testing.T, s *fixture.Swarm) {
 	t.Helper()
 	root := []byte(readFile(t, s.Dir, "certificates/swarm-root-ca.crt"))
 	pool := x509.NewCertPool()
@@ -97,7 +97,7 @@ func engineTakes(t *testing.T, s *fixture.Swarm) {
 func TestRenewRefuses(t *testing.T) {
 	s := fixture.Copy(t, fixture.Plain)
 	old := certOf(t, s.Dir)
-	cluster, err := proofOf(t, s.Dir, s.Key).State.Cluster()
+	cluster, err := verifiedDirOf(t, s.Dir, s.Key).State.Cluster()
 	require.NoError(t, err)
 	secret, other := string(cluster.RootCA.CAKey), anotherRoot(t)
 	roots, err := readRoots(os.DirFS(s.Dir))

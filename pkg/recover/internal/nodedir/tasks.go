@@ -23,7 +23,7 @@ func removeDamagedTasks(dir string) error {
 	if err != nil {
 		return err
 	}
-	if isWhole(path, info.Size()) {
+	if isIntact(path, info.Size()) {
 		return nil
 	}
 	if err := os.Remove(path); err != nil {
@@ -32,9 +32,9 @@ func removeDamagedTasks(dir string) error {
 	return nil
 }
 
-// isWhole reads only the first pages: reading a page that is cut off would crash the
+// isIntact reads only the first pages: reading a page that is cut off would crash the
 // process.
-func isWhole(path string, size int64) bool {
+func isIntact(path string, size int64) bool {
 	db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true, Timeout: time.Second})
 	if err != nil {
 		return false

@@ -14,7 +14,7 @@ import (
 // judge decides what happens to one object. The objects that it refers to come first.
 func (d *decision) judge(ctx context.Context, o *Item) {
 	key := objectKey{o.Kind, o.OldID}
-	if d.isLiving(o.Kind, o.OldID) {
+	if d.existsInTarget(o.Kind, o.OldID) {
 		o.Fate, o.ID = FateExists, o.OldID
 		d.ids[key] = o.ID
 		return
@@ -47,11 +47,11 @@ func isJob(v api.StoreObject) bool {
 // refusal returns the reason why an object cannot be restored, or an empty string. If the
 // living swarm has the same object under that name, refusal sets its ID.
 func (d *decision) refusal(ctx context.Context, o *Item) string {
-	unsaid, err := d.o.Living.Unsaid(o.value)
+	unsupported, err := d.o.Living.Unsaid(o.value)
 	if err != nil {
 		return err.Error()
 	}
-	o.Unsaid = unsaid
+	o.Unsaid = unsupported
 	if s, ok := o.value.(*api.Service); ok {
 		if why := d.remap(&s.Spec); why != "" {
 			return why
@@ -60,7 +60,7 @@ func (d *decision) refusal(ctx context.Context, o *Item) string {
 			return why
 		}
 	}
-	id := d.livingID(o.Kind, o.Name)
+	id := d.targetID(o.Kind, o.Name)
 	if id == "" {
 		return d.subnetTaken(o.value)
 	}
@@ -117,7 +117,7 @@ func (d *decision) remap(spec *api.ServiceSpec) string {
 		if name, ok := d.gone[key]; ok {
 			return fmt.Sprintf("it needs the %s %s, which cannot come back", r.kind, name)
 		}
-		if d.isLiving(r.kind, *r.id) {
+		if d.existsInTarget(r.kind, *r.id) {
 			continue
 		}
 		then, ok := d.o.State.Object(r.kind, *r.id)

@@ -23,10 +23,10 @@ func (d *decision) subnetTaken(v api.StoreObject) string {
 		if err != nil { // no subnet was requested
 			continue
 		}
-		for _, living := range d.living[raftlog.KindNetwork] {
-			for _, taken := range living.Subnets {
+		for _, existing := range d.existing[raftlog.KindNetwork] {
+			for _, taken := range existing.Subnets {
 				if taken.Overlaps(subnet) {
-					return fmt.Sprintf("its subnet %s is taken by the network %s, %s", subnet, living.Name, taken)
+					return fmt.Sprintf("its subnet %s is taken by the network %s, %s", subnet, existing.Name, taken)
 				}
 			}
 		}
@@ -43,7 +43,7 @@ func (d *decision) volumeMissing(spec *api.ServiceSpec) string {
 	}
 	for _, m := range c.Mounts {
 		inGroup := strings.HasPrefix(m.Source, "group:")
-		if m.Type == api.MountTypeCluster && !inGroup && !d.isLiving(raftlog.KindVolume, m.Source) && d.livingID(raftlog.KindVolume, m.Source) == "" {
+		if m.Type == api.MountTypeCluster && !inGroup && !d.existsInTarget(raftlog.KindVolume, m.Source) && d.targetID(raftlog.KindVolume, m.Source) == "" {
 			return fmt.Sprintf("it needs the cluster volume %s: create that first, with `docker volume create --type`", m.Source)
 		}
 	}
@@ -56,7 +56,7 @@ func (d *decision) omittedVolumes() []Item {
 	var all []Item
 	for _, o := range d.o.State.OfKind(raftlog.KindVolume) {
 		selected := d.o.Select.AllMissing || slices.Contains(d.o.Select.Stacks, o.Label(stackLabel))
-		if selected && d.livingID(o.Kind, o.Name) == "" {
+		if selected && d.targetID(o.Kind, o.Name) == "" {
 			all = append(all, Item{
 				Kind: o.Kind, Name: o.Name, OldID: o.ID, Fate: FateOmitted,
 				Why: "the log does not hold its data: create it with `docker volume create --type`",

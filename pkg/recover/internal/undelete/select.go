@@ -36,10 +36,10 @@ func undeletable() []raftlog.Kind {
 type decision struct {
 	o Options
 	u *Plan
-	// living holds the objects of the living swarm. ids maps objects of the state to
+	// existing holds the objects of the living swarm. ids maps objects of the state to
 	// living ids.
-	living map[raftlog.Kind][]Object
-	ids    map[objectKey]string
+	existing map[raftlog.Kind][]Object
+	ids      map[objectKey]string
 	// gone holds the names of objects that cannot be restored.
 	gone map[objectKey]string
 }
@@ -49,8 +49,8 @@ type objectKey struct {
 	id   string
 }
 
-func (d *decision) listLiving(ctx context.Context) error {
-	d.living, d.ids, d.gone = map[raftlog.Kind][]Object{}, map[objectKey]string{}, map[objectKey]string{}
+func (d *decision) listTarget(ctx context.Context) error {
+	d.existing, d.ids, d.gone = map[raftlog.Kind][]Object{}, map[objectKey]string{}, map[objectKey]string{}
 	kinds := undeletable()
 	if len(d.o.State.OfKind(raftlog.KindVolume)) > 0 { // only engines since 23.0 have volumes
 		kinds = append(kinds, raftlog.KindVolume)
@@ -60,17 +60,17 @@ func (d *decision) listLiving(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		d.living[kind] = list
+		d.existing[kind] = list
 	}
 	return nil
 }
 
-func (d *decision) isLiving(kind raftlog.Kind, id string) bool {
-	return slices.ContainsFunc(d.living[kind], func(o Object) bool { return o.ID == id })
+func (d *decision) existsInTarget(kind raftlog.Kind, id string) bool {
+	return slices.ContainsFunc(d.existing[kind], func(o Object) bool { return o.ID == id })
 }
 
-func (d *decision) livingID(kind raftlog.Kind, name string) (id string) {
-	for _, o := range d.living[kind] {
+func (d *decision) targetID(kind raftlog.Kind, name string) (id string) {
+	for _, o := range d.existing[kind] {
 		if o.Name == name {
 			return o.ID
 		}
@@ -156,7 +156,7 @@ func (d *decision) chooseOthers() error {
 
 // missing returns the objects of the state that the living swarm lacks.
 func (d *decision) missing(kind raftlog.Kind) []raftlog.Object {
-	return d.stateObjects(kind, func(o raftlog.Object) bool { return !d.isLiving(kind, o.ID) })
+	return d.stateObjects(kind, func(o raftlog.Object) bool { return !d.existsInTarget(kind, o.ID) })
 }
 
 func isIngress(v api.StoreObject) bool {
@@ -193,11 +193,11 @@ func (d *decision) add(objects []raftlog.Object, neededBy string) error {
 func (d *decision) chooseNeeded() error {
 	for _, o := range slices.Clone(d.u.Objects) {
 		service, ok := o.value.(*api.Service)
-		if !ok || o.unnamed || d.isLiving(o.Kind, o.OldID) {
+		if !ok || o.unnamed || d.existsInTarget(o.Kind, o.OldID) {
 			continue
 		}
 		for _, r := range references(&service.Spec) {
-			found := d.stateObjects(r.kind, func(o raftlog.Object) bool { return o.ID == *r.id && !d.isLiving(r.kind, o.ID) })
+			found := d.stateObjects(r.kind, func(o raftlog.Object) bool { return o.ID == *r.id && !d.existsInTarget(r.kind, o.ID) })
 			if err := d.add(found, o.Name); err != nil {
 				return err
 			}

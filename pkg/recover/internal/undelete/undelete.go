@@ -129,7 +129,7 @@ func newDecision(ctx context.Context, o Options) (*decision, error) {
 		return nil, fmt.Errorf("%w: of %s, and this is %s", ErrForeign, u.Of, u.Into)
 	}
 	d := &decision{o: o, u: u}
-	if err := d.listLiving(ctx); err != nil {
+	if err := d.listTarget(ctx); err != nil {
 		return nil, err
 	}
 	if err := d.choose(); err != nil {

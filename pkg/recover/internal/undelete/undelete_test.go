@@ -28,22 +28,22 @@ import (
 //
 // Ids are old-NAME unless they are given; what is created gets new-NAME.
 func TestUndelete(t *testing.T) {
-	scenario.Run(t, "testdata/*.txt", drawUndelete)
+	scenario.Run(t, "testdata/*.txt", formatUndelete)
 }
 
-func drawUndelete(t *testing.T, input string) string {
+func formatUndelete(t *testing.T, input string) string {
 	t.Helper()
 	o, swarm := parseUndelete(t, input)
 	u, err := NewPlan(t.Context(), o)
 	if err != nil {
-		return drawUndeleteError(err)
+		return formatUndeleteError(err)
 	}
-	lines := drawFates(u)
+	lines := formatFates(u)
 	for run := range 2 {
 		swarm.created = nil
 		again, err := Run(t.Context(), u.Token, o, func(string) {})
 		if err != nil {
-			lines = append(lines, drawUndeleteError(err))
+			lines = append(lines, formatUndeleteError(err))
 		}
 		if run == 0 || len(swarm.created) > 0 || again.Missing() > 0 {
 			lines = append(lines, strings.TrimSpace("created: "+strings.Join(swarm.created, "; ")))
@@ -52,7 +52,7 @@ func drawUndelete(t *testing.T, input string) string {
 	return strings.Join(lines, "\n")
 }
 
-func drawFates(u *Plan) []string {
+func formatFates(u *Plan) []string {
 	var lines []string
 	for _, o := range u.Objects {
 		line := fmt.Sprintf("%s %s %s", o.Fate, o.Kind, o.Name)
@@ -69,7 +69,7 @@ func drawFates(u *Plan) []string {
 	return lines
 }
 
-func drawUndeleteError(err error) string {
+func formatUndeleteError(err error) string {
 	for name, sentinel := range map[string]error{"ErrForeign": ErrForeign, "ErrNotInState": ErrNotInState, "ErrEvidenceChanged": fault.ErrEvidenceChanged} {
 		if errors.Is(err, sentinel) {
 			return fmt.Sprintf("error: %v [%s]", err, name)

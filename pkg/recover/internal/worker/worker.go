@@ -27,9 +27,9 @@ var (
 	ErrNoManagerReachable = errors.New("no manager of the swarm answers")
 )
 
-// findLimit bounds how long a worker may take to find a manager: it waits up to 8 s
+// findTimeout bounds how long a worker may take to find a manager: it waits up to 8 s
 // between two tries (swarmkit agent.go).
-const findLimit = 90 * time.Second
+const findTimeout = 90 * time.Second
 
 // Remote is a manager as a worker knows it, in the format of state.json.
 type Remote struct {
@@ -153,9 +153,9 @@ func ReadRemotes(dir string) (known []Remote, err error) {
 // relay lets the running worker reach a new manager at an old address. That manager names
 // the others, and the engine writes them down.
 func (o Options) relay(ctx context.Context, known, want []Remote) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, findLimit, fault.ErrTimeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, findTimeout, fault.ErrTimeout)
 	defer cancel()
-	from, to := o.silentAddrs(ctx, addrsOf(known)), addrsOf(want)
+	from, to := o.unreachableAddrs(ctx, addrsOf(known)), addrsOf(want)
 	o.Progress(fmt.Sprintf("leading the worker from %v to %v", from, to))
 	err := o.Relay(ctx, from, to, func() (bool, error) {
 		now, err := ReadRemotes(o.Dir)
@@ -170,14 +170,14 @@ func (o Options) relay(ctx context.Context, known, want []Remote) error {
 	return err
 }
 
-func (o Options) silentAddrs(ctx context.Context, addrs []string) []string {
-	var silent []string
+func (o Options) unreachableAddrs(ctx context.Context, addrs []string) []string {
+	var unreachable []string
 	for i, a := range o.Probe(ctx, addrs) {
 		if a.NodeID == "" {
-			silent = append(silent, addrs[i])
+			unreachable = append(unreachable, addrs[i])
 		}
 	}
-	return silent
+	return unreachable
 }
 
 func addrsOf(remotes []Remote) []string {

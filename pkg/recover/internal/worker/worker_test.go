@@ -81,9 +81,9 @@ func TestRedirect(t *testing.T) {
 				o.Relay = nil
 			}
 			for _, changed := range []bool{true, false} {
-				led, err := Redirect(t.Context(), o)
-				if err != nil || led.Changed != changed || !slices.Contains(led.Managers, Remote{"new", "10.98.0.3:2377"}) {
-					t.Errorf("%+v, %v", led, err)
+				result, err := Redirect(t.Context(), o)
+				if err != nil || result.Changed != changed || !slices.Contains(result.Managers, Remote{"new", "10.98.0.3:2377"}) {
+					t.Errorf("%+v, %v", result, err)
 				}
 			}
 			if _, err := os.Stat(filepath.Join(o.Dir, nodedir.RemotesFile+".swarmdr-old")); err != nil {
@@ -133,8 +133,8 @@ func TestRedirectRefuses(t *testing.T) {
 			o.Relay = nil
 			o.Control = nil // it is not stopped
 			c.change(&o)
-			if led, err := Redirect(t.Context(), o); !errors.Is(err, c.want) || led != nil {
-				t.Errorf("%+v, %v", led, err)
+			if result, err := Redirect(t.Context(), o); !errors.Is(err, c.want) || result != nil {
+				t.Errorf("%+v, %v", result, err)
 			}
 		})
 	}
@@ -145,7 +145,7 @@ func TestRedirectWithoutRemotes(t *testing.T) {
 	o, _, _ := workerCase(t)
 	require.NoError(t, os.Truncate(filepath.Join(o.Dir, nodedir.RemotesFile), 0))
 	o.Relay, o.Control = nil, &calls{}
-	if led, err := Redirect(t.Context(), o); err != nil || !slices.Equal(led.Managers, []Remote{{"new", "10.98.0.3:2377"}}) {
-		t.Errorf("%+v, %v", led, err)
+	if result, err := Redirect(t.Context(), o); err != nil || !slices.Equal(result.Managers, []Remote{{"new", "10.98.0.3:2377"}}) {
+		t.Errorf("%+v, %v", result, err)
 	}
 }

@@ -14,14 +14,14 @@ import (
 // errReopened means that an earlier step has to run again before the others.
 var errReopened = errors.New("an earlier step must run again")
 
-// twin returns the promoted worker that holds the vote of another node n, or an empty
+// duplicateOf returns the promoted worker that holds the vote of another node n, or an empty
 // string. The vote is at the worker's address, and the worker's own node is away.
 //
 // This happens when the leader dies while the worker's certificate is renewed. The
 // managers forward the request, and each names the previous one as the sender (swarmkit
 // ca/forward.go). After two hops the worker gets the certificate of a manager and takes
 // its place in raft (Docker 26.1.5 and 28.5.2).
-func (p *Plan) twin(nodes []Node, n Node) (worker string) {
+func (p *Plan) duplicateOf(nodes []Node, n Node) (worker string) {
 	for _, name := range p.promoted() {
 		if slices.ContainsFunc((&Serving{Nodes: nodes}).nodesNamed(name), n.isVoteOf) {
 			return name
@@ -37,13 +37,13 @@ func (n Node) isVoteOf(other Node) bool {
 	return n.Voter && host != "" && other.ID != n.ID && other.Host == host && !other.Ready
 }
 
-// separateTwins repeats the join of a manager whose vote a worker holds: the manager
+// resolveDuplicates repeats the join of a manager whose vote a worker holds: the manager
 // leaves and joins as a new node, and the worker keeps the vote if it can. While the
-// quorum depends on that vote, separateTwins waits. If the worker lost its log, dropTwin
+// quorum depends on that vote, resolveDuplicates waits. If the worker lost its log, dropDuplicate
 // handles it.
-func (r *run) separateTwins(ctx context.Context, nodes []Node) error {
+func (r *run) resolveDuplicates(ctx context.Context, nodes []Node) error {
 	for _, n := range nodes {
-		worker := r.plan().twin(nodes, n)
+		worker := r.plan().duplicateOf(nodes, n)
 		if worker == "" || (&Serving{Nodes: nodes}).refuseRemoval(n) != nil {
 			continue
 		}
@@ -83,20 +83,20 @@ func (j *Journal) reopen(kind StepKind, target string) error {
 	return j.save()
 }
 
-// twinInLog does the same as twin for a swarm without a leader, from the log.
-func (p *Plan) twinInLog(s *raftlog.State, voter raftlog.Member) (worker string) {
+// duplicateInLog does the same as duplicateOf for a swarm without a leader, from the log.
+func (p *Plan) duplicateInLog(s *raftlog.State, voter raftlog.Member) (worker string) {
 	var nodes []Node
 	for _, o := range s.OfKind(raftlog.KindNode) {
 		if n, err := s.Node(o.ID); err == nil && n != nil {
 			nodes = append(nodes, Node{ID: o.ID, Hostname: o.Name, Host: n.Status.Addr})
 		}
 	}
-	return p.twin(nodes, Node{ID: voter.NodeID, Addr: voter.Addr, Voter: true})
+	return p.duplicateOf(nodes, Node{ID: voter.NodeID, Addr: voter.Addr, Voter: true})
 }
 
-// dropTwin makes the survivor the only member again. The survivor holds every write that
+// dropDuplicate makes the survivor the only member again. The survivor holds every write that
 // a swarm of two has acknowledged. The worker has the other vote but no log for it.
-func (r *run) dropTwin(ctx context.Context, worker string, voter raftlog.Member) error {
+func (r *run) dropDuplicate(ctx context.Context, worker string, voter raftlog.Member) error {
 	if m := r.managerOf(ctx, voter.NodeID); m != "" { // it may already have left
 		if err := r.reopen(m, worker); err != nil {
 			return err
@@ -133,7 +133,7 @@ func (r *run) replacePromotedNodes(ctx context.Context) error {
 
 // awaitListed returns the worker's node as soon as exactly one living node is listed.
 func (r *run) awaitListed(ctx context.Context, name string) (n Node, err error) {
-	err = poll(ctx, leadLimit, name+" is listed once", func() (bool, error) {
+	err = poll(ctx, leaderTimeout, name+" is listed once", func() (bool, error) {
 		nodes, err := r.nodes(ctx)
 		if err == nil {
 			n, err = r.worker(nodes, name)

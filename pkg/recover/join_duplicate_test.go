@@ -8,7 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-func TestTwin(t *testing.T) {
+func TestDuplicateOf(t *testing.T) {
 	p := &Plan{Steps: []Step{{Kind: StepPromote, Target: "w1"}}}
 	worker := Node{ID: "id-w", Hostname: "w1", Host: "10.0.0.101"}
 	for _, c := range []struct {
@@ -20,14 +20,14 @@ func TestTwin(t *testing.T) {
 		{"at its own address", "", Node{ID: "id-m1", Hostname: "m1", Voter: true, Addr: "10.0.0.11:2377"}},
 		{"no vote", "", Node{ID: "id-m1", Hostname: "m1"}},
 	} {
-		if got := p.twin([]Node{worker, c.n}, c.n); got != c.want {
+		if got := p.duplicateOf([]Node{worker, c.n}, c.n); got != c.want {
 			t.Errorf("%s: %q", c.name, got)
 		}
 	}
 }
 
 // During its promotion w1 gets the node id under which m1 has joined.
-func TestSeparateTwins(t *testing.T) {
+func TestResolveDuplicates(t *testing.T) {
 	bubble(t, "the worker keeps the id", func(t *testing.T) {
 		r, s, m1 := rejoinCase(t)
 		r.journal.Plan.Evidence.Managers = r.journal.Plan.Evidence.Managers[:1]
@@ -62,7 +62,7 @@ func TestSeparateTwins(t *testing.T) {
 			s.joined[1].Reachable = reachable
 			nodes, err := r.nodes(t.Context())
 			require.NoError(t, err)
-			if err := r.separateTwins(t.Context(), nodes); errors.Is(err, errReopened) != reachable {
+			if err := r.resolveDuplicates(t.Context(), nodes); errors.Is(err, errReopened) != reachable {
 				t.Errorf("reachable %v: %v", reachable, err)
 			}
 		}
@@ -70,7 +70,7 @@ func TestSeparateTwins(t *testing.T) {
 }
 
 // In a swarm that serves, the plan has no step that joined m1.
-func TestTwinOfAnother(t *testing.T) {
+func TestDuplicateOfAnother(t *testing.T) {
 	bubble(t, "told", func(t *testing.T) {
 		r, s, m1 := rejoinCase(t)
 		r.journal.Plan.Steps = []Step{{Kind: StepPromote, Target: "w1"}}
@@ -83,17 +83,17 @@ func TestTwinOfAnother(t *testing.T) {
 }
 
 // The worker with the vote of m1 has crashed, and the quorum is lost.
-func TestWakeWithoutTwin(t *testing.T) {
+func TestWakeWithoutDuplicate(t *testing.T) {
 	bubble(t, "no leader", func(t *testing.T) {
 		r, s := aloneCase(t)
 		r.journal.Plan.Steps = append(r.journal.Plan.Steps, Step{Kind: StepPromote, Target: "w1"})
 		r.journal.Done = append(r.journal.Done, Done{Step: 2})
-		voter, err := otherVoter(s.proof())
+		voter, err := otherVoter(s.verified())
 		require.NoError(t, err)
 		s.others["m1"].state, s.others["m1"].id = StatePending, voter.NodeID
 		require.NoError(t, r.restartSurvivor(t.Context()))
-		if got := strings.Join(s.calls, ","); got != "stop,start,unlock" || len(s.proof().State.Members) != 1 {
-			t.Errorf("calls %s, members %v", got, s.proof().State.Members)
+		if got := strings.Join(s.calls, ","); got != "stop,start,unlock" || len(s.verified().State.Members) != 1 {
+			t.Errorf("calls %s, members %v", got, s.verified().State.Members)
 		}
 		if r.hasRejoined("m1") || r.journal.isNext(r.plan().Steps[3]) {
 			t.Error("m1 is not joined again")

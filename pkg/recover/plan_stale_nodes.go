@@ -14,9 +14,9 @@ type cleanup struct {
 	notes   []string
 }
 
-// planGhosts removes what is left of managers that are gone, and promotes the named
+// planStaleNodes removes what is left of managers that are gone, and promotes the named
 // workers. It plans each step only if the quorum survives it.
-func planGhosts(p *Plan, e *Evidence, o PlanOptions) error {
+func planStaleNodes(p *Plan, e *Evidence, o PlanOptions) error {
 	c, err := planCleanup(*e.Serving, o)
 	if err != nil {
 		return err
@@ -106,7 +106,7 @@ func (c *cleanup) toRemove(name string) ([]Node, error) {
 	}
 	dead := slices.DeleteFunc(slices.Clone(all), func(n Node) bool { return n.alive() })
 	if len(dead) == 0 {
-		return nil, fmt.Errorf("%s (node %s, %s): %w", name, all[0].ID, all[0].roleText(), ErrAlive)
+		return nil, fmt.Errorf("%s (node %s, %s): %w", name, all[0].ID, all[0].describeRole(), ErrAlive)
 	}
 	if hosts := oneNodePerHost(dead); len(hosts) > 1 {
 		return nil, refuseAmbiguous(name, hosts)
@@ -124,7 +124,7 @@ func (c *cleanup) demote(n Node) error {
 	before := c.tally()
 	i := slices.IndexFunc(c.Nodes, func(o Node) bool { return o.ID == n.ID })
 	c.Nodes[i].Voter, c.Nodes[i].Manager = false, false
-	c.steps = append(c.steps, Step{StepDemote, n.ID, fmt.Sprintf("demote %s, node %s (%s): from %s to %s", n.Hostname, n.ID, n.roleText(), before, c.tally())})
+	c.steps = append(c.steps, Step{StepDemote, n.ID, fmt.Sprintf("demote %s, node %s (%s): from %s to %s", n.Hostname, n.ID, n.describeRole(), before, c.tally())})
 	return nil
 }
 
@@ -178,18 +178,18 @@ func (c *cleanup) addNotes() {
 }
 
 func (c *cleanup) suggestion() string {
-	var ways []string
+	var options []string
 	if i := slices.IndexFunc(c.Nodes, func(n Node) bool { return !n.Manager && n.Free }); i >= 0 {
-		ways = append(ways, "--promote "+c.nameOf(c.Nodes[i])+" makes one more")
+		options = append(options, "--promote "+c.nameOf(c.Nodes[i])+" makes one more")
 	}
 	for _, n := range slices.Backward(c.Nodes) {
 		if n.Voter && n.Reachable && !n.Leader && c.tally().voters > 2 && c.refuseRemoval(n) == nil {
-			ways = append(ways, "`docker node demote "+n.ID+"` ("+n.Hostname+") makes one less")
+			options = append(options, "`docker node demote "+n.ID+"` ("+n.Hostname+") makes one less")
 			break
 		}
 	}
-	if len(ways) == 0 {
+	if len(options) == 0 {
 		return "add a manager"
 	}
-	return strings.Join(ways, ", ")
+	return strings.Join(options, ", ")
 }

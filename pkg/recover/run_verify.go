@@ -10,25 +10,25 @@ import (
 	"time"
 )
 
-// convergeLimit bounds how long prove waits for tasks, convergeStill how long their
+// convergeTimeout bounds how long verify waits for tasks, convergeStallTimeout how long their
 // number may stay the same. Missing tasks are reported but are no error: a manager cannot
 // supply a missing image or worker.
 const (
-	convergeLimit = time.Minute
-	convergeStill = 5 * time.Second
+	convergeTimeout      = time.Minute
+	convergeStallTimeout = 5 * time.Second
 )
 
-func (r *run) prove(ctx context.Context) error {
+func (r *run) verify(ctx context.Context) error {
 	if err := r.awaitManagers(ctx); err != nil {
 		return err
 	}
 	if err := r.replacePromotedNodes(ctx); err != nil {
 		return err
 	}
-	if err := r.proveKey(ctx); err != nil {
+	if err := r.verifyKey(ctx); err != nil {
 		return err
 	}
-	if err := r.proveWrite(ctx); err != nil {
+	if err := r.verifyWrite(ctx); err != nil {
 		return err
 	}
 	return r.awaitTasks(ctx)
@@ -56,8 +56,8 @@ func (r *run) awaitManagers(ctx context.Context) error {
 		}
 		return false, nil
 	})
-	if silent := r.absentManagers(nodes); errors.Is(err, ErrTimeout) && len(silent) > 0 {
-		return fmt.Errorf("%w: %s: start and unlock dockerd there, or restart it", err, strings.Join(silent, ", "))
+	if unreachable := r.absentManagers(nodes); errors.Is(err, ErrTimeout) && len(unreachable) > 0 {
+		return fmt.Errorf("%w: %s: start and unlock dockerd there, or restart it", err, strings.Join(unreachable, ", "))
 	}
 	return err
 }
@@ -75,9 +75,9 @@ func (r *run) absentManagers(nodes []Node) []string {
 	return names
 }
 
-// proveWrite checks that the swarm accepts a write, and that each manager that joined has
+// verifyWrite checks that the swarm accepts a write, and that each manager that joined has
 // it in its own log.
-func (r *run) proveWrite(ctx context.Context) error {
+func (r *run) verifyWrite(ctx context.Context) error {
 	if err := r.awaitWrite(ctx, "the survivor", r.o.Gather.Survivor); err != nil {
 		return err
 	}
@@ -109,11 +109,11 @@ func (r *run) awaitWrite(ctx context.Context, name string, d Daemon) error {
 }
 
 // awaitWriteWithin removes its test writes afterwards, if the swarm still accepts writes.
-func awaitWriteWithin(ctx context.Context, limit time.Duration, name string, d Daemon, writer Survivor) error {
-	limited, cancel := context.WithTimeoutCause(ctx, limit, ErrTimeout)
+func awaitWriteWithin(ctx context.Context, timeout time.Duration, name string, d Daemon, writer Survivor) error {
+	bounded, cancel := context.WithTimeoutCause(ctx, timeout, ErrTimeout)
 	defer cancel()
-	err := d.Witness(limited, writer.WriteProof)
-	if cause := context.Cause(limited); err != nil && cause != nil && !errors.Is(err, cause) {
+	err := d.Witness(bounded, writer.WriteProof)
+	if cause := context.Cause(bounded); err != nil && cause != nil && !errors.Is(err, cause) {
 		err = fmt.Errorf("%w: %w", cause, err)
 	}
 	if err != nil {
@@ -126,7 +126,7 @@ func awaitWriteWithin(ctx context.Context, limit time.Duration, name string, d D
 func (r *run) awaitTasks(ctx context.Context) error {
 	var short []string
 	last, since := -1, time.Now()
-	err := poll(ctx, convergeLimit, "tasks run", func() (bool, error) {
+	err := poll(ctx, convergeTimeout, "tasks run", func() (bool, error) {
 		services, err := r.o.Gather.Survivor.Services(ctx)
 		if err != nil {
 			return false, nil //nolint:nilerr // an election may be under way
@@ -135,7 +135,7 @@ func (r *run) awaitTasks(ctx context.Context) error {
 		if short, running = missingTasks(services); running != last {
 			last, since = running, time.Now()
 		}
-		return len(short) == 0 || time.Since(since) > convergeStill, nil
+		return len(short) == 0 || time.Since(since) > convergeStallTimeout, nil
 	})
 	if err != nil && !errors.Is(err, ErrTimeout) {
 		return err
@@ -158,7 +158,7 @@ func missingTasks(services []Service) (short []string, running int) {
 	return short, running
 }
 
-func (r *run) proveKey(ctx context.Context) error {
+func (r *run) verifyKey(ctx context.Context) error {
 	key, err := r.o.Gather.Survivor.UnlockKey(ctx)
 	if err != nil {
 		return err

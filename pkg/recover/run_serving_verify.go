@@ -10,10 +10,10 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// proveServes checks that the managers which joined again take part, and that the swarm
+// verifyRepair checks that the managers which joined again take part, and that the swarm
 // accepts a write. If this host's manager was broken, it also checks that its new
 // directory is good for a recovery.
-func (r *run) proveServes(ctx context.Context) error {
+func (r *run) verifyRepair(ctx context.Context) error {
 	for _, b := range r.plan().Broken {
 		d, err := r.daemonOf(b)
 		if err != nil {
@@ -26,7 +26,7 @@ func (r *run) proveServes(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := r.proveDir(ctx, b, manager); err != nil {
+		if err := r.verifyDir(ctx, b, manager); err != nil {
 			return err
 		}
 	}
@@ -41,7 +41,7 @@ func (r *run) proveServes(ctx context.Context) error {
 	return manager.RemoveProofs(ctx)
 }
 
-func (r *run) proveDir(ctx context.Context, b Broken, manager Survivor) error {
+func (r *run) verifyDir(ctx context.Context, b Broken, manager Survivor) error {
 	if !b.Here {
 		return nil
 	}
@@ -51,7 +51,7 @@ func (r *run) proveDir(ctx context.Context, b Broken, manager Survivor) error {
 	}
 	why := error(nil)
 	err = poll(ctx, r.o.Wait, "the new directory proves", func() (bool, error) {
-		why = provesAs(r.plan().Evidence.Dir, key)
+		why = verifyAs(r.plan().Evidence.Dir, key)
 		return why == nil, nil
 	})
 	if err != nil {
@@ -60,9 +60,9 @@ func (r *run) proveDir(ctx context.Context, b Broken, manager Survivor) error {
 	return nil
 }
 
-// provesAs checks that the log is whole and that the key file is locked if autolock is
+// verifyAs checks that the log is whole and that the key file is locked if autolock is
 // on. The engine locks it about 2 s after the join.
-func provesAs(dir string, key unlock.Key) error {
+func verifyAs(dir string, key unlock.Key) error {
 	p, err := snapshot.VerifyLiveDir(dir, key)
 	if err != nil {
 		return err
