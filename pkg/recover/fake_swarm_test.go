@@ -16,6 +16,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -148,7 +149,7 @@ func (s *fakeSwarm) bootState() string {
 }
 
 func (s *fakeSwarm) keyFile() []byte {
-	file, err := os.ReadFile(filepath.Join(s.swarm.Dir, nodedir.NodeKeyFile))
+	file, err := os.ReadFile(filepath.Join(s.swarm.Dir, nodecert.KeyFile))
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -290,7 +291,7 @@ func (s *fakeSwarm) lockKey() {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	s.write(nodedir.NodeKeyFile, locked)
+	s.write(nodecert.KeyFile, locked)
 }
 
 func (s *fakeSwarm) write(name string, data []byte) {

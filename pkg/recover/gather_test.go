@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -140,7 +141,7 @@ func TestGatherTellsSwarmsApart(t *testing.T) {
 			cluster string
 			alive   bool
 		}{{cluster, true}, {"other", false}, {"", true}} {
-			o.Prober = fixedProber{NodeID: "x", ClusterID: c.cluster, Role: "swarm-manager"}
+			o.Prober = fixedProber{NodeID: "x", ClusterID: c.cluster, Role: nodecert.ManagerRole}
 			p := gather(t, o).Peers[0]
 			if p.Alive != c.alive || p.foreign() == c.alive || p.Answer == nil || p.Answer.ClusterID != c.cluster {
 				t.Errorf("of %q: %+v", c.cluster, p)
@@ -265,7 +266,7 @@ func TestGatherRefuses(t *testing.T) {
 }
 
 func dropCertificate(s *fakeSwarm) {
-	if err := os.Remove(filepath.Join(s.swarm.Dir, "certificates/swarm-node.crt")); err != nil {
+	if err := os.Remove(filepath.Join(s.swarm.Dir, nodecert.CertFile)); err != nil {
 		s.t.Fatal(err)
 	}
 }

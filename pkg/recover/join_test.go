@@ -11,8 +11,8 @@ import (
 	"github.com/moby/swarmkit/v2/api"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
-	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 )
 
 // rejoinCase returns a run with a recovered survivor, to which m1 joins again.
@@ -370,7 +370,7 @@ func TestProve(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.write(nodedir.NodeKeyFile, open)
+		s.write(nodecert.KeyFile, open)
 		if err := r.verify(t.Context()); !errors.Is(err, ErrObjectsMissing) {
 			t.Errorf("got %v", err)
 		}

@@ -4,8 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -49,17 +47,14 @@ func journalPath(stateDir string) string {
 // is none.
 func OpenJournal(stateDir string) (*Journal, error) {
 	path := journalPath(stateDir)
-	data, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
+	j, err := durable.ReadJSON[Journal](path, "journal")
+	if err != nil {
+		return nil, err
+	}
+	if j == nil {
 		return nil, ErrNoJournal
 	}
-	if err != nil {
-		return nil, fmt.Errorf("read journal: %w", err)
-	}
-	j := &Journal{path: path}
-	if err := json.Unmarshal(data, j); err != nil {
-		return nil, fmt.Errorf("read journal %s: %v", path, err)
-	}
+	j.path = path
 	return j, nil
 }
 

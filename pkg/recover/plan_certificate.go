@@ -9,9 +9,9 @@ import (
 
 	"github.com/moby/swarmkit/v2/api"
 
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
-	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // Validity compares the lifetime of a certificate with the clock.
@@ -70,7 +70,7 @@ func expiredNodes(st *raftlog.State, self string, now time.Time) ([]ExpiredNode,
 		if err != nil {
 			return nil, err
 		}
-		certs, err := snapshot.ParseCertificates(n.Certificate.Certificate)
+		certs, err := nodecert.Parse(n.Certificate.Certificate)
 		if err != nil || o.ID == self || nodedir.ValidityOf(now, certs[0]) != Expired {
 			continue
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -42,7 +43,7 @@ func date(t *testing.T, s *fixture.Swarm, until time.Time) {
 	cert.NotBefore, cert.NotAfter = until.Add(-90*day), until
 	der, err := x509.CreateCertificate(rand.Reader, cert, issuer, cert.PublicKey, key)
 	require.NoError(t, err)
-	if err := os.WriteFile(filepath.Join(s.Dir, nodedir.NodeCertFile), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(s.Dir, nodecert.CertFile), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -106,8 +107,8 @@ func TestExpiredCertificate(t *testing.T) {
 	t.Run("valid", func(t *testing.T) {
 		s := fixture.Copy(t, fixture.Plain)
 		date(t, s, time.Now().Add(day))
-		before := readFile(t, s.Dir, nodedir.NodeCertFile)
-		if dst := prepared(t, s, PlanOptions{}); readFile(t, dst, nodedir.NodeCertFile) != before {
+		before := readFile(t, s.Dir, nodecert.CertFile)
+		if dst := prepared(t, s, PlanOptions{}); readFile(t, dst, nodecert.CertFile) != before {
 			t.Error("a valid certificate was replaced")
 		}
 	})

@@ -16,6 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -87,12 +88,12 @@ func wantFiles(t *testing.T, src, dst string) {
 	if exists(dst, "state.json") || exists(dst, "worker") || !exists(dst, nodedir.SettingsFile) {
 		t.Error("the wrong files are there")
 	}
-	for _, name := range []string{nodedir.NodeKeyFile, "certificates/swarm-node.crt", "certificates/swarm-root-ca.crt"} {
+	for _, name := range []string{nodecert.KeyFile, nodecert.CertFile, nodecert.RootFile} {
 		if !same(t, name, dst, src) {
 			t.Errorf("%s was rewritten", name)
 		}
 	}
-	for name, want := range map[string]fs.FileMode{".": 0o700, "certificates": 0o755, nodedir.NodeKeyFile: 0o600, nodedir.SettingsFile: 0o600, "raft": 0o700} {
+	for name, want := range map[string]fs.FileMode{".": 0o700, "certificates": 0o755, nodecert.KeyFile: 0o600, nodedir.SettingsFile: 0o600, "raft": 0o700} {
 		if info, err := os.Stat(filepath.Join(dst, name)); err != nil || info.Mode().Perm() != want {
 			t.Errorf("mode of %s: %v, %v", name, info.Mode(), err)
 		}

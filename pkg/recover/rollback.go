@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/fault"
-	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -209,7 +209,7 @@ func (j *Journal) renameRecovered(recovered string) error {
 // that. It uses the unlock key in the log, or otherwise the given one. After the engine
 // has left the swarm there is no node key.
 func (j *Journal) lockNodeKey(key unlock.Key) error {
-	path := filepath.Join(j.Plan.Evidence.Dir, nodedir.NodeKeyFile)
+	path := filepath.Join(j.Plan.Evidence.Dir, nodecert.KeyFile)
 	file, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) || !j.Plan.Evidence.Contents.Autolock {
 		return nil

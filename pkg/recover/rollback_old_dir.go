@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -89,7 +90,7 @@ func (p Position) verifyIn(dir string) error {
 }
 
 func hasNodeKey(dir fs.FS) error {
-	file, err := fs.ReadFile(dir, nodedir.NodeKeyFile)
+	file, err := fs.ReadFile(dir, nodecert.KeyFile)
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
-	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 )
 
 // corruptions are ways to damage the directory that was set aside.
@@ -29,11 +29,11 @@ var corruptions = []struct {
 		require.NoError(t, os.WriteFile(dir, nil, 0o600))
 	}, "not a swarm directory"},
 	{"no certificate", func(t *testing.T, dir string) {
-		require.NoError(t, os.Remove(filepath.Join(dir, nodedir.NodeCertFile)))
+		require.NoError(t, os.Remove(filepath.Join(dir, nodecert.CertFile)))
 	}, "certificate"},
-	{"no node key", func(t *testing.T, dir string) { require.NoError(t, os.Remove(filepath.Join(dir, nodedir.NodeKeyFile))) }, "swarm-node.key"},
+	{"no node key", func(t *testing.T, dir string) { require.NoError(t, os.Remove(filepath.Join(dir, nodecert.KeyFile))) }, "swarm-node.key"},
 	{"an empty node key", func(t *testing.T, dir string) {
-		require.NoError(t, os.Truncate(filepath.Join(dir, nodedir.NodeKeyFile), 0))
+		require.NoError(t, os.Truncate(filepath.Join(dir, nodecert.KeyFile), 0))
 	}, "key"},
 	{"no log", func(t *testing.T, dir string) { require.NoError(t, os.RemoveAll(filepath.Join(dir, "raft"))) }, "raft"},
 	{"a log that ends before", shortenLog, "its log ends at index "},

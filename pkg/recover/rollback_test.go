@@ -11,7 +11,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
-	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 )
 
 func rollback(t *testing.T, s *fakeSwarm, j *Journal, o RunOptions) (*Journal, error) {
@@ -83,7 +83,7 @@ func TestRollbackTwiceInASecond(t *testing.T) {
 
 func wantLockedKey(t *testing.T, dir string) {
 	t.Helper()
-	file, err := os.ReadFile(filepath.Join(dir, nodedir.NodeKeyFile))
+	file, err := os.ReadFile(filepath.Join(dir, nodecert.KeyFile))
 	if err != nil || !strings.Contains(string(file), "ENCRYPTED") {
 		t.Errorf("the node key in %s is in clear: %v", dir, err)
 	}

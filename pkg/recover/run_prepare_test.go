@@ -13,6 +13,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -96,10 +97,10 @@ func TestPrepareForce(t *testing.T) {
 			if !exists(dst, "worker/tasks.db") {
 				t.Error("the tasks of this node are lost")
 			}
-			if info, err := os.Stat(filepath.Join(dst, nodedir.NodeKeyFile)); err != nil || want.Autolock && info.Mode().Perm() != 0o600 {
+			if info, err := os.Stat(filepath.Join(dst, nodecert.KeyFile)); err != nil || want.Autolock && info.Mode().Perm() != 0o600 {
 				t.Errorf("mode of the key in clear: %v, %v", info.Mode(), err)
 			}
-			if !want.Autolock && !same(t, nodedir.NodeKeyFile, dst, s.Dir) {
+			if !want.Autolock && !same(t, nodecert.KeyFile, dst, s.Dir) {
 				t.Error("a key that was not locked was rewritten")
 			}
 		})
@@ -128,7 +129,7 @@ func TestPrepareRebuild(t *testing.T) {
 			if got.Autolock != want.Autolock || got.Commit != got.Index || fmt.Sprint(got.Objects) != fmt.Sprint(want.Objects) {
 				t.Errorf("got %+v, want %+v", got, want)
 			}
-			if !same(t, nodedir.NodeKeyFile, dst, s.Dir) {
+			if !same(t, nodecert.KeyFile, dst, s.Dir) {
 				t.Error("the node key was rewritten")
 			}
 			if exists(dst, "state.json") || !exists(dst, nodedir.SettingsFile) || !exists(dst, "worker/tasks.db") {

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
-	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -162,7 +162,7 @@ func (j *Journal) supersede(ctx context.Context, token string, o RunOptions) (*J
 // again, or the manager has left its swarm.
 func (j *Journal) isGone() bool {
 	dir := j.Plan.Evidence.Dir
-	return !j.Plan.serves() && !(pathExists(filepath.Join(dir, nodedir.NodeCertFile)) && pathExists(filepath.Join(dir, "raft")))
+	return !j.Plan.serves() && !(pathExists(filepath.Join(dir, nodecert.CertFile)) && pathExists(filepath.Join(dir, "raft")))
 }
 
 // hasUnexpectedVoters reports whether the log in place has voters that the recovery does not

@@ -10,7 +10,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
-	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -111,12 +111,12 @@ func TestRollbackKeepsTheKeyOfNow(t *testing.T) {
 		s, j, o, _ := undoCase(t, PlanOptions{})
 		open, err := s.verified().NodeKey.Strip()
 		require.NoError(t, err)
-		s.write(nodedir.NodeKeyFile, open)
+		s.write(nodecert.KeyFile, open)
 		back := RollbackOptions{Survivor: s, Control: s, StateDir: o.StateDir} // the log tells the key
 		if j, err = Rollback(t.Context(), j.Plan.Token, back); err != nil {
 			t.Fatal(err)
 		}
-		file, err := os.ReadFile(filepath.Join(j.Undo.Kept, nodedir.NodeKeyFile))
+		file, err := os.ReadFile(filepath.Join(j.Undo.Kept, nodecert.KeyFile))
 		require.NoError(t, err)
 		kept, err := unlock.OpenNodeKey(file, s.swarm.Key)
 		if err != nil || !kept.Locked() || !kept.NeedsRotation() { // which the old file does not

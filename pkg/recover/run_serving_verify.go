@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -68,7 +68,7 @@ func verifyAs(dir string, key unlock.Key) error {
 		return err
 	}
 	if p.NodeKey.Locked() == key.IsZero() {
-		return fmt.Errorf("%s is not locked as autolock says", filepath.Join(dir, nodedir.NodeKeyFile))
+		return fmt.Errorf("%s is not locked as autolock says", filepath.Join(dir, nodecert.KeyFile))
 	}
 	return nil
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -219,7 +220,7 @@ func TestRunTakesBack(t *testing.T) {
 		"swap":               {at("[3/", dropPrepared), fs.ErrNotExist},
 		"the log is another": {at("stop", cutLog), ErrEvidenceChanged},
 		"damage": {at("stop", func(s *fakeSwarm) error {
-			return os.Remove(filepath.Join(s.swarm.Dir, "certificates/swarm-node.crt"))
+			return os.Remove(filepath.Join(s.swarm.Dir, nodecert.CertFile))
 		}), snapshot.ErrIncomplete},
 	} {
 		bubble(t, name, func(t *testing.T) {

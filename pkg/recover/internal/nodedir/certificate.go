@@ -6,8 +6,7 @@ import (
 	"io/fs"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/sys/textfile"
-	"github.com/swarmdr/swarmdr/pkg/snapshot"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 )
 
 // Validity compares the lifetime of a certificate with the clock.
@@ -32,13 +31,9 @@ func ReadLeaf(fsys fs.FS) (*x509.Certificate, error) {
 // ReadChain reads the node certificate and those behind it. After a rotation of the root
 // that is the certificate which the old root signed for the new one.
 func ReadChain(fsys fs.FS) ([]*x509.Certificate, error) {
-	file, err := textfile.ReadFS(fsys, NodeCertFile)
+	certs, err := nodecert.ReadFS(fsys, nodecert.CertFile)
 	if err != nil {
 		return nil, fmt.Errorf("read node certificate: %w", err)
-	}
-	certs, err := snapshot.ParseCertificates(file)
-	if err != nil {
-		return nil, fmt.Errorf("read node certificate: %v", err)
 	}
 	return certs, nil
 }

@@ -4,9 +4,6 @@ package nodedir
 
 // Files of a swarm directory.
 const (
-	NodeKeyFile  = "certificates/swarm-node.key"
-	NodeCertFile = "certificates/swarm-node.crt"
-	RootCertFile = "certificates/swarm-root-ca.crt"
 	// SettingsFile holds the addresses of the node, RemotesFile the managers that it knows.
 	SettingsFile = "docker-state.json"
 	RemotesFile  = "state.json"

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/swarmstate"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -73,7 +74,7 @@ func (r Recovered) fillForced(dst string) error {
 	if err != nil {
 		return err
 	}
-	return durable.WriteFile(filepath.Join(dst, NodeKeyFile), open, 0o600)
+	return durable.WriteFile(filepath.Join(dst, nodecert.KeyFile), open, 0o600)
 }
 
 func (r Recovered) without(names ...string) []string {

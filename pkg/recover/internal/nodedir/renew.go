@@ -18,7 +18,7 @@ import (
 	"github.com/moby/swarmkit/v2/api"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
-	"github.com/swarmdr/swarmdr/internal/sys/textfile"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -60,27 +60,15 @@ func renew(dir string, p *snapshot.VerifiedDir, now time.Time) error {
 	if err != nil {
 		return fmt.Errorf("renew node certificate: %w", err)
 	}
-	return durable.WriteFile(filepath.Join(dir, NodeCertFile), file, 0o644)
+	return durable.WriteFile(filepath.Join(dir, nodecert.CertFile), file, 0o644)
 }
 
 func readRoots(fsys fs.FS) (*x509.CertPool, error) {
-	file, err := textfile.ReadFS(fsys, RootCertFile)
+	certs, err := nodecert.ReadFS(fsys, nodecert.RootFile)
 	if err != nil {
 		return nil, fmt.Errorf("read CA certificate: %w", err)
 	}
-	certs, err := snapshot.ParseCertificates(file)
-	if err != nil {
-		return nil, fmt.Errorf("read CA certificate: %v", err)
-	}
-	return pool(certs), nil
-}
-
-func pool(certs []*x509.Certificate) *x509.CertPool {
-	p := x509.NewCertPool()
-	for _, c := range certs {
-		p.AddCert(c)
-	}
-	return p
+	return nodecert.Pool(certs), nil
 }
 
 // The engine backdates a certificate, for clocks that differ (swarmkit
@@ -155,11 +143,11 @@ func checkTrusted(der []byte, issuer *x509.Certificate, roots *x509.CertPool, no
 		return fmt.Errorf("read the new certificate: %v", err)
 	}
 	_, err = leaf.Verify(x509.VerifyOptions{
-		Roots: roots, Intermediates: pool([]*x509.Certificate{issuer}), CurrentTime: now,
+		Roots: roots, Intermediates: nodecert.Pool([]*x509.Certificate{issuer}), CurrentTime: now,
 		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
 	})
 	if err != nil {
-		return fmt.Errorf("the CA in the log is not one that %s trusts: %v", RootCertFile, err)
+		return fmt.Errorf("the CA in the log is not one that %s trusts: %v", nodecert.RootFile, err)
 	}
 	return nil
 }
@@ -192,7 +180,7 @@ func (a authority) signer() (*x509.Certificate, crypto.Signer, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	certs, err := snapshot.ParseCertificates(a.cert)
+	certs, err := nodecert.Parse(a.cert)
 	if err != nil {
 		return nil, nil, fmt.Errorf("read CA certificate: %v", err)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -31,7 +32,7 @@ func TestRenewWhileTheRootIsRotated(t *testing.T) {
 	for name, root := range map[string][]byte{"old": cluster.RootCA.CACert, "new": cluster.RootCA.RootRotation.CACert} {
 		roots := x509.NewCertPool()
 		roots.AppendCertsFromPEM(root)
-		if _, _, err := ca.ValidateCertChain(roots, []byte(readFile(t, s.Dir, NodeCertFile)), false); err != nil {
+		if _, _, err := ca.ValidateCertChain(roots, []byte(readFile(t, s.Dir, nodecert.CertFile)), false); err != nil {
 			t.Errorf("a node of the %s root refuses it: %v", name, err)
 		}
 	}
@@ -50,7 +51,7 @@ func clusterOf(t *testing.T, p *snapshot.VerifiedDir) *api.Cluster {
 
 func parsed(t *testing.T, file []byte) *x509.Certificate {
 	t.Helper()
-	certs, err := snapshot.ParseCertificates(file)
+	certs, err := nodecert.Parse(file)
 	require.NoError(t, err)
 	return certs[0]
 }
@@ -88,7 +89,7 @@ func TestRenewTakesTheRootThatCan(t *testing.T) {
 			if _, _, err := ca.ValidateCertChain(roots, file, false); err != nil {
 				t.Error(err)
 			}
-			if certs, err := snapshot.ParseCertificates(file); err != nil || len(certs) != 1+c.behind {
+			if certs, err := nodecert.Parse(file); err != nil || len(certs) != 1+c.behind {
 				t.Errorf("%d certificates, %v", len(certs), err)
 			}
 		})
@@ -99,11 +100,11 @@ func TestRenewTakesTheRootThatCan(t *testing.T) {
 func TestRenewOfExternalCA(t *testing.T) {
 	s := fixture.Copy(t, fixture.ExternalCA)
 	p := verifiedDirOf(t, s.Dir, s.Key)
-	before := readFile(t, s.Dir, NodeCertFile)
+	before := readFile(t, s.Dir, nodecert.CertFile)
 	if err := renew(s.Dir, p, time.Now()); !errors.Is(err, ErrExternalCA) {
 		t.Errorf("got %v", err)
 	}
-	if readFile(t, s.Dir, NodeCertFile) != before {
+	if readFile(t, s.Dir, nodecert.CertFile) != before {
 		t.Error("the certificate was written")
 	}
 }
@@ -129,17 +130,17 @@ func TestLifeOfAChain(t *testing.T) {
 func TestRenewWithoutRoot(t *testing.T) {
 	s := fixture.Copy(t, fixture.Plain)
 	p := verifiedDirOf(t, s.Dir, s.Key)
-	path := filepath.Join(s.Dir, RootCertFile)
+	path := filepath.Join(s.Dir, nodecert.RootFile)
 	for what, corrupt := range map[string]func() error{
 		"damaged": func() error { return os.WriteFile(path, []byte("x"), 0o600) },
 		"missing": func() error { return os.Remove(path) },
 	} {
-		before := readFile(t, s.Dir, NodeCertFile)
+		before := readFile(t, s.Dir, nodecert.CertFile)
 		require.NoError(t, corrupt())
 		if err := renew(s.Dir, p, time.Now()); err == nil {
 			t.Errorf("%s: renewed all the same", what)
 		}
-		if readFile(t, s.Dir, NodeCertFile) != before {
+		if readFile(t, s.Dir, nodecert.CertFile) != before {
 			t.Errorf("%s: the certificate was written", what)
 		}
 		if err := os.WriteFile(path, nil, 0o600); err != nil { // for the next one

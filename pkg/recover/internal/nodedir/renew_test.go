@@ -16,6 +16,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -49,7 +50,7 @@ func TestRenew(t *testing.T) {
 	for _, name := range fixture.Managers(t) {
 		t.Run(name, func(t *testing.T) {
 			s := fixture.Copy(t, name)
-			key := readFile(t, s.Dir, NodeKeyFile)
+			key := readFile(t, s.Dir, nodecert.KeyFile)
 			before := certOf(t, s.Dir)
 			now := time.Now().Truncate(time.Second)
 			require.NoError(t, renew(s.Dir, verifiedDirOf(t, s.Dir, s.Key), now))
@@ -63,7 +64,7 @@ func TestRenew(t *testing.T) {
 			if after.SerialNumber.Cmp(before.SerialNumber) == 0 {
 				t.Error("the serial number is the old one")
 			}
-			if readFile(t, s.Dir, NodeKeyFile) != key {
+			if readFile(t, s.Dir, nodecert.KeyFile) != key {
 				t.Error("the key file was written")
 			}
 			engineAccepts(t, s)
@@ -86,10 +87,10 @@ func profile(c *x509.Certificate) []any {
 // engineAccepts reads the certificate as swarmkit does when a node starts.
 func engineAccepts(t *testing.T, s *fixture.Swarm) {
 	t.Helper()
-	root := []byte(readFile(t, s.Dir, "certificates/swarm-root-ca.crt"))
+	root := []byte(readFile(t, s.Dir, nodecert.RootFile))
 	pool := x509.NewCertPool()
 	pool.AppendCertsFromPEM(root)
-	if _, _, err := ca.ValidateCertChain(pool, []byte(readFile(t, s.Dir, NodeCertFile)), false); err != nil {
+	if _, _, err := ca.ValidateCertChain(pool, []byte(readFile(t, s.Dir, nodecert.CertFile)), false); err != nil {
 		t.Error(err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -62,7 +63,7 @@ func (r Rewound) fill(dir string, without ...string) error {
 	if err := copyTree(r.Source, dir, append(without, SettingsFile, RemotesFile, "raft")...); err != nil {
 		return err
 	}
-	if err := os.Chmod(filepath.Join(dir, NodeKeyFile), 0o600); err != nil {
+	if err := os.Chmod(filepath.Join(dir, nodecert.KeyFile), 0o600); err != nil {
 		return err
 	}
 	rebuilt := *r.State

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/fault"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
@@ -76,7 +77,7 @@ func Redirect(ctx context.Context, o Options) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !slices.Contains(leaf.Subject.OrganizationalUnit, "swarm-worker") {
+	if !slices.Contains(leaf.Subject.OrganizationalUnit, nodecert.WorkerRole) {
 		return nil, fmt.Errorf("%s: %w", o.Dir, ErrNotWorker)
 	}
 	known, err := ReadRemotes(o.Dir)
