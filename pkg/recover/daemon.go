@@ -115,11 +115,11 @@ type Survivor interface {
 	// "networks", "secrets", "configs".
 	Objects(ctx context.Context) (map[string]Versions, error)
 	RemoveNode(ctx context.Context, id string) error
-	// DressNode sets the labels and the availability ("active", "pause", "drain") of a
-	// node.
+	// DressNode updates a node: it sets its labels and its availability ("active",
+	// "pause" or "drain").
 	DressNode(ctx context.Context, id string, labels map[string]string, availability string) error
-	// WriteProof creates a config that nobody uses and returns its id. RemoveProofs
-	// removes all configs that WriteProof ever created.
+	// WriteProof makes a test write: it creates an unused config and returns its ID.
+	// RemoveProofs removes all configs that WriteProof ever created.
 	WriteProof(ctx context.Context) (id string, err error)
 	RemoveProofs(ctx context.Context) error
 	// Promote requests that a worker becomes a manager, and does not wait for it.
@@ -145,8 +145,8 @@ type ForceRequest struct {
 	Listen, Advertise, DataPath string
 	Autolock                    bool
 	ForceRotate                 uint64
-	// Limit bounds how long the engine may take to load its log and to lead. The engine's
-	// own limit for a call applies if it is longer.
+	// Limit is the timeout for the engine to load its log and become the leader. The
+	// engine's own timeout for a call applies if it is longer.
 	Limit time.Duration
 }
 
@@ -174,9 +174,10 @@ type Answer struct {
 	NotAfter  time.Time `json:"not_after"`
 }
 
-// SlowStatuser is a Daemon with a slower call for the status, for use after Status timed out.
-// A daemon that joins and knows no leader needs the engine's 20 s to answer.
+// SlowStatuser is an optional interface of a Daemon. A daemon that is joining and knows no
+// leader takes 20 s to report its status.
 type SlowStatuser interface {
+	// PatientStatus is Status with a longer timeout. It is called after Status timed out.
 	PatientStatus(ctx context.Context) (Status, error)
 }
 

@@ -17,8 +17,11 @@
 //   - [Rebuild] writes a new raft log with the survivor as its only member. It can change
 //     the address, and the engine only has to unlock the manager.
 //
+// [NewUndelete] and [RunUndelete] restore deleted objects into a running swarm.
+// [RedirectWorker] points a worker at managers that have moved.
+//
 // Files are named by phase: gather_ collects evidence, plan_ decides, run_ carries out the
 // steps, join_ brings the other managers back, and rollback_ undoes a recovery. Below
-// internal/, undelete restores deleted objects, worker leads workers to new addresses, and
-// nodedir writes swarm directories.
+// internal/, undelete restores deleted objects, worker redirects workers to new addresses,
+// and nodedir writes swarm directories.
 package recover

@@ -3,6 +3,7 @@ package recover
 import (
 	"errors"
 
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/fault"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/undelete"
@@ -40,6 +41,9 @@ var (
 	ErrTimeout = fault.ErrTimeout
 	// ErrNoJournal is returned by OpenJournal when no recovery was begun.
 	ErrNoJournal = errors.New("no recovery was begun")
+	// ErrLocked is returned by Run and Rollback while another process runs a recovery or
+	// a rollback in the same state directory. It is unrelated to autolock.
+	ErrLocked = durable.ErrLocked
 	// ErrUnknownManager is returned by NewPlan for a --manager whose name is
 	// not the host name of any manager in the log.
 	ErrUnknownManager = errors.New("no manager of that name in the log")
@@ -65,7 +69,7 @@ var (
 	// end, unless it is told to accept the loss.
 	ErrDamaged = errors.New("the log is damaged, and the entries after the damage are lost")
 	// ErrNotFenced is returned by Run while a silent manager may still act on
-	// its log, and by NewPlan for one that is said not to and does.
+	// its log, and by NewPlan if a manager named in PlanOptions.Fenced still answers.
 	ErrNotFenced = errors.New("silent managers are not fenced")
 	// ErrBehind is returned by NewPlan when another manager's log is newer than
 	// the survivor's.

@@ -63,12 +63,12 @@ type Evidence struct {
 	Addrs []netip.Addr `json:"addrs,omitempty"`
 	// OwnDir is the swarm directory of this host's daemon, if that is not Dir.
 	OwnDir string `json:"own_dir,omitempty"`
-	// Fixed is why Dir cannot be exchanged for another directory, empty if nothing speaks
-	// against it.
+	// Fixed is the error that prevents swapping Dir for another directory, for example
+	// that Dir is a mount point. It is empty if the swap is possible.
 	Fixed string `json:"fixed,omitempty"`
 	// Taken is a manager that already answers at this manager's new address.
 	Taken *Taken `json:"taken,omitempty"`
-	// Room is nil if no copy is needed.
+	// Room is the disk space for the copy, nil if no copy is needed.
 	Room *Room `json:"room,omitempty"`
 
 	state  *raftlog.State
@@ -172,8 +172,8 @@ func (p Peer) foreign() bool { return p.Answer != nil && !p.Alive && p.AnswersAs
 // was reinstalled and joined again, and its old self still has a vote.
 func (p Peer) Replaced() bool { return !p.Alive && p.AnswersAs != "" }
 
-// resolveReplaced takes the life of the peers away whose ports other voters of the log
-// answer on, and gives it to those.
+// resolveReplaced handles addresses that now belong to another voter: it marks the old
+// peer dead and that voter alive.
 func (e *Evidence) resolveReplaced() {
 	var voters []string
 	for i := range e.Peers {

@@ -39,8 +39,8 @@ func (n Node) isVoteOf(other Node) bool {
 
 // resolveDuplicates repeats the join of a manager whose vote a worker holds: the manager
 // leaves and joins as a new node, and the worker keeps the vote if it can. While the
-// quorum depends on that vote, resolveDuplicates waits. If the worker lost its log, dropDuplicate
-// handles it.
+// quorum depends on that vote, resolveDuplicates waits. If the worker lost its log,
+// dropDuplicate handles it.
 func (r *run) resolveDuplicates(ctx context.Context, nodes []Node) error {
 	for _, n := range nodes {
 		worker := r.plan().duplicateOf(nodes, n)

@@ -18,6 +18,8 @@ type Membership struct {
 	Wait time.Duration
 }
 
+// run returns a recovery of a serving swarm with an empty plan and a journal that is never
+// saved, so that Membership shares the quorum checks of the steps.
 func (m Membership) run() *run {
 	return &run{
 		o:       RunOptions{Gather: GatherOptions{Survivor: m.Manager}, Wait: m.Wait, Progress: func(string) {}},

@@ -161,8 +161,8 @@ func refuse(e *Evidence, o PlanOptions) error {
 	return nil
 }
 
-// refuseOnly refuses to recover an only manager that waits for its key or its
-// own vote, unless it is told how or where to, or no engine may start on what it has.
+// refuseOnly rejects recovery of a sole manager that is merely locked or starting. A
+// method, a new address or an unusable directory overrides this.
 func refuseOnly(e *Evidence, o PlanOptions) error {
 	waits := e.Engine.State == StateLocked || e.Engine.State == StatePending
 	ineligible := e.Damage != nil || e.Torn || e.CommitLags || e.Certificate.State == Expired

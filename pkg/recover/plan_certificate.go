@@ -14,15 +14,16 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 )
 
-// Validity compares the lifetime of a certificate with the clock.
+// Validity compares the lifetime of a certificate with the clock. Its underlying type is
+// string.
 type Validity = nodedir.Validity
 
 // What a certificate can be. An engine that forces a new cluster accepts an expired one,
 // but none that begins in the future.
 const (
-	Valid       = nodedir.Valid
-	Expired     = nodedir.Expired
-	NotYetValid = nodedir.NotYetValid
+	Valid       Validity = nodedir.Valid       // "valid"
+	Expired     Validity = nodedir.Expired     // "expired"
+	NotYetValid Validity = nodedir.NotYetValid // "not-yet-valid"
 )
 
 // Certificate describes the node certificate of the survivor. ExternalCA says that the

@@ -37,7 +37,7 @@ const (
 	FencedReached FencedBy = "reached"
 	// FencedStopped: its own host reports that nobody listens on the daemon's socket.
 	FencedStopped FencedBy = "stopped"
-	// FencedConfirmed: the operator says so.
+	// FencedConfirmed: the operator confirms it in PlanOptions.Fenced.
 	FencedConfirmed FencedBy = "word"
 )
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
 func TestTokenIsForOneHost(t *testing.T) {
@@ -37,6 +38,15 @@ func TestTokenIsForOneHost(t *testing.T) {
 				t.Errorf("the recovery that an earlier release began here does not resume: %v", err)
 			}
 		})
+	}
+}
+
+// The digest includes the names of Changes and ObjectRef and of their fields. Renaming one
+// would invalidate the token of a rewind that an earlier release began.
+func TestTokenOfARewindIsStable(t *testing.T) {
+	changes := Changes{Back: []ObjectRef{{Kind: raftlog.KindSecret, ID: "id", Name: "name"}}}
+	if got := token(&Plan{Evidence: Evidence{Rewind: &Rewind{Changes: changes}}}); got != "4ojviapzmz" {
+		t.Errorf("the token changed to %s", got)
 	}
 }
 

@@ -71,7 +71,7 @@ func (s Step) joins() bool { return s.Kind == StepRejoin || s.Kind == StepPromot
 // before.
 //
 // Errors are ErrNoJournal, ErrEvidenceChanged for the token of another recovery,
-// ErrJoined, ErrOldLost, durable.ErrLocked while a recovery runs, and those of Control.
+// ErrJoined, ErrOldLost, ErrLocked while a recovery runs, and those of Control.
 func Rollback(ctx context.Context, token string, o RollbackOptions) (*Journal, error) {
 	if err := durable.MkdirAll(o.StateDir); err != nil {
 		return nil, fmt.Errorf("create state directory: %w", err)

@@ -45,9 +45,9 @@ func (r *run) plan() *Plan { return &r.journal.Plan }
 // a rewind give an index: by then a time may mean another entry. Until the new directory
 // is in place, an error leaves everything as it was, with the engine running.
 //
-// Its errors are those of Gather, NewPlan and the Lease, durable.ErrLocked while another
-// process runs a recovery, ErrTimeout, ErrOtherSwarm, ErrObjectsMissing, and those of the daemons
-// with the name of the step in front.
+// It returns ErrLocked while another process runs a recovery, ErrTimeout, ErrOtherSwarm,
+// ErrObjectsMissing, and the errors of Gather, NewPlan and the Lease. An error of a daemon
+// is prefixed with the name of the step.
 func Run(ctx context.Context, token string, o RunOptions) (*Journal, error) {
 	if o.Progress == nil {
 		o.Progress = func(string) {}

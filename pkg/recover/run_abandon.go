@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-
-	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
 // Abandon removes the files of a recovery that was killed before it changed anything.
@@ -16,7 +14,7 @@ func Abandon(ctx context.Context, stateDir string) error {
 		return nil
 	}
 	held, err := lockStateDir(ctx, stateDir)
-	if errors.Is(err, durable.ErrLocked) {
+	if errors.Is(err, ErrLocked) {
 		return nil
 	}
 	if err != nil {

@@ -17,7 +17,7 @@ type Step struct {
 	Text   string   `json:"text"`
 }
 
-// StepKind says what a step does.
+// StepKind says what a step does. The values are stored in journals and never change.
 type StepKind string
 
 // The steps, in the order in which they occur.
@@ -41,7 +41,8 @@ const (
 	StepFailover  StepKind = "failover"
 
 	// These are for a swarm that serves. The target of StepDemote and StepRemoveNode is a
-	// node id.
+	// node id. StepAside renames and keeps the swarm directory. StepRestoreLabels copies
+	// the labels and the availability of the old node to the one that has joined.
 	StepAside         StepKind = "aside"
 	StepDemote        StepKind = "demote"
 	StepLeave         StepKind = "leave"

@@ -350,7 +350,7 @@ func TestRunRefuses(t *testing.T) {
 		token := planned(t, o).Token
 		unlock, err := durable.Lock(t.Context(), filepath.Join(o.StateDir, "recover.lock"))
 		require.NoError(t, err)
-		if _, err := Run(t.Context(), token, o); !errors.Is(err, durable.ErrLocked) {
+		if _, err := Run(t.Context(), token, o); !errors.Is(err, ErrLocked) {
 			t.Errorf("got %v", err)
 		}
 		wantUntouched(t, s, o)

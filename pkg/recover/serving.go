@@ -10,7 +10,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 )
 
-// Serving is a swarm with a leader and a majority, as one of its managers lists it.
+// Serving is a swarm that has a leader and a quorum, as one of its managers lists it. This
+// package says that such a swarm serves.
 type Serving struct {
 	// Through is the host name of the manager that was asked.
 	Through   string `json:"through"`

@@ -6,45 +6,104 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/undelete"
 )
 
-// Restoring deleted objects into a living swarm: [NewUndelete] plans, [RunUndelete] creates.
-type (
-	// UndeleteTarget is the swarm that objects are restored into.
-	UndeleteTarget = undelete.Swarm
-	// TargetObject is an object of the living swarm.
-	TargetObject = undelete.Object
-	// UndeleteOptions say what is restored, and where.
-	UndeleteOptions = undelete.Options
-	// Selection says what to restore.
-	Selection = undelete.Selection
-	// Undelete lists the objects to restore, with the token of the plan.
-	Undelete = undelete.Plan
-	// UndeleteItem is an object and what happens to it.
-	UndeleteItem = undelete.Item
-	// Fate is what happens to an object.
-	Fate = undelete.Fate
-)
+// UndeleteTarget is the running swarm into which deleted objects are restored. Each call
+// needs a leader. It is an interface with these methods, where api is
+// [github.com/moby/swarmkit/v2/api]:
+//
+//	ClusterID(ctx context.Context) (string, error)
+//
+//	// List returns the objects of one kind: secrets, configs, services, networks of
+//	// scope swarm, or cluster volumes.
+//	List(ctx context.Context, kind raftlog.Kind) ([]TargetObject, error)
+//
+//	// Unsaid names the fields of v that Create does not support. It returns an error if
+//	// Create cannot make the object at all.
+//	Unsaid(v api.StoreObject) ([]string, error)
+//
+//	// Differs names the fields in which the object with that ID differs from what Create
+//	// would make of v, without their values. It returns an error if it cannot compare them.
+//	Differs(ctx context.Context, v api.StoreObject, id string) ([]string, error)
+//
+//	// Create creates an object with the spec of v. It fails if the name is taken.
+//	Create(ctx context.Context, v api.StoreObject) (id string, err error)
+type UndeleteTarget = undelete.Swarm
 
-// What happens to an object.
+// TargetObject is an object that exists in an [UndeleteTarget]. Its fields are:
+//
+//	ID, Name string
+//	Subnets  []netip.Prefix // only for networks
+type TargetObject = undelete.Object
+
+// UndeleteOptions specify what is restored, and where. The fields are:
+//
+//	State      *raftlog.State // the swarm at the earlier point in time
+//	Living     UndeleteTarget // the swarm to restore into
+//	Select     Selection
+//	OtherSwarm bool // allows State and Living to be different swarms
+type UndeleteOptions = undelete.Options
+
+// Selection specifies the objects to restore. A service brings the objects that it refers
+// to. A job is restored only if it is named, because it runs again. The fields are:
+//
+//	Secrets, Configs, Networks, Services []string // by name
+//	Stacks     []string // the objects of these stacks
+//	AllMissing bool     // all objects that no longer exist, except ingress networks
+//	AllSecrets bool     // all secrets that no longer exist
+type Selection = undelete.Selection
+
+// Undelete is a plan to restore deleted objects. Its fields and methods are:
+//
+//	Of      string         // the cluster ID of the state
+//	Index   uint64         // the position of the state in the raft log
+//	Into    string         // the cluster ID of the target
+//	Objects []UndeleteItem // in the order of their creation
+//	Token   string         // confirms the plan; it stays the same while objects are created
+//
+//	// Missing counts the objects that are not created yet.
+//	Missing() int
+//
+//	// Refused returns an error that wraps ErrRefused and lists all objects that cannot be
+//	// restored, or nil if there are none.
+//	Refused() error
+type Undelete = undelete.Plan
+
+// UndeleteItem is an object of an [Undelete] and its outcome. Its fields are:
+//
+//	Kind     raftlog.Kind
+//	Name     string
+//	Fate     Fate
+//	OldID    string   // the ID in the state
+//	ID       string   // the ID in the target
+//	Why      string   // why it is refused or omitted; for a job, that it runs again
+//	NeededBy string   // the service that needs it, if the caller did not select it
+//	Unsaid   []string // fields that are lost because the API does not support them
+type UndeleteItem = undelete.Item
+
+// Fate is the outcome for an object. Its underlying type is string.
+type Fate = undelete.Fate
+
+// The outcomes, with their values.
 const (
-	FateCreate    = undelete.FateCreate    // it is missing
-	FateCreated   = undelete.FateCreated   // it was missing
-	FateExists    = undelete.FateExists    // it still exists and is not touched
-	FateRecreated = undelete.FateRecreated // another object with the same name and content exists
-	FateRefused   = undelete.FateRefused   // it cannot come back
-	FateOmitted   = undelete.FateOmitted   // it is a cluster volume, or a job that the caller did not name
+	FateCreate    Fate = undelete.FateCreate    // "create": it is missing and will be created
+	FateCreated   Fate = undelete.FateCreated   // "created": RunUndelete has created it
+	FateExists    Fate = undelete.FateExists    // "lives": it still exists and is not touched
+	FateRecreated Fate = undelete.FateRecreated // "back": another object has its name and content
+	FateRefused   Fate = undelete.FateRefused   // "refused": it cannot be restored
+	FateOmitted   Fate = undelete.FateOmitted   // "omitted": a cluster volume, or a job that was not named
 )
 
-// NewUndelete compares a state with the living swarm and changes nothing. Objects that
-// cannot be restored are part of the answer, not an error. It returns ErrForeign for the
-// state of another swarm, ErrNotInState for a name that is not in the state, and the errors
-// of UndeleteTarget.
+// NewUndelete compares a state with the running swarm and changes nothing. Objects that
+// cannot be restored are part of the plan, not an error. It returns ErrForeign for the
+// state of another swarm, ErrNotInState for a name that is not in the state, and the
+// errors of the UndeleteTarget.
 func NewUndelete(ctx context.Context, o UndeleteOptions) (*Undelete, error) {
 	return undelete.NewPlan(ctx, o)
 }
 
 // RunUndelete creates the missing objects of the plan that token confirms. It returns
 // ErrEvidenceChanged if the plan is another one by now. After an interruption, call it
-// again: it creates the rest.
+// again: it creates the rest. If one object fails, it still creates those that do not
+// need it, and returns the plan with all errors.
 func RunUndelete(ctx context.Context, token string, o UndeleteOptions, progress func(string)) (*Undelete, error) {
 	return undelete.Run(ctx, token, o, progress)
 }

@@ -14,14 +14,20 @@ var (
 	ErrNoManagerReachable = worker.ErrNoManagerReachable
 )
 
-// Remote is a manager as a worker knows it, in the format of state.json.
+// Remote is a manager as a worker knows it, in the format of state.json. Its fields are:
+//
+//	NodeID string
+//	Addr   string // HOST:PORT
 type Remote = worker.Remote
 
-// RedirectResult lists the managers that a worker knows now. Changed is false if it knew them
-// before.
+// RedirectResult is the result of [RedirectWorker]. Its fields are:
+//
+//	NodeID   string   // the node ID of the worker
+//	Managers []Remote // the managers that the worker knows now
+//	Changed  bool     // false if it already knew them
 type RedirectResult = worker.Result
 
-// WorkerOptions lead a worker to managers that have moved.
+// WorkerOptions redirect a worker to managers that have moved.
 type WorkerOptions struct {
 	Dir      string   // the swarm directory of the worker
 	Managers []string // HOST:PORT, or HOST
