@@ -31,30 +31,30 @@ type Agent struct {
 }
 
 // Linux allows 108 bytes for a socket's path, including the final 0: unix(7).
-const socketPathMax = 107
+const maxSocketPath = 107
 
-func (a *Agent) check(wrong func(field, text string)) {
+func (a *Agent) check(addProblem func(field, text string)) {
 	if a.Listen != "" {
-		checkAddr("agent.listen", a.Listen, wrong)
+		checkAddr("agent.listen", a.Listen, addProblem)
 	}
-	if a.HTTP != "" && checkAddr("agent.http", a.HTTP, wrong) && !isLoopback(a.HTTP) {
-		wrong("agent.http", "want an address of this machine alone, as 127.0.0.1:2379: it has no authentication")
+	if a.HTTP != "" && checkAddr("agent.http", a.HTTP, addProblem) && !isLoopback(a.HTTP) {
+		addProblem("agent.http", "want an address of this machine alone, as 127.0.0.1:2379: it has no authentication")
 	}
-	if len(a.Socket) > socketPathMax {
-		wrong("agent.socket", fmt.Sprintf("a path of %d bytes: a socket has at most %d", len(a.Socket), socketPathMax))
+	if len(a.Socket) > maxSocketPath {
+		addProblem("agent.socket", fmt.Sprintf("a path of %d bytes: a socket has at most %d", len(a.Socket), maxSocketPath))
 	}
 	if i := time.Duration(a.Interval); i < time.Second || i > time.Hour {
-		wrong("agent.interval", "want 1s to 1h")
+		addProblem("agent.interval", "want 1s to 1h")
 	}
 	if l := time.Duration(a.PeersLimit); l < 100*time.Millisecond || l > time.Minute {
-		wrong("agent.peers_limit", "want 100ms to 1m")
+		addProblem("agent.peers_limit", "want 100ms to 1m")
 	}
 }
 
-func checkAddr(field, addr string, wrong func(field, text string)) bool {
+func checkAddr(field, addr string, addProblem func(field, text string)) bool {
 	_, port, err := net.SplitHostPort(addr)
 	if n, badPort := strconv.ParseUint(port, 10, 16); err != nil || badPort != nil || n == 0 {
-		wrong(field, fmt.Sprintf("address %q: want HOST:PORT or :PORT", addr))
+		addProblem(field, fmt.Sprintf("address %q: want HOST:PORT or :PORT", addr))
 		return false
 	}
 	return true

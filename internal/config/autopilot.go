@@ -38,25 +38,25 @@ func (a Autopilot) Enabled() bool { return a.Managers != 0 }
 // Acts reports whether it may change anything.
 func (a Autopilot) Acts() bool { return a.Mode == modeAct }
 
-func (c *Config) checkAutopilot(wrong func(field, text string)) {
+func (c *Config) checkAutopilot(addProblem func(field, text string)) {
 	a := c.Autopilot
 	if a == defaultAutopilot() {
 		return
 	}
 	if a.Mode != modeAdvise && a.Mode != modeAct {
-		wrong("autopilot.mode", fmt.Sprintf("%q: want advise or act", a.Mode))
+		addProblem("autopilot.mode", fmt.Sprintf("%q: want advise or act", a.Mode))
 	}
 	if a.Managers != 3 && a.Managers != 5 && a.Managers != 7 {
-		wrong("autopilot.managers", "want 3, 5 or 7")
+		addProblem("autopilot.managers", "want 3, 5 or 7")
 	}
 	if time.Duration(a.ReplaceAfter) < 10*time.Second {
-		wrong("autopilot.replace_after", "want at least 10s, and better more than a reboot takes")
+		addProblem("autopilot.replace_after", "want at least 10s, and better more than a reboot takes")
 	}
 	key, _, found := strings.Cut(a.Spares, "=")
 	if !found || key == "" || key == c.ZoneLabel || strings.ContainsAny(a.Spares, " \t") || strings.Contains(a.Spares, "==") {
-		wrong("autopilot.spares", fmt.Sprintf("%q: want a node label of its own, such as role=spare", a.Spares))
+		addProblem("autopilot.spares", fmt.Sprintf("%q: want a node label of its own, such as role=spare", a.Spares))
 	}
 	if c.Agent.Listen == "" {
-		wrong("agent.listen", "the autopilot needs it to reach the other agents")
+		addProblem("agent.listen", "the autopilot needs it to reach the other agents")
 	}
 }

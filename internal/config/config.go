@@ -160,21 +160,21 @@ func decode(data []byte) (Config, *yaml.Node, []Problem) {
 }
 
 // check validates the configuration without contacting anything.
-func (c *Config) check(wrong func(field, text string)) {
+func (c *Config) check(addProblem func(field, text string)) {
 	if c.UnlockKeyFile != "" && len(c.UnlockKeyCommand) > 0 {
-		wrong("unlock_key_command", "unlock_key_file and unlock_key_command exclude each other")
+		addProblem("unlock_key_command", "unlock_key_file and unlock_key_command exclude each other")
 	}
 	if len(c.Engine.Stop) > 0 && len(c.Engine.Start) == 0 {
-		wrong("engine.stop", "engine.stop and engine.start need each other")
+		addProblem("engine.stop", "engine.stop and engine.start need each other")
 	}
 	if len(c.Engine.Start) > 0 && len(c.Engine.Stop) == 0 {
-		wrong("engine.start", "engine.stop and engine.start need each other")
+		addProblem("engine.start", "engine.stop and engine.start need each other")
 	}
 	if time.Duration(c.Engine.StopTimeout) > 10*time.Minute {
-		wrong("engine.stop_timeout", "want at most 10m: the guard of a killed backup waits no longer")
+		addProblem("engine.stop_timeout", "want at most 10m: the guard of a killed backup waits no longer")
 	}
 	if len(c.Stores) == 0 {
-		wrong("stores", "at least one is needed")
+		addProblem("stores", "at least one is needed")
 	}
 	for _, path := range []struct {
 		field, path string
@@ -184,12 +184,12 @@ func (c *Config) check(wrong func(field, text string)) {
 		{"agent.socket", c.Agent.Socket, true}, {"metrics.textfile", c.Metrics.Textfile, false},
 	} {
 		if (path.path != "" || path.needed) && !filepath.IsAbs(path.path) {
-			wrong(path.field, fmt.Sprintf("%q is not an absolute path", path.path))
+			addProblem(path.field, fmt.Sprintf("%q is not an absolute path", path.path))
 		}
 	}
-	c.Agent.check(wrong)
-	c.Shipping.check(wrong)
-	c.checkAutopilot(wrong)
-	c.checkSchedules(wrong)
-	c.checkNotify(wrong)
+	c.Agent.check(addProblem)
+	c.Shipping.check(addProblem)
+	c.checkAutopilot(addProblem)
+	c.checkSchedules(addProblem)
+	c.checkNotify(addProblem)
 }

@@ -95,10 +95,10 @@ func TestParse(t *testing.T) {
 // checks with the line of their field.
 func TestProblems(t *testing.T) {
 	text := "unlock_key_file: /k\nunlock_key_command: [k]\nschedules:\n- name: a\n  run: [x]\n  cron: |\n    x\nengine: {stop: [x]}\n"
-	check := func(c *config.Config, wrong func(field, text string)) {
-		wrong("schedules[0].cron", "bad "+strings.TrimSpace(c.Schedules[0].Cron))
-		wrong("schedules[0].zone", "is not in the file")
-		wrong("schedules[7].zone", "neither")
+	check := func(c *config.Config, addProblem func(field, text string)) {
+		addProblem("schedules[0].cron", "bad "+strings.TrimSpace(c.Schedules[0].Cron))
+		addProblem("schedules[0].zone", "is not in the file")
+		addProblem("schedules[7].zone", "neither")
 	}
 	_, err := load(t, text, check)
 	problems := (*config.Error)(nil)

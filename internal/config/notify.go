@@ -42,19 +42,19 @@ type Heartbeat struct {
 	URLFile string `yaml:"url_file" example:"credential:ping-hot"`
 }
 
-func (c *Config) checkNotify(wrong func(field, text string)) {
+func (c *Config) checkNotify(addProblem func(field, text string)) {
 	for i, on := range c.Notify.On {
 		if !slices.Contains(Default().Notify.On, on) {
-			wrong(fmt.Sprintf("notify.on[%d]", i), fmt.Sprintf("%q: want %s", on, strings.Join(Default().Notify.On, ", ")))
+			addProblem(fmt.Sprintf("notify.on[%d]", i), fmt.Sprintf("%q: want %s", on, strings.Join(Default().Notify.On, ", ")))
 		}
 	}
 	for i, h := range c.Notify.Heartbeats {
 		at := fmt.Sprintf("notify.heartbeats[%d]", i)
 		if h.URLFile == "" {
-			wrong(at, "a heartbeat without a url_file")
+			addProblem(at, "a heartbeat without a url_file")
 		}
 		if !slices.ContainsFunc(c.Schedules, func(s Schedule) bool { return s.Name == h.Schedule }) {
-			wrong(at+".schedule", fmt.Sprintf("there is no schedule %q", h.Schedule))
+			addProblem(at+".schedule", fmt.Sprintf("there is no schedule %q", h.Schedule))
 		}
 	}
 }

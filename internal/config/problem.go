@@ -56,18 +56,18 @@ func (e *Error) Error() string {
 	return text
 }
 
-// Check is an extra validation by another package. It calls wrong with a field's path, such
+// Check is an extra validation by another package. It calls addProblem with a field's path, such
 // as schedules[0].cron, and the problem.
-type Check func(c *Config, wrong func(field, text string))
+type Check func(c *Config, addProblem func(field, text string))
 
 func (c *Config) problems(doc *yaml.Node, checks []Check) []Problem {
 	var problems []Problem
-	wrong := func(field, text string) {
+	addProblem := func(field, text string) {
 		problems = append(problems, Problem{Line: lineOf(doc, field), Field: field, Text: text})
 	}
-	c.check(wrong)
+	c.check(addProblem)
 	for _, check := range checks {
-		check(c, wrong)
+		check(c, addProblem)
 	}
 	return problems
 }

@@ -35,24 +35,24 @@ type Schedule struct {
 // swarm config.
 func scheduleName() *regexp.Regexp { return regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?$`) }
 
-func (c *Config) checkSchedules(wrong func(field, text string)) {
+func (c *Config) checkSchedules(addProblem func(field, text string)) {
 	seen := map[string]bool{}
 	for i, s := range c.Schedules {
 		at := fmt.Sprintf("schedules[%d]", i)
 		switch {
 		case s.Name == "":
-			wrong(at, "a schedule without a name")
+			addProblem(at, "a schedule without a name")
 		case !scheduleName().MatchString(s.Name):
-			wrong(at+".name", fmt.Sprintf("%q: want up to 32 lower case letters, digits and hyphens", s.Name))
+			addProblem(at+".name", fmt.Sprintf("%q: want up to 32 lower case letters, digits and hyphens", s.Name))
 		case seen[s.Name]:
-			wrong(at+".name", fmt.Sprintf("%q: another schedule has that name", s.Name))
+			addProblem(at+".name", fmt.Sprintf("%q: another schedule has that name", s.Name))
 		}
 		seen[s.Name] = true
 		if s.Cron == "" {
-			wrong(at, "a schedule without a cron line")
+			addProblem(at, "a schedule without a cron line")
 		}
 		if len(s.Run) == 0 {
-			wrong(at, "a schedule with nothing to run")
+			addProblem(at, "a schedule with nothing to run")
 		}
 	}
 }

@@ -19,8 +19,8 @@ func (s Shipping) ValidEvery() bool {
 	return s.Every >= Duration(100*time.Millisecond) && s.Every <= Duration(time.Hour)
 }
 
-func (s Shipping) check(wrong func(field, text string)) {
+func (s Shipping) check(addProblem func(field, text string)) {
 	if s.Every != 0 && !s.ValidEvery() {
-		wrong("shipping.every", "want "+ShippingRange)
+		addProblem("shipping.every", "want "+ShippingRange)
 	}
 }

@@ -26,22 +26,22 @@ func TestNothingSecretIsTold(t *testing.T) {
 	pair := s.ca.issue(node{id: m1})
 	dir := swarmDir(t, pair, lock, s.ca.cert)
 	id := NewIdentity(IdentityOptions{Dir: dir, Manager: s.roster.Has, Key: keyFunc(lock, nil)})
-	a := s.agentOf(id, backend{}, usualLimits())
+	a := s.agentOf(id, backend{}, defaultLimits())
 	client := s.client(s.identity(m2))
-	var said strings.Builder
+	var output strings.Builder
 	note := func(err error) {
 		if err != nil {
-			said.WriteString(err.Error() + "\n")
+			output.WriteString(err.Error() + "\n")
 		}
 	}
-	handler := (&api{limits: usualLimits(), backend: backend{}})
+	handler := (&api{limits: defaultLimits(), backend: backend{}})
 	for _, r := range requests {
 		for _, h := range []http.Handler{handler.peers(), handler.local(extraHandlers(nil))} {
 			req := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", strings.NewReader(r.body))
 			req.Method, req.URL.Path = r.method, r.target
 			w := httptest.NewRecorder()
 			h.ServeHTTP(deadlines{w}, req)
-			_, err := io.Copy(&said, w.Body)
+			_, err := io.Copy(&output, w.Body)
 			require.NoError(t, err)
 		}
 	}
@@ -51,7 +51,7 @@ func TestNothingSecretIsTold(t *testing.T) {
 		_, err = client.Backup(t.Context(), a.Peer, BackupRequest{Mode: "warm"}, nil)
 		note(err)
 		_, bytes := rawCall(t, a.Addr, showing(s.ca.issue(node{roles: []string{"swarm-worker"}})))
-		said.WriteString(bytes)
+		output.WriteString(bytes)
 		// the same with unusable files
 		keyFileOf := filepath.Join(dir, nodecert.KeyFile)
 		file, err := os.ReadFile(keyFileOf)
@@ -64,12 +64,12 @@ func TestNothingSecretIsTold(t *testing.T) {
 	wrong := NewIdentity(IdentityOptions{Dir: dir, Key: keyFunc(unlock.Key{}, errors.New("no key"))})
 	_, err = s.client(wrong).Local(t.Context(), a.Peer)
 	note(err)
-	said.WriteString(a.log.String())
+	output.WriteString(a.log.String())
 	d, err := pair.PrivateKey.(*ecdsa.PrivateKey).Bytes()
 	require.NoError(t, err)
 	key := strings.TrimPrefix(lock.Reveal(), "SWMKEY-1-")
-	wantNoCanary(t, "all that was said", said.String(), d, []byte(key))
-	if strings.Contains(said.String(), "PRIVATE KEY") || strings.Contains(said.String(), "SWMTKN") || said.Len() < 1000 {
-		t.Errorf("it said\n%s", said.String())
+	wantNoCanary(t, "all that was said", output.String(), d, []byte(key))
+	if strings.Contains(output.String(), "PRIVATE KEY") || strings.Contains(output.String(), "SWMTKN") || output.Len() < 1000 {
+		t.Errorf("it said\n%s", output.String())
 	}
 }

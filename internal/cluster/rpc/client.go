@@ -32,7 +32,7 @@ type Client struct {
 }
 
 // NewClient returns a client that authenticates with that identity. Close it.
-func NewClient(id *Identity) *Client { return newClient(id, usualLimits()) }
+func NewClient(id *Identity) *Client { return newClient(id, defaultLimits()) }
 
 func newClient(id *Identity, lim limits) *Client {
 	c := &Client{identity: id, addrs: map[string]string{}}
@@ -112,8 +112,8 @@ func (c *Client) dial(ctx context.Context, network, host string) (net.Conn, erro
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNoAgent, err)
 	}
-	shaken := tls.Client(conn, c.identity.clientConfig(nodeID))
-	if err := shaken.HandshakeContext(ctx); err != nil {
+	tlsConn := tls.Client(conn, c.identity.clientConfig(nodeID))
+	if err := tlsConn.HandshakeContext(ctx); err != nil {
 		// The handshake error is known; an error of Close adds nothing.
 		_ = conn.Close()
 		if isExplained(err) {
@@ -121,7 +121,7 @@ func (c *Client) dial(ctx context.Context, network, host string) (net.Conn, erro
 		}
 		return nil, fmt.Errorf("%w: %w", ErrNoAgent, err)
 	}
-	return shaken, nil
+	return tlsConn, nil
 }
 
 func noRedirect(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }

@@ -200,7 +200,7 @@ func TestPeerMoves(t *testing.T) {
 	if _, err := client.Local(t.Context(), peer); !errors.Is(err, ErrNoAgent) {
 		t.Errorf("it is gone: %v", err)
 	}
-	if _, err := client.Local(t.Context(), s.agentOf(id, backend{}, usualLimits()).Peer); err != nil {
+	if _, err := client.Local(t.Context(), s.agentOf(id, backend{}, defaultLimits()).Peer); err != nil {
 		t.Errorf("it has moved: %v", err)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-var errCutOff = errors.New("the connection ended before the work did")
+var errDisconnected = errors.New("the connection ended before the work did")
 
 func (c caller) backup(ctx context.Context, base url.URL, r BackupRequest, onStep func(Step)) (BackupResult, error) {
 	if err := r.Validate(); err != nil {
@@ -18,7 +18,7 @@ func (c caller) backup(ctx context.Context, base url.URL, r BackupRequest, onSte
 	}
 	last, err := c.work(ctx, base, "/v1/backup", r, onStep)
 	if err == nil && last.Backup == nil {
-		err = errCutOff
+		err = errDisconnected
 	}
 	if err != nil {
 		return BackupResult{}, err
@@ -36,7 +36,7 @@ func (r BackupResult) err() error {
 // work sends a request and reads lines until the result. Other lines are steps
 // or signs of life.
 func (c caller) work(ctx context.Context, base url.URL, path string, body any, onStep func(Step)) (answer, error) {
-	ctx, alive, end := c.watchSilence(ctx)
+	ctx, alive, end := c.watchHeartbeat(ctx)
 	defer end()
 	resp, err := c.do(ctx, http.MethodPost, base, path, body)
 	if err != nil {
@@ -66,15 +66,15 @@ func (c caller) work(ctx context.Context, base url.URL, path string, body any, o
 	case ctx.Err() != nil:
 		return answer{}, callError(ctx, ctx.Err())
 	case err != nil:
-		return answer{}, fmt.Errorf("%w: %v", errCutOff, err)
+		return answer{}, fmt.Errorf("%w: %v", errDisconnected, err)
 	}
-	return answer{}, errCutOff
+	return answer{}, errDisconnected
 }
 
-// watchSilence cancels ctx if no sign of life arrives in time. Call alive for
+// watchHeartbeat cancels ctx if no heartbeat arrives in time. Call alive for
 // each one.
-func (c caller) watchSilence(ctx context.Context) (watched context.Context, alive func(), end func()) {
+func (c caller) watchHeartbeat(ctx context.Context) (watched context.Context, alive func(), end func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	t := time.AfterFunc(c.limits.silence, func() { cancel(fmt.Errorf("%w for %v", ErrSilent, c.limits.silence)) })
-	return ctx, func() { t.Reset(c.limits.silence) }, func() { t.Stop(); cancel(nil) }
+	t := time.AfterFunc(c.limits.heartbeatTimeout, func() { cancel(fmt.Errorf("%w for %v", ErrSilent, c.limits.heartbeatTimeout)) })
+	return ctx, func() { t.Reset(c.limits.heartbeatTimeout) }, func() { t.Stop(); cancel(nil) }
 }

@@ -36,7 +36,7 @@ func FuzzHandlers(f *testing.F) {
 	if len(requests) < 10 {
 		f.Fatal("no seeds")
 	}
-	a := &api{limits: usualLimits(), backend: checkedHolder(f)}
+	a := &api{limits: defaultLimits(), backend: checkedHolder(f)}
 	handlers := []http.Handler{
 		a.peers(),
 		a.local(extraHandlers(map[string]http.Handler{"GET /": text("page"), "GET /metrics": text("metrics")})),
@@ -84,11 +84,11 @@ func (deadlines) SetWriteDeadline(time.Time) error { return nil }
 // checkedBackend fails for requests that should have been refused.
 func checkedBackend(f *testing.F) backend {
 	return backend{
-		backup: func(_ context.Context, r BackupRequest, tell func(Step)) (BackupResult, error) {
+		backup: func(_ context.Context, r BackupRequest, onStep func(Step)) (BackupResult, error) {
 			if err := r.Validate(); err != nil {
 				f.Errorf("%+v: %v", r, err)
 			}
-			tell(Step{Text: r.LeaseOwner})
+			onStep(Step{Text: r.LeaseOwner})
 			return BackupResult{}, nil
 		},
 		run: func(_ context.Context, name string) (health.Run, error) {

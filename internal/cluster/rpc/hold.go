@@ -40,9 +40,9 @@ func (r HoldRequest) Validate() error {
 	return nil
 }
 
-// holdLimit is the time for stopping or starting the engine, including the steps
+// holdTimeout is the time for stopping or starting the engine, including the steps
 // before.
-const holdLimit = 6 * time.Minute
+const holdTimeout = 6 * time.Minute
 
 type callerKey struct{}
 
@@ -82,7 +82,7 @@ func (a *api) holdBy(do func(context.Context, HoldRequest) (recovery.Position, e
 		req.From = callerOf(r)
 		s := a.open(w)
 		defer s.close()
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), holdLimit)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), holdTimeout)
 		defer cancel()
 		p, err := do(ctx, req)
 		s.end(answer{Evidence: &p}, err)
@@ -128,7 +128,7 @@ func (c *Client) hold(ctx context.Context, p Peer, path string, r HoldRequest) (
 	}
 	last, err := c.caller.work(ctx, base, path, r, nil)
 	if err == nil && last.Evidence == nil {
-		err = errCutOff
+		err = errDisconnected
 	}
 	if err != nil {
 		return recovery.Position{}, wrapError(p, err)

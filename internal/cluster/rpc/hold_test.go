@@ -145,7 +145,7 @@ func TestNoHolder(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	socket := t.TempDir() + "/agent.sock"
-	s.serve(ServerOptions{Socket: socket, Backend: holder{}}, usualLimits())
+	s.serve(ServerOptions{Socket: socket, Backend: holder{}}, defaultLimits())
 	for _, request := range []string{"GET /v1/evidence", "POST /v1/hold", "POST /v1/release"} {
 		if got := rawHTTP(t, socket, request+" HTTP/1.1\r\nHost: a\r\n\r\n"); !strings.HasPrefix(got, "HTTP/1.1 404") {
 			t.Errorf("%s: %q", request, got)

@@ -15,9 +15,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// retryAfter is the pause before retrying unreadable files that have not changed. The
+// retryInterval is the pause before retrying unreadable files that have not changed. The
 // key command may be slow.
-const retryAfter = 5 * time.Second
+const retryInterval = 5 * time.Second
 
 // IdentityOptions say where the identity of this node is, and whom it trusts.
 // The functions may be called at any time, several at once.
@@ -122,7 +122,7 @@ func (i *Identity) current() (*credentials, error) {
 }
 
 func (l *loaded) fresh(stamp string) bool {
-	return l != nil && l.stamp == stamp && (l.err == nil || time.Since(l.at) < retryAfter)
+	return l != nil && l.stamp == stamp && (l.err == nil || time.Since(l.at) < retryInterval)
 }
 
 func (l *loaded) credentials() *credentials {
@@ -144,7 +144,7 @@ func (l *loaded) answer() (*credentials, error) {
 // an engine that renews its certificate, or if the unlock key is an old one.
 func (o *IdentityOptions) load(old *credentials) (*credentials, error) {
 	c, err := o.read()
-	if errors.Is(err, errNoPair) { // one file was read before the engine wrote both
+	if errors.Is(err, errKeyMismatch) { // one file was read before the engine wrote both
 		c, err = o.read()
 	}
 	if err == nil {

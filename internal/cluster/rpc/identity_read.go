@@ -14,7 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-var errNoPair = errors.New("certificate and key of the node do not match")
+var errKeyMismatch = errors.New("certificate and key of the node do not match")
 
 // stampOf returns a value that changes when any of the files is modified or replaced.
 func stampOf(files fs.FS) string {
@@ -90,7 +90,7 @@ func (o *IdentityOptions) readSigner(files fs.FS, leaf *x509.Certificate) (func(
 	signer := opened.Signer()
 	public, ok := signer.Public().(interface{ Equal(crypto.PublicKey) bool })
 	if !ok || !public.Equal(leaf.PublicKey) {
-		return nil, errNoPair
+		return nil, errKeyMismatch
 	}
 	return func() crypto.Signer { return signer }, nil
 }

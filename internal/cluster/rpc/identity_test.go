@@ -63,7 +63,7 @@ func TestIdentityThatIsNone(t *testing.T) {
 		{"wrong key", IdentityOptions{Dir: locked.Dir, Key: keyFunc(wrong, nil)}, unlock.ErrWrongKey, ""},
 		{"key fails", IdentityOptions{Dir: locked.Dir, Key: keyFunc(unlock.Key{}, errVault)}, errVault, ""},
 		{"broken", IdentityOptions{Dir: broken.Dir}, nil, "read certificates/swarm-node.crt: no certificate"},
-		{"key of another node", IdentityOptions{Dir: mixed.Dir}, errNoPair, ""},
+		{"key of another node", IdentityOptions{Dir: mixed.Dir}, errKeyMismatch, ""},
 	} {
 		_, err := NewIdentity(c.o).NodeID()
 		if !errors.Is(err, ErrNoIdentity) || c.want != nil && !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.text) {
@@ -126,7 +126,7 @@ func TestIdentityTriesAgain(t *testing.T) {
 			t.Errorf("asked %d times at once", asked)
 		}
 		key = s.Key
-		time.Sleep(retryAfter)
+		time.Sleep(retryInterval)
 		if _, err := id.NodeID(); err != nil || asked != 2 {
 			t.Errorf("asked %d times, %v", asked, err)
 		}

@@ -24,10 +24,10 @@ type tlsListener struct {
 	cancel   context.CancelFunc
 	wg       sync.WaitGroup
 
-	mu      sync.Mutex
-	open    int
-	shaking map[netip.Addr]int
-	total   int // sum of shaking
+	mu         sync.Mutex
+	open       int
+	handshakes map[netip.Addr]int
+	total      int // sum of handshakes
 }
 
 type accepted struct {
@@ -40,7 +40,7 @@ var errTooMany = errors.New("too many connections")
 func newTLSListener(l net.Listener, conf *tls.Config, lim limits, refused func(net.Addr, error)) *tlsListener {
 	t := &tlsListener{
 		Listener: l, conf: conf, limits: lim, refused: refused,
-		accepted: make(chan accepted), shaking: map[netip.Addr]int{},
+		accepted: make(chan accepted), handshakes: map[netip.Addr]int{},
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.wg.Go(t.run)
@@ -70,9 +70,9 @@ func (t *tlsListener) handshake(conn net.Conn) {
 	}
 	t.wg.Go(func() {
 		counted := &countedConn{Conn: conn, closed: t.closed}
-		shaken := tls.Server(counted, t.conf)
+		tlsConn := tls.Server(counted, t.conf)
 		ctx, cancel := context.WithTimeout(t.ctx, t.limits.handshake)
-		err := shaken.HandshakeContext(ctx)
+		err := tlsConn.HandshakeContext(ctx)
 		cancel()
 		t.handshakeDone(host)
 		if err != nil {
@@ -80,7 +80,7 @@ func (t *tlsListener) handshake(conn net.Conn) {
 			t.refused(conn.RemoteAddr(), err)
 			return
 		}
-		t.deliver(accepted{conn: shaken})
+		t.deliver(accepted{conn: tlsConn})
 	})
 }
 
@@ -115,12 +115,12 @@ func (t *tlsListener) Close() error {
 func (t *tlsListener) reserve(host netip.Addr) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.open >= t.limits.connections || t.total >= t.limits.shaking || t.shaking[host] >= t.limits.shakingHost {
+	if t.open >= t.limits.connections || t.total >= t.limits.handshakes || t.handshakes[host] >= t.limits.handshakesPerHost {
 		return false
 	}
 	t.open++
 	t.total++
-	t.shaking[host]++
+	t.handshakes[host]++
 	return true
 }
 
@@ -128,8 +128,8 @@ func (t *tlsListener) handshakeDone(host netip.Addr) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.total--
-	if t.shaking[host]--; t.shaking[host] == 0 {
-		delete(t.shaking, host)
+	if t.handshakes[host]--; t.handshakes[host] == 0 {
+		delete(t.handshakes, host)
 	}
 }
 
@@ -167,29 +167,29 @@ const (
 type refusals struct {
 	log *slog.Logger
 
-	mu     sync.Mutex
-	begin  time.Time
-	lines  int
-	silent int
+	mu         sync.Mutex
+	begin      time.Time
+	lines      int
+	suppressed int
 }
 
 func (r *refusals) add(addr net.Addr, err error) {
-	if silent, ok := r.mayLog(); ok {
-		r.log.Warn("refused a connection to the agents' port", "from", addr.String(), "why", clip(err.Error()), "others_not_logged", silent)
+	if suppressed, ok := r.mayLog(); ok {
+		r.log.Warn("refused a connection to the agents' port", "from", addr.String(), "why", clip(err.Error()), "others_not_logged", suppressed)
 	}
 }
 
-func (r *refusals) mayLog() (silent int, ok bool) {
+func (r *refusals) mayLog() (suppressed int, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if now := time.Now(); r.begin.IsZero() || now.Sub(r.begin) >= refusalWindow {
 		r.begin, r.lines = now, 0
 	}
 	if r.lines >= refusalLines {
-		r.silent++
+		r.suppressed++
 		return 0, false
 	}
 	r.lines++
-	silent, r.silent = r.silent, 0
-	return silent, true
+	suppressed, r.suppressed = r.suppressed, 0
+	return suppressed, true
 }

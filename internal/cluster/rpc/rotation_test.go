@@ -41,7 +41,7 @@ func TestRotationOfTheCA(t *testing.T) {
 			want  bool
 		}{{nil, c.withOut}, {[]*x509.Certificate{old.cert, next.cert}, c.withAll}, {nil, c.withOut}} {
 			extra = step.roots
-			a := s.agentOf(c.server, backend{}, usualLimits())
+			a := s.agentOf(c.server, backend{}, defaultLimits())
 			client := NewClient(c.client)
 			_, err := client.Local(t.Context(), a.Peer)
 			client.Close()
@@ -62,7 +62,7 @@ func TestRotationEndsKeptConnections(t *testing.T) {
 	further := func() []*x509.Certificate { return extra() }
 	serverDir := swarmDir(t, s.ca.issue(node{id: m1}), unlock.Key{}, s.ca.cert)
 	clientDir := swarmDir(t, s.ca.issue(node{id: m2}), unlock.Key{}, s.ca.cert)
-	a := s.agentOf(NewIdentity(IdentityOptions{Dir: serverDir, Manager: s.roster.Has, Roots: further}), backend{}, usualLimits())
+	a := s.agentOf(NewIdentity(IdentityOptions{Dir: serverDir, Manager: s.roster.Has, Roots: further}), backend{}, defaultLimits())
 	client := s.client(NewIdentity(IdentityOptions{Dir: clientDir, Manager: s.roster.Has, Roots: both}))
 	_, err := client.Local(t.Context(), a.Peer)
 	require.NoError(t, err)
@@ -87,13 +87,13 @@ func TestLockedNodeKey(t *testing.T) {
 		return NewIdentity(IdentityOptions{Dir: dir, Manager: s.roster.Has, Key: keyFunc(key, nil)})
 	}
 	open, closed := identity(m1, lock), identity(m1, unlock.Key{})
-	if _, err := s.client(identity(m2, lock)).Local(t.Context(), s.agentOf(open, backend{}, usualLimits()).Peer); err != nil {
+	if _, err := s.client(identity(m2, lock)).Local(t.Context(), s.agentOf(open, backend{}, defaultLimits()).Peer); err != nil {
 		t.Error(err)
 	}
-	if _, err := s.client(identity(m2, lock)).Local(t.Context(), s.agentOf(closed, backend{}, usualLimits()).Peer); !errors.Is(err, ErrNoAgent) {
+	if _, err := s.client(identity(m2, lock)).Local(t.Context(), s.agentOf(closed, backend{}, defaultLimits()).Peer); !errors.Is(err, ErrNoAgent) {
 		t.Errorf("a locked server: %v", err)
 	}
-	_, err = s.client(identity(m2, unlock.Key{})).Local(t.Context(), s.agentOf(open, backend{}, usualLimits()).Peer)
+	_, err = s.client(identity(m2, unlock.Key{})).Local(t.Context(), s.agentOf(open, backend{}, defaultLimits()).Peer)
 	if !errors.Is(err, ErrNoIdentity) || !errors.Is(err, unlock.ErrLocked) {
 		t.Errorf("a locked client: %v", err)
 	}

@@ -19,7 +19,7 @@ func TestWhoMayAskWhat(t *testing.T) {
 	a := s.serve(ServerOptions{
 		Identity: s.identity(m1), Listen: "127.0.0.1:0", Socket: socket, Plain: "127.0.0.1:0",
 		Local: map[string]http.Handler{"GET /metrics": text("metrics"), "GET /": text("page"), "GET /debug/pprof/": text("profile")},
-	}, usualLimits())
+	}, defaultLimits())
 	pair := s.ca.issue(node{})
 	overTLS := &http.Client{Transport: &http.Transport{DialTLSContext: func(context.Context, string, string) (net.Conn, error) {
 		return tls.Dial("tcp", a.Addrs()[0].String(), showing(pair))
@@ -79,7 +79,7 @@ func status(t *testing.T, c *http.Client, method, url string) int {
 func TestNoDebugUnlessConfigured(t *testing.T) {
 	s := newSwarm(t)
 	socket := t.TempDir() + "/agent.sock"
-	s.serve(ServerOptions{Socket: socket, Local: map[string]http.Handler{"GET /": text("page")}}, usualLimits())
+	s.serve(ServerOptions{Socket: socket, Local: map[string]http.Handler{"GET /": text("page")}}, defaultLimits())
 	for _, path := range []string{"/debug", "/debug/", "/debug/pprof/", "/debug/vars", "/debug/pprof/cmdline"} {
 		if got := rawHTTP(t, socket, "GET "+path+" HTTP/1.1\r\nHost: a\r\n\r\n"); !strings.HasPrefix(got, "HTTP/1.1 404") {
 			t.Errorf("%s: %q", path, got)

@@ -48,34 +48,34 @@ const (
 
 // limits protect against callers that are slow or open many connections.
 type limits struct {
-	handshake time.Duration
-	header    time.Duration
-	read      time.Duration
-	write     time.Duration
-	idle      time.Duration
-	beat      time.Duration // between signs of life
-	silence   time.Duration // longest time without one
-	answer    time.Duration // for a short call
+	handshake        time.Duration
+	header           time.Duration
+	read             time.Duration
+	write            time.Duration
+	idle             time.Duration
+	heartbeat        time.Duration // interval between heartbeats
+	heartbeatTimeout time.Duration // longest time without one
+	answer           time.Duration // for a short call
 
-	shaking     int // simultaneous handshakes
-	shakingHost int // of these, from one address
-	connections int
+	handshakes        int // simultaneous handshakes
+	handshakesPerHost int // of these, from one address
+	connections       int
 }
 
-func usualLimits() limits {
+func defaultLimits() limits {
 	return limits{
-		handshake: 5 * time.Second,
-		header:    5 * time.Second,
-		read:      10 * time.Second,
-		write:     15 * time.Second,
-		idle:      2 * time.Minute,
-		beat:      5 * time.Second,
-		silence:   30 * time.Second,
-		answer:    5 * time.Second,
+		handshake:        5 * time.Second,
+		header:           5 * time.Second,
+		read:             10 * time.Second,
+		write:            15 * time.Second,
+		idle:             2 * time.Minute,
+		heartbeat:        5 * time.Second,
+		heartbeatTimeout: 30 * time.Second,
+		answer:           5 * time.Second,
 
-		shaking:     64,
-		shakingHost: 8,
-		connections: 128,
+		handshakes:        64,
+		handshakesPerHost: 8,
+		connections:       128,
 	}
 }
 

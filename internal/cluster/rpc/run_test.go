@@ -20,10 +20,10 @@ func TestCallerDoesNotRead(t *testing.T) {
 	s := newSwarm(t)
 	done := make(chan bool)
 	socket := t.TempDir() + "/agent.sock"
-	s.serve(ServerOptions{Socket: socket, Backend: backend{backup: func(_ context.Context, _ BackupRequest, tell func(Step)) (BackupResult, error) {
-		tell(Step{Down: true})
+	s.serve(ServerOptions{Socket: socket, Backend: backend{backup: func(_ context.Context, _ BackupRequest, onStep func(Step)) (BackupResult, error) {
+		onStep(Step{Down: true})
 		for range 2000 {
-			tell(Step{Text: strings.Repeat("a", maxText)})
+			onStep(Step{Text: strings.Repeat("a", maxText)})
 		}
 		close(done)
 		return BackupResult{}, nil
@@ -53,7 +53,7 @@ func TestRun(t *testing.T) {
 			return health.Run{}, ErrUnknownSchedule
 		}
 		return health.Run{Exit: 3, Error: "refused"}, nil
-	}}}, usualLimits())
+	}}}, defaultLimits())
 	c := OpenSocket(socket)
 	defer c.Close()
 	if run, err := c.Run(t.Context(), "nightly & co"); err != nil || run.Exit != 3 || run.Error != "refused" {

@@ -29,19 +29,19 @@ type ServerOptions struct {
 
 // Server answers other agents and this machine.
 type Server struct {
-	fronts []*front
-	limits limits
+	endpoints []*endpoint
+	limits    limits
 }
 
-// front is a listener with its HTTP server.
-type front struct {
+// endpoint is a listener with its HTTP server.
+type endpoint struct {
 	l net.Listener
 	h *http.Server
 }
 
 // Listen listens on all addresses, or on none if one of them fails. Errors are
 // ErrInUse, ErrNotLoopback and syscall.EADDRINUSE. Then call Serve or Close.
-func Listen(o ServerOptions) (*Server, error) { return listen(o, usualLimits()) }
+func Listen(o ServerOptions) (*Server, error) { return listen(o, defaultLimits()) }
 
 func listen(o ServerOptions, lim limits) (*Server, error) {
 	s := &Server{limits: lim}
@@ -100,7 +100,7 @@ func (s *Server) listenPlain(o ServerOptions) error {
 func (s *Server) add(l net.Listener, h http.Handler, log *slog.Logger) {
 	var protocols http.Protocols
 	protocols.SetHTTP1(true)
-	s.fronts = append(s.fronts, &front{l: l, h: &http.Server{
+	s.endpoints = append(s.endpoints, &endpoint{l: l, h: &http.Server{
 		Handler:   h,
 		Protocols: &protocols,
 		// Otherwise net/http would answer OPTIONS * itself.
@@ -119,7 +119,7 @@ func (s *Server) add(l net.Listener, h http.Handler, log *slog.Logger) {
 // the plain one. Unused ones are missing.
 func (s *Server) Addrs() []net.Addr {
 	var all []net.Addr
-	for _, f := range s.fronts {
+	for _, f := range s.endpoints {
 		all = append(all, f.l.Addr())
 	}
 	return all
@@ -131,9 +131,9 @@ func (s *Server) Addrs() []net.Addr {
 func (s *Server) Serve(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	errs := make([]error, len(s.fronts))
+	errs := make([]error, len(s.endpoints))
 	var wg sync.WaitGroup
-	for i, f := range s.fronts {
+	for i, f := range s.endpoints {
 		wg.Go(func() {
 			errs[i] = f.serve(ctx)
 			cancel() // if one fails, all end
@@ -143,7 +143,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-func (f *front) serve(ctx context.Context) error {
+func (f *endpoint) serve(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	f.h.BaseContext = func(net.Listener) context.Context { return ctx }
 	ended := make(chan error, 1)
@@ -165,7 +165,7 @@ func (f *front) serve(ctx context.Context) error {
 // Close closes a Server on which Serve was never called.
 func (s *Server) Close() error {
 	var errs []error
-	for _, f := range s.fronts {
+	for _, f := range s.endpoints {
 		errs = append(errs, f.l.Close())
 	}
 	return errors.Join(errs...)

@@ -39,11 +39,11 @@ func TestSlowHandshakeEnds(t *testing.T) {
 // callers that use up all of them, for longer than a handshake may take.
 func TestHandshakesAreCounted(t *testing.T) {
 	s := newSwarm(t)
-	lim := usualLimits()
-	lim.shakingHost, lim.shaking = 3, 4
+	lim := defaultLimits()
+	lim.handshakesPerHost, lim.handshakes = 3, 4
 	a := s.agentOf(s.identity(m1), backend{}, lim)
 	var held []net.Conn
-	for range lim.shakingHost {
+	for range lim.handshakesPerHost {
 		held = append(held, dialFrom(t, "127.0.0.9", a.Addr))
 	}
 	eventually(t, "the next one is turned away", func() bool { return turnedAway(dialFrom(t, "127.0.0.9", a.Addr)) })
@@ -80,7 +80,7 @@ func turnedAway(conn net.Conn) bool {
 // The number of connections is limited too, and closed ones do not count.
 func TestConnectionsAreCounted(t *testing.T) {
 	s := newSwarm(t)
-	lim := usualLimits()
+	lim := defaultLimits()
 	lim.connections, lim.header = 2, minute // held connections send nothing
 	a := s.agentOf(s.identity(m1), backend{}, lim)
 	var held []*tls.Conn
@@ -110,7 +110,7 @@ func TestLargeRequests(t *testing.T) {
 	s.serve(ServerOptions{Socket: socket, Backend: backend{backup: func(context.Context, BackupRequest, func(Step)) (BackupResult, error) {
 		t.Error("asked")
 		return BackupResult{}, nil
-	}}}, usualLimits())
+	}}}, defaultLimits())
 	large := `{"mode":"hot","lease_nonce":"` + strings.Repeat("a", maxBody) + `"}`
 	for name, c := range map[string]struct {
 		request string
@@ -165,8 +165,8 @@ func TestServeEnds(t *testing.T) {
 	s := newSwarm(t)
 	goOn := make(chan bool)
 	server, err := Listen(ServerOptions{Identity: s.identity(m1), Listen: "127.0.0.1:0", Backend: backend{
-		backup: func(ctx context.Context, _ BackupRequest, tell func(Step)) (BackupResult, error) {
-			tell(Step{Text: "stop", Down: true})
+		backup: func(ctx context.Context, _ BackupRequest, onStep func(Step)) (BackupResult, error) {
+			onStep(Step{Text: "stop", Down: true})
 			<-goOn
 			return BackupResult{Snapshot: "s"}, ctx.Err()
 		},

@@ -22,7 +22,7 @@ type Socket struct {
 }
 
 // OpenSocket connects with the first request. Close it.
-func OpenSocket(path string) *Socket { return openSocket(path, usualLimits()) }
+func OpenSocket(path string) *Socket { return openSocket(path, defaultLimits()) }
 
 func openSocket(path string, lim limits) *Socket {
 	s := &Socket{path: path}
@@ -66,7 +66,7 @@ func (s *Socket) Run(ctx context.Context, schedule string) (health.Run, error) {
 	base.RawQuery = url.Values{"schedule": {schedule}}.Encode()
 	last, err := s.caller.work(ctx, base, "/v1/run", nil, nil)
 	if err == nil && last.Run == nil {
-		err = errCutOff
+		err = errDisconnected
 	}
 	if err != nil {
 		return health.Run{}, s.wrapError(err)

@@ -22,7 +22,7 @@ func TestSocket(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "agent.sock")
 	s.serve(ServerOptions{Socket: socket, Backend: backend{report: func(context.Context) (health.Report, error) {
 		return health.Report{Version: "v7", Quorum: health.Quorum{MayFail: 1}}, nil
-	}}}, usualLimits())
+	}}}, defaultLimits())
 	c := OpenSocket(socket)
 	defer c.Close()
 	if r, err := c.Report(t.Context()); err != nil || r.Version != "v7" || r.Quorum.MayFail != 1 {
@@ -120,7 +120,7 @@ func TestPlainIsForLoopback(t *testing.T) {
 		}
 	}
 	s := newSwarm(t)
-	a := s.serve(ServerOptions{Plain: "127.0.0.1:0", Local: map[string]http.Handler{"GET /metrics": text("metrics")}}, usualLimits())
+	a := s.serve(ServerOptions{Plain: "127.0.0.1:0", Local: map[string]http.Handler{"GET /metrics": text("metrics")}}, defaultLimits())
 	_, port, err := net.SplitHostPort(a.Addr)
 	require.NoError(t, err)
 	for host, want := range map[string]int{

@@ -20,8 +20,8 @@ const (
 	// and a route of their own, so that a worker serves nothing else.
 	standbyName = "standby"
 	standbyPath = "/v1/standby"
-	// standbyDialLimit is short because the autopilot calls lost hosts before each step.
-	standbyDialLimit = 1500 * time.Millisecond
+	// standbyDialTimeout is short because the autopilot calls lost hosts before each step.
+	standbyDialTimeout = 1500 * time.Millisecond
 )
 
 // Standby answers the autopilot of a manager. It is called concurrently, with valid requests.
@@ -84,13 +84,13 @@ func CallStandby(ctx context.Context, id *Identity, p Peer, r membership.Request
 		leaf.Store(s.PeerCertificates[0])
 		return id.verifyNode(s.PeerCertificates, p.NodeID)
 	}
-	c := caller{limits: usualLimits(), http: &http.Client{CheckRedirect: noRedirect, Transport: &http.Transport{
-		DialContext: (&net.Dialer{Timeout: standbyDialLimit}).DialContext, DisableKeepAlives: true, DisableCompression: true,
-		TLSClientConfig: conf, TLSHandshakeTimeout: usualLimits().handshake, MaxResponseHeaderBytes: maxHeader,
+	c := caller{limits: defaultLimits(), http: &http.Client{CheckRedirect: noRedirect, Transport: &http.Transport{
+		DialContext: (&net.Dialer{Timeout: standbyDialTimeout}).DialContext, DisableKeepAlives: true, DisableCompression: true,
+		TLSClientConfig: conf, TLSHandshakeTimeout: defaultLimits().handshake, MaxResponseHeaderBytes: maxHeader,
 	}}}
 	last, err := c.work(ctx, url.URL{Scheme: "https", Host: p.Addr}, standbyPath, r, nil)
 	if err == nil && last.Standby == nil {
-		err = errCutOff
+		err = errDisconnected
 	}
 	if err != nil {
 		return membership.Report{}, wrapError(p, err)

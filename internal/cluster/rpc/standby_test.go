@@ -25,7 +25,7 @@ func TestStandby(t *testing.T) {
 	s := newSwarm(t)
 	dir := swarmDir(t, s.ca.issue(node{id: "w1", roles: []string{nodecert.WorkerRole}}), unlock.Key{}, s.ca.cert)
 	serve := func(id *Identity, nodeID string) Peer {
-		a := s.serve(ServerOptions{Identity: id, Standby: echo{}, Listen: "127.0.0.1:0"}, usualLimits())
+		a := s.serve(ServerOptions{Identity: id, Standby: echo{}, Listen: "127.0.0.1:0"}, defaultLimits())
 		return Peer{NodeID: nodeID, Addr: a.Addr}
 	}
 	spare, manager := serve(NewIdentity(IdentityOptions{Dir: dir, Manager: s.roster.Has}), "w1"), serve(s.identity(m2), m2)

@@ -77,11 +77,11 @@ func (a *api) run(w http.ResponseWriter, r *http.Request) {
 
 // stream is an answer with many lines that lasts as long as the work.
 type stream struct {
-	w     http.ResponseWriter
-	rc    *http.ResponseController
-	limit time.Duration // for one write
-	stop  chan struct{}
-	wg    sync.WaitGroup
+	w       http.ResponseWriter
+	rc      *http.ResponseController
+	timeout time.Duration // for one write
+	stop    chan struct{}
+	wg      sync.WaitGroup
 
 	mu   sync.Mutex
 	dead bool
@@ -91,14 +91,14 @@ type stream struct {
 // and sends signs of life. net/http removes the read limit when the request is
 // read.
 func (a *api) open(w http.ResponseWriter) *stream {
-	s := &stream{w: w, rc: http.NewResponseController(w), limit: a.limits.write, stop: make(chan struct{})}
+	s := &stream{w: w, rc: http.NewResponseController(w), timeout: a.limits.write, stop: make(chan struct{})}
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	s.send(answer{})
-	s.wg.Go(func() { s.beat(a.limits.beat) })
+	s.wg.Go(func() { s.heartbeat(a.limits.heartbeat) })
 	return s
 }
 
-func (s *stream) beat(every time.Duration) {
+func (s *stream) heartbeat(every time.Duration) {
 	t := time.NewTicker(every)
 	defer t.Stop()
 	for {
@@ -124,7 +124,7 @@ func (s *stream) send(line answer) {
 	if err != nil {
 		data = []byte(`{"version":1,"error":{"code":"failed","text":"the answer cannot be written"}}`)
 	}
-	err = s.rc.SetWriteDeadline(time.Now().Add(s.limit))
+	err = s.rc.SetWriteDeadline(time.Now().Add(s.timeout))
 	if err == nil {
 		_, err = s.w.Write(append(data, '\n'))
 	}

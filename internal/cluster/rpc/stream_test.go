@@ -16,19 +16,19 @@ import (
 
 // short returns limits for tests that wait until they have passed.
 func short() limits {
-	lim := usualLimits()
+	lim := defaultLimits()
 	lim.handshake, lim.header, lim.read, lim.write = 2*time.Second, 2*time.Second, 2*time.Second, 2*time.Second
-	lim.beat = 50 * time.Millisecond
+	lim.heartbeat = 50 * time.Millisecond
 	return lim
 }
 
 func TestBackup(t *testing.T) {
 	s := newSwarm(t)
 	var got BackupRequest
-	a := s.agent(backend{backup: func(_ context.Context, r BackupRequest, tell func(Step)) (BackupResult, error) {
+	a := s.agent(backend{backup: func(_ context.Context, r BackupRequest, onStep func(Step)) (BackupResult, error) {
 		got = r
-		tell(Step{Text: "stop\nthe engine", Down: true})
-		tell(Step{Text: "seal"})
+		onStep(Step{Text: "stop\nthe engine", Down: true})
+		onStep(Step{Text: "seal"})
 		return BackupResult{Snapshot: "s1", Down: 2 * time.Second}, nil
 	}})
 	var steps []Step
@@ -105,16 +105,16 @@ func TestBackupTakesItsTime(t *testing.T) {
 	t.Parallel()
 	s := newSwarm(t)
 	lim := short()
-	lim.silence = 4 * time.Second
-	work := lim.silence + time.Second
-	a := s.agentOf(s.identity(m1), backend{backup: func(ctx context.Context, _ BackupRequest, tell func(Step)) (BackupResult, error) {
-		tell(Step{Text: "stop"})
+	lim.heartbeatTimeout = 4 * time.Second
+	work := lim.heartbeatTimeout + time.Second
+	a := s.agentOf(s.identity(m1), backend{backup: func(ctx context.Context, _ BackupRequest, onStep func(Step)) (BackupResult, error) {
+		onStep(Step{Text: "stop"})
 		select {
 		case <-ctx.Done():
 			return BackupResult{}, ctx.Err()
 		case <-time.After(work):
 		}
-		tell(Step{Text: "done"})
+		onStep(Step{Text: "done"})
 		work = 0
 		return BackupResult{Snapshot: "s"}, nil
 	}}, lim)
@@ -134,13 +134,13 @@ func TestCallerGoesAway(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newSwarm(t)
 			ended, goOn := make(chan error, 1), make(chan bool)
-			a := s.agent(backend{backup: func(ctx context.Context, _ BackupRequest, tell func(Step)) (BackupResult, error) {
-				tell(Step{Text: "now", Down: down})
+			a := s.agent(backend{backup: func(ctx context.Context, _ BackupRequest, onStep func(Step)) (BackupResult, error) {
+				onStep(Step{Text: "now", Down: down})
 				select {
 				case <-ctx.Done():
 				case <-goOn:
 				}
-				tell(Step{Text: "to nobody"})
+				onStep(Step{Text: "to nobody"})
 				ended <- ctx.Err()
 				return BackupResult{}, ctx.Err()
 			}})
@@ -185,8 +185,8 @@ func TestAgentFallsSilent(t *testing.T) {
 		_, _ = io.WriteString(conn, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n10\r\n{\"version\":1}  \n\r\n")
 		<-t.Context().Done()
 	}()
-	lim := usualLimits()
-	lim.silence = 300 * time.Millisecond
+	lim := defaultLimits()
+	lim.heartbeatTimeout = 300 * time.Millisecond
 	client := newClient(s.identity(m2), lim)
 	defer client.Close()
 	_, err = client.Backup(t.Context(), Peer{NodeID: m1, Addr: l.Addr().String()}, BackupRequest{Mode: "cold"}, nil)
@@ -202,12 +202,12 @@ func TestBrokenStreams(t *testing.T) {
 		lines string
 		want  error
 	}{
-		"cut off":      {`{"version":1,"step":{"text":"stop","down":true}}`, errCutOff},
-		"endless line": {`{"version":1,"step":{"text":"` + strings.Repeat("a", 2*maxLine), errCutOff},
+		"cut off":      {`{"version":1,"step":{"text":"stop","down":true}}`, errDisconnected},
+		"endless line": {`{"version":1,"step":{"text":"` + strings.Repeat("a", 2*maxLine), errDisconnected},
 		"newer":        {`{"version":2,"backup":{"exit":0}}`, ErrNewer},
 		"no version":   {`{"backup":{"exit":0}}`, nil},
 		"no JSON":      {`hello`, nil},
-		"another end":  {`{"version":1,"run":{"exit":0}}`, errCutOff},
+		"another end":  {`{"version":1,"run":{"exit":0}}`, errDisconnected},
 	} {
 		conf := offering(s.ca.issue(node{id: m1}))
 		l, err := tls.Listen("tcp", "127.0.0.1:0", conf)

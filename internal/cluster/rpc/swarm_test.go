@@ -40,11 +40,11 @@ func (b backend) Report(ctx context.Context) (health.Report, error) {
 	return b.report(ctx)
 }
 
-func (b backend) Backup(ctx context.Context, r BackupRequest, tell func(Step)) (BackupResult, error) {
+func (b backend) Backup(ctx context.Context, r BackupRequest, onStep func(Step)) (BackupResult, error) {
 	if b.backup == nil {
 		return BackupResult{Snapshot: r.Mode + "-snapshot"}, nil
 	}
-	return b.backup(ctx, r, tell)
+	return b.backup(ctx, r, onStep)
 }
 
 func (b backend) Run(ctx context.Context, name string) (health.Run, error) {
@@ -114,7 +114,7 @@ func (s *swarm) serve(o ServerOptions, lim limits) *agent {
 // agent serves m1 to the others.
 func (s *swarm) agent(b Backend) *agent {
 	s.Helper()
-	return s.agentOf(s.identity(m1), b, usualLimits())
+	return s.agentOf(s.identity(m1), b, defaultLimits())
 }
 
 func (s *swarm) agentOf(id *Identity, b Backend, lim limits) *agent {

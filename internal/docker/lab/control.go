@@ -51,18 +51,18 @@ func (n *Node) kill() error {
 }
 
 // Stop ends dockerd of the named nodes, then containerd, and kills those that
-// are still running after limit: a manager that is locked or has no leader
+// are still running after timeout: a manager that is locked or has no leader
 // ignores SIGTERM. A daemon that is already down is no error.
-func (l *Lab) Stop(ctx context.Context, limit time.Duration, names ...string) error {
+func (l *Lab) Stop(ctx context.Context, timeout time.Duration, names ...string) error {
 	nodes, err := l.nodesNamed(names)
 	if err != nil {
 		return err
 	}
-	return each(nodes, func(n *Node) error { return n.stop(ctx, limit) })
+	return each(nodes, func(n *Node) error { return n.stop(ctx, timeout) })
 }
 
-func (n *Node) stop(ctx context.Context, limit time.Duration) error {
-	stopping, cancel := context.WithTimeout(ctx, limit)
+func (n *Node) stop(ctx context.Context, timeout time.Duration) error {
+	stopping, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for _, comm := range []string{dockerdComm, containerdComm} {
 		if err := n.terminate(stopping, comm); err != nil {
@@ -73,7 +73,7 @@ func (n *Node) stop(ctx context.Context, limit time.Duration) error {
 		return fmt.Errorf("stop daemon of %s: %w", n.Name, ctx.Err())
 	}
 	if len(n.daemons()) > 0 {
-		n.lab.reportf("%s: still running after %s, killed", n.Name, limit)
+		n.lab.reportf("%s: still running after %s, killed", n.Name, timeout)
 	}
 	return n.kill()
 }

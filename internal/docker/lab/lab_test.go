@@ -237,11 +237,11 @@ func testSilent(t *testing.T, l *lab.Lab) {
 		t.Errorf("listed %+v", all)
 	}
 	defer func(report func(string)) { l.Report = report }(l.Report)
-	said := ""
-	l.Report = func(line string) { said += line }
+	reported := ""
+	l.Report = func(line string) { reported += line }
 	require.NoError(t, l.Stop(t.Context(), time.Second, "w1"))
-	if node(t, l, "w1").PID() != 0 || !strings.Contains(said, "w1: still running after 1s, killed") {
-		t.Errorf("stop of a frozen daemon said %q", said)
+	if node(t, l, "w1").PID() != 0 || !strings.Contains(reported, "w1: still running after 1s, killed") {
+		t.Errorf("stop of a frozen daemon said %q", reported)
 	}
 	require.NoError(t, l.Start(t.Context(), "w1"))
 }

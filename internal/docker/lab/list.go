@@ -10,9 +10,9 @@ import (
 // Additional states of a node; the others come from the engine (inactive,
 // pending, active, error, locked).
 const (
-	StateDown    = "down"   // dockerd does not run
-	StateSilent  = "silent" // dockerd runs, but its API does not answer
-	statusPeriod = 2 * time.Second
+	StateDown     = "down"   // dockerd does not run
+	StateSilent   = "silent" // dockerd runs, but its API does not answer
+	statusTimeout = 2 * time.Second
 )
 
 // Status describes a node. EngineVersion is the version of the running engine,
@@ -30,7 +30,7 @@ type Status struct {
 
 // List returns the status of all nodes. It takes at most 2 s.
 func (l *Lab) List(ctx context.Context) []Status {
-	ctx, cancel := context.WithTimeout(ctx, statusPeriod)
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	all := make([]Status, len(l.nodes))
 	index := map[*Node]int{}

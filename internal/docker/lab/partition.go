@@ -41,7 +41,7 @@ func (l *Lab) Heal(names ...string) error {
 	if len(nodes) == 0 {
 		nodes = l.Nodes()
 	}
-	return eachPair(nodes, l.Nodes(), (*Node).mend)
+	return eachPair(nodes, l.Nodes(), (*Node).reconnect)
 }
 
 func eachPair(from, to []*Node, f func(n, peer *Node) error) error {
@@ -63,7 +63,7 @@ func (n *Node) cut(peer *Node) error {
 	return n.neighbour(peer, "cut", (*netlink.Handle).NeighSet)
 }
 
-func (n *Node) mend(peer *Node) error {
+func (n *Node) reconnect(peer *Node) error {
 	return n.neighbour(peer, "mend", func(h *netlink.Handle, entry *netlink.Neigh) error {
 		cut, err := isCut(h, entry)
 		if err != nil || !cut {

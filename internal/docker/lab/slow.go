@@ -12,10 +12,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Slow delays the named node's traffic in both directions until mend is called or this
+// Slow delays the named node's traffic in both directions until restore is called or this
 // process ends. Many kernels lack netem, so this process relays the frames between two
 // TAP devices.
-func (l *Lab) Slow(name string, delay time.Duration) (mend func() error, err error) {
+func (l *Lab) Slow(name string, delay time.Duration) (restore func() error, err error) {
 	if _, err := l.Node(name); err != nil {
 		return nil, err
 	}

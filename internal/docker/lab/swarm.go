@@ -26,9 +26,9 @@ const (
 	joinTimeout = 60 * time.Second
 	lockTimeout = 30 * time.Second
 
-	// joinsOn is in the error of an engine that stops waiting after 20 s and
+	// joinContinues is in the error of an engine that stops waiting after 20 s and
 	// continues to join in the background (moby daemon/cluster/errors.go).
-	joinsOn = "Timeout was reached before node joined"
+	joinContinues = "Timeout was reached before node joined"
 )
 
 // formSwarm creates the swarm on the first manager. Then the other managers join
@@ -97,7 +97,7 @@ func (n *Node) join(ctx context.Context, first *client.Client, token string) err
 		})
 		return err
 	})
-	if err != nil && !strings.Contains(err.Error(), joinsOn) {
+	if err != nil && !strings.Contains(err.Error(), joinContinues) {
 		return fmt.Errorf("join %s: %v", n.Name, err)
 	}
 	err = await.Done(ctx, func() (bool, error) { return n.hasJoined(ctx, first), nil })

@@ -41,11 +41,11 @@ func node(t *testing.T, l *lab.Lab, name string) *lab.Node {
 func output(t *testing.T, l *lab.Lab, on string, args ...string) string {
 	t.Helper()
 	cmd := node(t, l, on).Command(t.Context(), args[0], args[1:]...)
-	var said strings.Builder
-	cmd.Stderr = &said
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("run %q on %s: %v\n%s", args, on, err, said.String())
+		t.Fatalf("run %q on %s: %v\n%s", args, on, err, stderr.String())
 	}
 	return string(out)
 }

@@ -17,10 +17,10 @@ const (
 	preferred = 1
 )
 
-// borrowAll borrows each address. Call giveBack even after an error.
-func borrowAll(addrs []string) (giveBack func() error, err error) {
+// borrowAll borrows each address. Call release even after an error.
+func borrowAll(addrs []string) (release func() error, err error) {
 	var all []func() error
-	giveBack = func() error {
+	release = func() error {
 		var errs []error
 		for _, one := range all {
 			errs = append(errs, one())
@@ -30,16 +30,16 @@ func borrowAll(addrs []string) (giveBack func() error, err error) {
 	for _, addr := range addrs {
 		one, err := borrow(addr)
 		if err != nil {
-			return giveBack, err
+			return release, err
 		}
 		all = append(all, one)
 	}
-	return giveBack, nil
+	return release, nil
 }
 
 // borrow adds the host of addr, HOST:PORT, to the loopback interface. An
-// existing address is not changed, and giveBack does not remove it.
-func borrow(addr string) (giveBack func() error, err error) {
+// existing address is not changed, and release does not remove it.
+func borrow(addr string) (release func() error, err error) {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
 		return nil, fmt.Errorf("borrow address: %w", err)

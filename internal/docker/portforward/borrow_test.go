@@ -53,11 +53,11 @@ func wantBorrowed(t *testing.T, addr string) {
 
 func TestBorrow(t *testing.T) {
 	for _, addr := range []string{oldV4, oldV6} {
-		giveBack, err := borrow(addr)
+		release, err := borrow(addr)
 		require.NoError(t, err)
 		wantBorrowed(t, addr)
 		for range 2 {
-			if err := giveBack(); err != nil {
+			if err := release(); err != nil {
 				t.Error(err)
 			}
 			wantAbsent(t, addr)
@@ -72,9 +72,9 @@ func TestBorrowLeavesWhatIsThere(t *testing.T) {
 		require.NoError(t, err)
 		own := &netlink.Addr{IPNet: hostAddr(net.ParseIP(host)).IPNet}
 		require.NoError(t, netlink.AddrAdd(loopback(t), own))
-		giveBack, err := borrow(addr)
+		release, err := borrow(addr)
 		require.NoError(t, err)
-		if err := giveBack(); err != nil {
+		if err := release(); err != nil {
 			t.Error(err)
 		}
 		if a := held(t, addr); a == nil || a.ValidLft != 0 && uint32(a.ValidLft) != 1<<32-1 {

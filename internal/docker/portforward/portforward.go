@@ -15,9 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
-const (
-	dialLimit = 5 * time.Second
-)
+const dialTimeout = 5 * time.Second
 
 // Run adds the addresses in from, each HOST:PORT, to this host and forwards
 // connections to the first address in to that answers. It continues until done
@@ -30,8 +28,8 @@ func Run(ctx context.Context, from, to []string, done func() (bool, error)) (err
 	if len(to) == 0 {
 		return errors.New("lead connections: nowhere to")
 	}
-	giveBack, err := borrowAll(from)
-	defer func() { err = errors.Join(err, giveBack()) }()
+	release, err := borrowAll(from)
+	defer func() { err = errors.Join(err, release()) }()
 	if err != nil {
 		return err
 	}
@@ -87,7 +85,7 @@ func forward(ctx context.Context, conn net.Conn, to []string) {
 }
 
 func dial(ctx context.Context, to []string) (net.Conn, error) {
-	d := net.Dialer{Timeout: dialLimit}
+	d := net.Dialer{Timeout: dialTimeout}
 	var errs []error
 	for _, addr := range to {
 		conn, err := d.DialContext(ctx, "tcp", addr)

@@ -144,7 +144,7 @@ func TestRunEndsWithItsContext(t *testing.T) {
 			if err := r.wait(); !errors.Is(err, errCause) {
 				t.Errorf("got %v", err)
 			}
-			if took := time.Since(begun); took > dialLimit {
+			if took := time.Since(begun); took > dialTimeout {
 				t.Errorf("it took %v", took)
 			}
 			wantAbsent(t, oldV4)

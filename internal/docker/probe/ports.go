@@ -17,14 +17,14 @@ const (
 	Data = "4789"
 )
 
-// refusalWait is how long a host has to refuse a UDP port.
-const refusalWait = 200 * time.Millisecond
+// refusalTimeout is how long a host has to refuse a UDP port.
+const refusalTimeout = 200 * time.Millisecond
 
 // Refused sends an empty datagram to each host and reports, in the order of addrs, which
 // refuse it by ICMP. Silence proves nothing: an open overlay port never answers.
 func Refused(ctx context.Context, addrs []string, port string) []bool {
 	refused := make([]bool, len(addrs))
-	ctx, cancel := context.WithTimeout(ctx, refusalWait)
+	ctx, cancel := context.WithTimeout(ctx, refusalTimeout)
 	defer cancel()
 	var wg sync.WaitGroup
 	for i, addr := range addrs {

@@ -66,22 +66,22 @@ func peer(ctx context.Context, addr string, quiet bool) (Answer, error) {
 }
 
 // Peers probes all addrs in parallel and returns the results in their order. It returns
-// within limit (DefaultLimit if 0), even if all of them hang.
-func Peers(ctx context.Context, addrs []string, limit time.Duration) []Result {
-	return peers(ctx, addrs, limit, false)
+// within timeout (DefaultLimit if 0), even if all of them hang.
+func Peers(ctx context.Context, addrs []string, timeout time.Duration) []Result {
+	return peers(ctx, addrs, timeout, false)
 }
 
 // QuietPeers is Peers for frequent use. It takes one more round trip, and leaves no warning
 // in the log of dockerd.
-func QuietPeers(ctx context.Context, addrs []string, limit time.Duration) []Result {
-	return peers(ctx, addrs, limit, true)
+func QuietPeers(ctx context.Context, addrs []string, timeout time.Duration) []Result {
+	return peers(ctx, addrs, timeout, true)
 }
 
-func peers(ctx context.Context, addrs []string, limit time.Duration, quiet bool) []Result {
-	if limit <= 0 {
-		limit = DefaultLimit
+func peers(ctx context.Context, addrs []string, timeout time.Duration, quiet bool) []Result {
+	if timeout <= 0 {
+		timeout = DefaultLimit
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	results := make([]Result, len(addrs))
 	var wg sync.WaitGroup

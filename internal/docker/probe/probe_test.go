@@ -57,11 +57,11 @@ func TestPeersKeepTheOrderAndTheLimit(t *testing.T) {
 	refusing := refusingAddr(t)
 	plain := servePlain(t)
 
-	const limit = 4 * time.Second // a busy machine needs a second for a handshake
+	const timeout = 4 * time.Second // a busy machine needs a second for a handshake
 	start := time.Now()
-	got := probe.Peers(t.Context(), []string{silent, alive, refusing, silent, plain}, limit)
+	got := probe.Peers(t.Context(), []string{silent, alive, refusing, silent, plain}, timeout)
 	if took := time.Since(start); took > tier.Patience {
-		t.Errorf("took %v with a limit of %v", took, limit)
+		t.Errorf("took %v with a limit of %v", took, timeout)
 	}
 	if !errors.Is(got[0].Err, context.DeadlineExceeded) || !errors.Is(got[3].Err, context.DeadlineExceeded) {
 		t.Errorf("silent peers: %v, %v", got[0].Err, got[3].Err)

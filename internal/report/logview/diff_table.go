@@ -11,7 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-func opWord(op raftlog.Op) string {
+func formatOp(op raftlog.Op) string {
 	switch op {
 	case raftlog.Create:
 		return "added"
@@ -41,10 +41,10 @@ func (p *diffTable) change(c raftlog.Change, fields []raftlog.FieldChange) error
 		name = o.ID
 	}
 	if len(fields) == 0 {
-		p.t.Row(opWord(c.Op), o.Kind, name, o.ID)
+		p.t.Row(formatOp(c.Op), o.Kind, name, o.ID)
 	}
 	for _, f := range fields {
-		p.t.Row(opWord(c.Op), o.Kind, name, fieldText(f))
+		p.t.Row(formatOp(c.Op), o.Kind, name, fieldText(f))
 	}
 	return nil
 }

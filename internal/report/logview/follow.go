@@ -16,12 +16,12 @@ import (
 )
 
 const (
-	followPause = 200 * time.Millisecond
+	followInterval = 200 * time.Millisecond
 	// followShare limits reading to 1/followShare of the time.
 	followShare = 5
 	followTries = 6
-	// keyPause is how long to wait before rereading a wrong unlock key.
-	keyPause = 30 * time.Second
+	// keyInterval is how long to wait before rereading a wrong unlock key.
+	keyInterval = 30 * time.Second
 )
 
 // Following is a log that Follow reads again and again.
@@ -97,7 +97,7 @@ func (f *follower) run(ctx context.Context) error {
 			}
 			took = time.Since(begin)
 		}
-		if await.Sleep(ctx, max(followPause, (followShare-1)*took)) != nil {
+		if await.Sleep(ctx, max(followInterval, (followShare-1)*took)) != nil {
 			return ctx.Err()
 		}
 	}
@@ -139,7 +139,7 @@ func (f *follower) showNew(log *raftlog.Log, e *entry) error {
 		if f.expected[0].term == e.Term {
 			return nil
 		}
-		if err := f.goBack(log, e.Index); err != nil {
+		if err := f.rewind(log, e.Index); err != nil {
 			return err
 		}
 	}
@@ -157,7 +157,7 @@ func (f *follower) showNew(log *raftlog.Log, e *entry) error {
 func (f *follower) moveTo(log *raftlog.Log, index uint64) error {
 	switch {
 	case index < f.next:
-		return f.goBack(log, index)
+		return f.rewind(log, index)
 	case index > f.next:
 		fmt.Fprintf(f.s.Err, "entries %d to %d were not seen: a raft snapshot of the leader replaced them\n", f.next, index-1)
 		return f.startAt(log, index)
@@ -165,9 +165,9 @@ func (f *follower) moveTo(log *raftlog.Log, index uint64) error {
 	return nil
 }
 
-// goBack drops the entries from an index on: a new leader has replaced them, or the
+// rewind drops the entries from an index on: a new leader has replaced them, or the
 // directory holds another log.
-func (f *follower) goBack(log *raftlog.Log, index uint64) error {
+func (f *follower) rewind(log *raftlog.Log, index uint64) error {
 	fmt.Fprintf(f.s.Err, "entries %d to %d were replaced or dropped by a new leader, term %d\n", index, f.next-1, log.HardState().Term)
 	for n := len(f.uncommitted); n > 0 && f.uncommitted[n-1].index >= index; n-- {
 		f.uncommitted = f.uncommitted[:n-1]
@@ -202,7 +202,7 @@ func (f *follower) open(ctx context.Context) (*raftlog.Log, error) {
 func (f *follower) openNodeKey(ctx context.Context) error {
 	key, err := snapshot.OpenNodeKey(f.Source, f.Source.Key)
 	locked := errors.Is(err, unlock.ErrLocked) || errors.Is(err, unlock.ErrWrongKey)
-	if locked && time.Since(f.keyRead) > keyPause {
+	if locked && time.Since(f.keyRead) > keyInterval {
 		f.keyRead = time.Now()
 		key, err = f.openWithNewKey(ctx, err)
 	}

@@ -255,11 +255,11 @@ func TestFollowUntilInterrupted(t *testing.T) {
 	}
 }
 
-func within(t *testing.T, limit time.Duration, what string, ok func() bool) {
+func within(t *testing.T, timeout time.Duration, what string, ok func() bool) {
 	t.Helper()
-	for end := time.Now().Add(limit); !ok(); time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(timeout); !ok(); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("not within %v: %s", limit, what)
+			t.Fatalf("not within %v: %s", timeout, what)
 		}
 	}
 }
@@ -282,7 +282,7 @@ func TestWatch(t *testing.T) {
 	if !w.changed() {
 		t.Error("nothing to read at first")
 	}
-	time.Sleep(2 * timeGrain)
+	time.Sleep(2 * mtimeResolution)
 	w.changed()
 	if w.changed() {
 		t.Error("changed though nothing was written")
@@ -291,12 +291,12 @@ func TestWatch(t *testing.T) {
 		begin := time.Now()
 		swarm.Secret(fmt.Sprint("secret-", n), nil)
 		first, again := w.changed(), w.changed()
-		quick = time.Since(begin) < timeGrain/2 // else nothing is known of again
+		quick = time.Since(begin) < mtimeResolution/2 // else nothing is known of again
 		if !first || quick && !again {
 			t.Error("not read again within the grain of time stamps")
 		}
 	}
-	time.Sleep(2 * timeGrain)
+	time.Sleep(2 * mtimeResolution)
 	w.changed()
 	if w.changed() {
 		t.Error("changed though nothing was written")

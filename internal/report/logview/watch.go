@@ -16,9 +16,9 @@ type watch struct {
 	seen string // the last listing
 }
 
-// timeGrain is longer than the resolution of file times. A file that changed within
+// mtimeResolution is longer than the resolution of file times. A file that changed within
 // it may change again without a new time.
-const timeGrain = 50 * time.Millisecond
+const mtimeResolution = 50 * time.Millisecond
 
 // changed reports whether something changed since the last call. The first call
 // returns true.
@@ -29,7 +29,7 @@ func (w *watch) changed() bool {
 		return false
 	}
 	w.seen = list
-	if age := now.Sub(newest); age < timeGrain && age > -timeGrain {
+	if age := now.Sub(newest); age < mtimeResolution && age > -mtimeResolution {
 		w.forget()
 	}
 	return true

@@ -12,7 +12,7 @@ func Document() string {
 	for _, g := range groups() {
 		fmt.Fprintf(&b, "\n## %s\n\n| Metric | Kind | Labels | Meaning |\n|---|---|---|---|\n", g.title)
 		for _, m := range g.metrics {
-			fmt.Fprintf(&b, "| `%s`%s | %s | %s | %s |\n", m.name, mark(m), m.kindWord(), labelWords(m), m.help)
+			fmt.Fprintf(&b, "| `%s`%s | %s | %s | %s |\n", m.name, mark(m), m.formatKind(), formatLabels(m), m.help)
 		}
 	}
 	return b.String()
@@ -47,14 +47,14 @@ func mark(m metric) string {
 	return ""
 }
 
-func (m metric) kindWord() string {
+func (m metric) formatKind() string {
 	if m.counter {
 		return "counter"
 	}
 	return "gauge"
 }
 
-func labelWords(m metric) string {
+func formatLabels(m metric) string {
 	if len(m.labels) == 0 {
 		return ""
 	}

@@ -144,7 +144,7 @@ func TestConventions(t *testing.T) {
 
 // TestEveryMetricIsTold: full has all there is, so each documented name shows.
 func TestEveryMetricIsTold(t *testing.T) {
-	text, told := scrape(t, full()), 0
+	text, exported := scrape(t, full()), 0
 	for _, line := range strings.Split(metrics.Document(), "\n") {
 		name, found := strings.CutPrefix(line, "| `")
 		if !found {
@@ -154,10 +154,10 @@ func TestEveryMetricIsTold(t *testing.T) {
 		if !strings.Contains(text, "\n"+name+" ") && !strings.Contains(text, "\n"+name+"{") {
 			t.Errorf("%s is not told", name)
 		}
-		told++
+		exported++
 	}
-	if told < 40 {
-		t.Errorf("%d metrics", told)
+	if exported < 40 {
+		t.Errorf("%d metrics", exported)
 	}
 }
 

@@ -24,11 +24,11 @@ var ErrNotTaken = errors.New("not delivered")
 // accepted it, when that failed, or when ctx ends.
 type Deliver func(ctx context.Context, t Target, m Message) error
 
-// deliverLimit is the time for one message.
-const deliverLimit = 30 * time.Second
+// deliverTimeout is the time for one message.
+const deliverTimeout = 30 * time.Second
 
-// mostAnswer limits how much of an answer is read, in bytes.
-const mostAnswer = 1 << 20
+// maxResponse limits how much of an answer is read, in bytes.
+const maxResponse = 1 << 20
 
 // order is the input of the child process.
 type order struct {
@@ -47,11 +47,11 @@ func Child(argv ...string) Deliver {
 		if err != nil {
 			return fmt.Errorf("%s: %w: %v", t, ErrNotTaken, err)
 		}
-		limited, cancel := context.WithTimeout(ctx, deliverLimit)
+		limited, cancel := context.WithTimeout(ctx, deliverTimeout)
 		defer cancel()
-		said := &cut{most: 256}
+		output := &truncatingWriter{maxBytes: 256}
 		cmd := exec.CommandContext(limited, argv[0], argv[1:]...)
-		cmd.Stdin, cmd.Stdout, cmd.WaitDelay = bytes.NewReader(input), said, time.Second
+		cmd.Stdin, cmd.Stdout, cmd.WaitDelay = bytes.NewReader(input), output, time.Second
 		err = cmd.Run()
 		switch {
 		case err == nil:
@@ -60,26 +60,26 @@ func Child(argv ...string) Deliver {
 			return fmt.Errorf("%s: %w: %w", t, ErrNotTaken, ctx.Err())
 		case limited.Err() != nil:
 			return fmt.Errorf("%s: %w: %s", t, ErrNotTaken, timedOut)
-		case said.String() == "":
+		case output.String() == "":
 			return fmt.Errorf("%s: %w: %v", t, ErrNotTaken, err)
 		}
-		return fmt.Errorf("%s: %w: %s", t, ErrNotTaken, sanitize.Text(strings.TrimSpace(said.String())))
+		return fmt.Errorf("%s: %w: %s", t, ErrNotTaken, sanitize.Text(strings.TrimSpace(output.String())))
 	}
 }
 
-// cut keeps only the beginning of what is written.
-type cut struct {
+// truncatingWriter keeps only the beginning of what is written.
+type truncatingWriter struct {
 	strings.Builder
-	most int
+	maxBytes int
 }
 
-func (c *cut) Write(p []byte) (int, error) {
-	c.Builder.Write(p[:min(len(p), c.most-c.Len())])
+func (c *truncatingWriter) Write(p []byte) (int, error) {
+	c.Builder.Write(p[:min(len(p), c.maxBytes-c.Len())])
 	return len(p), nil
 }
 
-// errSaid is returned when the reason was already written to the output.
-var errSaid = errors.New("the message was not delivered")
+// errReported is returned when the reason was already written to the output.
+var errReported = errors.New("the message was not delivered")
 
 // Serve is the child's side: it reads one order, delivers it, and writes the
 // reason of a failure to out. It changes the HTTP client of the whole process,
@@ -90,10 +90,10 @@ func Serve(in io.Reader, out io.Writer) error {
 		return fmt.Errorf("read order: %v", err)
 	}
 	http.DefaultTransport = bounded{http.DefaultTransport}
-	http.DefaultClient = &http.Client{Timeout: deliverLimit}
+	http.DefaultClient = &http.Client{Timeout: deliverTimeout}
 	if why := send(o); why != "" {
 		fmt.Fprintln(out, why)
-		return errSaid
+		return errReported
 	}
 	return nil
 }
@@ -135,7 +135,7 @@ func sendWithLibrary(o order) (why string) {
 
 var errRedirect = errors.New("a redirect drops the message")
 
-// bounded reads at most mostAnswer of an answer. It refuses a redirect that drops the
+// bounded reads at most maxResponse of an answer. It refuses a redirect that drops the
 // message: the login page behind it would answer 200.
 type bounded struct{ http.RoundTripper }
 
@@ -150,6 +150,6 @@ func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
 	resp.Body = struct {
 		io.Reader
 		io.Closer
-	}{io.LimitReader(resp.Body, mostAnswer), resp.Body}
+	}{io.LimitReader(resp.Body, maxResponse), resp.Body}
 	return resp, nil
 }

@@ -63,8 +63,8 @@ func mailServer(t *testing.T) (port, maildir string) {
 	t.Helper()
 	port, maildir = freePort(t), t.TempDir()+"/mail"
 	cmd := exec.Command("aiosmtpd", "-n", "-l", "127.0.0.1:"+port, "-c", "aiosmtpd.handlers.Mailbox", maildir)
-	var said strings.Builder
-	cmd.Stdout, cmd.Stderr = &said, &said
+	var output strings.Builder
+	cmd.Stdout, cmd.Stderr = &output, &output
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -78,6 +78,6 @@ func mailServer(t *testing.T) (port, maildir string) {
 			return port, maildir
 		}
 	}
-	t.Fatalf("no mail server: %s", said.String())
+	t.Fatalf("no mail server: %s", output.String())
 	return "", ""
 }

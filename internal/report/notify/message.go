@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	mostTitle = 120
-	mostLine  = 400
+	maxTitle = 120
+	maxLine  = 400
 )
 
 func (f finding) message(r *health.Report, c Condition) Message {
 	reminder := ""
-	if !c.Told.IsZero() {
+	if !c.Notified.IsZero() {
 		reminder = "still: "
 	}
 	lines := strings.Split(f.text, "\n")
@@ -71,20 +71,20 @@ func origin(r *health.Report) string {
 
 func compose(title string, lines []string) Message {
 	for i, line := range lines {
-		lines[i] = shorten(sanitize.Text(line), mostLine)
+		lines[i] = shorten(sanitize.Text(line), maxLine)
 	}
-	return Message{shorten(sanitize.Text(title), mostTitle), strings.Join(lines, "\n")}
+	return Message{shorten(sanitize.Text(title), maxTitle), strings.Join(lines, "\n")}
 }
 
 // shorten truncates text to a limit in bytes, without splitting a rune.
-func shorten(text string, most int) string {
-	if len(text) <= most {
+func shorten(text string, maxBytes int) string {
+	if len(text) <= maxBytes {
 		return text
 	}
-	for most > 0 && !utf8.RuneStart(text[most]) {
-		most--
+	for maxBytes > 0 && !utf8.RuneStart(text[maxBytes]) {
+		maxBytes--
 	}
-	return text[:most] + "…"
+	return text[:maxBytes] + "…"
 }
 
 func formatTime(at time.Time) string {

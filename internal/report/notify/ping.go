@@ -15,8 +15,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
-// pingLimit is the time for one ping.
-const pingLimit = 10 * time.Second
+// pingTimeout is the time for one ping.
+const pingTimeout = 10 * time.Second
 
 // ErrPing is returned by ParsePing for a URL that cannot be pinged.
 var ErrPing = errors.New("not a URL that can be pinged")
@@ -52,7 +52,7 @@ func (p Ping) String() string { return fmt.Sprintf("ping of %s to %s", p.schedul
 
 // Send sends one ping.
 func (p Ping) Send(ctx context.Context) error {
-	limited, cancel := context.WithTimeout(ctx, pingLimit)
+	limited, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(limited, p.method, p.url(), http.NoBody)
 	if err != nil {
@@ -65,7 +65,7 @@ func (p Ping) Send(ctx context.Context) error {
 	}
 	defer resp.Body.Close()
 	// The connection can be reused only if the answer was read completely.
-	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, mostAnswer))
+	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, maxResponse))
 	if resp.StatusCode < 200 || resp.StatusCode > 299 {
 		return fmt.Errorf("%s: it answered %d %s", p, resp.StatusCode, http.StatusText(resp.StatusCode))
 	}

@@ -77,14 +77,14 @@ func TestPingFails(t *testing.T) {
 	hanging := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
 	t.Cleanup(hanging.Close)
 	for _, c := range []struct {
-		limit     time.Duration
+		timeout   time.Duration
 		url, want string
 	}{
 		{time.Minute, s.URL + "/" + canary, "ping of nightly to 127.0.0.1: it answered 502 Bad Gateway"},
 		{time.Minute, "http://" + canary + ":" + canary + "@127.0.0.1:" + freePort(t) + "/" + canary, "ping of nightly to 127.0.0.1: the connection was refused"},
 		{time.Second, hanging.URL + "/" + canary, "ping of nightly to 127.0.0.1: it did not answer in time"},
 	} {
-		ctx, cancel := context.WithTimeout(t.Context(), c.limit)
+		ctx, cancel := context.WithTimeout(t.Context(), c.timeout)
 		err := ping(t, "", c.url).Send(ctx)
 		cancel()
 		if err == nil || err.Error() != c.want {

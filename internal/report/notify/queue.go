@@ -10,13 +10,13 @@ import (
 )
 
 const (
-	// mostWaiting limits a queue. The oldest message is dropped first.
-	mostWaiting = 64
-	// The pauses between attempts double from firstPause to mostPause. After
-	// giveUp a message is dropped.
-	firstPause = 5 * time.Second
-	mostPause  = 10 * time.Minute
-	giveUp     = 24 * time.Hour
+	// maxWaiting limits a queue. The oldest message is dropped first.
+	maxWaiting = 64
+	// The pauses between attempts double from minBackoff to maxBackoff. After
+	// retryTimeout a message is dropped.
+	minBackoff   = 5 * time.Second
+	maxBackoff   = 10 * time.Minute
+	retryTimeout = 24 * time.Hour
 )
 
 // queue holds the messages for one target and delivers them one after another.
@@ -27,7 +27,7 @@ type queue struct {
 
 	mutex   sync.Mutex
 	waiting []waiting
-	news    chan struct{} // holds one; signals a new message
+	wake    chan struct{} // holds one; signals a new message
 }
 
 type waiting struct {
@@ -36,20 +36,20 @@ type waiting struct {
 }
 
 func newQueue(t Target, deliver Deliver, log *slog.Logger) *queue {
-	return &queue{target: t, deliver: deliver, log: log, news: make(chan struct{}, 1)}
+	return &queue{target: t, deliver: deliver, log: log, wake: make(chan struct{}, 1)}
 }
 
 // add never waits.
 func (q *queue) add(e event) {
 	q.mutex.Lock()
 	defer q.mutex.Unlock()
-	if len(q.waiting) == mostWaiting {
+	if len(q.waiting) == maxWaiting {
 		q.log.Error("notification dropped: the queue is full", "target", q.target.String(), "title", q.waiting[0].Title)
 		q.waiting = q.waiting[1:]
 	}
 	q.waiting = append(q.waiting, waiting{e, time.Now()})
 	select {
-	case q.news <- struct{}{}:
+	case q.wake <- struct{}{}:
 	default:
 	}
 }
@@ -75,7 +75,7 @@ func (q *queue) run(ctx context.Context, accepted func(event)) {
 		}
 		select {
 		case <-ctx.Done():
-		case <-q.news:
+		case <-q.wake:
 		}
 	}
 }
@@ -94,16 +94,16 @@ func (q *queue) send(ctx context.Context, w waiting, accepted func(event)) {
 	}
 }
 
-// retry repeats try until it succeeds, ctx ends or giveUp has passed since
+// retry repeats try until it succeeds, ctx ends or retryTimeout has passed since
 // begin.
 func retry(ctx context.Context, begin time.Time, try func() error, again func(error)) error {
-	for pause := firstPause; ; pause = min(2*pause, mostPause) {
+	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
 		err := try()
-		if err == nil || ctx.Err() != nil || time.Since(begin) >= giveUp {
+		if err == nil || ctx.Err() != nil || time.Since(begin) >= retryTimeout {
 			return err
 		}
 		again(err)
-		if await.Sleep(ctx, pause) != nil {
+		if await.Sleep(ctx, backoff) != nil {
 			return err
 		}
 	}

@@ -15,7 +15,7 @@ func reason(err error, raw string) string {
 		return ""
 	}
 	text := err.Error()
-	for _, known := range []struct{ has, say string }{
+	for _, known := range []struct{ has, message string }{
 		{"connection refused", "the connection was refused"},
 		{"no such host", "there is no such host"},
 		{"no route to host", "there is no route to it"},
@@ -32,7 +32,7 @@ func reason(err error, raw string) string {
 		{"stopped after 10 redirects", "it redirects without end"},
 	} {
 		if strings.Contains(text, known.has) {
-			return known.say
+			return known.message
 		}
 	}
 	if code := answerCode(text, raw); code != 0 {

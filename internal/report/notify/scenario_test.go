@@ -34,7 +34,7 @@ func TestScenarios(t *testing.T) {
 
 func play(t *testing.T, input string) string {
 	var saved notify.State
-	to, told := &recorder{}, ""
+	to, notified := &recorder{}, ""
 	o := notify.Options{
 		Targets: []notify.Target{target(t, "ntfy://127.0.0.1/x")}, Deliver: to.deliver,
 		Save: func(s notify.State) error { return copyState(&saved, s) },
@@ -55,14 +55,14 @@ func play(t *testing.T, input string) string {
 		n.Update(report(t, fields))
 		synctest.Wait()
 		for _, title := range to.messages() {
-			told += fields[0] + "  " + title + "\n"
+			notified += fields[0] + "  " + title + "\n"
 		}
 	}
 	stop()
-	if told == "" {
+	if notified == "" {
 		return "nothing"
 	}
-	return told
+	return notified
 }
 
 // copyState is what a state file does.

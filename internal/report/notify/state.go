@@ -24,20 +24,20 @@ type State struct {
 type Condition struct {
 	Since time.Time `json:"since"`
 	Seen  time.Time `json:"seen"`
-	// Told is when a message about it was last queued.
-	Told time.Time `json:"told"`
+	// Notified is when a message about it was last queued.
+	Notified time.Time `json:"told"`
 	// Delivered means that a target has that message, or that nobody wants it.
 	Delivered bool `json:"delivered"`
 }
 
 // clone copies s. Messages that no target has yet are lost when the process
-// ends, so the copy does not count them as told.
+// ends, so the copy does not count them as notified.
 func (s State) clone() State {
 	c := State{Conditions: map[string]Condition{}, Pinged: map[string]time.Time{}, Step: s.Step}
 	maps.Copy(c.Pinged, s.Pinged)
 	for key, condition := range s.Conditions {
 		if !condition.Delivered {
-			condition.Told = time.Time{}
+			condition.Notified = time.Time{}
 		}
 		c.Conditions[key] = condition
 	}
@@ -59,48 +59,48 @@ type event struct {
 }
 
 const (
-	// lasts is how long a problem of the swarm must last before it is reported,
-	// and settle how long it must be absent before its end is reported: an
+	// reportDelay is how long a problem of the swarm must last before it is reported,
+	// and resolveDelay how long it must be absent before its end is reported: an
 	// election takes some seconds.
-	lasts  = 30 * time.Second
-	settle = time.Minute
-	// mostConditions limits how much a report can make us remember.
-	mostConditions = 256
+	reportDelay  = 30 * time.Second
+	resolveDelay = time.Minute
+	// maxConditions limits how much a report can make us remember.
+	maxConditions = 256
 )
 
 // change updates s and returns the messages to send.
 func (s *State) change(r *health.Report, remind time.Duration) []event {
-	told := s.newSteps(r)
+	notified := s.newSteps(r)
 	now := findings(r)
 	for _, f := range now {
 		if e := s.begin(r, f, remind); e != nil {
-			told = append(told, *e)
+			notified = append(notified, *e)
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(s.Conditions)) {
 		if e := s.end(r, now, key, s.Conditions[key]); e != nil {
-			told = append(told, *e)
+			notified = append(notified, *e)
 		}
 	}
-	return told
+	return notified
 }
 
 func (s *State) begin(r *health.Report, f finding, remind time.Duration) *event {
 	c, before := s.Conditions[f.key]
 	if !before {
-		if len(s.Conditions) >= mostConditions && f.key != lostQuorum {
+		if len(s.Conditions) >= maxConditions && f.key != lostQuorum {
 			return nil
 		}
 		c, s.changed = Condition{Since: r.At}, true
 	}
 	c.Seen = r.At
-	due := c.Told.IsZero() || r.At.Sub(c.Told) >= remind
-	if !due || f.swarm && (!reportsForSwarm(r) || r.At.Sub(c.Since) < lasts) {
+	due := c.Notified.IsZero() || r.At.Sub(c.Notified) >= remind
+	if !due || f.swarm && (!reportsForSwarm(r) || r.At.Sub(c.Since) < reportDelay) {
 		s.Conditions[f.key] = c
 		return nil
 	}
 	m := f.message(r, c)
-	c.Told, c.Delivered, s.changed = r.At, false, true
+	c.Notified, c.Delivered, s.changed = r.At, false, true
 	s.Conditions[f.key] = c
 	return &event{f.key, f.kind, m}
 }
@@ -112,13 +112,13 @@ func (s *State) end(r *health.Report, now []finding, key string, c Condition) *e
 		}
 	}
 	gone, known := ended(r, key)
-	told, swarm := !c.Told.IsZero(), isOfSwarm(key)
-	if !known || told && swarm && r.At.Sub(c.Seen) < settle {
+	notified, swarm := !c.Notified.IsZero(), isOfSwarm(key)
+	if !known || notified && swarm && r.At.Sub(c.Seen) < resolveDelay {
 		return nil
 	}
 	delete(s.Conditions, key)
 	s.changed = true
-	if gone || !told {
+	if gone || !notified {
 		return nil // the agent that reported it also reports its end
 	}
 	return &event{key, Recovery, recoveryMessage(r, key, c)}

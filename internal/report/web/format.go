@@ -81,11 +81,11 @@ func size(n int64) string {
 }
 
 // clean truncates untrusted text and blanks line breaks and direction marks.
-func clean(s string, most int) string {
+func clean(s string, maxRunes int) string {
 	var b strings.Builder
 	n := 0
 	for _, r := range s {
-		if n == most {
+		if n == maxRunes {
 			return b.String() + "…"
 		}
 		if !unicode.IsPrint(r) {
@@ -102,13 +102,13 @@ func name(s string) string { return clean(s, maxName) }
 func text(s string) string { return clean(s, maxText) }
 
 // shortenName cuts the middle out of a name: host names differ at their ends.
-func shortenName(s string, most int) string {
+func shortenName(s string, maxRunes int) string {
 	all := []rune(name(s))
-	if len(all) <= most {
+	if len(all) <= maxRunes {
 		return string(all)
 	}
-	head := (most - 1) / 2
-	return string(all[:head]) + "…" + string(all[len(all)-(most-1-head):])
+	head := (maxRunes - 1) / 2
+	return string(all[:head]) + "…" + string(all[len(all)-(maxRunes-1-head):])
 }
 
 func count(n int, noun string) string {

@@ -12,15 +12,15 @@ import (
 
 // Dimensions in SVG units. On a phone a unit is a little less than a pixel.
 const (
-	ringWide   = 380.0
-	ringMiddle = 138.0 // of the ring, from the top
-	ringRadius = 84.0
-	labelAway  = 26.0 // from the middle of a node
-	zoneInside = 51.0 // radius on which zones are named
-	barLeft    = 20.0
-	maxNodes   = 40 // more are not drawn
-	maxLabels  = 12 // with more nodes, only the table names them
-	maxLetters = 9  // of a label
+	ringWidth   = 380.0
+	ringMiddle  = 138.0 // of the ring, from the top
+	ringRadius  = 84.0
+	labelOffset = 26.0 // from the middle of a node
+	zoneInside  = 51.0 // radius on which zones are named
+	barLeft     = 20.0
+	maxNodes    = 40 // more are not drawn
+	maxLabels   = 12 // with more nodes, only the table names them
+	maxLetters  = 9  // of a label
 )
 
 // ring draws the quorum. The managers form a ring, grouped by zone. Their votes form a
@@ -88,7 +88,7 @@ func angleOf(i float64, n int) float64 { return 2*math.Pi*i/float64(n) - math.Pi
 
 // ringPoint returns a point on the ring, to a tenth of a unit.
 func ringPoint(angle, radius float64) (x, y float64) {
-	return round(ringWide/2 + radius*math.Cos(angle)), round(ringMiddle + radius*math.Sin(angle))
+	return round(ringWidth/2 + radius*math.Cos(angle)), round(ringMiddle + radius*math.Sin(angle))
 }
 
 func round(f float64) float64 { return math.Round(f*10) / 10 }
@@ -97,7 +97,7 @@ func place(m health.Member, i, n int) node {
 	angle := angleOf(float64(i), n)
 	p := node{Grade: reach(m.Reach).Grade, Leader: m.Leader, Title: describeMember(m), Anchor: "middle"}
 	p.X, p.Y = ringPoint(angle, ringRadius)
-	p.LabelX, p.LabelY = ringPoint(angle, ringRadius+labelAway)
+	p.LabelX, p.LabelY = ringPoint(angle, ringRadius+labelOffset)
 	p.LabelY = round(p.LabelY + 4 + 14*math.Sin(angle))
 	switch {
 	case math.Cos(angle) > 0.1:
@@ -160,13 +160,13 @@ func (r *ring) bar(members []health.Member, majority int) {
 	sorted := slices.SortedStableFunc(slices.Values(members), func(a, b health.Member) int {
 		return cmp.Compare(rank(a.Reach), rank(b.Reach))
 	})
-	wide := (ringWide - 2*barLeft) / float64(len(sorted))
+	wide := (ringWidth - 2*barLeft) / float64(len(sorted))
 	for i, m := range sorted {
 		r.Slots = append(r.Slots, slot{X: round(barLeft + float64(i)*wide + 1.5), Wide: round(wide - 3), Grade: reach(m.Reach).Grade})
 	}
 	r.Line = round(barLeft + float64(min(majority, len(sorted)))*wide)
 	r.LineText = fmt.Sprintf("majority: %d", majority)
-	r.LineX = min(max(r.Line, 60), ringWide-60)
+	r.LineX = min(max(r.Line, 60), ringWidth-60)
 }
 
 func rank(reach string) int {

@@ -93,11 +93,11 @@ func wantDrawn(t *testing.T, r ring, q health.Quorum, zones int) {
 	if r.Hidden {
 		return
 	}
-	if len(r.Nodes) != n || len(r.Slots) != n || len(r.Zones) != min(zones, n) || r.Line > ringWide-barLeft {
+	if len(r.Nodes) != n || len(r.Slots) != n || len(r.Zones) != min(zones, n) || r.Line > ringWidth-barLeft {
 		t.Errorf("%d in %d zones: %+v", n, zones, r)
 	}
 	for i, p := range r.Nodes {
-		if p.X < 20 || p.X > ringWide-20 || p.Y < 20 || p.Y > 2*ringMiddle || (p.Label != "") != (n <= maxLabels) {
+		if p.X < 20 || p.X > ringWidth-20 || p.Y < 20 || p.Y > 2*ringMiddle || (p.Label != "") != (n <= maxLabels) {
 			t.Errorf("%d in %d zones: node %d: %+v", n, zones, i, p)
 		}
 	}

@@ -77,7 +77,7 @@ func (v View) findCertificate(f *findings, m Voter) {
 	case v.At.Before(begins):
 		f.add(StatusCritical, CodeCertificate, m.name(), "the certificate of %s begins in %s: is its clock right?", m.name(), formatDuration(begins.Sub(v.At)))
 	case lifetimeUsed(begins, ends, v.At) >= overdue:
-		f.add(severity(lifetimeUsed(begins, ends, v.At) >= nearlyOver), CodeCertificate, m.name(), "the certificate of %s ends in %s, and should have been renewed", m.name(), formatDuration(left))
+		f.add(severity(lifetimeUsed(begins, ends, v.At) >= nearlyExpired), CodeCertificate, m.name(), "the certificate of %s ends in %s, and should have been renewed", m.name(), formatDuration(left))
 	}
 	v.findRoot(f, m)
 }
@@ -90,7 +90,7 @@ func lifetimeUsed(begins, ends, now time.Time) float64 {
 	}
 	switch left := ends.Sub(now); {
 	case left < certificateCritical:
-		return nearlyOver
+		return nearlyExpired
 	case left < certificateWarn:
 		return overdue
 	}
@@ -102,7 +102,7 @@ func (v View) findRoot(f *findings, m Voter) {
 		return
 	}
 	if left := m.Facts.RootEnds.Sub(v.At); left < rootWarn {
-		f.add(severity(left < rootCritical), CodeRoot, m.name(), "the CA certificate on %s %s", m.name(), expiryText(left))
+		f.add(severity(left < rootCritical), CodeRoot, m.name(), "the CA certificate on %s %s", m.name(), describeExpiry(left))
 	}
 }
 
@@ -139,7 +139,7 @@ func (v View) findAge(f *findings, noun, stale, none string, a Age) {
 	}
 }
 
-func expiryText(left time.Duration) string {
+func describeExpiry(left time.Duration) string {
 	if left <= 0 {
 		return "ended " + formatDuration(-left) + " ago"
 	}

@@ -15,7 +15,7 @@ func (v View) findLinks(f *findings) {
 		}
 	}
 	for _, b := range v.Voters {
-		if b.Reach == Reachable && !v.changedWithin(overlayLimit, b.returnedAt()) {
+		if b.Reach == Reachable && !v.changedWithin(overlayTimeout, b.returnedAt()) {
 			v.findPorts(f, b)
 		}
 	}

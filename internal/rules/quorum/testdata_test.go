@@ -166,8 +166,8 @@ func fact(t *testing.T, f *quorum.Facts, name, value string) {
 	case "disk":
 		f.DiskFree, f.DiskSize = number(t, value), 1<<40
 	case "fsync": // SHORTEST..LONGEST
-		least, worst, _ := strings.Cut(value, "..")
-		f.FsyncLeast, f.FsyncWorst = span(t, least), span(t, worst)
+		fastest, worst, _ := strings.Cut(value, "..")
+		f.FsyncLeast, f.FsyncWorst = span(t, fastest), span(t, worst)
 	case "cert":
 		f.CertificateBegins, f.CertificateEnds = life(t, value)
 	case "root":

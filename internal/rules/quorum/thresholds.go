@@ -19,9 +19,9 @@ const (
 
 	// A node renews its certificate after 50 to 80 % of its life (swarmkit ca/config.go,
 	// CertLowerRotationRange). The durations are the same shares of the usual 90 days.
-	overdue, nearlyOver = 0.85, 0.95
-	certificateWarn     = 14 * 24 * time.Hour
-	certificateCritical = 4 * 24 * time.Hour
+	overdue, nearlyExpired = 0.85, 0.95
+	certificateWarn        = 14 * 24 * time.Hour
+	certificateCritical    = 4 * 24 * time.Hour
 
 	// The CA lives for 20 years, and nothing renews it by itself.
 	rootWarn     = 180 * 24 * time.Hour
@@ -43,10 +43,10 @@ const (
 	ChurnWarn     = 3
 	ChurnCritical = 12
 
-	// joinLimit is how long a node may take to open port 2377 once it is a manager: about
+	// joinTimeout is how long a node may take to open port 2377 once it is a manager: about
 	// 2 s on Docker 20.10.24. Its overlay networks may take minutes, also after a restart.
-	joinLimit    = 10 * time.Second
-	overlayLimit = 3 * time.Minute
+	joinTimeout    = 10 * time.Second
+	overlayTimeout = 3 * time.Minute
 
 	// GrowthWarn is in entries a second, over at least growthSpan. It means a full raft snapshot
 	// every 200 s.

@@ -175,7 +175,7 @@ func (d Verdict) findVoters(f *findings) {
 		f.add(missing, CodeLeader, "", "the leader is not known: %s, and the voters are those of the log", cmp.Or(d.View.APIFailure, "the API did not answer in time"))
 	}
 	for _, g := range d.View.Ghosts {
-		if g.Ready && d.View.changedWithin(joinLimit, g.Changed) {
+		if g.Ready && d.View.changedWithin(joinTimeout, g.Changed) {
 			f.add(StatusOK, CodeGhost, g.Name, "%s is becoming a manager", g.Name)
 			continue
 		}

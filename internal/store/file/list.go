@@ -67,7 +67,7 @@ func (l listing) names(dir string) ([]string, error) {
 	var names []string
 	for _, e := range entries {
 		switch name := dir + e.Name(); {
-		case e.IsDir() && l.mayHold(name+"/"):
+		case e.IsDir() && l.mayContain(name+"/"):
 			names = append(names, name+"/")
 		case e.Type().IsRegular() && !isOurs(e.Name()) && strings.HasPrefix(name, l.prefix) && name > l.after:
 			names = append(names, name)
@@ -77,7 +77,7 @@ func (l listing) names(dir string) ([]string, error) {
 	return names, err
 }
 
-func (l listing) mayHold(dir string) bool {
+func (l listing) mayContain(dir string) bool {
 	return (strings.HasPrefix(dir, l.prefix) || strings.HasPrefix(l.prefix, dir)) &&
 		(dir > l.after || strings.HasPrefix(l.after, dir))
 }

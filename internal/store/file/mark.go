@@ -25,15 +25,15 @@ const marks = ".swarmdr-store-"
 var ErrAway = errors.New("the store that was here is missing")
 
 // RememberIn makes the first Ready or Put create a mark in the store, and later
-// ones check that it is still there. memory is a local directory that remembers
+// ones check that it is still there. stateDir is a local directory that remembers
 // the path of the mark.
-func (s *Store) RememberIn(memory string) {
+func (s *Store) RememberIn(stateDir string) {
 	digest := sha256.Sum256([]byte(s.dir))
-	s.record = filepath.Join(memory, fmt.Sprintf("store-%x", digest[:8]))
+	s.record = filepath.Join(stateDir, fmt.Sprintf("store-%x", digest[:8]))
 }
 
 // checkMounted returns ErrAway if the mark is missing. It checks nothing if this
-// user may not read the memory, for example because another user makes the
+// user may not read the state directory, for example because another user makes the
 // backups.
 func (s *Store) checkMounted() error {
 	if s.record == "" {
@@ -58,9 +58,9 @@ func (s *Store) checkMounted() error {
 // createMark creates the mark before it is remembered. A kill between the two
 // leaves a mark that nobody uses.
 func (s *Store) createMark() error {
-	memory := filepath.Dir(s.record)
-	if durable.MkdirAll(memory) != nil || unix.Access(memory, unix.W_OK) != nil {
-		return nil //nolint:nilerr // without permission to write there is no memory
+	stateDir := filepath.Dir(s.record)
+	if durable.MkdirAll(stateDir) != nil || unix.Access(stateDir, unix.W_OK) != nil {
+		return nil //nolint:nilerr // without permission to write nothing is recorded
 	}
 	if err := durable.MkdirAll(s.dir); err != nil {
 		return fmt.Errorf("create store: %w", err)

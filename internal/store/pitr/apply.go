@@ -27,7 +27,7 @@ func (o *Opened) Apply() error {
 	if err := before.Matches(o.Manifest); err != nil {
 		return err
 	}
-	state, err := o.stateAtMoment()
+	state, err := o.stateAtPoint()
 	if err != nil || o.Replayed == nil && state.Index == before.Contents.Index {
 		return err
 	}
@@ -54,9 +54,9 @@ func (o *Opened) Apply() error {
 // keepKeys returns a change that gives the swarm the snapshot's unlock key and CA,
 // if it has others at the moment. The manager's key file and certificates are not
 // in the log, and fit only those.
-func (o *Opened) keepKeys(ofSnapshot, atMoment *raftlog.State) ([]raftlog.Action, error) {
+func (o *Opened) keepKeys(ofSnapshot, atPoint *raftlog.State) ([]raftlog.Action, error) {
 	kept, err1 := ofSnapshot.Cluster()
-	cluster, err2 := atMoment.Cluster()
+	cluster, err2 := atPoint.Cluster()
 	if err := errors.Join(err1, err2); err != nil {
 		return nil, err
 	}
@@ -73,7 +73,7 @@ func (o *Opened) keepKeys(ofSnapshot, atMoment *raftlog.State) ([]raftlog.Action
 		cluster.RootCA, cluster.Spec.CAConfig = kept.RootCA, kept.Spec.CAConfig
 		o.Notes = append(o.Notes, "the CA changed between the snapshot and this moment: one more entry sets it as in the snapshot; workers that trust the other must join again")
 	}
-	cluster.Meta.Version.Index = atMoment.Index
+	cluster.Meta.Version.Index = atPoint.Index
 	object, err := raftlog.NewObject(cluster)
 	return []raftlog.Action{{Op: raftlog.Update, Object: object}}, err
 }

@@ -140,7 +140,7 @@ func (r *Reader) openEarlier(ctx context.Context, t Target) (*Opened, error) {
 	}
 	// A log that had less than the chain at that time was taken back by a recovery.
 	var short shortChain
-	if state, err := o.stateAtMoment(); err != nil || errors.As(first, &short) && state.Index < short.last {
+	if state, err := o.stateAtPoint(); err != nil || errors.As(first, &short) && state.Index < short.last {
 		return nil, errors.Join(cmp.Or(first, err), o.Close())
 	}
 	if first != nil {
@@ -173,9 +173,9 @@ func (r *Reader) newestThat(ctx context.Context, cluster string, fits func(*snap
 	return bases, err
 }
 
-// stateAtMoment replays the log. A chain ends at the moment by itself; the log of
+// stateAtPoint replays the log. A chain ends at the moment by itself; the log of
 // the snapshot may go further.
-func (o *Opened) stateAtMoment() (*raftlog.State, error) {
+func (o *Opened) stateAtPoint() (*raftlog.State, error) {
 	if o.endState != nil {
 		return o.endState()
 	}

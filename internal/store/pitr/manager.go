@@ -26,7 +26,7 @@ func isManager(state *raftlog.State, nodeID string) bool {
 // begin with that node's certificate. The snapshot of any other manager will do if its
 // deltas lead to the same entry.
 func (r *Reader) preferManager(ctx context.Context, o *Opened) (*Opened, error) {
-	state, err := o.stateAtMoment()
+	state, err := o.stateAtPoint()
 	if err != nil {
 		return nil, errors.Join(err, o.Close())
 	}

@@ -55,17 +55,17 @@ func (u *upload) complete() error {
 	if err == nil && !ours {
 		return snapshot.ErrExist
 	}
-	u.endOthers()
+	u.abortOthers()
 	if err == nil && u.resumed && u.s.o.LockFor > 0 {
 		return u.s.lock(u.ctx, u.key, time.Now().Add(u.s.o.LockFor))
 	}
 	return err
 }
 
-// endOthers aborts uploads of the same name that a killed Put started, if the
+// abortOthers aborts uploads of the same name that a killed Put started, if the
 // server heard of them late. Nobody can complete them any more. Ready removes
 // the remaining ones after a day.
-func (u *upload) endOthers() {
+func (u *upload) abortOthers() {
 	_ = u.s.uploads(u.ctx, u.key, func(m minio.ObjectMultipartInfo) error {
 		if m.Key == u.key && m.UploadID != u.id {
 			return u.s.core.AbortMultipartUpload(u.ctx, u.s.o.Bucket, m.Key, m.UploadID)

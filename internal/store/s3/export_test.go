@@ -9,8 +9,8 @@ import (
 // Keys returns the credentials that requests are signed with.
 func (s *Store) Keys() (credentials.Value, error) { return s.core.GetCreds() }
 
-// SetStall sets the limit without traffic for new connections.
-func (s *Store) SetStall(limit time.Duration) { s.base.DialContext = dialer(limit) }
+// SetStall sets the timeout without traffic for new connections.
+func (s *Store) SetStall(timeout time.Duration) { s.base.DialContext = dialer(timeout) }
 
 // CloseIdle ends the goroutines of idle connections.
 func (s *Store) CloseIdle() { s.base.CloseIdleConnections() }

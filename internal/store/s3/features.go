@@ -18,8 +18,8 @@ import (
 const (
 	// featuresTTL is how long a probe's result stays valid: servers get updates.
 	featuresTTL = 30 * 24 * time.Hour
-	// probePause keeps unrelated refusals from triggering a probe on every Put.
-	probePause = time.Hour
+	// probeInterval keeps unrelated refusals from triggering a probe on every Put.
+	probeInterval = time.Hour
 )
 
 // condition says what a server does with If-None-Match on a write; "" if that is not known.
@@ -106,7 +106,7 @@ func (s *Store) DetectFeatures(ctx context.Context) error {
 func (s *Store) changedFeatures(ctx context.Context, old features) bool {
 	s.cache.probing.Lock()
 	defer s.cache.probing.Unlock()
-	if time.Since(s.cache.lastProbe) > probePause && s.refreshFeatures(ctx) != nil {
+	if time.Since(s.cache.lastProbe) > probeInterval && s.refreshFeatures(ctx) != nil {
 		return false
 	}
 	now := s.features()

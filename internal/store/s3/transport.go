@@ -156,23 +156,23 @@ func dialer(stall time.Duration) func(ctx context.Context, network, address stri
 	}
 }
 
-// stallConn fails after the limit without any traffic. A read may wait for an
+// stallConn fails after the timeout without any traffic. A read may wait for an
 // answer while a long body is still being sent, so each write also extends the
 // time for the read.
 type stallConn struct {
 	net.Conn
-	limit time.Duration
+	timeout time.Duration
 }
 
 func (c *stallConn) Read(p []byte) (int, error) {
-	if err := c.SetReadDeadline(time.Now().Add(c.limit)); err != nil {
+	if err := c.SetReadDeadline(time.Now().Add(c.timeout)); err != nil {
 		return 0, err
 	}
 	return c.Conn.Read(p)
 }
 
 func (c *stallConn) Write(p []byte) (int, error) {
-	if err := c.SetDeadline(time.Now().Add(c.limit)); err != nil {
+	if err := c.SetDeadline(time.Now().Add(c.timeout)); err != nil {
 		return 0, err
 	}
 	return c.Conn.Write(p)

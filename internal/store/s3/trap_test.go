@@ -193,9 +193,9 @@ func cutUpload(t *testing.T, server *s3test.Server) {
 // minio-go#1473: it holds one part in memory. Without a known size it chooses
 // parts that are too large for a manager's memory.
 func TestTrap14MemoryOfAnUploadOfUnknownSize(t *testing.T) {
-	const most = 64 << 20
+	const maxResident = 64 << 20
 	_, size, _, err := minio.OptimalPartInfo(-1, 0)
-	if err != nil || size < 8*most {
+	if err != nil || size < 8*maxResident {
 		t.Fatalf("minio-go's own parts have %d bytes: the trap is gone, %v", size, err)
 	}
 	server := s3test.MinIO(t)
@@ -207,7 +207,7 @@ func TestTrap14MemoryOfAnUploadOfUnknownSize(t *testing.T) {
 		t.Fatalf("%v: %s", err, line)
 	}
 	kib := 0
-	if _, err := fmt.Sscanf(line, "peak %d", &kib); err != nil || kib<<10 > most {
+	if _, err := fmt.Sscanf(line, "peak %d", &kib); err != nil || kib<<10 > maxResident {
 		t.Errorf("%d KiB were resident, %v", kib, err)
 	}
 }

@@ -57,16 +57,16 @@ func (u *upload) Write(p []byte) (int, error) {
 		u.err = u.ctx.Err()
 	}
 	for n := 0; u.err == nil; {
-		room := u.s.partSize(len(u.parts)+1) - len(u.buf)
+		remaining := u.s.partSize(len(u.parts)+1) - len(u.buf)
 		if n == len(p) {
 			u.size += int64(n)
 			return n, nil
 		}
-		if room == 0 {
+		if remaining == 0 {
 			u.err = plain(u.flush())
 			continue
 		}
-		take := min(room, len(p)-n)
+		take := min(remaining, len(p)-n)
 		u.grow(take)
 		u.buf = append(u.buf, p[n:n+take]...)
 		n += take

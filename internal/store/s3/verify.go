@@ -73,10 +73,10 @@ func (v *verifier) Read(p []byte) (int, error) {
 
 func (v *verifier) add(p []byte) {
 	for v.size > 0 && v.read+len(p) >= sizeOfPart(v.n+1, v.size) {
-		room := sizeOfPart(v.n+1, v.size) - v.read
-		v.part.Write(p[:room])
+		remaining := sizeOfPart(v.n+1, v.size) - v.read
+		v.part.Write(p[:remaining])
 		v.next()
-		p = p[room:]
+		p = p[remaining:]
 	}
 	v.part.Write(p)
 	v.read += len(p)

@@ -66,30 +66,30 @@ func createNamed(path string, perm fs.FileMode, fill func(io.Writer) error) (err
 }
 
 func complete(f *os.File, perm fs.FileMode, fill func(io.Writer) error) error {
-	if err := fill(&eager{file: f}); err != nil {
+	if err := fill(&flushingWriter{file: f}); err != nil {
 		return err
 	}
 	return errors.Join(f.Chmod(perm), f.Sync())
 }
 
-// eagerBytes is how many bytes eager writes before it asks the kernel to start
+// flushBytes is how many bytes flushingWriter writes before it asks the kernel to start
 // flushing.
-const eagerBytes = 8 << 20
+const flushBytes = 8 << 20
 
-// eager starts writing a large file to disk while the rest of it is produced, so
+// flushingWriter starts writing a large file to disk while the rest of it is produced, so
 // that the last sync is short.
-type eager struct {
-	file          *os.File
-	written, told int64
+type flushingWriter struct {
+	file             *os.File
+	written, flushed int64
 }
 
-func (e *eager) Write(p []byte) (int, error) {
+func (e *flushingWriter) Write(p []byte) (int, error) {
 	n, err := e.file.Write(p)
 	e.written += int64(n)
-	if e.written-e.told >= eagerBytes {
+	if e.written-e.flushed >= flushBytes {
 		// This is only a hint: the sync at the end returns errors.
-		_ = unix.SyncFileRange(int(e.file.Fd()), e.told, e.written-e.told, unix.SYNC_FILE_RANGE_WRITE)
-		e.told = e.written
+		_ = unix.SyncFileRange(int(e.file.Fd()), e.flushed, e.written-e.flushed, unix.SYNC_FILE_RANGE_WRITE)
+		e.flushed = e.written
 	}
 	return n, err
 }
