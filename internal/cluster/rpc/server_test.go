@@ -204,7 +204,7 @@ func TestServeEnds(t *testing.T) {
 	require.NoError(t, <-backup)
 	require.NoError(t, <-ended)
 	client.Close()
-	eventually(t, "no goroutine is left", func() bool { return !strings.Contains(stacks(), "fleet.(*tlsListener)") })
+	eventually(t, "no goroutine is left", func() bool { return !strings.Contains(stacks(), ".(*tlsListener)") })
 }
 
 func stacks() string {

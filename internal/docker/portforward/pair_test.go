@@ -124,7 +124,7 @@ func wantNoGoroutine(t *testing.T) {
 	t.Helper()
 	buf := make([]byte, 1<<20)
 	all := string(buf[:runtime.Stack(buf, true)])
-	for _, name := range []string{"relay.Run(", "relay.serve(", "relay.lead", "relay.dial("} {
+	for _, name := range []string{"portforward.Run(", "portforward.serve(", "portforward.forward", "portforward.dial("} {
 		if strings.Contains(all, name) {
 			t.Errorf("%s is left\n%s", name, all)
 			return
