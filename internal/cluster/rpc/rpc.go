@@ -1,4 +1,4 @@
-// Package rpc lets the agents of a swarm's managers communicate.
+// Package rpc is the client and server of the calls between the agents of a swarm.
 //
 // They authenticate with the node certificates from the swarm itself, so there
 // is no second PKI: an [Identity] reads certificate, key and CA from the swarm
@@ -27,7 +27,7 @@
 //	GET  /v1/evidence          {"version":1,"evidence":{...}}  recovery.Position; agents alone
 //	POST /v1/hold              {"token":"..."}; lines; agents alone
 //	POST /v1/release           {"token":"..."}; lines; agents alone
-//	POST /v1/standby           autopilot.Request; lines; see [CallStandby]: workers answer it too
+//	POST /v1/standby           membership.Request; lines; see [CallStandby]: workers answer it too
 //
 // Lines are JSON objects, one a line, as the work goes on: {"step":{...}}, an
 // empty one every 5 s as a sign of life, and at the end {"backup":{...}},

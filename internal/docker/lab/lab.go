@@ -4,8 +4,8 @@
 // its own namespace too. No traffic leaves these namespaces; the Docker API of a
 // node is a unix socket.
 //
-// Up creates a lab, Load opens an existing one, and Down removes it without a
-// trace, even if Up was interrupted. A lab is stored in a directory:
+// Up creates a lab, Load opens an existing one, and Down removes it, even if Up
+// was interrupted. A lab is stored in a directory:
 //
 //	DIR/lab.json       what there is; written before anything is made
 //	DIR/unlock.key     the unlock key, mode 0600, with autolock only

@@ -77,7 +77,7 @@ func TestRunCutsOffWhileNobodyAnswers(t *testing.T) {
 	r.connect(oldV4, back).wantTalk()
 }
 
-// If one side ends in any way, the other one ends too, and the relay continues.
+// If one side ends in any way, the other one ends too, and forwarding continues.
 func TestRunCutsBoth(t *testing.T) {
 	for _, c := range []struct {
 		name string

@@ -1,4 +1,4 @@
-// Package status shows a health.Report on one screen of a terminal, as package page does
+// Package status shows a health.Report on one screen of a terminal, as package web does
 // in a browser.
 package status
 

@@ -79,7 +79,7 @@ func TestEachFindingHasACode(t *testing.T) {
 			}
 		}
 	}
-	// The scenarios of package autopilot have these.
+	// The scenarios of package membership have these.
 	found[quorum.CodeAutopilot], found[quorum.CodeSpare], found[quorum.CodeReplaced] = true, true, true
 	for c := range codes {
 		if !found[c] {

@@ -1,6 +1,6 @@
-// Package pitr opens a swarm as it was at some moment: a snapshot, and the
-// shipped entries after it. The result reads as a log, or as the swarm directory
-// of the snapshot's manager. It writes nothing to the store.
+// Package pitr implements point-in-time restore: it opens a snapshot together with
+// the entries that were shipped after it. The result reads as a log, or as the swarm
+// directory of the snapshot's manager. The package writes nothing to the store.
 //
 // For a log, the deltas wait packed in a file without a name, and are unpacked one
 // by one. For a directory, their entries are encrypted with the snapshot's key and
