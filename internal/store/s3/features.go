@@ -3,10 +3,8 @@ package s3
 import (
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -66,17 +64,17 @@ type featureCache struct {
 func (s *Store) RememberIn(dir string) {
 	id := sha256.Sum256(fmt.Appendln(nil, s.core.EndpointURL(), s.o.Bucket, s.o.Prefix, s.o.Checksum))
 	s.cache.path = filepath.Join(dir, fmt.Sprintf("bucket-%x.json", id[:8]))
-	var f features
-	if data, err := os.ReadFile(s.cache.path); err == nil && json.Unmarshal(data, &f) == nil && f.fresh() {
-		s.cache.current.Store(&f)
+	// An unreadable file only costs a probe.
+	if f, _ := durable.ReadJSON[features](s.cache.path, "features"); f != nil && f.fresh() {
+		s.cache.current.Store(f)
 	}
 }
 
 // set ignores a file that cannot be written: that only costs the next run a probe.
 func (c *featureCache) set(f features) {
 	c.current.Store(&f)
-	if data, err := json.Marshal(f); err == nil && c.path != "" && durable.MkdirAll(filepath.Dir(c.path)) == nil {
-		_ = durable.WriteFile(c.path, append(data, '\n'), 0o600)
+	if c.path != "" && durable.MkdirAll(filepath.Dir(c.path)) == nil {
+		_ = durable.WriteJSON(c.path, f)
 	}
 }
 
