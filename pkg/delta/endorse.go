@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -16,10 +17,7 @@ import (
 var ErrNotEndorsed = errors.New("no manager of this swarm vouches for its signer")
 
 // RootFile is the file in a snapshot with the certificates for ResolveOptions.Roots.
-const RootFile = "certificates/swarm-root-ca.crt"
-
-// managerRole is the organizational unit in a manager's certificate.
-const managerRole = "swarm-manager"
+const RootFile = nodecert.RootFile
 
 // Endorsement is a manager's word that a signer is its own. With it a reader
 // needs no list of signers, only the root certificate in a snapshot.
@@ -49,7 +47,7 @@ func (s *Sealer) Endorse(certPEM []byte, key *unlock.NodeKey) error {
 
 // verify checks the signature and returns the certificates.
 func (e Endorsement) verify(verifier string) ([]*x509.Certificate, error) {
-	chain, err := snapshot.ParseCertificates([]byte(e.Certificates))
+	chain, err := nodecert.Parse([]byte(e.Certificates))
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +65,7 @@ func (e Endorsement) check(verifier, cluster string, roots []*x509.Certificate) 
 		return fmt.Errorf("%w: the certificate is not from the CA in the snapshot", ErrNotEndorsed)
 	}
 	subject := chain[0].Subject
-	if !slices.Equal(subject.Organization, []string{cluster}) || !slices.Equal(subject.OrganizationalUnit, []string{managerRole}) {
+	if !slices.Equal(subject.Organization, []string{cluster}) || !slices.Equal(subject.OrganizationalUnit, []string{nodecert.ManagerRole}) {
 		return fmt.Errorf("%w: the certificate is of a worker or of another swarm", ErrNotEndorsed)
 	}
 	return nil

@@ -3,31 +3,25 @@ package snapshot
 import (
 	"bytes"
 	"crypto/x509"
-	"encoding/pem"
-	"errors"
 	"fmt"
 	"io/fs"
 	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
-)
-
-const (
-	nodeCertPath = "certificates/swarm-node.crt"
-	rootCertPath = "certificates/swarm-root-ca.crt"
 )
 
 // checkCertificate checks that the node certificate names nodeID and clusterID,
 // belongs to key, and was issued by the root certificate beside it. An expired
 // certificate passes.
 func checkCertificate(fsys fs.FS, key *unlock.NodeKey, nodeID, clusterID string) (*x509.Certificate, error) {
-	chain, err := readCertificates(fsys, nodeCertPath)
+	chain, err := readCertificates(fsys, nodecert.CertFile)
 	if err != nil {
 		return nil, err
 	}
-	roots, err := readCertificates(fsys, rootCertPath)
+	roots, err := readCertificates(fsys, nodecert.RootFile)
 	if err != nil {
 		return nil, err
 	}
@@ -39,7 +33,7 @@ func checkCertificate(fsys fs.FS, key *unlock.NodeKey, nodeID, clusterID string)
 		return nil, fmt.Errorf("certificate of cluster %v beside the log of cluster %s: %w", o, clusterID, ErrMismatch)
 	}
 	if !IsIssuedBy(roots, chain) {
-		return nil, fmt.Errorf("the node certificate is not from the CA in %s: %w", rootCertPath, ErrMismatch)
+		return nil, fmt.Errorf("the node certificate is not from the CA in %s: %w", nodecert.RootFile, ErrMismatch)
 	}
 	return leaf, samePublicKey(leaf, key)
 }
@@ -47,7 +41,7 @@ func checkCertificate(fsys fs.FS, key *unlock.NodeKey, nodeID, clusterID string)
 // nameFromCertificate returns a snapshot name with the cluster and the node of
 // the directory's certificate.
 func nameFromCertificate(fsys fs.FS, created time.Time) (Name, error) {
-	chain, err := readCertificates(fsys, nodeCertPath)
+	chain, err := readCertificates(fsys, nodecert.CertFile)
 	if err != nil {
 		return "", err
 	}
@@ -80,30 +74,14 @@ func parseCertificates(name string, file []byte) ([]*x509.Certificate, error) {
 
 // ParseCertificates reads all certificates in a PEM file. A file without any is
 // an error.
-func ParseCertificates(file []byte) (certs []*x509.Certificate, err error) {
-	for {
-		var block *pem.Block
-		if block, file = pem.Decode(file); block == nil {
-			break
-		}
-		cert, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			return nil, err
-		}
-		certs = append(certs, cert)
-	}
-	if len(certs) == 0 {
-		return nil, errors.New("no certificate")
-	}
-	return certs, nil
-}
+func ParseCertificates(file []byte) ([]*x509.Certificate, error) { return nodecert.Parse(file) }
 
 // IsIssuedBy reports whether the first certificate of chain leads to one of the
 // roots. Managers with expired certificates can be recovered (swarmkit#1919),
-// so it tries the time at which each certificate ends.
+// so it tries the time at which each certificate expires.
 func IsIssuedBy(roots, chain []*x509.Certificate) bool {
 	opts := x509.VerifyOptions{
-		Roots: pool(roots), Intermediates: pool(chain[1:]),
+		Roots: nodecert.Pool(roots), Intermediates: nodecert.Pool(chain[1:]),
 		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
 	}
 	return slices.ContainsFunc(slices.Concat(chain, roots), func(c *x509.Certificate) bool {
@@ -111,14 +89,6 @@ func IsIssuedBy(roots, chain []*x509.Certificate) bool {
 		_, err := chain[0].Verify(opts)
 		return err == nil
 	})
-}
-
-func pool(certs []*x509.Certificate) *x509.CertPool {
-	p := x509.NewCertPool()
-	for _, c := range certs {
-		p.AddCert(c)
-	}
-	return p
 }
 
 func samePublicKey(cert *x509.Certificate, key *unlock.NodeKey) error {

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -192,7 +193,7 @@ func describeCoverage(c raftlog.Coverage) string {
 }
 
 // rootKeyPath is where Docker 1.12 kept the CA key; no later engine removes it.
-const rootKeyPath = "certificates/swarm-root-ca.key"
+const rootKeyPath = nodecert.Dir + "/swarm-root-ca.key"
 
 func (i *inspector) checkLeftovers() {
 	const check = "leftovers"

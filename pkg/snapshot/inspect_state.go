@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/moby/swarmkit/v2/api"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -93,10 +94,10 @@ func UnlockKey(cluster *api.Cluster) (unlock.Key, error) {
 // cluster, as far as these could be read.
 func (i *inspector) checkCertificates() {
 	const check = "certificates"
-	chain, err := readCertificates(i.fsys, nodeCertPath)
+	chain, err := readCertificates(i.fsys, nodecert.CertFile)
 	if err == nil {
 		var roots []*x509.Certificate
-		if roots, err = readCertificates(i.fsys, rootCertPath); err == nil {
+		if roots, err = readCertificates(i.fsys, nodecert.RootFile); err == nil {
 			i.checkChain(chain, roots)
 			return
 		}
@@ -110,7 +111,7 @@ func (i *inspector) checkCertificates() {
 
 func (i *inspector) checkChain(chain, roots []*x509.Certificate) {
 	leaf := chain[0]
-	i.require("certificate-chain", IsIssuedBy(roots, chain), "the node certificate is from the CA in %s", rootCertPath)
+	i.require("certificate-chain", IsIssuedBy(roots, chain), "the node certificate is from the CA in %s", nodecert.RootFile)
 	i.require("certificate-role", slices.Contains(leaf.Subject.OrganizationalUnit, "swarm-manager"), "it is that of a manager")
 	if i.log != nil {
 		i.require("certificate-node", leaf.Subject.CommonName == i.log.Self().NodeID, "it is that of the node which wrote the log")
@@ -132,13 +133,13 @@ func (i *inspector) checkIssuer(chain, roots []*x509.Certificate) {
 	}
 	i.require("certificate-cluster", slices.Equal(chain[0].Subject.Organization, []string{cluster.ID}), "it is for cluster %s", cluster.ID)
 	const check = "certificate-ca"
-	own, err := parseCertificates(rootCertPath, cluster.RootCA.CACert)
+	own, err := parseCertificates(nodecert.RootFile, cluster.RootCA.CACert)
 	known := err == nil && IsIssuedBy(own, chain)
 	switch {
 	case !known && cluster.RootCA.RootRotation != nil:
 		i.note(check, StatusWarning, "the swarm is changing its CA, and this certificate is from the other one")
 	case known && !slices.EqualFunc(roots, own, (*x509.Certificate).Equal):
-		i.note(check, StatusWarning, "it is from the CA of the cluster object, which is not byte for byte that in %s; join tokens name its digest", rootCertPath)
+		i.note(check, StatusWarning, "it is from the CA of the cluster object, which is not byte for byte that in %s; join tokens name its digest", nodecert.RootFile)
 	default:
 		i.require(check, known, "it is from the CA of the cluster object")
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -139,10 +140,10 @@ func OpenNodeKey(fsys fs.FS, key unlock.Key) (*unlock.NodeKey, error) {
 // fsys. Errors are raftlog.ErrNotSwarmDir, a *unlock.FormatError for a file that
 // is too large, and those of the file system.
 func ReadNodeKey(fsys fs.FS) ([]byte, error) {
-	file, err := textfile.ReadFS(fsys, nodeKeyPath)
+	file, err := textfile.ReadFS(fsys, nodecert.KeyFile)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, fmt.Errorf("no %s: %w", nodeKeyPath, raftlog.ErrNotSwarmDir)
+		return nil, fmt.Errorf("no %s: %w", nodecert.KeyFile, raftlog.ErrNotSwarmDir)
 	case errors.Is(err, textfile.ErrTooLarge):
 		return nil, &unlock.FormatError{Part: "file", What: err.Error()}
 	case err != nil:

@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
@@ -28,8 +29,6 @@ var (
 	// key and a raft log: it is no swarm directory, or that of a worker.
 	ErrNotManager = errors.New("not the swarm directory of a manager")
 )
-
-const nodeKeyPath = "certificates/swarm-node.key"
 
 // closedFiles returns the files that a running engine no longer writes to: raft
 // snapshots, and all WAL segments but the last. Segments sort by age.
@@ -67,7 +66,7 @@ func Stage(ctx context.Context, dir string, mode Mode, dst io.Writer) (*Staged, 
 	if err != nil {
 		return nil, err
 	}
-	key, err := textfile.Read(filepath.Join(dir, nodeKeyPath))
+	key, err := textfile.Read(filepath.Join(dir, nodecert.KeyFile))
 	if err != nil {
 		return nil, fmt.Errorf("stage: %w", err)
 	}
@@ -89,7 +88,7 @@ func checkUnchanged(dir string, mode Mode, before []string, key []byte) error {
 	if err != nil {
 		return err
 	}
-	keyNow, err := textfile.Read(filepath.Join(dir, nodeKeyPath))
+	keyNow, err := textfile.Read(filepath.Join(dir, nodecert.KeyFile))
 	if err != nil {
 		return fmt.Errorf("stage: %w", err)
 	}
@@ -118,7 +117,7 @@ func listDir(dir string, mode Mode) ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read swarm directory: %w", err)
 	}
-	for _, needed := range []string{nodeKeyPath, "raft"} {
+	for _, needed := range []string{nodecert.KeyFile, "raft"} {
 		if _, ok := ranks[needed]; !ok {
 			return nil, fmt.Errorf("%s: no %s: %w", dir, needed, ErrNotManager)
 		}
@@ -138,7 +137,7 @@ func rank(name string, d fs.DirEntry) int {
 	switch {
 	case d.IsDir():
 		return 0
-	case name == nodeKeyPath:
+	case name == nodecert.KeyFile:
 		return 1
 	case strings.HasSuffix(name, ".snap"):
 		return 2
