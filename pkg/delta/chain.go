@@ -19,7 +19,7 @@ type Chain struct {
 	// nothing, they are those of the snapshot.
 	Last Point
 	Time time.Time
-	// Complete is true if the chain is known to reach the moment that was wanted.
+	// Complete is true if the chain is known to reach the wanted point in time.
 	Complete bool
 	// Break says why the chain ends although the store has later deltas. In its tree
 	// is ErrMissing, ErrNotEndorsed, or an error of Parse or Delta.Open.
@@ -79,7 +79,7 @@ type link struct {
 	header Header
 	parent *link
 	from   uint64    // the first index that it adds to its parent
-	last   Point     // its last entry up to the wanted moment
+	last   Point     // its last entry up to the wanted point in time
 	time   time.Time // of that entry
 	offset int64     // of its packed records in the scratch file
 	size   int

@@ -19,7 +19,7 @@ func Check(ctx context.Context, s snapshot.Store, m *snapshot.Manifest, trusted 
 	}
 	reach, merged := reachFrom(m.Contents.Index, all), newMerges(all, PointInTime{})
 	all = slices.DeleteFunc(all, func(d Stored) bool { return d.Until.Before(m.Created) || merged.covering(d.Name) != nil })
-	for some := range slices.Chunk(all, atOnce) {
+	for some := range slices.Chunk(all, maxRequests) {
 		errs := inParallel(some, func(d Stored) error {
 			if d.First > reach {
 				return fmt.Errorf("the shipped log ends at index %d: %w before %s", reach, ErrMissing, d.Name)

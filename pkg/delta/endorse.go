@@ -19,7 +19,7 @@ var ErrNotEndorsed = errors.New("no manager of this swarm vouches for its signer
 // RootFile is the file in a snapshot with the certificates for ResolveOptions.Roots.
 const RootFile = nodecert.RootFile
 
-// Endorsement is a manager's word that a signer is its own. With it a reader
+// Endorsement is a manager's signed statement that a signer is its own. With it a reader
 // needs no list of signers, only the root certificate in a snapshot.
 type Endorsement struct {
 	// Certificates is the content of swarm-node.crt.
@@ -29,7 +29,7 @@ type Endorsement struct {
 
 func endorsedText(verifier string) []byte { return []byte("swarmdr-delta-signer-v1:" + verifier) }
 
-// Endorse lets the manager's node key vouch for the signer of all further
+// Endorse lets the manager's node key authenticate the signer of all further
 // deltas. It fails if the certificate is not that of the key, which happens for a
 // moment while the engine renews both.
 func (s *Sealer) Endorse(certPEM []byte, key *unlock.NodeKey) error {
@@ -55,7 +55,7 @@ func (e Endorsement) verify(verifier string) ([]*x509.Certificate, error) {
 }
 
 // check returns ErrNotEndorsed unless a manager of the cluster, with a
-// certificate from one of the roots, vouches for the signer.
+// certificate from one of the roots, endorsed the signer.
 func (e Endorsement) check(verifier, cluster string, roots []*x509.Certificate) error {
 	chain, err := e.verify(verifier)
 	if err != nil {

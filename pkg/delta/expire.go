@@ -51,7 +51,7 @@ func Expire(ctx context.Context, s snapshot.Store, plan *Plan, trusted []string)
 
 // removeAll removes deltas. If signers are given, it removes only theirs.
 func (e *Expired) removeAll(ctx context.Context, s snapshot.Store, names []Name, signers []string) error {
-	for some := range slices.Chunk(names, atOnce) {
+	for some := range slices.Chunk(names, maxRequests) {
 		var failed error
 		for _, err := range inParallel(some, func(name Name) error { return remove(ctx, s, name, signers) }) {
 			switch {

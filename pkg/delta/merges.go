@@ -12,7 +12,7 @@ const maxSkew = time.Minute
 // merges are merged deltas, sorted byFirst.
 type merges []Stored
 
-// newMerges picks those that end before a moment. all is sorted byFirst.
+// newMerges picks those that end before a point in time. all is sorted byFirst.
 func newMerges(all []Stored, before PointInTime) merges {
 	return slices.DeleteFunc(slices.Clone(all), func(d Stored) bool { return !d.Merged || !before.holdsAll(d.Name) })
 }
@@ -20,9 +20,9 @@ func newMerges(all []Stored, before PointInTime) merges {
 // covering returns a merged delta that has the entries of a small one, as far as
 // their names tell, or nil.
 func (m merges) covering(small Name) *Stored {
-	const tries = 8 // few merged deltas overlap
+	const maxCandidates = 8 // few merged deltas overlap
 	end := sort.Search(len(m), func(i int) bool { return m[i].First > small.First })
-	for i := end - 1; !small.Merged && i >= max(0, end-tries); i-- {
+	for i := end - 1; !small.Merged && i >= max(0, end-maxCandidates); i-- {
 		d := &m[i]
 		if small.Last <= d.Last && small.Leadership <= d.Leadership &&
 			small.From.After(d.From.Add(-maxSkew)) && small.Until.Before(d.Until.Add(maxSkew)) {

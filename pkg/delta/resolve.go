@@ -87,7 +87,7 @@ type resolver struct {
 	store    snapshot.Store
 	listed   []Stored
 	refused  map[Name]error
-	endorsed sync.Map // the signers that Roots vouch for
+	endorsed sync.Map // the signers that Roots authenticate
 }
 
 func (r *resolver) resolve(ctx context.Context, deltas []Stored) (*Chain, error) {
@@ -113,7 +113,7 @@ func (r *resolver) resolve(ctx context.Context, deltas []Stored) (*Chain, error)
 // grow fetches the deltas into the tree, up to the first gap.
 func (r *resolver) grow(ctx context.Context, t *tree, deltas []Stored) error {
 	r.refused = map[Name]error{}
-	for some := range slices.Chunk(deltas, atOnce) {
+	for some := range slices.Chunk(deltas, maxRequests) {
 		if some[0].First > t.reach+1 {
 			break
 		}
@@ -176,7 +176,7 @@ func (r *resolver) checkEndorsement(d *Delta) error {
 }
 
 // isComplete reports whether the entry after tip is known to come after the
-// wanted moment.
+// wanted point in time.
 func (r *resolver) isComplete(tip *link) bool {
 	next := tip.last.Index + 1
 	if r.To.Time.IsZero() {
@@ -219,8 +219,8 @@ func (r *resolver) findBreak(tip *link) error {
 	return fmt.Errorf("the shipped log ends at index %d, %s: %w", tip.last.Index, tip.time.UTC().Format(time.RFC3339), why)
 }
 
-// atOnce is how many requests run at once: enough to hide a store's latency.
-const atOnce = 16
+// maxRequests is how many requests run at once: enough to hide a store's latency.
+const maxRequests = 16
 
 // inParallel returns the results of work in the order of its inputs.
 func inParallel[T, R any](inputs []T, work func(T) R) []R {

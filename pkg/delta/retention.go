@@ -16,7 +16,7 @@ const baseDistance = 100_000
 // Plan says which deltas of a cluster Expire removes, and which snapshots the
 // others need.
 type Plan struct {
-	// Old deltas lead to no moment that is kept.
+	// Old deltas lead to no point in time that is kept.
 	Old []Name
 	// Merged has, for a merged delta, the small ones that it repeats.
 	Merged map[Name][]Name
@@ -45,7 +45,7 @@ func PlanExpiry(ctx context.Context, s snapshot.Store, cluster string, verified 
 	return NewPlan(all, manifests, keep, now), nil
 }
 
-// NewPlan keeps each moment of the time keep before the newest snapshot: the last
+// NewPlan keeps every point in the period keep before the newest snapshot: the last
 // snapshot before that time, and all deltas after it. So neither a clock that is
 // ahead nor a stop of the backups makes deltas old. It also keeps a snapshot after
 // each gap, election, new key, and 100,000 entries.

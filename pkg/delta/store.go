@@ -96,7 +96,7 @@ func listRange(ctx context.Context, s snapshot.Store, cluster string, from uint6
 // enough, because the names of two histories mix.
 const longRun = 500
 
-// listKind collects List until it is well beyond a moment.
+// listKind collects List until it is well beyond a point in time.
 func listKind(ctx context.Context, s snapshot.Store, cluster string, merged bool, from uint64, to PointInTime) ([]Stored, error) {
 	var all []Stored
 	run := 0

@@ -23,7 +23,7 @@ func newTree(base Base, reader linkReader) *tree {
 	return &tree{base: base.Tail, links: []*link{root}, ends: map[Point]*link{}, reach: last.Index, reader: reader}
 }
 
-// add links the part of a delta up to the moment to, if it follows from the tree.
+// add links the part of a delta up to the point to, if it follows from the tree.
 // Deltas must come in the order of their first indexes.
 func (t *tree) add(d opened, to PointInTime) error {
 	l := &link{name: d.name, header: d.header, last: d.header.Last, time: d.name.Until, offset: t.used, size: len(d.packed)}
@@ -41,7 +41,7 @@ func (t *tree) add(d opened, to PointInTime) error {
 	return nil
 }
 
-// trim ends l before its first entry after the moment.
+// trim ends l before its first entry after the point to.
 func (t *tree) trim(l *link, to PointInTime) error {
 	if to.holdsAll(l.name) {
 		return nil

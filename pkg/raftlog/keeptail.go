@@ -21,17 +21,17 @@ import (
 // Use it on a copy, never on a live directory. It refuses a log that an engine
 // has open. It needs no key. The errors are those of [Open], and of the file
 // system.
-func KeepTail(dir string) error { return mend(dir, (*Log).LastIndex) }
+func KeepTail(dir string) error { return repair(dir, (*Log).LastIndex) }
 
 // Repair makes a log startable without committing its tail. It cuts off a torn
 // tail, on which some engines refuse to start. It also raises a commit index
 // below the raft snapshot, on which raft panics (moby#46825). Like KeepTail it
 // is for copies.
 func Repair(dir string) error {
-	return mend(dir, func(l *Log) uint64 { return max(l.HardState().Commit, l.RaftSnapshot().Index) })
+	return repair(dir, func(l *Log) uint64 { return max(l.HardState().Commit, l.RaftSnapshot().Index) })
 }
 
-func mend(dir string, commit func(*Log) uint64) error {
+func repair(dir string, commit func(*Log) uint64) error {
 	l, err := Open(os.DirFS(dir), nil)
 	if err != nil {
 		return err

@@ -68,7 +68,7 @@ func newStorm(t *testing.T, seed uint64) *storm {
 		s.check(err)
 		n.log.SetUnsafeNoFsync()
 		n.RawNode, err = raft.NewRawNode(&raft.Config{
-			ID: member.ID, ElectionTick: 5, HeartbeatTick: 1, Storage: n.memory, MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 64, Logger: silent,
+			ID: member.ID, ElectionTick: 5, HeartbeatTick: 1, Storage: n.memory, MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 64, Logger: discardLogger,
 		})
 		s.check(err)
 		s.check(n.Bootstrap(members))
@@ -192,4 +192,4 @@ func (s *seenEntries) entry(at place, e raftpb.Entry) {
 	s.terms = append(s.terms, e.Term)
 }
 
-var silent = &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}
+var discardLogger = &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}

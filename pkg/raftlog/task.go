@@ -34,7 +34,7 @@ func (o Object) Task() Task {
 	}
 	t := Task{
 		Service: string(wire.Bytes(o.raw, taskService)), Node: string(wire.Bytes(o.raw, taskNode)),
-		Desired: stateWord(o.raw, taskDesiredState), State: stateWord(o.raw, taskStatus, taskStatusState),
+		Desired: formatState(o.raw, taskDesiredState), State: formatState(o.raw, taskStatus, taskStatusState),
 	}
 	if stamp := wire.Bytes(o.raw, taskStatus, taskStatusTime); stamp != nil {
 		t.Since = time.Unix(int64(wire.Uint(stamp, 1)), int64(wire.Uint(stamp, 2))).UTC()
@@ -42,7 +42,7 @@ func (o Object) Task() Task {
 	return t
 }
 
-func stateWord(raw []byte, path ...int) string {
+func formatState(raw []byte, path ...int) string {
 	return strings.ToLower(api.TaskState(wire.Uint(raw, path...)).String())
 }
 

@@ -111,7 +111,7 @@ func Backup(ctx context.Context, o BackupOptions) (*Manifest, error) {
 	return m, nil
 }
 
-// precheck refuses a directory that cannot be copied or proved.
+// precheck refuses a directory that cannot be copied or verified.
 func precheck(ctx context.Context, o *BackupOptions) error {
 	if _, err := listDir(o.Dir, o.Mode); err != nil {
 		return err
@@ -119,5 +119,5 @@ func precheck(ctx context.Context, o *BackupOptions) error {
 	if err := o.awaitKey(ctx); err != nil {
 		return err
 	}
-	return checkRoom(o.Dir, o.Mode, o.ScratchDir)
+	return checkSpace(o.Dir, o.Mode, o.ScratchDir)
 }

@@ -11,10 +11,10 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// keyPatience is how long a backup waits for a key that opens the node key: the
+// keyTimeout is how long a backup waits for a key that opens the node key: the
 // swarm publishes a new key up to 2 s before each manager locks with it.
 const (
-	keyPatience = 4 * time.Second
+	keyTimeout  = 4 * time.Second
 	keyInterval = 100 * time.Millisecond
 )
 
@@ -26,7 +26,7 @@ func (o *BackupOptions) awaitKey(ctx context.Context) error {
 		return err
 	}
 	o.Progress("wait for the unlock key that opens " + o.Dir)
-	for begin := time.Now(); o.keyChanged(err) && time.Since(begin) < keyPatience; {
+	for begin := time.Now(); o.keyChanged(err) && time.Since(begin) < keyTimeout; {
 		if err := o.readKey(ctx); err != nil {
 			return err
 		}

@@ -99,7 +99,7 @@ func TestBackupWaitsForTheNewKey(t *testing.T) {
 // The key is rotated twice during a hot copy, so that no key read fits. That may
 // happen more often than a copy may look damaged.
 func TestBackupHotCopiesAnewForANewerKey(t *testing.T) {
-	const spoiled = 2 * snapshot.HotTries
+	const spoiled = 2 * snapshot.MaxHotAttempts
 	r := newRig(t, fixture.Autolock, snapshot.Hot)
 	onDisk, published, copies := r.Key, r.Key, 0
 	lockWith := func(key unlock.Key) {

@@ -76,7 +76,7 @@ func TestBackupManifest(t *testing.T) {
 	r.engine.onStop = func() { time.Sleep(20 * time.Millisecond) }
 	m, err := snapshot.Backup(t.Context(), r.BackupOptions)
 	require.NoError(t, err)
-	want := prove(t, r.swarm).Contents
+	want := mustVerify(t, r.swarm).Contents
 	if m.Name != snapshot.NewName(want.ClusterID, want.NodeID, m.Created) || m.Created.Before(begin.Add(-time.Second)) {
 		t.Errorf("name %s, created %v", m.Name, m.Created)
 	}

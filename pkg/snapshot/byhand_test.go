@@ -61,7 +61,7 @@ func TestRestoreByHand(t *testing.T) {
 			if out, err := exec.Command("bash", "-c", byHand(t, v, dir)).CombinedOutput(); err != nil {
 				t.Fatalf("%v\n%s", err, out)
 			}
-			v.wantProof(t, os.DirFS(filepath.Join(dir, "swarm")))
+			v.wantVerified(t, os.DirFS(filepath.Join(dir, "swarm")))
 		})
 	}
 	if opened < 8 {
@@ -84,13 +84,13 @@ func TestRestoreByHandWithPassphrase(t *testing.T) {
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s", err, out)
 		}
-		v.wantProof(t, os.DirFS(filepath.Join(dir, "swarm")))
+		v.wantVerified(t, os.DirFS(filepath.Join(dir, "swarm")))
 		return
 	}
 	t.Error("no vector is sealed to a passphrase")
 }
 
-func (v vector) wantProof(t *testing.T, fsys fs.FS) {
+func (v vector) wantVerified(t *testing.T, fsys fs.FS) {
 	t.Helper()
 	m, _, err := snapshot.Load(t.Context(), v.store(t), v.Name, nil)
 	require.NoError(t, err)

@@ -13,12 +13,12 @@ import (
 )
 
 const (
-	// hotTries limits the hot copies that do not prove: a copy may catch a write
+	// maxHotAttempts limits the hot copies that fail verification: a copy may catch a write
 	// half done, but damage stays.
-	hotTries = 8
-	// changeLimit is how long a hot copy is repeated because the directory or its key
+	maxHotAttempts = 8
+	// changeTimeout is how long a hot copy is repeated because the directory or its key
 	// changed. A busy swarm on a busy machine spoils many copies in a row.
-	changeLimit = 2 * time.Minute
+	changeTimeout = 2 * time.Minute
 )
 
 // StepStop is the step that BackupOptions.Progress gets before the engine is
@@ -31,7 +31,7 @@ type capture struct {
 	begin   time.Time
 	scratch *os.File // holds what Stage copies
 	mark    WriteBarrier
-	faulty  int // hot copies that did not prove
+	faulty  int // hot copies that failed verification
 }
 
 func (c *capture) cold(ctx context.Context) error {
@@ -83,7 +83,7 @@ func (c *capture) hot(ctx context.Context) (err error) {
 			return err
 		}
 		c.Progress(fmt.Sprintf("try again: %v", err))
-		if err := errors.Join(rewind(c.scratch), await.Sleep(ctx, time.Duration(min(try, hotTries))*50*time.Millisecond)); err != nil {
+		if err := errors.Join(rewind(c.scratch), await.Sleep(ctx, time.Duration(min(try, maxHotAttempts))*50*time.Millisecond)); err != nil {
 			return err
 		}
 		if err := c.awaitKey(ctx); err != nil {
@@ -98,12 +98,12 @@ func (c *capture) hot(ctx context.Context) (err error) {
 func (c *capture) shouldRetry(err error, elapsed time.Duration) bool {
 	switch {
 	case errors.Is(err, ErrBehind):
-		return elapsed < behindLimit
+		return elapsed < catchUpTimeout
 	case errors.Is(err, ErrChanged) || c.keyChanged(err):
-		return elapsed < changeLimit
+		return elapsed < changeTimeout
 	case isDamage(err) || errors.Is(err, ErrMismatch):
 		c.faulty++
-		return c.faulty < hotTries
+		return c.faulty < maxHotAttempts
 	}
 	return false
 }
@@ -118,7 +118,7 @@ func rewind(f *os.File) error {
 	return errors.Join(f.Truncate(0), err)
 }
 
-// publish seals the copy into the store while it is being proved. If the proof
+// publish seals the copy into the store while it is being verified. If that
 // fails, the store drops what was sent.
 func (c *capture) publish(ctx context.Context, staged *Staged) error {
 	archive, err := staged.Archive(c.scratch)
@@ -129,31 +129,31 @@ func (c *capture) publish(ctx context.Context, staged *Staged) error {
 		return fmt.Errorf("verify the copy: %w", err)
 	}
 	c.Progress("decrypt and replay the copy, seal it, and store " + string(c.m.Name))
-	var unproved error
+	var verifyErr error
 	err = (&upload{c.Store, c.m, c.Recipients, c.Signer, c.Progress, c.begin}).put(ctx, func(w io.Writer) (err error) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		proof := make(chan error, 1)
+		result := make(chan error, 1)
 		go func() {
-			err := c.prove(ctx, archive)
+			err := c.verify(ctx, archive)
 			if err != nil {
 				cancel()
 			}
-			proof <- err
+			result <- err
 		}()
 		c.m.Files, err = staged.WriteTar(ctx, w, c.scratch)
-		unproved = <-proof
-		return errors.Join(unproved, err)
+		verifyErr = <-result
+		return errors.Join(verifyErr, err)
 	})
-	if unproved != nil {
-		return unproved
+	if verifyErr != nil {
+		return verifyErr
 	}
 	return err
 }
 
-// prove replays the copy and fills in the manifest. If the key was rotated just
+// verify replays the copy and fills in the manifest. If the key was rotated just
 // before the copy, it reads the new key.
-func (c *capture) prove(ctx context.Context, archive *Archive) error {
+func (c *capture) verify(ctx context.Context, archive *Archive) error {
 	p, err := VerifyDir(archive, c.Key)
 	if c.keyChanged(err) {
 		if err := c.readKey(ctx); err != nil {

@@ -57,7 +57,7 @@ func TestCopy(t *testing.T) {
 }
 
 func TestCopyRefuses(t *testing.T) {
-	_, stranger := newSigner(t)
+	_, untrusted := newSigner(t)
 	_, other := backedUp(t)
 	for name, c := range map[string]struct {
 		spoil func(r *rig, to *faultyStore)
@@ -65,7 +65,7 @@ func TestCopyRefuses(t *testing.T) {
 		trust string
 		want  error
 	}{
-		"a stranger's":     {trust: stranger, want: snapshot.ErrUntrusted},
+		"a stranger's":     {trust: untrusted, want: snapshot.ErrUntrusted},
 		"what is not here": {name: other.Name, want: snapshot.ErrNotExist},
 		"another archive":  {spoil: func(r *rig, _ *faultyStore) { r.store.suffix, r.store.read = ".age", flipLast }, want: snapshot.ErrDigest},
 		"a short archive":  {spoil: func(r *rig, _ *faultyStore) { r.store.suffix, r.store.read = ".age", cutLast }, want: snapshot.ErrDigest},

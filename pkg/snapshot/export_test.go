@@ -8,7 +8,7 @@ import (
 )
 
 // For the tests of sealing, Fetch, Backup and Stage.
-const HotTries = hotTries
+const MaxHotAttempts = maxHotAttempts
 
 var (
 	Unseal   = unseal

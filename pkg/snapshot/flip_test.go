@@ -163,7 +163,7 @@ func (m *inMemory) allAccounted(t *testing.T, name string) {
 			t.Errorf("%s, byte %d: %q: nobody noticed, and no class says why", name, offset, data[offset])
 		}
 	}
-	for class, most := range map[string]int{
+	for class, limit := range map[string]int{
 		"padding":      7 * len(recordsIn(t, name, data)),
 		"kek-version":  16,
 		"Proc-Type":    22,
@@ -172,8 +172,8 @@ func (m *inMemory) allAccounted(t *testing.T, name string) {
 		"white space":  4,
 		"PKCS version": 2,
 	} {
-		if counts[class] > most {
-			t.Errorf("%s: %d bytes of class %q, want %d at most", name, counts[class], class, most)
+		if counts[class] > limit {
+			t.Errorf("%s: %d bytes of class %q, want %d at most", name, counts[class], class, limit)
 		}
 	}
 	t.Logf("%d bytes, not noticed: %v", len(data), counts)

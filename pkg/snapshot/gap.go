@@ -27,9 +27,9 @@ func findGaps(cluster []*Manifest) []Break {
 			continue
 		}
 		interval := m.Name.Time().Sub(before.Name.Time())
-		if usual, ok := median(intervals[node]); ok && interval > gapFactor*usual {
+		if typical, ok := median(intervals[node]); ok && interval > gapFactor*typical {
 			breaks = append(breaks, *newBreak(Gap, before, m, "no snapshot for %s, usually there is one every %s",
-				interval.Round(time.Second), usual.Round(time.Second)))
+				interval.Round(time.Second), typical.Round(time.Second)))
 		}
 		intervals[node] = append(intervals[node], interval)
 	}
@@ -37,7 +37,7 @@ func findGaps(cluster []*Manifest) []Break {
 }
 
 // median returns the median of the last intervals.
-func median(intervals []time.Duration) (usual time.Duration, ok bool) {
+func median(intervals []time.Duration) (typical time.Duration, ok bool) {
 	last := intervals[max(0, len(intervals)-gapHistory):]
 	if len(last) < gapNeeds {
 		return 0, false

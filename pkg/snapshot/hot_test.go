@@ -98,7 +98,7 @@ func TestBackupHotRetriesChanges(t *testing.T) {
 
 // Copies that a busy swarm spoiled do not use up the tries for a write half done.
 func TestBackupHotOutlastsChanges(t *testing.T) {
-	const spoiled = 3 * snapshot.HotTries
+	const spoiled = 3 * snapshot.MaxHotAttempts
 	r := newRig(t, fixture.Autolock, snapshot.Hot)
 	left, n, copies := 0, 0, 0
 	r.Progress = func(step string) {
@@ -150,7 +150,7 @@ func TestBackupHotGivesUpOnDamage(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		_, err := snapshot.Backup(t.Context(), r.BackupOptions)
-		if damage := (*raftlog.DamageError)(nil); !errors.As(err, &damage) || copies != snapshot.HotTries {
+		if damage := (*raftlog.DamageError)(nil); !errors.As(err, &damage) || copies != snapshot.MaxHotAttempts {
 			t.Errorf("%d copies, %v", copies, err)
 		}
 	})

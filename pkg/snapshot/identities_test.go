@@ -45,7 +45,7 @@ type nopCloser struct{ *bytes.Buffer }
 
 func (nopCloser) Close() error { return nil }
 
-func said(passphrase string) func() ([]byte, error) {
+func passphraseFunc(passphrase string) func() ([]byte, error) {
 	return func() ([]byte, error) { return []byte(passphrase), nil }
 }
 
@@ -62,13 +62,13 @@ func TestOpenEncryptedIdentities(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			data := sealed(t, []byte("content"), c.recipient)
-			ids, err := snapshot.OpenIdentities(strings.NewReader(c.file), said("open sesame\n"))
+			ids, err := snapshot.OpenIdentities(strings.NewReader(c.file), passphraseFunc("open sesame\n"))
 			require.NoError(t, err)
 			if err := snapshot.Unseal(&bytes.Buffer{}, ids, bytes.NewReader(data)); err != nil {
 				t.Error(err)
 			}
 			for want, passphrase := range map[error]func() ([]byte, error){
-				snapshot.ErrBadPassphrase: said("close sesame"), snapshot.ErrNeedPassphrase: nil,
+				snapshot.ErrBadPassphrase: passphraseFunc("close sesame"), snapshot.ErrNeedPassphrase: nil,
 				errFault: func() ([]byte, error) { return nil, errFault },
 			} {
 				ids, err := snapshot.OpenIdentities(strings.NewReader(c.file), passphrase)
@@ -101,7 +101,7 @@ func TestParseIdentitiesRefuses(t *testing.T) {
 		"too much work asked": strings.Replace(encrypted(t, pair.private, "open sesame", false), " 10\n", " 22\n", 1),
 	} {
 		t.Run(name, func(t *testing.T) {
-			ids, err := snapshot.OpenIdentities(strings.NewReader(text), said("open sesame"))
+			ids, err := snapshot.OpenIdentities(strings.NewReader(text), passphraseFunc("open sesame"))
 			if err == nil || ids != nil {
 				t.Fatalf("got %v, %v", ids, err)
 			}

@@ -25,7 +25,7 @@ const (
 	StatusDamaged    Status = "damaged"
 )
 
-func (s Status) gravity() int {
+func (s Status) severity() int {
 	return slices.Index([]Status{StatusOK, StatusSkipped, StatusWarning, StatusRepairable, StatusLocked, StatusDamaged}, s)
 }
 
@@ -95,7 +95,7 @@ func (i *inspector) run() error {
 	i.checkState()
 	i.checkCertificates()
 	for _, f := range i.report.Findings {
-		if f.Status.gravity() > i.report.Verdict.gravity() && f.Status.gravity() > StatusWarning.gravity() {
+		if f.Status.severity() > i.report.Verdict.severity() && f.Status.severity() > StatusWarning.severity() {
 			i.report.Verdict = f.Status
 		}
 	}
@@ -133,8 +133,8 @@ func (i *inspector) openKey() error {
 	}
 	i.nodeKey, i.keyErr = OpenNodeKey(i.fsys, i.o.Key)
 	format := (*unlock.FormatError)(nil)
-	for _, told := range []error{raftlog.ErrNotSwarmDir, unlock.ErrLocked, unlock.ErrWrongKey} {
-		if errors.Is(i.keyErr, told) {
+	for _, known := range []error{raftlog.ErrNotSwarmDir, unlock.ErrLocked, unlock.ErrWrongKey} {
+		if errors.Is(i.keyErr, known) {
 			return nil
 		}
 	}

@@ -143,17 +143,17 @@ func (i *inspector) checkKey() {
 }
 
 func (i *inspector) keyState() string {
-	words := []string{"not locked"}
+	parts := []string{"not locked"}
 	if i.nodeKey.Locked() {
-		words = []string{"the unlock key opens it"}
+		parts = []string{"the unlock key opens it"}
 	}
 	if i.nodeKey.DEKs().HasPending() {
-		words = append(words, "the log's key is being rotated")
+		parts = append(parts, "the log's key is being rotated")
 	}
 	if i.nodeKey.NeedsRotation() {
-		words = append(words, "the log's key is due for rotation")
+		parts = append(parts, "the log's key is due for rotation")
 	}
-	return strings.Join(words, "; ")
+	return strings.Join(parts, "; ")
 }
 
 func (i *inspector) checkReplay() {

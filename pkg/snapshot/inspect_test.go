@@ -100,8 +100,8 @@ func warned(e swarmgen.Expect) map[string]snapshot.Status {
 	return want
 }
 
-// words returns what the details must say of a warning.
-func words(w swarmgen.Warning) (check, text string) {
+// describeWarning returns what the details must say of a warning.
+func describeWarning(w swarmgen.Warning) (check, text string) {
 	switch w {
 	case swarmgen.RotationPending:
 		return "node-key", "the log's key is being rotated"
@@ -148,7 +148,7 @@ func TestInspectEveryDirectory(t *testing.T) {
 				t.Errorf("findings (-want +got):\n%s", diff)
 			}
 			for _, w := range e.Warnings {
-				if check, text := words(w); !strings.Contains(details(r, check), text) {
+				if check, text := describeWarning(w); !strings.Contains(details(r, check), text) {
 					t.Errorf("%s: no %q in %q", w, text, details(r, check))
 				}
 			}

@@ -42,7 +42,7 @@ func (f *Found) addSkipped(skipped []Skipped, now time.Time) {
 		}
 	}
 	f.Passed = errors.Join(why...)
-	if ahead := f.Name.Time().Sub(now); ahead > futureLimit {
+	if ahead := f.Name.Time().Sub(now); ahead > maxClockSkew {
 		f.Notes = append(f.Notes, fmt.Sprintf("%s lies %s in the future, as all others do: is the clock of this host right?", f.Name, formatDuration(ahead)))
 	}
 }

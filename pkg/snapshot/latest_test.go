@@ -176,17 +176,17 @@ func TestLatestOfANewerFormat(t *testing.T) {
 func TestLatestOfACluster(t *testing.T) {
 	s := newRack(t)
 	prod, staging := s.add(t, "prod", "m1 2h 5/100"), s.add(t, "staging", "m1 1h 9/900")
-	says := func(id string) func() string { return func() string { return id } }
+	localCluster := func(id string) func() string { return func() string { return id } }
 	for name, c := range map[string]struct {
 		o    snapshot.FindOptions
 		want snapshot.Name
 		err  error
 	}{
-		"named":            {snapshot.FindOptions{Cluster: "prod", Here: says("staging")}, prod, nil},
-		"of this host":     {snapshot.FindOptions{Here: says("staging")}, staging, nil},
-		"of none":          {snapshot.FindOptions{Here: says("")}, "", snapshot.ErrSeveralClusters},
+		"named":            {snapshot.FindOptions{Cluster: "prod", Here: localCluster("staging")}, prod, nil},
+		"of this host":     {snapshot.FindOptions{Here: localCluster("staging")}, staging, nil},
+		"of none":          {snapshot.FindOptions{Here: localCluster("")}, "", snapshot.ErrSeveralClusters},
 		"nobody to ask":    {snapshot.FindOptions{}, "", snapshot.ErrSeveralClusters},
-		"of another":       {snapshot.FindOptions{Here: says("other")}, "", snapshot.ErrSeveralClusters},
+		"of another":       {snapshot.FindOptions{Here: localCluster("other")}, "", snapshot.ErrSeveralClusters},
 		"named, not there": {snapshot.FindOptions{Cluster: "pro"}, "", snapshot.ErrNotExist},
 	} {
 		got, err := s.latest(t.Context(), c.o)

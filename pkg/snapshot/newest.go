@@ -52,7 +52,7 @@ type NewestOptions struct {
 	Fits    func(*Manifest) bool // nil for all
 }
 
-const mostAtOnce = 64
+const maxBatch = 64
 
 // NewestOfEach finds the newest snapshot that counts for each manager, among
 // names that begin with prefix. It searches until it finds one, however many
@@ -72,7 +72,7 @@ func NewestOfEach(ctx context.Context, s Store, prefix string, o NewestOptions) 
 // findNewest expects the entries of one manager, oldest first.
 func findNewest(ctx context.Context, s Store, all []Entry, o NewestOptions) Newest {
 	n := Newest{}
-	for size := 1; len(all) > 0; size = min(4*size, mostAtOnce) {
+	for size := 1; len(all) > 0; size = min(4*size, maxBatch) {
 		rest := max(0, len(all)-size)
 		part := all[rest:]
 		all = all[:rest]
@@ -105,7 +105,7 @@ func (o NewestOptions) load(ctx context.Context, s Store, e Entry) loadResult {
 	switch {
 	case !e.Manifest:
 		return loadResult{}
-	case !o.Now.IsZero() && e.Name.Time().After(o.Now.Add(futureLimit)):
+	case !o.Now.IsZero() && e.Name.Time().After(o.Now.Add(maxClockSkew)):
 		return loadResult{why: ErrFuture}
 	case e.Bad && !o.Bad:
 		return loadResult{why: ErrMarkedBad}

@@ -85,8 +85,8 @@ func TestPackIsZstd(t *testing.T) {
 func TestPackedSize(t *testing.T) {
 	text := bytes.Repeat([]byte("a service and its tasks\n"), 50_000)
 	for name, c := range map[string]struct {
-		data []byte
-		most int
+		data  []byte
+		limit int
 	}{
 		"text":                {text, len(text) / 100},
 		"zeros":               {make([]byte, 1<<20), 1000},
@@ -94,8 +94,8 @@ func TestPackedSize(t *testing.T) {
 		"base64 of noise":     {bytes.Map(func(r rune) rune { return 'A' + r%64 }, noise(1<<20)), 1 << 20},
 		"zeros between noise": {slices.Concat(noise(8<<10), make([]byte, 48<<10), noise(8<<10), make([]byte, 64<<10)), 17 << 10},
 	} {
-		if n := len(pack(t, c.data)); n > c.most {
-			t.Errorf("%s: %d of %d bytes, more than %d", name, n, len(c.data), c.most)
+		if n := len(pack(t, c.data)); n > c.limit {
+			t.Errorf("%s: %d of %d bytes, more than %d", name, n, len(c.data), c.limit)
 		}
 	}
 }
@@ -112,15 +112,15 @@ func (f *fullAfter) Write(p []byte) (int, error) {
 func TestPackToAFullDisk(t *testing.T) {
 	data := slices.Concat(make([]byte, 1<<20), noise(1<<20), make([]byte, 1<<20))
 	whole := len(pack(t, data))
-	for room := 0; room < whole; room += whole/50 + 1 {
-		left := fullAfter(room)
+	for space := 0; space < whole; space += whole/50 + 1 {
+		left := fullAfter(space)
 		p, err := newPacker(&left)
 		if err != nil {
 			t.Fatal(err)
 		}
 		_, err = p.Write(data)
 		if err := errors.Join(err, p.Close()); !errors.Is(err, io.ErrShortWrite) {
-			t.Errorf("room for %d: %v", room, err)
+			t.Errorf("room for %d: %v", space, err)
 		}
 	}
 }

@@ -106,9 +106,9 @@ func TestParseRecipientsRefuses(t *testing.T) {
 		many[i] = newKeyPair(t).recipient
 	}
 	for name, c := range map[string]struct {
-		names []string
-		want  error
-		words string
+		names    []string
+		want     error
+		wantText string
 	}{
 		"none":                 {nil, snapshot.ErrNoRecipient, ""},
 		"an empty one":         {[]string{""}, nil, "recipient 1"},
@@ -130,7 +130,7 @@ func TestParseRecipientsRefuses(t *testing.T) {
 			if err == nil || r != nil {
 				t.Fatalf("got %v, %v", r, err)
 			}
-			if c.want != nil && !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.words) {
+			if c.want != nil && !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.wantText) {
 				t.Errorf("got %v", err)
 			}
 			if strings.Contains(err.Error(), pair.private[20:40]) || len(err.Error()) > 150 {
@@ -155,8 +155,8 @@ func TestReadRecipients(t *testing.T) {
 func TestReadRecipientsRefuses(t *testing.T) {
 	x := newKeyPair(t).recipient
 	for name, c := range map[string]struct {
-		text, words string
-		want        error
+		text, wantText string
+		want           error
 	}{
 		"empty":          {"", "no recipient", snapshot.ErrNoRecipient},
 		"comments":       {"# nobody\n\n", "no recipient", snapshot.ErrNoRecipient},
@@ -168,7 +168,7 @@ func TestReadRecipientsRefuses(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			names, err := snapshot.ReadRecipients(strings.NewReader(c.text))
-			if err == nil || names != nil || !strings.Contains(err.Error(), c.words) || c.want != nil && !errors.Is(err, c.want) {
+			if err == nil || names != nil || !strings.Contains(err.Error(), c.wantText) || c.want != nil && !errors.Is(err, c.want) {
 				t.Errorf("got %q, %v", names, err)
 			}
 		})

@@ -11,7 +11,7 @@ type Replayed struct {
 	// Index is that of the last entry. Time is when it was written, zero if unknown.
 	Index uint64    `json:"index"`
 	Time  time.Time `json:"time,omitzero"`
-	// Deltas is how many were added. It is 0 for a moment before the snapshot.
+	// Deltas is how many were added. It is 0 for a point in time before the snapshot.
 	Deltas int `json:"deltas"`
 }
 

@@ -33,8 +33,8 @@ func (e *ShrinkError) Error() string {
 		e.Cluster, e.Node, e.Remove, e.Keep+e.Remove, kind)
 }
 
-// futureLimit is how far a manager's clock may be ahead of ours.
-const futureLimit = 5 * time.Minute
+// maxClockSkew is how far a manager's clock may be ahead of ours.
+const maxClockSkew = 5 * time.Minute
 
 // Candidate is a snapshot that retention decides on.
 type Candidate struct {
@@ -147,7 +147,7 @@ func newPlan(policy Policy, candidates []Candidate, now, written time.Time) (*Pl
 			return nil, err
 		}
 		manager := c.Name.manager()
-		managers[manager] = append(managers[manager], Kept{Candidate: c, Future: c.Name.Time().After(now.Add(futureLimit))})
+		managers[manager] = append(managers[manager], Kept{Candidate: c, Future: c.Name.Time().After(now.Add(maxClockSkew))})
 	}
 	p := &Plan{Keep: []Kept{}, Remove: []Candidate{}, Orphans: []Name{}}
 	for _, manager := range slices.Sorted(maps.Keys(managers)) {
@@ -192,10 +192,10 @@ func addReasons(policy Policy, all []Kept, now, written time.Time) {
 // newest bad one. Snapshots that are neither come last, because a planted one
 // must not make the others old.
 func newestFor(k kind, kinds map[kind][]*Kept) time.Time {
-	for _, proof := range []proof{verified, bad, other} {
+	for _, trust := range []trust{verified, bad, other} {
 		newest := time.Time{}
 		for of, snapshots := range kinds {
-			if of.proof == proof && (k.proof == other || of.signer == k.signer) {
+			if of.trust == trust && (k.trust == other || of.signer == k.signer) {
 				newest = later(newest, snapshots[0].Name.Time())
 			}
 		}
@@ -209,7 +209,7 @@ func newestFor(k kind, kinds map[kind][]*Kept) time.Time {
 func keepNewest(kinds map[kind][]*Kept, present []*Kept) {
 	none := true
 	for k, snapshots := range kinds {
-		if k.proof == verified {
+		if k.trust == verified {
 			snapshots[0].reason("newest verified")
 			none = false
 		}
@@ -219,18 +219,18 @@ func keepNewest(kinds map[kind][]*Kept, present []*Kept) {
 	}
 }
 
-func (k *Kept) reason(words string) { k.Reasons = append(k.Reasons, words) }
+func (k *Kept) reason(text string) { k.Reasons = append(k.Reasons, text) }
 
 // kind groups the snapshots to which the policy is applied separately.
 type kind struct {
-	proof  proof
+	trust  trust
 	signer string
 }
 
-type proof int
+type trust int
 
 const (
-	verified proof = iota
+	verified trust = iota
 	bad
 	other
 )
@@ -242,7 +242,7 @@ func (c Candidate) kind() kind {
 	case c.Bad:
 		return kind{bad, c.Signer}
 	}
-	return kind{proof: other}
+	return kind{trust: other}
 }
 
 // day is a day in UTC with snapshots of one kind.

@@ -84,8 +84,8 @@ func pipe(dst io.Writer, fill func(io.Writer) error) error {
 	}()
 	err := fill(w)
 	w.CloseWithError(err)
-	if passOn := <-passed; passOn != nil {
-		return passOn
+	if copyErr := <-passed; copyErr != nil {
+		return copyErr
 	}
 	return err
 }

@@ -81,10 +81,10 @@ func isSnapshotError(err error) bool {
 	return IsCorrupt(err) || isManifestError(err) || errors.Is(err, ErrExist)
 }
 
-// Trim removes the oldest snapshots from spool until it holds at most most
+// Trim removes the oldest snapshots from spool until it holds at most maxBytes
 // bytes, and returns their names. It always keeps the newest, however large it
 // is.
-func Trim(ctx context.Context, spool Store, most int64) ([]Name, error) {
+func Trim(ctx context.Context, spool Store, maxBytes int64) ([]Name, error) {
 	names, err := byAge(ctx, spool)
 	if err != nil {
 		return nil, err
@@ -94,7 +94,7 @@ func Trim(ctx context.Context, spool Store, most int64) ([]Name, error) {
 		return nil, err
 	}
 	var dropped []Name
-	for len(names) > 1 && total > most {
+	for len(names) > 1 && total > maxBytes {
 		name := names[0]
 		if err := deleteSnapshot(ctx, spool, name); err != nil {
 			return dropped, err

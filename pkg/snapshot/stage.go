@@ -23,7 +23,7 @@ import (
 
 var (
 	// ErrChanged is returned by Stage when a raft snapshot, a log collection or a
-	// key rotation ran during the copy: the copy mixes two moments.
+	// key rotation ran during the copy: the copy mixes two states.
 	ErrChanged = errors.New("the directory changed during the copy")
 	// ErrNotManager is returned by Stage and Backup for a directory without a node
 	// key and a raft log: it is no swarm directory, or that of a worker.

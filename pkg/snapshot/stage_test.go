@@ -169,7 +169,7 @@ func preallocate(t *testing.T, path string, size int64, fill func(*os.File, int6
 	require.NoError(t, errors.Join(err, fill(f, size)))
 }
 
-func wantTrimmed(t *testing.T, a *snapshot.Archive, path string, f snapshot.File, most int64) {
+func wantTrimmed(t *testing.T, a *snapshot.Archive, path string, f snapshot.File, limit int64) {
 	t.Helper()
 	want, err := os.ReadFile(path)
 	require.NoError(t, err)
@@ -177,8 +177,8 @@ func wantTrimmed(t *testing.T, a *snapshot.Archive, path string, f snapshot.File
 	if err != nil || int64(len(got)) != f.Size {
 		t.Fatalf("%d bytes, %v; %+v", len(got), err, f)
 	}
-	if f.Size > most {
-		t.Errorf("%d bytes are kept, more than %d", f.Size, most)
+	if f.Size > limit {
+		t.Errorf("%d bytes are kept, more than %d", f.Size, limit)
 	}
 	if !bytes.Equal(append(got, make([]byte, len(want)-len(got))...), want) {
 		t.Error("data was left out")

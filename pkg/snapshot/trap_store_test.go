@@ -136,13 +136,13 @@ func trapPolicyShrink(t *testing.T) {
 // snapshots until `forget` removes the true ones.
 func trapBogusSnapshots(t *testing.T) {
 	s := newShelf(t)
-	stranger, _ := newSigner(t)
+	untrusted, _ := newSigner(t)
 	var signed, planted []snapshot.Name
 	for hours := range 3 {
 		signed = append(signed, s.add(t, "c", "n", 100+hours))
 	}
 	for hours := range 10 {
-		planted = append(planted, s.addSigned(t, "c", "n", 1+hours, stranger))
+		planted = append(planted, s.addSigned(t, "c", "n", 1+hours, untrusted))
 	}
 	s.expire(t, s.plan(t, snapshot.Policy{Last: 2}))
 	s.wantStored(t, append(planted[:2], signed[:2]...))

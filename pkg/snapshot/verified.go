@@ -29,7 +29,7 @@ func LoadAll(ctx context.Context, s Store, names []Name, trusted []string) []Loa
 // Candidates tells retention what it needs to know about each snapshot in
 // entries. It reads the manifests, several at once, and no archive.
 //
-// Backup proves a snapshot before it writes the manifest. So a snapshot counts
+// Backup verifies a snapshot before it writes the manifest. So a snapshot counts
 // as verified if a trusted verifier signed its manifest, the archive has the
 // size in the manifest, and no later verification failed. Without trusted
 // verifiers any signature will do, and Signer says whose it is.
@@ -130,7 +130,7 @@ func IsCorrupt(err error) bool {
 }
 
 // Record saves the result of a verification for retention. It writes a bad
-// marker if outcome condemns the snapshot, and removes the marker after a full
+// marker if IsCorrupt(outcome) is true, and removes the marker after a full
 // verification without an error. by is for people. marked is true if this
 // verification left a bad marker. Errors are those of the store.
 func Record(ctx context.Context, s Store, name Name, outcome error, full bool, by string) (marked bool, err error) {

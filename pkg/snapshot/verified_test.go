@@ -28,9 +28,9 @@ func (s *shelf) candidates(t *testing.T, store snapshot.Store, trusted ...string
 
 func TestCandidates(t *testing.T) {
 	s := newShelf(t)
-	stranger, _ := newSigner(t)
+	untrusted, _ := newSigner(t)
 	good, marked, short := s.add(t, "c", "n", 1), s.add(t, "c", "n", 2), s.add(t, "c", "n", 3)
-	bare, planted, broken := s.add(t, "c", "n", 4), s.addSigned(t, "c", "n", 5, stranger), aged("c", "n", 6)
+	bare, planted, broken := s.add(t, "c", "n", 4), s.addSigned(t, "c", "n", 5, untrusted), aged("c", "n", 6)
 	mustPut(t, s, string(marked)+".bad")
 	s.replace(t, short)
 	s.remove(t, bare.Archive())
@@ -166,7 +166,7 @@ func TestRecordInAFaultyStore(t *testing.T) {
 	}
 }
 
-func TestCondemns(t *testing.T) {
+func TestIsCorrupt(t *testing.T) {
 	for _, err := range []error{
 		snapshot.ErrDigest, snapshot.ErrNotSealed, snapshot.ErrNotArchive, snapshot.ErrContents,
 		snapshot.ErrMismatch, snapshot.ErrIncomplete, &raftlog.DamageError{},

@@ -76,7 +76,7 @@ func checkRedacted[T any](t *testing.T, v T, want string, secrets []string) {
 	h := holderOf(v)
 	for _, printed := range printers() {
 		for _, subject := range []any{v, &v, h, &h, []T{v}, map[string]T{"v": v}} {
-			checkSilent(t, printed(subject), secrets)
+			checkNoSecrets(t, printed(subject), secrets)
 		}
 	}
 	for _, verb := range verbs() {
@@ -91,7 +91,7 @@ func checkRedacted[T any](t *testing.T, v T, want string, secrets []string) {
 	}
 }
 
-func checkSilent(t *testing.T, text string, secrets []string) {
+func checkNoSecrets(t *testing.T, text string, secrets []string) {
 	t.Helper()
 	for _, secret := range secrets {
 		if strings.Contains(text, secret) {

@@ -68,13 +68,13 @@ func BenchmarkBackupMemory(b *testing.B) {
 		entries int
 	}{{"500MB", 200_000}, {"5GB", 2_000_000}} {
 		b.Run(size.name, func(b *testing.B) {
-			dir, most := updates(b, size.entries), 0.0
+			dir, peakMiB := updates(b, size.entries), 0.0
 			for b.Loop() {
 				c := exec.Command(os.Args[0])
 				c.Env = append(os.Environ(), alone+"="+dir, "RECIPIENT="+recipient)
-				most = max(most, watch(b, c))
+				peakMiB = max(peakMiB, watch(b, c))
 			}
-			b.ReportMetric(most, "MiB-resident")
+			b.ReportMetric(peakMiB, "MiB-resident")
 		})
 	}
 }

@@ -10,11 +10,11 @@ import (
 // command measures a whole command, its begin and end included.
 func command(b *testing.B, args ...string) {
 	b.Helper()
-	most := 0.0
+	peakMiB := 0.0
 	for b.Loop() {
-		most = max(most, run(b, args...))
+		peakMiB = max(peakMiB, run(b, args...))
 	}
-	b.ReportMetric(most, "MiB-resident")
+	b.ReportMetric(peakMiB, "MiB-resident")
 }
 
 // Ten times the log, the same memory.
@@ -37,14 +37,14 @@ func BenchmarkShowJSON(b *testing.B) {
 	records, key := readBoxes(b, dir)
 	b.SetBytes(250e6)
 	var cipher, show cost
-	most := 0.0
+	peakMiB := 0.0
 	for b.Loop() {
 		cipher.add(func() { records.openAll(b, key) })
-		show.addChildren(func() { most = max(most, run(b, "log", "show", "-o", "json", "--dir", dir)) })
+		show.addChildren(func() { peakMiB = max(peakMiB, run(b, "log", "show", "-o", "json", "--dir", dir)) })
 	}
 	show.report(b, cipher, "of-cipher")
 	b.ReportMetric(250*float64(b.N)/show.wall.Seconds(), "show-MB/s")
-	b.ReportMetric(most, "MiB-resident")
+	b.ReportMetric(peakMiB, "MiB-resident")
 }
 
 // The swarm of the DockerSwarm2000 experiment: 2,384 nodes, 96,287 tasks.
@@ -57,11 +57,11 @@ func BenchmarkSwarm2000(b *testing.B) {
 	b.Run("state", func(b *testing.B) { command(b, "log", "state", "--dir", before) })
 	b.Run("verify", func(b *testing.B) { command(b, "log", "verify", "--dir", before) })
 	b.Run("rewind", func(b *testing.B) { // the raft snapshot has 235 MB
-		most := 0.0
+		peakMiB := 0.0
 		for b.Loop() {
-			most = max(most, run(b, "log", "rewind", "--dir", before, "--to", "253000", "--out", filepath.Join(b.TempDir(), "out")))
+			peakMiB = max(peakMiB, run(b, "log", "rewind", "--dir", before, "--to", "253000", "--out", filepath.Join(b.TempDir(), "out")))
 		}
-		b.ReportMetric(most, "MiB-resident")
+		b.ReportMetric(peakMiB, "MiB-resident")
 	})
 	b.Run("diff", func(b *testing.B) { command(b, "log", "diff", before, after) })
 }

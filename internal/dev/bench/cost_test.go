@@ -58,14 +58,14 @@ func watch(b *testing.B, c *exec.Cmd) float64 {
 	require.NoError(b, c.Start())
 	done := make(chan error, 1)
 	go func() { done <- c.Wait() }()
-	most := 0.0
+	peakMiB := 0.0
 	for {
 		select {
 		case err := <-done:
 			require.NoError(b, err)
-			return most
+			return peakMiB
 		case <-time.After(5 * time.Millisecond):
-			most = max(most, peak(c.Process.Pid))
+			peakMiB = max(peakMiB, peak(c.Process.Pid))
 		}
 	}
 }

@@ -24,7 +24,7 @@ func BenchmarkQuorumHanging(b *testing.B) {
 		signal(b, l, syscall.SIGSTOP, "m2", "m3", "m4")
 		hanging += timedQuorum(b, asker)
 		signal(b, l, syscall.SIGCONT, "m2", "m3", "m4")
-		time.Sleep(settled)
+		time.Sleep(settleTime)
 	}
 	b.ReportMetric(well.Seconds()/float64(b.N), "well-s")
 	b.ReportMetric(hanging.Seconds()/float64(b.N), "hanging-s")

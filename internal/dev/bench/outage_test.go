@@ -25,9 +25,9 @@ const (
 	largeConfig  = 500_000
 )
 
-// settled is how long an engine is up before it is stopped: one that has just
+// settleTime is how long an engine is up before it is stopped: one that has just
 // started takes twice as long to stop.
-const settled = 3 * time.Second
+const settleTime = 3 * time.Second
 
 // BenchmarkOutage pairs the time that a cold backup keeps the engine down with
 // a bare stop and start of the same daemon, on a state of 500 MB.
@@ -39,22 +39,22 @@ func BenchmarkOutage(b *testing.B) {
 	_, recipient, err := snapshot.GenerateIdentity()
 	require.NoError(b, err)
 	var bare, down time.Duration
-	most := 0.0
+	peakMiB := 0.0
 	for b.Loop() {
-		time.Sleep(settled)
+		time.Sleep(settleTime)
 		begin := time.Now()
 		run(b, "lab", "stop", "--dir", l.Dir(), "m1") // as the backup does
 		run(b, "lab", "start", "--dir", l.Dir(), "m1")
 		awaitReachable(b, m1)
 		bare += time.Since(begin)
-		time.Sleep(settled)
+		time.Sleep(settleTime)
 		m, resident := coldBackup(b, m1, recipient)
 		down += time.Duration(m.DownMS) * time.Millisecond
-		most = max(most, resident)
+		peakMiB = max(peakMiB, resident)
 	}
 	b.ReportMetric(down.Seconds()/bare.Seconds(), "of-bare-restart")
 	b.ReportMetric(down.Seconds()/float64(b.N), "down-s")
-	b.ReportMetric(most, "MiB-resident")
+	b.ReportMetric(peakMiB, "MiB-resident")
 }
 
 func fill(b *testing.B, n *lab.Node) {

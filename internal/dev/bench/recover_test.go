@@ -31,11 +31,11 @@ func BenchmarkRecover(b *testing.B) {
 			d := newDisaster(b, autolock)
 			var hand, ours time.Duration
 			for b.Loop() {
-				d.strike()
+				d.loseManagers()
 				begin := time.Now()
 				d.byHand()
 				hand += time.Since(begin)
-				d.strike()
+				d.loseManagers()
 				token := d.plan()
 				begin = time.Now()
 				d.swarmdr("recover", "run", "--confirm", token)
@@ -101,8 +101,8 @@ func (d *disaster) swarmdr(args ...string) string {
 	return d.command(args...)
 }
 
-// strike takes all managers and their disks, and puts fresh hosts in their place.
-func (d *disaster) strike() {
+// loseManagers takes all managers and their disks, and puts fresh hosts in their place.
+func (d *disaster) loseManagers() {
 	names := []string{}
 	for _, n := range d.nodes {
 		names = append(names, n.Name)
@@ -116,7 +116,7 @@ func (d *disaster) strike() {
 		}
 	}
 	require.NoError(d.B, d.lab.Start(d.Context(), names...))
-	time.Sleep(settled)
+	time.Sleep(settleTime)
 }
 
 func (d *disaster) plan() string {
@@ -204,12 +204,12 @@ func (d *disaster) reachable(ctx context.Context) (n int) {
 func (d *disaster) table() {
 	j, err := recovery.OpenJournal(filepath.Join(d.nodes[0].Dir(), "swarmdr"))
 	require.NoError(d.B, err)
-	var words []string
+	var parts []string
 	last := j.Begun
 	for _, done := range j.Done {
 		step := j.Plan.Steps[done.Step]
-		words = append(words, fmt.Sprintf("%s %.2f s", strings.TrimSpace(string(step.Kind)+" "+step.Target), done.At.Sub(last).Seconds()))
+		parts = append(parts, fmt.Sprintf("%s %.2f s", strings.TrimSpace(string(step.Kind)+" "+step.Target), done.At.Sub(last).Seconds()))
 		last = done.At
 	}
-	d.Log(strings.Join(words, ", "))
+	d.Log(strings.Join(parts, ", "))
 }

@@ -50,15 +50,15 @@ func BenchmarkShippedReplay(b *testing.B) {
 	_, last := storeChain(b, w)
 	state := []string{"log", "state", "--config", "/dev/null", "--at", fmt.Sprint(last)}
 	var own, shipped cost
-	most := 0.0
+	peakMiB := 0.0
 	for b.Loop() {
 		own.addChildren(func() { run(b, append(state, "--dir", w.Dir)...) })
 		shipped.addChildren(func() {
-			most = max(most, run(b, append(state, "--snapshot", "latest", "--store", w.Store.URL(), "-i", w.IdentityFile)...))
+			peakMiB = max(peakMiB, run(b, append(state, "--snapshot", "latest", "--store", w.Store.URL(), "-i", w.IdentityFile)...))
 		})
 	}
 	shipped.report(b, own, "of-log-state")
-	b.ReportMetric(most, "MiB-resident")
+	b.ReportMetric(peakMiB, "MiB-resident")
 }
 
 // BenchmarkShippedMonth has a month of 10 writes a second in a local MinIO. One chain of

@@ -34,11 +34,11 @@ func BenchmarkRoll(b *testing.B) {
 	r := newRound(b, managers)
 	var bare, ours time.Duration
 	for b.Loop() {
-		time.Sleep(settled)
+		time.Sleep(settleTime)
 		begin := time.Now()
 		r.bare()
 		bare += time.Since(begin)
-		time.Sleep(settled)
+		time.Sleep(settleTime)
 		begin = time.Now()
 		r.roll()
 		ours += time.Since(begin)
@@ -77,13 +77,13 @@ func newRound(b *testing.B, managers int) *round {
 func (r *round) bare() {
 	view, err := r.engines["m1"].Quorum(r.Context())
 	require.NoError(r.B, err)
-	var words []string
+	var parts []string
 	for _, id := range quorum.Judge(view).StopOrder() {
 		begin := time.Now()
 		r.restart(r.named(view, id), id)
-		words = append(words, fmt.Sprintf("%.1f", time.Since(begin).Seconds()))
+		parts = append(parts, fmt.Sprintf("%.1f", time.Since(begin).Seconds()))
 	}
-	r.Logf("bare: %s s", strings.Join(words, ", "))
+	r.Logf("bare: %s s", strings.Join(parts, ", "))
 }
 
 func (r *round) named(view quorum.View, id string) string {
@@ -123,9 +123,9 @@ func (r *round) roll() {
 		Lease: lease.Options{Owner: st.NodeID, Host: st.Hostname, Purpose: "a benchmark"},
 	})
 	require.NoError(r.B, err)
-	var words []string
+	var parts []string
 	for _, m := range result.Managers {
-		words = append(words, fmt.Sprintf("%.1f (down %.1f)", m.Took.Seconds(), m.Down.Seconds()))
+		parts = append(parts, fmt.Sprintf("%.1f (down %.1f)", m.Took.Seconds(), m.Down.Seconds()))
 	}
-	r.Logf("roll: %s s", strings.Join(words, ", "))
+	r.Logf("roll: %s s", strings.Join(parts, ", "))
 }

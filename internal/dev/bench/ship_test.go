@@ -51,7 +51,7 @@ func newShipping(b *testing.B) *shipping {
 func (s *shipping) start() (pid int, stop func()) {
 	c := exec.CommandContext(s.Context(), "../../../bin/swarmdr", "ship", "--config", s.config, "--host", s.node.DockerHost())
 	require.NoError(s, c.Start())
-	time.Sleep(settled)
+	time.Sleep(settleTime)
 	return c.Process.Pid, func() {
 		require.NoError(s, c.Process.Signal(syscall.SIGTERM))
 		require.NoError(s, c.Wait())
@@ -107,7 +107,7 @@ func BenchmarkShipLatency(b *testing.B) {
 	for b.Loop() {
 		var acked map[string]time.Time
 		writing.add(func() { acked, _ = s.write(100, 10, 1<<10) })
-		time.Sleep(settled)
+		time.Sleep(settleTime)
 		secrets, err := s.api.SecretList(b.Context(), client.SecretListOptions{})
 		require.NoError(b, err)
 		stored, _ := s.stored()
@@ -140,7 +140,7 @@ func BenchmarkShipProcess(b *testing.B) {
 	}
 	for b.Loop() {
 		measure(&busy, func() { s.write(10, 15, 12<<10) })
-		time.Sleep(settled)
+		time.Sleep(settleTime)
 		measure(&idle, func() { time.Sleep(6 * time.Second) })
 	}
 	_, merged := s.stored()

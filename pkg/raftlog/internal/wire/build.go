@@ -117,7 +117,7 @@ func (b *builder) addField(m *Message, at place, d *descriptor.FieldDescriptorPr
 	case kindUnknown:
 		return false
 	case kindEnum:
-		f.words = wordsOf(b.enums[value.GetTypeName()])
+		f.enumNames = enumNamesOf(b.enums[value.GetTypeName()])
 	case kindMessage, kindStdDuration:
 		below := place{name: value.GetTypeName(), grandparent: at.parent, parent: f.name}
 		if f.child = b.message(below, depth+1); f.child == nil {
@@ -212,10 +212,10 @@ func (m *Message) add(f field) bool {
 	return len(m.children) < noChild
 }
 
-func wordsOf(d *descriptor.EnumDescriptorProto) []word {
-	var words []word
+func enumNamesOf(d *descriptor.EnumDescriptorProto) []enumName {
+	var enumNames []enumName
 	for _, v := range d.GetValue() {
-		words = append(words, word{value: v.GetNumber(), text: strconv.Quote(v.GetName())})
+		enumNames = append(enumNames, enumName{value: v.GetNumber(), text: strconv.Quote(v.GetName())})
 	}
-	return words
+	return enumNames
 }

@@ -228,8 +228,8 @@ func (f *field) fits(data []byte) bool {
 // fitsInt64 reports whether a duration is valid and fits into an int64 of
 // nanoseconds.
 func fitsInt64(seconds, nanos int64) bool {
-	const most = math.MaxInt64 / int64(time.Second)
-	if !validDuration(seconds, nanos) || seconds > most || seconds < -most {
+	const maxWholeSeconds = math.MaxInt64 / int64(time.Second)
+	if !validDuration(seconds, nanos) || seconds > maxWholeSeconds || seconds < -maxWholeSeconds {
 		return false
 	}
 	total := seconds*int64(time.Second) + nanos

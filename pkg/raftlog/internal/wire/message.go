@@ -56,25 +56,25 @@ const (
 // field is the shape of one field. The parts that rendering always needs come
 // first.
 type field struct {
-	label  string // "name":
-	child  *Message
-	kind   kind // for a map, the kind of its values
-	list   bool
-	isMap  bool // keys are strings
-	always bool // a message that is never nil in the api package
-	oneof  uint8
-	secret bool
-	env    bool // NAME=value with a secret value
-	op     op
-	wire   int
-	number int
-	words  []word // of an enum
-	name   string // in JSON
-	shown  *field // for labels that are no secret, see forKey
+	label     string // "name":
+	child     *Message
+	kind      kind // for a map, the kind of its values
+	list      bool
+	isMap     bool // keys are strings
+	always    bool // a message that is never nil in the api package
+	oneof     uint8
+	secret    bool
+	env       bool // NAME=value with a secret value
+	op        op
+	wire      int
+	number    int
+	enumNames []enumName // of an enum
+	name      string     // in JSON
+	shown     *field     // for labels that are no secret, see forKey
 }
 
-// word is the quoted name of an enum value.
-type word struct {
+// enumName is the quoted name of an enum value.
+type enumName struct {
 	value int32
 	text  string
 }

@@ -23,7 +23,7 @@ func (p *printer) value(dst []byte, f *field, v uint64, data []byte) []byte {
 	case kindMessage:
 		return p.message(dst, f.child, data)
 	case kindEnum:
-		return f.appendWord(dst, int32(v))
+		return f.appendEnum(dst, int32(v))
 	case kindBool:
 		return strconv.AppendBool(dst, v != 0)
 	case kindInt32:
@@ -61,11 +61,11 @@ func variable(f *field, data []byte) (name []byte, ok bool) {
 	return name, ok
 }
 
-// appendWord appends the name of an enum value, or its number if it has none.
-func (f *field) appendWord(dst []byte, value int32) []byte {
-	for i := range f.words {
-		if f.words[i].value == value {
-			return append(dst, f.words[i].text...)
+// appendEnum appends the name of an enum value, or its number if it has none.
+func (f *field) appendEnum(dst []byte, value int32) []byte {
+	for i := range f.enumNames {
+		if f.enumNames[i].value == value {
+			return append(dst, f.enumNames[i].text...)
 		}
 	}
 	return strconv.AppendInt(dst, int64(value), 10)

@@ -9,18 +9,18 @@ import (
 
 // nodePhrase distinguishes the role in the certificate from the wanted role,
 // which changes first.
-func (w *words) nodePhrase(path string, c *wire.Change) (phrase string, known bool) {
+func (d *describer) nodePhrase(path string, c *wire.Change) (phrase string, known bool) {
 	switch path {
 	case "role":
-		return wordArrow(c, "worker"), true
+		return enumArrow(c, "worker"), true
 	case "spec.desiredRole":
-		return "wanted role " + wordArrow(c, "worker"), true
+		return "wanted role " + enumArrow(c, "worker"), true
 	case "spec.availability":
-		return "availability " + wordArrow(c, "active"), true
+		return "availability " + enumArrow(c, "active"), true
 	case "spec.membership":
-		return "membership " + wordArrow(c, "pending"), true
+		return "membership " + enumArrow(c, "pending"), true
 	case "status.state":
-		return wordArrow(c, "unknown") + inParentheses(wire.Bytes(w.after, nodeStatus, statusMessage)), true
+		return enumArrow(c, "unknown") + inParentheses(wire.Bytes(d.after, nodeStatus, statusMessage)), true
 	case "status.addr":
 		return "address " + arrow(c, "none"), true
 	case "description.hostname":
@@ -28,11 +28,11 @@ func (w *words) nodePhrase(path string, c *wire.Change) (phrase string, known bo
 	case "description.engine.engineVersion":
 		return "engine " + arrow(c, "none"), true
 	case "description":
-		return w.firstReport(c), true
+		return d.firstReport(c), true
 	case "certificate.status.state":
-		return "certificate " + wordArrow(c, "unknown"), true
+		return "certificate " + enumArrow(c, "unknown"), true
 	case "certificate.role":
-		return "certificate for " + wordArrow(c, "worker"), true
+		return "certificate for " + enumArrow(c, "worker"), true
 	case "certificate.certificate":
 		return "certificate written", true
 	case "certificate.csr":
@@ -67,12 +67,12 @@ func attachedPhrase(c *wire.Change) string {
 	return phrase + a.Network.Spec.Annotations.Name
 }
 
-func (w *words) firstReport(c *wire.Change) string {
+func (d *describer) firstReport(c *wire.Change) string {
 	if c.After == "" {
 		return "description removed"
 	}
-	phrase := "host " + string(wire.Bytes(w.after, nodeDescription, descriptionHost))
-	if version := wire.Bytes(w.after, nodeDescription, descriptionEngine, engineVersion); len(version) > 0 {
+	phrase := "host " + string(wire.Bytes(d.after, nodeDescription, descriptionHost))
+	if version := wire.Bytes(d.after, nodeDescription, descriptionEngine, engineVersion); len(version) > 0 {
 		phrase += ", engine " + string(version)
 	}
 	return phrase

@@ -27,14 +27,14 @@ func object(t *testing.T, v api.StoreObject) raftlog.Object {
 	return o
 }
 
-// saying is a change and its expected description.
-type saying[T any] struct {
+// describeCase is a change and its expected description.
+type describeCase[T any] struct {
 	want   string
 	before func(T) // changes the object before, if set
 	change func(T)
 }
 
-func checkSayings[T api.StoreObject](t *testing.T, fresh func() T, all []saying[T]) {
+func checkDescriptions[T api.StoreObject](t *testing.T, fresh func() T, all []describeCase[T]) {
 	t.Helper()
 	for _, s := range all {
 		before, after := fresh(), fresh()
@@ -72,7 +72,7 @@ func TestDescribeService(t *testing.T) {
 	status := func(state api.UpdateStatus_UpdateState) func(service) {
 		return func(s service) { s.UpdateStatus = &api.UpdateStatus{State: state, Message: "words"} }
 	}
-	checkSayings(t, webService, []saying[service]{
+	checkDescriptions(t, webService, []describeCase[service]{
 		{want: "service web: image nginx:1.27 -> nginx:1.29, replicas 3 -> 5", change: func(s service) {
 			container(s).Image = "nginx:1.29@sha256:" + strings.Repeat("2", 64)
 			s.Spec.Mode = &api.ServiceSpec_Replicated{Replicated: &api.ReplicatedService{Replicas: 5}}
@@ -127,7 +127,7 @@ func TestDescribeService(t *testing.T) {
 
 func TestDescribeNamesOtherFields(t *testing.T) {
 	type service = *api.Service
-	checkSayings(t, webService, []saying[service]{
+	checkDescriptions(t, webService, []describeCase[service]{
 		{want: "service web: spec.task.container.tty set to true, spec.task.container.hostname set to h", change: func(s service) {
 			container(s).Hostname, container(s).TTY = "h", true
 		}},
@@ -150,7 +150,7 @@ func worker() *api.Node {
 
 func TestDescribeNode(t *testing.T) {
 	type node = *api.Node
-	checkSayings(t, worker, []saying[node]{
+	checkDescriptions(t, worker, []describeCase[node]{
 		{want: "node m2: manager -> worker", before: func(n node) { n.Role = api.NodeRoleManager }, change: func(node) {}},
 		{want: "node m2: wanted role worker -> manager", change: func(n node) { n.Spec.DesiredRole = api.NodeRoleManager }},
 		{want: "node m2: availability active -> drain", change: func(n node) { n.Spec.Availability = api.NodeAvailabilityDrain }},
@@ -189,7 +189,7 @@ func webTask() *api.Task {
 
 func TestDescribeTask(t *testing.T) {
 	type task = *api.Task
-	checkSayings(t, webTask, []saying[task]{
+	checkDescriptions(t, webTask, []describeCase[task]{
 		{want: "task web.2: running -> shutdown", change: func(k task) {
 			k.Status = api.TaskStatus{State: api.TaskStateShutdown, Message: "shutdown", Timestamp: &types.Timestamp{Seconds: 5}, AppliedBy: "n1",
 				RuntimeStatus: &api.TaskStatus_Container{Container: &api.ContainerStatus{ContainerID: "c", PID: 7}}}
@@ -222,7 +222,7 @@ func TestDescribeCluster(t *testing.T) {
 	key := func(text string) []*api.EncryptionKey {
 		return []*api.EncryptionKey{{Subsystem: "swarm-manager", Key: []byte(text)}}
 	}
-	checkSayings(t, defaultCluster, []saying[cluster]{
+	checkDescriptions(t, defaultCluster, []describeCase[cluster]{
 		{want: "cluster default: autolock on, unlock key made", change: func(c cluster) {
 			c.Spec.EncryptionConfig.AutoLockManagers, c.UnlockKeys = true, key("swarmdr-canary-1")
 		}},
@@ -303,7 +303,7 @@ func TestDescribeNothing(t *testing.T) {
 // TestDescribeTaskParts checks that unusual changes of a task are described too.
 func TestDescribeTaskParts(t *testing.T) {
 	type task = *api.Task
-	checkSayings(t, webTask, []saying[task]{
+	checkDescriptions(t, webTask, []describeCase[task]{
 		{want: "task web.2: image nginx:1.27 -> nginx:1.28", change: func(k task) { k.Spec.GetContainer().Image = "nginx:1.28@sha256:1" }},
 		{want: "task web.2: spec.container.hostname set to h", change: func(k task) { k.Spec.GetContainer().Hostname = "h" }},
 		{want: "task web.2: label tier added", change: func(k task) {

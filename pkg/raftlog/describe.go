@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	mostPhrases = 6  // phrases for one update
-	shortValue  = 40 // longest value that is shown, in bytes
+	maxPhrases = 6  // phrases for one update
+	shortValue = 40 // longest value that is shown, in bytes
 
 )
 
@@ -70,14 +70,14 @@ func compare(at int, fields wire.Fields, before Object, a Action) string {
 	if err != nil {
 		return "updated, its fields cannot be compared: " + err.Error()
 	}
-	w := words{kind: a.Object.Kind, after: a.Object.raw}
+	d := describer{kind: a.Object.Kind, after: a.Object.raw}
 	for i := range changes {
-		w.add(&changes[i])
+		d.add(&changes[i])
 	}
-	return w.sentence()
+	return d.sentence()
 }
 
-type words struct {
+type describer struct {
 	kind  Kind
 	after []byte
 	// known has special phrases, other has generic ones with the field names. Both
@@ -87,27 +87,27 @@ type words struct {
 	seen         map[string]bool
 }
 
-func (w *words) add(c *wire.Change) {
-	if w.isChurn(c) {
+func (d *describer) add(c *wire.Change) {
+	if d.isChurn(c) {
 		return
 	}
 	path := strings.Join(c.Path, ".")
-	phrase, known := w.phrase(path, c)
+	phrase, known := d.phrase(path, c)
 	switch {
 	case !known:
-		w.other = w.keep(w.other, setPhrase(path, c))
-	case phrase != "" && !w.seen[phrase]:
-		if w.seen == nil {
-			w.seen = map[string]bool{}
+		d.other = d.keep(d.other, setPhrase(path, c))
+	case phrase != "" && !d.seen[phrase]:
+		if d.seen == nil {
+			d.seen = map[string]bool{}
 		}
-		w.seen[phrase] = true
-		w.known = w.keep(w.known, phrase)
+		d.seen[phrase] = true
+		d.known = d.keep(d.known, phrase)
 	}
 }
 
-func (w *words) keep(some []string, phrase string) []string {
-	if len(some) == mostPhrases {
-		w.more++
+func (d *describer) keep(some []string, phrase string) []string {
+	if len(some) == maxPhrases {
+		d.more++
 		return some
 	}
 	return append(some, phrase)
@@ -115,27 +115,27 @@ func (w *words) keep(some []string, phrase string) []string {
 
 // isChurn covers the most frequent changes, reports of the agents, so that they
 // add little time.
-func (w *words) isChurn(c *wire.Change) bool {
-	if w.kind == KindTask && c.Path[0] == "status" && len(c.Path) > 1 {
+func (d *describer) isChurn(c *wire.Change) bool {
+	if d.kind == KindTask && c.Path[0] == "status" && len(c.Path) > 1 {
 		return c.Path[1] != "state" && c.Path[1] != "err"
 	}
 	return c.Path[0] == "meta"
 }
 
 // phrase returns "" and true for churn.
-func (w *words) phrase(path string, c *wire.Change) (phrase string, known bool) {
+func (d *describer) phrase(path string, c *wire.Change) (phrase string, known bool) {
 	if phrase, known = annotationPhrase(path, c); known {
 		return phrase, true
 	}
-	switch w.kind {
+	switch d.kind {
 	case KindService:
 		return servicePhrase(path, c)
 	case KindTask:
-		return w.taskPhrase(path, c)
+		return d.taskPhrase(path, c)
 	case KindNode:
-		return w.nodePhrase(path, c)
+		return d.nodePhrase(path, c)
 	case KindNetwork:
-		return w.networkPhrase(c)
+		return d.networkPhrase(c)
 	case KindCluster:
 		return clusterPhrase(path, c)
 	case KindVolume:
@@ -145,13 +145,13 @@ func (w *words) phrase(path string, c *wire.Change) (phrase string, known bool) 
 }
 
 // sentence puts the special phrases first.
-func (w *words) sentence() string {
-	all := append(w.known, w.other...)
+func (d *describer) sentence() string {
+	all := append(d.known, d.other...)
 	if len(all) == 0 {
 		return touched
 	}
-	shown := min(len(all), mostPhrases)
-	if more := len(all) - shown + w.more; more == 1 {
+	shown := min(len(all), maxPhrases)
+	if more := len(all) - shown + d.more; more == 1 {
 		all = append(all[:shown], "and 1 more field")
 	} else if more > 1 {
 		all = append(all[:shown], fmt.Sprintf("and %d more fields", more))

@@ -64,15 +64,15 @@ type VerifiedDir struct {
 // The key can cause unlock.ErrLocked and unlock.ErrWrongKey, the log
 // *raftlog.DamageError, the certificates ErrIncomplete and ErrMismatch. Other
 // errors are those of raftlog.Open and Log.State.
-func VerifyDir(fsys fs.FS, key unlock.Key) (*VerifiedDir, error) { return prove(fsys, key, replay) }
+func VerifyDir(fsys fs.FS, key unlock.Key) (*VerifiedDir, error) { return verifyDir(fsys, key, replay) }
 
 // VerifyDamagedDir is VerifyDir for a log that may be damaged after its
 // beginning. It verifies the part before the damage, which Log.Damage locates.
 func VerifyDamagedDir(fsys fs.FS, key unlock.Key) (*VerifiedDir, error) {
-	return prove(fsys, key, replayDamaged)
+	return verifyDir(fsys, key, replayDamaged)
 }
 
-func prove(fsys fs.FS, key unlock.Key, replay func(fs.FS, raftlog.Decrypter) (*raftlog.Log, *raftlog.State, error)) (*VerifiedDir, error) {
+func verifyDir(fsys fs.FS, key unlock.Key, replay func(fs.FS, raftlog.Decrypter) (*raftlog.Log, *raftlog.State, error)) (*VerifiedDir, error) {
 	nodeKey, err := OpenNodeKey(fsys, key)
 	if err != nil {
 		return nil, err
@@ -176,13 +176,13 @@ func (p *VerifiedDir) Matches(m *Manifest) error {
 	return nil
 }
 
-const liveTries = 5
+const maxLiveAttempts = 5
 
 // VerifyLiveDir verifies the directory of a manager that may be running. A log
 // that is being written can look damaged at its end, and files can vanish while
 // they are read, so it tries several times.
 func VerifyLiveDir(dir string, key unlock.Key) (p *VerifiedDir, err error) {
-	for try := range liveTries {
+	for try := range maxLiveAttempts {
 		time.Sleep(time.Duration(try) * 100 * time.Millisecond)
 		p, err = VerifyDir(os.DirFS(dir), key)
 		if err == nil || !isDamage(err) && !errors.Is(err, fs.ErrNotExist) {

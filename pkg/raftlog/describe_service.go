@@ -16,7 +16,7 @@ func servicePhrase(path string, c *wire.Change) (phrase string, known bool) {
 	case "updateStatus.state":
 		return updatePhrase(text(c.After)), true
 	case "spec.endpoint.mode":
-		return "endpoint mode " + wordArrow(c, "vip"), true
+		return "endpoint mode " + enumArrow(c, "vip"), true
 	case "spec.replicatedJob.totalCompletions":
 		return "completions " + arrow(c, "0"), true
 	case "spec.replicatedJob.maxConcurrent":

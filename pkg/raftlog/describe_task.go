@@ -16,10 +16,10 @@ const (
 // Updates of a task change these fields. The rest, most of its bytes, never
 // changes or is churn.
 var (
-	statusWords    = wire.Fields{{Number: taskStatusState}, {Number: statusErr}}
-	taskProgress   = wire.Fields{{Number: taskNode}, {Number: taskStatus, Below: statusWords}, {Number: taskDesiredState}}
+	statusFields   = wire.Fields{{Number: taskStatusState}, {Number: statusErr}}
+	taskProgress   = wire.Fields{{Number: taskNode}, {Number: taskStatus, Below: statusFields}, {Number: taskDesiredState}}
 	taskAllocation = wire.Fields{
-		{Number: taskNode}, {Number: taskStatus, Below: statusWords}, {Number: taskDesiredState}, {Number: taskNetworks}, {Number: taskEndpoint},
+		{Number: taskNode}, {Number: taskStatus, Below: statusFields}, {Number: taskDesiredState}, {Number: taskNetworks}, {Number: taskEndpoint},
 	}
 )
 
@@ -32,19 +32,19 @@ func progressFields(before []byte) wire.Fields {
 }
 
 // taskPhrase describes a task. Usually only its state changes.
-func (w *words) taskPhrase(path string, c *wire.Change) (phrase string, known bool) {
+func (d *describer) taskPhrase(path string, c *wire.Change) (phrase string, known bool) {
 	switch path {
 	case "status.state":
-		return wordArrow(c, "new") + inParentheses(wire.Bytes(w.after, taskStatus, statusErr)), true
+		return enumArrow(c, "new") + inParentheses(wire.Bytes(d.after, taskStatus, statusErr)), true
 	case "desiredState":
-		return "wanted " + wordArrow(c, "new"), true
+		return "wanted " + enumArrow(c, "new"), true
 	case "nodeId":
 		if c.Before == "" {
 			return "assigned to node " + text(c.After), true
 		}
 		return "node " + arrow(c, "none"), true
 	case "status.err":
-		return w.taskError(c), true
+		return d.taskError(c), true
 	}
 	switch c.Path[0] {
 	case "status", "specVersion":
@@ -62,10 +62,10 @@ func (w *words) taskPhrase(path string, c *wire.Change) (phrase string, known bo
 }
 
 // taskError returns "" if the phrase about the state already has the error.
-func (w *words) taskError(c *wire.Change) string {
-	reason := inParentheses(wire.Bytes(w.after, taskStatus, statusErr))
-	for _, said := range w.known {
-		if reason != "" && strings.HasSuffix(said, reason) {
+func (d *describer) taskError(c *wire.Change) string {
+	reason := inParentheses(wire.Bytes(d.after, taskStatus, statusErr))
+	for _, phrase := range d.known {
+		if reason != "" && strings.HasSuffix(phrase, reason) {
 			return ""
 		}
 	}

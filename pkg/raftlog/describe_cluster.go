@@ -98,11 +98,11 @@ func revokedPhrase(c *wire.Change) string {
 	return "certificate of " + c.Path[1] + " revoked"
 }
 
-func (w *words) networkPhrase(c *wire.Change) (phrase string, known bool) {
+func (d *describer) networkPhrase(c *wire.Change) (phrase string, known bool) {
 	if c.Path[0] != "driverState" && c.Path[0] != "ipam" {
 		return "", false
 	}
-	list := subnets(w.after, networkIPAM)
+	list := subnets(d.after, networkIPAM)
 	if len(list) == 0 {
 		return "allocated", true
 	}
@@ -112,11 +112,11 @@ func (w *words) networkPhrase(c *wire.Change) (phrase string, known bool) {
 func volumePhrase(path string, c *wire.Change) (phrase string, known bool) {
 	switch {
 	case path == "spec.availability":
-		return "availability " + wordArrow(c, "active"), true
+		return "availability " + enumArrow(c, "active"), true
 	case path == "volumeInfo" && c.Before == "":
 		return "made by its driver", true
 	case len(c.Path) == 3 && c.Path[0] == "publishStatus" && c.Path[2] == "state":
-		return "publication " + wordArrow(c, "pending_publish"), true
+		return "publication " + enumArrow(c, "pending_publish"), true
 	case len(c.Path) == 2 && c.Path[0] == "publishStatus":
 		return oneSided("publication on node", c, member("nodeId"))
 	case below(path, "publishStatus") && len(c.Path) > 2 && c.Path[2] != "nodeId":

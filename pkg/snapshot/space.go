@@ -43,8 +43,8 @@ func RequiredSpace(dir string, mode Mode) (DiskSpace, error) {
 	return r, nil
 }
 
-// checkRoom fails if the copy that Stage makes of dir would not fit.
-func checkRoom(dir string, mode Mode, scratchDir string) error {
+// checkSpace fails if the copy that Stage makes of dir would not fit.
+func checkSpace(dir string, mode Mode, scratchDir string) error {
 	need, err := RequiredSpace(dir, mode)
 	if err != nil {
 		return err

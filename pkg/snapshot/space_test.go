@@ -35,7 +35,7 @@ func TestDataSize(t *testing.T) {
 
 // Closed segments and raft snapshots are not copied, but they are in the
 // archive.
-func TestRoomFor(t *testing.T) {
+func TestRequiredSpace(t *testing.T) {
 	swarm := fixture.Copy(t, fixture.Plain)
 	before, err := snapshot.RequiredSpace(swarm.Dir, snapshot.Hot)
 	require.NoError(t, err)

@@ -29,7 +29,7 @@ const (
 	rootCert = "certificates/swarm-root-ca.crt"
 )
 
-func prove(t testing.TB, s *fixture.Swarm) *snapshot.VerifiedDir {
+func mustVerify(t testing.TB, s *fixture.Swarm) *snapshot.VerifiedDir {
 	t.Helper()
 	p, err := snapshot.VerifyDir(os.DirFS(s.Dir), s.Key)
 	require.NoError(t, err)
@@ -37,11 +37,11 @@ func prove(t testing.TB, s *fixture.Swarm) *snapshot.VerifiedDir {
 }
 
 // The replayed state equals what the engine itself listed.
-func TestProve(t *testing.T) {
+func TestVerifyDir(t *testing.T) {
 	for _, name := range fixture.Managers(t) {
 		t.Run(name, func(t *testing.T) {
 			s := fixture.Copy(t, name)
-			c := prove(t, s).Contents
+			c := mustVerify(t, s).Contents
 			for _, kind := range []string{"node", "secret", "config", "service"} {
 				if c.Objects[kind] != s.Objects[kind] || s.Objects[kind] == 0 {
 					t.Errorf("%d %ss, the engine listed %d", c.Objects[kind], kind, s.Objects[kind])
@@ -60,26 +60,26 @@ func TestProve(t *testing.T) {
 	}
 }
 
-func TestProveOfAnArchive(t *testing.T) {
+func TestVerifyDirOfAnArchive(t *testing.T) {
 	s := fixture.Copy(t, fixture.Autolock)
 	a, _ := stage(t, s.Dir, snapshot.Cold)
 	p, err := snapshot.VerifyDir(a, s.Key)
 	require.NoError(t, err)
-	if got, want := p.Contents, prove(t, s).Contents; got.Index != want.Index || got.NodeID != want.NodeID {
+	if got, want := p.Contents, mustVerify(t, s).Contents; got.Index != want.Index || got.NodeID != want.NodeID {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
 
-func TestProveChangesNothing(t *testing.T) {
+func TestVerifyDirChangesNothing(t *testing.T) {
 	s := fixture.Copy(t, fixture.Autolock)
 	before := fingerprint(t, s.Dir)
-	prove(t, s)
+	mustVerify(t, s)
 	if after := fingerprint(t, s.Dir); after != before {
 		t.Errorf("before\n%s\nafter\n%s", before, after)
 	}
 }
 
-func TestProveKeys(t *testing.T) {
+func TestVerifyDirKeys(t *testing.T) {
 	wrong, err := unlock.GenerateKey()
 	require.NoError(t, err)
 	locked, plain := fixture.Copy(t, fixture.Autolock), fixture.Copy(t, fixture.Plain)
@@ -105,7 +105,7 @@ func TestProveKeys(t *testing.T) {
 	}
 }
 
-func TestProveRefuses(t *testing.T) {
+func TestVerifyDirRefuses(t *testing.T) {
 	remove := func(name string) func(*testing.T, *fixture.Swarm) {
 		return func(t *testing.T, s *fixture.Swarm) {
 			require.NoError(t, os.Remove(filepath.Join(s.Dir, name)))
@@ -144,7 +144,7 @@ func TestProveRefuses(t *testing.T) {
 	}
 }
 
-func TestProveOfDamage(t *testing.T) {
+func TestVerifyDirOfDamage(t *testing.T) {
 	s := fixture.Copy(t, fixture.Autolock)
 	flip(t, segment(t, s.Dir), 4000)
 	_, err := snapshot.VerifyDir(os.DirFS(s.Dir), s.Key)
@@ -154,14 +154,14 @@ func TestProveOfDamage(t *testing.T) {
 	}
 }
 
-func TestProveOfAWorker(t *testing.T) {
+func TestVerifyDirOfAWorker(t *testing.T) {
 	s := fixture.Copy(t, fixture.Worker)
 	if _, err := snapshot.VerifyDir(os.DirFS(s.Dir), s.Key); !errors.Is(err, raftlog.ErrWorkerDir) {
 		t.Errorf("got %v", err)
 	}
 }
 
-func TestProveManifest(t *testing.T) {
+func TestVerifyContents(t *testing.T) {
 	s := fixture.Copy(t, fixture.Autolock)
 	fsys := os.DirFS(s.Dir)
 	for name, change := range map[string]func(c *snapshot.Contents){
@@ -174,7 +174,7 @@ func TestProveManifest(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := testManifest()
-			m.Contents = prove(t, s).Contents
+			m.Contents = mustVerify(t, s).Contents
 			require.NoError(t, snapshot.VerifyContents(fsys, m, s.Key))
 			change(&m.Contents)
 			if err := snapshot.VerifyContents(fsys, m, s.Key); !errors.Is(err, snapshot.ErrContents) {

@@ -21,9 +21,9 @@ type WriteBarrier struct {
 	Index uint64
 }
 
-// behindLimit is how long the capture of a lagging manager is repeated. In
+// catchUpTimeout is how long the capture of a lagging manager is repeated. In
 // tests, a follower on a busy machine was 5 s behind (Docker 20.10.24).
-const behindLimit = 20 * time.Second
+const catchUpTimeout = 20 * time.Second
 
 // checkIn returns ErrBehind unless the log contains the removal of the mark. If
 // it does, it also has every entry before it, as the leader has them (raft, log

@@ -17,9 +17,9 @@ func text(value string) string {
 	return value
 }
 
-// word returns an enum value in Docker's spelling. zero is the name of the zero
+// formatEnum returns an enum value in Docker's spelling. zero is the name of the zero
 // value, which JSON omits.
-func word(value, zero string) string {
+func formatEnum(value, zero string) string {
 	if value == "" {
 		return zero
 	}
@@ -38,8 +38,8 @@ func arrow(c *wire.Change, zero string) string {
 	return textOr(c.Before, zero) + " -> " + textOr(c.After, zero)
 }
 
-func wordArrow(c *wire.Change, zero string) string {
-	return word(c.Before, zero) + " -> " + word(c.After, zero)
+func enumArrow(c *wire.Change, zero string) string {
+	return formatEnum(c.Before, zero) + " -> " + formatEnum(c.After, zero)
 }
 
 // setPhrase shows the values if they are short and not redacted.
