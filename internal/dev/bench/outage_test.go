@@ -16,6 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -28,6 +29,8 @@ const (
 // settleTime is how long an engine is up before it is stopped: one that has just
 // started takes twice as long to stop.
 const settleTime = 3 * time.Second
+
+const pollInterval = 20 * time.Millisecond
 
 // BenchmarkOutage pairs the time that a cold backup keeps the engine down with
 // a bare stop and start of the same daemon, on a state of 500 MB.
@@ -77,14 +80,10 @@ func awaitReachable(b *testing.B, n *lab.Node) {
 	c, err := n.Client()
 	require.NoError(b, err)
 	defer c.Close()
-	for {
+	require.NoError(b, await.Until(ctx, pollInterval, func() (bool, error) {
 		nodes, err := c.NodeList(ctx, client.NodeListOptions{})
-		if err == nil && len(nodes.Items) == 1 && nodes.Items[0].ManagerStatus.Reachability == swarm.ReachabilityReachable {
-			return
-		}
-		require.NoError(b, ctx.Err())
-		time.Sleep(20 * time.Millisecond)
-	}
+		return err == nil && len(nodes.Items) == 1 && nodes.Items[0].ManagerStatus.Reachability == swarm.ReachabilityReachable, nil
+	}))
 }
 
 func coldBackup(b *testing.B, n *lab.Node, recipient string) (snapshot.Manifest, float64) {

@@ -17,6 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -157,14 +158,10 @@ func (d *disaster) byHand() {
 // awaitLocked waits until the engine has locked the key that was stripped: until
 // then it lies in clear.
 func (d *disaster) awaitLocked(key string) {
-	for d.lab.Autolock() {
+	require.NoError(d.B, await.Until(d.Context(), pollInterval, func() (bool, error) {
 		pem, err := os.ReadFile(key)
-		if err == nil && strings.Contains(string(pem), "ENCRYPTED") {
-			return
-		}
-		require.NoError(d.B, d.Context().Err())
-		time.Sleep(20 * time.Millisecond)
-	}
+		return !d.lab.Autolock() || err == nil && strings.Contains(string(pem), "ENCRYPTED"), nil
+	}))
 }
 
 func (d *disaster) shell(script string, args ...string) {
@@ -181,10 +178,7 @@ func (d *disaster) join(i int, token string) {
 	require.NoError(d.B, err)
 	ctx, cancel := context.WithTimeout(d.Context(), time.Minute)
 	defer cancel()
-	for d.reachable(ctx) <= i {
-		require.NoError(d.B, ctx.Err())
-		time.Sleep(20 * time.Millisecond)
-	}
+	require.NoError(d.B, await.Until(ctx, pollInterval, func() (bool, error) { return d.reachable(ctx) > i, nil }))
 }
 
 func (d *disaster) reachable(ctx context.Context) (n int) {
