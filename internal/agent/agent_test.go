@@ -82,7 +82,7 @@ func TestRun(t *testing.T) {
 	if _, err := s.Run(t.Context(), "long"); !errors.Is(err, rpc.ErrBusy) {
 		t.Errorf("long twice: %v", err)
 	}
-	r.eventually("the report has the runs", func() bool {
+	require.Until(r, "the report has the runs", func() bool {
 		report, err := s.Report(t.Context())
 		return err == nil && report.Schedules[0].Successes == 1 && report.Schedules[1].Failures == 1 && report.Schedules[2].Running
 	})
@@ -120,7 +120,7 @@ func TestReload(t *testing.T) {
 	}
 	r.loaded = func() (config.Config, error) { return config.Config{}, errors.New("line 3: no such field") }
 	r.reload <- syscall.SIGHUP
-	r.eventually("it says that it refuses", func() bool { return strings.Contains(r.log.String(), "the old one stays") })
+	require.Until(r, "it says that it refuses", func() bool { return strings.Contains(r.log.String(), "the old one stays") })
 	if got := names(); got != "old" {
 		t.Errorf("schedules %q after a bad configuration", got)
 	}
@@ -129,7 +129,7 @@ func TestReload(t *testing.T) {
 	next.Agent.Listen = ":1"
 	r.loaded = func() (config.Config, error) { return next, nil }
 	r.reload <- syscall.SIGHUP
-	r.eventually("the new schedules are there", func() bool { return names() == "old new" })
+	require.Until(r, "the new schedules are there", func() bool { return names() == "old new" })
 	if !strings.Contains(r.log.String(), "field=agent.listen") {
 		t.Errorf("it does not say what takes a restart:\n%s", r.log)
 	}
@@ -152,7 +152,7 @@ func TestRecall(t *testing.T) {
 	r := newRig(t)
 	r.o.RestartEngine = func(context.Context, config.Config) (bool, error) { return true, nil }
 	r.start()
-	r.eventually("it says what it did", func() bool {
+	require.Until(r, "it says what it did", func() bool {
 		return strings.Contains(r.log.String(), "an earlier run was killed while the engine was down")
 	})
 }

@@ -113,7 +113,7 @@ func TestReleaseIsCutOff(t *testing.T) {
 	}
 	c.fail = nil
 	r.start()
-	r.eventually("the engine is started", func() bool { return c.starts.Load() > 1 && c.stops.Load() == 1 })
+	require.Until(r, "the engine is started", func() bool { return c.starts.Load() > 1 && c.stops.Load() == 1 })
 }
 
 func TestEvidence(t *testing.T) {
@@ -139,8 +139,8 @@ func TestKeepHeld(t *testing.T) {
 	}
 	c.listen(t, r.o.Host) // its host was rebooted
 	r.start()
-	r.eventually("it is stopped again", func() bool { return c.stops.Load() == 2 && c.l.Load() == nil })
-	r.eventually("and that is told", func() bool {
+	require.Until(r, "it is stopped again", func() bool { return c.stops.Load() == 2 && c.l.Load() == nil })
+	require.Until(r, "and that is told", func() bool {
 		return strings.Contains(r.log.String(), "the agent stopped it again") && strings.Contains(r.log.String(), "recovery=token")
 	})
 }

@@ -184,10 +184,16 @@ func (r *rig) start() *rpc.Socket {
 	ctx, stop := context.WithCancel(context.Background())
 	r.stop, r.ended = stop, make(chan error, 1)
 	go func() { r.ended <- Run(ctx, r.o) }()
-	r.Cleanup(func() { stop(); r.wait() })
+	r.Cleanup(func() {
+		stop()
+		r.wait()
+		if r.Failed() {
+			r.Log(r.log)
+		}
+	})
 	s := rpc.OpenSocket(r.o.Config.Agent.Socket)
 	r.Cleanup(s.Close)
-	r.eventually("the agent answers", func() bool {
+	require.Until(r, "the agent answers", func() bool {
 		_, err := s.Report(r.Context())
 		return err == nil
 	})
@@ -207,18 +213,9 @@ func (r *rig) wait() error {
 	}
 }
 
-func (r *rig) eventually(what string, ok func() bool) {
-	r.Helper()
-	for end := time.Now().Add(time.Minute); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			r.Fatalf("not within a minute: %s\n%s", what, r.log)
-		}
-	}
-}
-
 func (r *rig) wantFile(name, want string) {
 	r.Helper()
-	r.eventually(name+" is "+want, func() bool {
+	require.Until(r, name+" is "+want, func() bool {
 		data, err := os.ReadFile(filepath.Join(r.dir, name))
 		return err == nil && string(data) == want
 	})

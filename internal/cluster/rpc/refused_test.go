@@ -113,7 +113,7 @@ func TestWhoIsRefused(t *testing.T) {
 			if c.conf == nil && bytes != "" {
 				t.Errorf("%q came back", bytes)
 			}
-			eventually(t, "the refusal is logged", func() bool { return a.log.String() != "" })
+			require.Until(t, "the refusal is logged", func() bool { return a.log.String() != "" })
 			if got := a.log.String(); !strings.Contains(got, c.why) || strings.Count(got, "\n") != 1 {
 				t.Errorf("want %q in\n%s", c.why, got)
 			}

@@ -46,17 +46,17 @@ func TestHandshakesAreCounted(t *testing.T) {
 	for range lim.handshakesPerHost {
 		held = append(held, dialFrom(t, "127.0.0.9", a.Addr))
 	}
-	eventually(t, "the next one is turned away", func() bool { return turnedAway(dialFrom(t, "127.0.0.9", a.Addr)) })
+	require.Until(t, "the next one is turned away", func() bool { return turnedAway(dialFrom(t, "127.0.0.9", a.Addr)) })
 	good := showing(s.ca.issue(node{}))
 	if answer, _ := rawCall(t, a.Addr, good); !strings.HasPrefix(answer, "HTTP/1.1 200") {
 		t.Errorf("another address is answered %q", answer)
 	}
 	held = append(held, dialFrom(t, "127.0.0.8", a.Addr))
-	eventually(t, "everybody is turned away", func() bool { return turnedAway(dialFrom(t, "127.0.0.7", a.Addr)) })
+	require.Until(t, "everybody is turned away", func() bool { return turnedAway(dialFrom(t, "127.0.0.7", a.Addr)) })
 	for _, conn := range held {
 		_ = conn.Close()
 	}
-	eventually(t, "there is room again", func() bool {
+	require.Until(t, "there is room again", func() bool {
 		answer, _ := rawCall(t, a.Addr, good)
 		return strings.HasPrefix(answer, "HTTP/1.1 200")
 	})
@@ -90,14 +90,14 @@ func TestConnectionsAreCounted(t *testing.T) {
 		held = append(held, c)
 	}
 	good := showing(s.ca.issue(node{}))
-	eventually(t, "the next one is turned away", func() bool {
+	require.Until(t, "the next one is turned away", func() bool {
 		answer, bytes := rawCall(t, a.Addr, good)
 		return answer == "" && bytes == ""
 	})
 	for _, c := range held {
 		require.NoError(t, c.Close())
 	}
-	eventually(t, "there is room again", func() bool {
+	require.Until(t, "there is room again", func() bool {
 		answer, _ := rawCall(t, a.Addr, good)
 		return strings.HasPrefix(answer, "HTTP/1.1 200")
 	})
@@ -204,7 +204,7 @@ func TestServeEnds(t *testing.T) {
 	require.NoError(t, <-backup)
 	require.NoError(t, <-ended)
 	client.Close()
-	eventually(t, "no goroutine is left", func() bool { return !strings.Contains(stacks(), ".(*tlsListener)") })
+	require.Until(t, "no goroutine is left", func() bool { return !strings.Contains(stacks(), ".(*tlsListener)") })
 }
 
 func stacks() string {

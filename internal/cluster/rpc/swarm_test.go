@@ -148,16 +148,6 @@ func (l *logged) String() string {
 	return l.b.String()
 }
 
-// eventually polls until ok returns true, for at most a minute.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for begin := time.Now(); !ok(); time.Sleep(time.Millisecond) {
-		if time.Since(begin) > minute {
-			t.Fatalf("not within a minute: %s", what)
-		}
-	}
-}
-
 func roots(certs ...*x509.Certificate) func() []*x509.Certificate {
 	return func() []*x509.Certificate { return certs }
 }

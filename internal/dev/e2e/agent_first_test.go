@@ -27,7 +27,7 @@ func testAgentsFirst(t *testing.T, c swarmCase) {
 	a := f.agents()
 	a.configure("  []\n")
 	a.kill(lost...)
-	a.eventually(survivor+" has no leader", func() bool { return !a.hasLeader(survivor) })
+	a.waitFor(survivor+" has no leader", func() bool { return !a.hasLeader(survivor) })
 	for _, name := range a.managers() {
 		if _, err := os.Stat(filepath.Join(a.node(name).Dir(), "swarmdr/agent.json")); err == nil {
 			t.Fatalf("the agent of %s has run before", name)
@@ -40,7 +40,7 @@ func testAgentsFirst(t *testing.T, c swarmCase) {
 			t.Errorf("the agent of %s: %+v", name, q)
 		}
 	}
-	a.eventually("the command has what the agents of all say", func() bool { return a.toldByAll(survivor) })
+	a.waitFor("the command has what the agents of all say", func() bool { return a.toldByAll(survivor) })
 	a.recoverByFirst(survivor)
 	a.wantSecrets(survivor, acked)
 	for _, name := range lost {

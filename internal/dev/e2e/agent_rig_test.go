@@ -71,7 +71,7 @@ func (a *agents) startAgent(names ...string) {
 		a.running[name] = r
 	}
 	for _, name := range names {
-		a.eventually("the agent of "+name+" answers", func() bool {
+		a.waitFor("the agent of "+name+" answers", func() bool {
 			_, err := a.tryReport(name)
 			return err == nil
 		})
@@ -113,7 +113,7 @@ func (a *agents) log(name string) string { return a.running[name].log.String() }
 
 func (a *agents) wantLog(name, words string) {
 	a.Helper()
-	a.eventually("the agent of "+name+" logs "+words, func() bool { return strings.Contains(a.log(name), words) })
+	a.waitFor("the agent of "+name+" logs "+words, func() bool { return strings.Contains(a.log(name), words) })
 }
 
 func (a *agents) socketPath(name string) string {
@@ -137,7 +137,7 @@ func (a *agents) report(name string) health.Report {
 func (a *agents) reportOf(name, what string, ok func(health.Report) bool) health.Report {
 	a.Helper()
 	var r health.Report
-	a.eventually("the report of "+name+" has "+what, func() bool {
+	a.waitFor("the report of "+name+" has "+what, func() bool {
 		var err error
 		r, err = a.tryReport(name)
 		return err == nil && ok(r)

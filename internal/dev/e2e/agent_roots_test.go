@@ -44,8 +44,8 @@ func testAgentRoots(t *testing.T, c swarmCase) {
 		t.Errorf("backup --all while the CA is rotated:\n%s", stderr)
 	}
 	f.start("w2")
-	f.eventually("the rotation ends", func() bool { return !f.rotating("m1") })
-	f.eventually("m1 trusts the new CA", func() bool { return !bytes.Equal(f.rootFile("m1"), old) })
+	f.waitFor("the rotation ends", func() bool { return !f.rotating("m1") })
+	f.waitFor("m1 trusts the new CA", func() bool { return !bytes.Equal(f.rootFile("m1"), old) })
 	ended()
 
 	// m1 has missed the end of the rotation.

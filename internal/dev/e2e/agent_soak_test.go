@@ -134,7 +134,7 @@ func (s *soak) killAgent(name string, children bool) {
 // for up to that long, while backups go on.
 func (s *soak) killLeader(dead time.Duration) {
 	var leader string
-	s.eventually("one leads, and is not stopped for a backup", func() bool {
+	s.waitFor("one leads, and is not stopped for a backup", func() bool {
 		leader = s.leading(s.verdict("m1"))
 		return leader != "" && !s.backedUp(leader)
 	})
@@ -146,7 +146,7 @@ func (s *soak) killLeader(dead time.Duration) {
 	time.Sleep(dead)
 	s.start(leader)
 	s.unlock(leader)
-	s.eventually(leader+" is back", func() bool { return s.verdict(leader).Leader != "" })
+	s.waitFor(leader+" is back", func() bool { return s.verdict(leader).Leader != "" })
 }
 
 func (s *soak) leading(d quorum.Verdict) string {
@@ -175,7 +175,7 @@ func (s *soak) calm() {
 	for _, name := range s.managers() {
 		s.check(s.running[name].cmd.Process.Signal(syscall.SIGHUP))
 	}
-	s.eventually("no engine is down for its backup", func() bool { return !s.anyDown() })
+	s.waitFor("no engine is down for its backup", func() bool { return !s.anyDown() })
 	s.wantAllUp()
 	s.on("m1", "backup", "--all", "--lock-wait", "6m")
 	if h := s.held("m1"); !h.Free() {

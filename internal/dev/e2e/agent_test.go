@@ -110,7 +110,7 @@ func (a agents) testTogether() {
 			a.Errorf("%s: %+v", name, r.Quorum)
 		}
 		up := `swarmdr_manager_agent_up{hostname="m3",node_id="` + a.nodeID("m3") + `"} 1`
-		a.eventually("the metrics of "+name+" have what a good look sees", func() bool {
+		a.waitFor("the metrics of "+name+" have what a good look sees", func() bool {
 			text := a.get(name, "/metrics")
 			return strings.Contains(text, "\n"+`swarmdr_quorum_voters{reach="reachable"} 3`+"\n") && strings.Contains(text, "\n"+up+"\n")
 		})

@@ -41,7 +41,7 @@ func allLostByAgents(t *testing.T, c swarmCase) {
 	f.wantExit(3, "has a leader", "w1", append([]string{"recover", "plan"}, flags...)...)
 	f.cutPort(f.managers()...)
 	for _, name := range f.managers() {
-		f.eventually(name+" has no leader", func() bool { return !f.hasLeader(name) })
+		f.waitFor(name+" has no leader", func() bool { return !f.hasLeader(name) })
 	}
 	f.wantExit(3, ", without a snapshot", "w1", append([]string{"recover", "plan"}, flags...)...)
 
@@ -53,7 +53,7 @@ func allLostByAgents(t *testing.T, c swarmCase) {
 	(&heldSwarm{agents: a}).heal()
 	run.wantFinished()
 
-	f.eventually("m2 has joined", func() bool { return slices.Equal(f.managersOf("w1"), []string{"m2", "w1"}) })
+	f.waitFor("m2 has joined", func() bool { return slices.Equal(f.managersOf("w1"), []string{"m2", "w1"}) })
 	f.wantSecrets("m2", acked)
 	if !f.isHeld("m1") || f.isHeld("m2") || !f.isHeld("m3") || !strings.Contains(run.said.String(), "the agent of m1 keeps its dockerd stopped: set its old swarm directory aside") {
 		f.Errorf("m1 and m3 are to be held:\n%s", &run.said)

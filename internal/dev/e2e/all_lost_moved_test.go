@@ -70,7 +70,7 @@ func loseAndMove(t *testing.T, c swarmCase) {
 		f.bringRestarted(first, addr+":2377", l)
 	}
 	f.kill(first)
-	f.eventually("another manager leads", func() bool { return slices.ContainsFunc(others, f.leads) })
+	f.waitFor("another manager leads", func() bool { return slices.ContainsFunc(others, f.leads) })
 }
 
 // rotateKey rotates the unlock key and returns the escrow of the old one, which the
@@ -99,7 +99,7 @@ func (f *fixture) leave(names ...string) {
 // removeDown removes the n nodes that have left.
 func (f *fixture) removeDown(node string, n int) {
 	f.Helper()
-	f.eventually("those that left are removed", func() bool {
+	f.waitFor("those that left are removed", func() bool {
 		for _, item := range f.nodes(node) {
 			if item.Status.State != swarm.NodeStateDown {
 				continue
@@ -153,7 +153,7 @@ func (f *fixture) bringRestarted(manager, addr string, l lost) {
 	if id := f.w1(manager); id != l.worker {
 		f.Errorf("w1 was node %s and is %s", l.worker, id)
 	}
-	f.eventually("w1 runs a task", func() bool { return f.tasks("w1") == 1 })
+	f.waitFor("w1 runs a task", func() bool { return f.tasks("w1") == 1 })
 	if f.container("w1") == l.container {
 		f.Error("the container ran on: say so in the help of the command")
 	}

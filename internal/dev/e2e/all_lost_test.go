@@ -74,7 +74,7 @@ func (f *fixture) save(saved string) lost {
 	others := f.others(saved)
 	f.populate(saved)
 	f.label(saved, others[0])
-	f.eventually("w1 runs a task", func() bool { return f.tasks("w1") == 1 })
+	f.waitFor("w1 runs a task", func() bool { return f.tasks("w1") == 1 })
 	l := lost{container: f.container("w1"), worker: f.w1(saved)}
 	l.acked = f.secrets(saved, "acked", 5)
 	f.backup(saved, "--mode", "hot")

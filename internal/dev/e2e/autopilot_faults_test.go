@@ -101,7 +101,7 @@ func TestAutopilotTwoLeaders(t *testing.T) {
 	p.on(other, "autopilot", "pause", "1h")
 	p.updateNode(other, p.nodeID(chosen), func(s *swarm.NodeSpec) { delete(s.Labels, "role") })
 	p.stop(old)
-	p.eventually("another manager leads", func() bool { return p.listed() != nil })
+	p.waitFor("another manager leads", func() bool { return p.listed() != nil })
 	p.start(old)
 	p.wantReady(other, old)
 	p.on(other, "autopilot", "resume")

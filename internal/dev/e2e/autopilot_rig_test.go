@@ -88,7 +88,7 @@ func (p *piloted) awaitNext(host, words string) *membership.Status {
 
 func (p *piloted) awaitFinding(host, words string) {
 	p.Helper()
-	p.eventually("quorum on "+host+" says "+words, func() bool {
+	p.waitFor("quorum on "+host+" says "+words, func() bool {
 		out, _, _ := p.try(host, "quorum", "-o", "json")
 		return strings.Contains(out, words)
 	})
@@ -162,7 +162,7 @@ func (p *piloted) awaitVoters() (names []string) {
 // awaitSpare waits until docker lists the host once, as a ready spare in its old zone.
 func (p *piloted) awaitSpare(name string) {
 	p.Helper()
-	p.eventually(name+" is a spare", func() bool {
+	p.waitFor(name+" is a spare", func() bool {
 		all := slices.DeleteFunc(p.listed(), func(n swarm.Node) bool { return n.Description.Hostname != name })
 		return len(all) == 1 && all[0].ManagerStatus == nil && all[0].Status.State == swarm.NodeStateReady &&
 			all[0].Spec.Labels["role"] == "spare" && all[0].Spec.Labels["zone"] == zoneOf(name)
@@ -192,7 +192,7 @@ func (p *piloted) awaitBegun(kind membership.Kind) (host string) {
 // autopilot rests. It returns the leader.
 func (p *piloted) awaitWhole() (leader string) {
 	p.Helper()
-	p.eventually("the autopilot rests", func() bool {
+	p.waitFor("the autopilot rests", func() bool {
 		leader = p.awaitVoters()[0]
 		s := p.report(leader).Autopilot
 		if s == nil {

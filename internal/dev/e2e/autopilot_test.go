@@ -38,7 +38,7 @@ func TestAutopilot(t *testing.T) {
 	p.wantSaid("m1", []string{"log", "show", "--kind", "node"}, membership.Label)
 	page := p.get("m1", "/")
 	for _, step := range steps {
-		p.eventually("a message tells: "+step, func() bool { return p.mails(step) > 0 })
+		p.waitFor("a message tells: "+step, func() bool { return p.mails(step) > 0 })
 		if !strings.Contains(page, step) {
 			t.Errorf("the page does not tell: %s", step)
 		}
@@ -94,7 +94,7 @@ func TestAutopilotKeepsOwnCluster(t *testing.T) {
 	keyFile, config := filepath.Join(p.dir, "own.key"), p.node("m3").ConfigFile()
 	p.endAgent("m3", syscall.SIGTERM)
 	p.shell("m3", "umask 077; docker swarm update --autolock > /dev/null && docker swarm unlock-key -q > "+keyFile)
-	p.eventually("m3 has locked its key", func() bool {
+	p.waitFor("m3 has locked its key", func() bool {
 		return strings.Contains(p.read(filepath.Join(p.node("m3").SwarmDir(), "certificates/swarm-node.key")), "ENCRYPTED")
 	})
 	p.write(config, p.read(config)+"unlock_key_file: "+keyFile+"\n")

@@ -242,7 +242,7 @@ func (f *fixture) tmpfs(size string) string {
 	f.check(err)
 	f.check(unix.Mount("tmpfs", dir, "tmpfs", 0, "size="+size))
 	f.Cleanup(func() { // the guard of a backup may end after it, and writes a log there
-		f.eventually("nobody uses the file system", func() bool {
+		f.waitFor("nobody uses the file system", func() bool {
 			err := unix.Unmount(dir, 0)
 			if err != nil && !errors.Is(err, unix.EBUSY) {
 				f.Fatal(err)
@@ -276,7 +276,7 @@ func (f *fixture) testUnsafe(leader, follower string) {
 	tier.Need(f, tier.E2E)
 	gone := f.others(leader)[1]
 	f.kill(gone)
-	f.eventually("the loss of one is seen, and that no more may be stopped", func() bool {
+	f.waitFor("the loss of one is seen, and that no more may be stopped", func() bool {
 		out, _, code := f.try(follower, "quorum")
 		return code == 1 && strings.Contains(out, "cannot be stopped safely") && f.verdict(follower).Reachable == 2
 	})
@@ -285,7 +285,7 @@ func (f *fixture) testUnsafe(leader, follower string) {
 		f.Errorf("%+v", m)
 	}
 	f.kill(leader)
-	f.eventually("the quorum is seen to be lost", func() bool {
+	f.waitFor("the quorum is seen to be lost", func() bool {
 		_, _, code := f.try(follower, "quorum")
 		return code == 2
 	})

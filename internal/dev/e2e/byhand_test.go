@@ -64,7 +64,7 @@ func (f *fixture) followByHand(own *strings.Replacer) {
 			f.start("m1")
 		case strings.HasPrefix(line, "docker node ls"):
 			run()
-			f.eventually("the swarm is back", func() bool {
+			f.waitFor("the swarm is back", func() bool {
 				_, code := f.shell("m1", line)
 				return code == 0
 			})

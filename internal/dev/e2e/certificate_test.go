@@ -31,7 +31,7 @@ func expireAndRecover(t *testing.T, c swarmCase) {
 	f := newFixture(t, c.lab(3, 2))
 	f.populate("m1")
 	acked := f.secrets("m1", "acked", 3)
-	f.eventually("w1 and w2 run tasks", func() bool { return f.tasks("w1") == 1 && f.tasks("w2") == 1 })
+	f.waitFor("w1 and w2 run tasks", func() bool { return f.tasks("w1") == 1 && f.tasks("w2") == 1 })
 	all := []string{"m1", "m2", "m3", "w1", "w2"}
 	f.kill(all...)
 	survivor := f.newest()

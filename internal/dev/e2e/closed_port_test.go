@@ -19,20 +19,20 @@ func TestPortClosedToOneManager(t *testing.T) {
 		rule := "iptables -A OUTPUT -p tcp -d " + f.node(leader).Address.String() + " --dport 2377 -j REJECT --reject-with tcp-reset"
 		f.succeed(closed, rule+" 2>&1")
 
-		f.eventually("docker calls "+closed+" down, and that is told", func() bool {
+		f.waitFor("docker calls "+closed+" down, and that is told", func() bool {
 			out, _, _ := f.try(other, "quorum")
 			return strings.Contains(out, "docker calls "+closed+" down, though it takes part")
 		})
-		f.eventually(other+" cannot be stopped", func() bool {
+		f.waitFor(other+" cannot be stopped", func() bool {
 			out, _, code := f.try(other, "quorum", "--safe-to-stop")
 			return code == 2 && strings.Contains(out, "none of the others reaches enough")
 		})
 		f.stop(other)
-		f.eventually("nobody leads, and that is critical", func() bool {
+		f.waitFor("nobody leads, and that is critical", func() bool {
 			out, _, code := f.try(leader, "quorum")
 			return code == 2 && strings.Contains(out, "there is no leader")
 		})
-		f.eventually("the plan says that nobody leads", func() bool {
+		f.waitFor("the plan says that nobody leads", func() bool {
 			_, stderr, _ := f.try(leader, "recover", "plan")
 			if strings.Contains(stderr, "majority of the managers is alive") {
 				f.Fatal(stderr)

@@ -34,7 +34,7 @@ func TestColdSnapshotRestored(t *testing.T) {
 		_, err := api.NetworkRemove(f.Context(), "back", client.NetworkRemoveOptions{})
 		f.check(err)
 		f.createSubnet(api, "squatter")
-		f.eventually("the subnet is in use", func() bool {
+		f.waitFor("the subnet is in use", func() bool {
 			r, err := api.NetworkInspect(f.Context(), "squatter", client.NetworkInspectOptions{})
 			return err == nil && len(r.Network.IPAM.Config) > 0
 		})

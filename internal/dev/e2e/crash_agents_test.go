@@ -48,7 +48,7 @@ func holding(f *fixture) situation {
 	a.awaitAgents()
 	f.cutPort(f.managers()...)
 	for _, name := range f.managers() {
-		f.eventually(name+" has no leader", func() bool { return !f.hasLeader(name) })
+		f.waitFor(name+" has no leader", func() bool { return !f.hasLeader(name) })
 	}
 	survivor := f.electable()
 	others := f.others(survivor)
@@ -56,7 +56,7 @@ func holding(f *fixture) situation {
 		f.wantSame(survivor, acked)
 		f.wantLabel(survivor, "m2")
 		for _, name := range f.managers() {
-			f.eventually(name+" is not held", func() bool { return !f.isHeld(name) })
+			f.waitFor(name+" is not held", func() bool { return !f.isHeld(name) })
 		}
 	}}
 }

@@ -13,13 +13,13 @@ func (h *heldSwarm) testReleaseKilled(record []byte) {
 	name := h.held
 	for _, start := range []string{"kill -9 $PPID", "\"$@\"; kill -9 $PPID"} {
 		h.write(h.heldPath(name), string(record)) // as a recovery leaves it
-		h.eventually(name+" is stopped", func() bool { return h.isDown(name) })
+		h.waitFor(name+" is stopped", func() bool { return h.isDown(name) })
 		h.startsBy(name, start, func() {
 			if out, stderr, code := h.try(name, "recover", "unfence"); code != -1 {
 				h.Errorf("unfence was not killed: exit %d\n%s%s", code, out, stderr)
 			}
 		})
-		h.eventually(name+" is released by "+start, func() bool { return !h.isHeld(name) && !h.isDown(name) })
+		h.waitFor(name+" is released by "+start, func() bool { return !h.isHeld(name) && !h.isDown(name) })
 		h.wantSaid(name, []string{"recover", "unfence"}, "is not kept stopped")
 	}
 }

@@ -25,7 +25,7 @@ func TestDemotedJustBefore(t *testing.T) {
 		run := append([]string{"recover", "run", "--confirm", f.plan(s.host, s.flags).Token}, s.flags...)
 		said, err := f.hear(s.host, run, func(line string, _ *os.Process) {
 			if name, _, locked := strings.Cut(line, " is down: start dockerd there"); locked { // Docker 26.1.5
-				f.eventually(name+" is unlocked", func() bool { return f.unlocks(name) })
+				f.waitFor(name+" is unlocked", func() bool { return f.unlocks(name) })
 			}
 		})
 		if err != nil || !strings.Contains(said, "was demoted just before") {
@@ -53,7 +53,7 @@ func demoting(f *fixture) situation {
 	id := f.nodeID(demoted)
 	f.check(syscall.Kill(f.node(demoted).PID(), syscall.SIGSTOP))
 	f.updateNode(survivor, id, func(s *swarm.NodeSpec) { s.Role = swarm.NodeRoleWorker })
-	f.eventually(demoted+" has no vote", func() bool {
+	f.waitFor(demoted+" has no vote", func() bool {
 		return slices.ContainsFunc(f.nodes(survivor), func(n swarm.Node) bool { return n.ID == id && n.ManagerStatus == nil })
 	})
 	f.kill(gone)

@@ -26,7 +26,7 @@ func (x *exportTest) deployed(stack string) deployment {
 	c, ctx := x.client("m1"), x.Context()
 	defer c.Close()
 	of := client.Filters{}.Add("label", "com.docker.stack.namespace="+stack)
-	x.eventually("the networks of "+stack+" are allocated", func() bool {
+	x.waitFor("the networks of "+stack+" are allocated", func() bool {
 		all, err := c.NetworkList(ctx, client.NetworkListOptions{Filters: of})
 		return err == nil && !slices.ContainsFunc(all.Items, func(n network.Summary) bool { return n.Driver == "" })
 	})
@@ -130,7 +130,7 @@ func (x *exportTest) remove(args ...string) {
 	x.Helper()
 	x.run1(0, args...)
 	stack := args[len(args)-1]
-	x.eventually(fmt.Sprint(args, " is done"), func() bool {
+	x.waitFor(fmt.Sprint(args, " is done"), func() bool {
 		d := x.deployed(stack)
 		containers := x.run1(0, "ps", "-aq", "--filter", "label=com.docker.stack.namespace="+stack)
 		networks := x.run1(0, "network", "ls", "-q", "--filter", "name="+stack+"_")

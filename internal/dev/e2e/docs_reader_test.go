@@ -58,7 +58,7 @@ func newReader(t *testing.T, o lab.Options, here string) *reader {
 // may not have heard its API in time.
 func (r *reader) awaitWell() {
 	r.Helper()
-	r.eventually("the quorum is well", func() bool {
+	r.waitFor("the quorum is well", func() bool {
 		_, _, code := r.try(r.here, "quorum")
 		return code == 0
 	})

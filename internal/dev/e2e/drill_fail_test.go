@@ -50,7 +50,7 @@ func (f *fixture) testDrillKilled(node, engine string) {
 			f.Errorf("%v: %d processes were on the host, want its first, dockerd and containerd", c.by, len(processes))
 		}
 		for _, p := range processes {
-			f.eventually(p+" is gone", func() bool { return !exists(p) })
+			f.waitFor(p+" is gone", func() bool { return !exists(p) })
 		}
 		f.wantNoDrill(w.host)
 	}

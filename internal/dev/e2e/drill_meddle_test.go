@@ -47,7 +47,7 @@ func (f *fixture) startAnyhow(socket string) error {
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(f.Context(), time.Minute)
 	defer cancel()
-	f.eventually("the engine of the drill answers", func() bool {
+	f.waitFor("the engine of the drill answers", func() bool {
 		_, err := c.Ping(ctx, client.PingOptions{NegotiateAPIVersion: true})
 		return err == nil
 	})

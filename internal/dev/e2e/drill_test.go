@@ -28,7 +28,7 @@ func TestDrill(t *testing.T) {
 		f := newSharedFixture(t, c)
 		f.populate("m1")
 		for _, n := range f.lab.Nodes() {
-			f.eventually(n.Name+" runs a task", func() bool { return f.tasks(n.Name) == 1 })
+			f.waitFor(n.Name+" runs a task", func() bool { return f.tasks(n.Name) == 1 })
 		}
 		older := f.backup("m2", "--mode", "hot")
 		f.backup("m2", "--mode", "hot")
@@ -68,7 +68,7 @@ func (f *fixture) testDrill(node, engine string) {
 		r       drill.Report
 		w       *drillWatch
 	)
-	f.eventually("the engine of a drill is seen while it leads", func() bool { // it leads for a moment only
+	f.waitFor("the engine of a drill is seen while it leads", func() bool { // it leads for a moment only
 		reports = filepath.Join(f.TempDir(), "report")
 		r, w = f.watchedDrill(node, f.drillArgs(engine, "-o", "json", "--report", reports+".json", "--report", reports+".xml", "--report", reports+".txt"))
 		return w.led > 0
@@ -304,7 +304,7 @@ func (w *drillWatch) end() {
 // the state directory.
 func (f *fixture) wantNoDrill(host int) {
 	f.Helper()
-	f.eventually("the host of the drill is gone", func() bool { return !exists(fmt.Sprintf("/proc/%d", host)) })
+	f.waitFor("the host of the drill is gone", func() bool { return !exists(fmt.Sprintf("/proc/%d", host)) })
 	mounts, err := os.ReadFile("/proc/self/mountinfo")
 	f.check(err)
 	if strings.Contains(string(mounts), "swarmdr-drill") {

@@ -53,7 +53,7 @@ func loseOneOfTwo(t *testing.T, c swarmCase) {
 func loseBesideGhost(t *testing.T, c swarmCase) {
 	f, survivor, others, _ := establish(t, c.lab(3, 0))
 	f.reinstall(others[0], survivor)
-	f.eventually("there are four voters, and a ghost is one", func() bool { return len(f.managersOf(survivor)) == 4 })
+	f.waitFor("there are four voters, and a ghost is one", func() bool { return len(f.managersOf(survivor)) == 4 })
 	acked := f.secrets(survivor, "later", 3)
 	f.renew(others[1])
 

@@ -155,7 +155,7 @@ func (x *exportTest) wantSecretInTask() {
 			x.Log(x.run1(0, "service", "ps", "--no-trunc", "shop_web"))
 		}
 	}()
-	x.eventually("a task of shop_web runs", func() bool {
+	x.waitFor("a task of shop_web runs", func() bool {
 		id := strings.TrimSpace(x.run1(0, "ps", "-q", "--no-trunc", "--filter", "label=com.docker.swarm.service.name=shop_web"))
 		if id == "" || strings.Contains(id, "\n") {
 			return false

@@ -124,7 +124,7 @@ func (f *fixture) moveCA(leader string) *outsideCA {
 		spec.CAConfig.SigningCACert = string(ca.cert)
 		spec.CAConfig.ExternalCAs = []*swarm.ExternalCA{{Protocol: swarm.ExternalCAProtocolCFSSL, URL: ca.url, CACert: string(ca.cert)}}
 	}))
-	f.eventually("the CA outside is the swarm's", func() bool {
+	f.waitFor("the CA outside is the swarm's", func() bool {
 		now, err := c.SwarmInspect(f.Context(), client.SwarmInspectOptions{})
 		return err == nil && !now.Swarm.RootRotationInProgress && strings.TrimSpace(now.Swarm.TLSInfo.TrustRoot) == strings.TrimSpace(string(ca.cert))
 	})

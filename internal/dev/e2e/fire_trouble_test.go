@@ -44,7 +44,7 @@ func TestFireAfterTrouble(t *testing.T) {
 // demoteLeader removes the manager that made the only snapshot.
 func (s *shippers) demoteLeader(leader, follower string) {
 	s.updateNode(follower, s.report(leader).Local.NodeID, func(n *swarm.NodeSpec) { n.Role = swarm.NodeRoleWorker })
-	s.eventually(leader+" has dropped its log", func() bool { return len(s.segments(leader)) == 0 })
+	s.waitFor(leader+" has dropped its log", func() bool { return len(s.segments(leader)) == 0 })
 }
 
 func (f *fixture) segments(node string) []string {
@@ -65,7 +65,7 @@ func (s *shippers) rotateKeys(leader, _ string) {
 		if locked {
 			s.write(s.lab.UnlockKeyFile(), key.Key)
 		}
-		s.eventually("the latest snapshot has the new key", func() bool {
+		s.waitFor("the latest snapshot has the new key", func() bool {
 			var latest struct{ Contents struct{ Autolock bool } }
 			s.decode(s.on(leader, "snapshot", "show", "latest", "-o", "json"), &latest)
 			_, _, code := s.try(leader, "snapshot", "verify", "latest", "-i", s.identity())
@@ -167,11 +167,11 @@ func TestShippersTakeTurns(t *testing.T) {
 	s := newShippers(t, swarmCase{engine: installedFirst(t)[0]}, "1h")
 	leader := s.leader()
 	s.startAgent(leader)
-	s.eventually("the chain begins", func() bool { return s.shipping(leader).Index > 0 })
+	s.waitFor("the chain begins", func() bool { return s.shipping(leader).Index > 0 })
 	s.startAgent(s.others(leader)...)
 	s.secrets(leader, "waiting", 3)
 	for _, name := range s.others(leader) {
-		s.eventually(name+" stands by", func() bool { store := s.shipping(name); return store.Index > 0 && !store.Active })
+		s.waitFor(name+" stands by", func() bool { store := s.shipping(name); return store.Index > 0 && !store.Active })
 	}
 	begin := time.Now()
 	s.killAgent(leader)
@@ -186,7 +186,7 @@ func TestShippersTakeTurns(t *testing.T) {
 	s.awaitLogs()
 	s.kill(s.others(survivor)...)
 	s.startAgent(survivor)
-	s.eventually("the survivor ships what it has", func() bool {
+	s.waitFor("the survivor ships what it has", func() bool {
 		return strings.Contains(s.on(survivor, "log", "state", "secret", "--snapshot", "latest", "-i", s.identity()), "last-0")
 	})
 }
@@ -222,7 +222,7 @@ func TestShipCommand(t *testing.T) {
 	cmd, log := f.command("m1", "ship", "-v", "--every", "1h", "-r", f.recipient, "--store", f.store()), &lockedText{}
 	cmd.Stdout, cmd.Stderr = log, log
 	f.check(cmd.Start())
-	f.eventually("the chain begins", func() bool { return strings.Contains(log.String(), "the hot snapshot is stored") })
+	f.waitFor("the chain begins", func() bool { return strings.Contains(log.String(), "the hot snapshot is stored") })
 	f.secrets("m1", "late", 1)
 	f.check(cmd.Process.Signal(os.Interrupt))
 	f.check(cmd.Wait())

@@ -105,7 +105,7 @@ func (s fleetStory) serve(name string) {
 		_ = cmd.Wait()
 	})
 	s.logs[name] = log
-	s.eventually("the agent of "+name+" is ready", func() bool { return strings.Contains(log.String(), "ready") })
+	s.waitFor("the agent of "+name+" is ready", func() bool { return strings.Contains(log.String(), "ready") })
 }
 
 // query has one manager ask another one's agent.
@@ -157,7 +157,7 @@ func (s fleetStory) testWorker() {
 	if out := s.raw("w1", "m1"); out != "" {
 		s.Errorf("a worker is answered\n%s", out)
 	}
-	s.eventually("the log says why", func() bool { return strings.Contains(s.logs["m1"].String(), "swarm-worker") })
+	s.waitFor("the log says why", func() bool { return strings.Contains(s.logs["m1"].String(), "swarm-worker") })
 	if out := s.raw("m3", "m1"); !strings.HasPrefix(out, "HTTP/1.1 200 OK") {
 		s.Errorf("a manager is answered\n%s", out)
 	}
@@ -204,22 +204,22 @@ func (s fleetStory) testDemoted() {
 	s.check(os.CopyFS(kept, os.DirFS(filepath.Join(s.node("m3").SwarmDir(), "certificates"))))
 	c := s.client("m1")
 	defer c.Close()
-	s.eventually("m3 is demoted", func() bool {
+	s.waitFor("m3 is demoted", func() bool {
 		now, err := c.NodeInspect(s.Context(), id, client.NodeInspectOptions{})
 		s.check(err)
 		now.Node.Spec.Role = swarm.NodeRoleWorker
 		_, err = c.NodeUpdate(s.Context(), id, client.NodeUpdateOptions{Version: now.Node.Version, Spec: now.Node.Spec})
 		return err == nil
 	})
-	s.eventually("m3 is no manager", func() bool { return len(s.managersOf("m1")) == 2 })
+	s.waitFor("m3 is no manager", func() bool { return len(s.managersOf("m1")) == 2 })
 	old := filepath.Join(s.dir, "old")
 	s.check(os.MkdirAll(old, 0o700))
 	s.check(os.Rename(kept, filepath.Join(old, "certificates")))
-	s.eventually("its old certificate is refused", func() bool {
+	s.waitFor("its old certificate is refused", func() bool {
 		out, err := s.node("m3").Command(s.Context(), s.agent, "raw", old, s.key, s.addr("m1")).CombinedOutput()
 		return err != nil && !strings.Contains(string(out), "HTTP")
 	})
-	s.eventually("the log says why", func() bool {
+	s.waitFor("the log says why", func() bool {
 		return strings.Contains(s.logs["m1"].String(), id+" is not a manager now")
 	})
 }
@@ -232,7 +232,7 @@ func (s fleetStory) testQuorumLost() {
 	s.kill("m1")
 	s.wantAnswer("m1", "m2")
 	s.wantAnswer("m2", "m1")
-	s.eventually("the agents know each other by the log", func() bool {
+	s.waitFor("the agents know each other by the log", func() bool {
 		return strings.Contains(s.logs["m1"].String(), "source=log count=2")
 	})
 }

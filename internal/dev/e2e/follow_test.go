@@ -57,7 +57,7 @@ func webSpec(replicas uint64) swarm.ServiceSpec {
 // scale tries again where the orchestrator has just changed the service.
 func (f *fixture) scale(node, service string, replicas uint64) {
 	f.Helper()
-	f.eventually(fmt.Sprintf("%d replicas", replicas), func() bool {
+	f.waitFor(fmt.Sprintf("%d replicas", replicas), func() bool {
 		now, err := f.client(node).ServiceInspect(f.Context(), service, client.ServiceInspectOptions{})
 		f.check(err)
 		_, err = f.client(node).ServiceUpdate(f.Context(), service, client.ServiceUpdateOptions{Version: now.Service.Version, Spec: webSpec(replicas)})
@@ -67,7 +67,7 @@ func (f *fixture) scale(node, service string, replicas uint64) {
 
 func (f *fixture) drain(node, name string) {
 	f.Helper()
-	f.eventually(name+" is drained", func() bool {
+	f.waitFor(name+" is drained", func() bool {
 		now, err := f.client(node).NodeInspect(f.Context(), name, client.NodeInspectOptions{})
 		f.check(err)
 		spec := now.Node.Spec

@@ -54,7 +54,7 @@ func (f *fixture) renameHosts(manager string, names map[string]string) {
 		byID[f.nodeID(node)] = name
 		f.check(setHostname(filepath.Join(f.node(node).Dir(), "uts"), name))
 	}
-	f.eventually("the swarm has the new host names", func() bool {
+	f.waitFor("the swarm has the new host names", func() bool {
 		return !slices.ContainsFunc(f.nodes(manager), func(n swarm.Node) bool { return n.Description.Hostname != byID[n.ID] })
 	})
 }

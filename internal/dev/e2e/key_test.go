@@ -87,7 +87,7 @@ func (k keyStory) states() string {
 
 func (k keyStory) wantStates(want string) {
 	k.Helper()
-	k.eventually("the managers are "+want, func() bool { return k.states() == want })
+	k.waitFor("the managers are "+want, func() bool { return k.states() == want })
 }
 
 func (k keyStory) stateDir(name string) string { return filepath.Join(k.node(name).Dir(), "swarmdr") }
@@ -220,7 +220,7 @@ func (k keyStory) testRotate(first unlock.Key) {
 	second := k.readKey(out)
 	k.wantOpens("m1", second, first)
 	for _, name := range []string{"m2", "m3"} {
-		k.eventually("what was assumed is so on "+name, func() bool { return k.opens(name, second) && !k.opens(name, first) })
+		k.waitFor("what was assumed is so on "+name, func() bool { return k.opens(name, second) && !k.opens(name, first) })
 	}
 	k.wantEscrows(first, second)
 	k.wantSaid(k.key(4, "check"), "m1/data/swarm: wrong", "rotated", "needs "+second.Fingerprint())
@@ -280,7 +280,7 @@ func (k keyStory) testRotateMissed(unlock.Key) {
 	k.wantStates("active active locked")
 	k.wantSaid(k.key(4, "unlock", "--lab", k.lab.Dir()), "m1 was not locked", "m3 wrong key", "1 of 3 managers are not unlocked")
 	k.wantSaid(k.key(0, "unlock", "--lab", k.lab.Dir(), "--unlock-key-file", kept), "m3 unlocked")
-	k.eventually("m3 takes the key that it missed", func() bool { return k.opens("m3", third) })
+	k.waitFor("m3 takes the key that it missed", func() bool { return k.opens("m3", third) })
 	k.wantSaid(k.key(0, "check", "--dir", dir), "m3/data/swarm: current")
 }
 

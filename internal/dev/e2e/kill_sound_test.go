@@ -16,7 +16,7 @@ func (k *killRig) stateDir() string { return filepath.Join(k.node("m1").Dir(), "
 // plaintext, and in the store nothing that passes for a snapshot and is none.
 func (k *killRig) wantSound(url string) {
 	k.Helper()
-	k.eventually("the engine is up and its record gone", func() bool {
+	k.waitFor("the engine is up and its record gone", func() bool {
 		_, err := os.Stat(filepath.Join(k.stateDir(), "engine-down.json"))
 		if !errors.Is(err, fs.ErrNotExist) {
 			return false

@@ -50,7 +50,7 @@ func (f *fixture) testKilled(node string) {
 
 func (f *fixture) wantRecalled(node string, expected ...string) {
 	f.Helper()
-	f.eventually("the record is gone", func() bool {
+	f.waitFor("the record is gone", func() bool {
 		_, err := os.Stat(f.record(node))
 		return errors.Is(err, fs.ErrNotExist)
 	})
@@ -93,7 +93,7 @@ func (f *fixture) killBackup(node string, after time.Duration, guard bool) {
 func (f *fixture) guards(parent int) []int {
 	f.Helper()
 	var pids []int
-	f.eventually("the guard runs", func() bool {
+	f.waitFor("the guard runs", func() bool {
 		pids = f.guardsOf(parent)
 		return len(pids) > 0
 	})

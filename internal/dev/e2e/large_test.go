@@ -34,7 +34,7 @@ func loseZone(t *testing.T, c swarmCase) {
 	}
 	f.populate("m3")
 	f.kill("m1", "m2")
-	f.eventually("the others write on", func() bool {
+	f.waitFor("the others write on", func() bool {
 		_, err := f.secret("m3", "borne")
 		return err == nil
 	})
@@ -93,7 +93,7 @@ func (f *fixture) wantWhole(survivor string, managers int, acked []string) {
 		}
 	}
 	f.kill(survivor)
-	f.eventually("the swarm goes on without "+survivor, func() bool {
+	f.waitFor("the swarm goes on without "+survivor, func() bool {
 		_, err := f.secret(other, "after")
 		return err == nil
 	})

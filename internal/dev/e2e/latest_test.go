@@ -21,7 +21,7 @@ func TestLatestOfACutOffManager(t *testing.T) {
 	cut := f.others(leader)[1]
 	f.backup(cut, "--mode", "hot")
 	f.check(f.lab.Partition(cut))
-	f.eventually("the others take writes", func() bool {
+	f.waitFor("the others take writes", func() bool {
 		_, err := f.secret(leader, fmt.Sprintf("acknowledged-%d", time.Now().UnixNano()))
 		return err == nil
 	})

@@ -146,7 +146,7 @@ func (r *ledgerRun) writes() int {
 // acknowledged waits until so many more writes are acknowledged.
 func (r *ledgerRun) acknowledged(since, more int) {
 	r.Helper()
-	r.eventually(fmt.Sprintf("%d more writes are acknowledged", more), func() bool { return r.writes() >= since+more })
+	r.waitFor(fmt.Sprintf("%d more writes are acknowledged", more), func() bool { return r.writes() >= since+more })
 }
 
 // pause is a random time of at most that many milliseconds.

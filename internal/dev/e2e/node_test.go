@@ -26,7 +26,7 @@ func (f *fixture) updateNode(manager, id string, change func(*swarm.NodeSpec)) {
 	f.Helper()
 	c := f.client(manager)
 	defer c.Close()
-	f.eventually("node "+id+" is updated", func() bool {
+	f.waitFor("node "+id+" is updated", func() bool {
 		now, err := c.NodeInspect(f.Context(), id, client.NodeInspectOptions{})
 		f.check(err)
 		change(&now.Node.Spec)
@@ -57,7 +57,7 @@ func (f *fixture) addAddress(node, cidr string) {
 // without end).
 func (f *fixture) awaitLogs() {
 	f.Helper()
-	f.eventually("every manager has the whole log", func() bool {
+	f.waitFor("every manager has the whole log", func() bool {
 		last := uint64(0)
 		for _, name := range f.others("") {
 			at, err := recovery.ReadPosition(f.node(name).SwarmDir())
@@ -89,5 +89,5 @@ func (f *fixture) blockStart(node string) (release func()) {
 
 func (f *fixture) awaitStopped(node string) {
 	f.Helper()
-	f.eventually("the engine of "+node+" is down", func() bool { return f.node(node).PID() == 0 })
+	f.waitFor("the engine of "+node+" is down", func() bool { return f.node(node).PID() == 0 })
 }

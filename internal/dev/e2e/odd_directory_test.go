@@ -84,7 +84,7 @@ func TestUnreadSegmentDamaged(t *testing.T) {
 		f.setRaft("m1", func(s *swarm.Spec) { s.Raft.KeepOldSnapshots, s.Raft.SnapshotInterval = &keep, 100 })
 		f.bulk(65 << 20) // more than a segment, in 166 entries
 		acked := f.secrets("m1", "acked", 100)
-		f.eventually("there is a raft snapshot in the second segment", func() bool {
+		f.waitFor("there is a raft snapshot in the second segment", func() bool {
 			log, err := raftlog.Open(os.DirFS(f.node("m1").SwarmDir()), nil)
 			return err == nil && len(log.Segments()) == 2 && log.RaftSnapshot().Index >= 200
 		})
@@ -92,7 +92,7 @@ func TestUnreadSegmentDamaged(t *testing.T) {
 		f.flip(f.walFile("m1"), 1<<20, 1)
 		f.start("m1")
 		f.unlock("m1")
-		f.eventually("m1 leads", func() bool { return f.hasLeader("m1") })
+		f.waitFor("m1 leads", func() bool { return f.hasLeader("m1") })
 		f.wantSecrets("m1", acked)
 
 		f.wantSaid("m1", []string{"log", "verify"}, "the engine does not read it")

@@ -32,7 +32,7 @@ func testPartition(t *testing.T, c swarmCase) {
 	f := newFixture(t, c.lab(3, 1))
 	f.populate("m1")
 	f.check(f.lab.Partition("m1"))
-	f.eventually("m2 and m3 take writes", func() bool {
+	f.waitFor("m2 and m3 take writes", func() bool {
 		_, err := f.secret("m2", fmt.Sprintf("majority-%d", time.Now().UnixNano()))
 		return err == nil
 	})
@@ -97,9 +97,9 @@ func (f *fixture) wantInEither(worker string) {
 		return managers
 	}
 	f.kill(worker)
-	f.eventually(worker+" is in none", func() bool { return len(had()) == 0 })
+	f.waitFor(worker+" is in none", func() bool { return len(had()) == 0 })
 	f.start(worker)
-	f.eventually(worker+" is in either", func() bool { return len(had()) > 0 })
+	f.waitFor(worker+" is in either", func() bool { return len(had()) > 0 })
 	f.Logf("it went to the swarm of %v", had())
 }
 
@@ -175,7 +175,7 @@ func (f *fixture) managersOf(node string) []string {
 // the recovered swarm does not take it in.
 func (f *fixture) testAlone(ours []string) {
 	f.kill("m3")
-	f.eventually("m2 has no leader", func() bool {
+	f.waitFor("m2 has no leader", func() bool {
 		_, err := f.client("m2").SecretList(f.Context(), client.SecretListOptions{})
 		return err != nil
 	})
@@ -203,7 +203,7 @@ func (f *fixture) testLeave(ours []string) {
 		AdvertiseAddr: f.node("m2").Address.String(), ListenAddr: "0.0.0.0:2377",
 	})
 	f.check(err)
-	f.eventually("m2 is a manager of the recovered swarm", func() bool {
+	f.waitFor("m2 is a manager of the recovered swarm", func() bool {
 		return slices.Equal(f.managersOf("m1"), []string{"m1", "m2"})
 	})
 	f.wantHolds("m2", ours, nil)

@@ -21,10 +21,10 @@ func TestPromotedAway(t *testing.T) {
 		f.soon("w1 has a vote", func() bool { return strings.Contains(b.said.String(), "] prove") })
 		b.killed()
 		f.filter("w1", "-I", "INPUT", "-p", "tcp", "--dport", "2377", "-j", "DROP")
-		f.eventually("w1 is away", func() bool { return slices.Contains(f.managersOf(s.host), "w1 unreachable") })
+		f.waitFor("w1 is away", func() bool { return slices.Contains(f.managersOf(s.host), "w1 unreachable") })
 
 		b = f.begin(s.host, run...)
-		f.eventually("w1 is demoted", func() bool { return strings.Contains(b.said.String(), "demoting it") })
+		f.waitFor("w1 is demoted", func() bool { return strings.Contains(b.said.String(), "demoting it") })
 		f.filter("w1", "-F", "INPUT")
 		b.wantFinished()
 		s.end()

@@ -87,7 +87,7 @@ func (f *fixture) quorum() (seenQuorum, int) {
 
 func (f *fixture) testQuorumWell() {
 	var q seenQuorum
-	f.eventually("all are reachable", func() bool {
+	f.waitFor("all are reachable", func() bool {
 		code := 0
 		q, code = f.quorum()
 		return code == 0
@@ -146,7 +146,7 @@ func (f *fixture) testQuorumHangs(names []string) {
 		f.Errorf("whether it may be stopped: exit %d\n%s", code, text)
 	}
 	f.signal(syscall.SIGCONT, names...)
-	f.eventually("all are back", func() bool {
+	f.waitFor("all are back", func() bool {
 		_, code := f.quorum()
 		return code == 0
 	})
@@ -157,12 +157,12 @@ func (f *fixture) testPortRefused() {
 	const told = "port 4789/udp of m5 is closed to " + asker
 	rule := []string{"INPUT", "-p", "udp", "--dport", "4789", "-j", "REJECT"}
 	f.filter("m5", append([]string{"-I"}, rule...)...)
-	f.eventually(told, func() bool {
+	f.waitFor(told, func() bool {
 		text, _, code := f.try(asker, "quorum")
 		return code == 1 && strings.Contains(text, told)
 	})
 	f.filter("m5", append([]string{"-D"}, rule...)...)
-	f.eventually("all is well", func() bool {
+	f.waitFor("all is well", func() bool {
 		_, code := f.quorum()
 		return code == 0
 	})
@@ -200,9 +200,9 @@ func (f *fixture) testQuorumWatched() {
 		cmd := f.command(asker, "quorum", "--watch", "--every", "300ms")
 		cmd.Stdin, cmd.Stdout, cmd.Stderr = t.tty, t.tty, t.tty
 		f.check(cmd.Start())
-		f.eventually("some looks are drawn", func() bool { return strings.Count(t.written(), "\x1b[H") > 3 })
+		f.waitFor("some looks are drawn", func() bool { return strings.Count(t.written(), "\x1b[H") > 3 })
 		for _, words := range []string{"q ends", "ok: you can lose 3 more managers", "m7", "zone c", "this manager can be stopped safely"} {
-			f.eventually(words+" is on the screen", func() bool { return strings.Contains(t.text(), words) })
+			f.waitFor(words+" is on the screen", func() bool { return strings.Contains(t.text(), words) })
 		}
 		f.Logf("\n%s", t.text())
 		f.check(t.press(key))
@@ -214,7 +214,7 @@ func (f *fixture) testQuorumWatched() {
 		if *before != *after {
 			f.Errorf("the terminal is left as %+v, was %+v", after, before)
 		}
-		f.eventually("the first screen is back", func() bool { return strings.HasSuffix(t.written(), "\x1b[?25h\x1b[?1049l") })
+		f.waitFor("the first screen is back", func() bool { return strings.HasSuffix(t.written(), "\x1b[?25h\x1b[?1049l") })
 		if len(t.screen.mistakes) > 0 {
 			f.Errorf("mistakes: %q", t.screen.mistakes)
 		}

@@ -38,7 +38,7 @@ func (f *fixture) randomChange(r *rand.Rand, name string) {
 func (f *fixture) randomService(c *client.Client, r *rand.Rand, notes swarm.Annotations) {
 	f.Helper()
 	replicas := uint64(r.IntN(3))
-	f.eventually("the service is updated", func() bool {
+	f.waitFor("the service is updated", func() bool {
 		services, err := c.ServiceList(f.Context(), client.ServiceListOptions{})
 		f.check(err)
 		spec := webSpec(replicas)
@@ -68,7 +68,7 @@ func (f *fixture) randomRemoval(c *client.Client, r *rand.Rand) {
 
 func (f *fixture) labelNode(c *client.Client, labels map[string]string) {
 	f.Helper()
-	f.eventually("the node is labelled", func() bool {
+	f.waitFor("the node is labelled", func() bool {
 		nodes, err := c.NodeList(f.Context(), client.NodeListOptions{})
 		f.check(err)
 		n := nodes.Items[0]

@@ -100,7 +100,7 @@ func (f *fixture) filter(node string, args ...string) {
 // agents say so, to it and to whoever would have one of them stopped.
 func (h *heldSwarm) testMajority() {
 	h.isolate(h.survivor)
-	h.eventually("the others take writes", func() bool {
+	h.waitFor("the others take writes", func() bool {
 		_, err := h.secret("m1", "majority-"+time.Now().Format("150405.000"))
 		return err == nil
 	})
@@ -133,7 +133,7 @@ func (h *heldSwarm) isolate(name string) {
 	for _, other := range h.others(name) {
 		h.filter(other, "-I", "INPUT", "-s", h.node(name).Address.String(), "-p", "tcp", "--dport", "2377", "-j", "DROP")
 	}
-	h.eventually(name+" has no leader", func() bool { return !h.hasLeader(name) })
+	h.waitFor(name+" has no leader", func() bool { return !h.hasLeader(name) })
 }
 
 func (f *fixture) hasLeader(name string) bool {
@@ -157,7 +157,7 @@ func (f *fixture) isDown(name string) bool {
 func (h *heldSwarm) testNoMajority() {
 	h.cutPort("m1", "m2")
 	for _, name := range h.managers() {
-		h.eventually(name+" has no leader", func() bool { return !h.hasLeader(name) })
+		h.waitFor(name+" has no leader", func() bool { return !h.hasLeader(name) })
 	}
 	_, stderr, code := h.try(h.survivor, "recover", "plan")
 	_, newest, _ := strings.Cut(stderr, "run it on ")
@@ -174,7 +174,7 @@ func (h *heldSwarm) testNoMajority() {
 	run.wantFinished()
 
 	h.wantHeldFirst(others)
-	h.eventually("one has joined", func() bool {
+	h.waitFor("one has joined", func() bool {
 		return slices.Equal(h.managersOf(h.survivor), slices.Sorted(slices.Values([]string{h.survivor, others[0]})))
 	})
 	h.wantSecrets(others[0], h.acked)
@@ -245,11 +245,11 @@ func (h *heldSwarm) testHeld() {
 	h.wantExit(3, "kept stopped for a recovery", name, "recover", "run", "--confirm", h.token)
 	h.startHeld()
 	h.wantLog(name, "the agent stopped it again")
-	h.eventually(name+" is down", func() bool { return h.isDown(name) })
+	h.waitFor(name+" is down", func() bool { return h.isDown(name) })
 	h.endAgent(name, syscall.SIGKILL)
 	h.start(name) // as a host that boots
 	h.startAgent(name)
-	h.eventually(name+" is down again", func() bool { return h.isDown(name) })
+	h.waitFor(name+" is down again", func() bool { return h.isDown(name) })
 
 	record, err := os.ReadFile(h.heldPath(name))
 	h.check(err)

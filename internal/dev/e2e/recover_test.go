@@ -47,7 +47,7 @@ func lostCases(engines []string) []swarmCase {
 func loseAndRecover(t *testing.T, c swarmCase) {
 	f, survivor, others, acked := establish(t, c.lab(3, 1))
 	f.label(survivor, others[0])
-	f.eventually("w1 runs a task", func() bool { return f.tasks("w1") == 1 })
+	f.waitFor("w1 runs a task", func() bool { return f.tasks("w1") == 1 })
 	container := f.container("w1")
 	if c.allDown {
 		f.kill(survivor)
@@ -70,7 +70,7 @@ func loseAndRecover(t *testing.T, c swarmCase) {
 func (f *fixture) wantGoesOnWithout(name, other string) {
 	f.Helper()
 	f.kill(name)
-	f.eventually("another manager leads", func() bool {
+	f.waitFor("another manager leads", func() bool {
 		out, _, _ := f.try(other, "quorum", "-o", "json")
 		return strings.Contains(out, `"leader": true`) && strings.Contains(out, `"reachable": 2`)
 	})
@@ -150,7 +150,7 @@ func (f *fixture) wantVoters(node string, n int, expected ...string) {
 			f.Logf("the last word of `quorum` on %s:\n%s", node, last)
 		}
 	})
-	f.eventually(fmt.Sprintf("%d managers are well", n), func() bool {
+	f.waitFor(fmt.Sprintf("%d managers are well", n), func() bool {
 		var q health.Quorum
 		last, _, _ = f.try(node, "quorum", "-o", "json")
 		f.decode(last, &q)
@@ -184,7 +184,7 @@ func (f *fixture) wantKey(node string, autolock bool) {
 			continue
 		}
 		file := filepath.Join(n.SwarmDir(), "certificates/swarm-node.key")
-		f.eventually("the key file of "+n.Name+" is locked as autolock says", func() bool {
+		f.waitFor("the key file of "+n.Name+" is locked as autolock says", func() bool {
 			pem, err := os.ReadFile(file)
 			return err == nil && strings.Contains(string(pem), "ENCRYPTED") == autolock
 		})
@@ -224,7 +224,7 @@ func (f *fixture) container(node string) string {
 
 func (f *fixture) wantReady(node, worker string) {
 	f.Helper()
-	f.eventually(worker+" is ready", func() bool {
+	f.waitFor(worker+" is ready", func() bool {
 		r, err := f.client(node).NodeList(f.Context(), client.NodeListOptions{})
 		if err != nil {
 			return false

@@ -32,7 +32,7 @@ func (f *fixture) startShipper() *running {
 // awaitReplay waits until the store leads to the end of m1's log.
 func (f *fixture) awaitReplay() {
 	f.Helper()
-	f.eventually("the store has the whole log", func() bool {
+	f.waitFor("the store has the whole log", func() bool {
 		var own, stored struct{ Index, Term uint64 }
 		out, _, code := f.try("m1", append([]string{"log", "state", "-o", "json"}, f.snapshotFlags()...)...)
 		if code != 0 {
@@ -117,9 +117,9 @@ func TestRecoverAfterDemotion(t *testing.T) {
 	shipper := f.startShipper()
 	own, other, demoted := f.backup("m1", "--mode", "hot").Name, f.backup("m2", "--mode", "hot").Name, f.backup("m3", "--mode", "hot").Name
 	f.updateNode("m1", f.nodeID("m3"), func(n *swarm.NodeSpec) { n.Role = swarm.NodeRoleWorker })
-	f.eventually("m3 has dropped its log", func() bool { return len(f.segments("m3")) == 0 })
+	f.waitFor("m3 has dropped its log", func() bool { return len(f.segments("m3")) == 0 })
 	late := f.shippedSecret("late")
-	f.eventually("the shipper has made its second snapshot", func() bool {
+	f.waitFor("the shipper has made its second snapshot", func() bool {
 		return strings.Count(shipper.said.String(), "the hot snapshot is stored") == 2
 	})
 	shipper.killed()

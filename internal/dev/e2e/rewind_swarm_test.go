@@ -46,7 +46,7 @@ func (f *fixture) mistake() (moment, []string) {
 	f.Helper()
 	const node = "m1"
 	f.populate(node)
-	f.eventually("tasks run", func() bool { return f.tasks("m1") == 1 && f.tasks("w1") == 1 })
+	f.waitFor("tasks run", func() bool { return f.tasks("m1") == 1 && f.tasks("w1") == 1 })
 	var key []string
 	if _, err := os.Stat(f.lab.UnlockKeyFile()); err == nil {
 		key = []string{"--unlock-key-file", f.lab.UnlockKeyFile()}
@@ -57,11 +57,11 @@ func (f *fixture) mistake() (moment, []string) {
 	c := f.client(node)
 	_, err = c.ServiceRemove(f.Context(), "web", client.ServiceRemoveOptions{})
 	f.check(err)
-	f.eventually("the secret is not used", func() bool {
+	f.waitFor("the secret is not used", func() bool {
 		_, err := c.SecretRemove(f.Context(), "secret-1", client.SecretRemoveOptions{})
 		return err == nil
 	})
-	f.eventually("the tasks are gone", func() bool { return f.tasks("w1") == 0 })
+	f.waitFor("the tasks are gone", func() bool { return f.tasks("w1") == 0 })
 	return then, slices.Concat([]string{"--rewind-to", fmt.Sprint(then.index)}, f.managerFlags([]string{"m2", "m3"}), key)
 }
 
@@ -82,7 +82,7 @@ func (f *fixture) wantRewound(node string, then moment, autolock bool) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		f.Errorf("other objects than then (-then +now)\n%s", diff)
 	}
-	f.eventually("the tasks run again", func() bool { return f.tasks("m1") == 1 && f.tasks("w1") == 1 })
+	f.waitFor("the tasks run again", func() bool { return f.tasks("m1") == 1 && f.tasks("w1") == 1 })
 }
 
 // TestKillRewind kills a rewind in every one of its steps, and goes on with the

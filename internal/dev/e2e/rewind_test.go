@@ -31,7 +31,7 @@ type moment struct {
 func (f *fixture) moment(flags ...string) moment {
 	f.Helper()
 	m := moment{}
-	f.eventually("nothing is written", func() bool {
+	f.waitFor("nothing is written", func() bool {
 		before, again := f.index(flags), f.toldByEngine("m1")
 		m.objects = f.toldByEngine("m1")
 		m.index = f.index(flags)
@@ -78,7 +78,7 @@ func (f *fixture) startAs(node, key string) {
 		_, err := c.SwarmUnlock(f.Context(), client.SwarmUnlockOptions{Key: key})
 		f.check(err)
 	}
-	f.eventually(node+" leads", func() bool {
+	f.waitFor(node+" leads", func() bool {
 		_, err := c.SwarmInspect(f.Context(), client.SwarmInspectOptions{})
 		return err == nil
 	})
@@ -94,14 +94,14 @@ func TestRewind(t *testing.T) {
 func removeAndRewind(t *testing.T, c swarmCase) {
 	f := newFixture(t, c.lab(1, 1))
 	f.populate("m1")
-	f.eventually("tasks run", func() bool { return f.tasks("m1") == 1 && f.tasks("w1") == 1 })
+	f.waitFor("tasks run", func() bool { return f.tasks("m1") == 1 && f.tasks("w1") == 1 })
 	flags := []string{"--dir", f.node("m1").SwarmDir(), "--unlock-key-file", f.lab.UnlockKeyFile()}
 	then := f.moment(flags...)
 
 	key := f.removeAll("m1")
 	flags[3] = filepath.Join(f.dir, "new.key")
 	f.write(flags[3], key)
-	f.eventually("the node key is locked anew", func() bool {
+	f.waitFor("the node key is locked anew", func() bool {
 		_, _, code := f.try("m1", append([]string{"log", "state"}, flags...)...)
 		return code == 0
 	})
@@ -119,7 +119,7 @@ func removeAndRewind(t *testing.T, c swarmCase) {
 	if diff := cmp.Diff(then.objects.settled(), f.toldByEngine("m1").settled()); diff != "" {
 		t.Errorf("other objects than then (-then +now)\n%s", diff)
 	}
-	f.eventually("the tasks run again", func() bool { return f.tasks("m1") == 1 && f.tasks("w1") == 1 })
+	f.waitFor("the tasks run again", func() bool { return f.tasks("m1") == 1 && f.tasks("w1") == 1 })
 	f.promote("m1", "w1")
 	data := base64.StdEncoding.EncodeToString([]byte(canary + "secret-1"))
 	if out := f.on("m1", append([]string{"log", "state", "secret", "secret-1", "-o", "json", "--reveal"}, flags...)...); !strings.Contains(out, data) {
@@ -135,14 +135,14 @@ func (f *fixture) promote(node, worker string) {
 	f.Helper()
 	c := f.client(node)
 	defer c.Close()
-	f.eventually(worker+" is promoted", func() bool {
+	f.waitFor(worker+" is promoted", func() bool {
 		now, err := c.NodeInspect(f.Context(), worker, client.NodeInspectOptions{})
 		f.check(err)
 		now.Node.Spec.Role = swarm.NodeRoleManager
 		_, err = c.NodeUpdate(f.Context(), now.Node.ID, client.NodeUpdateOptions{Version: now.Node.Version, Spec: now.Node.Spec})
 		return err == nil
 	})
-	f.eventually(worker+" is reachable", func() bool {
+	f.waitFor(worker+" is reachable", func() bool {
 		now, err := c.NodeInspect(f.Context(), worker, client.NodeInspectOptions{})
 		return err == nil && now.Node.ManagerStatus != nil && now.Node.ManagerStatus.Reachability == swarm.ReachabilityReachable
 	})
@@ -161,7 +161,7 @@ func (f *fixture) removeAll(node string) string {
 		case "service":
 			_, err = c.ServiceRemove(ctx, id, client.ServiceRemoveOptions{})
 		case "secret":
-			f.eventually("the secret is not used", func() bool {
+			f.waitFor("the secret is not used", func() bool {
 				_, err := c.SecretRemove(ctx, id, client.SecretRemoveOptions{})
 				return err == nil
 			})
@@ -181,7 +181,7 @@ func (f *fixture) removeAll(node string) string {
 
 func (f *fixture) updateSwarm(c *client.Client, o client.SwarmUpdateOptions) {
 	f.Helper()
-	f.eventually("the swarm is updated", func() bool {
+	f.waitFor("the swarm is updated", func() bool {
 		now, err := c.SwarmInspect(f.Context(), client.SwarmInspectOptions{})
 		f.check(err)
 		force := o.Spec.CAConfig.ForceRotate
@@ -199,7 +199,7 @@ func (f *fixture) rotateCA(c *client.Client) {
 	before, err := c.SwarmInspect(f.Context(), client.SwarmInspectOptions{})
 	f.check(err)
 	f.updateSwarm(c, client.SwarmUpdateOptions{Spec: swarm.Spec{CAConfig: swarm.CAConfig{ForceRotate: 1}}})
-	f.eventually("the CA is rotated", func() bool {
+	f.waitFor("the CA is rotated", func() bool {
 		now, err := c.SwarmInspect(f.Context(), client.SwarmInspectOptions{})
 		return err == nil && !now.Swarm.RootRotationInProgress && now.Swarm.TLSInfo.TrustRoot != before.Swarm.TLSInfo.TrustRoot
 	})
@@ -244,7 +244,7 @@ func TestReplayAgreesWithTheEngine(t *testing.T) {
 func (f *fixture) agreedMoment(live string) (m moment) {
 	f.Helper()
 	var log objects
-	f.eventually("nothing is written while the log is read", func() bool {
+	f.waitFor("nothing is written while the log is read", func() bool {
 		m = f.moment("--dir", live)
 		log = f.toldByLog("--dir", live)
 		return f.index([]string{"--dir", live}) == m.index

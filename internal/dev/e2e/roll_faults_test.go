@@ -38,7 +38,7 @@ func (f *fixture) testHolderKilled(ttl time.Duration) {
 	_ = first.cmd.Wait()
 	release()
 	was := f.held(leader)
-	f.eventually("the lease is taken over", func() bool { return f.held(leader).Nonce != was.Nonce })
+	f.waitFor("the lease is taken over", func() bool { return f.held(leader).Nonce != was.Nonce })
 	if took := time.Since(was.Renewed); took < was.TTL || was.TTL < ttl {
 		f.Errorf("taken over %v after it was renewed, the lease lives for %v", took, was.TTL)
 	}
@@ -67,7 +67,7 @@ func (f *fixture) testRollPartition() {
 		f.Errorf("it went on: %+v", r.Managers)
 	}
 	for _, name := range f.managers() {
-		f.eventually("the engine of "+name+" runs", func() bool { return f.node(name).PID() != 0 })
+		f.waitFor("the engine of "+name+" runs", func() bool { return f.node(name).PID() != 0 })
 	}
 	f.check(f.lab.Heal())
 	f.wantAllUp()
@@ -94,7 +94,7 @@ func (f *fixture) testLeaseLostMidUpload() {
 		f.Errorf("exit %d, %+v\n%s", code, r, stderr)
 	}
 	f.check(uploader.Signal(syscall.SIGCONT))
-	f.eventually("the upload ends", func() bool {
+	f.waitFor("the upload ends", func() bool {
 		_, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", uploader.Pid))
 		return err != nil
 	})

@@ -118,7 +118,7 @@ func (f *fixture) held(node string) (h lease.Holder) {
 	c, err := engine.Connect(f.node(node).DockerHost(), engine.Options{})
 	f.check(err)
 	defer c.Close()
-	f.eventually("the lease can be read on "+node, func() bool {
+	f.waitFor("the lease can be read on "+node, func() bool {
 		h, err = lease.Current(f.Context(), c)
 		return err == nil
 	})
@@ -127,7 +127,7 @@ func (f *fixture) held(node string) (h lease.Holder) {
 
 func (f *fixture) wantAllUp() {
 	f.Helper()
-	f.eventually("all managers are reachable and one leads", func() bool {
+	f.waitFor("all managers are reachable and one leads", func() bool {
 		return !slices.ContainsFunc(f.managers(), func(name string) bool {
 			d := f.verdict(name) // one that was cut off may still depose the leader
 			return d.Reachable != len(f.managers()) || d.Leader == ""
@@ -156,7 +156,7 @@ func (f *fixture) wantOneDown() {
 // leave 7946 closed for minutes after an unlock.
 func (f *fixture) awaitReachable(managers int) {
 	f.Helper()
-	f.eventually(fmt.Sprintf("%d managers are reachable", managers), func() bool {
+	f.waitFor(fmt.Sprintf("%d managers are reachable", managers), func() bool {
 		d := f.verdict("m1")
 		return d.Reachable == managers && d.Leader != ""
 	})

@@ -67,7 +67,7 @@ func (f *fixture) hangRotation(manager string) {
 	defer c.Close()
 	f.updateSwarm(c, client.SwarmUpdateOptions{Spec: swarm.Spec{CAConfig: swarm.CAConfig{ForceRotate: 1}}})
 	for _, name := range []string{"m1", "m2", "m3", "w1"} {
-		f.eventually(name+" has a certificate of the new CA", func() bool { return bytes.Count(f.certFile(name), []byte("BEGIN")) == 2 })
+		f.waitFor(name+" has a certificate of the new CA", func() bool { return bytes.Count(f.certFile(name), []byte("BEGIN")) == 2 })
 	}
 	if !f.rotating(manager) {
 		f.Fatal("the rotation does not wait for w2")
@@ -105,9 +105,9 @@ func (f *fixture) endRotation(manager string, root []byte) {
 	f.Helper()
 	f.start("w2")
 	f.wantReady(manager, "w2")
-	f.eventually("the rotation ends", func() bool { return !f.rotating(manager) })
+	f.waitFor("the rotation ends", func() bool { return !f.rotating(manager) })
 	for _, n := range f.lab.Nodes() {
-		f.eventually(n.Name+" trusts the new CA", func() bool {
+		f.waitFor(n.Name+" trusts the new CA", func() bool {
 			file, err := os.ReadFile(filepath.Join(n.SwarmDir(), "certificates/swarm-root-ca.crt"))
 			return err == nil && strings.TrimSpace(string(file)) == strings.TrimSpace(string(root))
 		})
@@ -129,11 +129,11 @@ func rewindPastRotation(t *testing.T, c swarmCase) {
 	docker := f.client("m1")
 	f.updateSwarm(docker, client.SwarmUpdateOptions{Spec: swarm.Spec{CAConfig: swarm.CAConfig{ForceRotate: 1}}})
 	docker.Close()
-	f.eventually("the rotation ends", func() bool { return !f.rotating("m1") && !bytes.Equal(f.certFile("m1"), before) })
+	f.waitFor("the rotation ends", func() bool { return !f.rotating("m1") && !bytes.Equal(f.certFile("m1"), before) })
 	f.bringBack("m1", flags, nil)
 	f.wantManagers("m1")
 	f.wantKey("m1", c.autolock)
 	f.wantReady("m1", "w1")
-	f.eventually("the service that was removed runs again", func() bool { return f.tasks("m1") == 1 && f.tasks("w1") == 1 })
+	f.waitFor("the service that was removed runs again", func() bool { return f.tasks("m1") == 1 && f.tasks("w1") == 1 })
 	f.workerAgain("m1", "w1")
 }

@@ -25,7 +25,7 @@ func runbookAccidentalRemoval(t *testing.T) {
 	then := r.moment("--dir", r.node("m1").SwarmDir())
 	r.words["INDEX"] = fmt.Sprint(then.index)
 	r.mustShell("docker service rm web")
-	r.eventually("the secret is not used", func() bool {
+	r.waitFor("the secret is not used", func() bool {
 		_, err := r.client("m1").SecretRemove(r.Context(), "password", client.SecretRemoveOptions{})
 		return err == nil
 	})
@@ -80,7 +80,7 @@ func (r *runbook) mustShell(line string) {
 // wantRunning waits until so many tasks run on all hosts together.
 func (r *runbook) wantRunning(want int) {
 	r.Helper()
-	r.eventually(fmt.Sprintf("%d tasks run", want), func() bool {
+	r.waitFor(fmt.Sprintf("%d tasks run", want), func() bool {
 		n := 0
 		for _, node := range r.lab.Nodes() {
 			n += r.tasks(node.Name)

@@ -20,11 +20,11 @@ func runbookCACertificate(t *testing.T) {
 	old := r.rootOf("m1")
 	r.at("Be sure", "swarmdr quorum").code = 1
 	r.at("What to do", "docker swarm ca --rotate").before = func() {
-		r.eventually("the first rotation ends", func() bool { return r.rootOf("m1") != old })
+		r.waitFor("the first rotation ends", func() bool { return r.rootOf("m1") != old })
 		old = r.rootOf("m1")
 	}
 	r.follow()
-	r.eventually("each manager has the new CA", func() bool {
+	r.waitFor("each manager has the new CA", func() bool {
 		return r.rootOf("m1") != old && r.rootOf("m2") == r.rootOf("m1") && r.rootOf("m3") == r.rootOf("m1")
 	})
 }

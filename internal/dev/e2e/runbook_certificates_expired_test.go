@@ -37,7 +37,7 @@ func runbookCertificatesExpired(t *testing.T) {
 	token := r.at("What to do", "docker swarm join-token worker")
 	r.at("What to do", "docker swarm leave").after = func() { r.join("w1", token.out) }
 	r.at("What to do", "docker node rm").before = func() {
-		r.eventually("the old self of w1 is down, the new one ready", func() bool { return r.states("w1") == "down ready" })
+		r.waitFor("the old self of w1 is down, the new one ready", func() bool { return r.states("w1") == "down ready" })
 	}
 	r.follow()
 	if got := r.states("w1"); got != "ready" {

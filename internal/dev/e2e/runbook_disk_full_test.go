@@ -28,7 +28,7 @@ func runbookDiskFull(t *testing.T) {
 	for range 10 { // most of a segment of the log, which has 64 MB
 		r.churn(r.here)
 	}
-	r.eventually(full+" is unreachable", func() bool {
+	r.waitFor(full+" is unreachable", func() bool {
 		r.churn(r.here)
 		out, _, _ := r.try(r.here, "quorum", "-o", "json")
 		return strings.Contains(out, `"reachable": 2`)

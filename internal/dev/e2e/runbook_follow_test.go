@@ -84,7 +84,7 @@ func (r *runbook) line(section, host, line string) {
 		return code == n.code || n.code == 0 && onlyGossip(out)
 	}
 	if strings.Contains(line, "swarmdr quorum") {
-		r.eventually(fmt.Sprintf("%s on %s: exit code %d", filled, host, n.code), run) // it tells of now
+		r.waitFor(fmt.Sprintf("%s on %s: exit code %d", filled, host, n.code), run) // it tells of now
 	} else if !run() {
 		r.Fatalf("%s, %s, on %s: %s: exit %d, want %d", r.name, section, host, filled, code, n.code)
 	}
@@ -120,7 +120,7 @@ func (r *runbook) wantManagers(node string) {
 
 func (r *runbook) wantReachable(node string, managers int) {
 	r.Helper()
-	r.eventually(fmt.Sprintf("%d managers are reachable", managers), func() bool {
+	r.waitFor(fmt.Sprintf("%d managers are reachable", managers), func() bool {
 		var q health.Quorum
 		out, _, _ := r.try(node, "quorum", "-o", "json")
 		r.decode(out, &q)

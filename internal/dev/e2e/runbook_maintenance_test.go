@@ -33,9 +33,9 @@ func runbookMaintenance(t *testing.T) {
 	}
 	r.mustShell("docker node update --availability drain " + r.here)
 	r.notes = nil
-	r.eventually("no task is left on "+r.here, func() bool { return r.tasks(r.here) == 0 })
+	r.waitFor("no task is left on "+r.here, func() bool { return r.tasks(r.here) == 0 })
 	r.follow("To go back")
-	r.eventually("tasks are on "+r.here+" again", func() bool { return r.tasks(r.here) == 1 })
+	r.waitFor("tasks are on "+r.here+" again", func() bool { return r.tasks(r.here) == 1 })
 }
 
 // loseLeader stops more managers than may be, and starts them again.
@@ -60,10 +60,10 @@ func (r *runbook) leaderLast() []string {
 func (r *runbook) maintained(name string) {
 	r.here, r.words["MANAGER"], r.notes = name, name, nil
 	r.at("What to do", "docker node ps").after = func() {
-		r.eventually("no task is left on "+name, func() bool { return r.tasks(name) == 0 })
+		r.waitFor("no task is left on "+name, func() bool { return r.tasks(name) == 0 })
 	}
 	r.at("What to do", "docker node update --availability active").after = func() {
-		r.eventually("tasks are on "+name+" again", func() bool { return r.tasks(name) == 1 })
+		r.waitFor("tasks are on "+name+" again", func() bool { return r.tasks(name) == 1 })
 	}
 	r.at("See that it worked", "docker node inspect").said = []string{"reachable"}
 }
@@ -72,7 +72,7 @@ func (r *runbook) maintained(name string) {
 func (r *runbook) wantWrites(node, name string) {
 	r.Helper()
 	begin := time.Now()
-	r.eventually("a secret is written on "+node, func() bool {
+	r.waitFor("a secret is written on "+node, func() bool {
 		_, err := r.secret(node, name)
 		return err == nil
 	})

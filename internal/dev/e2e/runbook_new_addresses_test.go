@@ -11,7 +11,7 @@ func runbookNewAddresses(t *testing.T) {
 	r := newRunbook(t, "new-addresses", "m1", lab.Options{Managers: 3, Workers: 1})
 	r.populate("m1")
 	acked := r.secrets("m1", "acked", 2)
-	r.eventually("w1 runs a task", func() bool { return r.tasks("w1") == 1 })
+	r.waitFor("w1 runs a task", func() bool { return r.tasks("w1") == 1 })
 	container := r.container("w1")
 	r.kill("m1", "m2", "m3")
 	for i, name := range []string{"m1", "m2", "m3"} {

@@ -40,7 +40,7 @@ func recoverSeveralLeft(t *testing.T) {
 	r.awaitLogs()
 	r.kill("m4")
 	acked := r.secrets("m1", "acked", 3)
-	r.eventually("m3 has written what was acknowledged", func() bool {
+	r.waitFor("m3 has written what was acknowledged", func() bool {
 		return strings.Contains(r.on("m3", "log", "state", "secret"), "acked-2")
 	})
 	r.kill("m1", "m2")
@@ -77,7 +77,7 @@ func goBackQuorumLost(t *testing.T) {
 	r.words["TOKEN"] = r.recoverAlone("m1,m2")
 	r.at(back, "swarmdr recover status").said = []string{"recover rollback --confirm " + r.words["TOKEN"]}
 	r.follow(back)
-	r.eventually("the quorum is lost again", func() bool {
+	r.waitFor("the quorum is lost again", func() bool {
 		_, _, code := r.try("m3", "quorum")
 		return code == 2
 	})

@@ -54,7 +54,7 @@ func runbookReplaceHost(t *testing.T) {
 	r.replaces("m1", "m3")
 	r.at("To go back", "docker swarm leave").before = func() { r.awaitWorker("m3") }
 	r.follow("To go back")
-	r.eventually("m3 is no manager", func() bool { return strings.Join(r.managersOf("m1"), " ") == "m1 w1" })
+	r.waitFor("m3 is no manager", func() bool { return strings.Join(r.managersOf("m1"), " ") == "m1 w1" })
 }
 
 // replaces says which host is replaced, and by which.
@@ -66,7 +66,7 @@ func (r *runbook) replaces(old, fresh string) {
 // awaitWorker waits until a manager that was demoted knows it.
 func (r *runbook) awaitWorker(host string) {
 	r.Helper()
-	r.eventually(host+" is a worker", func() bool {
+	r.waitFor(host+" is a worker", func() bool {
 		out, _ := r.shell(host, "docker info --format '{{.Swarm.ControlAvailable}}'")
 		return strings.TrimSpace(out) == "false"
 	})

@@ -19,7 +19,7 @@ func runbookTwoSwarms(t *testing.T) {
 	r.backups()
 	r.populate("m1")
 	r.check(r.lab.Partition("m1"))
-	r.eventually("m2 and m3 take writes", func() bool {
+	r.waitFor("m2 and m3 take writes", func() bool {
 		_, err := r.secret("m2", fmt.Sprintf("majority-%d", time.Now().UnixNano()))
 		return err == nil
 	})

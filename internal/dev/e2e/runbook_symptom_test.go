@@ -22,7 +22,7 @@ func (r *runbook) symptom(node, line string, named ...string) {
 	if len(named) > 0 {
 		told = named
 	}
-	r.eventually(line+" shows a symptom", func() bool {
+	r.waitFor(line+" shows a symptom", func() bool {
 		out, _ := r.shell(node, "{ "+line+"\n} 2>&1")
 		said := slices.DeleteFunc(slices.Clone(told), func(quote string) bool { return !strings.Contains(plainWords(out), quote) })
 		for _, quote := range said {

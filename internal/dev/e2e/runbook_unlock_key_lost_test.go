@@ -15,7 +15,7 @@ func runbookUnlockKeyLost(t *testing.T) {
 	r := newRunbook(t, "unlock-key-lost", "m1", lab.Options{Managers: 3, Autolock: true})
 	r.populate("m1")
 	r.awaitLogs()
-	r.eventually("m1 runs a task", func() bool { return r.tasks("m1") == 1 })
+	r.waitFor("m1 runs a task", func() bool { return r.tasks("m1") == 1 })
 	r.kill("m3")
 	r.start("m3")
 	then := r.unlockKey()

@@ -18,7 +18,7 @@ func runbookUnlockKeyRotated(t *testing.T) {
 	r.backups()
 	r.on("m1", "backup", "--mode", "hot")
 	r.check(r.lab.Stop(r.Context(), 10*time.Second, "m3"))
-	r.eventually("m1 sees that m3 is gone, and a leader", func() bool {
+	r.waitFor("m1 sees that m3 is gone, and a leader", func() bool {
 		_, _, code := r.try("m1", "quorum")
 		return code == 1
 	})
@@ -39,7 +39,7 @@ func runbookUnlockKeyRotated(t *testing.T) {
 	snapshot := r.at("What to do", "swarmdr key check --snapshot")
 	snapshot.code, snapshot.said = 3, []string{"older"}
 	r.at("What to do", "swarmdr key unlock").after = func() {
-		r.eventually("m3 takes the key that it missed", func() bool {
+		r.waitFor("m3 takes the key that it missed", func() bool {
 			_, _, code := r.try("m3", "key", "check")
 			return code == 0
 		})

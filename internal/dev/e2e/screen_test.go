@@ -42,7 +42,7 @@ func (f *fixture) wantOnScreen(name string, env []string, colours bool, args ...
 	const end = "END"
 	_, err := t.tty.WriteString(end)
 	f.check(err)
-	f.eventually("all of it is read", func() bool { return strings.HasSuffix(t.written(), end) })
+	f.waitFor("all of it is read", func() bool { return strings.HasSuffix(t.written(), end) })
 	text := strings.TrimSuffix(t.written(), end)
 	if !strings.HasSuffix(text, "\n") || strings.Contains(text, "\x1b[3") != colours {
 		f.Errorf("%s: %v: %q", name, args, text)

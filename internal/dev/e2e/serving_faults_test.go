@@ -65,7 +65,7 @@ func (f *fixture) rollBack(broken, leader string) {
 		for _, name := range []string{"later", "latest"} { // the first is acknowledged when the second comes
 			name = fmt.Sprintf("%s-%d", name, round)
 			f.secrets(leader, name, 1)
-			f.eventually(broken+" has written "+name, func() bool {
+			f.waitFor(broken+" has written "+name, func() bool {
 				return strings.Contains(f.on(broken, "log", "state", "secret"), name+"-0")
 			})
 		}
@@ -88,7 +88,7 @@ func (f *fixture) ends(broken, leader string) (ended bool) {
 	want, err := recovery.ReadPosition(f.node(leader).SwarmDir())
 	f.check(err)
 	f.unlock(broken)
-	f.eventually(broken+" ends or has what the leader has", func() bool {
+	f.waitFor(broken+" ends or has what the leader has", func() bool {
 		ended = f.node(broken).PID() == 0
 		at, err := recovery.ReadPosition(f.node(broken).SwarmDir())
 		return ended || err == nil && at.Index >= want.Index

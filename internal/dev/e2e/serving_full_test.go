@@ -33,7 +33,7 @@ func fillDisk(t *testing.T, c swarmCase) {
 	for range 12 { // most of a segment of 64 MB, however long that takes
 		f.churn(leader)
 	}
-	f.eventually(broken+" is unreachable", func() bool {
+	f.waitFor(broken+" is unreachable", func() bool {
 		f.churn(leader)
 		out, _, _ := f.try(leader, "quorum", "-o", "json")
 		return strings.Contains(out, `"reachable": 2`)
@@ -49,7 +49,7 @@ func fillDisk(t *testing.T, c swarmCase) {
 			t.Logf("exit %d: %s", code, said)
 		}
 	})
-	f.eventually(broken+" is back by itself, or its log is torn", func() bool {
+	f.waitFor(broken+" is back by itself, or its log is torn", func() bool {
 		_, said, code = f.try(broken, plan...)
 		return code == 0 || code == 3 && strings.Contains(said, "the swarm has its quorum")
 	})

@@ -49,7 +49,7 @@ func (f *fixture) demote(leader, name string) {
 	f.Helper()
 	id := f.nodeID(name)
 	f.updateNode(leader, id, func(s *swarm.NodeSpec) { s.Role = swarm.NodeRoleWorker })
-	f.eventually(name+" is a worker", func() bool {
+	f.waitFor(name+" is a worker", func() bool {
 		return slices.ContainsFunc(f.nodes(leader), func(n swarm.Node) bool {
 			return n.ID == id && n.ManagerStatus == nil && n.Status.State == swarm.NodeStateReady
 		})
@@ -72,7 +72,7 @@ func (f *fixture) clean(node string, flags ...string) {
 // probe of its port sees that earlier.
 func (f *fixture) awaitUnreachable(leader string) {
 	f.Helper()
-	f.eventually("a voter is unreachable", func() bool {
+	f.waitFor("a voter is unreachable", func() bool {
 		for _, n := range f.nodes(leader) {
 			if m := n.ManagerStatus; m != nil && m.Reachability == swarm.ReachabilityUnreachable {
 				return true

@@ -57,7 +57,7 @@ func TestSetupInParallel(t *testing.T) {
 	for _, name := range f.managers() {
 		runs[name] = f.begin(name, flags(name, longestWait.String())...)
 	}
-	f.eventually("one run has ended", func() bool {
+	f.waitFor("one run has ended", func() bool {
 		for name, r := range runs {
 			if len(r.ended) > 0 {
 				first = name
@@ -80,7 +80,7 @@ func TestSetupInParallel(t *testing.T) {
 		var r setupJSON
 		f.decode(run.out.String(), &r)
 		f.on(first, "snapshot", "verify", r.Snapshot, "-i", identity)
-		f.eventually(name+" trusts all signers, and shows all backups", func() bool {
+		f.waitFor(name+" trusts all signers, and shows all backups", func() bool {
 			out, _, _ := f.try(name, "status")
 			return len(regexp.MustCompile(`(?m)^m\d .*, backup \d+ \w+ ago`).FindAllString(out, -1)) == 3 && strings.Contains(out, "\nNext ")
 		})
@@ -138,7 +138,7 @@ func (f *fixture) testSetupQuestions() {
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = term.tty, term.tty, term.tty
 	f.check(cmd.Start())
 	for _, turn := range [][2]string{{"Store [", f.storeDir()}, {"Public key [", ""}, {"yes or no [", "yes"}} {
-		f.eventually("it asks "+turn[0], func() bool { return strings.Contains(term.written(), turn[0]) })
+		f.waitFor("it asks "+turn[0], func() bool { return strings.Contains(term.written(), turn[0]) })
 		_, err := term.master.WriteString(turn[1] + "\n")
 		f.check(err)
 	}

@@ -66,7 +66,7 @@ func (f *fixture) sshd(name string, programs ...string) (stop func()) {
 		cmd.Wait()
 	})
 	f.Cleanup(stop)
-	f.eventually("sshd listens on "+name, func() bool {
+	f.waitFor("sshd listens on "+name, func() bool {
 		return n.Command(f.Context(), "bash", "-c", fmt.Sprintf("exec 3<>/dev/tcp/%s/22", n.Address)).Run() == nil
 	})
 	return stop

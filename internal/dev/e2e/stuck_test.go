@@ -35,8 +35,8 @@ func TestStuckVoter(t *testing.T) {
 
 	f.loseAnswer(others[0], others[1])
 	f.strand(b, survivor, others[0], others[1])
-	f.eventually(others[0]+" leads", func() bool { return f.hasLeader(others[0]) })
-	f.eventually(others[1]+" does not find whom to answer", func() bool {
+	f.waitFor(others[0]+" leads", func() bool { return f.hasLeader(others[0]) })
+	f.waitFor(others[1]+" does not find whom to answer", func() bool {
 		return strings.Contains(f.daemonLog(others[1]), "failed to find longest active peer")
 	})
 	f.filter(others[1], "-F")
@@ -93,9 +93,9 @@ func (f *fixture) strand(b *running, survivor, other, last string) {
 	calls := []string{"OUTPUT", "-d", address, "-p", "tcp", "--dport", "2377", "-j", "DROP"}
 	isCalled := []string{"INPUT", "-s", address, "-p", "tcp", "--syn", "--dport", "2377", "-j", "DROP"}
 
-	f.eventually(other+" joins", func() bool { return strings.Contains(b.said.String(), "] join "+other+" again") })
+	f.waitFor(other+" joins", func() bool { return strings.Contains(b.said.String(), "] join "+other+" again") })
 	f.filter(survivor, append([]string{"-I"}, calls...)...)
-	f.eventually("the survivor calls "+last+" back", func() bool { return f.dropped(survivor) })
+	f.waitFor("the survivor calls "+last+" back", func() bool { return f.dropped(survivor) })
 	f.signal(syscall.SIGSTOP, other)
 	f.Cleanup(func() { f.signal(syscall.SIGCONT, other) })
 	f.filter(survivor, append([]string{"-D"}, calls...)...)
@@ -143,7 +143,7 @@ func (f *fixture) wantStuck(leader, name string) {
 		return strings.Count(f.daemonLog(name), "ignored message MsgHeartbeatResp to unknown peer")
 	}
 	began := lost()
-	f.eventually(name+" goes on without an answer", func() bool { return lost() >= began+5 })
+	f.waitFor(name+" goes on without an answer", func() bool { return lost() >= began+5 })
 	if !slices.ContainsFunc(f.managersOf(leader), func(told string) bool { return strings.HasPrefix(told, name) }) {
 		f.Errorf("%s has no vote: %v", name, f.managersOf(leader))
 	}

@@ -56,7 +56,7 @@ func (f *fixture) loseThreeOfFive() (gone, acked []string) {
 	f.restartWorker("m1", "w1")
 	f.kill("m2")
 	acked = f.secrets("m1", "acked", 3)
-	f.eventually("m3 has written what the other three may have acknowledged", func() bool {
+	f.waitFor("m3 has written what the other three may have acknowledged", func() bool {
 		return strings.Contains(f.on("m3", "log", "state", "secret"), "acked-2")
 	})
 	lost := []string{"m1", "m4", "m5"}
@@ -98,7 +98,7 @@ func (f *fixture) replicas(node, name string, n uint64) {
 // wantSpread wants the tasks of a service on that many nodes, as many on each.
 func (f *fixture) wantSpread(node, service string, nodes int) {
 	f.Helper()
-	f.eventually(service+" is spread", func() bool {
+	f.waitFor(service+" is spread", func() bool {
 		r, err := f.client(node).TaskList(f.Context(), client.TaskListOptions{
 			Filters: make(client.Filters).Add("service", service).Add("desired-state", "running"),
 		})

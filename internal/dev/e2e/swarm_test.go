@@ -76,7 +76,7 @@ func (f *fixture) bulk(size int) {
 // leader is the name of the manager that leads.
 func (f *fixture) leader() (name string) {
 	f.Helper()
-	f.eventually("a manager leads", func() bool {
+	f.waitFor("a manager leads", func() bool {
 		name = f.toldLeader()
 		return name != ""
 	})

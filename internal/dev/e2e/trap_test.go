@@ -80,7 +80,7 @@ func (l trapLab) cold() []string {
 func (l trapLab) testComesUpUnlocked() {
 	l.labDo("stop")
 	l.labDo("start")
-	l.eventually("a bare restart leaves it locked", func() bool { return l.state() == "locked" })
+	l.waitFor("a bare restart leaves it locked", func() bool { return l.state() == "locked" })
 	l.say(0, "key", "unlock")
 	l.say(0, l.cold()...)
 	l.wantState("active")
@@ -133,7 +133,7 @@ func (l trapLab) testToolDies() {
 	if err := cmd.Wait(); err == nil {
 		l.Error("the backup was not killed")
 	}
-	l.eventually("the engine comes up without a person", func() bool {
+	l.waitFor("the engine comes up without a person", func() bool {
 		_, err := os.Stat(l.record("m1"))
 		return errors.Is(err, fs.ErrNotExist)
 	})
@@ -181,7 +181,7 @@ func (l trapLab) testSwarmGone(then string) {
 	}
 	l.labDo("start")
 	l.say(0, "key", "unlock", "--unlock-key-file", key)
-	l.eventually("it leads", func() bool {
+	l.waitFor("it leads", func() bool {
 		_, err := l.secret("m1", "after")
 		return err == nil
 	})

@@ -183,7 +183,7 @@ func (tr *trouble) wantAllClear() {
 		}
 	})
 	for name, m := range tr.calls {
-		tr.eventually("the alarms of "+name+" are over", func() bool { return m.open() == 0 })
+		tr.waitFor("the alarms of "+name+" are over", func() bool { return m.open() == 0 })
 		alarms += m.alarms()
 	}
 	if alarms == 0 {

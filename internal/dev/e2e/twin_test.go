@@ -55,7 +55,7 @@ func testTwinServing(t *testing.T, m swarmCase) {
 	}
 	f.tryUnlock("w1")
 	flags, joined := f.managerFlags([]string{leader}), false
-	f.eventually("the vote is at the address of w1", func() bool {
+	f.waitFor("the vote is at the address of w1", func() bool {
 		stdout, stderr, _ := f.try(manager, append([]string{"recover", "plan"}, flags...)...)
 		if !joined && strings.Contains(stderr, "first have w1 leave") {
 			joined = true

@@ -44,11 +44,11 @@ func removeAndUndelete(t *testing.T, c swarmCase) {
 	for _, stack := range []string{"shop", "jobs", "late"} {
 		x.remove("stack", "rm", stack)
 	}
-	x.eventually("the secret is not used", func() bool {
+	x.waitFor("the secret is not used", func() bool {
 		_, err := x.client("m1").SecretRemove(x.Context(), "shared", client.SecretRemoveOptions{})
 		return err == nil
 	})
-	x.eventually("the network is not used", func() bool {
+	x.waitFor("the network is not used", func() bool {
 		_, err := x.client("m1").NetworkRemove(x.Context(), "proxy", client.NetworkRemoveOptions{})
 		return err == nil
 	})

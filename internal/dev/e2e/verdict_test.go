@@ -82,13 +82,13 @@ func TestAlarmHasItsAllClear(t *testing.T) {
 		a.startAgent(f.managers()...)
 
 		f.check(f.lab.Partition(last))
-		f.eventually("the alarm comes", func() bool { return calls.alarms() == 1 })
+		f.waitFor("the alarm comes", func() bool { return calls.alarms() == 1 })
 		f.check(f.lab.Heal())
-		f.eventually("the all-clear comes", func() bool { return calls.open() == 0 })
+		f.waitFor("the all-clear comes", func() bool { return calls.open() == 0 })
 
 		f.succeed(f.others(last)[0], "docker node demote "+last)
-		f.eventually("its agent knows", func() bool { return strings.Contains(a.report(last).Quorum.Sentence, "no manager any more") })
-		f.eventually("it skips its schedule", func() bool { return a.report(last).Schedules[0].Last.Skipped != "" })
+		f.waitFor("its agent knows", func() bool { return strings.Contains(a.report(last).Quorum.Sentence, "no manager any more") })
+		f.waitFor("it skips its schedule", func() bool { return a.report(last).Schedules[0].Last.Skipped != "" })
 		if found := a.report(last).Quorum.Findings; len(found) > 0 || calls.alarms() != 1 {
 			f.Errorf("after the demotion: %+v\n%s", found, calls)
 		}
@@ -139,7 +139,7 @@ func TestColdBackupRestoresOverlay(t *testing.T) {
 func (f *fixture) awaitVerdict(node string, words ...string) {
 	f.Helper()
 	last := ""
-	f.eventually(fmt.Sprintf("the verdict on %s says %q", node, words), func() bool {
+	f.waitFor(fmt.Sprintf("the verdict on %s says %q", node, words), func() bool {
 		out, stderr, _ := f.try(node, "quorum")
 		if out += stderr; out != last {
 			f.Logf("on %s:\n%s", node, out)

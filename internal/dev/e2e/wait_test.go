@@ -1,9 +1,9 @@
 package e2e
 
 import (
-	"context"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
@@ -16,11 +16,10 @@ const (
 	longestStop = 30 * time.Second // until dockerd is killed that was asked to end
 )
 
-// eventually polls until ok or the longest time has passed, ever more rarely: what is polled
-// are mostly commands, and other tests need the processors.
-func (f *fixture) eventually(what string, ok func() bool) {
+// waitFor polls slowly, because most conditions run commands and other tests need the processors.
+func (f *fixture) waitFor(what string, ok func() bool) {
 	f.Helper()
-	f.pollFor(100*time.Millisecond, time.Second, what, ok)
+	require.Poll(f, 100*time.Millisecond, time.Second, what, ok)
 }
 
 // soon is for what may be over in the blink of an eye.
@@ -31,18 +30,5 @@ func (f *fixture) soon(what string, ok func() bool) {
 
 func (f *fixture) poll(every time.Duration, what string, ok func() bool) {
 	f.Helper()
-	f.pollFor(every, every, what, ok)
-}
-
-func (f *fixture) pollFor(first, last time.Duration, what string, ok func() bool) {
-	f.Helper()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(f.Context()), longestWait) // also in a clean-up
-	defer cancel()
-	for every := first; !ok(); every = min(every*5/4, last) {
-		select {
-		case <-ctx.Done():
-			f.Fatalf("not within %v: %s", longestWait, what)
-		case <-time.After(every):
-		}
-	}
+	require.Poll(f, every, every, what, ok)
 }

@@ -166,7 +166,7 @@ func TestSideBySide(t *testing.T) {
 	check := watchForLeaks(t, two)
 	require.NoError(t, two.Down(t.Context()))
 	check()
-	eventually(t, "the other lab is well", func() bool {
+	require.Until(t, "the other lab is well", func() bool {
 		return !slices.ContainsFunc(one.List(t.Context()), func(s lab.Status) bool { return s.State != "active" })
 	})
 }

@@ -52,7 +52,7 @@ func TestSwarm(t *testing.T) {
 
 func testList(t *testing.T, l *lab.Lab) {
 	var all []lab.Status
-	eventually(t, "all nodes answer within the time of a list", func() bool {
+	require.Until(t, "all nodes answer within the time of a list", func() bool {
 		all = l.List(t.Context())
 		return !slices.ContainsFunc(all, func(s lab.Status) bool { return s.State == lab.StateSilent })
 	})
@@ -126,7 +126,7 @@ func testTasks(t *testing.T, l *lab.Lab) {
 		t.Fatal(err)
 	}
 	running := map[string]bool{}
-	eventually(t, "a task runs on each node", func() bool {
+	require.Until(t, "a task runs on each node", func() bool {
 		tasks, err := c.TaskList(t.Context(), client.TaskListOptions{})
 		clear(running)
 		for _, task := range tasks.Items {
@@ -166,11 +166,11 @@ func testPartition(t *testing.T, l *lab.Lab) {
 	require.NoError(t, l.Partition("m3"))
 	expect("m3 cut from all", "m3", "m2", "silence")
 	expect("m3 cut from all", "m1", "m2", "connected")
-	eventually(t, "the swarm misses m3", reachable(swarm.ReachabilityUnreachable))
+	require.Until(t, "the swarm misses m3", reachable(swarm.ReachabilityUnreachable))
 	require.NoError(t, l.Heal("m3"))
 	expect("healed", "m3", "m1", "connected")
 	expect("healed", "m2", "m3", "connected")
-	eventually(t, "m3 is back", reachable(swarm.ReachabilityReachable))
+	require.Until(t, "m3 is back", reachable(swarm.ReachabilityReachable))
 	require.NoError(t, l.Heal()) // nothing to heal is fine
 }
 
@@ -184,7 +184,7 @@ func runs(t *testing.T, l *lab.Lab, name string) bool {
 
 func testKill(t *testing.T, l *lab.Lab) {
 	const shims = 1
-	eventually(t, "one task runs on m3", func() bool { return runs(t, l, "m3") && countProcesses(t, l, "m3", "containerd-shim") == shims })
+	require.Until(t, "one task runs on m3", func() bool { return runs(t, l, "m3") && countProcesses(t, l, "m3", "containerd-shim") == shims })
 	require.NoError(t, l.Kill("m3"))
 	if pid := node(t, l, "m3").PID(); pid != 0 {
 		t.Errorf("dockerd of m3 is still there: pid %d", pid)
@@ -262,7 +262,7 @@ func testUnknownNode(t *testing.T, l *lab.Lab) {
 // testDown leaves one manager locked, one killed with an orphaned task, and a
 // user's process on the last one.
 func testDown(t *testing.T, l *lab.Lab) {
-	eventually(t, "a task runs on m1", func() bool { return countProcesses(t, l, "m1", "containerd-shim") > 0 })
+	require.Until(t, "a task runs on m1", func() bool { return countProcesses(t, l, "m1", "containerd-shim") > 0 })
 	require.NoError(t, l.Stop(t.Context(), lab.StopTimeout, "m2"))
 	require.NoError(t, l.Start(t.Context(), "m2"))
 	require.NoError(t, l.Kill("m1"))

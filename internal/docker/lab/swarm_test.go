@@ -7,29 +7,15 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/moby/moby/api/types/swarm"
 	"github.com/moby/moby/client"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
-	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
 // Helpers for requests to a lab and for waiting.
-
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	begin := time.Now()
-	for !ok() {
-		if time.Since(begin) > tier.Patience {
-			t.Fatalf("not after %v: %s", tier.Patience, what)
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
-	t.Logf("%s: %v", what, time.Since(begin).Round(time.Millisecond))
-}
 
 func node(t *testing.T, l *lab.Lab, name string) *lab.Node {
 	t.Helper()
@@ -68,7 +54,7 @@ func unlockKey(t *testing.T, l *lab.Lab) string {
 // listed repeats List until m1 answers within its time limit.
 func listed(t *testing.T, l *lab.Lab) (all []lab.Status) {
 	t.Helper()
-	eventually(t, "m1 is listed as active", func() bool {
+	require.Until(t, "m1 is listed as active", func() bool {
 		all = l.List(t.Context())
 		return len(all) > 0 && all[0].State == "active"
 	})
@@ -79,10 +65,10 @@ func listed(t *testing.T, l *lab.Lab) (all []lab.Status) {
 func unlock(t *testing.T, l *lab.Lab, name string) {
 	t.Helper()
 	c := connect(t, l, name)
-	eventually(t, name+" is locked", func() bool { return localState(t, c) == swarm.LocalNodeStateLocked })
+	require.Until(t, name+" is locked", func() bool { return localState(t, c) == swarm.LocalNodeStateLocked })
 	_, err := c.SwarmUnlock(t.Context(), client.SwarmUnlockOptions{Key: unlockKey(t, l)})
 	require.NoError(t, err)
-	eventually(t, name+" is back", func() bool { return reachability(t, l, name) == swarm.ReachabilityReachable })
+	require.Until(t, name+" is back", func() bool { return reachability(t, l, name) == swarm.ReachabilityReachable })
 }
 
 func localState(t *testing.T, c *client.Client) swarm.LocalNodeState {

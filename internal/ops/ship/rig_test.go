@@ -19,11 +19,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
-	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
 	"github.com/swarmdr/swarmdr/internal/ops/ship"
 	"github.com/swarmdr/swarmdr/internal/store/file"
-	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -167,11 +165,7 @@ func standbyOf(leader running, cut *atomic.Bool) func(*ship.Options) {
 // files are ahead of the status.
 func (r *rig) waitFor(what string, ok func() bool) {
 	r.Helper()
-	ctx, cancel := context.WithTimeout(r.Context(), tier.Patience)
-	defer cancel()
-	if await.Done(ctx, func() (bool, error) { synctest.Wait(); return ok(), nil }) != nil {
-		r.Fatal("never:", what)
-	}
+	require.Until(r, what, func() bool { synctest.Wait(); return ok() })
 }
 
 func (r *rig) awaitShipped(s running) {
