@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -220,20 +221,22 @@ func TestScratchHasNoName(t *testing.T) {
 }
 
 func TestLock(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "lock")
-	unlock, err := durable.Lock(context.Background(), path)
-	require.NoError(t, err)
-	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Millisecond)
-	defer cancel()
-	if _, err := durable.Lock(ctx, path); !errors.Is(err, durable.ErrLocked) {
-		t.Errorf("second holder: %v", err)
-	}
-	require.NoError(t, unlock())
-	unlock, err = durable.Lock(context.Background(), path)
-	require.NoError(t, err)
-	if err := unlock(); err != nil {
-		t.Error(err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "lock")
+		unlock, err := durable.Lock(context.Background(), path)
+		require.NoError(t, err)
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		if _, err := durable.Lock(ctx, path); !errors.Is(err, durable.ErrLocked) {
+			t.Errorf("second holder: %v", err)
+		}
+		require.NoError(t, unlock())
+		unlock, err = durable.Lock(context.Background(), path)
+		require.NoError(t, err)
+		if err := unlock(); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func text(s string) func(io.Writer) error {
