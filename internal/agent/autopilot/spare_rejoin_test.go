@@ -6,7 +6,10 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/moby/swarmkit/v2/api"
 	"github.com/moby/swarmkit/v2/manager/state/store"
@@ -14,6 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -41,4 +45,111 @@ func TestWhoMayInvite(t *testing.T) {
 			t.Errorf("%s: %v; want %q", name, err, c.refusal)
 		}
 	}
+}
+
+func rejoinTest(t *testing.T, test func(*testing.T, *fakeDockerd, membership.Request)) {
+	d, invitation := newReplacedManager(t)
+	d.bubble(func(t *testing.T) { test(t, d, invitation) })
+}
+
+func TestInvitedManagerRejoinsAsAWorker(t *testing.T) {
+	rejoinTest(t, func(t *testing.T, d *fakeDockerd, invitation membership.Request) {
+		var wg sync.WaitGroup
+		wg.Go(func() { d.run(time.Minute) })
+		synctest.Wait()
+		require.NoError(t, d.answer(invitation))
+		wg.Wait()
+
+		d.wantCalls("leave", "join 192.0.2.1:2377")
+		d.wantRejoining(false)
+		o := d.joined
+		wantList(t, "join options", []string{o.Token.Reveal(), o.Availability, o.ListenAddr, o.AdvertiseAddr, o.DataPathAddr},
+			workerToken, "drain", "0.0.0.0:2477", "192.0.2.3:2477", "198.51.100.3")
+	})
+}
+
+func TestInvitationIsRefused(t *testing.T) {
+	for name, c := range map[string]struct {
+		prepare func(*fakeDockerd, *membership.Invitation)
+		err     string
+	}{
+		"it is for another node":    {func(_ *fakeDockerd, i *membership.Invitation) { i.NodeID = "id-other" }, "is for node id-other"},
+		"the log has no witness":    {func(_ *fakeDockerd, i *membership.Invitation) { i.Witnesses = nil }, "a cluster of its own"},
+		"the manager has a leader":  {func(d *fakeDockerd, _ *membership.Invitation) { d.serving = true }, "it has a leader"},
+		"the unlock key is wrong":   {func(d *fakeDockerd, _ *membership.Invitation) { d.key = newKey(d.t) }, "cannot be read"},
+		"the key source is failing": {func(d *fakeDockerd, _ *membership.Invitation) { d.inject("key", refuse) }, "cannot be read"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			rejoinTest(t, func(t *testing.T, d *fakeDockerd, invitation membership.Request) {
+				c.prepare(d, invitation.Invitation)
+				wantText(t, d.answer(invitation), c.err)
+				d.wantRejoining(false)
+				d.run(time.Minute)
+				d.wantCalls()
+			})
+		})
+	}
+}
+
+func TestAcceptedInvitationIsDropped(t *testing.T) {
+	for name, meanwhile := range map[string]func(*fakeDockerd){
+		"it has expired":           func(*fakeDockerd) { time.Sleep(invitationTTL + time.Second) },
+		"the mode is advise":       func(d *fakeDockerd) { d.config.Autopilot.Mode = "advise" },
+		"its file is damaged":      func(d *fakeDockerd) { d.writeState("rejoin.json", "{") },
+		"the manager has a leader": func(d *fakeDockerd) { d.serving = true },
+		"the host has joined":      func(d *fakeDockerd) { d.writeCertificate("id-new", nodecert.WorkerRole) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			rejoinTest(t, func(t *testing.T, d *fakeDockerd, invitation membership.Request) {
+				require.NoError(t, d.answer(invitation))
+				d.wantRejoining(true)
+				meanwhile(d)
+				d.run(time.Minute)
+				d.wantCalls()
+				d.wantRejoining(false)
+			})
+		})
+	}
+}
+
+func TestRejoinOutlastsFailures(t *testing.T) {
+	const first, second = "join 192.0.2.1:2377", "join 192.0.2.2:2377"
+	for name, c := range map[string]struct {
+		prepare func(*fakeDockerd)
+		want    []string
+	}{
+		"dockerd hangs": {func(d *fakeDockerd) { d.inject("leave", hang) }, []string{"leave", "restart", "leave", first}},
+		"the restart fails": {
+			func(d *fakeDockerd) { d.inject("leave", refuse); d.inject("restart", refuse) },
+			[]string{"leave", "restart", "leave", second},
+		},
+		"a manager is down": {func(d *fakeDockerd) { d.inject("join", refuse) }, []string{"leave", first, "leave", second}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			rejoinTest(t, func(t *testing.T, d *fakeDockerd, invitation membership.Request) {
+				c.prepare(d)
+				require.NoError(t, d.answer(invitation))
+				d.run(time.Minute)
+				d.wantCalls(c.want...)
+				d.wantRejoining(false)
+			})
+		})
+	}
+}
+
+// After leaving, the host has neither a certificate nor its addresses. Only the saved
+// invitation lets it join.
+func TestNextAgentResumesAnInterruptedRejoin(t *testing.T) {
+	rejoinTest(t, func(t *testing.T, d *fakeDockerd, invitation membership.Request) {
+		d.inject("join", hang)
+		require.NoError(t, d.answer(invitation))
+		d.run(time.Minute)
+		d.wantRejoining(true)
+
+		d.startAgent()
+		d.run(time.Minute)
+		d.wantCalls("leave", "join 192.0.2.1:2377", "leave", "join 192.0.2.1:2377")
+		d.wantRejoining(false)
+		wantText(t, d.joined.AdvertiseAddr, "192.0.2.3:2477")
+	})
 }
