@@ -23,7 +23,7 @@ export CGO_ENABLED = 0
 # No test asks a cloud for the credentials of this machine.
 export AWS_EC2_METADATA_DISABLED = true
 
-.PHONY: build packages demo test e2e lint api matrix soak fuzz bench pgo setup clean
+.PHONY: build packages demo test race e2e lint api matrix soak fuzz bench pgo setup clean
 
 build:
 	$(GO) build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN)/swarmdr ./cmd/swarmdr
@@ -52,6 +52,16 @@ demo: build
 test:
 	@$(RUN) GO=$(GO) testfixtures/setup.sh engine test
 	$(RUN) $(GO) test -vet=off -parallel 3 -timeout 60m ./...
+
+# The packages that start goroutines and whose quick tests need no real engine, under
+# the race detector. It needs cgo, so the first run compiles everything again. The
+# detector distorts allocation counts and slows scrypt down, so those tests are skipped.
+RACE := ./internal/agent/... ./internal/ops/... ./internal/cluster/... \
+	./internal/docker/lease ./internal/docker/portforward ./internal/docker/probe ./internal/report/notify \
+	./pkg/delta ./pkg/raftlog ./pkg/recover/... ./pkg/snapshot/...
+race:
+	@$(RUN) GO=$(GO) testfixtures/setup.sh test race
+	$(RUN) CGO_ENABLED=1 $(GO) test -race -vet=off -timeout 20m -skip 'Allocates|Passphrase|EncryptedIdentities' $(RACE)
 
 # Every story, or those that ONLY and IN name.
 ONLY ?= .

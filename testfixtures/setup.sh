@@ -3,6 +3,7 @@
 #   engine   a docker engine, for the demo and the lab
 #   test     what make test needs besides: a systemd host, an S3 server, promtool, an
 #            SMTP server, readers of archives, man pages and completions
+#   race     a C compiler, for the race detector
 #   e2e      what make e2e needs besides: further engines, sshd, two more servers, a
 #            browser, rclone, rpm
 set -euo pipefail
@@ -65,6 +66,10 @@ for what in "$@"; do
 		need mandoc mandoc
 		need zsh zsh
 		need fish fish
+		;;
+	race)
+		need gcc gcc
+		[ -e /usr/include/stdlib.h ] || missing+=(libc6-dev)
 		;;
 	e2e)
 		need sshd openssh-server

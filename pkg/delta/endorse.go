@@ -19,8 +19,8 @@ var ErrNotEndorsed = errors.New("no manager of this swarm vouches for its signer
 // RootFile is the file in a snapshot with the certificates for ResolveOptions.Roots.
 const RootFile = nodecert.RootFile
 
-// Endorsement is a manager's signed statement that a signer is its own. With it a reader
-// needs no list of signers, only the root certificate in a snapshot.
+// Endorsement is a manager's signed statement that a signer is its own. With it
+// a reader needs no list of signers, only the root certificate in a snapshot.
 type Endorsement struct {
 	// Certificates is the content of swarm-node.crt.
 	Certificates string `json:"certificates"`
