@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// maxHotAttempts limits the hot copies that fail verification: a copy may catch a write
-	// half done, but damage stays.
+	// maxHotAttempts limits the hot copies that fail verification: a copy may catch
+	// a write half done, but damage stays.
 	maxHotAttempts = 8
 	// changeTimeout is how long a hot copy is repeated because the directory or its key
 	// changed. A busy swarm on a busy machine spoils many copies in a row.
