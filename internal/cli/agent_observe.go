@@ -2,9 +2,11 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/spf13/cobra"
+
 	"github.com/swarmdr/swarmdr/internal/agent"
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/config"
@@ -75,7 +77,7 @@ func spooled(ctx context.Context, cfg config.Config) (*health.Spool, error) {
 }
 
 func newAgentChangesCommand(s *terminal.Streams) *cobra.Command {
-	o := logOptions{outputOptions: outputOptions{format: "table"}}
+	o := logOptions{}
 	c := &cobra.Command{
 		Use:    "changes",
 		Short:  "Tell the agent the newest changes in the log",
@@ -83,19 +85,22 @@ func newAgentChangesCommand(s *terminal.Streams) *cobra.Command {
 		Args:   cobra.NoArgs,
 		RunE:   func(c *cobra.Command, _ []string) error { return runAgentChanges(c.Context(), s, &o) },
 	}
-	o.configOptions.AddFlags(c)
-	o.dockerHostOptions.AddFlags(c)
+	o.hostOptions.AddFlags(c, withEngine)
 	c.Flags().StringVar(&o.dir, "dir", "", "swarm `DIRECTORY` (default: that of this manager)")
 	return c
 }
 
 func runAgentChanges(ctx context.Context, s *terminal.Streams, o *logOptions) error {
-	src, log, err := o.openLog(ctx, moment{})
+	h, err := o.openHost(s)
 	if err != nil {
 		return err
 	}
-	recent, err := logview.RecentChanges(ctx, log)
-	if err = closeAfter(src, err); err != nil {
+	log, err := h.OpenLog(ctx, o.source())
+	if err != nil {
+		return err
+	}
+	recent, err := logview.RecentChanges(ctx, log.Log)
+	if err = errors.Join(err, log.Source.Close()); err != nil {
 		return err
 	}
 	changes := make([]health.Change, 0, len(recent))

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"runtime/debug"
 
 	"github.com/spf13/cobra"
 
@@ -221,7 +220,7 @@ func (r *backupRun) makeSnapshot(ctx context.Context) (*backupResult, error) {
 	if r.Store, err = r.to.chooseFirst(ctx, need); err != nil {
 		return nil, err
 	}
-	debug.SetGCPercent(leanGC)
+	host.SaveMemory()
 	m, err := snapshot.Backup(ctx, r.BackupOptions)
 	if err != nil {
 		return nil, err
@@ -229,10 +228,6 @@ func (r *backupRun) makeSnapshot(ctx context.Context) (*backupResult, error) {
 	where, err := r.to.deliver(ctx, m.Name, r.trusted)
 	return &backupResult{m, where}, err
 }
-
-// leanGC is the GC target of a backup, a rewind or a recovery, in percent: the objects
-// of a swarm may take hundreds of MB on a machine that has other work to do.
-const leanGC = 5
 
 func (o *backupOptions) prepare(ctx context.Context, cfg config.Config) (snapshot.BackupOptions, error) {
 	b := snapshot.BackupOptions{Mode: snapshot.Mode(o.mode), Tool: "swarmdr " + version}

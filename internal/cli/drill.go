@@ -1,31 +1,21 @@
 package cli
 
 import (
-	"cmp"
-	"context"
 	"errors"
-	"fmt"
-	"os"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
-	"github.com/swarmdr/swarmdr/internal/store/pitr"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
-	"github.com/swarmdr/swarmdr/pkg/snapshot"
-	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 type drillOptions struct {
-	configOptions
-	storeOptions
+	hostOptions
 	latestOptions
 	identityOptions
-	keyOptions
 	outputOptions
 	atOptions
 	snapshot string
@@ -87,13 +77,8 @@ Exit codes:
 `
 
 func (o *drillOptions) AddFlags(c *cobra.Command) {
-	o.configOptions.AddFlags(c)
-	o.storeOptions.AddFlags(c)
-	o.latestOptions.AddFlags(c)
-	o.identityOptions.AddFlags(c)
-	o.keyOptions.AddFlags(c)
-	o.outputOptions.AddFlags(c)
-	o.atOptions.AddFlags(c)
+	o.hostOptions.AddFlags(c, withKey|withStores)
+	addFlags(c, &o.latestOptions, &o.identityOptions, &o.outputOptions, &o.atOptions)
 	f := c.Flags()
 	f.StringVar(&o.snapshot, "snapshot", "", "read the snapshot of this `NAME`, or latest")
 	f.StringVar(&o.dockerd, "dockerd", "", "engine to drill with: the `PATH` of its dockerd (default: the one in PATH)")
@@ -105,7 +90,7 @@ func (o *drillOptions) AddFlags(c *cobra.Command) {
 
 func (o *drillOptions) Validate() error {
 	for _, file := range o.reports {
-		if _, ok := reportForms()[suffix(file)]; !ok {
+		if !drill.IsReportFile(file) {
 			return usagef("--report %s: want a name that ends in .json, .xml or .txt", file)
 		}
 	}
@@ -113,7 +98,7 @@ func (o *drillOptions) Validate() error {
 }
 
 func runDrill(c *cobra.Command, s *terminal.Streams, o *drillOptions) error {
-	if !o.inUnit && sandboxed() {
+	if !o.inUnit && drill.Sandboxed() {
 		return drillInUnit(c, s)
 	}
 	if o.inUnit {
@@ -121,92 +106,20 @@ func runDrill(c *cobra.Command, s *terminal.Streams, o *drillOptions) error {
 			return err
 		}
 	}
-	ctx := c.Context()
-	cfg, err := o.Load()
+	h, err := o.openHost(s)
 	if err != nil {
 		return err
 	}
-	prepared, err := o.prepare(ctx, s, cfg)
-	if err != nil {
-		return err
+	r, failed := drill.FromStore(c.Context(), h, drill.Request{
+		Snapshot: host.SnapshotRef{Name: o.snapshot, Identities: o.Identities, Latest: o.Latest, At: o.at},
+		Dockerd:  o.dockerd, Wait: o.wait, Reports: o.reports, Progress: s.Progress(),
+	})
+	if r == nil {
+		return failed
 	}
-	r, failed := drill.Run(ctx, prepared)
-	if errors.Is(failed, drill.ErrNotAllowed) {
-		return failed // nothing was tried
+	text, err := r.Encode(map[string]string{"table": ".txt", "json": ".json", "junit": ".xml"}[o.format])
+	if err == nil {
+		_, err = s.Out.Write(text)
 	}
-	// The report is kept, even if the drill was interrupted.
-	return errors.Join(failed, o.keep(cfg, r), o.print(s, r))
-}
-
-// prepare reads all keys before the drill starts.
-func (o *drillOptions) prepare(ctx context.Context, s *terminal.Streams, cfg config.Config) (drill.Options, error) {
-	d := drill.Options{Dockerd: o.dockerd, Tool: "swarmdr " + version, Wait: o.wait, Progress: s.Progress()}
-	self, err := os.Executable()
-	if err != nil {
-		return d, fmt.Errorf("find this program: %w", err)
-	}
-	d.Inside = []string{self, drillHostCommand}
-	ids, err := o.identities(cfg)
-	if err != nil {
-		return d, err
-	}
-	if d.Key, err = o.keyOptions.Read(ctx, cfg); err != nil {
-		return d, err
-	}
-	store, err := o.storeOptions.Open(cfg)
-	if err != nil {
-		return d, err
-	}
-	d.Store = store.URL()
-	trusted, err := host.TrustedSigners(cfg)
-	if err != nil {
-		return d, err
-	}
-	d.Find = func(ctx context.Context) (*snapshot.Manifest, string, error) {
-		return o.findForDrill(ctx, cfg, store, trusted, d.Key)
-	}
-	d.Fetch = func(ctx context.Context, m *snapshot.Manifest) (*pitr.Opened, error) {
-		scratch, err := drill.Memory()
-		if err != nil {
-			return nil, err
-		}
-		defer scratch.Close()
-		r := &pitr.Reader{Store: store, Identities: ids, Key: host.OneKey(d.Key), Trusted: trusted, ScratchDir: scratch.Name()}
-		return openDirectory(ctx, r, o.replayTarget(cmp.Or(o.snapshot, snapshot.Latest), m))
-	}
-	return d, nil
-}
-
-func (o *drillOptions) identities(cfg config.Config) (*snapshot.Identities, error) {
-	chosen := o.identityOptions
-	if file := cfg.Drill.IdentityFile; file != "" && len(chosen.Files) == 0 && chosen.Passphrase == "" {
-		path, err := config.SecretPath(file)
-		if err != nil {
-			return nil, host.KeyError{Err: err}
-		}
-		chosen.Files = []string{path}
-	}
-	ids, err := chosen.Read()
-	if err == nil && ids == nil {
-		err = host.KeyError{Err: host.ErrNoIdentity}
-	}
-	return ids, err
-}
-
-func (o *drillOptions) findForDrill(ctx context.Context, cfg config.Config, store snapshot.Store, trusted []string, key unlock.Key) (*snapshot.Manifest, string, error) {
-	found, err := o.latestOptions.Find(ctx, cfg, store, cmp.Or(o.snapshot, snapshot.Latest))
-	if err != nil {
-		return nil, "", err
-	}
-	m, signedBy, err := snapshot.Load(ctx, store, found.Name, trusted)
-	if err != nil {
-		return nil, "", err
-	}
-	if !o.at.IsZero() { // it may need another snapshot, and so another key
-		return m, signedBy, nil
-	}
-	if m.Contents.Autolock && key.IsZero() {
-		return nil, "", host.KeyError{Err: fmt.Errorf("%s: %w", found.Name, unlock.ErrLocked)}
-	}
-	return m, signedBy, host.CheckKey(m, key)
+	return errors.Join(failed, err)
 }

@@ -6,33 +6,20 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"golang.org/x/sys/unix"
 
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
-// drillHostCommand runs inside the host of a drill.
-const drillHostCommand = "drill-host"
-
 func newDrillHostCommand(s *terminal.Streams) *cobra.Command {
 	return &cobra.Command{
-		Use:    drillHostCommand,
+		Use:    drill.HostCommand,
 		Short:  "Be the host of a drill",
 		Hidden: true,
 		Args:   cobra.NoArgs,
 		RunE:   func(*cobra.Command, []string) error { return drill.Inside(s.In, s.Out) },
 	}
-}
-
-// sandboxed reports whether this process is root but may not make namespaces, as in the
-// unit of the agent.
-func sandboxed() bool {
-	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
-	var data [2]unix.CapUserData
-	err := unix.Capget(&header, &data[0])
-	return err == nil && os.Geteuid() == 0 && data[0].Effective&(1<<unix.CAP_SYS_ADMIN) == 0
 }
 
 // drillInUnit runs the same command as a unit of its own, outside the sandbox, with the

@@ -18,8 +18,10 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/backup"
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
+	"github.com/swarmdr/swarmdr/internal/ops/keys"
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
 	"github.com/swarmdr/swarmdr/internal/report/compose"
+	"github.com/swarmdr/swarmdr/internal/report/logview"
 	"github.com/swarmdr/swarmdr/internal/report/notify"
 	"github.com/swarmdr/swarmdr/internal/store/file"
 	"github.com/swarmdr/swarmdr/internal/store/pitr"
@@ -127,7 +129,7 @@ func keysAdvices() []advice {
 		{snapshot.ErrBadPassphrase, exitKey, ""},
 		{snapshot.ErrNoIdentity, exitKey, "`swarmdr snapshot show NAME` names the recipients: one of their identities is needed"},
 		{unlock.ErrNoIdentity, exitKey, "give the identity of one of its recipients"},
-		{errUnproven, exitKey, "use --dir to name a locked directory that this key opens"},
+		{keys.ErrUnverified, exitKey, "use --dir to name a locked directory that this key opens"},
 		{engine.ErrLocked, exitKey, "`swarmdr key unlock` unlocks managers"},
 		{engine.ErrUnlockRefused, exitKey, "the key may have been rotated"},
 	}
@@ -158,6 +160,7 @@ func damageAdvices() []advice {
 		{raftlog.ErrWorkerDir, exitDamaged, "workers hold no raft log: run it on a manager; " + noneLeft},
 		{snapshot.ErrNotManager, exitDamaged, "run it on a manager; " + noneLeft},
 		{raftlog.ErrNotInLog, exitFailed, "`swarmdr log show` shows what the log holds; for anything older: `swarmdr snapshot list`"},
+		{logview.ErrNoObject, exitFailed, removedAdvice},
 		{raftlog.ErrOldKey, exitFailed, "the log has no state from before its raft snapshot; an older snapshot may: `swarmdr snapshot list`"},
 		{raftlog.ErrNewerFormat, exitDamaged, "use a newer swarmdr"},
 		{snapshot.ErrNewerFormat, exitDamaged, "use a newer swarmdr"},

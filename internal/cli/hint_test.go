@@ -3,34 +3,35 @@ package cli
 import (
 	"context"
 	"fmt"
-	"io"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/moby/swarmkit/v2/api"
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
-	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
-	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
-	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 // Another token than that of the plan: the plan of an undelete is its own.
 func TestHintOfUndeleteWithAnotherToken(t *testing.T) {
-	o := undeleteOptions{token: "aaaaaaaaaa"}
-	o.dir, o.format = fixture.Copy(t, fixture.Plain).Dir, "table"
-	s := &terminal.Streams{Out: io.Discard, Err: io.Discard}
-	state, err := o.state(t.Context(), s, config.Default())
+	log, err := host.New(config.Default(), host.Options{}).OpenLog(t.Context(), host.Source{Dir: fixture.Copy(t, fixture.Plain).Dir})
+	require.NoError(t, err)
+	state, err := log.State(raftlog.StateOptions{})
 	require.NoError(t, err)
 	cluster, err := state.Cluster()
 	require.NoError(t, err)
-	err = o.undelete(t.Context(), s, recovery.UndeleteOptions{
+	_, err = recovery.RunUndelete(t.Context(), "aaaaaaaaaa", recovery.UndeleteOptions{
 		State: state, Living: emptySwarm{id: cluster.ID}, Select: recovery.Selection{AllMissing: true},
-	})
+	}, func(string) {})
+	err = withUndeleteHint(err)
 	if code := exitCode(err); code != exitRefused || !strings.Contains(hint(err), "without --confirm") {
 		t.Errorf("exit %d, hint %q: %v", code, hint(err), err)
 	}
@@ -64,24 +65,63 @@ func TestHintOfALivingManagerOfTheSnapshot(t *testing.T) {
 	}
 }
 
-// What a hint names can be done as it stands, and also without a leader.
-func TestHintsThatLeadOn(t *testing.T) {
-	for err, want := range map[error]string{
-		unlock.ErrLocked:    "`swarmdr runbook unlock-key-lost`",
-		unlock.ErrWrongKey:  "`swarmdr runbook unlock-key-lost`",
-		keyring.ErrNotSaved: "docker swarm unlock-key -q",
-		recovery.ErrUndoing: "`swarmdr recover status`",
-	} {
-		if got := hint(err); !strings.Contains(got, want) {
-			t.Errorf("%v: hint %q", err, got)
+// TestHintTable: each entry gives its error its own exit code and hint, also when the error
+// is wrapped. It fails if an earlier entry hides a later one.
+func TestHintTable(t *testing.T) {
+	for _, a := range advices() {
+		err := fmt.Errorf("m1: %w", a.err)
+		if got, code := hint(err), exitCode(err); got != a.hint || code != a.code {
+			t.Errorf("%v: exit code %d and hint %q, want %d and %q", a.err, code, got, a.code, a.hint)
 		}
 	}
 }
 
-// A manager that is stuck twice is told of as that, and not as one that is late.
-func TestHintOfAStuckManager(t *testing.T) {
-	err := fmt.Errorf("m2: %w: its own log holds no write of the last 1m30s", recovery.ErrStuck)
-	if got, code := hint(err), exitCode(err); !strings.Contains(got, "joins it once more") || code != exitFailed {
-		t.Errorf("exit %d, hint %q", code, got)
+// TestHintsNameWhatExists: each command, flag and runbook in a hint exists.
+func TestHintsNameWhatExists(t *testing.T) {
+	root, commandLines := testTree(t), 0
+	flags := map[string]bool{}
+	for _, c := range commands(root) {
+		c.Flags().VisitAll(func(f *pflag.Flag) { flags[f.Name] = true })
 	}
+	for _, a := range advices() {
+		for _, m := range regexp.MustCompile(`--([a-z-]+)`).FindAllStringSubmatch(a.hint, -1) {
+			if !flags[m[1]] && !flags[m[1]+"-last"] { // "--keep flags"
+				t.Errorf("%v: no command has %s", a.err, m[0])
+			}
+		}
+		for _, m := range regexp.MustCompile("`swarmdr ([^`]+)`").FindAllStringSubmatch(a.hint, -1) {
+			commandLines++
+			if err := checkHintedCommand(root, strings.Fields(m[1])); err != nil {
+				t.Errorf("%v: %s: %v", a.err, m[0], err)
+			}
+		}
+	}
+	if commandLines == 0 {
+		t.Error("no hint names a command")
+	}
+}
+
+func checkHintedCommand(root *cobra.Command, words []string) error {
+	c, rest, err := root.Find(words)
+	if err != nil {
+		return err
+	}
+	var args []string
+	for i, word := range rest {
+		name, isFlag := strings.CutPrefix(word, "--")
+		if isFlag && c.Flags().Lookup(name) == nil {
+			return fmt.Errorf("%s has no %s", c.CommandPath(), word)
+		}
+		if i == len(args) && !strings.HasPrefix(word, "-") {
+			args = append(args, word)
+		}
+	}
+	if c.Name() == "runbook" && len(args) > 0 {
+		_, err := os.Stat("../../docs/runbooks/" + args[0] + ".md")
+		return err
+	}
+	if len(args) > 0 {
+		return c.ValidateArgs(args)
+	}
+	return nil
 }

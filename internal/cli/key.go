@@ -1,21 +1,13 @@
 package cli
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"io"
-	"io/fs"
-	"os"
 
 	"github.com/spf13/cobra"
-	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
-	"github.com/swarmdr/swarmdr/internal/host"
+
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
-	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 func newKeyCommand(s *terminal.Streams) *cobra.Command {
@@ -64,14 +56,7 @@ func runKeyNew(s *terminal.Streams, path string, generate func() (identity, reci
 	if err != nil {
 		return err
 	}
-	err = durable.CreateFile(path, 0o600, func(w io.Writer) error {
-		_, err := fmt.Fprintf(w, "# recipient: %s\n%s\n", recipient, identity)
-		return err
-	})
-	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%s exists and is not overwritten", path)
-	}
-	if err != nil {
+	if err := durable.CreateSecret(path, fmt.Appendf(nil, "# recipient: %s\n%s\n", recipient, identity)); err != nil {
 		return err
 	}
 	if asJSON {
@@ -89,46 +74,4 @@ func oneArg(what string) cobra.PositionalArgs {
 		}
 		return nil
 	}
-}
-
-var errOtherSwarm = errors.New("the daemon that was asked is in another swarm")
-
-// swarmKey is the unlock key of a running swarm. Without autolock, the fingerprint in
-// known is empty.
-type swarmKey struct {
-	clusterID string
-	key       unlock.Key
-	known     unlock.Known
-}
-
-// readSwarmKey asks the daemon at host for the unlock key. If clusterID is set, it
-// refuses any other swarm.
-func readSwarmKey(ctx context.Context, host, clusterID string) (*swarmKey, error) {
-	client, err := engine.Connect(host, engine.Options{})
-	if err != nil {
-		return nil, err
-	}
-	defer client.Close()
-	ctx, cancel := context.WithTimeout(ctx, apiLimit)
-	defer cancel()
-	c, err := client.Cluster(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if clusterID != "" && c.ID != clusterID {
-		return nil, errOtherSwarm
-	}
-	key, err := engine.Daemon{Client: client}.UnlockKey(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return &swarmKey{c.ID, key, unlock.Known{Fingerprint: key.Fingerprint(), Version: c.Version}}, nil
-}
-
-// lockNewState locks a state directory that may not exist yet.
-func lockNewState(ctx context.Context, cfg config.Config) (*os.File, error) {
-	if _, err := host.StateDir(cfg); err != nil {
-		return nil, err
-	}
-	return host.Lock(ctx, cfg, 0)
 }

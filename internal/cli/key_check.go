@@ -1,9 +1,13 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/spf13/cobra"
+
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/keys"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -48,34 +52,20 @@ Exit codes:
   swarmdr key check --dir /mnt/copy/swarm --unlock-key-file /root/old.key -o json
   swarmdr key check --snapshot latest --unlock-key-file /root/unlock.key`,
 		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			if err := o.outputOptions.Validate(); err != nil {
+		RunE: o.hostRun(s, o.outputOptions.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
+			r, err := keys.Check(ctx, h, o.source())
+			if r == nil {
 				return err
 			}
-			return runKeyCheck(c.Context(), s, &o)
-		},
+			return cmp.Or(printKeyReport(s, r, o.json()), err, keyVerdictError(r.Verdict))
+		}),
 	}
-	o.sourceOptions.AddFlags(c)
-	o.outputOptions.AddFlags(c)
+	addFlags(c, &o.sourceOptions, &o.outputOptions)
 	return c
 }
 
-func runKeyCheck(ctx context.Context, s *terminal.Streams, o *keyCheckOptions) error {
-	r, failed := newKeyReport(ctx, &o.sourceOptions)
-	if r == nil {
-		return failed
-	}
-	if err := r.print(s, o.json()); err != nil {
-		return err
-	}
-	if failed != nil {
-		return failed
-	}
-	return r.verdictError()
-}
-
-func (r *keyReport) verdictError() error {
-	switch r.Verdict {
+func keyVerdictError(verdict unlock.Verdict) error {
+	switch verdict {
 	case unlock.VerdictOlder:
 		return exitStatus{exitOlder}
 	case unlock.VerdictMissing:

@@ -39,8 +39,7 @@ Other commands read it with --unlock-key-command, so that the key is in no file:
 			return runKeyOpen(s, args[0], &o)
 		},
 	}
-	o.identityOptions.AddFlags(c)
-	o.outputOptions.AddFlags(c)
+	addFlags(c, &o.identityOptions, &o.outputOptions)
 	c.Flags().BoolVar(&o.reveal, "reveal", false, "show secrets instead of (redacted)")
 	return c
 }

@@ -3,30 +3,24 @@ package cli
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
+
 	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
-	"github.com/swarmdr/swarmdr/internal/rules/quorum"
-	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/ops/keys"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
-	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 type keyRotateOptions struct {
-	configOptions
-	managerOptions
-	keyOptions
+	hostOptions
+	keyManagerOptions
 	recipientOptions
 	outOption
 	outputOptions
-	replace, allowMissed, again bool
+	rotate keys.RotateOptions
 }
 
 func newKeyRotateCommand(s *terminal.Streams) *cobra.Command {
@@ -57,152 +51,26 @@ without --again.
 		Example: `  swarmdr key rotate --recipients-file /etc/swarmdr/recipients.txt
   swarmdr key rotate --unlock-key-file /root/unlock.key --replace-key-file`,
 		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			if err := o.outputOptions.Validate(); err != nil {
+		RunE: o.hostRun(s, o.outputOptions.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
+			o.rotate.Managers, o.rotate.Recipients, o.rotate.Out, o.rotate.Progress = o.managers(), o.Recipients, o.out, s.Progress()
+			r, failed := keys.Rotate(ctx, h, o.rotate)
+			if r == nil {
+				return failed
+			}
+			if err := o.print(s, r); err != nil {
 				return err
 			}
-			return runKeyRotate(c.Context(), s, &o)
-		},
+			o.warnOfOldKey(h, r)
+			return failed
+		}),
 	}
-	o.configOptions.AddFlags(c)
-	o.managerOptions.AddFlags(c)
-	o.keyOptions.AddFlags(c)
-	o.recipientOptions.AddFlags(c)
-	o.outOption.AddFlags(c)
-	o.outputOptions.AddFlags(c)
+	o.hostOptions.AddFlags(c, withEngine|withKey)
+	addFlags(c, &o.keyManagerOptions, &o.recipientOptions, &o.outOption, &o.outputOptions)
 	f := c.Flags()
-	f.BoolVar(&o.replace, "replace-key-file", false, "put the new key into the file of --unlock-key-file or of the configuration, and keep the old one beside it")
-	f.BoolVar(&o.allowMissed, "allow-missed", false, "rotate although managers cannot be reached, which then need the old key")
-	f.BoolVar(&o.again, "again", false, "rotate although the key was rotated just now")
+	f.BoolVar(&o.rotate.ReplaceKeyFile, "replace-key-file", false, "put the new key into the file of --unlock-key-file or of the configuration, and keep the old one beside it")
+	f.BoolVar(&o.rotate.AllowMissed, "allow-missed", false, "rotate although managers cannot be reached, which then need the old key")
+	f.BoolVar(&o.rotate.Again, "again", false, "rotate although the key was rotated just now")
 	return c
-}
-
-func runKeyRotate(ctx context.Context, s *terminal.Streams, o *keyRotateOptions) error {
-	cfg, err := o.Load()
-	if err != nil {
-		return err
-	}
-	r, err := o.rotation(s, cfg)
-	if err != nil {
-		return err
-	}
-	all, err := o.connect(cfg)
-	defer closeManagers(all)
-	if err != nil {
-		return err
-	}
-	lock, err := lockNewState(ctx, cfg)
-	if err != nil {
-		return err
-	}
-	defer lock.Close()
-	if err := o.chooseManager(ctx, cfg, r, all); err != nil {
-		return err
-	}
-	result, failed := r.Run(ctx)
-	if result == nil {
-		return notOverwritten(r.Out, failed)
-	}
-	if err := o.print(s, result); err != nil {
-		return err
-	}
-	o.warnOfOldKey(s, cfg, r, result)
-	return failed
-}
-
-// rotation prepares the rotation and does all checks that need no swarm.
-func (o *keyRotateOptions) rotation(s *terminal.Streams, cfg config.Config) (*keyring.Rotation, error) {
-	r := &keyring.Rotation{
-		StateDir: cfg.StateDir, Out: o.out, AllowMissed: o.allowMissed, Again: o.again, Progress: s.Progress(),
-	}
-	var err error
-	if r.Recipients, err = o.recipientOptions.Read(cfg); err != nil {
-		return nil, err
-	}
-	if len(r.Recipients) > 0 {
-		if err := unlock.CheckRecipients(r.Recipients); err != nil {
-			return nil, host.UsageError{Err: err}
-		}
-	}
-	if o.replace {
-		if r.KeyFile = o.FileIn(cfg); r.KeyFile == "" || config.IsCredential(r.KeyFile) {
-			return nil, usagef("--replace-key-file: neither --unlock-key-file nor unlock_key_file names a file that can be replaced")
-		}
-	}
-	if len(r.Recipients) == 0 && r.Out == "" && r.KeyFile == "" {
-		return nil, usagef("nowhere to save the new key: name recipients, --out or --replace-key-file")
-	}
-	return r, nil
-}
-
-// chooseManager chooses the manager to ask, and finds the node keys on this machine.
-func (o *keyRotateOptions) chooseManager(ctx context.Context, cfg config.Config, r *keyring.Rotation, all []manager) error {
-	seen := waitForPromotions(ctx, all)
-	r.Dirs = map[string]string{}
-	away := map[string]bool{}
-	for _, m := range seen {
-		active := m.err == nil && m.State == engine.StateActive && m.ControlAvailable
-		if active && r.Swarm == nil {
-			r.Swarm = &correctedSwarm{Client: m.client, self: m.NodeID, away: away, probe: o.lab == "" && m.name == ""}
-		}
-		if dir := m.localSwarmDir(cfg); active && dir != "" {
-			r.Dirs[m.NodeID] = dir
-		}
-		away[m.name] = !active && m.name != ""
-	}
-	if r.Swarm != nil {
-		return nil
-	}
-	if seen[0].err != nil {
-		return seen[0].err
-	}
-	_, err := seen[0].client.Cluster(ctx)
-	return err
-}
-
-// promotionLimit is how long a promotion may take: the engine of the new manager learns of
-// it after the leader.
-const promotionLimit = 10 * time.Second
-
-// waitForPromotions asks all managers, and asks again while one is being promoted.
-func waitForPromotions(ctx context.Context, all []manager) []managerStatus {
-	comes := func(m managerStatus) bool {
-		return m.err == nil && (m.State == engine.StatePending || m.State == engine.StateActive && !m.ControlAvailable)
-	}
-	for end := time.Now().Add(promotionLimit); ; {
-		seen := statuses(ctx, all)
-		if !slices.ContainsFunc(seen, comes) || time.Now().After(end) || ctx.Err() != nil {
-			return seen
-		}
-		_ = await.Sleep(ctx, time.Second/2) // the loop ends with ctx
-	}
-}
-
-// correctedSwarm corrects the leader's list of managers, which shows dead ones as
-// reachable for some seconds. It marks a manager unreachable if its API does not
-// answer. On a manager it also probes the others' ports.
-type correctedSwarm struct {
-	*engine.Client
-	self  string
-	away  map[string]bool
-	probe bool
-}
-
-func (a *correctedSwarm) Quorum(ctx context.Context) (quorum.View, error) {
-	view, err := a.Client.Quorum(ctx)
-	if err != nil {
-		return view, err
-	}
-	if a.probe && strings.HasPrefix(a.Host(), "unix://") {
-		view = combinePorts(ctx, view, a.self)
-	}
-	for i := range view.Voters {
-		if v := &view.Voters[i]; a.away[v.Hostname] || a.away[v.ID] {
-			slog.Info("its engine is not an active manager", "manager", v.Hostname)
-			v.Reach = quorum.Unreachable
-		}
-	}
-	return view, nil
 }
 
 func (o *keyRotateOptions) print(s *terminal.Streams, r *keyring.Result) error {
@@ -222,12 +90,12 @@ func (o *keyRotateOptions) print(s *terminal.Streams, r *keyring.Result) error {
 	}
 	t := terminal.NewTable(s.Out, "MANAGER", "TOOK THE KEY")
 	for _, m := range r.Managers {
-		t.Row(m.Hostname, takenWords(m.State))
+		t.Row(m.Hostname, describeTaken(m.State))
 	}
 	return t.Flush()
 }
 
-func takenWords(state string) string {
+func describeTaken(state string) string {
 	switch state {
 	case keyring.TakenProven:
 		return "yes: the new key opens its node key"
@@ -241,17 +109,18 @@ func takenWords(state string) string {
 
 // warnOfOldKey warns of places that still hold the old key. The managers of a lab share one
 // file.
-func (o *keyRotateOptions) warnOfOldKey(s *terminal.Streams, cfg config.Config, r *keyring.Rotation, done *keyring.Result) {
-	if r.KeyFile != "" && slices.Contains(done.Saved, r.KeyFile) && len(done.Managers) > 1 && o.lab == "" {
-		fmt.Fprintf(s.Err, "note: %s was replaced on this host alone: put the new file on each manager\n", r.KeyFile)
+func (o *keyRotateOptions) warnOfOldKey(h *host.Host, done *keyring.Result) {
+	file, replace := h.UnlockKeyFile(), o.rotate.ReplaceKeyFile
+	if replace && slices.Contains(done.Saved, file) && len(done.Managers) > 1 && o.lab == "" {
+		h.Noticef("note: %s was replaced on this host alone: put the new file on each manager", file)
 	}
-	if file := o.FileIn(cfg); file != "" && r.KeyFile == "" && !config.IsCredential(file) {
-		fmt.Fprintf(s.Err, "note: %s still holds the old key; --replace-key-file would have replaced it\n", file)
+	if file != "" && !replace && !config.IsCredential(file) {
+		h.Noticef("note: %s still holds the old key; --replace-key-file would have replaced it", file)
 	}
-	if config.IsCredential(cfg.UnlockKeyFile) && o.lab == "" {
-		fmt.Fprintln(s.Err, "note: the agent keeps the old key until it restarts: put the new one where its unit loads the credential from, then `systemctl restart swarmdr`, on each manager")
+	if config.IsCredential(h.Config.UnlockKeyFile) && o.lab == "" {
+		h.Noticef("note: the agent keeps the old key until it restarts: put the new one where its unit loads the credential from, then `systemctl restart swarmdr`, on each manager")
 	}
-	if o.Command != "" || len(cfg.UnlockKeyCommand) > 0 {
-		fmt.Fprintln(s.Err, "note: make sure that the unlock key command prints the new key: `swarmdr key check`")
+	if o.KeyCommand != "" || len(h.Config.UnlockKeyCommand) > 0 {
+		h.Noticef("note: make sure that the unlock key command prints the new key: `swarmdr key check`")
 	}
 }

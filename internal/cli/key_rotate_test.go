@@ -6,6 +6,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
@@ -25,8 +26,8 @@ func TestRemindOfKeyFiles(t *testing.T) {
 	} {
 		var said strings.Builder
 		o := keyRotateOptions{}
-		o.lab = c.lab
-		o.warnOfOldKey(&terminal.Streams{Err: &said}, config.Config{UnlockKeyFile: "/key"}, &keyring.Rotation{KeyFile: "/key"},
+		o.lab, o.rotate.ReplaceKeyFile = c.lab, true
+		o.warnOfOldKey(host.New(config.Config{UnlockKeyFile: "/key"}, host.Options{Notice: notice(&terminal.Streams{Err: &said})}),
 			&keyring.Result{Saved: c.saved, Managers: make([]keyring.Taken, c.managers)})
 		if got := strings.Contains(said.String(), "on each manager"); got != c.want {
 			t.Errorf("%+v: %q", c, said.String())
@@ -38,7 +39,7 @@ func TestRemindOfKeyFiles(t *testing.T) {
 func TestRemindOfCredentials(t *testing.T) {
 	var said strings.Builder
 	o := keyRotateOptions{}
-	o.warnOfOldKey(&terminal.Streams{Err: &said}, config.Config{UnlockKeyFile: "credential:unlock-key"}, &keyring.Rotation{}, &keyring.Result{})
+	o.warnOfOldKey(host.New(config.Config{UnlockKeyFile: "credential:unlock-key"}, host.Options{Notice: notice(&terminal.Streams{Err: &said})}), &keyring.Result{})
 	if got := said.String(); !strings.Contains(got, "systemctl restart swarmdr") || strings.Contains(got, "--replace-key-file") {
 		t.Errorf("%q", got)
 	}

@@ -3,13 +3,12 @@ package cli
 import (
 	"context"
 	"fmt"
-	"io"
 
 	"github.com/spf13/cobra"
-	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
-	"github.com/swarmdr/swarmdr/internal/sys/durable"
+
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/keys"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
-	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 type keyStripOptions struct {
@@ -39,16 +38,15 @@ the manager. Remove it when it is no longer needed.
 		Example: `  swarmdr key strip --dir /mnt/copy/swarm --unlock-key-file /root/unlock.key --out /mnt/stripped.key
   swarmdr key strip --snapshot latest -i /root/identity.txt --unlock-key-file /root/unlock.key --out /mnt`,
 		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			if err := o.Validate(); err != nil {
+		RunE: o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
+			stripped, err := keys.Strip(ctx, h, o.source(), o.out)
+			if err != nil {
 				return err
 			}
-			return runKeyStrip(c.Context(), s, &o)
-		},
+			return o.print(s, stripped)
+		}),
 	}
-	o.sourceOptions.AddFlags(c)
-	o.outOption.AddFlags(c)
-	o.outputOptions.AddFlags(c)
+	addFlags(c, &o.sourceOptions, &o.outOption, &o.outputOptions)
 	return c
 }
 
@@ -59,22 +57,7 @@ func (o *keyStripOptions) Validate() error {
 	return o.outputOptions.Validate()
 }
 
-type stripped struct {
-	File       string `json:"file"`
-	WasLocked  bool   `json:"was_locked"`
-	KEKVersion uint64 `json:"kek_version"`
-	ClusterID  string `json:"cluster_id,omitempty"`
-}
-
-func runKeyStrip(ctx context.Context, s *terminal.Streams, o *keyStripOptions) error {
-	src, err := o.openSource(ctx)
-	if err != nil {
-		return err
-	}
-	answer, err := o.strip(src)
-	if err := closeAfter(src, err); err != nil {
-		return err
-	}
+func (o *keyStripOptions) print(s *terminal.Streams, answer *keys.Stripped) error {
 	fmt.Fprintf(s.Err, "warning: %s is a secret: anyone who has it can open the raft log and act as this manager\n", answer.File)
 	if o.json() {
 		return terminal.WriteJSON(s.Out, answer)
@@ -83,30 +66,6 @@ func runKeyStrip(ctx context.Context, s *terminal.Streams, o *keyStripOptions) e
 	if answer.WasLocked {
 		was = fmt.Sprintf("without its lock of kek-version %d", answer.KEKVersion)
 	}
-	_, err = fmt.Fprintf(s.Out, "%s: the node key, %s\n", answer.File, was)
+	_, err := fmt.Fprintf(s.Out, "%s: the node key, %s\n", answer.File, was)
 	return err
-}
-
-func (o *keyStripOptions) strip(src *swarmdir.Source) (stripped, error) {
-	file, info, err := swarmdir.ReadNodeKey(src)
-	if err != nil {
-		return stripped{}, err
-	}
-	nodeKey, err := unlock.OpenNodeKey(file, src.Key)
-	if err != nil {
-		return stripped{}, err
-	}
-	plain, err := nodeKey.Strip()
-	if err != nil {
-		return stripped{}, err
-	}
-	answer := stripped{o.target("swarm-node.key"), info.Locked, info.KEKVersion, swarmdir.ClusterID(src)}
-	if err := src.RefuseInside(answer.File); err != nil {
-		return answer, err
-	}
-	err = durable.CreateFile(answer.File, 0o600, func(w io.Writer) error {
-		_, err := w.Write(plain)
-		return err
-	})
-	return answer, notOverwritten(answer.File, err)
 }

@@ -1,22 +1,21 @@
 package cli
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
+
 	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/keys"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
-	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 type keyUnlockOptions struct {
-	configOptions
-	managerOptions
-	keyOptions
+	hostOptions
+	keyManagerOptions
 	outputOptions
 	timeout time.Duration
 }
@@ -40,17 +39,16 @@ A manager that was down when the key was rotated is locked with the older key.
   swarmdr key unlock --manager m2=ssh://root@10.0.0.2 --manager m3=ssh://root@10.0.0.3
   swarmdr key unlock --lab /var/lib/swarmdr/lab --unlock-key-file /var/lib/swarmdr/lab/unlock.key`,
 		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			if err := o.Validate(); err != nil {
+		RunE: o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
+			outcomes, err := keys.Unlock(ctx, h, o.managers(), o.timeout)
+			if outcomes == nil {
 				return err
 			}
-			return runKeyUnlock(c.Context(), s, &o)
-		},
+			return cmp.Or(o.print(s, outcomes), err)
+		}),
 	}
-	o.configOptions.AddFlags(c)
-	o.managerOptions.AddFlags(c)
-	o.keyOptions.AddFlags(c)
-	o.outputOptions.AddFlags(c)
+	o.hostOptions.AddFlags(c, withEngine|withKey)
+	addFlags(c, &o.keyManagerOptions, &o.outputOptions)
 	c.Flags().DurationVar(&o.timeout, "timeout", time.Minute, "how long to wait for the managers")
 	return c
 }
@@ -67,40 +65,6 @@ type jsonUnlocked struct {
 	Host  string `json:"host"`
 	State string `json:"state"`
 	Error string `json:"error,omitempty"`
-}
-
-func runKeyUnlock(ctx context.Context, s *terminal.Streams, o *keyUnlockOptions) error {
-	cfg, err := o.Load()
-	if err != nil {
-		return err
-	}
-	key, err := o.keyOptions.Read(ctx, cfg)
-	if err != nil {
-		return err
-	}
-	if key.IsZero() {
-		return errNoUnlockKey
-	}
-	all, err := o.connect(cfg)
-	defer closeManagers(all)
-	if err != nil {
-		return err
-	}
-	outcomes := keyring.UnlockAll(ctx, targetsOf(all), key, o.timeout)
-	if err := o.print(s, outcomes); err != nil {
-		return err
-	}
-	return stillLocked(outcomes)
-}
-
-var errNoUnlockKey = fmt.Errorf("no unlock key was given: %w", unlock.ErrLocked)
-
-func targetsOf(all []manager) []keyring.Target {
-	var targets []keyring.Target
-	for _, m := range all {
-		targets = append(targets, keyring.Target{Name: m.name, Host: m.client.Host(), Engine: m.client})
-	}
-	return targets
 }
 
 func (o *keyUnlockOptions) print(s *terminal.Streams, outcomes []keyring.Outcome) error {
@@ -124,27 +88,4 @@ func (o *keyUnlockOptions) print(s *terminal.Streams, outcomes []keyring.Outcome
 		t.Row(name, row.State, row.Host, row.Error)
 	}
 	return t.Flush()
-}
-
-// stillLocked returns the gravest error of the outcomes, or nil if all managers are
-// unlocked.
-func stillLocked(outcomes []keyring.Outcome) error {
-	var failed []error
-	for _, out := range outcomes {
-		if out.Err != nil {
-			failed = append(failed, out.Err)
-		}
-	}
-	if len(failed) == 0 {
-		return nil
-	}
-	worst := failed[0]
-	for _, kind := range []error{keyring.ErrNoAnswer, engine.ErrUnlockHangs, engine.ErrUnlockRefused, context.Canceled} {
-		for _, err := range failed {
-			if errors.Is(err, kind) {
-				worst = err
-			}
-		}
-	}
-	return fmt.Errorf("%d of %d managers are not unlocked: %w", len(failed), len(outcomes), worst)
 }

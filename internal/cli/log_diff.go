@@ -3,10 +3,13 @@ package cli
 import (
 	"context"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
+
 	"github.com/swarmdr/swarmdr/internal/report/logview"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
@@ -39,7 +42,7 @@ field by field. A and B each name a state:
 B defaults to the end of the log: the one of A where A is SOURCE@INDEX|TIME, else
 that of --dir, --snapshot or this manager.
 
-` + momentHelp + `
+` + pointInTimeHelp + `
 
 The diff omits what a swarm changes by itself: versions and times; tasks, except
 for the number running per service; a node's state, certificate and network
@@ -104,8 +107,13 @@ func runLogDiff(ctx context.Context, s *terminal.Streams, args []string, o *logD
 	if err != nil {
 		return err
 	}
+	h, err := o.openHost(s)
+	if err != nil {
+		return err
+	}
+	defer h.Close()
 	d := &logview.Diff{Kinds: kinds, Stack: o.stack, All: o.all, Form: o.form()}
-	if d.Before, d.After, err = o.readPoints(ctx, points, kinds); err != nil {
+	if err := d.Read(ctx, h, o.source(), points[0], points[1]); err != nil {
 		return err
 	}
 	if one, other := d.Before.ClusterID(), d.After.ClusterID(); one != "" && other != "" && one != other {
@@ -119,4 +127,40 @@ func runLogDiff(ctx context.Context, s *terminal.Streams, args []string, o *logD
 		return exitStatus{exitDiffers}
 	}
 	return nil
+}
+
+// parsePoint treats anything but an index or a time as a source.
+func parsePoint(text string, now time.Time) (logview.Point, error) {
+	if m, err := parsePointInTime(text, now); err == nil && text != "" {
+		return logview.Point{At: m}, nil
+	}
+	at := strings.LastIndexByte(text, '@')
+	if at < 0 || isDir(text) {
+		return logview.Point{Source: text}, nil
+	}
+	m, err := parsePointInTime(text[at+1:], now)
+	return logview.Point{Source: text[:at], At: m}, err
+}
+
+func isDir(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}
+
+func parsePoints(args []string) ([2]logview.Point, error) {
+	now := time.Now()
+	var points [2]logview.Point
+	for i, arg := range args {
+		if arg == "" {
+			return points, usagef("a state without a name: want an index, a time, a directory or a snapshot")
+		}
+		var err error
+		if points[i], err = parsePoint(arg, now); err != nil {
+			return points, err
+		}
+	}
+	if len(args) == 1 && !points[0].At.IsZero() {
+		points[1].Source = points[0].Source
+	}
+	return points, nil
 }

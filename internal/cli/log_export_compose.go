@@ -3,10 +3,10 @@ package cli
 import (
 	"context"
 	"fmt"
-	"io"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
+
 	"github.com/swarmdr/swarmdr/internal/report/compose"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
@@ -24,7 +24,7 @@ values are there, and DIRECTORY/secrets and DIRECTORY/configs hold theirs byte
 for byte. Either way only its owner can read it. Credentials of registries are
 never written.
 
-` + momentHelp + `
+` + pointInTimeHelp + `
 ` + exitHelp
 
 func newLogExportStackCommand(s *terminal.Streams) *cobra.Command {
@@ -74,7 +74,7 @@ func runLogExportCompose(ctx context.Context, s *terminal.Streams, o *exportOpti
 		return err
 	}
 	return o.withState(ctx, s, func(state *raftlog.State) error {
-		swarm, err := swarmOf(state)
+		swarm, err := compose.SwarmOf(state)
 		if err != nil {
 			return err
 		}
@@ -82,33 +82,10 @@ func runLogExportCompose(ctx context.Context, s *terminal.Streams, o *exportOpti
 		if err != nil {
 			return err
 		}
-		if err := notOverwritten(o.out, writeProject(o.out, p)); err != nil {
+		if err := durable.ExplainExists(o.out, p.Write(o.out)); err != nil {
 			return err
 		}
 		return reportProject(s, o, p)
-	})
-}
-
-func writeProject(dir string, p *compose.Project) error {
-	return durable.CreateDir(dir, func(partial string) error {
-		for _, f := range append([]compose.File{{Path: compose.FileName, Data: p.YAML}}, p.Files...) {
-			path := filepath.Join(partial, f.Path)
-			if err := durable.MkdirAll(filepath.Dir(path)); err != nil {
-				return err
-			}
-			if err := writeSecret(path, f.Data); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-}
-
-// writeSecret creates a file that only its owner can read.
-func writeSecret(path string, data []byte) error {
-	return durable.CreateFile(path, 0o600, func(w io.Writer) error {
-		_, err := w.Write(data)
-		return err
 	})
 }
 

@@ -2,13 +2,13 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"slices"
-	"strings"
 
-	"github.com/moby/swarmkit/v2/api"
 	"github.com/spf13/cobra"
+
+	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/report/logview"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
@@ -22,7 +22,7 @@ func newLogExportObjectCommand(s *terminal.Streams, kind raftlog.Kind) *cobra.Co
 FILE (0600, never overwritten), byte for byte. --out - is stdout, unless that is a
 terminal. The content is unencrypted, so --reveal is required.
 
-`, kind) + momentHelp + "\n" + exitHelp,
+`, kind) + pointInTimeHelp + "\n" + exitHelp,
 		Example: fmt.Sprintf(`  swarmdr log export %[1]s db-pass --reveal --out /root/db-pass
   swarmdr log export %[1]s db-pass --reveal --out - --snapshot latest -i /root/identity.txt`, kind),
 		Args: oneArg("NAME"),
@@ -45,52 +45,16 @@ func runLogExportObject(ctx context.Context, s *terminal.Streams, o *exportOptio
 		return usagef("stdout is a terminal: a %s may be binary", kind)
 	}
 	return o.withState(ctx, s, func(state *raftlog.State) error {
-		object, err := findObject(state, kind, name)
+		object, err := logview.FindObject(state, kind, name)
 		if err != nil {
 			return err
 		}
-		data, err := contentOf(object)
+		data, err := swarmdir.Content(object)
 		if err != nil {
 			return err
 		}
 		return o.writeContent(s, object, data)
 	})
-}
-
-// findObject finds an object by its name, or by the beginning of its ID if only one
-// matches.
-func findObject(state *raftlog.State, kind raftlog.Kind, name string) (raftlog.Object, error) {
-	all := state.OfKind(kind)
-	if i := slices.IndexFunc(all, func(o raftlog.Object) bool { return o.Name == name }); i >= 0 {
-		return all[i], nil
-	}
-	found := slices.DeleteFunc(all, func(o raftlog.Object) bool { return name == "" || !strings.HasPrefix(o.ID, name) })
-	switch len(found) {
-	case 0:
-		return raftlog.Object{}, hinted{fmt.Errorf("no %s %q in the log", kind, name), removedAdvice}
-	case 1:
-		return found[0], nil
-	}
-	return raftlog.Object{}, usagef("%d IDs begin with %q", len(found), name)
-}
-
-var errNoContent = errors.New("the swarm does not hold its content")
-
-func contentOf(o raftlog.Object) ([]byte, error) {
-	value, err := o.Value()
-	if err != nil {
-		return nil, err
-	}
-	switch v := value.(type) {
-	case *api.Config:
-		return v.Spec.Data, nil
-	case *api.Secret:
-		if v.Spec.Driver != nil && len(v.Spec.Data) == 0 {
-			return nil, fmt.Errorf("%s: %w, its driver %q does", o, errNoContent, v.Spec.Driver.Name)
-		}
-		return v.Spec.Data, nil
-	}
-	return nil, fmt.Errorf("%s: %w", o, errNoContent)
 }
 
 // exportedObject is the output of `log export secret` and `log export config`.
@@ -107,7 +71,7 @@ func (o *exportOptions) writeContent(s *terminal.Streams, object raftlog.Object,
 		_, err := s.Out.Write(data)
 		return err
 	}
-	if err := notOverwritten(o.out, writeSecret(o.out, data)); err != nil {
+	if err := durable.CreateSecret(o.out, data); err != nil {
 		return err
 	}
 	if o.json() {

@@ -1,25 +1,21 @@
 package cli
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"path/filepath"
-	"runtime/debug"
-	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
+
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/undo"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
-	"github.com/swarmdr/swarmdr/pkg/raftlog"
-	recovery "github.com/swarmdr/swarmdr/pkg/recover"
-	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 type logRewindOptions struct {
 	sourceOptions
 	outputOptions
-	to, out string
+	atOptions
+	out string
 }
 
 func newLogRewindCommand(s *terminal.Streams) *cobra.Command {
@@ -32,7 +28,7 @@ removed since by accident is back, and what was made since is lost. The director
 that is read stays as it is, the swarm too; the answer lists what comes back and
 what is lost, and the commands that put the new directory to use.
 
-` + momentHelp + `
+` + pointInTimeHelp + `
 ` + "`swarmdr log show`" + ` finds it, ` + "`swarmdr log diff`" + ` shows what lies between.
 
 The new directory has this manager as the only one of its swarm; the others join
@@ -45,78 +41,35 @@ shut out. The node key stays locked if it is.
   swarmdr log rewind --to "2026-11-21 14:02" --out /root/rewound --unlock-key-file /root/unlock.key
   swarmdr log rewind --to 90m --out /root/rewound --snapshot latest -i /root/identity.txt`,
 		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error { return runLogRewind(c.Context(), s, &o) },
+		RunE: o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
+			r, err := undo.Rewind(ctx, h, o.source(), o.at, o.out)
+			if err != nil {
+				return err
+			}
+			if o.json() {
+				return terminal.WriteJSON(s.Out, r)
+			}
+			return printRewound(s.Out, r)
+		}),
 	}
 	o.AddFlags(c)
 	return c
 }
 
 func (o *logRewindOptions) AddFlags(c *cobra.Command) {
-	o.sourceOptions.AddFlags(c)
-	o.outputOptions.AddFlags(c)
-	c.Flags().StringVar(&o.to, "to", "", "the last entry that counts: `INDEX|TIME`")
+	addFlags(c, &o.sourceOptions, &o.outputOptions)
+	c.Flags().StringVar(&o.atText, "to", "", "the last entry that counts: `INDEX|TIME`")
 	c.Flags().StringVar(&o.out, "out", "", "new `DIRECTORY` to write")
 	must(c.MarkFlagRequired("to"))
 	must(c.MarkFlagRequired("out"))
 }
 
-func runLogRewind(ctx context.Context, s *terminal.Streams, o *logRewindOptions) error {
-	if err := o.outputOptions.Validate(); err != nil {
+func (o *logRewindOptions) Validate() error {
+	if err := cmp.Or(o.outputOptions.Validate(), o.parseAt()); err != nil {
 		return err
 	}
-	to, err := parseMoment(o.to, time.Now())
-	if err != nil {
-		return err
-	}
-	if to == (moment{}) || o.out == "" {
+	if o.at.IsZero() || o.out == "" {
 		return usagef("--to and --out are needed")
 	}
-	src, err := o.openSource(ctx)
-	if err != nil {
-		return err
-	}
-	a, err := o.rewind(ctx, src, to)
-	if err := closeAfter(src, err); err != nil {
-		return err
-	}
-	if o.json() {
-		return terminal.WriteJSON(s.Out, a)
-	}
-	return a.print(s.Out)
-}
-
-func (o *logRewindOptions) rewind(ctx context.Context, src *swarmdir.Source, to moment) (*rewindAnswer, error) {
-	out, err := filepath.Abs(o.out)
-	if err != nil {
-		return nil, err
-	}
-	err = src.RefuseInside(out)
-	if errors.Is(err, swarmdir.ErrInside) {
-		return nil, usagef("--out %s lies in the swarm directory that is read: name another place", out)
-	}
-	if err != nil {
-		return nil, err
-	}
-	debug.SetGCPercent(leanGC)
-	proof, err := snapshot.VerifyDir(src, src.Key)
-	if err != nil {
-		return nil, err
-	}
-	index, err := to.resolve(proof.Log)
-	if err != nil {
-		return nil, err
-	}
-	r := recovery.Rewinding{Source: src, Proof: proof, Key: src.Key, Index: index}
-	then, err := r.State()
-	if errors.Is(err, raftlog.ErrNoCluster) {
-		return nil, fmt.Errorf("%w: at %d the swarm had not been founded", raftlog.ErrNotInLog, index)
-	}
-	if err != nil {
-		return nil, err
-	}
-	a, err := o.answer(out, r, then)
-	if err != nil {
-		return nil, err
-	}
-	return a, notOverwritten(out, r.Write(ctx, out))
+	return nil
 }

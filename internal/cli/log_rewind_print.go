@@ -3,73 +3,16 @@ package cli
 import (
 	"fmt"
 	"io"
-	"path/filepath"
-	"slices"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/ops/undo"
 	"github.com/swarmdr/swarmdr/internal/report/logview"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// rewindAnswer is the output of `log rewind`. It compares the new directory with the
-// current state.
-type rewindAnswer struct {
-	Dir       string `json:"dir"`
-	NodeID    string `json:"node_id"`
-	Address   string `json:"address"`
-	Autolock  bool   `json:"autolock"`
-	Index     uint64 `json:"index"`
-	LastIndex uint64 `json:"last_index"`
-	// Objects and Now count by kind.
-	Objects map[string]int `json:"objects"`
-	Now     map[string]int `json:"now"`
-	recovery.Changes
-
-	managers []string // the others, by host name
-	swarmDir string   // where the directory belongs
-}
-
-func (o *logRewindOptions) answer(out string, r recovery.Rewinding, then *raftlog.State) (*rewindAnswer, error) {
-	proof := r.Proof
-	self := proof.Log.Self()
-	changes, err := r.Changes(then)
-	if err != nil {
-		return nil, err
-	}
-	a := &rewindAnswer{
-		Dir: out, NodeID: self.NodeID, Address: self.Addr, Autolock: proof.NodeKey.Locked(),
-		Index: then.Index, LastIndex: proof.Log.LastIndex(), Objects: then.Counts(), Now: proof.State.Counts(),
-		Changes:  changes,
-		swarmDir: o.place(),
-	}
-	for _, m := range proof.State.Members {
-		if m.NodeID == self.NodeID {
-			continue
-		}
-		name := m.NodeID
-		if node, ok := proof.State.Object(raftlog.KindNode, m.NodeID); ok {
-			name = node.Name
-		}
-		a.managers = append(a.managers, name)
-	}
-	slices.Sort(a.managers)
-	return a, nil
-}
-
-// place returns where the engine expects the directory.
-func (o *logRewindOptions) place() string {
-	if dir, err := filepath.Abs(o.dir); err == nil && o.dir != "" {
-		return dir
-	}
-	if cfg, err := o.Load(); err == nil && cfg.SwarmDir != "" {
-		return cfg.SwarmDir
-	}
-	return "/var/lib/docker/swarm"
-}
-
-func (a *rewindAnswer) print(w io.Writer) error {
+func printRewound(w io.Writer, a *undo.Rewound) error {
 	fmt.Fprintf(w, "%s: the swarm as of index %d, %s before the end of its log\n", a.Dir, a.Index, terminal.Count(int(a.LastIndex-a.Index), "entry", "entries"))
 	lock := "not locked"
 	if a.Autolock {
@@ -87,7 +30,7 @@ func (a *rewindAnswer) print(w io.Writer) error {
 	if err := printChanges(w, a.Changes); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintln(w, strings.Join(a.steps(), "\n"))
+	_, err := fmt.Fprintln(w, strings.Join(rewindSteps(a), "\n"))
 	return err
 }
 
@@ -112,12 +55,12 @@ func printChanges(w io.Writer, c recovery.Changes) error {
 	return nil
 }
 
-// steps lists the manual steps: swarmdr never replaces a log while managers are alive.
-func (a *rewindAnswer) steps() []string {
-	dir := a.swarmDir
+// rewindSteps lists the manual steps: swarmdr never replaces a log while managers are alive.
+func rewindSteps(a *undo.Rewound) []string {
+	dir := a.SwarmDir
 	lines := []string{"Nothing has changed yet. To put it to use:"}
-	if len(a.managers) > 0 {
-		lines = append(lines, "  on "+strings.Join(a.managers, ", ")+", before this manager starts again:",
+	if len(a.OtherManagers) > 0 {
+		lines = append(lines, "  on "+strings.Join(a.OtherManagers, ", ")+", before this manager starts again:",
 			"    docker swarm leave --force")
 	}
 	lines = append(lines, fmt.Sprintf("  on this manager, whose dockerd has its swarm directory at %s:", dir),
@@ -129,17 +72,17 @@ func (a *rewindAnswer) steps() []string {
 	if a.Autolock {
 		lines = append(lines, "    docker swarm unlock")
 	}
-	if len(a.managers) > 0 {
-		lines = append(lines, "    docker node rm --force "+strings.Join(a.managers, " "),
+	if len(a.OtherManagers) > 0 {
+		lines = append(lines, "    docker node rm --force "+strings.Join(a.OtherManagers, " "),
 			"    docker swarm join-token manager", "  and on each of the others, the command that it prints")
 	}
-	if lost := a.lostNodes(); len(lost) > 0 {
+	if lost := lostNodes(a); len(lost) > 0 {
 		lines = append(lines, "  nodes that joined since must leave and join again: "+strings.Join(lost, ", "))
 	}
 	return lines
 }
 
-func (a *rewindAnswer) lostNodes() []string {
+func lostNodes(a *undo.Rewound) []string {
 	var names []string
 	for _, o := range a.Lost {
 		if o.Kind == raftlog.KindNode {

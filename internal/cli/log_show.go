@@ -1,8 +1,8 @@
 package cli
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -10,18 +10,17 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/report/logview"
-	"github.com/swarmdr/swarmdr/internal/store/pitr"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
-	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
-	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 type logShowOptions struct {
 	logOptions
 	filterOptions
 	follow bool
+	parsed *logview.Filter // set by Validate
 }
 
 func newLogShowCommand(s *terminal.Streams) *cobra.Command {
@@ -57,39 +56,28 @@ shipper saw it. A long search says at once how long it takes.
   swarmdr log show --follow --unlock-key-file /root/unlock.key
   swarmdr log show --snapshot latest -i /root/identity.txt -o json`,
 		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error { return o.run(c.Context(), s) },
+		RunE: o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
+			if o.follow {
+				return logview.FollowSource(ctx, s, h, o.source(), o.parsed, o.form())
+			}
+			return logview.ShowSource(ctx, s, h, o.source(), o.parsed, o.form())
+		}),
 	}
 	o.AddFlags(c)
 	return c
 }
 
 func (o *logShowOptions) AddFlags(c *cobra.Command) {
-	o.logOptions.AddFlags(c)
-	o.filterOptions.AddFlags(c)
+	addFlags(c, &o.logOptions, &o.filterOptions)
 	c.Flags().BoolVarP(&o.follow, "follow", "f", false, "show new entries until interrupted")
 	for _, other := range []string{"snapshot", "to", "until"} {
 		c.MarkFlagsMutuallyExclusive("follow", other)
 	}
 }
 
-func (o *logShowOptions) run(ctx context.Context, s *terminal.Streams) error {
-	f, err := o.filter()
-	if err != nil {
-		return err
-	}
-	if o.snapshot == snapshot.Latest && (o.since+o.until != "" || f.From != 0 || f.To != 0) {
-		return o.showHistory(ctx, s, f)
-	}
-	src, log, err := o.openLog(ctx, moment{})
-	if err != nil {
-		return err
-	}
-	if o.follow {
-		err = logview.Follow(ctx, s, logview.Following{Source: src, Log: log, ReadKey: o.readKey}, f, o.form())
-	} else {
-		err = logview.Show(ctx, s, log, f, o.form())
-	}
-	return closeAfter(src, err)
+func (o *logShowOptions) Validate() (err error) {
+	o.parsed, err = o.filter()
+	return cmp.Or(err, o.outputOptions.Validate())
 }
 
 type filterOptions struct {
@@ -152,36 +140,4 @@ func timeFlag(name, text string) (time.Time, error) {
 		return t, usagef("--%s: %v", name, err)
 	}
 	return t, nil
-}
-
-// showHistory shows entries from as many snapshots and deltas as the filter needs.
-func (o *logShowOptions) showHistory(ctx context.Context, s *terminal.Streams, f *logview.Filter) error {
-	if err := o.outputOptions.Validate(); err != nil {
-		return err
-	}
-	cfg, err := o.Load()
-	if err != nil {
-		return err
-	}
-	key, err := o.keyOptions.Read(ctx, cfg)
-	if err != nil {
-		return err
-	}
-	found, err := o.snapshotRef(key).Find(ctx, cfg)
-	if err != nil {
-		return err
-	}
-	h := pitr.History{
-		Latest: found.Manifest, From: delta.PointInTime{Index: f.From, Time: f.Since}, To: delta.PointInTime{Index: f.To, Time: f.Until},
-		Warn: func(text string) { fmt.Fprintln(s.Err, text) },
-		Read: func(log *raftlog.Log, from uint64) error {
-			rest := *f
-			rest.From = max(f.From, from)
-			return logview.Show(ctx, s, log, &rest, o.form())
-		},
-	}
-	if h.From.IsZero() {
-		h.From = h.To
-	}
-	return found.Reader.Walk(ctx, h)
 }

@@ -1,12 +1,14 @@
 package cli
 
 import (
-	"fmt"
+	"cmp"
+	"context"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/report/logview"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
@@ -16,7 +18,7 @@ const allKinds = "all"
 
 type logStateOptions struct {
 	logOptions
-	at        string
+	atOptions
 	committed bool
 }
 
@@ -32,7 +34,7 @@ one NAME, id or beginning of an id.
 The whole log counts: acknowledged writes lie beyond the commit index on disk.
 --committed stops there. --at shows the state of an earlier moment.
 
-` + momentHelp + `
+` + pointInTimeHelp + `
 
 With -o json or yaml the objects are as the swarm keeps them. Secrets are
 redacted unless asked for.
@@ -48,23 +50,16 @@ redacted unless asked for.
 			return nil
 		},
 		ValidArgsFunction: completeKind,
-		RunE: func(c *cobra.Command, args []string) error {
-			at, err := parseMoment(o.at, time.Now())
-			if err != nil {
-				return err
-			}
-			src, log, err := o.openLog(c.Context(), at)
-			if err != nil {
-				return err
-			}
-			return closeAfter(src, runLogState(s, log, at, args, &o))
-		},
+		RunE: o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, args []string) error {
+			return h.WithLog(ctx, o.sourceAt(o.at), func(log *host.Log) error { return o.print(s, log.Log, args) })
+		}),
 	}
-	o.AddFlags(c)
-	c.Flags().StringVar(&o.at, "at", "", "the state at this `INDEX|TIME` (default: the end of the log)")
+	addFlags(c, &o.logOptions, &o.atOptions)
 	c.Flags().BoolVar(&o.committed, "committed", false, "leave out the tail beyond the commit index on disk")
 	return c
 }
+
+func (o *logStateOptions) Validate() error { return cmp.Or(o.parseAt(), o.outputOptions.Validate()) }
 
 // completeKind offers kinds, but no names: those would need a key and a replay.
 func completeKind(_ *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
@@ -74,12 +69,12 @@ func completeKind(_ *cobra.Command, args []string, _ string) ([]cobra.Completion
 	return append(logview.KindNames(), allKinds), cobra.ShellCompDirectiveNoFileComp
 }
 
-func runLogState(s *terminal.Streams, log *raftlog.Log, at moment, args []string, o *logStateOptions) error {
+func (o *logStateOptions) print(s *terminal.Streams, log *raftlog.Log, args []string) error {
 	of, err := parseSelection(args)
 	if err != nil {
 		return err
 	}
-	through, err := at.resolve(log)
+	through, err := host.IndexAt(log, o.at)
 	if err != nil {
 		return err
 	}
@@ -91,56 +86,25 @@ func runLogState(s *terminal.Streams, log *raftlog.Log, at moment, args []string
 	if len(args) == 0 {
 		return logview.WriteSummary(s, log, state, o.format)
 	}
-	objects, err := of.find(state)
+	objects, err := of.Find(state)
 	if err != nil {
 		return err
 	}
-	return logview.WriteObjects(s.Out, state, of.kinds, objects, o.form())
+	return logview.WriteObjects(s.Out, state, of.Kinds, objects, o.form())
 }
 
-// selection is what the command line names.
-type selection struct {
-	kinds []raftlog.Kind
-	name  string
-}
-
-func parseSelection(args []string) (selection, error) {
-	of := selection{kinds: raftlog.Kinds()}
+func parseSelection(args []string) (logview.Selection, error) {
+	of := logview.Selection{Kinds: raftlog.Kinds()}
 	if len(args) > 1 {
-		of.name = args[1]
+		of.Name = args[1]
 	}
 	if len(args) == 0 || args[0] == allKinds {
 		return of, nil
 	}
 	kind := raftlog.Kind(strings.TrimSuffix(args[0], "s"))
-	if !slices.Contains(of.kinds, kind) {
+	if !slices.Contains(of.Kinds, kind) {
 		return of, usagef("unknown kind %q: one of %s or %s", args[0], strings.Join(logview.KindNames(), ", "), allKinds)
 	}
-	of.kinds = []raftlog.Kind{kind}
+	of.Kinds = []raftlog.Kind{kind}
 	return of, nil
-}
-
-// find finds objects by name, by ID, or by the beginning of an ID.
-func (of selection) find(state *raftlog.State) ([]raftlog.Object, error) {
-	var objects []raftlog.Object
-	for _, kind := range of.kinds {
-		objects = append(objects, state.OfKind(kind)...)
-	}
-	if of.name == "" {
-		return objects, nil
-	}
-	objects = slices.DeleteFunc(objects, func(o raftlog.Object) bool {
-		return o.Name != of.name && !strings.HasPrefix(o.ID, of.name)
-	})
-	if len(objects) == 0 {
-		return nil, fmt.Errorf("no %s %q in the log", of.kindName(), of.name)
-	}
-	return objects, nil
-}
-
-func (of selection) kindName() string {
-	if len(of.kinds) == 1 {
-		return string(of.kinds[0])
-	}
-	return "object"
 }

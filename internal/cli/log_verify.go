@@ -2,14 +2,14 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
-	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -46,10 +46,11 @@ Exit codes:
   swarmdr log verify --snapshot latest -i /root/identity.txt -o json`,
 		Args:    cobra.NoArgs,
 		PreRunE: func(*cobra.Command, []string) error { return o.outputOptions.Validate() },
-		RunE:    func(c *cobra.Command, _ []string) error { return o.run(c.Context(), s) },
+		RunE: o.hostRun(s, nil, func(ctx context.Context, h *host.Host, _ []string) error {
+			return o.run(ctx, s, h)
+		}),
 	}
-	o.sourceOptions.AddFlags(c)
-	o.outputOptions.AddFlags(c)
+	addFlags(c, &o.sourceOptions, &o.outputOptions)
 	c.Flags().BoolVar(&o.noKey, "no-key", false, "check only what needs no key")
 	return c
 }
@@ -60,48 +61,31 @@ type logVerifyOptions struct {
 	noKey bool
 }
 
-func (o *logVerifyOptions) run(ctx context.Context, s *terminal.Streams) error {
-	src, err := o.openSource(ctx)
+func (o *logVerifyOptions) run(ctx context.Context, s *terminal.Streams, h *host.Host) error {
+	src, err := h.OpenSource(ctx, o.source())
 	if err != nil {
 		return err
 	}
-	report, err := inspectLive(ctx, src, snapshot.InspectOptions{Key: src.Key, NoKey: o.noKey, Now: time.Now()})
+	report, err := src.Inspect(ctx, snapshot.InspectOptions{Key: src.Key, NoKey: o.noKey, Now: time.Now()})
 	if err == nil {
 		err = o.print(s, report)
 	}
-	if err := closeAfter(src, err); err != nil {
+	if err := errors.Join(err, src.Close()); err != nil {
 		return err
 	}
-	if code := verifyExit(report.Verdict); code != exitOK {
-		return exitStatus{code}
-	}
-	return nil
+	return logVerdictError(report.Verdict)
 }
 
-// inspectLive reads again if something seems wrong: the engine may be writing.
-func inspectLive(ctx context.Context, src *swarmdir.Source, o snapshot.InspectOptions) (*snapshot.Inspection, error) {
-	for try := 1; ; try++ {
-		report, err := snapshot.Inspect(src, o)
-		settled := err != nil || report.Verdict == snapshot.StatusOK || report.Verdict == snapshot.StatusLocked
-		if settled || !src.Live || try == 4 {
-			return report, err
-		}
-		if await.Sleep(ctx, time.Duration(try)*100*time.Millisecond) != nil {
-			return nil, ctx.Err()
-		}
-	}
-}
-
-func verifyExit(verdict snapshot.Status) int {
+func logVerdictError(verdict snapshot.Status) error {
 	switch verdict {
 	case snapshot.StatusRepairable:
-		return exitRepairable
+		return exitStatus{exitRepairable}
 	case snapshot.StatusLocked:
-		return exitKey
+		return exitStatus{exitKey}
 	case snapshot.StatusDamaged:
-		return exitDamaged
+		return exitStatus{exitDamaged}
 	}
-	return exitOK
+	return nil
 }
 
 func (o *logVerifyOptions) print(s *terminal.Streams, r *snapshot.Inspection) error {
@@ -124,7 +108,7 @@ func (o *logVerifyOptions) print(s *terminal.Streams, r *snapshot.Inspection) er
 
 // summary returns the verdict, and what to do next.
 func summary(r *snapshot.Inspection) []string {
-	lines := []string{"verdict: " + verdictWord(r.Verdict)}
+	lines := []string{"verdict: " + formatLogVerdict(r.Verdict)}
 	if r.Last > 0 {
 		lines = append(lines, fmt.Sprintf("the log is good from entry %d to %d", r.First, r.Last))
 	}
@@ -151,7 +135,7 @@ func counts(objects map[string]int) string {
 	return strings.Join(words, ", ")
 }
 
-func verdictWord(verdict snapshot.Status) string {
+func formatLogVerdict(verdict snapshot.Status) string {
 	if verdict == snapshot.StatusOK {
 		return "good"
 	}

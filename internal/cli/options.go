@@ -2,11 +2,7 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -124,22 +120,6 @@ type outOption struct{ out string }
 
 func (o *outOption) AddFlags(c *cobra.Command) {
 	c.Flags().StringVar(&o.out, "out", "", "new `FILE` to write to")
-}
-
-// target returns the file to write. In a directory it is a file called name.
-func (o *outOption) target(name string) string {
-	if st, err := os.Stat(o.out); err == nil && st.IsDir() {
-		return filepath.Join(o.out, name)
-	}
-	return o.out
-}
-
-// notOverwritten explains the error of a path that exists.
-func notOverwritten(path string, err error) error {
-	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%s exists and is not overwritten", path)
-	}
-	return err
 }
 
 // outputOptions choose the form of the answer on stdout: a table, JSON, or another form

@@ -14,7 +14,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
-	"github.com/swarmdr/swarmdr/internal/docker/probe"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
@@ -209,19 +208,3 @@ func (l *quorumChecker) newestBackup(ctx context.Context) (newest time.Time, err
 // apiLimit bounds an API call whose answer a command needs. Without a leader the API takes
 // 20 s to fail.
 const apiLimit = 5 * time.Second
-
-// combinePorts corrects the view by probing the other managers: the leader lists a dead one
-// as reachable for some seconds.
-func combinePorts(ctx context.Context, view quorum.View, self string) quorum.View {
-	var addrs []string
-	for _, v := range view.Voters {
-		addrs = append(addrs, v.Addr)
-	}
-	for i, r := range probe.Peers(ctx, addrs, 0) {
-		v := &view.Voters[i]
-		if v.ID != self {
-			v.Reach = quorum.Combine(v.Reach, r.Reach(v.ID))
-		}
-	}
-	return view
-}

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"runtime/debug"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -101,7 +100,7 @@ func (o *recoverOptions) open(ctx context.Context, s *terminal.Streams) (*target
 		return nil, err
 	}
 	t.outage.SkipQuorumCheck = true
-	debug.SetGCPercent(leanGC)
+	host.SaveMemory()
 	t.gather = recovery.GatherOptions{Dir: o.dir, Survivor: engine.Daemon{Client: t.outage.Client}, Prober: engine.Prober{}, ZoneLabel: cfg.ZoneLabel}
 	t.gather.Addrs, _ = hostAddrs() // not known where a unit allows no netlink
 	t.gather.Host, t.gather.Advertise = thisHost(), o.advertise

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/pkg/delta"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -19,22 +21,22 @@ func (o *rewindOptions) AddFlags(c *cobra.Command) {
 }
 
 func (o *rewindOptions) add(t *target) error {
-	to, err := parseMoment(o.to, time.Now())
-	if err != nil || to == (moment{}) {
+	to, err := parsePointInTime(o.to, time.Now())
+	if err != nil || to == (delta.PointInTime{}) {
 		return err
 	}
 	if t.gather.Snapshot != nil {
 		return usagef("--snapshot and --rewind-to exclude each other: a rewind goes back in the log of this manager")
 	}
-	t.gather.RewindTo = &recovery.Moment{Index: to.index, Time: to.time}
+	t.gather.RewindTo = &recovery.Moment{Index: to.Index, Time: to.Time}
 	return nil
 }
 
 // refuseTime rejects a time when a plan runs: the swarm keeps writing, so the same time
 // may now mean a later entry.
 func (o *rewindOptions) refuseTime() error {
-	to, err := parseMoment(o.to, time.Now())
-	if err != nil || to.time.IsZero() {
+	to, err := parsePointInTime(o.to, time.Now())
+	if err != nil || to.Time.IsZero() {
 		return err
 	}
 	return usagef("--rewind-to %s: a time may mean another entry by now: give the index that `swarmdr recover plan` printed", o.to)

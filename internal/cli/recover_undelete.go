@@ -1,15 +1,14 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
+
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/undo"
 	"github.com/swarmdr/swarmdr/internal/report/logview"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
@@ -20,9 +19,9 @@ type undeleteOptions struct {
 	sourceOptions
 	outputOptions
 	vouchOptions
-	at, token  string
+	atOptions
+	token      string
 	stack      string
-	again      string // see flagsAgain
 	selection  recovery.Selection
 	otherSwarm bool
 }
@@ -47,15 +46,16 @@ run.
 The API never reveals a secret's content, so swarmdr reads this manager's log to
 compare secrets of the same name.
 
-` + momentHelp + `
+` + pointInTimeHelp + `
 ` + shippedHelp + exitHelp,
 		Example: `  swarmdr recover undelete --stack shop --at "2026-11-21 14:02"
   swarmdr recover undelete --secret db-pass --snapshot latest -i /root/identity.txt
   swarmdr recover undelete --all-missing --at 4711 --confirm k3jx7wq2ma`,
 		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			o.again = flagsAgain(c, c)
-			return runRecoverUndelete(c.Context(), s, &o)
+		RunE: func(c *cobra.Command, args []string) error {
+			return o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
+				return o.run(ctx, s, h, flagsAgain(c, c))
+			})(c, args)
 		},
 	}
 	o.AddFlags(c)
@@ -63,11 +63,8 @@ compare secrets of the same name.
 }
 
 func (o *undeleteOptions) AddFlags(c *cobra.Command) {
-	o.sourceOptions.AddFlags(c)
-	o.outputOptions.AddFlags(c)
-	o.vouchOptions.AddFlags(c)
+	addFlags(c, &o.sourceOptions, &o.outputOptions, &o.vouchOptions, &o.atOptions)
 	f := c.Flags()
-	f.StringVar(&o.at, "at", "", "the state at this `INDEX|TIME` (default: the end of the log)")
 	f.StringArrayVar(&o.selection.Secrets, "secret", nil, "`NAME` of a secret (repeatable)")
 	f.StringArrayVar(&o.selection.Configs, "config-object", nil, "`NAME` of a config (repeatable)")
 	f.StringArrayVar(&o.selection.Networks, "network", nil, "`NAME` of a network (repeatable)")
@@ -88,80 +85,30 @@ func (o *undeleteOptions) Validate() error {
 	if len(s.Secrets)+len(s.Configs)+len(s.Networks)+len(s.Services)+len(s.Stacks) == 0 && !s.AllMissing && !s.AllSecrets {
 		return usagef("nothing is selected: give --secret, --config-object, --network, --service, --stack, --all-secrets or --all-missing")
 	}
-	return o.outputOptions.Validate()
+	return cmp.Or(o.outputOptions.Validate(), o.parseAt())
 }
 
-func runRecoverUndelete(ctx context.Context, s *terminal.Streams, o *undeleteOptions) error {
-	if err := o.Validate(); err != nil {
-		return err
-	}
-	cfg, err := o.Load()
-	if err != nil {
-		return err
-	}
-	state, err := o.state(ctx, s, cfg)
-	if err != nil {
-		return err
-	}
-	client, err := engine.Connect(o.dockerHostOptions.Resolve(cfg), engine.Options{})
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	contents := livingSecrets{options: o.sourceOptions}
-	contents.options.dir, contents.options.snapshot = "", ""
-	return o.undelete(ctx, s, recovery.UndeleteOptions{
-		State: state, Select: o.selection, OtherSwarm: o.otherSwarm,
-		Living: engine.Living{Client: client, SecretData: contents.data},
+// run prints flags in the command that confirms the plan.
+func (o *undeleteOptions) run(ctx context.Context, s *terminal.Streams, h *host.Host, flags string) error {
+	source := o.sourceAt(o.at)
+	source.AnySigner = o.anySigner
+	u, err := undo.Undelete(ctx, h, undo.UndeleteOptions{
+		Source: source, Select: o.selection, OtherSwarm: o.otherSwarm, Token: o.token,
+		Opened: func(log *raftlog.Log) { logview.WarnOfDamage(s, log) },
 	})
+	if u == nil || errors.Is(err, recovery.ErrEvidenceChanged) {
+		return withUndeleteHint(err)
+	}
+	if o.json() {
+		return errors.Join(terminal.WriteJSON(s.Out, u), err, u.Refused())
+	}
+	return errors.Join(printUndelete(s.Out, u, o.token != "", flags), err, u.Refused())
 }
 
-// state replays the source up to the moment of --at.
-func (o *undeleteOptions) state(ctx context.Context, s *terminal.Streams, cfg config.Config) (*raftlog.State, error) {
-	at, err := parseMoment(o.at, time.Now())
-	if err != nil {
-		return nil, err
-	}
-	reading := logOptions{sourceOptions: o.sourceOptions, outputOptions: o.outputOptions}
-	reading.anyDelta = o.anySigner
-	src, log, err := reading.openLog(ctx, at)
-	if err != nil {
-		return nil, err
-	}
-	if opened, ok := src.FS.(*host.OpenedSnapshot); ok {
-		if err := o.vouchOptions.check(ctx, cfg, opened, src.Key); err != nil {
-			return nil, closeAfter(src, err)
-		}
-	}
-	through, err := at.resolve(log)
-	if err != nil {
-		return nil, closeAfter(src, err)
-	}
-	logview.WarnOfDamage(s, log)
-	state, err := log.State(raftlog.StateOptions{Through: through})
-	return state, closeAfter(src, err)
-}
-
-func (o *undeleteOptions) undelete(ctx context.Context, s *terminal.Streams, u recovery.UndeleteOptions) error {
-	var answer *recovery.Undelete
-	var err error
-	if o.token == "" {
-		answer, err = recovery.NewUndelete(ctx, u)
-	} else {
-		answer, err = recovery.RunUndelete(ctx, o.token, u, func(text string) { fmt.Fprintln(s.Err, text) })
-	}
+// withUndeleteHint replaces the hint of a recovery, which names `recover plan`.
+func withUndeleteHint(err error) error {
 	if errors.Is(err, recovery.ErrEvidenceChanged) {
 		return hinted{err, "run it again without --confirm: it shows what would come back now, and the token"}
 	}
-	if answer == nil {
-		return err
-	}
-	return errors.Join(o.print(s, answer), err, answer.Refused())
-}
-
-func (o *undeleteOptions) print(s *terminal.Streams, u *recovery.Undelete) error {
-	if o.json() {
-		return terminal.WriteJSON(s.Out, u)
-	}
-	return printUndelete(s.Out, u, o.token != "", o.again)
+	return err
 }

@@ -1,15 +1,11 @@
 package cli
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"strings"
-	"time"
 
-	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
-	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -17,7 +13,7 @@ func printUndelete(w io.Writer, u *recovery.Undelete, done bool, flags string) e
 	fmt.Fprintf(w, "swarm %s, as of index %d of the log\n\n", u.Of, u.Index)
 	t := terminal.NewTable(w, "WHAT", "KIND", "NAME", "ID", "NOTE")
 	for _, o := range u.Objects {
-		t.Row(fateWords(o.Fate), o.Kind, o.Name, o.ID, undeleteNote(o))
+		t.Row(describeFate(o.Fate), o.Kind, o.Name, o.ID, undeleteNote(o))
 	}
 	if err := t.Flush(); err != nil {
 		return err
@@ -35,7 +31,7 @@ func printUndelete(w io.Writer, u *recovery.Undelete, done bool, flags string) e
 	return err
 }
 
-func fateWords(f recovery.Fate) string {
+func describeFate(f recovery.Fate) string {
 	switch f {
 	case recovery.FateExists:
 		return "left alone"
@@ -61,46 +57,4 @@ func undeleteNote(o recovery.UndeleteItem) string {
 		notes = append(notes, "without "+strings.Join(o.Unsaid, ", ")+", which the API cannot express")
 	}
 	return strings.Join(notes, "; ")
-}
-
-// livingSecrets reads the content of the swarm's secrets from the log of this manager:
-// the API does not show it.
-type livingSecrets struct {
-	options sourceOptions
-	state   *raftlog.State
-}
-
-// lag limits how far the log of a follower may be behind its API.
-const lag = 5 * time.Second
-
-func (l *livingSecrets) data(ctx context.Context, id string) ([]byte, error) {
-	for until := time.Now().Add(lag); ; {
-		if l.state != nil {
-			if o, ok := l.state.Object(raftlog.KindSecret, id); ok {
-				return contentOf(o)
-			}
-		}
-		if err := l.read(ctx); err != nil {
-			return nil, err
-		}
-		if _, ok := l.state.Object(raftlog.KindSecret, id); ok {
-			continue
-		}
-		if time.Now().After(until) {
-			return nil, fmt.Errorf("secret %s is not in the log of this manager", id)
-		}
-		if await.Sleep(ctx, lag/20) != nil {
-			return nil, context.Cause(ctx)
-		}
-	}
-}
-
-func (l *livingSecrets) read(ctx context.Context) error {
-	o := logOptions{sourceOptions: l.options, outputOptions: outputOptions{format: "table"}}
-	src, log, err := o.openLog(ctx, moment{})
-	if err != nil {
-		return err
-	}
-	l.state, err = log.State(raftlog.StateOptions{})
-	return closeAfter(src, err)
 }

@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"context"
-	"errors"
 	"log/slog"
 	"time"
 
@@ -29,31 +27,14 @@ func (o *atOptions) AddFlags(c *cobra.Command) {
 	c.Flags().StringVar(&o.atText, "at", "", "the state at this `INDEX|TIME` (default: the end of the log)")
 }
 
-func (o *atOptions) parseAt() error {
-	m, err := parseMoment(o.atText, time.Now())
-	o.at = m.inDeltas()
+func (o *atOptions) parseAt() (err error) {
+	o.at, err = parsePointInTime(o.atText, time.Now())
 	return err
 }
 
 // replayTarget returns the target for m, the snapshot that ref resolved to.
 func (o *atOptions) replayTarget(ref string, m *snapshot.Manifest) pitr.Target {
 	return pitr.Target{Snapshot: m, Latest: ref == snapshot.Latest, At: o.at}
-}
-
-func (m moment) inDeltas() delta.PointInTime { return delta.PointInTime{Index: m.index, Time: m.time} }
-
-// openDirectory opens a target as a swarm directory. The caller deals with a break.
-func openDirectory(ctx context.Context, r *pitr.Reader, t pitr.Target) (*pitr.Opened, error) {
-	t.Directory = true
-	opened, err := r.Open(ctx, t)
-	if err != nil {
-		return nil, err
-	}
-	if err := opened.Apply(); err != nil {
-		return nil, errors.Join(err, opened.Close())
-	}
-	logWarnings(opened.Notes)
-	return opened, nil
 }
 
 func logWarnings(texts []string) {

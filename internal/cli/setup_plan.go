@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/agent/configcheck"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
@@ -156,7 +157,7 @@ func (r *setupRun) makePlan(context.Context) (err error) {
 	if r.isFirst() && len(r.answers.Stores) == 0 && !r.manager.Has("stores") {
 		return usagef("this is the first manager: say where the backups go, with --store s3://BUCKET/PREFIX or --store file:///DIRECTORY")
 	}
-	r.plan, err = setup.NewPlan(r.manager, r.answers, checkSchedules, checkKeys, checkNotify)
+	r.plan, err = setup.NewPlan(r.manager, r.answers, configcheck.Schedules, checkRuns, configcheck.Keys, configcheck.Notify)
 	if err == nil && !r.o.noAgent {
 		err = errors.Join(r.plan.AddUnits(r.manager.ConfigPath, r.node.DataRoot), checkShellVariables(r.plan.Config))
 	}

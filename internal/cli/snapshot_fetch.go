@@ -80,7 +80,7 @@ func runSnapshotFetch(ctx context.Context, s *terminal.Streams, o *snapshotFetch
 	if len(keys) == 0 {
 		r.Key = host.OneKey(unlock.Key{})
 	}
-	opened, err := openDirectory(ctx, r, o.replayTarget(ref, l.Manifest))
+	opened, err := r.OpenDirectory(ctx, o.replayTarget(ref, l.Manifest))
 	if err != nil {
 		return err
 	}

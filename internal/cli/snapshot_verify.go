@@ -264,7 +264,7 @@ func (v *verifier) checkReplay(ctx context.Context, d *verdict, t pitr.Target) e
 	if err != nil {
 		return err
 	}
-	opened, err := openDirectory(ctx, &pitr.Reader{Store: v.Store, Identities: v.ids, Key: v.keys.forManifest, Trusted: v.trusted, ScratchDir: scratch}, t)
+	opened, err := (&pitr.Reader{Store: v.Store, Identities: v.ids, Key: v.keys.forManifest, Trusted: v.trusted, ScratchDir: scratch}).OpenDirectory(ctx, t)
 	if err != nil {
 		return err
 	}

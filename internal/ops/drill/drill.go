@@ -56,7 +56,7 @@ type driller struct {
 	report   *Report
 	manifest *snapshot.Manifest
 	opened   *pitr.Opened
-	host     *host
+	host     *isolatedHost
 }
 
 func (d *driller) run(ctx context.Context) error {

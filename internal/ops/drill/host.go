@@ -22,7 +22,7 @@ import (
 
 // host controls the drill's host from outside. It implements recovery.Control
 // without draining, which recovered adds.
-type host struct {
+type isolatedHost struct {
 	cmd    *exec.Cmd
 	orders *json.Encoder
 	out    *json.Decoder
@@ -36,8 +36,8 @@ const hostFlags = syscall.CLONE_NEWNS | syscall.CLONE_NEWNET | syscall.CLONE_NEW
 
 // startHost starts argv as a host. The host ends with close, or with this
 // process.
-func startHost(ctx context.Context, argv []string, spec hostSpec) (*host, error) {
-	h := &host{ended: make(chan struct{})}
+func startHost(ctx context.Context, argv []string, spec hostSpec) (*isolatedHost, error) {
+	h := &isolatedHost{ended: make(chan struct{})}
 	if err := h.launch(argv); err != nil {
 		if errors.Is(err, syscall.EPERM) {
 			err = ErrNotAllowed
@@ -57,7 +57,7 @@ func startHost(ctx context.Context, argv []string, spec hostSpec) (*host, error)
 
 // launch keeps the thread that started the process until the process has ended,
 // because the kernel kills the process when that thread ends.
-func (h *host) launch(argv []string) error {
+func (h *isolatedHost) launch(argv []string) error {
 	h.cmd = exec.Command(argv[0], argv[1:]...)
 	h.cmd.Env = []string{"PATH=" + sandbox.SystemPath}
 	h.cmd.Dir, h.cmd.Stderr = "/", &h.words
@@ -89,11 +89,13 @@ func (h *host) launch(argv []string) error {
 }
 
 // path converts a path on the drill's host to one that this process can open.
-func (h *host) path(p string) string { return fmt.Sprintf("/proc/%d/root%s", h.cmd.Process.Pid, p) }
+func (h *isolatedHost) path(p string) string {
+	return fmt.Sprintf("/proc/%d/root%s", h.cmd.Process.Pid, p)
+}
 
 // send sends an order and waits for the answer. If ctx ends first, it kills the
 // host.
-func (h *host) send(ctx context.Context, o order, into *answer) error {
+func (h *isolatedHost) send(ctx context.Context, o order, into *answer) error {
 	if into == nil {
 		into = &answer{}
 	}
@@ -122,7 +124,7 @@ func (h *host) send(ctx context.Context, o order, into *answer) error {
 	return nil
 }
 
-func (h *host) Start(ctx context.Context) error {
+func (h *isolatedHost) Start(ctx context.Context) error {
 	if err := h.send(ctx, order{Do: doStart}, nil); err != nil {
 		return err
 	}
@@ -134,9 +136,9 @@ func (h *host) Start(ctx context.Context) error {
 	return nil
 }
 
-func (h *host) Stop(ctx context.Context) error { return h.send(ctx, order{Do: doStop}, nil) }
+func (h *isolatedHost) Stop(ctx context.Context) error { return h.send(ctx, order{Do: doStop}, nil) }
 
-func (h *host) inspect(ctx context.Context) (*Closed, error) {
+func (h *isolatedHost) inspect(ctx context.Context) (*Closed, error) {
 	a := answer{}
 	err := h.send(ctx, order{Do: doInspect}, &a)
 	return a.Closed, err
@@ -144,7 +146,7 @@ func (h *host) inspect(ctx context.Context) (*Closed, error) {
 
 // explain adds the cause to a recovery error: how the engine exited, or that it was too
 // slow. It hides recovery.ErrLeftDown: nobody has to start the engine of a drill.
-func (h *host) explain(ctx context.Context, err error) error {
+func (h *isolatedHost) explain(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -168,7 +170,7 @@ const answerLimit = 5 * time.Second
 
 // exitReason returns "" if the engine runs. An engine that closed a connection
 // may be about to end, and still accepts connections until then.
-func (h *host) exitReason(ctx context.Context) string {
+func (h *isolatedHost) exitReason(ctx context.Context) string {
 	short, cancel := context.WithTimeout(ctx, answerLimit)
 	defer cancel()
 	if h.client.WaitAPI(short) == nil {
@@ -180,7 +182,7 @@ func (h *host) exitReason(ctx context.Context) string {
 }
 
 // close kills the host. When it returns, nothing is left.
-func (h *host) close() {
+func (h *isolatedHost) close() {
 	if h.client != nil {
 		h.client.Close()
 	}

@@ -6,36 +6,30 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/pkg/raftlog"
+	"github.com/swarmdr/swarmdr/pkg/delta"
 )
 
-const momentHelp = `INDEX|TIME is an index of the log, or a time: 2026-11-21T14:02:00Z,
+const pointInTimeHelp = `INDEX|TIME is an index of the log, or a time: 2026-11-21T14:02:00Z,
 "2026-11-21 14:02:30", "2026-11-21 14:02" or 2026-11-21 (in this host's time zone
 unless you give one), or 90m or 20d for that long ago. A time means the last entry
 written by then, according to its leader's clock.`
 
-// moment is a place in a log: an index or a time. The zero value is the end.
-type moment struct {
-	index uint64
-	time  time.Time
-}
-
-// parseMoment reads INDEX|TIME. The empty text is the end of the log.
-func parseMoment(text string, now time.Time) (moment, error) {
+// parsePointInTime reads INDEX|TIME. The empty text is the end of the log.
+func parsePointInTime(text string, now time.Time) (delta.PointInTime, error) {
 	if text == "" {
-		return moment{}, nil
+		return delta.PointInTime{}, nil
 	}
 	if index, err := strconv.ParseUint(text, 10, 64); err == nil {
 		if index == 0 {
-			return moment{}, usagef("index 0: the first is 1")
+			return delta.PointInTime{}, usagef("index 0: the first is 1")
 		}
-		return moment{index: index}, nil
+		return delta.PointInTime{Index: index}, nil
 	}
 	at, err := parseTime(text, now)
 	if err != nil {
-		return moment{}, usagef("%q is neither an index nor a time: want 17, 2026-11-21T14:02:00Z, \"2026-11-21 14:02\" or 90m", text)
+		return delta.PointInTime{}, usagef("%q is neither an index nor a time: want 17, 2026-11-21T14:02:00Z, \"2026-11-21 14:02\" or 90m", text)
 	}
-	return moment{time: at}, nil
+	return delta.PointInTime{Time: at}, nil
 }
 
 // parseTime reads a time in RFC 3339, a time or day in this host's zone, or a duration
@@ -53,12 +47,4 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 		return now.Add(-ago), nil
 	}
 	return time.Time{}, fmt.Errorf("%q is not a time: want 2026-11-21T14:02:00Z, \"2026-11-21 14:02\", 2026-11-21 or 90m", text)
-}
-
-// resolve returns the index, or 0 for the end of the log.
-func (m moment) resolve(log *raftlog.Log) (uint64, error) {
-	if m.time.IsZero() {
-		return m.index, nil
-	}
-	return log.IndexAt(m.time)
 }

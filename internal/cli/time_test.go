@@ -3,6 +3,8 @@ package cli
 import (
 	"testing"
 	"time"
+
+	"github.com/swarmdr/swarmdr/pkg/delta"
 )
 
 // noon is a moment in a zone that is not UTC.
@@ -35,19 +37,19 @@ func TestParseTime(t *testing.T) {
 	}
 }
 
-func TestParseMoment(t *testing.T) {
-	for text, want := range map[string]moment{
+func TestParsePointInTime(t *testing.T) {
+	for text, want := range map[string]delta.PointInTime{
 		"":    {},
-		"17":  {index: 17},
-		"90m": {time: noon().Add(-90 * time.Minute)},
+		"17":  {Index: 17},
+		"90m": {Time: noon().Add(-90 * time.Minute)},
 	} {
-		got, err := parseMoment(text, noon())
+		got, err := parsePointInTime(text, noon())
 		if err != nil || got != want {
 			t.Errorf("%q: %v, %v; want %v", text, got, err, want)
 		}
 	}
 	for _, text := range []string{"0", "-1", "1.5", "soon", "18446744073709551616"} {
-		if got, err := parseMoment(text, noon()); err == nil || exitCode(err) != exitUsage {
+		if got, err := parsePointInTime(text, noon()); err == nil || exitCode(err) != exitUsage {
 			t.Errorf("%q: %v, %v", text, got, err)
 		}
 	}

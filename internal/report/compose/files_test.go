@@ -1,4 +1,4 @@
-package cli
+package compose_test
 
 import (
 	"os"

@@ -1,4 +1,4 @@
-package cli
+package configcheck
 
 import (
 	"bytes"
@@ -14,8 +14,11 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// Only `config check` runs the checks in this file. An agent starts even if they would
-// fail: it can still watch the quorum and report the failures.
+// Resources returns the checks of the files and services that a configuration names. An agent
+// starts even if they would fail: it can still watch the quorum and report the failures.
+func Resources(notes io.Writer) []config.Check {
+	return []config.Check{checkServices, checkFiles(notes)}
+}
 
 // checkFiles reads the files that a configuration names. It writes a note for each one
 // that only the agent can read.

@@ -4,88 +4,89 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/ops/keys"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-func (r *keyReport) print(s *terminal.Streams, asJSON bool) error {
+func printKeyReport(s *terminal.Streams, r *keys.Report, asJSON bool) error {
 	if asJSON {
 		return terminal.WriteJSON(s.Out, r)
 	}
 	fmt.Fprintf(s.Out, "%s: %s\n", r.Source, r.Verdict)
-	t := terminal.NewTable(s.Out, "  node key", r.nodeKeyWords())
+	t := terminal.NewTable(s.Out, "  node key", describeNodeKey(r))
 	if r.Fingerprint != "" {
-		t.Row("  key", r.Fingerprint+r.opensWords())
+		t.Row("  key", r.Fingerprint+describeGivenKey(r))
 	}
 	for _, k := range []struct {
 		who  string
-		what *jsonKnown
+		what *keys.Known
 	}{{"log", r.Log}, {"swarm", r.Swarm}, {"history", r.History}} {
 		if k.what != nil {
-			t.Row("  "+k.who, k.what.words())
+			t.Row("  "+k.who, formatKnownKey(k.what))
 		}
 	}
 	if r.SwarmError != "" {
 		t.Row("  swarm", "not asked: "+r.SwarmError)
 	}
 	if r.Needs != nil {
-		t.Row("  needs", r.Needs.words())
+		t.Row("  needs", formatNeededKey(r.Needs))
 	}
-	t.Row("  so", r.sentence())
+	t.Row("  so", explainKeyVerdict(r))
 	return t.Flush()
 }
 
-func (r *keyReport) nodeKeyWords() string {
-	words := "not locked"
+func describeNodeKey(r *keys.Report) string {
+	text := "not locked"
 	if r.Locked {
-		words = "locked"
+		text = "locked"
 	}
 	if r.NodeKey == nil {
-		return words + ", the manifest says"
+		return text + ", the manifest says"
 	}
-	words += fmt.Sprintf(", kek-version %d", r.NodeKey.KEKVersion)
+	text += fmt.Sprintf(", kek-version %d", r.NodeKey.KEKVersion)
 	if r.NodeKey.PendingDEK {
-		words += ", the raft log's key is being rotated"
+		text += ", the raft log's key is being rotated"
 	}
 	if r.NodeKey.NeedsRotation {
-		words += ", the raft log's key is due for rotation"
+		text += ", the raft log's key is due for rotation"
 	}
-	return words
+	return text
 }
 
-func (r *keyReport) opensWords() string {
-	words := ""
+func describeGivenKey(r *keys.Report) string {
+	text := ""
 	switch {
 	case r.Locked && r.Opens:
-		words = ", opens it"
+		text = ", opens it"
 	case r.Locked:
-		words = ", does not open it"
+		text = ", does not open it"
 	}
 	if r.Known != nil {
-		words += ", first seen " + r.Known.FirstSeen.Format(time.DateTime)
+		text += ", first seen " + r.Known.FirstSeen.Format(time.DateTime)
 		if !r.Known.Rotated.IsZero() {
-			words += ", rotated " + r.Known.Rotated.Format(time.DateTime)
+			text += ", rotated " + r.Known.Rotated.Format(time.DateTime)
 		}
 	}
-	return words
+	return text
 }
 
-func (k *jsonKnown) words() string {
+func formatKnownKey(k *keys.Known) string {
 	if !k.Autolock {
 		return fmt.Sprintf("autolock is off, version %d", k.Version)
 	}
 	return fmt.Sprintf("%s, version %d", k.Fingerprint, k.Version)
 }
 
-func (n *jsonNeeds) words() string {
-	words := n.Fingerprint
+func formatNeededKey(n *keys.Needs) string {
+	text := n.Fingerprint
 	for _, path := range n.Escrows {
-		words += ", escrow " + path
+		text += ", escrow " + path
 	}
-	return words
+	return text
 }
 
-func (r *keyReport) sentence() string {
+func explainKeyVerdict(r *keys.Report) string {
 	switch r.Verdict {
 	case unlock.VerdictCurrent:
 		return "this is the swarm's current unlock key"
@@ -98,10 +99,10 @@ func (r *keyReport) sentence() string {
 	case unlock.VerdictMissing:
 		return "an unlock key is needed, and none was given"
 	}
-	return r.wrongWords()
+	return explainWrongKey(r)
 }
 
-func (r *keyReport) wrongWords() string {
+func explainWrongKey(r *keys.Report) string {
 	switch {
 	case r.SwarmHas:
 		return "this is the swarm's current key, but another key locks this: the manager was down during the rotation, or this copy is older"

@@ -1,14 +1,15 @@
-package cli
+package host
 
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 )
 
 // TestManagersByContext: --manager takes a docker context, as its help says.
@@ -20,19 +21,16 @@ func TestManagersByContext(t *testing.T) {
 	require.NoError(t, os.MkdirAll(meta, 0o700))
 	const text = `{"Name":"second","Endpoints":{"docker":{"Host":"ssh://root@10.0.0.2"}}}`
 	require.NoError(t, os.WriteFile(filepath.Join(meta, "meta.json"), []byte(text), 0o600))
-	o := managerOptions{managers: []string{"m2=second", "m3=tcp://10.0.0.3:2376"}}
-	all, err := o.connect(config.Default())
-	defer closeManagers(all)
+	all, err := OtherManagers{Named: []string{"m2=second", "m3=tcp://10.0.0.3:2376"}}.Connect()
 	require.NoError(t, err)
+	defer CloseManagers(all)
 	for i, want := range []string{"ssh://root@10.0.0.2", "tcp://10.0.0.3:2376"} {
-		if got := all[i+1].client.Host(); got != want {
-			t.Errorf("%s: %s, want %s", all[i+1].name, got, want)
+		if got := all[i].Client.Host(); got != want {
+			t.Errorf("%s: %s, want %s", all[i].Name, got, want)
 		}
 	}
-	o.managers = []string{"m2=third"}
-	all, err = o.connect(config.Default())
-	closeManagers(all)
-	if exitCode(err) != exitUsage {
+	_, err = OtherManagers{Named: []string{"m2=third"}}.Connect()
+	if !errors.As(err, &UsageError{}) || !errors.Is(err, engine.ErrNoContext) {
 		t.Errorf("no such context: %v", err)
 	}
 }

@@ -1,0 +1,63 @@
+package host
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+)
+
+// OtherManagers name the engines of other managers.
+type OtherManagers struct {
+	// Named has one NAME=TARGET for each manager. TARGET is a docker host URL or a docker context.
+	Named []string
+	// TLS applies to tcp:// hosts. If it is set, it overrides the settings of a context.
+	TLS engine.TLS
+}
+
+// Manager is the engine of a manager.
+type Manager struct {
+	Name   string // empty for this host
+	Target string // as it was named
+	Client *engine.Client
+}
+
+// Connect creates a client for each manager, but sends no request. Its errors are
+// UsageErrors. Call CloseManagers when done.
+func (o OtherManagers) Connect() ([]Manager, error) {
+	var all []Manager
+	for _, text := range o.Named {
+		m, err := o.connect(text)
+		if err != nil {
+			CloseManagers(all)
+			return nil, UsageError{err}
+		}
+		all = append(all, m)
+	}
+	return all, nil
+}
+
+func (o OtherManagers) connect(text string) (Manager, error) {
+	name, target, ok := strings.Cut(text, "=")
+	if !ok || name == "" || target == "" {
+		return Manager{}, fmt.Errorf("--manager %q: want NAME=URL", text)
+	}
+	url, tls, err := engine.Resolve(engine.ConfigDir(), target)
+	if err != nil {
+		return Manager{}, err
+	}
+	var opts engine.Options
+	if strings.HasPrefix(url, "tcp://") {
+		opts = engine.Options{TLS: cmp.Or(o.TLS, tls), FromContext: url != target}
+	}
+	client, err := engine.Connect(url, opts)
+	return Manager{name, target, client}, err
+}
+
+// CloseManagers closes the clients.
+func CloseManagers(all []Manager) {
+	for _, m := range all {
+		m.Client.Close()
+	}
+}

@@ -1,0 +1,59 @@
+package keys
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
+)
+
+// Unlock sends this host's unlock key to all managers at once, and waits for them until the
+// timeout. It returns the outcomes also if some managers stay locked, and then an error too.
+func Unlock(ctx context.Context, h *host.Host, managers Managers, timeout time.Duration) ([]keyring.Outcome, error) {
+	key, err := h.UnlockKey(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if key.IsZero() {
+		return nil, fmt.Errorf("no unlock key was given: %w", unlock.ErrLocked)
+	}
+	all, err := managers.connect(h)
+	defer host.CloseManagers(all)
+	if err != nil {
+		return nil, err
+	}
+	var targets []keyring.Target
+	for _, m := range all {
+		targets = append(targets, keyring.Target{Name: m.Name, Host: m.Client.Host(), Engine: m.Client})
+	}
+	outcomes := keyring.UnlockAll(ctx, targets, key, timeout)
+	return outcomes, stillLocked(outcomes)
+}
+
+// stillLocked returns the most serious error of the outcomes, or nil if all managers are
+// unlocked.
+func stillLocked(outcomes []keyring.Outcome) error {
+	var failed []error
+	for _, out := range outcomes {
+		if out.Err != nil {
+			failed = append(failed, out.Err)
+		}
+	}
+	if len(failed) == 0 {
+		return nil
+	}
+	worst := failed[0]
+	for _, kind := range []error{keyring.ErrNoAnswer, engine.ErrUnlockHangs, engine.ErrUnlockRefused, context.Canceled} {
+		for _, err := range failed {
+			if errors.Is(err, kind) {
+				worst = err
+			}
+		}
+	}
+	return fmt.Errorf("%d of %d managers are not unlocked: %w", len(failed), len(outcomes), worst)
+}

@@ -1,0 +1,106 @@
+package undo
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+// UndeleteOptions say which objects to recreate, and from where.
+type UndeleteOptions struct {
+	// Source.At is the point in time. Unless Source.AnySigner is set, a snapshot must pass
+	// host.OpenedSnapshot.CheckOrigin.
+	Source     host.Source
+	Select     recovery.Selection
+	OtherSwarm bool
+	// Token confirms a plan. Without it, nothing is created.
+	Token string
+	// Opened receives the log of the source, to report damage that it tolerates.
+	Opened func(*raftlog.Log)
+}
+
+// Undelete plans which objects to recreate in this host's swarm and, with a token, recreates
+// them. With both a result and an error, it created only some.
+func Undelete(ctx context.Context, h *host.Host, o UndeleteOptions) (*recovery.Undelete, error) {
+	state, err := readState(ctx, h, o)
+	if err != nil {
+		return nil, err
+	}
+	client, err := h.Engine()
+	if err != nil {
+		return nil, err
+	}
+	u := recovery.UndeleteOptions{
+		State: state, Select: o.Select, OtherSwarm: o.OtherSwarm,
+		Living: engine.Living{Client: client, SecretData: (&currentSecrets{host: h}).data},
+	}
+	if o.Token == "" {
+		return recovery.NewUndelete(ctx, u)
+	}
+	return recovery.RunUndelete(ctx, o.Token, u, func(text string) { h.Noticef("%s", text) })
+}
+
+func readState(ctx context.Context, h *host.Host, o UndeleteOptions) (state *raftlog.State, err error) {
+	err = h.WithLog(ctx, o.Source, func(log *host.Log) error {
+		if opened, ok := log.Source.FS.(*host.OpenedSnapshot); ok && !o.Source.AnySigner {
+			if err := opened.CheckOrigin(ctx, h.Config, log.Source.Key); err != nil {
+				return err
+			}
+		}
+		through, err := host.IndexAt(log.Log, o.Source.At)
+		if err != nil {
+			return err
+		}
+		o.Opened(log.Log)
+		state, err = log.State(raftlog.StateOptions{Through: through})
+		return err
+	})
+	return state, err
+}
+
+// currentSecrets reads the content of the swarm's secrets from the log of this manager:
+// the API does not show it.
+type currentSecrets struct {
+	host  *host.Host
+	state *raftlog.State
+}
+
+// maxLag is how far the log of a follower may be behind its API.
+const maxLag = 5 * time.Second
+
+func (c *currentSecrets) data(ctx context.Context, id string) ([]byte, error) {
+	deadline := time.Now().Add(maxLag)
+	err := await.Until(ctx, maxLag/20, func() (bool, error) {
+		if c.has(id) {
+			return true, nil
+		}
+		err := c.host.WithLog(ctx, host.Source{}, func(log *host.Log) (err error) {
+			c.state, err = log.State(raftlog.StateOptions{})
+			return err
+		})
+		if err == nil && !c.has(id) && time.Now().After(deadline) {
+			err = fmt.Errorf("secret %s is not in the log of this manager", id)
+		}
+		return c.has(id), err
+	})
+	if err != nil {
+		return nil, err
+	}
+	secret, _ := c.state.Object(raftlog.KindSecret, id)
+	return swarmdir.Content(secret)
+}
+
+func (c *currentSecrets) has(id string) bool {
+	if c.state == nil {
+		return false
+	}
+	_, ok := c.state.Object(raftlog.KindSecret, id)
+	return ok
+}
