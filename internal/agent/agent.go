@@ -23,7 +23,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/ops/ship"
-	"github.com/swarmdr/swarmdr/internal/report/notify"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -39,14 +38,10 @@ type Options struct {
 	Exe string
 	Env []string
 	// A signal on Reload calls Load. If that fails, the old configuration stays.
-	Reload    <-chan os.Signal
-	Load      func() (config.Config, error)
-	Schedules func(config.Config) ([]schedule.Schedule, error)
+	Reload <-chan os.Signal
+	Load   func() (config.Config, error)
 	// Key returns the zero key if none is configured.
-	Key     func(context.Context, config.Config) (unlock.Key, error)
-	Targets func(context.Context, config.Config) ([]notify.Target, []notify.Ping, error)
-	// Runbook returns a runbook as Markdown, filled in from the report, which may be nil.
-	Runbook func(name string, cfg config.Config, r *health.Report) (string, error)
+	Key func(context.Context, config.Config) (unlock.Key, error)
 	// RestartEngine starts an engine that a killed run left down, and reports whether it did.
 	RestartEngine func(context.Context, config.Config) (bool, error)
 	// Outage stops and starts the engine for another manager's recovery. The caller closes its
@@ -97,7 +92,7 @@ func Run(ctx context.Context, o Options) error {
 	a.state = loadState(a.path("agent.json"), o.Log)
 	a.setUp()
 	defer a.fleet.Close()
-	all, err := o.Schedules(o.Config)
+	all, err := schedulesOf(o.Config)
 	if err != nil {
 		return err
 	}

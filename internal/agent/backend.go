@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/report/metrics"
+	"github.com/swarmdr/swarmdr/internal/report/runbook"
 	"github.com/swarmdr/swarmdr/internal/report/web"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -26,7 +27,7 @@ const lockWait = 2 * time.Minute
 
 func (a *Agent) serverOptions() rpc.ServerOptions {
 	local := map[string]http.Handler{"GET /metrics": metrics.Handler(a.Newest), "GET /{$}": web.Handler(a.Newest)}
-	local[web.RunbookPattern] = web.RunbookHandler(func(name string) (string, error) { return a.Runbook(name, *a.config(), a.Newest()) })
+	local[web.RunbookPattern] = web.RunbookHandler(func(name string) (string, error) { return runbook.ForPage(name, *a.config(), a.Newest()) })
 	c := a.Options.Config.Agent
 	if c.Debug {
 		local["GET /debug/pprof/"] = http.HandlerFunc(pprof.Index)

@@ -15,6 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
@@ -23,9 +24,31 @@ const (
 	// claimFor is how long to retry a claim while the swarm does not answer.
 	claimFor   = time.Minute
 	claimPause = 5 * time.Second
-
-	drillCommand = "drill"
 )
+
+// concurrencyGroup returns the group of a command. Two commands of one group never run at the
+// same time. One group stops the engine or locks this manager, the other reads a store for hours.
+func concurrencyGroup(run []string) string {
+	if slices.Contains([]string{"backup", "drill"}, run[0]) {
+		return "manager"
+	}
+	return "store"
+}
+
+func schedulesOf(cfg config.Config) ([]schedule.Schedule, error) {
+	var all []schedule.Schedule
+	for _, s := range cfg.Schedules {
+		line, err := schedule.Parse(s.Cron, s.Zone)
+		if err != nil {
+			return nil, host.UsageError{Err: fmt.Errorf("schedule %s: %w", s.Name, err)}
+		}
+		all = append(all, schedule.Schedule{
+			Name: s.Name, Line: line, Lane: concurrencyGroup(s.Run),
+			Jitter: time.Duration(s.Jitter), CatchUp: time.Duration(s.CatchUp), Timeout: time.Duration(s.Timeout),
+		})
+	}
+	return all, nil
+}
 
 // job runs a slot of a schedule as a child. It is a schedule.Job.
 func (a *Agent) job(ctx context.Context, slot schedule.Slot) schedule.Run {
@@ -51,6 +74,8 @@ func (a *Agent) job(ctx context.Context, slot schedule.Slot) schedule.Run {
 	a.recordJob(s, begin, e)
 	return schedule.Run{Exit: e.exit, Error: e.err}
 }
+
+func isDrill(s config.Schedule) bool { return len(s.Run) > 0 && s.Run[0] == "drill" }
 
 func scheduleOf(c *config.Config, name string) (config.Schedule, bool) {
 	at := slices.IndexFunc(c.Schedules, func(s config.Schedule) bool { return s.Name == name })
@@ -99,7 +124,7 @@ func (a *Agent) recordJob(s config.Schedule, begin time.Time, e childResult) {
 	} else {
 		log.Error("a schedule has failed", "exit", e.exit, "err", e.err)
 	}
-	if len(s.Run) > 0 && s.Run[0] == drillCommand {
+	if isDrill(s) {
 		a.recordDrill(begin, e)
 	}
 	a.store.wake()

@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/agent/schedule"
+	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/schedules"
 )
 
 // A waiter gets only the run that it requested.
@@ -18,5 +21,15 @@ func TestWaitingForOwn(t *testing.T) {
 	w.deliver("hot", schedule.Run{Slot: time.Now().Round(0), Manual: true, Exit: 4})
 	if run := <-ended; run.Exit != 3 {
 		t.Errorf("it was told of run %d", run.Exit)
+	}
+}
+
+// The shipped schedules have a timeout, and a long verification does not delay a backup.
+func TestSchedulesOf(t *testing.T) {
+	cfg, err := config.Parse("config.yaml", []byte(schedules.Of(schedules.Names()...)))
+	require.NoError(t, err)
+	all, err := schedulesOf(cfg)
+	if err != nil || all[0].Lane == all[2].Lane || all[0].Timeout == 0 {
+		t.Errorf("%+v, %v", all, err)
 	}
 }

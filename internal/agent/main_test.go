@@ -17,11 +17,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/agent/schedule"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
-	"github.com/swarmdr/swarmdr/internal/report/notify"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -153,25 +151,11 @@ func newRig(t *testing.T) *rig {
 	r.o = Options{
 		Version: "test", Config: c, Host: "unix://" + filepath.Join(dir, "docker.sock"), Dir: c.SwarmDir,
 		Exe: self, Env: append(os.Environ(), childEnv+"=yes", childEnv+"TOLD="+dir), Reload: r.reload, Log: slog.New(slog.NewTextHandler(r.log, nil)),
-		Load: func() (config.Config, error) { return r.loaded() }, Schedules: schedulesOf,
+		Load:          func() (config.Config, error) { return r.loaded() },
 		Key:           func(context.Context, config.Config) (unlock.Key, error) { return unlock.Key{}, nil },
-		Targets:       func(context.Context, config.Config) ([]notify.Target, []notify.Ping, error) { return nil, nil, nil },
 		RestartEngine: func(context.Context, config.Config) (bool, error) { return false, nil },
 	}
 	return r
-}
-
-// schedulesOf is that of the command line, without lanes.
-func schedulesOf(c config.Config) ([]schedule.Schedule, error) {
-	var all []schedule.Schedule
-	for _, s := range c.Schedules {
-		line, err := schedule.Parse(s.Cron, s.Zone)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, schedule.Schedule{Name: s.Name, Line: line, Lane: s.Name, Timeout: time.Duration(s.Timeout)})
-	}
-	return all, nil
 }
 
 // yearly is a schedule that runs when it is asked to.

@@ -69,7 +69,7 @@ func (t *notifier) waitForRetry(ctx context.Context) {
 
 func (t *notifier) open(ctx context.Context) (*notify.Notifier, error) {
 	c := t.a.config()
-	targets, pings, err := t.a.Targets(ctx, *c)
+	targets, pings, err := notify.ReadTargets(ctx, c.Notify)
 	if err != nil {
 		return nil, err
 	}

@@ -18,7 +18,7 @@ func (a *Agent) reloadConfig() error {
 	if err != nil {
 		return err
 	}
-	all, err := a.Schedules(c)
+	all, err := schedulesOf(c)
 	if err != nil {
 		return err
 	}

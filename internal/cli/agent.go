@@ -90,7 +90,7 @@ func runAgent(ctx context.Context, s *terminal.Streams, o *agentOptions) error {
 	defer signal.Stop(reload)
 	return agent.Run(ctx, agent.Options{
 		Version: version, Config: cfg, Host: host, Dir: dir, Exe: self, Env: o.childEnv(host), Log: log,
-		Reload: reload, Load: o.loadAndCopy, Schedules: schedulesOf, Targets: notifyTargets, Runbook: runbookForPage, Ship: configuredShipping,
+		Reload: reload, Load: o.loadAndCopy, Ship: configuredShipping,
 		Key: func(ctx context.Context, cfg config.Config) (unlock.Key, error) {
 			return (&keyOptions{}).Read(ctx, cfg)
 		},

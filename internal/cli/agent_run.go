@@ -6,14 +6,16 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 type agentRunOptions struct {
-	configOptions
+	hostOptions
 	outputOptions
 }
 
@@ -32,19 +34,21 @@ The exit code is that of the command in the schedule.
   swarmdr agent run drill -o json`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: o.completeSchedules,
-		RunE:              func(c *cobra.Command, args []string) error { return runAgentRun(c.Context(), s, &o, args[0]) },
+		RunE: o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, args []string) error {
+			return runAgentRun(ctx, s, h, &o, args[0])
+		}),
 	}
-	o.configOptions.AddFlags(c)
+	o.hostOptions.AddFlags(c, configOnly)
 	o.outputOptions.AddFlags(c)
 	return c
 }
 
 func (o *agentRunOptions) completeSchedules(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-	cfg, err := o.Load()
+	h, err := host.Open(o.Options)
 	if err != nil || len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	return scheduleNames(cfg), cobra.ShellCompDirectiveNoFileComp
+	return scheduleNames(h.Config), cobra.ShellCompDirectiveNoFileComp
 }
 
 func scheduleNames(cfg config.Config) (names []string) {
@@ -54,15 +58,8 @@ func scheduleNames(cfg config.Config) (names []string) {
 	return names
 }
 
-func runAgentRun(ctx context.Context, s *terminal.Streams, o *agentRunOptions, schedule string) error {
-	if err := o.outputOptions.Validate(); err != nil {
-		return err
-	}
-	cfg, err := o.Load()
-	if err != nil {
-		return err
-	}
-	socket := rpc.OpenSocket(cfg.Agent.Socket)
+func runAgentRun(ctx context.Context, s *terminal.Streams, h *host.Host, o *agentRunOptions, schedule string) error {
+	socket := rpc.OpenSocket(h.Config.Agent.Socket)
 	defer socket.Close()
 	run, err := socket.Run(ctx, schedule)
 	if err != nil {
@@ -71,7 +68,7 @@ func runAgentRun(ctx context.Context, s *terminal.Streams, o *agentRunOptions, s
 	if o.json() {
 		err = terminal.WriteJSON(s.Out, run)
 	} else {
-		_, err = fmt.Fprintf(s.Out, "%s %s after %s\n", schedule, runWords(run), run.Took.Round(time.Second/10))
+		_, err = fmt.Fprintf(s.Out, "%s %s after %s\n", schedule, describeRun(run), run.Took.Round(time.Second/10))
 	}
 	if err == nil && run.Exit != 0 {
 		err = exitStatus{max(run.Exit, exitFailed)}
@@ -79,7 +76,7 @@ func runAgentRun(ctx context.Context, s *terminal.Streams, o *agentRunOptions, s
 	return err
 }
 
-func runWords(run health.Run) string {
+func describeRun(run health.Run) string {
 	if run.Exit == 0 {
 		return "succeeded"
 	}

@@ -3,57 +3,32 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/swarmdr/swarmdr/internal/agent"
 	"github.com/swarmdr/swarmdr/internal/agent/autopilot"
-	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
-var (
-	errAutopilotOff  = errors.New("the autopilot is not configured")
-	errAutopilotIdle = errors.New("the agent here runs no autopilot")
-)
-
-const (
-	// journalLimit bounds the reading of the journal: without a leader the engine hangs.
-	journalLimit = 3 * time.Second
-	maxReason    = 200
-)
+const maxReason = 200
 
 type autopilotOptions struct {
-	configOptions
-	dockerHostOptions
+	hostOptions
 	outputOptions
 }
 
 func (o *autopilotOptions) AddFlags(c *cobra.Command) {
-	o.configOptions.AddFlags(c)
-	o.dockerHostOptions.AddFlags(c)
+	o.hostOptions.AddFlags(c, withEngine)
 	o.outputOptions.AddFlags(c)
-}
-
-// connect returns a client. Close it.
-func (o *autopilotOptions) connect() (config.Config, *engine.Client, error) {
-	if err := o.outputOptions.Validate(); err != nil {
-		return config.Config{}, nil, err
-	}
-	cfg, err := o.Load()
-	if err != nil {
-		return cfg, nil, err
-	}
-	client, err := engine.Connect(o.dockerHostOptions.Resolve(cfg), engine.Options{})
-	return cfg, client, err
 }
 
 func newAutopilotCommand(s *terminal.Streams) *cobra.Command {
@@ -70,40 +45,20 @@ it on. It only advises, unless autopilot.mode is act.
 		Example: `  swarmdr autopilot
   swarmdr autopilot -o json`,
 		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error { return runAutopilot(c.Context(), s, &o) },
+		RunE: o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
+			status, err := agent.AutopilotStatus(ctx, h)
+			if err != nil {
+				return err
+			}
+			if o.json() {
+				return terminal.WriteJSON(s.Out, status)
+			}
+			return printAutopilot(s.Out, status)
+		}),
 	}
 	o.AddFlags(c)
 	c.AddCommand(newAutopilotPauseCommand(s), newAutopilotResumeCommand(s))
 	return c
-}
-
-func runAutopilot(ctx context.Context, s *terminal.Streams, o *autopilotOptions) error {
-	cfg, client, err := o.connect()
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	socket := rpc.OpenSocket(cfg.Agent.Socket)
-	defer socket.Close()
-	report, err := socket.Report(ctx)
-	status := report.Autopilot
-	switch {
-	case status == nil && !cfg.Autopilot.Enabled():
-		return errAutopilotOff
-	case status == nil:
-		return cmp.Or(err, errAutopilotIdle)
-	}
-	ctx, cancel := context.WithTimeout(ctx, journalLimit)
-	defer cancel()
-	if journal, err := autopilot.ReadJournal(ctx, client); err != nil {
-		slog.Info("showing the pause that the agent saw last", "err", err)
-	} else {
-		status.SetPause(journal.Pause, time.Now())
-	}
-	if o.json() {
-		return terminal.WriteJSON(s.Out, status)
-	}
-	return printAutopilot(s.Out, status)
 }
 
 func printAutopilot(w io.Writer, s *membership.Status) error {
@@ -159,8 +114,8 @@ func newPause(duration, reason string) (*membership.Pause, error) {
 	if len(reason) > maxReason {
 		return nil, usagef("--reason has %d bytes: at most %d", len(reason), maxReason)
 	}
-	host, err := os.Hostname()
-	return &membership.Pause{Until: time.Now().Add(d).UTC(), Reason: reason, By: host}, err
+	hostname, err := os.Hostname()
+	return &membership.Pause{Until: time.Now().Add(d).UTC(), Reason: reason, By: hostname}, err
 }
 
 func newAutopilotResumeCommand(s *terminal.Streams) *cobra.Command {
@@ -181,11 +136,18 @@ leader.
 
 // setPause ends the pause if it is nil.
 func setPause(ctx context.Context, s *terminal.Streams, o *autopilotOptions, pause *membership.Pause) error {
-	_, client, err := o.connect()
+	if err := o.Validate(); err != nil {
+		return err
+	}
+	h, err := o.openHost(s)
 	if err != nil {
 		return err
 	}
-	defer client.Close()
+	defer h.Close()
+	client, err := h.Engine()
+	if err != nil {
+		return err
+	}
 	err = autopilot.UpdateJournal(ctx, client, func(j *membership.Journal) error {
 		j.Pause = pause
 		return nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
@@ -131,7 +132,7 @@ func (o *backupOptions) newest(cfg config.Config, clusterID string) func(context
 		if err != nil {
 			return time.Time{}, err
 		}
-		return newestIn(stores, func(store snapshot.Store) (time.Time, error) {
+		return health.NewestIn(stores, func(store snapshot.Store) (time.Time, error) {
 			return o.newestGood(ctx, store, clusterID+"/"+nodeID+"/", trusted)
 		})
 	}
@@ -141,7 +142,7 @@ func (o *backupOptions) newest(cfg config.Config, clusterID string) func(context
 // is then backed up again.
 func (o *backupOptions) newestGood(ctx context.Context, store snapshot.Store, prefix string, trusted []string) (time.Time, error) {
 	now := time.Now()
-	newest, err := newestTime(ctx, store, prefix, snapshot.NewestOptions{Trusted: trusted, Now: now, Fits: func(m *snapshot.Manifest) bool {
+	newest, err := health.NewestTime(ctx, store, prefix, snapshot.NewestOptions{Trusted: trusted, Now: now, Fits: func(m *snapshot.Manifest) bool {
 		return m.Mode == snapshot.Cold || m.Mode == snapshot.Mode(o.mode)
 	}})
 	if now.Sub(newest) >= o.newerThan {

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"syscall"
 
+	"github.com/swarmdr/swarmdr/internal/agent"
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
@@ -228,7 +229,7 @@ func labsAdvices() []advice {
 
 func noticesAdvices() []advice {
 	return []advice{
-		{errNoTargets, exitUsage, "set notify.urls_file in the configuration, or try URLs with --urls-file"},
+		{notify.ErrNoTargets, exitUsage, "set notify.urls_file in the configuration, or try URLs with --urls-file"},
 		{notify.ErrTarget, exitUsage, "shoutrrr.nickfedor.com lists the services and how their URLs are written"},
 		{notify.ErrPing, exitUsage, ""},
 	}
@@ -265,8 +266,8 @@ func agentsAdvices() []advice {
 		{rpc.ErrInUse, exitRefused, "only one agent can run on a machine: systemctl status swarmdr"},
 		{rpc.ErrNotLoopback, exitUsage, "name 127.0.0.1:PORT or [::1]:PORT; use your own proxy for remote access"},
 		{rpc.ErrNoIdentity, exitFailed, "run it on a manager, as root"},
-		{errAutopilotOff, exitFailed, "set autopilot.managers on all managers and spares, and reload their agents: `swarmdr config reference` shows the settings"},
-		{errAutopilotIdle, exitFailed, "run it on a manager; if you have just changed the configuration: systemctl reload swarmdr"},
+		{agent.ErrAutopilotOff, exitFailed, "set autopilot.managers on all managers and spares, and reload their agents: `swarmdr config reference` shows the settings"},
+		{agent.ErrAutopilotIdle, exitFailed, "run it on a manager; if you have just changed the configuration: systemctl reload swarmdr"},
 		{rpc.ErrNoAgent, exitFailed, "is `swarmdr agent` running there, and its port, 2378, open between the managers? systemctl status swarmdr"},
 	}
 }

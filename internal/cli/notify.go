@@ -2,20 +2,15 @@ package cli
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"os"
-	"time"
+	"slices"
 
 	"github.com/spf13/cobra"
+
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/report/notify"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
-
-// errNoTargets means that `notify test` has no URL to send to.
-var errNoTargets = errors.New("no notifications are configured")
 
 // newNotifyCommand includes the hidden command that the agent starts for each message.
 func newNotifyCommand(s *terminal.Streams) *cobra.Command {
@@ -23,7 +18,7 @@ func newNotifyCommand(s *terminal.Streams) *cobra.Command {
 }
 
 type notifyTestOptions struct {
-	configOptions
+	hostOptions
 	outputOptions
 	urlsFile string
 }
@@ -46,111 +41,32 @@ Exit codes:
 		Example: `  swarmdr notify test
   swarmdr notify test --urls-file /root/new-urls`,
 		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error { return runNotifyTest(c.Context(), s, &o) },
+		RunE: o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
+			return runNotifyTest(ctx, s, h.Config.Notify, &o)
+		}),
 	}
-	o.configOptions.AddFlags(c)
+	o.hostOptions.AddFlags(c, configOnly)
 	o.outputOptions.AddFlags(c)
 	c.Flags().StringVar(&o.urlsFile, "urls-file", "", "`FILE` with other URLs, one a line, to try before they are configured")
 	return c
 }
 
-type sent struct {
-	Target string `json:"target"`
-	Taken  bool   `json:"taken"`
-	Error  string `json:"error,omitempty"`
-}
-
-func runNotifyTest(ctx context.Context, s *terminal.Streams, o *notifyTestOptions) error {
-	if err := o.Validate(); err != nil {
-		return err
-	}
-	cfg, err := o.Load()
-	if err != nil {
-		return err
-	}
+func runNotifyTest(ctx context.Context, s *terminal.Streams, cfg config.Notify, o *notifyTestOptions) error {
 	if o.urlsFile != "" {
-		cfg.Notify = config.Notify{URLsFile: o.urlsFile}
+		cfg = config.Notify{URLsFile: o.urlsFile}
 	}
-	targets, pings, err := notifyTargets(ctx, cfg)
+	all, err := notify.SendTests(ctx, cfg)
 	if err != nil {
 		return err
 	}
-	if len(targets)+len(pings) == 0 {
-		return errNoTargets
+	err = printNotifyTests(s, all, o.json())
+	if slices.ContainsFunc(all, func(r notify.TestResult) bool { return !r.Taken }) {
+		return exitStatus{exitFailed}
 	}
-	all, err := sendTests(ctx, targets, pings)
-	if err != nil {
-		return err
-	}
-	return errors.Join(printSent(s, all, o.json()), failedAny(all))
+	return err
 }
 
-// notifyTargets reads all configured URLs. They are secret, so errors identify them by
-// position.
-func notifyTargets(ctx context.Context, cfg config.Config) ([]notify.Target, []notify.Ping, error) {
-	urls, err := cfg.Notify.ReadURLs(ctx)
-	if err != nil {
-		return nil, nil, host.UsageError{Err: err}
-	}
-	var targets []notify.Target
-	for i, url := range urls {
-		t, err := notify.ParseTarget(url)
-		if err != nil {
-			return nil, nil, fmt.Errorf("notification URL %d: %w", i+1, err)
-		}
-		targets = append(targets, t)
-	}
-	var pings []notify.Ping
-	for _, h := range cfg.Notify.Heartbeats {
-		url, err := h.ReadURL()
-		if err != nil {
-			return nil, nil, host.UsageError{Err: err}
-		}
-		p, err := notify.ParsePing(h.Schedule, "", url)
-		if err != nil {
-			return nil, nil, fmt.Errorf("heartbeat of schedule %s: %w", h.Schedule, err)
-		}
-		pings = append(pings, p)
-	}
-	return targets, pings, nil
-}
-
-// notifyChild delivers a message in a process of its own.
-func notifyChild() (notify.Deliver, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return nil, fmt.Errorf("find own program: %w", err)
-	}
-	return notify.Child(self, "notify", "deliver"), nil
-}
-
-func sendTests(ctx context.Context, targets []notify.Target, pings []notify.Ping) ([]sent, error) {
-	deliver, err := notifyChild()
-	if err != nil {
-		return nil, err
-	}
-	host, err := os.Hostname()
-	if err != nil {
-		return nil, fmt.Errorf("name this host: %w", err)
-	}
-	var all []sent
-	note := func(name string, err error) {
-		done := sent{Target: name, Taken: err == nil}
-		if err != nil {
-			done.Error = err.Error()
-		}
-		all = append(all, done)
-	}
-	for _, t := range targets {
-		note(t.String(), deliver(ctx, t, notify.Test(host, time.Now())))
-	}
-	for _, p := range pings {
-		note(p.String(), p.Send(ctx))
-	}
-	return all, ctx.Err()
-}
-
-func printSent(s *terminal.Streams, all []sent, asJSON bool) error {
+func printNotifyTests(s *terminal.Streams, all []notify.TestResult, asJSON bool) error {
 	if asJSON {
 		return terminal.WriteJSON(s.Out, all)
 	}
@@ -163,15 +79,6 @@ func printSent(s *terminal.Streams, all []sent, asJSON bool) error {
 		t.Row(one.Target, result)
 	}
 	return t.Flush()
-}
-
-func failedAny(all []sent) error {
-	for _, one := range all {
-		if !one.Taken {
-			return exitStatus{exitFailed}
-		}
-	}
-	return nil
 }
 
 // newNotifyDeliverCommand reads one message and its URL from stdin.

@@ -8,17 +8,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/swarmdr/swarmdr/internal/agent"
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
-	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 type quorumOptions struct {
-	configOptions
-	dockerHostOptions
-	keyOptions
+	hostOptions
 	outputOptions
 	watch bool
 	every time.Duration
@@ -84,22 +81,14 @@ With --safe-to-stop:
   swarmdr quorum --watch`,
 		Args:        cobra.NoArgs,
 		Annotations: map[string]string{nagiosCodes: "yes"},
-		RunE: func(c *cobra.Command, _ []string) error {
-			return runQuorum(c.Context(), s, &o)
-		},
+		RunE:        func(c *cobra.Command, _ []string) error { return runQuorum(c.Context(), s, &o) },
 	}
-	o.AddFlags(c)
-	return c
-}
-
-func (o *quorumOptions) AddFlags(c *cobra.Command) {
-	o.configOptions.AddFlags(c)
-	o.dockerHostOptions.AddFlags(c)
-	o.keyOptions.AddFlags(c)
+	o.hostOptions.AddFlags(c, withEngine|withKey)
 	o.outputOptions.AddFlags(c)
 	c.Flags().BoolVarP(&o.watch, "watch", "w", false, "redraw until q or Ctrl-C")
 	c.Flags().BoolVar(&o.safe, "safe-to-stop", false, "end with 0 only if this manager can be stopped now")
 	c.Flags().DurationVar(&o.every, "every", 2*time.Second, "how often --watch looks")
+	return c
 }
 
 func (o *quorumOptions) Validate() error {
@@ -128,32 +117,36 @@ func runQuorum(ctx context.Context, s *terminal.Streams, o *quorumOptions) error
 }
 
 func (o *quorumOptions) checkAndPrint(ctx context.Context, s *terminal.Streams) error {
-	cfg, err := o.Load()
+	h, err := o.openHost(s)
 	if err != nil {
 		return err
 	}
-	client, err := engine.Connect(o.Resolve(cfg), engine.Options{})
+	defer h.Close()
+	c, err := health.NewCollector(h)
 	if err != nil {
 		return err
 	}
-	defer client.Close()
-	l := newQuorumChecker(o, cfg, client)
-	l.monitor.Samples = loadSamples(samplesFile(cfg))
+	c.LoadSamples()
+	check := func(ctx context.Context) (health.Result, error) {
+		return c.Check(ctx, agent.ReadRecords(ctx, h.Config, agent.ReportTimeout))
+	}
 	if o.watch {
-		return l.watch(ctx, s)
+		c.Quiet = true
+		return watchQuorum(ctx, s, o.every, check)
 	}
-	seen, err := l.check(ctx)
+	seen, err := check(ctx)
 	if err != nil {
 		return err
 	}
 	if o.safe {
-		return l.printMayStop(ctx, s, seen)
+		c.CheckLease(ctx, &seen.Quorum)
+		return o.printSafeToStop(s, seen)
 	}
 	if err := o.print(s, seen); err != nil {
 		return err
 	}
 	if o.format == "nagios" {
-		saveSamples(samplesFile(cfg), l.monitor.Samples)
+		c.SaveSamples()
 	}
 	if seen.Verdict.Status != quorum.StatusOK {
 		return exitStatus{int(seen.Verdict.Status)}
@@ -187,44 +180,16 @@ type jsonQuorum struct {
 	Local    health.Local `json:"local"`
 }
 
-const leaseLimit = 2 * time.Second
-
-// printMayStop prints whether this manager may stop now, and sets the exit code. The count alone
-// does not decide: the holder of the lease may be about to stop another manager.
-func (l *quorumChecker) printMayStop(ctx context.Context, s *terminal.Streams, seen health.Result) error {
-	q := &seen.Quorum
-	if q.SafeToStop {
-		q.Why = l.leaseObstacle(ctx)
-		q.SafeToStop = q.Why == ""
-	}
-	var err error
-	if l.o.format == "table" {
-		_, err = fmt.Fprint(s.Out, stopText(*q))
+func (o *quorumOptions) printSafeToStop(s *terminal.Streams, seen health.Result) (err error) {
+	if o.json() {
+		err = o.print(s, seen)
 	} else {
-		err = l.o.print(s, seen)
+		_, err = fmt.Fprint(s.Out, stopText(seen.Quorum))
 	}
-	if err == nil && !q.SafeToStop {
+	if err == nil && !seen.Quorum.SafeToStop {
 		err = exitStatus{int(quorum.StatusCritical)}
 	}
 	return err
-}
-
-// leaseObstacle returns why the lease forbids a stop, or "" if it is free.
-func (l *quorumChecker) leaseObstacle(ctx context.Context) string {
-	ctx, cancel := context.WithTimeout(ctx, leaseLimit)
-	defer cancel()
-	h, err := lease.Current(ctx, l.client)
-	if err != nil {
-		return fmt.Sprintf("cannot determine whether somebody is stopping managers: %v", err)
-	}
-	return describeHolder(h, time.Now())
-}
-
-func describeHolder(h lease.Holder, now time.Time) string {
-	if health.LeaseFree(h, now) {
-		return ""
-	}
-	return "the right to stop managers is " + h.String()
 }
 
 func stopText(q health.Quorum) string {

@@ -1,19 +1,12 @@
 package cli
 
 import (
-	"encoding/json"
 	"fmt"
-	"log/slog"
-	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
-	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
-	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
@@ -54,31 +47,4 @@ func perfdata(seen health.Result) []string {
 		data = append(data, fmt.Sprintf("certificate=%ds", int64(here.CertificateEnds.Sub(q.At)/time.Second)))
 	}
 	return data
-}
-
-// samplesFile keeps the positions of the log between calls of the Nagios plugin.
-func samplesFile(cfg config.Config) string { return filepath.Join(cfg.StateDir, "quorum-seen.json") }
-
-// loadSamples returns the recent samples of earlier calls, or nil.
-func loadSamples(path string) []quorum.Sample {
-	var samples []quorum.Sample
-	data, err := os.ReadFile(path)
-	if err != nil || json.Unmarshal(data, &samples) != nil {
-		return nil
-	}
-	return slices.DeleteFunc(samples, func(s quorum.Sample) bool { return time.Since(s.At) > 2*quorum.RateWindow })
-}
-
-// saveSamples only logs a failure: the caller may not be root.
-func saveSamples(path string, samples []quorum.Sample) {
-	data, err := json.Marshal(samples)
-	if err == nil {
-		err = durable.MkdirAll(filepath.Dir(path))
-	}
-	if err == nil {
-		err = durable.WriteFile(path, data, 0o600)
-	}
-	if err != nil {
-		slog.Info("cannot save the log's position", "err", err)
-	}
 }

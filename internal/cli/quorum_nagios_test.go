@@ -2,15 +2,12 @@ package cli
 
 import (
 	"errors"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
-	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
@@ -56,24 +53,4 @@ func TestNagiosFailed(t *testing.T) {
 	if got := nagiosFailed(errors.New("no|engine\nhere")); got != `QUORUM UNKNOWN - no/engine\u000ahere` {
 		t.Error(got)
 	}
-}
-
-// TestSamples: what earlier calls have seen counts, unless it is old.
-func TestSamples(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "state", "seen.json")
-	if got := loadSamples(path); got != nil {
-		t.Errorf("without a file: %+v", got)
-	}
-	ago := func(d time.Duration, term uint64) quorum.Sample {
-		return quorum.Sample{At: time.Now().Add(-d), Term: term, Index: term}
-	}
-	saveSamples(path, []quorum.Sample{ago(24*time.Hour, 2), ago(40*time.Minute, 30), ago(10*time.Minute, 35)})
-	if r := quorum.Measure(loadSamples(path)); r.Terms != 5 || r.Span.Round(time.Second) != 30*time.Minute {
-		t.Errorf("%+v", r)
-	}
-	require.NoError(t, os.WriteFile(path, []byte(`[{"at"`), 0o600))
-	if got := loadSamples(path); got != nil {
-		t.Errorf("of a torn file: %+v", got)
-	}
-	saveSamples(filepath.Join(path, "below-a-file"), nil) // it cannot be written, which fails nothing
 }

@@ -4,24 +4,26 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+
 	"github.com/swarmdr/swarmdr/docs/runbooks"
+	"github.com/swarmdr/swarmdr/internal/agent"
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/report/runbook"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
-// runbookLimit limits the search for the names of the swarm: the runbook is needed at
-// once.
-const runbookLimit = 2 * time.Second
+// runbookTimeout bounds the search for the names of the swarm: the runbook is needed at once.
+const runbookTimeout = 2 * time.Second
 
 type runbookOptions struct {
-	configOptions
-	dockerHostOptions
-	keyOptions
+	hostOptions
 	outputOptions
 }
 
@@ -55,9 +57,7 @@ that helps.
 			return printRunbook(c.Context(), s, &o, args[0])
 		},
 	}
-	o.configOptions.AddFlags(c)
-	o.dockerHostOptions.AddFlags(c)
-	o.keyOptions.AddFlags(c)
+	o.hostOptions.AddFlags(c, withEngine|withKey)
 	o.outputOptions.AddFlags(c)
 	return c
 }
@@ -69,23 +69,10 @@ func completeRunbooks(_ *cobra.Command, args []string, _ string) ([]cobra.Comple
 	return runbooks.Names(), cobra.ShellCompDirectiveNoFileComp
 }
 
-// jsonRunbook is a runbook as JSON. Only a single runbook has its text and the words.
-type jsonRunbook struct {
-	Name   string            `json:"name"`
-	Title  string            `json:"title"`
-	Text   string            `json:"text,omitempty"`
-	Filled map[string]string `json:"filled,omitempty"`
-	Left   []runbooks.Word   `json:"left,omitempty"`
-}
-
 func listRunbooks(s *terminal.Streams, json bool) error {
-	var all []jsonRunbook
-	for _, name := range runbooks.Names() {
-		r, err := runbooks.Read(name)
-		if err != nil {
-			return err
-		}
-		all = append(all, jsonRunbook{Name: r.Name, Title: r.Title})
+	all, err := runbook.List()
+	if err != nil {
+		return err
 	}
 	if json {
 		return terminal.WriteJSON(s.Out, all)
@@ -98,58 +85,28 @@ func listRunbooks(s *terminal.Streams, json bool) error {
 }
 
 func printRunbook(ctx context.Context, s *terminal.Streams, o *runbookOptions, name string) error {
-	r, err := runbooks.Read(name)
-	if errors.Is(err, runbooks.ErrUnknown) {
+	if _, err := runbooks.Read(name); errors.Is(err, runbooks.ErrUnknown) {
 		return usagef("no runbook %q: want one of %s", name, strings.Join(runbooks.Names(), ", "))
 	}
+	h, err := o.openHost(s)
+	if err != nil {
+		// Print the runbook even if the configuration is wrong: that may be the failure.
+		fmt.Fprintf(s.Err, "swarmdr: %v\n", err)
+		h = host.New(config.Config{}, o.Options)
+	}
+	defer h.Close()
+	deadline := time.Now().Add(runbookTimeout)
+	q, err := health.QuorumBy(ctx, deadline, h, agent.ReadRecords(ctx, h.Config, agent.ReportTimeout))
+	if err != nil {
+		slog.Info("the names of this swarm are not known", "err", err)
+	}
+	r, err := runbook.Fill(name, h.Config, q)
 	if err != nil {
 		return err
 	}
-	cfg, err := o.Load()
-	if err != nil {
-		// Print the runbook even if the configuration is wrong: that may be the
-		// failure.
-		fmt.Fprintf(s.Err, "swarmdr: %v\n", err)
-	}
-	known := o.collectWords(ctx, cfg)
-	known.forRunbook(name)
-	text, left := r.Fill(known.values)
 	if o.json() {
-		return terminal.WriteJSON(s.Out, jsonRunbook{r.Name, r.Title, text, known.values, left})
+		return terminal.WriteJSON(s.Out, r)
 	}
-	_, err = fmt.Fprint(s.Out, runbookHead(known, left), text)
+	_, err = fmt.Fprint(s.Out, r.Header, r.Text)
 	return err
-}
-
-// runbookForPage returns what `swarmdr runbook NAME` prints, from the agent's report.
-func runbookForPage(name string, cfg config.Config, report *health.Report) (string, error) {
-	r, err := runbooks.Read(name)
-	if err != nil {
-		return "", err
-	}
-	known := newRunbookWords(cfg)
-	if report != nil {
-		known.addQuorum(report.Quorum)
-	}
-	known.forRunbook(name)
-	text, left := r.Fill(known.values)
-	title, body, _ := strings.Cut(text, "\n")
-	return title + "\n\n" + runbookHead(known, left) + body, nil
-}
-
-// runbookHead says where the names come from, and what is left to fill in.
-func runbookHead(known runbookWords, left []runbooks.Word) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "> %s\n", known.from)
-	if len(left) > 0 {
-		b.WriteString(">\n> To fill in:\n>\n")
-	}
-	for _, w := range left {
-		fmt.Fprintf(&b, "> - %s: %s\n", w.Name, w.Meaning)
-		if w.Name == "LOST" && len(known.silent) > 0 {
-			fmt.Fprintf(&b, ">   (no answer from %s: this does not prove that they are dead)\n", strings.Join(known.silent, ","))
-		}
-	}
-	b.WriteString("\n")
-	return b.String()
 }

@@ -9,8 +9,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/swarmdr/swarmdr/docs/runbooks"
-	"github.com/swarmdr/swarmdr/internal/cluster/health"
-	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
@@ -41,27 +39,6 @@ func TestRunbookCommands(t *testing.T) {
 	}
 	if checked < 30 {
 		t.Errorf("%d commands", checked)
-	}
-}
-
-// TestRunbookWords: what is put into commands is what a shell and ssh take, and no
-// manager is called lost because it does not answer.
-func TestRunbookWords(t *testing.T) {
-	w := runbookWords{values: configuredWords(config.Config{
-		Recipients: []string{"age1abc", "ssh-ed25519 AAAA me"}, Drill: config.Drill{IdentityFile: "/root/identity.txt"},
-	})}
-	w.addManagers([]health.Member{
-		{Hostname: "m1", Addr: "[fd00::1]:2377", Reach: "unreachable"},
-		{Hostname: "m2", Addr: "10.0.0.2:2377", Reach: "reachable"},
-	})
-	for name, want := range map[string]string{
-		"LOST": "", "MANAGERS": "--manager m1=ssh://root@[fd00::1]", "SERVING": "--manager m2=ssh://root@10.0.0.2",
-		"OTHERS":    "--manager m1=ssh://root@[fd00::1] --manager m2=ssh://root@10.0.0.2",
-		"RECIPIENT": "age1abc --recipient 'ssh-ed25519 AAAA me'", "IDENTITY": "/root/identity.txt",
-	} {
-		if got := w.values[name]; got != want {
-			t.Errorf("%s is %q, want %q", name, got, want)
-		}
 	}
 }
 

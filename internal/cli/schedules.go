@@ -6,14 +6,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/swarmdr/swarmdr/internal/agent/schedule"
-	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
@@ -52,29 +48,4 @@ func parseRun(c *cobra.Command, rest []string) error {
 		return err
 	}
 	return c.PreRunE(c, args)
-}
-
-// laneOf returns the lane of a command: two in the same lane never run at once. One
-// lane is for commands that stop the engine or lock this manager, the other for those
-// that read a store for hours.
-func laneOf(run []string) string {
-	if slices.Contains([]string{"backup", "drill"}, run[0]) {
-		return "manager"
-	}
-	return "store"
-}
-
-func schedulesOf(cfg config.Config) ([]schedule.Schedule, error) {
-	var all []schedule.Schedule
-	for _, s := range cfg.Schedules {
-		line, err := schedule.Parse(s.Cron, s.Zone)
-		if err != nil {
-			return nil, host.UsageError{Err: fmt.Errorf("schedule %s: %w", s.Name, err)}
-		}
-		all = append(all, schedule.Schedule{
-			Name: s.Name, Line: line, Lane: laneOf(s.Run),
-			Jitter: time.Duration(s.Jitter), CatchUp: time.Duration(s.CatchUp), Timeout: time.Duration(s.Timeout),
-		})
-	}
-	return all, nil
 }

@@ -66,10 +66,6 @@ func TestReadySchedules(t *testing.T) {
 	if len(cfg.Schedules) != len(schedules.Names()) {
 		t.Errorf("%+v", cfg.Schedules)
 	}
-	all, err := schedulesOf(cfg)
-	if err != nil || all[0].Lane == all[2].Lane || all[0].Timeout == 0 {
-		t.Errorf("%+v, %v", all, err)
-	}
 }
 
 func loadText(t *testing.T, text string) config.Config {

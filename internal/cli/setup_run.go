@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/agent"
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
@@ -236,7 +237,7 @@ func (r *setupRun) backUpByAgent(ctx context.Context) error {
 		return hinted{err, "the agent runs, and sees neither /root nor the variables of this shell: correct the cause, and run `swarmdr setup` again"}
 	}
 	// Until the agent has listed the store again, it would warn that there is no backup.
-	ctx, cancel := context.WithTimeout(ctx, summaryTimeout)
+	ctx, cancel := context.WithTimeout(ctx, health.RefreshTimeout)
 	defer cancel()
 	_ = await.Done(ctx, func() (bool, error) {
 		report, err := socket.Report(ctx)

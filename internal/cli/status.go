@@ -3,24 +3,19 @@ package cli
 import (
 	"context"
 	"fmt"
-	"log/slog"
-	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/swarmdr/swarmdr/internal/agent"
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
-	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/ops/drill"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/report/status"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
-// summaryTimeout ends the wait for a store that does not answer.
-const summaryTimeout = 10 * time.Second
-
 type statusOptions struct {
-	metricsOptions
+	hostOptions
 	outputOptions
 }
 
@@ -44,24 +39,20 @@ Exit codes, as those of quorum:
 		Args:        cobra.NoArgs,
 		Annotations: map[string]string{nagiosCodes: "yes"},
 		PreRunE:     func(*cobra.Command, []string) error { return o.Validate() },
-		RunE:        func(c *cobra.Command, _ []string) error { return runStatus(c.Context(), s, &o) },
+		RunE:        o.hostRun(s, nil, func(ctx context.Context, h *host.Host, _ []string) error { return runStatus(ctx, s, h, &o) }),
 	}
-	o.configOptions.AddFlags(c)
-	o.dockerHostOptions.AddFlags(c)
-	o.keyOptions.AddFlags(c)
+	o.hostOptions.AddFlags(c, withEngine|withKey)
 	o.outputOptions.AddFlags(c)
 	return c
 }
 
-func runStatus(ctx context.Context, s *terminal.Streams, o *statusOptions) error {
-	cfg, err := o.Load()
+func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *statusOptions) error {
+	records := agent.ReadRecords(ctx, h.Config, health.RefreshTimeout)
+	r, err := health.Refresh(ctx, h, records)
 	if err != nil {
 		return err
 	}
-	summary, err := o.summarize(ctx, cfg)
-	if err != nil {
-		return err
-	}
+	summary := status.Summarize(r, records.HasAgent(), len(h.Config.Schedules) > 0)
 	if o.json() {
 		err = terminal.WriteJSON(s.Out, summary)
 	} else {
@@ -71,27 +62,4 @@ func runStatus(ctx context.Context, s *terminal.Streams, o *statusOptions) error
 		return exitStatus{int(summary.Status)}
 	}
 	return err
-}
-
-// summarize brings the agent's report up to date: its list of snapshots may be minutes
-// old.
-func (o *statusOptions) summarize(ctx context.Context, cfg config.Config) (status.Summary, error) {
-	r := agentReportWithin(ctx, cfg.Agent.Socket, summaryTimeout)
-	hasAgent := !r.At.IsZero()
-	ctx, cancel := context.WithTimeout(ctx, summaryTimeout)
-	defer cancel()
-	now, err := o.gather(ctx, cfg)
-	if err != nil && now.Quorum.Voters == 0 {
-		return status.Summary{}, err
-	}
-	r.At, r.Version, r.Local, r.Quorum, r.SnapshotsError = time.Now(), version, now.Local, now.Quorum, text(err)
-	if !now.SnapshotsAt.IsZero() {
-		r.Snapshots, r.SnapshotsAt = now.Snapshots, now.SnapshotsAt
-	}
-	last, err := drill.Last(cfg.StateDir)
-	if err != nil {
-		slog.Warn("the report of the last drill cannot be read", "err", err)
-	}
-	r.Drill = health.LastDrill(r.Drill, last)
-	return status.Summarize(r, hasAgent, len(cfg.Schedules) > 0), nil
 }

@@ -60,11 +60,4 @@ func TestNewestThatCounts(t *testing.T) {
 	if at, err := o.newestGood(t.Context(), store, "c/n/", trusted); err != nil || !day(at) {
 		t.Errorf("the newest is of %v, %v", at, err)
 	}
-	h, err := heldIn(t.Context(), store, "c/", trusted)
-	if err != nil || len(h.snapshots) != 1 || !day(h.snapshots[0].At) {
-		t.Errorf("reported are %+v, %v", h.snapshots, err)
-	}
-	if h.unread == nil || !strings.Contains(h.unread.Error(), "future") || !strings.Contains(h.unread.Error(), "and 19 older ones") {
-		t.Errorf("what does not count is told as %v", h.unread)
-	}
 }

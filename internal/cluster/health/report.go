@@ -1,6 +1,6 @@
-// Package health checks the swarm and this manager. Commands and the agent do that with a
-// [Monitor]. Metrics, the status page and notifications show the resulting [Report], which
-// holds no secrets.
+// Package health checks the swarm and this manager. The agent does that with a [Monitor],
+// and commands with a [Collector]. Metrics, the status page and notifications show the
+// resulting [Report], which holds no secrets.
 package health
 
 import (

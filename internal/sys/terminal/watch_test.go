@@ -1,10 +1,8 @@
-package cli
+package terminal
 
 import (
 	"strings"
 	"testing"
-
-	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 // What is drawn fits, and no line is lost without a word.
@@ -12,7 +10,7 @@ func TestFrameFits(t *testing.T) {
 	long := "  ! " + strings.Repeat("word ", 40)
 	text := "head\n" + strings.Repeat(long+"\n", 30)
 	for _, size := range [][2]int{{80, 24}, {40, 10}, {200, 50}, {20, 5}, {3, 2}} {
-		frame := strings.TrimPrefix(frameOf(text, terminal.Screen{Columns: size[0]}, size[1]), topLeft)
+		frame := strings.TrimPrefix(frameOf(text, Screen{Columns: size[0]}, size[1]), topLeft)
 		frame = strings.TrimSuffix(frame, restOfScreen)
 		lines := strings.Split(frame, "\r\n")
 		if len(lines) > size[1] {
@@ -27,7 +25,7 @@ func TestFrameFits(t *testing.T) {
 			t.Errorf("%v ends in %q", size, last)
 		}
 	}
-	if frame := frameOf("a\nb\n", terminal.Screen{Columns: 80}, 24); frame != "\x1b[H\x1b[Ka\r\n\x1b[Kb\x1b[J" {
+	if frame := frameOf("a\nb\n", Screen{Columns: 80}, 24); frame != "\x1b[H\x1b[Ka\r\n\x1b[Kb\x1b[J" {
 		t.Errorf("%q", frame)
 	}
 }

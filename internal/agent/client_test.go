@@ -1,10 +1,9 @@
-package cli
+package agent
 
 import (
 	"context"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -12,11 +11,11 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
-	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
-// backend has a report and nothing else.
+// backend is a fake, because a real agent cannot be made to send an old or a foreign report.
 type backend struct {
 	rpc.Backend
 	report health.Report
@@ -42,11 +41,11 @@ func serveReport(t *testing.T, r health.Report) string {
 	return path
 }
 
-func TestAgentReport(t *testing.T) {
+func TestRecentReport(t *testing.T) {
 	host, err := os.Hostname()
 	require.NoError(t, err)
 	fresh := health.Report{At: time.Now(), Local: health.Local{Hostname: host}, Quorum: health.Quorum{Managers: []health.Member{{NodeID: "n2", AgentError: "gone"}}}}
-	if r := agentReport(t.Context(), serveReport(t, fresh)); len(r.Quorum.Managers) != 1 {
+	if r := recentReport(t.Context(), serveReport(t, fresh), time.Minute); len(r.Quorum.Managers) != 1 {
 		t.Errorf("%+v", r)
 	}
 	old := fresh
@@ -54,7 +53,7 @@ func TestAgentReport(t *testing.T) {
 	other := fresh
 	other.Local.Hostname = "elsewhere"
 	for name, path := range map[string]string{"old": serveReport(t, old), "other": serveReport(t, other), "none": filepath.Join(t.TempDir(), "none.sock")} {
-		if r := agentReport(t.Context(), path); !r.At.IsZero() {
+		if r := recentReport(t.Context(), path, time.Minute); !r.At.IsZero() {
 			t.Errorf("%s: %+v", name, r)
 		}
 	}
@@ -62,35 +61,22 @@ func TestAgentReport(t *testing.T) {
 
 // quorum waits for its agent and then for a check. A fifth of the 2 s that its help promises
 // must be left for the rest.
-func TestQuorumLimits(t *testing.T) {
+func TestQuorumTimeouts(t *testing.T) {
 	const promised = 2 * time.Second
-	if waits := agentLimit + health.DefaultLimit; waits > promised*4/5 {
+	if waits := ReportTimeout + health.DefaultLimit; waits > promised*4/5 {
 		t.Errorf("it may wait for %v of %v", waits, promised)
-	}
-}
-
-// TestHolds: a lease that was left behind stops nobody for ever.
-func TestHolds(t *testing.T) {
-	now := time.Now()
-	held := lease.Holder{Owner: "n2", Host: "m2", Purpose: "backup", TTL: time.Minute, Renewed: now.Add(-30 * time.Second), Nonce: "a"}
-	left := held
-	left.Renewed = now.Add(-time.Hour)
-	for name, c := range map[string]struct {
-		holder lease.Holder
-		want   string
-	}{"free": {}, "held": {held, "held by m2 for backup"}, "left": {left, ""}} {
-		got := describeHolder(c.holder, now)
-		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
-			t.Errorf("%s: %q", name, got)
-		}
 	}
 }
 
 // Without an agent, the last drill on this host counts.
 func TestDrillAge(t *testing.T) {
 	cfg := config.Default()
-	cfg.StateDir = t.TempDir()
-	if age, err := drillAge(cfg); err != nil || !age.At.IsZero() || age.Never {
+	cfg.StateDir, cfg.Agent.Socket = t.TempDir(), filepath.Join(t.TempDir(), "none.sock")
+	drillAge := func() (quorum.Age, error) {
+		r := ReadRecords(t.Context(), cfg, ReportTimeout)
+		return r.DrillAge, r.DrillErr
+	}
+	if age, err := drillAge(); err != nil || !age.At.IsZero() || age.Never {
 		t.Errorf("without a drill: %+v, %v", age, err)
 	}
 	ended := time.Date(2026, 3, 1, 4, 0, 0, 0, time.UTC)
@@ -100,25 +86,25 @@ func TestDrillAge(t *testing.T) {
 		}
 	}
 	save(true)
-	if age, err := drillAge(cfg); err != nil || !age.At.Equal(ended) || age.Every != usualDrills {
+	if age, err := drillAge(); err != nil || !age.At.Equal(ended) || age.Every != 30*24*time.Hour {
 		t.Errorf("%+v, %v", age, err)
 	}
 	cfg.Schedules = []config.Schedule{{Name: "d", Cron: "0 4 * * 0", Zone: "UTC", Run: []string{"drill"}}, {Name: "b", Cron: "@hourly", Zone: "UTC", Run: []string{"backup"}}}
-	if age, err := drillAge(cfg); err != nil || age.Every != 7*24*time.Hour {
+	if age, err := drillAge(); err != nil || age.Every != 7*24*time.Hour {
 		t.Errorf("with a schedule: %+v, %v", age, err)
 	}
 	cfg.Schedules[0].Once = true
-	if age, err := drillAge(cfg); err != nil || !age.At.IsZero() {
+	if age, err := drillAge(); err != nil || !age.At.IsZero() {
 		t.Errorf("with others: %+v, %v", age, err)
 	}
 	cfg.Schedules[0].Once = false
 	save(false)
-	if age, err := drillAge(cfg); err != nil || !age.At.Equal(ended) || age.Never {
+	if age, err := drillAge(); err != nil || !age.At.Equal(ended) || age.Never {
 		t.Errorf("one that failed after a good one: %+v, %v", age, err)
 	}
 	cfg.StateDir = t.TempDir()
 	save(false)
-	if age, err := drillAge(cfg); err != nil || !age.At.IsZero() || !age.Never {
+	if age, err := drillAge(); err != nil || !age.At.IsZero() || !age.Never {
 		t.Errorf("only one that failed: %+v, %v", age, err)
 	}
 }

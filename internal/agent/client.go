@@ -1,0 +1,124 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/agent/autopilot"
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
+	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/drill"
+	"github.com/swarmdr/swarmdr/internal/rules/membership"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+// This file reads the state of this host's agent for commands.
+
+const (
+	// ReportTimeout is enough for the local agent to answer, since it has its report ready.
+	ReportTimeout = 200 * time.Millisecond
+	// maxReportAge is how long an agent's report is valid. Agents check every 15 s.
+	maxReportAge = time.Minute
+	// journalTimeout bounds the read of the autopilot's journal, which hangs without a leader.
+	journalTimeout = 3 * time.Second
+)
+
+// Errors of AutopilotStatus.
+var (
+	ErrAutopilotOff  = errors.New("the autopilot is not configured")
+	ErrAutopilotIdle = errors.New("the agent here runs no autopilot")
+)
+
+// ReadRecords returns the report of this host's agent, if it answers within the timeout, and
+// the last drill. It logs what it cannot read.
+func ReadRecords(ctx context.Context, cfg config.Config, timeout time.Duration) health.Records {
+	r := health.Records{Agent: recentReport(ctx, cfg.Agent.Socket, timeout)}
+	r.Drill, r.DrillErr = drill.Last(cfg.StateDir)
+	if r.HasAgent() {
+		return r
+	}
+	var err error
+	if r.DrillAge, err = drillAge(cfg, r.Drill); err != nil || r.DrillErr != nil {
+		slog.Info("the last drill is not known", "err", cmp.Or(r.DrillErr, err))
+	}
+	return r
+}
+
+func requestReport(ctx context.Context, path string) (health.Report, error) {
+	socket := rpc.OpenSocket(path)
+	defer socket.Close()
+	return socket.Report(ctx)
+}
+
+// recentReport returns a zero report if no agent has a recent one.
+func recentReport(ctx context.Context, path string, timeout time.Duration) health.Report {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	report, err := requestReport(ctx, path)
+	hostname, hostnameErr := os.Hostname()
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		slog.Info("the agent does not answer", "err", err)
+	case time.Since(report.At) > maxReportAge:
+		slog.Info("the agent's report is old", "at", report.At)
+	case hostnameErr != nil || report.Local.Hostname != hostname: // the hosts of a lab share the socket
+		slog.Info("the agent belongs to another host", "host", report.Local.Hostname)
+	default:
+		return report
+	}
+	return health.Report{}
+}
+
+// drillAge returns the age of the last good drill on this host. It is unknown if one manager
+// drills for all.
+func drillAge(cfg config.Config, last *health.Drill) (quorum.Age, error) {
+	shared := slices.ContainsFunc(cfg.Schedules, func(s config.Schedule) bool { return s.Once && isDrill(s) })
+	if last == nil || shared {
+		return quorum.Age{}, nil
+	}
+	all, err := schedulesOf(cfg)
+	if err != nil {
+		return quorum.Age{}, err
+	}
+	var schedules []health.Schedule
+	for i, s := range all {
+		_, every := s.Line.Gaps(time.Now())
+		schedules = append(schedules, health.Schedule{Command: strings.Join(cfg.Schedules[i].Run, " "), Every: every})
+	}
+	return health.DrillAge(last, schedules), nil
+}
+
+// AutopilotStatus returns the status of the autopilot in this host's agent, with the current
+// pause if the swarm has a leader.
+func AutopilotStatus(ctx context.Context, h *host.Host) (*membership.Status, error) {
+	client, err := h.Engine()
+	if err != nil {
+		return nil, err
+	}
+	report, err := requestReport(ctx, h.Config.Agent.Socket)
+	status := report.Autopilot
+	switch {
+	case status == nil && !h.Config.Autopilot.Enabled():
+		return nil, ErrAutopilotOff
+	case status == nil:
+		return nil, cmp.Or(err, ErrAutopilotIdle)
+	}
+	ctx, cancel := context.WithTimeout(ctx, journalTimeout)
+	defer cancel()
+	if journal, err := autopilot.ReadJournal(ctx, client); err != nil {
+		slog.Info("showing the pause that the agent saw last", "err", err)
+	} else {
+		status.SetPause(journal.Pause, time.Now())
+	}
+	return status, nil
+}

@@ -1,0 +1,215 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/lease"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
+)
+
+// Default intervals of backups and drills, for a host whose schedules are not known.
+const (
+	defaultBackupInterval = 24 * time.Hour
+	defaultDrillInterval  = 30 * 24 * time.Hour
+)
+
+// Records are what the agent and earlier drills have recorded on this host. The packages that
+// read them import this one, so a Collector receives them as an argument.
+type Records struct {
+	// Agent is the report of the local agent. It is zero if there is no recent one.
+	Agent Report
+	// Drill is the last drill on this host. It is nil if there was none, or DrillErr is set.
+	Drill    *Drill
+	DrillErr error
+	// DrillAge is used if Agent is zero.
+	DrillAge quorum.Age
+}
+
+// HasAgent reports whether an agent runs on this host.
+func (r Records) HasAgent() bool { return !r.Agent.At.IsZero() }
+
+// DrillAge returns the age of the last good drill, given the last drill and the schedules.
+func DrillAge(last *Drill, schedules []Schedule) quorum.Age {
+	_, age := (&Report{Schedules: schedules, Drill: last}).Ages()
+	age.Every = cmp.Or(age.Every, defaultDrillInterval)
+	return age
+}
+
+// Collector is the Monitor of a command. It adds the voters from the log on disk and the
+// backups in the stores. It is not safe for concurrent use.
+type Collector struct {
+	// Quiet logs warnings as information, for a caller that draws on the terminal.
+	Quiet bool
+
+	host    *host.Host
+	client  *engine.Client
+	monitor *Monitor
+	known   Members // from the last answer of the API
+	log     MemberReader
+}
+
+// NewCollector returns a Collector without contacting anything.
+func NewCollector(h *host.Host) (*Collector, error) {
+	client, err := h.Engine()
+	if err != nil {
+		return nil, err
+	}
+	cfg := h.Config
+	monitor := NewMonitor(client, MonitorOptions{
+		Local: LocalOptions{
+			Version: h.Options().Version, Dir: cfg.SwarmDir, StateDir: cfg.StateDir, Key: h.UnlockKey,
+			Escrow: func() bool { return len(cfg.Recipients) > 0 },
+		},
+		FindDir: func(cause error) (string, error) { return host.DirOnDisk(h.DockerHost(), cause) },
+	})
+	return &Collector{host: h, client: client, monitor: monitor, log: MemberReader{Key: h.UnlockKey}}, nil
+}
+
+// Check judges the quorum. Its errors are those of Monitor.Check.
+func (c *Collector) Check(ctx context.Context, records Records) (Result, error) {
+	report := &records.Agent
+	result, err := c.monitor.Check(ctx, Options{
+		Known: c.known, Log: c.LoggedMembers, ZoneLabel: c.host.Config.ZoneLabel, Shipping: report.Local.Shipping,
+		Reported: report.Quorum.Managers, Rates: report.Quorum.Rates, LastLease: report.Lease, Failing: report.Failing(),
+		Autopilot: report.Autopilot.QuorumFindings(),
+		Ages:      func(ctx context.Context) (backup, drill quorum.Age) { return c.ages(ctx, records) },
+	})
+	if err != nil {
+		return result, err
+	}
+	if result.LocalErr != nil {
+		slog.Info("cannot inspect this manager", "err", result.LocalErr)
+	}
+	if result.Quorum.Source == "api" {
+		c.known = result.Members
+	} else {
+		slog.Info("the API does not answer: using the voters in the log")
+	}
+	return result, nil
+}
+
+// LoggedMembers reads the voters from the log. If no key opens the log, or this manager has
+// joined and not received it yet, it returns the managers that dockerd knew last.
+func (c *Collector) LoggedMembers(ctx context.Context) (Members, error) {
+	dir, err := c.monitor.Dir(ctx)
+	if err != nil {
+		return Members{}, err
+	}
+	m, err := c.log.Read(ctx, dir)
+	if !lacksKey(err) && !errors.Is(err, raftlog.ErrNoCluster) {
+		return m, err
+	}
+	known, knownErr := recovery.ReadRemotes(dir)
+	if knownErr != nil || len(known) == 0 {
+		return m, err
+	}
+	level := slog.LevelWarn
+	if c.Quiet {
+		level = slog.LevelInfo
+	}
+	slog.Log(ctx, level, "the log cannot be read: showing the managers that the engine knew last, without names", "err", err)
+	for _, r := range known {
+		m.Voters = append(m.Voters, quorum.Voter{ID: r.NodeID, Addr: r.Addr})
+	}
+	return m, nil
+}
+
+// lacksKey reports whether the unlock key is unreadable, missing or wrong.
+func lacksKey(err error) bool {
+	return errors.As(err, new(host.KeyError)) || errors.Is(err, unlock.ErrLocked) || errors.Is(err, unlock.ErrWrongKey)
+}
+
+// ages returns the ages in the agent's report. Without an agent it uses the newest backup in
+// any store and the last drill on this host.
+func (c *Collector) ages(ctx context.Context, records Records) (backup, drill quorum.Age) {
+	if records.HasAgent() {
+		return records.Agent.Ages()
+	}
+	newest, err := c.newestBackup(ctx)
+	if err != nil {
+		slog.Info("cannot find the newest backup", "err", err)
+	}
+	return quorum.Age{At: newest, Every: defaultBackupInterval}, records.DrillAge
+}
+
+func (c *Collector) newestBackup(ctx context.Context) (newest time.Time, err error) {
+	dir, err := c.monitor.Dir(ctx)
+	if err != nil {
+		return newest, err
+	}
+	cluster, err := ClusterID(dir)
+	if err != nil {
+		return newest, err
+	}
+	// The backups of the swarm are in the configured stores, whichever ones a flag names.
+	stores, trusted, err := openStores(c.host.WithStores())
+	if err != nil {
+		return newest, err
+	}
+	return NewestIn(stores, func(s snapshot.Store) (time.Time, error) {
+		return NewestTime(ctx, s, cluster+"/", snapshot.NewestOptions{Trusted: trusted, Now: time.Now()})
+	})
+}
+
+// stopLeaseTimeout bounds the request for the lease in CheckLease.
+const stopLeaseTimeout = 2 * time.Second
+
+// CheckLease clears q.SafeToStop unless the lease is free: its holder may be about to stop
+// another manager.
+func (c *Collector) CheckLease(ctx context.Context, q *Quorum) {
+	if !q.SafeToStop {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, stopLeaseTimeout)
+	defer cancel()
+	if h, err := lease.Current(ctx, c.client); err != nil {
+		q.Why = fmt.Sprintf("cannot determine whether somebody is stopping managers: %v", err)
+	} else {
+		q.Why = describeHolder(h, time.Now())
+	}
+	q.SafeToStop = q.Why == ""
+}
+
+func describeHolder(h lease.Holder, now time.Time) string {
+	if LeaseFree(h, now) {
+		return ""
+	}
+	return "the right to stop managers is " + h.String()
+}
+
+func (c *Collector) samplesFile() string {
+	return filepath.Join(c.host.Config.StateDir, "quorum-seen.json")
+}
+
+// LoadSamples restores the recent positions of the log that SaveSamples saved in earlier runs.
+// They reveal frequent elections and fast growth.
+func (c *Collector) LoadSamples() {
+	if samples, _ := durable.ReadJSON[[]quorum.Sample](c.samplesFile(), "samples"); samples != nil {
+		c.monitor.Samples = slices.DeleteFunc(*samples, func(s quorum.Sample) bool { return time.Since(s.At) > 2*quorum.RateWindow })
+	}
+}
+
+// SaveSamples only logs a failure, because the caller may not be root.
+func (c *Collector) SaveSamples() {
+	err := durable.MkdirAll(c.host.Config.StateDir)
+	if err == nil {
+		err = durable.WriteJSON(c.samplesFile(), c.monitor.Samples)
+	}
+	if err != nil {
+		slog.Info("cannot save the log's position", "err", err)
+	}
+}

@@ -1,0 +1,78 @@
+package health
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/host"
+)
+
+// Gather checks the swarm and this manager, and lists the stores. After an error, the report
+// holds what is known.
+func Gather(ctx context.Context, h *host.Host, records Records) (*Report, error) {
+	r := &Report{At: time.Now(), Version: h.Options().Version, Quorum: Quorum{Status: "unknown"}}
+	c, err := NewCollector(h)
+	if err != nil {
+		return r, err
+	}
+	result, err := c.Check(ctx, records)
+	if err != nil {
+		r.Local, _ = c.monitor.Local(ctx) // this manager may answer although the swarm does not
+		return r, err
+	}
+	r.At, r.Quorum, r.Local = time.Now(), result.Quorum, result.Local
+	return r, r.AddSnapshots(ctx, h)
+}
+
+// RefreshTimeout bounds Refresh, which may wait for an unreachable store.
+const RefreshTimeout = 10 * time.Second
+
+// Refresh brings the agent's report up to date: its list of snapshots may be minutes old.
+// It works without an agent too, and fails only if the voters are unknown.
+func Refresh(ctx context.Context, h *host.Host, records Records) (Report, error) {
+	ctx, cancel := context.WithTimeout(ctx, RefreshTimeout)
+	defer cancel()
+	now, err := Gather(ctx, h, records)
+	if err != nil && now.Quorum.Voters == 0 {
+		return Report{}, err
+	}
+	r := records.Agent
+	r.At, r.Version, r.Local, r.Quorum, r.SnapshotsError = time.Now(), now.Version, now.Local, now.Quorum, ""
+	if err != nil {
+		r.SnapshotsError = err.Error()
+	}
+	if !now.SnapshotsAt.IsZero() {
+		r.Snapshots, r.SnapshotsAt = now.Snapshots, now.SnapshotsAt
+	}
+	if records.DrillErr != nil {
+		slog.Warn("the report of the last drill cannot be read", "err", records.DrillErr)
+	}
+	r.Drill = LastDrill(r.Drill, records.Drill)
+	return r, nil
+}
+
+// QuorumBy judges the quorum and returns by the deadline, even while a large log is being
+// read. That read continues in the background, so the process should exit soon afterwards.
+func QuorumBy(ctx context.Context, deadline time.Time, h *host.Host, records Records) (Quorum, error) {
+	const timeToJudge = 200 * time.Millisecond
+	c, err := NewCollector(h)
+	if err != nil {
+		return Quorum{}, err
+	}
+	ctx, cancel := context.WithDeadline(ctx, deadline.Add(-timeToJudge))
+	defer cancel()
+	var result Result
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		result, err = c.Check(ctx, records)
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return result.Quorum, err
+	case <-time.After(time.Until(deadline)):
+		return Quorum{}, context.DeadlineExceeded
+	}
+}

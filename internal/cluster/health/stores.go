@@ -1,0 +1,186 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+const storeTimeout = 30 * time.Second
+
+// AddSnapshots adds the newest snapshot of each manager of r's cluster to r. If a store cannot
+// be listed, it sets r.SnapshotsError and returns the error, and the other stores still count.
+func (r *Report) AddSnapshots(ctx context.Context, h *host.Host) error {
+	if r.Local.ClusterID == "" {
+		return nil
+	}
+	stores, trusted, err := openStores(h)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	all, failed := queryStores(stores, func(s snapshot.Store) (listing, error) {
+		return listNewest(ctx, s, r.Local.ClusterID+"/", trusted)
+	})
+	if failed != nil {
+		r.SnapshotsError = failed.Error()
+	}
+	if len(all) > 0 {
+		r.SnapshotsAt = time.Now()
+	}
+	r.Snapshots, err = newestOf(all)
+	return errors.Join(failed, err)
+}
+
+func openStores(h *host.Host) (stores []snapshot.Store, trusted []string, err error) {
+	if stores, err = h.Stores(); err != nil {
+		return nil, nil, err
+	}
+	trusted, err = h.TrustedSigners()
+	return stores, trusted, err
+}
+
+// ReadSpool counts the snapshots in the spool. It returns nil if backups use no spool.
+func ReadSpool(ctx context.Context, h *host.Host) (*Spool, error) {
+	stores, err := h.Stores()
+	if err != nil {
+		return nil, err
+	}
+	store := h.Spool(stores)
+	if store == nil {
+		return nil, nil
+	}
+	entries, err := snapshot.Entries(ctx, store, "")
+	if err != nil {
+		return nil, err
+	}
+	spool := &Spool{Snapshots: len(entries)}
+	for _, e := range entries {
+		spool.Bytes += e.Size
+	}
+	return spool, nil
+}
+
+// queryStores queries all stores concurrently. It returns the results of those that
+// succeed, and the errors of all others.
+func queryStores[T any](stores []snapshot.Store, query func(snapshot.Store) (T, error)) (results []T, failed error) {
+	all, errs := make([]T, len(stores)), make([]error, len(stores))
+	var wg sync.WaitGroup
+	for i, store := range stores {
+		wg.Go(func() { all[i], errs[i] = query(store) })
+	}
+	wg.Wait()
+	for i, err := range errs {
+		if err == nil {
+			results = append(results, all[i])
+		}
+	}
+	return results, errors.Join(errs...)
+}
+
+// NewestIn queries all stores concurrently for a time and returns the latest, or the zero
+// time if there is none. It ignores stores that fail, unless all do.
+func NewestIn(stores []snapshot.Store, query func(snapshot.Store) (time.Time, error)) (newest time.Time, err error) {
+	times, failed := queryStores(stores, query)
+	if len(times) == 0 {
+		return newest, failed
+	}
+	if failed != nil {
+		slog.Warn("some stores cannot be listed", "err", failed)
+	}
+	for _, at := range times {
+		if at.After(newest) {
+			newest = at
+		}
+	}
+	return newest, nil
+}
+
+// listing holds the newest snapshots in one store. unread says why others were unreadable.
+type listing struct {
+	snapshots []Snapshot
+	unread    error
+}
+
+// listNewest lists the newest complete snapshot of each manager.
+func listNewest(ctx context.Context, store snapshot.Store, prefix string, trusted []string) (listing, error) {
+	newest, err := snapshot.NewestOfEach(ctx, store, prefix, snapshot.NewestOptions{Trusted: trusted, Now: time.Now(), Bad: true})
+	if err != nil {
+		return listing{}, err
+	}
+	h, unread := listing{}, []error(nil)
+	for _, n := range newest {
+		unread = append(unread, unreadErrors(n)...)
+		if n.Manifest != nil {
+			h.snapshots = append(h.snapshots, snapshotOf(n.Entry, n.Manifest))
+		}
+	}
+	h.unread = errors.Join(unread...)
+	return h, nil
+}
+
+func unreadErrors(n snapshot.Newest) []error {
+	var unread []error
+	for _, p := range n.Passed {
+		unread = append(unread, fmt.Errorf("%s: %w", p.Name, p))
+	}
+	if n.Err != nil {
+		unread = append(unread, n.Err)
+	}
+	return unread
+}
+
+// NewestTime returns the time of the newest snapshot of any manager, or the zero time.
+// It logs which ones do not count.
+func NewestTime(ctx context.Context, store snapshot.Store, prefix string, o snapshot.NewestOptions) (newest time.Time, err error) {
+	all, err := snapshot.NewestOfEach(ctx, store, prefix, o)
+	for _, n := range all {
+		for _, e := range unreadErrors(n) {
+			slog.Warn("a snapshot does not count", "store", store.URL(), "err", e)
+		}
+		if n.Manifest != nil && n.Entry.Name.Time().After(newest) {
+			newest = n.Entry.Name.Time()
+		}
+	}
+	return newest, err
+}
+
+// newestOf returns the newest snapshot of each manager. Of two copies it prefers the
+// good one.
+func newestOf(all []listing) (newest []Snapshot, unread error) {
+	var every []Snapshot
+	for _, h := range all {
+		every, unread = append(every, h.snapshots...), errors.Join(unread, h.unread)
+	}
+	slices.SortStableFunc(every, func(a, b Snapshot) int {
+		return cmp.Or(b.At.Compare(a.At), cmp.Compare(b.Proof, a.Proof)) // proven before bad
+	})
+	for _, s := range every {
+		if !slices.ContainsFunc(newest, func(n Snapshot) bool { return n.NodeID == s.NodeID }) {
+			newest = append(newest, s)
+		}
+	}
+	return newest, unread
+}
+
+// snapshotOf converts a snapshot for a health report. A manifest implies that the
+// snapshot was proven.
+func snapshotOf(e snapshot.Entry, m *snapshot.Manifest) Snapshot {
+	proof := "proven"
+	if e.Bad {
+		proof = "bad"
+	}
+	return Snapshot{
+		Name: string(e.Name), Hostname: m.Hostname, NodeID: e.Name.Node(), At: e.Name.Time(), Mode: string(m.Mode),
+		Index: m.Contents.Index, Bytes: e.Size, Proof: proof, DownMS: m.DownMS,
+	}
+}
