@@ -15,6 +15,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/moby/swarmkit/v2/api"
+	"github.com/moby/swarmkit/v2/manager/state/store"
+
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
@@ -71,11 +74,16 @@ func newWorker(t *testing.T) *fakeDockerd {
 }
 
 // newReplacedManager returns an autolocked manager with a raft log, and a valid invitation
-// for it. Call it outside of a synctest bubble.
+// for it. Its log lists id-removed as a removed node. Call it outside of a synctest bubble.
 func newReplacedManager(t *testing.T) (*fakeDockerd, membership.Request) {
 	d := newDockerd(t)
 	s := swarmgen.New(t, d.dir, swarmgen.Options{Autolock: true})
 	m2 := s.Join("m2", "192.0.2.2:2377").NodeID
+	s.Update(func(tx store.Tx) error {
+		cluster := store.GetCluster(tx, s.ClusterID())
+		cluster.BlacklistedCertificates = map[string]*api.BlacklistedCertificate{"id-removed": {}}
+		return store.UpdateCluster(tx, cluster)
+	})
 	s.Close()
 	var err error
 	d.key, err = unlock.ParseKey(s.UnlockKey())

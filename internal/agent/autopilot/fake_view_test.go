@@ -20,7 +20,11 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-const workerToken = "SWMTKN-1-worker"
+const (
+	workerToken = "SWMTKN-1-worker"
+	// maxIndex ends a loop of steps, during which virtual time would stand still.
+	maxIndex = 2000
+)
 
 var errUnreachable = errors.New("no route to host")
 
@@ -92,6 +96,10 @@ func (v fakeView) UpdateLabels(ctx context.Context, o lease.Object) error {
 	return v.callLeader(ctx, "write "+o.Name, func() error {
 		if v.s.configs[o.Name].Version != o.Version {
 			return lease.ErrConflict
+		}
+		if v.s.index > maxIndex {
+			v.s.t.Error("the pilot repeats steps without end")
+			return errInjected
 		}
 		v.s.putConfig(o.Name, o.Labels)
 		return nil
@@ -184,6 +192,12 @@ func (h *fakeHost) node(leads bool) recovery.Node {
 		n.Host = "0.0.0.0" // as a real leader lists itself
 	}
 	return n
+}
+
+func (m fakeManager) DressNode(ctx context.Context, id string, labels map[string]string, availability string) error {
+	return m.view.UpdateNode(ctx, id, func(spec *swarm.NodeSpec) {
+		spec.Labels, spec.Availability = labels, swarm.NodeAvailability(availability)
+	})
 }
 
 func (m fakeManager) RemoveNode(ctx context.Context, id string) error {

@@ -88,6 +88,24 @@ func TestAdoptKeepsNewerLabels(t *testing.T) {
 	})
 }
 
+// addReinstalled adds the node of a host that joined as a worker after it lost its disk.
+func (s *fakeSwarm) addReinstalled(name string) *fakeHost {
+	s.addHost("new")
+	old, h := s.host(name), s.host("new")
+	h.name, h.ip, h.spec.Labels = old.name, old.ip, nil
+	return h
+}
+
+func TestReinstalledHostGetsTheLabelsOfItsOldNode(t *testing.T) {
+	swarmTest(t, "m1 m2 m3 w1", func(t *testing.T, s *fakeSwarm) {
+		s.host("m3").spec.Labels = map[string]string{"disk": "ssd"}
+		reinstalled := s.addReinstalled("m3")
+		s.replace()
+		s.wantJournal("demote m3 done", "promote w1 done", "confirm w1 done", "remove m3 done", "adopt new done")
+		wantText(t, reinstalled.spec.Labels, "disk:ssd role:spare")
+	})
+}
+
 func TestReplacedHostThatIsAManagerAgainIsForgotten(t *testing.T) {
 	swarmTest(t, "m1 m2 m3 w1", func(_ *testing.T, s *fakeSwarm) {
 		s.replace()

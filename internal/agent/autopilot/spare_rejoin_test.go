@@ -70,18 +70,19 @@ func TestInvitedManagerRejoinsAsAWorker(t *testing.T) {
 
 func TestInvitationIsRefused(t *testing.T) {
 	for name, c := range map[string]struct {
-		prepare func(*fakeDockerd, *membership.Invitation)
+		prepare func(*fakeDockerd, *membership.Request)
 		err     string
 	}{
-		"it is for another node":    {func(_ *fakeDockerd, i *membership.Invitation) { i.NodeID = "id-other" }, "is for node id-other"},
-		"the log has no witness":    {func(_ *fakeDockerd, i *membership.Invitation) { i.Witnesses = nil }, "a cluster of its own"},
-		"the manager has a leader":  {func(d *fakeDockerd, _ *membership.Invitation) { d.serving = true }, "it has a leader"},
-		"the unlock key is wrong":   {func(d *fakeDockerd, _ *membership.Invitation) { d.key = newKey(d.t) }, "cannot be read"},
-		"the key source is failing": {func(d *fakeDockerd, _ *membership.Invitation) { d.inject("key", refuse) }, "cannot be read"},
+		"it is for another node":    {func(_ *fakeDockerd, r *membership.Request) { r.Invitation.NodeID = "id-other" }, "is for node id-other"},
+		"its sender was removed":    {func(_ *fakeDockerd, r *membership.Request) { r.From = "id-removed" }, "was removed"},
+		"the log has no witness":    {func(_ *fakeDockerd, r *membership.Request) { r.Invitation.Witnesses = nil }, "a cluster of its own"},
+		"the manager has a leader":  {func(d *fakeDockerd, _ *membership.Request) { d.serving = true }, "it has a leader"},
+		"the unlock key is wrong":   {func(d *fakeDockerd, _ *membership.Request) { d.key = newKey(d.t) }, "cannot be read"},
+		"the key source is failing": {func(d *fakeDockerd, _ *membership.Request) { d.inject("key", refuse) }, "cannot be read"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			rejoinTest(t, func(t *testing.T, d *fakeDockerd, invitation membership.Request) {
-				c.prepare(d, invitation.Invitation)
+				c.prepare(d, &invitation)
 				wantText(t, d.answer(invitation), c.err)
 				d.wantRejoining(false)
 				d.run(time.Minute)
