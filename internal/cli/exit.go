@@ -122,30 +122,3 @@ func otherErrors(err error) []error {
 	}
 	return others
 }
-
-const mostTold = 10
-
-// failures collects the errors of one operation on many items. errors.Is finds each of
-// them; only the first few are printed.
-type failures []error
-
-// add ignores nil.
-func (f *failures) add(err error) {
-	if err != nil {
-		*f = append(*f, err)
-	}
-}
-
-func (f failures) err() error {
-	if len(f) <= mostTold {
-		return errors.Join(f...)
-	}
-	return f
-}
-
-// Error prints the first few, and how many more there are.
-func (f failures) Error() string {
-	return fmt.Sprintf("%v\nand %d more like these", errors.Join(f[:mostTold]...), len(f)-mostTold)
-}
-
-func (f failures) Unwrap() []error { return f }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -51,23 +52,23 @@ func TestInterrupted(t *testing.T) {
 
 // Whoever can write to a store can make any number of errors.
 func TestFailures(t *testing.T) {
-	var f failures
-	f.add(nil)
-	if f.err() != nil {
-		t.Error(f.err())
+	var f errlist.List
+	f.Add(nil)
+	if f.Err() != nil {
+		t.Error(f.Err())
 	}
-	f.add(errors.New("first"))
-	if got := f.err(); got.Error() != "first" {
+	f.Add(errors.New("first"))
+	if got := f.Err(); got.Error() != "first" {
 		t.Errorf("%q", got)
 	}
-	const many = 100_000
+	const many, printed = 100_000, 10
 	began := time.Now()
 	for i := range many {
-		f.add(fmt.Errorf("%d: %w", i, snapshot.ErrUntrusted))
+		f.Add(fmt.Errorf("%d: %w", i, snapshot.ErrUntrusted))
 	}
-	err := f.err()
+	err := f.Err()
 	text := err.Error()
-	if strings.Count(text, "\n") != mostTold || !strings.HasSuffix(text, fmt.Sprintf("and %d more like these", many+1-mostTold)) {
+	if strings.Count(text, "\n") != printed || !strings.HasSuffix(text, fmt.Sprintf("and %d more like these", many+1-printed)) {
 		t.Errorf("%q", text)
 	}
 	if exitCode(err) != exitDamaged || hint(err) == "" {

@@ -18,9 +18,11 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/backup"
+	"github.com/swarmdr/swarmdr/internal/ops/catalog"
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
 	"github.com/swarmdr/swarmdr/internal/ops/keys"
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
+	"github.com/swarmdr/swarmdr/internal/ops/verify"
 	"github.com/swarmdr/swarmdr/internal/report/compose"
 	"github.com/swarmdr/swarmdr/internal/report/logview"
 	"github.com/swarmdr/swarmdr/internal/report/notify"
@@ -47,7 +49,7 @@ func gravestAdvices() []advice {
 		{errInterrupted, exitInterrupted, ""},
 		{snapshot.ErrEngineDown, exitEngine, "start dockerd by hand and unlock it: systemctl start docker && docker swarm unlock"},
 		{recovery.ErrLeftDown, exitEngine, "start it there: `swarmdr recover unfence` if a recovery holds it, otherwise systemctl start docker"},
-		{errBreaks, exitBroken, "look at `swarmdr quorum` on every manager, and at `swarmdr runbook snapshot-bad`; once you know the cause: `swarmdr snapshot protect latest --accept-breaks --reason WHY`"},
+		{verify.ErrBreaks, exitBroken, "look at `swarmdr quorum` on every manager, and at `swarmdr runbook snapshot-bad`; once you know the cause: `swarmdr snapshot protect latest --accept-breaks --reason WHY`"},
 		{keyring.ErrNotSaved, exitFailed, "the swarm has the new key: run the same command again; docker swarm unlock-key -q prints the key"},
 	}
 }
@@ -141,7 +143,7 @@ func storesAdvices() []advice {
 	return []advice{
 		{file.ErrAway, exitStore, "mount the disk or share of the store again; if the store is new on purpose, remove the file that remembers it, which the error names"},
 		{errDelivery, exitStore, "the snapshot is good where it is; the next backup, or `swarmdr snapshot drain`, delivers what the spool keeps"},
-		{errProtected, exitRefused, "to change the reason, run `swarmdr snapshot unprotect` first"},
+		{catalog.ErrProtected, exitRefused, "to change the reason, run `swarmdr snapshot unprotect` first"},
 		{errNoRoom, exitStore, "make room there, or name a place on a larger disk: spool.dir, or another store"},
 		{errSpoolMax, exitStore, "raise spool.max in the configuration, or make sure that a store is reachable: `swarmdr store check`"},
 		{s3.ErrNoCredentials, exitStore, "put the keys into a file, and name it in the store's credentials_file: the units of swarmdr see neither root's ~/.aws nor the variables of a shell"},

@@ -6,9 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/swarmdr/swarmdr/internal/store/pitr"
 	"github.com/swarmdr/swarmdr/pkg/delta"
-	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // shippedHelp explains what latest means where the log is shipped.
@@ -30,11 +28,6 @@ func (o *atOptions) AddFlags(c *cobra.Command) {
 func (o *atOptions) parseAt() (err error) {
 	o.at, err = parsePointInTime(o.atText, time.Now())
 	return err
-}
-
-// replayTarget returns the target for m, the snapshot that ref resolved to.
-func (o *atOptions) replayTarget(ref string, m *snapshot.Manifest) pitr.Target {
-	return pitr.Target{Snapshot: m, Latest: ref == snapshot.Latest, At: o.at}
 }
 
 func logWarnings(texts []string) {

@@ -6,8 +6,9 @@ import (
 	"os/user"
 
 	"github.com/spf13/cobra"
-	"github.com/swarmdr/swarmdr/internal/config"
+
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/catalog"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -27,88 +28,67 @@ func newSnapshotCommand(s *terminal.Streams) *cobra.Command {
 	)
 }
 
+// snapshotOptions are the flags of every snapshot command.
 type snapshotOptions struct {
-	configOptions
-	storeOptions
+	hostOptions
 	outputOptions
 }
 
+func (o *snapshotOptions) AddFlags(c *cobra.Command) {
+	o.hostOptions.AddFlags(c, withStores)
+	o.outputOptions.AddFlags(c)
+}
+
+// catalogRun returns the RunE of a command that works on the catalog of the first store.
+func (o *snapshotOptions) catalogRun(s *terminal.Streams, run func(ctx context.Context, cat *catalog.Catalog, args []string) error) func(*cobra.Command, []string) error {
+	return o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, args []string) error {
+		cat, err := catalog.Open(h)
+		if err != nil {
+			return err
+		}
+		return run(ctx, cat, args)
+	})
+}
+
+// completeName offers the matching names in the store for the first argument.
+func (o *snapshotOptions) completeName(c *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	if len(args) > 0 {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	h, err := host.Open(o.Options)
+	if err != nil || o.Validate() != nil {
+		return nil, cobra.ShellCompDirectiveError
+	}
+	store, err := h.Store()
+	if err != nil {
+		return nil, cobra.ShellCompDirectiveError
+	}
+	names, err := snapshot.List(c.Context(), store, prefix)
+	if err != nil {
+		return nil, cobra.ShellCompDirectiveError
+	}
+	offers := []string{"latest"}
+	for _, name := range names {
+		offers = append(offers, string(name))
+	}
+	return offers, cobra.ShellCompDirectiveNoFileComp
+}
+
+// namedOptions are the flags of the commands that work on one snapshot or one cluster.
 type namedOptions struct {
 	snapshotOptions
 	latestOptions
 }
 
-func (o *namedOptions) AddFlags(c *cobra.Command) {
-	o.snapshotOptions.AddFlags(c)
-	o.latestOptions.AddFlags(c)
-}
+func (o *namedOptions) AddFlags(c *cobra.Command) { addFlags(c, &o.snapshotOptions, &o.latestOptions) }
 
-func (o *snapshotOptions) AddFlags(c *cobra.Command) {
-	o.configOptions.AddFlags(c)
-	o.storeOptions.AddFlags(c)
-	o.outputOptions.AddFlags(c)
-}
+// keysOptions choose the unlock keys of snapshots from several days.
+type keysOptions struct{ host.KeySources }
 
-func (o *snapshotOptions) openStore() (config.Config, snapshot.Store, error) {
-	if err := o.outputOptions.Validate(); err != nil {
-		return config.Config{}, nil, err
-	}
-	cfg, err := o.Load()
-	if err != nil {
-		return cfg, nil, err
-	}
-	store, err := o.storeOptions.Open(cfg)
-	return cfg, store, err
-}
-
-// library is a store, and the signers that are trusted.
-type library struct {
-	snapshot.Store
-	cfg     config.Config
-	trusted []string
-}
-
-func (o *snapshotOptions) openLibrary() (*library, error) {
-	cfg, store, err := o.openStore()
-	if err != nil {
-		return nil, err
-	}
-	trusted, err := host.TrustedSigners(cfg)
-	if err != nil {
-		return nil, err
-	}
-	return &library{store, cfg, trusted}, nil
-}
-
-func (l *library) find(ctx context.Context, ref string, o latestOptions) (snapshot.Loaded, error) {
-	found, err := o.Find(ctx, l.cfg, l.Store, ref)
-	if err != nil {
-		return snapshot.Loaded{}, err
-	}
-	m, signedBy, err := snapshot.Load(ctx, l.Store, found.Name, l.trusted)
-	return snapshot.Loaded{Name: found.Name, Manifest: m, SignedBy: signedBy, Err: err}, err
-}
-
-// completeName offers the matching names in the store for the first argument.
-func completeName(o *snapshotOptions) cobra.CompletionFunc {
-	return func(c *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
-		if len(args) > 0 {
-			return nil, cobra.ShellCompDirectiveNoFileComp
-		}
-		_, store, err := o.openStore()
-		if err != nil {
-			return nil, cobra.ShellCompDirectiveError
-		}
-		names, err := snapshot.List(c.Context(), store, begun)
-		if err != nil {
-			return nil, cobra.ShellCompDirectiveError
-		}
-		offers := []string{"latest"}
-		for _, name := range names {
-			offers = append(offers, string(name))
-		}
-		return offers, cobra.ShellCompDirectiveNoFileComp
-	}
+func (o *keysOptions) AddFlags(c *cobra.Command) {
+	c.Flags().StringArrayVar(&o.Files, "unlock-key-file", nil, "`FILE` that holds an unlock key, or credential:NAME of systemd (repeatable; the manifest says which is needed)")
+	c.Flags().StringVar(&o.Command, "unlock-key-command", "", "shell `COMMAND` that prints the unlock key")
+	c.MarkFlagsMutuallyExclusive("unlock-key-file", "unlock-key-command")
 }
 
 // userAtHost returns USER@HOST for a marker, as far as they are known.

@@ -4,61 +4,53 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
+
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/retention"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 type snapshotExpireOptions struct {
-	snapshotOptions
-	latestOptions
-	keep        config.Retention
-	within      string
-	remove      bool
-	allowShrink bool
+	namedOptions
+	expiry retention.Options
+	within string
 }
 
 func (o *snapshotExpireOptions) AddFlags(c *cobra.Command) {
-	o.snapshotOptions.AddFlags(c)
-	o.latestOptions.AddFlags(c)
-	f := c.Flags()
-	f.IntVar(&o.keep.Last, "keep-last", 0, "keep the last `N` of each manager")
-	f.IntVar(&o.keep.Hourly, "keep-hourly", 0, "keep the newest of each of the last `N` hours that have one")
-	f.IntVar(&o.keep.Daily, "keep-daily", 0, "the same for `N` days")
-	f.IntVar(&o.keep.Weekly, "keep-weekly", 0, "the same for `N` ISO weeks")
-	f.IntVar(&o.keep.Monthly, "keep-monthly", 0, "the same for `N` months")
-	f.IntVar(&o.keep.Yearly, "keep-yearly", 0, "the same for `N` years")
+	o.namedOptions.AddFlags(c)
+	f, keep := c.Flags(), &o.expiry.Keep
+	f.IntVar(&keep.Last, "keep-last", 0, "keep the last `N` of each manager")
+	f.IntVar(&keep.Hourly, "keep-hourly", 0, "keep the newest of each of the last `N` hours that have one")
+	f.IntVar(&keep.Daily, "keep-daily", 0, "the same for `N` days")
+	f.IntVar(&keep.Weekly, "keep-weekly", 0, "the same for `N` ISO weeks")
+	f.IntVar(&keep.Monthly, "keep-monthly", 0, "the same for `N` months")
+	f.IntVar(&keep.Yearly, "keep-yearly", 0, "the same for `N` years")
 	f.StringVar(&o.within, "keep-within", "", "keep all of the `SPAN` before the newest verified one, as 36h or 30d")
-	f.BoolVar(&o.remove, "delete", false, "remove what the plan names; without this it is only shown")
-	f.BoolVar(&o.allowShrink, "allow-shrink", false, "let the policy remove more than half of a manager's snapshots")
+	f.BoolVar(&o.expiry.Delete, "delete", false, "remove what the plan names; without this it is only shown")
+	f.BoolVar(&o.expiry.AllowShrink, "allow-shrink", false, "let the policy remove more than half of a manager's snapshots")
 }
 
-// policy returns the policy of the command line, or else that of the configuration.
-func (o *snapshotExpireOptions) policy(cfg config.Config) (snapshot.Policy, error) {
-	keep := o.keep
+func (o *snapshotExpireOptions) parseKeep() error {
+	keep := &o.expiry.Keep
 	if min(keep.Last, keep.Hourly, keep.Daily, keep.Weekly, keep.Monthly, keep.Yearly) < 0 {
-		return snapshot.Policy{}, usagef("a --keep flag has a negative number")
+		return usagef("a --keep flag has a negative number")
 	}
-	if o.within != "" {
-		span, err := config.ParseDuration(o.within)
-		if err != nil {
-			return snapshot.Policy{}, host.UsageError{Err: err}
-		}
-		keep.Within = config.Duration(span)
+	if o.within == "" {
+		return nil
 	}
-	if keep == (config.Retention{}) {
-		keep = cfg.Retention
+	span, err := config.ParseDuration(o.within)
+	if err != nil {
+		return host.UsageError{Err: err}
 	}
-	return snapshot.Policy{
-		Last: keep.Last, Hourly: keep.Hourly, Daily: keep.Daily, Weekly: keep.Weekly, Monthly: keep.Monthly, Yearly: keep.Yearly,
-		Within: time.Duration(keep.Within), AllowShrink: o.allowShrink,
-	}, nil
+	keep.Within = config.Duration(span)
+	return nil
 }
 
 func newSnapshotExpireCommand(s *terminal.Streams) *cobra.Command {
@@ -87,126 +79,88 @@ first at the top level and the rest under "others".
 ` + exitHelp,
 		Example: `  swarmdr snapshot expire --keep-last 3 --keep-daily 7 --keep-weekly 5
   swarmdr snapshot expire --keep-within 30d --delete`,
-		Args: cobra.MaximumNArgs(1),
-		PreRunE: func(*cobra.Command, []string) error {
-			_, err := o.policy(config.Config{})
-			return errors.Join(err, o.outputOptions.Validate())
-		},
-		RunE: func(c *cobra.Command, args []string) error {
-			return runSnapshotExpire(c.Context(), s, &o, strings.Join(args, ""))
-		},
+		Args:    cobra.MaximumNArgs(1),
+		PreRunE: func(*cobra.Command, []string) error { return errors.Join(o.parseKeep(), o.Validate()) },
+		RunE: o.hostRun(s, nil, func(ctx context.Context, h *host.Host, args []string) error {
+			o.expiry.Prefix, o.expiry.Cluster = strings.Join(args, ""), o.Cluster
+			results, err := retention.Expire(ctx, h, o.expiry)
+			return errors.Join(printExpiries(s.Out, results, o.json()), err)
+		}),
 	}
 	o.AddFlags(c)
 	return c
 }
 
-func runSnapshotExpire(ctx context.Context, s *terminal.Streams, o *snapshotExpireOptions, prefix string) error {
-	cfg, err := o.Load()
-	if err != nil {
-		return err
+// printExpiries prints nothing if no store has a plan.
+func printExpiries(w io.Writer, all []*retention.Result, asJSON bool) error {
+	planned := slices.DeleteFunc(slices.Clone(all), func(e *retention.Result) bool { return e.Plan == nil })
+	if len(planned) > 0 && asJSON {
+		return terminal.WriteJSON(w, struct {
+			*retention.Result
+			Others []*retention.Result `json:"others,omitempty"`
+		}{all[0], all[1:]})
 	}
-	x := expirer{cfg: cfg, prefix: prefix, cluster: o.Cluster, remove: o.remove, here: o.Cluster == ""}
-	if prefix == "" && x.here {
-		x.cluster = o.ClusterHere(ctx, cfg)
-	}
-	if x.policy, err = o.policy(cfg); err != nil {
-		return err
-	}
-	if _, err := snapshot.NewPlan(x.policy, nil, time.Now()); err != nil {
-		return err
-	}
-	if x.trusted, err = host.TrustedSigners(cfg); err != nil {
-		return err
-	}
-	var all []*expiry
-	for _, store := range o.Chosen(cfg) {
-		e, failed := x.store(ctx, store)
-		e.Error, err = text(failed), errors.Join(err, failed)
-		all = append(all, e)
-		if ctx.Err() != nil {
-			break
+	for _, e := range planned {
+		if len(all) > 1 {
+			fmt.Fprintln(w, e.Store)
+		}
+		if err := printExpiry(w, e); err != nil {
+			return err
 		}
 	}
-	return errors.Join(printExpiries(s, all, o.json()), err)
+	return nil
 }
 
-// expirer expires the snapshots in each store, even if another store failed.
-type expirer struct {
-	cfg     config.Config
-	trusted []string
-	policy  snapshot.Policy
-	prefix  string // as it was typed
-	cluster string
-	here    bool // no cluster was named
-	remove  bool
-}
-
-// scope returns the prefix of the names to expire.
-func (x *expirer) scope(ctx context.Context, store snapshot.Store) (string, error) {
-	if x.prefix != "" {
-		return x.prefix, nil
+func printExpiry(w io.Writer, e *retention.Result) error {
+	t := terminal.NewTable(w, "NAME", "SIZE", "STAYS", "WHY")
+	for _, k := range e.Keep {
+		t.Row(k.Name, kib(k.Size), "yes", strings.Join(append(k.Reasons, describeUnverified(k.Candidate)...), ", "))
 	}
-	if x.cluster != "" {
-		return x.cluster + "/", nil
+	for _, c := range e.Remove {
+		t.Row(c.Name, kib(c.Size), "no", strings.Join(describeUnverified(c), ", "))
 	}
-	names, err := snapshot.List(ctx, store, "")
-	if err != nil || len(names) == 0 {
-		return "", err
+	for _, name := range e.Orphans {
+		t.Row(name, "", "no", "left by a run that was killed")
 	}
-	var clusters []string
-	for _, name := range names {
-		clusters = append(clusters, name.Cluster())
+	if err := t.Flush(); err != nil {
+		return err
 	}
-	slices.Sort(clusters)
-	if clusters = slices.Compact(clusters); len(clusters) > 1 {
-		return "", fmt.Errorf("%s: %w: %s", store.URL(), snapshot.ErrSeveralClusters, strings.Join(clusters, ", "))
-	}
-	return clusters[0] + "/", nil
-}
-
-func (x *expirer) store(ctx context.Context, c config.Store) (*expiry, error) {
-	store, err := host.OpenStore(c)
-	if err != nil {
-		return &expiry{}, err
-	}
-	return x.expire(ctx, &library{store, x.cfg, x.trusted}, time.Duration(c.LockFor))
-}
-
-func (x *expirer) expire(ctx context.Context, lib *library, lockFor time.Duration) (*expiry, error) {
-	e := &expiry{Store: lib.URL()}
-	known, err := recallPolicies(lib)
-	if err != nil {
-		return e, err
-	}
-	scope, err := x.scope(ctx, lib.Store)
-	if err != nil {
-		return e, err
-	}
-	e.Plan, err = snapshot.PlanExpiry(ctx, lib.Store, scope, x.policy, lib.trusted, time.Now())
-	if e.Plan != nil && err != nil {
-		err = e.Plan.Allow(func(s *snapshot.ShrinkError) bool {
-			return known.matches(known.key(s.Cluster, s.Node), x.policy) || x.here && known.matches(known.legacyKey(x.prefix), x.policy)
-		})
-		if err != nil {
-			err = fmt.Errorf("%s: %w", lib.URL(), err)
+	if d := e.Deltas; d != nil {
+		fmt.Fprintf(w, "deltas: %d stay, %d are too old, %d are merged into others", d.Stay, d.Old, d.Merged)
+		if d.Done != nil {
+			fmt.Fprintf(w, "; %d removed, %d locked, %d spared", d.Done.Removed, d.Done.Locked, d.Done.Spared)
 		}
+		fmt.Fprintln(w)
 	}
-	if e.Plan != nil {
-		deltas, failed := planDeltas(ctx, lib, e.Plan)
-		e.Deltas, err = deltas, errors.Join(err, failed)
+	return printExpiryTotals(w, e)
+}
+
+func describeUnverified(c snapshot.Candidate) []string {
+	if c.Problem == "" {
+		return nil
 	}
-	if e.Plan == nil || !x.remove {
-		return e, err
+	return []string{"not verified: " + c.Problem}
+}
+
+func printExpiryTotals(w io.Writer, e *retention.Result) error {
+	if len(e.Extended) > 0 {
+		fmt.Fprintf(w, "the locks of %d were extended\n", len(e.Extended))
 	}
-	if err == nil {
-		e.Done, err = snapshot.Expire(ctx, lib.Store, e.Plan)
+	if e.Done == nil {
+		why := "nothing was removed without --delete"
+		if e.Error != "" {
+			why = "nothing was removed, because the plan is refused"
+		}
+		_, err := fmt.Fprintf(w, "%d of %d would go, and %d remains: %s\n", len(e.Remove), len(e.Keep)+len(e.Remove), len(e.Orphans), why)
+		return err
 	}
-	if err == nil {
-		err = known.remember(e.Plan, x.policy, x.prefix)
+	d := e.Done
+	for _, name := range d.Locked {
+		fmt.Fprintf(w, "%s is locked by the store: it stays\n", name)
 	}
-	unextended := e.extend(ctx, lib.Store, lockFor)
-	if err == nil && e.Deltas != nil {
-		err = e.Deltas.remove(ctx, lib)
+	for _, name := range d.Spared {
+		fmt.Fprintf(w, "%s changed since the plan was made: it stays\n", name)
 	}
-	return e, errors.Join(err, unextended)
+	_, err := fmt.Fprintf(w, "%d removed, and %d remains\n", len(d.Removed), len(d.Orphans))
+	return err
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -12,17 +13,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/swarmdr/swarmdr/internal/ops/catalog"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-type snapshotListOptions struct {
-	snapshotOptions
-	long bool
-}
-
 func newSnapshotListCommand(s *terminal.Streams) *cobra.Command {
-	o := snapshotListOptions{}
+	o, long := snapshotOptions{}, false
 	c := &cobra.Command{
 		Use:   "list [PREFIX]",
 		Short: "List the snapshots in a store",
@@ -35,127 +33,65 @@ gap. In JSON, next_chain is the first chain that ends after a snapshot was taken
 ` + exitHelp,
 		Example: "  swarmdr snapshot list --store file:///var/lib/swarmdr/snapshots -o json",
 		Args:    cobra.MaximumNArgs(1),
-		RunE: func(c *cobra.Command, args []string) error {
-			prefix := ""
-			if len(args) > 0 {
-				prefix = args[0]
+		RunE: o.catalogRun(s, func(ctx context.Context, cat *catalog.Catalog, args []string) error {
+			entries, err := cat.Entries(ctx, strings.Join(args, ""))
+			if err != nil {
+				return err
 			}
-			return runSnapshotList(c.Context(), s, &o, prefix)
-		},
+			if len(entries) == 0 {
+				fmt.Fprintf(s.Err, "no snapshots in %s\n", cat.URL())
+			}
+			shipped, err := cat.Chains(ctx, entries)
+			if err != nil {
+				return err
+			}
+			if !long {
+				return printEntries(ctx, s, cat, entries, shipped, o.json())
+			}
+			manifests, err := cat.Manifests(ctx, entries)
+			return errors.Join(printSnapshots(s, manifests, shipped, o.json()), err)
+		}),
 	}
 	o.AddFlags(c)
-	c.Flags().BoolVarP(&o.long, "long", "l", false, "read the manifests too")
+	c.Flags().BoolVarP(&long, "long", "l", false, "read the manifests too")
 	return c
 }
 
-func runSnapshotList(ctx context.Context, s *terminal.Streams, o *snapshotListOptions, prefix string) error {
-	lib, err := o.openLibrary()
-	if err != nil {
-		return err
-	}
-	entries, err := complete(ctx, lib, prefix)
-	if err != nil {
-		return err
-	}
-	if len(entries) == 0 {
-		fmt.Fprintf(s.Err, "no snapshots in %s\n", lib.URL())
-	}
-	shipped, err := listChains(ctx, lib.Store, entries)
-	if err != nil {
-		return err
-	}
-	if !o.long {
-		return printEntries(ctx, s, lib, entries, shipped, o.json())
-	}
-	manifests, bad := loadAll(ctx, lib, names(entries))
-	return errors.Join(printSnapshots(s, manifests, shipped, o.json()), bad)
-}
-
-// complete returns the entries that have a manifest.
-func complete(ctx context.Context, lib *library, prefix string) ([]snapshot.Entry, error) {
-	all, err := snapshot.Entries(ctx, lib.Store, prefix)
-	if err != nil {
-		return nil, err
-	}
-	entries := []snapshot.Entry{}
-	for _, e := range all {
-		if e.Manifest {
-			entries = append(entries, e)
-		}
-	}
-	return entries, nil
-}
-
-func names(entries []snapshot.Entry) []snapshot.Name {
-	var names []snapshot.Name
-	for _, e := range entries {
-		names = append(names, e.Name)
-	}
-	return names
-}
-
-// loadAll skips manifests that cannot be loaded: a damaged or planted one must not hide
-// the others.
-func loadAll(ctx context.Context, lib *library, names []snapshot.Name) ([]*snapshot.Manifest, error) {
-	manifests, bad := []*snapshot.Manifest{}, failures(nil)
-	for _, l := range snapshot.LoadAll(ctx, lib.Store, names, lib.trusted) {
-		if l.Err != nil {
-			bad.add(l.Err)
-			continue
-		}
-		manifests = append(manifests, l.Manifest)
-	}
-	return manifests, bad.err()
-}
-
-func printEntries(ctx context.Context, s *terminal.Streams, lib *library, entries []snapshot.Entry, shipped chains, asJSON bool) error {
+func printEntries(ctx context.Context, s *terminal.Streams, cat *catalog.Catalog, entries []snapshot.Entry, shipped catalog.Chains, asJSON bool) error {
 	if asJSON {
 		listed := []listedEntry{}
 		for _, e := range entries {
-			listed = append(listed, listedEntry{e, shipped.after(e.Name)})
+			listed = append(listed, listedEntry{e, shipped.After(e.Name)})
 		}
 		return terminal.WriteJSON(s.Out, listed)
 	}
-	hosts := hostnames(ctx, lib, entries)
+	hosts := cat.Hostnames(ctx, entries)
 	t := terminal.NewTable(s.Out, "NAME", "HOST", "AGE", "SIZE", "NOTES")
 	for _, e := range entries {
-		t.Row(e.Name, cmp.Or(hosts[e.Name.Node()], "-"), age(e.Name.Time()), kib(e.Size), strings.Join(notes(e), ", "))
+		t.Row(e.Name, cmp.Or(hosts[e.Name.Node()], "-"), age(e.Name.Time()), kib(e.Size), notesColumn(e))
 	}
-	return errors.Join(t.Flush(), shipped.print(s.Out))
+	return errors.Join(t.Flush(), printChains(s.Out, shipped))
 }
 
-// hostnames maps node ids to host names. It reads one manifest per node.
-func hostnames(ctx context.Context, lib *library, entries []snapshot.Entry) map[string]string {
-	newest, hosts := map[string]snapshot.Name{}, map[string]string{}
-	for _, e := range entries {
-		newest[e.Name.Node()] = max(newest[e.Name.Node()], e.Name)
-	}
-	for _, l := range snapshot.LoadAll(ctx, lib.Store, slices.Collect(maps.Values(newest)), lib.trusted) {
-		if l.Err == nil {
-			hosts[l.Name.Node()] = l.Manifest.Hostname
-		}
-	}
-	return hosts
-}
-
-func notes(e snapshot.Entry) []string {
+func notesColumn(e snapshot.Entry) string {
 	var notes []string
-	for _, n := range []struct {
-		is   bool
-		what string
-	}{{!e.Archive, "no archive"}, {e.Bad, "bad"}, {e.Protected, "protected"}} {
-		if n.is {
-			notes = append(notes, n.what)
-		}
+	if !e.Archive {
+		notes = append(notes, "no archive")
 	}
-	return notes
+	if e.Bad {
+		notes = append(notes, "bad")
+	}
+	if e.Protected {
+		notes = append(notes, "protected")
+	}
+	return strings.Join(notes, ", ")
 }
 
-func printSnapshots(s *terminal.Streams, manifests []*snapshot.Manifest, shipped chains, asJSON bool) error {
+func printSnapshots(s *terminal.Streams, manifests []*snapshot.Manifest, shipped catalog.Chains, asJSON bool) error {
 	if asJSON {
 		listed := []listedManifest{}
 		for _, m := range manifests {
-			listed = append(listed, listedManifest{m, shipped.after(m.Name)})
+			listed = append(listed, listedManifest{m, shipped.After(m.Name)})
 		}
 		return terminal.WriteJSON(s.Out, listed)
 	}
@@ -165,7 +101,7 @@ func printSnapshots(s *terminal.Streams, manifests []*snapshot.Manifest, shipped
 		t.Row(m.Name, m.Hostname, modeColumn(m), age(m.Created), kib(m.SealedSize),
 			c.Index, c.Objects["service"], c.Objects["secret"], c.Objects["config"], keyColumn(c))
 	}
-	return errors.Join(t.Flush(), shipped.print(s.Out))
+	return errors.Join(t.Flush(), printChains(s.Out, shipped))
 }
 
 func age(at time.Time) time.Duration { return time.Since(at).Round(time.Second) }
@@ -184,4 +120,30 @@ func keyColumn(c snapshot.Contents) string {
 		return "none needed"
 	}
 	return c.KeyFingerprint
+}
+
+// listedEntry and listedManifest are the elements of snapshot list in JSON.
+type (
+	listedEntry struct {
+		snapshot.Entry
+		NextChain *delta.Span `json:"next_chain,omitempty"`
+	}
+	listedManifest struct {
+		*snapshot.Manifest
+		NextChain *delta.Span `json:"next_chain,omitempty"`
+	}
+)
+
+func printChains(w io.Writer, c catalog.Chains) error {
+	if len(c) == 0 {
+		return nil
+	}
+	fmt.Fprintln(w)
+	t := terminal.NewTable(w, "SHIPPED LOG OF", "INDEXES", "FROM", "UNTIL", "AGE", "SIZE")
+	for _, cluster := range slices.Sorted(maps.Keys(c)) {
+		for _, s := range c[cluster] {
+			t.Row(cluster, fmt.Sprintf("%d-%d", s.First, s.Last), s.From.Format(time.RFC3339), s.Until.Format(time.RFC3339), age(s.Until), kib(s.Size))
+		}
+	}
+	return t.Flush()
 }

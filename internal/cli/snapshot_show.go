@@ -1,13 +1,16 @@
 package cli
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/swarmdr/swarmdr/internal/ops/catalog"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -24,72 +27,30 @@ archive is not read. NAME may be any part that occurs in one name.
 		Example: `  swarmdr snapshot show latest
   swarmdr snapshot show latest -o json`,
 		Args:              oneArg("the name of one snapshot, or latest"),
-		ValidArgsFunction: completeName(&o.snapshotOptions),
-		RunE:              func(c *cobra.Command, args []string) error { return runSnapshotShow(c.Context(), s, &o, args[0]) },
+		ValidArgsFunction: o.completeName,
+		RunE: o.catalogRun(s, func(ctx context.Context, cat *catalog.Catalog, args []string) error {
+			d, err := cat.Describe(ctx, args[0], o.Latest)
+			if err != nil {
+				return err
+			}
+			if o.json() {
+				return terminal.WriteJSON(s.Out, d)
+			}
+			return printDetails(s.Out, d)
+		}),
 	}
 	o.AddFlags(c)
 	return c
 }
 
-// shown is a manifest, with the markers and the lock in the store.
-type shown struct {
-	*snapshot.Manifest
-	SignedBy    string           `json:"signed_by,omitempty"`
-	Protected   *snapshot.Marker `json:"protected,omitempty"`
-	Bad         *snapshot.Marker `json:"bad,omitempty"`
-	LockedUntil time.Time        `json:"locked_until,omitzero"`
-}
-
-func runSnapshotShow(ctx context.Context, s *terminal.Streams, o *namedOptions, ref string) error {
-	lib, err := o.openLibrary()
-	if err != nil {
-		return err
-	}
-	l, err := lib.find(ctx, ref, o.latestOptions)
-	if err != nil {
-		return err
-	}
-	d := shown{Manifest: l.Manifest, SignedBy: l.SignedBy}
-	if err := d.readMarkers(ctx, lib.Store); err != nil {
-		return err
-	}
-	if o.json() {
-		return terminal.WriteJSON(s.Out, d)
-	}
-	return d.print(s)
-}
-
-func (d *shown) readMarkers(ctx context.Context, store snapshot.Store) error {
-	kept, err := snapshot.Protections(ctx, store, string(d.Name))
-	failed, badErr := snapshot.Failures(ctx, store, string(d.Name))
-	if len(kept) > 0 {
-		d.Protected = &kept[0]
-	}
-	if len(failed) > 0 {
-		d.Bad = &failed[0]
-	}
-	if err := errors.Join(err, badErr); err != nil {
-		return err
-	}
-	locks, ok := store.(snapshot.Locker)
-	if !ok {
-		return nil
-	}
-	d.LockedUntil, err = locks.LockedUntil(ctx, d.Name.Archive())
-	if errors.Is(err, snapshot.ErrNotExist) { // list and verify report this
-		return nil
-	}
-	return err
-}
-
-func (d *shown) print(s *terminal.Streams) error {
+func printDetails(w io.Writer, d *catalog.Details) error {
 	c := d.Contents
-	fmt.Fprintln(s.Out, d.Name)
-	t := terminal.NewTable(s.Out, "", "")
+	fmt.Fprintln(w, d.Name)
+	t := terminal.NewTable(w, "", "")
 	t.Row("  manager", fmt.Sprintf("%s, node %s, %s", d.Hostname, c.NodeID, c.Address))
 	t.Row("  engine", d.Engine)
 	t.Row("  cluster", c.ClusterID)
-	t.Row("  taken", fmt.Sprintf("%s, %s ago, %s", d.Created.Format(time.RFC3339), age(d.Created), d.mode()))
+	t.Row("  taken", fmt.Sprintf("%s, %s ago, %s", d.Created.Format(time.RFC3339), age(d.Created), describeMode(d.Manifest)))
 	if d.DurationMS > 0 {
 		t.Row("  took", fmt.Sprintf("%.1f s until it was stored and read back", float64(d.DurationMS)/1000))
 	}
@@ -99,12 +60,12 @@ func (d *shown) print(s *terminal.Streams) error {
 	t.Row("  certificate", "until "+c.CertificateExpires.Format(time.RFC3339))
 	t.Row("  archive", fmt.Sprintf("%s of %d files, SHA-256 %s", kib(d.SealedSize), len(d.Files), d.SealedSHA256))
 	t.Row("  sealed to", strings.Join(d.Recipients, ", "))
-	t.Row("  signed by", d.signature())
+	t.Row("  signed by", cmp.Or(d.SignedBy, "not checked: no trusted_signers in the configuration"))
 	if d.Protected != nil {
-		t.Row("  protected", note(d.Protected))
+		t.Row("  protected", formatMarker(d.Protected))
 	}
 	if d.Bad != nil {
-		t.Row("  bad", note(d.Bad))
+		t.Row("  bad", formatMarker(d.Bad))
 	}
 	if !d.LockedUntil.IsZero() {
 		t.Row("  locked", "until "+d.LockedUntil.Format(time.RFC3339))
@@ -112,7 +73,7 @@ func (d *shown) print(s *terminal.Streams) error {
 	return t.Flush()
 }
 
-func (d *shown) mode() string {
+func describeMode(d *snapshot.Manifest) string {
 	if d.Mode == snapshot.Hot && d.Unmarked {
 		return "hot, without a mark: it may lack the last acknowledged writes"
 	}
@@ -122,13 +83,6 @@ func (d *shown) mode() string {
 	return fmt.Sprintf("cold, the engine was down for %.1f s", float64(d.DownMS)/1000)
 }
 
-func (d *shown) signature() string {
-	if d.SignedBy == "" {
-		return "not checked: no trusted_signers in the configuration"
-	}
-	return d.SignedBy
-}
-
-func note(m *snapshot.Marker) string {
+func formatMarker(m *snapshot.Marker) string {
 	return fmt.Sprintf("%s (%s, %s)", m.Reason, m.By, m.At.Format(time.RFC3339))
 }

@@ -4,25 +4,28 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
+	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/host"
-	"github.com/swarmdr/swarmdr/internal/store/pitr"
+	"github.com/swarmdr/swarmdr/internal/ops/verify"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
-	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
+
+// exitBroken is the exit code for snapshots that do not follow from each other.
+const exitBroken = 8
 
 type snapshotVerifyOptions struct {
 	namedOptions
 	identityOptions
 	keysOptions
 	atOptions
-	all    bool
-	sample string
-	mark   bool
+	all, mark  bool
+	sampleText string
+	sample     *snapshot.Sample // set by validate
 }
 
 func newSnapshotVerifyCommand(s *terminal.Streams) *cobra.Command {
@@ -59,18 +62,27 @@ signatures, digests and indexes of the deltas after the latest snapshot are chec
   swarmdr snapshot verify latest -i /root/identity.txt --unlock-key-file /root/unlock.key
   swarmdr snapshot verify --all --sample 10% --mark`,
 		Args:              cobra.MaximumNArgs(1),
-		ValidArgsFunction: completeName(&o.snapshotOptions),
+		ValidArgsFunction: o.completeName,
 		PreRunE:           func(_ *cobra.Command, args []string) error { return o.validate(args) },
-		RunE: func(c *cobra.Command, args []string) error {
-			return runSnapshotVerify(c.Context(), s, &o, args)
-		},
+		RunE: o.hostRun(s, nil, func(ctx context.Context, h *host.Host, args []string) error {
+			how := verify.Options{Identities: o.Identities, Keys: o.KeySources, Mark: o.mark, By: userAtHost()}
+			if o.all {
+				results, err := verify.Stores(ctx, h, how, o.sample)
+				return errors.Join(printVerifiedStores(s.Out, results, o.json()), err)
+			}
+			r, err := verify.Snapshot(ctx, h, how, args[0], o.Latest, o.at)
+			if r != nil && o.json() {
+				return errors.Join(terminal.WriteJSON(s.Out, r), err)
+			}
+			if err != nil {
+				return err
+			}
+			return printVerified(s.Out, r)
+		}),
 	}
-	o.namedOptions.AddFlags(c)
-	o.identityOptions.AddFlags(c)
-	o.keysOptions.AddFlags(c)
-	o.atOptions.AddFlags(c)
+	addFlags(c, &o.namedOptions, &o.identityOptions, &o.keysOptions, &o.atOptions)
 	c.Flags().BoolVar(&o.all, "all", false, "check every snapshot")
-	c.Flags().StringVar(&o.sample, "sample", "", "with --all: read this `PART` of the archives, as 10% or 2/7")
+	c.Flags().StringVar(&o.sampleText, "sample", "", "with --all: read this `PART` of the archives, as 10% or 2/7")
 	c.Flags().BoolVar(&o.mark, "mark", false, "note the outcome in the store")
 	return c
 }
@@ -79,13 +91,15 @@ func (o *snapshotVerifyOptions) validate(args []string) error {
 	if len(args) == 0 && !o.all {
 		return usagef("want the name of one snapshot, or latest, got 0 arguments")
 	}
-	if len(args) == 1 && o.all || o.sample != "" && !o.all {
+	if len(args) == 1 && o.all || o.sampleText != "" && !o.all {
 		return usagef("--all takes no name, and --sample needs --all")
 	}
-	if o.sample != "" {
-		if _, err := snapshot.ParseSample(o.sample); err != nil {
+	if o.sampleText != "" {
+		sample, err := snapshot.ParseSample(o.sampleText)
+		if err != nil {
 			return host.UsageError{Err: err}
 		}
+		o.sample = &sample
 	}
 	if o.all && o.atText != "" {
 		return usagef("--at takes one snapshot, or latest, not --all")
@@ -93,186 +107,78 @@ func (o *snapshotVerifyOptions) validate(args []string) error {
 	return errors.Join(o.parseAt(), o.outputOptions.Validate())
 }
 
-// verifier checks snapshots one by one. newest holds each cluster's newest snapshot.
-type verifier struct {
-	*library
-	o      *snapshotVerifyOptions
-	ids    *snapshot.Identities
-	keys   unlockKeys
-	newest map[string]snapshot.Name
-}
-
-// verdict is the result for one snapshot. Replayed is true if its log was decrypted and
-// replayed, Marked if it is marked as bad. NeedsKey is the fingerprint of a missing
-// unlock key.
-type verdict struct {
-	Name     snapshot.Name     `json:"name"`
-	Created  time.Time         `json:"created,omitzero"`
-	SignedBy string            `json:"signed_by,omitempty"`
-	Replayed bool              `json:"replayed"`
-	Contents snapshot.Contents `json:"contents,omitzero"`
-	Error    string            `json:"error,omitempty"`
-	Marked   bool              `json:"marked,omitempty"`
-	NeedsKey string            `json:"needs_key,omitempty"`
-	// ReplayedTo is how far the shipped log was replayed. Deltas counts those that were
-	// checked without an identity.
-	ReplayedTo *snapshot.Replayed `json:"replayed_to,omitempty"`
-	Deltas     int                `json:"deltas,omitempty"`
-	err        error
-}
-
-func runSnapshotVerify(ctx context.Context, s *terminal.Streams, o *snapshotVerifyOptions, args []string) error {
-	cfg, err := o.Load()
-	if err != nil {
-		return err
-	}
-	v := &verifier{library: &library{cfg: cfg}, o: o}
-	if v.trusted, err = host.TrustedSigners(cfg); err != nil {
-		return err
-	}
-	if v.ids, err = o.identityOptions.Read(); err != nil {
-		return err
-	}
-	if v.keys, err = o.keysOptions.read(ctx, cfg); err != nil {
-		return err
-	}
-	if o.all {
-		return v.verifyStores(ctx, s)
-	}
-	if v.Store, err = o.storeOptions.Open(cfg); err != nil {
-		return err
-	}
-	found, err := o.latestOptions.Find(ctx, cfg, v.Store, args[0])
-	if err != nil {
-		return err
-	}
-	d := v.verifyShipped(ctx, args[0], snapshot.LoadAll(ctx, v.Store, []snapshot.Name{found.Name}, v.trusted)[0])
-	err = errors.Join(d.err, found.Passed)
-	if o.json() {
-		return errors.Join(terminal.WriteJSON(s.Out, d), err)
-	}
-	if err != nil {
-		return err
-	}
-	return d.print(s)
-}
-
-// verify checks one snapshot, and records the result if --mark was given.
-func (v *verifier) verify(ctx context.Context, l snapshot.Loaded) verdict {
-	d := verdict{Name: l.Name, SignedBy: l.SignedBy, err: l.Err}
-	if l.Err == nil {
-		d.Created, d.Contents = l.Manifest.Created, l.Manifest.Contents
-		d.err = v.checkArchive(ctx, &d, l.Manifest)
-	}
-	if v.o.mark && ctx.Err() == nil {
-		marked, err := snapshot.Record(ctx, v.Store, l.Name, d.err, d.Replayed, userAtHost())
-		d.Marked, d.err = marked, errors.Join(d.err, err)
-	}
-	d.Error = text(d.err)
-	return d
-}
-
-// checkArchive checks the archive as far as the given keys allow.
-func (v *verifier) checkArchive(ctx context.Context, d *verdict, m *snapshot.Manifest) error {
-	if v.ids == nil {
-		return snapshot.Check(ctx, v.Store, m)
-	}
-	key, missing := v.keys.forManifest(m)
-	if missing != nil {
-		d.NeedsKey = m.Contents.KeyFingerprint
-		return v.checkUnopened(ctx, m, missing)
-	}
-	scratch, err := host.StateDir(v.cfg)
-	if err != nil {
-		return err
-	}
-	opened, err := snapshot.Fetch(ctx, v.Store, m, v.ids, scratch)
-	if err != nil {
-		return err
-	}
-	defer opened.Close()
-	d.Replayed = true
-	return snapshot.VerifyContents(opened, m, key)
-}
-
-// checkUnopened checks a snapshot without its unlock key. With --all, a missing key is an
-// error only for the newest of a cluster, which a recovery would use: older ones may
-// need a key from before a rotation.
-func (v *verifier) checkUnopened(ctx context.Context, m *snapshot.Manifest, missing error) error {
-	if !v.o.all {
-		return missing
-	}
-	if v.newest[m.Name.Cluster()] != m.Name {
-		missing = nil
-	}
-	return errors.Join(snapshot.Check(ctx, v.Store, m), missing)
-}
-
-func (d verdict) print(s *terminal.Streams) error {
-	fmt.Fprintf(s.Out, "%s: good\n", d.Name)
+func printVerified(w io.Writer, d *verify.Result) error {
+	fmt.Fprintf(w, "%s: good\n", d.Name)
 	if d.SignedBy != "" {
-		fmt.Fprintf(s.Out, "  signed by %s\n", d.SignedBy)
+		fmt.Fprintf(w, "  signed by %s\n", d.SignedBy)
 	} else {
-		fmt.Fprintln(s.Out, "  signature not checked: no trusted_signers in the configuration")
+		fmt.Fprintln(w, "  signature not checked: no trusted_signers in the configuration")
 	}
 	if d.ReplayedTo != nil {
-		fmt.Fprintf(s.Out, "  replayed %s\n", d.ReplayedTo)
+		fmt.Fprintf(w, "  replayed %s\n", d.ReplayedTo)
 	}
 	if d.Deltas > 0 {
-		fmt.Fprintf(s.Out, "  %s after it: digests as signed, no index missing\n", terminal.Count(d.Deltas, "delta", "deltas"))
+		fmt.Fprintf(w, "  %s after it: digests as signed, no index missing\n", terminal.Count(d.Deltas, "delta", "deltas"))
 	}
 	c := d.Contents
 	if !d.Replayed {
-		_, err := fmt.Fprintln(s.Out, "  digest as in the manifest; not opened: no --identity given")
+		_, err := fmt.Fprintln(w, "  digest as in the manifest; not opened: no --identity given")
 		return err
 	}
-	_, err := fmt.Fprintf(s.Out, "  opened, decrypted and replayed to index %d: %d services, %d secrets, %d configs, %d networks, %d nodes\n",
+	_, err := fmt.Fprintf(w, "  opened, decrypted and replayed to index %d: %d services, %d secrets, %d configs, %d networks, %d nodes\n",
 		c.Index, c.Objects["service"], c.Objects["secret"], c.Objects["config"], c.Objects["network"], c.Objects["node"])
 	return err
 }
 
-// verifyShipped checks the snapshot that ref resolved to, and its deltas. A bad delta
-// never marks the snapshot as bad.
-func (v *verifier) verifyShipped(ctx context.Context, ref string, l snapshot.Loaded) verdict {
-	t := v.o.replayTarget(ref, l.Manifest)
-	d := verdict{Name: l.Name, err: l.Err}
-	if t.At.IsZero() {
-		d = v.verify(ctx, l)
+// printVerifiedStores prints nothing if no store could be listed.
+func printVerifiedStores(w io.Writer, all []*verify.StoreResult, asJSON bool) error {
+	listed := slices.DeleteFunc(slices.Clone(all), func(r *verify.StoreResult) bool { return r.Breaks == nil })
+	if len(listed) > 0 && asJSON {
+		return terminal.WriteJSON(w, struct {
+			*verify.StoreResult
+			Others []*verify.StoreResult `json:"others,omitempty"`
+		}{all[0], all[1:]})
 	}
-	switch {
-	case d.err != nil:
-	case !t.At.IsZero():
-		d.err = v.checkReplay(ctx, &d, t)
-	case t.Latest && v.ids == nil:
-		d.Deltas, d.err = delta.Check(ctx, v.Store, l.Manifest, v.trusted)
-	case t.Latest:
-		var shipped bool
-		if shipped, d.err = delta.Exists(ctx, v.Store, l.Name.Cluster()); shipped {
-			d.err = v.checkReplay(ctx, &d, t)
+	for _, r := range listed {
+		if len(all) > 1 {
+			fmt.Fprintln(w, r.Store)
+		}
+		if err := printVerifiedStore(w, r); err != nil {
+			return err
 		}
 	}
-	d.Error = text(d.err)
-	return d
+	return nil
 }
 
-// checkReplay builds the directory that a recovery would begin with.
-func (v *verifier) checkReplay(ctx context.Context, d *verdict, t pitr.Target) error {
-	if v.ids == nil {
-		return host.KeyError{Err: host.ErrNoIdentity}
+func printVerifiedStore(w io.Writer, r *verify.StoreResult) error {
+	t := terminal.NewTable(w, "NAME", "RESULT", "INDEX")
+	for _, d := range r.Snapshots {
+		t.Row(d.Name, describeVerified(d), d.Contents.Index)
 	}
-	scratch, err := host.StateDir(v.cfg)
-	if err != nil {
+	if err := t.Flush(); err != nil {
 		return err
 	}
-	opened, err := (&pitr.Reader{Store: v.Store, Identities: v.ids, Key: v.keys.forManifest, Trusted: v.trusted, ScratchDir: scratch}).OpenDirectory(ctx, t)
-	if err != nil {
-		return err
+	for _, b := range r.Breaks {
+		fmt.Fprintf(w, "%s: %s\n  %s\n  %s\n", b.Kind, b.Words, b.Names[0], b.Names[1])
+		if b.Accepted != nil {
+			fmt.Fprintf(w, "  accepted: %s\n", formatMarker(b.Accepted))
+		}
 	}
-	defer opened.Close()
-	m := opened.Manifest
-	d.Name, d.Created, d.Contents, d.Replayed, d.ReplayedTo = m.Name, m.Created, m.Contents, true, opened.Replayed
-	if _, d.SignedBy, err = snapshot.Load(ctx, v.Store, m.Name, v.trusted); err != nil {
-		return err
+	if r.NeedKey > 0 {
+		fmt.Fprintf(w, "%d not opened: the unlock key was not given\n", r.NeedKey)
 	}
-	return opened.Break
+	_, err := fmt.Fprintf(w, "%d verified, %d left out, %d breaks\n", len(r.Snapshots), r.Skipped, len(r.Breaks))
+	return err
+}
+
+func describeVerified(d verify.Result) string {
+	switch {
+	case d.Error != "":
+		return d.Error
+	case d.Replayed:
+		return "good"
+	case d.NeedsKey != "":
+		return "digest good, not opened: needs the unlock key " + d.NeedsKey
+	}
+	return "digest good, not opened"
 }

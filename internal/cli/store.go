@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
+
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -14,7 +16,7 @@ func newStoreCommand(s *terminal.Streams) *cobra.Command {
 }
 
 func newStoreCheckCommand(s *terminal.Streams) *cobra.Command {
-	o := storeCheckOptions{}
+	o := snapshotOptions{}
 	c := &cobra.Command{
 		Use:   "check",
 		Short: "Try out all that a backup relies on",
@@ -28,13 +30,10 @@ AWS_ACCESS_KEY_ID and so on.
 ` + storeCheckExits,
 		Example: `  swarmdr store check
   swarmdr store check --store s3://swarm-backups/prod -o json`,
-		Args:    cobra.NoArgs,
-		PreRunE: func(*cobra.Command, []string) error { return o.outputOptions.Validate() },
-		RunE:    func(c *cobra.Command, _ []string) error { return runStoreCheck(c.Context(), s, &o) },
+		Args: cobra.NoArgs,
+		RunE: o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, _ []string) error { return runStoreCheck(ctx, s, h, o.json()) }),
 	}
-	o.configOptions.AddFlags(c)
-	o.storeOptions.AddFlags(c)
-	o.outputOptions.AddFlags(c)
+	o.AddFlags(c)
 	return c
 }
 
@@ -47,24 +46,14 @@ Exit codes:
   130  interrupted
 `
 
-type storeCheckOptions struct {
-	configOptions
-	storeOptions
-	outputOptions
-}
-
 type storeReport struct {
 	URL     string          `json:"url"`
 	Good    bool            `json:"good"`
 	Answers snapshot.Report `json:"answers"`
 }
 
-func runStoreCheck(ctx context.Context, s *terminal.Streams, o *storeCheckOptions) error {
-	cfg, err := o.Load()
-	if err != nil {
-		return err
-	}
-	stores, err := o.storeOptions.OpenAll(cfg)
+func runStoreCheck(ctx context.Context, s *terminal.Streams, h *host.Host, asJSON bool) error {
+	stores, err := h.Stores()
 	if err != nil {
 		return err
 	}
@@ -77,7 +66,7 @@ func runStoreCheck(ctx context.Context, s *terminal.Streams, o *storeCheckOption
 		reports = append(reports, storeReport{store.URL(), !answers.Failed(), answers})
 		bad = bad || answers.Failed()
 	}
-	if err := printStoreReports(s, reports, o.json()); err != nil {
+	if err := printStoreReports(s, reports, asJSON); err != nil {
 		return err
 	}
 	if bad {

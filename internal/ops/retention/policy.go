@@ -1,11 +1,7 @@
-package cli
+package retention
 
 import (
-	"encoding/json"
-	"errors"
-	"fmt"
-	"io/fs"
-	"os"
+	"maps"
 	"path/filepath"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
@@ -21,19 +17,13 @@ type knownPolicies struct {
 	known map[string]snapshot.Policy
 }
 
-func recallPolicies(lib *library) (*knownPolicies, error) {
-	k := &knownPolicies{filepath.Join(lib.cfg.StateDir, "expire.json"), lib.URL(), map[string]snapshot.Policy{}}
-	data, err := os.ReadFile(k.path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return k, nil
+func readPolicies(stateDir, store string) (*knownPolicies, error) {
+	k := &knownPolicies{filepath.Join(stateDir, "expire.json"), store, map[string]snapshot.Policy{}}
+	known, err := durable.ReadJSON[map[string]snapshot.Policy](k.path, "last policy")
+	if known != nil {
+		maps.Copy(k.known, *known)
 	}
-	if err != nil {
-		return nil, fmt.Errorf("read last policy: %w", err)
-	}
-	if err := json.Unmarshal(data, &k.known); err != nil {
-		return nil, fmt.Errorf("read last policy %s: %v", k.path, err)
-	}
-	return k, nil
+	return k, err
 }
 
 func (k *knownPolicies) key(cluster, node string) string {
@@ -50,31 +40,27 @@ func (k *knownPolicies) matches(key string, p snapshot.Policy) bool {
 	return ok && last == p
 }
 
-// remember saves the policy for each manager of the plan. It replaces the one for all
+// save records the policy for each manager of the plan. It replaces the one for all
 // names with that prefix.
-func (k *knownPolicies) remember(plan *snapshot.Plan, p snapshot.Policy, prefix string) error {
+func (k *knownPolicies) save(plan *snapshot.Plan, p snapshot.Policy, prefix string) error {
 	_, changed := k.known[k.legacyKey(prefix)]
 	delete(k.known, k.legacyKey(prefix))
-	note := func(name snapshot.Name) {
+	record := func(name snapshot.Name) {
 		if key := k.key(name.Cluster(), name.Node()); !k.matches(key, p) {
 			k.known[key], changed = p, true
 		}
 	}
 	for _, kept := range plan.Keep {
-		note(kept.Name)
+		record(kept.Name)
 	}
 	for _, removed := range plan.Remove {
-		note(removed.Name)
+		record(removed.Name)
 	}
 	if !changed {
 		return nil
 	}
-	data, err := json.MarshalIndent(k.known, "", "  ")
-	if err != nil {
-		return fmt.Errorf("encode policy: %w", err)
-	}
 	if err := durable.MkdirAll(filepath.Dir(k.path)); err != nil {
 		return err
 	}
-	return durable.WriteFile(k.path, append(data, '\n'), 0o600)
+	return durable.WriteJSON(k.path, k.known)
 }

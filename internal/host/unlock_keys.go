@@ -1,0 +1,64 @@
+package host
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
+)
+
+// KeySources name the unlock keys of snapshots from before and after a key rotation: several
+// files, or one command. Without either, the configuration names the key.
+type KeySources struct {
+	Files   []string
+	Command string
+}
+
+// UnlockKeys are the keys that a manifest chooses from.
+type UnlockKeys []unlock.Key
+
+// UnlockKeys reads the keys. It returns none if no source is named.
+func (h *Host) UnlockKeys(ctx context.Context, from KeySources) (UnlockKeys, error) {
+	files := from.Files
+	if len(files) == 0 {
+		files = []string{""}
+	}
+	var keys UnlockKeys
+	for _, file := range files {
+		source := *h
+		source.options.KeyFile, source.options.KeyCommand = file, from.Command
+		key, err := source.UnlockKey(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if !key.IsZero() {
+			keys = append(keys, key)
+		}
+	}
+	return keys, nil
+}
+
+// ForManifest returns the key that the manifest names, or the zero key if none is needed. It
+// returns ErrLocked without any keys, and ErrWrongKey if none of them fits.
+func (k UnlockKeys) ForManifest(m *snapshot.Manifest) (unlock.Key, error) {
+	want := m.Contents.KeyFingerprint
+	if !m.Contents.Autolock {
+		return unlock.Key{}, nil
+	}
+	var have []string
+	for _, key := range k {
+		if key.Fingerprint() == want {
+			return key, nil
+		}
+		have = append(have, key.Fingerprint())
+	}
+	switch len(have) {
+	case 0:
+		return unlock.Key{}, fmt.Errorf("%s needs the unlock key %s: %w", m.Name, want, unlock.ErrLocked)
+	case 1:
+		return unlock.Key{}, fmt.Errorf("%s needs the unlock key %s, the given one is %s: %w", m.Name, want, have[0], unlock.ErrWrongKey)
+	}
+	return unlock.Key{}, fmt.Errorf("%s needs the unlock key %s, the given ones are %s: %w", m.Name, want, strings.Join(have, ", "), unlock.ErrWrongKey)
+}
