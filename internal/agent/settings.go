@@ -16,7 +16,7 @@ var _ rpc.Sharer = (*Agent)(nil)
 
 // ConfigCopy is the file in the state directory with the configuration that the agent
 // has accepted.
-const ConfigCopy = "agent.yaml"
+const ConfigCopy = setup.AgentConfigCopy
 
 // Settings implements rpc.Sharer.
 func (a *Agent) Settings(caller string) (*rpc.Settings, error) {

@@ -3,64 +3,71 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
-	"log/slog"
+	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
-	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/backup"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
-	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 type backupOptions struct {
-	configOptions
-	dockerHostOptions
-	keyOptions
-	storeOptions
+	hostOptions
 	sealOptions
 	outputOptions
-	allOptions
-	lockOptions
-	mode        string
-	quiet       bool
-	allowOutage bool
-	unmarked    bool
-	lease       string
-	progressFD  int
+	backup     backup.Options
+	all, quiet bool
+	newerThan  time.Duration
+	progressFD int
 }
 
 func (o *backupOptions) AddFlags(c *cobra.Command) {
-	o.configOptions.AddFlags(c)
-	o.dockerHostOptions.AddFlags(c)
-	o.keyOptions.AddFlags(c)
-	o.storeOptions.AddFlags(c)
-	o.sealOptions.AddFlags(c)
-	o.outputOptions.AddFlags(c)
-	o.allOptions.AddFlags(c)
-	o.lockOptions.AddFlags(c)
-	c.Flags().BoolVarP(&o.quiet, "quiet", "q", false, "print only warnings and errors")
+	o.hostOptions.AddFlags(c, withEngine|withKey|withStores)
+	addFlags(c, &o.sealOptions, &o.outputOptions)
+	f := c.Flags()
+	f.BoolVar(&o.all, "all", false, "back up all managers, one after another, by their agents")
+	f.DurationVar(&o.newerThan, "newer-than", 0, "with --all: leave out managers whose newest snapshot is younger than this")
+	f.DurationVar(&o.backup.LockWait, "lock-wait", 0, "how long to wait for another swarmdr that works on this manager or holds the swarm's lease")
+	f.BoolVarP(&o.quiet, "quiet", "q", false, "print only warnings and errors")
+	f.StringVar(&o.backup.Lease, "lease", "", "`OWNER:NONCE` of the lease to confirm before stopping this manager")
+	f.BoolVar(&o.backup.NoWriteBarrier, "unmarked", false, "write nothing to the swarm for a hot copy: the shipped log continues it")
+	f.IntVar(&o.progressFD, "progress-fd", 0, "report each step to the pipe with this file descriptor")
+	f.StringVar((*string)(&o.backup.Mode), "mode", string(snapshot.Cold), "cold stops the engine for the copy, hot does not")
+	f.BoolVar(&o.backup.AllowOutage, "allow-outage", false, "stop the only manager of a swarm, which stands still meanwhile")
 	c.MarkFlagsMutuallyExclusive("quiet", "output")
-	c.Flags().StringVar(&o.lease, "lease", "", "`OWNER:NONCE` of the lease to confirm before stopping this manager")
-	must(c.Flags().MarkHidden("lease"))
-	c.Flags().BoolVar(&o.unmarked, "unmarked", false, "write nothing to the swarm for a hot copy: the shipped log continues it")
-	must(c.Flags().MarkHidden("unmarked"))
-	c.Flags().IntVar(&o.progressFD, "progress-fd", 0, "report each step to the pipe with this file descriptor")
-	must(c.Flags().MarkHidden("progress-fd"))
-	c.Flags().StringVar(&o.mode, "mode", string(snapshot.Cold), "cold stops the engine for the copy, hot does not")
-	c.Flags().BoolVar(&o.allowOutage, "allow-outage", false, "stop the only manager of a swarm, which stands still meanwhile")
+	must(errors.Join(f.MarkHidden("lease"), f.MarkHidden("unmarked"), f.MarkHidden("progress-fd")))
 	must(c.RegisterFlagCompletionFunc("mode", cobra.FixedCompletions([]string{"cold", "hot"}, cobra.ShellCompDirectiveNoFileComp)))
 }
 
 func (o *backupOptions) Validate() error {
-	if m := snapshot.Mode(o.mode); m != snapshot.Cold && m != snapshot.Hot {
-		return usagef("unknown mode %q: cold or hot", o.mode)
+	if m := o.backup.Mode; m != snapshot.Cold && m != snapshot.Hot {
+		return usagef("unknown mode %q: cold or hot", m)
 	}
-	return errors.Join(o.allOptions.Validate(), o.lockOptions.Validate(), o.outputOptions.Validate())
+	var errs []error
+	if !o.all && o.newerThan != 0 {
+		errs = append(errs, usagef("--newer-than needs --all"))
+	} else if o.newerThan < 0 {
+		errs = append(errs, usagef("--newer-than cannot be negative"))
+	}
+	if o.backup.LockWait < 0 {
+		errs = append(errs, usagef("--lock-wait cannot be negative"))
+	}
+	return errors.Join(append(errs, o.outputOptions.Validate())...)
+}
+
+// refuseSingleFlags refuses the flags of a single backup: with --all each manager uses its own
+// configuration.
+func (o *backupOptions) refuseSingleFlags(c *cobra.Command) error {
+	if !o.all {
+		return nil
+	}
+	for _, name := range []string{"recipient", "recipients-file", "store", "allow-outage", "lease"} {
+		if c.Flags().Changed(name) {
+			return usagef("--%s does not work with --all: each manager uses its own configuration", name)
+		}
+	}
+	return nil
 }
 
 func newBackupCommand(s *terminal.Streams) *cobra.Command {
@@ -103,172 +110,48 @@ everything running; --newer-than resumes from there.
 		PreRunE: func(c *cobra.Command, _ []string) error {
 			return errors.Join(o.Validate(), o.refuseSingleFlags(c))
 		},
-		RunE: func(c *cobra.Command, _ []string) error {
-			if o.quiet {
-				s = s.Quiet()
-			}
-			if o.progressFD != 0 {
-				var err error
-				if s.Steps, err = terminal.OpenSteps(o.progressFD); err != nil {
-					return usagef("--progress-fd: %v", err)
-				}
-			}
-			if o.all {
-				return runBackupAll(c.Context(), s, &o)
-			}
-			return runBackup(c.Context(), s, &o)
-		},
+		RunE: func(c *cobra.Command, _ []string) error { return runBackup(c.Context(), s, &o) },
 	}
 	o.AddFlags(c)
 	return c
 }
 
-func runBackup(ctx context.Context, s *terminal.Streams, o *backupOptions) error {
-	cfg, err := o.Load()
+func runBackup(ctx context.Context, s *terminal.Streams, o *backupOptions) (err error) {
+	if o.quiet {
+		s = s.Quiet()
+	}
+	if o.progressFD != 0 {
+		if s.Steps, err = terminal.OpenSteps(o.progressFD); err != nil {
+			return usagef("--progress-fd: %v", err)
+		}
+	}
+	h, err := o.openHost(s)
 	if err != nil {
 		return err
 	}
-	r, err := o.newRun(ctx, s, cfg)
-	if err != nil {
-		return err
+	defer h.Close()
+	o.backup.Recipients, o.backup.PassphraseFile = o.Recipients, o.passphrase
+	o.backup.Progress, o.backup.DeliveryProgress = s.Progress(), s.Steps.Report
+	if o.all {
+		result, err := backup.RunAll(ctx, h, o.backup, o.newerThan)
+		if result == nil {
+			return err
+		}
+		return errors.Join(err, printRoll(s, result, o.json()))
 	}
-	defer r.outage.Client.Close()
-	wait, err := o.lockForLease(ctx, cfg, r.Progress)
-	if err != nil {
-		return err
-	}
-	defer wait.unlock()
-	if err := r.cleanUp(ctx, s); err != nil {
-		return err
-	}
-	leased, err := r.holdEngine(ctx, s, o, wait)
-	if err != nil {
-		return err
-	}
-	defer leased.releaseLease(ctx)
-	result, err := r.makeSnapshot(ctx)
+	result, err := backup.Run(ctx, h, o.backup)
 	if result == nil {
 		return err
 	}
-	return errors.Join(printBackup(s, *result, o.json()), err)
+	return errors.Join(printBackup(s, result, o.json()), err)
 }
 
-type backupRun struct {
-	snapshot.BackupOptions
-	to      *destination
-	trusted []string
-	outage  *dockerd.Outage
-}
-
-// newRun does all checks that need no engine.
-func (o *backupOptions) newRun(ctx context.Context, s *terminal.Streams, cfg config.Config) (*backupRun, error) {
-	r := &backupRun{}
-	var err error
-	if r.to, err = o.destination(cfg); err != nil {
-		return nil, err
+// stoppedExit returns the exit code of the failed backup that ended a rolling one. An
+// engine that is still down takes precedence.
+func stoppedExit(err error) (int, bool) {
+	stopped := (*backup.StoppedError)(nil)
+	if !errors.As(err, &stopped) || stopped.Exit == 0 || errors.Is(err, backup.ErrNotUp) {
+		return 0, false
 	}
-	if r.BackupOptions, err = o.prepare(ctx, cfg); err != nil {
-		return nil, err
-	}
-	if r.trusted, err = host.TrustedSigners(cfg); err != nil {
-		return nil, err
-	}
-	if r.outage, err = newOutage(s, cfg, o.dockerHostOptions.Resolve(cfg), &o.keyOptions, o.configOptions.Path); err != nil {
-		return nil, err
-	}
-	if systemd, ok := r.outage.Control.(*dockerd.Systemd); ok {
-		systemd.WaitForUnit = true
-	}
-	if err := setFence(r.outage, o.lease); err != nil {
-		return nil, errors.Join(err, r.outage.Client.Close())
-	}
-	r.outage.AllowOutage = o.allowOutage
-	r.Progress, r.to.steps = s.Progress(), s.Steps
-	return r, nil
-}
-
-// cleanUp finishes the work of runs that were killed.
-func (r *backupRun) cleanUp(ctx context.Context, s *terminal.Streams) error {
-	r.to.sweep(ctx)
-	return r.outage.EnsureStarted(ctx)
-}
-
-// holdEngine waits until the engine answers, and takes the lease to stop it.
-func (r *backupRun) holdEngine(ctx context.Context, s *terminal.Streams, o *backupOptions, wait *leaseWait) (*leasedEngine, error) {
-	st, err := r.outage.Client.Status(ctx)
-	if err != nil {
-		return nil, err
-	}
-	leased, err := o.hold(ctx, wait, r.outage, st)
-	if err != nil {
-		return nil, err
-	}
-	r.Engine, r.Hostname, r.EngineVer = leased, st.Hostname, st.Version
-	if !o.unmarked {
-		r.Mark = mark(s, r.outage.Client, st.NodeID)
-	}
-	return leased, nil
-}
-
-// makeSnapshot makes the snapshot and delivers it. With both a result and an error, some store
-// does not have the snapshot yet.
-func (r *backupRun) makeSnapshot(ctx context.Context) (*backupResult, error) {
-	need, err := snapshot.RequiredSpace(r.Dir, r.Mode)
-	if err != nil {
-		return nil, err
-	}
-	if r.Store, err = r.to.chooseFirst(ctx, need); err != nil {
-		return nil, err
-	}
-	host.SaveMemory()
-	m, err := snapshot.Backup(ctx, r.BackupOptions)
-	if err != nil {
-		return nil, err
-	}
-	where, err := r.to.deliver(ctx, m.Name, r.trusted)
-	return &backupResult{m, where}, err
-}
-
-func (o *backupOptions) prepare(ctx context.Context, cfg config.Config) (snapshot.BackupOptions, error) {
-	b := snapshot.BackupOptions{Mode: snapshot.Mode(o.mode), Tool: "swarmdr " + version}
-	var err error
-	if b.Recipients, err = o.recipients(cfg); err != nil {
-		return b, err
-	}
-	b.ReadKey = func(ctx context.Context) (unlock.Key, error) { return o.keyOptions.Read(ctx, cfg) }
-	if b.Key, err = b.ReadKey(ctx); err != nil {
-		return b, err
-	}
-	if b.Signer, err = host.Signer(cfg); err != nil {
-		return b, err
-	}
-	if b.ScratchDir, err = host.StateDir(cfg); err != nil {
-		return b, err
-	}
-	b.Dir, err = host.SwarmDir(ctx, cfg, o.dockerHostOptions.Resolve(cfg))
-	return b, err
-}
-
-// sweep removes what a killed run left in the spool. If that fails, the backup goes on:
-// the stores matter more.
-func (d *destination) sweep(ctx context.Context) {
-	if d.spool == nil {
-		return
-	}
-	if err := snapshot.Sweep(ctx, d.spool); err != nil {
-		slog.Warn("the spool cannot be cleaned up", "error", err)
-	}
-}
-
-// mark makes a write that a hot copy must contain. A swarm without a leader
-// acknowledges nothing, so the copy is taken without a mark.
-func mark(s *terminal.Streams, c *engine.Client, nodeID string) func(context.Context) (snapshot.WriteBarrier, error) {
-	return func(ctx context.Context) (snapshot.WriteBarrier, error) {
-		id, index, err := c.Mark(ctx, "swarmdr-mark-"+nodeID)
-		if errors.Is(err, engine.ErrNoLeader) || errors.Is(err, engine.ErrLocked) || errors.Is(err, context.DeadlineExceeded) {
-			fmt.Fprintf(s.Err, "warning: this copy may lack the last acknowledged writes: %v\n", err)
-			return snapshot.WriteBarrier{}, nil
-		}
-		return snapshot.WriteBarrier{ID: id, Index: index}, err
-	}
+	return stopped.Exit, true
 }

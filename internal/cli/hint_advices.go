@@ -142,10 +142,10 @@ func keysAdvices() []advice {
 func storesAdvices() []advice {
 	return []advice{
 		{file.ErrAway, exitStore, "mount the disk or share of the store again; if the store is new on purpose, remove the file that remembers it, which the error names"},
-		{errDelivery, exitStore, "the snapshot is good where it is; the next backup, or `swarmdr snapshot drain`, delivers what the spool keeps"},
+		{backup.ErrDelivery, exitStore, "the snapshot is good where it is; the next backup, or `swarmdr snapshot drain`, delivers what the spool keeps"},
 		{catalog.ErrProtected, exitRefused, "to change the reason, run `swarmdr snapshot unprotect` first"},
-		{errNoRoom, exitStore, "make room there, or name a place on a larger disk: spool.dir, or another store"},
-		{errSpoolMax, exitStore, "raise spool.max in the configuration, or make sure that a store is reachable: `swarmdr store check`"},
+		{backup.ErrNoSpace, exitStore, "make room there, or name a place on a larger disk: spool.dir, or another store"},
+		{backup.ErrSpoolMax, exitStore, "raise spool.max in the configuration, or make sure that a store is reachable: `swarmdr store check`"},
 		{s3.ErrNoCredentials, exitStore, "put the keys into a file, and name it in the store's credentials_file: the units of swarmdr see neither root's ~/.aws nor the variables of a shell"},
 		{snapshot.ErrStore, exitStore, "`swarmdr store check` shows what fails"},
 		{snapshot.ErrNotExist, exitStore, "`swarmdr snapshot list` lists the snapshots"},
@@ -254,7 +254,7 @@ func drillsAdvices() []advice {
 
 func agentsAdvices() []advice {
 	return []advice{
-		{errNoSettings, exitRefused, "start the agent there, with agent.share_settings, and open port 2378; or give --store and the --recipient of the other managers. To begin anew with another identity: docker config rm " + setup.ClaimName},
+		{setup.ErrNoSettings, exitRefused, "start the agent there, with agent.share_settings, and open port 2378; or give --store and the --recipient of the other managers. To begin anew with another identity: docker config rm " + setup.ClaimName},
 		{setup.ErrNoSystemd, exitFailed, "give --no-agent, and have your init system run `swarmdr agent`"},
 		{setup.ErrNotInstalled, exitFailed, "copy it to /usr/local/bin, or install the package"},
 		{setup.ErrAgent, exitFailed, "journalctl -u swarmdr says why; then run `swarmdr setup` again"},

@@ -8,30 +8,12 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
-	"github.com/swarmdr/swarmdr/internal/host"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
 // seenFile returns the file in which this host records its observations of the lease.
 func seenFile(cfg config.Config) string { return filepath.Join(cfg.StateDir, "lease-seen.json") }
-
-// setFence confirms the lease given with --lease before the engine is stopped: its
-// holder may have died, and another one may be at work.
-func setFence(outage *dockerd.Outage, by string) error {
-	if by == "" {
-		return nil
-	}
-	token, err := lease.ParseToken(by)
-	if err != nil {
-		return host.UsageError{Err: err}
-	}
-	outage.Fence = func(ctx context.Context, nodeID string) error {
-		return lease.Confirm(ctx, outage.Client, token, nodeID)
-	}
-	return nil
-}
 
 const recoveryPurpose = "a recovery"
 
@@ -69,9 +51,7 @@ func (r recoveryLease) Hold(ctx context.Context, through recovery.Daemon, host s
 
 // releaseLease releases a lease, even if ctx is done.
 func releaseLease(ctx context.Context, l *lease.Lease) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseLimit)
-	defer cancel()
-	if err := l.Release(ctx); err != nil {
+	if err := l.Close(ctx); err != nil {
 		slog.Warn("cannot release the lease of the swarm: it will expire", "err", err)
 	}
 }

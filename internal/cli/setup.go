@@ -1,15 +1,16 @@
 package cli
 
 import (
-	"cmp"
-	"os"
-	"path/filepath"
+	"bufio"
+	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/swarmdr/swarmdr/internal/agent/configcheck"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
@@ -20,18 +21,11 @@ import (
 )
 
 type setupOptions struct {
-	configOptions
-	dockerHostOptions
-	keyOptions
-	storeOptions
+	hostOptions
 	recipientOptions
 	outputOptions
-	endpoint, region, credentials string
-	identity, textfile            string
-	schedules                     []string
-	unlockAtStart                 *bool // nil: not answered
-	wait                          time.Duration
-	noAgent, dryRun               bool
+	setup       setup.Options
+	credentials string
 }
 
 func newSetupCommand(s *terminal.Streams) *cobra.Command {
@@ -62,7 +56,7 @@ With -o json, "changed" says whether it had anything to do.
 		PreRunE: func(*cobra.Command, []string) error { return o.Validate() },
 		RunE: func(c *cobra.Command, _ []string) error {
 			if c.Flags().Changed("unlock-at-start") {
-				o.unlockAtStart = &unlockAtStart
+				o.setup.Answers.UnlockAtStart = &unlockAtStart
 			}
 			return runSetup(c.Context(), s, &o)
 		},
@@ -73,35 +67,25 @@ With -o json, "changed" says whether it had anything to do.
 }
 
 func (o *setupOptions) AddFlags(c *cobra.Command) {
-	o.configOptions.AddFlags(c)
-	o.dockerHostOptions.AddFlags(c)
-	o.keyOptions.AddFlags(c)
-	o.storeOptions.AddFlags(c)
-	o.recipientOptions.AddFlags(c)
-	o.outputOptions.AddFlags(c)
+	o.hostOptions.AddFlags(c, withEngine|withKey|withStores)
+	addFlags(c, &o.recipientOptions, &o.outputOptions)
 	f := c.Flags()
 	f.Lookup("unlock-key-file").Usage = "`FILE` to keep the unlock key in, or credential:NAME of systemd (default: unlock-key beside the configuration)"
-	f.StringVar(&o.endpoint, "endpoint", "", "`URL` of the bucket's server (default: AWS)")
-	f.StringVar(&o.region, "region", "", "`REGION` of the bucket (default: the server is asked)")
+	f.StringVar(&o.setup.Answers.Endpoint, "endpoint", "", "`URL` of the bucket's server (default: AWS)")
+	f.StringVar(&o.setup.Answers.Region, "region", "", "`REGION` of the bucket (default: the server is asked)")
 	f.StringVar(&o.credentials, "credentials-file", "", "`FILE` with the credentials of the bucket; it is copied beside the configuration")
-	f.StringVar(&o.identity, "new-identity", "", "`FILE` for the identity, if this manager makes one (default ~/"+identityName+")")
-	f.StringVar(&o.textfile, "metrics-textfile", "", "`FILE` that the agent writes for node_exporter")
-	f.StringSliceVar(&o.schedules, "schedule", nil, "`NAMES` of the schedules to run, of "+strings.Join(schedules.Names(), ", ")+" (default hot,verify,expire)")
-	f.DurationVar(&o.wait, "settings-wait", 2*time.Minute, "how long to wait for the agent of the first manager")
-	f.BoolVar(&o.noAgent, "no-agent", false, "leave systemd alone: you start the agent, or use cron")
-	f.BoolVar(&o.dryRun, "dry-run", false, "show the files, and change nothing")
+	f.StringVar(&o.setup.IdentityPath, "new-identity", "", "`FILE` for the identity, if this manager makes one (default ~/"+setup.DefaultIdentityName+")")
+	f.StringVar(&o.setup.Answers.Textfile, "metrics-textfile", "", "`FILE` that the agent writes for node_exporter")
+	f.StringSliceVar(&o.setup.Answers.Schedules, "schedule", nil, "`NAMES` of the schedules to run, of "+strings.Join(schedules.Names(), ", ")+" (default hot,verify,expire)")
+	f.DurationVar(&o.setup.SettingsWait, "settings-wait", 2*time.Minute, "how long to wait for the agent of the first manager")
+	f.BoolVar(&o.setup.NoAgent, "no-agent", false, "leave systemd alone: you start the agent, or use cron")
+	f.BoolVar(&o.setup.DryRun, "dry-run", false, "show the files, and change nothing")
 	c.MarkFlagsMutuallyExclusive("new-identity", "recipient")
 	c.MarkFlagsMutuallyExclusive("new-identity", "recipients-file")
 }
 
-const identityName = "swarmdr-identity.txt"
-
-func (o *setupOptions) identityPath() (string, error) {
-	return filepath.Abs(cmp.Or(o.identity, filepath.Join(cmp.Or(os.Getenv("HOME"), "/root"), identityName)))
-}
-
 func (o *setupOptions) Validate() error {
-	for _, name := range o.schedules {
+	for _, name := range o.setup.Answers.Schedules {
 		if !slices.Contains(schedules.Names(), name) {
 			return usagef("no schedule %q: want %s", name, strings.Join(schedules.Names(), ", "))
 		}
@@ -109,26 +93,48 @@ func (o *setupOptions) Validate() error {
 	return o.outputOptions.Validate()
 }
 
-// answers reads the files that the flags name. Call it once: they may be pipes.
-func (o *setupOptions) answers() (a setup.Answers, err error) {
-	a = setup.Answers{
-		Stores: o.URLs, Endpoint: o.endpoint, Region: o.region, UnlockKeyCommand: o.Command,
-		UnlockAtStart: o.unlockAtStart, Schedules: o.schedules,
+func runSetup(ctx context.Context, s *terminal.Streams, o *setupOptions) error {
+	if err := o.readAnswers(); err != nil {
+		return err
 	}
+	p := setupPrinter{s, o.json()}
+	o.setup.Progress, o.setup.Warn = p.field, p.warn
+	o.setup.Checks = []config.Check{configcheck.Schedules, checkRuns, configcheck.Keys, configcheck.Notify}
+	if s.IsInteractive() && !o.json() {
+		o.setup.Ask = (&prompter{s: s, in: bufio.NewReader(s.In), newIdentity: o.setup.IdentityPath != ""}).ask
+	}
+	o.Version, o.Notice = version, notice(s)
+	result, err := setup.Run(ctx, o.Options, o.setup)
+	if failed, ok := errors.AsType[*setup.StoreError](err); ok {
+		return hinted{err, failed.Check.Do}
+	}
+	if _, ok := errors.AsType[*setup.AgentBackupError](err); ok {
+		return hinted{err, "the agent runs, and sees neither /root nor the variables of this shell: correct the cause, and run `swarmdr setup` again"}
+	}
+	if err != nil {
+		return err
+	}
+	return p.result(result, o.setup.DryRun)
+}
+
+// readAnswers reads the files that the flags name. Call it once: they may be pipes.
+func (o *setupOptions) readAnswers() (err error) {
+	a := &o.setup.Answers
+	a.Stores, a.UnlockKeyCommand = o.Stores, o.KeyCommand
 	if a.Recipients, err = o.recipientOptions.Read(config.Config{}); err != nil {
-		return a, err
+		return err
 	}
 	if _, err := snapshot.ParseRecipients(a.Recipients); err != nil && len(a.Recipients) > 0 {
-		return a, host.UsageError{Err: err}
+		return host.UsageError{Err: err}
 	}
 	if a.Credentials, err = readCredentials(o.credentials); err != nil {
-		return a, err
+		return err
 	}
-	if a.UnlockKeyFile, err = host.AbsPath(o.keyOptions.File); err != nil {
-		return a, err
+	if a.UnlockKeyFile, err = host.AbsPath(o.KeyFile); err != nil {
+		return err
 	}
-	a.Textfile, err = host.AbsPath(o.textfile)
-	return a, err
+	a.Textfile, err = host.AbsPath(a.Textfile)
+	return err
 }
 
 // readCredentials returns nil for no path.

@@ -11,15 +11,11 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
-// askQuestions prompts on a terminal for settings that no flag gave.
-func (r *setupRun) askQuestions(ctx context.Context) error {
-	if !r.s.IsInteractive() || r.o.json() {
-		return nil
-	}
-	a, p, credentials := &r.answers, &prompter{s: r.s, in: bufio.NewReader(r.s.In)}, ""
-	if len(a.Stores) == 0 && !r.manager.Has("stores") {
-		local := r.before.Stores[0].URL
-		url := cmp.Or(p.prompt(ctx, "Where do the backups go? Name a bucket, s3://BUCKET/PREFIX, or a directory, file:///DIRECTORY.", "Store [this disk]"), local)
+// ask prompts for the settings that no flag gave. It is a setup.Options.Ask.
+func (p *prompter) ask(ctx context.Context, m setup.Manager, localStore string, a *setup.Answers) error {
+	credentials := ""
+	if len(a.Stores) == 0 && !m.Has("stores") {
+		url := cmp.Or(p.prompt(ctx, "Where do the backups go? Name a bucket, s3://BUCKET/PREFIX, or a directory, file:///DIRECTORY.", "Store [this disk]"), localStore)
 		if strings.HasPrefix(url, "/") {
 			url = "file://" + url
 		}
@@ -31,12 +27,12 @@ func (r *setupRun) askQuestions(ctx context.Context) error {
 			credentials = p.prompt(ctx, "Which file has its credentials?", "File [the role of this machine]")
 		}
 	}
-	if len(a.Recipients) == 0 && r.o.identity == "" {
+	if len(a.Recipients) == 0 && !p.newIdentity {
 		if key := p.prompt(ctx, "Backups are sealed to a public key, of age or ssh. Do you have one?", "Public key [make one]"); key != "" {
 			a.Recipients = []string{key}
 		}
 	}
-	if a.UnlockAtStart == nil && !r.manager.UnlockKey.IsZero() && !r.manager.Has("unlock_at_start") {
+	if a.UnlockAtStart == nil && !m.UnlockKey.IsZero() && !m.Has("unlock_at_start") {
 		answer := p.prompt(ctx, "Should the agent unlock this manager after a reboot? Then whoever can boot the managers has the swarm.", "yes or no [no]")
 		a.UnlockAtStart = new(strings.EqualFold(answer, "yes") || strings.EqualFold(answer, "y"))
 	}
@@ -48,9 +44,10 @@ func (r *setupRun) askQuestions(ctx context.Context) error {
 
 // prompter asks nothing more after its first error.
 type prompter struct {
-	s   *terminal.Streams
-	in  *bufio.Reader
-	err error
+	s           *terminal.Streams
+	in          *bufio.Reader
+	newIdentity bool // --new-identity was given
+	err         error
 }
 
 func (p *prompter) prompt(ctx context.Context, question, label string) string {

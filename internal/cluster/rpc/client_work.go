@@ -26,8 +26,11 @@ func (c caller) backup(ctx context.Context, base url.URL, r BackupRequest, onSte
 	return *last.Backup, last.Backup.err()
 }
 
+// Failed reports whether the backup ran and failed.
+func (r BackupResult) Failed() bool { return r.Exit != 0 || r.Error != "" }
+
 func (r BackupResult) err() error {
-	if r.Exit == 0 && r.Error == "" {
+	if !r.Failed() {
 		return nil
 	}
 	return fmt.Errorf("the backup failed with exit code %d: %s", r.Exit, r.Error)

@@ -118,8 +118,8 @@ func (r *round) roll() {
 	require.NoError(r.B, err)
 	st, err := through.Status(r.Context())
 	require.NoError(r.B, err)
-	result, err := backup.Roll(r.Context(), backup.Options{
-		Swarm: through, Agent: agent, Mode: backup.Cold,
+	result, err := backup.Roll(r.Context(), backup.RollOptions{
+		Swarm: through, Agent: agent, Mode: snapshot.Cold,
 		Lease: lease.Options{Owner: st.NodeID, Host: st.Hostname, Purpose: "a benchmark"},
 	})
 	require.NoError(r.B, err)

@@ -63,7 +63,7 @@ func (f *fixture) testRollPartition() {
 	if code == 0 || !strings.Contains(stderr, "stopped at") || !strings.Contains(stderr, "the lease is lost") {
 		f.Errorf("exit %d\n%s", code, stderr)
 	}
-	if left := r.Managers[len(r.Managers)-1]; left.State != backup.Waiting {
+	if left := r.Managers[len(r.Managers)-1]; left.State != backup.StateWaiting {
 		f.Errorf("it went on: %+v", r.Managers)
 	}
 	for _, name := range f.managers() {
@@ -90,7 +90,7 @@ func (f *fixture) testLeaseLostMidUpload() {
 	_, err := f.client("m1").ConfigRemove(f.Context(), lease.Name, client.ConfigRemoveOptions{})
 	f.check(err)
 	r, stderr, code := p.wait()
-	if code != 3 || !strings.Contains(stderr, "the lease is lost") || len(r.Managers) != 3 || r.Managers[1].State != backup.Waiting {
+	if code != 3 || !strings.Contains(stderr, "the lease is lost") || len(r.Managers) != 3 || r.Managers[1].State != backup.StateWaiting {
 		f.Errorf("exit %d, %+v\n%s", code, r, stderr)
 	}
 	f.check(uploader.Signal(syscall.SIGCONT))
@@ -153,7 +153,7 @@ func (f *fixture) testOneOfManyDown() {
 		f.Errorf("exit %d, %+v\n%s", code, r, stderr)
 	}
 	for _, m := range r.Managers {
-		if (m.State == backup.Done) == (m.Hostname == "m3") {
+		if (m.State == backup.StateDone) == (m.Hostname == "m3") {
 			f.Errorf("%+v", m)
 		}
 	}

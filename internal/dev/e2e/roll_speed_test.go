@@ -48,7 +48,7 @@ func TestRollSpeed(t *testing.T) {
 func (f *fixture) timedRoll() time.Duration {
 	f.Helper()
 	begin := time.Now()
-	var r backup.Result
+	var r backup.RollResult
 	f.decode(f.on("m1", "backup", "--all", "--lock-wait", "1m", "-o", "json"), &r)
 	took := time.Since(begin)
 	for _, m := range r.Managers {

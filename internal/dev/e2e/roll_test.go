@@ -17,6 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/ops/backup"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // TestRoll rolls over the managers of one swarm, as it should go and as it may.
@@ -59,7 +60,7 @@ type rolling struct {
 
 func (f *fixture) roller(through string) roller {
 	return roller{
-		Lab: f.lab.Dir(), Through: through, Mode: backup.Cold, TTL: 10 * time.Second,
+		Lab: f.lab.Dir(), Through: through, Mode: snapshot.Cold, TTL: 10 * time.Second,
 		Backup: []string{"--store", f.store(), "--recipient", f.recipient},
 	}
 }
@@ -88,12 +89,12 @@ func (p *rolling) end() {
 }
 
 // wait returns what the roller said, and its exit code.
-func (p *rolling) wait() (backup.Result, string, int) {
+func (p *rolling) wait() (backup.RollResult, string, int) {
 	p.Helper()
 	if err := p.cmd.Wait(); err != nil && p.cmd.ProcessState == nil {
 		p.Fatal(err)
 	}
-	var r backup.Result
+	var r backup.RollResult
 	p.decode(p.out.String(), &r)
 	return r, p.errs.String(), p.cmd.ProcessState.ExitCode()
 }
@@ -105,7 +106,7 @@ func (p *rolling) wantDone() {
 		p.Fatalf("roller: exit %d\n%s", code, stderr)
 	}
 	for _, m := range r.Managers {
-		if m.State != backup.Done || m.Snapshot == "" || m.Up != (r.Mode == backup.Cold) {
+		if m.State != backup.StateDone || m.Snapshot == "" || m.Up != (r.Mode == snapshot.Cold) {
 			p.Errorf("%+v", m)
 		}
 		p.Logf("%s: down %.1f s, took %.1f s", m.Hostname, m.Down.Seconds(), m.Took.Seconds())
@@ -172,7 +173,7 @@ func (f *fixture) testTwoRollers() {
 	w := f.watch()
 	through := []string{leader, order[1]}
 	two := []*rolling{f.roll(f.roller(through[0])), f.roll(f.roller(through[1]))}
-	var winner *backup.Result
+	var winner *backup.RollResult
 	for i, p := range two {
 		r, stderr, code := p.wait()
 		switch {

@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/ops/backup"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // rollerEnv makes this test binary a process that rolls over a lab, so that it
@@ -23,7 +24,7 @@ const rollerEnv = "SWARMDR_E2E_ROLLER"
 type roller struct {
 	Lab       string
 	Through   string // the manager whose engine it talks to
-	Mode      string
+	Mode      snapshot.Mode
 	Backup    []string // arguments of swarmdr
 	TTL, Wait time.Duration
 }
@@ -41,36 +42,36 @@ func rollerMain(text string) int {
 	return 1
 }
 
-func runRoller(text string) (backup.Result, error) {
+func runRoller(text string) (backup.RollResult, error) {
 	var r roller
 	if err := json.Unmarshal([]byte(text), &r); err != nil {
-		return backup.Result{}, err
+		return backup.RollResult{}, err
 	}
 	l, err := lab.Load(r.Lab)
 	if err != nil {
-		return backup.Result{}, err
+		return backup.RollResult{}, err
 	}
 	through, err := l.Node(r.Through)
 	if err != nil {
-		return backup.Result{}, err
+		return backup.RollResult{}, err
 	}
 	client, err := engine.Connect(through.DockerHost(), engine.Options{})
 	if err != nil {
-		return backup.Result{}, err
+		return backup.RollResult{}, err
 	}
 	st, err := client.Status(context.Background())
 	if err != nil {
-		return backup.Result{}, err
+		return backup.RollResult{}, err
 	}
 	managers, err := client.Managers(context.Background())
 	if err != nil {
-		return backup.Result{}, err
+		return backup.RollResult{}, err
 	}
 	agent, err := rolltest.New(l, managers, r.Backup...)
 	if err != nil {
-		return backup.Result{}, err
+		return backup.RollResult{}, err
 	}
-	return backup.Roll(context.Background(), backup.Options{
+	return backup.Roll(context.Background(), backup.RollOptions{
 		Swarm: client, Agent: agent, Mode: r.Mode,
 		Lease:    lease.Options{Owner: st.NodeID, Host: r.Through, Purpose: "a rolling backup", TTL: r.TTL, Wait: r.Wait},
 		Progress: func(step string) { fmt.Fprintf(os.Stderr, "%s  %s\n", time.Now().Format("05.000"), step) },

@@ -1,10 +1,3 @@
-// Package backup backs up all managers of a swarm, one after another: followers
-// first, the leader last, under the swarm's lease (package lease).
-//
-// Before each stop it checks the quorum and that the lease is still held.
-// Afterwards the manager must be reachable again and have received everything
-// that the swarm acknowledged meanwhile. [Roll] ends as soon as anything is
-// wrong or unclear, and stops no further manager.
 package backup
 
 import (
@@ -14,12 +7,11 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
-
-// releaseLimit bounds the release of the lease. If that fails, the lease expires.
-const releaseLimit = 10 * time.Second
 
 var (
 	// ErrUnsafe is in the tree of Roll's error if stopping a manager would cost
@@ -36,7 +28,7 @@ var (
 	ErrIncomplete = errors.New("not all managers were backed up")
 )
 
-// Swarm gives access to the swarm through the manager on which Roll runs.
+// Swarm gives access to the swarm through the manager on which a backup runs.
 type Swarm interface {
 	lease.Store
 	// Quorum returns the leader's view of the managers.
@@ -47,39 +39,21 @@ type Swarm interface {
 type Agent interface {
 	// Backup makes the manager back itself up and returns when that has ended. The
 	// manager confirms the lease before it stops anything. If ctx ends while its
-	// engine is down, it continues. A failed run is a Backup with an exit code. An
-	// error means that the backup did not begin, or that its result is unknown.
-	Backup(ctx context.Context, r Request, progress func(step string)) (Backup, error)
+	// engine is down, it continues. Unless the result reports a failure, an error
+	// means that the backup did not begin, or that its result is unknown.
+	Backup(ctx context.Context, nodeID string, r rpc.BackupRequest, onStep func(rpc.Step)) (rpc.BackupResult, error)
 	// Local returns what the manager reports about itself.
 	Local(ctx context.Context, nodeID string) (health.Local, error)
 }
 
-// Request is a request for a backup.
-type Request struct {
-	NodeID string
-	Mode   string
-	Lease  lease.Token
-}
-
-// Backup is the result of one backup.
-type Backup struct {
-	Snapshot string
-	Down     time.Duration // of the engine
-	Exit     int
-	Error    string
-}
-
-// Cold is the mode that stops engines.
-const Cold = "cold"
-
-// Options say what Roll does. NewerThan, Newest and Progress may be zero.
-type Options struct {
+// RollOptions define what Roll does. NewerThan, Newest and Progress may be zero.
+type RollOptions struct {
 	Swarm Swarm
 	Agent Agent
-	// Lease says who wants the lease. Owner is the node id of the manager behind
+	// Lease identifies who wants the lease. Owner is the node id of the manager behind
 	// Swarm.
 	Lease lease.Options
-	Mode  string // cold, hot
+	Mode  snapshot.Mode
 	// NewerThan skips managers whose newest snapshot is younger.
 	NewerThan time.Duration
 	// Newest returns when the newest good snapshot of that mode and manager was
@@ -88,25 +62,27 @@ type Options struct {
 	Progress func(text string)
 }
 
-// Roll backs up one manager after another. The Result has the state of each,
-// whatever the error. A lease.HeldError means that nothing was begun. If Roll
-// ended in the middle, StoppedError is in the tree of its error.
-func Roll(ctx context.Context, o Options) (Result, error) {
+// Roll backs up all managers, one after another, under the lease of the swarm: followers
+// first, the leader last.
+//
+// Before each stop it checks the quorum and that the lease is still held. Afterwards the
+// manager must be reachable again and have received everything that the swarm acknowledged
+// meanwhile. Roll ends as soon as anything is wrong or unclear, and stops no further manager.
+//
+// The result has the state of each manager, whatever the error. A lease.HeldError means that
+// nothing was begun. If Roll ended in the middle, StoppedError is in the tree of its error.
+func Roll(ctx context.Context, o RollOptions) (RollResult, error) {
 	if o.Progress == nil {
 		o.Progress = func(string) {}
 	}
-	r := &run{Options: o, result: Result{Begun: time.Now().UTC(), Mode: o.Mode, Managers: []Manager{}}}
-	l, err := lease.Acquire(ctx, o.Swarm, o.Lease)
-	if err != nil {
-		return r.result, fmt.Errorf("roll over the managers: %w", err)
-	}
-	r.lease = l
-	err = l.Keep(ctx, r.backUpAll)
-	r.result.Took = time.Since(r.result.Begun)
-	releasing, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseLimit)
-	defer cancel()
-	if released := l.Release(releasing); released != nil {
-		err = errors.Join(err, fmt.Errorf("release the lease: %w", released))
+	r := &rollingRun{RollOptions: o, result: RollResult{Begun: time.Now().UTC(), Mode: o.Mode, Managers: []ManagerResult{}}}
+	err := lease.With(ctx, o.Swarm, o.Lease, func(ctx context.Context, l *lease.Lease) error {
+		r.lease = l
+		defer func() { r.result.Took = time.Since(r.result.Begun) }()
+		return r.backUpAll(ctx)
+	})
+	if r.lease == nil {
+		err = fmt.Errorf("roll over the managers: %w", err)
 	}
 	return r.result, err
 }

@@ -12,27 +12,27 @@ import (
 )
 
 const (
-	// upLimit is how long a manager may take after its backup until it is
+	// upTimeout is how long a manager may take after its backup until it is
 	// reachable and has caught up.
-	upLimit = 3 * time.Minute
-	// lookLimit is how long to wait for a manager after a failure, only to report
+	upTimeout = 3 * time.Minute
+	// afterFailureTimeout is how long to wait for a manager after a failure, only to report
 	// its state.
-	lookLimit = 30 * time.Second
-	pollEvery = 100 * time.Millisecond
+	afterFailureTimeout = 30 * time.Second
+	pollInterval        = 100 * time.Millisecond
 )
 
 // errRemoved ends the wait for a removed manager, which never returns by itself.
 var errRemoved = errors.New("it is no manager any more")
 
 // awaitAfter waits until the manager is up again and records that.
-func (r *run) awaitAfter(ctx context.Context, m *Manager, failed error) error {
+func (r *rollingRun) awaitAfter(ctx context.Context, m *ManagerResult, failed error) error {
 	var err error
 	if failed == nil && ctx.Err() == nil {
 		err = r.awaitUp(ctx, m.NodeID)
 	} else {
-		looking, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookLimit)
+		bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), afterFailureTimeout)
 		defer cancel()
-		err = r.awaitReachable(looking, m.NodeID)
+		err = r.awaitReachable(bounded, m.NodeID)
 	}
 	m.Up = err == nil
 	return err
@@ -40,8 +40,8 @@ func (r *run) awaitAfter(ctx context.Context, m *Manager, failed error) error {
 
 // awaitUp waits until the leader sees the manager and its own log has what the
 // swarm acknowledged before.
-func (r *run) awaitUp(ctx context.Context, nodeID string) error {
-	ctx, cancel := context.WithTimeout(ctx, upLimit)
+func (r *rollingRun) awaitUp(ctx context.Context, nodeID string) error {
+	ctx, cancel := context.WithTimeout(ctx, upTimeout)
 	defer cancel()
 	if err := r.awaitReachable(ctx, nodeID); err != nil {
 		return err
@@ -49,7 +49,7 @@ func (r *run) awaitUp(ctx context.Context, nodeID string) error {
 	return r.awaitCommit(ctx, nodeID)
 }
 
-func (r *run) awaitReachable(ctx context.Context, nodeID string) error {
+func (r *rollingRun) awaitReachable(ctx context.Context, nodeID string) error {
 	return poll(ctx, func() error {
 		v, err := r.Swarm.Quorum(ctx)
 		if err != nil {
@@ -73,7 +73,7 @@ func (r *run) awaitReachable(ctx context.Context, nodeID string) error {
 // awaitCommit checks the commit index on the manager's disk: everything below it
 // is safe there. Raft writes it with later entries, so each renewal of the lease
 // makes the previous index appear on disk.
-func (r *run) awaitCommit(ctx context.Context, nodeID string) error {
+func (r *rollingRun) awaitCommit(ctx context.Context, nodeID string) error {
 	mark, err := r.lease.Mark(ctx)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrNotUp, err)
@@ -104,23 +104,22 @@ func poll(ctx context.Context, try func() error) error {
 		if ctx.Err() != nil || errors.Is(err, lease.ErrLost) || errors.Is(err, errRemoved) {
 			return fmt.Errorf("%w: %w", ErrNotUp, errors.Join(context.Cause(ctx), err))
 		}
-		_ = await.Sleep(ctx, pollEvery)
+		_ = await.Sleep(ctx, pollInterval)
 	}
 }
 
 // stoppedError returns the error for a run that ends before it stops the next manager.
-func (r *run) stoppedError(err error) error {
-	waiting := r.result.in(Waiting)
+func (r *rollingRun) stoppedError(err error) error {
+	waiting := r.result.in(StateWaiting)
 	if len(waiting) == 0 {
 		return err
 	}
 	return &StoppedError{Hostname: waiting[0], NotBegun: waiting, Err: err}
 }
 
-func (r *run) stoppedErrorAt(m *Manager, err error) error {
-	stopped := &StoppedError{Hostname: m.Hostname, NotBegun: r.result.in(Waiting), Err: err}
-	exit := (*exitError)(nil)
-	if errors.As(err, &exit) {
+func (r *rollingRun) stoppedErrorAt(m *ManagerResult, err error) error {
+	stopped := &StoppedError{Hostname: m.Hostname, NotBegun: r.result.in(StateWaiting), Err: err}
+	if exit, ok := errors.AsType[*exitError](err); ok {
 		stopped.Exit = exit.code
 	}
 	return stopped

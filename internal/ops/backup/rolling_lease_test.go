@@ -1,4 +1,4 @@
-package backup_test
+package backup
 
 import (
 	"context"
@@ -6,14 +6,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
-	"github.com/swarmdr/swarmdr/internal/ops/backup"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
 func TestAHeldLeaseBeginsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := swarm("m1 m2 m3*")
+		f := newFakeSwarm("m1 m2 m3*")
 		other, err := lease.Acquire(t.Context(), f, lease.Options{Owner: "m3", Host: "m3"})
 		wantError(t, err, nil)
 		_, err = f.roll(t, f.options())
@@ -27,13 +27,13 @@ func TestAHeldLeaseBeginsNothing(t *testing.T) {
 
 func TestALostLeaseEndsIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := swarm("m1 m2 m3*")
-		f.backup["m2"] = func(ctx context.Context) (backup.Backup, error) {
+		f := newFakeSwarm("m1 m2 m3*")
+		f.backup["m2"] = func(ctx context.Context) (rpc.BackupResult, error) {
 			f.mu.Lock()
 			f.object.Labels = map[string]string{"owner": "m3", "nonce": "other", "ttl": "30s"}
 			f.mu.Unlock()
 			<-ctx.Done()
-			return backup.Backup{}, ctx.Err()
+			return rpc.BackupResult{}, ctx.Err()
 		}
 		r, err := f.roll(t, f.options())
 		wantError(t, err, lease.ErrLost)
@@ -48,7 +48,7 @@ func TestALostLeaseEndsIt(t *testing.T) {
 func TestTheManagerOfADeadHolderIsWaitedFor(t *testing.T) {
 	for _, comes := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
-			f := swarm("m1 m2 m3 m4! m5*")
+			f := newFakeSwarm("m1 m2 m3 m4! m5*")
 			dead, err := lease.Acquire(t.Context(), f, lease.Options{Owner: "m3", Host: "m3"})
 			wantError(t, err, nil)
 			wantError(t, dead.Raise(t.Context(), "m4", lease.TTL), nil)
@@ -62,7 +62,7 @@ func TestTheManagerOfADeadHolderIsWaitedFor(t *testing.T) {
 			if comes {
 				wantStates(t, r, "m1=done m2=done m3=done m4=done m5=done")
 			} else {
-				wantError(t, err, backup.ErrNotUp)
+				wantError(t, err, ErrNotUp)
 			}
 			if comes && time.Since(begin) < time.Minute || !comes && len(f.asked) > 0 {
 				t.Errorf("asked %v after %v", f.asked, time.Since(begin))
@@ -74,7 +74,7 @@ func TestTheManagerOfADeadHolderIsWaitedFor(t *testing.T) {
 // If a manager was removed while its engine was down, nobody waits for it.
 func TestARemovedManagerOfADeadHolderIsNotWaitedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := swarm("m1 m2 m3! m4*")
+		f := newFakeSwarm("m1 m2 m3! m4*")
 		dead, err := lease.Acquire(t.Context(), f, lease.Options{Owner: "m4", Host: "m4"})
 		wantError(t, err, nil)
 		wantError(t, dead.Raise(t.Context(), "m3", lease.TTL), nil)

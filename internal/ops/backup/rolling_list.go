@@ -14,7 +14,7 @@ import (
 
 // begin lists the managers, and refuses now what would otherwise fail in the
 // middle.
-func (r *run) begin(ctx context.Context) error {
+func (r *rollingRun) begin(ctx context.Context) error {
 	verdict, err := r.countManagers(ctx)
 	if err != nil {
 		return err
@@ -34,23 +34,23 @@ func (r *run) begin(ctx context.Context) error {
 	return r.checkAgents(ctx)
 }
 
-func (r *run) newManager(ctx context.Context, view quorum.View, id string) (Manager, error) {
+func (r *rollingRun) newManager(ctx context.Context, view quorum.View, id string) (ManagerResult, error) {
 	i := slices.IndexFunc(view.Voters, func(v quorum.Voter) bool { return v.ID == id })
 	v := view.Voters[i]
-	m := Manager{NodeID: v.ID, Hostname: cmp.Or(v.Hostname, v.ID), State: Waiting}
+	m := ManagerResult{NodeID: v.ID, Hostname: cmp.Or(v.Hostname, v.ID), State: StateWaiting}
 	recent, err := r.hasRecentSnapshot(ctx, v.ID)
 	switch {
 	case err != nil:
 		return m, fmt.Errorf("look for snapshots of %s: %w", m.Hostname, err)
 	case recent:
-		m.State = Recent
+		m.State = StateRecent
 	case v.Reach != quorum.Reachable:
-		m.State, m.Error = Unreachable, "it is "+v.Reach.String()
+		m.State, m.Error = StateUnreachable, "it is "+v.Reach.String()
 	}
 	return m, nil
 }
 
-func (r *run) hasRecentSnapshot(ctx context.Context, nodeID string) (bool, error) {
+func (r *rollingRun) hasRecentSnapshot(ctx context.Context, nodeID string) (bool, error) {
 	if r.NewerThan == 0 || r.Newest == nil {
 		return false, nil
 	}
@@ -58,19 +58,19 @@ func (r *run) hasRecentSnapshot(ctx context.Context, nodeID string) (bool, error
 	return err == nil && !at.IsZero() && time.Since(at) < r.NewerThan, err
 }
 
-func (r *run) checkAgents(ctx context.Context) error {
+func (r *rollingRun) checkAgents(ctx context.Context) error {
 	errs := make([]error, len(r.result.Managers))
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, m := range r.result.Managers {
-		if m.State != Waiting {
+		if m.State != StateWaiting {
 			continue
 		}
-		asking.Go(func() {
+		wg.Go(func() {
 			if _, err := r.Agent.Local(ctx, m.NodeID); err != nil {
 				errs[i] = fmt.Errorf("%s: %w: %w", m.Hostname, ErrNoAgent, err)
 			}
 		})
 	}
-	asking.Wait()
+	wg.Wait()
 	return errors.Join(errs...)
 }

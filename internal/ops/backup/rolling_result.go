@@ -4,30 +4,32 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// Result lists the managers in the order of their backups.
-type Result struct {
-	Begun    time.Time     `json:"begun"`
-	Took     time.Duration `json:"took_ns"`
-	Mode     string        `json:"mode"`
-	Managers []Manager     `json:"managers"`
+// RollResult lists the managers in the order of their backups.
+type RollResult struct {
+	Begun    time.Time       `json:"begun"`
+	Took     time.Duration   `json:"took_ns"`
+	Mode     snapshot.Mode   `json:"mode"`
+	Managers []ManagerResult `json:"managers"`
 }
 
 // State is the state of one manager.
 type State string
 
-// The states. A manager that is Done or Recent has a snapshot.
+// The states. A manager that is StateDone or StateRecent has a snapshot.
 const (
-	Done        State = "done"
-	Recent      State = "recent"      // skipped: its newest snapshot is young enough
-	Failed      State = "failed"      // begun, and perhaps not up again
-	Unreachable State = "unreachable" // from the beginning, so it was skipped
-	Waiting     State = "waiting"     // not begun
+	StateDone        State = "done"
+	StateRecent      State = "recent"      // skipped: its newest snapshot is young enough
+	StateFailed      State = "failed"      // begun, and perhaps not up again
+	StateUnreachable State = "unreachable" // from the beginning, so it was skipped
+	StateWaiting     State = "waiting"     // not begun
 )
 
-// Manager is the result for one manager.
-type Manager struct {
+// ManagerResult is the result for one manager.
+type ManagerResult struct {
 	NodeID   string        `json:"node_id"`
 	Hostname string        `json:"hostname"`
 	State    State         `json:"state"`
@@ -44,7 +46,7 @@ type Manager struct {
 type StoppedError struct {
 	Hostname string
 	NotBegun []string // host names
-	Exit     int      // of the backup there, 0 if unknown
+	Exit     int      // exit code of the backup there, 0 if unknown
 	Err      error
 }
 
@@ -60,7 +62,7 @@ func (e *StoppedError) Error() string {
 func (e *StoppedError) Unwrap() error { return e.Err }
 
 // in returns the host names of the managers in a state.
-func (r *Result) in(s State) []string {
+func (r *RollResult) in(s State) []string {
 	var names []string
 	for _, m := range r.Managers {
 		if m.State == s {

@@ -8,17 +8,19 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-type run struct {
-	Options
-	result Result
+type rollingRun struct {
+	RollOptions
+	result RollResult
 	lease  *lease.Lease
 }
 
-func (r *run) countManagers(ctx context.Context) (quorum.Verdict, error) {
+func (r *rollingRun) countManagers(ctx context.Context) (quorum.Verdict, error) {
 	v, err := r.Swarm.Quorum(ctx)
 	if err != nil {
 		return quorum.Verdict{}, fmt.Errorf("%w: the managers cannot be counted: %w", ErrUnsafe, err)
@@ -28,8 +30,8 @@ func (r *run) countManagers(ctx context.Context) (quorum.Verdict, error) {
 
 // checkSafe returns ErrUnsafe if stopping m would cost the quorum. A hot backup
 // stops nothing.
-func (r *run) checkSafe(d quorum.Verdict, m *Manager) error {
-	if r.Mode != Cold {
+func (r *rollingRun) checkSafe(d quorum.Verdict, m *ManagerResult) error {
+	if r.Mode != snapshot.Cold {
 		return nil
 	}
 	if safe, reason := d.SafeToStop(m.NodeID); !safe {
@@ -41,10 +43,10 @@ func (r *run) checkSafe(d quorum.Verdict, m *Manager) error {
 // next returns the next manager to back up, nil if all are done. The current
 // leader comes last, because each stop of a leader causes an election. Nodes
 // that are no longer managers are skipped.
-func (r *run) next(d quorum.Verdict) (m *Manager, leads bool) {
+func (r *rollingRun) next(d quorum.Verdict) (m *ManagerResult, isLeader bool) {
 	for _, id := range d.StopOrder() {
 		for i := range r.result.Managers {
-			if m := &r.result.Managers[i]; m.NodeID == id && m.State == Waiting {
+			if m := &r.result.Managers[i]; m.NodeID == id && m.State == StateWaiting {
 				return m, id == d.Leader
 			}
 		}
@@ -52,7 +54,7 @@ func (r *run) next(d quorum.Verdict) (m *Manager, leads bool) {
 	return nil, false
 }
 
-func (r *run) backUpAll(ctx context.Context) error {
+func (r *rollingRun) backUpAll(ctx context.Context) error {
 	if err := r.awaitFormer(ctx); err != nil {
 		return err
 	}
@@ -64,14 +66,14 @@ func (r *run) backUpAll(ctx context.Context) error {
 		if err != nil {
 			return r.stoppedError(err)
 		}
-		m, leads := r.next(d)
+		m, isLeader := r.next(d)
 		if m == nil {
 			return r.complete()
 		}
 		if err := r.checkSafe(d, m); err != nil {
 			return r.stoppedError(err)
 		}
-		if err := r.backUpOne(ctx, m, leads); err != nil {
+		if err := r.backUpOne(ctx, m, isLeader); err != nil {
 			return err
 		}
 	}
@@ -80,7 +82,7 @@ func (r *run) backUpAll(ctx context.Context) error {
 // awaitFormer waits for the manager that an expired holder of the lease was
 // backing up. Its engine may still be down, and a second one must not be. If
 // that manager was removed since, there is nothing to wait for.
-func (r *run) awaitFormer(ctx context.Context) error {
+func (r *rollingRun) awaitFormer(ctx context.Context) error {
 	former := r.lease.Former()
 	if former.Node == "" {
 		return nil
@@ -93,37 +95,34 @@ func (r *run) awaitFormer(ctx context.Context) error {
 }
 
 // backUpOne backs up one manager, and returns when the next one may be stopped.
-func (r *run) backUpOne(ctx context.Context, m *Manager, leads bool) error {
+func (r *rollingRun) backUpOne(ctx context.Context, m *ManagerResult, isLeader bool) error {
 	begin := time.Now()
-	err := r.backUp(ctx, m, leads)
+	err := r.backUp(ctx, m, isLeader)
 	if errors.Is(err, context.Canceled) && ctx.Err() != nil {
 		err = context.Cause(ctx) // for example that the lease is lost
 	}
 	m.Took = time.Since(begin)
 	if err == nil {
-		m.State = Done
+		m.State = StateDone
 		return nil
 	}
-	m.State, m.Error = Failed, err.Error()
+	m.State, m.Error = StateFailed, err.Error()
 	return r.stoppedErrorAt(m, err)
 }
 
-func (r *run) backUp(ctx context.Context, m *Manager, leads bool) error {
-	say := func(text string) { r.Progress(m.Hostname + ": " + text) }
-	if r.Mode != Cold {
-		b, err := r.Agent.Backup(ctx, Request{NodeID: m.NodeID, Mode: r.Mode, Lease: r.lease.Token()}, say)
-		return m.record(b, err)
+func (r *rollingRun) backUp(ctx context.Context, m *ManagerResult, isLeader bool) error {
+	if r.Mode != snapshot.Cold {
+		return r.requestBackup(ctx, m)
 	}
 	ttl := r.ttl()
-	if leads || m.NodeID == r.Lease.Owner {
+	if isLeader || m.NodeID == r.Lease.Owner {
 		ttl = max(ttl, lease.TTLRaised) // renewing it may be impossible for a while
 	}
 	if err := r.lease.Raise(ctx, m.NodeID, ttl); err != nil {
 		return err
 	}
-	b, err := r.Agent.Backup(ctx, Request{NodeID: m.NodeID, Mode: r.Mode, Lease: r.lease.Token()}, say)
-	failed := m.record(b, err)
-	say("waiting until it is reachable and has caught up")
+	failed := r.requestBackup(ctx, m)
+	r.Progress(m.Hostname + ": waiting until it is reachable and has caught up")
 	up := r.awaitAfter(ctx, m, failed)
 	if up != nil {
 		return errors.Join(failed, up)
@@ -134,7 +133,7 @@ func (r *run) backUp(ctx context.Context, m *Manager, leads bool) error {
 	return failed
 }
 
-func (r *run) ttl() time.Duration { return cmp.Or(r.Lease.TTL, lease.TTL) }
+func (r *rollingRun) ttl() time.Duration { return cmp.Or(r.Lease.TTL, lease.TTL) }
 
 // exitError is a backup that failed on the manager.
 type exitError struct {
@@ -144,23 +143,24 @@ type exitError struct {
 
 func (e *exitError) Error() string { return fmt.Sprintf("%s (exit code %d)", e.text, e.code) }
 
-func (m *Manager) record(b Backup, err error) error {
+// requestBackup asks the manager's agent for a backup, and records the result in m.
+func (r *rollingRun) requestBackup(ctx context.Context, m *ManagerResult) error {
+	token := r.lease.Token()
+	request := rpc.BackupRequest{Mode: string(r.Mode), LeaseOwner: token.Owner, LeaseNonce: token.Nonce}
+	b, err := r.Agent.Backup(ctx, m.NodeID, request, func(s rpc.Step) { r.Progress(m.Hostname + ": " + s.Text) })
 	m.Snapshot, m.Down = b.Snapshot, b.Down
-	if err != nil {
-		return err
-	}
-	if b.Exit != 0 || b.Error != "" {
+	if b.Failed() {
 		return &exitError{b.Exit, cmp.Or(b.Error, "the backup failed")}
 	}
-	return nil
+	return err
 }
 
 // complete returns ErrIncomplete if managers were skipped.
-func (r *run) complete() error {
+func (r *rollingRun) complete() error {
 	var missing []string
-	for _, s := range []State{Unreachable, Waiting} {
+	for _, s := range []State{StateUnreachable, StateWaiting} {
 		for _, name := range r.result.in(s) {
-			missing = append(missing, name+" "+map[State]string{Unreachable: "was not reachable", Waiting: "is no manager any more"}[s])
+			missing = append(missing, name+" "+map[State]string{StateUnreachable: "was not reachable", StateWaiting: "is no manager any more"}[s])
 		}
 	}
 	if len(missing) == 0 {

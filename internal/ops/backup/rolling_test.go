@@ -1,4 +1,4 @@
-package backup_test
+package backup
 
 import (
 	"context"
@@ -9,14 +9,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
-	"github.com/swarmdr/swarmdr/internal/ops/backup"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
 func TestFollowersFirstTheLeaderLast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := swarm("m1 m2* m3")
+		f := newFakeSwarm("m1 m2* m3")
 		r, err := f.roll(t, f.options())
 		wantError(t, err, nil)
 		wantStates(t, r, "m1=done m3=done m2=done")
@@ -35,11 +35,11 @@ func TestFollowersFirstTheLeaderLast(t *testing.T) {
 
 func TestALeaderThatIsNewComesLast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := swarm("m1 m2 m3*")
-		f.backup["m1"] = func(context.Context) (backup.Backup, error) {
+		f := newFakeSwarm("m1 m2 m3*")
+		f.backup["m1"] = func(context.Context) (rpc.BackupResult, error) {
 			f.set("m3", func(v *quorum.Voter) { v.Leader = false })
 			f.set("m2", func(v *quorum.Voter) { v.Leader = true })
-			return backup.Backup{}, nil
+			return rpc.BackupResult{}, nil
 		}
 		_, err := f.roll(t, f.options())
 		wantError(t, err, nil)
@@ -54,22 +54,22 @@ func TestHowManyMayBeDown(t *testing.T) {
 		swarm, states string
 		err           error
 	}{
-		{"m1*", "m1=waiting", backup.ErrUnsafe},
-		{"m1* m2", "m2=waiting m1=waiting", backup.ErrUnsafe},
-		{"m1* m2 m3!", "m2=waiting m3=unreachable m1=waiting", backup.ErrUnsafe},
+		{"m1*", "m1=waiting", ErrUnsafe},
+		{"m1* m2", "m2=waiting m1=waiting", ErrUnsafe},
+		{"m1* m2 m3!", "m2=waiting m3=unreachable m1=waiting", ErrUnsafe},
 		{"m1* m2 m3 m4", "m2=done m3=done m4=done m1=done", nil},
-		{"m1* m2 m3 m4!", "m2=waiting m3=waiting m4=unreachable m1=waiting", backup.ErrUnsafe},
-		{"m1* m2! m3 m4 m5", "m2=unreachable m3=done m4=done m5=done m1=done", backup.ErrIncomplete},
-		{"m1* m2! m3! m4 m5", "m2=unreachable m3=unreachable m4=waiting m5=waiting m1=waiting", backup.ErrUnsafe},
-		{"m1 m2 m3", "m1=waiting m2=waiting m3=waiting", backup.ErrUnsafe},
+		{"m1* m2 m3 m4!", "m2=waiting m3=waiting m4=unreachable m1=waiting", ErrUnsafe},
+		{"m1* m2! m3 m4 m5", "m2=unreachable m3=done m4=done m5=done m1=done", ErrIncomplete},
+		{"m1* m2! m3! m4 m5", "m2=unreachable m3=unreachable m4=waiting m5=waiting m1=waiting", ErrUnsafe},
+		{"m1 m2 m3", "m1=waiting m2=waiting m3=waiting", ErrUnsafe},
 	} {
 		t.Run(c.swarm, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := swarm(c.swarm)
+				f := newFakeSwarm(c.swarm)
 				r, err := f.roll(t, f.options())
 				wantError(t, err, c.err)
 				wantStates(t, r, c.states)
-				if errors.Is(err, backup.ErrUnsafe) && len(f.asked) > 0 {
+				if errors.Is(err, ErrUnsafe) && len(f.asked) > 0 {
 					t.Errorf("refused, but asked %v", f.asked)
 				}
 			})
@@ -79,11 +79,11 @@ func TestHowManyMayBeDown(t *testing.T) {
 
 func TestHotStopsNothingAndNeedsNoMargin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := swarm("m1* m2 m3!")
+		f := newFakeSwarm("m1* m2 m3!")
 		o := f.options()
 		o.Mode = "hot"
 		r, err := f.roll(t, o)
-		wantError(t, err, backup.ErrIncomplete)
+		wantError(t, err, ErrIncomplete)
 		wantStates(t, r, "m2=done m3=unreachable m1=done")
 		if f.held[0].Node != "" {
 			t.Errorf("the lease names %s, which is not stopped", f.held[0].Node)
@@ -93,13 +93,13 @@ func TestHotStopsNothingAndNeedsNoMargin(t *testing.T) {
 
 func TestItStopsWhereABackupFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := swarm("m1 m2 m3 m4 m5*")
-		f.backup["m2"] = func(context.Context) (backup.Backup, error) {
-			return backup.Backup{Exit: 6, Error: "the store cannot be written", Down: time.Second}, nil
+		f := newFakeSwarm("m1 m2 m3 m4 m5*")
+		f.backup["m2"] = func(context.Context) (rpc.BackupResult, error) {
+			return rpc.BackupResult{Exit: 6, Error: "the store cannot be written", Down: time.Second}, nil
 		}
 		r, err := f.roll(t, f.options())
 		wantStates(t, r, "m1=done m2=failed m3=waiting m4=waiting m5=waiting")
-		stopped := (*backup.StoppedError)(nil)
+		stopped := (*StoppedError)(nil)
 		if !errors.As(err, &stopped) || stopped.Exit != 6 || stopped.Hostname != "m2" || len(stopped.NotBegun) != 3 {
 			t.Fatalf("error %v", err)
 		}
@@ -114,23 +114,23 @@ func TestItStopsWhereABackupFails(t *testing.T) {
 
 func TestItStopsWhereAManagerDoesNotComeBack(t *testing.T) {
 	for name, c := range map[string]struct {
-		lasting func(f *fake)
+		lasting func(f *fakeSwarm)
 		waited  time.Duration
 	}{
-		"unreachable": {func(f *fake) { f.set("m2", func(v *quorum.Voter) { v.Reach = quorum.Unreachable }) }, 3 * time.Minute},
-		"lagging":     {func(f *fake) { f.commits["m2"] = 99 }, 3 * time.Minute},
-		"removed":     {func(f *fake) { f.remove("m2") }, 0},
+		"unreachable": {func(f *fakeSwarm) { f.set("m2", func(v *quorum.Voter) { v.Reach = quorum.Unreachable }) }, 3 * time.Minute},
+		"lagging":     {func(f *fakeSwarm) { f.commits["m2"] = 99 }, 3 * time.Minute},
+		"removed":     {func(f *fakeSwarm) { f.remove("m2") }, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := swarm("m1 m2 m3*")
-				f.backup["m2"] = func(context.Context) (backup.Backup, error) {
+				f := newFakeSwarm("m1 m2 m3*")
+				f.backup["m2"] = func(context.Context) (rpc.BackupResult, error) {
 					c.lasting(f)
-					return backup.Backup{Snapshot: "s"}, nil
+					return rpc.BackupResult{Snapshot: "s"}, nil
 				}
 				begin := time.Now()
 				r, err := f.roll(t, f.options())
-				wantError(t, err, backup.ErrNotUp)
+				wantError(t, err, ErrNotUp)
 				wantStates(t, r, "m1=done m2=failed m3=waiting")
 				if took := time.Since(begin); took < c.waited || took > c.waited+time.Minute || r.Managers[1].Up {
 					t.Errorf("given up after %v, %+v", took, r.Managers[1])
@@ -142,11 +142,11 @@ func TestItStopsWhereAManagerDoesNotComeBack(t *testing.T) {
 
 func TestItWaitsUntilAManagerHasCaughtUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := swarm("m1 m2 m3*")
-		f.backup["m2"] = func(context.Context) (backup.Backup, error) {
+		f := newFakeSwarm("m1 m2 m3*")
+		f.backup["m2"] = func(context.Context) (rpc.BackupResult, error) {
 			f.commits["m2"] = 5
 			time.AfterFunc(time.Minute, func() { f.mu.Lock(); delete(f.commits, "m2"); f.mu.Unlock() })
-			return backup.Backup{}, nil
+			return rpc.BackupResult{}, nil
 		}
 		r, err := f.roll(t, f.options())
 		wantError(t, err, nil)
@@ -159,8 +159,8 @@ func TestItWaitsUntilAManagerHasCaughtUp(t *testing.T) {
 // After the leader was stopped, an election takes some seconds.
 func TestAnElectionIsWaitedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := swarm("m1 m2 m3*")
-		f.backup["m3"] = func(context.Context) (backup.Backup, error) {
+		f := newFakeSwarm("m1 m2 m3*")
+		f.backup["m3"] = func(context.Context) (rpc.BackupResult, error) {
 			until := time.Now().Add(20 * time.Second)
 			f.view = func() error {
 				if time.Now().Before(until) {
@@ -168,7 +168,7 @@ func TestAnElectionIsWaitedFor(t *testing.T) {
 				}
 				return nil
 			}
-			return backup.Backup{}, nil
+			return rpc.BackupResult{}, nil
 		}
 		r, err := f.roll(t, f.options())
 		wantError(t, err, nil)
@@ -178,7 +178,7 @@ func TestAnElectionIsWaitedFor(t *testing.T) {
 
 func TestYoungSnapshotsAreEnough(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := swarm("m1 m2 m3*")
+		f := newFakeSwarm("m1 m2 m3*")
 		o := f.options()
 		o.NewerThan = time.Hour
 		o.Newest = func(_ context.Context, id string) (time.Time, error) {
@@ -196,10 +196,10 @@ func TestYoungSnapshotsAreEnough(t *testing.T) {
 
 func TestAllAgentsMustAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := swarm("m1 m2 m3*")
-		f.silent = "m2"
+		f := newFakeSwarm("m1 m2 m3*")
+		f.noAgent = "m2"
 		r, err := f.roll(t, f.options())
-		wantError(t, err, backup.ErrNoAgent)
+		wantError(t, err, ErrNoAgent)
 		wantStates(t, r, "m1=waiting m2=waiting m3=waiting")
 		if len(f.asked) > 0 {
 			t.Errorf("asked %v", f.asked)

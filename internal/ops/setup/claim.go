@@ -8,26 +8,26 @@ import (
 )
 
 // ClaimName is the config of the swarm that names the manager which was set up first.
-// Only that one may make an identity, also if all are set up at the same moment.
+// Only that one may make an identity, even if all are set up at the same moment.
 const ClaimName = "swarmdr-setup"
 
-// First is the manager that was set up first. It is zero if none was.
-type First struct{ NodeID, Hostname string }
+// claim names the manager that was set up first. It is zero if none was.
+type claim struct{ NodeID, Hostname string }
 
-// ReadFirst reads the claim. It needs a leader.
-func ReadFirst(ctx context.Context, swarm lease.Store) (First, error) {
+// readClaim reads the claim. It needs a leader.
+func readClaim(ctx context.Context, swarm lease.Store) (claim, error) {
 	o, err := swarm.ReadLabels(ctx, ClaimName)
 	if errors.Is(err, lease.ErrNotExist) {
-		return First{}, nil
+		return claim{}, nil
 	}
-	return First{o.Labels["node"], o.Labels["host"]}, err
+	return claim{o.Labels["node"], o.Labels["host"]}, err
 }
 
-// ClaimFirst makes self the first manager unless there is one, and returns who is.
-func ClaimFirst(ctx context.Context, swarm lease.Store, self First) (First, error) {
+// writeClaim makes self the first manager unless there is one, and returns who is.
+func writeClaim(ctx context.Context, swarm lease.Store, self claim) (claim, error) {
 	err := swarm.CreateLabels(ctx, ClaimName, map[string]string{"node": self.NodeID, "host": self.Hostname})
 	if errors.Is(err, lease.ErrConflict) {
-		return ReadFirst(ctx, swarm)
+		return readClaim(ctx, swarm)
 	}
 	return self, err
 }

@@ -19,10 +19,10 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// Kind says what a file holds.
+// Kind is what a file holds.
 type Kind string
 
-// The kinds of files. Only a Unit can be read by others than root.
+// The kinds of files. Only a Unit can be read by users other than root.
 const (
 	Configuration Kind = "configuration"
 	Unit          Kind = "unit"
@@ -39,9 +39,9 @@ type File struct {
 	key  unlock.Key
 }
 
-// Mode returns its permissions.
-func (f File) Mode() fs.FileMode {
-	if f.Kind == Unit {
+// Mode returns the permissions of such a file.
+func (k Kind) Mode() fs.FileMode {
+	if k == Unit {
 		return 0o644
 	}
 	return 0o600
@@ -73,7 +73,7 @@ func (f File) Preview() (string, error) {
 // IsCurrent reports whether the disk has the file as it should be.
 func (f File) IsCurrent() bool {
 	info, err := os.Stat(f.Path)
-	return err == nil && info.Mode().Perm()&^f.Mode() == 0 && f.hasContent()
+	return err == nil && info.Mode().Perm()&^f.Kind.Mode() == 0 && f.hasContent()
 }
 
 func (f File) hasContent() bool {
@@ -89,7 +89,7 @@ func (f File) hasContent() bool {
 // key, it returns where it has kept them. It never replaces an identity.
 func (f File) Write() (kept string, err error) {
 	if f.hasContent() {
-		return "", os.Chmod(f.Path, f.Mode())
+		return "", os.Chmod(f.Path, f.Kind.Mode())
 	}
 	if target, err := filepath.EvalSymlinks(f.Path); err == nil {
 		f.Path = target
@@ -104,11 +104,11 @@ func (f File) Write() (kept string, err error) {
 		return keyring.Replace(f.Path, f.key)
 	case f.Kind != Unit:
 		kept = f.Path + ".old"
-		if err := durable.WriteFile(kept, old, f.Mode()); err != nil {
+		if err := durable.WriteFile(kept, old, f.Kind.Mode()); err != nil {
 			return "", err
 		}
 	}
-	return kept, durable.WriteFile(f.Path, f.data, f.Mode())
+	return kept, durable.WriteFile(f.Path, f.data, f.Kind.Mode())
 }
 
 func (f File) create() error {
@@ -122,7 +122,7 @@ func (f File) create() error {
 	if f.Kind == UnlockKey {
 		return keyring.Write(f.Path, f.key)
 	}
-	return durable.CreateFile(f.Path, f.Mode(), func(w io.Writer) error {
+	return durable.CreateFile(f.Path, f.Kind.Mode(), func(w io.Writer) error {
 		_, err := w.Write(f.data)
 		return err
 	})

@@ -1,9 +1,3 @@
-// Package setup decides which files `swarmdr setup` writes on a manager, writes them,
-// and starts the agent.
-//
-// A value of the configuration comes from the first of these that has it: the answers,
-// the file that is there, the settings of another manager, the defaults. [NewPlan]
-// changes nothing; [File.Write] and [StartAgent] can run twice.
 package setup
 
 import (
@@ -26,7 +20,7 @@ import (
 //go:embed defaults.yaml
 var defaults []byte
 
-// Answers are what a person said, by flags or when asked. An empty one changes nothing.
+// Answers are the choices of the operator, from flags or prompts. An empty one changes nothing.
 type Answers struct {
 	Host   string
 	Stores []string // URLs
@@ -65,7 +59,9 @@ type Plan struct {
 	Files  []File
 }
 
-// NewPlan returns an error if the result would be no valid configuration.
+// NewPlan decides what to write, and changes nothing. Each value of the configuration comes
+// from the first of these that has it: the answers, the existing file, the settings of another
+// manager, the defaults. NewPlan returns an error if the configuration would be invalid.
 func NewPlan(m Manager, a Answers, checks ...config.Check) (*Plan, error) {
 	doc, err := parseDocument(m.Config)
 	if err != nil {

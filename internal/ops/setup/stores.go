@@ -10,9 +10,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 )
 
-// WithStores calls use with the stores of the plan before anything is written. Their
+// withStores calls use with the stores of the plan before anything is written. Their
 // credentials are files in memory until use returns.
-func (p *Plan) WithStores(use func([]config.Store) error) error {
+func (p *Plan) withStores(use func([]config.Store) error) error {
 	stores := slices.Clone(p.Config.Stores)
 	for _, f := range p.Files {
 		if f.Kind != Secret {

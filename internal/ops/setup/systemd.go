@@ -26,56 +26,62 @@ const (
 )
 
 var (
-	// ErrNoSystemd is returned by CheckSystemd.
+	// ErrNoSystemd means that the agent cannot be installed as a service.
 	ErrNoSystemd = errors.New("systemd does not run this host")
-	// ErrNotInstalled is returned by CheckSystemd.
+	// ErrNotInstalled means that the agent's unit would not find the program.
 	ErrNotInstalled = errors.New("swarmdr is in no directory where systemd looks for programs")
-	// ErrAgent is returned by StartAgent.
+	// ErrAgent means that a systemctl command failed.
 	ErrAgent = errors.New("the agent does not start")
 )
 
-// CheckSystemd returns an error if systemd could not run the agent on this host.
-func CheckSystemd() error {
-	if !existsIn("system", "/run/systemd") {
+// systemd installs and starts the agent's unit.
+type systemd struct {
+	root      string // of the file system
+	systemctl func(ctx context.Context, args ...string) (output string, err error)
+}
+
+// check returns an error if systemd could not run the agent on this host.
+func (s systemd) check() error {
+	if !s.existsIn("system", "/run/systemd") {
 		return ErrNoSystemd
 	}
-	if !existsIn("swarmdr", "/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin") {
+	if !s.existsIn("swarmdr", "/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin") {
 		return ErrNotInstalled
 	}
 	return nil
 }
 
-func existsIn(name string, dirs ...string) bool {
+func (s systemd) existsIn(name string, dirs ...string) bool {
 	return slices.ContainsFunc(dirs, func(dir string) bool {
-		_, err := os.Stat(filepath.Join(dir, name))
+		_, err := os.Stat(filepath.Join(s.root, dir, name))
 		return err == nil
 	})
 }
 
-// AddUnits adds the agent's unit if no package has brought it, and a drop-in if the
+// addUnits adds the agent's unit if no package has brought it, and a drop-in if the
 // sandbox must be opened for this configuration. It refuses paths that the sandbox hides.
-func (p *Plan) AddUnits(configPath, dataRoot string) error {
-	if err := checkVisible(p.Config, configPath); err != nil {
+func (s systemd) addUnits(p *Plan, configPath, dataRoot string) error {
+	if err := s.checkVisible(p.Config, configPath); err != nil {
 		return err
 	}
-	if !existsIn(unitName, unitDir, "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system") {
-		p.Files = append(p.Files, File{Path: filepath.Join(unitDir, unitName), Kind: Unit, data: []byte(schedules.AgentUnit)})
+	if !s.existsIn(unitName, unitDir, "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system") {
+		p.Files = append(p.Files, File{Path: filepath.Join(s.root, unitDir, unitName), Kind: Unit, data: []byte(schedules.AgentUnit)})
 	}
-	if lines := dropIn(p.Config, configPath, dataRoot); lines != "" || existsIn(dropInPath, "/") {
-		p.Files = append(p.Files, File{Path: dropInPath, Kind: Unit, data: []byte(dropInHead + lines)})
+	if lines := dropIn(p.Config, configPath, dataRoot); lines != "" || s.existsIn(dropInPath, "/") {
+		p.Files = append(p.Files, File{Path: filepath.Join(s.root, dropInPath), Kind: Unit, data: []byte(dropInHead + lines)})
 	}
 	return nil
 }
 
 // checkVisible follows ProtectHome= and PrivateTmp= of the unit.
-func checkVisible(cfg config.Config, configPath string) error {
+func (s systemd) checkVisible(cfg config.Config, configPath string) error {
 	paths := append(writableDirs(cfg), configPath, cfg.UnlockKeyFile, cfg.Notify.URLsFile)
-	for _, s := range cfg.Stores {
-		paths = append(paths, s.CredentialsFile, s.CAFile)
+	for _, store := range cfg.Stores {
+		paths = append(paths, store.CredentialsFile, store.CAFile)
 	}
 	for _, path := range paths {
 		for _, hidden := range []string{"/root", "/home", "/tmp", "/var/tmp"} {
-			if isBelow(path, hidden) {
+			if isBelow(path, filepath.Join(s.root, hidden)) {
 				return fmt.Errorf("%s: the agent's sandbox hides %s: choose another place", path, hidden)
 			}
 		}
@@ -125,10 +131,10 @@ func belongsToOtherUser(dir string) bool {
 	return unix.Stat(dir, &st) == nil && st.Uid != 0
 }
 
-// StartAgent enables the agent and returns when it is ready. One that runs is restarted
+// startAgent enables the agent and returns when it is ready. One that runs is restarted
 // if it is outdated, or its unit has changed. It reports whether there was anything to do.
-func StartAgent(ctx context.Context, cfg config.Config, outdated bool) (changed bool, err error) {
-	state, err := systemctl(ctx, "show", "--property=ActiveState,UnitFileState,NeedDaemonReload", unitName)
+func (s systemd) startAgent(ctx context.Context, cfg config.Config, outdated bool) (changed bool, err error) {
+	state, err := s.systemctl(ctx, "show", "--property=ActiveState,UnitFileState,NeedDaemonReload", unitName)
 	if err != nil {
 		return false, err
 	}
@@ -142,7 +148,7 @@ func StartAgent(ctx context.Context, cfg config.Config, outdated bool) (changed 
 		}
 	}
 	for _, args := range [][]string{{"daemon-reload"}, {"enable", unitName}, {"restart", unitName}} {
-		if _, err := systemctl(ctx, args...); err != nil {
+		if _, err := s.systemctl(ctx, args...); err != nil {
 			return true, err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 	"github.com/swarmdr/swarmdr/internal/ops/backup"
@@ -45,31 +46,31 @@ func New(l *lab.Lab, managers []engine.Manager, args ...string) (*Lab, error) {
 }
 
 // Backup implements backup.Agent.
-func (a *Lab) Backup(ctx context.Context, r backup.Request, _ func(string)) (backup.Backup, error) {
-	args := append([]string{"backup", "-o", "json", "--mode", r.Mode, "--lease", r.Lease.String(), "--lock-wait", "5m"}, a.args...)
-	cmd := a.nodes[r.NodeID].Command(context.WithoutCancel(ctx), "swarmdr", args...)
+func (a *Lab) Backup(ctx context.Context, nodeID string, r rpc.BackupRequest, _ func(rpc.Step)) (rpc.BackupResult, error) {
+	args := append([]string{"backup", "-o", "json", "--mode", r.Mode, "--lease", r.LeaseOwner + ":" + r.LeaseNonce, "--lock-wait", "5m"}, a.args...)
+	cmd := a.nodes[nodeID].Command(context.WithoutCancel(ctx), "swarmdr", args...)
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	if err := cmd.Start(); err != nil {
-		return backup.Backup{}, err
+		return rpc.BackupResult{}, err
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
 	select {
 	case <-ctx.Done():
-		return backup.Backup{}, ctx.Err()
+		return rpc.BackupResult{}, ctx.Err()
 	case err := <-ended:
 		return result(err, &out, errs.String())
 	}
 }
 
-func result(err error, out *bytes.Buffer, words string) (backup.Backup, error) {
+func result(err error, out *bytes.Buffer, words string) (rpc.BackupResult, error) {
 	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
-		return backup.Backup{Exit: exit.ExitCode(), Error: strings.TrimSpace(words)}, nil
+		return rpc.BackupResult{Exit: exit.ExitCode(), Error: strings.TrimSpace(words)}, nil
 	}
 	var m snapshot.Manifest
 	err = errors.Join(err, json.Unmarshal(out.Bytes(), &m))
-	return backup.Backup{Snapshot: string(m.Name), Down: time.Duration(m.DownMS) * time.Millisecond}, err
+	return rpc.BackupResult{Snapshot: string(m.Name), Down: time.Duration(m.DownMS) * time.Millisecond}, err
 }
 
 // Local implements backup.Agent with the log on disk.

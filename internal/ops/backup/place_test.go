@@ -1,4 +1,4 @@
-package cli
+package backup
 
 import (
 	"errors"
@@ -65,7 +65,7 @@ func TestFirstPlace(t *testing.T) {
 	}
 }
 
-// TestNoPlace: the error names the place, what is free and needed, and what to do.
+// TestNoPlace: the error names the place, the cause, and what is free and needed.
 func TestNoPlace(t *testing.T) {
 	broken := file.New(unwritable(t))
 	full := fullDisk(t)
@@ -73,15 +73,15 @@ func TestNoPlace(t *testing.T) {
 		spool string
 		need  uint64
 		want  []string
-		hint  string
+		cause error
 	}{
-		{full, 5, []string{"store file://" + full + ": not enough room: 8 MiB are free, and 262 needed", "no space left"}, "spool.dir"},
-		{t.TempDir(), 11, []string{"needs 11 MiB: larger than spool.max, 10 MiB"}, "raise spool.max"},
+		{full, 5, []string{"store file://" + full + ": not enough room: 8 MiB are free, and 262 needed", "no space left"}, ErrNoSpace},
+		{t.TempDir(), 11, []string{"needs 11 MiB: larger than spool.max, 10 MiB"}, ErrSpoolMax},
 	} {
 		d := &destination{spool: file.New(c.spool), max: 10 << 20, stores: []snapshot.Store{broken}}
 		_, err := d.chooseFirst(t.Context(), mebibytes(c.need))
-		if exitCode(err) != exitStore || !strings.Contains(hint(err), c.hint) {
-			t.Fatalf("exit code %d, hint %q: %v", exitCode(err), hint(err), err)
+		if !errors.Is(err, snapshot.ErrStore) || !errors.Is(err, c.cause) {
+			t.Fatalf("error %v, want ErrStore and %v", err, c.cause)
 		}
 		for _, words := range append(c.want, broken.URL()) {
 			if !strings.Contains(err.Error(), words) {
@@ -102,7 +102,7 @@ func TestPassedOverSpoolIsEmptied(t *testing.T) {
 	}
 	other := snapshottest.NewMem()
 	for _, spool := range []string{waits, unwritable(t)} {
-		d := &destination{spool: file.New(spool), stores: []snapshot.Store{store, other}, direct: true}
+		d := &destination{spool: file.New(spool), stores: []snapshot.Store{store, other}, direct: true, progress: func(string) {}}
 		if result, err := d.deliver(t.Context(), names[0], nil); err != nil || len(result.Stores) != 2 {
 			t.Errorf("%+v, %v", result, err)
 		}
@@ -121,7 +121,7 @@ func TestPassedOverSpoolIsEmptied(t *testing.T) {
 func vectorStore(t *testing.T, name string) string {
 	t.Helper()
 	dir := t.TempDir()
-	recorded, err := fs.Sub(os.DirFS("../../testfixtures/vectors"), name+"/store")
+	recorded, err := fs.Sub(os.DirFS("../../../testfixtures/vectors"), name+"/store")
 	require.NoError(t, errors.Join(err, os.CopyFS(dir, recorded)))
 	return dir
 }

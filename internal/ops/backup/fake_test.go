@@ -1,4 +1,4 @@
-package backup_test
+package backup
 
 import (
 	"context"
@@ -11,14 +11,15 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
-	"github.com/swarmdr/swarmdr/internal/ops/backup"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// fake is a swarm with its agents in memory. internal/dev/e2e uses real ones, but
-// cannot make them fail at a chosen moment.
-type fake struct {
+// fakeSwarm is a swarm with its agents in memory. internal/dev/e2e uses real ones, but
+// cannot make them fail at a chosen time.
+type fakeSwarm struct {
 	mu      sync.Mutex
 	voters  []quorum.Voter
 	object  *lease.Object
@@ -27,15 +28,16 @@ type fake struct {
 	asked   []string
 	held    []lease.Holder // for each request
 	// backup replaces the backup of a manager, nil for a good one.
-	backup map[string]func(ctx context.Context) (backup.Backup, error)
-	silent string       // the manager whose agent does not answer
-	view   func() error // returns nil if the managers can be counted
+	backup   map[string]func(ctx context.Context) (rpc.BackupResult, error)
+	noAgent  string       // the manager whose agent does not answer
+	view     func() error // returns nil if the managers can be counted
+	writeErr error        // of each change to the lease
 }
 
-// swarm creates managers from words such as m1 m2* m3!: the star marks the
+// newFakeSwarm creates managers from words such as m1 m2* m3!: the star marks the
 // leader, ! one that is down.
-func swarm(words string) *fake {
-	f := &fake{commit: 100, commits: map[string]uint64{}, backup: map[string]func(context.Context) (backup.Backup, error){}}
+func newFakeSwarm(words string) *fakeSwarm {
+	f := &fakeSwarm{commit: 100, commits: map[string]uint64{}, backup: map[string]func(context.Context) (rpc.BackupResult, error){}}
 	for word := range strings.FieldsSeq(words) {
 		v := quorum.Voter{ID: strings.TrimRight(word, "*!"), Reach: quorum.Reachable}
 		v.Hostname, v.Leader = v.ID, strings.HasSuffix(word, "*")
@@ -47,20 +49,20 @@ func swarm(words string) *fake {
 	return f
 }
 
-func (f *fake) options() backup.Options {
-	return backup.Options{Swarm: f, Agent: f, Mode: backup.Cold, Lease: lease.Options{Owner: "m1", Host: "m1", Purpose: "a rolling backup"}}
+func (f *fakeSwarm) options() RollOptions {
+	return RollOptions{Swarm: f, Agent: f, Mode: snapshot.Cold, Lease: lease.Options{Owner: "m1", Host: "m1", Purpose: "a rolling backup"}}
 }
 
-func (f *fake) roll(t *testing.T, o backup.Options) (backup.Result, error) {
+func (f *fakeSwarm) roll(t *testing.T, o RollOptions) (RollResult, error) {
 	t.Helper()
-	r, err := backup.Roll(t.Context(), o)
+	r, err := Roll(t.Context(), o)
 	if h := f.holder(); h.Owner == o.Lease.Owner {
 		t.Errorf("the lease was kept: %v", h)
 	}
 	return r, err
 }
 
-func (f *fake) holder() lease.Holder {
+func (f *fakeSwarm) holder() lease.Holder {
 	h, err := lease.Current(context.Background(), f)
 	if err != nil {
 		panic(err)
@@ -68,7 +70,7 @@ func (f *fake) holder() lease.Holder {
 	return h
 }
 
-func (f *fake) Quorum(context.Context) (quorum.View, error) {
+func (f *fakeSwarm) Quorum(context.Context) (quorum.View, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.view != nil {
@@ -79,27 +81,27 @@ func (f *fake) Quorum(context.Context) (quorum.View, error) {
 	return quorum.View{Voters: slices.Clone(f.voters), LeaderKnown: true}, nil
 }
 
-func (f *fake) Backup(ctx context.Context, r backup.Request, progress func(string)) (backup.Backup, error) {
+func (f *fakeSwarm) Backup(ctx context.Context, nodeID string, r rpc.BackupRequest, onStep func(rpc.Step)) (rpc.BackupResult, error) {
 	f.mu.Lock()
-	f.asked = append(f.asked, r.NodeID)
+	f.asked = append(f.asked, nodeID)
 	f.mu.Unlock()
 	h := f.holder()
 	f.held = append(f.held, h)
-	if h.Nonce != r.Lease.Nonce || r.Mode == backup.Cold && h.Node != r.NodeID {
-		return backup.Backup{}, fmt.Errorf("asked without the lease: %v", h)
+	if h.Nonce != r.LeaseNonce || r.Mode == "cold" && h.Node != nodeID {
+		return rpc.BackupResult{}, fmt.Errorf("asked without the lease: %v", h)
 	}
-	progress("asked")
+	onStep(rpc.Step{Text: "asked"})
 	time.Sleep(5 * time.Second)
-	if do := f.backup[r.NodeID]; do != nil {
+	if do := f.backup[nodeID]; do != nil {
 		return do(ctx)
 	}
-	return backup.Backup{Snapshot: "snapshot-of-" + r.NodeID, Down: 2 * time.Second}, nil
+	return rpc.BackupResult{Snapshot: "snapshot-of-" + nodeID, Down: 2 * time.Second}, nil
 }
 
-func (f *fake) Local(_ context.Context, id string) (health.Local, error) {
+func (f *fakeSwarm) Local(_ context.Context, id string) (health.Local, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.silent == id {
+	if f.noAgent == id {
 		return health.Local{}, errors.New("connection refused")
 	}
 	commit, lags := f.commits[id]
@@ -110,7 +112,7 @@ func (f *fake) Local(_ context.Context, id string) (health.Local, error) {
 }
 
 // set changes a voter.
-func (f *fake) set(id string, change func(*quorum.Voter)) {
+func (f *fakeSwarm) set(id string, change func(*quorum.Voter)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for i := range f.voters {
@@ -121,13 +123,13 @@ func (f *fake) set(id string, change func(*quorum.Voter)) {
 }
 
 // remove removes a voter from the swarm.
-func (f *fake) remove(id string) {
+func (f *fakeSwarm) remove(id string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.voters = slices.DeleteFunc(f.voters, func(v quorum.Voter) bool { return v.ID == id })
 }
 
-func (f *fake) ReadLabels(context.Context, string) (lease.Object, error) {
+func (f *fakeSwarm) ReadLabels(context.Context, string) (lease.Object, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.object == nil {
@@ -136,7 +138,7 @@ func (f *fake) ReadLabels(context.Context, string) (lease.Object, error) {
 	return *f.object, nil
 }
 
-func (f *fake) CreateLabels(_ context.Context, name string, labels map[string]string) error {
+func (f *fakeSwarm) CreateLabels(_ context.Context, name string, labels map[string]string) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.object = &lease.Object{ID: "id", Name: name, Version: f.commit, Labels: labels}
@@ -144,9 +146,12 @@ func (f *fake) CreateLabels(_ context.Context, name string, labels map[string]st
 	return nil
 }
 
-func (f *fake) UpdateLabels(_ context.Context, o lease.Object) error {
+func (f *fakeSwarm) UpdateLabels(_ context.Context, o lease.Object) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if f.writeErr != nil {
+		return f.writeErr
+	}
 	if f.object == nil || f.object.Version != o.Version {
 		return lease.ErrConflict
 	}
@@ -155,7 +160,7 @@ func (f *fake) UpdateLabels(_ context.Context, o lease.Object) error {
 	return nil
 }
 
-func wantStates(t *testing.T, r backup.Result, want string) {
+func wantStates(t *testing.T, r RollResult, want string) {
 	t.Helper()
 	var got []string
 	for _, m := range r.Managers {

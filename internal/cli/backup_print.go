@@ -1,0 +1,60 @@
+package cli
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/ops/backup"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+func printBackup(s *terminal.Streams, r *backup.Result, asJSON bool) error {
+	if asJSON {
+		return terminal.WriteJSON(s.Out, r)
+	}
+	c := r.Contents
+	fmt.Fprintln(s.Out, r.Name)
+	fmt.Fprintf(s.Out, "  %s copy of %s, index %d: %d services, %d secrets, %d configs, %d networks, %d nodes\n", r.Mode, r.Hostname, c.Index,
+		c.Objects["service"], c.Objects["secret"], c.Objects["config"], c.Objects["network"], c.Objects["node"])
+	if r.Mode == snapshot.Cold {
+		fmt.Fprintf(s.Out, "  the engine was down for %.1f s\n", float64(r.DownMS)/1000)
+	}
+	if c.Autolock {
+		fmt.Fprintf(s.Out, "  opens with the unlock key %s\n", c.KeyFingerprint)
+	}
+	fmt.Fprintf(s.Out, "  %d KiB, decrypted, replayed, stored and read back\n", (r.SealedSize+1023)>>10)
+	for _, to := range r.Stores {
+		state := "stored in"
+		if to.Error != "" {
+			state = "not stored in"
+		}
+		fmt.Fprintf(s.Out, "  %s %s\n", state, to.URL)
+	}
+	if r.Spooled {
+		fmt.Fprintln(s.Out, "  kept in the spool: the next backup delivers it")
+	}
+	return nil
+}
+
+func printRoll(s *terminal.Streams, r *backup.RollResult, asJSON bool) error {
+	if asJSON {
+		return terminal.WriteJSON(s.Out, r)
+	}
+	t := terminal.NewTable(s.Out, "MANAGER", "STATE", "DOWN", "TOOK", "SNAPSHOT")
+	for _, m := range r.Managers {
+		state := string(m.State)
+		if m.State == backup.StateFailed {
+			state += ", " + map[bool]string{true: "up again", false: "not known to be up"}[m.Up]
+		}
+		t.Row(m.Hostname, state, formatSeconds(m.Down), formatSeconds(m.Took), m.Snapshot)
+	}
+	return t.Flush()
+}
+
+func formatSeconds(d time.Duration) string {
+	if d == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%.1f s", d.Seconds())
+}

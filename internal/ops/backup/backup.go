@@ -1,0 +1,173 @@
+// Package backup backs up managers. [Run] backs up this manager and delivers the snapshot to
+// every store. [RunAll] has each manager's agent do that, one manager after another.
+//
+// Package snapshot makes the snapshot. This package adds what concerns the whole swarm and
+// this host: the lease that keeps two managers from being stopped at once, the lock, the
+// spool, and the check for disk space.
+package backup
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+// Options define a backup. Only Mode is required.
+type Options struct {
+	Mode snapshot.Mode
+	// The snapshot is encrypted with the passphrase in PassphraseFile, or else to Recipients,
+	// or else to the configured recipients.
+	Recipients     host.Recipients
+	PassphraseFile string
+	// AllowOutage lets the only manager of a swarm be stopped.
+	AllowOutage bool
+	// NoWriteBarrier makes a hot backup write nothing to the swarm.
+	NoWriteBarrier bool
+	// Lease is OWNER:NONCE of the lease that a rolling backup holds for this backup.
+	Lease string
+	// LockWait is how long to wait for this manager's lock, a leader and the lease.
+	LockWait time.Duration
+	// Progress receives the steps until the snapshot is made, and DeliveryProgress those
+	// after it. By default the steps are logged.
+	Progress, DeliveryProgress func(step string)
+}
+
+func (o *Options) setDefaults() {
+	for _, progress := range []*func(string){&o.Progress, &o.DeliveryProgress} {
+		if *progress == nil {
+			*progress = func(step string) { slog.Info(step) }
+		}
+	}
+}
+
+// Result is a new snapshot and the places that have it.
+type Result struct {
+	*snapshot.Manifest
+	Delivery
+}
+
+// Run backs up this manager. It calls host.SaveMemory, which affects the whole process. If it returns
+// both a result and an error, some store does not have the snapshot yet.
+func Run(ctx context.Context, h *host.Host, o Options) (*Result, error) {
+	o.setDefaults()
+	r, err := newRun(ctx, h, o)
+	if err != nil {
+		return nil, err
+	}
+	wait := &leaseWait{
+		takeLock: func(ctx context.Context) (io.Closer, error) { return h.Lock(ctx, o.LockWait) },
+		deadline: time.Now().Add(o.LockWait), progress: o.Progress, seenFile: h.LeaseSeenFile(),
+	}
+	if err := wait.lock(ctx); err != nil {
+		return nil, err
+	}
+	defer wait.unlock()
+	// A run that was killed may have left files in the spool, and dockerd stopped.
+	r.to.sweep(ctx)
+	if err := r.outage.EnsureStarted(ctx); err != nil {
+		return nil, err
+	}
+	st, err := r.outage.Client.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if o.Mode == snapshot.Cold {
+		if err := r.leased.acquire(ctx, st, wait); err != nil {
+			return nil, err
+		}
+		defer r.leased.release(ctx)
+	}
+	r.Engine, r.Hostname, r.EngineVer = r.leased, st.Hostname, st.Version
+	if !o.NoWriteBarrier {
+		r.Mark = writeBarrier(h, r.outage.Client, st.NodeID)
+	}
+	return r.makeSnapshot(ctx)
+}
+
+// run is one backup of this manager.
+type run struct {
+	snapshot.BackupOptions
+	to      *destination
+	trusted []string
+	outage  *dockerd.Outage
+	leased  *leasedEngine
+}
+
+// newRun does all checks that need neither the lock nor the swarm.
+func newRun(ctx context.Context, h *host.Host, o Options) (*run, error) {
+	stores, err := h.Stores()
+	if err != nil {
+		return nil, err
+	}
+	r := &run{to: &destination{stores: stores, spool: h.Spool(stores), max: int64(h.Config.Spool.Max), progress: o.DeliveryProgress}}
+	if r.BackupOptions, err = snapshotOptions(ctx, h, o); err != nil {
+		return nil, err
+	}
+	if r.trusted, err = h.TrustedSigners(); err != nil {
+		return nil, err
+	}
+	if r.outage, err = h.Outage(); err != nil {
+		return nil, err
+	}
+	if systemd, ok := r.outage.Control.(*dockerd.Systemd); ok {
+		systemd.WaitForUnit = true
+	}
+	r.leased = &leasedEngine{Engine: r.outage, swarm: r.outage.Client}
+	r.outage.AllowOutage, r.outage.Fence = o.AllowOutage, r.leased.checkLease
+	return r, r.leased.useToken(o.Lease)
+}
+
+func snapshotOptions(ctx context.Context, h *host.Host, o Options) (b snapshot.BackupOptions, err error) {
+	b = snapshot.BackupOptions{Mode: o.Mode, Tool: "swarmdr " + h.Options().Version, ReadKey: h.UnlockKey, Progress: o.Progress}
+	if b.Recipients, err = o.Recipients.Parse(h.Config, o.PassphraseFile); err != nil {
+		return b, err
+	}
+	if b.Key, err = h.UnlockKey(ctx); err != nil {
+		return b, err
+	}
+	if b.Signer, err = h.Signer(); err != nil {
+		return b, err
+	}
+	if b.ScratchDir, err = h.StateDir(); err != nil {
+		return b, err
+	}
+	b.Dir, err = h.SwarmDir(ctx)
+	return b, err
+}
+
+func (r *run) makeSnapshot(ctx context.Context) (*Result, error) {
+	need, err := snapshot.RequiredSpace(r.Dir, r.Mode)
+	if err != nil {
+		return nil, err
+	}
+	if r.Store, err = r.to.chooseFirst(ctx, need); err != nil {
+		return nil, err
+	}
+	host.SaveMemory()
+	m, err := snapshot.Backup(ctx, r.BackupOptions)
+	if err != nil {
+		return nil, err
+	}
+	delivery, err := r.to.deliver(ctx, m.Name, r.trusted)
+	return &Result{m, delivery}, err
+}
+
+// writeBarrier returns a function that makes a write which a hot copy must contain. A swarm
+// without a leader acknowledges nothing, so the copy is then taken without a barrier.
+func writeBarrier(h *host.Host, c *engine.Client, nodeID string) func(context.Context) (snapshot.WriteBarrier, error) {
+	return func(ctx context.Context) (snapshot.WriteBarrier, error) {
+		id, index, err := c.Mark(ctx, "swarmdr-mark-"+nodeID)
+		if errors.Is(err, engine.ErrNoLeader) || errors.Is(err, engine.ErrLocked) || errors.Is(err, context.DeadlineExceeded) {
+			h.Noticef("warning: this copy may lack the last acknowledged writes: %v", err)
+			return snapshot.WriteBarrier{}, nil
+		}
+		return snapshot.WriteBarrier{ID: id, Index: index}, err
+	}
+}

@@ -1,0 +1,85 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/store/file"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+var (
+	// ErrNoSpace means that the snapshot does not fit into the directory.
+	ErrNoSpace = errors.New("not enough room")
+	// ErrSpoolMax means that the snapshot exceeds the spool's size limit.
+	ErrSpoolMax = errors.New("larger than spool.max")
+)
+
+// minFreeSpace is how many bytes must stay free beside snapshots: the engine's log may lie
+// on the same disk, and allocates segments of 64 MB in advance.
+const minFreeSpace = 256 << 20
+
+// chooseFirst returns the spool, or the first store that can take the snapshot now, and moves
+// that store to the front.
+func (d *destination) chooseFirst(ctx context.Context, need snapshot.DiskSpace) (snapshot.Store, error) {
+	host.DetectFeatures(ctx, d.stores)
+	var errs error
+	if d.spool != nil {
+		err := d.checkSpool(ctx, need)
+		if err == nil {
+			return d.spool, nil
+		}
+		slog.Warn("skipping the spool", "spool", d.spool.URL(), "error", err)
+		errs = placeError(d.spool, err)
+	}
+	d.direct = true
+	for i, s := range d.stores {
+		err := checkSpace(ctx, s, need)
+		if err == nil {
+			d.stores = slices.Concat(d.stores[i:i+1], d.stores[:i], d.stores[i+1:])
+			return s, nil
+		}
+		slog.Warn("store cannot be written", "store", s.URL(), "error", err)
+		errs = errors.Join(errs, placeError(s, err))
+	}
+	return nil, errs
+}
+
+func placeError(s snapshot.Store, err error) error {
+	return fmt.Errorf("%w %s: %w", snapshot.ErrStore, s.URL(), err)
+}
+
+// checkSpool checks the space in the spool. It does not count older snapshots: Trim
+// drops them once the new one is verified.
+func (d *destination) checkSpool(ctx context.Context, need snapshot.DiskSpace) error {
+	if need.Archive > uint64(d.max) {
+		return fmt.Errorf("the snapshot needs %d MiB: %w, %d MiB", mib(need.Archive), ErrSpoolMax, d.max>>20)
+	}
+	return checkSpace(ctx, d.spool, need)
+}
+
+// checkSpace returns why a store cannot take a snapshot now. A directory needs space for the
+// working copy too, which may lie on the same disk.
+func checkSpace(ctx context.Context, s snapshot.Store, need snapshot.DiskSpace) error {
+	if err := s.Ready(ctx); err != nil {
+		return err
+	}
+	dir, ok := s.(*file.Store)
+	if !ok {
+		return nil
+	}
+	free, err := dir.Free()
+	if all := need.Copy + need.Archive + minFreeSpace; err == nil && free < all {
+		err = fmt.Errorf("%w: %d MiB are free, and %d needed, %d of them to stay free: %w", ErrNoSpace, free>>20, mib(all), minFreeSpace>>20, unix.ENOSPC)
+	}
+	return err
+}
+
+// mib converts bytes to MiB, rounded up.
+func mib(bytes uint64) uint64 { return (bytes + 1<<20 - 1) >> 20 }

@@ -1,0 +1,177 @@
+package setup
+
+import (
+	"bytes"
+	"context"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
+	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+// This file has the steps that change the manager and the swarm.
+
+// AgentConfigCopy is the file in the state directory with the configuration that the agent
+// has accepted.
+const AgentConfigCopy = "agent.yaml"
+
+// claimFirst drops the new identity if another manager was faster, and takes that one's
+// settings.
+func (r *run) claimFirst(ctx context.Context) error {
+	if !r.isFirst() {
+		return nil
+	}
+	first, err := writeClaim(ctx, r.engine, claim{NodeID: r.node.NodeID, Hostname: r.node.Hostname})
+	if err != nil || first.NodeID == r.node.NodeID || r.identity == nil {
+		return err
+	}
+	r.identity, r.Answers.Recipients = nil, nil
+	return r.awaitSettings(ctx, first)
+}
+
+// exchangeSigners comes before the first backup, so that the others trust it at once.
+func (r *run) exchangeSigners(ctx context.Context) error {
+	own, err := r.host.WithConfig(r.plan.Config).OwnSigner()
+	if err != nil || !r.plan.Config.TrustManagers {
+		return err
+	}
+	r.manager.Signers = append(r.manager.Signers, own)
+	for _, p := range r.others {
+		signer, err := r.agents.ExchangeSigners(ctx, p, own)
+		if err != nil {
+			slog.Info("the agents will exchange their signers later", "err", err)
+			r.result.WithoutAgent = append(r.result.WithoutAgent, p.Hostname)
+			continue
+		}
+		r.manager.Signers = append(r.manager.Signers, signer)
+	}
+	return ctx.Err()
+}
+
+func (r *run) writeFiles(context.Context) error {
+	for _, f := range r.plan.Files {
+		if !r.result.add(f, "") {
+			continue
+		}
+		kept, err := f.Write()
+		if err != nil {
+			return err
+		}
+		r.progressf("Wrote", "%s%s", f.Path, purposeOf(f.Kind))
+		if kept != "" {
+			r.progressf("", "the old one is now %s", kept)
+		}
+	}
+	return nil
+}
+
+func (r *run) startAgent(ctx context.Context) error {
+	if r.NoAgent {
+		r.progressf("Agent", "left to you: the schedules run once `swarmdr agent` does")
+		return nil
+	}
+	cfg := r.plan.Config
+	wanted, err := textfile.Read(r.manager.ConfigPath)
+	if err != nil {
+		return err
+	}
+	accepted, _ := textfile.Read(filepath.Join(cfg.StateDir, AgentConfigCopy)) // missing before its first start
+	started, err := r.systemd.startAgent(ctx, cfg, r.result.Changed || !bytes.Equal(accepted, wanted))
+	if err != nil {
+		return err
+	}
+	r.result.Changed = r.result.Changed || started
+	var names []string
+	for _, s := range cfg.Schedules {
+		names = append(names, s.Name)
+	}
+	r.progressf("Agent", "runs, also after a reboot; schedules: %s", strings.Join(names, ", "))
+	if cfg.Agent.HTTP != "" {
+		r.progressf("Page", "http://%s/", cfg.Agent.HTTP)
+	}
+	return nil
+}
+
+// backUp makes a backup unless this manager has one and nothing has changed.
+func (r *run) backUp(ctx context.Context) error {
+	if err := r.findSnapshot(ctx); err != nil {
+		return err
+	}
+	if r.result.Snapshot != "" && !r.result.Changed {
+		r.progressf("Backup", "the last one is %s old", time.Since(r.result.Snapshot.Time()).Round(time.Second))
+		return nil
+	}
+	backUp := r.backUpByAgent
+	if r.NoAgent {
+		backUp = r.backUpDirectly
+	}
+	if err := backUp(ctx); err != nil {
+		return err
+	}
+	r.result.Changed = true
+	r.progressf("Backup", "made, proven and read back")
+	return r.findSnapshot(ctx)
+}
+
+func (r *run) findSnapshot(ctx context.Context) error {
+	store, err := r.host.WithConfig(r.plan.Config).Store()
+	if err != nil {
+		return err
+	}
+	names, err := snapshot.List(ctx, store, r.node.ClusterID+"/"+r.node.NodeID+"/")
+	if len(names) > 0 {
+		r.result.Snapshot = slices.Max(names)
+	}
+	return err
+}
+
+// backUpByAgent also verifies that key and stores work in the agent's sandbox.
+func (r *run) backUpByAgent(ctx context.Context) error {
+	socket := r.openSocket(r.plan.Config.Agent.Socket)
+	defer socket.Close()
+	if _, err := socket.Backup(ctx, rpc.BackupRequest{Mode: string(snapshot.Hot)}, nil); err != nil {
+		return &AgentBackupError{err}
+	}
+	// Until the agent has listed the store again, it would warn that there is no backup.
+	ctx, cancel := context.WithTimeout(ctx, health.RefreshTimeout)
+	defer cancel()
+	_ = await.Done(ctx, func() (bool, error) {
+		report, err := socket.Report(ctx)
+		return len(report.Snapshots) > 0, err
+	})
+	return nil
+}
+
+func purposeOf(kind Kind) string {
+	switch kind {
+	case Identity:
+		return ": only this opens the backups"
+	case UnlockKey:
+		return ": whoever has this disk has the key"
+	}
+	return ""
+}
+
+// finish completes the result, and warns of what the setup does not protect against.
+func (r *run) finish(context.Context) error {
+	cfg := r.plan.Config
+	if !slices.ContainsFunc(cfg.Stores, func(s config.Store) bool { return IsBucket(s.URL) }) {
+		r.warnf("unless the store is mounted from elsewhere, the backups are lost with this host")
+	}
+	if !r.manager.UnlockKey.IsZero() && !cfg.UnlockAtStart {
+		r.warnf("after a reboot this manager waits for `swarmdr key unlock`; --unlock-at-start changes that")
+	}
+	r.result.Recipients, r.result.ConfigPath = cfg.Recipients, r.manager.ConfigPath
+	if r.identity != nil {
+		r.result.Identity = r.identity.Path
+	}
+	return nil
+}

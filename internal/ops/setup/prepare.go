@@ -1,0 +1,235 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
+	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
+)
+
+// This file has the steps that change nothing on the manager.
+
+const settingsInterval = time.Second
+
+// findEngine also fetches the unlock key, which this manager needs to use its
+// certificate with other agents.
+func (r *run) findEngine(ctx context.Context) error {
+	key, err := r.engine.UnlockKey(ctx)
+	if err != nil {
+		return err
+	}
+	autolock := "off"
+	if key != "" {
+		autolock = "on"
+		if r.manager.UnlockKey, err = unlock.ParseKey(key); err != nil {
+			return err
+		}
+	}
+	if r.node, err = r.engine.Status(ctx); err != nil {
+		return err
+	}
+	r.progressf("Engine", "%s is a manager, Docker %s, autolock %s", r.node.Hostname, r.node.Version, autolock)
+	if r.host.Config.Agent.Listen == "" {
+		return nil
+	}
+	r.agents, r.others, err = r.findAgents(ctx, r.manager.UnlockKey)
+	r.others = slices.DeleteFunc(r.others, func(p rpc.Peer) bool { return p.NodeID == r.node.NodeID })
+	return err
+}
+
+// findSettings fetches another manager's settings. On the first manager it asks the
+// user.
+func (r *run) findSettings(ctx context.Context) error {
+	if !r.manager.IsNew() {
+		r.progressf("Settings", "kept from %s", r.manager.ConfigPath)
+		return nil
+	}
+	failed := r.fetchSettings(ctx)
+	if r.manager.Shared != nil {
+		return nil
+	}
+	first, err := readClaim(ctx, r.engine)
+	switch {
+	case err != nil:
+		return err
+	case len(r.Answers.Recipients) > 0:
+	case first.NodeID != "" && first.NodeID != r.node.NodeID:
+		return r.awaitSettings(ctx, first)
+	case slices.ContainsFunc(failed, func(err error) bool { return !errors.Is(err, rpc.ErrNoAgent) }):
+		return fmt.Errorf("%w:\n%v", ErrNoSettings, errors.Join(failed...))
+	}
+	if r.Ask == nil {
+		return nil
+	}
+	return r.Ask(ctx, r.manager, r.host.Config.Stores[0].URL, &r.Answers)
+}
+
+// fetchSettings uses the first agent that shares its settings. It returns the errors of
+// the agents tried before.
+func (r *run) fetchSettings(ctx context.Context) (failed []error) {
+	for _, p := range r.others {
+		settings, err := r.agents.Settings(ctx, p)
+		if err == nil {
+			r.manager.Shared, r.result.SettingsFrom = settings, p.Hostname
+			r.progressf("Settings", "taken from the agent of %s", p.Hostname)
+			break
+		}
+		failed = append(failed, err)
+	}
+	return failed
+}
+
+func (r *run) awaitSettings(ctx context.Context, first claim) error {
+	r.progressf("Settings", "%s was set up first: waiting for its agent", first.Hostname)
+	deadline := time.Now().Add(r.SettingsWait)
+	return await.Until(ctx, settingsInterval, func() (bool, error) {
+		failed := r.fetchSettings(ctx)
+		switch {
+		case r.manager.Shared != nil:
+			return true, nil
+		case len(failed) == 0:
+			return false, fmt.Errorf("%w: %s is no manager now", ErrNoSettings, first.Hostname)
+		case time.Now().After(deadline):
+			return false, fmt.Errorf("%w:\n%v", ErrNoSettings, errors.Join(failed...))
+		}
+		return false, nil
+	})
+}
+
+func (r *run) isFirst() bool { return r.manager.IsNew() && r.manager.Shared == nil }
+
+// makeIdentity creates an identity in memory if no recipient is set.
+func (r *run) makeIdentity(context.Context) error {
+	if !r.isFirst() || len(r.Answers.Recipients) > 0 {
+		return nil
+	}
+	path, err := filepath.Abs(cmp.Or(r.IdentityPath, filepath.Join(cmp.Or(os.Getenv("HOME"), "/root"), DefaultIdentityName)))
+	if err != nil {
+		return err
+	}
+	file, recipient, err := IdentityFile(path)
+	r.identity, r.Answers.Recipients = &file, []string{recipient}
+	return err
+}
+
+func (r *run) makePlan(context.Context) (err error) {
+	if r.isFirst() && len(r.Answers.Stores) == 0 && !r.manager.Has("stores") {
+		return host.Usagef("this is the first manager: say where the backups go, with --store s3://BUCKET/PREFIX or --store file:///DIRECTORY")
+	}
+	r.plan, err = NewPlan(r.manager, r.Answers, r.Checks...)
+	if err == nil && !r.NoAgent {
+		err = errors.Join(r.systemd.addUnits(r.plan, r.manager.ConfigPath, r.node.DataRoot), checkShellVariables(r.plan.Config))
+	}
+	if err != nil {
+		return host.UsageError{Err: err}
+	}
+	if slices.Contains(r.Answers.Schedules, "drill") && r.plan.Config.Drill.IdentityFile == "" {
+		return host.Usagef("the schedule drill needs an identity on this manager: set drill.identity_file in %s first", r.manager.ConfigPath)
+	}
+	if r.identity != nil {
+		r.plan.Files = slices.Insert(r.plan.Files, 0, *r.identity)
+	}
+	return nil
+}
+
+// checkShellVariables refuses a bucket that works in this shell and would not for the agent.
+func checkShellVariables(cfg config.Config) error {
+	for _, s := range cfg.Stores {
+		switch {
+		case IsBucket(s.URL) && s.CredentialsFile == "" && os.Getenv("AWS_ACCESS_KEY_ID") != "":
+			return errors.New("the agent will not see AWS_ACCESS_KEY_ID of this shell: give --credentials-file")
+		case strings.HasPrefix(s.URL, "s3:") && s.Endpoint == "" && os.Getenv("AWS_ENDPOINT_URL")+os.Getenv("AWS_ENDPOINT_URL_S3") != "":
+			return errors.New("the agent will not see AWS_ENDPOINT_URL of this shell: give --endpoint")
+		}
+	}
+	return nil
+}
+
+// checkKeySource refuses a command that prints the wrong key, and a file that holds
+// anything but a key. A systemd credential exists only once the agent runs.
+func (r *run) checkKeySource(ctx context.Context) error {
+	cfg, want := r.plan.Config, r.manager.UnlockKey
+	if config.IsCredential(cfg.UnlockKeyFile) {
+		return nil
+	}
+	key, err := r.host.WithConfig(cfg).UnlockKey(ctx)
+	switch {
+	case cfg.UnlockKeyFile != "" && errors.Is(err, fs.ErrNotExist) && !want.IsZero():
+		return nil
+	case err == nil && len(cfg.UnlockKeyCommand) > 0 && !want.IsZero() && !key.Equal(want):
+		return fmt.Errorf("the unlock key command prints another key than the swarm has: %w", unlock.ErrWrongKey)
+	}
+	return err
+}
+
+func (r *run) checkSystemd(context.Context) error {
+	if r.NoAgent {
+		return nil
+	}
+	return r.systemd.check()
+}
+
+// tryStores does what `store check` does. A dry run only checks the URLs, and so does a
+// run that changes no file.
+func (r *run) tryStores(ctx context.Context) error {
+	changes := slices.ContainsFunc(r.plan.Files, func(f File) bool { return !f.IsCurrent() })
+	return r.plan.withStores(func(stores []config.Store) error {
+		for _, c := range stores {
+			store, err := host.OpenStore(c)
+			if err == nil && changes && !r.DryRun {
+				err = r.tryStore(ctx, store)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (r *run) tryStore(ctx context.Context, store snapshot.Store) error {
+	report := store.(snapshot.Checker).Check(ctx)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	for _, a := range report {
+		if a.Verdict == snapshot.CheckFail {
+			return &StoreError{store.URL(), a}
+		}
+	}
+	r.progressf("Store", "%s works", store.URL())
+	for _, a := range report {
+		if a.Verdict == snapshot.CheckWarn {
+			r.warnf("%s: %s", a.Seen, a.Do)
+		}
+	}
+	return nil
+}
+
+// previewFiles lists the files of a dry run.
+func (r *run) previewFiles(context.Context) error {
+	for _, f := range r.plan.Files {
+		preview, err := f.Preview()
+		if err != nil {
+			return err
+		}
+		if r.identity != nil && !r.identity.IsCurrent() { // nobody must encrypt to a key that is thrown away
+			preview = strings.ReplaceAll(preview, r.Answers.Recipients[0], "(that of the new identity)")
+		}
+		r.result.add(f, preview)
+	}
+	return nil
+}

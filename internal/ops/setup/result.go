@@ -1,0 +1,56 @@
+package setup
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+// Result is what a setup did or, in a dry run, would do.
+type Result struct {
+	Changed      bool          `json:"changed"`
+	Files        []FileResult  `json:"files"`
+	Recipients   []string      `json:"recipients,omitempty"`
+	Identity     string        `json:"identity,omitempty"` // its file, if this run made one
+	SettingsFrom string        `json:"settings_from,omitempty"`
+	Snapshot     snapshot.Name `json:"snapshot,omitempty"`
+	WithoutAgent []string      `json:"without_agent,omitempty"` // host names of managers
+	Warnings     []string      `json:"warnings,omitempty"`
+	ConfigPath   string        `json:"-"`
+}
+
+// FileResult is a file that the setup needs.
+type FileResult struct {
+	Path    string `json:"path"`
+	Kind    Kind   `json:"kind"`
+	Changed bool   `json:"changed"`
+	Text    string `json:"text,omitempty"` // in a dry run, without secrets
+}
+
+// add lists a file, and reports whether it has to be written.
+func (r *Result) add(f File, preview string) bool {
+	changed := !f.IsCurrent()
+	r.Files, r.Changed = append(r.Files, FileResult{f.Path, f.Kind, changed, preview}), r.Changed || changed
+	return changed
+}
+
+// ErrNoSettings keeps a second manager from creating a second identity.
+var ErrNoSettings = errors.New("another manager is set up already, and its settings cannot be fetched")
+
+// StoreError is a check that a store failed. It wraps snapshot.ErrStore.
+type StoreError struct {
+	URL   string
+	Check snapshot.Answer
+}
+
+func (e *StoreError) Error() string {
+	return fmt.Sprintf("%v: %s: %s: %s", snapshot.ErrStore, e.URL, e.Check.Name, e.Check.Seen)
+}
+
+func (e *StoreError) Unwrap() error { return snapshot.ErrStore }
+
+// AgentBackupError means that the agent runs, but could not make the first backup.
+type AgentBackupError struct{ error }
+
+func (e *AgentBackupError) Unwrap() error { return e.error }

@@ -1,0 +1,188 @@
+// Package setup sets up a manager: it writes the configuration and the files that it names,
+// starts the agent, and makes the first backup.
+//
+// The first manager records a claim in the swarm, and only that manager creates an identity.
+// The others fetch their settings from an agent that runs, so that all encrypt to the same
+// recipients. Every step can run twice, so an interrupted [Run] can be repeated.
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
+	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/lease"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/backup"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
+)
+
+// DefaultIdentityName is the name of a new identity's file in the home directory.
+const DefaultIdentityName = "swarmdr-identity.txt"
+
+// Options define a setup. Progress and Warn are required.
+type Options struct {
+	Answers Answers
+	// Ask, if set, completes the answers on the first manager. localStore is the URL of the
+	// default store.
+	Ask func(ctx context.Context, m Manager, localStore string, a *Answers) error
+	// Checks validate the new configuration.
+	Checks []config.Check
+	// IdentityPath is the file for the identity, if this run creates one.
+	IdentityPath string
+	// SettingsWait is how long to wait for the agent of the first manager.
+	SettingsWait time.Duration
+	// NoAgent leaves systemd alone. DryRun changes nothing, and lists the files.
+	NoAgent, DryRun bool
+	// Progress receives each finished step. An empty label continues the step before.
+	Progress func(label, text string)
+	// Warn receives each of Result.Warnings as it arises.
+	Warn func(text string)
+}
+
+// dockerEngine is the engine of this manager.
+type dockerEngine interface {
+	lease.Store
+	Status(ctx context.Context) (engine.Status, error)
+	UnlockKey(ctx context.Context) (string, error)
+}
+
+// remoteAgents are the agents of the other managers.
+type remoteAgents interface {
+	Settings(ctx context.Context, p rpc.Peer) (*rpc.Settings, error)
+	ExchangeSigners(ctx context.Context, p rpc.Peer, own string) (string, error)
+	Close()
+}
+
+// localAgent is the agent of this manager.
+type localAgent interface {
+	Backup(ctx context.Context, r rpc.BackupRequest, onStep func(rpc.Step)) (rpc.BackupResult, error)
+	Report(ctx context.Context) (health.Report, error)
+	Close()
+}
+
+// system is what a run works with, apart from files and stores.
+type system struct {
+	engine  dockerEngine
+	systemd systemd
+	// findAgents also returns all managers, sorted by host name.
+	findAgents     func(context.Context, unlock.Key) (remoteAgents, []rpc.Peer, error)
+	openSocket     func(path string) localAgent
+	backUpDirectly func(context.Context) error
+}
+
+// run is one setup. Its steps fill in the fields from top to bottom.
+type run struct {
+	Options
+	system
+	host     *host.Host // under the configuration from before the run
+	manager  Manager
+	node     engine.Status
+	agents   remoteAgents // nil if agents do not listen
+	others   []rpc.Peer
+	identity *File // nil unless this run creates one
+	plan     *Plan
+	result   Result
+}
+
+// Run sets up the manager that at names. It takes no Host, because the configuration file
+// may not exist yet. The stores and the source of the unlock key come from o.Answers, and not
+// from at.
+func Run(ctx context.Context, at host.Options, o Options) (*Result, error) {
+	r, err := newRun(at, o)
+	if err != nil {
+		return nil, err
+	}
+	defer r.host.Close()
+	if r.system, err = systemOf(r.host); err != nil {
+		return nil, err
+	}
+	return r.execute(ctx)
+}
+
+func newRun(at host.Options, o Options) (r *run, err error) {
+	r = &run{Options: o}
+	m := &r.manager
+	if m.ConfigPath, err = filepath.Abs(at.ConfigPath()); err != nil {
+		return nil, err
+	}
+	if m.Config, err = textfile.Read(m.ConfigPath); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("read configuration: %w", err)
+	}
+	cfg, err := config.Parse(m.ConfigPath, m.Config)
+	if err != nil {
+		return nil, host.UsageError{Err: err}
+	}
+	at.KeyFile, at.KeyCommand, at.Stores = "", "", nil
+	r.host = host.New(cfg, at)
+	if r.host.DockerHost() != cfg.Host {
+		r.Answers.Host = r.host.DockerHost()
+	}
+	m.Signers, err = r.host.TrustedSigners()
+	return r, err
+}
+
+func systemOf(h *host.Host) (system, error) {
+	client, err := h.Engine()
+	return system{
+		engine:  client,
+		systemd: systemd{root: "/", systemctl: systemctl},
+		findAgents: func(ctx context.Context, key unlock.Key) (remoteAgents, []rpc.Peer, error) {
+			a, err := backup.FindAgents(ctx, h, func() (unlock.Key, error) { return key, nil })
+			if err != nil {
+				return nil, nil, err
+			}
+			return a.Client, a.Peers, nil
+		},
+		openSocket: func(path string) localAgent { return rpc.OpenSocket(path) },
+		backUpDirectly: func(ctx context.Context) error {
+			configured, err := host.Open(h.Options())
+			if err != nil {
+				return err
+			}
+			defer configured.Close()
+			_, err = backup.Run(ctx, configured, backup.Options{Mode: snapshot.Hot, LockWait: time.Minute})
+			return err
+		},
+	}, err
+}
+
+func (r *run) execute(ctx context.Context) (*Result, error) {
+	defer func() {
+		if r.agents != nil {
+			r.agents.Close()
+		}
+	}()
+	steps := []func(context.Context) error{r.findEngine, r.checkSystemd, r.findSettings, r.makeIdentity, r.makePlan, r.checkKeySource, r.tryStores}
+	if r.DryRun {
+		steps = append(steps, r.previewFiles)
+	} else {
+		// The claim and the signers can change the plan.
+		steps = append(steps, r.claimFirst, r.exchangeSigners, r.makePlan, r.writeFiles, r.startAgent, r.backUp, r.finish)
+	}
+	for _, step := range steps {
+		if err := step(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return &r.result, nil
+}
+
+func (r *run) progressf(label, format string, args ...any) {
+	r.Progress(label, fmt.Sprintf(format, args...))
+}
+
+func (r *run) warnf(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	r.result.Warnings = append(r.result.Warnings, text)
+	r.Warn(text)
+}
