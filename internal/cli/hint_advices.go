@@ -21,6 +21,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/catalog"
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
 	"github.com/swarmdr/swarmdr/internal/ops/keys"
+	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
 	"github.com/swarmdr/swarmdr/internal/ops/verify"
 	"github.com/swarmdr/swarmdr/internal/report/compose"
@@ -76,6 +77,7 @@ func recoveringAdvices() []advice {
 		{recovery.ErrHeld, exitRefused, "once that recovery is over or abandoned, run `swarmdr recover unfence` on the held manager to start it"},
 		{recovery.ErrCAUnavailable, exitFailed, "make sure that the CA answers the managers, and run the same command again: it continues where it stopped"},
 		{recovery.ErrStuck, exitFailed, "run the same command again: it takes the manager's vote away and joins it once more"},
+		{restore.ErrManagerAlive, exitRefused, "recover on that manager, without --snapshot"},
 		{recovery.ErrRevivable, exitRefused, "start and unlock them, and the quorum comes back; --fenced NAME gives up a manager's log, --method recovers the only manager of a swarm anyway"},
 		{recovery.ErrNotFenced, exitRefused, "a silent majority looks the same as a dead one: stop each of them or cut it off, then give your word with --fenced NAME,NAME; or reach its daemon with --manager"},
 		{recovery.ErrBehind, exitRefused, "acknowledged writes may be in the newer log alone: run it on that manager; --behind NAME gives that log up"},

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"regexp"
@@ -16,6 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -54,13 +56,11 @@ func (emptySwarm) Unsaid(api.StoreObject) ([]string, error) { return nil, nil }
 // While the manager of the snapshot is there, to give its log up is no way.
 func TestHintOfALivingManagerOfTheSnapshot(t *testing.T) {
 	refused := fmt.Errorf("m1 runs: %w", recovery.ErrRevivable)
-	e := &recovery.Evidence{Snapshot: &recovery.Fetched{Manager: recovery.Peer{Alive: true}}}
-	err := hintedRefusal(e, refused)
+	err := errors.Join(refused, restore.ErrManagerAlive)
 	if got, code := hint(err), exitCode(err); got != "recover on that manager, without --snapshot" || code != exitRefused {
 		t.Errorf("exit %d, hint %q", code, got)
 	}
-	e.Snapshot.Manager.Alive = false
-	if got := hint(hintedRefusal(e, refused)); !strings.Contains(got, "--fenced") {
+	if got := hint(refused); !strings.Contains(got, "--fenced") {
 		t.Errorf("another one is there: hint %q", got)
 	}
 }

@@ -1,14 +1,10 @@
 package cli
 
 import (
-	"context"
-	"strings"
-
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
@@ -48,24 +44,6 @@ func newOutage(s *terminal.Streams, cfg config.Config, dockerHost string, keys *
 	return host.New(cfg, host.Options{ConfigFile: configFile, DockerHost: dockerHost, KeyFile: keys.File, KeyCommand: keys.Command, Notice: notice(s)}).Outage()
 }
 
-// resolveManager returns how to reach a docker host URL or a docker context. tls, if
-// set, overrides that of the context.
-func resolveManager(target string, tls engine.TLS) (host string, opts engine.Options, err error) {
-	host, own, err := engine.Resolve(engine.ConfigDir(), target)
-	if err != nil || !strings.HasPrefix(host, "tcp://") {
-		return host, opts, err
-	}
-	opts.TLS, opts.FromContext = own, host != target
-	if tls != (engine.TLS{}) {
-		opts.TLS = tls
-	}
-	return host, opts, nil
-}
-
 func (o *outOption) target(name string) string { return durable.OutputPath(o.out, name) }
 
 func notOverwritten(path string, err error) error { return durable.ExplainExists(path, err) }
-
-func thisDir(ctx context.Context, cfg config.Config, dockerHost, dir string) (string, error) {
-	return host.New(cfg, host.Options{DockerHost: dockerHost}).SourceDir(ctx, dir)
-}

@@ -2,56 +2,54 @@ package cli
 
 import (
 	"context"
+	"io"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
 // recoverOptions are the flags of plan and run. The same flags give the same token.
 type recoverOptions struct {
-	configOptions
-	dockerHostOptions
-	keyOptions
+	hostOptions
 	outputOptions
-	snapshotSource
-	otherOptions
-	servingOptions
-	rewindOptions
-	dir, method, advertise string
-	managers               []string
-	discardTail            bool
-	acceptLoss             bool
-	tls                    engine.TLS
-	again                  string // see flagsAgain
+	managerOptions
+	identityOptions
+	latestOptions
+	vouchOptions
+	atOptions
+	plan                            recovery.PlanOptions
+	dir, method, snapshot, rewindTo string
+	survivors, addresses            []string
 }
 
 func (o *recoverOptions) AddFlags(c *cobra.Command) {
-	o.configOptions.AddFlags(c)
-	o.dockerHostOptions.AddFlags(c)
-	o.keyOptions.AddFlags(c)
-	o.outputOptions.AddFlags(c)
-	o.snapshotSource.AddFlags(c)
-	o.otherOptions.AddFlags(c)
-	o.servingOptions.AddFlags(c)
-	o.rewindOptions.AddFlags(c)
+	o.hostOptions.AddFlags(c, withEngine|withKey|withStores)
+	addFlags(c, &o.outputOptions, &o.managerOptions, &o.identityOptions, &o.latestOptions, &o.vouchOptions, &o.atOptions)
 	f := c.Flags()
 	f.StringVar(&o.dir, "dir", "", "swarm `DIRECTORY` of the survivor (default: that of this manager)")
 	f.StringVar(&o.method, "method", "auto", "auto, force-new-cluster or rebuild")
-	f.StringVar(&o.advertise, "advertise-addr", "", "new `ADDRESS` of the survivor (default: the one in the log)")
-	f.StringArrayVar(&o.managers, "manager", nil, "`NAME=URL` of another manager: its host name and docker host or context (repeatable, in this order)")
-	f.BoolVar(&o.discardTail, "discard-tail", false, "drop the entries beyond the commit index on disk")
-	f.BoolVar(&o.acceptLoss, "accept-loss", false, "give up the entries after a damaged part of the log")
-	f.StringVar(&o.tls.CACert, "tlscacert", "", "CA certificate `FILE` for tcp:// managers")
-	f.StringVar(&o.tls.Cert, "tlscert", "", "client certificate `FILE` for tcp:// managers")
-	f.StringVar(&o.tls.Key, "tlskey", "", "client key `FILE` for tcp:// managers")
+	f.StringVar(&o.plan.Advertise, "advertise-addr", "", "new `ADDRESS` of the survivor (default: the one in the log)")
+	f.BoolVar(&o.plan.DiscardTail, "discard-tail", false, "drop the entries beyond the commit index on disk")
+	f.BoolVar(&o.plan.AcceptLoss, "accept-loss", false, "give up the entries after a damaged part of the log")
+	f.StringArrayVar(&o.survivors, "survivor", nil, "`FILE` with what `swarmdr recover evidence -o json` says on another manager, - for stdin, or NAME=DIRECTORY (repeatable)")
+	f.StringSliceVar(&o.plan.Behind, "behind", nil, "`NAMES` of managers whose logs are newer, or not known, and are given up")
+	f.StringSliceVar(&o.plan.Fenced, "fenced", nil, "`NAMES` of silent managers: your word that they are stopped or cut off and do not come back with their logs, which are given up")
+	f.StringSliceVar(&o.plan.Promote, "promote", nil, "`NAMES` of workers to make managers of, after the others have joined")
+	f.BoolVar(&o.plan.Rebalance, "rebalance", false, "at the end, update the services whose tasks pile up on few nodes, one at a time")
+	f.BoolVar(&o.plan.ProveFailover, "prove-failover", false, "at the end, stop the leader once and check that another takes over")
+	f.StringSliceVar(&o.plan.Replace, "replace", nil, "`NAME` of a manager to rejoin while the others keep working, even if its log is intact (repeatable)")
+	f.StringSliceVar(&o.plan.Remove, "remove", nil, "`NAME` or id of a dead node that will not return to a working swarm (repeatable)")
+	f.StringVar(&o.snapshot, "snapshot", "", "read the snapshot of this `NAME`, or latest")
+	f.BoolVar(&o.plan.OtherSwarm, "other-swarm", false, "continue even if the source belongs to a different swarm")
+	f.StringArrayVar(&o.addresses, "manager-addr", nil, "`NAME=ADDRESS` that a --manager is to advertise (default: the one in the log; in a swarm that moves: the engine's choice; repeatable)")
+	f.StringVar(&o.rewindTo, "rewind-to", "", "go back to this `INDEX|TIME`, the last entry that counts, as far back as the log of this manager goes; the other managers leave and join again")
 	must(c.RegisterFlagCompletionFunc("method", cobra.FixedCompletions([]string{"auto", "force-new-cluster", "rebuild"}, cobra.ShellCompDirectiveNoFileComp)))
 }
 
@@ -63,85 +61,64 @@ func (o *recoverOptions) Validate() error {
 	return usagef("unknown method %q: auto, force-new-cluster or rebuild", o.method)
 }
 
-// target is what a recovery works on. Close it when done.
-type target struct {
-	cfg     config.Config
-	gather  recovery.GatherOptions
-	plan    recovery.PlanOptions
-	outage  *dockerd.Outage
-	others  []*engine.Client
-	agents  *recoveryAgents
-	fetched fetchedSnapshot
-}
-
-func (t *target) close() {
-	t.outage.Client.Close()
-	for _, c := range t.others {
-		c.Close()
-	}
-	t.agents.Close()
-	t.fetched.close()
-}
-
-func (o *recoverOptions) open(ctx context.Context, s *terminal.Streams) (*target, error) {
+// withTarget opens this host for the duration of work. The waiting notice appears unless
+// work calls answered in time.
+func (o *recoverOptions) withTarget(ctx context.Context, s *terminal.Streams, work func(t *restore.Target, how restore.Options, answered func()) error) error {
 	if err := o.Validate(); err != nil {
-		return nil, err
+		return err
 	}
-	cfg, err := o.Load()
+	h, err := o.openHost(s)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	t := &target{cfg: cfg, plan: recovery.PlanOptions{
-		Method: recovery.Method(strings.TrimPrefix(o.method, "auto")), Advertise: o.advertise,
-		DiscardTail: o.discardTail, AcceptLoss: o.acceptLoss, Fenced: o.fenced,
-	}}
-	dockerHost := o.dockerHostOptions.Resolve(cfg)
-	if t.outage, err = newOutage(s, cfg, dockerHost, &o.keyOptions, o.configOptions.Path); err != nil {
-		return nil, err
-	}
-	t.outage.SkipQuorumCheck = true
-	host.SaveMemory()
-	t.gather = recovery.GatherOptions{Dir: o.dir, Survivor: engine.Daemon{Client: t.outage.Client}, Prober: engine.Prober{}, ZoneLabel: cfg.ZoneLabel}
-	t.gather.Addrs, _ = hostAddrs() // not known where a unit allows no netlink
-	t.gather.Host, t.gather.Advertise = thisHost(), o.advertise
-	t.gather.DirUnverified = o.dir != "" && o.dir != cfg.SwarmDir
-	if t.gather.Dir == "" {
-		t.gather.Dir, err = host.SwarmDir(ctx, cfg, dockerHost)
-	}
+	defer h.Close()
+	answered := startWaitNotice(s)
+	defer answered()
+	t, err := restore.Open(ctx, h, o.dir)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if t.gather.Key, err = o.keyOptions.Read(ctx, cfg); err != nil {
-		return nil, err
+	defer t.Close()
+	how, err := o.parse(s.In)
+	if err != nil {
+		return err
 	}
-	if err := o.snapshotSource.add(t); err != nil {
-		return nil, err
-	}
-	o.servingOptions.add(t)
-	if err := o.rewindOptions.add(t); err != nil {
-		return nil, err
-	}
-	o.otherOptions.add(s, t)
-	if t.agents = newRecoveryAgents(cfg, t.gather.Dir, t.fetched.files, t.gather.Key); t.agents != nil {
-		t.gather.Agents = t.agents
-	}
-	return t, o.connect(t)
+	return work(t, how, answered)
 }
 
-func (o *recoverOptions) connect(t *target) error {
-	for _, m := range o.managers {
-		name, url, ok := strings.Cut(m, "=")
-		if !ok || name == "" || url == "" {
-			return usagef("--manager %q: want NAME=URL", m)
+func (o *recoverOptions) parse(stdin io.Reader) (how restore.Options, err error) {
+	how = restore.Options{Plan: o.plan, Managers: o.OtherManagers, Survivors: o.survivors, Stdin: stdin}
+	how.Plan.Method, how.Plan.Addresses = recovery.Method(strings.TrimPrefix(o.method, "auto")), map[string]string{}
+	for _, text := range o.addresses {
+		name, addr, ok := strings.Cut(text, "=")
+		if !ok || name == "" || addr == "" {
+			return how, usagef("--manager-addr %q: want NAME=ADDRESS", text)
 		}
-		d, client, err := o.dial(name, url)
-		if err != nil {
-			return host.UsageError{Err: err}
-		}
-		t.others = append(t.others, client)
-		t.gather.Managers = append(t.gather.Managers, d)
+		how.Plan.Addresses[name] = addr
 	}
-	return nil
+	if o.snapshot == "" && o.plan.OtherSwarm {
+		return how, usagef("--other-swarm needs --snapshot")
+	}
+	if o.snapshot == "" && o.atText != "" {
+		return how, usagef("--at needs --snapshot; --rewind-to goes back in the log of this manager")
+	}
+	if err := o.parseAt(); err != nil {
+		return how, err
+	}
+	how.Snapshot = host.SnapshotRef{Name: o.snapshot, Identities: o.Identities, Latest: o.Latest, At: o.at, AnySigner: o.anySigner}
+	how.RewindTo, err = parsePointInTime(o.rewindTo, time.Now())
+	if err == nil && o.snapshot != "" && !how.RewindTo.IsZero() {
+		err = usagef("--snapshot and --rewind-to exclude each other: a rewind goes back in the log of this manager")
+	}
+	return how, err
+}
+
+// vouchOptions are the flags of commands that restore a snapshot's contents into a
+// swarm.
+type vouchOptions struct{ anySigner bool }
+
+func (o *vouchOptions) AddFlags(c *cobra.Command) {
+	c.Flags().BoolVar(&o.anySigner, "any-signer", false, "use a snapshot although neither a trusted signer nor the unlock key vouches for it")
 }
 
 func newRecoverCommand(s *terminal.Streams) *cobra.Command {
@@ -164,7 +141,7 @@ func flagsAgain(c, next *cobra.Command) string {
 			return
 		}
 		if next.Flags().Lookup(f.Name) != nil {
-			b.WriteString(flagWords(f))
+			b.WriteString(formatFlag(f))
 		}
 	})
 	if c.Flags().Changed("unlock-key-command") {
@@ -173,7 +150,7 @@ func flagsAgain(c, next *cobra.Command) string {
 	return b.String()
 }
 
-func flagWords(f *pflag.Flag) string {
+func formatFlag(f *pflag.Flag) string {
 	values := []string{f.Value.String()}
 	if list, ok := f.Value.(pflag.SliceValue); ok {
 		values = list.GetSlice()
@@ -184,15 +161,15 @@ func flagWords(f *pflag.Flag) string {
 	case "stringSlice":
 		values = []string{strings.Join(values, ",")}
 	}
-	words := ""
+	text := ""
 	for _, value := range values {
-		words += " --" + f.Name + " " + shellWord(value)
+		text += " --" + f.Name + " " + shellQuote(value)
 	}
-	return words
+	return text
 }
 
-// shellWord quotes a word for a shell if it needs quotes.
-func shellWord(s string) string {
+// shellQuote quotes a word for a shell if it needs quotes.
+func shellQuote(s string) string {
 	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@%+=:,./_-"
 	if s != "" && strings.Trim(s, plain) == "" {
 		return s

@@ -3,29 +3,21 @@ package cli
 import (
 	"context"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-type evidenceOptions struct {
-	configOptions
-	dockerHostOptions
-	outputOptions
-	dir   string
-	limit time.Duration
-}
-
 func newRecoverEvidenceCommand(s *terminal.Streams) *cobra.Command {
-	o := evidenceOptions{}
+	o, out := hostOptions{}, outputOptions{}
+	dir, timeout := "", 10*time.Second
 	c := &cobra.Command{
 		Use:   "evidence",
 		Short: "Show how far this manager's log goes; needs no key and changes nothing",
@@ -39,54 +31,26 @@ manager.
 		Example: `  swarmdr recover evidence
   swarmdr recover evidence -o json`,
 		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error { return runRecoverEvidence(c.Context(), s, &o) },
+		RunE: o.hostRun(s, out.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
+			ctx, cancel := context.WithTimeout(ctx, timeout)
+			defer cancel()
+			pos, err := restore.Evidence(ctx, h, dir)
+			if err != nil {
+				return err
+			}
+			if out.json() {
+				return terminal.WriteJSON(s.Out, pos)
+			}
+			_, err = fmt.Fprint(s.Out, positionText(pos))
+			return err
+		}),
 	}
-	o.configOptions.AddFlags(c)
-	o.dockerHostOptions.AddFlags(c)
-	o.outputOptions.AddFlags(c)
-	c.Flags().StringVar(&o.dir, "dir", "", "swarm `DIRECTORY` (default: that of this manager)")
-	c.Flags().DurationVar(&o.limit, "limit", evidenceLimit, "how long to wait for the daemon")
+	o.AddFlags(c, withEngine)
+	out.AddFlags(c)
+	c.Flags().StringVar(&dir, "dir", "", "swarm `DIRECTORY` (default: that of this manager)")
+	c.Flags().DurationVar(&timeout, "limit", timeout, "how long to wait for the daemon")
 	must(c.Flags().MarkHidden("limit"))
 	return c
-}
-
-const evidenceLimit = 10 * time.Second
-
-func runRecoverEvidence(ctx context.Context, s *terminal.Streams, o *evidenceOptions) error {
-	if err := o.Validate(); err != nil {
-		return err
-	}
-	cfg, err := o.Load()
-	if err != nil {
-		return err
-	}
-	host := o.Resolve(cfg)
-	ctx, cancel := context.WithTimeout(ctx, o.limit)
-	defer cancel()
-	client, err := engine.Connect(host, engine.Options{})
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	dir, err := thisDir(ctx, cfg, host, o.dir)
-	if err != nil {
-		return err
-	}
-	pos, err := recovery.ReadPosition(dir)
-	if err != nil {
-		return err
-	}
-	pos.Hostname, _ = os.Hostname()
-	if pos.Hold, err = dockerd.ReadHold(cfg.StateDir); err != nil {
-		return err
-	}
-	pos.Addrs, _ = hostAddrs() // not known to a child of an agent whose unit allows no netlink
-	pos.Ask(ctx, engine.OwnDaemon{Daemon: engine.Daemon{Client: client}})
-	if o.json() {
-		return terminal.WriteJSON(s.Out, pos)
-	}
-	_, err = fmt.Fprint(s.Out, positionText(pos))
-	return err
 }
 
 func positionText(p *recovery.Position) string {

@@ -6,8 +6,9 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
-	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
 func newRecoverPlanCommand(s *terminal.Streams) *cobra.Command {
@@ -51,50 +52,39 @@ managers is alive.
   swarmdr recover plan --rewind-to 4711 --manager m2=ssh://root@10.0.0.2 --manager m3=ssh://root@10.0.0.3`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			o.again = flagsAgain(c, newRecoverRunCommand(s))
-			return runRecoverPlan(c.Context(), s, &o)
+			return runRecoverPlan(c.Context(), s, &o, flagsAgain(c, newRecoverRunCommand(s)))
 		},
 	}
 	o.AddFlags(c)
 	return c
 }
 
-func runRecoverPlan(ctx context.Context, s *terminal.Streams, o *recoverOptions) error {
-	answered := startWaitNotice(s)
-	defer answered()
-	t, err := o.open(ctx, s)
-	if err != nil {
-		return err
-	}
-	defer t.close()
-	e, err := recovery.Gather(ctx, t.gather)
-	if err != nil {
-		return err
-	}
-	p, err := recovery.NewPlan(e, t.plan)
-	if err != nil {
-		return hintedRefusal(e, err)
-	}
-	o.warnOfNewer(ctx, t.cfg, p)
-	answered()
-	if o.json() {
-		return terminal.WriteJSON(s.Out, p)
-	}
-	if !o.at.IsZero() { // "90m" will mean a later moment
-		o.again = " --at " + o.at.String() + o.again
-	}
-	return printPlan(s.Out, p, o.again)
+func runRecoverPlan(ctx context.Context, s *terminal.Streams, o *recoverOptions, flags string) error {
+	return o.withTarget(ctx, s, func(t *restore.Target, how restore.Options, answered func()) error {
+		p, err := t.Plan(ctx, how)
+		answered()
+		if err != nil {
+			return err
+		}
+		if o.json() {
+			return terminal.WriteJSON(s.Out, p)
+		}
+		if !o.at.IsZero() { // "90m" will mean a later point in time
+			flags = " --at " + o.at.String() + flags
+		}
+		return printPlan(s.Out, p, flags)
+	})
 }
 
-// waitingAfter is the delay before the waiting notice appears.
-const waitingAfter = 2 * time.Second
+// waitNoticeDelay is how long a command is silent before the waiting notice appears.
+const waitNoticeDelay = 2 * time.Second
 
 // startWaitNotice prints a waiting notice on a terminal, unless answered is called first.
 func startWaitNotice(s *terminal.Streams) (answered func()) {
 	if !s.Terminal {
 		return func() {}
 	}
-	t := time.AfterFunc(waitingAfter, func() {
+	t := time.AfterFunc(waitNoticeDelay, func() {
 		fmt.Fprintln(s.Err, "asking dockerd, the other managers and the stores ...")
 	})
 	return func() { t.Stop() }

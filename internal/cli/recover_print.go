@@ -3,6 +3,8 @@ package cli
 import (
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -95,7 +97,10 @@ func printWarnings(b *strings.Builder, p *recovery.Plan) {
 }
 
 // printJournal writes how far a recovery got. flags are those that a rollback needs.
-func printJournal(w io.Writer, j *recovery.Journal, flags string) error {
+func printJournal(w io.Writer, j *recovery.Journal, flags string, asJSON bool) error {
+	if asJSON {
+		return terminal.WriteJSON(w, j)
+	}
 	var b strings.Builder
 	state := "unfinished: run the same command again"
 	if j.Undo != nil {
@@ -147,4 +152,31 @@ func printExpired(b *strings.Builder, e *recovery.Evidence) {
 	if len(names) > 0 {
 		fmt.Fprintf(b, "\nThe certificates of %s have expired as well, as far as the log knows:\neach of these workers must leave the swarm and join it again.\n", strings.Join(names, ", "))
 	}
+}
+
+func printRewind(b *strings.Builder, e *recovery.Evidence) error {
+	r := e.Rewind
+	if r == nil {
+		return nil
+	}
+	fmt.Fprintf(b, "\nREWIND  to index %d, %s before the end of the log\n", r.Index, terminal.Count(int(r.Last-r.Index), "entry", "entries"))
+	fmt.Fprintf(b, "  lost, made since:       %s\n", byKind(r.Lost))
+	fmt.Fprintf(b, "  back, removed since:    %s\n", byKind(r.Back))
+	fmt.Fprintf(b, "  reverted, changed since: %s\n\n", byKind(r.Reverted))
+	return printChanges(b, r.Changes)
+}
+
+func byKind(objects []recovery.ObjectRef) string {
+	counts := map[string]int{}
+	for _, o := range objects {
+		counts[string(o.Kind)]++
+	}
+	var words []string
+	for _, kind := range slices.Sorted(maps.Keys(counts)) {
+		words = append(words, terminal.Count(counts[kind], kind, kind+"s"))
+	}
+	if len(words) == 0 {
+		return "nothing"
+	}
+	return strings.Join(words, ", ")
 }

@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
-	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
 func newRecoverRunCommand(s *terminal.Streams) *cobra.Command {
 	o := recoverOptions{}
-	token, wait := "", 10*time.Minute
+	run := restore.RunOptions{}
 	c := &cobra.Command{
 		Use:   "run --confirm TOKEN",
 		Short: "Carry out the plan that the token confirms",
@@ -26,50 +27,36 @@ swarm, as backups do, so that no backup stops another one meanwhile.
 		Example: `  swarmdr recover run --confirm k3jx7wq2ma --manager m1=ssh://root@10.0.0.1 --manager m2=ssh://root@10.0.0.2`,
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			if token == "" {
+			if run.Token == "" {
 				return usagef("no --confirm: `swarmdr recover plan` shows the token")
 			}
-			o.again = flagsAgain(c, newRecoverRollbackCommand(s))
-			return runRecoverRun(c.Context(), s, &o, token, wait)
+			return runRecoverRun(c.Context(), s, &o, run, flagsAgain(c, newRecoverRollbackCommand(s)))
 		},
 	}
 	o.AddFlags(c)
-	c.Flags().StringVar(&token, "confirm", "", "`TOKEN` of the plan")
-	c.Flags().DurationVar(&wait, "wait", wait, "how long to wait for one manager")
+	c.Flags().StringVar(&run.Token, "confirm", "", "`TOKEN` of the plan")
+	c.Flags().DurationVar(&run.Wait, "wait", 10*time.Minute, "how long to wait for one manager")
 	return c
 }
 
-func runRecoverRun(ctx context.Context, s *terminal.Streams, o *recoverOptions, token string, wait time.Duration) error {
-	if err := o.refuseTime(); err != nil {
-		return err
-	}
-	answered := startWaitNotice(s)
-	defer answered()
-	t, err := o.open(ctx, s)
+func runRecoverRun(ctx context.Context, s *terminal.Streams, o *recoverOptions, run restore.RunOptions, flags string) error {
+	to, err := parsePointInTime(o.rewindTo, time.Now())
 	if err != nil {
 		return err
 	}
-	defer t.close()
-	if err := refuseHeld(t.cfg); err != nil {
-		return err
+	if !to.Time.IsZero() { // the swarm keeps writing
+		return usagef("--rewind-to %s: a time may mean another entry by now: give the index that `swarmdr recover plan` printed", o.rewindTo)
 	}
-	if err := t.outage.TakeOver(ctx); err != nil {
-		return err
-	}
-	say := func(text string) {
-		answered()
-		fmt.Fprintln(s.Err, text)
-	}
-	j, err := recovery.Run(ctx, token, recovery.RunOptions{
-		Gather: t.gather, Plan: t.plan, Control: t.outage, StateDir: t.cfg.StateDir, Wait: wait,
-		Lease: recoveryLease{cfg: t.cfg, wait: wait, say: say}, Progress: say,
+	return o.withTarget(ctx, s, func(t *restore.Target, how restore.Options, answered func()) error {
+		run.Progress = func(text string) {
+			answered()
+			fmt.Fprintln(s.Err, text)
+		}
+		j, err := t.Run(ctx, how, run)
+		if err != nil {
+			printRollbackHint(s, j, flags)
+			return err
+		}
+		return printJournal(s.Out, j, flags, o.json())
 	})
-	if err != nil {
-		printRollbackHint(s, j, o.again)
-		return err
-	}
-	if o.json() {
-		return terminal.WriteJSON(s.Out, j)
-	}
-	return printJournal(s.Out, j, o.again)
 }

@@ -1,38 +1,32 @@
 package cli
 
 import (
+	"context"
+
 	"github.com/spf13/cobra"
+
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
 func newRecoverStatusCommand(s *terminal.Streams) *cobra.Command {
-	cfg, out := configOptions{}, outputOptions{}
+	o, out := hostOptions{}, outputOptions{}
 	c := &cobra.Command{
 		Use:     "status",
 		Short:   "Show how far the newest recovery on this manager got",
 		Long:    "Show the steps of the newest recovery on this manager, which of them are done,\nand where the old directory is.\n" + exitHelp,
 		Example: "  swarmdr recover status",
 		Args:    cobra.NoArgs,
-		RunE: func(this *cobra.Command, _ []string) error {
-			if err := out.Validate(); err != nil {
-				return err
-			}
-			c, err := cfg.Load()
-			if err != nil {
-				return err
-			}
-			j, err := recovery.OpenJournal(c.StateDir)
-			if err != nil {
-				return err
-			}
-			if out.json() {
-				return terminal.WriteJSON(s.Out, j)
-			}
-			return printJournal(s.Out, j, flagsAgain(this, newRecoverRollbackCommand(s)))
-		},
 	}
-	cfg.AddFlags(c)
+	c.RunE = o.hostRun(s, out.Validate, func(_ context.Context, h *host.Host, _ []string) error {
+		j, err := recovery.OpenJournal(h.Config.StateDir)
+		if err != nil {
+			return err
+		}
+		return printJournal(s.Out, j, flagsAgain(c, newRecoverRollbackCommand(s)), out.json())
+	})
+	o.AddFlags(c, configOnly)
 	out.AddFlags(c)
 	return c
 }

@@ -6,20 +6,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
-	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-type unfenceOptions struct {
-	configOptions
-	dockerHostOptions
-	outputOptions
-}
-
 func newRecoverUnfenceCommand(s *terminal.Streams) *cobra.Command {
-	o := unfenceOptions{}
+	o, out := hostOptions{}, outputOptions{}
 	c := &cobra.Command{
 		Use:   "unfence",
 		Short: "Start this manager's dockerd that a recovery on another one keeps stopped",
@@ -36,50 +29,22 @@ If dockerd is not kept stopped, the command does nothing.
 ` + exitHelp,
 		Example: "  swarmdr recover unfence",
 		Args:    cobra.NoArgs,
-		RunE:    func(c *cobra.Command, _ []string) error { return runRecoverUnfence(c.Context(), s, &o) },
+		RunE: o.hostRun(s, out.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
+			held, err := restore.Release(ctx, h)
+			switch {
+			case err != nil:
+				return err
+			case out.json():
+				return terminal.WriteJSON(s.Out, map[string]any{"released": held})
+			case held == nil:
+				fmt.Fprintln(s.Out, "dockerd is not kept stopped for a recovery")
+			default:
+				fmt.Fprintf(s.Out, "dockerd runs again; it was stopped for the recovery %s of node %s\n", held.Token, held.From)
+			}
+			return nil
+		}),
 	}
-	o.configOptions.AddFlags(c)
-	o.dockerHostOptions.AddFlags(c)
-	o.outputOptions.AddFlags(c)
+	o.AddFlags(c, withEngine)
+	out.AddFlags(c)
 	return c
-}
-
-func runRecoverUnfence(ctx context.Context, s *terminal.Streams, o *unfenceOptions) error {
-	if err := o.Validate(); err != nil {
-		return err
-	}
-	cfg, err := o.Load()
-	if err != nil {
-		return err
-	}
-	outage, err := newOutage(s, cfg, o.Resolve(cfg), &keyOptions{}, o.Path)
-	if err != nil {
-		return err
-	}
-	defer outage.Client.Close()
-	held, err := outage.Release(ctx, "")
-	if err != nil {
-		return err
-	}
-	if o.json() {
-		return terminal.WriteJSON(s.Out, struct {
-			Released *recovery.Hold `json:"released"`
-		}{held})
-	}
-	if held == nil {
-		fmt.Fprintln(s.Out, "dockerd is not kept stopped for a recovery")
-		return nil
-	}
-	fmt.Fprintf(s.Out, "dockerd runs again; it was stopped for the recovery %s of node %s\n", held.Token, held.From)
-	return nil
-}
-
-// refuseHeld refuses to recover a manager that is stopped for the recovery of another
-// one.
-func refuseHeld(cfg config.Config) error {
-	h, err := dockerd.ReadHold(cfg.StateDir)
-	if err != nil || h == nil {
-		return err
-	}
-	return fmt.Errorf("%w: %s of node %s", recovery.ErrHeld, h.Token, h.From)
 }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"log/slog"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -28,10 +27,4 @@ func (o *atOptions) AddFlags(c *cobra.Command) {
 func (o *atOptions) parseAt() (err error) {
 	o.at, err = parsePointInTime(o.atText, time.Now())
 	return err
-}
-
-func logWarnings(texts []string) {
-	for _, text := range texts {
-		slog.Warn(text)
-	}
 }

@@ -1,4 +1,4 @@
-package cli
+package restore
 
 import (
 	"context"
@@ -15,27 +15,27 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// agentsLimit is how long a plan waits for the agents.
-const agentsLimit = 10 * time.Second
+// agentsTimeout is how long a plan waits for the agents.
+const agentsTimeout = 10 * time.Second
 
-// recoveryAgents are the agents of the managers in the log. Requests use the node
-// certificate of the manager being recovered. An agent that cannot take part says why.
-type recoveryAgents struct {
+// agents are the agents of the managers in the log. Requests use the node
+// certificate of the manager being recovered. An agent that cannot help returns the reason.
+type agents struct {
 	client *rpc.Client
 	port   string
-	known  sync.Map // node ids that may answer
+	known  sync.Map // node IDs that may answer
 }
 
-var _ recovery.Agents = (*recoveryAgents)(nil)
+var _ recovery.Agents = (*agents)(nil)
 
-// newRecoveryAgents returns nil if the configuration has no port for agents. It reads
+// newAgents returns nil if the configuration has no port for agents. It reads
 // the certificate from other, or from dir if other returns no files.
-func newRecoveryAgents(cfg config.Config, dir string, other func() fs.FS, key unlock.Key) *recoveryAgents {
+func newAgents(cfg config.Config, dir string, other func() fs.FS, key unlock.Key) *agents {
 	_, port, err := net.SplitHostPort(cfg.Agent.Listen)
 	if err != nil {
 		return nil
 	}
-	a := &recoveryAgents{port: port}
+	a := &agents{port: port}
 	a.client = rpc.NewClient(rpc.NewIdentity(rpc.IdentityOptions{
 		Dir: dir, Other: other,
 		Key: func() (unlock.Key, error) { return key, nil },
@@ -47,19 +47,19 @@ func newRecoveryAgents(cfg config.Config, dir string, other func() fs.FS, key un
 	return a
 }
 
-func (a *recoveryAgents) Close() {
+func (a *agents) close() {
 	if a != nil {
 		a.client.Close()
 	}
 }
 
-func (a *recoveryAgents) peer(p recovery.Peer) rpc.Peer {
+func (a *agents) peer(p recovery.Peer) rpc.Peer {
 	a.known.Store(p.NodeID, true)
 	return rpc.PeersOf([]rpc.Member{{NodeID: p.NodeID, Hostname: p.Hostname, Addr: p.Addr}}, a.port)[0]
 }
 
-func (a *recoveryAgents) Ask(ctx context.Context, peers []recovery.Peer) []recovery.AgentAnswer {
-	ctx, cancel := context.WithTimeout(ctx, agentsLimit)
+func (a *agents) Ask(ctx context.Context, peers []recovery.Peer) []recovery.AgentAnswer {
+	ctx, cancel := context.WithTimeout(ctx, agentsTimeout)
 	defer cancel()
 	answers := make([]recovery.AgentAnswer, len(peers))
 	var wg sync.WaitGroup
@@ -70,18 +70,18 @@ func (a *recoveryAgents) Ask(ctx context.Context, peers []recovery.Peer) []recov
 	return answers
 }
 
-func (a *recoveryAgents) Hold(ctx context.Context, p recovery.Peer, token string) (recovery.Position, error) {
-	says, err := a.client.Hold(ctx, a.peer(p), rpc.HoldRequest{Token: token})
+func (a *agents) Hold(ctx context.Context, p recovery.Peer, token string) (recovery.Position, error) {
+	pos, err := a.client.Hold(ctx, a.peer(p), rpc.HoldRequest{Token: token})
 	switch {
 	case errors.Is(err, rpc.ErrLeads):
 		err = fmt.Errorf("%w: %w", recovery.ErrQuorumAlive, err)
 	case errors.Is(err, rpc.ErrHeld):
 		err = fmt.Errorf("%w: %w", recovery.ErrHeld, err)
 	}
-	return says, err
+	return pos, err
 }
 
-func (a *recoveryAgents) Release(ctx context.Context, p recovery.Peer, token string) error {
+func (a *agents) Release(ctx context.Context, p recovery.Peer, token string) error {
 	_, err := a.client.Release(ctx, a.peer(p), rpc.HoldRequest{Token: token})
 	return err
 }

@@ -5,21 +5,9 @@ import (
 	"io"
 	"strings"
 
-	"github.com/spf13/cobra"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
-
-// servingOptions are for a swarm that still has a leader.
-type servingOptions struct{ replace, remove []string }
-
-func (o *servingOptions) AddFlags(c *cobra.Command) {
-	f := c.Flags()
-	f.StringSliceVar(&o.replace, "replace", nil, "`NAME` of a manager to rejoin while the others keep working, even if its log is intact (repeatable)")
-	f.StringSliceVar(&o.remove, "remove", nil, "`NAME` or id of a dead node that will not return to a working swarm (repeatable)")
-}
-
-func (o *servingOptions) add(t *target) { t.plan.Replace, t.plan.Remove = o.replace, o.remove }
 
 // printServing writes a plan for a swarm that still has a leader.
 func printServing(w io.Writer, p *recovery.Plan, flags string) error {

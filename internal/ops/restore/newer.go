@@ -1,4 +1,4 @@
-package cli
+package restore
 
 import (
 	"context"
@@ -13,20 +13,20 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// storesLimit is how long a plan waits for the stores.
-const storesLimit = 10 * time.Second
+// storesTimeout is how long a plan waits for the stores.
+const storesTimeout = 10 * time.Second
 
 // warnOfNewer warns if a snapshot is ahead of the survivor's log: it may hold the only
 // copy of a lost manager's last writes. The token ignores this check, so an unreachable
 // store cannot block a recovery.
-func (o *recoverOptions) warnOfNewer(ctx context.Context, cfg config.Config, p *recovery.Plan) {
+func warnOfNewer(ctx context.Context, h *host.Host, p *recovery.Plan) {
 	if p.Situation != recovery.QuorumLost || p.Evidence.Snapshot != nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, storesLimit)
+	ctx, cancel := context.WithTimeout(ctx, storesTimeout)
 	defer cancel()
-	for _, c := range o.Chosen(cfg) {
-		text, err := newerIn(ctx, cfg, c, p.Evidence.Contents)
+	for _, c := range h.StoreConfigs() {
+		text, err := newerIn(ctx, h, c, p.Evidence.Contents)
 		if err != nil && !errors.Is(err, snapshot.ErrNotExist) {
 			text = fmt.Sprintf("cannot check whether a store has a snapshot that goes further than this log: %v", err)
 		}
@@ -37,16 +37,16 @@ func (o *recoverOptions) warnOfNewer(ctx context.Context, cfg config.Config, p *
 }
 
 // newerIn returns "" if no snapshot in the store is ahead of the log.
-func newerIn(ctx context.Context, cfg config.Config, c config.Store, log snapshot.Contents) (string, error) {
+func newerIn(ctx context.Context, h *host.Host, c config.Store, log snapshot.Contents) (string, error) {
 	store, err := host.OpenStore(c)
 	if err != nil {
 		return "", err
 	}
-	trusted, err := host.TrustedSigners(cfg)
+	trusted, err := h.TrustedSigners()
 	if err != nil {
 		return "", err
 	}
-	found, err := snapshot.Find(ctx, store, "latest", snapshot.FindOptions{Cluster: log.ClusterID, Trusted: trusted, Now: time.Now()})
+	found, err := snapshot.Find(ctx, store, snapshot.Latest, snapshot.FindOptions{Cluster: log.ClusterID, Trusted: trusted, Now: time.Now()})
 	if err != nil {
 		return "", err
 	}

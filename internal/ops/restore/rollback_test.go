@@ -1,4 +1,4 @@
-package cli
+package restore
 
 import (
 	"io/fs"
@@ -6,14 +6,13 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
 // Agents are shown the certificate of the recovered directory once that has been
 // set aside, and until then the one that is in place.
-func TestUndone(t *testing.T) {
-	cfg := config.Config{StateDir: t.TempDir()}
+func TestSetAside(t *testing.T) {
+	stateDir := t.TempDir()
 	kept := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(kept, "its"), nil, 0o600))
 	for _, c := range []struct {
@@ -24,8 +23,8 @@ func TestUndone(t *testing.T) {
 		{"begun", `{"undo": {"begun": "2026-11-21T14:02:00Z"}}`, false},
 		{"set aside", `{"undo": {"kept": "` + kept + `"}}`, true},
 	} {
-		require.NoError(t, os.WriteFile(filepath.Join(cfg.StateDir, "recover.json"), []byte(c.journal), 0o600))
-		dir := setAside(cfg)
+		require.NoError(t, os.WriteFile(filepath.Join(stateDir, "recover.json"), []byte(c.journal), 0o600))
+		dir := setAside(stateDir)
 		if (dir != nil) != c.want {
 			t.Errorf("%s: %v", c.name, dir)
 		}

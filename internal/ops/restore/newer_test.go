@@ -1,20 +1,23 @@
-package cli
+package restore
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/store/file"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// onlySnapshot makes a store with one snapshot.
+// onlySnapshot returns a recorded store with one snapshot. Do not write there.
 func onlySnapshot(t *testing.T) (dir string, m *snapshot.Manifest) {
 	t.Helper()
-	dir = vectorStore(t, "x25519")
+	dir, err := filepath.Abs("../../../testfixtures/vectors/x25519/store")
+	require.NoError(t, err)
 	names, err := snapshot.List(t.Context(), file.New(dir), "")
 	if err != nil || len(names) != 1 {
 		t.Fatal(names, err)
@@ -24,7 +27,7 @@ func onlySnapshot(t *testing.T) (dir string, m *snapshot.Manifest) {
 	return dir, m
 }
 
-// TestNewerSnapshot: only a snapshot that goes further than the log is told of.
+// Only a snapshot that is ahead of the log is reported.
 func TestNewerSnapshot(t *testing.T) {
 	dir, m := onlySnapshot(t)
 	for _, c := range []struct {
@@ -40,21 +43,21 @@ func TestNewerSnapshot(t *testing.T) {
 	} {
 		log := m.Contents
 		log.Term, log.Index = log.Term+uint64(c.term), log.Index+uint64(c.index)
-		text, err := newerIn(t.Context(), config.Config{}, config.Store{URL: "file://" + dir}, log)
+		text, err := newerIn(t.Context(), host.New(config.Config{}, host.Options{}), config.Store{URL: "file://" + dir}, log)
 		if err != nil || strings.Contains(text, "--snapshot "+string(m.Name)) != c.want {
 			t.Errorf("%s: %q, %v", c.what, text, err)
 		}
 	}
 }
 
-// The plan itself warns, for whoever reads it as JSON too, and also of a store that does
-// not tell.
+// The warnings are part of the plan, so its JSON has them too. A store that cannot be read
+// also gets one.
 func TestPlanWarnsOfNewerSnapshot(t *testing.T) {
 	dir, m := onlySnapshot(t)
 	p := &recovery.Plan{Situation: recovery.QuorumLost, Evidence: recovery.Evidence{Contents: m.Contents}}
 	p.Evidence.Contents.Index--
 	cfg := config.Config{Stores: []config.Store{{URL: "file://" + dir}, {URL: "file:///dev/null"}, {URL: "file://" + t.TempDir()}}}
-	(&recoverOptions{}).warnOfNewer(t.Context(), cfg, p)
+	warnOfNewer(t.Context(), host.New(cfg, host.Options{}), p)
 	if len(p.Warnings) != 2 || !strings.Contains(p.Warnings[0], "--snapshot "+string(m.Name)+" with --identity FILE") || !strings.Contains(p.Warnings[1], "/dev/null") {
 		t.Errorf("%q", p.Warnings)
 	}

@@ -1,0 +1,177 @@
+// Package restore connects package recover to real hosts: this host's dockerd, swarm
+// directory and stores, the engines and agents of the other managers, and the lease of the
+// swarm. Package recover makes the decisions.
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/pkg/delta"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+// Options describe a recovery. Plan and Run need the same ones to arrive at the same token.
+type Options struct {
+	Plan     recovery.PlanOptions
+	Managers host.OtherManagers
+	// Survivors say how far the logs of other managers go. Each is a file with the JSON of a
+	// recovery.Position, "-" for Stdin, or NAME=DIRECTORY.
+	Survivors []string
+	Stdin     io.Reader
+	// Snapshot, if it has a name, is recovered from instead of this host's directory.
+	Snapshot host.SnapshotRef
+	// RewindTo, if set, is the last entry of this host's log that counts.
+	RewindTo delta.PointInTime
+}
+
+// Target is the host that is recovered. It serves one call of Plan or Run.
+type Target struct {
+	host     *host.Host
+	outage   *dockerd.Outage
+	gather   recovery.GatherOptions
+	managers []host.Manager
+	agents   *agents
+	snapshot *host.OpenedSnapshot // nil until the recovery needs it
+}
+
+// Open finds the swarm directory, unless dir names it, and reads the unlock key. It calls
+// host.SaveMemory. Close the target when done.
+func Open(ctx context.Context, h *host.Host, dir string) (*Target, error) {
+	outage, err := uncheckedOutage(h)
+	if err != nil {
+		return nil, err
+	}
+	host.SaveMemory()
+	g := recovery.GatherOptions{
+		Host: hostID(), Survivor: engine.Daemon{Client: outage.Client}, Prober: engine.Prober{},
+		ZoneLabel: h.Config.ZoneLabel, DirUnverified: dir != "" && dir != h.Config.SwarmDir,
+	}
+	if g.Dir, err = h.SourceDir(ctx, dir); err != nil {
+		return nil, err
+	}
+	if g.Key, err = h.UnlockKey(ctx); err != nil {
+		return nil, err
+	}
+	return &Target{host: h, outage: outage, gather: g}, nil
+}
+
+// uncheckedOutage returns an outage that stops dockerd without a quorum check: package
+// recover does its own.
+func uncheckedOutage(h *host.Host) (*dockerd.Outage, error) {
+	outage, err := h.Outage()
+	if err == nil {
+		outage.SkipQuorumCheck = true
+	}
+	return outage, err
+}
+
+// Close closes the connections to other hosts, and deletes the plaintext of a snapshot.
+func (t *Target) Close() {
+	host.CloseManagers(t.managers)
+	t.agents.close()
+	if t.snapshot != nil {
+		t.snapshot.Close()
+	}
+}
+
+// configure sends no request and reads no snapshot or survivor: a resumed recovery may no
+// longer need them, and they may be gone.
+func (t *Target) configure(o Options) (err error) {
+	g := &t.gather
+	g.Advertise = o.Plan.Advertise
+	// Only a snapshot needs the addresses. They are unknown where a unit allows no netlink.
+	g.Addrs, err = hostAddrs()
+	if o.Snapshot.Name != "" {
+		if err != nil {
+			return err
+		}
+		g.Snapshot = t.snapshotSource(o.Snapshot)
+	}
+	if !o.RewindTo.IsZero() {
+		g.RewindTo = &recovery.Moment{Index: o.RewindTo.Index, Time: o.RewindTo.Time}
+	}
+	g.Others = sync.OnceValues(func() ([]recovery.Position, error) { return readSurvivors(o.Survivors, o.Stdin) })
+	if t.agents = newAgents(t.host.Config, g.Dir, t.snapshotFiles, g.Key); t.agents != nil {
+		g.Agents = t.agents
+	}
+	t.managers, err = o.Managers.Connect()
+	for _, m := range t.managers {
+		g.Managers = append(g.Managers, namedDaemon(m))
+	}
+	return err
+}
+
+// ErrManagerAlive accompanies recovery.ErrRevivable if the manager that the snapshot was
+// taken from still runs.
+var ErrManagerAlive = errors.New("the manager of the snapshot still runs")
+
+// managerAliveError adds ErrManagerAlive to an error, and keeps its message.
+type managerAliveError struct{ error }
+
+func (e managerAliveError) Unwrap() []error { return []error{ErrManagerAlive, e.error} }
+
+func classifyRefusal(e *recovery.Evidence, err error) error {
+	if errors.Is(err, recovery.ErrRevivable) && e.Snapshot != nil && e.Snapshot.Manager.Alive {
+		return managerAliveError{err}
+	}
+	return err
+}
+
+// Plan gathers the evidence and returns what Run would do. It changes nothing.
+func (t *Target) Plan(ctx context.Context, o Options) (*recovery.Plan, error) {
+	if err := t.configure(o); err != nil {
+		return nil, err
+	}
+	e, err := recovery.Gather(ctx, t.gather)
+	if err != nil {
+		return nil, err
+	}
+	p, err := recovery.NewPlan(e, o.Plan)
+	if err != nil {
+		return nil, classifyRefusal(e, err)
+	}
+	warnOfNewer(ctx, t.host, p)
+	return p, nil
+}
+
+// RunOptions are what Run needs besides the options of the plan.
+type RunOptions struct {
+	// Token confirms the plan.
+	Token string
+	// Wait limits the wait for one manager, and for the lease.
+	Wait time.Duration
+	// Progress receives a line for each step. It must not be nil.
+	Progress func(text string)
+}
+
+// Run carries out or resumes a plan. The journal of a recovery that has begun is returned
+// even with an error. Run returns recovery.ErrHeld if this manager is kept stopped for the
+// recovery of another one.
+func (t *Target) Run(ctx context.Context, o Options, run RunOptions) (*recovery.Journal, error) {
+	if err := t.configure(o); err != nil {
+		return nil, err
+	}
+	stateDir := t.host.Config.StateDir
+	hold, err := dockerd.ReadHold(stateDir)
+	if err != nil {
+		return nil, err
+	}
+	if hold != nil {
+		return nil, fmt.Errorf("%w: %s of node %s", recovery.ErrHeld, hold.Token, hold.From)
+	}
+	if err := t.outage.TakeOver(ctx); err != nil {
+		return nil, err
+	}
+	return recovery.Run(ctx, run.Token, recovery.RunOptions{
+		Gather: t.gather, Plan: o.Plan, Control: t.outage, StateDir: stateDir, Wait: run.Wait,
+		Lease: swarmLease{run, t.host.LeaseSeenFile()}, Progress: run.Progress,
+	})
+}

@@ -1,0 +1,56 @@
+package restore
+
+import (
+	"context"
+	"io/fs"
+	"os"
+
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+// Rollback puts back the directory that the recovery with this token set aside, and asks the
+// agents to start the daemons that they stopped for it.
+func Rollback(ctx context.Context, h *host.Host, token string) (*recovery.Journal, error) {
+	outage, err := uncheckedOutage(h)
+	if err != nil {
+		return nil, err
+	}
+	if err := outage.TakeOver(ctx); err != nil {
+		return nil, err
+	}
+	o := recovery.RollbackOptions{Survivor: engine.Daemon{Client: outage.Client}, Control: outage, StateDir: h.Config.StateDir}
+	if o.Key, err = h.UnlockKey(ctx); err != nil {
+		return nil, err
+	}
+	j, err := recovery.OpenJournal(o.StateDir)
+	if err != nil {
+		return nil, err
+	}
+	if a := newAgents(h.Config, j.Plan.Evidence.Dir, func() fs.FS { return setAside(o.StateDir) }, o.Key); a != nil {
+		defer a.close()
+		o.Agents = a
+	}
+	return recovery.Rollback(ctx, token, o)
+}
+
+// setAside returns the recovered directory once the rollback has set it aside, and nil
+// before. The directory that replaces it may belong to no swarm.
+func setAside(stateDir string) fs.FS {
+	j, err := recovery.OpenJournal(stateDir)
+	if err != nil || j.Undo == nil || j.Undo.Kept == "" {
+		return nil
+	}
+	return os.DirFS(j.Undo.Kept)
+}
+
+// Release starts the dockerd that is kept stopped for the recovery of another manager. It
+// returns the hold that it ended, or nil if there was none.
+func Release(ctx context.Context, h *host.Host) (*recovery.Hold, error) {
+	outage, err := h.Outage()
+	if err != nil {
+		return nil, err
+	}
+	return outage.Release(ctx, "")
+}
