@@ -48,193 +48,251 @@ linters:
     predeclared:
       ignore:
         - recover
-    # The layers. A package imports only what stands below it:
-    #   cli > agent > engine, store > recover > snapshot > raftlog, unlock > durable
-    #   cli > setup > engine, store, swarmdir; cli > logview > swarmdir, terminal
-    # internal/docker/lab stands beside engine and is known to cli and tests alone.
+    # One rule for each layer; docs/architecture.md shows them. Tests may import any layer.
     depguard:
       rules:
-        cobra:
-          files: ["!**/internal/cli/**", "!**/internal/dev/packaging/**"]
-          deny:
-            - pkg: github.com/spf13
-              desc: the command line is internal/cli's alone; packaging writes its man pages
         cli:
-          files: ["!**/cmd/**", "!**/internal/cli/**", "!**/internal/dev/packaging/*_test.go"]
+          files: ["**/internal/cli/**", "**/cmd/swarmdr/**", "**/docs/**", "**/schedules/**", "!$test"]
           deny:
-            - pkg: github.com/swarmdr/swarmdr/internal/cli
-              desc: nothing is above the command line but main
-        terminal:
+            - pkg: github.com/swarmdr/swarmdr/internal/dev
+              desc: internal/dev is not part of the binary
+        agent:
           list-mode: lax
-          files: ["**/internal/sys/terminal/**", "!$test"]
+          files: ["**/internal/agent/**", "!$test"]
           allow:
+            - github.com/swarmdr/swarmdr/internal/agent
+            - github.com/swarmdr/swarmdr/internal/ops
+            - github.com/swarmdr/swarmdr/internal/report
+            - github.com/swarmdr/swarmdr/internal/cluster
+            - github.com/swarmdr/swarmdr/internal/host
+            - github.com/swarmdr/swarmdr/internal/docker
+            - github.com/swarmdr/swarmdr/internal/store
+            - github.com/swarmdr/swarmdr/pkg
+            - github.com/swarmdr/swarmdr/internal/rules
+            - github.com/swarmdr/swarmdr/internal/config
+            - github.com/swarmdr/swarmdr/internal/sys
+          deny:
+            - pkg: github.com/swarmdr/swarmdr
+              desc: only the command line is above the agent
+        ops:
+          list-mode: lax
+          files: ["**/internal/ops/**", "!$test"]
+          allow:
+            - github.com/swarmdr/swarmdr/internal/ops
+            - github.com/swarmdr/swarmdr/internal/cluster
+            - github.com/swarmdr/swarmdr/internal/host
+            - github.com/swarmdr/swarmdr/internal/docker
+            - github.com/swarmdr/swarmdr/internal/store
+            - github.com/swarmdr/swarmdr/pkg
+            - github.com/swarmdr/swarmdr/internal/rules
+            - github.com/swarmdr/swarmdr/internal/config
+            - github.com/swarmdr/swarmdr/internal/sys
+            - github.com/swarmdr/swarmdr/schedules
+          deny:
+            - pkg: github.com/swarmdr/swarmdr
+              desc: a procedure knows neither who runs it nor how its result is shown
+        report:
+          list-mode: lax
+          files: ["**/internal/report/**", "!$test"]
+          allow:
+            - github.com/swarmdr/swarmdr/internal/report
+            - github.com/swarmdr/swarmdr/internal/cluster
+            - github.com/swarmdr/swarmdr/internal/host
+            - github.com/swarmdr/swarmdr/internal/docker
+            - github.com/swarmdr/swarmdr/internal/store
+            - github.com/swarmdr/swarmdr/pkg
+            - github.com/swarmdr/swarmdr/internal/rules
+            - github.com/swarmdr/swarmdr/internal/config
+            - github.com/swarmdr/swarmdr/internal/sys
+            - github.com/swarmdr/swarmdr/docs/runbooks
+          deny:
+            - pkg: github.com/swarmdr/swarmdr
+              desc: a report shows facts and runs no procedure
+        cluster:
+          list-mode: lax
+          files: ["**/internal/cluster/**", "!$test"]
+          allow:
+            - github.com/swarmdr/swarmdr/internal/cluster
+            - github.com/swarmdr/swarmdr/internal/host
+            - github.com/swarmdr/swarmdr/internal/docker
+            - github.com/swarmdr/swarmdr/internal/store
+            - github.com/swarmdr/swarmdr/pkg
+            - github.com/swarmdr/swarmdr/internal/rules
+            - github.com/swarmdr/swarmdr/internal/config
+            - github.com/swarmdr/swarmdr/internal/sys
+          deny:
+            - pkg: github.com/swarmdr/swarmdr
+              desc: procedures and reports use what the managers know, not the reverse
+        host:
+          list-mode: lax
+          files: ["**/internal/host/**", "!$test"]
+          allow:
+            - github.com/swarmdr/swarmdr/internal/docker
+            - github.com/swarmdr/swarmdr/internal/store
+            - github.com/swarmdr/swarmdr/pkg
+            - github.com/swarmdr/swarmdr/internal/rules
+            - github.com/swarmdr/swarmdr/internal/config
+            - github.com/swarmdr/swarmdr/internal/sys
+          deny:
+            - pkg: github.com/swarmdr/swarmdr
+              desc: host opens only what belongs to this machine
+        docker:
+          list-mode: lax
+          files: ["**/internal/docker/**", "!$test"]
+          allow:
+            - github.com/swarmdr/swarmdr/internal/docker
+            - github.com/swarmdr/swarmdr/pkg
+            - github.com/swarmdr/swarmdr/internal/rules
+            - github.com/swarmdr/swarmdr/internal/sys
+          deny:
+            - pkg: github.com/swarmdr/swarmdr
+              desc: docker knows neither stores nor the configuration
+        store:
+          list-mode: lax
+          files: ["**/internal/store/**", "!$test"]
+          allow:
+            - github.com/swarmdr/swarmdr/internal/store
+            - github.com/swarmdr/swarmdr/pkg/delta
+            - github.com/swarmdr/swarmdr/pkg/raftlog
+            - github.com/swarmdr/swarmdr/pkg/snapshot
+            - github.com/swarmdr/swarmdr/pkg/unlock
+            - github.com/swarmdr/swarmdr/internal/sys
+          deny:
+            - pkg: github.com/swarmdr/swarmdr
+              desc: a store knows neither Docker nor recoveries
+        pkg:
+          list-mode: lax
+          files: ["**/pkg/**", "!$test"]
+          allow:
+            - github.com/swarmdr/swarmdr/pkg
+            - github.com/swarmdr/swarmdr/internal/rules
+            - github.com/swarmdr/swarmdr/internal/sys
+          deny:
+            - pkg: github.com/swarmdr/swarmdr
+              desc: engines and stores are passed in as interfaces
+        rules:
+          list-mode: lax
+          files: ["**/internal/rules/**", "!$test"]
+          allow:
+            - github.com/swarmdr/swarmdr/internal/rules
             - github.com/swarmdr/swarmdr/internal/sys/sanitize
           deny:
             - pkg: github.com/swarmdr/swarmdr
-              desc: the terminal knows nothing of swarms
-        setup:
-          files: ["**/internal/host/**", "!$test"]
+              desc: rules are pure functions
+        config:
+          list-mode: lax
+          files: ["**/internal/config/**", "!$test"]
+          allow:
+            - github.com/swarmdr/swarmdr/internal/sys
           deny:
-            - pkg: github.com/swarmdr/swarmdr/internal/agent
-              desc: it opens what a command or an agent works with
-            - pkg: github.com/swarmdr/swarmdr/internal/sys/terminal
-              desc: it prints nothing
-            - pkg: github.com/swarmdr/swarmdr/pkg/recover
-              desc: it knows no recovery
-        views:
-          files: ["**/internal/report/logview/**", "**/internal/docker/swarmdir/**", "!$test"]
+            - pkg: github.com/swarmdr/swarmdr
+              desc: the configuration knows nothing of what it configures
+        sys:
+          list-mode: lax
+          files: ["**/internal/sys/**", "!$test"]
+          allow:
+            - github.com/swarmdr/swarmdr/internal/sys
           deny:
-            - pkg: github.com/swarmdr/swarmdr/internal/docker/engine
-              desc: they read files, and ask no engine
-            - pkg: github.com/swarmdr/swarmdr/internal/store
-              desc: the command line opens snapshots
-            - pkg: github.com/swarmdr/swarmdr/internal/config
-              desc: the command line hands in what was configured
-            - pkg: github.com/swarmdr/swarmdr/pkg/recover
-              desc: they know no recovery
+            - pkg: github.com/swarmdr/swarmdr
+              desc: sys knows nothing of the layers above it
+        dev:
+          files: ["**/internal/dev/**", "!**/internal/dev/packaging/**"]
+          deny:
+            - pkg: github.com/swarmdr/swarmdr/internal/cli
+              desc: tests run the binary; only packaging needs the commands, for man pages
+        unknown-layer:
+          files: ["**/internal/**", "!**/pkg/**", "!**/internal/cli/**", "!**/internal/agent/**", "!**/internal/ops/**", "!**/internal/report/**", "!**/internal/cluster/**", "!**/internal/host/**", "!**/internal/docker/**", "!**/internal/store/**", "!**/internal/rules/**", "!**/internal/config/**", "!**/internal/sys/**", "!**/internal/dev/**"]
+          deny:
+            - pkg: github.com/swarmdr/swarmdr
+              desc: put the package into one of the layers
+
+        # Within a layer.
         keys-and-log:
           list-mode: lax
           files: ["**/pkg/raftlog/**", "**/pkg/unlock/**", "!$test"]
           allow:
             - github.com/swarmdr/swarmdr/pkg/raftlog/internal
-            - github.com/swarmdr/swarmdr/pkg/unlock/internal
             - github.com/swarmdr/swarmdr/internal/sys/agekey
             - github.com/swarmdr/swarmdr/internal/sys/textfile
           deny:
             - pkg: github.com/swarmdr/swarmdr
-              desc: raftlog and unlock import nothing of ours but the parsers of key files; the caller hands the log a decrypter
+              desc: raftlog and unlock import only the parsers of key files; the caller gives the log a decrypter
         snapshot:
-          files: ["**/pkg/snapshot/**", "**/pkg/delta/**", "**/internal/store/pitr/**", "!$test"]
+          files: ["**/pkg/snapshot/**", "**/pkg/delta/**", "!$test"]
           deny:
             - pkg: github.com/swarmdr/swarmdr/pkg/recover
               desc: a snapshot knows nothing of recoveries
-            - pkg: github.com/swarmdr/swarmdr/internal/docker/engine
-              desc: the engine is handed in by its interface
-            - pkg: github.com/swarmdr/swarmdr/internal/store
-              desc: stores implement snapshot.Store
-        recover:
-          files: ["**/pkg/recover/**", "!$test"]
+        no-output:
+          files: ["**/pkg/**", "**/internal/ops/**", "**/internal/cluster/**", "**/internal/host/**", "**/internal/docker/**", "**/internal/store/**", "!$test"]
           deny:
-            - pkg: github.com/swarmdr/swarmdr/internal/docker/engine
-              desc: the engine is handed in by its interface
-            - pkg: github.com/swarmdr/swarmdr/internal/store
-              desc: stores are handed in
-            - pkg: github.com/swarmdr/swarmdr/internal/docker/lab
-              desc: labs are for cli and tests
-        engine:
-          files: ["**/internal/docker/engine/**", "!$test"]
-          deny:
-            - pkg: github.com/swarmdr/swarmdr/internal/store
-              desc: the engine knows no stores
-            - pkg: github.com/swarmdr/swarmdr/internal/docker/lab
-              desc: labs are for cli and tests
-            - pkg: github.com/swarmdr/swarmdr/internal/config
-              desc: the command line hands in what was configured
-        store:
-          files: ["**/internal/store/**"]
-          deny:
-            - pkg: github.com/swarmdr/swarmdr/internal/docker/engine
-              desc: stores know no engine
-            - pkg: github.com/swarmdr/swarmdr/pkg/recover
-              desc: stores know no recovery
-        fleet:
-          files: ["**/internal/cluster/rpc/**", "!$test"]
-          deny:
-            - pkg: github.com/swarmdr/swarmdr/internal/store
-              desc: what agents tell each other is in no store
-        labs:
-          files: ["**/internal/agent/**", "**/internal/cluster/rpc/**", "**/internal/docker/lease/**", "**/internal/ops/backup/*.go", "!$test"]
-          deny:
-            - pkg: github.com/swarmdr/swarmdr/internal/docker/lab
-              desc: labs are for cli and tests
-        quorum:
-          files: ["**/internal/rules/quorum/*.go", "!$test"]
-          deny:
-            - pkg: net
-              desc: quorum is pure; package probe does the network
-            - pkg: os
-              desc: quorum is pure
-            - pkg: log
-              desc: quorum is pure
-        autopilot:
-          files: ["**/internal/rules/membership/*.go", "!$test"]
-          deny:
-            - pkg: os
-              desc: the decision is pure; packages pilot and standby act
-            - pkg: github.com/swarmdr/swarmdr/internal/docker/engine
-              desc: the decision is pure; packages pilot and standby act
-        bottom:
-          list-mode: lax
-          files: ["**/internal/sys/durable/**", "**/internal/config/**", "**/internal/sys/textfile/**", "**/internal/sys/agekey/**", "!$test"]
-          allow:
-            - github.com/swarmdr/swarmdr/internal/sys/await
-            - github.com/swarmdr/swarmdr/internal/sys/textfile
-            - github.com/swarmdr/swarmdr/internal/sys/textfile
-          deny:
-            - pkg: github.com/swarmdr/swarmdr
-              desc: the lowest layer imports nothing of ours but what waits and reads files
-        generator:
-          files: ["!$test", "!**/testfixtures/**"]
-          deny:
-            - pkg: github.com/swarmdr/swarmdr/internal/dev/test/swarmgen
-              desc: for tests alone
-            - pkg: github.com/swarmdr/swarmdr/internal/dev/test/scenario
-              desc: for tests alone
-        tests:
-          files: ["!$test", "!**/labtest/**", "!**/s3test/**"]
-          deny:
-            - pkg: github.com/swarmdr/swarmdr/internal/dev/test/tier
-              desc: for tests alone
-        swarmkit:
-          files: ["!$test", "!**/internal/dev/test/swarmgen/**", "!**/testfixtures/**"]
-          deny:
-            - pkg: github.com/moby/swarmkit/v2/manager
-              desc: opens logs read-write and can change the evidence; a test's oracle at most
-            - pkg: github.com/moby/swarmkit/v2/ca$
-              desc: renames and removes files when it reads
-        minio:
-          files: ["!**/internal/store/s3/**", "!**/s3test/**", "!$test"]
-          deny:
-            - pkg: github.com/minio
-              desc: S3 is internal/store/s3's alone
-        agent:
-          files: ["!**/internal/agent/**", "!**/internal/cli/**", "!$test"]
-          deny:
-            - pkg: github.com/swarmdr/swarmdr/internal/agent
-              desc: nothing is above the agent but the command line
-        words:
-          files: ["**/internal/report/metrics/**", "**/internal/report/web/**", "**/internal/report/notify/**", "**/internal/agent/schedule/**", "!$test"]
-          deny:
-            - pkg: github.com/swarmdr/swarmdr/internal/docker/engine
-              desc: they tell what a health.Report says, and ask nobody
-            - pkg: github.com/swarmdr/swarmdr/internal/store
-              desc: they tell what a health.Report says, and ask nobody
-            - pkg: github.com/swarmdr/swarmdr/pkg
-              desc: they tell what a health.Report says, and ask nobody
-        prometheus:
-          files: ["!**/internal/report/metrics/**", "!$test"]
-          deny:
-            - pkg: github.com/prometheus
-              desc: metrics are internal/report/metrics's alone
-        shoutrrr:
-          files: ["!**/internal/report/notify/**", "!$test"]
-          deny:
-            - pkg: github.com/nicholas-fedor/shoutrrr
-              desc: notifications are internal/report/notify's alone
-        cron:
-          files: ["!**/internal/agent/schedule/**", "!$test"]
-          deny:
-            - pkg: github.com/robfig/cron
-              desc: cron lines are internal/agent/schedule's alone
+            - pkg: github.com/swarmdr/swarmdr/internal/sys/terminal
+              desc: return the result, and let the caller print it
         pkg-logs:
           files: ["**/pkg/**", "!$test"]
           deny:
             - pkg: log
               desc: pkg/ prints nothing
-            - pkg: log/slog
-              desc: pkg/ prints nothing
             - pkg: flag
               desc: pkg/ reads no flag
+        pure:
+          files: ["**/internal/rules/**", "!$test"]
+          deny:
+            - pkg: net$
+              desc: rules do no I/O
+            - pkg: net/http
+              desc: rules do no I/O
+            - pkg: os
+              desc: rules do no I/O
+            - pkg: log
+              desc: rules do no I/O
+        passive-reports:
+          files: ["**/internal/report/metrics/**", "**/internal/report/web/**", "**/internal/report/notify/**", "**/internal/report/status/**", "!$test"]
+          deny:
+            - pkg: github.com/swarmdr/swarmdr/internal/docker
+              desc: these show a health.Report, and collect nothing
+            - pkg: github.com/swarmdr/swarmdr/internal/store
+              desc: these show a health.Report, and collect nothing
+            - pkg: github.com/swarmdr/swarmdr/pkg
+              desc: these show a health.Report, and collect nothing
+        labs:
+          files: ["**/internal/agent/**", "**/internal/cluster/**", "**/internal/host/**", "!$test"]
+          deny:
+            - pkg: github.com/swarmdr/swarmdr/internal/docker/lab
+              desc: only commands and tests know labs
+
+        # Each of these libraries is used in one place.
+        cobra:
+          files: ["!**/internal/cli/**", "!**/internal/dev/packaging/**"]
+          deny:
+            - pkg: github.com/spf13
+              desc: only internal/cli parses the command line; packaging writes its man pages
+        swarmkit:
+          files: ["!$test", "!**/internal/dev/test/swarmgen/**", "!**/testfixtures/**"]
+          deny:
+            - pkg: github.com/moby/swarmkit/v2/manager
+              desc: it opens logs read-write and can change the evidence; only tests compare with it
+            - pkg: github.com/moby/swarmkit/v2/ca$
+              desc: it renames and removes files when it reads
+        minio:
+          files: ["!**/internal/store/s3/**", "!**/s3test/**", "!$test"]
+          deny:
+            - pkg: github.com/minio
+              desc: use internal/store/s3
+        prometheus:
+          files: ["!**/internal/report/metrics/**", "!$test"]
+          deny:
+            - pkg: github.com/prometheus
+              desc: use internal/report/metrics
+        shoutrrr:
+          files: ["!**/internal/report/notify/**", "!$test"]
+          deny:
+            - pkg: github.com/nicholas-fedor/shoutrrr
+              desc: use internal/report/notify
+        cron:
+          files: ["!**/internal/agent/schedule/**", "!$test"]
+          deny:
+            - pkg: github.com/robfig/cron
+              desc: use internal/agent/schedule
   exclusions:
     rules:
       - path: _test\.go

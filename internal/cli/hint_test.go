@@ -79,12 +79,12 @@ func TestHintTable(t *testing.T) {
 // TestHintsNameWhatExists: each command, flag and runbook in a hint exists.
 func TestHintsNameWhatExists(t *testing.T) {
 	root, commandLines := testTree(t), 0
-	flags := map[string]bool{}
+	flags, dockerCommand := map[string]bool{}, regexp.MustCompile("`docker [^`]+`")
 	for _, c := range commands(root) {
 		c.Flags().VisitAll(func(f *pflag.Flag) { flags[f.Name] = true })
 	}
 	for _, a := range advices() {
-		for _, m := range regexp.MustCompile(`--([a-z-]+)`).FindAllStringSubmatch(a.hint, -1) {
+		for _, m := range regexp.MustCompile(`--([a-z-]+)`).FindAllStringSubmatch(dockerCommand.ReplaceAllString(a.hint, ""), -1) {
 			if !flags[m[1]] && !flags[m[1]+"-last"] { // "--keep flags"
 				t.Errorf("%v: no command has %s", a.err, m[0])
 			}

@@ -14,14 +14,14 @@ import (
 func TestWriteProjectWhole(t *testing.T) {
 	parent := t.TempDir()
 	twice := compose.File{Path: "secrets/twice", Data: []byte("swarmdr-canary")}
-	err := writeProject(filepath.Join(parent, "out"), &compose.Project{Files: []compose.File{twice, twice}})
+	err := (&compose.Project{Files: []compose.File{twice, twice}}).Write(filepath.Join(parent, "out"))
 	if err == nil {
 		t.Error("no error")
 	}
 	wantNames(t, parent)
 
 	require.NoError(t, os.Mkdir(filepath.Join(parent, "taken"), 0o700))
-	if err := writeProject(filepath.Join(parent, "taken"), &compose.Project{Files: []compose.File{twice}}); err == nil {
+	if err := (&compose.Project{Files: []compose.File{twice}}).Write(filepath.Join(parent, "taken")); err == nil {
 		t.Error("a directory was replaced")
 	}
 	wantNames(t, parent, "taken")
