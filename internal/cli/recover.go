@@ -22,7 +22,7 @@ type recoverOptions struct {
 	managerOptions
 	identityOptions
 	latestOptions
-	vouchOptions
+	anySignerOptions
 	atOptions
 	plan                            recovery.PlanOptions
 	dir, method, snapshot, rewindTo string
@@ -31,7 +31,7 @@ type recoverOptions struct {
 
 func (o *recoverOptions) AddFlags(c *cobra.Command) {
 	o.hostOptions.AddFlags(c, withEngine|withKey|withStores)
-	addFlags(c, &o.outputOptions, &o.managerOptions, &o.identityOptions, &o.latestOptions, &o.vouchOptions, &o.atOptions)
+	addFlags(c, &o.outputOptions, &o.managerOptions, &o.identityOptions, &o.latestOptions, &o.anySignerOptions, &o.atOptions)
 	f := c.Flags()
 	f.StringVar(&o.dir, "dir", "", "swarm `DIRECTORY` of the survivor (default: that of this manager)")
 	f.StringVar(&o.method, "method", "auto", "auto, force-new-cluster or rebuild")
@@ -113,11 +113,11 @@ func (o *recoverOptions) parse(stdin io.Reader) (how restore.Options, err error)
 	return how, err
 }
 
-// vouchOptions are the flags of commands that restore a snapshot's contents into a
+// anySignerOptions are the flags of commands that restore a snapshot's contents into a
 // swarm.
-type vouchOptions struct{ anySigner bool }
+type anySignerOptions struct{ anySigner bool }
 
-func (o *vouchOptions) AddFlags(c *cobra.Command) {
+func (o *anySignerOptions) AddFlags(c *cobra.Command) {
 	c.Flags().BoolVar(&o.anySigner, "any-signer", false, "use a snapshot although neither a trusted signer nor the unlock key vouches for it")
 }
 
@@ -129,10 +129,10 @@ func newRecoverCommand(s *terminal.Streams) *cobra.Command {
 	return c
 }
 
-// flagsAgain returns the flags that c shares with the command next, quoted for a shell.
+// repeatFlags returns the flags that c shares with the command next, quoted for a shell.
 // It omits flags that apply to one run only, and key commands, which may contain the
 // key.
-func flagsAgain(c, next *cobra.Command) string {
+func repeatFlags(c, next *cobra.Command) string {
 	var b strings.Builder
 	c.Flags().SortFlags = false
 	c.Flags().Visit(func(f *pflag.Flag) {

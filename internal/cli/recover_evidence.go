@@ -41,7 +41,7 @@ manager.
 			if out.json() {
 				return terminal.WriteJSON(s.Out, pos)
 			}
-			_, err = fmt.Fprint(s.Out, positionText(pos))
+			_, err = fmt.Fprint(s.Out, formatPosition(pos))
 			return err
 		}),
 	}
@@ -53,7 +53,7 @@ manager.
 	return c
 }
 
-func positionText(p *recovery.Position) string {
+func formatPosition(p *recovery.Position) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "manager  %s, node %s, %s\n", sanitize.Text(p.Hostname), p.NodeID, p.Addr)
 	fmt.Fprintf(&b, "cluster  %s\n", p.ClusterID)

@@ -52,7 +52,7 @@ managers is alive.
   swarmdr recover plan --rewind-to 4711 --manager m2=ssh://root@10.0.0.2 --manager m3=ssh://root@10.0.0.3`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			return runRecoverPlan(c.Context(), s, &o, flagsAgain(c, newRecoverRunCommand(s)))
+			return runRecoverPlan(c.Context(), s, &o, repeatFlags(c, newRecoverRunCommand(s)))
 		},
 	}
 	o.AddFlags(c)

@@ -13,8 +13,7 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// printPlan writes a plan for a person who decides at 3 am. flags are those that the
-// run needs.
+// printPlan writes a plan for the operator to confirm. flags are those that the run needs.
 func printPlan(w io.Writer, p *recovery.Plan, flags string) error {
 	if p.Situation == recovery.ManagerBroken || p.Situation == recovery.StaleNodes {
 		return printServing(w, p, flags)
@@ -24,8 +23,8 @@ func printPlan(w io.Writer, p *recovery.Plan, flags string) error {
 	fmt.Fprintln(&b, "SITUATION")
 	fmt.Fprintf(&b, "  survivor  %s, node %s, %s\n", e.Hostname, e.Contents.NodeID, e.Contents.Address)
 	fmt.Fprintf(&b, "  cluster   %s\n", e.Contents.ClusterID)
-	fmt.Fprintf(&b, "  engine    %s\n", sanitize.Text(engineWords(&e)))
-	fmt.Fprintf(&b, "  log       term %d, index %d, %s\n", e.Contents.Term, e.Contents.Index, lockWords(&e))
+	fmt.Fprintf(&b, "  engine    %s\n", sanitize.Text(describeEngine(&e)))
+	fmt.Fprintf(&b, "  log       term %d, index %d, %s\n", e.Contents.Term, e.Contents.Index, describeAutolock(&e))
 	o := e.Contents.Objects
 	fmt.Fprintf(&b, "  objects   %d services, %d secrets, %d configs, %d networks, %d nodes\n", o["service"], o["secret"], o["config"], o["network"], o["node"])
 	printSnapshot(&b, p)
@@ -48,21 +47,21 @@ func printPlan(w io.Writer, p *recovery.Plan, flags string) error {
 	return err
 }
 
-func engineWords(e *recovery.Evidence) string {
+func describeEngine(e *recovery.Evidence) string {
 	if e.EngineError != "" {
 		return "does not answer: " + e.EngineError
 	}
 	return strings.TrimSpace(fmt.Sprintf("%s, %s %s", e.Engine.Engine, e.Engine.State, e.Engine.Error))
 }
 
-func lockWords(e *recovery.Evidence) string {
+func describeAutolock(e *recovery.Evidence) string {
 	if e.Contents.Autolock {
 		return "autolocked, the given key opens it (" + e.Contents.KeyFingerprint + ")"
 	}
 	return "not autolocked"
 }
 
-func managerWords(m recovery.Manager) string {
+func describeManager(m recovery.Manager) string {
 	if m.Error != "" {
 		return "does not answer: " + m.Error
 	}
@@ -119,7 +118,7 @@ func printJournal(w io.Writer, j *recovery.Journal, flags string, asJSON bool) e
 	if j.Aside != "" && j.Undo == nil {
 		fmt.Fprintf(&b, "the old directory is %s\n", j.Aside)
 	}
-	printAfter(&b, j)
+	printNextSteps(&b, j)
 	printRollback(&b, j, flags)
 	if j.Undo == nil {
 		printWorkers(&b, &j.Plan)
@@ -160,23 +159,23 @@ func printRewind(b *strings.Builder, e *recovery.Evidence) error {
 		return nil
 	}
 	fmt.Fprintf(b, "\nREWIND  to index %d, %s before the end of the log\n", r.Index, terminal.Count(int(r.Last-r.Index), "entry", "entries"))
-	fmt.Fprintf(b, "  lost, made since:       %s\n", byKind(r.Lost))
-	fmt.Fprintf(b, "  back, removed since:    %s\n", byKind(r.Back))
-	fmt.Fprintf(b, "  reverted, changed since: %s\n\n", byKind(r.Reverted))
+	fmt.Fprintf(b, "  lost, made since:       %s\n", countByKind(r.Lost))
+	fmt.Fprintf(b, "  back, removed since:    %s\n", countByKind(r.Back))
+	fmt.Fprintf(b, "  reverted, changed since: %s\n\n", countByKind(r.Reverted))
 	return printChanges(b, r.Changes)
 }
 
-func byKind(objects []recovery.ObjectRef) string {
+func countByKind(objects []recovery.ObjectRef) string {
 	counts := map[string]int{}
 	for _, o := range objects {
 		counts[string(o.Kind)]++
 	}
-	var words []string
+	var parts []string
 	for _, kind := range slices.Sorted(maps.Keys(counts)) {
-		words = append(words, terminal.Count(counts[kind], kind, kind+"s"))
+		parts = append(parts, terminal.Count(counts[kind], kind, kind+"s"))
 	}
-	if len(words) == 0 {
+	if len(parts) == 0 {
 		return "nothing"
 	}
-	return strings.Join(words, ", ")
+	return strings.Join(parts, ", ")
 }

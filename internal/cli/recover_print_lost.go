@@ -25,7 +25,7 @@ func printSnapshot(b *strings.Builder, p *recovery.Plan) {
 			last += fmt.Sprintf(", which is %s old", age(r.Time))
 		}
 	}
-	fmt.Fprintf(b, "  LOST      everything written after index %s%s\n", last, knownLossText(p))
+	fmt.Fprintf(b, "  LOST      everything written after index %s%s\n", last, describeKnownLoss(p))
 	if id := f.LocalCluster; id != "" && id != e.Contents.ClusterID {
 		fmt.Fprintf(b, "  directory %s is of ANOTHER SWARM, %s\n", e.Dir, id)
 	}
@@ -36,8 +36,8 @@ func printSnapshot(b *strings.Builder, p *recovery.Plan) {
 	}
 }
 
-// knownLossText describes how many entries are lost, if a known log has them.
-func knownLossText(p *recovery.Plan) string {
+// describeKnownLoss describes how many entries are lost, if a known log has them.
+func describeKnownLoss(p *recovery.Plan) string {
 	n := p.KnownLost()
 	switch {
 	case n == 0:

@@ -11,23 +11,23 @@ import (
 func printOthers(b *strings.Builder, p *recovery.Plan) {
 	e := &p.Evidence
 	for _, peer := range e.Elsewhere() {
-		fmt.Fprintf(b, "  voter     %s, %s: %s\n", peer.Hostname, peer.Addr, sanitize.Text(peerWords(*peer)))
+		fmt.Fprintf(b, "  voter     %s, %s: %s\n", peer.Hostname, peer.Addr, sanitize.Text(describePeer(*peer)))
 		if peer.Agent != nil || peer.AgentError != "" {
-			fmt.Fprintf(b, "            its agent %s\n", sanitize.Text(agentWords(*peer)))
+			fmt.Fprintf(b, "            its agent %s\n", sanitize.Text(describeAgent(*peer)))
 		}
 	}
 	for _, m := range e.Managers {
-		fmt.Fprintf(b, "  daemon    %s, %s: %s\n", m.Name, m.Host, sanitize.Text(managerWords(m)))
+		fmt.Fprintf(b, "  daemon    %s, %s: %s\n", m.Name, m.Host, sanitize.Text(describeManager(m)))
 		if m.LogError != "" {
 			fmt.Fprintf(b, "            how far its log goes is not known: %s\n", sanitize.Text(m.LogError))
 		}
 	}
 	for _, o := range e.Others {
-		fmt.Fprintf(b, "  log of    %s: term %d, index %d: %s\n", sanitize.Text(o.Hostname), o.Term, o.Index, leadWords(e, o))
+		fmt.Fprintf(b, "  log of    %s: term %d, index %d: %s\n", sanitize.Text(o.Hostname), o.Term, o.Index, compareLogs(e, o))
 	}
 }
 
-func peerWords(p recovery.Peer) string {
+func describePeer(p recovery.Peer) string {
 	switch {
 	case p.Answer == nil:
 		return "silent"
@@ -41,7 +41,7 @@ func peerWords(p recovery.Peer) string {
 	return "answers, its certificate is valid until " + p.Answer.NotAfter.UTC().Format("2006-01-02")
 }
 
-func agentWords(p recovery.Peer) string {
+func describeAgent(p recovery.Peer) string {
 	a := p.Agent
 	switch {
 	case a == nil:
@@ -58,8 +58,8 @@ func agentWords(p recovery.Peer) string {
 	return strings.TrimSpace(fmt.Sprintf("says that dockerd is %s, without a leader %s", a.Engine.State, a.Engine.Error))
 }
 
-// leadWords compares a log with the survivor's, as an election does.
-func leadWords(e *recovery.Evidence, o recovery.Position) string {
+// compareLogs compares a log with the survivor's, as an election does.
+func compareLogs(e *recovery.Evidence, o recovery.Position) string {
 	c := e.Contents
 	switch {
 	case o.Term == c.Term && o.Index == c.Index:
@@ -74,7 +74,7 @@ func leadWords(e *recovery.Evidence, o recovery.Position) string {
 	return fmt.Sprintf("the survivor's is ahead by %d terms", c.Term-o.Term)
 }
 
-func fenceWords(f recovery.Fence) string {
+func describeFence(f recovery.Fence) string {
 	switch f.By {
 	case recovery.FencedLeft:
 		return "fenced: its daemon answers and is in no swarm"
@@ -100,7 +100,7 @@ func printFences(b *strings.Builder, p *recovery.Plan) {
 	}
 	fmt.Fprintln(b, "\nSILENT MANAGERS: a silent majority looks the same as a dead one")
 	for _, f := range p.Fences {
-		fmt.Fprintf(b, "  %s, node %s: %s\n", f.Name, f.NodeID, fenceWords(f))
+		fmt.Fprintf(b, "  %s, node %s: %s\n", f.Name, f.NodeID, describeFence(f))
 		fmt.Fprintf(b, "      should it come back: %s\n", f.Return)
 		if f.Lost != "" {
 			fmt.Fprintf(b, "      LOST with it: %s\n", f.Lost)
@@ -120,8 +120,8 @@ func printConfirm(b *strings.Builder, p *recovery.Plan, flags string) {
 	fmt.Fprintf(b, "\nTo do just this: swarmdr recover run --confirm %s%s\n", p.Token, flags)
 }
 
-// printAfter says what is left to do.
-func printAfter(b *strings.Builder, j *recovery.Journal) {
+// printNextSteps lists what is left to do.
+func printNextSteps(b *strings.Builder, j *recovery.Journal) {
 	if j.Undo != nil || j.Finished.IsZero() {
 		return
 	}

@@ -17,14 +17,14 @@ func printServing(w io.Writer, p *recovery.Plan, flags string) error {
 	fmt.Fprintf(&b, "  swarm     %s serves, according to %s\n", e.Serving.ClusterID, e.Serving.Through)
 	for _, n := range e.Serving.Nodes {
 		if n.Manager || n.Voter {
-			fmt.Fprintf(&b, "  manager   %s, node %s: %s\n", n.Hostname, n.ID, standsWords(n))
+			fmt.Fprintf(&b, "  manager   %s, node %s: %s\n", n.Hostname, n.ID, describeNode(n))
 		}
 	}
 	for _, broken := range p.Broken {
 		fmt.Fprintf(&b, "  broken    %s: %s\n", broken.Hostname, sanitize.Text(broken.Why))
 	}
 	for _, m := range e.Managers {
-		fmt.Fprintf(&b, "  daemon    %s, %s: %s\n", m.Name, m.Host, sanitize.Text(managerWords(m)))
+		fmt.Fprintf(&b, "  daemon    %s, %s: %s\n", m.Name, m.Host, sanitize.Text(describeManager(m)))
 	}
 	fmt.Fprintf(&b, "\nPLAN  %s: %s\n", p.Situation, p.Why)
 	for i, step := range p.Steps {
@@ -37,23 +37,23 @@ func printServing(w io.Writer, p *recovery.Plan, flags string) error {
 	return err
 }
 
-func standsWords(n recovery.Node) string {
-	var words []string
+func describeNode(n recovery.Node) string {
+	var states []string
 	switch {
 	case n.Voter && n.Reachable:
-		words = append(words, "reachable")
+		states = append(states, "reachable")
 	case n.Voter:
-		words = append(words, "UNREACHABLE")
+		states = append(states, "UNREACHABLE")
 	default:
-		words = append(words, "no voter")
+		states = append(states, "no voter")
 	}
 	if n.Leader {
-		words = append(words, "leader")
+		states = append(states, "leader")
 	}
 	if n.Down {
-		words = append(words, "down")
+		states = append(states, "down")
 	}
-	return strings.Join(words, ", ")
+	return strings.Join(states, ", ")
 }
 
 // planLabel names a plan by its method, or by its situation if it has none.

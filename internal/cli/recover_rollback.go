@@ -41,7 +41,7 @@ damaged. After an interruption, run the same command again.
 		if err != nil {
 			return err
 		}
-		return printJournal(s.Out, j, flagsAgain(c, c), out.json())
+		return printJournal(s.Out, j, repeatFlags(c, c), out.json())
 	})
 	o.AddFlags(c, withEngine|withKey)
 	out.AddFlags(c)

@@ -30,7 +30,7 @@ swarm, as backups do, so that no backup stops another one meanwhile.
 			if run.Token == "" {
 				return usagef("no --confirm: `swarmdr recover plan` shows the token")
 			}
-			return runRecoverRun(c.Context(), s, &o, run, flagsAgain(c, newRecoverRollbackCommand(s)))
+			return runRecoverRun(c.Context(), s, &o, run, repeatFlags(c, newRecoverRollbackCommand(s)))
 		},
 	}
 	o.AddFlags(c)

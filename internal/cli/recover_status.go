@@ -24,7 +24,7 @@ func newRecoverStatusCommand(s *terminal.Streams) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return printJournal(s.Out, j, flagsAgain(c, newRecoverRollbackCommand(s)), out.json())
+		return printJournal(s.Out, j, repeatFlags(c, newRecoverRollbackCommand(s)), out.json())
 	})
 	o.AddFlags(c, configOnly)
 	out.AddFlags(c)

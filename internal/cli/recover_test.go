@@ -8,7 +8,7 @@ import (
 )
 
 // The line that a plan prints is copied into a shell.
-func TestFlagsAgain(t *testing.T) {
+func TestRepeatFlags(t *testing.T) {
 	s := &terminal.Streams{}
 	plan, run, back := newRecoverPlanCommand(s), newRecoverRunCommand(s), newRecoverRollbackCommand(s)
 	err := plan.ParseFlags([]string{
@@ -18,10 +18,10 @@ func TestFlagsAgain(t *testing.T) {
 	require.NoError(t, err)
 	const config, command = ` --config '/etc/it'\''s here.yaml'`, ", and the same --unlock-key-command"
 	want := " --fenced m1,m2" + config + " --manager m2=ssh://root@10.0.0.2 --manager m1=ssh://root@10.0.0.1 --discard-tail" + command
-	if got := flagsAgain(plan, run); got != want {
+	if got := repeatFlags(plan, run); got != want {
 		t.Errorf("to run it: %s", got)
 	}
-	if got := flagsAgain(plan, back); got != config+command {
+	if got := repeatFlags(plan, back); got != config+command {
 		t.Errorf("to take it back: %s", got)
 	}
 }

@@ -18,7 +18,7 @@ import (
 type undeleteOptions struct {
 	sourceOptions
 	outputOptions
-	vouchOptions
+	anySignerOptions
 	atOptions
 	token      string
 	stack      string
@@ -54,7 +54,7 @@ compare secrets of the same name.
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, args []string) error {
 			return o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
-				return o.run(ctx, s, h, flagsAgain(c, c))
+				return o.run(ctx, s, h, repeatFlags(c, c))
 			})(c, args)
 		},
 	}
@@ -63,7 +63,7 @@ compare secrets of the same name.
 }
 
 func (o *undeleteOptions) AddFlags(c *cobra.Command) {
-	addFlags(c, &o.sourceOptions, &o.outputOptions, &o.vouchOptions, &o.atOptions)
+	addFlags(c, &o.sourceOptions, &o.outputOptions, &o.anySignerOptions, &o.atOptions)
 	f := c.Flags()
 	f.StringArrayVar(&o.selection.Secrets, "secret", nil, "`NAME` of a secret (repeatable)")
 	f.StringArrayVar(&o.selection.Configs, "config-object", nil, "`NAME` of a config (repeatable)")
