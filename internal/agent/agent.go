@@ -8,6 +8,7 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -15,47 +16,30 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/swarmdr/swarmdr/internal/agent/autopilot"
 	"github.com/swarmdr/swarmdr/internal/agent/schedule"
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
-	"github.com/swarmdr/swarmdr/internal/ops/ship"
-	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/host"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// Options configure an agent. All are required. The functions are called concurrently.
-type Options struct {
-	Version string
-	Config  config.Config
-	Host    string // docker host URL
-	Dir     string // swarm directory
-	// Exe is this program, Env the environment of its children.
-	Exe string
-	Env []string
-	// A signal on Reload calls Load. If that fails, the old configuration stays.
-	Reload <-chan os.Signal
-	Load   func() (config.Config, error)
-	// Key returns the zero key if none is configured.
-	Key func(context.Context, config.Config) (unlock.Key, error)
-	// RestartEngine starts an engine that a killed run left down, and reports whether it did.
-	RestartEngine func(context.Context, config.Config) (bool, error)
-	// Outage stops and starts the engine for another manager's recovery. The caller closes its
-	// client.
-	Outage func(config.Config) (*dockerd.Outage, error)
-	// Ship opens the stores and keys for shipping. The agent sets the other options.
-	Ship func(config.Config) (ship.Options, error)
-	Log  *slog.Logger
-}
-
-// Agent is a running agent.
+// Agent is the daemon of one host.
 type Agent struct {
-	Options
-	conf     atomic.Pointer[config.Config]
+	current atomic.Pointer[host.Host] // a reload replaces it
+	// initial is the configuration at the start, for the settings that only a restart changes.
+	initial    config.Config
+	configCopy string // see loadConfig; empty without a configuration file
+	dir        string // the swarm directory
+	program    program
+	log        *slog.Logger
+	reload     <-chan os.Signal
+
 	client   *engine.Client
 	identity *rpc.Identity
 	roots    *roots
@@ -77,89 +61,115 @@ type Agent struct {
 	newest   atomic.Pointer[health.Report]
 }
 
-// Run runs an agent until ctx ends or one of its parts fails, and waits for all of them.
-func Run(ctx context.Context, o Options) error {
-	if err := durable.MkdirAll(o.Config.StateDir); err != nil {
-		return fmt.Errorf("create state directory: %w", err)
-	}
-	client, err := engine.Connect(o.Host, engine.Options{})
+// New reads and checks the configuration that o names, and finds the swarm directory. A bad
+// configuration is a host.UsageError.
+func New(ctx context.Context, o host.Options, log *slog.Logger) (*Agent, error) {
+	self, err := ownProgram()
 	if err != nil {
+		return nil, err
+	}
+	a := &Agent{program: self, log: log}
+	if a.initial, err = a.loadConfig(ctx, o); err != nil {
+		return nil, err
+	}
+	h := host.New(a.initial, o)
+	a.current.Store(h)
+	a.program.env = childEnv(h.DockerHost(), a.configCopy)
+	a.dir, err = findSwarmDir(ctx, h)
+	return a, err
+}
+
+// Serve runs the agent until ctx ends or one of its parts fails, and waits for all of them. A
+// signal on reload makes it read the configuration again. Call Serve once.
+func (a *Agent) Serve(ctx context.Context, reload <-chan os.Signal) error {
+	a.reload = reload
+	if err := a.setUp(); err != nil {
 		return err
 	}
-	defer client.Close()
-	a := &Agent{Options: o, client: client}
-	a.conf.Store(&o.Config)
-	a.state = loadState(a.path("agent.json"), o.Log)
-	a.setUp()
+	defer a.host().Close()
 	defer a.fleet.Close()
-	all, err := schedulesOf(o.Config)
-	if err != nil {
-		return err
-	}
-	a.runner.Set(all)
 	server, err := rpc.Listen(a.serverOptions())
 	if err != nil {
 		return fmt.Errorf("answer others: %w", err)
 	}
-	return a.run(ctx, server)
+	g, ctx := errgroup.WithContext(ctx)
+	start := func(name string, part func(context.Context) error) {
+		g.Go(func() error {
+			if err := part(ctx); err != nil && !errors.Is(err, context.Canceled) {
+				return fmt.Errorf("%s: %w", name, err)
+			}
+			return nil
+		})
+	}
+	start("answer others", server.Serve)
+	start("run schedules", a.runner.Run)
+	start("notify", a.notifier.run)
+	start("ship the log", a.ship)
+	start("list the stores", a.store.run)
+	start("read the log", a.changes.run)
+	start("restart the engine", a.restartEngine)
+	start("keep the engine stopped", a.keepHeld)
+	start("unlock at start", a.unlockAtStart)
+	start("exchange signers", a.syncSigners)
+	start("track the CA", a.roots.run)
+	start("run the autopilot", a.pilot.Run)
+	start("join as a worker", a.spare.Run)
+	start("watch", a.watcher.run)
+	return g.Wait()
 }
 
-func (a *Agent) run(ctx context.Context, server *rpc.Server) error {
-	g := newGroup(ctx)
-	g.run("answer others", server.Serve)
-	g.run("run schedules", a.runner.Run)
-	g.run("notify", a.notifier.run)
-	g.run("ship the log", a.ship)
-	g.run("list the stores", a.store.run)
-	g.run("read the log", a.changes.run)
-	g.run("restart the engine", a.restartEngine)
-	g.run("keep the engine stopped", a.keepHeld)
-	g.run("unlock at start", a.unlockAtStart)
-	g.run("exchange signers", a.syncSigners)
-	g.run("track the CA", a.roots.run)
-	g.run("run the autopilot", a.pilot.Run)
-	g.run("join as a worker", a.spare.Run)
-	g.run("watch", a.watcher.run)
-	return g.wait()
-}
-
-func (a *Agent) setUp() {
+func (a *Agent) setUp() error {
+	if _, err := a.host().StateDir(); err != nil {
+		return err
+	}
+	schedules, err := schedulesOf(a.initial)
+	if err != nil {
+		return err
+	}
+	if a.client, err = a.host().Engine(); err != nil {
+		return err
+	}
+	a.state = loadState(a.path("agent.json"), a.log)
 	a.roots = &roots{a: a}
 	a.identity = rpc.NewIdentity(rpc.IdentityOptions{
-		Dir: a.Dir, Manager: a.roster.Has, Roots: a.roots.list,
+		Dir: a.dir, Manager: a.roster.Has, Roots: a.roots.list,
 		Key: func() (unlock.Key, error) {
 			ctx, cancel := context.WithTimeout(context.Background(), keyLimit)
 			defer cancel()
-			return a.Key(ctx, *a.config())
+			return a.unlockKey(ctx)
 		},
 	})
 	a.fleet = rpc.NewClient(a.identity)
-	a.store = newObserver(a, storeEvery, "store")
-	a.changes = newObserver(a, changesEvery, "changes")
+	a.store = newObserver(a, storeEvery, topicStore)
+	a.changes = newObserver(a, changesEvery, topicChanges)
 	a.shipping.changed = make(chan struct{}, 1)
 	a.notifier = newNotifier(a)
 	a.watcher = newWatcher(a)
 	a.setUpAutopilot()
 	a.runner = schedule.NewRunner(schedule.Options{
 		Node: a.name(), Store: schedule.File(a.path("schedules.json")), Job: a.job, Notice: a.onScheduleEvent,
-		Failed: func(err error) { a.Log.Error("the state of the schedules cannot be saved", "err", err) },
+		Failed: func(err error) { a.log.Error("the state of the schedules cannot be saved", "err", err) },
 	})
+	a.runner.Set(schedules)
+	return nil
 }
 
-func (a *Agent) config() *config.Config { return a.conf.Load() }
+// host returns this host under the current configuration.
+func (a *Agent) host() *host.Host { return a.current.Load() }
 
-func (a *Agent) path(name string) string { return filepath.Join(a.Config.StateDir, name) }
+func (a *Agent) config() *config.Config { return &a.host().Config }
+
+func (a *Agent) unlockKey(ctx context.Context) (unlock.Key, error) { return a.host().UnlockKey(ctx) }
+
+func (a *Agent) path(name string) string { return filepath.Join(a.initial.StateDir, name) }
 
 // name returns the node id, or the host name outside a swarm.
 func (a *Agent) name() string {
 	if id, err := a.identity.NodeID(); err == nil {
 		return id
 	}
-	host, err := os.Hostname()
-	if err != nil {
-		return ""
-	}
-	return host
+	hostname, _ := os.Hostname() // empty after an error
+	return hostname
 }
 
 // Newest returns the last report, or nil before the first check.

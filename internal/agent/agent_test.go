@@ -3,10 +3,12 @@ package agent
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -46,7 +48,7 @@ func TestNoEngine(t *testing.T) {
 func (r *rig) get(path string) string {
 	r.Helper()
 	c := http.Client{Transport: &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) {
-		return net.Dial("unix", r.o.Config.Agent.Socket)
+		return net.Dial("unix", r.cfg.Agent.Socket)
 	}}}
 	defer c.CloseIdleConnections()
 	answer, err := c.Get("http://agent" + path)
@@ -65,7 +67,7 @@ func (r *rig) get(path string) string {
 func TestRun(t *testing.T) {
 	r := newRig(t)
 	running := filepath.Join(r.dir, "running")
-	r.o.Config.Schedules = []config.Schedule{yearly("good", "agent"), yearly("bad", "fail"), yearly("long", "wait", running)}
+	r.cfg.Schedules = []config.Schedule{yearly("good", "agent"), yearly("bad", "fail"), yearly("long", "wait", running)}
 	s := r.start()
 	if run, err := s.Run(t.Context(), "good"); err != nil || run.Exit != 0 || run.Error != "" {
 		t.Errorf("good: %+v, %v", run, err)
@@ -107,7 +109,7 @@ func (r *rig) wantRemembered(name, text string) {
 // TestReload takes over a good configuration and refuses a bad one.
 func TestReload(t *testing.T) {
 	r := newRig(t)
-	r.o.Config.Schedules = []config.Schedule{yearly("old", "agent")}
+	r.cfg.Schedules = []config.Schedule{yearly("old", "agent")}
 	s := r.start()
 	names := func() string {
 		report, err := s.Report(t.Context())
@@ -118,16 +120,32 @@ func TestReload(t *testing.T) {
 		}
 		return strings.Join(all, " ")
 	}
-	r.loaded = func() (config.Config, error) { return config.Config{}, errors.New("line 3: no such field") }
-	r.reload <- syscall.SIGHUP
-	require.Until(r, "it says that it refuses", func() bool { return strings.Contains(r.log.String(), "the old one stays") })
-	if got := names(); got != "old" {
-		t.Errorf("schedules %q after a bad configuration", got)
+	const next = `agent: {listen: ":1"}
+schedules:
+  - {name: old, cron: "@yearly", run: [agent]}
+  - {name: new, cron: "@yearly", run: [fail]}
+`
+	for _, bad := range []struct {
+		text   string
+		answer Observed
+		want   string
+	}{
+		{"nosuch: 1", Observed{}, "config.yaml:3: unknown field nosuch"},
+		{next, Observed{Problems: []config.Problem{{Field: "schedules[1].run", Text: "no such command"}}}, "config.yaml:6: schedules[1].run: no such command"},
+		{next, Observed{Error: "no answer"}, "check the commands of the schedules: no answer"},
+	} {
+		r.writeConfig(bad.text)
+		r.setAnswer(TopicRuns, bad.answer)
+		r.reload <- syscall.SIGHUP
+		require.Until(r, "it logs "+bad.want, func() bool { return strings.Contains(r.log.String(), bad.want) })
+		if got := names(); got != "old" {
+			t.Errorf("schedules %q after a bad configuration", got)
+		}
 	}
-	next := r.o.Config
-	next.Schedules = []config.Schedule{yearly("old", "agent"), yearly("new", "fail")}
-	next.Agent.Listen = ":1"
-	r.loaded = func() (config.Config, error) { return next, nil }
+	if _, err := os.Stat(filepath.Join(r.cfg.StateDir, ConfigCopy)); err == nil || strings.Count(r.log.String(), "the old one stays") != 3 {
+		t.Errorf("a bad configuration was not refused, or was copied for the children: %v", err)
+	}
+	r.setAnswer(TopicRuns, Observed{})
 	r.reload <- syscall.SIGHUP
 	require.Until(r, "the new schedules are there", func() bool { return names() == "old new" })
 	if !strings.Contains(r.log.String(), "field=agent.listen") {
@@ -142,19 +160,30 @@ func TestReload(t *testing.T) {
 func TestInUse(t *testing.T) {
 	r := newRig(t)
 	r.start()
-	if err := Run(t.Context(), r.o); !errors.Is(err, rpc.ErrInUse) {
+	if err := r.agent().Serve(t.Context(), nil); !errors.Is(err, rpc.ErrInUse) {
 		t.Errorf("the second agent: %v", err)
 	}
 }
 
-// TestRecall tries until the engine is up.
-func TestRecall(t *testing.T) {
+// Children get a copy of the accepted configuration, and none of systemd's variables.
+func TestNew(t *testing.T) {
 	r := newRig(t)
-	r.o.RestartEngine = func(context.Context, config.Config) (bool, error) { return true, nil }
-	r.start()
-	require.Until(r, "it says what it did", func() bool {
-		return strings.Contains(r.log.String(), "an earlier run was killed while the engine was down")
-	})
+	t.Setenv("NOTIFY_SOCKET", filepath.Join(r.dir, "notify"))
+	r.writeConfig("zone_label: rack\n")
+	a, err := New(t.Context(), r.options, slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
+	r.writeConfig("zone_label: room\n")
+	copied := filepath.Join(r.cfg.StateDir, ConfigCopy)
+	if cfg, err := config.Load(copied); err != nil || cfg.ZoneLabel != "rack" || a.dir != r.cfg.SwarmDir {
+		t.Errorf("zone label %q, directory %s, %v", cfg.ZoneLabel, a.dir, err)
+	}
+	for entry, want := range map[string]bool{
+		"SWARMDR_CONFIG=" + copied: true, "DOCKER_HOST=" + r.options.DockerHost: true, "NOTIFY_SOCKET=" + os.Getenv("NOTIFY_SOCKET"): false,
+	} {
+		if slices.Contains(a.program.env, entry) != want {
+			t.Errorf("%s in the environment of children: %v", entry, !want)
+		}
+	}
 }
 
 // TestBackup asks as another manager would.

@@ -7,19 +7,18 @@ import (
 	"github.com/swarmdr/swarmdr/internal/agent/autopilot"
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
-	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 func (a *Agent) setUpAutopilot() {
 	a.spare = autopilot.NewSpare(autopilot.SpareOptions{
-		Config: a.config, Dir: a.Dir, Engine: a.client, Restart: a.stopAndStartEngine, Log: a.Log,
-		Key:     func(ctx context.Context) (unlock.Key, error) { return a.Key(ctx, *a.config()) },
+		Config: a.config, Dir: a.dir, Engine: a.client, Restart: a.stopAndStartEngine, Log: a.log,
+		Key:     a.unlockKey,
 		Serving: func() bool { return a.pilot.Serving() },
 		Reaches: func() []string { return a.pilot.Reaches() },
 	})
 	a.pilot = autopilot.NewPilot(autopilot.PilotOptions{
 		Config: a.config, Engine: a.client, Manager: engine.Daemon{Client: a.client}, Network: autopilot.NewNetwork(a.identity),
-		Self: a.spare, LogBytes: a.logBytes, Changed: a.watcher.wake, Log: a.Log,
+		Self: a.spare, LogBytes: a.logBytes, Changed: a.watcher.wake, Log: a.log,
 	})
 }
 

@@ -28,13 +28,13 @@ const lockWait = 2 * time.Minute
 func (a *Agent) serverOptions() rpc.ServerOptions {
 	local := map[string]http.Handler{"GET /metrics": metrics.Handler(a.Newest), "GET /{$}": web.Handler(a.Newest)}
 	local[web.RunbookPattern] = web.RunbookHandler(func(name string) (string, error) { return runbook.ForPage(name, *a.config(), a.Newest()) })
-	c := a.Options.Config.Agent
+	c := a.initial.Agent
 	if c.Debug {
 		local["GET /debug/pprof/"] = http.HandlerFunc(pprof.Index)
 		local["GET /debug/pprof/profile"] = http.HandlerFunc(pprof.Profile)
 	}
 	return rpc.ServerOptions{
-		Identity: a.identity, Backend: a, Listen: c.Listen, Socket: c.Socket, Plain: c.HTTP, Local: local, Log: a.Log,
+		Identity: a.identity, Backend: a, Listen: c.Listen, Socket: c.Socket, Plain: c.HTTP, Local: local, Log: a.log,
 		Standby: a.spare,
 	}
 }
@@ -62,7 +62,7 @@ func (a *Agent) Backup(ctx context.Context, r rpc.BackupRequest, onStep func(rpc
 	} else {
 		args = append(args, "--lease", lease.Token{Owner: r.LeaseOwner, Nonce: r.LeaseNonce}.String())
 	}
-	e := a.runChild(ctx, maxAnswer, func(text string) {
+	e := a.program.run(ctx, maxAnswer, func(text string) {
 		onStep(rpc.Step{Text: text, Down: text == snapshot.StepStop})
 	}, args...)
 	a.store.wake()

@@ -3,7 +3,6 @@ package agent
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -14,7 +13,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
-	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 const (
@@ -41,8 +39,8 @@ func newChecker(a *Agent) *checker {
 	l := &checker{a: a}
 	l.monitor = health.NewMonitor(a.client, health.MonitorOptions{
 		Local: health.LocalOptions{
-			Version: a.Version, Dir: a.Dir, StateDir: a.Options.Config.StateDir,
-			Key:    func(ctx context.Context) (unlock.Key, error) { return a.Key(ctx, *a.config()) },
+			Version: a.host().Options().Version, Dir: a.dir, StateDir: a.initial.StateDir,
+			Key:    a.unlockKey,
 			Escrow: func() bool { return len(a.config().Recipients) > 0 },
 		},
 		ShareFor: localAge, OnVoters: l.setRoster,
@@ -137,33 +135,16 @@ func (l *checker) refreshVoters(ctx context.Context) (health.Members, error) {
 		return health.Members{}, err
 	}
 	l.readIndex = local.Index
+	known.Self = cmp.Or(known.Self, local.NodeID) // empty if no key opens the log
 	l.a.state.setMembersFromLog(known)
 	l.setRoster(known)
 	return known, nil
 }
 
 func (l *checker) readVoters(ctx context.Context) (health.Members, error) {
-	ctx, cancel := context.WithTimeout(ctx, logReadLimit)
-	defer cancel()
-	e := l.a.runChild(ctx, maxAnswer, nil, "quorum", "-o", "json")
-	var q health.Quorum
-	if err := json.Unmarshal(e.stdout, &q); err != nil {
-		return health.Members{}, fmt.Errorf("read the managers from the log: %s", cmp.Or(e.err, err.Error()))
+	answer, _, err := l.a.program.query(ctx, logReadLimit, topicVoters, "--dir", l.a.dir)
+	if err != nil {
+		return health.Members{}, fmt.Errorf("read the managers from the log: %w", err)
 	}
-	return membersOf(q, l.a.config().ZoneLabel), nil
-}
-
-func membersOf(q health.Quorum, zoneLabel string) health.Members {
-	var known health.Members
-	for _, m := range q.Managers {
-		if m.Self {
-			known.Self = m.NodeID
-		}
-		v := quorum.Voter{ID: m.NodeID, Hostname: m.Hostname, Addr: m.Addr, Availability: m.Availability, Engine: m.Engine}
-		if m.Zone != "" {
-			v.Labels = map[string]string{zoneLabel: m.Zone}
-		}
-		known.Voters = append(known.Voters, v)
-	}
-	return known
+	return answer.Members.restore(), nil
 }

@@ -6,11 +6,14 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
@@ -33,27 +36,62 @@ type childResult struct {
 	cpu    time.Duration
 }
 
-// runChild runs a command of this program and keeps up to kept bytes of its output. If onStep
-// is not nil, it receives the command's progress. When ctx ends, the child gets SIGTERM.
-func (a *Agent) runChild(ctx context.Context, kept int, onStep func(string), args ...string) childResult {
-	cmd := exec.CommandContext(ctx, a.Exe, args...)
-	cmd.Env = a.Env
+// program is this executable, and the environment of its children.
+type program struct {
+	path string
+	env  []string // nil for that of this process
+}
+
+func ownProgram() (program, error) {
+	path, err := os.Executable()
+	if err != nil {
+		return program{}, fmt.Errorf("find own program: %w", err)
+	}
+	return program{path: path}, nil
+}
+
+// childEnv returns the environment without systemd's variables for the agent.
+func childEnv(dockerHost, configFile string) []string {
+	env := slices.DeleteFunc(os.Environ(), func(entry string) bool {
+		name, _, _ := strings.Cut(entry, "=")
+		return slices.Contains([]string{"NOTIFY_SOCKET", "WATCHDOG_PID", "WATCHDOG_USEC", "SWARMDR_CONFIG", "DOCKER_HOST"}, name)
+	})
+	if configFile != "" {
+		env = append(env, "SWARMDR_CONFIG="+configFile)
+	}
+	return append(env, "DOCKER_HOST="+dockerHost)
+}
+
+// run runs a command and keeps up to maxOutput bytes of its output. If onStep is not nil, it
+// receives the command's progress. When ctx ends, the child gets SIGTERM.
+func (p program) run(ctx context.Context, maxOutput int, onStep func(string), args ...string) childResult {
+	cmd := exec.CommandContext(ctx, p.path, args...)
+	cmd.Env = p.env
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = childGrace
-	out, errs := &tail{max: kept}, &tail{max: keptOutput}
-	cmd.Stdout, cmd.Stderr = out, errs
-	err := runWithProgress(cmd, onStep)
-	e := childResult{exit: exitCode(cmd, err)}
-	if p := cmd.ProcessState; p != nil {
-		e.cpu = p.UserTime() + p.SystemTime()
+	stdout, stderr := &tail{max: maxOutput}, &tail{max: keptOutput}
+	cmd.Stdout, cmd.Stderr = stdout, stderr
+	errorFile, err := terminal.NewErrorFile(cmd)
+	if err != nil {
+		return childResult{exit: exitLost, err: err.Error()}
 	}
-	if !out.cut {
-		e.stdout = out.kept
+	defer errorFile.Close()
+	err = runWithProgress(cmd, onStep)
+	result := childResult{exit: exitCode(cmd, err)}
+	if state := cmd.ProcessState; state != nil {
+		result.cpu = state.UserTime() + state.SystemTime()
 	}
-	if e.exit != 0 {
-		e.err = failureReason(ctx, err, errs.String())
+	if !stdout.cut {
+		result.stdout = stdout.kept
 	}
-	return e
+	if result.exit != 0 {
+		message := firstLine(errorFile.Message())
+		if message == "" && cmd.ProcessState != nil && cmd.ProcessState.Exited() {
+			message = lastLine(stderr.String()) // a verdict, such as that of `log verify`, is no error
+		}
+		result.err = failureReason(ctx, err, message)
+	}
+	return result
 }
 
 // runWithProgress returns after the last call of onStep.
@@ -65,7 +103,8 @@ func runWithProgress(cmd *exec.Cmd, onStep func(string)) error {
 	if err != nil {
 		return fmt.Errorf("create progress pipe: %w", err)
 	}
-	cmd.ExtraFiles, cmd.Args = []*os.File{w}, append(cmd.Args, "--progress-fd", "3")
+	cmd.ExtraFiles = append(cmd.ExtraFiles, w)
+	cmd.Args = append(cmd.Args, "--progress-fd", strconv.Itoa(syscall.Stderr+len(cmd.ExtraFiles)))
 	var reader sync.WaitGroup
 	reader.Go(func() {
 		defer r.Close()
@@ -90,8 +129,7 @@ func exitCode(cmd *exec.Cmd, err error) int {
 	return exitLost // it left its streams open
 }
 
-func failureReason(ctx context.Context, err error, stderr string) string {
-	message := errorLine(stderr)
+func failureReason(ctx context.Context, err error, message string) string {
 	switch {
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		return strings.TrimSuffix("it took longer than its timeout: "+message, ": ")
@@ -105,19 +143,15 @@ func failureReason(ctx context.Context, err error, stderr string) string {
 	return "it said nothing"
 }
 
-// errorLine returns swarmdr's error message, or else the last line.
-func errorLine(stderr string) string {
-	text := ""
-	for line := range strings.Lines(stderr) {
-		line = strings.TrimSpace(line)
-		if message, ok := strings.CutPrefix(line, "swarmdr: "); ok {
-			return message
-		}
-		if line != "" && !strings.HasPrefix(line, "hint: ") {
-			text = line
-		}
-	}
-	return text
+// firstLine returns the first line of an error, with control characters escaped.
+func firstLine(text string) string {
+	line, _, _ := strings.Cut(text, "\n")
+	return sanitize.Text(strings.TrimSpace(line))
+}
+
+func lastLine(text string) string {
+	text = strings.TrimSpace(text)
+	return strings.TrimSpace(text[strings.LastIndexByte(text, '\n')+1:])
 }
 
 // tail keeps the last max bytes written to it.

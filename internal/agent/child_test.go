@@ -7,8 +7,6 @@ import (
 	"testing"
 )
 
-func (r *rig) agent() *Agent { return &Agent{Options: r.o} }
-
 func TestChild(t *testing.T) {
 	a := newRig(t).agent()
 	for _, test := range []struct {
@@ -18,17 +16,20 @@ func TestChild(t *testing.T) {
 	}{
 		{"agent", 0, ""},
 		{"fail", 6, "the store is full"},
+		{"unit", 6, "the store is full"},
+		{"verdict", 5, "the log is damaged"},
+		{"panic", 2, "it crashed: panic: out of order"},
 		{"kill", 137, "signal: killed"},
 	} {
-		if e := a.runChild(t.Context(), keptOutput, nil, test.arg); e.exit != test.exit || e.err != test.err {
+		if e := a.program.run(t.Context(), keptOutput, nil, test.arg); e.exit != test.exit || e.err != test.err {
 			t.Errorf("%s: exit %d, %q; want %d, %q", test.arg, e.exit, e.err, test.exit, test.err)
 		}
 	}
-	if e := a.runChild(t.Context(), keptOutput, nil, "much"); e.stdout != nil {
+	if e := a.program.run(t.Context(), keptOutput, nil, "much"); e.stdout != nil {
 		t.Errorf("%d bytes of too long an answer are taken for all", len(e.stdout))
 	}
-	a.Exe = filepath.Join(t.TempDir(), "missing")
-	if e := a.runChild(t.Context(), keptOutput, nil, "agent"); e.exit != exitLost || !strings.Contains(e.err, "no such file") {
+	a.program.path = filepath.Join(t.TempDir(), "missing")
+	if e := a.program.run(t.Context(), keptOutput, nil, "agent"); e.exit != exitLost || !strings.Contains(e.err, "no such file") {
 		t.Errorf("no program: %v", e)
 	}
 }
@@ -49,7 +50,7 @@ func TestChildTimeout(t *testing.T) {
 	ctx, pass := context.WithCancel(t.Context())
 	ran := make(chan childResult, 1)
 	go func() {
-		ran <- r.agent().runChild(overdue{ctx}, keptOutput, nil, "wait", filepath.Join(r.dir, "file"))
+		ran <- r.program.run(overdue{ctx}, keptOutput, nil, "wait", filepath.Join(r.dir, "file"))
 	}()
 	r.wantFile("file", "runs")
 	pass()
@@ -72,16 +73,15 @@ func TestTail(t *testing.T) {
 	}
 }
 
-func TestErrorLine(t *testing.T) {
-	for text, want := range map[string]string{
-		"":                                "",
-		"swarmdr: a: b\nhint: do\n":       "a: b",
-		"panic: x\n\nmain.go:3\n":         "main.go:3",
-		"hint: only\n":                    "",
-		"swarmdr: first\nswarmdr: last\n": "first",
-	} {
-		if got := errorLine(text); got != want {
-			t.Errorf("%q: %q, want %q", text, got, want)
+// A guard or a dockerd that a child starts inherits neither the error file nor its variable.
+func TestErrorFileIsNotInherited(t *testing.T) {
+	inherited := string(newRig(t).program.run(t.Context(), maxAnswer, nil, "env").stdout)
+	if !strings.Contains(inherited, fakeEnv) || !strings.Contains(inherited, "1 -> ") {
+		t.Fatal("the child lists no variables or no descriptors")
+	}
+	for _, unwanted := range []string{"SWARMDR_ERROR_FILE", "memfd:error"} {
+		if strings.Contains(inherited, unwanted) {
+			t.Errorf("%s is inherited", unwanted)
 		}
 	}
 }

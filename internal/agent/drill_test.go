@@ -14,7 +14,7 @@ import (
 func TestDrillUnreadable(t *testing.T) {
 	r := newRig(t)
 	a := r.ready()
-	path := filepath.Join(r.o.Config.StateDir, "drill.json")
+	path := filepath.Join(r.cfg.StateDir, "drill.json")
 	require.NoError(t, os.WriteFile(path, []byte("{"), 0o600))
 	a.lastDrill()
 	a.watcher.report()

@@ -37,7 +37,7 @@ func (a *Agent) Evidence(ctx context.Context) (recovery.Position, error) {
 func (a *Agent) readPosition(ctx context.Context) (recovery.Position, error) {
 	ctx, cancel := context.WithTimeout(ctx, evidenceLimit)
 	defer cancel()
-	e := a.runChild(ctx, maxAnswer, nil, "recover", "evidence", "-o", "json", "--dir", a.Dir, "--limit", engineLimit.String())
+	e := a.program.run(ctx, maxAnswer, nil, "recover", "evidence", "-o", "json", "--dir", a.dir, "--limit", engineLimit.String())
 	p := recovery.Position{}
 	if err := json.Unmarshal(e.stdout, &p); err != nil || e.exit != 0 {
 		return recovery.Position{}, fmt.Errorf("read the log: %s", cmp.Or(e.err, "its answer cannot be read"))
@@ -47,7 +47,7 @@ func (a *Agent) readPosition(ctx context.Context) (recovery.Position, error) {
 
 // Hold implements rpc.Holder.
 func (a *Agent) Hold(ctx context.Context, r rpc.HoldRequest) (recovery.Position, error) {
-	log := a.Log.With("recovery", r.Token, "of", r.From)
+	log := a.log.With("recovery", r.Token, "of", r.From)
 	err := a.withOutage(func(o *dockerd.Outage) error {
 		return o.Hold(ctx, recovery.Hold{Token: r.Token, From: r.From})
 	})
@@ -70,7 +70,7 @@ func (a *Agent) Release(ctx context.Context, r rpc.HoldRequest) (recovery.Positi
 	err := a.withOutage(func(o *dockerd.Outage) error {
 		released, err := o.Release(ctx, r.From)
 		if released != nil {
-			a.Log.Warn("the engine was started again by the recovery that held it", "recovery", released.Token)
+			a.log.Warn("the engine was started again by the recovery that held it", "recovery", released.Token)
 		}
 		return err
 	})
@@ -81,11 +81,10 @@ func (a *Agent) Release(ctx context.Context, r rpc.HoldRequest) (recovery.Positi
 }
 
 func (a *Agent) withOutage(do func(*dockerd.Outage) error) error {
-	o, err := a.Outage(*a.config())
+	o, err := a.host().Outage()
 	if err != nil {
 		return err
 	}
-	defer o.Client.Close()
 	return do(o)
 }
 
@@ -93,7 +92,7 @@ func (a *Agent) withOutage(do func(*dockerd.Outage) error) error {
 func (a *Agent) keepHeld(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if err := a.enforceHold(ctx); err != nil && ctx.Err() == nil {
-			a.Log.Error("cannot keep the engine stopped for a recovery, or start it afterwards", "err", err)
+			a.log.Error("cannot keep the engine stopped for a recovery, or start it afterwards", "err", err)
 		}
 		_ = await.Sleep(ctx, heldPause)
 	}
@@ -101,14 +100,14 @@ func (a *Agent) keepHeld(ctx context.Context) error {
 }
 
 func (a *Agent) enforceHold(ctx context.Context) error {
-	held, err := dockerd.ReadHold(a.Options.Config.StateDir)
+	held, err := dockerd.ReadHold(a.initial.StateDir)
 	if err != nil {
 		return err
 	}
 	if held != nil {
 		return a.stopHeld(ctx, held)
 	}
-	released, err := dockerd.ReadRelease(a.Options.Config.StateDir)
+	released, err := dockerd.ReadRelease(a.initial.StateDir)
 	if released == nil || err != nil {
 		return err
 	}
@@ -119,7 +118,7 @@ func (a *Agent) stopHeld(ctx context.Context, h *recovery.Hold) error {
 	return a.withOutage(func(o *dockerd.Outage) error {
 		ran, err := o.KeepHeld(ctx)
 		if ran && err == nil {
-			a.Log.Warn("somebody started the engine while a recovery holds it: the agent stopped it again; `swarmdr recover unfence` ends that", "recovery", h.Token, "of", h.From)
+			a.log.Warn("somebody started the engine while a recovery holds it: the agent stopped it again; `swarmdr recover unfence` ends that", "recovery", h.Token, "of", h.From)
 		}
 		return err
 	})
@@ -129,7 +128,7 @@ func (a *Agent) startReleased(ctx context.Context) error {
 	return a.withOutage(func(o *dockerd.Outage) error {
 		h, err := o.FinishRelease(ctx)
 		if h != nil && err == nil {
-			a.Log.Warn("the agent finished an interrupted release from a recovery, and started the engine", "recovery", h.Token, "of", h.From)
+			a.log.Warn("the agent finished an interrupted release from a recovery, and started the engine", "recovery", h.Token, "of", h.From)
 		}
 		return err
 	})
@@ -137,22 +136,20 @@ func (a *Agent) startReleased(ctx context.Context) error {
 
 const restartPause = 10 * time.Second
 
-// restartEngine starts an engine that a killed run left down, then waits for ctx. That run's
-// guard may try too; only one of them starts it.
+// restartEngine starts a dockerd that a killed run left stopped, and retries until it is up.
+// That run's guard may try too; only one of them starts it.
 func (a *Agent) restartEngine(ctx context.Context) error {
-	for ctx.Err() == nil {
-		recalled, err := a.RestartEngine(ctx, *a.config())
-		if recalled && err == nil {
-			a.Log.Warn("an earlier run was killed while the engine was down: swarmdr started it again")
+	return await.Until(ctx, restartPause, func() (bool, error) {
+		err := a.withOutage(func(o *dockerd.Outage) error {
+			restarted, err := o.RestartAfterCrash(ctx, true)
+			if restarted {
+				a.log.Warn("an earlier run was killed while the engine was down: swarmdr started it again")
+			}
+			return err
+		})
+		if err != nil && ctx.Err() == nil {
+			a.log.Error("an earlier run left the engine down, and it does not come up", "err", err)
 		}
-		if err == nil {
-			break
-		}
-		if ctx.Err() == nil {
-			a.Log.Error("an earlier run left the engine down, and it does not come up", "err", err)
-		}
-		_ = await.Sleep(ctx, restartPause)
-	}
-	<-ctx.Done()
-	return nil
+		return err == nil, nil
+	})
 }

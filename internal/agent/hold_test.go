@@ -1,97 +1,105 @@
 package agent
 
 import (
-	"context"
 	"errors"
+	"fmt"
 	"net"
+	"net/http"
 	"os"
+	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
-	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
-	"github.com/swarmdr/swarmdr/internal/docker/engine"
 )
 
-// countedControl is a daemon that is a listening socket, which Stop closes.
-type countedControl struct {
-	starts, stops atomic.Int32
-	l             atomic.Pointer[net.Listener]
-	fail          error
+// fakeControl stands for the commands that stop and start dockerd. It is a fake so that they
+// can fail; internal/dev/e2e has real daemons.
+type fakeControl struct{ *rig }
+
+const controlFailure = "systemd does not answer"
+
+// withControl configures commands that count their calls. The stop removes dockerd's socket.
+func (r *rig) withControl() fakeControl {
+	const script = `cd "$0"; [ "$1" = start ] || rm -f docker.sock; echo "$1" >>asked; ! cat failure 2>/dev/null`
+	r.cfg.Engine.Stop = []string{"sh", "-c", script, r.dir, "stop"}
+	r.cfg.Engine.Start = []string{"sh", "-c", script, r.dir, "start"}
+	return fakeControl{r}
 }
 
-func (c *countedControl) Start(context.Context) error {
-	c.starts.Add(1)
-	return c.fail
+func (c fakeControl) fail() { require.WriteFile(c.T, filepath.Join(c.dir, "failure"), controlFailure) }
+
+func (c fakeControl) repair() { require.NoError(c, os.Remove(filepath.Join(c.dir, "failure"))) }
+
+func isControlFailure(err error) bool {
+	failed, ok := errors.AsType[*dockerd.CommandError](err)
+	return ok && failed.Output == controlFailure
 }
 
-func (c *countedControl) Stop(context.Context) error {
-	c.stops.Add(1)
-	if l := c.l.Swap(nil); l != nil {
-		_ = (*l).Close()
-	}
-	return c.fail
+// listen serves dockerd's socket, and answers every request with the status.
+func (c fakeControl) listen(status int) {
+	l, err := net.Listen("unix", filepath.Join(c.dir, "docker.sock"))
+	require.NoError(c, err)
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Api-Version", "1.44")
+		w.WriteHeader(status)
+	})}
+	server.SetKeepAlivesEnabled(false) // an idle connection would stop the clock of synctest
+	go server.Serve(l)
+	c.Cleanup(func() { server.Close() })
 }
 
-func (c *countedControl) listen(t *testing.T, host string) {
-	t.Helper()
-	l, err := net.Listen("unix", strings.TrimPrefix(host, "unix://"))
-	require.NoError(t, err)
-	c.l.Store(&l)
-	go func() {
-		for {
-			conn, err := l.Accept()
-			if err != nil {
-				return
-			}
-			_ = conn.Close() // it answers nothing
+// The agent starts a dockerd that a killed run left stopped, and retries until it is up.
+func TestRestartEngine(t *testing.T) {
+	r := newRig(t)
+	c := r.withControl()
+	c.listen(http.StatusOK)
+	c.fail()
+	// The process id is in use, but by a process with another start time.
+	record := fmt.Sprintf(`{"pid": %d, "start_time": 1, "since": "2026-01-01T00:00:00Z"}`, os.Getpid())
+	require.WriteFile(t, filepath.Join(r.cfg.StateDir, "engine-down.json"), record)
+	a := r.agent()
+	synctest.Test(t, func(t *testing.T) {
+		done := make(chan error, 1)
+		go func() { done <- a.restartEngine(t.Context()) }()
+		time.Sleep(2*restartPause + time.Second)
+		if starts, errs := r.calls("start"), strings.Count(r.log.String(), "it does not come up"); starts != 3 || errs != 3 || len(done) > 0 {
+			t.Fatalf("%d starts, %d errors, %d results\n%s", starts, errs, len(done), r.log)
 		}
-	}()
-}
-
-// withControl gives the agent a fake daemon that counts starts and stops. internal/dev/e2e has
-// real ones.
-func (r *rig) withControl() *countedControl {
-	c := &countedControl{}
-	r.o.Outage = func(cfg config.Config) (*dockerd.Outage, error) {
-		client, err := engine.Connect(r.o.Host, engine.Options{})
-		return &dockerd.Outage{Client: client, Control: c, StateDir: cfg.StateDir}, err
+		c.repair()
+		require.NoError(t, <-done)
+	})
+	if since, err := dockerd.OutageSince(r.cfg.StateDir); err != nil || !since.IsZero() || r.calls("start") != 4 {
+		t.Errorf("stopped since %v, %d starts, %v", since, r.calls("start"), err)
 	}
-	return c
-}
-
-func (r *rig) holder() *Agent {
-	r.Helper()
-	if err := os.MkdirAll(r.o.Config.StateDir, 0o700); err != nil {
-		r.Fatal(err)
+	if !strings.Contains(r.log.String(), "an earlier run was killed while the engine was down") {
+		t.Errorf("the restart is not logged:\n%s", r.log)
 	}
-	a := &Agent{Options: r.o}
-	a.conf.Store(&a.Options.Config)
-	return a
 }
 
 func TestHold(t *testing.T) {
 	r := newRig(t)
 	c := r.withControl()
-	a := r.holder()
+	a := r.agent()
 	p, err := a.Hold(t.Context(), rpc.HoldRequest{Token: "token", From: "m3"})
-	if err != nil || p.NodeID != "child" || !strings.Contains(p.Hostname, "--dir "+r.o.Dir) || c.stops.Load() != 1 {
-		t.Errorf("%+v, %v, %d stops", p, err, c.stops.Load())
+	if err != nil || p.NodeID != "child" || !strings.Contains(p.Hostname, "--dir "+r.cfg.SwarmDir) || r.calls("stop") != 1 {
+		t.Errorf("%+v, %v, %d stops", p, err, r.calls("stop"))
 	}
-	if h, err := dockerd.ReadHold(r.o.Config.StateDir); err != nil || h == nil || h.Token != "token" || h.From != "m3" {
+	if h, err := dockerd.ReadHold(r.cfg.StateDir); err != nil || h == nil || h.Token != "token" || h.From != "m3" {
 		t.Errorf("held %+v, %v", h, err)
 	}
-	if _, err := a.Hold(t.Context(), rpc.HoldRequest{Token: "token", From: "m4"}); !errors.Is(err, rpc.ErrHeld) || c.stops.Load() != 1 {
-		t.Errorf("for another: %v, %d stops", err, c.stops.Load())
+	if _, err := a.Hold(t.Context(), rpc.HoldRequest{Token: "token", From: "m4"}); !errors.Is(err, rpc.ErrHeld) || r.calls("stop") != 1 {
+		t.Errorf("for another: %v, %d stops", err, r.calls("stop"))
 	}
-	c.fail = errors.New("systemd does not answer")
-	if _, err := a.Hold(t.Context(), rpc.HoldRequest{Token: "token", From: "m3"}); !errors.Is(err, c.fail) {
+	c.fail()
+	if _, err := a.Hold(t.Context(), rpc.HoldRequest{Token: "token", From: "m3"}); !isControlFailure(err) {
 		t.Errorf("%v", err)
 	}
-	if _, err := a.Release(t.Context(), rpc.HoldRequest{Token: "token", From: "m3"}); !errors.Is(err, c.fail) {
+	if _, err := a.Release(t.Context(), rpc.HoldRequest{Token: "token", From: "m3"}); !isControlFailure(err) {
 		t.Errorf("%v", err)
 	}
 	if _, err := a.Release(t.Context(), rpc.HoldRequest{Token: "token", From: "m4"}); err != nil {
@@ -103,28 +111,27 @@ func TestHold(t *testing.T) {
 func TestReleaseIsCutOff(t *testing.T) {
 	r := newRig(t)
 	c := r.withControl()
-	a := r.holder()
+	a := r.agent()
 	if _, err := a.Hold(t.Context(), rpc.HoldRequest{Token: "token", From: "m3"}); err != nil {
 		t.Fatal(err)
 	}
-	c.fail = errors.New("systemd does not answer")
-	if _, err := a.Release(t.Context(), rpc.HoldRequest{Token: "token", From: "m3"}); !errors.Is(err, c.fail) {
+	c.fail()
+	if _, err := a.Release(t.Context(), rpc.HoldRequest{Token: "token", From: "m3"}); !isControlFailure(err) {
 		t.Fatal(err)
 	}
-	c.fail = nil
+	c.repair()
 	r.start()
-	require.Until(r, "the engine is started", func() bool { return c.starts.Load() > 1 && c.stops.Load() == 1 })
+	require.Until(r, "the engine is started", func() bool { return r.calls("start") > 1 && r.calls("stop") == 1 })
 }
 
 func TestEvidence(t *testing.T) {
 	r := newRig(t)
-	r.withControl()
-	a := r.holder()
+	a := r.agent()
 	if p, err := a.Evidence(t.Context()); err != nil || p.NodeID != "child" || p.Term != 7 {
 		t.Errorf("%+v, %v", p, err)
 	}
-	a = r.holder()
-	a.Options.Env = append(a.Options.Env, childEnv+"FAIL=yes")
+	a = r.agent()
+	a.program.env = append(a.program.env, fakeEnv+"FAIL=yes")
 	if _, err := a.Evidence(t.Context()); err == nil || !strings.Contains(err.Error(), "the directory is gone") {
 		t.Errorf("%v", err)
 	}
@@ -134,12 +141,12 @@ func TestEvidence(t *testing.T) {
 func TestKeepHeld(t *testing.T) {
 	r := newRig(t)
 	c := r.withControl()
-	if _, err := r.holder().Hold(t.Context(), rpc.HoldRequest{Token: "token", From: "m3"}); err != nil {
+	if _, err := r.agent().Hold(t.Context(), rpc.HoldRequest{Token: "token", From: "m3"}); err != nil {
 		t.Fatal(err)
 	}
-	c.listen(t, r.o.Host) // its host was rebooted
+	c.listen(http.StatusInternalServerError) // its host was rebooted
 	r.start()
-	require.Until(r, "it is stopped again", func() bool { return c.stops.Load() == 2 && c.l.Load() == nil })
+	require.Until(r, "it is stopped again", func() bool { return r.calls("stop") == 2 })
 	require.Until(r, "and that is told", func() bool {
 		return strings.Contains(r.log.String(), "the agent stopped it again") && strings.Contains(r.log.String(), "recovery=token")
 	})

@@ -68,9 +68,9 @@ func (a *Agent) job(ctx context.Context, slot schedule.Slot) schedule.Run {
 			return schedule.Run{Skipped: a.hostOf(by) + " has this slot"}
 		}
 	}
-	a.Log.Info("a schedule begins", "schedule", s.Name, "run", strings.Join(s.Run, " "), "slot", slot.At)
+	a.log.Info("a schedule begins", "schedule", s.Name, "run", strings.Join(s.Run, " "), "slot", slot.At)
 	begin := time.Now()
-	e := a.runChild(ctx, keptOutput, nil, s.Run...)
+	e := a.program.run(ctx, keptOutput, nil, s.Run...)
 	a.recordJob(s, begin, e)
 	return schedule.Run{Exit: e.exit, Error: e.err}
 }
@@ -89,23 +89,14 @@ func scheduleOf(c *config.Config, name string) (config.Schedule, bool) {
 func (a *Agent) claim(ctx context.Context, slot schedule.Slot) (mine bool, by string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, claimFor)
 	defer cancel()
-	for {
-		mine, by, err = a.claimOnce(ctx, slot)
-		if err == nil {
-			return mine, by, nil
+	_ = await.Until(ctx, claimPause, func() (bool, error) {
+		var id string
+		if id, err = a.identity.NodeID(); err == nil {
+			mine, by, err = lease.Claim(ctx, a.client, slot.Schedule, slot.At, id)
 		}
-		if await.Sleep(ctx, claimPause) != nil {
-			return false, "", err
-		}
-	}
-}
-
-func (a *Agent) claimOnce(ctx context.Context, slot schedule.Slot) (mine bool, by string, err error) {
-	id, err := a.identity.NodeID()
-	if err != nil {
-		return false, "", err
-	}
-	return lease.Claim(ctx, a.client, slot.Schedule, slot.At, id)
+		return err == nil, nil
+	})
+	return mine, by, err
 }
 
 func (a *Agent) hostOf(nodeID string) string {
@@ -118,7 +109,7 @@ func (a *Agent) hostOf(nodeID string) string {
 }
 
 func (a *Agent) recordJob(s config.Schedule, begin time.Time, e childResult) {
-	log := a.Log.With("schedule", s.Name, "took", time.Since(begin).Round(time.Millisecond))
+	log := a.log.With("schedule", s.Name, "took", time.Since(begin).Round(time.Millisecond))
 	if e.exit == 0 {
 		log.Info("a schedule has run")
 	} else {
@@ -132,7 +123,7 @@ func (a *Agent) recordJob(s config.Schedule, begin time.Time, e childResult) {
 
 func (a *Agent) onScheduleEvent(e schedule.Event) {
 	if e.Missed > 0 {
-		a.Log.Warn("a schedule missed runs", "schedule", e.Schedule, "slots", e.Missed)
+		a.log.Warn("a schedule missed runs", "schedule", e.Schedule, "slots", e.Missed)
 	}
 	if e.Ended != nil {
 		a.waiters.deliver(e.Schedule, *e.Ended)
@@ -213,7 +204,7 @@ func (a *Agent) lastDrill() *health.Drill {
 	result := a.state.drill()
 	left, err := drill.Last(a.config().StateDir)
 	if a.drillErr.isNew(err) {
-		a.Log.Warn("the report of the last drill cannot be read", "err", err)
+		a.log.Warn("the report of the last drill cannot be read", "err", err)
 	}
 	return health.LastDrill(left, result)
 }

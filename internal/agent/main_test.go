@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"slices"
@@ -20,37 +21,51 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
-	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// childEnv makes this test binary stand in for the commands that an agent
-// starts: no engine is needed to see how children are treated.
-const childEnv = "SWARMDR_AGENT_TEST_CHILD"
+// fakeEnv makes this test binary a fake of the commands that an agent starts, so that a test
+// can make them fail, hang and crash.
+const fakeEnv = "SWARMDR_AGENT_TEST_CHILD"
 
 func TestMain(m *testing.M) {
-	if os.Getenv(childEnv) != "" {
+	if os.Getenv(fakeEnv) != "" {
 		os.Exit(childMain(os.Args[1:]))
 	}
 	os.Exit(m.Run())
 }
 
+var streams terminal.Streams // of a child
+
 func childMain(args []string) int {
+	streams.OpenErrorFile()
 	switch args[0] {
 	case "agent":
-		return childAnswer(strings.Join(args[:min(2, len(args))], " "), "{}")
-	case "quorum":
-		return childAnswer("quorum", "")
+		if len(args) > 2 {
+			return childAnswer(args[2])
+		}
+	case "verdict":
+		fmt.Fprint(os.Stderr, "first\nthe log is damaged\n\n")
+		return 5
+	case "panic":
+		panic("out of order")
+	case "unit":
+		return childUnit()
 	case "backup":
 		return childBackup(args[1:])
 	case "env":
-		fmt.Println(strings.Join(os.Environ(), "\n"))
+		// It shows what its own children inherit.
+		out, _ := exec.Command("sh", "-c", "env; ls -l /proc/self/fd/").Output()
+		fmt.Print(string(out))
 	case "fail":
-		fmt.Fprint(os.Stderr, "warning: first\nswarmdr: the store is full\nhint: empty it\n")
+		streams.ReportError(errors.New("the store is full\nand more"))
+		fmt.Fprintln(os.Stderr, "swarmdr: stderr does not count")
 		return 6
 	case "much":
 		fmt.Print(strings.Repeat("x", keptOutput+1))
 	case "kill":
+		fmt.Fprintln(os.Stderr, "level=INFO msg=working")
 		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
 	case "wait":
 		return childWait(args[1])
@@ -60,29 +75,36 @@ func childMain(args []string) int {
 	return 0
 }
 
-// childAnswer records the call and prints the file named like the command, or else usual.
-// Without either it fails.
-func childAnswer(command, usual string) int {
-	dir := os.Getenv(childEnv + "TOLD")
+// childAnswer records the call and prints the file named like the topic. Without that file,
+// the voters are an error and the other answers are empty.
+func childAnswer(topic string) int {
+	dir := os.Getenv(fakeEnv + "TOLD")
 	note, err := os.OpenFile(filepath.Join(dir, "asked"), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err == nil {
-		fmt.Fprintln(note, strings.Join(os.Args[1:], " "))
+		fmt.Fprintln(note, strings.Join(os.Args[3:], " "))
 		note.Close()
 	}
-	if os.Getenv(childEnv+"SLOW") != "" {
+	if os.Getenv(fakeEnv+"SLOW") != "" {
 		time.Sleep(time.Hour) // SIGTERM ends it
 	}
-	data, err := os.ReadFile(filepath.Join(dir, command))
+	data, err := os.ReadFile(filepath.Join(dir, topic))
 	switch {
 	case err == nil:
 		fmt.Println(string(data))
-	case usual != "":
-		fmt.Println(usual)
+	case topic == topicVoters:
+		fmt.Println(`{"error": "the engine does not answer"}`)
 	default:
-		fmt.Fprintln(os.Stderr, "swarmdr: the engine does not answer")
-		return 3
+		fmt.Println("{}")
 	}
 	return 0
+}
+
+// childUnit leaves its work to a process that inherits no descriptor, as a drill does.
+func childUnit() int {
+	unit := exec.Command(os.Args[0], "fail")
+	unit.Env = append(os.Environ(), streams.ErrorFileEnv()...)
+	_ = unit.Run()
+	return unit.ProcessState.ExitCode()
 }
 
 // childBackup reports one step, and logs a line that is not a step.
@@ -100,8 +122,8 @@ func childBackup(args []string) int {
 }
 
 func childEvidence(args []string) int {
-	if os.Getenv(childEnv+"FAIL") != "" {
-		fmt.Fprintln(os.Stderr, "swarmdr: the directory is gone")
+	if os.Getenv(fakeEnv+"FAIL") != "" {
+		streams.ReportError(errors.New("the directory is gone"))
 		return 5
 	}
 	_ = json.NewEncoder(os.Stdout).Encode(map[string]any{"node_id": "child", "term": 7, "hostname": strings.Join(args, " ")})
@@ -120,42 +142,48 @@ func childWait(file string) int {
 	if err := os.WriteFile(file, []byte("the engine is up"), 0o600); err != nil {
 		return 1
 	}
-	fmt.Fprintln(os.Stderr, "swarmdr: interrupted")
+	streams.ReportError(errors.New("interrupted"))
 	return 130
 }
 
 // rig is an agent without an engine.
 type rig struct {
 	*testing.T
-	o      Options
-	dir    string
-	log    *lockedText
-	reload chan os.Signal
-	loaded func() (config.Config, error)
-	ended  chan error
-	stop   context.CancelFunc
+	cfg     config.Config
+	options host.Options
+	program program
+	dir     string
+	log     *lockedText
+	reload  chan os.Signal
+	ended   chan error
+	stop    context.CancelFunc
 }
 
 func newRig(t *testing.T) *rig {
 	t.Helper()
-	// A socket's path is short: t.TempDir may be longer.
-	dir, err := os.MkdirTemp("", "agent-")
-	require.NoError(t, err)
-	t.Cleanup(func() { os.RemoveAll(dir) })
+	dir := require.TempDir(t)
 	r := &rig{T: t, dir: dir, log: &lockedText{}, reload: make(chan os.Signal, 1)}
 	c := config.Default()
 	c.StateDir, c.SwarmDir = filepath.Join(dir, "state"), filepath.Join(dir, "swarm")
 	c.Agent.Listen, c.Agent.Socket = "", filepath.Join(dir, "agent.sock")
 	self, err := os.Executable()
 	require.NoError(t, err)
-	r.o = Options{
-		Version: "test", Config: c, Host: "unix://" + filepath.Join(dir, "docker.sock"), Dir: c.SwarmDir,
-		Exe: self, Env: append(os.Environ(), childEnv+"=yes", childEnv+"TOLD="+dir), Reload: r.reload, Log: slog.New(slog.NewTextHandler(r.log, nil)),
-		Load:          func() (config.Config, error) { return r.loaded() },
-		Key:           func(context.Context, config.Config) (unlock.Key, error) { return unlock.Key{}, nil },
-		RestartEngine: func(context.Context, config.Config) (bool, error) { return false, nil },
-	}
+	r.cfg, r.program = c, program{path: self, env: append(os.Environ(), fakeEnv+"=yes", fakeEnv+"TOLD="+dir)}
+	r.options = host.Options{Version: "test", ConfigFile: filepath.Join(dir, "config.yaml"), DockerHost: "unix://" + filepath.Join(dir, "docker.sock")}
 	return r
+}
+
+// agent returns an agent as New would for r.cfg.
+func (r *rig) agent() *Agent {
+	a := &Agent{initial: r.cfg, dir: r.cfg.SwarmDir, program: r.program, log: slog.New(slog.NewTextHandler(r.log, nil))}
+	a.current.Store(host.New(r.cfg, r.options))
+	r.Cleanup(a.host().Close)
+	return a
+}
+
+// writeConfig writes the configuration file: the paths of r.cfg, and then text.
+func (r *rig) writeConfig(text string) {
+	require.WriteFile(r.T, r.options.ConfigFile, fmt.Sprintf("state_dir: %s\nswarm_dir: %s\n%s", r.cfg.StateDir, r.cfg.SwarmDir, text))
 }
 
 // yearly is a schedule that runs when it is asked to.
@@ -167,7 +195,8 @@ func (r *rig) start() *rpc.Socket {
 	r.Helper()
 	ctx, stop := context.WithCancel(context.Background())
 	r.stop, r.ended = stop, make(chan error, 1)
-	go func() { r.ended <- Run(ctx, r.o) }()
+	a := r.agent()
+	go func() { r.ended <- a.Serve(ctx, r.reload) }()
 	r.Cleanup(func() {
 		stop()
 		r.wait()
@@ -175,7 +204,7 @@ func (r *rig) start() *rpc.Socket {
 			r.Log(r.log)
 		}
 	})
-	s := rpc.OpenSocket(r.o.Config.Agent.Socket)
+	s := rpc.OpenSocket(r.cfg.Agent.Socket)
 	r.Cleanup(s.Close)
 	require.Until(r, "the agent answers", func() bool {
 		_, err := s.Report(r.Context())

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/report/notify"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
 const targetsRetry = time.Minute
@@ -24,12 +26,11 @@ type notifier struct {
 }
 
 func newNotifier(a *Agent) *notifier {
-	t := &notifier{a: a, changed: make(chan struct{}, 1)}
-	if err := readJSON(a.path("notify.json"), &t.state); err != nil {
-		a.Log.Warn("the record of notifications is lost: open alerts will be sent again", "err", err)
-		t.state = notify.State{}
+	state, err := durable.ReadJSON[notify.State](a.path("notify.json"), "state")
+	if err != nil {
+		a.log.Warn("the record of notifications is lost: open alerts will be sent again", "err", err)
 	}
-	return t
+	return &notifier{a: a, changed: make(chan struct{}, 1), state: *cmp.Or(state, &notify.State{})}
 }
 
 func (t *notifier) reload() { trySend(t.changed) }
@@ -48,7 +49,7 @@ func (t *notifier) run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		n, err := t.open(ctx)
 		if err != nil {
-			t.a.Log.Error("nobody can be notified", "err", err)
+			t.a.log.Error("nobody can be notified", "err", err)
 			t.waitForRetry(ctx)
 			continue
 		}
@@ -76,8 +77,8 @@ func (t *notifier) open(ctx context.Context) (*notify.Notifier, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return notify.New(notify.Options{
-		Targets: targets, Pings: pings, On: kinds(c), Deliver: notify.Child(t.a.Exe, "notify", "deliver"),
-		State: t.state, Save: t.save, Log: t.a.Log,
+		Targets: targets, Pings: pings, On: kinds(c), Deliver: notify.Child(t.a.program.path, "notify", "deliver"),
+		State: t.state, Save: t.save, Log: t.a.log,
 	}), nil
 }
 
@@ -108,7 +109,7 @@ func (t *notifier) save(s notify.State) error {
 	t.mu.Lock()
 	t.state = s
 	t.mu.Unlock()
-	return writeJSON(t.a.path("notify.json"), s)
+	return durable.WriteJSON(t.a.path("notify.json"), s)
 }
 
 func kinds(c *config.Config) []notify.Kind {

@@ -3,8 +3,6 @@ package agent
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -23,19 +21,6 @@ const (
 	idleFactor  = 2000
 	maxInterval = 6 * time.Hour
 )
-
-// Observed is the output of `swarmdr agent store`, `agent changes` and `agent roots`. Each
-// fills in its own fields.
-type Observed struct {
-	Snapshots      []health.Snapshot `json:"snapshots,omitempty"`
-	SnapshotsAt    time.Time         `json:"snapshots_at,omitzero"`
-	SnapshotsError string            `json:"snapshots_error,omitempty"`
-	Spool          *health.Spool     `json:"spool,omitempty"`
-	Changes        []health.Change   `json:"changes,omitempty"`
-	ChangesAt      time.Time         `json:"changes_at,omitzero"`
-	// Roots are the CA certificates of the swarm, in PEM.
-	Roots string `json:"roots,omitempty"`
-}
 
 // mergeOlder fills the gaps in o from an earlier result. For each manager the newer snapshot
 // wins.
@@ -74,17 +59,17 @@ func (o observation) errorText() string {
 
 // observer runs a child periodically and keeps its latest output.
 type observer struct {
-	a          *Agent
-	every      time.Duration
-	subcommand string // of swarmdr agent
-	limit      time.Duration
-	woken      chan struct{}
-	latest     atomic.Pointer[observation]
-	fails      errorLatch
+	a      *Agent
+	every  time.Duration
+	topic  string
+	limit  time.Duration
+	woken  chan struct{}
+	latest atomic.Pointer[observation]
+	fails  errorLatch
 }
 
-func newObserver(a *Agent, every time.Duration, what string) *observer {
-	return &observer{a: a, every: every, subcommand: what, limit: observeLimit, woken: make(chan struct{}, 1)}
+func newObserver(a *Agent, every time.Duration, topic string) *observer {
+	return &observer{a: a, every: every, topic: topic, limit: observeLimit, woken: make(chan struct{}, 1)}
 }
 
 func (o *observer) wake() { trySend(o.woken) }
@@ -127,12 +112,12 @@ func (o *observer) interval(used time.Duration) time.Duration {
 
 // refresh returns the child's processor time. After a failure it keeps the old data.
 func (o *observer) refresh(ctx context.Context) time.Duration {
-	result, used, err := o.collect(ctx)
+	result, used, err := o.a.program.query(ctx, o.limit, o.topic, "--dir", o.a.dir)
 	if ctx.Err() != nil {
 		return used
 	}
 	if o.fails.isNew(err) {
-		o.a.Log.Warn("a background read failed", "look", o.subcommand, "err", err)
+		o.a.log.Warn("a background read failed", "look", o.topic, "err", err)
 	}
 	if err != nil {
 		result = result.mergeOlder(o.last().Observed)
@@ -140,21 +125,6 @@ func (o *observer) refresh(ctx context.Context) time.Duration {
 	o.latest.Store(&observation{result, err})
 	o.a.watcher.wake()
 	return used
-}
-
-func (o *observer) collect(ctx context.Context) (Observed, time.Duration, error) {
-	ctx, cancel := context.WithTimeout(ctx, o.limit)
-	defer cancel()
-	e := o.a.runChild(ctx, maxAnswer, nil, "agent", o.subcommand, "--dir", o.a.Dir)
-	result := Observed{}
-	err := json.Unmarshal(e.stdout, &result)
-	switch {
-	case e.exit != 0 && e.err != "":
-		err = errors.New(e.err)
-	case err == nil && result.SnapshotsError != "":
-		err = errors.New(result.SnapshotsError)
-	}
-	return result, e.cpu, err
 }
 
 // errorLatch lets a repeated failure be logged only once.

@@ -14,11 +14,11 @@ func TestStoreFails(t *testing.T) {
 	r := newRig(t)
 	a := r.ready()
 	old := time.Now().Add(-100 * time.Hour).UTC()
-	r.setAnswer("agent store", Observed{
+	r.setAnswer(topicStore, Observed{
 		Snapshots: []health.Snapshot{{NodeID: "n1", At: old}, {NodeID: "n2", At: old}}, SnapshotsAt: old, Spool: &health.Spool{Snapshots: 1},
 	})
 	a.store.refresh(t.Context())
-	r.setAnswer("agent store", Observed{
+	r.setAnswer(topicStore, Observed{
 		Snapshots: []health.Snapshot{{NodeID: "n2", At: old.Add(time.Hour)}}, SnapshotsError: "403 Forbidden", Spool: &health.Spool{Snapshots: 2},
 	})
 	a.store.refresh(t.Context())
@@ -33,10 +33,10 @@ func TestStoreFails(t *testing.T) {
 	if n := strings.Count(r.log.String(), "a background read failed"); n != 1 {
 		t.Errorf("it was told %d times\n%s", n, r.log)
 	}
-	if n := r.calls("agent store --dir " + a.Dir); n != 3 {
+	if n := r.calls("store --dir " + a.dir); n != 3 {
 		t.Errorf("asked %d times for the directory", n)
 	}
-	r.setAnswer("agent store", Observed{SnapshotsAt: old.Add(2 * time.Hour)})
+	r.setAnswer(topicStore, Observed{SnapshotsAt: old.Add(2 * time.Hour)})
 	a.store.refresh(t.Context())
 	if report := a.watcher.report(); len(report.Snapshots) != 0 || report.SnapshotsError != "" || report.Spool != nil {
 		t.Errorf("when it answers again: %+v", report)
@@ -47,9 +47,9 @@ func TestStoreFails(t *testing.T) {
 func TestChangesFail(t *testing.T) {
 	r := newRig(t)
 	a := r.ready()
-	r.setAnswer("agent changes", Observed{Changes: []health.Change{{Index: 7}}})
+	r.setAnswer(topicChanges, Observed{Changes: []health.Change{{Index: 7}}})
 	a.changes.refresh(t.Context())
-	r.setAnswer("agent changes", "no object")
+	r.setAnswer(topicChanges, "no object")
 	a.changes.refresh(t.Context())
 	if report := a.watcher.report(); len(report.Changes) != 1 || report.ChangesError == "" || report.SnapshotsError != "" {
 		t.Errorf("%+v", report)
@@ -58,7 +58,7 @@ func TestChangesFail(t *testing.T) {
 
 func TestObserverTimeout(t *testing.T) {
 	r := newRig(t)
-	r.o.Env = append(r.o.Env, childEnv+"SLOW=yes")
+	r.program.env = append(r.program.env, fakeEnv+"SLOW=yes")
 	a := r.ready()
 	a.changes.limit = 10 * time.Millisecond
 	a.changes.refresh(t.Context())

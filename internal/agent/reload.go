@@ -1,20 +1,24 @@
 package agent
 
-import "github.com/swarmdr/swarmdr/internal/config"
+import (
+	"context"
 
-func (w *watcher) reload() {
+	"github.com/swarmdr/swarmdr/internal/config"
+)
+
+func (w *watcher) reload(ctx context.Context) {
 	w.sd.reloading()
 	status := w.result.Quorum.Sentence
-	if err := w.a.reloadConfig(); err != nil {
-		w.a.Log.Error("the new configuration is refused, the old one stays", "err", err)
+	if err := w.a.reloadConfig(ctx); err != nil {
+		w.a.log.Error("the new configuration is refused, the old one stays", "err", err)
 		status = "the new configuration is refused, the old one stays: " + err.Error()
 	}
 	w.publish()
 	w.sd.alive(status)
 }
 
-func (a *Agent) reloadConfig() error {
-	c, err := a.Load()
+func (a *Agent) reloadConfig(ctx context.Context) error {
+	c, err := a.loadConfig(ctx, a.host().Options())
 	if err != nil {
 		return err
 	}
@@ -23,14 +27,14 @@ func (a *Agent) reloadConfig() error {
 		return err
 	}
 	for _, field := range needRestart(a.config(), &c) {
-		a.Log.Warn("a change needs a restart of the agent", "field", field)
+		a.log.Warn("a change needs a restart of the agent", "field", field)
 	}
-	a.shipping.reload(a.conf.Swap(&c), &c)
+	a.shipping.reload(&a.current.Swap(a.host().WithConfig(c)).Config, &c)
 	a.gaps.Clear()
 	a.runner.Set(all)
 	a.notifier.reload()
 	a.store.wake()
-	a.Log.Info("the configuration was read again")
+	a.log.Info("the configuration was read again")
 	return nil
 }
 

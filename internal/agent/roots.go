@@ -1,11 +1,8 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"crypto/x509"
-	"encoding/json"
-	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -57,33 +54,22 @@ func (r *roots) refresh(ctx context.Context) {
 	if err != nil && r.settled || time.Since(r.readAt) < rootsPause {
 		return
 	}
-	pem, err := r.readFromLog(ctx)
+	answer, _, err := r.a.program.query(ctx, logReadLimit, topicRoots, "--dir", r.a.dir)
 	r.readAt = time.Now()
 	if err != nil {
 		if ctx.Err() == nil {
-			r.a.Log.Info("the CA of the swarm cannot be read from the log", "err", err)
+			r.a.log.Info("the CA of the swarm cannot be read from the log", "err", err)
 		}
 		return
 	}
 	r.settled = true
-	r.set(pem)
-}
-
-func (r *roots) readFromLog(ctx context.Context) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, logReadLimit)
-	defer cancel()
-	e := r.a.runChild(ctx, maxAnswer, nil, "agent", "roots", "--dir", r.a.Dir)
-	var result Observed
-	if err := json.Unmarshal(e.stdout, &result); err != nil {
-		return nil, fmt.Errorf("%s", cmp.Or(e.err, err.Error()))
-	}
-	return []byte(result.Roots), nil
+	r.set([]byte(answer.Roots))
 }
 
 func (r *roots) set(pem []byte) {
 	certificates, err := nodecert.Parse(pem)
 	if err != nil {
-		r.a.Log.Warn("the CA of the swarm cannot be read", "err", err)
+		r.a.log.Warn("the CA of the swarm cannot be read", "err", err)
 		return
 	}
 	r.known.Store(&certificates)

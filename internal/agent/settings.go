@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
-	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
@@ -20,15 +19,14 @@ const ConfigCopy = setup.AgentConfigCopy
 
 // Settings implements rpc.Sharer.
 func (a *Agent) Settings(caller string) (*rpc.Settings, error) {
-	cfg := *a.config()
-	if !cfg.Agent.ShareSettings {
+	if !a.config().Agent.ShareSettings {
 		return nil, nil
 	}
 	text, err := textfile.Read(a.path(ConfigCopy))
 	if err != nil {
 		return nil, err
 	}
-	signers, err := host.TrustedSigners(cfg)
+	signers, err := a.host().TrustedSigners()
 	if err != nil {
 		return nil, err
 	}
@@ -36,7 +34,7 @@ func (a *Agent) Settings(caller string) (*rpc.Settings, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.Log.Info("another manager has fetched the settings", "manager", a.hostOf(caller))
+	a.log.Info("another manager has fetched the settings", "manager", a.hostOf(caller))
 	return &settings, nil
 }
 
@@ -45,13 +43,13 @@ func (a *Agent) ExchangeSigners(caller, signer string) (string, error) {
 	if err := a.learnSigner(caller, signer); err != nil {
 		return "", err
 	}
-	return host.OwnSigner(*a.config())
+	return a.host().OwnSigner()
 }
 
 func (a *Agent) learnSigner(nodeID, signer string) error {
-	isNew, err := host.LearnSigner(*a.config(), signer)
+	isNew, err := a.host().LearnSigner(signer)
 	if isNew {
-		a.Log.Info("the signer of another manager is now trusted", "manager", a.hostOf(nodeID), "signer", signer)
+		a.log.Info("the signer of another manager is now trusted", "manager", a.hostOf(nodeID), "signer", signer)
 		a.store.wake()
 	}
 	return err
@@ -74,7 +72,7 @@ func (a *Agent) syncSigners(ctx context.Context) error {
 }
 
 func (a *Agent) exchangeWith(ctx context.Context, voter rpc.Peer) error {
-	own, err := host.OwnSigner(*a.config())
+	own, err := a.host().OwnSigner()
 	if err != nil {
 		return err
 	}
@@ -87,6 +85,6 @@ func (a *Agent) exchangeWith(ctx context.Context, voter rpc.Peer) error {
 
 // agentOfVoter replaces the raft port in an entry of the roster by that of the agents.
 func (a *Agent) agentOfVoter(voter rpc.Peer) rpc.Peer {
-	_, port, _ := net.SplitHostPort(a.Config.Agent.Listen) // empty: the usual one
+	_, port, _ := net.SplitHostPort(a.initial.Agent.Listen) // empty: the usual one
 	return rpc.PeersOf([]rpc.Member{{NodeID: voter.NodeID, Hostname: voter.Hostname, Addr: voter.Addr}}, port)[0]
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"reflect"
 	"runtime/debug"
 	"sync"
@@ -17,6 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/ship"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -46,18 +46,15 @@ func (s *shipping) reload(before, after *config.Config) {
 	if reflect.DeepEqual(used(before), used(after)) {
 		return
 	}
-	select {
-	case s.changed <- struct{}{}:
-	default:
-	}
+	trySend(s.changed)
 }
 
 func (a *Agent) ship(ctx context.Context) error {
 	for ctx.Err() == nil {
 		current, cancel := context.WithCancel(ctx)
 		var running sync.WaitGroup
-		if c := a.config(); c.Shipping.Every > 0 {
-			running.Go(func() { a.shipWith(current, c) })
+		if h := a.host(); h.Config.Shipping.Every > 0 {
+			running.Go(func() { a.shipWith(current, h) })
 		} else {
 			a.shipping.status.Store(nil)
 		}
@@ -71,21 +68,21 @@ func (a *Agent) ship(ctx context.Context) error {
 	return nil
 }
 
-func (a *Agent) shipWith(ctx context.Context, c *config.Config) {
-	o, err := a.Ship(*c)
+func (a *Agent) shipWith(ctx context.Context, h *host.Host) {
+	o, err := ship.HostOptions(h, host.Recipients{})
 	if err != nil {
-		a.Log.Error("the log cannot be shipped", "err", err)
+		a.log.Error("the log cannot be shipped", "err", err)
 	}
-	for begin := time.Now(); err != nil; o, err = a.Ship(*c) {
-		a.shipping.status.Store(new(failedShipping(c, err, begin)))
+	for begin := time.Now(); err != nil; o, err = ship.HostOptions(h, host.Recipients{}) {
+		a.shipping.status.Store(new(failedShipping(&h.Config, err, begin)))
 		if await.Sleep(ctx, shippingRetry) != nil {
 			return
 		}
 	}
-	o.Dir, o.Log, o.Leader, o.Peers, o.FreeMemory = a.Dir, a.Log, a.leader, a.shippingPeers, a.freeMemory
+	o.Dir, o.Log, o.Leader, o.Peers, o.FreeMemory = a.dir, a.log, a.leader, a.shippingPeers, debug.FreeOSMemory
 	o.Snapshot = func(ctx context.Context) ([]string, error) {
 		defer a.store.wake()
-		return a.hotSnapshot(ctx)
+		return a.program.hotSnapshot(ctx)
 	}
 	s := ship.New(o)
 	a.shipping.status.Store(new(s.Status))
@@ -130,7 +127,7 @@ func (a *Agent) shippingHealth() *health.Shipping {
 }
 
 func (a *Agent) shippingPeers(ctx context.Context) (all []rpc.ShippingStatus) {
-	_, port, err := net.SplitHostPort(a.Config.Agent.Listen)
+	_, port, err := net.SplitHostPort(a.initial.Agent.Listen)
 	if err != nil {
 		return nil
 	}
@@ -169,9 +166,9 @@ func (a *Agent) leader(ctx context.Context) (nodeID string, err error) {
 }
 
 // hotSnapshot returns the URLs of the stores that have the snapshot.
-func (a *Agent) hotSnapshot(ctx context.Context, flags ...string) (stored []string, err error) {
+func (p program) hotSnapshot(ctx context.Context, flags ...string) (stored []string, err error) {
 	args := []string{"backup", "--mode", "hot", "--unmarked", "-o", "json", "--lock-wait", lockWait.String()}
-	child := a.runChild(ctx, maxAnswer, nil, append(args, flags...)...)
+	child := p.run(ctx, maxAnswer, nil, append(args, flags...)...)
 	var result struct{ Stores []struct{ URL, Error string } }
 	if err = json.Unmarshal(child.stdout, &result); child.exit != 0 {
 		err = errors.New(child.err)
@@ -187,23 +184,22 @@ func (a *Agent) hotSnapshot(ctx context.Context, flags ...string) (stored []stri
 // ShipAlone ships until ctx ends, with no other part of an agent and without peers. It
 // sets Leader and Snapshot of the options; `swarmdr backup` gets backupFlags. It returns
 // what keeps it from starting, or what was failing at the end.
-func ShipAlone(ctx context.Context, o ship.Options, host string, backupFlags []string) (err error) {
-	a := &Agent{Options: Options{Log: o.Log}}
-	if a.Exe, err = os.Executable(); err != nil {
-		return fmt.Errorf("find own program: %w", err)
-	}
-	if a.client, err = engine.Connect(host, engine.Options{}); err != nil {
+func ShipAlone(ctx context.Context, h *host.Host, o ship.Options, backupFlags []string) error {
+	self, err := ownProgram()
+	if err != nil {
 		return err
 	}
-	defer a.client.Close()
-	o.Leader, o.FreeMemory = a.leader, a.freeMemory
-	o.Snapshot = func(ctx context.Context) ([]string, error) { return a.hotSnapshot(ctx, backupFlags...) }
+	client, err := h.Engine()
+	if err != nil {
+		return err
+	}
+	o.Leader, o.FreeMemory = (&Agent{client: client}).leader, debug.FreeOSMemory
+	o.Snapshot = func(ctx context.Context) ([]string, error) { return self.hotSnapshot(ctx, backupFlags...) }
 	s := ship.New(o)
 	if err := s.Check(ctx); err != nil {
 		return err
 	}
-	debug.SetGCPercent(heapGrowth)
-	a.freeMemory()
+	shrinkHeap()
 	s.Run(ctx)
 	for _, store := range s.Status().Stores {
 		if store.Error != "" {

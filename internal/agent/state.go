@@ -2,12 +2,9 @@ package agent
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
-	"errors"
-	"fmt"
-	"io/fs"
 	"log/slog"
-	"os"
 	"sync"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
@@ -28,11 +25,15 @@ type state struct {
 }
 
 type stateFile struct {
-	Self   string       `json:"self"`
-	Voters []savedVoter `json:"voters"`
+	savedMembers
 	// Logged is true if the voters came from the log and not from the API.
 	Logged bool          `json:"logged,omitempty"`
 	Drill  *health.Drill `json:"drill,omitempty"`
+}
+
+type savedMembers struct {
+	Self   string       `json:"self"`
+	Voters []savedVoter `json:"voters"`
 }
 
 // savedVoter holds the fields that cannot change without a quorum.
@@ -45,26 +46,37 @@ type savedVoter struct {
 	Engine       string            `json:"engine,omitempty"`
 }
 
-// loadState starts empty if the file is missing or damaged. The first check fills it again.
-func loadState(path string, log *slog.Logger) *state {
-	m := &state{path: path, log: log}
-	if err := readJSON(path, &m.data); err != nil {
-		log.Warn("the saved state of the agent is lost", "err", err)
-		m.data = stateFile{}
+func saveMembers(known health.Members) savedMembers {
+	saved := savedMembers{Self: known.Self}
+	for _, v := range known.Voters {
+		saved.Voters = append(saved.Voters, savedVoter{v.ID, v.Hostname, v.Addr, v.Labels, v.Availability, v.Engine})
 	}
-	return m
+	return saved
 }
 
-func (m *state) members() health.Members {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	known := health.Members{Self: m.data.Self}
-	for _, v := range m.data.Voters {
+func (s savedMembers) restore() health.Members {
+	known := health.Members{Self: s.Self}
+	for _, v := range s.Voters {
 		known.Voters = append(known.Voters, quorum.Voter{
 			ID: v.ID, Hostname: v.Hostname, Addr: v.Addr, Labels: v.Labels, Availability: v.Availability, Engine: v.Engine,
 		})
 	}
 	return known
+}
+
+// loadState starts empty if the file is missing or damaged. The first check fills it again.
+func loadState(path string, log *slog.Logger) *state {
+	data, err := durable.ReadJSON[stateFile](path, "state")
+	if err != nil {
+		log.Warn("the saved state of the agent is lost", "err", err)
+	}
+	return &state{path: path, log: log, data: *cmp.Or(data, &stateFile{})}
+}
+
+func (m *state) members() health.Members {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.data.restore()
 }
 
 func (m *state) fromLog() bool {
@@ -80,10 +92,7 @@ func (m *state) setMembersFromLog(known health.Members) { m.set(known, true) }
 func (m *state) set(known health.Members, logged bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.data.Self, m.data.Voters, m.data.Logged = known.Self, nil, logged
-	for _, v := range known.Voters {
-		m.data.Voters = append(m.data.Voters, savedVoter{v.ID, v.Hostname, v.Addr, v.Labels, v.Availability, v.Engine})
-	}
+	m.data.savedMembers, m.data.Logged = saveMembers(known), logged
 	m.save()
 }
 
@@ -112,24 +121,4 @@ func (m *state) save() {
 	if err == nil {
 		m.saved = data
 	}
-}
-
-// readJSON leaves into alone if there is no such file.
-func readJSON(path string, into any) error {
-	data, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return json.Unmarshal(data, into)
-}
-
-func writeJSON(path string, v any) error {
-	data, err := json.MarshalIndent(v, "", "  ")
-	if err != nil {
-		return fmt.Errorf("encode %s: %v", path, err)
-	}
-	return durable.WriteFile(path, data, 0o600)
 }

@@ -59,17 +59,3 @@ func TestStateDamaged(t *testing.T) {
 		t.Errorf("knows %+v, says %q", m.members(), log)
 	}
 }
-
-func TestMembersOf(t *testing.T) {
-	known := membersOf(health.Quorum{Managers: []health.Member{
-		{NodeID: "n1", Hostname: "m1", Addr: "10.0.0.1:2377", Zone: "a"},
-		{NodeID: "n2", Self: true, Addr: "10.0.0.2:2377"},
-	}}, "place")
-	want := health.Members{Self: "n2", Voters: []quorum.Voter{
-		{ID: "n1", Hostname: "m1", Addr: "10.0.0.1:2377", Labels: map[string]string{"place": "a"}},
-		{ID: "n2", Addr: "10.0.0.2:2377"},
-	}}
-	if !reflect.DeepEqual(known, want) {
-		t.Errorf("%+v, want %+v", known, want)
-	}
-}

@@ -58,18 +58,3 @@ func TestSystemd(t *testing.T) {
 		t.Errorf("stop %q", got)
 	}
 }
-
-func TestReadOnly(t *testing.T) {
-	for line, want := range map[string]bool{
-		"00400000-013be000 r-xp 00000000 fe:00 10544021                           /usr/bin/swarmdr":     true,
-		"013be000-02532000 r--p 00fbe000 fe:00 10544021                           /usr/bin/swarmdr":     true,
-		"02532000-025c8000 rw-p 02132000 fe:00 10544021                           /usr/bin/swarmdr":     false,
-		"7ffd1000-7ffd3000 r-xp 00000000 00:00 0                                  [vdso]":               false,
-		"7f000000-7f001000 r-xp 00000000 fe:00 99                                 /opt/usr/bin/swarmdr": false,
-		"": false,
-	} {
-		if from, to, ok := readOnly(line, "/usr/bin/swarmdr"); ok != want || ok && from >= to {
-			t.Errorf("%s: %x-%x %v", line, from, to, ok)
-		}
-	}
-}

@@ -39,10 +39,10 @@ func (a *Agent) unlockAtStart(ctx context.Context) error {
 			continue
 		}
 		if err := a.unlockIfSafe(ctx); err == nil {
-			a.Log.Info("this manager was unlocked")
+			a.log.Info("this manager was unlocked")
 		} else if ctx.Err() == nil && err.Error() != logged {
 			logged = err.Error()
-			a.Log.Warn("this manager is not unlocked yet", "why", err)
+			a.log.Warn("this manager is not unlocked yet", "why", err)
 		}
 	}
 	return ctx.Err()
@@ -72,7 +72,7 @@ func (a *Agent) unlockIfSafe(ctx context.Context) error {
 	if !a.roster.Has(a.name()) {
 		return errors.New("the managers are not known yet")
 	}
-	key, err := a.Key(ctx, *a.config())
+	key, err := a.unlockKey(ctx)
 	if err != nil {
 		return err
 	}
@@ -85,13 +85,13 @@ func (a *Agent) unlockIfSafe(ctx context.Context) error {
 
 // checkMayUnlock returns an error if this host must stay locked.
 func (a *Agent) checkMayUnlock() error {
-	if autopilot.Rejoining(a.Config.StateDir) {
+	if autopilot.Rejoining(a.initial.StateDir) {
 		return errors.New("it was replaced, and joins as a worker")
 	}
-	if err := checkNoRecovery(a.Config.StateDir); err != nil {
+	if err := checkNoRecovery(a.initial.StateDir); err != nil {
 		return err
 	}
-	if since, err := dockerd.OutageSince(a.Config.StateDir); err != nil || !since.IsZero() {
+	if since, err := dockerd.OutageSince(a.initial.StateDir); err != nil || !since.IsZero() {
 		return cmp.Or(err, errors.New("the command that stopped the engine unlocks it"))
 	}
 	if r := a.Newest(); r == nil || !r.Local.KeyOpens {
@@ -118,7 +118,7 @@ func checkNoRecovery(stateDir string) error {
 
 // UnlockVote implements rpc.UnlockVoter.
 func (a *Agent) UnlockVote(ctx context.Context, caller string) rpc.UnlockVote {
-	if checkNoRecovery(a.Config.StateDir) != nil {
+	if checkNoRecovery(a.initial.StateDir) != nil {
 		return rpc.VoteRecovering
 	}
 	voters, err := a.currentVoters(ctx)

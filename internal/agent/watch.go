@@ -26,7 +26,7 @@ type watcher struct {
 }
 
 func newWatcher(a *Agent) *watcher {
-	return &watcher{a: a, checker: newChecker(a), woken: make(chan struct{}, 1), sd: newSystemd(a.Log)}
+	return &watcher{a: a, checker: newChecker(a), woken: make(chan struct{}, 1), sd: newSystemd(a.log)}
 }
 
 // wake publishes a new report without a check.
@@ -37,8 +37,8 @@ func (w *watcher) run(ctx context.Context) error {
 		w.check(ctx)
 		w.publish()
 		w.sd.alive(w.result.Quorum.Sentence)
-		if n == trimAfter {
-			w.trim()
+		if n == startupChecks {
+			shrinkHeap()
 		}
 		w.waitForNextCheck(ctx)
 	}
@@ -46,18 +46,13 @@ func (w *watcher) run(ctx context.Context) error {
 	return nil
 }
 
-// trimAfter is the number of checks that count as the start.
-const trimAfter = 1
+// startupChecks is the number of checks that count as the start.
+const startupChecks = 1
 
-func (w *watcher) trim() {
-	debug.SetGCPercent(heapGrowth)
-	w.a.freeMemory()
-}
-
-func (a *Agent) freeMemory() {
-	if err := trim(); err != nil {
-		a.Log.Info("cannot return memory to the system", "err", err)
-	}
+// shrinkHeap frees the garbage of the start, and makes the collector keep the heap small.
+func shrinkHeap() {
+	debug.SetGCPercent(50)
+	debug.FreeOSMemory()
 }
 
 // waitForNextCheck aligns the checks of all agents, so that one inspection of a manager
@@ -73,8 +68,8 @@ func (w *watcher) waitForNextCheck(ctx context.Context) {
 			return
 		case <-w.woken:
 			w.publish()
-		case <-w.a.Reload:
-			w.reload()
+		case <-w.a.reload:
+			w.reload(ctx)
 		}
 	}
 }
@@ -109,9 +104,9 @@ func (w *watcher) check(ctx context.Context) {
 func (w *watcher) logFailure(err error) {
 	switch {
 	case err != nil && w.failure == nil:
-		w.a.Log.Warn("cannot check the swarm", "err", err)
+		w.a.log.Warn("cannot check the swarm", "err", err)
 	case err == nil && w.failure != nil:
-		w.a.Log.Info("checks of the swarm work again")
+		w.a.log.Info("checks of the swarm work again")
 	}
 	w.failure = err
 }
@@ -159,6 +154,6 @@ func (w *watcher) writeMetrics(path string, r *health.Report) {
 		err = durable.WriteFile(path, text, 0o644) // non-root users read it
 	}
 	if err != nil {
-		w.a.Log.Error("write metrics", "err", err)
+		w.a.log.Error("write metrics", "err", err)
 	}
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"os"
 	"os/signal"
@@ -11,30 +10,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/agent"
-	"github.com/swarmdr/swarmdr/internal/config"
-	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
-	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 type agentOptions struct {
-	configOptions
-	dockerHostOptions
-	log  string
-	copy string // see loadAndCopy; empty without a configuration file
-}
-
-func (o *agentOptions) AddFlags(c *cobra.Command) {
-	o.configOptions.AddFlags(c)
-	o.dockerHostOptions.AddFlags(c)
-	c.Flags().StringVar(&o.log, "log", "text", "how to log to stderr: text or json")
-}
-
-func (o *agentOptions) Validate() error {
-	if o.log != "text" && o.log != "json" {
-		return usagef("unknown --log %q: text or json", o.log)
-	}
-	return nil
+	hostOptions
+	log string
 }
 
 func newAgentCommand(s *terminal.Streams) *cobra.Command {
@@ -61,46 +42,27 @@ engine, it starts the engine first.
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return runAgent(c.Context(), s, &o) },
 	}
-	o.AddFlags(c)
-	c.AddCommand(newAgentRunCommand(s), newAgentStoreCommand(s), newAgentChangesCommand(s), newAgentRootsCommand(s))
+	o.AddFlags(c, withEngine)
+	c.Flags().StringVar(&o.log, "log", "text", "how to log to stderr: text or json")
+	c.AddCommand(newAgentRunCommand(s), newAgentQueryCommand(s))
 	return c
 }
 
 func runAgent(ctx context.Context, s *terminal.Streams, o *agentOptions) error {
-	if err := o.Validate(); err != nil {
-		return err
+	if o.log != "text" && o.log != "json" {
+		return usagef("unknown --log %q: text or json", o.log)
 	}
 	log := agentLogger(s, o.log)
 	slog.SetDefault(log)
-	cfg, err := o.loadAndCopy()
+	o.Version, o.Notice = version, notice(s)
+	a, err := agent.New(ctx, o.Options, log)
 	if err != nil {
 		return err
-	}
-	host := o.dockerHostOptions.Resolve(cfg)
-	dir, err := agentDir(ctx, cfg, host)
-	if err != nil {
-		return err
-	}
-	self, err := os.Executable()
-	if err != nil {
-		return fmt.Errorf("find own program: %w", err)
 	}
 	reload := make(chan os.Signal, 1)
 	signal.Notify(reload, syscall.SIGHUP)
 	defer signal.Stop(reload)
-	return agent.Run(ctx, agent.Options{
-		Version: version, Config: cfg, Host: host, Dir: dir, Exe: self, Env: o.childEnv(host), Log: log,
-		Reload: reload, Load: o.loadAndCopy, Ship: configuredShipping,
-		Key: func(ctx context.Context, cfg config.Config) (unlock.Key, error) {
-			return (&keyOptions{}).Read(ctx, cfg)
-		},
-		RestartEngine: func(ctx context.Context, cfg config.Config) (bool, error) {
-			return recallEngine(ctx, s, cfg, host)
-		},
-		Outage: func(cfg config.Config) (*dockerd.Outage, error) {
-			return newOutage(s, cfg, host, &keyOptions{}, "")
-		},
-	})
+	return a.Serve(ctx, reload)
 }
 
 // agentLogger omits the time when it logs to the journal.

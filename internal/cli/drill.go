@@ -105,6 +105,7 @@ func runDrill(c *cobra.Command, s *terminal.Streams, o *drillOptions) error {
 		if err := dockerd.ImportEnvironment(s.In); err != nil {
 			return err
 		}
+		s.OpenErrorFile()
 	}
 	h, err := o.openHost(s)
 	if err != nil {

@@ -33,7 +33,7 @@ func drillInUnit(c *cobra.Command, s *terminal.Streams) error {
 	if out == nil || errs == nil {
 		return drill.ErrNotAllowed
 	}
-	env, err := dockerd.ExportEnvironment()
+	env, err := dockerd.ExportEnvironment(s.ErrorFileEnv()...)
 	if err != nil {
 		return err
 	}

@@ -70,6 +70,7 @@ func report(s *terminal.Streams, err error) {
 	if status := (exitStatus{}); errors.As(err, &status) {
 		return
 	}
+	s.ReportError(err)
 	// Indent further lines, so that foreign text cannot pass for our own output.
 	fmt.Fprintf(s.Err, "swarmdr: %s\n", strings.ReplaceAll(err.Error(), "\n", "\n  "))
 	if h := hint(err); h != "" {

@@ -22,6 +22,7 @@ import (
 func Main(args []string, streams *terminal.Streams) int {
 	adoptModuleVersion()
 	s := streams.Safe()
+	s.OpenErrorFile()
 	root := newRootCommand(s)
 	root.SetArgs(args)
 	ctx, stop := signal.NotifyContext(context.Background(), endSignals(root, args)...)

@@ -17,7 +17,7 @@ func TestHangUpEnds(t *testing.T) {
 		return slices.Contains(endSignals(newRootCommand(&terminal.Streams{}), strings.Fields(line)), os.Signal(syscall.SIGHUP))
 	}
 	for line, want := range map[string]bool{
-		"backup --mode cold": true, "agent changes": true, "": true, "nosuch": true,
+		"backup --mode cold": true, "agent query changes": true, "": true, "nosuch": true,
 		"agent": false, "-v agent --log json": false, "agent --config /etc/swarmdr/config.yaml": false,
 	} {
 		if ends(line) != want {

@@ -49,7 +49,7 @@ func TestTypedValuesAreRedacted(t *testing.T) {
 		return said + written
 	}
 	for line, want := range map[string]int{
-		"log show": 0, "log show -o json": 0, "log state service typed": 0, "log state service -o json": 0, "agent changes": 0,
+		"log show": 0, "log show -o json": 0, "log state service typed": 0, "log state service -o json": 0, "agent query changes": 0,
 		"log state service -o json --reveal": 6, "log export service typed --out OUT": 5,
 	} {
 		if got := strings.Count(run(line), canaryStem); got != want {
@@ -58,7 +58,7 @@ func TestTypedValuesAreRedacted(t *testing.T) {
 	}
 
 	var observed struct{ Changes []health.Change }
-	require.NoError(t, json.Unmarshal([]byte(run("agent changes")), &observed))
+	require.NoError(t, json.Unmarshal([]byte(run("agent query changes")), &observed))
 	w := httptest.NewRecorder()
 	web.Handler(func() *health.Report { return &health.Report{Changes: observed.Changes} }).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/", nil))
 	if html := w.Body.String(); strings.Contains(html, canaryStem) || !strings.Contains(html, "label basicauth") {

@@ -64,7 +64,7 @@ func runShip(ctx context.Context, s *terminal.Streams, h *host.Host, o *shipOpti
 	if options.Log = slog.Default(); !options.Log.Enabled(ctx, slog.LevelInfo) {
 		options.Log = agentLogger(s, "text")
 	}
-	return agent.ShipAlone(ctx, options, h.DockerHost(), o.backupFlags(h.DockerHost()))
+	return agent.ShipAlone(ctx, h, options, o.backupFlags(h.DockerHost()))
 }
 
 // backupFlags returns the flags that give a backup the same sources and stores.
@@ -84,8 +84,4 @@ func (o *shipOptions) backupFlags(dockerHost string) (flags []string) {
 	add("--recipient", o.Names...)
 	add("--recipients-file", o.File)
 	return flags
-}
-
-func configuredShipping(cfg config.Config) (ship.Options, error) {
-	return ship.HostOptions(host.New(cfg, host.Options{}), host.Recipients{})
 }

@@ -29,6 +29,8 @@ type Streams struct {
 	Terminal bool
 	Screen   Screen
 	Steps    Steps
+
+	errorFile *os.File // see OpenErrorFile
 }
 
 // Standard returns the streams of this process.

@@ -1,0 +1,126 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/report/logview"
+)
+
+// The topics of `swarmdr agent query`. The agent leaves them to a child, because a listing may
+// be slow and the state of a swarm may take hundreds of MB.
+const (
+	topicStore   = "store"   // the newest snapshots in the stores, and the spool
+	topicChanges = "changes" // the latest changes in the log
+	topicRoots   = "roots"   // the CA certificates in the log
+	topicVoters  = "voters"  // the voters in the log
+	// TopicRuns asks for the problems in the command lines of schedules. The command line
+	// interface answers it, not Query.
+	TopicRuns = "runs"
+)
+
+// Observed is the output of `swarmdr agent query`. Each topic fills in its own fields. An
+// agent may run a newer program after an upgrade, so fields can only be added.
+type Observed struct {
+	Snapshots      []health.Snapshot `json:"snapshots,omitempty"`
+	SnapshotsAt    time.Time         `json:"snapshots_at,omitzero"`
+	SnapshotsError string            `json:"snapshots_error,omitempty"`
+	Spool          *health.Spool     `json:"spool,omitempty"`
+	Changes        []health.Change   `json:"changes,omitempty"`
+	ChangesAt      time.Time         `json:"changes_at,omitzero"`
+	// Roots are the CA certificates of the swarm, in PEM.
+	Roots    string           `json:"roots,omitempty"`
+	Members  savedMembers     `json:"members,omitzero"`
+	Problems []config.Problem `json:"problems,omitempty"`
+	// Error says why the query failed.
+	Error string `json:"error,omitempty"`
+}
+
+// query runs `swarmdr agent query`, and returns its answer and its processor time.
+func (p program) query(ctx context.Context, timeout time.Duration, args ...string) (Observed, time.Duration, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	child := p.run(ctx, maxAnswer, nil, append([]string{"agent", "query"}, args...)...)
+	var answer Observed
+	err := json.Unmarshal(child.stdout, &answer)
+	if text := cmp.Or(child.err, firstLine(answer.Error), answer.SnapshotsError); text != "" {
+		err = errors.New(text)
+	}
+	return answer, child.cpu, err
+}
+
+// Query answers a topic in the child.
+func Query(ctx context.Context, h *host.Host, topic string) (Observed, error) {
+	switch topic {
+	case topicStore:
+		return queryStore(ctx, h)
+	case topicChanges:
+		return queryChanges(ctx, h)
+	case topicRoots:
+		return queryRoots(ctx, h)
+	case topicVoters:
+		return queryVoters(ctx, h)
+	}
+	return Observed{}, host.Usagef("unknown topic %q", topic)
+}
+
+func queryStore(ctx context.Context, h *host.Host) (Observed, error) {
+	var r health.Report
+	dir, err := h.SwarmDir(ctx)
+	if err == nil {
+		r.Local.ClusterID, err = health.ClusterID(dir)
+	}
+	if err == nil {
+		err = r.AddSnapshots(ctx, h)
+	}
+	answer := Observed{Snapshots: r.Snapshots, SnapshotsAt: r.SnapshotsAt}
+	if err != nil {
+		answer.SnapshotsError = err.Error()
+	}
+	answer.Spool, err = health.ReadSpool(ctx, h)
+	return answer, err
+}
+
+func queryChanges(ctx context.Context, h *host.Host) (Observed, error) {
+	log, err := h.OpenLog(ctx, host.Source{})
+	if err != nil {
+		return Observed{}, err
+	}
+	recent, err := logview.RecentChanges(ctx, log.Log)
+	if err = errors.Join(err, log.Source.Close()); err != nil {
+		return Observed{}, err
+	}
+	answer := Observed{ChangesAt: time.Now()}
+	for _, c := range recent {
+		answer.Changes = append(answer.Changes, health.Change(c))
+	}
+	return answer, nil
+}
+
+func queryRoots(ctx context.Context, h *host.Host) (answer Observed, err error) {
+	key, err := h.UnlockKey(ctx)
+	if err != nil {
+		return answer, err
+	}
+	dir, err := h.SwarmDir(ctx)
+	if err != nil {
+		return answer, err
+	}
+	answer.Roots, err = health.LoggedRoots(dir, key)
+	return answer, err
+}
+
+func queryVoters(ctx context.Context, h *host.Host) (Observed, error) {
+	c, err := health.NewCollector(h)
+	if err != nil {
+		return Observed{}, err
+	}
+	members, err := c.LoggedMembers(ctx)
+	return Observed{Members: saveMembers(members)}, err
+}

@@ -1,0 +1,69 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+
+	"github.com/spf13/cobra"
+
+	"github.com/swarmdr/swarmdr/internal/agent"
+	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+)
+
+type agentQueryOptions struct {
+	hostOptions
+	dir, runs string
+}
+
+// newAgentQueryCommand answers a query of the agent in JSON, errors included. An older agent
+// runs this program between an upgrade and its restart. It names the topic as an alias, and
+// expects errors as from any other command.
+func newAgentQueryCommand(s *terminal.Streams) *cobra.Command {
+	o := agentQueryOptions{}
+	c := &cobra.Command{
+		Use:     "query TOPIC",
+		Aliases: []string{"store", "changes", "roots"},
+		Short:   "Answer a query of the agent",
+		Hidden:  true,
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			answer, err := o.answer(c.Context(), s, append(args, c.CalledAs())[0])
+			if err != nil && (len(args) == 0 || c.Context().Err() != nil) {
+				return err
+			}
+			if err != nil {
+				answer.Error = err.Error()
+			}
+			return terminal.WriteJSON(s.Out, answer)
+		},
+	}
+	o.AddFlags(c, withEngine)
+	c.Flags().StringVar(&o.dir, "dir", "", "swarm `DIRECTORY` (default: that of this manager)")
+	c.Flags().StringVar(&o.runs, "runs", "[]", "the command lines of the schedules, in `JSON`")
+	return c
+}
+
+func (o *agentQueryOptions) answer(ctx context.Context, s *terminal.Streams, topic string) (answer agent.Observed, err error) {
+	if topic == agent.TopicRuns {
+		var runs [][]string
+		err = json.Unmarshal([]byte(o.runs), &runs)
+		cfg := config.Config{}
+		for _, run := range runs {
+			cfg.Schedules = append(cfg.Schedules, config.Schedule{Run: run})
+		}
+		checkRuns(&cfg, func(field, text string) {
+			answer.Problems = append(answer.Problems, config.Problem{Field: field, Text: text})
+		})
+		return answer, err
+	}
+	h, err := o.openHost(s)
+	if err != nil {
+		return answer, err
+	}
+	defer h.Close()
+	cfg := h.Config
+	cfg.SwarmDir = cmp.Or(o.dir, cfg.SwarmDir)
+	return agent.Query(ctx, h.WithConfig(cfg), topic)
+}
