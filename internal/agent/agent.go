@@ -43,7 +43,7 @@ type Agent struct {
 	client   *engine.Client
 	identity *rpc.Identity
 	roots    *roots
-	fleet    *rpc.Client
+	agents   *rpc.Client
 	roster   rpc.Roster
 	runner   *schedule.Runner
 	pilot    *autopilot.Pilot
@@ -87,7 +87,7 @@ func (a *Agent) Serve(ctx context.Context, reload <-chan os.Signal) error {
 		return err
 	}
 	defer a.host().Close()
-	defer a.fleet.Close()
+	defer a.agents.Close()
 	server, err := rpc.Listen(a.serverOptions())
 	if err != nil {
 		return fmt.Errorf("answer others: %w", err)
@@ -134,14 +134,14 @@ func (a *Agent) setUp() error {
 	a.identity = rpc.NewIdentity(rpc.IdentityOptions{
 		Dir: a.dir, Manager: a.roster.Has, Roots: a.roots.list,
 		Key: func() (unlock.Key, error) {
-			ctx, cancel := context.WithTimeout(context.Background(), keyLimit)
+			ctx, cancel := context.WithTimeout(context.Background(), keyTimeout)
 			defer cancel()
 			return a.unlockKey(ctx)
 		},
 	})
-	a.fleet = rpc.NewClient(a.identity)
-	a.store = newObserver(a, storeEvery, topicStore)
-	a.changes = newObserver(a, changesEvery, topicChanges)
+	a.agents = rpc.NewClient(a.identity)
+	a.store = newObserver(a, storeInterval, topicStore)
+	a.changes = newObserver(a, changesInterval, topicChanges)
 	a.shipping.changed = make(chan struct{}, 1)
 	a.notifier = newNotifier(a)
 	a.watcher = newWatcher(a)

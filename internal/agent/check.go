@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	localAge = 400 * time.Millisecond
-	keyLimit = 10 * time.Second
+	maxLocalAge = 400 * time.Millisecond
+	keyTimeout  = 10 * time.Second
 	// logReadInterval is the least time between two reads of the voters from the log.
 	logReadInterval = time.Minute
-	logReadLimit    = 30 * time.Second
+	logReadTimeout  = 30 * time.Second
 )
 
 // checker gives a health.Monitor what an agent knows: the saved voters, the log on disk and
@@ -43,7 +43,7 @@ func newChecker(a *Agent) *checker {
 			Key:    a.unlockKey,
 			Escrow: func() bool { return len(a.config().Recipients) > 0 },
 		},
-		ShareFor: localAge, OnVoters: l.setRoster,
+		CacheTTL: maxLocalAge, OnVoters: l.setRoster,
 	})
 	l.local = l.monitor.Local
 	l.setRoster(a.state.members())
@@ -72,7 +72,7 @@ func (l *checker) Local(ctx context.Context, nodeID, addr string) (health.Local,
 	if err != nil {
 		return health.Local{}, fmt.Errorf("find its agent: %v", err)
 	}
-	local, err := l.a.fleet.Local(ctx, rpc.Peer{NodeID: nodeID, Hostname: l.a.hostOf(nodeID), Addr: net.JoinHostPort(host, port)})
+	local, err := l.a.agents.Local(ctx, rpc.Peer{NodeID: nodeID, Hostname: l.a.hostOf(nodeID), Addr: net.JoinHostPort(host, port)})
 	if errno := syscall.Errno(0); errors.Is(err, rpc.ErrNoAgent) && errors.As(err, &errno) {
 		err = fmt.Errorf("port %s: %w", port, errno) // the finding names the manager
 	}
@@ -142,7 +142,7 @@ func (l *checker) refreshVoters(ctx context.Context) (health.Members, error) {
 }
 
 func (l *checker) readVoters(ctx context.Context) (health.Members, error) {
-	answer, _, err := l.a.program.query(ctx, logReadLimit, topicVoters, "--dir", l.a.dir)
+	answer, _, err := l.a.program.query(ctx, logReadTimeout, topicVoters, "--dir", l.a.dir)
 	if err != nil {
 		return health.Members{}, fmt.Errorf("read the managers from the log: %w", err)
 	}

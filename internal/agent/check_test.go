@@ -17,7 +17,7 @@ func (r *rig) ready() *Agent {
 	r.Helper()
 	a := r.agent()
 	require.NoError(r, a.setUp())
-	r.Cleanup(a.fleet.Close)
+	r.Cleanup(a.agents.Close)
 	return a
 }
 

@@ -21,8 +21,8 @@ const (
 	// childGrace is how long a child may run after SIGTERM. It first starts an engine that it
 	// stopped, which takes up to 3 minutes.
 	childGrace = 4 * time.Minute
-	// keptOutput is the number of bytes kept of each stream.
-	keptOutput = 16 << 10
+	// maxKeptOutput is the number of bytes kept of each stream.
+	maxKeptOutput = 16 << 10
 	// exitLost is the exit code of a child that could not be started.
 	exitLost = 1
 	// exitSignal plus the signal's number is the exit code of a killed child, as in shells.
@@ -69,7 +69,7 @@ func (p program) run(ctx context.Context, maxOutput int, onStep func(string), ar
 	cmd.Env = p.env
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = childGrace
-	stdout, stderr := &tail{max: maxOutput}, &tail{max: keptOutput}
+	stdout, stderr := &tail{max: maxOutput}, &tail{max: maxKeptOutput}
 	cmd.Stdout, cmd.Stderr = stdout, stderr
 	errorFile, err := terminal.NewErrorFile(cmd)
 	if err != nil {

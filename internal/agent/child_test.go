@@ -21,15 +21,15 @@ func TestChild(t *testing.T) {
 		{"panic", 2, "it crashed: panic: out of order"},
 		{"kill", 137, "signal: killed"},
 	} {
-		if e := a.program.run(t.Context(), keptOutput, nil, test.arg); e.exit != test.exit || e.err != test.err {
+		if e := a.program.run(t.Context(), maxKeptOutput, nil, test.arg); e.exit != test.exit || e.err != test.err {
 			t.Errorf("%s: exit %d, %q; want %d, %q", test.arg, e.exit, e.err, test.exit, test.err)
 		}
 	}
-	if e := a.program.run(t.Context(), keptOutput, nil, "much"); e.stdout != nil {
+	if e := a.program.run(t.Context(), maxKeptOutput, nil, "much"); e.stdout != nil {
 		t.Errorf("%d bytes of too long an answer are taken for all", len(e.stdout))
 	}
 	a.program.path = filepath.Join(t.TempDir(), "missing")
-	if e := a.program.run(t.Context(), keptOutput, nil, "agent"); e.exit != exitLost || !strings.Contains(e.err, "no such file") {
+	if e := a.program.run(t.Context(), maxKeptOutput, nil, "agent"); e.exit != exitLost || !strings.Contains(e.err, "no such file") {
 		t.Errorf("no program: %v", e)
 	}
 }
@@ -50,7 +50,7 @@ func TestChildTimeout(t *testing.T) {
 	ctx, pass := context.WithCancel(t.Context())
 	ran := make(chan childResult, 1)
 	go func() {
-		ran <- r.program.run(overdue{ctx}, keptOutput, nil, "wait", filepath.Join(r.dir, "file"))
+		ran <- r.program.run(overdue{ctx}, maxKeptOutput, nil, "wait", filepath.Join(r.dir, "file"))
 	}()
 	r.wantFile("file", "runs")
 	pass()

@@ -63,7 +63,7 @@ func TestRecentReport(t *testing.T) {
 // must be left for the rest.
 func TestQuorumTimeouts(t *testing.T) {
 	const promised = 2 * time.Second
-	if waits := ReportTimeout + health.DefaultLimit; waits > promised*4/5 {
+	if waits := ReportTimeout + health.DefaultTimeout; waits > promised*4/5 {
 		t.Errorf("it may wait for %v of %v", waits, promised)
 	}
 }

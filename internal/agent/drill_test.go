@@ -19,7 +19,7 @@ func TestDrillUnreadable(t *testing.T) {
 	a.lastDrill()
 	a.watcher.report()
 	if n := strings.Count(r.log.String(), "cannot be read"); n != 1 {
-		t.Errorf("it was told %d times\n%s", n, r.log)
+		t.Errorf("it was logged %d times\n%s", n, r.log)
 	}
 }
 
@@ -32,7 +32,7 @@ func TestStateFull(t *testing.T) {
 		a.state.setMembers(health.Members{Self: self})
 	}
 	if n := strings.Count(r.log.String(), "cannot be saved"); n != 1 {
-		t.Errorf("told %d times\n%s", n, r.log)
+		t.Errorf("logged %d times\n%s", n, r.log)
 	}
 	require.NoError(t, os.Mkdir(filepath.Join(r.dir, "none"), 0o700))
 	a.state.setMembers(health.Members{Self: "n2"})

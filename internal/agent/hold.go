@@ -17,27 +17,27 @@ import (
 var _ rpc.Holder = (*Agent)(nil)
 
 const (
-	// heldPause is how long a held engine may run after a reboot.
-	heldPause = 5 * time.Second
-	// evidenceLimit bounds readPosition, engineLimit its API call. Without a leader the engine
+	// holdInterval is how long a held engine may run after a reboot.
+	holdInterval = 5 * time.Second
+	// evidenceTimeout bounds readPosition, engineTimeout its API call. Without a leader the engine
 	// takes 20 s to answer.
-	evidenceLimit = 8 * time.Second
-	engineLimit   = 3 * time.Second
-	evidenceAge   = time.Second
+	evidenceTimeout = 8 * time.Second
+	engineTimeout   = 3 * time.Second
+	maxEvidenceAge  = time.Second
 )
 
 // Evidence implements rpc.Holder.
 func (a *Agent) Evidence(ctx context.Context) (recovery.Position, error) {
-	return a.evidence.Get(evidenceAge, func() (recovery.Position, error) {
+	return a.evidence.Get(maxEvidenceAge, func() (recovery.Position, error) {
 		return a.readPosition(context.WithoutCancel(ctx))
 	})
 }
 
 // readPosition uses a child because the log may be large.
 func (a *Agent) readPosition(ctx context.Context) (recovery.Position, error) {
-	ctx, cancel := context.WithTimeout(ctx, evidenceLimit)
+	ctx, cancel := context.WithTimeout(ctx, evidenceTimeout)
 	defer cancel()
-	e := a.program.run(ctx, maxAnswer, nil, "recover", "evidence", "-o", "json", "--dir", a.dir, "--limit", engineLimit.String())
+	e := a.program.run(ctx, maxAnswer, nil, "recover", "evidence", "-o", "json", "--dir", a.dir, "--limit", engineTimeout.String())
 	p := recovery.Position{}
 	if err := json.Unmarshal(e.stdout, &p); err != nil || e.exit != 0 {
 		return recovery.Position{}, fmt.Errorf("read the log: %s", cmp.Or(e.err, "its answer cannot be read"))
@@ -94,7 +94,7 @@ func (a *Agent) keepHeld(ctx context.Context) error {
 		if err := a.enforceHold(ctx); err != nil && ctx.Err() == nil {
 			a.log.Error("cannot keep the engine stopped for a recovery, or start it afterwards", "err", err)
 		}
-		_ = await.Sleep(ctx, heldPause)
+		_ = await.Sleep(ctx, holdInterval)
 	}
 	return nil
 }
@@ -134,12 +134,12 @@ func (a *Agent) startReleased(ctx context.Context) error {
 	})
 }
 
-const restartPause = 10 * time.Second
+const restartInterval = 10 * time.Second
 
 // restartEngine starts a dockerd that a killed run left stopped, and retries until it is up.
 // That run's guard may try too; only one of them starts it.
 func (a *Agent) restartEngine(ctx context.Context) error {
-	return await.Until(ctx, restartPause, func() (bool, error) {
+	return await.Until(ctx, restartInterval, func() (bool, error) {
 		err := a.withOutage(func(o *dockerd.Outage) error {
 			restarted, err := o.RestartAfterCrash(ctx, true)
 			if restarted {

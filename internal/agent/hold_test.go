@@ -66,7 +66,7 @@ func TestRestartEngine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		done := make(chan error, 1)
 		go func() { done <- a.restartEngine(t.Context()) }()
-		time.Sleep(2*restartPause + time.Second)
+		time.Sleep(2*restartInterval + time.Second)
 		if starts, errs := r.calls("start"), strings.Count(r.log.String(), "it does not come up"); starts != 3 || errs != 3 || len(done) > 0 {
 			t.Fatalf("%d starts, %d errors, %d results\n%s", starts, errs, len(done), r.log)
 		}
@@ -147,7 +147,7 @@ func TestKeepHeld(t *testing.T) {
 	c.listen(http.StatusInternalServerError) // its host was rebooted
 	r.start()
 	require.Until(r, "it is stopped again", func() bool { return r.calls("stop") == 2 })
-	require.Until(r, "and that is told", func() bool {
+	require.Until(r, "and that is logged", func() bool {
 		return strings.Contains(r.log.String(), "the agent stopped it again") && strings.Contains(r.log.String(), "recovery=token")
 	})
 }

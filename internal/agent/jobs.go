@@ -21,9 +21,9 @@ import (
 )
 
 const (
-	// claimFor is how long to retry a claim while the swarm does not answer.
-	claimFor   = time.Minute
-	claimPause = 5 * time.Second
+	// claimTimeout is how long to retry a claim while the swarm does not answer.
+	claimTimeout  = time.Minute
+	claimInterval = 5 * time.Second
 )
 
 // concurrencyGroup returns the group of a command. Two commands of one group never run at the
@@ -70,7 +70,7 @@ func (a *Agent) job(ctx context.Context, slot schedule.Slot) schedule.Run {
 	}
 	a.log.Info("a schedule begins", "schedule", s.Name, "run", strings.Join(s.Run, " "), "slot", slot.At)
 	begin := time.Now()
-	e := a.program.run(ctx, keptOutput, nil, s.Run...)
+	e := a.program.run(ctx, maxKeptOutput, nil, s.Run...)
 	a.recordJob(s, begin, e)
 	return schedule.Run{Exit: e.exit, Error: e.err}
 }
@@ -87,9 +87,9 @@ func scheduleOf(c *config.Config, name string) (config.Schedule, bool) {
 
 // claim retries, because an election takes some seconds.
 func (a *Agent) claim(ctx context.Context, slot schedule.Slot) (mine bool, by string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, claimFor)
+	ctx, cancel := context.WithTimeout(ctx, claimTimeout)
 	defer cancel()
-	_ = await.Until(ctx, claimPause, func() (bool, error) {
+	_ = await.Until(ctx, claimInterval, func() (bool, error) {
 		var id string
 		if id, err = a.identity.NodeID(); err == nil {
 			mine, by, err = lease.Claim(ctx, a.client, slot.Schedule, slot.At, id)

@@ -63,7 +63,7 @@ func childMain(args []string) int {
 		fmt.Fprintln(os.Stderr, "swarmdr: stderr does not count")
 		return 6
 	case "much":
-		fmt.Print(strings.Repeat("x", keptOutput+1))
+		fmt.Print(strings.Repeat("x", maxKeptOutput+1))
 	case "kill":
 		fmt.Fprintln(os.Stderr, "level=INFO msg=working")
 		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
@@ -78,7 +78,7 @@ func childMain(args []string) int {
 // childAnswer records the call and prints the file named like the topic. Without that file,
 // the voters are an error and the other answers are empty.
 func childAnswer(topic string) int {
-	dir := os.Getenv(fakeEnv + "TOLD")
+	dir := os.Getenv(fakeEnv + "DIR")
 	note, err := os.OpenFile(filepath.Join(dir, "asked"), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err == nil {
 		fmt.Fprintln(note, strings.Join(os.Args[3:], " "))
@@ -132,12 +132,12 @@ func childEvidence(args []string) int {
 
 // childWait says that it runs, and ends orderly when it is told to.
 func childWait(file string) int {
-	told := make(chan os.Signal, 1)
-	signal.Notify(told, syscall.SIGTERM)
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGTERM)
 	if err := os.WriteFile(file, []byte("runs"), 0o600); err != nil {
 		return 1
 	}
-	<-told
+	<-signals
 	time.Sleep(100 * time.Millisecond)
 	if err := os.WriteFile(file, []byte("the engine is up"), 0o600); err != nil {
 		return 1
@@ -168,7 +168,7 @@ func newRig(t *testing.T) *rig {
 	c.Agent.Listen, c.Agent.Socket = "", filepath.Join(dir, "agent.sock")
 	self, err := os.Executable()
 	require.NoError(t, err)
-	r.cfg, r.program = c, program{path: self, env: append(os.Environ(), fakeEnv+"=yes", fakeEnv+"TOLD="+dir)}
+	r.cfg, r.program = c, program{path: self, env: append(os.Environ(), fakeEnv+"=yes", fakeEnv+"DIR="+dir)}
 	r.options = host.Options{Version: "test", ConfigFile: filepath.Join(dir, "config.yaml"), DockerHost: "unix://" + filepath.Join(dir, "docker.sock")}
 	return r
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
-const targetsRetry = time.Minute
+const targetsRetryInterval = time.Minute
 
 // notifier keeps a notify.Notifier for the current configuration. Only the watcher calls
 // update.
@@ -59,7 +59,7 @@ func (t *notifier) run(ctx context.Context) error {
 }
 
 func (t *notifier) waitForRetry(ctx context.Context) {
-	timer := time.NewTimer(targetsRetry)
+	timer := time.NewTimer(targetsRetryInterval)
 	defer timer.Stop()
 	select {
 	case <-ctx.Done():

@@ -11,11 +11,11 @@ import (
 )
 
 const (
-	storeEvery   = 5 * time.Minute
-	changesEvery = 10 * time.Minute
+	storeInterval   = 5 * time.Minute
+	changesInterval = 10 * time.Minute
 	// maxAnswer limits the output of a child, in bytes.
-	maxAnswer    = 1 << 20
-	observeLimit = 5 * time.Minute
+	maxAnswer      = 1 << 20
+	observeTimeout = 5 * time.Minute
 	// After each child, an observer pauses for idleFactor times the child's processor time.
 	// Both observers together then use 0.1 % of a core.
 	idleFactor  = 2000
@@ -59,17 +59,17 @@ func (o observation) errorText() string {
 
 // observer runs a child periodically and keeps its latest output.
 type observer struct {
-	a      *Agent
-	every  time.Duration
-	topic  string
-	limit  time.Duration
-	woken  chan struct{}
-	latest atomic.Pointer[observation]
-	fails  errorLatch
+	a           *Agent
+	minInterval time.Duration
+	topic       string
+	timeout     time.Duration
+	woken       chan struct{}
+	latest      atomic.Pointer[observation]
+	fails       errorLatch
 }
 
-func newObserver(a *Agent, every time.Duration, topic string) *observer {
-	return &observer{a: a, every: every, topic: topic, limit: observeLimit, woken: make(chan struct{}, 1)}
+func newObserver(a *Agent, minInterval time.Duration, topic string) *observer {
+	return &observer{a: a, minInterval: minInterval, topic: topic, timeout: observeTimeout, woken: make(chan struct{}, 1)}
 }
 
 func (o *observer) wake() { trySend(o.woken) }
@@ -103,18 +103,18 @@ func (o *observer) run(ctx context.Context) error {
 }
 
 // interval returns the pause after a child that used this much processor time.
-func (o *observer) interval(used time.Duration) time.Duration {
+func (o *observer) interval(cpu time.Duration) time.Duration {
 	if o.last().err != nil {
-		return o.every
+		return o.minInterval
 	}
-	return max(o.every, min(idleFactor*used, maxInterval))
+	return max(o.minInterval, min(idleFactor*cpu, maxInterval))
 }
 
 // refresh returns the child's processor time. After a failure it keeps the old data.
 func (o *observer) refresh(ctx context.Context) time.Duration {
-	result, used, err := o.a.program.query(ctx, o.limit, o.topic, "--dir", o.a.dir)
+	result, cpu, err := o.a.program.query(ctx, o.timeout, o.topic, "--dir", o.a.dir)
 	if ctx.Err() != nil {
-		return used
+		return cpu
 	}
 	if o.fails.isNew(err) {
 		o.a.log.Warn("a background read failed", "look", o.topic, "err", err)
@@ -124,7 +124,7 @@ func (o *observer) refresh(ctx context.Context) time.Duration {
 	}
 	o.latest.Store(&observation{result, err})
 	o.a.watcher.wake()
-	return used
+	return cpu
 }
 
 // errorLatch lets a repeated failure be logged only once.

@@ -31,7 +31,7 @@ func TestStoreFails(t *testing.T) {
 	}
 	a.store.refresh(t.Context())
 	if n := strings.Count(r.log.String(), "a background read failed"); n != 1 {
-		t.Errorf("it was told %d times\n%s", n, r.log)
+		t.Errorf("it was logged %d times\n%s", n, r.log)
 	}
 	if n := r.calls("store --dir " + a.dir); n != 3 {
 		t.Errorf("asked %d times for the directory", n)
@@ -60,7 +60,7 @@ func TestObserverTimeout(t *testing.T) {
 	r := newRig(t)
 	r.program.env = append(r.program.env, fakeEnv+"SLOW=yes")
 	a := r.ready()
-	a.changes.limit = 10 * time.Millisecond
+	a.changes.timeout = 10 * time.Millisecond
 	a.changes.refresh(t.Context())
 	if text := a.watcher.report().ChangesError; !strings.Contains(text, "longer than its timeout") || !strings.Contains(r.log.String(), "a background read failed") {
 		t.Errorf("%q\n%s", text, r.log)
@@ -74,10 +74,10 @@ func TestObserverInterval(t *testing.T) {
 		err  error
 		want time.Duration
 	}{
-		{100 * time.Millisecond, nil, storeEvery},
+		{100 * time.Millisecond, nil, storeInterval},
 		{500 * time.Millisecond, nil, 1000 * time.Second},
 		{time.Minute, nil, maxInterval},
-		{30 * time.Second, errors.New("no route"), storeEvery},
+		{30 * time.Second, errors.New("no route"), storeInterval},
 	} {
 		a.store.latest.Store(&observation{err: c.err})
 		if got := a.store.interval(c.used); got != c.want {

@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	rootsEvery = 15 * time.Second
-	// rootsPause is the least time between two reads of the log.
-	rootsPause = time.Minute
-	rootsLimit = 5 * time.Second
+	rootsInterval = 15 * time.Second
+	// rootsReadInterval is the least time between two reads of the log.
+	rootsReadInterval = time.Minute
+	rootsTimeout      = 5 * time.Second
 )
 
 // roots tracks the swarm's CA certificates; a node's own files may lag behind a rotation.
@@ -37,13 +37,13 @@ func (r *roots) list() []*x509.Certificate {
 func (r *roots) run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		r.refresh(ctx)
-		_ = await.Sleep(ctx, rootsEvery)
+		_ = await.Sleep(ctx, rootsInterval)
 	}
 	return nil
 }
 
 func (r *roots) refresh(ctx context.Context) {
-	limited, cancel := context.WithTimeout(ctx, rootsLimit)
+	limited, cancel := context.WithTimeout(ctx, rootsTimeout)
 	defer cancel()
 	cluster, err := r.a.client.Cluster(limited)
 	if err == nil && !cluster.Rotating {
@@ -51,10 +51,10 @@ func (r *roots) refresh(ctx context.Context) {
 		r.set([]byte(cluster.Root))
 		return
 	}
-	if err != nil && r.settled || time.Since(r.readAt) < rootsPause {
+	if err != nil && r.settled || time.Since(r.readAt) < rootsReadInterval {
 		return
 	}
-	answer, _, err := r.a.program.query(ctx, logReadLimit, topicRoots, "--dir", r.a.dir)
+	answer, _, err := r.a.program.query(ctx, logReadTimeout, topicRoots, "--dir", r.a.dir)
 	r.readAt = time.Now()
 	if err != nil {
 		if ctx.Err() == nil {

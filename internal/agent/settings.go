@@ -76,7 +76,7 @@ func (a *Agent) exchangeWith(ctx context.Context, voter rpc.Peer) error {
 	if err != nil {
 		return err
 	}
-	signer, err := a.fleet.ExchangeSigners(ctx, a.agentOfVoter(voter), own)
+	signer, err := a.agents.ExchangeSigners(ctx, a.agentOfVoter(voter), own)
 	if err != nil {
 		return err
 	}

@@ -25,10 +25,10 @@ import (
 var _ rpc.Shipper = (*Agent)(nil)
 
 const (
-	// shippingRetry is the pause before stores or keys that did not open are tried again.
-	shippingRetry = 10 * time.Second
-	// rosterWait is how long shipping waits for the first check to find the other managers.
-	rosterWait = 2 * time.Second
+	// shippingRetryInterval is the pause before stores or keys that did not open are tried again.
+	shippingRetryInterval = 10 * time.Second
+	// rosterTimeout is how long shipping waits for the first check to find the other managers.
+	rosterTimeout = 2 * time.Second
 )
 
 // shipping runs the shipper of the current configuration. It is part of the agent's
@@ -75,7 +75,7 @@ func (a *Agent) shipWith(ctx context.Context, h *host.Host) {
 	}
 	for begin := time.Now(); err != nil; o, err = ship.HostOptions(h, host.Recipients{}) {
 		a.shipping.status.Store(new(failedShipping(&h.Config, err, begin)))
-		if await.Sleep(ctx, shippingRetry) != nil {
+		if await.Sleep(ctx, shippingRetryInterval) != nil {
 			return
 		}
 	}
@@ -86,7 +86,7 @@ func (a *Agent) shipWith(ctx context.Context, h *host.Host) {
 	}
 	s := ship.New(o)
 	a.shipping.status.Store(new(s.Status))
-	soon, cancel := context.WithTimeout(ctx, rosterWait)
+	soon, cancel := context.WithTimeout(ctx, rosterTimeout)
 	defer cancel()
 	// If the time runs out, two managers ship for a while.
 	_ = await.Done(soon, func() (bool, error) { return len(a.roster.Peers()) > 0, nil })
@@ -132,7 +132,7 @@ func (a *Agent) shippingPeers(ctx context.Context) (all []rpc.ShippingStatus) {
 		return nil
 	}
 	var mu sync.Mutex
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	self := a.name()
 	for _, p := range a.roster.Peers() {
 		host, _, err := net.SplitHostPort(p.Addr)
@@ -140,15 +140,15 @@ func (a *Agent) shippingPeers(ctx context.Context) (all []rpc.ShippingStatus) {
 			continue
 		}
 		p.Addr = net.JoinHostPort(host, port)
-		asking.Go(func() {
-			if status, err := a.fleet.Shipping(ctx, p); err == nil {
+		wg.Go(func() {
+			if status, err := a.agents.Shipping(ctx, p); err == nil {
 				mu.Lock()
 				defer mu.Unlock()
 				all = append(all, status)
 			}
 		})
 	}
-	asking.Wait()
+	wg.Wait()
 	return all
 }
 

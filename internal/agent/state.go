@@ -73,52 +73,52 @@ func loadState(path string, log *slog.Logger) *state {
 	return &state{path: path, log: log, data: *cmp.Or(data, &stateFile{})}
 }
 
-func (m *state) members() health.Members {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.data.restore()
+func (s *state) members() health.Members {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.data.restore()
 }
 
-func (m *state) fromLog() bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.data.Logged
+func (s *state) fromLog() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.data.Logged
 }
 
-func (m *state) setMembers(known health.Members) { m.set(known, false) }
+func (s *state) setMembers(known health.Members) { s.set(known, false) }
 
-func (m *state) setMembersFromLog(known health.Members) { m.set(known, true) }
+func (s *state) setMembersFromLog(known health.Members) { s.set(known, true) }
 
-func (m *state) set(known health.Members, logged bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.data.savedMembers, m.data.Logged = saveMembers(known), logged
-	m.save()
+func (s *state) set(known health.Members, logged bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.data.savedMembers, s.data.Logged = saveMembers(known), logged
+	s.save()
 }
 
-func (m *state) drill() *health.Drill {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.data.Drill
+func (s *state) drill() *health.Drill {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.data.Drill
 }
 
-func (m *state) setDrill(d *health.Drill) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.data.Drill = d
-	m.save()
+func (s *state) setDrill(d *health.Drill) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.data.Drill = d
+	s.save()
 }
 
 // save writes the file only if the data has changed.
-func (m *state) save() {
-	data, err := json.MarshalIndent(m.data, "", "  ")
-	if err == nil && !bytes.Equal(data, m.saved) {
-		err = durable.WriteFile(m.path, data, 0o600)
+func (s *state) save() {
+	data, err := json.MarshalIndent(s.data, "", "  ")
+	if err == nil && !bytes.Equal(data, s.saved) {
+		err = durable.WriteFile(s.path, data, 0o600)
 	}
-	if m.saveErr.isNew(err) {
-		m.log.Error("the state of the agent cannot be saved", "err", err)
+	if s.saveErr.isNew(err) {
+		s.log.Error("the state of the agent cannot be saved", "err", err)
 	}
 	if err == nil {
-		m.saved = data
+		s.saved = data
 	}
 }

@@ -11,25 +11,25 @@ import (
 
 // systemd sends sd_notify(3) messages, if systemd runs the agent.
 type systemd struct {
-	log   *slog.Logger
-	every time.Duration // a third of the watchdog's limit; 0 without one
-	ready bool
+	log      *slog.Logger
+	interval time.Duration // a third of the watchdog's timeout; 0 without one
+	ready    bool
 }
 
 func newSystemd(log *slog.Logger) *systemd {
 	s := &systemd{log: log}
-	limit, err := daemon.SdWatchdogEnabled(false)
+	timeout, err := daemon.SdWatchdogEnabled(false)
 	if err != nil {
 		log.Warn("cannot notify the systemd watchdog", "err", err)
 	}
-	s.every = limit / 3
+	s.interval = timeout / 3
 	return s
 }
 
 // alive feeds the watchdog. The main loop calls it after each check.
 func (s *systemd) alive(status string) {
 	text := "STATUS=" + oneLine(status)
-	if s.every > 0 {
+	if s.interval > 0 {
 		text += "\n" + daemon.SdNotifyWatchdog
 	}
 	if !s.ready {

@@ -25,7 +25,7 @@ func TestSystemd(t *testing.T) {
 	t.Setenv("NOTIFY_SOCKET", path)
 	t.Setenv("WATCHDOG_USEC", "90000000")
 	t.Setenv("WATCHDOG_PID", strconv.Itoa(os.Getpid()))
-	heard := func() string {
+	receive := func() string {
 		t.Helper()
 		require.NoError(t, l.SetReadDeadline(time.Now().Add(time.Minute)))
 		buf := make([]byte, 1000)
@@ -34,27 +34,27 @@ func TestSystemd(t *testing.T) {
 		return string(buf[:n])
 	}
 	s := newSystemd(slog.Default())
-	if s.every != 30*time.Second {
-		t.Errorf("every %v", s.every)
+	if s.interval != 30*time.Second {
+		t.Errorf("every %v", s.interval)
 	}
 	s.alive("all is\nMAINPID=1")
-	if got := heard(); got != "STATUS=all is MAINPID=1\nWATCHDOG=1\nREADY=1" {
+	if got := receive(); got != "STATUS=all is MAINPID=1\nWATCHDOG=1\nREADY=1" {
 		t.Errorf("first %q", got)
 	}
 	s.alive("all is well")
-	if got := heard(); got != "STATUS=all is well\nWATCHDOG=1" {
+	if got := receive(); got != "STATUS=all is well\nWATCHDOG=1" {
 		t.Errorf("second %q", got)
 	}
 	s.reloading()
-	if got := heard(); !strings.HasPrefix(got, "RELOADING=1\nMONOTONIC_USEC=") {
+	if got := receive(); !strings.HasPrefix(got, "RELOADING=1\nMONOTONIC_USEC=") {
 		t.Errorf("reload %q", got)
 	}
 	s.alive("")
-	if got := heard(); !strings.HasSuffix(got, "READY=1") {
+	if got := receive(); !strings.HasSuffix(got, "READY=1") {
 		t.Errorf("after reload %q", got)
 	}
 	s.stopping()
-	if got := heard(); got != "STOPPING=1" {
+	if got := receive(); got != "STOPPING=1" {
 		t.Errorf("stop %q", got)
 	}
 }

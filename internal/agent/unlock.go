@@ -149,7 +149,7 @@ func (a *Agent) collectBallots(ctx context.Context) []ballot {
 	for i, p := range others {
 		wg.Go(func() {
 			port := probe.Peers(ctx, []string{p.Addr}, 0)[0]
-			vote, err := a.fleet.UnlockVote(ctx, a.agentOfVoter(p))
+			vote, err := a.agents.UnlockVote(ctx, a.agentOfVoter(p))
 			ballots[i] = ballot{
 				name: cmp.Or(p.Hostname, p.NodeID), vote: vote, running: port.Err == nil || port.Slow(),
 				foreign: errors.Is(err, rpc.ErrRefused) || errors.Is(err, rpc.ErrUntrusted) || errors.Is(err, rpc.ErrImpostor),

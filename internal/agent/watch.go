@@ -76,8 +76,8 @@ func (w *watcher) waitForNextCheck(ctx context.Context) {
 
 func (w *watcher) untilNextCheck(now time.Time) time.Duration {
 	every := time.Duration(w.a.config().Agent.Interval)
-	if w.sd.every > 0 {
-		every = min(every, w.sd.every)
+	if w.sd.interval > 0 {
+		every = min(every, w.sd.interval)
 	}
 	return now.Truncate(every).Add(every).Sub(now)
 }

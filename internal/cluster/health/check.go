@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// DefaultLimit bounds a check, except for reading a large log and waiting for a leader.
-	DefaultLimit = 1400 * time.Millisecond
-	// apiShare is the part of the limit that the API gets before the probes start. Without a
+	// DefaultTimeout bounds a check, except for reading a large log and waiting for a leader.
+	DefaultTimeout = 1400 * time.Millisecond
+	// apiShare is the part of the timeout that the API gets before the probes start. Without a
 	// leader it takes 20 s to fail.
 	apiShare = 0.5
 	// minProbeTime is left for the probes even after a slow API or log. It allows a round trip
@@ -67,7 +67,7 @@ type Options struct {
 	Autopilot []quorum.Finding
 	ZoneLabel string        // the node label that names the zone
 	Rates     quorum.Rates  // if zero, the monitor measures them
-	Limit     time.Duration // DefaultLimit if 0
+	Timeout   time.Duration // DefaultTimeout if 0
 
 	// Monitor.Check sets these.
 	Engine Engine
@@ -87,19 +87,19 @@ type Result struct {
 }
 
 func check(ctx context.Context, o Options) (Result, error) {
-	if o.Limit <= 0 {
-		o.Limit = DefaultLimit
+	if o.Timeout <= 0 {
+		o.Timeout = DefaultTimeout
 	}
 	begin := time.Now()
-	end := begin.Add(o.Limit)
+	end := begin.Add(o.Timeout)
 	api := startAPIQuery(ctx, o.Engine)
 	defer api.stop()
 	f, err := o.findVoters(ctx, api, end)
 	if err != nil {
 		return Result{}, err
 	}
-	if least := time.Now().Add(minProbeTime); end.Before(least) {
-		end = least
+	if earliest := time.Now().Add(minProbeTime); end.Before(earliest) {
+		end = earliest
 	}
 	probing, cancel := context.WithDeadline(ctx, end)
 	defer cancel()
@@ -147,7 +147,7 @@ type agentReply struct {
 // findVoters uses the API, then the known voters, then the log. Only the API shows the
 // leader and ghosts.
 func (o *Options) findVoters(ctx context.Context, api *apiQuery, end time.Time) (*survey, error) {
-	first, cancel := context.WithTimeout(ctx, time.Duration(float64(o.Limit)*apiShare))
+	first, cancel := context.WithTimeout(ctx, time.Duration(float64(o.Timeout)*apiShare))
 	defer cancel()
 	st, err := o.Engine.Status(first)
 	if err == nil && st.State == engine.StateInactive && !o.hasLog(ctx) {

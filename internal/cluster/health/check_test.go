@@ -201,7 +201,7 @@ func TestCheckInNoSwarm(t *testing.T) {
 	}
 	lost := errors.New("no log")
 	_, err := health.Check(t.Context(), health.Options{
-		Engine: api{hangs: true}, Limit: 200 * time.Millisecond,
+		Engine: api{hangs: true}, Timeout: 200 * time.Millisecond,
 		Log: func(context.Context) (health.Members, error) { return health.Members{}, lost },
 	})
 	if !errors.Is(err, lost) {

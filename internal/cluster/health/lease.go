@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	leaseLimit = time.Second
+	leaseTimeout = time.Second
 	// abandonedAfter is the number of TTLs without a renewal after which a lease is ignored.
 	abandonedAfter = 10
 )
 
 // readLease returns nil if the lease is free, and last if it cannot be read.
 func readLease(ctx context.Context, s lease.Store, last *Lease) *Lease {
-	ctx, cancel := context.WithTimeout(ctx, leaseLimit)
+	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
 	defer cancel()
 	h, err := lease.Current(ctx, s)
 	if err != nil {
@@ -69,13 +69,13 @@ func (l *Lease) work(now time.Time) *quorum.Work {
 	return &quorum.Work{Text: text, Node: l.Node}
 }
 
-// outageLimit is how long a stop for a backup counts as planned. The guard tries to start
+// maxOutageAge is how long a stop for a backup counts as planned. The guard tries to start
 // the engine for that long; an older record is stale.
-const outageLimit = 10 * time.Minute
+const maxOutageAge = 10 * time.Minute
 
 // plannedOutage reports whether swarmdr has stopped this engine and is bringing it back.
 func (local Local) plannedOutage() bool {
-	return !local.OutageSince.IsZero() && local.At.Sub(local.OutageSince) < outageLimit
+	return !local.OutageSince.IsZero() && local.At.Sub(local.OutageSince) < maxOutageAge
 }
 
 // work returns the operation that is stopping managers, or nil. Nobody can read the

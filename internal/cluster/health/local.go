@@ -26,8 +26,8 @@ type LocalOptions struct {
 	Key func(ctx context.Context) (unlock.Key, error)
 	// Escrow reports whether recipients for an escrow are configured.
 	Escrow func() bool
-	// Limit is DefaultLimit if 0.
-	Limit time.Duration
+	// Timeout is DefaultTimeout if 0.
+	Timeout time.Duration
 }
 
 // Inspector reads the state of this manager. It remembers where the log ended and that the
@@ -44,8 +44,8 @@ type Inspector struct {
 
 // NewInspector returns an Inspector without reading anything.
 func NewInspector(o LocalOptions) *Inspector {
-	if o.Limit <= 0 {
-		o.Limit = DefaultLimit
+	if o.Timeout <= 0 {
+		o.Timeout = DefaultTimeout
 	}
 	return &Inspector{o: o}
 }
@@ -55,7 +55,7 @@ func NewInspector(o LocalOptions) *Inspector {
 //
 // The first call reads up to 64 MB of the log, later calls only what is new.
 func (l *Inspector) Inspect(ctx context.Context) (Local, error) {
-	ctx, cancel := context.WithTimeout(ctx, l.o.Limit)
+	ctx, cancel := context.WithTimeout(ctx, l.o.Timeout)
 	defer cancel()
 	local := &Local{At: time.Now(), Version: l.o.Version}
 	local.Hostname, _ = os.Hostname()

@@ -11,8 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
-// statusLimit bounds the request for the engine's status. Without a leader it takes 20 s.
-const statusLimit = 700 * time.Millisecond
+// statusTimeout bounds the request for the engine's status. Without a leader it takes 20 s.
+const statusTimeout = 700 * time.Millisecond
 
 // MonitorOptions configure a Monitor.
 type MonitorOptions struct {
@@ -20,9 +20,9 @@ type MonitorOptions struct {
 	// FindDir does if the engine fails.
 	Local   LocalOptions
 	FindDir func(cause error) (string, error)
-	// ShareFor is how long callers share one inspection of this manager. If it is not 0,
+	// CacheTTL is how long callers share one inspection of this manager. If it is not 0,
 	// Monitor.Local is safe for concurrent use.
-	ShareFor time.Duration
+	CacheTTL time.Duration
 	// OnVoters, if set, gets the voters from the API before their agents are queried.
 	OnVoters func(Members)
 }
@@ -41,13 +41,13 @@ type Monitor struct {
 
 // NewMonitor returns a Monitor without contacting anything.
 func NewMonitor(client *engine.Client, o MonitorOptions) *Monitor {
-	return &Monitor{o: o, api: monitorEngine{Client: client, shareFor: o.ShareFor, onVoters: o.OnVoters}}
+	return &Monitor{o: o, api: monitorEngine{Client: client, cacheTTL: o.CacheTTL, onVoters: o.OnVoters}}
 }
 
 // Check queries the API, all managers and their agents in parallel, and judges the replies. It
 // fails with ErrNoSwarm, or if neither the API nor the log names the voters.
 func (m *Monitor) Check(ctx context.Context, o Options) (Result, error) {
-	if m.o.ShareFor == 0 {
+	if m.o.CacheTTL == 0 {
 		m.api.status = Cache[engine.Status]{}
 	}
 	o.Engine, o.Self = &m.api, m.Local
@@ -64,10 +64,10 @@ func (m *Monitor) Check(ctx context.Context, o Options) (Result, error) {
 
 // Local inspects this manager. Its errors are those of Dir and Inspector.Inspect.
 func (m *Monitor) Local(ctx context.Context) (Local, error) {
-	if m.o.ShareFor > 0 {
+	if m.o.CacheTTL > 0 {
 		ctx = context.WithoutCancel(ctx) // others wait for the result
 	}
-	return m.local.Get(m.o.ShareFor, func() (Local, error) {
+	return m.local.Get(m.o.CacheTTL, func() (Local, error) {
 		if m.inspector == nil {
 			dir, err := m.Dir(ctx)
 			if err != nil {
@@ -93,20 +93,20 @@ func (m *Monitor) Dir(ctx context.Context) (string, error) {
 	return filepath.Join(st.DataRoot, "swarm"), nil
 }
 
-// monitorEngine caches the status for shareFor or, if that is 0, until the next check.
+// monitorEngine caches the status for cacheTTL or, if that is 0, until the next check.
 type monitorEngine struct {
 	*engine.Client
-	shareFor time.Duration
+	cacheTTL time.Duration
 	onVoters func(Members)
 	status   Cache[engine.Status]
 }
 
 func (e *monitorEngine) Status(ctx context.Context) (engine.Status, error) {
-	if e.shareFor > 0 {
+	if e.cacheTTL > 0 {
 		ctx = context.WithoutCancel(ctx)
 	}
-	return e.status.Get(cmp.Or(e.shareFor, math.MaxInt64), func() (engine.Status, error) {
-		ctx, cancel := context.WithTimeout(ctx, statusLimit)
+	return e.status.Get(cmp.Or(e.cacheTTL, math.MaxInt64), func() (engine.Status, error) {
+		ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 		defer cancel()
 		return e.Client.Status(ctx)
 	})
