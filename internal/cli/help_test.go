@@ -2,6 +2,9 @@ package cli
 
 import (
 	"bytes"
+	"fmt"
+	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -33,14 +36,30 @@ func testTree(t *testing.T) *cobra.Command {
 	return newRootCommand(&terminal.Streams{In: strings.NewReader(""), Out: &bytes.Buffer{}, Err: &bytes.Buffer{}})
 }
 
+func commandName(c *cobra.Command) string { return strings.TrimPrefix(c.CommandPath(), "swarmdr ") }
+
+// allCommands is written out, so that a command cannot vanish from the tree, and with it
+// from the tests and the generated reference.
+var allCommands = []string{
+	"agent", "agent run", "autopilot", "autopilot pause", "autopilot resume", "backup", "config check",
+	"config reference", "drill", "drill verify", "key check", "key escrow", "key new", "key open",
+	"key rotate", "key strip", "key unlock", "lab down", "lab exec", "lab heal", "lab kill", "lab ls",
+	"lab partition", "lab start", "lab stop", "lab up", "log diff", "log export config",
+	"log export secret", "log export service", "log export stack", "log rewind", "log show", "log state",
+	"log verify", "metrics", "notify test", "quorum", "recover evidence", "recover plan",
+	"recover rollback", "recover run", "recover status", "recover undelete", "recover unfence",
+	"recover worker", "runbook", "setup", "ship", "snapshot copy", "snapshot drain", "snapshot expire",
+	"snapshot fetch", "snapshot list", "snapshot protect", "snapshot reseal", "snapshot show",
+	"snapshot unprotect", "snapshot verify", "status", "store check", "version",
+}
+
 // TestHelpIsComplete: the help of every command ends in its exit codes and shows
 // an example; every flag says what it is for.
 func TestHelpIsComplete(t *testing.T) {
 	all := commands(testTree(t))
-	if len(all) < 18 {
-		t.Errorf("%d commands, want 18 or more", len(all))
-	}
+	var names []string
 	for _, c := range all {
+		names = append(names, commandName(c))
 		t.Run(c.CommandPath(), func(t *testing.T) {
 			if c.Short == "" || strings.HasSuffix(c.Short, ".") {
 				t.Errorf("short help %q", c.Short)
@@ -58,6 +77,9 @@ func TestHelpIsComplete(t *testing.T) {
 			})
 			checkExample(t, c)
 		})
+	}
+	if !slices.Equal(names, allCommands) {
+		t.Errorf("the commands are\n%q, want\n%q", names, allCommands)
 	}
 }
 
@@ -108,27 +130,48 @@ func shellWords(line string) []string {
 	return words
 }
 
-// TestFlagsMeanTheSame: a flag that several commands have is spelt and explained
-// alike in all of them.
+// flagVariants lists the flags that mean something else in some commands. The commands of
+// an inner list agree with each other, and so do all that are not listed. A name also
+// stands for its subcommands.
+var flagVariants = map[string][][]string{
+	"all":             {{"backup"}, {"log diff"}, {"snapshot copy"}},
+	"at":              {{"log export"}},
+	"dir":             {{"key escrow"}, {"lab"}, {"recover evidence"}, {"recover plan", "recover run"}, {"recover worker"}},
+	"dockerd":         {{"lab up"}},
+	"every":           {{"quorum"}},
+	"managers":        {{"lab up"}},
+	"out":             {{"log export config", "log export secret"}, {"log export service", "log export stack"}, {"log rewind"}, {"snapshot fetch"}},
+	"timeout":         {{"lab stop"}},
+	"to":              {{"log rewind"}, {"log show"}, {"snapshot copy"}},
+	"unlock-key-file": {{"setup"}, {"snapshot fetch", "snapshot verify"}},
+}
+
+// extraFormat matches a format of --output that only one command has.
+var extraFormat = regexp.MustCompile(`table, json or \w+`)
+
+// TestFlagsMeanTheSame checks that a flag has the same shorthand, type, default and usage in
+// all commands, apart from flagVariants, and that each of those variants is needed.
 func TestFlagsMeanTheSame(t *testing.T) {
-	shared := map[string]*pflag.Flag{}
+	definitions := map[string]map[int]string{} // by flag and variant; -1 is the unlisted one
 	for _, c := range commands(testTree(t)) {
-		if c.Parent().Name() == "lab" {
-			continue // --dir is another thing there
-		}
+		isNamed := func(name string) bool { return strings.HasPrefix(commandName(c)+" ", name+" ") }
 		c.Flags().VisitAll(func(f *pflag.Flag) {
-			before := shared[f.Name]
-			shared[f.Name] = f
-			if before == nil || slices.Contains([]string{"dir", "out", "output", "to", "at", "all", "every", "unlock-key-file"}, f.Name) {
-				return // what is read or written differs, what all means, and how many keys are taken
+			variant := slices.IndexFunc(flagVariants[f.Name], func(names []string) bool { return slices.ContainsFunc(names, isNamed) })
+			got := fmt.Sprintf("-%s %s %q %q", f.Shorthand, f.Value.Type(), f.DefValue, extraFormat.ReplaceAllString(f.Usage, "table or json"))
+			if definitions[f.Name] == nil {
+				definitions[f.Name] = map[int]string{}
 			}
-			if before.Usage != f.Usage || before.Shorthand != f.Shorthand || before.DefValue != f.DefValue {
-				t.Errorf("--%s of %s: %q, -%s; elsewhere %q, -%s", f.Name, c.CommandPath(), f.Usage, f.Shorthand, before.Usage, before.Shorthand)
+			if want, seen := definitions[f.Name][variant]; !seen {
+				definitions[f.Name][variant] = got
+			} else if got != want {
+				t.Errorf("--%s of %s is %s, elsewhere %s", f.Name, commandName(c), got, want)
 			}
 		})
 	}
-	if shared["config"] == nil || shared["output"] == nil {
-		t.Error("no shared flags were seen")
+	for name, variants := range flagVariants {
+		if distinct := slices.Compact(slices.Sorted(maps.Values(definitions[name]))); len(distinct) != len(variants)+1 {
+			t.Errorf("--%s has %d definitions, want %d: %q", name, len(distinct), len(variants)+1, distinct)
+		}
 	}
 }
 
