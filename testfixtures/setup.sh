@@ -60,6 +60,7 @@ for what in "$@"; do
 		need systemd-nspawn systemd-container
 		need dbus-daemon dbus
 		need age age
+		need strace strace
 		need zstd zstd
 		need promtool prometheus
 		need aiosmtpd python3-aiosmtpd
@@ -76,7 +77,6 @@ for what in "$@"; do
 		need rclone rclone
 		need chromium chromium
 		need rpm rpm
-		need strace strace
 		;;
 	*)
 		echo "setup: unknown part $what" >&2

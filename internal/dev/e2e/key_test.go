@@ -5,7 +5,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -13,12 +12,12 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// keyStory is a fixture that keeps all that commands said, and the command
-// lines of all processes meanwhile, to look for keys in them at the end.
+// keyStory is a fixture that keeps the output of commands and the command lines of all
+// programs that they start, to look for keys in them at the end.
 type keyStory struct {
 	*fixture
-	said *strings.Builder
-	keys map[string]bool // all texts of keys that the swarm ever had
+	said, commandLines *strings.Builder
+	keys               map[string]bool // all texts of keys that the swarm ever had
 }
 
 func (k keyStory) with(t *testing.T) keyStory {
@@ -31,7 +30,7 @@ func (k keyStory) with(t *testing.T) keyStory {
 func (k keyStory) key(code int, args ...string) string {
 	k.Helper()
 	begin := time.Now()
-	out, stderr, got := k.try("m1", append([]string{"-v", "key"}, args...)...)
+	out, stderr, got := k.traced(append([]string{"-v", "key"}, args...)...)
 	k.said.WriteString(out + stderr)
 	if got != code {
 		k.Fatalf("swarmdr key %s: exit %d, want %d\n%s%s", strings.Join(args, " "), got, code, out, stderr)
@@ -99,10 +98,12 @@ func TestKeys(t *testing.T) {
 }
 
 func testKeys(t *testing.T, c swarmCase) {
-	k := keyStory{
-		newFixture(t, c.lab(3, 0)), &strings.Builder{}, map[string]bool{},
+	if _, err := exec.LookPath("strace"); err != nil {
+		tier.Missing(t, "strace")
 	}
-	commandLines := watchCommandLines(t)
+	k := keyStory{
+		newFixture(t, c.lab(3, 0)), &strings.Builder{}, &strings.Builder{}, map[string]bool{},
+	}
 	first := k.readKey(k.lab.UnlockKeyFile())
 	for _, part := range []struct {
 		name string
@@ -120,7 +121,7 @@ func testKeys(t *testing.T, c swarmCase) {
 		}
 	}
 	k.wantNoKey("what the commands said", k.said.String())
-	k.wantNoKey("a command line", commandLines())
+	k.wantNoKey("a command line", k.commandLines.String())
 	for _, name := range []string{"m1", "m2", "m3"} {
 		for path, content := range treeOf(t, k.stateDir(name)) {
 			k.wantNoKey(path, content)
@@ -155,43 +156,24 @@ func treeOf(t *testing.T, dir string) map[string]string {
 	return files
 }
 
-// watchCommandLines collects those of all processes until the returned
-// function is called. A command may be done within 20 ms, so it looks often; a
-// process that it has seen for a while is left alone.
-func watchCommandLines(t *testing.T) func() string {
-	t.Helper()
-	seen, looks, done := map[string]bool{}, map[string]int{}, make(chan struct{})
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		for {
-			names, _ := filepath.Glob("/proc/[0-9]*/cmdline")
-			for _, name := range names {
-				if looks[name]++; looks[name] > 50 {
-					continue
-				}
-				if line, err := os.ReadFile(name); err == nil {
-					seen[string(line)] = true
-				}
-			}
-			select {
-			case <-done:
-				return
-			case <-time.After(2 * time.Millisecond):
-			}
-		}
-	})
-	return func() string {
-		close(done)
-		wg.Wait()
-		all := ""
-		for line := range seen {
-			all += line + "\n"
-		}
-		if !strings.Contains(all, exe+"\x00") { // on a busy machine any one run may be missed
-			t.Error("not even the command under test was seen")
-		}
-		return all
+// traced runs swarmdr on m1 under strace, which records the arguments of every program
+// that it starts, however briefly that runs.
+func (k keyStory) traced(args ...string) (stdout, stderr string, code int) {
+	k.Helper()
+	trace := filepath.Join(k.TempDir(), "trace")
+	strace := []string{"-f", "--seccomp-bpf", "-qq", "-s", "131072", "-e", "trace=execve,execveat", "-e", "signal=none", "-o", trace, exe}
+	cmd := k.node("m1").Command(k.Context(), "strace", append(strace, args...)...)
+	var out, errs strings.Builder
+	cmd.Stdout, cmd.Stderr = &out, &errs
+	if err := cmd.Run(); cmd.ProcessState == nil {
+		k.Fatal(err)
 	}
+	lines := k.read(trace)
+	if !strings.Contains(lines, `"`+strings.Join(args, `", "`)+`"]`) {
+		k.Fatalf("the trace lacks the command itself:\n%s%s", lines, &errs)
+	}
+	k.commandLines.WriteString(lines)
+	return out.String(), errs.String(), cmd.ProcessState.ExitCode()
 }
 
 func (k keyStory) testUnlock(unlock.Key) {
@@ -244,7 +226,7 @@ func (k keyStory) wantEscrows(keys ...unlock.Key) {
 		if got := k.run(exec.Command("age", "-d", "-i", k.identity(), path)); got != key.Reveal()+"\n" {
 			k.Errorf("%s does not hold its key", path)
 		}
-		if got := k.run(exec.Command(exe, "key", "open", "-i", k.identity(), path)); got != key.Reveal()+"\n" {
+		if got, _, code := k.traced("key", "open", "-i", k.identity(), path); code != 0 || got != key.Reveal()+"\n" {
 			k.Errorf("key open of %s: another key", path)
 		}
 	}

@@ -8,8 +8,10 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/moby/moby/client"
 
@@ -210,5 +212,44 @@ func (l trapLab) testSecrets(then, commandLines string) {
 				l.Errorf("%s is in %s of %d bytes", what, where, len(text))
 			}
 		}
+	}
+}
+
+// watchCommandLines collects those of all processes until the returned
+// function is called. A command may be done within 20 ms, so it looks often; a
+// process that it has seen for a while is left alone.
+func watchCommandLines(t *testing.T) func() string {
+	t.Helper()
+	seen, looks, done := map[string]bool{}, map[string]int{}, make(chan struct{})
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for {
+			names, _ := filepath.Glob("/proc/[0-9]*/cmdline")
+			for _, name := range names {
+				if looks[name]++; looks[name] > 50 {
+					continue
+				}
+				if line, err := os.ReadFile(name); err == nil {
+					seen[string(line)] = true
+				}
+			}
+			select {
+			case <-done:
+				return
+			case <-time.After(2 * time.Millisecond):
+			}
+		}
+	})
+	return func() string {
+		close(done)
+		wg.Wait()
+		all := ""
+		for line := range seen {
+			all += line + "\n"
+		}
+		if !strings.Contains(all, exe+"\x00") { // on a busy machine any one run may be missed
+			t.Error("not even the command under test was seen")
+		}
+		return all
 	}
 }
