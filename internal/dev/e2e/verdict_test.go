@@ -120,19 +120,32 @@ func TestOwnWorkIsNoAlarm(t *testing.T) {
 }
 
 // TestColdBackupRestoresOverlay imitates an engine that comes back without overlay networks,
-// for the real fault comes by chance: a firewall closes port 7946 from the first stop to the second.
+// because the real fault comes by chance: a firewall closes port 7946 from the first stop to
+// the second.
 func TestColdBackupRestoresOverlay(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	f := newFixture(t, swarmCase{}.lab(3, 0)) // after an unlock the real fault could come on top
+	for name, autolock := range map[string]bool{"autolock": true, "open": false} {
+		t.Run(name, func(t *testing.T) { restoreOverlay(t, swarmCase{autolock: autolock}) })
+	}
+}
+
+func restoreOverlay(t *testing.T, c swarmCase) {
+	f := newFixture(t, c.lab(3, 0))
 	name := f.others(f.leader())[0]
-	const rule = "INPUT -i lo -p tcp --dport 7946 -j REJECT"
-	toggle := fmt.Sprintf(`stop: [sh, -c, 'iptables -w -D %s || iptables -w -A %[1]s; exec "$@"', sh, `, rule)
+	const rule, connect = "INPUT -i lo -p tcp --dport 7946 -j REJECT", "exec 3<>/dev/tcp/127.0.0.1/7946"
+	stops := filepath.Join(f.dir, "stops")
+	hook := fmt.Sprintf(`stop: [sh, -c, 'if [ -e %s ]; then iptables -w -D %s; else iptables -w -A %[2]s; fi; echo >>%[1]s; exec "$@"', sh, `, stops, rule)
 	config := f.node(name).ConfigFile()
-	f.write(config, strings.Replace(f.read(config), "stop: [", toggle, 1))
+	f.write(config, strings.Replace(f.read(config), "stop: [", hook, 1))
 
 	f.wantExit(0, "without overlay networks: restarting it", name, "backup", "--mode", "cold", "--recipient", f.recipient)
-	f.succeed(name, "exec 3<>/dev/tcp/127.0.0.1/7946")
 	f.wantAllUp()
+	// Each unlock may cause the real fault. The backup gives up after two restarts.
+	restarts := strings.Count(f.read(stops), "\n") - 1
+	_, code := f.shell(name, connect)
+	if repaired, realFault := code == 0 && restarts == 1, c.autolock && restarts == 2; !repaired && !realFault {
+		t.Errorf("after %d restarts, a connection to port 7946 exits with %d", restarts, code)
+	}
 }
 
 // awaitVerdict waits until `swarmdr quorum` on a host says all these words.
