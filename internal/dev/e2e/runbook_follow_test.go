@@ -3,8 +3,10 @@ package e2e
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
+	"time"
+
+	"github.com/moby/moby/client"
 
 	"github.com/swarmdr/swarmdr/docs/runbooks"
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
@@ -79,13 +81,13 @@ func (r *runbook) line(section, host, line string) {
 	filled := r.filled(line)
 	var out string
 	code := -1
-	run := func() bool {
+	run := func() (string, bool) {
 		out, code = r.shell(host, "{ "+filled+"\n} 2>&1")
-		return code == n.code || n.code == 0 && onlyGossip(out)
+		return out, code == n.code
 	}
 	if strings.Contains(line, "swarmdr quorum") {
-		r.waitFor(fmt.Sprintf("%s on %s: exit code %d", filled, host, n.code), run) // it tells of now
-	} else if !run() {
+		r.awaitQuorumLine(fmt.Sprintf("%s on %s: exit code %d", filled, host, n.code), run)
+	} else if _, ok := run(); !ok {
 		r.Fatalf("%s, %s, on %s: %s: exit %d, want %d", r.name, section, host, filled, code, n.code)
 	}
 	n.out = out
@@ -102,14 +104,49 @@ func (r *runbook) line(section, host, line string) {
 	}
 }
 
-// onlyGossip: all that quorum finds is a closed port of the overlay networks. On
-// a machine under load an engine that was unlocked opens it at times only after
-// a restart (seen on 20.10.24); what the runbooks tell to look at is well.
-func onlyGossip(quorum string) bool {
-	found := regexp.MustCompile(`(?m)^  !.*$`).FindAllString(quorum, -1)
-	return len(found) > 0 && !slices.ContainsFunc(found, func(line string) bool {
-		return !strings.Contains(line, "port 7946/tcp of ")
-	})
+var gossipClosed = regexp.MustCompile(`port 7946/tcp of (\S+) is closed`)
+
+// awaitQuorumLine repeats a `swarmdr quorum` until it has the right exit code. On a busy
+// machine, port 7946 may stay closed after an unlock (seen on 20.10.24). The runbook for
+// that finding says to restart dockerd there, so the test does.
+func (r *runbook) awaitQuorumLine(what string, run func() (out string, ok bool)) {
+	r.Helper()
+	const maxRestarts, gossipTimeout = 8, 30 * time.Second
+	for restarts := 0; ; restarts++ {
+		closed, since, ok := "", time.Now(), false
+		r.waitFor(what, func() bool {
+			var out, name string
+			out, ok = run()
+			if found := gossipClosed.FindStringSubmatch(out); found != nil {
+				name = found[1]
+			}
+			if name == "" || name != closed {
+				closed, since = name, time.Now()
+			}
+			return ok || time.Since(since) > gossipTimeout
+		})
+		if ok {
+			return
+		}
+		if restarts == maxRestarts {
+			r.Fatalf("%s: port 7946 of %s is closed after %d restarts", what, closed, restarts)
+		}
+		r.restartUnlocked(closed)
+	}
+}
+
+// restartUnlocked asks the engine for the unlock key, because a runbook may have rotated it.
+func (f *fixture) restartUnlocked(name string) {
+	f.Helper()
+	c := f.client(name)
+	defer c.Close()
+	key, err := c.SwarmGetUnlockKey(f.Context())
+	f.check(err)
+	f.stop(name)
+	f.start(name)
+	if key.Key != "" {
+		_, _ = c.SwarmUnlock(f.Context(), client.SwarmUnlockOptions{Key: key.Key}) // An agent may have been faster.
+	}
 }
 
 // wantManagers waits until the three of them have a quorum and are reachable.
