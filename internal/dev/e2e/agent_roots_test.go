@@ -32,20 +32,22 @@ func testAgentRoots(t *testing.T, c swarmCase) {
 		a.hears(name, a.managers()...)
 	}
 	old := f.rootFile("m1")
-	ended := a.listen()
+	ended := a.watchForRefusals()
 	defer ended()
 	f.hangRotation("m1")
+	a.hearEachOther("m1", "m3")
 	leaf := f.withoutChain("m2") // only who knows the CA that is to come believes it
 	a.restartAgent("m2")
-	a.hears("m1", "m2")
-	a.hears("m2", "m1")
+	a.hearEachOther("m1", "m2")
 	// They reach each other; m2's own backup does not like what was done to its files.
 	if _, stderr, _ := a.try("m3", "backup", "--all", "--mode", "hot"); !strings.Contains(stderr, "stopped at m2: verify the copy") {
 		t.Errorf("backup --all while the CA is rotated:\n%s", stderr)
 	}
+	a.hearEachOther("m1", "m3")
 	f.start("w2")
 	f.waitFor("the rotation ends", func() bool { return !f.rotating("m1") })
 	f.waitFor("m1 trusts the new CA", func() bool { return !bytes.Equal(f.rootFile("m1"), old) })
+	a.hearEachOther("m1", "m3")
 	ended()
 
 	// m1 has missed the end of the rotation.
@@ -111,9 +113,16 @@ func (a *agents) hears(name string, others ...string) {
 	})
 }
 
-// listen wants that m1 and m3 lose neither each other nor the leader until the
-// returned function is called.
-func (a *agents) listen() (end func()) {
+func (a *agents) hearEachOther(one, other string) {
+	a.Helper()
+	a.hears(one, other)
+	a.hears(other, one)
+}
+
+// watchForRefusals fails the test if m1 and m3 refuse each other before end is called. A
+// timeout is no refusal, and no proof of contact either: the test calls hearEachOther in
+// each phase of the rotation.
+func (a *agents) watchForRefusals() (end func()) {
 	stop, reports, late := make(chan bool), 0, 0
 	var once sync.Once
 	var listener sync.WaitGroup
