@@ -45,17 +45,17 @@ func TestAgentIdle(t *testing.T) {
 	for _, name := range a.managers() {
 		before[name] = a.cpu(name)
 	}
-	most := map[string]int{}
+	peak := map[string]int{}
 	for time.Since(begin) < idleFor {
 		for _, name := range a.managers() {
-			most[name] = max(most[name], a.anonMemory(name))
+			peak[name] = max(peak[name], a.anonMemory(name))
 		}
 		time.Sleep(time.Second)
 	}
 	for _, name := range a.managers() {
 		share := float64(a.cpu(name)-before[name]) / float64(time.Since(begin))
-		t.Logf("%s: at most %.1f MiB anonymous resident, %.3f %% of a core", name, float64(most[name])/1024, share*100)
-		if most[name] > idleMemory || share > idleShare {
+		t.Logf("%s: at most %.1f MiB anonymous resident, %.3f %% of a core", name, float64(peak[name])/1024, share*100)
+		if peak[name] > idleMemory || share > idleShare {
 			t.Errorf("the agent of %s needs more than %d MiB or %.1f %%", name, idleMemory>>10, idleShare*100)
 		}
 	}

@@ -83,7 +83,7 @@ func (a *agents) endAll() {
 		_ = r.cmd.Process.Signal(syscall.SIGTERM)
 		select {
 		case <-r.ended:
-		case <-time.After(longestWait):
+		case <-time.After(waitTimeout):
 			a.Errorf("the agent of %s does not end", name)
 			_ = r.cmd.Process.Kill()
 		}
@@ -102,7 +102,7 @@ func (a *agents) endAgent(name string, by syscall.Signal) int {
 	a.check(r.cmd.Process.Signal(by))
 	select {
 	case <-r.ended:
-	case <-time.After(longestWait):
+	case <-time.After(waitTimeout):
 		a.Fatalf("the agent of %s does not end by %v\n%s", name, by, r.log)
 	}
 	a.wantNo(r.log.String())
@@ -160,7 +160,7 @@ func (a *agents) runSchedule(name, schedule string) (health.Run, error) {
 // get is what the socket answers to a browser.
 func (a *agents) get(name, path string) string {
 	a.Helper()
-	c := http.Client{Timeout: longestWait, Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+	c := http.Client{Timeout: waitTimeout, Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return (&net.Dialer{}).DialContext(ctx, "unix", a.socketPath(name))
 	}}}
 	defer c.CloseIdleConnections()

@@ -16,8 +16,8 @@ var lossEvery = flag.Duration("autopilot.loss-every", 3*time.Minute, "the time b
 const (
 	// lossReplaceAfter leaves the time for an election, and for the spares to find the new leader.
 	lossReplaceAfter = 90 * time.Second
-	// marginLimit is the promise: so long after replace_after the margin is back.
-	marginLimit = 20 * time.Second
+	// maxMargin is the promise: so long after replace_after the margin is back.
+	maxMargin = 20 * time.Second
 )
 
 // TestAutopilotLosses loses four managers for good, the leader and a follower in turn.
@@ -42,8 +42,8 @@ func TestAutopilotLosses(t *testing.T) {
 			after := p.awaitVoters()
 			over := time.Since(lostAt) - lossReplaceAfter
 			t.Logf("loss %d: %s (leader: %t); %v after replace_after + %.1f s", i+1, victim, i%2 == 0, after, over.Seconds())
-			if over < 0 || over > marginLimit {
-				t.Errorf("want 0 to %v", marginLimit)
+			if over < 0 || over > maxMargin {
+				t.Errorf("want 0 to %v", maxMargin)
 			}
 			if sameZone && !slices.ContainsFunc(after, func(name string) bool { return zoneOf(name) == zoneOf(victim) }) {
 				t.Errorf("zone %s has a spare and no manager", zoneOf(victim))

@@ -15,9 +15,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
-// dockerLimit is how long docker may take to name a leader. Without one it takes 20 s to
+// dockerTimeout is how long docker may take to name a leader. Without one it takes 20 s to
 // say so.
-const dockerLimit = 5 * time.Second
+const dockerTimeout = 5 * time.Second
 
 // comparison asks docker and swarmdr on each manager again and again, and adds up for how
 // long they disagree, by what went on then.
@@ -79,7 +79,7 @@ func (c *comparison) compare(ctx context.Context, name string) {
 
 // dockerSays returns led, leaderless or silent, and who leads.
 func (c *comparison) dockerSays(ctx context.Context, name string) (word, leader string) {
-	ctx, cancel := context.WithTimeout(ctx, dockerLimit)
+	ctx, cancel := context.WithTimeout(ctx, dockerTimeout)
 	defer cancel()
 	api, err := c.node(name).Client()
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 // itself.
 const restartHint = "hint: usually dockerd itself holds it: restart dockerd on that host, and run the same command again"
 
-// mostTold bounds how often the operator is believed to follow a hint.
-const mostTold = 3
+// maxHints bounds how often the operator is believed to follow a hint.
+const maxHints = 3
 
 // finish runs the recovery to its end, as the operator does who is told what to
 // do first.
@@ -32,7 +32,7 @@ func (c *crash) finish() string {
 // doAsTold restarts the engine that the run cannot, if that is what it says.
 func (c *crash) doAsTold(stderr string) bool {
 	c.Helper()
-	if c.away == "" || c.told == mostTold || !strings.Contains(stderr, restartHint) {
+	if c.away == "" || c.told == maxHints || !strings.Contains(stderr, restartHint) {
 		return false
 	}
 	c.told++

@@ -19,7 +19,7 @@ func TestDemo(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
 	labtest.Need(t)
-	ctx, cancel := context.WithTimeout(t.Context(), longestRun)
+	ctx, cancel := context.WithTimeout(t.Context(), runTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "../../../docs/demo.sh")
 	cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(exe)+":"+os.Getenv("PATH"))

@@ -11,9 +11,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// mostLost is the promise of `every: 1s`. Only make soak holds the fires to it: other
+// maxLost is the promise of `every: 1s`. Only make soak holds the fires to it: other
 // tiers share the processors.
-const mostLost = 2 * time.Second
+const maxLost = 2 * time.Second
 
 // TestFire kills three managers under a writer, removes their disks, and recovers from the
 // bucket alone.
@@ -71,13 +71,13 @@ func (s *shippers) fire(trouble func(s *shippers, leader, follower string)) time
 	if tier.Now() < tier.Soak {
 		shipped = s.awaitShipped(follower)
 	} else {
-		time.Sleep(mostLost) // so that more than that can be lost
+		time.Sleep(maxLost) // so that more than that can be lost
 	}
 	time.Sleep(rand.N(time.Second))
 	fire := s.burn()
 	stop()
 	lost := s.measureLoss(s.recoverFromBucket(), fire, shipped)
-	if tier.Now() == tier.Soak && lost > mostLost {
+	if tier.Now() == tier.Soak && lost > maxLost {
 		s.Errorf("a write is missing that was acknowledged %v before the fire", lost)
 	}
 	return lost

@@ -161,7 +161,7 @@ func (r *rotator) find(t *testing.T, fingerprint string) unlock.Key {
 		if ok {
 			return key
 		}
-		if time.Since(begin) > longestWait {
+		if time.Since(begin) > waitTimeout {
 			t.Fatalf("no key of the fingerprint %s is known", fingerprint)
 		}
 	}

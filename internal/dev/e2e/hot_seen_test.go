@@ -69,13 +69,13 @@ func (s *hotSeen) add(before, after glance, stderr string, took time.Duration) {
 			if s.why == nil {
 				s.why = map[string]int{}
 			}
-			s.why[lastWords(why)]++
+			s.why[errorCause(why)]++
 		}
 	}
 }
 
-// lastWords leaves out the name of a file.
-func lastWords(err string) string {
+// errorCause leaves out the name of a file.
+func errorCause(err string) string {
 	return strings.Trim(err[strings.LastIndex(err, ": ")+1:], " \"\n")
 }
 

@@ -16,9 +16,9 @@ import (
 var ledgerKinds = []raftlog.Kind{raftlog.KindSecret, raftlog.KindConfig, raftlog.KindService}
 
 const (
-	ledgerKeep  = 8               // objects that each writer leaves of a round
-	ledgerLimit = 2 * time.Second // of one call: without a quorum they hang
-	ledgerPause = 20 * time.Millisecond
+	ledgerKeep    = 8               // objects that each writer leaves of a round
+	ledgerTimeout = 2 * time.Second // of one call: without a quorum they hang
+	ledgerPause   = 20 * time.Millisecond
 )
 
 // writers write until they are stopped. They go on when a call fails.
@@ -75,7 +75,7 @@ func (w *writer) life(ctx context.Context, name string) (id string) {
 }
 
 func limited(ctx context.Context, call func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, ledgerLimit)
+	ctx, cancel := context.WithTimeout(ctx, ledgerTimeout)
 	defer cancel()
 	return call(ctx)
 }

@@ -150,8 +150,8 @@ func (r *ledgerRun) acknowledged(since, more int) {
 }
 
 // pause is a random time of at most that many milliseconds.
-func (r *ledgerRun) pause(most int) {
-	time.Sleep(time.Duration(r.rand.IntN(most+1)) * time.Millisecond)
+func (r *ledgerRun) pause(maxMillis int) {
+	time.Sleep(time.Duration(r.rand.IntN(maxMillis+1)) * time.Millisecond)
 }
 
 // oneOf picks one at random.

@@ -103,7 +103,7 @@ func (f *fixture) testMend(c mendCase, version string, autolock bool) {
 	e := f.plant(c, autolock)
 	key := filepath.Join(f.TempDir(), "unlock.key")
 	f.write(key, e.UnlockKey+"\n")
-	limit := longestWait
+	limit := waitTimeout
 	if c.refuses(version) {
 		limit = patience
 	}
@@ -126,7 +126,7 @@ func (f *fixture) testMend(c mendCase, version string, autolock bool) {
 	f.on("m1", append([]string{"recover", "run", "--confirm", p.Token}, flags...)...)
 	f.wantListed(e)
 	f.check(f.lab.Kill("m1"))
-	if !f.startsWithin(longestWait, e.UnlockKey) {
+	if !f.startsWithin(waitTimeout, e.UnlockKey) {
 		f.Error("the engine does not start once more")
 	}
 }

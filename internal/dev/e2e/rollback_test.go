@@ -71,7 +71,7 @@ func oneOfThree(t *testing.T, c swarmCase) (f *fixture, survivor string, others,
 // unlockAll unlocks all managers at once: the first waits for a second.
 func (f *fixture) unlockAll() {
 	f.Helper()
-	ctx, cancel := context.WithTimeout(f.Context(), longestWait)
+	ctx, cancel := context.WithTimeout(f.Context(), waitTimeout)
 	defer cancel()
 	var wg sync.WaitGroup
 	for _, name := range f.others("") {

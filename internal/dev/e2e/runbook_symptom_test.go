@@ -24,7 +24,7 @@ func (r *runbook) symptom(node, line string, named ...string) {
 	}
 	r.waitFor(line+" shows a symptom", func() bool {
 		out, _ := r.shell(node, "{ "+line+"\n} 2>&1")
-		said := slices.DeleteFunc(slices.Clone(told), func(quote string) bool { return !strings.Contains(plainWords(out), quote) })
+		said := slices.DeleteFunc(slices.Clone(told), func(quote string) bool { return !strings.Contains(normalizeText(out), quote) })
 		for _, quote := range said {
 			seenSymptoms.Store(r.name+": "+quote, true)
 		}
@@ -49,7 +49,7 @@ func quotations(t *testing.T, runbook string) []string {
 	var told []string
 	for part := range strings.SplitSeq(sectionOf(t, runbook, "Symptom"), "\n\n") {
 		if strings.HasPrefix(part, "> ") {
-			told = append(told, plainWords(strings.ReplaceAll("\n"+part, "\n> ", " ")))
+			told = append(told, normalizeText(strings.ReplaceAll("\n"+part, "\n> ", " ")))
 		}
 	}
 	return told
@@ -57,8 +57,8 @@ func quotations(t *testing.T, runbook string) []string {
 
 var numbers = regexp.MustCompile(`\d+`)
 
-// plainWords has neither line breaks nor numbers.
-func plainWords(text string) string {
+// normalizeText has neither line breaks nor numbers.
+func normalizeText(text string) string {
 	return numbers.ReplaceAllString(strings.Join(strings.Fields(text), " "), "N")
 }
 

@@ -52,7 +52,7 @@ func (r *running) end() (stdout, stderr string, code int) {
 	r.Helper()
 	select {
 	case <-r.ended: // the exit code tells
-	case <-time.After(longestRun):
+	case <-time.After(runTimeout):
 		r.Fatalf("%v does not end\n%s", r.cmd.Args, &r.said)
 	}
 	return r.out.String(), r.errs.String(), r.cmd.ProcessState.ExitCode()

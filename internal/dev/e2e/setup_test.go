@@ -55,7 +55,7 @@ func TestSetupInParallel(t *testing.T) {
 		return []string{"setup", "--no-agent", "-o", "json", "--store", f.store(), "--new-identity", filepath.Join(f.dir, name+".identity"), "--settings-wait", wait}
 	}
 	for _, name := range f.managers() {
-		runs[name] = f.begin(name, flags(name, longestWait.String())...)
+		runs[name] = f.begin(name, flags(name, waitTimeout.String())...)
 	}
 	f.waitFor("one run has ended", func() bool {
 		for name, r := range runs {

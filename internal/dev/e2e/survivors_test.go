@@ -108,11 +108,11 @@ func (f *fixture) wantSpread(node, service string, nodes int) {
 				count[task.NodeID]++
 			}
 		}
-		least, most := len(r.Items), 0
+		minTasks, maxTasks := len(r.Items), 0
 		for _, n := range count {
-			least, most = min(least, n), max(most, n)
+			minTasks, maxTasks = min(minTasks, n), max(maxTasks, n)
 		}
-		return err == nil && len(count) == nodes && most-least <= 1
+		return err == nil && len(count) == nodes && maxTasks-minTasks <= 1
 	})
 }
 

@@ -134,7 +134,7 @@ func (f *fixture) start(names ...string) {
 func (f *fixture) stop(node string) {
 	f.Helper()
 	f.story.Tell("stopped: dockerd of %s", node)
-	f.check(f.lab.Stop(f.Context(), longestStop, node))
+	f.check(f.lab.Stop(f.Context(), stopTimeout, node))
 }
 
 // lose takes the disks of killed managers away: their hosts come back new.

@@ -39,8 +39,8 @@ func TestVerdictAmidTrouble(t *testing.T) {
 	watched := f.compareVerdicts(tr.now)
 	defer watched.end()
 	end := time.Now().Add(troubleTime)
-	if limit, ok := t.Deadline(); ok && limit.Add(-longestWait).Before(end) {
-		end = limit.Add(-longestWait)
+	if limit, ok := t.Deadline(); ok && limit.Add(-waitTimeout).Before(end) {
+		end = limit.Add(-waitTimeout)
 	}
 	tr.until(end)
 	tr.rest()

@@ -88,7 +88,7 @@ func (f *fixture) copyCertificate(from, to string) {
 func (f *fixture) workOn(worker, manager string, b *running) {
 	f.Helper()
 	joined, told := false, 0
-	for begin := time.Now(); time.Since(begin) < longestRun; time.Sleep(time.Second) {
+	for begin := time.Now(); time.Since(begin) < runTimeout; time.Sleep(time.Second) {
 		said := b.said.String()
 		if len(said) > told {
 			f.Log(time.Now().Format(time.TimeOnly), said[told:])

@@ -103,7 +103,7 @@ func TestOwnWorkIsNoAlarm(t *testing.T) {
 		a.configure(onDemand)
 		a.startAgent(f.managers()...)
 		roll, explained := f.begin("m2", "backup", "--all", "--mode", "cold"), false
-		for end := time.Now().Add(longestRun); len(roll.ended) == 0 && time.Now().Before(end); time.Sleep(500 * time.Millisecond) {
+		for end := time.Now().Add(runTimeout); len(roll.ended) == 0 && time.Now().Before(end); time.Sleep(500 * time.Millisecond) {
 			out, _, code := f.try("m3", "quorum")
 			explained = explained || strings.Contains(out, "rolling backup by m2 since")
 			if code == 2 || strings.Contains(out, "quorum-lost") && code != 3 || strings.Contains(out, "is locked: it waits") {

@@ -7,13 +7,13 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// Limits that only keep a test from hanging. After a partition the manager that was
+// Timeouts that only keep a test from hanging. After a partition the manager that was
 // alone may call one election after another, of 10 to 20 s each, that it cannot win:
 // 60 s without a leader were seen, on a machine with nothing else to do.
 const (
-	longestWait = tier.Patience    // for what has to come
-	longestRun  = 10 * time.Minute // of a recovery or a rolling backup
-	longestStop = 30 * time.Second // until dockerd is killed that was asked to end
+	waitTimeout = tier.Patience    // for what has to come
+	runTimeout  = 10 * time.Minute // of a recovery or a rolling backup
+	stopTimeout = 30 * time.Second // until dockerd is killed that was asked to end
 )
 
 // waitFor polls slowly, because most conditions run commands and other tests need the processors.

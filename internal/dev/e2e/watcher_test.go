@@ -24,10 +24,10 @@ type watcher struct {
 	stop  chan struct{}
 	done  chan error
 
-	samples int
-	most    int             // down at once
-	seen    map[string]bool // those that were down at some time
-	wrong   []string
+	samples  int
+	peakDown int             // down at once
+	seen     map[string]bool // those that were down at some time
+	wrong    []string
 }
 
 // watch begins to look at the managers from within the network of a worker.
@@ -70,7 +70,7 @@ func (w *watcher) sample() {
 		}
 	}
 	w.samples++
-	w.most = max(w.most, len(down))
+	w.peakDown = max(w.peakDown, len(down))
 	if up := len(w.addrs) - len(down); up < quorum.Majority(len(w.addrs)) {
 		w.wrong = append(w.wrong, fmt.Sprintf("%s: %d of %d up, down: %s", time.Now().Format("05.000"), up, len(w.addrs), strings.Join(down, ", ")))
 	}
@@ -91,9 +91,9 @@ func isUp(addr string) bool {
 	return false
 }
 
-// end wants that there always was a majority, that no more than most were down
+// end wants that there always was a majority, that no more than maxDown were down
 // at once, and that each of wasDown was.
-func (w *watcher) end(most int, wasDown ...string) {
+func (w *watcher) end(maxDown int, wasDown ...string) {
 	w.Helper()
 	close(w.stop)
 	if err := <-w.done; err != nil {
@@ -102,13 +102,13 @@ func (w *watcher) end(most int, wasDown ...string) {
 	if len(w.wrong) > 0 {
 		w.Errorf("no majority was up: %v", w.wrong)
 	}
-	if w.most > most {
-		w.Errorf("%d managers were down at once, want %d at most", w.most, most)
+	if w.peakDown > maxDown {
+		w.Errorf("%d managers were down at once, want %d at most", w.peakDown, maxDown)
 	}
 	for _, name := range wasDown {
 		if !w.seen[name] {
 			w.Errorf("%s was never seen down: is the watcher blind?", name)
 		}
 	}
-	w.Logf("watcher: %d samples, at most %d down at once", w.samples, w.most)
+	w.Logf("watcher: %d samples, at most %d down at once", w.samples, w.peakDown)
 }

@@ -48,7 +48,7 @@ func writePages(c *cobra.Command, files map[string]string, header doc.GenManHead
 	if err := doc.GenMan(c, &own, &page); err != nil {
 		return fmt.Errorf("write man page of %s: %v", c.CommandPath(), err)
 	}
-	files["man/man1/"+strings.ReplaceAll(c.CommandPath(), " ", "-")+".1"] = mend(page.String(), *header.Date)
+	files["man/man1/"+strings.ReplaceAll(c.CommandPath(), " ", "-")+".1"] = fixForMandoc(page.String(), *header.Date)
 	for _, sub := range c.Commands() {
 		if !sub.IsAvailableCommand() {
 			continue
@@ -63,9 +63,9 @@ func writePages(c *cobra.Command, files map[string]string, header doc.GenManHead
 // flagText matches a flag and its usage, which the generator indents with a tab.
 var flagText = regexp.MustCompile(`(?m)^(?:\.PP\n)?(\\fB-.*)\n\t`)
 
-// mend replaces what mandoc warns of or cannot print in ASCII: a date without its day,
+// fixForMandoc replaces what mandoc warns of or cannot print in ASCII: a date without its day,
 // tabs, and ellipses.
-func mend(page string, day time.Time) string {
+func fixForMandoc(page string, day time.Time) string {
 	page = strings.Replace(page, day.Format("Jan 2006"), day.Format(time.DateOnly), 1)
 	return flagText.ReplaceAllString(strings.ReplaceAll(page, "…", "..."), ".TP\n$1\n")
 }

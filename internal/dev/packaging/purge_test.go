@@ -18,24 +18,24 @@ func TestPurge(t *testing.T) {
 		"etc/swarmdr/config.yaml.old", "etc/systemd/system/swarmdr.service.d/setup.conf", "etc/my metrics/dr.prom",
 		"state/store-ab12", "snapshots/.swarmdr-store-AB12",
 	}
-	if left, words := purge(t, append(made, "state/signers/m2+1d8a3c2f.pub")); len(left) > 0 || strings.Contains(words, "only one") || !strings.Contains(words, "docker config ls") {
-		t.Errorf("left: %q\n%s", left, words)
+	if left, output := purge(t, append(made, "state/signers/m2+1d8a3c2f.pub")); len(left) > 0 || strings.Contains(output, "only one") || !strings.Contains(output, "docker config ls") {
+		t.Errorf("left: %q\n%s", left, output)
 	}
 	for _, c := range []struct{ more, kept []string }{
 		{[]string{"snapshots/m1.age"}, []string{"state/signing.pub", "snapshots/.swarmdr-store-AB12", "snapshots/m1.age"}},
 		{[]string{"state/spool/m1.age"}, []string{"state/signing.pub", "state/spool/m1.age"}},
 		{[]string{"state/unlock-key-ab12.age"}, []string{"state/unlock-key-ab12.age"}},
 	} {
-		left, words := purge(t, slices.Concat(made, c.more))
-		if !slices.Equal(left, c.kept) || !strings.Contains(words, "only one of its kind") {
-			t.Errorf("left: %q, want %q\n%s", left, c.kept, words)
+		left, output := purge(t, slices.Concat(made, c.more))
+		if !slices.Equal(left, c.kept) || !strings.Contains(output, "only one of its kind") {
+			t.Errorf("left: %q, want %q\n%s", left, c.kept, output)
 		}
 	}
 }
 
 // purge runs the script on a directory with these files, named below /var/lib/swarmdr,
 // and returns those that it leaves.
-func purge(t *testing.T, files []string) (left []string, words string) {
+func purge(t *testing.T, files []string) (left []string, output string) {
 	t.Helper()
 	root := t.TempDir()
 	path := func(name string) string {

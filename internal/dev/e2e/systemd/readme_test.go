@@ -38,20 +38,20 @@ func TestFirstHalfHour(t *testing.T) {
 			t.Error("want 5 commands and 5 minutes at most")
 		}
 	}
-	wantWords(t, said, "PROVEN", "stop dockerd in the closed host", "taken from the agent of m1", "you can lose 1 more manager")
+	wantContains(t, said, "PROVEN", "stop dockerd in the closed host", "taken from the agent of m1", "you can lose 1 more manager")
 	if regexp.MustCompile("SWMKEY|AGE-SECRET|" + server.SecretKey).MatchString(said) {
 		t.Error("a secret was printed")
 	}
 	for _, h := range rack.hosts {
 		// --long fails for a signer that is not trusted.
-		wantWords(t, h.must(t, "swarmdr", "snapshot", "list", "--long"), " m1 ", " m2 ", " m3 ")
+		wantContains(t, h.must(t, "swarmdr", "snapshot", "list", "--long"), " m1 ", " m2 ", " m3 ")
 		if open := h.must(t, "find", "/etc/swarmdr", "-perm", "/077"); open != "" {
 			t.Errorf("others may read %s", open)
 		}
 	}
 	last := rack.hosts[2]
-	wantWords(t, last.must(t, "cat", "/etc/swarmdr/config.yaml"), "swarmdr/m1+", "swarmdr/m2+", "swarmdr/m3+")
-	wantWords(t, last.page(t, "/runbooks/replace-host"), "--manager m1=ssh://root@10.0.0.1")
+	wantContains(t, last.must(t, "cat", "/etc/swarmdr/config.yaml"), "swarmdr/m1+", "swarmdr/m2+", "swarmdr/m3+")
+	wantContains(t, last.page(t, "/runbooks/replace-host"), "--manager m1=ssh://root@10.0.0.1")
 	last.wantSetupHarmless(t)
 
 	last.follow(t, commandLines(own.Replace(codeBlocks(documentSection(t, "docs/threat-model.md", "Unlocking at start"), "sh")[0]))...)
@@ -70,9 +70,9 @@ func TestFirstHalfHour(t *testing.T) {
 func (h agentHost) testTextfileAndPurge(t *testing.T) {
 	const textfile = "/var/lib/prometheus/node-exporter/swarmdr.prom"
 	h.follow(t, "mkdir -p "+filepath.Dir(textfile), "echo 'metrics: {textfile: "+textfile+"}' >> /etc/swarmdr/config.yaml", "systemctl restart swarmdr")
-	wantWords(t, h.must(t, "cat", textfile), "swarmdr_quorum_margin")
-	wantWords(t, h.follow(t, "dpkg --purge swarmdr"), "left in /etc/swarmdr", "docker config ls --filter name=swarmdr-")
-	wantWords(t, h.follow(t, "docker config ls --filter name=swarmdr-"), "swarmdr-setup")
+	wantContains(t, h.must(t, "cat", textfile), "swarmdr_quorum_margin")
+	wantContains(t, h.follow(t, "dpkg --purge swarmdr"), "left in /etc/swarmdr", "docker config ls --filter name=swarmdr-")
+	wantContains(t, h.follow(t, "docker config ls --filter name=swarmdr-"), "swarmdr-setup")
 	left := h.follow(t, "find /etc /usr /var/lib -xdev -path '*swarmdr*' -not -type d | sort")
 	if left != "/etc/swarmdr/s3-credentials\n/etc/swarmdr/unlock-key\n" {
 		t.Errorf("purge leaves\n%s", left)
@@ -89,16 +89,16 @@ func TestSetupWithoutPackage(t *testing.T) {
 	copyFile(t, labtest.Build(t, labtest.Command), h.path("/root/bin/swarmdr"))
 	h.must(t, "docker", "swarm", "init", "--advertise-addr", "127.0.0.1", "--autolock")
 	out, _ := h.run("/root/bin/swarmdr", "setup")
-	wantWords(t, out, "copy it to /usr/local/bin")
+	wantContains(t, out, "copy it to /usr/local/bin")
 	h.follow(t, commandLines(codeBlocks(documentSection(t, "docs/install.md", "Without a package"), "sh")[0])...)
 	out, _ = h.run("swarmdr", "setup", "--store", "file:///tmp/backup")
-	wantWords(t, out, "sandbox hides /tmp")
+	wantContains(t, out, "sandbox hides /tmp")
 
 	h.follow(t, commandLines(codeBlocks(documentSection(t, "docs/cli.md", "swarmdr setup"), "sh")[0])...)
 	h.must(t, "systemctl", "is-enabled", agentUnit)
-	wantWords(t, h.page(t, "/"), "<html")
+	wantContains(t, h.page(t, "/"), "<html")
 	h.follow(t, "install -d -o nobody '/srv/100% metrics'", "swarmdr setup --metrics-textfile '/srv/100% metrics/swarmdr.prom'")
-	wantWords(t, h.must(t, "cat", "/srv/100% metrics/swarmdr.prom"), "swarmdr_quorum_margin")
+	wantContains(t, h.must(t, "cat", "/srv/100% metrics/swarmdr.prom"), "swarmdr_quorum_margin")
 	h.follow(t, "swarmdr agent run verify", "swarmdr agent run expire")
 	h.wantSetupHarmless(t)
 
@@ -112,7 +112,7 @@ func TestSetupWithoutPackage(t *testing.T) {
 func (h agentHost) wantSetupHarmless(t *testing.T) {
 	t.Helper()
 	before := h.show(t, "MainPID")
-	wantWords(t, h.follow(t, "swarmdr setup"), "nothing needed to change")
+	wantContains(t, h.follow(t, "swarmdr setup"), "nothing needed to change")
 	if h.show(t, "MainPID") != before {
 		t.Error("a second setup has restarted the agent")
 	}
@@ -138,7 +138,7 @@ func (h agentHost) follow(t *testing.T, lines ...string) (said string) {
 	return said
 }
 
-func wantWords(t *testing.T, text string, words ...string) {
+func wantContains(t *testing.T, text string, words ...string) {
 	t.Helper()
 	for _, w := range words {
 		if !strings.Contains(text, w) {

@@ -18,8 +18,8 @@ type Story struct {
 }
 
 const (
-	storyLines = 200 // the last ones are shown, because a test may repeat itself for minutes
-	storyWords = 300 // of the output of a failed command
+	storyLines     = 200 // the last ones are shown, because a test may repeat itself for minutes
+	maxOutputBytes = 300 // of the output of a failed command
 )
 
 // NewStory begins a story. Its times count from now. It is shown if the test
@@ -38,10 +38,10 @@ func (s *Story) Tell(format string, args ...any) {
 }
 
 // Ran records a command. Repetitions with the same result are recorded once.
-func (s *Story) Ran(host, command string, code int, said string) {
+func (s *Story) Ran(host, command string, code int, output string) {
 	line := fmt.Sprintf("[%s] %s: exit %d", host, command, code)
 	if code != 0 {
-		line += ": " + lastWords(said)
+		line += ": " + outputTail(output)
 	}
 	s.mu.Lock()
 	again := len(s.lines) > 0 && strings.HasSuffix(s.lines[len(s.lines)-1], "  "+line)
@@ -51,10 +51,10 @@ func (s *Story) Ran(host, command string, code int, said string) {
 	}
 }
 
-func lastWords(text string) string {
+func outputTail(text string) string {
 	text = strings.Join(strings.Fields(text), " ")
-	if len(text) > storyWords {
-		text = "... " + text[len(text)-storyWords:]
+	if len(text) > maxOutputBytes {
+		text = "... " + text[len(text)-maxOutputBytes:]
 	}
 	return text
 }

@@ -64,9 +64,9 @@ func (a *Lab) Backup(ctx context.Context, nodeID string, r rpc.BackupRequest, _ 
 	}
 }
 
-func result(err error, out *bytes.Buffer, words string) (rpc.BackupResult, error) {
+func result(err error, out *bytes.Buffer, stderr string) (rpc.BackupResult, error) {
 	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
-		return rpc.BackupResult{Exit: exit.ExitCode(), Error: strings.TrimSpace(words)}, nil
+		return rpc.BackupResult{Exit: exit.ExitCode(), Error: strings.TrimSpace(stderr)}, nil
 	}
 	var m snapshot.Manifest
 	err = errors.Join(err, json.Unmarshal(out.Bytes(), &m))

@@ -100,9 +100,9 @@ func minIO(t testing.TB, s *Server) *Server {
 		"MINIO_KMS_SECRET_KEY=test:"+kmsKey, "HOME="+t.TempDir())
 	// MinIO answers its owner before it knows its other users. Until then the
 	// others get 503.
-	stranger := *s
-	stranger.AccessKey = "nobody"
-	stranger.wait(t, func(err error) bool { return minio.ToErrorResponse(err).Code == "InvalidAccessKeyId" })
+	unknownUser := *s
+	unknownUser.AccessKey = "nobody"
+	unknownUser.wait(t, func(err error) bool { return minio.ToErrorResponse(err).Code == "InvalidAccessKeyId" })
 	return s
 }
 

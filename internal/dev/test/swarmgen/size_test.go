@@ -75,14 +75,14 @@ func checkBig(t *testing.T, got *api.StoreSnapshot, e swarmgen.Expect) {
 // and each of those differs.
 func checkChanges(t *testing.T, before, after swarmgen.Expect, changes []swarmgen.Change) {
 	t.Helper()
-	told := map[string]bool{}
+	changed := map[string]bool{}
 	for _, c := range changes {
-		told[c.ID] = true
+		changed[c.ID] = true
 	}
 	for i, service := range before.State.Services {
 		same := proto.Equal(&service.Spec, &after.State.Services[i].Spec)
-		if same == told[service.ID] {
-			t.Errorf("service %s: same %v, told as a change %v", service.ID, same, told[service.ID])
+		if same == changed[service.ID] {
+			t.Errorf("service %s: same %v, told as a change %v", service.ID, same, changed[service.ID])
 		}
 	}
 }

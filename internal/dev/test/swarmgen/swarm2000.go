@@ -95,7 +95,7 @@ func (s *Swarm2000) write(to *Swarm, index uint64) {
 // Those are returned; everything else is churn.
 func (s *Swarm2000) Later(t TB, dir string) []Change {
 	t.Helper()
-	to := s.first.twin(t, dir)
+	to := s.first.clone(t, dir)
 	s.tasks = copies(s.tasks) // the state of before stays as it is
 	changes := s.change()
 	index := s.Expect.Last + swarm2000Later

@@ -53,10 +53,10 @@ func Now() Tier {
 }
 
 // Need skips a test that only this tier and those behind it run.
-func Need(t testing.TB, least Tier) {
+func Need(t testing.TB, minimum Tier) {
 	t.Helper()
-	if Now() < least {
-		t.Skipf("`make %s` runs it", least)
+	if Now() < minimum {
+		t.Skipf("`make %s` runs it", minimum)
 	}
 }
 

@@ -4,9 +4,9 @@ import "testing"
 
 func TestNeed(t *testing.T) {
 	for _, c := range []struct {
-		now   string
-		least Tier
-		runs  bool
+		now     string
+		minimum Tier
+		runs    bool
 	}{
 		{"", Quick, true},
 		{"", E2E, false},
@@ -18,12 +18,12 @@ func TestNeed(t *testing.T) {
 	} {
 		t.Setenv(Variable, c.now)
 		ran := false
-		t.Run(c.now+" for "+c.least.String(), func(t *testing.T) {
+		t.Run(c.now+" for "+c.minimum.String(), func(t *testing.T) {
 			t.Cleanup(func() { ran = !t.Skipped() })
-			Need(t, c.least)
+			Need(t, c.minimum)
 		})
 		if ran != c.runs {
-			t.Errorf("in %q a test of %s runs: %t", c.now, c.least, ran)
+			t.Errorf("in %q a test of %s runs: %t", c.now, c.minimum, ran)
 		}
 	}
 }

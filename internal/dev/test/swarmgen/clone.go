@@ -8,9 +8,9 @@ import (
 	"github.com/moby/swarmkit/v2/manager/state/store"
 )
 
-// twin is a second directory of the same manager, with the log that the first
+// clone is a second directory of the same manager, with the log that the first
 // had when the swarm was founded.
-func (s *Swarm) twin(t TB, dir string) *Swarm {
+func (s *Swarm) clone(t TB, dir string) *Swarm {
 	t.Helper()
 	must(t, os.Mkdir(dir, 0o700))
 	must(t, copyIdentity(s.Dir, dir))
