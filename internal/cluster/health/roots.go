@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -45,7 +46,7 @@ func SwarmRoots(ctx context.Context, client *engine.Client, dir string, key func
 			return nil, err
 		}
 	}
-	roots, err := snapshot.ParseCertificates([]byte(pem))
+	roots, err := nodecert.Parse([]byte(pem))
 	if err != nil {
 		return nil, fmt.Errorf("read the CA of the swarm: %v", err)
 	}

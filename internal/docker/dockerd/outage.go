@@ -19,7 +19,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
-	"github.com/swarmdr/swarmdr/pkg/snapshot"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 )
 
 var (
@@ -129,14 +129,10 @@ func settledQuorum(ctx context.Context, c *engine.Client) (quorum.View, error) {
 // checkHost compares the node id with this host's certificate, if there is one. A container
 // has none.
 func checkHost(st engine.Status) error {
-	file, err := os.ReadFile(filepath.Join(st.DataRoot, "swarm", "certificates", "swarm-node.crt"))
+	certs, err := nodecert.Read(filepath.Join(st.DataRoot, "swarm", nodecert.CertFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	if err != nil {
-		return fmt.Errorf("read node certificate: %v", err)
-	}
-	certs, err := snapshot.ParseCertificates(file)
 	if err != nil {
 		return fmt.Errorf("read node certificate: %v", err)
 	}

@@ -13,9 +13,6 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// NodeKeyFile is nodecert.KeyFile.
-const NodeKeyFile = nodecert.KeyFile
-
 // ReadNodeKey reads the node key of a manager without opening it.
 func ReadNodeKey(fsys fs.FS) ([]byte, unlock.Info, error) {
 	file, err := snapshot.ReadNodeKey(fsys)
