@@ -193,11 +193,11 @@ func (d *fakeDockerd) Status(context.Context) (engine.Status, error) {
 	return engine.Status{State: engine.StateActive}, nil
 }
 
-func (d *fakeDockerd) Managers(ctx context.Context) ([]engine.Manager, error) {
+func (d *fakeDockerd) Managers(ctx context.Context) ([]engine.Node, error) {
 	if !d.serving {
 		return nil, hang(ctx)
 	}
-	return []engine.Manager{{Leader: true}}, nil
+	return []engine.Node{{Leader: true}}, nil
 }
 
 func (d *fakeDockerd) LeaveForce(ctx context.Context) error {

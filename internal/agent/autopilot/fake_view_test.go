@@ -126,7 +126,7 @@ func (v fakeView) Nodes(ctx context.Context) (nodes []engine.Node, err error) {
 		if n.Ready {
 			state = swarm.NodeStateReady
 		}
-		nodes = append(nodes, engine.Node{ID: n.ID, State: string(state)})
+		nodes = append(nodes, engine.Node{NodeID: n.ID, State: string(state)})
 	}
 	return nodes, err
 }

@@ -124,7 +124,7 @@ func (a *action) restart(ctx context.Context) error {
 	return await.Done(ctx, func() (bool, error) {
 		nodes, err := a.o.Engine.Nodes(ctx)
 		for _, n := range nodes {
-			if n.ID == spare.ID && n.State == string(swarm.NodeStateReady) {
+			if n.NodeID == spare.ID && n.State == string(swarm.NodeStateReady) {
 				return true, nil
 			}
 		}

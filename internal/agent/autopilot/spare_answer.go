@@ -30,7 +30,7 @@ const orderTimeout = 4 * time.Minute
 type NodeAPI interface {
 	EngineVersion(ctx context.Context) (string, error)
 	Status(ctx context.Context) (engine.Status, error)
-	Managers(ctx context.Context) ([]engine.Manager, error)
+	Managers(ctx context.Context) ([]engine.Node, error)
 	LeaveForce(ctx context.Context) error
 	Join(ctx context.Context, o engine.JoinOptions) error
 }

@@ -79,7 +79,7 @@ func (s *Spare) refuseLoss(ctx context.Context, i membership.Invitation) error {
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	managers, _ := s.o.Engine.Managers(ctx) // without a leader there are none
-	if slices.ContainsFunc(managers, func(m engine.Manager) bool { return m.Leader }) {
+	if slices.ContainsFunc(managers, func(m engine.Node) bool { return m.Leader }) {
 		return fmt.Errorf("%w, as it has a leader", errKeepsLog)
 	}
 	return nil

@@ -33,7 +33,7 @@ type Member struct {
 }
 
 // MembersOf omits ghosts.
-func MembersOf(managers []engine.Manager) []Member {
+func MembersOf(managers []engine.Node) []Member {
 	var all []Member
 	for _, m := range managers {
 		if !m.Ghost {

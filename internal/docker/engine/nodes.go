@@ -14,26 +14,18 @@ import (
 
 // Node is a member of the swarm, as the API lists it.
 type Node struct {
-	ID           string
-	Hostname     string
-	Addr         string // IP address that the managers see it come from
-	Role         string // desired: manager, worker
-	State        string // ready, down, unknown, disconnected
-	Availability string // active, pause, drain
-	Engine       string // version
-}
-
-// Manager is a node of role manager. Its Addr is that of its raft member.
-type Manager struct {
 	NodeID       string
 	Hostname     string
-	Addr         string // host:port, empty for a ghost
-	Reachability string // reachable, unreachable, unknown; empty for a ghost
+	State        string // ready, down, unknown, disconnected
+	Availability string // active, pause, drain
+
+	// These fields describe the node's raft member. They are zero if it has none.
+	Addr         string // host:port
+	Reachability string // reachable, unreachable, unknown
 	Leader       bool
-	State        string
-	Availability string
-	// Ghost is true if the node is not a raft member: a dead manager after a recovery, or a
-	// promotion in progress.
+
+	// Ghost is true if the node has the role manager but is not a raft member: a dead manager
+	// after a recovery, or a promotion in progress.
 	Ghost bool
 }
 
@@ -45,15 +37,7 @@ func (c *Client) Nodes(ctx context.Context) ([]Node, error) {
 	}
 	var nodes []Node
 	for _, n := range list {
-		nodes = append(nodes, Node{
-			ID:           n.ID,
-			Hostname:     sanitize.Text(n.Description.Hostname),
-			Addr:         n.Status.Addr,
-			Role:         string(n.Spec.Role),
-			State:        string(n.Status.State),
-			Availability: string(n.Spec.Availability),
-			Engine:       sanitize.Text(n.Description.Engine.EngineVersion),
-		})
+		nodes = append(nodes, nodeOf(n))
 	}
 	return nodes, nil
 }
@@ -63,34 +47,32 @@ func (c *Client) Nodes(ctx context.Context) ([]Node, error) {
 // The list outlives the quorum. With two of three killed, it showed both as unreachable
 // within 1.5 s, and the survivor as leader for 17 s. Calls then took 20 s to fail; after 28
 // s ErrNoLeader came at once (Docker 20.10.24).
-func (c *Client) Managers(ctx context.Context) ([]Manager, error) {
+func (c *Client) Managers(ctx context.Context) ([]Node, error) {
 	list, err := c.nodes(ctx)
 	if err != nil {
 		return nil, err
 	}
-	var managers []Manager
+	var managers []Node
 	for _, n := range list {
 		if n.ManagerStatus != nil || n.Spec.Role == swarm.NodeRoleManager {
-			managers = append(managers, manager(n))
+			managers = append(managers, nodeOf(n))
 		}
 	}
 	return managers, nil
 }
 
-func manager(n swarm.Node) Manager {
-	m := Manager{
+func nodeOf(n swarm.Node) Node {
+	node := Node{
 		NodeID:       n.ID,
 		Hostname:     sanitize.Text(n.Description.Hostname),
 		State:        string(n.Status.State),
 		Availability: string(n.Spec.Availability),
-		Ghost:        n.ManagerStatus == nil,
+		Ghost:        n.ManagerStatus == nil && n.Spec.Role == swarm.NodeRoleManager,
 	}
-	if !m.Ghost {
-		m.Addr = n.ManagerStatus.Addr
-		m.Reachability = string(n.ManagerStatus.Reachability)
-		m.Leader = n.ManagerStatus.Leader
+	if m := n.ManagerStatus; m != nil {
+		node.Addr, node.Reachability, node.Leader = m.Addr, string(m.Reachability), m.Leader
 	}
-	return m
+	return node
 }
 
 func (c *Client) nodes(ctx context.Context) ([]swarm.Node, error) {

@@ -97,10 +97,10 @@ func (d Daemon) Nodes(ctx context.Context) ([]recovery.Node, error) {
 	}
 	var nodes []recovery.Node
 	for _, n := range list {
-		m := manager(n)
+		m := nodeOf(n)
 		nodes = append(nodes, recovery.Node{
 			ID: n.ID, Hostname: m.Hostname, Addr: m.Addr, Host: n.Status.Addr, Manager: n.Spec.Role == swarm.NodeRoleManager,
-			Voter: !m.Ghost, Reachable: m.Reachability == string(swarm.ReachabilityReachable), Leader: m.Leader,
+			Voter: n.ManagerStatus != nil, Reachable: m.Reachability == string(swarm.ReachabilityReachable), Leader: m.Leader,
 			Free:  n.Status.State == swarm.NodeStateReady && n.Spec.Availability == swarm.NodeAvailabilityActive,
 			Ready: n.Status.State == swarm.NodeStateReady, Down: n.Status.State == swarm.NodeStateDown,
 			Availability: m.Availability, Labels: n.Spec.Labels,

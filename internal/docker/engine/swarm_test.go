@@ -125,7 +125,7 @@ func testManagers(t *testing.T, _ *lab.Lab, ms []member) {
 		t.Errorf("%d leaders", leaders)
 	}
 	nodes, err := ms[1].engine.Nodes(t.Context())
-	if err != nil || len(nodes) != 3 || nodes[0].Role != "manager" || nodes[0].Engine == "" {
+	if err != nil || len(nodes) != 3 || nodes[0].Reachability != "reachable" || nodes[0].State != "ready" || nodes[0].NodeID == "" {
 		t.Errorf("%+v, %v", nodes, err)
 	}
 }

@@ -33,7 +33,7 @@ var _ backup.Agent = (*Lab)(nil)
 
 // New returns a Lab for the listed managers. args are additional arguments for
 // each backup, such as its store.
-func New(l *lab.Lab, managers []engine.Manager, args ...string) (*Lab, error) {
+func New(l *lab.Lab, managers []engine.Node, args ...string) (*Lab, error) {
 	a := &Lab{nodes: map[string]*lab.Node{}, args: args}
 	for _, m := range managers {
 		n, err := l.Node(m.Hostname)
