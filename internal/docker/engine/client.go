@@ -27,10 +27,10 @@ import (
 // DefaultHost is where the engine of this machine listens.
 const DefaultHost = client.DefaultDockerHost
 
-// callLimit exceeds the engine's own 20 s timeout for swarm requests (moby
+// callTimeout exceeds the engine's own 20 s timeout for swarm requests (moby
 // daemon/cluster/cluster.go, swarmRequestTimeout), because the engine's error says more
 // than our timeout.
-const callLimit = 30 * time.Second
+const callTimeout = 30 * time.Second
 
 // Options say how to reach an engine. The zero value works for unix://, and for ssh://
 // with the user's ssh configuration.
@@ -133,16 +133,16 @@ func overTCP(host string, t TLS) ([]client.Opt, error) {
 	return []client.Opt{client.WithHTTPClient(http), client.WithHost(host)}, nil
 }
 
-// sshConnect limits the wait for a connection. loginLimit limits the whole login, which
+// sshConnectTimeout limits the wait for a connection. loginTimeout limits the whole login, which
 // is slow on a busy host.
 const (
-	sshConnect = "-o ConnectTimeout=8" // seconds
-	loginLimit = 30 * time.Second
+	sshConnectTimeout = "-o ConnectTimeout=8" // seconds
+	loginTimeout      = 30 * time.Second
 )
 
 func overSSH(host string, flags []string) ([]client.Opt, error) {
 	if !strings.Contains(strings.Join(flags, " "), "ConnectTimeout") {
-		flags = append(slices.Clone(flags), sshConnect)
+		flags = append(slices.Clone(flags), sshConnectTimeout)
 	}
 	helper, err := connhelper.GetConnectionHelperWithSSHOpts(host, flags)
 	if err != nil {
@@ -157,7 +157,7 @@ func (c *Client) login(ctx context.Context) error {
 	if !strings.HasPrefix(c.host, "ssh://") {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, loginLimit)
+	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
 	defer cancel()
 	_, err := c.api.Ping(ctx, client.PingOptions{})
 	if err != nil && (ctx.Err() != nil || strings.Contains(err.Error(), "timed out")) {
@@ -166,9 +166,9 @@ func (c *Client) login(ctx context.Context) error {
 	return classify("log in over ssh", c.explainSSH(err))
 }
 
-// call runs one request within limit and adds verb to its error.
-func (c *Client) call(ctx context.Context, verb string, limit time.Duration, request func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+// call runs one request within timeout and adds verb to its error.
+func (c *Client) call(ctx context.Context, verb string, timeout time.Duration, request func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	err := c.negotiate(ctx)
 	if err == nil {

@@ -47,20 +47,20 @@ func connect(t *testing.T, host string, opts engine.Options) *engine.Client {
 	return c
 }
 
-func answer(code int, words string) http.HandlerFunc {
+func answer(code int, message string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(code)
-		_, _ = w.Write([]byte(`{"message":"` + words + `"}`))
+		_, _ = w.Write([]byte(`{"message":"` + message + `"}`))
 	}
 }
 
-func TestEngineWords(t *testing.T) {
+func TestEngineMessages(t *testing.T) {
 	const locked = "Swarm is encrypted and needs to be unlocked before it can be used."
 	for _, c := range []struct {
-		code  int
-		words string
-		want  error
+		code    int
+		message string
+		want    error
 	}{
 		{503, locked, engine.ErrLocked},
 		{503, "This node is not a swarm manager. Use x to connect.", engine.ErrNotManager},
@@ -71,11 +71,11 @@ func TestEngineWords(t *testing.T) {
 		{503, "context deadline exceeded", engine.ErrNoLeader},
 		{500, "failed to listen on remote API address: listen tcp 0.0.0.0:2377: bind: address already in use", recovery.ErrPortHeld},
 	} {
-		_, err := serveEngine(t, "1.41", answer(c.code, c.words)).Nodes(t.Context())
+		_, err := serveEngine(t, "1.41", answer(c.code, c.message)).Nodes(t.Context())
 		if !errors.Is(err, c.want) {
-			t.Errorf("%q: %v, want %v", c.words, err, c.want)
+			t.Errorf("%q: %v, want %v", c.message, err, c.want)
 		}
-		if want := "list nodes: " + c.words; err.Error() != want {
+		if want := "list nodes: " + c.message; err.Error() != want {
 			t.Errorf("got %q, want %q", err, want)
 		}
 	}
@@ -83,17 +83,17 @@ func TestEngineWords(t *testing.T) {
 
 // A daemon in error tells in its status what a call would have told.
 func TestStatusTellsAHeldPort(t *testing.T) {
-	for words, want := range map[string]bool{
+	for message, want := range map[string]bool{
 		"failed to listen on remote API address: listen tcp 0.0.0.0:2377: bind: address already in use": true,
 		"can't initialize raft node: irreparable WAL error: wal: crc mismatch":                          false,
 		"": false,
 	} {
 		info := func(w http.ResponseWriter, _ *http.Request) {
-			_, _ = w.Write([]byte(`{"Swarm":{"LocalNodeState":"error","Error":"` + words + `"}}`))
+			_, _ = w.Write([]byte(`{"Swarm":{"LocalNodeState":"error","Error":"` + message + `"}}`))
 		}
 		st, err := engine.Daemon{Client: serveEngine(t, "1.41", info)}.Status(t.Context())
-		if err != nil || st.PortHeld != want || st.Error != words || st.State != recovery.StateError {
-			t.Errorf("%q: %+v, %v", words, st, err)
+		if err != nil || st.PortHeld != want || st.Error != message || st.State != recovery.StateError {
+			t.Errorf("%q: %+v, %v", message, st, err)
 		}
 	}
 }
@@ -102,10 +102,10 @@ func TestUnlockAnswers(t *testing.T) {
 	const key = "SWMKEY-1-hunter2"
 	hang := func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
 	for _, c := range []struct {
-		name   string
-		handle http.HandlerFunc
-		limit  time.Duration
-		want   error
+		name    string
+		handle  http.HandlerFunc
+		timeout time.Duration
+		want    error
 	}{
 		{"done", func(http.ResponseWriter, *http.Request) {}, tier.Patience, nil},
 		{"unlocked already", answer(409, "swarm is not locked"), tier.Patience, nil},
@@ -116,10 +116,10 @@ func TestUnlockAnswers(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			manager := serveEngine(t, "1.41", c.handle)
-			if err := manager.WaitAPI(t.Context()); err != nil { // the limit is for the unlock alone
+			if err := manager.WaitAPI(t.Context()); err != nil { // the timeout is for the unlock alone
 				t.Fatal(err)
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), c.limit)
+			ctx, cancel := context.WithTimeout(t.Context(), c.timeout)
 			defer cancel()
 			err := manager.Unlock(ctx, key)
 			if !errors.Is(err, c.want) {

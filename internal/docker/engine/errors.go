@@ -64,16 +64,16 @@ func kindOf(err error) error {
 	if client.IsErrConnectionFailed(err) {
 		return ErrUnavailable
 	}
-	return kindOfWords(err.Error())
+	return classifyMessage(err.Error())
 }
 
-// kindOfWords matches the message, because the API has no error codes for these. The texts
+// classifyMessage matches the message, because the API has no error codes for these. The texts
 // are in moby daemon/cluster/{errors,cluster}.go and swarmkit manager/state/raft/raft.go and
 // manager/manager.go, unchanged from 19.03 to 29.
-func kindOfWords(words string) error {
+func classifyMessage(message string) error {
 	for _, known := range []struct {
-		words string
-		kind  error
+		message string
+		kind    error
 	}{
 		{"needs to be unlocked", ErrLocked},
 		{"not a swarm manager", ErrNotManager},
@@ -86,7 +86,7 @@ func kindOfWords(words string) error {
 		{"already part of a swarm", recovery.ErrInSwarm},
 		{"failed to listen on remote API address", recovery.ErrPortHeld},
 	} {
-		if strings.Contains(words, known.words) {
+		if strings.Contains(message, known.message) {
 			return known.kind
 		}
 	}

@@ -18,9 +18,9 @@ type Inventory struct {
 	Nodes    map[string]uint64
 }
 
-// listLimit is long because the list of configs includes their contents: 286 MB took Docker
+// listTimeout is long because the list of configs includes their contents: 286 MB took Docker
 // 20.10 up to 30 s.
-const listLimit = 5 * time.Minute
+const listTimeout = 5 * time.Minute
 
 // Inventory lists the swarm's objects, one kind after another, not atomically. It needs a
 // leader.
@@ -37,7 +37,7 @@ func (c *Client) Inventory(ctx context.Context) (Inventory, error) {
 		{"list configs", inv.Configs, c.configs},
 		{"list nodes", inv.Nodes, c.nodeVersions},
 	} {
-		err := c.call(ctx, l.verb, listLimit, func(ctx context.Context) error { return l.read(ctx, l.into) })
+		err := c.call(ctx, l.verb, listTimeout, func(ctx context.Context) error { return l.read(ctx, l.into) })
 		if err != nil {
 			return Inventory{}, err
 		}

@@ -25,7 +25,7 @@ const leaseText = "made by swarmdr to agree on one manager at a time: its labels
 // daemon/cluster/helpers.go).
 func (c *Client) ReadLabels(ctx context.Context, name string) (lease.Object, error) {
 	var r client.ConfigListResult
-	err := c.call(ctx, "read config "+name, callLimit, func(ctx context.Context) (err error) {
+	err := c.call(ctx, "read config "+name, callTimeout, func(ctx context.Context) (err error) {
 		r, err = c.api.ConfigList(ctx, client.ConfigListOptions{Filters: make(client.Filters).Add("name", name)})
 		return err
 	})
@@ -42,7 +42,7 @@ func (c *Client) ReadLabels(ctx context.Context, name string) (lease.Object, err
 
 // CreateLabels implements lease.Store. It needs a leader.
 func (c *Client) CreateLabels(ctx context.Context, name string, labels map[string]string) error {
-	err := c.call(ctx, "create config "+name, callLimit, func(ctx context.Context) error {
+	err := c.call(ctx, "create config "+name, callTimeout, func(ctx context.Context) error {
 		_, err := c.api.ConfigCreate(ctx, client.ConfigCreateOptions{Spec: labelled(name, labels)})
 		return err
 	})
@@ -54,7 +54,7 @@ func (c *Client) CreateLabels(ctx context.Context, name string, labels map[strin
 
 // UpdateLabels implements lease.Store. It needs a leader.
 func (c *Client) UpdateLabels(ctx context.Context, o lease.Object) error {
-	err := c.call(ctx, "update config "+o.Name, callLimit, func(ctx context.Context) error {
+	err := c.call(ctx, "update config "+o.Name, callTimeout, func(ctx context.Context) error {
 		_, err := c.api.ConfigUpdate(ctx, o.ID, client.ConfigUpdateOptions{
 			Version: swarm.Version{Index: o.Version}, Spec: labelled(o.Name, o.Labels),
 		})

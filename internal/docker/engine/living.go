@@ -23,7 +23,7 @@ var _ recovery.UndeleteTarget = Living{}
 
 // ClusterID implements recovery.UndeleteTarget.
 func (l Living) ClusterID(ctx context.Context) (id string, err error) {
-	err = l.Client.call(ctx, "read swarm", callLimit, func(ctx context.Context) error {
+	err = l.Client.call(ctx, "read swarm", callTimeout, func(ctx context.Context) error {
 		r, err := l.Client.api.SwarmInspect(ctx, client.SwarmInspectOptions{})
 		id = r.Swarm.ID
 		return err
@@ -41,7 +41,7 @@ func (l Living) List(ctx context.Context, kind raftlog.Kind) (all []recovery.Tar
 	if !ok {
 		return nil, fmt.Errorf("list %ss: users cannot create objects of that kind", kind)
 	}
-	err = l.Client.call(ctx, fmt.Sprintf("list %ss", kind), callLimit, func(ctx context.Context) (err error) {
+	err = l.Client.call(ctx, fmt.Sprintf("list %ss", kind), callTimeout, func(ctx context.Context) (err error) {
 		all, err = list(ctx)
 		return err
 	})
@@ -121,7 +121,7 @@ func (l Living) Create(ctx context.Context, v api.StoreObject) (id string, err e
 	if o, err := raftlog.NewObject(v); err == nil {
 		verb = fmt.Sprintf("create %s %s", o.Kind, o.Name)
 	}
-	err = l.Client.call(ctx, verb, callLimit, func(ctx context.Context) (err error) {
+	err = l.Client.call(ctx, verb, callTimeout, func(ctx context.Context) (err error) {
 		id, err = l.create(ctx, v)
 		return err
 	})

@@ -20,7 +20,7 @@ import (
 // Differs implements recovery.Living. For a network it compares the requested settings
 // and ignores those that the engine chose.
 func (l Living) Differs(ctx context.Context, v api.StoreObject, id string) (fields []string, err error) {
-	err = l.Client.call(ctx, "inspect "+id, callLimit, func(ctx context.Context) error {
+	err = l.Client.call(ctx, "inspect "+id, callTimeout, func(ctx context.Context) error {
 		want, have, err := l.bothForms(ctx, v, id)
 		if err != nil {
 			return err

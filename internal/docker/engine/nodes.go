@@ -77,7 +77,7 @@ func nodeOf(n swarm.Node) Node {
 
 func (c *Client) nodes(ctx context.Context) ([]swarm.Node, error) {
 	var list client.NodeListResult
-	err := c.call(ctx, "list nodes", callLimit, func(ctx context.Context) (err error) {
+	err := c.call(ctx, "list nodes", callTimeout, func(ctx context.Context) (err error) {
 		list, err = c.api.NodeList(ctx, client.NodeListOptions{})
 		return err
 	})
@@ -87,7 +87,7 @@ func (c *Client) nodes(ctx context.Context) ([]swarm.Node, error) {
 // SetRole sets a node's desired role, manager or worker. It does not wait: see
 // WaitReachable.
 func (c *Client) SetRole(ctx context.Context, nodeID, role string) error {
-	return c.call(ctx, "set role of node "+nodeID, callLimit, func(ctx context.Context) error {
+	return c.call(ctx, "set role of node "+nodeID, callTimeout, func(ctx context.Context) error {
 		return c.updateNode(ctx, nodeID, func(spec *swarm.NodeSpec) { spec.Role = swarm.NodeRole(role) })
 	})
 }
@@ -118,7 +118,7 @@ func retryOnConflict(ctx context.Context, update func() error) error {
 // RemoveNode succeeds if the node is already gone. force also removes a live node or a
 // ghost, whose demotion fails with "can't find manager in raft memberlist".
 func (c *Client) RemoveNode(ctx context.Context, nodeID string, force bool) error {
-	return c.call(ctx, "remove node "+nodeID, callLimit, func(ctx context.Context) error {
+	return c.call(ctx, "remove node "+nodeID, callTimeout, func(ctx context.Context) error {
 		_, err := c.api.NodeRemove(ctx, nodeID, client.NodeRemoveOptions{Force: force})
 		if errdefs.IsNotFound(err) {
 			return nil

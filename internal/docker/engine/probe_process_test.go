@@ -46,8 +46,8 @@ func runProbe(t *testing.T, m member, args []string) []probe.Result {
 	out := require.TempDir(t) + "/results"
 	cmd := m.Command(t.Context(), self, args...)
 	cmd.Env = append(cmd.Env, probeOutEnv+"="+out)
-	if words, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("probe from %s: %v: %s", m.Name, err, words)
+	if message, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("probe from %s: %v: %s", m.Name, err, message)
 	}
 	data, err := os.ReadFile(out)
 	require.NoError(t, err)

@@ -72,7 +72,7 @@ func voter(n swarm.Node) quorum.Voter {
 func (c *Client) Tasks(ctx context.Context, nodes []string) (map[string]int, error) {
 	filters := make(client.Filters).Add("desired-state", "running").Add("node", nodes...)
 	var list client.TaskListResult
-	err := c.call(ctx, "list tasks", callLimit, func(ctx context.Context) (err error) {
+	err := c.call(ctx, "list tasks", callTimeout, func(ctx context.Context) (err error) {
 		list, err = c.api.TaskList(ctx, client.TaskListOptions{Filters: filters})
 		return err
 	})

@@ -17,8 +17,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// askLimit bounds a recovery's calls. Without a quorum the engine takes 20 s, or forever.
-const askLimit = 8 * time.Second
+// recoveryCallTimeout bounds a recovery's calls. Without a quorum the engine takes 20 s, or forever.
+const recoveryCallTimeout = 8 * time.Second
 
 // Daemon adapts a Client to the interfaces of package recovery.
 type Daemon struct{ Client *Client }
@@ -33,7 +33,7 @@ func (d Daemon) Status(ctx context.Context) (recovery.Status, error) {
 	if err := d.Client.login(ctx); err != nil {
 		return recovery.Status{}, asTimeout(err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	ctx, cancel := context.WithTimeout(ctx, recoveryCallTimeout)
 	defer cancel()
 	return d.PatientStatus(ctx)
 }
@@ -44,7 +44,7 @@ func (d Daemon) PatientStatus(ctx context.Context) (recovery.Status, error) {
 	return recovery.Status{
 		Hostname: st.Hostname, Engine: st.Version, State: string(st.State), NodeID: st.NodeID,
 		ClusterID: st.ClusterID, Addr: st.NodeAddr, Control: st.ControlAvailable, Error: st.Error, DataRoot: st.DataRoot,
-		PortHeld: errors.Is(kindOfWords(st.Error), recovery.ErrPortHeld),
+		PortHeld: errors.Is(classifyMessage(st.Error), recovery.ErrPortHeld),
 	}, asTimeout(err)
 }
 
@@ -82,6 +82,7 @@ func (c *Client) closed(ctx context.Context) bool {
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ENOENT)
 }
 
+// IsLocal reports whether the client connects to a unix socket.
 func (c *Client) IsLocal() bool { return strings.HasPrefix(c.Host(), "unix://") }
 
 // Nodes implements recovery.Daemon.
@@ -89,7 +90,7 @@ func (d Daemon) Nodes(ctx context.Context) ([]recovery.Node, error) {
 	if err := d.Client.login(ctx); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	ctx, cancel := context.WithTimeout(ctx, recoveryCallTimeout)
 	defer cancel()
 	list, err := d.Client.nodes(ctx)
 	if err != nil {
@@ -151,7 +152,7 @@ func (d Daemon) Unlock(ctx context.Context, key unlock.Key) error {
 func (d Daemon) ForceNewCluster(ctx context.Context, r recovery.ForceRequest) error {
 	_, err := d.Client.ForceNewCluster(ctx, ForceNewClusterOptions{
 		AdvertiseAddr: r.Advertise, ListenAddr: cmp.Or(r.Listen, listenFor(r.Advertise)), DataPathAddr: r.DataPath,
-		AutoLock: r.Autolock, ForceRotate: r.ForceRotate, Limit: r.Limit,
+		AutoLock: r.Autolock, ForceRotate: r.ForceRotate, Timeout: r.Limit,
 	})
 	return err
 }
@@ -192,7 +193,7 @@ func (d Daemon) RemoveNode(ctx context.Context, id string) error {
 
 // DressNode implements recovery.Survivor.
 func (d Daemon) DressNode(ctx context.Context, id string, labels map[string]string, availability string) error {
-	return d.Client.call(ctx, "update node "+id, callLimit, func(ctx context.Context) error {
+	return d.Client.call(ctx, "update node "+id, callTimeout, func(ctx context.Context) error {
 		return d.Client.updateNode(ctx, id, func(spec *swarm.NodeSpec) {
 			spec.Labels, spec.Availability = labels, swarm.NodeAvailability(availability)
 		})
@@ -200,12 +201,12 @@ func (d Daemon) DressNode(ctx context.Context, id string, labels map[string]stri
 }
 
 // Prober implements recovery.Prober over the managers' own ports.
-type Prober struct{ Limit time.Duration }
+type Prober struct{ Timeout time.Duration }
 
 // Probe implements recovery.Prober.
 func (p Prober) Probe(ctx context.Context, addrs []string) []recovery.Answer {
 	all := make([]recovery.Answer, len(addrs))
-	for i, r := range probe.Peers(ctx, addrs, p.Limit) {
+	for i, r := range probe.Peers(ctx, addrs, p.Timeout) {
 		if a := r.Answer; r.Err == nil {
 			all[i] = recovery.Answer{NodeID: a.NodeID, ClusterID: a.ClusterID, Role: a.Role, NotBefore: a.NotBefore, NotAfter: a.NotAfter}
 		}

@@ -17,13 +17,13 @@ import (
 
 const proofLabel = "swarmdr.proof"
 
-// witnessLimit bounds one attempt of Witness: an event comes at once, or the
+// witnessTimeout bounds one attempt of Witness: an event comes at once, or the
 // stream began too late for it.
-const witnessLimit = 3 * time.Second
+const witnessTimeout = 3 * time.Second
 
 // WriteProof implements recovery.Survivor.
 func (d Daemon) WriteProof(ctx context.Context) (id string, err error) {
-	err = d.Client.call(ctx, "create config", callLimit, func(ctx context.Context) error {
+	err = d.Client.call(ctx, "create config", callTimeout, func(ctx context.Context) error {
 		r, err := d.Client.api.ConfigCreate(ctx, client.ConfigCreateOptions{Spec: swarm.ConfigSpec{
 			Annotations: swarm.Annotations{Name: "swarmdr-proof-" + rand.Text(), Labels: map[string]string{proofLabel: "1"}},
 			Data:        []byte("written to prove that writes are accepted; safe to remove\n"),
@@ -36,7 +36,7 @@ func (d Daemon) WriteProof(ctx context.Context) (id string, err error) {
 
 // RemoveProofs implements recovery.Survivor.
 func (d Daemon) RemoveProofs(ctx context.Context) error {
-	return d.Client.call(ctx, "remove configs", callLimit, func(ctx context.Context) error {
+	return d.Client.call(ctx, "remove configs", callTimeout, func(ctx context.Context) error {
 		r, err := d.Client.api.ConfigList(ctx, client.ConfigListOptions{Filters: make(client.Filters).Add("label", proofLabel)})
 		for _, c := range r.Items {
 			_, removed := d.Client.api.ConfigRemove(ctx, c.ID, client.ConfigRemoveOptions{})
@@ -50,7 +50,7 @@ func (d Daemon) RemoveProofs(ctx context.Context) error {
 // its own log; unlike the control API, they are not proxied to the leader (moby
 // daemon/cluster/noderunner.go, watchClusterEvents).
 func (d Daemon) Witness(ctx context.Context, write func(ctx context.Context) (id string, err error)) error {
-	if err := d.Client.call(ctx, "watch the swarm", callLimit, func(context.Context) error { return nil }); err != nil {
+	if err := d.Client.call(ctx, "watch the swarm", callTimeout, func(context.Context) error { return nil }); err != nil {
 		return err
 	}
 	moves := false
@@ -74,7 +74,7 @@ func (d Daemon) Witness(ctx context.Context, write func(ctx context.Context) (id
 
 // witness reports whether the write's event arrived, and whether any did.
 func (d Daemon) witness(ctx context.Context, write func(ctx context.Context) (id string, err error)) (seen, moved bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, callLimit)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	stream := d.Client.api.Events(ctx, client.EventsListOptions{
 		Filters: make(client.Filters).Add("scope", "swarm"),
@@ -86,7 +86,7 @@ func (d Daemon) witness(ctx context.Context, write func(ctx context.Context) (id
 	if err != nil {
 		return false, false, err
 	}
-	late := time.After(witnessLimit)
+	timeout := time.After(witnessTimeout)
 	for {
 		select {
 		case m := <-stream.Messages:
@@ -96,7 +96,7 @@ func (d Daemon) witness(ctx context.Context, write func(ctx context.Context) (id
 			moved = true
 		case err := <-stream.Err:
 			return false, moved, pauseBeforeRetry(ctx, err)
-		case <-late:
+		case <-timeout:
 			return false, moved, nil
 		}
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/moby/moby/api/types/swarm"
 	"github.com/moby/moby/client"
+
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -15,7 +16,7 @@ func (d Daemon) Promote(ctx context.Context, id string) error {
 
 // Services implements recovery.Survivor.
 func (d Daemon) Services(ctx context.Context) (all []recovery.Service, err error) {
-	err = d.Client.call(ctx, "list tasks", callLimit, func(ctx context.Context) error {
+	err = d.Client.call(ctx, "list tasks", callTimeout, func(ctx context.Context) error {
 		services, err := d.Client.api.ServiceList(ctx, client.ServiceListOptions{})
 		if err != nil {
 			return err
@@ -66,7 +67,7 @@ func service(s swarm.Service, tasks []swarm.Task) recovery.Service {
 
 // ForceUpdate implements recovery.Survivor.
 func (d Daemon) ForceUpdate(ctx context.Context, id string) error {
-	return d.Client.call(ctx, "update service "+id, callLimit, func(ctx context.Context) error {
+	return d.Client.call(ctx, "update service "+id, callTimeout, func(ctx context.Context) error {
 		return retryOnConflict(ctx, func() error {
 			s, err := d.Client.api.ServiceInspect(ctx, id, client.ServiceInspectOptions{})
 			if err != nil {

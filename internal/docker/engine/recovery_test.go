@@ -37,7 +37,7 @@ func TestOwnDaemonIsStopped(t *testing.T) {
 	require.NoError(t, port.Close())
 	for _, c := range []struct {
 		host    string
-		limit   time.Duration
+		timeout time.Duration
 		stopped bool
 	}{
 		{"unix://" + left, tier.Patience, true},
@@ -45,7 +45,7 @@ func TestOwnDaemonIsStopped(t *testing.T) {
 		{"unix://" + silent, 200 * time.Millisecond, false},
 		{"tcp://" + port.Addr().String(), tier.Patience, false},
 	} {
-		ctx, cancel := context.WithTimeout(t.Context(), c.limit)
+		ctx, cancel := context.WithTimeout(t.Context(), c.timeout)
 		_, err := engine.OwnDaemon{Daemon: engine.Daemon{Client: connect(t, c.host, engine.Options{})}}.Status(ctx)
 		cancel()
 		if err == nil || errors.Is(err, recovery.ErrStopped) != c.stopped {

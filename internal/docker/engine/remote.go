@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/docker/cli/cli/connhelper/ssh"
+
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -17,7 +18,7 @@ import (
 var ErrNoSwarmdr = errors.New("swarmdr is not installed there")
 
 const (
-	remoteLimit     = 30 * time.Second
+	remoteTimeout   = 30 * time.Second
 	maxRemoteOutput = 1 << 20 // bytes
 )
 
@@ -34,9 +35,9 @@ func RemotePosition(ctx context.Context, host string) (*recovery.Position, error
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, remoteLimit)
+	ctx, cancel := context.WithTimeout(ctx, remoteTimeout)
 	defer cancel()
-	out, errs := capped{most: maxRemoteOutput}, capped{most: maxRemoteOutput}
+	out, errs := capped{maxBytes: maxRemoteOutput}, capped{maxBytes: maxRemoteOutput}
 	cmd := exec.CommandContext(ctx, "ssh", args...)
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &out, &errs, time.Second
 	if err := cmd.Run(); err != nil {
@@ -52,15 +53,15 @@ func RemotePosition(ctx context.Context, host string) (*recovery.Position, error
 // notFound is a shell's exit code for an unknown command.
 const notFound = 127
 
-func remoteError(host string, err error, words string) error {
-	if changed := hostKeyError(host, words); changed != nil {
+func remoteError(host string, err error, message string) error {
+	if changed := hostKeyError(host, message); changed != nil {
 		return changed
 	}
 	exit := (*exec.ExitError)(nil)
 	if errors.As(err, &exit) && exit.ExitCode() == notFound {
 		return fmt.Errorf("%s: %w", host, ErrNoSwarmdr)
 	}
-	first, _, _ := strings.Cut(strings.TrimSpace(words), "\n")
+	first, _, _ := strings.Cut(strings.TrimSpace(message), "\n")
 	if strings.Contains(first, "Permission denied") {
 		first += ": ssh needs a key that it can use without asking"
 	}
@@ -70,11 +71,11 @@ func remoteError(host string, err error, words string) error {
 // capped keeps only the start of its input. It must not have a ReadFrom, which would
 // bypass the limit.
 type capped struct {
-	text []byte
-	most int
+	text     []byte
+	maxBytes int
 }
 
 func (c *capped) Write(p []byte) (int, error) {
-	c.text = append(c.text, p[:min(c.most-len(c.text), len(p))]...)
+	c.text = append(c.text, p[:min(c.maxBytes-len(c.text), len(p))]...)
 	return len(p), nil
 }

@@ -35,7 +35,7 @@ func (c *Client) Cluster(ctx context.Context) (Cluster, error) {
 }
 
 func (c *Client) swarm(ctx context.Context, verb string) (s client.SwarmInspectResult, err error) {
-	err = c.call(ctx, verb, callLimit, func(ctx context.Context) error {
+	err = c.call(ctx, verb, callTimeout, func(ctx context.Context) error {
 		s, err = c.api.SwarmInspect(ctx, client.SwarmInspectOptions{})
 		return err
 	})
@@ -57,7 +57,7 @@ func (c *Client) RotateUnlockKey(ctx context.Context) error {
 	if !s.Swarm.Spec.EncryptionConfig.AutoLockManagers {
 		return fmt.Errorf("%s: %w", verb, ErrNoAutolock)
 	}
-	return c.call(ctx, verb, callLimit, func(ctx context.Context) error {
+	return c.call(ctx, verb, callTimeout, func(ctx context.Context) error {
 		_, err := c.api.SwarmUpdate(ctx, client.SwarmUpdateOptions{
 			Version: s.Swarm.Version, Spec: s.Swarm.Spec, RotateManagerUnlockKey: true,
 		})

@@ -45,7 +45,7 @@ type Status struct {
 // Status asks /info. An engine without a quorum may take 20 s to answer.
 func (c *Client) Status(ctx context.Context) (Status, error) {
 	var info client.SystemInfoResult
-	err := c.call(ctx, "read engine status", callLimit, func(ctx context.Context) (err error) {
+	err := c.call(ctx, "read engine status", callTimeout, func(ctx context.Context) (err error) {
 		info, err = c.api.Info(ctx, client.InfoOptions{})
 		return err
 	})
@@ -77,16 +77,16 @@ func status(r client.SystemInfoResult) Status {
 	return st
 }
 
-// pingLimit bounds one attempt of WaitAPI: docker.socket accepts connections even if no
+// pingTimeout bounds one attempt of WaitAPI: docker.socket accepts connections even if no
 // daemon will ever read them.
-const pingLimit = 5 * time.Second
+const pingTimeout = 5 * time.Second
 
 // WaitAPI polls until the engine answers or ctx is done. It returns at once
 // for an engine that is too old.
 func (c *Client) WaitAPI(ctx context.Context) error {
 	var last error
 	err := await.Done(ctx, func() (bool, error) {
-		seen := c.call(ctx, "ping engine", pingLimit, func(ctx context.Context) error {
+		seen := c.call(ctx, "ping engine", pingTimeout, func(ctx context.Context) error {
 			_, err := c.api.Ping(ctx, client.PingOptions{})
 			return err
 		})

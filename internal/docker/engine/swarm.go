@@ -11,8 +11,8 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// changeLimit is for calls that stop and start the node within the engine.
-const changeLimit = 60 * time.Second
+// changeTimeout is for calls that stop and start the node within the engine.
+const changeTimeout = 60 * time.Second
 
 const defaultListenAddr = "0.0.0.0:2377"
 
@@ -47,9 +47,9 @@ type ForceNewClusterOptions struct {
 	AutoLock    bool
 	ForceRotate uint64
 
-	// Limit extends the default timeout of 60 s. The engine answers once it has loaded its log
+	// Timeout extends the default of 60 s. The engine answers once it has loaded its log
 	// and won the election, which takes minutes for hundreds of MB.
-	Limit time.Duration
+	Timeout time.Duration
 }
 
 // ForceNewCluster makes the engine the only manager of the swarm in its swarm directory
@@ -64,7 +64,7 @@ func (c *Client) ForceNewCluster(ctx context.Context, o ForceNewClusterOptions) 
 		return "", errors.New(verb + ": no advertise address")
 	}
 	var res client.SwarmInitResult
-	err = c.call(ctx, verb, max(changeLimit, o.Limit), func(ctx context.Context) (err error) {
+	err = c.call(ctx, verb, max(changeTimeout, o.Timeout), func(ctx context.Context) (err error) {
 		res, err = c.api.SwarmInit(ctx, o.request())
 		return err
 	})
@@ -99,7 +99,7 @@ type JoinOptions struct {
 // Join adds the engine to a swarm. After 20 s it returns ErrJoinPending, and the engine
 // continues in the background.
 func (c *Client) Join(ctx context.Context, o JoinOptions) error {
-	return c.call(ctx, "join swarm", changeLimit, func(ctx context.Context) error {
+	return c.call(ctx, "join swarm", changeTimeout, func(ctx context.Context) error {
 		_, err := c.api.SwarmJoin(ctx, client.SwarmJoinOptions{
 			RemoteAddrs:   o.Remotes,
 			JoinToken:     o.Token.Reveal(),
@@ -123,7 +123,7 @@ func (c *Client) LeaveForce(ctx context.Context) error {
 	if st.State == StateInactive {
 		return nil
 	}
-	return c.call(ctx, "leave swarm", changeLimit, func(ctx context.Context) error {
+	return c.call(ctx, "leave swarm", changeTimeout, func(ctx context.Context) error {
 		_, err := c.api.SwarmLeave(ctx, client.SwarmLeaveOptions{Force: true})
 		return err
 	})

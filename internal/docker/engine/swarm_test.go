@@ -56,9 +56,9 @@ func (m member) status(t *testing.T) engine.Status {
 	return st
 }
 
-func limited(t *testing.T, limit time.Duration) context.Context {
+func limited(t *testing.T, timeout time.Duration) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), limit)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	t.Cleanup(cancel)
 	return ctx
 }

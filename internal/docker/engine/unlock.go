@@ -9,8 +9,8 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// unlockLimit is above the longest election seen after an unlock, 23 s.
-const unlockLimit = 60 * time.Second
+// unlockTimeout is above the longest election seen after an unlock, 23 s.
+const unlockTimeout = 60 * time.Second
 
 // Unlock sends the key (SWMKEY-1-…) and waits until the manager is up. An unlocked manager
 // accepts any key.
@@ -21,7 +21,7 @@ const unlockLimit = 60 * time.Second
 func (c *Client) Unlock(ctx context.Context, key string) error {
 	const verb = "unlock manager"
 	asked := false
-	err := c.call(ctx, verb, unlockLimit, func(ctx context.Context) error {
+	err := c.call(ctx, verb, unlockTimeout, func(ctx context.Context) error {
 		asked = true
 		_, err := c.api.SwarmUnlock(ctx, client.SwarmUnlockOptions{Key: key})
 		return err
@@ -42,7 +42,7 @@ func (c *Client) Unlock(ctx context.Context, key string) error {
 // needs a leader.
 func (c *Client) UnlockKey(ctx context.Context) (string, error) {
 	var key client.SwarmGetUnlockKeyResult
-	err := c.call(ctx, "read unlock key", callLimit, func(ctx context.Context) (err error) {
+	err := c.call(ctx, "read unlock key", callTimeout, func(ctx context.Context) (err error) {
 		key, err = c.api.SwarmGetUnlockKey(ctx)
 		return err
 	})
