@@ -92,7 +92,7 @@ func findSwarmDir(ctx context.Context, h *host.Host) (dir string, err error) {
 		return err == nil, nil
 	})
 	if err != nil {
-		return host.FallbackDir(h.DockerHost(), err)
+		return h.FallbackDir(err)
 	}
 	return dir, nil
 }

@@ -10,7 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/backup"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // Exit codes of all commands except quorum, which uses Nagios codes.
@@ -95,7 +98,7 @@ func interrupted(err error) error {
 		return errInterrupted
 	}
 	for _, other := range others {
-		if a, ok := find(other); ok && a.code == exitEngine {
+		if errors.Is(other, snapshot.ErrEngineDown) || errors.Is(other, recovery.ErrLeftDown) || errors.Is(other, backup.ErrNotUp) {
 			return err
 		}
 	}

@@ -178,7 +178,7 @@ func TestFlagsMeanTheSame(t *testing.T) {
 // TestExitCodesAreTold: each code that the table of errors leads to is in the
 // help.
 func TestExitCodesAreTold(t *testing.T) {
-	for _, a := range advices() {
+	for _, a := range hints() {
 		if got := exitCode(a.err); got != a.code {
 			t.Errorf("%v: exit code %d, want %d: an earlier line of the table hides it", a.err, got, a.code)
 		}

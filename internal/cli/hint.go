@@ -12,47 +12,47 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// advice is the hint and the exit code for one kind of error. The first match wins, so
+// hintEntry is the hint and the exit code for one kind of error. The first match wins, so
 // more serious errors come first.
-type advice struct {
+type hintEntry struct {
 	err  error
 	code int
 	hint string
 }
 
-// advices returns the whole table, most serious errors first.
-func advices() []advice {
+// hints returns the whole table, most serious errors first.
+func hints() []hintEntry {
 	return slices.Concat(
-		gravestAdvices(),
-		stoppingAdvices(),
-		recoveringAdvices(),
-		busyAdvices(),
-		keysAdvices(),
-		storesAdvices(),
-		damageAdvices(),
-		drillsAdvices(),
-		enginesAdvices(),
-		labsAdvices(),
-		noticesAdvices(),
-		agentsAdvices(),
-		anywhereAdvices(),
+		criticalHints(),
+		backupHints(),
+		recoveryHints(),
+		busyHints(),
+		keyHints(),
+		storeHints(),
+		damageHints(),
+		drillHints(),
+		engineHints(),
+		labHints(),
+		notifyHints(),
+		agentHints(),
+		generalHints(),
 	)
 }
 
-func find(err error) (advice, bool) {
-	for _, a := range advices() {
+func findHint(err error) (hintEntry, bool) {
+	for _, a := range hints() {
 		if errors.Is(err, a.err) {
 			return a, true
 		}
 	}
 	damage, shrink := (*raftlog.DamageError)(nil), (*snapshot.ShrinkError)(nil)
 	if errors.As(err, &shrink) {
-		return advice{code: exitRefused, hint: "look at the plan; --allow-shrink carries it out"}, true
+		return hintEntry{code: exitRefused, hint: "look at the plan; --allow-shrink carries it out"}, true
 	}
 	if errors.As(err, &damage) {
-		return advice{code: exitDamaged, hint: "use another copy; a torn tail would have been tolerated, this is damage"}, true
+		return hintEntry{code: exitDamaged, hint: "use another copy; a torn tail would have been tolerated, this is damage"}, true
 	}
-	return advice{}, false
+	return hintEntry{}, false
 }
 
 type hinted struct {
@@ -72,7 +72,7 @@ func hint(err error) string {
 	if usage := (host.UsageError{}); errors.As(err, &usage) && !errors.Is(err, engine.ErrNoContext) {
 		return "see --help"
 	}
-	if a, ok := find(err); ok {
+	if a, ok := findHint(err); ok {
 		return a.hint
 	}
 	if key := (*unlock.KeyFormatError)(nil); errors.As(err, &key) {
@@ -99,7 +99,7 @@ func exitCode(err error) int {
 	if errors.As(err, &key) && !errors.Is(err, errInterrupted) {
 		return exitKey
 	}
-	if a, ok := find(err); ok {
+	if a, ok := findHint(err); ok {
 		return a.code
 	}
 	format, keyFormat := (*unlock.FormatError)(nil), (*unlock.KeyFormatError)(nil)

@@ -68,7 +68,7 @@ func TestHintOfALivingManagerOfTheSnapshot(t *testing.T) {
 // TestHintTable: each entry gives its error its own exit code and hint, also when the error
 // is wrapped. It fails if an earlier entry hides a later one.
 func TestHintTable(t *testing.T) {
-	for _, a := range advices() {
+	for _, a := range hints() {
 		err := fmt.Errorf("m1: %w", a.err)
 		if got, code := hint(err), exitCode(err); got != a.hint || code != a.code {
 			t.Errorf("%v: exit code %d and hint %q, want %d and %q", a.err, code, got, a.code, a.hint)
@@ -83,7 +83,7 @@ func TestHintsNameWhatExists(t *testing.T) {
 	for _, c := range commands(root) {
 		c.Flags().VisitAll(func(f *pflag.Flag) { flags[f.Name] = true })
 	}
-	for _, a := range advices() {
+	for _, a := range hints() {
 		for _, m := range regexp.MustCompile(`--([a-z-]+)`).FindAllStringSubmatch(dockerCommand.ReplaceAllString(a.hint, ""), -1) {
 			if !flags[m[1]] && !flags[m[1]+"-last"] { // "--keep flags"
 				t.Errorf("%v: no command has %s", a.err, m[0])

@@ -1,6 +1,6 @@
-// Package cli is swarmdr's command line, with one file per command. It parses flags,
-// calls the packages below it, prints their results, and turns their errors into hints
-// and exit codes.
+// Package cli is swarmdr's command line. A command parses its flags, makes one call to a
+// package below, and prints the result. Only this package turns errors into hints and exit
+// codes. Files are named after their command.
 package cli
 
 import (
@@ -25,7 +25,7 @@ func Main(args []string, streams *terminal.Streams) int {
 	s.OpenErrorFile()
 	root := newRootCommand(s)
 	root.SetArgs(args)
-	ctx, stop := signal.NotifyContext(context.Background(), endSignals(root, args)...)
+	ctx, stop := signal.NotifyContext(context.Background(), exitSignals(root, args)...)
 	defer stop()
 	ran := false
 	noteRuns(root, &ran)
@@ -43,9 +43,9 @@ func Main(args []string, streams *terminal.Streams) int {
 	return exitCodeOf(c, err)
 }
 
-// endSignals returns the signals that end a command. They include SIGHUP, except under
+// exitSignals returns the signals that end a command. They include SIGHUP, except under
 // nohup and in the agent, which reloads its configuration instead.
-func endSignals(root *cobra.Command, args []string) []os.Signal {
+func exitSignals(root *cobra.Command, args []string) []os.Signal {
 	all := []os.Signal{syscall.SIGINT, syscall.SIGTERM}
 	c, _, err := root.Find(args)
 	if signal.Ignored(syscall.SIGHUP) || err == nil && c.CommandPath() == "swarmdr agent" {

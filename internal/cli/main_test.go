@@ -14,7 +14,7 @@ import (
 func TestHangUpEnds(t *testing.T) {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // the test itself may run under nohup
 	ends := func(line string) bool {
-		return slices.Contains(endSignals(newRootCommand(&terminal.Streams{}), strings.Fields(line)), os.Signal(syscall.SIGHUP))
+		return slices.Contains(exitSignals(newRootCommand(&terminal.Streams{}), strings.Fields(line)), os.Signal(syscall.SIGHUP))
 	}
 	for line, want := range map[string]bool{
 		"backup --mode cold": true, "agent query changes": true, "": true, "nosuch": true,

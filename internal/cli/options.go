@@ -11,7 +11,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
-	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // hostOptions are the flags that package host opens. They override the configuration.
@@ -112,10 +111,6 @@ func (o *sealOptions) AddFlags(c *cobra.Command) {
 	c.MarkFlagsMutuallyExclusive("recipient-passphrase-file", "recipients-file")
 }
 
-func (o *sealOptions) recipients(cfg config.Config) (*snapshot.Recipients, error) {
-	return o.Parse(cfg, o.passphrase)
-}
-
 type outOption struct{ out string }
 
 func (o *outOption) AddFlags(c *cobra.Command) {
@@ -131,20 +126,20 @@ type outputOptions struct {
 
 func (o *outputOptions) forms() []string { return append([]string{"table", "json"}, o.more...) }
 
-func (o *outputOptions) words() string {
+func (o *outputOptions) describeForms() string {
 	forms := o.forms()
 	last := len(forms) - 1
 	return strings.Join(forms[:last], ", ") + " or " + forms[last]
 }
 
 func (o *outputOptions) AddFlags(c *cobra.Command) {
-	c.Flags().StringVarP(&o.format, "output", "o", "table", "form of the answer: "+o.words())
+	c.Flags().StringVarP(&o.format, "output", "o", "table", "form of the answer: "+o.describeForms())
 	must(c.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(o.forms(), cobra.ShellCompDirectiveNoFileComp)))
 }
 
 func (o *outputOptions) Validate() error {
 	if !slices.Contains(o.forms(), o.format) {
-		return usagef("unknown output format %q: %s", o.format, o.words())
+		return usagef("unknown output format %q: %s", o.format, o.describeForms())
 	}
 	return nil
 }

@@ -15,7 +15,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
@@ -25,58 +24,55 @@ import (
 // ErrNoDir is returned by SwarmDir if neither the daemon nor the disk has the answer.
 var ErrNoDir = errors.New("find the swarm directory")
 
-// SwarmDir finds this manager's swarm directory: the configured one, that of the daemon
-// at host, or the one on disk if the daemon does not answer.
-func SwarmDir(ctx context.Context, cfg config.Config, host string) (string, error) {
-	return dirInTime(ctx,
-		func(ctx context.Context) (string, error) { return ReportedDir(ctx, cfg, host) },
-		func(silence error) (string, error) { return FallbackDir(host, silence) })
+// SwarmDir finds this manager's swarm directory: the configured one, the one that dockerd
+// reports, or the one on disk if dockerd does not answer.
+func (h *Host) SwarmDir(ctx context.Context) (string, error) {
+	return dirInTime(ctx, h.ReportedDir, h.FallbackDir)
 }
 
-// hangLimit is how long to wait for the daemon before the disk is searched.
-const hangLimit = 5 * time.Second
+// answerTimeout is how long to wait for the daemon before the disk is searched.
+const answerTimeout = 5 * time.Second
 
-// dirInTime asks the daemon for hangLimit, then searches the disk. Only if that fails too
+// dirInTime asks the daemon for answerTimeout, then searches the disk. Only if that fails too
 // does it wait for the daemon as long as ctx allows.
 func dirInTime(ctx context.Context, ask func(context.Context) (string, error), onDisk func(error) (string, error)) (string, error) {
-	soon, cancel := context.WithTimeout(ctx, hangLimit)
+	soon, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	dir, silence := ask(soon)
-	if silence != nil && soon.Err() != nil && strings.Contains(strings.Join(commandLine(), " "), "$") {
-		dir, silence = ask(ctx) // a variable of its unit may name another data root
+	dir, cause := ask(soon)
+	if cause != nil && soon.Err() != nil && strings.Contains(strings.Join(commandLine(), " "), "$") {
+		dir, cause = ask(ctx) // a variable of its unit may name another data root
 	}
-	if silence == nil {
+	if cause == nil {
 		return dir, nil
 	}
-	dir, err := onDisk(silence)
+	dir, err := onDisk(cause)
 	if err == nil || soon.Err() == nil {
 		return dir, err
 	}
-	if dir, silence = ask(ctx); silence != nil {
-		return "", fmt.Errorf("%w: %w", ErrNoDir, silence)
+	if dir, cause = ask(ctx); cause != nil {
+		return "", fmt.Errorf("%w: %w", ErrNoDir, cause)
 	}
 	return dir, nil
 }
 
 // FallbackDir is DirOnDisk with a warning.
-func FallbackDir(host string, silence error) (string, error) {
-	dir, err := DirOnDisk(host, silence)
+func (h *Host) FallbackDir(cause error) (string, error) {
+	dir, err := h.DirOnDisk(cause)
 	if err == nil {
-		slog.Warn("the engine does not report its swarm directory: using the one on disk", "dir", dir, "err", silence)
+		slog.Warn("the engine does not report its swarm directory: using the one on disk", "dir", dir, "err", cause)
 	}
 	return dir, err
 }
 
-// ReportedDir returns the configured swarm directory, or that of the daemon at host.
-func ReportedDir(ctx context.Context, cfg config.Config, host string) (string, error) {
-	if cfg.SwarmDir != "" {
-		return cfg.SwarmDir, nil
+// ReportedDir returns the configured swarm directory, or the one that dockerd reports.
+func (h *Host) ReportedDir(ctx context.Context) (string, error) {
+	if h.Config.SwarmDir != "" {
+		return h.Config.SwarmDir, nil
 	}
-	client, err := engine.Connect(host, engine.Options{})
+	client, err := h.Engine()
 	if err != nil {
 		return "", err
 	}
-	defer client.Close()
 	st, err := client.Status(ctx)
 	if err != nil {
 		return "", err
@@ -84,33 +80,33 @@ func ReportedDir(ctx context.Context, cfg config.Config, host string) (string, e
 	return filepath.Join(st.DataRoot, "swarm"), nil
 }
 
-// DirOnDisk returns the swarm directory of an engine that did not answer; silence is the
-// error of that. It returns ErrNoDir unless host is the usual socket: any other may lead
+// DirOnDisk returns the swarm directory of an engine that did not answer; cause is the
+// error of that request. It returns ErrNoDir unless dockerd has the default socket: any other may lead
 // to another host, to a lab, or to a second engine.
-func DirOnDisk(host string, silence error) (string, error) {
-	if host != "" && host != engine.DefaultHost && host != "unix:///run/docker.sock" {
-		return "", fmt.Errorf("%w: %w", ErrNoDir, silence)
+func (h *Host) DirOnDisk(cause error) (string, error) {
+	if host := h.DockerHost(); host != "" && host != engine.DefaultHost && host != "unix:///run/docker.sock" {
+		return "", fmt.Errorf("%w: %w", ErrNoDir, cause)
 	}
-	files := engineFiles{config: "/etc/docker/daemon.json", root: usualRoot}
+	files := engineFiles{config: "/etc/docker/daemon.json", root: defaultRoot}
 	if argv := commandLine(); argv != nil {
 		files.config = cmp.Or(lastOption(argv, "--config-file"), files.config)
-		files.told = lastOption(argv, "--data-root", "--graph", "-g")
+		files.fromFlag = lastOption(argv, "--data-root", "--graph", "-g")
 	}
 	dir, err := files.swarmDir()
 	if err != nil {
-		return "", fmt.Errorf("%w: %w; %w", ErrNoDir, silence, err)
+		return "", fmt.Errorf("%w: %w; %w", ErrNoDir, cause, err)
 	}
 	if dir == "" {
-		return "", fmt.Errorf("%w: %w", ErrNoDir, silence)
+		return "", fmt.Errorf("%w: %w", ErrNoDir, cause)
 	}
 	return dir, nil
 }
 
-// usualRoot is where an engine keeps its data by default.
-const usualRoot = "/var/lib/docker"
+// defaultRoot is where an engine keeps its data by default.
+const defaultRoot = "/var/lib/docker"
 
-// UsualSwarmDir is the swarm directory of an engine with the default data root.
-const UsualSwarmDir = usualRoot + "/swarm"
+// DefaultSwarmDir is the swarm directory of an engine with the default data root.
+const DefaultSwarmDir = defaultRoot + "/swarm"
 
 // commandLine returns how systemd starts the engine, or nil if systemd does not.
 func commandLine() []string {
@@ -140,9 +136,9 @@ func lastOption(argv []string, names ...string) (value string) {
 
 // engineFiles say where an engine keeps its data.
 type engineFiles struct {
-	config string // its configuration file
-	told   string // the data root on its command line, if there is one
-	root   string // the default data root
+	config   string // its configuration file
+	fromFlag string // the data root on its command line, if there is one
+	root     string // the default data root
 }
 
 // swarmDir returns "" if no node left files there.
@@ -161,8 +157,8 @@ func (f engineFiles) swarmDir() (string, error) {
 }
 
 func (f engineFiles) dataRoot() (string, error) {
-	if f.told != "" { // the engine refuses a second one in its configuration
-		return f.told, nil
+	if f.fromFlag != "" { // the engine refuses a second one in its configuration
+		return f.fromFlag, nil
 	}
 	data, err := textfile.Read(f.config)
 	data = textfile.Normalize(data) // newer engines take a byte-order mark and UTF-16

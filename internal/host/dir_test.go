@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 )
@@ -70,14 +71,14 @@ func TestLastOption(t *testing.T) {
 	}
 }
 
-// What the engine is told when it is started counts, and not what was there before.
+// What the engine is fromFlag when it is started counts, and not what was there before.
 func TestDirOfAnEngineToldItsRoot(t *testing.T) {
 	f, dir := engineFilesIn(t, "{}")
-	f.told = filepath.Join(dir, "told")
-	for _, d := range []string{"usual/swarm/raft", "told/swarm/raft"} {
+	f.fromFlag = filepath.Join(dir, "fromFlag")
+	for _, d := range []string{"usual/swarm/raft", "fromFlag/swarm/raft"} {
 		require.NoError(t, os.MkdirAll(filepath.Join(dir, d), 0o700))
 	}
-	if got, err := f.swarmDir(); err != nil || got != filepath.Join(f.told, "swarm") {
+	if got, err := f.swarmDir(); err != nil || got != filepath.Join(f.fromFlag, "swarm") {
 		t.Errorf("%q, %v", got, err)
 	}
 }
@@ -85,7 +86,7 @@ func TestDirOfAnEngineToldItsRoot(t *testing.T) {
 // The files of this machine's engine are not those of another.
 func TestDirOfAnotherEngine(t *testing.T) {
 	for _, host := range []string{"unix:///nowhere.sock", "tcp://127.0.0.1:2375", "ssh://root@m1"} {
-		if dir, err := DirOnDisk(host, engine.ErrUnavailable); !errors.Is(err, ErrNoDir) || !errors.Is(err, engine.ErrUnavailable) {
+		if dir, err := New(config.Config{}, Options{DockerHost: host}).DirOnDisk(engine.ErrUnavailable); !errors.Is(err, ErrNoDir) || !errors.Is(err, engine.ErrUnavailable) {
 			t.Errorf("%s: %q, %v", host, dir, err)
 		}
 	}
@@ -96,7 +97,7 @@ func TestDirOfAHangingEngine(t *testing.T) {
 	hangs := func(ctx context.Context) (string, error) {
 		select {
 		case <-time.After(20 * time.Second):
-			return "told", nil
+			return "fromFlag", nil
 		case <-ctx.Done():
 			return "", ctx.Err()
 		}
@@ -105,14 +106,14 @@ func TestDirOfAHangingEngine(t *testing.T) {
 		name, onDisk, want string
 		most               time.Duration
 	}{
-		{"on disk", "found", "found", hangLimit},
-		{"not on disk", "", "told", hangLimit + 20*time.Second},
+		{"on disk", "found", "found", answerTimeout},
+		{"not on disk", "", "fromFlag", answerTimeout + 20*time.Second},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			begin := time.Now()
-			dir, err := dirInTime(t.Context(), hangs, func(silence error) (string, error) {
+			dir, err := dirInTime(t.Context(), hangs, func(cause error) (string, error) {
 				if c.onDisk == "" {
-					return "", silence
+					return "", cause
 				}
 				return c.onDisk, nil
 			})

@@ -9,18 +9,14 @@ package host
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"sync"
-	"time"
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
-	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -59,7 +55,7 @@ type Host struct {
 
 	options   Options
 	engine    *sharedEngine
-	cachedKey *unlock.Key // see CacheUnlockKey
+	cachedKey *unlock.Key // see cacheUnlockKey
 }
 
 type sharedEngine struct {
@@ -127,95 +123,3 @@ func (h *Host) Close() {
 		h.engine.client.Close()
 	}
 }
-
-// StateDir returns the state directory, and creates it if it is missing. Unnamed files
-// hold plaintext there.
-func (h *Host) StateDir() (string, error) { return StateDir(h.Config) }
-
-// LeaseSeenFile returns the file in which this host records its observations of the lease.
-func (h *Host) LeaseSeenFile() string { return filepath.Join(h.Config.StateDir, "lease-seen.json") }
-
-func (h *Host) key() *UnlockKey {
-	return &UnlockKey{File: h.options.KeyFile, Command: h.options.KeyCommand, held: h.cachedKey}
-}
-
-// UnlockKey reads the key, again on each call. It returns the zero key if no source is named.
-func (h *Host) UnlockKey(ctx context.Context) (unlock.Key, error) { return h.key().Read(ctx, h.Config) }
-
-// UnlockKeyFile returns the file that holds the unlock key, or "" if none does.
-func (h *Host) UnlockKeyFile() string { return h.key().FileIn(h.Config) }
-
-// CacheUnlockKey keeps a key that is a credential of systemd.
-func (h *Host) CacheUnlockKey(ctx context.Context) error {
-	k := h.key()
-	err := k.Hold(ctx, h.Config)
-	h.cachedKey = k.held
-	return err
-}
-
-// Store opens the first store, the one that is read.
-func (h *Host) Store() (snapshot.Store, error) { return (&Stores{h.options.Stores}).Open(h.Config) }
-
-// Stores opens every store.
-func (h *Host) Stores() ([]snapshot.Store, error) {
-	return (&Stores{h.options.Stores}).OpenAll(h.Config)
-}
-
-// StoreConfigs returns the settings of the stores that Stores opens.
-func (h *Host) StoreConfigs() []config.Store { return (&Stores{h.options.Stores}).Chosen(h.Config) }
-
-// WithStores returns the same host with other stores. Without URLs, they are the configured ones.
-func (h *Host) WithStores(urls ...string) *Host {
-	other := *h
-	other.options.Stores = urls
-	return &other
-}
-
-// FindSnapshot finds a snapshot by its name, or the latest one.
-func (h *Host) FindSnapshot(ctx context.Context, store snapshot.Store, name string, of Latest) (snapshot.Found, error) {
-	return of.Find(ctx, h.Config, store, name)
-}
-
-// OpenSnapshot fetches a snapshot from the first store. Close it when done.
-func (h *Host) OpenSnapshot(ctx context.Context, r SnapshotRef) (*OpenedSnapshot, error) {
-	r.Stores.URLs = h.options.Stores
-	return r.Open(ctx, h.Config)
-}
-
-// LoadSnapshot reads the manifest of a snapshot in the first store.
-func (h *Host) LoadSnapshot(ctx context.Context, r SnapshotRef) (*FoundSnapshot, error) {
-	r.Stores.URLs = h.options.Stores
-	return r.Find(ctx, h.Config)
-}
-
-// SwarmDir finds this manager's swarm directory.
-func (h *Host) SwarmDir(ctx context.Context) (string, error) {
-	return SwarmDir(ctx, h.Config, h.DockerHost())
-}
-
-// ReportedDir returns the configured swarm directory, or the one that dockerd reports.
-func (h *Host) ReportedDir(ctx context.Context) (string, error) {
-	return ReportedDir(ctx, h.Config, h.DockerHost())
-}
-
-// Lock takes the lock of this manager.
-func (h *Host) Lock(ctx context.Context, wait time.Duration) (*os.File, error) {
-	return Lock(ctx, h.Config, wait)
-}
-
-// TrustedSigners returns the signers whose snapshots are accepted.
-func (h *Host) TrustedSigners() ([]string, error) { return TrustedSigners(h.Config) }
-
-// Signer returns this host's signing key.
-func (h *Host) Signer() (string, error) { return Signer(h.Config) }
-
-// OwnSigner returns the public half of this host's signing key.
-func (h *Host) OwnSigner() (string, error) { return OwnSigner(h.Config) }
-
-// LearnSigner keeps the signer of another manager.
-func (h *Host) LearnSigner(signer string) (isNew bool, err error) {
-	return LearnSigner(h.Config, signer)
-}
-
-// VerifierFile is the file with the public half of this host's signing key.
-func (h *Host) VerifierFile() string { return VerifierFile(h.Config) }

@@ -9,57 +9,43 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// UnlockKey names a source of the unlock key: a file or a command. The key itself
-// is never an argument.
-type UnlockKey struct {
-	File    string // or credential:NAME of systemd
-	Command string // for sh -c
-	held    *unlock.Key
+// UnlockKeyFile returns the file that holds the unlock key, or "" if none does.
+func (h *Host) UnlockKeyFile() string {
+	if h.options.KeyFile != "" || h.options.KeyCommand != "" {
+		return h.options.KeyFile
+	}
+	return h.Config.UnlockKeyFile
 }
 
-// FileIn returns the file that holds the unlock key on this host, or "" if none
-// does.
-func (k *UnlockKey) FileIn(cfg config.Config) string {
-	if k.File != "" || k.Command != "" {
-		return k.File
-	}
-	return cfg.UnlockKeyFile
-}
-
-// Read returns the zero key if no source is named: the swarm may not be autolocked.
-func (k *UnlockKey) Read(ctx context.Context, cfg config.Config) (unlock.Key, error) {
-	path, command := k.File, []string(nil)
-	if k.Command != "" {
-		command = []string{"sh", "-c", k.Command}
-	}
-	if path == "" && command == nil {
-		path, command = cfg.UnlockKeyFile, cfg.UnlockKeyCommand
-	}
-	switch {
+// UnlockKey reads the key, again on each call. It returns the zero key if no source is named:
+// the swarm may not be autolocked.
+func (h *Host) UnlockKey(ctx context.Context) (unlock.Key, error) {
+	switch path := h.UnlockKeyFile(); {
 	case path != "":
 		key, err := readKeyFile(path)
-		if err != nil && k.held != nil {
-			return *k.held, nil
+		if err != nil && h.cachedKey != nil {
+			return *h.cachedKey, nil
 		}
 		return key, err
-	case len(command) > 0:
-		return runKeyCommand(ctx, command)
+	case h.options.KeyCommand != "":
+		return runKeyCommand(ctx, []string{"sh", "-c", h.options.KeyCommand})
+	case len(h.Config.UnlockKeyCommand) > 0:
+		return runKeyCommand(ctx, h.Config.UnlockKeyCommand)
 	}
 	return unlock.Key{}, nil
 }
 
-// Hold keeps a key that is a credential of systemd, for a process that outlives its
-// unit: systemd removes the credential when the unit ends.
-func (k *UnlockKey) Hold(ctx context.Context, cfg config.Config) error {
-	if !config.IsCredential(cmp.Or(k.File, cfg.UnlockKeyFile)) {
+// cacheUnlockKey keeps a key that is a credential of systemd, for a process that outlives its
+// unit: systemd removes the credential when the unit stops.
+func (h *Host) cacheUnlockKey(ctx context.Context) error {
+	if !config.IsCredential(cmp.Or(h.options.KeyFile, h.Config.UnlockKeyFile)) {
 		return nil
 	}
-	key, err := k.Read(ctx, cfg)
-	if err != nil {
-		return err
+	key, err := h.UnlockKey(ctx)
+	if err == nil {
+		h.cachedKey = &key
 	}
-	k.held = &key
-	return nil
+	return err
 }
 
 func readKeyFile(path string) (unlock.Key, error) {

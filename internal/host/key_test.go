@@ -10,9 +10,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// TestHeldKey: who outlives the unit of systemd keeps the credential that goes
-// with it, and takes a newer one while it is there.
-func TestHeldKey(t *testing.T) {
+// TestCachedKey: a process that outlives its systemd unit keeps the credential, and
+// reads a newer one while the file exists.
+func TestCachedKey(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("CREDENTIALS_DIRECTORY", dir)
 	path := filepath.Join(dir, "unlock-key")
@@ -25,18 +25,18 @@ func TestHeldKey(t *testing.T) {
 		return key
 	}
 	first := write()
-	cfg, o := config.Config{UnlockKeyFile: "credential:unlock-key"}, UnlockKey{}
-	require.NoError(t, o.Hold(t.Context(), cfg))
+	o := New(config.Config{UnlockKeyFile: "credential:unlock-key"}, Options{})
+	require.NoError(t, o.cacheUnlockKey(t.Context()))
 	second := write()
-	if got, err := o.Read(t.Context(), cfg); err != nil || got.Reveal() != second.Reveal() {
+	if got, err := o.UnlockKey(t.Context()); err != nil || got.Reveal() != second.Reveal() {
 		t.Errorf("not the newer key: %v", err)
 	}
 	require.NoError(t, os.Remove(path))
-	if got, err := o.Read(t.Context(), cfg); err != nil || got.Reveal() != first.Reveal() {
-		t.Errorf("not the key that was held: %v", err)
+	if got, err := o.UnlockKey(t.Context()); err != nil || got.Reveal() != first.Reveal() {
+		t.Errorf("not the key that was cached: %v", err)
 	}
-	other := UnlockKey{File: path}
-	if err := other.Hold(t.Context(), cfg); err != nil || other.held != nil {
-		t.Errorf("a file is held: %v", err)
+	other := New(o.Config, Options{KeyFile: path})
+	if err := other.cacheUnlockKey(t.Context()); err != nil || other.cachedKey != nil {
+		t.Errorf("a file is cached: %v", err)
 	}
 }

@@ -44,7 +44,7 @@ func (h *Host) RunGuard(ctx context.Context, once bool) error {
 	if err != nil {
 		return err
 	}
-	if err := h.CacheUnlockKey(ctx); err != nil && !once {
+	if err := h.cacheUnlockKey(ctx); err != nil && !once {
 		h.Noticef("the engine can be started again, but not unlocked: %v", err)
 	}
 	return outage.RunGuard(ctx, once)

@@ -10,28 +10,27 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // VerifierFile is the file with the public half of this host's signing key.
-func VerifierFile(cfg config.Config) string { return filepath.Join(cfg.StateDir, "signing.pub") }
+func (h *Host) VerifierFile() string { return filepath.Join(h.Config.StateDir, "signing.pub") }
 
 // TrustedSigners returns the signers of the configuration, those that the agent has
 // learned, and this host. It returns none if the configuration has none: then no signature
 // is checked.
-func TrustedSigners(cfg config.Config) ([]string, error) {
-	if len(cfg.TrustedSigners) == 0 {
+func (h *Host) TrustedSigners() ([]string, error) {
+	if len(h.Config.TrustedSigners) == 0 {
 		return nil, nil
 	}
-	learned, err := learnedSigners(cfg)
+	learned, err := h.learnedSigners()
 	if err != nil {
 		return nil, err
 	}
-	others := slices.Concat(cfg.TrustedSigners, learned)
-	own, err := textfile.Read(VerifierFile(cfg))
+	others := slices.Concat(h.Config.TrustedSigners, learned)
+	own, err := textfile.Read(h.VerifierFile())
 	if errors.Is(err, fs.ErrNotExist) {
 		return others, nil
 	}
@@ -44,11 +43,11 @@ func TrustedSigners(cfg config.Config) ([]string, error) {
 // Signer returns this host's signing key. The first call creates it: several processes
 // may try, and all return the same key. The verifier beside it is written again if it
 // belongs to another key.
-func Signer(cfg config.Config) (string, error) {
-	path := filepath.Join(cfg.StateDir, "signing.key")
+func (h *Host) Signer() (string, error) {
+	path := filepath.Join(h.Config.StateDir, "signing.key")
 	key, err := textfile.Read(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		if err := newSigner(cfg, path); err != nil {
+		if err := h.newSigner(path); err != nil {
 			return "", err
 		}
 		key, err = textfile.Read(path)
@@ -57,10 +56,10 @@ func Signer(cfg config.Config) (string, error) {
 		return "", fmt.Errorf("read signing key: %w", err)
 	}
 	private := string(bytes.TrimSpace(key))
-	return private, keepVerifier(cfg, path, private)
+	return private, h.keepVerifier(path, private)
 }
 
-func newSigner(cfg config.Config, path string) error {
+func (h *Host) newSigner(path string) error {
 	host, err := os.Hostname()
 	if err != nil {
 		return fmt.Errorf("name signing key: %w", err)
@@ -69,7 +68,7 @@ func newSigner(cfg config.Config, path string) error {
 	if err != nil {
 		return err
 	}
-	if _, err := StateDir(cfg); err != nil {
+	if _, err := h.StateDir(); err != nil {
 		return err
 	}
 	err = durable.CreateFile(path, 0o600, func(w io.Writer) error {
@@ -82,18 +81,18 @@ func newSigner(cfg config.Config, path string) error {
 	return err
 }
 
-func keepVerifier(cfg config.Config, path, private string) error {
+func (h *Host) keepVerifier(path, private string) error {
 	verifier, err := snapshot.VerifierOf(private)
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	want := []byte(verifier + "\n")
-	got, err := textfile.Read(VerifierFile(cfg))
+	got, err := textfile.Read(h.VerifierFile())
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("read own verifier: %w", err)
 	}
 	if bytes.Equal(bytes.TrimSpace(got), bytes.TrimSpace(want)) {
 		return nil
 	}
-	return durable.WriteFile(VerifierFile(cfg), want, 0o644)
+	return durable.WriteFile(h.VerifierFile(), want, 0o644)
 }

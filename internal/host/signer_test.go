@@ -18,7 +18,7 @@ func wantPair(t *testing.T, cfg config.Config, private string) {
 	verifier, err := snapshot.VerifierOf(private)
 	require.NoError(t, err)
 	cfg.TrustedSigners = []string{"another"}
-	trusted, err := TrustedSigners(cfg)
+	trusted, err := New(cfg, Options{}).TrustedSigners()
 	if err != nil || len(trusted) != 2 || trusted[0] != verifier {
 		t.Errorf("trusted are %q, %v; the key belongs to %q", trusted, err, verifier)
 	}
@@ -32,7 +32,7 @@ func TestFirstSigners(t *testing.T) {
 		keys, errs := make([]string, 8), make([]error, 8)
 		var wg sync.WaitGroup
 		for i := range keys {
-			wg.Go(func() { keys[i], errs[i] = Signer(cfg) })
+			wg.Go(func() { keys[i], errs[i] = New(cfg, Options{}).Signer() })
 		}
 		wg.Wait()
 		for i, key := range keys {
@@ -44,25 +44,25 @@ func TestFirstSigners(t *testing.T) {
 	}
 }
 
-// TestSignerMendsItsVerifier: otherwise a verifier of another key would stay for ever.
-func TestSignerMendsItsVerifier(t *testing.T) {
+// TestSignerRepairsItsVerifier: otherwise a verifier of another key would stay for ever.
+func TestSignerRepairsItsVerifier(t *testing.T) {
 	cfg := config.Config{StateDir: t.TempDir()}
-	first, err := Signer(cfg)
+	first, err := New(cfg, Options{}).Signer()
 	require.NoError(t, err)
 	_, other, err := snapshot.GenerateSigner("swarmdr/other")
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(VerifierFile(cfg), []byte(other), 0o644))
-	again, err := Signer(cfg)
+	require.NoError(t, os.WriteFile(New(cfg, Options{}).VerifierFile(), []byte(other), 0o644))
+	again, err := New(cfg, Options{}).Signer()
 	if err != nil || again != first {
 		t.Errorf("another key than before: %v", err)
 	}
 	wantPair(t, cfg, again)
-	before, err := os.Stat(VerifierFile(cfg))
+	before, err := os.Stat(New(cfg, Options{}).VerifierFile())
 	require.NoError(t, err)
-	if _, err := Signer(cfg); err != nil {
+	if _, err := New(cfg, Options{}).Signer(); err != nil {
 		t.Fatal(err)
 	}
-	if after, err := os.Stat(VerifierFile(cfg)); err != nil || !os.SameFile(before, after) {
+	if after, err := os.Stat(New(cfg, Options{}).VerifierFile()); err != nil || !os.SameFile(before, after) {
 		t.Errorf("a verifier that fits was written anew: %v", err)
 	}
 }
@@ -71,7 +71,7 @@ func TestMalformedSigner(t *testing.T) {
 	cfg := config.Config{StateDir: t.TempDir()}
 	path := filepath.Join(cfg.StateDir, "signing.key")
 	require.NoError(t, os.WriteFile(path, []byte("PRIVATE+KEY+cut"), 0o600))
-	if _, err := Signer(cfg); err == nil || !strings.Contains(err.Error(), path) || strings.Contains(err.Error(), "PRIVATE") {
+	if _, err := New(cfg, Options{}).Signer(); err == nil || !strings.Contains(err.Error(), path) || strings.Contains(err.Error(), "PRIVATE") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
 	"github.com/swarmdr/swarmdr/internal/store/pitr"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
@@ -25,34 +24,32 @@ import (
 // store, or that of this host.
 type Latest struct{ Cluster, Dir string }
 
-// Find finds a snapshot by its name, or the latest. It logs what there is to know of
-// the choice.
-func (l *Latest) Find(ctx context.Context, cfg config.Config, store snapshot.Store, ref string) (snapshot.Found, error) {
-	trusted, err := TrustedSigners(cfg)
+// FindSnapshot finds a snapshot by its name, or the latest one. It logs any doubts about the
+// choice.
+func (h *Host) FindSnapshot(ctx context.Context, store snapshot.Store, name string, of Latest) (snapshot.Found, error) {
+	trusted, err := h.TrustedSigners()
 	if err != nil {
 		return snapshot.Found{}, err
 	}
-	found, err := snapshot.Find(ctx, store, ref, snapshot.FindOptions{
-		Cluster: l.Cluster, Trusted: trusted, Now: time.Now(),
-		Here: func() string { return l.ClusterHere(ctx, cfg) },
-	})
+	here := func() string { return h.ClusterID(ctx) }
+	if of.Dir != "" {
+		here = func() string { return swarmdir.ClusterID(os.DirFS(of.Dir)) }
+	}
+	found, err := snapshot.Find(ctx, store, name, snapshot.FindOptions{Cluster: of.Cluster, Trusted: trusted, Now: time.Now(), Here: here})
 	for _, note := range found.Notes {
 		slog.Warn(note)
 	}
 	return found, err
 }
 
-// clusterLimit limits how long the daemon may take to name its directory.
-const clusterLimit = 5 * time.Second
-
-// ClusterHere returns the ID of this host's cluster, or "" if it is not known.
-func (l *Latest) ClusterHere(ctx context.Context, cfg config.Config) string {
-	if l.Dir != "" {
-		return swarmdir.ClusterID(os.DirFS(l.Dir))
-	}
-	ctx, cancel := context.WithTimeout(ctx, clusterLimit)
+// ClusterID returns the ID of this host's cluster, or "" if it is not known. It asks the
+// dockerd of the environment or the configuration, whichever one the options name.
+func (h *Host) ClusterID(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	dir, err := SwarmDir(ctx, cfg, (&DockerURL{}).Resolve(cfg))
+	local := New(h.Config, Options{})
+	defer local.Close()
+	dir, err := local.SwarmDir(ctx)
 	if err != nil {
 		return ""
 	}
@@ -62,7 +59,6 @@ func (l *Latest) ClusterHere(ctx context.Context, cfg config.Config) string {
 // SnapshotRef names a snapshot, and what opens it.
 type SnapshotRef struct {
 	Name       string
-	Stores     Stores
 	Identities Identities
 	Latest     Latest
 	Key        unlock.Key
@@ -75,12 +71,12 @@ type SnapshotRef struct {
 type OpenedSnapshot struct {
 	*pitr.Opened
 	Store  snapshot.Store
-	Choice []string // what there is to know of the choice
+	Choice []string // doubts about the choice
 }
 
-// Open fetches a snapshot. Close it when done.
-func (r *SnapshotRef) Open(ctx context.Context, cfg config.Config) (*OpenedSnapshot, error) {
-	found, err := r.Find(ctx, cfg)
+// OpenSnapshot fetches a snapshot from the first store. Close it when done.
+func (h *Host) OpenSnapshot(ctx context.Context, r SnapshotRef) (*OpenedSnapshot, error) {
+	found, err := h.LoadSnapshot(ctx, r)
 	if err != nil {
 		return nil, err
 	}
@@ -95,11 +91,11 @@ func (r *SnapshotRef) Open(ctx context.Context, cfg config.Config) (*OpenedSnaps
 type FoundSnapshot struct {
 	Manifest *snapshot.Manifest
 	Reader   *pitr.Reader
-	Notes    []string // what there is to know of the choice
+	Notes    []string // doubts about the choice
 }
 
-// Find reads the manifest of the snapshot.
-func (r *SnapshotRef) Find(ctx context.Context, cfg config.Config) (*FoundSnapshot, error) {
+// LoadSnapshot reads the manifest of a snapshot in the first store.
+func (h *Host) LoadSnapshot(ctx context.Context, r SnapshotRef) (*FoundSnapshot, error) {
 	ids, err := r.Identities.Read()
 	if err != nil {
 		return nil, err
@@ -107,15 +103,15 @@ func (r *SnapshotRef) Find(ctx context.Context, cfg config.Config) (*FoundSnapsh
 	if ids == nil {
 		return nil, KeyError{ErrNoIdentity}
 	}
-	store, err := r.Stores.Open(cfg)
+	store, err := h.Store()
 	if err != nil {
 		return nil, err
 	}
-	found, err := r.Latest.Find(ctx, cfg, store, r.Name)
+	found, err := h.FindSnapshot(ctx, store, r.Name, r.Latest)
 	if err != nil {
 		return nil, err
 	}
-	trusted, err := TrustedSigners(cfg)
+	trusted, err := h.TrustedSigners()
 	if err != nil {
 		return nil, err
 	}
@@ -133,30 +129,28 @@ func OneKey(key unlock.Key) func(*snapshot.Manifest) (unlock.Key, error) {
 }
 
 // CheckKey refuses an unlock key that does not open the snapshot, before anything is
-// fetched.
-func CheckKey(m *snapshot.Manifest, key unlock.Key) error {
-	c := m.Contents
-	if !c.Autolock || key.IsZero() || c.KeyFingerprint == key.Fingerprint() {
-		return nil
+// fetched. It accepts the zero key.
+func CheckKey(m *snapshot.Manifest, key unlock.Key) (err error) {
+	if !key.IsZero() {
+		_, err = UnlockKeys{key}.ForManifest(m)
 	}
-	return fmt.Errorf("%s needs the unlock key %s, the given one is %s: %w", m.Name, c.KeyFingerprint, key.Fingerprint(), unlock.ErrWrongKey)
+	return err
 }
 
-// ErrUnvouched is returned by CheckOrigin.
-var ErrUnvouched = errors.New("nobody vouches for this snapshot")
+// ErrUnauthenticated is returned by CheckOrigin.
+var ErrUnauthenticated = errors.New("nobody vouches for this snapshot")
 
 // CheckOrigin refuses a snapshot that somebody with access to the bucket alone may
-// have planted. If signers are trusted, loading the manifest has checked them.
-// Otherwise this host vouches for its own snapshots, and the unlock key for those
-// that it locks.
-func (s *OpenedSnapshot) CheckOrigin(ctx context.Context, cfg config.Config, key unlock.Key) error {
-	if len(cfg.TrustedSigners) > 0 {
+// have forged. If signers are trusted, loading the manifest has checked them.
+// Otherwise the snapshot must be signed by this host, or locked with the unlock key.
+func (h *Host) CheckOrigin(ctx context.Context, s *OpenedSnapshot, key unlock.Key) error {
+	if len(h.Config.TrustedSigners) > 0 {
 		return nil
 	}
 	if locked, err := isLogLocked(s, key); err != nil || locked {
 		return err
 	}
-	own, err := textfile.Read(VerifierFile(cfg))
+	own, err := textfile.Read(h.VerifierFile())
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("read own verifier: %w", err)
 	}
@@ -164,7 +158,7 @@ func (s *OpenedSnapshot) CheckOrigin(ctx context.Context, cfg config.Config, key
 		_, _, err = snapshot.Load(ctx, s.Store, s.Manifest.Name, []string{string(bytes.TrimSpace(own))})
 	}
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, snapshot.ErrUntrusted) {
-		return fmt.Errorf("%s: %w: another manager made it, and no unlock key locks it", s.Manifest.Name, ErrUnvouched)
+		return fmt.Errorf("%s: %w: another manager made it, and no unlock key locks it", s.Manifest.Name, ErrUnauthenticated)
 	}
 	return err
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // The unlock key vouches for no log that somebody could write without it.
-func TestUnlockKeyVouchesForTheLog(t *testing.T) {
+func TestUnlockKeyAuthenticatesTheLog(t *testing.T) {
 	generate := func(o swarmgen.Options) (*swarmgen.Swarm, *pem.Block) {
 		s := swarmgen.New(t, filepath.Join(t.TempDir(), "swarm"), o)
 		s.Close()

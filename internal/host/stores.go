@@ -14,19 +14,16 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// Stores are the URLs of the stores that were named, if any were.
-type Stores struct{ URLs []string }
-
-// Open opens the first store, the one that is read.
-func (s *Stores) Open(cfg config.Config) (snapshot.Store, error) {
-	return openMounted(cfg, s.Chosen(cfg)[0])
+// Store opens the first store, the one that is read.
+func (h *Host) Store() (snapshot.Store, error) {
+	return h.openMounted(h.StoreConfigs()[0])
 }
 
-// OpenAll opens every store, to write to them.
-func (s *Stores) OpenAll(cfg config.Config) ([]snapshot.Store, error) {
+// Stores opens every store, to write to them.
+func (h *Host) Stores() ([]snapshot.Store, error) {
 	var stores []snapshot.Store
-	for _, c := range s.Chosen(cfg) {
-		store, err := openMounted(cfg, c)
+	for _, c := range h.StoreConfigs() {
+		store, err := h.openMounted(c)
 		if err != nil {
 			return nil, err
 		}
@@ -35,16 +32,16 @@ func (s *Stores) OpenAll(cfg config.Config) ([]snapshot.Store, error) {
 	return stores, nil
 }
 
-// Chosen returns the stores that were named, with their settings in the
+// StoreConfigs returns the stores that were named, with their settings in the
 // configuration. If none was named, it returns all of the configuration.
-func (s *Stores) Chosen(cfg config.Config) []config.Store {
-	if len(s.URLs) == 0 {
-		return cfg.Stores
+func (h *Host) StoreConfigs() []config.Store {
+	if len(h.options.Stores) == 0 {
+		return h.Config.Stores
 	}
 	var chosen []config.Store
-	for _, text := range s.URLs {
+	for _, text := range h.options.Stores {
 		store := config.Store{URL: text}
-		for _, known := range cfg.Stores {
+		for _, known := range h.Config.Stores {
 			if known.URL == text {
 				store = known
 			}
@@ -54,12 +51,19 @@ func (s *Stores) Chosen(cfg config.Config) []config.Store {
 	return chosen
 }
 
+// WithStores returns the same host with other stores. Without URLs, they are the configured ones.
+func (h *Host) WithStores(urls ...string) *Host {
+	other := *h
+	other.options.Stores = urls
+	return &other
+}
+
 // openMounted opens a store that refuses to write to the directory below a mount
 // point whose disk is missing. A bucket remembers what its server supports.
-func openMounted(cfg config.Config, c config.Store) (snapshot.Store, error) {
+func (h *Host) openMounted(c config.Store) (snapshot.Store, error) {
 	s, err := OpenStore(c)
 	if r, ok := s.(interface{ RememberIn(dir string) }); ok {
-		r.RememberIn(cfg.StateDir)
+		r.RememberIn(h.Config.StateDir)
 	}
 	return s, err
 }

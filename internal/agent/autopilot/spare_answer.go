@@ -122,7 +122,7 @@ func (s *Spare) Answer(ctx context.Context, r membership.Request) (none membersh
 func (s *Spare) withLock(ctx context.Context, work func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
-	lock, err := host.Lock(ctx, *s.o.Config(), 0)
+	lock, err := host.New(*s.o.Config(), host.Options{}).Lock(ctx, 0)
 	if err != nil {
 		return err
 	}

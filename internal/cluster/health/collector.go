@@ -74,7 +74,7 @@ func NewCollector(h *host.Host) (*Collector, error) {
 			Version: h.Options().Version, Dir: cfg.SwarmDir, StateDir: cfg.StateDir, Key: h.UnlockKey,
 			Escrow: func() bool { return len(cfg.Recipients) > 0 },
 		},
-		FindDir: func(cause error) (string, error) { return host.DirOnDisk(h.DockerHost(), cause) },
+		FindDir: h.DirOnDisk,
 	})
 	return &Collector{host: h, client: client, monitor: monitor, log: MemberReader{Key: h.UnlockKey}}, nil
 }

@@ -44,7 +44,7 @@ func TestSnapshotOfAnUnknownSigner(t *testing.T) {
 	w := deltatest.New(t, fixture.Copy(t, fixture.Plain).Dir)
 	m := w.Backup()
 	cfg := config.Config{StateDir: t.TempDir(), Stores: []config.Store{{URL: w.Store.URL()}}}
-	for anySigner, want := range map[bool]error{false: host.ErrUnvouched, true: nil} {
+	for anySigner, want := range map[bool]error{false: host.ErrUnauthenticated, true: nil} {
 		target := &Target{host: host.New(cfg, host.Options{})}
 		source := target.snapshotSource(host.SnapshotRef{
 			Name: string(m.Name), Identities: host.Identities{Files: []string{w.IdentityFile}}, AnySigner: anySigner,

@@ -35,7 +35,7 @@ func (t *Target) fetch(ctx context.Context, ref host.SnapshotRef) (*host.OpenedS
 		return nil, err
 	}
 	if !ref.AnySigner {
-		err = opened.CheckOrigin(ctx, t.host.Config, ref.Key)
+		err = t.host.CheckOrigin(ctx, opened, ref.Key)
 	}
 	if err == nil {
 		err = opened.Apply()

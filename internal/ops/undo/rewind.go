@@ -66,7 +66,7 @@ func Rewind(ctx context.Context, h *host.Host, source host.Source, to delta.Poin
 	if err != nil {
 		return nil, err
 	}
-	result.Dir, result.SwarmDir = out, cmp.Or(h.Config.SwarmDir, host.UsualSwarmDir)
+	result.Dir, result.SwarmDir = out, cmp.Or(h.Config.SwarmDir, host.DefaultSwarmDir)
 	if dir, err := filepath.Abs(source.Dir); err == nil && source.Dir != "" {
 		result.SwarmDir = dir
 	}

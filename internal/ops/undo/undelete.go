@@ -16,7 +16,7 @@ import (
 // UndeleteOptions say which objects to recreate, and from where.
 type UndeleteOptions struct {
 	// Source.At is the point in time. Unless Source.AnySigner is set, a snapshot must pass
-	// host.OpenedSnapshot.CheckOrigin.
+	// host.Host.CheckOrigin.
 	Source     host.Source
 	Select     recovery.Selection
 	OtherSwarm bool
@@ -50,7 +50,7 @@ func Undelete(ctx context.Context, h *host.Host, o UndeleteOptions) (*recovery.U
 func readState(ctx context.Context, h *host.Host, o UndeleteOptions) (state *raftlog.State, err error) {
 	err = h.WithLog(ctx, o.Source, func(log *host.Log) error {
 		if opened, ok := log.Source.FS.(*host.OpenedSnapshot); ok && !o.Source.AnySigner {
-			if err := opened.CheckOrigin(ctx, h.Config, log.Source.Key); err != nil {
+			if err := h.CheckOrigin(ctx, opened, log.Source.Key); err != nil {
 				return err
 			}
 		}

@@ -11,19 +11,18 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // learnedDir has a file for each signer of another manager: HOST+HASH.pub.
-func learnedDir(cfg config.Config) string { return filepath.Join(cfg.StateDir, "signers") }
+func (h *Host) learnedDir() string { return filepath.Join(h.Config.StateDir, "signers") }
 
 // OwnSigner returns the public half of this host's signing key, which it creates if
 // there is none.
-func OwnSigner(cfg config.Config) (string, error) {
-	private, err := Signer(cfg)
+func (h *Host) OwnSigner() (string, error) {
+	private, err := h.Signer()
 	if err != nil {
 		return "", err
 	}
@@ -32,19 +31,19 @@ func OwnSigner(cfg config.Config) (string, error) {
 
 // LearnSigner keeps the signer of another manager if trust_managers is set, and reports
 // whether it is new. It never replaces one.
-func LearnSigner(cfg config.Config, signer string) (isNew bool, err error) {
-	if !cfg.TrustManagers {
+func (h *Host) LearnSigner(signer string) (isNew bool, err error) {
+	if !h.Config.TrustManagers {
 		return false, nil
 	}
 	if err := snapshot.CheckVerifiers([]string{signer}); err != nil {
 		return false, err
 	}
-	if err := durable.MkdirAll(learnedDir(cfg)); err != nil {
+	if err := durable.MkdirAll(h.learnedDir()); err != nil {
 		return false, err
 	}
 	host, rest, _ := strings.Cut(strings.TrimPrefix(signer, "swarmdr/"), "+")
 	hash, _, _ := strings.Cut(rest, "+")
-	err = durable.CreateFile(filepath.Join(learnedDir(cfg), url.PathEscape(host+"+"+hash)+".pub"), 0o644, func(w io.Writer) error {
+	err = durable.CreateFile(filepath.Join(h.learnedDir(), url.PathEscape(host+"+"+hash)+".pub"), 0o644, func(w io.Writer) error {
 		_, err := io.WriteString(w, signer+"\n")
 		return err
 	})
@@ -55,9 +54,9 @@ func LearnSigner(cfg config.Config, signer string) (isNew bool, err error) {
 }
 
 // learnedSigners returns none unless trust_managers is set.
-func learnedSigners(cfg config.Config) (signers []string, err error) {
-	files, err := os.ReadDir(learnedDir(cfg))
-	if !cfg.TrustManagers || errors.Is(err, fs.ErrNotExist) {
+func (h *Host) learnedSigners() (signers []string, err error) {
+	files, err := os.ReadDir(h.learnedDir())
+	if !h.Config.TrustManagers || errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	if err != nil {
@@ -67,7 +66,7 @@ func learnedSigners(cfg config.Config) (signers []string, err error) {
 		if filepath.Ext(f.Name()) != ".pub" {
 			continue
 		}
-		data, err := textfile.Read(filepath.Join(learnedDir(cfg), f.Name()))
+		data, err := textfile.Read(filepath.Join(h.learnedDir(), f.Name()))
 		if err != nil {
 			return nil, fmt.Errorf("read the signer of another manager: %w", err)
 		}

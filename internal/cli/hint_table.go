@@ -44,9 +44,9 @@ const keyLost = "if it is lost: `swarmdr runbook unlock-key-lost`"
 
 const noneLeft = "if no manager is left: `swarmdr runbook all-managers-lost`"
 
-// gravestAdvices take precedence over all others.
-func gravestAdvices() []advice {
-	return []advice{
+// criticalHints take precedence over all others.
+func criticalHints() []hintEntry {
+	return []hintEntry{
 		{errInterrupted, exitInterrupted, ""},
 		{snapshot.ErrEngineDown, exitEngine, "start dockerd by hand and unlock it: systemctl start docker && docker swarm unlock"},
 		{recovery.ErrLeftDown, exitEngine, "start it there: `swarmdr recover unfence` if a recovery holds it, otherwise systemctl start docker"},
@@ -55,9 +55,9 @@ func gravestAdvices() []advice {
 	}
 }
 
-// stoppingAdvices are for managers that are stopped for a backup.
-func stoppingAdvices() []advice {
-	return []advice{
+// backupHints are for managers that are stopped for a backup.
+func backupHints() []hintEntry {
+	return []hintEntry{
 		{backup.ErrNotUp, exitEngine, "look at `swarmdr quorum`, and at dockerd and the agent on that manager; then `swarmdr backup --all --newer-than 12h` goes on"},
 		{backup.ErrUnsafe, exitRefused, "look at `swarmdr quorum`; `swarmdr backup --all --mode hot` stops nothing"},
 		{backup.ErrNoAgent, exitRefused, "each manager needs an agent for --all: systemctl start swarmdr there; `swarmdr backup` backs up this manager without an agent"},
@@ -69,8 +69,8 @@ func stoppingAdvices() []advice {
 	}
 }
 
-func recoveringAdvices() []advice {
-	return []advice{
+func recoveryHints() []hintEntry {
+	return []hintEntry{
 		{recovery.ErrDamaged, exitDamaged, "take the log of another manager, or a snapshot: `recover plan --snapshot latest`; --accept-loss keeps only the entries before the damage"},
 		{recovery.ErrClock, exitRefused, "set the clock of that host and plan again"},
 		{recovery.ErrExternalCA, exitRefused, "run it on a manager whose certificate is valid; or let your CA sign one for the same key, with CN=NODE, OU=swarm-manager and O=CLUSTER. Replace certificates/swarm-node.crt with it and plan again. To make the request: `swarmdr key strip --out FILE`, then sed /:/d FILE | openssl req -new -key /dev/stdin -subj /O=CLUSTER/OU=swarm-manager/CN=NODE"},
@@ -111,17 +111,17 @@ func recoveringAdvices() []advice {
 	}
 }
 
-// busyAdvices are for work that is going on elsewhere.
-func busyAdvices() []advice {
-	return []advice{
+// busyHints are for work that is going on elsewhere.
+func busyHints() []hintEntry {
+	return []hintEntry{
 		{dockerd.ErrBusy, exitRefused, "wait for it to end"},
 		{durable.ErrLocked, exitRefused, "another swarmdr works on this manager: wait for it to end"},
 	}
 }
 
-// keysAdvices are for unlock keys and identities.
-func keysAdvices() []advice {
-	return []advice{
+// keyHints are for unlock keys and identities.
+func keyHints() []hintEntry {
+	return []hintEntry{
 		{keyring.ErrMissed, exitRefused, "start them and unlock them with `swarmdr key unlock`; with --allow-missed they keep the old key"},
 		{keyring.ErrJustRotated, exitRefused, "it is done; --again rotates once more"},
 		{swarmdir.ErrInside, exitRefused, "name another place with --out"},
@@ -140,9 +140,9 @@ func keysAdvices() []advice {
 	}
 }
 
-// storesAdvices are for stores and their snapshots.
-func storesAdvices() []advice {
-	return []advice{
+// storeHints are for stores and their snapshots.
+func storeHints() []hintEntry {
+	return []hintEntry{
 		{file.ErrAway, exitStore, "mount the disk or share of the store again; if the store is new on purpose, remove the file that remembers it, which the error names"},
 		{backup.ErrDelivery, exitStore, "the snapshot is good where it is; the next backup, or `swarmdr snapshot drain`, delivers what the spool keeps"},
 		{catalog.ErrProtected, exitRefused, "to change the reason, run `swarmdr snapshot unprotect` first"},
@@ -158,14 +158,14 @@ func storesAdvices() []advice {
 	}
 }
 
-// damageAdvices are for damaged logs and snapshots.
-func damageAdvices() []advice {
-	return []advice{
+// damageHints are for damaged logs and snapshots.
+func damageHints() []hintEntry {
+	return []hintEntry{
 		{raftlog.ErrNotSwarmDir, exitDamaged, "run it on a manager, or name the directory that holds raft/ and certificates/; " + noneLeft},
 		{raftlog.ErrWorkerDir, exitDamaged, "workers hold no raft log: run it on a manager; " + noneLeft},
 		{snapshot.ErrNotManager, exitDamaged, "run it on a manager; " + noneLeft},
 		{raftlog.ErrNotInLog, exitFailed, "`swarmdr log show` shows what the log holds; for anything older: `swarmdr snapshot list`"},
-		{logview.ErrNoObject, exitFailed, removedAdvice},
+		{logview.ErrNoObject, exitFailed, removedHint},
 		{raftlog.ErrOldKey, exitFailed, "the log has no state from before its raft snapshot; an older snapshot may: `swarmdr snapshot list`"},
 		{raftlog.ErrNewerFormat, exitDamaged, "use a newer swarmdr"},
 		{snapshot.ErrNewerFormat, exitDamaged, "use a newer swarmdr"},
@@ -176,7 +176,7 @@ func damageAdvices() []advice {
 		{pitr.ErrNotKept, exitFailed, "`swarmdr snapshot list` shows how far each chain reaches"},
 		{snapshot.ErrDamaged, exitDamaged, "the archive was already damaged when it was sealed: use another snapshot"},
 		{snapshot.ErrUntrusted, exitDamaged, "whoever can write the store may have planted it; add its signer to trusted_signers only if you know it"},
-		{host.ErrUnvouched, exitRefused, "whoever can write the store may have planted it: put signing.pub of the manager that made it into trusted_signers, or give --any-signer if you know that nobody else wrote there"},
+		{host.ErrUnauthenticated, exitRefused, "whoever can write the store may have planted it: put signing.pub of the manager that made it into trusted_signers, or give --any-signer if you know that nobody else wrote there"},
 		{snapshot.ErrDigest, exitDamaged, "the object was changed or cut after it was stored: use another snapshot"},
 		{snapshot.ErrNotSealed, exitDamaged, "the object was replaced after it was stored: use another snapshot"},
 		{snapshot.ErrMismatch, exitDamaged, "directories of different managers were mixed: use another copy"},
@@ -192,9 +192,9 @@ func damageAdvices() []advice {
 	}
 }
 
-// enginesAdvices are for engines and swarms that refuse or do not answer.
-func enginesAdvices() []advice {
-	return []advice{
+// engineHints are for engines and swarms that refuse or do not answer.
+func engineHints() []hintEntry {
+	return []hintEntry{
 		{keyring.ErrNotTaken, exitFailed, "keep the old key: `swarmdr key check` on each manager shows which one it needs"},
 		{engine.ErrNoAutolock, exitFailed, "docker swarm update --autolock=true switches it on"},
 		{engine.ErrUnlockHangs, exitFailed, quorumMayBeLost},
@@ -209,7 +209,7 @@ func enginesAdvices() []advice {
 		{recovery.ErrAddressTaken, exitRefused, "the swarm may have been recovered there: check `docker node ls` on that host; otherwise give this host an address of its own with --advertise-addr"},
 		{recovery.ErrAmbiguousName, exitUsage, "`swarmdr log state node` shows which node has which address; every option that takes a host name takes a node id"},
 		{recovery.ErrUnknownManager, exitUsage, "name managers by their host names in the log: `swarmdr log state node`; for a new machine, use the name of the lost manager whose place it takes"},
-		{compose.ErrNotFound, exitFailed, "`swarmdr log state service` lists the services; " + removedAdvice},
+		{compose.ErrNotFound, exitFailed, "`swarmdr log state service` lists the services; " + removedHint},
 		{host.ErrNoDir, exitFailed, "is dockerd running? --host or DOCKER_HOST names it; if it is stopped, name the swarm directory: --dir, or swarm_dir in the configuration"},
 		{engine.ErrUnavailable, exitFailed, "is dockerd running? --host or DOCKER_HOST names it"},
 		{engine.ErrNoLeader, exitFailed, "the quorum may be lost: check `swarmdr quorum`; `swarmdr recover plan` shows the way out"},
@@ -218,8 +218,8 @@ func enginesAdvices() []advice {
 	}
 }
 
-func labsAdvices() []advice {
-	return []advice{
+func labHints() []hintEntry {
+	return []hintEntry{
 		{lab.ErrInside, exitRefused, "leave the lab first: this command would kill its own process"},
 		{lab.ErrGone, exitFailed, "a lab does not outlive a reboot: `swarmdr lab up` makes it anew"},
 		{lab.ErrNotOurs, exitRefused, "name an empty or a new directory with --dir"},
@@ -231,16 +231,16 @@ func labsAdvices() []advice {
 	}
 }
 
-func noticesAdvices() []advice {
-	return []advice{
+func notifyHints() []hintEntry {
+	return []hintEntry{
 		{notify.ErrNoTargets, exitUsage, "set notify.urls_file in the configuration, or try URLs with --urls-file"},
 		{notify.ErrTarget, exitUsage, "shoutrrr.nickfedor.com lists the services and how their URLs are written"},
 		{notify.ErrPing, exitUsage, ""},
 	}
 }
 
-func drillsAdvices() []advice {
-	return []advice{
+func drillHints() []hintEntry {
+	return []hintEntry{
 		{drill.ErrDiffers, exitDamaged, "the report names what differs; drill with an older snapshot: `swarmdr snapshot list`"},
 		{drill.ErrNotClosed, exitRefused, "do not trust this drill: the report shows what it found on its host"},
 		{drill.ErrNotAllowed, exitFailed, "run it as root; in a container or a sandbox it needs CAP_SYS_ADMIN"},
@@ -254,8 +254,8 @@ func drillsAdvices() []advice {
 	}
 }
 
-func agentsAdvices() []advice {
-	return []advice{
+func agentHints() []hintEntry {
+	return []hintEntry{
 		{setup.ErrNoSettings, exitRefused, "start the agent there, with agent.share_settings, and open port 2378; or give --store and the --recipient of the other managers. To begin anew with another identity: docker config rm " + setup.ClaimName},
 		{setup.ErrNoSystemd, exitFailed, "give --no-agent, and have your init system run `swarmdr agent`"},
 		{setup.ErrNotInstalled, exitFailed, "copy it to /usr/local/bin, or install the package"},
@@ -276,13 +276,13 @@ func agentsAdvices() []advice {
 	}
 }
 
-// anywhereAdvices are for any command.
-func anywhereAdvices() []advice {
-	return []advice{
+// generalHints are for any command.
+func generalHints() []hintEntry {
+	return []hintEntry{
 		{syscall.ENOSPC, exitFailed, "make room, or set state_dir to a larger file system"},
 		{context.DeadlineExceeded, exitFailed, ""},
 		{fs.ErrPermission, exitFailed, "run it as root"},
 	}
 }
 
-const removedAdvice = "if it was removed, give a moment before that with --at INDEX|TIME: `swarmdr log show --op remove` shows when"
+const removedHint = "if it was removed, give a moment before that with --at INDEX|TIME: `swarmdr log show --op remove` shows when"

@@ -18,7 +18,7 @@ type Identities struct {
 	Passphrase string
 }
 
-// ErrNoIdentity is returned by SnapshotRef.Open if none is named.
+// ErrNoIdentity is returned by Host.OpenSnapshot if none is named.
 var ErrNoIdentity = errors.New("a snapshot opens only with an age identity")
 
 // Read returns nil if nothing is named.

@@ -1,0 +1,39 @@
+package host
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+)
+
+// minLockWait is the least time to wait: a process that was just killed may still
+// hold the lock.
+const minLockWait = time.Second
+
+// Lock keeps two runs from working on this manager at once. It waits for the other
+// one. Close the file to unlock.
+func (h *Host) Lock(ctx context.Context, wait time.Duration) (*os.File, error) {
+	limited, cancel := context.WithTimeout(ctx, max(wait, minLockWait))
+	defer cancel()
+	lock, err := durable.LockFile(limited, filepath.Join(h.Config.StateDir, "lock"))
+	if ctx.Err() != nil && err != nil {
+		return nil, ctx.Err()
+	}
+	return lock, err
+}
+
+// StateDir returns the state directory, and creates it if it is missing. Unnamed files
+// hold plaintext there.
+func (h *Host) StateDir() (string, error) {
+	if err := durable.MkdirAll(h.Config.StateDir); err != nil {
+		return "", fmt.Errorf("create state directory: %w", err)
+	}
+	return h.Config.StateDir, nil
+}
+
+// LeaseSeenFile returns the file in which this host records its observations of the lease.
+func (h *Host) LeaseSeenFile() string { return filepath.Join(h.Config.StateDir, "lease-seen.json") }
