@@ -12,16 +12,16 @@ func TestFsyncOfADiskThatHangs(t *testing.T) {
 	p := fsyncProbe{begin: time.Now().Add(-time.Minute), running: make(chan timing, 1)}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
-	least, worst, err := p.run(ctx, t.TempDir(), t.TempDir())
-	if err != nil || least < time.Minute || worst != least {
-		t.Errorf("%v %v %v", least, worst, err)
+	fastest, slowest, err := p.run(ctx, t.TempDir(), t.TempDir())
+	if err != nil || fastest < time.Minute || slowest != fastest {
+		t.Errorf("%v %v %v", fastest, slowest, err)
 	}
-	p.running <- timing{least: 2 * time.Minute, worst: 2 * time.Minute}
-	if least, _, _ := p.run(t.Context(), t.TempDir(), t.TempDir()); least != 2*time.Minute {
-		t.Errorf("%v", least)
+	p.running <- timing{fastest: 2 * time.Minute, slowest: 2 * time.Minute}
+	if fastest, _, _ := p.run(t.Context(), t.TempDir(), t.TempDir()); fastest != 2*time.Minute {
+		t.Errorf("%v", fastest)
 	}
-	if least, worst, err = p.run(t.Context(), t.TempDir(), t.TempDir()); err != nil || least <= 0 || least > worst {
-		t.Errorf("after it came back: %v %v %v", least, worst, err)
+	if fastest, slowest, err = p.run(t.Context(), t.TempDir(), t.TempDir()); err != nil || fastest <= 0 || fastest > slowest {
+		t.Errorf("after it came back: %v %v %v", fastest, slowest, err)
 	}
 }
 

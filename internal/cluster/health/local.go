@@ -50,7 +50,7 @@ func NewInspector(o LocalOptions) *Inspector {
 	return &Inspector{o: o}
 }
 
-// Inspect returns within the limit and lists partial failures in Local.Errors. It fails only
+// Inspect returns within the timeout and lists partial failures in Local.Errors. It fails only
 // with raftlog.ErrNotSwarmDir or raftlog.ErrWorkerDir.
 //
 // The first call reads up to 64 MB of the log, later calls only what is new.

@@ -96,13 +96,13 @@ type fsyncProbe struct {
 }
 
 type timing struct {
-	least, worst time.Duration
+	fastest, slowest time.Duration
 	err          error
 }
 
 // run times writes in dir, which must be on the same file system as beside. If ctx ends
 // first, it returns the time so far.
-func (p *fsyncProbe) run(ctx context.Context, dir, beside string) (least, worst time.Duration, err error) {
+func (p *fsyncProbe) run(ctx context.Context, dir, beside string) (fastest, slowest time.Duration, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.running == nil {
@@ -116,7 +116,7 @@ func (p *fsyncProbe) run(ctx context.Context, dir, beside string) (least, worst 
 	select {
 	case t := <-p.running:
 		p.running = nil
-		return t.least, t.worst, t.err
+		return t.fastest, t.slowest, t.err
 	case <-ctx.Done():
 		waited := time.Since(p.begin)
 		return waited, waited, nil
@@ -150,9 +150,9 @@ func timeWrites(dir string) timing {
 			return timing{err: fmt.Errorf("time a write to %s: %v", dir, err)}
 		}
 		took := time.Since(begin)
-		t.worst = max(t.worst, took)
-		if i == 0 || took < t.least {
-			t.least = took
+		t.slowest = max(t.slowest, took)
+		if i == 0 || took < t.fastest {
+			t.fastest = took
 		}
 	}
 	return t
