@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
@@ -126,11 +127,7 @@ func (r *Rotation) waitDir(ctx context.Context, dir string) string {
 // waitAssumed gives managers whose node key is not on this host time to adopt
 // the key, and checks whether they are still reachable.
 func (r *Rotation) waitAssumed(ctx context.Context) error {
-	assumed := false
-	for _, t := range r.result.Managers {
-		assumed = assumed || t.State == TakenAssumed
-	}
-	if !assumed {
+	if !slices.ContainsFunc(r.result.Managers, func(t Taken) bool { return t.State == TakenAssumed }) {
 		return nil
 	}
 	if await.Sleep(ctx, assumeAfter) != nil {

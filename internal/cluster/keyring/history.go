@@ -9,10 +9,7 @@ package keyring
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -64,16 +61,12 @@ type Rotating struct {
 // history.
 func Load(stateDir string) (*History, error) {
 	path := filepath.Join(stateDir, historyFile)
-	data, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return &History{Format: historyVersion}, nil
-	}
+	h, err := durable.ReadJSON[History](path, "unlock key history")
 	if err != nil {
-		return nil, fmt.Errorf("read unlock key history: %w", err)
+		return nil, err
 	}
-	h := &History{}
-	if err := json.Unmarshal(data, h); err != nil {
-		return nil, fmt.Errorf("read unlock key history %s: %v", path, err)
+	if h == nil {
+		return &History{Format: historyVersion}, nil
 	}
 	if h.Format != historyVersion {
 		return nil, fmt.Errorf("read unlock key history %s: format %d, want %d", path, h.Format, historyVersion)

@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -12,6 +13,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"sync"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
@@ -124,6 +126,17 @@ func (c *Client) dial(ctx context.Context, network, host string) (net.Conn, erro
 	return tlsConn, nil
 }
 
+var errEmpty = errors.New("its answer is empty")
+
+// required returns a field of the answer to a call that ended with err. If the call
+// succeeded and the field is nil, the error is missing.
+func required[T any](field *T, err, missing error) (zero T, _ error) {
+	if err != nil || field == nil {
+		return zero, cmp.Or(err, missing)
+	}
+	return *field, nil
+}
+
 func noRedirect(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
 // caller implements the protocol over any connection.
@@ -134,13 +147,7 @@ type caller struct {
 
 func (c caller) local(ctx context.Context, base url.URL) (health.Local, error) {
 	ans, err := c.get(ctx, base, "/v1/local")
-	if err == nil && ans.Local == nil {
-		err = errors.New("its answer is empty")
-	}
-	if err != nil {
-		return health.Local{}, err
-	}
-	return *ans.Local, nil
+	return required(ans.Local, err, errEmpty)
 }
 
 // get sends a request with a short time limit.
@@ -221,18 +228,13 @@ func callError(ctx context.Context, err error) error {
 	}
 	// In TLS 1.3 a server refuses a client only after the client has finished the
 	// handshake.
-	op := (*net.OpError)(nil)
-	if errors.As(err, &op) && op.Op == "remote error" {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" {
 		return fmt.Errorf("%w: %v", ErrRefused, err)
 	}
 	return fmt.Errorf("%w: %w", ErrNoAgent, err)
 }
 
 func isExplained(err error) bool {
-	for _, one := range []error{ErrNoAgent, ErrUntrusted, ErrImpostor, ErrNoIdentity, fs.ErrPermission} {
-		if errors.Is(err, one) {
-			return true
-		}
-	}
-	return false
+	known := []error{ErrNoAgent, ErrUntrusted, ErrImpostor, ErrNoIdentity, fs.ErrPermission}
+	return slices.ContainsFunc(known, func(one error) bool { return errors.Is(err, one) })
 }

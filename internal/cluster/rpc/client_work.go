@@ -17,24 +17,15 @@ func (c caller) backup(ctx context.Context, base url.URL, r BackupRequest, onSte
 		return BackupResult{}, err
 	}
 	last, err := c.work(ctx, base, "/v1/backup", r, onStep)
-	if err == nil && last.Backup == nil {
-		err = errDisconnected
+	result, err := required(last.Backup, err, errDisconnected)
+	if result.Failed() {
+		err = fmt.Errorf("the backup failed with exit code %d: %s", result.Exit, result.Error)
 	}
-	if err != nil {
-		return BackupResult{}, err
-	}
-	return *last.Backup, last.Backup.err()
+	return result, err
 }
 
 // Failed reports whether the backup ran and failed.
 func (r BackupResult) Failed() bool { return r.Exit != 0 || r.Error != "" }
-
-func (r BackupResult) err() error {
-	if !r.Failed() {
-		return nil
-	}
-	return fmt.Errorf("the backup failed with exit code %d: %s", r.Exit, r.Error)
-}
 
 // work sends a request and reads lines until the result. Other lines are steps
 // or signs of life.

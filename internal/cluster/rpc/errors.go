@@ -75,33 +75,28 @@ type failure struct {
 	Text string `json:"text"`
 }
 
+// errorCodes are the errors that a caller can distinguish. The first match counts.
+var errorCodes = []struct {
+	code string
+	kind error
+}{{codeBusy, ErrBusy}, {codeSchedule, ErrUnknownSchedule}, {codeLeads, ErrLeads}, {codeHeld, ErrHeld}}
+
 func failureOf(err error) *failure {
-	code := codeFailed
-	switch {
-	case errors.Is(err, ErrBusy):
-		code = codeBusy
-	case errors.Is(err, ErrUnknownSchedule):
-		code = codeSchedule
-	case errors.Is(err, ErrLeads):
-		code = codeLeads
-	case errors.Is(err, ErrHeld):
-		code = codeHeld
+	for _, known := range errorCodes {
+		if errors.Is(err, known.kind) {
+			return &failure{Code: known.code, Text: clip(err.Error())}
+		}
 	}
-	return &failure{Code: code, Text: clip(err.Error())}
+	return &failure{Code: codeFailed, Text: clip(err.Error())}
 }
 
 // err rebuilds the peer's error, with its text.
 func (f *failure) err() error {
 	e := &remoteError{text: clip(f.Text)}
-	switch f.Code {
-	case codeBusy:
-		e.kind = ErrBusy
-	case codeSchedule:
-		e.kind = ErrUnknownSchedule
-	case codeLeads:
-		e.kind = ErrLeads
-	case codeHeld:
-		e.kind = ErrHeld
+	for _, known := range errorCodes {
+		if known.code == f.Code {
+			e.kind = known.kind
+		}
 	}
 	return e
 }

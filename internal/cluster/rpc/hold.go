@@ -97,13 +97,8 @@ func (c *Client) Evidence(ctx context.Context, p Peer) (recovery.Position, error
 		return recovery.Position{}, err
 	}
 	ans, err := c.caller.getSlow(ctx, base, "/v1/evidence")
-	if err == nil && ans.Evidence == nil {
-		err = errors.New("its answer is empty")
-	}
-	if err != nil {
-		return recovery.Position{}, wrapError(p, err)
-	}
-	return *ans.Evidence, nil
+	position, err := required(ans.Evidence, err, errEmpty)
+	return position, wrapError(p, err)
 }
 
 // Hold makes a manager stop its daemon and keep it stopped, and returns its
@@ -127,13 +122,8 @@ func (c *Client) hold(ctx context.Context, p Peer, path string, r HoldRequest) (
 		return recovery.Position{}, err
 	}
 	last, err := c.caller.work(ctx, base, path, r, nil)
-	if err == nil && last.Evidence == nil {
-		err = errDisconnected
-	}
-	if err != nil {
-		return recovery.Position{}, wrapError(p, err)
-	}
-	return *last.Evidence, nil
+	position, err := required(last.Evidence, err, errDisconnected)
+	return position, wrapError(p, err)
 }
 
 // getSlow sends a request that may take longer than get allows.

@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"net"
 	"slices"
 	"strings"
@@ -18,10 +19,7 @@ type Peer struct {
 }
 
 func (p Peer) name() string {
-	if p.Hostname != "" {
-		return p.Hostname
-	}
-	return p.NodeID
+	return cmp.Or(p.Hostname, p.NodeID)
 }
 
 // Member is a manager as the swarm knows it. Addr is the host:port of its raft
@@ -46,9 +44,7 @@ func MembersOf(managers []engine.Node) []Member {
 // PeersOf returns the agents of the members, sorted by host name. All use the
 // same port, DefaultPort if empty.
 func PeersOf(members []Member, port string) []Peer {
-	if port == "" {
-		port = DefaultPort
-	}
+	port = cmp.Or(port, DefaultPort)
 	var all []Peer
 	for _, m := range members {
 		all = append(all, Peer{NodeID: m.NodeID, Hostname: m.Hostname, Addr: agentAddr(m.Addr, port)})

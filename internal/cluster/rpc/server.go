@@ -115,16 +115,6 @@ func (s *Server) add(l net.Listener, h http.Handler, log *slog.Logger) {
 	}})
 }
 
-// Addrs returns the addresses of the listeners: for other agents, the socket,
-// the plain one. Unused ones are missing.
-func (s *Server) Addrs() []net.Addr {
-	var all []net.Addr
-	for _, f := range s.endpoints {
-		all = append(all, f.l.Addr())
-	}
-	return all
-}
-
 // Serve answers requests until ctx is done, and then waits for the running ones.
 // Their contexts are canceled, except for backups that have stopped the engine.
 // Call it only once.

@@ -69,11 +69,6 @@ func (c *Client) Shipping(ctx context.Context, p Peer) (ShippingStatus, error) {
 		return ShippingStatus{}, err
 	}
 	ans, err := c.caller.get(ctx, base, "/v1/shipping")
-	if err == nil && ans.Shipping == nil {
-		err = errors.New("it does not ship the log")
-	}
-	if err != nil {
-		return ShippingStatus{}, wrapError(p, err)
-	}
-	return *ans.Shipping, nil
+	status, err := required(ans.Shipping, err, errors.New("it does not ship the log"))
+	return status, wrapError(p, err)
 }

@@ -2,7 +2,6 @@ package rpc
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -50,13 +49,8 @@ func (s *Socket) Local(ctx context.Context) (health.Local, error) {
 // Report returns everything that the agent knows. It takes at most 5 s.
 func (s *Socket) Report(ctx context.Context) (health.Report, error) {
 	ans, err := s.caller.get(ctx, s.base(), "/v1/report")
-	if err == nil && ans.Report == nil {
-		err = errors.New("its answer is empty")
-	}
-	if err != nil {
-		return health.Report{}, s.wrapError(err)
-	}
-	return *ans.Report, nil
+	report, err := required(ans.Report, err, errEmpty)
+	return report, s.wrapError(err)
 }
 
 // Run runs a schedule now and returns when it has ended. Errors are
@@ -65,13 +59,8 @@ func (s *Socket) Run(ctx context.Context, schedule string) (health.Run, error) {
 	base := s.base()
 	base.RawQuery = url.Values{"schedule": {schedule}}.Encode()
 	last, err := s.caller.work(ctx, base, "/v1/run", nil, nil)
-	if err == nil && last.Run == nil {
-		err = errDisconnected
-	}
-	if err != nil {
-		return health.Run{}, s.wrapError(err)
-	}
-	return *last.Run, nil
+	run, err := required(last.Run, err, errDisconnected)
+	return run, s.wrapError(err)
 }
 
 // Backup makes this manager back itself up, like Client.Backup for another one.

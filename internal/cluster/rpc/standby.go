@@ -89,13 +89,11 @@ func CallStandby(ctx context.Context, id *Identity, p Peer, r membership.Request
 		TLSClientConfig: conf, TLSHandshakeTimeout: defaultLimits().handshake, MaxResponseHeaderBytes: maxHeader,
 	}}}
 	last, err := c.work(ctx, url.URL{Scheme: "https", Host: p.Addr}, standbyPath, r, nil)
-	if err == nil && last.Standby == nil {
-		err = errDisconnected
-	}
+	report, err := required(last.Standby, err, errDisconnected)
 	if err != nil {
 		return membership.Report{}, wrapError(p, err)
 	}
-	report, subject := *last.Standby, leaf.Load().Subject
+	subject := leaf.Load().Subject
 	report.NodeID, report.Worker = subject.CommonName, subject.OrganizationalUnit[0] == nodecert.WorkerRole
 	return report, nil
 }

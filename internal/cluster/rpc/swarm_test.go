@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/x509"
 	"log/slog"
+	"net"
 	"net/http"
 	"sync"
 	"testing"
@@ -154,4 +155,14 @@ func roots(certs ...*x509.Certificate) func() []*x509.Certificate {
 
 func text(s string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(s)) })
+}
+
+// Addrs returns the addresses of the listeners: for other agents, the socket,
+// the plain one. Unused ones are missing.
+func (s *Server) Addrs() []net.Addr {
+	var all []net.Addr
+	for _, f := range s.endpoints {
+		all = append(all, f.l.Addr())
+	}
+	return all
 }

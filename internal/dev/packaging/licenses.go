@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -29,11 +30,7 @@ func (r *Release) collectLicenses(ctx context.Context) ([]byte, error) {
 			return nil, err
 		}
 	}
-	sorted := make([]module, 0, len(modules))
-	for _, m := range modules {
-		sorted = append(sorted, m)
-	}
-	slices.SortFunc(sorted, func(a, b module) int { return cmp.Compare(a.Path, b.Path) })
+	sorted := slices.SortedFunc(maps.Values(modules), func(a, b module) int { return cmp.Compare(a.Path, b.Path) })
 	var all bytes.Buffer
 	for _, m := range sorted {
 		if err := writeLicenses(&all, m); err != nil {

@@ -3,6 +3,7 @@ package packaging
 import (
 	"bytes"
 	"compress/gzip"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -87,10 +88,8 @@ func (r *Release) fromShare(files map[string][]byte) error {
 			if err != nil {
 				return fmt.Errorf("stage %s: %v", name, err)
 			}
-			if _, err := w.Write(data); err != nil {
-				return fmt.Errorf("stage %s: %v", name, err)
-			}
-			if err := w.Close(); err != nil {
+			_, err = w.Write(data)
+			if err := errors.Join(err, w.Close()); err != nil {
 				return fmt.Errorf("stage %s: %v", name, err)
 			}
 			data = b.Bytes()

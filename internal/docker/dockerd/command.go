@@ -86,11 +86,7 @@ func (c Commands) run(ctx context.Context, argv []string, inherit ...*os.File) e
 	if len(argv) == 0 {
 		return errors.New("run command: none given")
 	}
-	limit := c.Limit
-	if limit <= 0 {
-		limit = commandTimeout
-	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, orDefault(c.Limit, commandTimeout))
 	defer cancel()
 	out, err := durable.Scratch(os.TempDir())
 	if err != nil {

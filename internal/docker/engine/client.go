@@ -51,8 +51,6 @@ type TLS struct {
 	SkipVerify bool
 }
 
-func (t TLS) isSet() bool { return t != TLS{} }
-
 // Client is one engine's API. It may be used concurrently.
 type Client struct {
 	api        *client.Client
@@ -73,7 +71,7 @@ func Connect(host string, opts Options) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to engine: %w", err)
 	}
-	if !opts.TLS.isSet() && !opts.FromContext {
+	if opts.TLS == (TLS{}) && !opts.FromContext {
 		opts.TLS = environmentTLS()
 	}
 	u, err := url.Parse(host)
@@ -113,7 +111,7 @@ func transport(host string, opts Options) ([]client.Opt, error) {
 }
 
 func overTCP(host string, t TLS) ([]client.Opt, error) {
-	if !t.isSet() {
+	if t == (TLS{}) {
 		return []client.Opt{client.WithHost(host)}, nil
 	}
 	if err := textfile.CheckSize(t.CACert, t.Cert, t.Key); err != nil {
@@ -178,6 +176,15 @@ func (c *Client) call(ctx context.Context, verb string, timeout time.Duration, r
 		err = fmt.Errorf("no answer from the engine: %w", context.DeadlineExceeded)
 	}
 	return classify(verb, c.explainSSH(err))
+}
+
+// query is call for one method of the API, with the default timeout.
+func query[O, R any](ctx context.Context, c *Client, verb string, method func(context.Context, O) (R, error), options O) (result R, err error) {
+	err = c.call(ctx, verb, callLimit, func(ctx context.Context) (err error) {
+		result, err = method(ctx, options)
+		return err
+	})
+	return result, err
 }
 
 func (c *Client) negotiate(ctx context.Context) error {

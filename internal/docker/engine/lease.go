@@ -24,11 +24,7 @@ const leaseText = "made by swarmdr to agree on one manager at a time: its labels
 // inspect by name answers "not found" if the leader is lost halfway (moby
 // daemon/cluster/helpers.go).
 func (c *Client) ReadLabels(ctx context.Context, name string) (lease.Object, error) {
-	var r client.ConfigListResult
-	err := c.call(ctx, "read config "+name, callTimeout, func(ctx context.Context) (err error) {
-		r, err = c.api.ConfigList(ctx, client.ConfigListOptions{Filters: make(client.Filters).Add("name", name)})
-		return err
-	})
+	r, err := query(ctx, c, "read config "+name, c.api.ConfigList, client.ConfigListOptions{Filters: make(client.Filters).Add("name", name)})
 	if err != nil {
 		return lease.Object{}, err
 	}
@@ -42,10 +38,7 @@ func (c *Client) ReadLabels(ctx context.Context, name string) (lease.Object, err
 
 // CreateLabels implements lease.Store. It needs a leader.
 func (c *Client) CreateLabels(ctx context.Context, name string, labels map[string]string) error {
-	err := c.call(ctx, "create config "+name, callTimeout, func(ctx context.Context) error {
-		_, err := c.api.ConfigCreate(ctx, client.ConfigCreateOptions{Spec: labelled(name, labels)})
-		return err
-	})
+	_, err := query(ctx, c, "create config "+name, c.api.ConfigCreate, client.ConfigCreateOptions{Spec: labelled(name, labels)})
 	if errdefs.IsConflict(err) || errdefs.IsAlreadyExists(err) {
 		return fmt.Errorf("%w: %w", lease.ErrConflict, err)
 	}

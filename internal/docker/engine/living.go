@@ -23,12 +23,8 @@ var _ recovery.UndeleteTarget = Living{}
 
 // ClusterID implements recovery.UndeleteTarget.
 func (l Living) ClusterID(ctx context.Context) (id string, err error) {
-	err = l.Client.call(ctx, "read swarm", callTimeout, func(ctx context.Context) error {
-		r, err := l.Client.api.SwarmInspect(ctx, client.SwarmInspectOptions{})
-		id = r.Swarm.ID
-		return err
-	})
-	return id, err
+	s, err := l.Client.swarm(ctx, "read swarm")
+	return s.Swarm.ID, err
 }
 
 // List implements recovery.UndeleteTarget.

@@ -153,10 +153,8 @@ func compareTrees(a, b any, path string) []string {
 
 func compareMaps(a, b map[string]any, path string) []string {
 	var found []string
-	all := maps.Clone(a)
-	if all == nil {
-		all = map[string]any{}
-	}
+	all := map[string]any{}
+	maps.Copy(all, a)
 	maps.Copy(all, b)
 	for name := range all {
 		found = append(found, compareTrees(a[name], b[name], strings.TrimPrefix(path+"."+name, "."))...)

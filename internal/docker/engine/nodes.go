@@ -76,11 +76,7 @@ func nodeOf(n swarm.Node) Node {
 }
 
 func (c *Client) nodes(ctx context.Context) ([]swarm.Node, error) {
-	var list client.NodeListResult
-	err := c.call(ctx, "list nodes", callTimeout, func(ctx context.Context) (err error) {
-		list, err = c.api.NodeList(ctx, client.NodeListOptions{})
-		return err
-	})
+	list, err := query(ctx, c, "list nodes", c.api.NodeList, client.NodeListOptions{})
 	return list.Items, err
 }
 
@@ -89,6 +85,14 @@ func (c *Client) nodes(ctx context.Context) ([]swarm.Node, error) {
 func (c *Client) SetRole(ctx context.Context, nodeID, role string) error {
 	return c.call(ctx, "set role of node "+nodeID, callTimeout, func(ctx context.Context) error {
 		return c.updateNode(ctx, nodeID, func(spec *swarm.NodeSpec) { spec.Role = swarm.NodeRole(role) })
+	})
+}
+
+// UpdateNode changes the spec of a node in one write. It calls change again if the swarm
+// changed the node in between. It needs a leader.
+func (c *Client) UpdateNode(ctx context.Context, nodeID string, change func(*swarm.NodeSpec)) error {
+	return c.call(ctx, "update node "+nodeID, callLimit, func(ctx context.Context) error {
+		return c.updateNode(ctx, nodeID, change)
 	})
 }
 

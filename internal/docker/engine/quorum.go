@@ -71,11 +71,7 @@ func voter(n swarm.Node) quorum.Voter {
 // Tasks counts the tasks that run on each of the nodes. It needs a leader.
 func (c *Client) Tasks(ctx context.Context, nodes []string) (map[string]int, error) {
 	filters := make(client.Filters).Add("desired-state", "running").Add("node", nodes...)
-	var list client.TaskListResult
-	err := c.call(ctx, "list tasks", callTimeout, func(ctx context.Context) (err error) {
-		list, err = c.api.TaskList(ctx, client.TaskListOptions{Filters: filters})
-		return err
-	})
+	list, err := query(ctx, c, "list tasks", c.api.TaskList, client.TaskListOptions{Filters: filters})
 	count := map[string]int{}
 	for _, t := range list.Items {
 		if t.Status.State == swarm.TaskStateRunning {

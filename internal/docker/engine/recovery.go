@@ -193,10 +193,8 @@ func (d Daemon) RemoveNode(ctx context.Context, id string) error {
 
 // DressNode implements recovery.Survivor.
 func (d Daemon) DressNode(ctx context.Context, id string, labels map[string]string, availability string) error {
-	return d.Client.call(ctx, "update node "+id, callTimeout, func(ctx context.Context) error {
-		return d.Client.updateNode(ctx, id, func(spec *swarm.NodeSpec) {
-			spec.Labels, spec.Availability = labels, swarm.NodeAvailability(availability)
-		})
+	return d.Client.UpdateNode(ctx, id, func(spec *swarm.NodeSpec) {
+		spec.Labels, spec.Availability = labels, swarm.NodeAvailability(availability)
 	})
 }
 

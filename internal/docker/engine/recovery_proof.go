@@ -23,15 +23,11 @@ const witnessTimeout = 3 * time.Second
 
 // WriteProof implements recovery.Survivor.
 func (d Daemon) WriteProof(ctx context.Context) (id string, err error) {
-	err = d.Client.call(ctx, "create config", callTimeout, func(ctx context.Context) error {
-		r, err := d.Client.api.ConfigCreate(ctx, client.ConfigCreateOptions{Spec: swarm.ConfigSpec{
-			Annotations: swarm.Annotations{Name: "swarmdr-proof-" + rand.Text(), Labels: map[string]string{proofLabel: "1"}},
-			Data:        []byte("written to prove that writes are accepted; safe to remove\n"),
-		}})
-		id = r.ID
-		return err
-	})
-	return id, err
+	r, err := query(ctx, d.Client, "create config", d.Client.api.ConfigCreate, client.ConfigCreateOptions{Spec: swarm.ConfigSpec{
+		Annotations: swarm.Annotations{Name: "swarmdr-proof-" + rand.Text(), Labels: map[string]string{proofLabel: "1"}},
+		Data:        []byte("written to prove that writes are accepted; safe to remove\n"),
+	}})
+	return r.ID, err
 }
 
 // RemoveProofs implements recovery.Survivor.

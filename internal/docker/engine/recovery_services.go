@@ -27,7 +27,6 @@ func (d Daemon) Services(ctx context.Context) (all []recovery.Service, err error
 		if err != nil {
 			return err
 		}
-		all = nil
 		for _, s := range services.Items {
 			all = append(all, service(s, tasks.Items))
 		}

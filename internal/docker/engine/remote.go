@@ -57,8 +57,7 @@ func remoteError(host string, err error, message string) error {
 	if changed := hostKeyError(host, message); changed != nil {
 		return changed
 	}
-	exit := (*exec.ExitError)(nil)
-	if errors.As(err, &exit) && exit.ExitCode() == notFound {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == notFound {
 		return fmt.Errorf("%s: %w", host, ErrNoSwarmdr)
 	}
 	first, _, _ := strings.Cut(strings.TrimSpace(message), "\n")

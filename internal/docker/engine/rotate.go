@@ -34,12 +34,8 @@ func (c *Client) Cluster(ctx context.Context) (Cluster, error) {
 	}, nil
 }
 
-func (c *Client) swarm(ctx context.Context, verb string) (s client.SwarmInspectResult, err error) {
-	err = c.call(ctx, verb, callTimeout, func(ctx context.Context) error {
-		s, err = c.api.SwarmInspect(ctx, client.SwarmInspectOptions{})
-		return err
-	})
-	return s, err
+func (c *Client) swarm(ctx context.Context, verb string) (client.SwarmInspectResult, error) {
+	return query(ctx, c, verb, c.api.SwarmInspect, client.SwarmInspectOptions{})
 }
 
 // RotateUnlockKey does what `docker swarm unlock-key --rotate` does. It needs a leader. The
@@ -57,12 +53,10 @@ func (c *Client) RotateUnlockKey(ctx context.Context) error {
 	if !s.Swarm.Spec.EncryptionConfig.AutoLockManagers {
 		return fmt.Errorf("%s: %w", verb, ErrNoAutolock)
 	}
-	return c.call(ctx, verb, callTimeout, func(ctx context.Context) error {
-		_, err := c.api.SwarmUpdate(ctx, client.SwarmUpdateOptions{
-			Version: s.Swarm.Version, Spec: s.Swarm.Spec, RotateManagerUnlockKey: true,
-		})
-		return err
+	_, err = query(ctx, c, verb, c.api.SwarmUpdate, client.SwarmUpdateOptions{
+		Version: s.Swarm.Version, Spec: s.Swarm.Spec, RotateManagerUnlockKey: true,
 	})
+	return err
 }
 
 // ErrNoAutolock is returned by RotateUnlockKey: the swarm has no unlock key.

@@ -44,11 +44,7 @@ type Status struct {
 
 // Status asks /info. An engine without a quorum may take 20 s to answer.
 func (c *Client) Status(ctx context.Context) (Status, error) {
-	var info client.SystemInfoResult
-	err := c.call(ctx, "read engine status", callTimeout, func(ctx context.Context) (err error) {
-		info, err = c.api.Info(ctx, client.InfoOptions{})
-		return err
-	})
+	info, err := query(ctx, c, "read engine status", c.api.Info, client.InfoOptions{})
 	if err != nil {
 		return Status{}, err
 	}
@@ -90,7 +86,7 @@ func (c *Client) WaitAPI(ctx context.Context) error {
 			_, err := c.api.Ping(ctx, client.PingOptions{})
 			return err
 		})
-		if isTooOld(seen) {
+		if errors.Is(seen, ErrTooOld) {
 			return false, seen
 		}
 		if last == nil || ctx.Err() == nil { // a cancelled call says nothing
@@ -104,4 +100,8 @@ func (c *Client) WaitAPI(ctx context.Context) error {
 	return nil
 }
 
-func isTooOld(err error) bool { return errors.Is(err, ErrTooOld) }
+// EngineVersion returns the version of dockerd. Unlike Status, it does not wait for a leader.
+func (c *Client) EngineVersion(ctx context.Context) (version string, err error) {
+	r, err := query(ctx, c, "read engine version", c.api.ServerVersion, client.ServerVersionOptions{})
+	return sanitize.Text(r.Version), err
+}

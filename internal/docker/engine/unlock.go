@@ -31,7 +31,7 @@ func (c *Client) Unlock(ctx context.Context, key string) error {
 		return nil
 	case asked && errors.Is(err, context.DeadlineExceeded):
 		return &requestError{verb, ErrUnlockHangs, ErrUnlockHangs}
-	case errdefs.IsUnauthorized(err), errdefs.IsInvalidArgument(err) && !isTooOld(err):
+	case errdefs.IsUnauthorized(err), errdefs.IsInvalidArgument(err) && !errors.Is(err, ErrTooOld):
 		return &requestError{verb, ErrUnlockRefused, ErrUnlockRefused}
 	default:
 		return err

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"os/exec"
@@ -92,15 +93,8 @@ func (n *Node) environ(env []string) []string {
 	return append(kept,
 		"DOCKER_HOST="+n.DockerHost(),
 		"SWARMDR_CONFIG="+n.ConfigFile(),
-		"PATH="+filepath.Dir(n.lab.state.Swarmdr)+":"+pathOf(env),
+		"PATH="+filepath.Dir(n.lab.state.Swarmdr)+":"+cmp.Or(lookup(env, "PATH"), sandbox.SystemPath),
 	)
-}
-
-func pathOf(env []string) string {
-	if path := lookup(env, "PATH"); path != "" {
-		return path
-	}
-	return sandbox.SystemPath
 }
 
 func lookup(env []string, key string) string {

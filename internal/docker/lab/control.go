@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"syscall"
 	"time"
 
@@ -88,13 +89,7 @@ func (n *Node) terminate(ctx context.Context, comm string) error {
 }
 
 func (n *Node) running(comm string) []process {
-	var found []process
-	for _, p := range n.daemons() {
-		if p.comm == comm {
-			found = append(found, p)
-		}
-	}
-	return found
+	return slices.DeleteFunc(n.daemons(), func(p process) bool { return p.comm != comm })
 }
 
 // Start starts the daemons of the named nodes and returns when their API

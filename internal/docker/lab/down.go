@@ -49,11 +49,8 @@ func (l *Lab) Down(ctx context.Context) error {
 
 // refuseInside prevents Down from killing its own process.
 func (l *Lab) refuseInside() error {
-	own := namespaceID("/proc/self/ns/net")
-	for _, id := range l.netNamespaces() {
-		if id == own {
-			return ErrInside
-		}
+	if slices.Contains(l.netNamespaces(), namespaceID("/proc/self/ns/net")) {
+		return ErrInside
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package lab
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/moby/moby/client"
@@ -33,14 +34,11 @@ func (l *Lab) List(ctx context.Context) []Status {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	all := make([]Status, len(l.nodes))
-	index := map[*Node]int{}
+	var wg sync.WaitGroup
 	for i, n := range l.nodes {
-		index[n] = i
+		wg.Go(func() { all[i] = n.status(ctx) })
 	}
-	_ = each(l.nodes, func(n *Node) error {
-		all[index[n]] = n.status(ctx)
-		return nil
-	})
+	wg.Wait()
 	return all
 }
 

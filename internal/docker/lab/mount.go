@@ -41,9 +41,6 @@ func parseMounts(text string) []mount {
 
 // unescape decodes the octal escapes of blanks and backslashes.
 func unescape(s string) string {
-	if !strings.Contains(s, `\`) {
-		return s
-	}
 	out := &strings.Builder{}
 	for i := 0; i < len(s); i++ {
 		if s[i] == '\\' && i+4 <= len(s) {

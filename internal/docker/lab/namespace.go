@@ -42,22 +42,14 @@ func InNetwork(path string, f func() error) error {
 // starts stays there.
 func (n *Node) inNamespaces(f func() error) error {
 	return onThread(func() error {
-		if err := n.enter(); err != nil {
-			return err
+		if err := setns(n.NetNS(), unix.CLONE_NEWNET); err != nil {
+			return fmt.Errorf("enter %s: %w", n.Name, err)
+		}
+		if err := setns(n.utsPath(), unix.CLONE_NEWUTS); err != nil {
+			return fmt.Errorf("enter %s: %w", n.Name, err)
 		}
 		return f()
 	})
-}
-
-// enter moves the calling thread, which must be locked, into the node.
-func (n *Node) enter() error {
-	if err := setns(n.NetNS(), unix.CLONE_NEWNET); err != nil {
-		return fmt.Errorf("enter %s: %w", n.Name, err)
-	}
-	if err := setns(n.utsPath(), unix.CLONE_NEWUTS); err != nil {
-		return fmt.Errorf("enter %s: %w", n.Name, err)
-	}
-	return nil
 }
 
 func setns(path string, kind int) error {

@@ -69,10 +69,8 @@ func (n *Node) utsPath() string { return n.path("uts") }
 
 // PID returns the process ID of the running dockerd, 0 if there is none.
 func (n *Node) PID() int {
-	for _, p := range n.daemons() {
-		if p.comm == dockerdComm {
-			return p.pid
-		}
+	if running := n.running(dockerdComm); len(running) > 0 {
+		return running[0].pid
 	}
 	return 0
 }

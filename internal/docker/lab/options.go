@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"os"
@@ -51,15 +52,9 @@ func (o Options) Validate() error {
 }
 
 func (o Options) withDefaults() Options {
-	if o.Dir == "" {
-		o.Dir = DefaultDir
-	}
-	if o.Subnet == "" {
-		o.Subnet = DefaultSubnet
-	}
-	if o.Managers == 0 {
-		o.Managers = 1
-	}
+	o.Dir = cmp.Or(o.Dir, DefaultDir)
+	o.Subnet = cmp.Or(o.Subnet, DefaultSubnet)
+	o.Managers = cmp.Or(o.Managers, 1)
 	return o
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netns"
@@ -78,12 +79,9 @@ func isCut(h *netlink.Handle, entry *netlink.Neigh) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	for _, e := range all {
-		if e.IP.Equal(entry.IP) && e.State == netlink.NUD_PERMANENT {
-			return true, nil
-		}
-	}
-	return false, nil
+	return slices.ContainsFunc(all, func(e netlink.Neigh) bool {
+		return e.IP.Equal(entry.IP) && e.State == netlink.NUD_PERMANENT
+	}), nil
 }
 
 func (n *Node) neighbour(peer *Node, verb string, do func(*netlink.Handle, *netlink.Neigh) error) error {

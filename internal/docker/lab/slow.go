@@ -86,10 +86,7 @@ func plug(h *netlink.Handle, port, bridge string) error {
 // frames, and can be closed during a read.
 func (l *Lab) openTAP(name string) (*os.File, error) {
 	fd := -1
-	err := onThread(func() (err error) {
-		if err := setns(l.bridgePath(), unix.CLONE_NEWNET); err != nil {
-			return err
-		}
+	err := InNetwork(l.bridgePath(), func() (err error) {
 		if fd, err = unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_CLOEXEC|unix.O_NONBLOCK, 0); err != nil {
 			return err
 		}

@@ -54,7 +54,15 @@ func prepare(ctx context.Context, o Options) (*Lab, error) {
 	if err := clearDir(ctx, dir, o.Report); err != nil {
 		return nil, err
 	}
-	return record(st, o.Report)
+	if st.MadeDir, err = makeDir(dir); err != nil {
+		return nil, fmt.Errorf("make directory: %w", err)
+	}
+	if err := st.write(); err != nil {
+		return nil, err
+	}
+	l := newLab(dir, st)
+	l.Report = o.Report
+	return l, nil
 }
 
 // clearDir removes an earlier lab from dir and refuses a directory with other
@@ -73,19 +81,6 @@ func clearDir(ctx context.Context, dir string, report func(string)) error {
 		return err
 	}
 	return checkDir(dir)
-}
-
-func record(st state, report func(string)) (*Lab, error) {
-	var err error
-	if st.MadeDir, err = makeDir(st.Dir); err != nil {
-		return nil, fmt.Errorf("make directory: %w", err)
-	}
-	if err := st.write(); err != nil {
-		return nil, err
-	}
-	l := newLab(st.Dir, st)
-	l.Report = report
-	return l, nil
 }
 
 func findSwarmdr(path string) (string, error) {

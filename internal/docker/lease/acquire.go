@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -44,9 +45,7 @@ type Options struct {
 // dead, it waits until the lease expires, whatever Wait is. Otherwise nobody
 // could take over.
 func Acquire(ctx context.Context, s Store, o Options) (*Lease, error) {
-	if o.TTL == 0 {
-		o.TTL = TTL
-	}
+	o.TTL = cmp.Or(o.TTL, TTL)
 	if o.Sleep == nil {
 		o.Sleep = await.Sleep
 	}
@@ -67,26 +66,20 @@ func Acquire(ctx context.Context, s Store, o Options) (*Lease, error) {
 				return nil, errors.Join(saveErr, err)
 			}
 		}
-		if reported == "" {
-			deadline = later(deadline, waitDeadline(err))
+		if expiry := waitDeadline(err); reported == "" && expiry.After(deadline) {
+			deadline = expiry
 		}
 		left := time.Until(deadline)
 		if left <= 0 || ctx.Err() != nil {
 			return nil, err
 		}
-		if err.Error() != reported {
-			reported = err.Error()
-			o.reportWaiting(err)
+		if err.Error() != reported && o.Waiting != nil {
+			o.Waiting(err)
 		}
+		reported = err.Error()
 		if sleepErr := o.Sleep(ctx, min(left, watchInterval)); sleepErr != nil {
 			return nil, errors.Join(sleepErr, err)
 		}
-	}
-}
-
-func (o *Options) reportWaiting(err error) {
-	if o.Waiting != nil {
-		o.Waiting(err)
 	}
 }
 
@@ -99,13 +92,6 @@ func waitDeadline(err error) time.Time {
 		return now
 	}
 	return now.Add(min(held.Holder.TTL, TTLRaised) + 2*watchInterval)
-}
-
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }
 
 func newLease(s Store, o Options) *Lease {

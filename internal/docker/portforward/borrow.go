@@ -17,26 +17,6 @@ const (
 	preferred = 1
 )
 
-// borrowAll borrows each address. Call release even after an error.
-func borrowAll(addrs []string) (release func() error, err error) {
-	var all []func() error
-	release = func() error {
-		var errs []error
-		for _, one := range all {
-			errs = append(errs, one())
-		}
-		return errors.Join(errs...)
-	}
-	for _, addr := range addrs {
-		one, err := borrow(addr)
-		if err != nil {
-			return release, err
-		}
-		all = append(all, one)
-	}
-	return release, nil
-}
-
 // borrow adds the host of addr, HOST:PORT, to the loopback interface. An
 // existing address is not changed, and release does not remove it.
 func borrow(addr string) (release func() error, err error) {

@@ -28,10 +28,12 @@ func Run(ctx context.Context, from, to []string, done func() (bool, error)) (err
 	if len(to) == 0 {
 		return errors.New("lead connections: nowhere to")
 	}
-	release, err := borrowAll(from)
-	defer func() { err = errors.Join(err, release()) }()
-	if err != nil {
-		return err
+	for _, addr := range from {
+		release, borrowErr := borrow(addr)
+		if borrowErr != nil {
+			return borrowErr
+		}
+		defer func() { err = errors.Join(err, release()) }()
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	// Close the connections before removing the addresses. Otherwise the other

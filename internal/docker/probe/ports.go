@@ -23,24 +23,27 @@ const refusalTimeout = 200 * time.Millisecond
 // Refused sends an empty datagram to each host and reports, in the order of addrs, which
 // refuse it by ICMP. Silence proves nothing: an open overlay port never answers.
 func Refused(ctx context.Context, addrs []string, port string) []bool {
-	refused := make([]bool, len(addrs))
 	ctx, cancel := context.WithTimeout(ctx, refusalTimeout)
 	defer cancel()
-	var wg sync.WaitGroup
-	for i, addr := range addrs {
-		wg.Go(func() { refused[i] = refuses(ctx, addr, port) })
-	}
-	wg.Wait()
-	return refused
+	return testHosts(addrs, port, func(addr string) bool { return refuses(ctx, addr) })
 }
 
-func refuses(ctx context.Context, addr, port string) bool {
-	host, _, err := net.SplitHostPort(withPort(addr))
-	if err != nil {
-		return false
+// testHosts calls test for the port on each host, in parallel. A malformed address gives false.
+func testHosts(addrs []string, port string, test func(addr string) bool) []bool {
+	results := make([]bool, len(addrs))
+	var wg sync.WaitGroup
+	for i, addr := range addrs {
+		if host, _, err := net.SplitHostPort(withPort(addr)); err == nil {
+			wg.Go(func() { results[i] = test(net.JoinHostPort(host, port)) })
+		}
 	}
+	wg.Wait()
+	return results
+}
+
+func refuses(ctx context.Context, addr string) bool {
 	var d net.Dialer
-	conn, err := d.DialContext(ctx, "udp", net.JoinHostPort(host, port))
+	conn, err := d.DialContext(ctx, "udp", addr)
 	if err != nil {
 		return false
 	}
@@ -57,22 +60,12 @@ func refuses(ctx context.Context, addr, port string) bool {
 // before ctx ends. It ignores ports in addrs. A host without a route does not count as
 // closed.
 func Ports(ctx context.Context, addrs []string, port string) []bool {
-	closed := make([]bool, len(addrs))
-	var wg sync.WaitGroup
-	for i, addr := range addrs {
-		wg.Go(func() { closed[i] = isClosed(ctx, addr, port) })
-	}
-	wg.Wait()
-	return closed
+	return testHosts(addrs, port, func(addr string) bool { return isClosed(ctx, addr) })
 }
 
-func isClosed(ctx context.Context, addr, port string) bool {
-	host, _, err := net.SplitHostPort(withPort(addr))
-	if err != nil {
-		return false
-	}
+func isClosed(ctx context.Context, addr string) bool {
 	var d net.Dialer
-	conn, err := d.DialContext(ctx, "tcp", net.JoinHostPort(host, port))
+	conn, err := d.DialContext(ctx, "tcp", addr)
 	if err == nil {
 		_ = conn.Close()
 		return false

@@ -170,3 +170,19 @@ func hangUp(ctx context.Context, c *tls.Conn) {
 	_ = c.CloseWrite()
 	_, _ = io.Copy(io.Discard, c)
 }
+
+// CorrectView corrects the view by probing the other managers: the leader lists a dead one
+// as reachable for some seconds.
+func CorrectView(ctx context.Context, view quorum.View, self string) quorum.View {
+	var addrs []string
+	for _, v := range view.Voters {
+		addrs = append(addrs, v.Addr)
+	}
+	for i, r := range Peers(ctx, addrs, 0) {
+		v := &view.Voters[i]
+		if v.ID != self {
+			v.Reach = quorum.Combine(v.Reach, r.Reach(v.ID))
+		}
+	}
+	return view
+}

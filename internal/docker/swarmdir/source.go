@@ -4,6 +4,7 @@
 package swarmdir
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -114,4 +116,19 @@ func (s *Source) RefuseInside(path string) error {
 		}
 	}
 	return nil
+}
+
+// Inspect is snapshot.Inspect. It reads a live directory again if something seems wrong:
+// the engine may be writing.
+func (s *Source) Inspect(ctx context.Context, o snapshot.InspectOptions) (*snapshot.Inspection, error) {
+	for try := 1; ; try++ {
+		report, err := snapshot.Inspect(s, o)
+		settled := err != nil || report.Verdict == snapshot.StatusOK || report.Verdict == snapshot.StatusLocked
+		if settled || !s.Live || try == readTries {
+			return report, err
+		}
+		if await.Sleep(ctx, time.Duration(try)*100*time.Millisecond) != nil {
+			return nil, ctx.Err()
+		}
+	}
 }

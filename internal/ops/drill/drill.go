@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -127,11 +128,7 @@ func (d *driller) makeHost(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	name := d.manifest.Hostname
-	if name == "" {
-		name = "drill"
-	}
-	spec := hostSpec{Name: name, Addresses: addresses, Dockerd: dockerd, Engine: d.report.Engine}
+	spec := hostSpec{Name: cmp.Or(d.manifest.Hostname, "drill"), Addresses: addresses, Dockerd: dockerd, Engine: d.report.Engine}
 	if d.host, err = startHost(ctx, d.Inside, spec); err != nil {
 		return err
 	}

@@ -3,10 +3,10 @@
 package s3test
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"io"
 	"log"
@@ -32,6 +32,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/store/s3"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 )
 
 // Server is a running S3 server.
@@ -68,9 +69,7 @@ func SmallMinIO(t testing.TB, size string) *Server {
 	t.Helper()
 	tier.Need(t, tier.E2E)
 	s := newServer(t, "http")
-	if err := unix.Mount("tmpfs", s.Dir, "tmpfs", 0, "size="+size); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, unix.Mount("tmpfs", s.Dir, "tmpfs", 0, "size="+size))
 	t.Cleanup(func() {
 		if err := unix.Unmount(s.Dir, 0); err != nil {
 			t.Error(err)
@@ -89,9 +88,7 @@ func MinIOWithTLS(t testing.TB) *Server {
 func minIO(t testing.TB, s *Server) *Server {
 	t.Helper()
 	certs := filepath.Join(t.TempDir(), "certs")
-	if err := os.Mkdir(certs, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Mkdir(certs, 0o700))
 	if strings.HasPrefix(s.Endpoint, "https:") {
 		s.CAFile = writeCertificate(t, certs)
 	}
@@ -145,21 +142,15 @@ func WriteCredentials(t testing.TB, access, secret string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "credentials")
 	text := fmt.Sprintf("[default]\naws_access_key_id = %s\naws_secret_access_key = %s\n", access, secret)
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 	return path
 }
 
 func freeAddress(t testing.TB) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, l.Close())
 	return l.Addr().String()
 }
 
@@ -171,10 +162,7 @@ func (s *Server) address() string {
 // Command returns the path of a server that make setup installs.
 func Command(t testing.TB, name string) string {
 	t.Helper()
-	dir := os.Getenv("SWARMDR_SERVERS")
-	if dir == "" {
-		dir = "/var/cache/swarmdr/servers"
-	}
+	dir := cmp.Or(os.Getenv("SWARMDR_SERVERS"), "/var/cache/swarmdr/servers")
 	path := filepath.Join(dir, name)
 	if _, err := os.Stat(path); err != nil {
 		tier.Missing(t, fmt.Sprintf("%v: make setup installs it", err))
@@ -192,16 +180,12 @@ func (s *Server) start(t testing.TB, name string, args []string, env ...string) 
 func start(t testing.TB, name string, args []string, env ...string) {
 	t.Helper()
 	output, err := os.Create(filepath.Join(t.TempDir(), name+".log"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	cmd := exec.Command(Command(t, name), args...)
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(env, "PATH="+os.Getenv("PATH")), output, output
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	ended, err := startOnThread(cmd)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() {
 		if err := cmd.Process.Kill(); err != nil {
 			t.Errorf("end %s: %v", name, err)
@@ -258,12 +242,12 @@ func (s *Server) Client(t testing.TB) *minio.Core {
 	t.Helper()
 	o := &minio.Options{Creds: s.Credentials(), MaxRetries: 1, Region: "us-east-1"}
 	if s.CAFile != "" {
-		o.Secure, o.Transport = true, trusting(t, s.CAFile)
+		certs, err := nodecert.Read(s.CAFile)
+		require.NoError(t, err)
+		o.Secure, o.Transport = true, &http.Transport{TLSClientConfig: &tls.Config{RootCAs: nodecert.Pool(certs)}}
 	}
 	c, err := minio.NewCore(s.address(), o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return c
 }
 
@@ -279,18 +263,14 @@ func (s *Server) LockBucket(t testing.TB) string {
 func (s *Server) VersionedBucket(t testing.TB) string {
 	t.Helper()
 	name := s.Bucket(t)
-	if err := s.Client(t).EnableVersioning(t.Context(), name); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Client(t).EnableVersioning(t.Context(), name))
 	return name
 }
 
 func (s *Server) bucket(t testing.TB, o minio.MakeBucketOptions) string {
 	t.Helper()
 	name := "b-" + strings.ToLower(rand.Text()[:12])
-	if err := s.Client(t).MakeBucket(t.Context(), name, o); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Client(t).MakeBucket(t.Context(), name, o))
 	return name
 }
 
@@ -307,21 +287,8 @@ func (s *Server) Options(bucket string) s3.Options {
 func Open(t testing.TB, o s3.Options) *s3.Store {
 	t.Helper()
 	s, err := s3.New(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return s
-}
-
-func trusting(t testing.TB, caFile string) http.RoundTripper {
-	t.Helper()
-	data, err := os.ReadFile(caFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(data)
-	return &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}
 }
 
 // writeCertificate puts a certificate for 127.0.0.1 into dir, with the file names that

@@ -1,6 +1,7 @@
 package s3test
 
 import (
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"net"
 	"testing"
 	"time"
@@ -16,9 +17,7 @@ func Toxiproxy(t testing.TB, s *Server) (*Server, *toxiproxy.Proxy) {
 	tier.Need(t, tier.E2E)
 	api := freeAddress(t)
 	host, port, err := net.SplitHostPort(api)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	start(t, "toxiproxy-server", []string{"-host", host, "-port", port})
 	client := toxiproxy.NewClient(api)
 	for begin := time.Now(); ; time.Sleep(20 * time.Millisecond) {

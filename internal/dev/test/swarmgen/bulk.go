@@ -1,6 +1,7 @@
 package swarmgen
 
 import (
+	"cmp"
 	"runtime"
 	"sync"
 
@@ -65,7 +66,7 @@ func (b *bulk) entry(actions ...api.StoreAction) {
 func (b *bulk) flush() {
 	b.t.Helper()
 	must(b.t, encryptAll(b.queue, b.encrypter))
-	must(b.t, withSegments(engineSegment, func() error { return b.save() }))
+	must(b.t, withSegments(engineSegment, b.save))
 	b.queue = b.queue[:0]
 }
 
@@ -101,10 +102,5 @@ func encryptAll(entries []raftpb.Entry, encrypter encryption.Encrypter) error {
 		})
 	}
 	wait.Wait()
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return cmp.Or(errs...)
 }

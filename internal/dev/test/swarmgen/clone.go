@@ -13,7 +13,12 @@ import (
 func (s *Swarm) clone(t TB, dir string) *Swarm {
 	t.Helper()
 	must(t, os.Mkdir(dir, 0o700))
-	must(t, copyIdentity(s.Dir, dir))
+	must(t, os.CopyFS(filepath.Join(dir, "certificates"), os.DirFS(filepath.Join(s.Dir, "certificates"))))
+	for _, name := range []string{"docker-state.json", "state.json"} {
+		data, err := os.ReadFile(filepath.Join(s.Dir, name))
+		must(t, err)
+		must(t, os.WriteFile(filepath.Join(dir, name), data, 0o600))
+	}
 	other := &Swarm{Dir: dir, t: t, o: s.o, id: s.id, members: s.members}
 	other.openLog()
 	for _, e := range s.log {
@@ -31,22 +36,6 @@ func (s *Swarm) openLog() {
 	must(s.t, s.sized(func() error { return s.bootstrap(metadata) }))
 	s.store = store.NewMemoryStore(s)
 	s.t.Cleanup(s.release)
-}
-
-func copyIdentity(from, to string) error {
-	if err := os.CopyFS(filepath.Join(to, "certificates"), os.DirFS(filepath.Join(from, "certificates"))); err != nil {
-		return err
-	}
-	for _, name := range []string{"docker-state.json", "state.json"} {
-		data, err := os.ReadFile(filepath.Join(from, name))
-		if err != nil {
-			return err
-		}
-		if err := os.WriteFile(filepath.Join(to, name), data, 0o600); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // receive takes a raft snapshot of state at index, as a manager that lagged

@@ -1,6 +1,7 @@
 package swarmgen
 
 import (
+	"cmp"
 	"path/filepath"
 	"slices"
 
@@ -79,14 +80,15 @@ func (s *Swarm) Expect() Expect {
 		s.t.Fatal("the directory is still written to")
 	}
 	e := s.expect
-	e.Last, e.Commit, e.RaftSnapshot = s.lastRead(), s.written, s.base
+	// Last is already set if a torn record took its entry with it.
+	e.Last, e.Commit, e.RaftSnapshot = cmp.Or(e.Last, s.Index()), s.written, s.base
 	e.Term = s.termOf(e.Last)
 	e.Tail = int(e.Last - min(e.Last, max(e.Commit, e.RaftSnapshot)))
 	e.State = s.StateAt(e.Last)
 	e.Objects = idsOf(e.State)
 	e.Locked, e.UnlockKey = s.id.kek != nil, s.UnlockKey()
 	e.NodeID, e.ClusterID, e.Self = s.id.self.NodeID, s.id.cluster, s.id.self
-	e.Members = sorted(s.voters())
+	e.Members = s.voters()
 	e.RaftSnapshots = s.count(s.SnapDir(), "*.snap")
 	e.Segments = s.count(s.WALDir(), "*.wal")
 	s.expectByKeys(&e)
@@ -103,20 +105,12 @@ func (s *Swarm) expectByKeys(e *Expect) {
 		e.warn(CAKeyOnDisk)
 		return
 	}
-	if s.id.keys().PendingDEK != nil {
+	if s.id.dekData().PendingDEK != nil {
 		e.warn(RotationPending)
 	}
-	if s.id.rotationOwed() {
+	if s.id.dekData().NeedsRotation {
 		e.warn(RotationOwed)
 	}
-}
-
-// lastRead is the last index on disk: a torn record took its entry with it.
-func (s *Swarm) lastRead() uint64 {
-	if s.expect.Last != 0 {
-		return s.expect.Last
-	}
-	return s.Index()
 }
 
 func (s *Swarm) termOf(index uint64) uint64 {

@@ -2,6 +2,7 @@ package swarmgen
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 
 	gogotypes "github.com/gogo/protobuf/types"
@@ -137,32 +138,22 @@ func createRest(tx store.Tx, name string) error {
 			AccessType: &api.VolumeAccessMode_Mount{Mount: &api.VolumeAccessMode_MountVolume{}}},
 		Secrets: []*api.VolumeSecret{{Key: "password", Secret: "db-password"}},
 	}}
-	if err := store.CreateExtension(tx, extension); err != nil {
-		return err
-	}
-	if err := store.CreateResource(tx, resource); err != nil {
-		return err
-	}
-	if err := store.CreateVolume(tx, volume); err != nil {
-		return err
-	}
-	return createPlain(tx, name)
+	return errors.Join(
+		store.CreateExtension(tx, extension),
+		store.CreateResource(tx, resource),
+		store.CreateVolume(tx, volume),
+		createPlain(tx, name),
+	)
 }
 
 func createPlain(tx store.Tx, name string) error {
-	if err := store.CreateConfig(tx, &api.Config{ID: identity.NewID(), Spec: api.ConfigSpec{Annotations: notes("config-" + name), Data: anyByte()}}); err != nil {
-		return err
-	}
-	if err := store.CreateSecret(tx, &api.Secret{ID: identity.NewID(), Spec: api.SecretSpec{Annotations: notes("secret-" + name), Data: anyByte()}}); err != nil {
-		return err
-	}
-	if err := store.CreateNetwork(tx, &api.Network{ID: identity.NewID(), Spec: api.NetworkSpec{Annotations: notes("network-" + name), Attachable: true, Internal: true}}); err != nil {
-		return err
-	}
-	if err := store.CreateNode(tx, &api.Node{ID: identity.NewID(), Spec: api.NodeSpec{Annotations: notes("node-" + name)}}); err != nil {
-		return err
-	}
-	return store.CreateService(tx, &api.Service{ID: identity.NewID(), Spec: api.ServiceSpec{Annotations: notes("service-" + name), Mode: &api.ServiceSpec_Global{Global: &api.GlobalService{}}}})
+	return errors.Join(
+		store.CreateConfig(tx, &api.Config{ID: identity.NewID(), Spec: api.ConfigSpec{Annotations: notes("config-" + name), Data: anyByte()}}),
+		store.CreateSecret(tx, &api.Secret{ID: identity.NewID(), Spec: api.SecretSpec{Annotations: notes("secret-" + name), Data: anyByte()}}),
+		store.CreateNetwork(tx, &api.Network{ID: identity.NewID(), Spec: api.NetworkSpec{Annotations: notes("network-" + name), Attachable: true, Internal: true}}),
+		store.CreateNode(tx, &api.Node{ID: identity.NewID(), Spec: api.NodeSpec{Annotations: notes("node-" + name)}}),
+		store.CreateService(tx, &api.Service{ID: identity.NewID(), Spec: api.ServiceSpec{Annotations: notes("service-" + name), Mode: &api.ServiceSpec_Global{Global: &api.GlobalService{}}}}),
+	)
 }
 
 // anyByte is every byte there is, behind a canary.
@@ -210,14 +201,10 @@ func removeRest(tx store.Tx) error {
 	if err != nil {
 		return err
 	}
-	if err := store.DeleteVolume(tx, volumes[0].ID); err != nil {
-		return err
-	}
-	if err := store.DeleteService(tx, services[0].ID); err != nil {
-		return err
-	}
-	if err := store.DeleteResource(tx, resources[0].ID); err != nil {
-		return err
-	}
-	return store.DeleteExtension(tx, extensions[0].ID)
+	return errors.Join(
+		store.DeleteVolume(tx, volumes[0].ID),
+		store.DeleteService(tx, services[0].ID),
+		store.DeleteResource(tx, resources[0].ID),
+		store.DeleteExtension(tx, extensions[0].ID),
+	)
 }

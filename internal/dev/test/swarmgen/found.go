@@ -1,6 +1,9 @@
 package swarmgen
 
 import (
+	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	gogotypes "github.com/gogo/protobuf/types"
@@ -20,13 +23,11 @@ func (s *Swarm) found() {
 	s.AddMember(s.id.self)
 	s.Elect()
 	s.Update(func(tx store.Tx) error {
-		if err := store.CreateCluster(tx, s.id.clusterObject(s.o)); err != nil {
-			return err
-		}
-		if err := store.CreateNode(tx, s.id.firstNode()); err != nil {
-			return err
-		}
-		return createNetworks(tx)
+		return errors.Join(
+			store.CreateCluster(tx, s.id.clusterObject(s.o)),
+			store.CreateNode(tx, s.id.firstNode()),
+			createNetworks(tx),
+		)
 	})
 	s.Update(func(tx store.Tx) error { return s.id.firstNodeReady(tx) })
 }
@@ -154,11 +155,7 @@ func (s *Swarm) Worker(hostname, addr string) {
 }
 
 func (s *Swarm) voters() []uint64 {
-	var ids []uint64
-	for id := range s.members {
-		ids = append(ids, id)
-	}
-	return ids
+	return slices.Sorted(maps.Keys(s.members))
 }
 
-func (s *Swarm) confState() raftpb.ConfState { return raftpb.ConfState{Voters: sorted(s.voters())} }
+func (s *Swarm) confState() raftpb.ConfState { return raftpb.ConfState{Voters: s.voters()} }

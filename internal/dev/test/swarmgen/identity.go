@@ -12,7 +12,6 @@ import (
 	"github.com/moby/swarmkit/v2/identity"
 	"github.com/moby/swarmkit/v2/manager"
 	"github.com/moby/swarmkit/v2/manager/encryption"
-	"github.com/moby/swarmkit/v2/manager/state/raft"
 )
 
 // identityOf holds a manager's keys, certificates and ids.
@@ -88,13 +87,13 @@ func (id *identityOf) dek() []byte {
 	if id.deks == nil {
 		return nil
 	}
-	return id.keys().CurrentDEK
+	return id.dekData().CurrentDEK
 }
 
-func (id *identityOf) keys() raft.EncryptionKeys {
+func (id *identityOf) dekData() manager.RaftDEKData {
 	headers, _ := id.krw.GetCurrentState()
 	data, _ := headers.(manager.RaftDEKData)
-	return data.EncryptionKeys
+	return data
 }
 
 // engineState is docker-state.json (moby daemon/cluster, nodeStartConfig); 1.12
@@ -142,10 +141,4 @@ func writeJSON(path string, value any) error {
 		return err
 	}
 	return os.WriteFile(path, data, 0o600)
-}
-
-func (id *identityOf) rotationOwed() bool {
-	headers, _ := id.krw.GetCurrentState()
-	data, _ := headers.(manager.RaftDEKData)
-	return data.NeedsRotation
 }

@@ -1,5 +1,7 @@
 package swarmgen
 
+import "cmp"
+
 // Layout is where and how the raft log is kept.
 type Layout int
 
@@ -63,11 +65,7 @@ func (o Options) writtenBy() (g generation, today bool) {
 }
 
 func (o Options) withDefaults() Options {
-	if o.Addr == "" {
-		o.Addr = defaultAddr
-	}
-	if o.SegmentBytes == 0 {
-		o.SegmentBytes = defaultSegment
-	}
+	o.Addr = cmp.Or(o.Addr, defaultAddr)
+	o.SegmentBytes = cmp.Or(o.SegmentBytes, defaultSegment)
 	return o
 }

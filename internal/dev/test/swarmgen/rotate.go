@@ -63,7 +63,7 @@ func (s *Swarm) BeginRotation() {
 func (s *Swarm) FinishRotation() {
 	s.t.Helper()
 	s.Snapshot(0)
-	must(s.t, s.id.deks.UpdateKeys(raft.EncryptionKeys{CurrentDEK: s.id.keys().PendingDEK}))
+	must(s.t, s.id.deks.UpdateKeys(raft.EncryptionKeys{CurrentDEK: s.id.dekData().PendingDEK}))
 }
 
 // Rotate is a whole rotation of the DEK, as turning autolock on brings it.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/moby/swarmkit/v2/api"
 	"go.etcd.io/raft/v3/raftpb"
@@ -54,7 +53,7 @@ func (s *Swarm) saveSnapshot() raftpb.SnapshotMetadata {
 func (s *Swarm) raftSnapshot(content *api.StoreSnapshot) raftpb.Snapshot {
 	s.t.Helper()
 	whole := api.Snapshot{Version: api.Snapshot_V0, Store: *content}
-	for _, id := range sorted(s.voters()) {
+	for _, id := range s.voters() {
 		whole.Membership.Members = append(whole.Membership.Members, s.members[id])
 	}
 	whole.Membership.Removed = s.removed
@@ -90,9 +89,4 @@ func (s *Swarm) Receive(crash bool) {
 	}
 	s.written = s.commit
 	s.writeHardState()
-}
-
-func sorted(ids []uint64) []uint64 {
-	slices.Sort(ids)
-	return ids
 }

@@ -37,16 +37,12 @@ func newWorkload(seed uint64, bytes int) *workload {
 
 // id has the form of swarmkit's: 25 digits of base 36.
 func (w *workload) id() string {
-	const digits = "0123456789abcdefghijklmnopqrstuvwxyz"
-	id := make([]byte, 25)
-	for i := range id {
-		id[i] = digits[w.r.IntN(len(digits))]
-	}
-	return string(id)
+	return w.digits("0123456789abcdefghijklmnopqrstuvwxyz", 25)
 }
 
-func (w *workload) hex(n int) string {
-	const digits = "0123456789abcdef"
+func (w *workload) hex(n int) string { return w.digits("0123456789abcdef", n) }
+
+func (w *workload) digits(digits string, n int) string {
 	text := make([]byte, n)
 	for i := range text {
 		text[i] = digits[w.r.IntN(len(digits))]
