@@ -214,7 +214,7 @@ func parseAnswer(data []byte) (answer, error) {
 // callError explains a failed call. It drops the URL, because its host is a node
 // id.
 func callError(ctx context.Context, err error) error {
-	if u := (*url.Error)(nil); errors.As(err, &u) {
+	if u, ok := errors.AsType[*url.Error](err); ok {
 		err = u.Err
 	}
 	if cause := context.Cause(ctx); errors.Is(cause, ErrSilent) {

@@ -2,6 +2,7 @@ package spec
 
 import (
 	"net/netip"
+	"time"
 
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/api/types/swarm"
@@ -58,20 +59,21 @@ func healthcheck(left *api.HealthConfig) *container.HealthConfig {
 	if left == nil {
 		return nil
 	}
-	h := &container.HealthConfig{Test: unconverted.Pop(&left.Test), Retries: int(unconverted.Pop(&left.Retries))}
-	if d := unconverted.PopDuration(&left.Interval); d != nil {
-		h.Interval = *d
+	return &container.HealthConfig{
+		Test:          unconverted.Pop(&left.Test),
+		Retries:       int(unconverted.Pop(&left.Retries)),
+		Interval:      orZero(unconverted.PopDuration(&left.Interval)),
+		Timeout:       orZero(unconverted.PopDuration(&left.Timeout)),
+		StartPeriod:   orZero(unconverted.PopDuration(&left.StartPeriod)),
+		StartInterval: orZero(unconverted.PopDuration(&left.StartInterval)),
 	}
-	if d := unconverted.PopDuration(&left.Timeout); d != nil {
-		h.Timeout = *d
+}
+
+func orZero(d *time.Duration) time.Duration {
+	if d == nil {
+		return 0
 	}
-	if d := unconverted.PopDuration(&left.StartPeriod); d != nil {
-		h.StartPeriod = *d
-	}
-	if d := unconverted.PopDuration(&left.StartInterval); d != nil {
-		h.StartInterval = *d
-	}
-	return h
+	return *d
 }
 
 // dns leaves unconverted an address that the API's types cannot hold.

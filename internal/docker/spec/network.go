@@ -27,8 +27,7 @@ func Network(spec *api.NetworkSpec) (client.NetworkCreateOptions, []string) {
 		o.Driver, o.Options = d.Name, d.Options
 	}
 	if left.Ipv6Enabled {
-		on := unconverted.Pop(&left.Ipv6Enabled)
-		o.EnableIPv6 = &on
+		o.EnableIPv6 = new(unconverted.Pop(&left.Ipv6Enabled))
 	}
 	if from, ok := left.ConfigFrom.(*api.NetworkSpec_Network); ok {
 		o.ConfigFrom = unconverted.Pop(&from.Network)

@@ -60,7 +60,8 @@ func update(left *api.UpdateConfig) *swarm.UpdateConfig {
 	if left == nil {
 		return nil
 	}
-	u := &swarm.UpdateConfig{
+	return &swarm.UpdateConfig{
+		Monitor:         orZero(unconverted.PopDuration(&left.Monitor)),
 		Parallelism:     unconverted.Pop(&left.Parallelism),
 		Delay:           unconverted.Pop(&left.Delay),
 		MaxFailureRatio: unconverted.Pop(&left.MaxFailureRatio),
@@ -74,10 +75,6 @@ func update(left *api.UpdateConfig) *swarm.UpdateConfig {
 			api.UpdateConfig_START_FIRST: swarm.UpdateOrderStartFirst,
 		}),
 	}
-	if d := unconverted.PopDuration(&left.Monitor); d != nil {
-		u.Monitor = *d
-	}
-	return u
 }
 
 func endpoint(left *api.EndpointSpec) *swarm.EndpointSpec {

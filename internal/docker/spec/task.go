@@ -91,7 +91,6 @@ func restart(left *api.RestartPolicy) *swarm.RestartPolicy {
 	if left == nil {
 		return nil
 	}
-	attempts := unconverted.Pop(&left.MaxAttempts)
 	return &swarm.RestartPolicy{
 		Condition: word(&left.Condition, map[api.RestartPolicy_RestartCondition]swarm.RestartPolicyCondition{
 			api.RestartOnNone:    swarm.RestartPolicyConditionNone,
@@ -100,7 +99,7 @@ func restart(left *api.RestartPolicy) *swarm.RestartPolicy {
 		}),
 		Delay:       unconverted.PopDuration(&left.Delay),
 		Window:      unconverted.PopDuration(&left.Window),
-		MaxAttempts: &attempts,
+		MaxAttempts: new(unconverted.Pop(&left.MaxAttempts)),
 	}
 }
 

@@ -1,8 +1,9 @@
 package main
 
 import (
-	"bytes"
+	"cmp"
 	"context"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -45,9 +46,7 @@ func (g *generator) good() {
 // backup takes a hot snapshot of a recording. to names the keys, if there are
 // others than open.
 func (g *generator) backup(open, recording, to string) taken {
-	if to == "" {
-		to = open
-	}
+	to = cmp.Or(to, open)
 	dir := filepath.Join(g.dir, "..", "swarm", recording)
 	store := g.newStore()
 	options := snapshot.BackupOptions{
@@ -111,9 +110,8 @@ func (g *generator) resealed() {
 func read(store snapshot.Store, name string) []byte {
 	r, err := store.Get(context.Background(), name)
 	check(err)
-	var b bytes.Buffer
-	_, err = b.ReadFrom(r)
+	data, err := io.ReadAll(r)
 	check(err)
 	check(r.Close())
-	return b.Bytes()
+	return data
 }

@@ -63,9 +63,7 @@ func (g *generator) describe(m snapshot.Manifest, archive []byte) []byte {
 }
 
 func (g *generator) sign(m snapshot.Manifest) []byte {
-	text, err := snapshot.SignManifest(&m, g.signer)
-	check(err)
-	return text
+	return g.signedBy(taken{m: m}, g.signer)
 }
 
 func sum(data []byte) string {

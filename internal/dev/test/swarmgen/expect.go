@@ -131,39 +131,22 @@ func (s *Swarm) count(dir, pattern string) int {
 
 func idsOf(state *api.StoreSnapshot) map[string][]string {
 	ids := map[string][]string{}
-	add := func(kind, id string) { ids[kind] = append(ids[kind], id) }
-	for _, o := range state.Nodes {
-		add("node", o.ID)
-	}
-	for _, o := range state.Services {
-		add("service", o.ID)
-	}
-	for _, o := range state.Networks {
-		add("network", o.ID)
-	}
-	for _, o := range state.Tasks {
-		add("task", o.ID)
-	}
-	for _, o := range state.Clusters {
-		add("cluster", o.ID)
-	}
-	for _, o := range state.Secrets {
-		add("secret", o.ID)
-	}
-	for _, o := range state.Resources {
-		add("resource", o.ID)
-	}
-	for _, o := range state.Extensions {
-		add("extension", o.ID)
-	}
-	for _, o := range state.Configs {
-		add("config", o.ID)
-	}
-	for _, o := range state.Volumes {
-		add("volume", o.ID)
-	}
-	for _, of := range ids {
-		slices.Sort(of)
-	}
+	addIDs(ids, "node", state.Nodes)
+	addIDs(ids, "service", state.Services)
+	addIDs(ids, "network", state.Networks)
+	addIDs(ids, "task", state.Tasks)
+	addIDs(ids, "cluster", state.Clusters)
+	addIDs(ids, "secret", state.Secrets)
+	addIDs(ids, "resource", state.Resources)
+	addIDs(ids, "extension", state.Extensions)
+	addIDs(ids, "config", state.Configs)
+	addIDs(ids, "volume", state.Volumes)
 	return ids
+}
+
+func addIDs[T api.StoreObject](ids map[string][]string, kind string, objects []T) {
+	for _, o := range objects {
+		ids[kind] = append(ids[kind], o.GetID())
+	}
+	slices.Sort(ids[kind])
 }

@@ -124,8 +124,8 @@ func (s *Swarm) EveryKind() {
 	for _, name := range []string{"stays", "goes"} {
 		s.Update(func(tx store.Tx) error { return createRest(tx, name) })
 	}
-	s.Update(changeRest)
-	s.Update(removeRest)
+	s.Update(s.changeRest)
+	s.Update(s.removeRest)
 }
 
 func createRest(tx store.Tx, name string) error {
@@ -165,42 +165,28 @@ func anyByte() []byte {
 	return data.Bytes()
 }
 
-func changeRest(tx store.Tx) error {
+func (s *Swarm) changeRest(tx store.Tx) error {
 	volumes, err := store.FindVolumes(tx, store.ByName("volume-stays"))
-	if err != nil {
-		return err
-	}
+	must(s.t, err)
 	volumes[0].VolumeInfo = &api.VolumeInfo{CapacityBytes: 1 << 30, VolumeID: "csi-1", VolumeContext: map[string]string{"token": "swarmdr-canary-context"}}
 	volumes[0].PublishStatus = []*api.VolumePublishStatus{{NodeID: "none", State: api.VolumePublishStatus_PUBLISHED}}
-	if err := store.UpdateVolume(tx, volumes[0]); err != nil {
-		return err
-	}
+	must(s.t, store.UpdateVolume(tx, volumes[0]))
 	services, err := store.FindServices(tx, store.ByName("service-stays"))
-	if err != nil {
-		return err
-	}
+	must(s.t, err)
 	services[0].PreviousSpec = services[0].Spec.Copy()
 	services[0].Spec.Task.ForceUpdate++
 	return store.UpdateService(tx, services[0])
 }
 
-func removeRest(tx store.Tx) error {
+func (s *Swarm) removeRest(tx store.Tx) error {
 	volumes, err := store.FindVolumes(tx, store.ByName("volume-goes"))
-	if err != nil {
-		return err
-	}
+	must(s.t, err)
 	services, err := store.FindServices(tx, store.ByName("service-goes"))
-	if err != nil {
-		return err
-	}
+	must(s.t, err)
 	resources, err := store.FindResources(tx, store.ByName("resource-goes"))
-	if err != nil {
-		return err
-	}
+	must(s.t, err)
 	extensions, err := store.FindExtensions(tx, store.ByName("kind-goes"))
-	if err != nil {
-		return err
-	}
+	must(s.t, err)
 	return errors.Join(
 		store.DeleteVolume(tx, volumes[0].ID),
 		store.DeleteService(tx, services[0].ID),

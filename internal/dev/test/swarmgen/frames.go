@@ -129,25 +129,21 @@ func (g generation) add(to []byte, rec *walpb.Record) ([]byte, error) {
 }
 
 // lastEntry is the frame of the last entry of the last segment.
-func lastEntry(walDir string) (name string, f frame, entry raftpb.Entry, err error) {
+func lastEntry(t TB, walDir string) (name string, f frame, entry raftpb.Entry) {
+	t.Helper()
 	names, err := segments(walDir)
-	if err != nil {
-		return "", f, entry, err
-	}
+	must(t, err)
 	name = names[len(names)-1]
 	data, err := os.ReadFile(name)
-	if err != nil {
-		return "", f, entry, err
-	}
+	must(t, err)
 	all, err := frames(data)
-	if err != nil {
-		return "", f, entry, err
-	}
+	must(t, err)
 	f = all[len(all)-1]
 	if f.rec.Type != wal.EntryType {
-		return "", f, entry, fmt.Errorf("the last record is of type %d", f.rec.Type)
+		t.Fatal("the last record is of type", f.rec.Type)
 	}
-	return name, f, entry, entry.Unmarshal(f.rec.Data)
+	must(t, entry.Unmarshal(f.rec.Data))
+	return name, f, entry
 }
 
 // engineSegment is what an engine allocates for each segment (etcd, package

@@ -25,7 +25,8 @@ type identityOf struct {
 	kek     []byte // nil: not autolocked
 }
 
-func newIdentity(dir string, o Options) (*identityOf, error) {
+func newIdentity(t TB, dir string, o Options) *identityOf {
+	t.Helper()
 	id := &identityOf{
 		cluster: identity.NewID(),
 		self:    api.RaftMember{RaftID: raftID(), NodeID: identity.NewID(), Addr: o.Addr},
@@ -37,10 +38,9 @@ func newIdentity(dir string, o Options) (*identityOf, error) {
 	if o.Autolock {
 		id.kek = encryption.GenerateSecretKey()
 	}
-	if err := id.writeCertificates(o); err != nil {
-		return nil, err
-	}
-	return id, id.writeStates(dir, o)
+	id.writeCertificates(t, o)
+	id.writeStates(t, dir, o)
+	return id
 }
 
 // raftID is never 0, which raft takes for nobody.
@@ -49,27 +49,22 @@ func raftID() uint64 {
 	return uint64(key[0])<<40 | uint64(key[1])<<32 | uint64(key[2])<<24 | uint64(key[3])<<16 | uint64(key[4])<<8 | 1
 }
 
-func (id *identityOf) writeCertificates(o Options) error {
+func (id *identityOf) writeCertificates(t TB, o Options) {
+	t.Helper()
 	var err error
-	if id.root, err = ca.CreateRootCA("swarm-ca"); err != nil {
-		return err
-	}
-	if err := ca.SaveRootCA(id.root, id.paths.RootCA); err != nil {
-		return err
-	}
+	id.root, err = ca.CreateRootCA("swarm-ca")
+	must(t, err)
+	must(t, ca.SaveRootCA(id.root, id.paths.RootCA))
 	id.krw = ca.NewKeyReadWriter(id.paths.Node, id.kek, manager.RaftDEKData{FIPS: o.fernet()})
 	if o.fernet() {
 		id.krw.SetKeyFormatter(keyutils.FIPS)
 	}
-	if _, _, err := id.root.IssueAndSaveNewCertificates(id.krw, id.self.NodeID, ca.ManagerRole, id.cluster); err != nil {
-		return err
-	}
+	_, _, err = id.root.IssueAndSaveNewCertificates(id.krw, id.self.NodeID, ca.ManagerRole, id.cluster)
+	must(t, err)
 	if o.PKCS1 || o.Layout != Encrypted {
-		if err := id.krw.DowngradeKey(); err != nil {
-			return err
-		}
+		must(t, id.krw.DowngradeKey())
 	}
-	return id.writeDEK(o)
+	must(t, id.writeDEK(o))
 }
 
 // writeDEK adds the headers, which swarmkit got with encryption. In 1.12 the CA
@@ -119,20 +114,17 @@ type remote struct {
 	Addr   string `json:"addr"`
 }
 
-func (id *identityOf) writeStates(dir string, o Options) error {
+func (id *identityOf) writeStates(t TB, dir string, o Options) {
+	t.Helper()
 	host, _, err := net.SplitHostPort(o.Addr)
-	if err != nil {
-		return err
-	}
+	must(t, err)
 	state := engineState{LocalAddr: host, ListenAddr: "0.0.0.0:2377", AdvertiseAddr: o.Addr}
 	var file any = engineState113{engineState: state, DataPathPort: 4789}
 	if o.Layout == Docker112 {
 		file = state
 	}
-	if err := writeJSON(filepath.Join(dir, "docker-state.json"), file); err != nil {
-		return err
-	}
-	return writeJSON(filepath.Join(dir, "state.json"), []remote{{id.self.NodeID, id.self.Addr}})
+	must(t, writeJSON(filepath.Join(dir, "docker-state.json"), file))
+	must(t, writeJSON(filepath.Join(dir, "state.json"), []remote{{id.self.NodeID, id.self.Addr}}))
 }
 
 func writeJSON(path string, value any) error {

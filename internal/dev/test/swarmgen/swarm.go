@@ -61,9 +61,7 @@ func create(t TB, dir string, o Options) *Swarm {
 	o = o.withDefaults()
 	must(t, os.Mkdir(dir, 0o700))
 	s := &Swarm{Dir: dir, t: t, o: o, members: map[uint64]*api.RaftMember{}}
-	var err error
-	s.id, err = newIdentity(dir, o)
-	must(t, err)
+	s.id = newIdentity(t, dir, o)
 	s.openLog()
 	return s
 }

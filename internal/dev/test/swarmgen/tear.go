@@ -31,8 +31,7 @@ const (
 func (s *Swarm) Torn(how Tear) {
 	s.t.Helper()
 	s.Kill()
-	name, f, entry, err := lastEntry(s.WALDir())
-	must(s.t, err)
+	name, f, entry := lastEntry(s.t, s.WALDir())
 	data, err := os.ReadFile(name)
 	must(s.t, err)
 	must(s.t, os.WriteFile(name, tear(data, f, how), 0o600))
