@@ -88,12 +88,12 @@ func writeOrSame(path string, key unlock.Key) error {
 // other managers stay reachable.
 func (r *Rotation) wait(ctx context.Context) error {
 	r.Progress("waiting until the managers have it")
-	limited, cancel := context.WithTimeout(ctx, takeLimit)
+	limited, cancel := context.WithTimeout(ctx, takeTimeout)
 	defer cancel()
 	away := awayIDs(r.view)
 	for _, v := range r.view.Voters {
 		t := Taken{NodeID: v.ID, Hostname: v.Hostname, State: TakenMissed}
-		if dir, atHand := r.Dirs[v.ID]; atHand && !away[v.ID] {
+		if dir, local := r.Dirs[v.ID]; local && !away[v.ID] {
 			t.State = r.waitDir(limited, dir)
 		} else if !away[v.ID] {
 			t.State = TakenAssumed
@@ -118,7 +118,7 @@ func (r *Rotation) waitDir(ctx context.Context, dir string) string {
 			r.result.Version = n.KEKVersion()
 			return TakenProven
 		}
-		if await.Sleep(ctx, takeEvery) != nil {
+		if await.Sleep(ctx, pollInterval) != nil {
 			return TakenNot
 		}
 	}

@@ -33,16 +33,16 @@ var (
 
 const (
 	justRotated = 10 * time.Minute
-	// saveLimit bounds reading the new key from the swarm and saving it. An interrupt
+	// saveTimeout bounds reading the new key from the swarm and saving it. An interrupt
 	// does not cancel that work.
-	saveLimit = time.Minute
-	// takeLimit is the time that a manager gets to adopt a key. In tests it took
+	saveTimeout = time.Minute
+	// takeTimeout is the time that a manager gets to adopt a key. In tests it took
 	// less than 2 s (Docker 20.10.24, 28.5.2).
-	takeLimit = 30 * time.Second
+	takeTimeout = 30 * time.Second
 	// assumeAfter is how long a manager must stay reachable before it is assumed
 	// to have the new key. It is for managers whose node key cannot be read here.
-	assumeAfter = 5 * time.Second
-	takeEvery   = 200 * time.Millisecond
+	assumeAfter  = 5 * time.Second
+	pollInterval = 200 * time.Millisecond
 )
 
 // Swarm is the running swarm. All methods need a leader.
@@ -264,7 +264,7 @@ func checkEscrowFile(path string, key unlock.Key, recipients int) error {
 // rotate requests the rotation, then checks which key the swarm has, even if the
 // request failed.
 func (r *Rotation) rotate(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveLimit)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveTimeout)
 	defer cancel()
 	failed := r.Swarm.RotateUnlockKey(ctx)
 	key, err := r.readKeyUntil(ctx)
@@ -297,7 +297,7 @@ func (r *Rotation) readKeyUntil(ctx context.Context) (unlock.Key, error) {
 		if err == nil {
 			return key, nil
 		}
-		if await.Sleep(ctx, takeEvery) != nil {
+		if await.Sleep(ctx, pollInterval) != nil {
 			return unlock.Key{}, err
 		}
 	}

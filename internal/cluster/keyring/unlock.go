@@ -93,7 +93,7 @@ func (t Target) unlock(ctx context.Context, key unlock.Key) Outcome {
 				return out
 			}
 		}
-		_ = await.Sleep(ctx, takeEvery)
+		_ = await.Sleep(ctx, pollInterval)
 	}
 }
 

@@ -49,8 +49,8 @@ func (s *Systemd) RunOneShot(ctx context.Context, o OneShot) (code int, err erro
 		return 0, fmt.Errorf("start %s: %w", o.Name, err)
 	}
 	select {
-	case word := <-result:
-		return oneShotEnded(ctx, conn, o.Name, word)
+	case outcome := <-result:
+		return oneShotEnded(ctx, conn, o.Name, outcome)
 	case <-ctx.Done():
 		return 0, stopOneShot(context.WithoutCancel(ctx), conn, o.Name, ctx.Err())
 	}

@@ -180,7 +180,7 @@ func (c *Client) call(ctx context.Context, verb string, timeout time.Duration, r
 
 // query is call for one method of the API, with the default timeout.
 func query[O, R any](ctx context.Context, c *Client, verb string, method func(context.Context, O) (R, error), options O) (result R, err error) {
-	err = c.call(ctx, verb, callLimit, func(ctx context.Context) (err error) {
+	err = c.call(ctx, verb, callTimeout, func(ctx context.Context) (err error) {
 		result, err = method(ctx, options)
 		return err
 	})

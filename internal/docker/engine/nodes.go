@@ -91,7 +91,7 @@ func (c *Client) SetRole(ctx context.Context, nodeID, role string) error {
 // UpdateNode changes the spec of a node in one write. It calls change again if the swarm
 // changed the node in between. It needs a leader.
 func (c *Client) UpdateNode(ctx context.Context, nodeID string, change func(*swarm.NodeSpec)) error {
-	return c.call(ctx, "update node "+nodeID, callLimit, func(ctx context.Context) error {
+	return c.call(ctx, "update node "+nodeID, callTimeout, func(ctx context.Context) error {
 		return c.updateNode(ctx, nodeID, change)
 	})
 }

@@ -94,11 +94,11 @@ func signal(all []process, comm string) {
 }
 
 func describe(all []process) string {
-	var words []string
+	var names []string
 	for _, p := range all {
-		words = append(words, fmt.Sprintf("%s (pid %d)", p.comm, p.pid))
+		names = append(names, fmt.Sprintf("%s (pid %d)", p.comm, p.pid))
 	}
-	return strings.Join(words, ", ")
+	return strings.Join(names, ", ")
 }
 
 // shimSockets returns the sockets that killed shims leave in /run/containerd.

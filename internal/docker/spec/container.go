@@ -48,7 +48,7 @@ func containerSpec(left *api.ContainerSpec) *swarm.ContainerSpec {
 }
 
 func isolation(left *api.ContainerSpec_Isolation) container.Isolation {
-	return word(left, map[api.ContainerSpec_Isolation]container.Isolation{
+	return enum(left, map[api.ContainerSpec_Isolation]container.Isolation{
 		api.ContainerIsolationDefault: container.IsolationDefault,
 		api.ContainerIsolationProcess: container.IsolationProcess,
 		api.ContainerIsolationHyperV:  container.IsolationHyperV,

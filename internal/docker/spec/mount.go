@@ -28,7 +28,7 @@ func mounts(left []api.Mount) []mount.Mount {
 }
 
 func mountType(m *api.Mount) mount.Type {
-	return word(&m.Type, map[api.Mount_MountType]mount.Type{
+	return enum(&m.Type, map[api.Mount_MountType]mount.Type{
 		api.MountTypeBind: mount.TypeBind, api.MountTypeVolume: mount.TypeVolume,
 		api.MountTypeTmpfs: mount.TypeTmpfs, api.MountTypeNamedPipe: mount.TypeNamedPipe,
 		api.MountTypeCluster: mount.TypeCluster,
@@ -37,7 +37,7 @@ func mountType(m *api.Mount) mount.Type {
 
 // consistency converts only the default: engines pass on no other.
 func consistency(m *api.Mount) mount.Consistency {
-	return word(&m.Consistency, map[api.Mount_MountConsistency]mount.Consistency{api.MountConsistencyDefault: ""})
+	return enum(&m.Consistency, map[api.Mount_MountConsistency]mount.Consistency{api.MountConsistencyDefault: ""})
 }
 
 func bindOptions(left *api.Mount_BindOptions) *mount.BindOptions {
@@ -45,7 +45,7 @@ func bindOptions(left *api.Mount_BindOptions) *mount.BindOptions {
 		return nil
 	}
 	return &mount.BindOptions{
-		Propagation: word(&left.Propagation, map[api.Mount_BindOptions_MountPropagation]mount.Propagation{
+		Propagation: enum(&left.Propagation, map[api.Mount_BindOptions_MountPropagation]mount.Propagation{
 			api.MountPropagationRPrivate: mount.PropagationRPrivate, api.MountPropagationPrivate: mount.PropagationPrivate,
 			api.MountPropagationRShared: mount.PropagationRShared, api.MountPropagationShared: mount.PropagationShared,
 			api.MountPropagationRSlave: mount.PropagationRSlave, api.MountPropagationSlave: mount.PropagationSlave,

@@ -21,7 +21,7 @@ func privileges(left *api.Privileges) *swarm.Privileges {
 	if s := left.Seccomp; s != nil {
 		p.Seccomp = &swarm.SeccompOpts{
 			Profile: unconverted.Pop(&s.Profile),
-			Mode: word(&s.Mode, map[api.Privileges_SeccompOpts_SeccompMode]swarm.SeccompMode{
+			Mode: enum(&s.Mode, map[api.Privileges_SeccompOpts_SeccompMode]swarm.SeccompMode{
 				api.Privileges_SeccompOpts_DEFAULT:    swarm.SeccompModeDefault,
 				api.Privileges_SeccompOpts_UNCONFINED: swarm.SeccompModeUnconfined,
 				api.Privileges_SeccompOpts_CUSTOM:     swarm.SeccompModeCustom,
@@ -29,7 +29,7 @@ func privileges(left *api.Privileges) *swarm.Privileges {
 		}
 	}
 	if a := left.Apparmor; a != nil {
-		p.AppArmor = &swarm.AppArmorOpts{Mode: word(&a.Mode, map[api.Privileges_AppArmorOpts_AppArmorMode]swarm.AppArmorMode{
+		p.AppArmor = &swarm.AppArmorOpts{Mode: enum(&a.Mode, map[api.Privileges_AppArmorOpts_AppArmorMode]swarm.AppArmorMode{
 			api.Privileges_AppArmorOpts_DEFAULT:  swarm.AppArmorModeDefault,
 			api.Privileges_AppArmorOpts_DISABLED: swarm.AppArmorModeDisabled,
 		})}

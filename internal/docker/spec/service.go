@@ -65,12 +65,12 @@ func update(left *api.UpdateConfig) *swarm.UpdateConfig {
 		Parallelism:     unconverted.Pop(&left.Parallelism),
 		Delay:           unconverted.Pop(&left.Delay),
 		MaxFailureRatio: unconverted.Pop(&left.MaxFailureRatio),
-		FailureAction: word(&left.FailureAction, map[api.UpdateConfig_FailureAction]swarm.FailureAction{
+		FailureAction: enum(&left.FailureAction, map[api.UpdateConfig_FailureAction]swarm.FailureAction{
 			api.UpdateConfig_PAUSE:    swarm.UpdateFailureActionPause,
 			api.UpdateConfig_CONTINUE: swarm.UpdateFailureActionContinue,
 			api.UpdateConfig_ROLLBACK: swarm.UpdateFailureActionRollback,
 		}),
-		Order: word(&left.Order, map[api.UpdateConfig_UpdateOrder]swarm.UpdateOrder{
+		Order: enum(&left.Order, map[api.UpdateConfig_UpdateOrder]swarm.UpdateOrder{
 			api.UpdateConfig_STOP_FIRST:  swarm.UpdateOrderStopFirst,
 			api.UpdateConfig_START_FIRST: swarm.UpdateOrderStartFirst,
 		}),
@@ -81,7 +81,7 @@ func endpoint(left *api.EndpointSpec) *swarm.EndpointSpec {
 	if left == nil {
 		return nil
 	}
-	e := &swarm.EndpointSpec{Mode: word(&left.Mode, map[api.EndpointSpec_ResolutionMode]swarm.ResolutionMode{
+	e := &swarm.EndpointSpec{Mode: enum(&left.Mode, map[api.EndpointSpec_ResolutionMode]swarm.ResolutionMode{
 		api.ResolutionModeVirtualIP:     swarm.ResolutionModeVIP,
 		api.ResolutionModeDNSRoundRobin: swarm.ResolutionModeDNSRR,
 	})}
@@ -96,10 +96,10 @@ func port(p *api.PortConfig) swarm.PortConfig {
 		Name:          unconverted.Pop(&p.Name),
 		TargetPort:    unconverted.Pop(&p.TargetPort),
 		PublishedPort: unconverted.Pop(&p.PublishedPort),
-		Protocol: word(&p.Protocol, map[api.PortConfig_Protocol]network.IPProtocol{
+		Protocol: enum(&p.Protocol, map[api.PortConfig_Protocol]network.IPProtocol{
 			api.ProtocolTCP: network.TCP, api.ProtocolUDP: network.UDP, api.ProtocolSCTP: network.SCTP,
 		}),
-		PublishMode: word(&p.PublishMode, map[api.PortConfig_PublishMode]swarm.PortConfigPublishMode{
+		PublishMode: enum(&p.PublishMode, map[api.PortConfig_PublishMode]swarm.PortConfigPublishMode{
 			api.PublishModeIngress: swarm.PortConfigPublishModeIngress,
 			api.PublishModeHost:    swarm.PortConfigPublishModeHost,
 		}),

@@ -50,9 +50,9 @@ func driver(d **api.Driver) *swarm.Driver {
 	return &swarm.Driver{Name: taken.Name, Options: taken.Options}
 }
 
-// word converts and clears an enum value. An unknown one stays.
-func word[V comparable, W ~string](v *V, words map[V]W) W {
-	w, ok := words[*v]
+// enum converts and clears an enum value. An unknown one stays.
+func enum[V comparable, W ~string](v *V, names map[V]W) W {
+	w, ok := names[*v]
 	if ok {
 		unconverted.Pop(v)
 	}

@@ -92,7 +92,7 @@ func restart(left *api.RestartPolicy) *swarm.RestartPolicy {
 		return nil
 	}
 	return &swarm.RestartPolicy{
-		Condition: word(&left.Condition, map[api.RestartPolicy_RestartCondition]swarm.RestartPolicyCondition{
+		Condition: enum(&left.Condition, map[api.RestartPolicy_RestartCondition]swarm.RestartPolicyCondition{
 			api.RestartOnNone:    swarm.RestartPolicyConditionNone,
 			api.RestartOnFailure: swarm.RestartPolicyConditionOnFailure,
 			api.RestartOnAny:     swarm.RestartPolicyConditionAny,

@@ -13,9 +13,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/sandbox"
 )
 
-// stopLimit is how long a daemon gets to exit after SIGTERM. Without a leader it may
+// stopTimeout is how long a daemon gets to exit after SIGTERM. Without a leader it may
 // ignore the signal for minutes.
-const stopLimit = 20 * time.Second
+const stopTimeout = 20 * time.Second
 
 // daemon is a process on the drill's host.
 type daemon struct {
@@ -55,7 +55,7 @@ func (d *daemon) stop() error {
 	select {
 	case <-d.ended:
 		return nil
-	case <-time.After(stopLimit):
+	case <-time.After(stopTimeout):
 	}
 	if err := d.cmd.Process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("kill %s: %w", d.cmd.Path, err)
@@ -64,9 +64,9 @@ func (d *daemon) stop() error {
 	return nil
 }
 
-// endLimit is how long an unresponsive daemon may take to exit. Freeing gigabytes of
+// endTimeout is how long an unresponsive daemon may take to exit. Freeing gigabytes of
 // memory takes seconds.
-const endLimit = 30 * time.Second
+const endTimeout = 30 * time.Second
 
 // exitReason waits for an unresponsive daemon to exit. It returns "" if the daemon
 // keeps running or was stopped on purpose.
@@ -77,7 +77,7 @@ func (d *daemon) exitReason() string {
 	select {
 	case <-d.ended:
 		return fmt.Sprintf("%v: %s", d.how, sandbox.LastWords(d.log))
-	case <-time.After(endLimit):
+	case <-time.After(endTimeout):
 		return ""
 	}
 }
@@ -107,12 +107,12 @@ func (h *hostProcess) start() error {
 	return errors.Join(h.containerd.await(ctrdSocket), h.dockerd.await(dockerSocket))
 }
 
-const startLimit = 2 * time.Minute
+const startTimeout = 2 * time.Minute
 
 // await returns when the daemon listens. If the daemon has ended, the error
 // contains its last log line.
 func (d *daemon) await(socket string) error {
-	late, tick := time.After(startLimit), time.NewTicker(20*time.Millisecond)
+	late, tick := time.After(startTimeout), time.NewTicker(20*time.Millisecond)
 	defer tick.Stop()
 	for {
 		if c, err := net.Dial("unix", socket); err == nil {
@@ -122,7 +122,7 @@ func (d *daemon) await(socket string) error {
 		case <-d.ended:
 			return fmt.Errorf("%s has ended: %s", filepath.Base(d.cmd.Path), sandbox.LastWords(d.log))
 		case <-late:
-			return fmt.Errorf("%s does not listen after %v: %s", filepath.Base(d.cmd.Path), startLimit, sandbox.LastWords(d.log))
+			return fmt.Errorf("%s does not listen after %v: %s", filepath.Base(d.cmd.Path), startTimeout, sandbox.LastWords(d.log))
 		case <-tick.C:
 		}
 	}

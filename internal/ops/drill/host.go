@@ -28,7 +28,7 @@ type isolatedHost struct {
 	out    *json.Decoder
 	client *engine.Client
 	ended  chan struct{}
-	words  bytes.Buffer // output on stderr; valid after the end
+	stderr bytes.Buffer // output on stderr; valid after the end
 }
 
 // hostFlags create the namespaces for the first process of a host.
@@ -60,7 +60,7 @@ func startHost(ctx context.Context, argv []string, spec hostSpec) (*isolatedHost
 func (h *isolatedHost) launch(argv []string) error {
 	h.cmd = exec.Command(argv[0], argv[1:]...)
 	h.cmd.Env = []string{"PATH=" + sandbox.SystemPath}
-	h.cmd.Dir, h.cmd.Stderr = "/", &h.words
+	h.cmd.Dir, h.cmd.Stderr = "/", &h.stderr
 	h.cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: hostFlags, Setsid: true, Pdeathsig: syscall.SIGKILL}
 	in, err := h.cmd.StdinPipe()
 	if err != nil {
@@ -116,7 +116,7 @@ func (h *isolatedHost) send(ctx context.Context, o order, into *answer) error {
 	}
 	if err != nil {
 		h.close()
-		return fmt.Errorf("%w ended: %s: %w: %s", ErrHost, o.Do, err, strings.TrimSpace(h.words.String()))
+		return fmt.Errorf("%w ended: %s: %w: %s", ErrHost, o.Do, err, strings.TrimSpace(h.stderr.String()))
 	}
 	if into.Error != "" {
 		return fmt.Errorf("%w: %s", ErrHost, into.Error)
@@ -128,7 +128,7 @@ func (h *isolatedHost) Start(ctx context.Context) error {
 	if err := h.send(ctx, order{Do: doStart}, nil); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, startLimit)
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	if err := h.client.WaitAPI(ctx); err != nil {
 		return fmt.Errorf("%w: its engine does not answer: %w: %s", ErrHost, err, sandbox.LastWords(h.path(dockerLog)))
@@ -165,13 +165,13 @@ func (h *isolatedHost) explain(ctx context.Context, err error) error {
 	return err
 }
 
-// answerLimit is the time for a running engine to return its version.
-const answerLimit = 5 * time.Second
+// answerTimeout is the time for a running engine to return its version.
+const answerTimeout = 5 * time.Second
 
 // exitReason returns "" if the engine runs. An engine that closed a connection
 // may be about to end, and still accepts connections until then.
 func (h *isolatedHost) exitReason(ctx context.Context) string {
-	short, cancel := context.WithTimeout(ctx, answerLimit)
+	short, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
 	if h.client.WaitAPI(short) == nil {
 		return ""

@@ -30,10 +30,10 @@ func addressesOf(swarm fs.FS, advertised string) ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read docker-state.json: %w", err)
 	}
-	told := struct{ ListenAddr, LocalAddr, DataPathAddr string }{}
-	_ = json.Unmarshal(data, &told)                    // an empty or half-written file counts as missing
-	listen, _, _ := net.SplitHostPort(told.ListenAddr) // empty if not configured
-	for _, text := range []string{listen, told.LocalAddr, told.DataPathAddr} {
+	state := struct{ ListenAddr, LocalAddr, DataPathAddr string }{}
+	_ = json.Unmarshal(data, &state)                    // an empty or half-written file counts as missing
+	listen, _, _ := net.SplitHostPort(state.ListenAddr) // empty if not configured
+	for _, text := range []string{listen, state.LocalAddr, state.DataPathAddr} {
 		ip, err := netip.ParseAddr(text)
 		if err == nil && !ip.IsUnspecified() && !slices.Contains(all, text) {
 			all = append(all, text)
