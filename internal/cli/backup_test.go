@@ -2,14 +2,11 @@ package cli
 
 import (
 	"errors"
-	"io/fs"
-	"os"
 	"strings"
 	"testing"
 
 	"golang.org/x/sys/unix"
 
-	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/ops/backup"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -22,13 +19,4 @@ func TestHintWhenNoPlaceTakesTheSnapshot(t *testing.T) {
 			t.Errorf("exit code %d, hint %q: %v", exitCode(err), hint(err), err)
 		}
 	}
-}
-
-// vectorStore copies the store of a recorded snapshot.
-func vectorStore(t *testing.T, name string) string {
-	t.Helper()
-	dir := t.TempDir()
-	recorded, err := fs.Sub(os.DirFS("../../testfixtures/vectors"), name+"/store")
-	require.NoError(t, errors.Join(err, os.CopyFS(dir, recorded)))
-	return dir
 }
