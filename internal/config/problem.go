@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -107,7 +108,7 @@ func childNode(n *yaml.Node, step string) (key, value *yaml.Node) {
 // syntaxProblems extracts line numbers from the YAML library's messages.
 func syntaxProblems(err error) []Problem {
 	texts := []string{strings.TrimPrefix(err.Error(), "yaml: ")}
-	if many := (*yaml.TypeError)(nil); errors.As(err, &many) {
+	if many, ok := errors.AsType[*yaml.TypeError](err); ok {
 		texts = many.Errors
 	}
 	at := regexp.MustCompile(`(?s)^line (\d+): (.*)$`)
@@ -137,10 +138,7 @@ func simplifyMessage(text string) string {
 
 func describeTag(tag string) string {
 	words := map[string]string{"str": "text", "int": "a number", "float": "a number", "bool": "true or false", "seq": "a list", "map": "fields", "null": "nothing"}
-	if word := words[tag]; word != "" {
-		return word
-	}
-	return tag
+	return cmp.Or(words[tag], tag)
 }
 
 func describeType(goType string) string {

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -48,10 +49,7 @@ func isWord(r rune) bool {
 }
 
 func deployCommand(stack string) string {
-	if stack == "" {
-		stack = "STACK"
-	}
-	return (&words{"docker", "stack", "deploy", "-c", FileName, stack}).String()
+	return (&words{"docker", "stack", "deploy", "-c", FileName, cmp.Or(stack, "STACK")}).String()
 }
 
 // createNetwork returns the command that creates a network outside of the stack.

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/moby/swarmkit/v2/api"
+
+	"github.com/swarmdr/swarmdr/internal/docker/spec/unconverted"
 )
 
 func (x *exporter) deploy(service string, c *api.ContainerSpec, spec *api.ServiceSpec) section {
@@ -66,7 +68,7 @@ func update(s section, key string, u *api.UpdateConfig) {
 		sub.text("delay", delay.String())
 	}
 	sub.text("failure_action", strings.ToLower(pop(&u.FailureAction).String()))
-	sub.duration("monitor", popDuration(&u.Monitor))
+	sub.duration("monitor", unconverted.PopDuration(&u.Monitor))
 	if ratio := pop(&u.MaxFailureRatio); ratio != 0 {
 		sub.add("max_failure_ratio", literal(strconv.FormatFloat(float64(ratio), 'f', -1, 32)))
 	}
@@ -128,9 +130,9 @@ func restart(s section, r *api.RestartPolicy) {
 	}
 	sub := s.open("restart_policy")
 	sub.text("condition", strings.ReplaceAll(strings.ToLower(pop(&r.Condition).String()), "_", "-"))
-	sub.duration("delay", popDuration(&r.Delay))
+	sub.duration("delay", unconverted.PopDuration(&r.Delay))
 	positive(sub, "max_attempts", pop(&r.MaxAttempts))
-	sub.duration("window", popDuration(&r.Window))
+	sub.duration("window", unconverted.PopDuration(&r.Window))
 }
 
 func placement(p *api.Placement) section {

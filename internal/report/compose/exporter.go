@@ -55,12 +55,6 @@ func (s *shelf) keyOf(id, wanted string) (key string, known bool) {
 // requireVersion raises the version of the file to at least 3.minor.
 func (x *exporter) requireVersion(minor int) { x.minor = max(x.minor, minor) }
 
-func (x *exporter) fail(err error) {
-	if x.err == nil {
-		x.err = err
-	}
-}
-
 func (x *exporter) note(format string, args ...any) {
 	x.project.Notes = append(x.project.Notes, sanitize.Text(fmt.Sprintf(format, args...)))
 }

@@ -19,7 +19,7 @@ func (x *exporter) mounts(s section, mounts []api.Mount) {
 func (x *exporter) mount(m *api.Mount) section {
 	s := newSection()
 	kind := pop(&m.Type)
-	s.text("type", mountType(kind))
+	s.text("type", strings.ToLower(kind.String()))
 	switch kind {
 	case api.MountTypeVolume:
 		x.volumeMount(s, m)
@@ -45,8 +45,6 @@ func (x *exporter) mount(m *api.Mount) section {
 	}
 	return s
 }
-
-func mountType(t api.Mount_MountType) string { return strings.ToLower(t.String()) }
 
 // volumeMount skips the options of anonymous volumes, which Compose does not support.
 func (x *exporter) volumeMount(s section, m *api.Mount) {

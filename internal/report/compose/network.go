@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/moby/swarmkit/v2/api"
+
+	"github.com/swarmdr/swarmdr/internal/docker/spec/unconverted"
 )
 
 // predefinedLabel marks networks that swarmkit creates itself
@@ -109,7 +111,7 @@ func (x *exporter) defineNetwork(key string, n *api.Network) {
 		s.nonEmpty("ipam", ipam(spec.IPAM))
 	}
 	s.mapping("labels", x.popLabels(&spec.Annotations.Labels))
-	x.omit("network "+n.Spec.Annotations.Name, unsupported(spec)...)
+	x.omit("network "+n.Spec.Annotations.Name, unconverted.Fields(spec)...)
 }
 
 func ipam(o *api.IPAMOptions) section {

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
-	"github.com/gogo/protobuf/types"
 	"go.yaml.in/yaml/v3"
 
 	"github.com/swarmdr/swarmdr/internal/docker/spec/unconverted"
@@ -41,9 +41,10 @@ func (s section) text(key, value string) {
 	}
 }
 
-func (s section) duration(key string, value *string) {
+// duration takes nil for none. A duration that is too large for Go stays in the spec.
+func (s section) duration(key string, value *time.Duration) {
 	if value != nil {
-		s.add(key, text(*value))
+		s.add(key, text(value.String()))
 	}
 }
 
@@ -140,18 +141,3 @@ func reservedWords() []string {
 
 // pop moves a field from a copy of a spec into the Compose file.
 func pop[T any](p *T) T { return unconverted.Pop(p) }
-
-// popDuration returns nil if there is no duration. One that is too large for Go stays
-// in the spec.
-func popDuration(p **types.Duration) *string {
-	d := unconverted.PopDuration(p)
-	if d == nil {
-		return nil
-	}
-	text := d.String()
-	return &text
-}
-
-// unsupported names the fields that are left in a spec because Compose does not
-// support them.
-func unsupported(spec any) []string { return unconverted.Fields(spec) }

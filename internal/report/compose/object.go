@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/moby/swarmkit/v2/api"
+
+	"github.com/swarmdr/swarmdr/internal/docker/spec/unconverted"
 )
 
 // object is a copy of a secret or config.
@@ -133,12 +135,12 @@ func (x *exporter) defineObject(s section, key string, o object, file string) {
 	if o.templating != nil {
 		s.text("template_driver", pop(&o.templating.Name))
 	}
-	x.omit(o.kind+" "+name, unsupported(o.spec)...)
+	x.omit(o.kind+" "+name, unconverted.Fields(o.spec)...)
 }
 
 func (x *exporter) file(kind, name string, data []byte) string {
 	if !filepath.IsLocal(name) || strings.ContainsAny(name, "/\\\x00") || name == "." {
-		x.fail(fmt.Errorf("%s %q: %w", kind, name, ErrName))
+		x.err = cmp.Or(x.err, fmt.Errorf("%s %q: %w", kind, name, ErrName))
 		return ""
 	}
 	path := kind + "s/" + name

@@ -7,6 +7,8 @@ import (
 
 	"github.com/moby/swarmkit/v2/api"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/swarmdr/swarmdr/internal/docker/spec/unconverted"
 )
 
 // container returns nil for services that run plugins or attachments.
@@ -48,7 +50,7 @@ func (x *exporter) service(svc *api.Service, short string) {
 		x.options(sub, "options", key+"_logging", pop(&log.Options))
 	}
 	s.nonEmpty("deploy", x.deploy(whole, container(left), spec))
-	x.omit("service "+whole, unsupported(spec)...)
+	x.omit("service "+whole, unconverted.Fields(spec)...)
 }
 
 func (x *exporter) container(s entry, c *api.ContainerSpec) {
@@ -67,7 +69,7 @@ func (x *exporter) container(s entry, c *api.ContainerSpec) {
 	s.flag("stdin_open", pop(&c.OpenStdin))
 	s.flag("read_only", pop(&c.ReadOnly))
 	s.text("stop_signal", pop(&c.StopSignal))
-	s.duration("stop_grace_period", popDuration(&c.StopGracePeriod))
+	s.duration("stop_grace_period", unconverted.PopDuration(&c.StopGracePeriod))
 	x.healthcheck(s.section, c.Healthcheck)
 	s.set("extra_hosts", popHosts(&c.Hosts))
 	if dns := c.DNSConfig; dns != nil {
@@ -134,11 +136,11 @@ func (x *exporter) healthcheck(s section, h *api.HealthConfig) {
 	}
 	sub := s.open("healthcheck")
 	sub.list("test", pop(&h.Test))
-	sub.duration("interval", popDuration(&h.Interval))
-	sub.duration("timeout", popDuration(&h.Timeout))
+	sub.duration("interval", unconverted.PopDuration(&h.Interval))
+	sub.duration("timeout", unconverted.PopDuration(&h.Timeout))
 	positive(sub, "retries", pop(&h.Retries))
-	sub.duration("start_period", popDuration(&h.StartPeriod))
-	if interval := popDuration(&h.StartInterval); interval != nil {
+	sub.duration("start_period", unconverted.PopDuration(&h.StartPeriod))
+	if interval := unconverted.PopDuration(&h.StartInterval); interval != nil {
 		x.requireVersion(12)
 		sub.duration("start_interval", interval)
 	}

@@ -2,6 +2,7 @@ package logview
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,7 +32,7 @@ func RecentChanges(ctx context.Context, log *raftlog.Log) ([]Change, error) {
 	if last := log.LastIndex(); last > recentEntries {
 		from = max(from, last-recentEntries)
 	}
-	p := &changesPrinter{}
+	p := &changesPrinter{all: []Change{}}
 	v := newViewer(&Filter{From: from, Kinds: []string{"service", "network", "secret", "config", "cluster", KindMember}}, p)
 	if err := v.startAt(log, from); err != nil {
 		return nil, err
@@ -39,7 +40,8 @@ func RecentChanges(ctx context.Context, log *raftlog.Log) ([]Change, error) {
 	if err := v.walk(ctx, log, from, v.show); err != nil {
 		return nil, err
 	}
-	return p.newestFirst(), nil
+	slices.Reverse(p.all)
+	return p.all, nil
 }
 
 type changesPrinter struct{ all []Change }
@@ -57,12 +59,4 @@ func (p *changesPrinter) print(e *entry) error {
 	}
 	p.all = p.all[max(0, len(p.all)-maxChanges):]
 	return nil
-}
-
-func (p *changesPrinter) newestFirst() []Change {
-	newest := make([]Change, 0, len(p.all))
-	for i := len(p.all) - 1; i >= 0; i-- {
-		newest = append(newest, p.all[i])
-	}
-	return newest
 }

@@ -1,6 +1,7 @@
 package logview
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -36,10 +37,7 @@ func newDiffTable(out io.Writer, d *Diff) *diffTable {
 func (p *diffTable) change(c raftlog.Change, fields []raftlog.FieldChange) error {
 	p.rows++
 	o := c.Object()
-	name := o.Name
-	if name == "" {
-		name = o.ID
-	}
+	name := cmp.Or(o.Name, o.ID)
 	if len(fields) == 0 {
 		p.t.Row(formatOp(c.Op), o.Kind, name, o.ID)
 	}

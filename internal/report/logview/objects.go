@@ -16,18 +16,12 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-// WriteObjects writes objects of these kinds, from a state.
+// WriteObjects writes objects of these kinds, from a state. A table shows objects of one
+// kind with the columns of that kind, and objects of several kinds with their names alone.
 func WriteObjects(w io.Writer, state *raftlog.State, kinds []raftlog.Kind, objects []raftlog.Object, form Form) error {
-	switch form.Format {
-	case "json", "yaml":
+	if form.Format == "json" || form.Format == "yaml" {
 		return writeList(w, objects, form)
 	}
-	return writeTable(w, state, kinds, objects)
-}
-
-// writeTable prints objects of one kind with the columns of that kind, and objects
-// of several kinds with their names alone.
-func writeTable(w io.Writer, state *raftlog.State, kinds []raftlog.Kind, objects []raftlog.Object) error {
 	out := bufio.NewWriter(w)
 	slices.SortFunc(objects, byName(kinds))
 	if len(kinds) > 1 {

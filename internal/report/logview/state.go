@@ -50,10 +50,7 @@ func WriteSummary(s *terminal.Streams, log *raftlog.Log, state *raftlog.State, f
 // Those in a raft snapshot were committed.
 func tail(log *raftlog.Log, state *raftlog.State) uint64 {
 	committed := max(log.HardState().Commit, log.RaftSnapshot().Index)
-	if state.Index <= committed {
-		return 0
-	}
-	return state.Index - committed
+	return state.Index - min(state.Index, committed)
 }
 
 func members(state *raftlog.State) []memberAnswer {

@@ -35,7 +35,7 @@ func New(report func() *health.Report) *Collector { return newCollector(report, 
 func newCollector(report func() *health.Report, all []metric) *Collector {
 	c := &Collector{report: report, all: all}
 	for _, m := range all {
-		c.descs = append(c.descs, m.desc())
+		c.descs = append(c.descs, prometheus.NewDesc(m.name, m.help, m.labels, nil))
 	}
 	return c
 }

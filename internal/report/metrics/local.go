@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"cmp"
 	"runtime"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
@@ -27,11 +28,7 @@ func localMetrics() []metric {
 			name: "swarmdr_engine_state", labels: []string{"state"},
 			help: "1 for the state of the engine: inactive, pending, active, locked, error, or silent: it does not answer.",
 			collect: ofLocal(func(l health.Local, emit series) {
-				state := l.State
-				if state == "" {
-					state = "silent"
-				}
-				emitStates(emit, state, "inactive", "pending", "active", "locked", "error", "silent")
+				emitStates(emit, cmp.Or(l.State, "silent"), "inactive", "pending", "active", "locked", "error", "silent")
 			}),
 		},
 		{

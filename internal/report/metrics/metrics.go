@@ -78,10 +78,6 @@ func reportMetrics() []metric {
 	}
 }
 
-func (m metric) desc() *prometheus.Desc {
-	return prometheus.NewDesc(m.name, m.help, m.labels, nil)
-}
-
 func (m metric) kind() prometheus.ValueType {
 	if m.counter {
 		return prometheus.CounterValue

@@ -22,7 +22,7 @@ func TestAutopilotIsReportedOnce(t *testing.T) {
 	var s State
 	for _, want := range []string{"swarmdr m1: autopilot: interrupted: demote m3", "swarmdr m1: advice"} {
 		s = s.clone() // as after a restart
-		if got := s.change(r, time.Hour); len(got) != 1 || got[0].Title != want {
+		if got := s.change(r); len(got) != 1 || got[0].Title != want {
 			t.Errorf("%+v, want %q", got, want)
 		}
 		r.At = r.At.Add(time.Minute)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 // finding is a problem in a report.
@@ -71,14 +72,14 @@ func scheduleFindings(s health.Schedule) []finding {
 		all = append(all, finding{failing + s.Name, Failure, false, failure(s), s.Runbook()})
 	}
 	if s.Missed > 0 {
-		text := fmt.Sprintf("the schedule %s was missed: %s without a run, last success %s", s.Name, count(s.Missed, "slot"), formatTime(s.LastSuccess))
+		text := fmt.Sprintf("the schedule %s was missed: %s without a run, last success %s", s.Name, terminal.Count(s.Missed, "slot", "slots"), formatTime(s.LastSuccess))
 		all = append(all, finding{missing + s.Name, Missed, false, text, s.Runbook()})
 	}
 	return all
 }
 
 func failure(s health.Schedule) string {
-	text := fmt.Sprintf("the schedule %s fails: %s in a row, last success %s", s.Name, count(s.Failures, "run"), formatTime(s.LastSuccess))
+	text := fmt.Sprintf("the schedule %s fails: %s in a row, last success %s", s.Name, terminal.Count(s.Failures, "run", "runs"), formatTime(s.LastSuccess))
 	if s.Last != nil && s.Last.Error != "" {
 		text += fmt.Sprintf("\nswarmdr %s: exit code %d: %s", s.Command, s.Last.Exit, s.Last.Error)
 	}
@@ -91,7 +92,8 @@ func failure(s health.Schedule) string {
 func ended(r *health.Report, key string) (gone, known bool) {
 	for _, prefix := range []string{failing, missing} {
 		if name, ok := strings.CutPrefix(key, prefix); ok {
-			return !hasSchedule(r, name), len(r.Schedules) > 0
+			exists := slices.ContainsFunc(r.Schedules, func(s health.Schedule) bool { return s.Name == name })
+			return !exists, len(r.Schedules) > 0
 		}
 	}
 	decided := r.Quorum.Status != "unknown" && !isQuorumCritical(r)
@@ -120,15 +122,6 @@ func isAgeKnown(r *health.Report, code string) bool {
 		return !drill.At.IsZero()
 	}
 	return true
-}
-
-func hasSchedule(r *health.Report, name string) bool {
-	for _, s := range r.Schedules {
-		if s.Name == name {
-			return true
-		}
-	}
-	return false
 }
 
 // reportsItself reports whether the data about a manager comes from itself,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 )
 
 // ErrNoTargets is returned by SendTests if there is no URL to send to.
@@ -35,7 +36,7 @@ func ReadTargets(ctx context.Context, cfg config.Notify) ([]Target, []Ping, erro
 		if err != nil {
 			return nil, nil, host.UsageError{Err: err}
 		}
-		p, err := ParsePing(h.Schedule, "", url)
+		p, err := ParsePing(h.Schedule, url)
 		if err != nil {
 			return nil, nil, fmt.Errorf("heartbeat of schedule %s: %w", h.Schedule, err)
 		}
@@ -71,11 +72,7 @@ func SendTests(ctx context.Context, cfg config.Notify) ([]TestResult, error) {
 	}
 	var all []TestResult
 	add := func(name string, err error) {
-		result := TestResult{Target: name, Taken: err == nil}
-		if err != nil {
-			result.Error = err.Error()
-		}
-		all = append(all, result)
+		all = append(all, TestResult{Target: name, Taken: err == nil, Error: errlist.Text(err)})
 	}
 	deliver := Child(self, "notify", "deliver")
 	for _, t := range targets {

@@ -93,10 +93,3 @@ func formatTime(at time.Time) string {
 	}
 	return at.UTC().Format("2006-01-02 15:04:05 UTC")
 }
-
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}

@@ -13,6 +13,7 @@ package notify
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -42,8 +43,6 @@ type Options struct {
 	Pings []Ping
 	// On lists the kinds to report; empty means all.
 	On []Kind
-	// Remind is the time until a reminder; default 24 h.
-	Remind time.Duration
 	// State is what an earlier Notifier saved. Save stores the new state; it is
 	// called by one goroutine at a time. Without them, existing problems are
 	// reported again after a restart.
@@ -65,9 +64,6 @@ type Notifier struct {
 
 // New returns a notifier. It delivers nothing before Run.
 func New(o Options) *Notifier {
-	if o.Remind <= 0 {
-		o.Remind = 24 * time.Hour
-	}
 	if o.Log == nil {
 		o.Log = slog.Default()
 	}
@@ -85,7 +81,7 @@ func New(o Options) *Notifier {
 func (n *Notifier) Update(r *health.Report) {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
-	for _, e := range n.state.change(r, n.o.Remind) {
+	for _, e := range n.state.change(r) {
 		ofQuorum := e.kind == Recovery && isOfSwarm(e.key) && n.o.wants(Quorum)
 		if !n.o.wants(e.kind) && !ofQuorum {
 			n.state.delivered(e.key)
@@ -101,14 +97,7 @@ func (n *Notifier) Update(r *health.Report) {
 	n.save()
 }
 
-func (o Options) wants(k Kind) bool {
-	for _, on := range o.On {
-		if on == k {
-			return true
-		}
-	}
-	return len(o.On) == 0
-}
+func (o Options) wants(k Kind) bool { return len(o.On) == 0 || slices.Contains(o.On, k) }
 
 // Run delivers messages until ctx ends, and returns when no delivery is in
 // progress.

@@ -25,26 +25,18 @@ var ErrPing = errors.New("not a URL that can be pinged")
 // of a schedule. The service behind it raises an alarm when the pings stop. The
 // URL is a secret.
 type Ping struct {
-	schedule, method, host string
-	url                    func() string
+	schedule, host string
+	url            func() string
 }
 
-// ParsePing accepts an http or https URL, and GET, POST or HEAD. An empty method
-// means GET.
-func ParsePing(schedule, method, raw string) (Ping, error) {
+// ParsePing accepts an http or https URL.
+func ParsePing(schedule, raw string) (Ping, error) {
 	raw = strings.TrimSpace(raw)
 	u, err := url.Parse(raw)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
 		return Ping{}, fmt.Errorf("%w: want https://HOST/…", ErrPing)
 	}
-	switch method {
-	case "":
-		method = http.MethodGet
-	case http.MethodGet, http.MethodPost, http.MethodHead:
-	default:
-		return Ping{}, fmt.Errorf("%w by %q: want GET, POST or HEAD", ErrPing, method)
-	}
-	return Ping{schedule, method, sanitize.Text(u.Hostname()), func() string { return raw }}, nil
+	return Ping{schedule, sanitize.Text(u.Hostname()), func() string { return raw }}, nil
 }
 
 // String returns the schedule and the host.
@@ -54,7 +46,7 @@ func (p Ping) String() string { return fmt.Sprintf("ping of %s to %s", p.schedul
 func (p Ping) Send(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
-	req, err := http.NewRequestWithContext(limited, p.method, p.url(), http.NoBody)
+	req, err := http.NewRequestWithContext(limited, http.MethodGet, p.url(), http.NoBody)
 	if err != nil {
 		return fmt.Errorf("%s: the URL cannot be requested", p)
 	}

@@ -15,9 +15,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/report/notify"
 )
 
-func ping(t *testing.T, method, url string) notify.Ping {
+func ping(t *testing.T, url string) notify.Ping {
 	t.Helper()
-	p, err := notify.ParsePing("nightly", method, url)
+	p, err := notify.ParsePing("nightly", url)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,11 +38,11 @@ func TestPings(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { asked <- r.Method + " " + r.URL.Path }))
 	t.Cleanup(s.Close)
 	saved := make(chan notify.State, 10)
-	o := notify.Options{Pings: []notify.Ping{ping(t, "POST", s.URL+"/"+canary)}, Save: func(s notify.State) error { saved <- s; return nil }}
+	o := notify.Options{Pings: []notify.Ping{ping(t, s.URL+"/"+canary)}, Save: func(s notify.State) error { saved <- s; return nil }}
 	n, stop := start(t, o)
 	n.Update(&health.Report{Schedules: []health.Schedule{{Name: "nightly"}}}) // it never ran
 	n.Update(succeeded(1))
-	if got := receive(t, asked); got != "POST /"+canary {
+	if got := receive(t, asked); got != "GET /"+canary {
 		t.Errorf("asked for %s", got)
 	}
 	o.State = receive(t, saved)
@@ -85,7 +85,7 @@ func TestPingFails(t *testing.T) {
 		{time.Second, hanging.URL + "/" + canary, "ping of nightly to 127.0.0.1: it did not answer in time"},
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), c.timeout)
-		err := ping(t, "", c.url).Send(ctx)
+		err := ping(t, c.url).Send(ctx)
 		cancel()
 		if err == nil || err.Error() != c.want {
 			t.Errorf("got %v, want %s", err, c.want)
@@ -94,14 +94,12 @@ func TestPingFails(t *testing.T) {
 }
 
 func TestPingURLs(t *testing.T) {
-	for _, c := range []struct{ method, url string }{
-		{"", ""}, {"", canary}, {"", "ftp://h/" + canary}, {"", "https:///" + canary}, {"", "https://%zz" + canary}, {"DELETE", "https://h/" + canary},
-	} {
-		if _, err := notify.ParsePing("nightly", c.method, c.url); !errors.Is(err, notify.ErrPing) || strings.Contains(err.Error(), canary) {
-			t.Errorf("%s %s: %v", c.method, c.url, err)
+	for _, url := range []string{"", canary, "ftp://h/" + canary, "https:///" + canary, "https://%zz" + canary} {
+		if _, err := notify.ParsePing("nightly", url); !errors.Is(err, notify.ErrPing) || strings.Contains(err.Error(), canary) {
+			t.Errorf("%s: %v", url, err)
 		}
 	}
-	p := ping(t, "", "https://hc.example.org/"+canary)
+	p := ping(t, "https://hc.example.org/"+canary)
 	for _, verb := range []string{"%s", "%v", "%+v", "%#v", "%q"} {
 		if text := fmt.Sprintf(verb, p) + fmt.Sprintf(verb, []any{&p, p}); strings.Contains(text, canary) {
 			t.Errorf("%s shows %s", verb, text)

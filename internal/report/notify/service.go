@@ -23,7 +23,7 @@ import (
 	"github.com/nicholas-fedor/shoutrrr/pkg/types"
 )
 
-// This file and those named after a service correct shoutrrr 0.13 where it differs from
+// This file, transport.go, mail.go and teams.go correct shoutrrr 0.13 where it differs from
 // what the services want. Its releases that set a Message-ID need Go 1.27.
 
 // CheckService returns an error for a URL at which no message can arrive, although it

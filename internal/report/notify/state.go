@@ -64,16 +64,18 @@ const (
 	// election takes some seconds.
 	reportDelay  = 30 * time.Second
 	resolveDelay = time.Minute
+	// reminderInterval is the time between two messages about a problem that lasts.
+	reminderInterval = 24 * time.Hour
 	// maxConditions limits how much a report can make us remember.
 	maxConditions = 256
 )
 
 // change updates s and returns the messages to send.
-func (s *State) change(r *health.Report, remind time.Duration) []event {
+func (s *State) change(r *health.Report) []event {
 	notified := s.newSteps(r)
 	now := findings(r)
 	for _, f := range now {
-		if e := s.begin(r, f, remind); e != nil {
+		if e := s.begin(r, f); e != nil {
 			notified = append(notified, *e)
 		}
 	}
@@ -85,7 +87,7 @@ func (s *State) change(r *health.Report, remind time.Duration) []event {
 	return notified
 }
 
-func (s *State) begin(r *health.Report, f finding, remind time.Duration) *event {
+func (s *State) begin(r *health.Report, f finding) *event {
 	c, before := s.Conditions[f.key]
 	if !before {
 		if len(s.Conditions) >= maxConditions && f.key != lostQuorum {
@@ -94,7 +96,7 @@ func (s *State) begin(r *health.Report, f finding, remind time.Duration) *event 
 		c, s.changed = Condition{Since: r.At}, true
 	}
 	c.Seen = r.At
-	due := c.Notified.IsZero() || r.At.Sub(c.Notified) >= remind
+	due := c.Notified.IsZero() || r.At.Sub(c.Notified) >= reminderInterval
 	if !due || f.swarm && (!reportsForSwarm(r) || r.At.Sub(c.Since) < reportDelay) {
 		s.Conditions[f.key] = c
 		return nil
@@ -106,10 +108,8 @@ func (s *State) begin(r *health.Report, f finding, remind time.Duration) *event 
 }
 
 func (s *State) end(r *health.Report, now []finding, key string, c Condition) *event {
-	for _, f := range now {
-		if f.key == key {
-			return nil
-		}
+	if slices.ContainsFunc(now, func(f finding) bool { return f.key == key }) {
+		return nil
 	}
 	gone, known := ended(r, key)
 	notified, swarm := !c.Notified.IsZero(), isOfSwarm(key)

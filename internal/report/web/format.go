@@ -5,6 +5,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
 // The longest texts to show, in characters.
@@ -111,9 +113,4 @@ func shortenName(s string, maxRunes int) string {
 	return string(all[:head]) + "…" + string(all[len(all)-(maxRunes-1-head):])
 }
 
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
+func count(n int, noun string) string { return terminal.Count(n, noun, noun+"s") }

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -158,10 +159,5 @@ func reach(word string) line {
 
 // firstKnown returns the first non-empty text, or "not known".
 func firstKnown(all ...string) string {
-	for _, s := range all {
-		if s != "" {
-			return name(s)
-		}
-	}
-	return "not known"
+	return name(cmp.Or(cmp.Or(all...), "not known"))
 }

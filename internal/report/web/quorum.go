@@ -153,9 +153,4 @@ func nameOf(q health.Quorum, nodeID string) string {
 	return name(nodeID)
 }
 
-func hostOf(m health.Member) string {
-	if m.Hostname != "" {
-		return name(m.Hostname)
-	}
-	return name(m.NodeID)
-}
+func hostOf(m health.Member) string { return name(cmp.Or(m.Hostname, m.NodeID)) }

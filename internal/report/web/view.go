@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"fmt"
 	"html/template"
 	"time"
@@ -93,10 +94,7 @@ func (v *view) sections(r *health.Report, c clock) {
 }
 
 func (v *view) verdict(r *health.Report, c clock) {
-	v.Host, v.Version, v.At = name(r.Local.Hostname), name(r.Version), c.when(r.At)
-	if v.Host == "" {
-		v.Host = name(r.Local.NodeID)
-	}
+	v.Host, v.Version, v.At = name(cmp.Or(r.Local.Hostname, r.Local.NodeID)), name(r.Version), c.when(r.At)
 	v.Grade = gradeOf(r.Quorum.Status)
 	v.Word, v.Sentence = v.Grade, sentence(text(r.Quorum.Sentence))
 	v.Stale = c.stale(r)

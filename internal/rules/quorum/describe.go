@@ -86,19 +86,12 @@ func (d Verdict) Sentence() string {
 	}
 }
 
-func (m Voter) name() string {
-	if m.Hostname != "" {
-		return sanitize.Text(m.Hostname)
-	}
-	return sanitize.Text(m.ID)
-}
+func (m Voter) name() string { return sanitize.Text(cmp.Or(m.Hostname, m.ID)) }
 
 // nameOf returns a voter's name, or id for any other node.
 func (v View) nameOf(id string) string {
-	for _, m := range v.Voters {
-		if m.ID == id {
-			return m.name()
-		}
+	if m, found := v.voter(id); found {
+		return m.name()
 	}
 	return id
 }

@@ -124,11 +124,6 @@ func (v View) findEscrow(f *findings) {
 	}
 }
 
-func (v View) findAges(f *findings) {
-	v.findAge(f, "backup", CodeBackup, CodeNoBackup, v.Backup)
-	v.findAge(f, "drill", CodeDrill, CodeNoDrill, v.Drill)
-}
-
 func (v View) findAge(f *findings, noun, stale, none string, a Age) {
 	switch age := v.At.Sub(a.At); {
 	case a.Never:
@@ -169,10 +164,8 @@ func formatDuration(d time.Duration) string {
 }
 
 func formatBytes(bytes int64) string {
-	switch {
-	case bytes >= 1e9:
+	if bytes >= 1e9 {
 		return fmt.Sprintf("%.1f GB", float64(bytes)/1e9)
-	default:
-		return fmt.Sprintf("%d MB", bytes/1e6)
 	}
+	return fmt.Sprintf("%d MB", bytes/1e6)
 }

@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -57,20 +58,15 @@ func (m Voter) returnedAt() time.Time {
 // findPorts reports the ports of b that others find closed. findLink covers raft's port.
 func (v View) findPorts(f *findings, b Voter) {
 	blocked := map[string][]string{}
-	var ports []string
 	for _, a := range v.Voters {
 		if a.ID == b.ID || a.Facts == nil || a.sees(b) != Reachable {
 			continue
 		}
 		for _, port := range a.Facts.Closed[b.ID] {
-			if blocked[port] == nil {
-				ports = append(ports, port)
-			}
 			blocked[port] = append(blocked[port], a.name())
 		}
 	}
-	slices.Sort(ports)
-	for _, port := range ports {
+	for _, port := range slices.Sorted(maps.Keys(blocked)) {
 		f.add(StatusWarning, CodePort, b.name(), "port %s of %s is closed to %s", port, b.name(), strings.Join(blocked[port], ", "))
 	}
 }

@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -66,22 +67,16 @@ func (v View) findFailing(f *findings) {
 
 func (v View) findEngines(f *findings) {
 	names := map[string][]string{}
-	var versions []string
 	for _, m := range v.Voters {
-		if m.Engine == "" {
-			continue
+		if m.Engine != "" {
+			names[m.Engine] = append(names[m.Engine], m.name())
 		}
-		if names[m.Engine] == nil {
-			versions = append(versions, m.Engine)
-		}
-		names[m.Engine] = append(names[m.Engine], m.name())
 	}
-	if len(versions) < 2 {
+	if len(names) < 2 {
 		return
 	}
-	slices.Sort(versions)
 	var parts []string
-	for _, version := range versions {
+	for _, version := range slices.Sorted(maps.Keys(names)) {
 		parts = append(parts, fmt.Sprintf("%s (%s)", version, strings.Join(names[version], ", ")))
 	}
 	f.add(StatusWarning, CodeEngines, "", "the managers run different engines: %s", strings.Join(parts, ", "))

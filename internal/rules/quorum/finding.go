@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
@@ -83,11 +84,7 @@ func Codes() []string {
 
 // isHeadline reports whether Verdict.Sentence already says this.
 func (f Finding) isHeadline() bool {
-	switch f.Code {
-	case CodeUnknown, CodeLost, CodeNoLeader, CodeNoMargin:
-		return true
-	}
-	return false
+	return slices.Contains([]string{CodeUnknown, CodeLost, CodeNoLeader, CodeNoMargin}, f.Code)
 }
 
 // Runbook returns the runbook of the worst finding, or "" if there is only advice. A locked

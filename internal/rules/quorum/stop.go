@@ -1,11 +1,14 @@
 package quorum
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // SafeToStop reports whether the quorum survives a stop of this manager: the other reachable
 // voters must be a majority. If not, it gives the reason.
 func (d Verdict) SafeToStop(id string) (safe bool, reason string) {
-	m, found := d.voter(id)
+	m, found := d.View.voter(id)
 	switch {
 	case !found:
 		return false, "it is not a manager of this swarm"
@@ -80,11 +83,9 @@ func (m Voter) lostSessionTo(leader Voter) bool {
 	return m.State == "down" && m.Reach == Reachable && leader.Leader
 }
 
-func (d Verdict) voter(id string) (Voter, bool) {
-	for _, m := range d.View.Voters {
-		if m.ID == id {
-			return m, true
-		}
+func (v View) voter(id string) (Voter, bool) {
+	if i := slices.IndexFunc(v.Voters, func(m Voter) bool { return m.ID == id }); i >= 0 {
+		return v.Voters[i], true
 	}
 	return Voter{}, false
 }

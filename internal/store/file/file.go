@@ -41,11 +41,7 @@ func (s *Store) Ready(context.Context) error {
 		return fmt.Errorf("create store: %w", err)
 	}
 	path := filepath.Join(s.dir, durable.Partial+"ready-"+rand.Text())
-	err := durable.CreateFile(path, 0o600, func(w io.Writer) error {
-		_, err := w.Write([]byte{0})
-		return err
-	})
-	if err != nil {
+	if err := durable.CreateSecret(path, []byte{0}); err != nil {
 		return err
 	}
 	return durable.RemoveFile(path)

@@ -5,14 +5,14 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 
-	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
 // marks is the prefix of the files by which hosts recognize the directory. They
@@ -66,11 +66,7 @@ func (s *Store) createMark() error {
 		return fmt.Errorf("create store: %w", err)
 	}
 	mark := filepath.Join(s.dir, marks+rand.Text())
-	err := durable.CreateFile(mark, 0o600, func(w io.Writer) error {
-		_, err := io.WriteString(w, "By this file swarmdr sees that the store is mounted.\n")
-		return err
-	})
-	if err != nil {
+	if err := durable.CreateSecret(mark, []byte("By this file swarmdr sees that the store is mounted.\n")); err != nil {
 		return fmt.Errorf("mark store: %w", err)
 	}
 	return durable.WriteFile(s.record, []byte(mark), 0o600)

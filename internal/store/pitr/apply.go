@@ -3,9 +3,11 @@ package pitr
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"reflect"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
@@ -93,4 +95,20 @@ func (o *Opened) replaceSegment(through uint64, amendment []raftlog.Action) (err
 	segments := log.Segments()
 	o.Archive, err = o.WithFile(segments[len(segments)-1], io.NewSectionReader(o.segment, 0, size))
 	return err
+}
+
+// OpenDirectory opens a target as a swarm directory. The caller must check for a gap or fork in the history.
+func (r *Reader) OpenDirectory(ctx context.Context, t Target) (*Opened, error) {
+	t.Directory = true
+	opened, err := r.Open(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	if err := opened.Apply(); err != nil {
+		return nil, errors.Join(err, opened.Close())
+	}
+	for _, note := range opened.Notes {
+		slog.Warn(note)
+	}
+	return opened, nil
 }

@@ -43,8 +43,6 @@ func newChain(o Options) *chain {
 	}}
 }
 
-func (c *chain) credentials() *credentials.Credentials { return credentials.New(c) }
-
 func (c *chain) Retrieve() (credentials.Value, error) {
 	return c.RetrieveWithCredContext(nil)
 }

@@ -27,44 +27,30 @@ func (e *Error) Error() string {
 // plain converts an error of minio-go. It drops the URL, because other parts of
 // the message already name the bucket and the object.
 func plain(err error) error {
-	if err == nil {
-		return nil
-	}
-	var refused minio.ErrorResponse
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[minio.ErrorResponse](err); ok {
 		return &Error{refused.StatusCode, refused.Code, strings.TrimSuffix(strings.TrimSpace(refused.Error()), ".")}
 	}
-	var request *url.Error
-	if errors.As(err, &request) {
+	if request, ok := errors.AsType[*url.Error](err); ok {
 		return request.Err
 	}
 	return err
 }
 
-// status returns the HTTP status of a refusal, 0 for other errors.
-func status(err error) int {
-	var refused minio.ErrorResponse
-	var ours *Error
-	switch {
-	case errors.As(err, &refused):
-		return refused.StatusCode
-	case errors.As(err, &ours):
-		return ours.Status
+// refusalOf returns the status and the code of a refusal, and zero values for other errors.
+func refusalOf(err error) Error {
+	if refused, ok := errors.AsType[minio.ErrorResponse](err); ok {
+		return Error{Status: refused.StatusCode, Code: refused.Code}
 	}
-	return 0
+	if ours, ok := errors.AsType[*Error](err); ok {
+		return *ours
+	}
+	return Error{}
 }
 
-func code(err error) string {
-	var refused minio.ErrorResponse
-	var ours *Error
-	switch {
-	case errors.As(err, &refused):
-		return refused.Code
-	case errors.As(err, &ours):
-		return ours.Code
-	}
-	return ""
-}
+// status returns the HTTP status of a refusal, 0 for other errors.
+func status(err error) int { return refusalOf(err).Status }
+
+func code(err error) string { return refusalOf(err).Code }
 
 func missing(err error) bool {
 	return status(err) == http.StatusNotFound && code(err) != minio.NoSuchBucket

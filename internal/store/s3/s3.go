@@ -27,6 +27,7 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -103,7 +104,7 @@ func New(o Options) (*Store, error) {
 	}
 	s := &Store{o: o, creds: newChain(o), cache: &featureCache{}, clock: transport.clock, base: transport.base, sse: o.sse(), begin: &sync.Mutex{}, active: &sync.Map{}, locks: &atomic.Bool{}}
 	s.core, err = minio.NewCore(host, &minio.Options{
-		Creds: s.creds.credentials(), Secure: secure, Transport: transport,
+		Creds: credentials.New(s.creds), Secure: secure, Transport: transport,
 		Region: o.Region, BucketLookup: pathStyles[o.PathStyle], MaxRetries: o.Retries,
 	})
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -45,12 +46,8 @@ func ParseURL(raw string) (Options, error) {
 }
 
 func namesServer(u *url.URL) bool {
-	for _, domain := range providerDomains {
-		if strings.HasSuffix(u.Host, domain) {
-			return true
-		}
-	}
-	return u.Port() != "" || net.ParseIP(u.Hostname()) != nil
+	isProvider := slices.ContainsFunc(providerDomains, func(domain string) bool { return strings.HasSuffix(u.Host, domain) })
+	return isProvider || u.Port() != "" || net.ParseIP(u.Hostname()) != nil
 }
 
 // URL implements snapshot.Store.

@@ -31,12 +31,10 @@ func Until(ctx context.Context, interval time.Duration, check func() (bool, erro
 
 // Sleep returns nil after d, or the cause of ctx when that ends first.
 func Sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
 	select {
 	case <-ctx.Done():
 		return context.Cause(ctx)
-	case <-timer.C:
+	case <-time.After(d):
 		return nil
 	}
 }

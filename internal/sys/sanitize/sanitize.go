@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -84,12 +85,7 @@ func (w *Writer) Write(p []byte) (int, error) {
 
 // begins reports whether text is a prefix of an allowed sequence.
 func (w *Writer) begins(text []byte) bool {
-	for _, s := range w.allowed {
-		if len(text) < len(s) && bytes.HasPrefix(s, text) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(w.allowed, func(s []byte) bool { return len(text) < len(s) && bytes.HasPrefix(s, text) })
 }
 
 // sequence returns the length of the allowed sequence that starts text.
@@ -100,4 +96,15 @@ func (w *Writer) sequence(text []byte) int {
 		}
 	}
 	return 0
+}
+
+// NameOrID returns the word for a node in a command that a person will copy. count is the
+// number of nodes with that host name. It returns the id if the name is shared, or if a
+// shell or a flag would take it for more than a name: a node chooses its own.
+func NameOrID(name, id string, count int) string {
+	const safe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+	if count > 1 || name == "" || name[0] == '-' || strings.Trim(name, safe) != "" {
+		return id
+	}
+	return name
 }

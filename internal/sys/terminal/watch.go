@@ -101,17 +101,8 @@ func frameOf(text string, c Screen, height int) string {
 	if more := len(lines) - height; more > 0 {
 		lines = append(lines[:height-1], fmt.Sprintf("… %d more lines", more+1))
 	}
-	var b strings.Builder
-	b.WriteString(topLeft)
-	for i, line := range lines {
-		if i > 0 {
-			b.WriteString("\r\n")
-		}
-		// Erase first: after a full line, erasing would remove its last character.
-		b.WriteString(restOfLine + line)
-	}
-	b.WriteString(restOfScreen)
-	return b.String()
+	// Erase each line first: after a full line, erasing would remove its last character.
+	return topLeft + restOfLine + strings.Join(lines, "\r\n"+restOfLine) + restOfScreen
 }
 
 // readable waits until fd has input or the timeout has passed.
