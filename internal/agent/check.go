@@ -62,7 +62,7 @@ func (l *checker) setRoster(m health.Members) {
 // Local implements health.Agents.
 func (l *checker) Local(ctx context.Context, nodeID, addr string) (health.Local, error) {
 	c := l.a.config().Agent
-	ctx, cancel := context.WithTimeout(ctx, time.Duration(c.PeersLimit))
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(c.PeersTimeout))
 	defer cancel()
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {

@@ -43,7 +43,7 @@ func schedulesOf(cfg config.Config) ([]schedule.Schedule, error) {
 			return nil, host.UsageError{Err: fmt.Errorf("schedule %s: %w", s.Name, err)}
 		}
 		all = append(all, schedule.Schedule{
-			Name: s.Name, Line: line, Lane: concurrencyGroup(s.Run),
+			Name: s.Name, Line: line, Group: concurrencyGroup(s.Run),
 			Jitter: time.Duration(s.Jitter), CatchUp: time.Duration(s.CatchUp), Timeout: time.Duration(s.Timeout),
 		})
 	}

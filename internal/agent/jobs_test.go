@@ -29,7 +29,7 @@ func TestSchedulesOf(t *testing.T) {
 	cfg, err := config.Parse("config.yaml", []byte(schedules.Of(schedules.Names()...)))
 	require.NoError(t, err)
 	all, err := schedulesOf(cfg)
-	if err != nil || all[0].Lane == all[2].Lane || all[0].Timeout == 0 {
+	if err != nil || all[0].Group == all[2].Group || all[0].Timeout == 0 {
 		t.Errorf("%+v, %v", all, err)
 	}
 }

@@ -143,7 +143,7 @@ func keyHints() []hintEntry {
 // storeHints are for stores and their snapshots.
 func storeHints() []hintEntry {
 	return []hintEntry{
-		{file.ErrAway, exitStore, "mount the disk or share of the store again; if the store is new on purpose, remove the file that remembers it, which the error names"},
+		{file.ErrMissing, exitStore, "mount the disk or share of the store again; if the store is new on purpose, remove the file that remembers it, which the error names"},
 		{backup.ErrDelivery, exitStore, "the snapshot is good where it is; the next backup, or `swarmdr snapshot drain`, delivers what the spool keeps"},
 		{catalog.ErrProtected, exitRefused, "to change the reason, run `swarmdr snapshot unprotect` first"},
 		{backup.ErrNoSpace, exitStore, "make room there, or name a place on a larger disk: spool.dir, or another store"},
@@ -173,7 +173,7 @@ func damageHints() []hintEntry {
 		{delta.ErrMissing, exitDamaged, "try another --store; `swarmdr snapshot list` shows what is kept; a new backup begins a new chain"},
 		{delta.ErrDamaged, exitDamaged, "try another --store, or an --at before it; a new backup begins a new chain"},
 		{delta.ErrNotEndorsed, exitDamaged, "it was planted, or the CA was rotated since the snapshot: list your managers in trusted_signers"},
-		{pitr.ErrNotKept, exitFailed, "`swarmdr snapshot list` shows how far each chain reaches"},
+		{pitr.ErrNotRetained, exitFailed, "`swarmdr snapshot list` shows how far each chain reaches"},
 		{snapshot.ErrDamaged, exitDamaged, "the archive was already damaged when it was sealed: use another snapshot"},
 		{snapshot.ErrUntrusted, exitDamaged, "whoever can write the store may have planted it; add its signer to trusted_signers only if you know it"},
 		{host.ErrUnauthenticated, exitRefused, "whoever can write the store may have planted it: put signing.pub of the manager that made it into trusted_signers, or give --any-signer if you know that nobody else wrote there"},
@@ -263,7 +263,7 @@ func agentHints() []hintEntry {
 		{rpc.ErrImpostor, exitFailed, "the address belongs to another manager now: `swarmdr quorum` shows who is where"},
 		{rpc.ErrUntrusted, exitFailed, "whatever listens there is not a manager of this swarm: is the address right, and its certificate valid?"},
 		{rpc.ErrRefused, exitFailed, "is this node still a manager? Check `docker node ls`; the others learn of a new manager within seconds"},
-		{rpc.ErrSilent, exitFailed, "the backup may still be running: `swarmdr snapshot list` on that manager shows the result"},
+		{rpc.ErrUnresponsive, exitFailed, "the backup may still be running: `swarmdr snapshot list` on that manager shows the result"},
 		{rpc.ErrNewer, exitFailed, "use the same swarmdr on all managers"},
 		{rpc.ErrBusy, exitRefused, "wait for it to end"},
 		{rpc.ErrUnknownSchedule, exitUsage, "name one of the schedules in the configuration"},

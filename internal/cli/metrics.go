@@ -60,6 +60,6 @@ func metricsText(ctx context.Context, h *host.Host) ([]byte, error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	text, err := metrics.TextAlone(r)
+	text, err := metrics.TextWithoutAgent(r)
 	return text, errors.Join(checkErr, err)
 }

@@ -37,14 +37,14 @@ func perfdata(seen health.Result) []string {
 	if here.Index > 0 {
 		data = append(data, fmt.Sprintf("raft_term=%dc", here.Term), fmt.Sprintf("raft_index=%dc", here.Index), fmt.Sprintf("log_size=%dB;;;0", here.LogBytes))
 	}
-	if here.FsyncLeast > 0 {
-		data = append(data, fmt.Sprintf("fsync=%.6fs;%g;%g;0", here.FsyncLeast.Seconds(), quorum.FsyncWarn.Seconds(), quorum.FsyncCritical.Seconds()))
+	if here.FsyncMin > 0 {
+		data = append(data, fmt.Sprintf("fsync=%.6fs;%g;%g;0", here.FsyncMin.Seconds(), quorum.FsyncWarn.Seconds(), quorum.FsyncCritical.Seconds()))
 	}
 	if here.DiskSize > 0 {
 		data = append(data, fmt.Sprintf("disk_free=%dB;%d:;%d:;0;%d", here.DiskFree, quorum.DiskWarn, quorum.DiskCritical, here.DiskSize))
 	}
-	if !here.CertificateEnds.IsZero() {
-		data = append(data, fmt.Sprintf("certificate=%ds", int64(here.CertificateEnds.Sub(q.At)/time.Second)))
+	if !here.CertificateNotAfter.IsZero() {
+		data = append(data, fmt.Sprintf("certificate=%ds", int64(here.CertificateNotAfter.Sub(q.At)/time.Second)))
 	}
 	return data
 }

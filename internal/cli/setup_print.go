@@ -19,7 +19,7 @@ type setupPrinter struct {
 }
 
 func (p setupPrinter) field(label, text string) { p.styled(label, terminal.Plain, text) }
-func (p setupPrinter) warn(text string)         { p.styled("Note", terminal.Doubtful, text) }
+func (p setupPrinter) warn(text string)         { p.styled("Note", terminal.Warning, text) }
 
 func (p setupPrinter) styled(label string, style terminal.Style, text string) {
 	if !p.asJSON {

@@ -21,8 +21,8 @@ type Agent struct {
 	HTTP string `yaml:"http" example:"127.0.0.1:2379"`
 	// Interval is how often the agent checks this manager and the swarm.
 	Interval Duration `yaml:"interval"`
-	// PeersLimit is how long the other agents have to answer.
-	PeersLimit Duration `yaml:"peers_limit"`
+	// PeersTimeout is how long the other agents have to answer.
+	PeersTimeout Duration `yaml:"peers_limit"`
 	// ShareSettings gives this configuration, with the credentials of stores and
 	// notifications, to `swarmdr setup` on other managers of this swarm.
 	ShareSettings bool `yaml:"share_settings" example:"true"`
@@ -46,7 +46,7 @@ func (a *Agent) check(addProblem func(field, text string)) {
 	if i := time.Duration(a.Interval); i < time.Second || i > time.Hour {
 		addProblem("agent.interval", "want 1s to 1h")
 	}
-	if l := time.Duration(a.PeersLimit); l < 100*time.Millisecond || l > time.Minute {
+	if l := time.Duration(a.PeersTimeout); l < 100*time.Millisecond || l > time.Minute {
 		addProblem("agent.peers_limit", "want 100ms to 1m")
 	}
 }

@@ -102,7 +102,7 @@ func Default() Config {
 		Autopilot: defaultAutopilot(),
 		Agent: Agent{
 			Listen: ":2378", Socket: "/run/swarmdr/agent.sock",
-			Interval: Duration(15 * time.Second), PeersLimit: Duration(1500 * time.Millisecond),
+			Interval: Duration(15 * time.Second), PeersTimeout: Duration(1500 * time.Millisecond),
 		},
 		Notify: Notify{On: []string{OnFailure, OnRecovery, OnMissed, OnQuorum}},
 	}

@@ -79,7 +79,7 @@ func (e *entry) begin(now time.Time) *work {
 	w := &work{slot: *e.waits, begin: now, timeout: e.Timeout}
 	e.state.Slot = e.seen()
 	e.state.Open = &Run{Slot: w.slot.At, Manual: w.slot.Manual, Begin: now}
-	e.running, e.group, e.waits = true, e.Lane, nil
+	e.running, e.group, e.waits = true, e.Group, nil
 	return w
 }
 

@@ -15,7 +15,7 @@ import (
 // time since 0001-01-01 00:00 UTC, so that all hosts agree on them.
 //
 // When the clocks are put forward, slots in the skipped hour run once, at the
-// moment of the change. If another slot is at that moment, they run as one.
+// instant of the change. If another slot is at that moment, they run as one.
 //
 // When the clocks are put back, a slot in the repeated hour runs only the first
 // time. But a line for every hour (* in the hour field, @hourly) runs in both
@@ -110,7 +110,7 @@ func (l *Line) Next(after time.Time) time.Time {
 		if wall.IsZero() {
 			return time.Time{}
 		}
-		slot := p.moment(wall)
+		slot := p.instant(wall)
 		if p.end.IsZero() || slot.Before(p.end) {
 			return slot
 		}

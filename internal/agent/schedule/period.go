@@ -50,9 +50,9 @@ func (p period) searchStart(after time.Time, hourly bool) time.Time {
 	return from
 }
 
-// moment returns when a clock shows that local time. For a skipped time it
+// instant returns when a clock shows that local time. For a skipped time it
 // returns the moment of the change.
-func (p period) moment(wall time.Time) time.Time {
+func (p period) instant(wall time.Time) time.Time {
 	t := wall.Add(-p.offset)
 	if !p.start.IsZero() && t.Before(p.start) {
 		t = p.start

@@ -75,7 +75,7 @@ func drawSchedules(t *rapid.T) []schedule.Schedule {
 			Jitter:  drawSpan(t, name+" jitter", 20*time.Minute),
 			CatchUp: drawSpan(t, name+" catch up", 3*time.Hour),
 			Timeout: drawSpan(t, name+" timeout", time.Hour),
-			Lane:    rapid.SampledFrom([]string{"x", "y"}).Draw(t, name+" lane"),
+			Group:   rapid.SampledFrom([]string{"x", "y"}).Draw(t, name+" group"),
 		})
 	}
 	return schedules

@@ -201,7 +201,7 @@ func TestConcurrencyGroups(t *testing.T) {
 		b := newBench(t)
 		b.takes = func(schedule.Slot) time.Duration { return 2 * time.Minute }
 		hot, cold, verify := every15(t), every15(t), every15(t)
-		hot.Lane, cold.Lane, verify.Lane = "manager", "manager", "store"
+		hot.Group, cold.Group, verify.Group = "manager", "manager", "store"
 		cold.Name, verify.Name = "cold", "verify"
 		b.start(hot, cold, verify)
 		defer func() { b.stop() }()
@@ -282,7 +282,7 @@ func TestStartWaits(t *testing.T) {
 		}
 		hot, long := every15(t), every15(t)
 		long.Name = "long"
-		hot.Lane, long.Lane = "manager", "manager"
+		hot.Group, long.Group = "manager", "manager"
 		b.start(hot, long)
 		defer func() { b.stop() }()
 		for _, name := range []string{"long", "hot"} {

@@ -24,8 +24,8 @@ type Schedule struct {
 	CatchUp time.Duration
 	// Timeout limits a run; 0: no limit.
 	Timeout time.Duration
-	// Lane names the concurrency group. Schedules of one group never run at the same time.
-	Lane string
+	// Group names the concurrency group. Schedules of one group never run at the same time.
+	Group string
 }
 
 // Slot is a time at which a schedule should run.

@@ -53,7 +53,7 @@ func (r *Runner) next() *entry {
 	var oldest *entry
 	for _, name := range r.order {
 		e := r.entries[name]
-		if e.waits == nil || e.running || r.busy[e.Lane] {
+		if e.waits == nil || e.running || r.busy[e.Group] {
 			continue
 		}
 		if oldest == nil || e.waits.At.Before(oldest.waits.At) {

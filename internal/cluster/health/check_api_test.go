@@ -133,7 +133,7 @@ func TestCheckHearsOfAManager(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		result, err := health.Check(t.Context(), options)
 		require.NoError(t, err)
-		if q := result.Quorum; q.Voters != 3 || q.Reachable != 3 || member(t, q, "n3").Stranger != "" || len(result.Local.Peers) != 1 {
+		if q := result.Quorum; q.Voters != 3 || q.Reachable != 3 || member(t, q, "n3").UnexpectedNode != "" || len(result.Local.Peers) != 1 {
 			t.Errorf("%+v, peers %v", q, result.Local.Peers)
 		}
 		options.Engine, options.Known = swarm, result.Members

@@ -81,7 +81,7 @@ func (f *survey) applyProbe(v *quorum.Voter, port probe.Result) {
 	case port.Answer.NodeID == v.ID:
 		v.Begins, v.Ends = port.Answer.NotBefore, port.Answer.NotAfter
 	default:
-		v.Stranger = port.Answer.NodeID
+		v.UnexpectedNode = port.Answer.NodeID
 	}
 }
 
@@ -118,8 +118,8 @@ func facts(l Local, skew time.Duration) *quorum.Facts {
 	f := &quorum.Facts{
 		Locked: l.State == "locked", Stopped: l.plannedOutage(), Held: l.Held,
 		Key: l.Key, KeyError: l.KeyError, SeenAt: l.PeersAt, UpSince: l.UpSince, Escrow: l.Escrow, Index: l.Index, DiskFree: l.DiskFree, DiskSize: l.DiskSize,
-		FsyncLeast: l.FsyncLeast, FsyncWorst: l.Fsync, CertificateBegins: l.CertificateBegins,
-		CertificateEnds: l.CertificateEnds, RootEnds: l.RootEnds, DynamicAddr: l.DynamicAddr, Skew: skew,
+		FsyncMin: l.FsyncMin, FsyncMax: l.Fsync, CertificateNotBefore: l.CertificateNotBefore,
+		CertificateNotAfter: l.CertificateNotAfter, RootNotAfter: l.RootNotAfter, DynamicAddr: l.DynamicAddr, Skew: skew,
 		Sees: map[string]quorum.Reach{}, Closed: map[string][]string{}, Shipping: l.Shipping.Worst(),
 	}
 	for id, p := range l.Peers {
@@ -147,7 +147,7 @@ func (f *survey) member(v quorum.Voter) Member {
 	m := Member{
 		NodeID: v.ID, Hostname: v.Hostname, Addr: v.Addr, Zone: v.Zone, Reach: v.Reach.String(), Leader: v.Leader,
 		Self: v.ID == f.self, AgentError: v.AgentError, Engine: v.Engine, Availability: v.Availability, Tasks: v.Tasks,
-		CertificateEnds: v.Ends, Stranger: v.Stranger, Skew: agent.skew,
+		CertificateNotAfter: v.Ends, UnexpectedNode: v.UnexpectedNode, Skew: agent.skew,
 	}
 	if v.Facts == nil {
 		return m

@@ -123,7 +123,7 @@ func TestCheckWithManagersThatHang(t *testing.T) {
 	if m2.Local == nil || m2.Local.Index != 9 || !m2.Local.Leader || m2.Skew < 59*time.Minute || m2.Skew > time.Hour {
 		t.Errorf("%+v", m2)
 	}
-	if m3.AgentError != "no agent" || m3.Tasks != 2 || m3.CertificateEnds.IsZero() || m5.Reach != "unknown" || m5.AgentError == "" {
+	if m3.AgentError != "no agent" || m3.Tasks != 2 || m3.CertificateNotAfter.IsZero() || m5.Reach != "unknown" || m5.AgentError == "" {
 		t.Errorf("%+v %+v", m3, m5)
 	}
 	for _, code := range []string{quorum.CodeClock, quorum.CodeAgent, quorum.CodeTasks, quorum.CodeNoMargin, quorum.CodeUnasked} {
@@ -167,7 +167,7 @@ func TestCheckFindsAStranger(t *testing.T) {
 		{ID: "n3", Addr: manager(t, "n3"), Reach: quorum.Reachable, Labels: map[string]string{"rack": "r2"}},
 	}
 	result := check(t, health.Options{Engine: api{view: quorum.View{Voters: voters, LeaderKnown: true}}, ZoneLabel: "rack"})
-	if m := member(t, result.Quorum, "n2"); m.Stranger != "n9" || m.Reach != "unreachable" || !m.CertificateEnds.IsZero() {
+	if m := member(t, result.Quorum, "n2"); m.UnexpectedNode != "n9" || m.Reach != "unreachable" || !m.CertificateNotAfter.IsZero() {
 		t.Errorf("%+v", m)
 	}
 	if z := result.Quorum.Zones; len(z) != 2 || z[0].Name != "r1" || z[0].HoldsNow {

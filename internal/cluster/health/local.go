@@ -73,7 +73,7 @@ func (l *Inspector) Inspect(ctx context.Context) (Local, error) {
 	if l.o.Status != nil {
 		wg.Go(func() { st, stErr = l.o.Status(ctx) })
 	}
-	wg.Go(func() { local.FsyncLeast, local.Fsync, fsyncErr = l.fsync.run(ctx, filepath.Dir(l.o.Dir), l.o.Dir) })
+	wg.Go(func() { local.FsyncMin, local.Fsync, fsyncErr = l.fsync.run(ctx, filepath.Dir(l.o.Dir), l.o.Dir) })
 	wg.Go(func() { l.checkKey(ctx, local) })
 	wg.Wait()
 	local.setStatus(st, stErr, l.o.Status != nil)

@@ -118,7 +118,7 @@ func (l *Inspector) readCertificates(local *Local) {
 	local.addError(err)
 	for i, c := range node {
 		if i == 0 {
-			local.CertificateBegins, local.CertificateEnds = c.NotBefore, c.NotAfter
+			local.CertificateNotBefore, local.CertificateNotAfter = c.NotBefore, c.NotAfter
 			if local.NodeID == "" {
 				local.NodeID = c.Subject.CommonName
 			}
@@ -126,15 +126,15 @@ func (l *Inspector) readCertificates(local *Local) {
 				local.ClusterID = c.Subject.Organization[0]
 			}
 		}
-		if c.NotAfter.Before(local.CertificateEnds) {
-			local.CertificateEnds = c.NotAfter
+		if c.NotAfter.Before(local.CertificateNotAfter) {
+			local.CertificateNotAfter = c.NotAfter
 		}
 	}
 	roots, err := readCertificates(l.o.Dir, nodecert.RootFile)
 	local.addError(err)
 	for i, c := range roots {
-		if i == 0 || c.NotAfter.Before(local.RootEnds) {
-			local.RootEnds = c.NotAfter
+		if i == 0 || c.NotAfter.Before(local.RootNotAfter) {
+			local.RootNotAfter = c.NotAfter
 		}
 	}
 }

@@ -47,10 +47,10 @@ func TestInspect(t *testing.T) {
 	if !local.Autolock || !local.KeyOpens || local.Key != quorum.KeyOpens || local.State != "locked" || local.Hostname != "m3" || local.ClusterID == "" {
 		t.Errorf("%+v", local)
 	}
-	if local.DiskSize == 0 || local.FsyncLeast <= 0 || local.Fsync < local.FsyncLeast || local.LogBytes == 0 || local.DynamicAddr || len(local.Errors) > 0 {
+	if local.DiskSize == 0 || local.FsyncMin <= 0 || local.Fsync < local.FsyncMin || local.LogBytes == 0 || local.DynamicAddr || len(local.Errors) > 0 {
 		t.Errorf("%+v", local)
 	}
-	if life := local.CertificateEnds.Sub(local.CertificateBegins); life < 89*24*time.Hour || local.RootEnds.Before(local.CertificateEnds) {
+	if life := local.CertificateNotAfter.Sub(local.CertificateNotBefore); life < 89*24*time.Hour || local.RootNotAfter.Before(local.CertificateNotAfter) {
 		t.Errorf("certificates %+v", local)
 	}
 	if inspect(t, l); asked != 1 {

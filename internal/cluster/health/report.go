@@ -76,10 +76,10 @@ type Member struct {
 	Engine       string `json:"engine,omitempty"`       // version of dockerd
 	Availability string `json:"availability,omitempty"` // active, pause, drain
 	Tasks        int    `json:"tasks"`
-	// CertificateEnds is the expiry of the certificate on its port.
-	CertificateEnds time.Time `json:"certificate_ends"`
-	// Stranger is the node that answers at its address instead.
-	Stranger string `json:"stranger,omitempty"`
+	// CertificateNotAfter is the expiry of the certificate on its port.
+	CertificateNotAfter time.Time `json:"certificate_ends"`
+	// UnexpectedNode is the node that answers at its address instead.
+	UnexpectedNode string `json:"stranger,omitempty"`
 	// Skew is a lower bound on how far its clock is ahead of ours.
 	Skew time.Duration `json:"skew_ns"`
 }
@@ -113,13 +113,13 @@ type Local struct {
 	// DiskFree and DiskSize are bytes of the file system that holds the log.
 	DiskFree int64 `json:"disk_free"`
 	DiskSize int64 `json:"disk_size"`
-	// Fsync and FsyncLeast are the slowest and fastest of five synced 4 KiB writes.
-	Fsync      time.Duration `json:"fsync_ns"`
-	FsyncLeast time.Duration `json:"fsync_least_ns"`
+	// Fsync and FsyncMin are the slowest and fastest of five synced 4 KiB writes.
+	Fsync    time.Duration `json:"fsync_ns"`
+	FsyncMin time.Duration `json:"fsync_least_ns"`
 	// The validity of the node certificate, and the expiry of the CA.
-	CertificateBegins time.Time `json:"certificate_begins"`
-	CertificateEnds   time.Time `json:"certificate_ends"`
-	RootEnds          time.Time `json:"root_ends"`
+	CertificateNotBefore time.Time `json:"certificate_begins"`
+	CertificateNotAfter  time.Time `json:"certificate_ends"`
+	RootNotAfter         time.Time `json:"root_ends"`
 	// DynamicAddr is true if the advertise address follows the network interface.
 	DynamicAddr bool `json:"dynamic_addr"`
 	// Leader, Tasks and Drained come from the API: Check sets them, Inspect does not.

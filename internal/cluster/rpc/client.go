@@ -66,7 +66,7 @@ func (c *Client) Local(ctx context.Context, p Peer) (health.Local, error) {
 
 // Backup makes a manager back itself up, and calls onStep for each step. It has no
 // time limit. ErrBusy means that the manager is already making a backup,
-// ErrSilent that the backup began and nobody knows whether it continues. A
+// ErrUnresponsive that the backup began and nobody knows whether it continues. A
 // failed run is both a result with its exit code and an error.
 func (c *Client) Backup(ctx context.Context, p Peer, r BackupRequest, onStep func(Step)) (BackupResult, error) {
 	base, err := c.base(p)
@@ -217,7 +217,7 @@ func callError(ctx context.Context, err error) error {
 	if u, ok := errors.AsType[*url.Error](err); ok {
 		err = u.Err
 	}
-	if cause := context.Cause(ctx); errors.Is(cause, ErrSilent) {
+	if cause := context.Cause(ctx); errors.Is(cause, ErrUnresponsive) {
 		return cause
 	}
 	if ctx.Err() != nil {

@@ -69,6 +69,6 @@ func (c caller) work(ctx context.Context, base url.URL, path string, body any, o
 // each one.
 func (c caller) watchHeartbeat(ctx context.Context) (watched context.Context, alive func(), end func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	t := time.AfterFunc(c.limits.heartbeatTimeout, func() { cancel(fmt.Errorf("%w for %v", ErrSilent, c.limits.heartbeatTimeout)) })
+	t := time.AfterFunc(c.limits.heartbeatTimeout, func() { cancel(fmt.Errorf("%w for %v", ErrUnresponsive, c.limits.heartbeatTimeout)) })
 	return ctx, func() { t.Reset(c.limits.heartbeatTimeout) }, func() { t.Stop(); cancel(nil) }
 }

@@ -28,9 +28,9 @@ var (
 	// answers there.
 	ErrNoAgent = errors.New("no agent answers")
 
-	// ErrSilent is returned by calls of a Client and of a Socket if the work began
+	// ErrUnresponsive is returned by calls of a Client and of a Socket if the work began
 	// and no sign of life arrived for a while. The work may still continue.
-	ErrSilent = errors.New("the agent has stopped responding")
+	ErrUnresponsive = errors.New("the agent has stopped responding")
 
 	// ErrNewer is returned by calls of a Client and of a Socket if the agent uses
 	// a newer version of the protocol.

@@ -102,13 +102,13 @@ func (c *Client) Evidence(ctx context.Context, p Peer) (recovery.Position, error
 }
 
 // Hold makes a manager stop its daemon and keep it stopped, and returns its
-// evidence after that. Errors are ErrLeads, ErrHeld and ErrSilent.
+// evidence after that. Errors are ErrLeads, ErrHeld and ErrUnresponsive.
 func (c *Client) Hold(ctx context.Context, p Peer, r HoldRequest) (recovery.Position, error) {
 	return c.hold(ctx, p, "/v1/hold", r)
 }
 
 // Release makes a manager start the daemon that this one holds. It may return
-// ErrSilent.
+// ErrUnresponsive.
 func (c *Client) Release(ctx context.Context, p Peer, r HoldRequest) (recovery.Position, error) {
 	return c.hold(ctx, p, "/v1/release", r)
 }

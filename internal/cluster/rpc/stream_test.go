@@ -190,7 +190,7 @@ func TestAgentFallsSilent(t *testing.T) {
 	client := newClient(s.identity(m2), lim)
 	defer client.Close()
 	_, err = client.Backup(t.Context(), Peer{NodeID: m1, Addr: l.Addr().String()}, BackupRequest{Mode: "cold"}, nil)
-	if !errors.Is(err, ErrSilent) {
+	if !errors.Is(err, ErrUnresponsive) {
 		t.Errorf("got %v", err)
 	}
 }

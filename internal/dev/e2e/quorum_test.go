@@ -96,7 +96,7 @@ func (f *fixture) testQuorumWell() {
 		f.Errorf("%+v", q.Quorum)
 	}
 	here := q.Local
-	if here.Hostname != asker || here.Index == 0 || here.LogBytes == 0 || here.State != "active" || here.FsyncLeast == 0 || len(here.Errors) > 0 || here.Autolock != (here.Key == quorum.KeyOpens) {
+	if here.Hostname != asker || here.Index == 0 || here.LogBytes == 0 || here.State != "active" || here.FsyncMin == 0 || len(here.Errors) > 0 || here.Autolock != (here.Key == quorum.KeyOpens) {
 		f.Errorf("%+v", here)
 	}
 	for id, p := range here.Peers {
@@ -105,7 +105,7 @@ func (f *fixture) testQuorumWell() {
 		}
 	}
 	for _, m := range q.Managers {
-		if m.CertificateEnds.IsZero() || m.Engine == "" || m.Zone == "" || m.Availability != "active" {
+		if m.CertificateNotAfter.IsZero() || m.Engine == "" || m.Zone == "" || m.Availability != "active" {
 			f.Errorf("%+v", m)
 		}
 	}

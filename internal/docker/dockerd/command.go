@@ -23,8 +23,8 @@ const commandTimeout = 2 * time.Minute
 // the stop must keep the daemon down. They run in their own session, safe from Ctrl-C.
 type Commands struct {
 	StopArgv, StartArgv []string
-	Limit               time.Duration // of each; 2 minutes if 0
-	StopTimeout         time.Duration // of StopArgv; Limit if 0
+	Timeout             time.Duration // of each; 2 minutes if 0
+	StopTimeout         time.Duration // of StopArgv; Timeout if 0
 	// LockFile keeps a start from overtaking a stop whose swarmdr was killed:
 	// the stop command holds the lock itself until it ends. Empty: no lock.
 	LockFile string
@@ -37,10 +37,10 @@ func (c Commands) Stop(ctx context.Context) error {
 		return err
 	}
 	defer lock.Close()
-	c.Limit = cmp.Or(c.StopTimeout, c.Limit, commandTimeout)
+	c.Timeout = cmp.Or(c.StopTimeout, c.Timeout, commandTimeout)
 	err = c.run(ctx, c.StopArgv, lock)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
-		return fmt.Errorf("dockerd did not stop within %v, see engine.stop_timeout: %w", c.Limit, err)
+		return fmt.Errorf("dockerd did not stop within %v, see engine.stop_timeout: %w", c.Timeout, err)
 	}
 	return err
 }
@@ -86,7 +86,7 @@ func (c Commands) run(ctx context.Context, argv []string, inherit ...*os.File) e
 	if len(argv) == 0 {
 		return errors.New("run command: none given")
 	}
-	ctx, cancel := context.WithTimeout(ctx, orDefault(c.Limit, commandTimeout))
+	ctx, cancel := context.WithTimeout(ctx, orDefault(c.Timeout, commandTimeout))
 	defer cancel()
 	out, err := durable.Scratch(os.TempDir())
 	if err != nil {

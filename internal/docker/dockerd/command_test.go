@@ -54,7 +54,7 @@ func TestCommandOutputIsBounded(t *testing.T) {
 
 func TestCommandTimeout(t *testing.T) {
 	start := time.Now()
-	c := dockerd.Commands{StopArgv: []string{"sh", "-c", "echo waiting; exec sleep 1000"}, Limit: 2 * time.Second}
+	c := dockerd.Commands{StopArgv: []string{"sh", "-c", "echo waiting; exec sleep 1000"}, Timeout: 2 * time.Second}
 	err := c.Stop(t.Context())
 	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "waiting") {
 		t.Errorf("got %v", err)
@@ -70,7 +70,7 @@ func TestCommandLeavesADaemon(t *testing.T) {
 	wrote, returned := filepath.Join(t.TempDir(), "wrote"), filepath.Join(t.TempDir(), "returned")
 	script := "(while ! [ -e " + returned + " ]; do sleep 0.1; done; echo late && echo late >&2 && touch " + wrote + ") &"
 	defer require.WriteFile(t, returned, "") // it ends in any case
-	if err := (dockerd.Commands{StartArgv: []string{"sh", "-c", script}, Limit: 20 * time.Second}).Start(t.Context()); err != nil {
+	if err := (dockerd.Commands{StartArgv: []string{"sh", "-c", script}, Timeout: 20 * time.Second}).Start(t.Context()); err != nil {
 		t.Fatalf("it waits for the daemon: %v", err)
 	}
 	require.WriteFile(t, returned, "")

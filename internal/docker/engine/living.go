@@ -104,7 +104,7 @@ func (l Living) Unsaid(v api.StoreObject) (fields []string, err error) {
 	case *api.Service:
 		var r spec.ServiceRequest
 		r, err = spec.ServiceFor(&v.Spec, l.Client.api.ClientVersion())
-		fields = r.Unsaid
+		fields = r.Unsupported
 	default:
 		err = fmt.Errorf("users cannot create a %T", v)
 	}

@@ -21,8 +21,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
-// DefaultLimit is the default timeout of Peers.
-const DefaultLimit = 1500 * time.Millisecond
+// DefaultTimeout is the default timeout of Peers.
+const DefaultTimeout = 1500 * time.Millisecond
 
 // Port is the default port of managers.
 const Port = "2377"
@@ -66,7 +66,7 @@ func peer(ctx context.Context, addr string, quiet bool) (Answer, error) {
 }
 
 // Peers probes all addrs in parallel and returns the results in their order. It returns
-// within timeout (DefaultLimit if 0), even if all of them hang.
+// within timeout (DefaultTimeout if 0), even if all of them hang.
 func Peers(ctx context.Context, addrs []string, timeout time.Duration) []Result {
 	return peers(ctx, addrs, timeout, false)
 }
@@ -79,7 +79,7 @@ func QuietPeers(ctx context.Context, addrs []string, timeout time.Duration) []Re
 
 func peers(ctx context.Context, addrs []string, timeout time.Duration, quiet bool) []Result {
 	if timeout <= 0 {
-		timeout = DefaultLimit
+		timeout = DefaultTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

@@ -81,9 +81,9 @@ func LookPath(path, name string) (string, error) {
 // (Go runtime, GOTRACEBACK=single).
 const panicLines = 200
 
-// LastWords returns the last line of a daemon's log. If the daemon panicked, it
+// LogTail returns the last line of a daemon's log. If the daemon panicked, it
 // returns the line with the panic's message, because only a stack follows it.
-func LastWords(log string) string {
+func LogTail(log string) string {
 	data, err := os.ReadFile(log)
 	if err != nil {
 		return "it logged nothing"

@@ -37,11 +37,11 @@ func TestLastWords(t *testing.T) {
 	} {
 		log := filepath.Join(t.TempDir(), "log")
 		require.NoError(t, os.WriteFile(log, []byte(c.log), 0o600))
-		if got := LastWords(log); got != c.want {
+		if got := LogTail(log); got != c.want {
 			t.Errorf("%q: %q", c.log, got)
 		}
 	}
-	if got := LastWords(filepath.Join(t.TempDir(), "none")); got != "it logged nothing" {
+	if got := LogTail(filepath.Join(t.TempDir(), "none")); got != "it logged nothing" {
 		t.Errorf("of no log: %q", got)
 	}
 }

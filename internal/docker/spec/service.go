@@ -13,8 +13,8 @@ type ServiceRequest struct {
 	Spec swarm.ServiceSpec
 	// RegistryAuth is what the header X-Registry-Auth carried, a credential.
 	RegistryAuth string
-	// Unsaid lists the fields that the API cannot express.
-	Unsaid []string
+	// Unsupported lists the fields that the API cannot express.
+	Unsupported []string
 }
 
 // Service returns the request that creates a service, or ErrNotContainer.
@@ -35,7 +35,7 @@ func Service(spec *api.ServiceSpec) (ServiceRequest, error) {
 	if c.Container.PullOptions != nil {
 		r.RegistryAuth = unconverted.Pop(&c.Container.PullOptions.RegistryAuth)
 	}
-	r.Unsaid = unconverted.Fields(left)
+	r.Unsupported = unconverted.Fields(left)
 	return r, nil
 }
 

@@ -66,7 +66,7 @@ func serviceWith(c *api.ContainerSpec) *api.ServiceSpec {
 
 // What the API has no word for is told by its name, and what it has one for is
 // not.
-func TestUnsaid(t *testing.T) {
+func TestUnsupported(t *testing.T) {
 	given := serviceWith(&api.ContainerSpec{
 		Image: "a", DNSConfig: &api.ContainerSpec_DNSConfig{Nameservers: []string{"10.0.0.1", "none"}},
 		Mounts: []api.Mount{{Type: api.MountTypeTmpfs, TmpfsOptions: &api.Mount_TmpfsOptions{Options: "ro"}}},
@@ -76,12 +76,12 @@ func TestUnsaid(t *testing.T) {
 	before := given.Copy()
 	r, err := spec.Service(given)
 	require.NoError(t, err)
-	slices.Sort(r.Unsaid)
+	slices.Sort(r.Unsupported)
 	want := []string{
 		"task.container.dns_config.nameservers", "task.container.mounts[0].tmpfs_options.options",
 		"task.networks[0].addresses", "task.restart.condition",
 	}
-	if diff := cmp.Diff(want, r.Unsaid); diff != "" {
+	if diff := cmp.Diff(want, r.Unsupported); diff != "" {
 		t.Errorf("(-want +got)\n%s", diff)
 	}
 	if !reflect.DeepEqual(before, given) {
@@ -96,8 +96,8 @@ func TestTmpfsOptions(t *testing.T) {
 	}}))
 	require.NoError(t, err)
 	got := r.Spec.TaskTemplate.ContainerSpec.Mounts[0].TmpfsOptions.Options
-	if !reflect.DeepEqual(got, [][]string{{"noexec"}, {"uid", "7"}}) || len(r.Unsaid) > 0 {
-		t.Errorf("%v, and unsaid %v", got, r.Unsaid)
+	if !reflect.DeepEqual(got, [][]string{{"noexec"}, {"uid", "7"}}) || len(r.Unsupported) > 0 {
+		t.Errorf("%v, and unsaid %v", got, r.Unsupported)
 	}
 }
 
@@ -114,8 +114,8 @@ func TestService(t *testing.T) {
 	if len(s.TaskTemplate.Networks) != 1 || s.TaskTemplate.Networks[0].Target != "old" {
 		t.Errorf("networks %v", s.TaskTemplate.Networks)
 	}
-	if s.TaskTemplate.Resources.Limits.Pids != 7 || r.RegistryAuth != "auth" || len(r.Unsaid) != 0 {
-		t.Errorf("pids %+v, auth %q, unsaid %v", s.TaskTemplate.Resources.Limits, r.RegistryAuth, r.Unsaid)
+	if s.TaskTemplate.Resources.Limits.Pids != 7 || r.RegistryAuth != "auth" || len(r.Unsupported) != 0 {
+		t.Errorf("pids %+v, auth %q, unsaid %v", s.TaskTemplate.Resources.Limits, r.RegistryAuth, r.Unsupported)
 	}
 	given.Task.Runtime = &api.TaskSpec_Generic{Generic: &api.GenericRuntimeSpec{Kind: string(swarm.RuntimePlugin)}}
 	if _, err := spec.Service(given); err != spec.ErrNotContainer { //nolint:errorlint // it is returned as it is

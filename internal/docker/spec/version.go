@@ -13,7 +13,7 @@ import (
 )
 
 // ServiceFor is Service for an engine with that API version. Engines drop newer fields
-// without a word, so the request leaves them out and names them in Unsaid.
+// without a word, so the request leaves them out and names them in Unsupported.
 func ServiceFor(spec *api.ServiceSpec, version string) (ServiceRequest, error) {
 	r, err := Service(spec)
 	if err != nil {
@@ -25,7 +25,7 @@ func ServiceFor(spec *api.ServiceSpec, version string) (ServiceRequest, error) {
 		drop(&d, "1.52", "Resources.SwapBytes", &res.SwapBytes)
 		drop(&d, "1.52", "Resources.MemorySwappiness", &res.MemorySwappiness)
 	}
-	r.Unsaid = append(r.Unsaid, d.dropped...)
+	r.Unsupported = append(r.Unsupported, d.dropped...)
 	return r, nil
 }
 

@@ -76,7 +76,7 @@ func (d *daemon) exitReason() string {
 	}
 	select {
 	case <-d.ended:
-		return fmt.Sprintf("%v: %s", d.how, sandbox.LastWords(d.log))
+		return fmt.Sprintf("%v: %s", d.how, sandbox.LogTail(d.log))
 	case <-time.After(endTimeout):
 		return ""
 	}
@@ -120,9 +120,9 @@ func (d *daemon) await(socket string) error {
 		}
 		select {
 		case <-d.ended:
-			return fmt.Errorf("%s has ended: %s", filepath.Base(d.cmd.Path), sandbox.LastWords(d.log))
+			return fmt.Errorf("%s has ended: %s", filepath.Base(d.cmd.Path), sandbox.LogTail(d.log))
 		case <-late:
-			return fmt.Errorf("%s does not listen after %v: %s", filepath.Base(d.cmd.Path), startTimeout, sandbox.LastWords(d.log))
+			return fmt.Errorf("%s does not listen after %v: %s", filepath.Base(d.cmd.Path), startTimeout, sandbox.LogTail(d.log))
 		case <-tick.C:
 		}
 	}

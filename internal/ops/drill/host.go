@@ -131,7 +131,7 @@ func (h *isolatedHost) Start(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	if err := h.client.WaitAPI(ctx); err != nil {
-		return fmt.Errorf("%w: its engine does not answer: %w: %s", ErrHost, err, sandbox.LastWords(h.path(dockerLog)))
+		return fmt.Errorf("%w: its engine does not answer: %w: %s", ErrHost, err, sandbox.LogTail(h.path(dockerLog)))
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ func (e *entry) style(i int) terminal.Style {
 	case e.refused != "":
 		return terminal.Faint
 	case i >= len(e.passed):
-		return terminal.Doubtful // a new leader or another member
+		return terminal.Warning // a new leader or another member
 	}
 	switch e.Actions[e.passed[i]].Op {
 	case raftlog.Create:

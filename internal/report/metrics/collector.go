@@ -98,8 +98,8 @@ func Handler(report func() *health.Report) http.Handler {
 // Text encodes an agent's report in Prometheus's text format.
 func Text(r *health.Report) ([]byte, error) { return encode(r, metrics()) }
 
-// TextAlone is Text without the metrics that need an agent.
-func TextAlone(r *health.Report) ([]byte, error) {
+// TextWithoutAgent is Text without the metrics that need an agent.
+func TextWithoutAgent(r *health.Report) ([]byte, error) {
 	return encode(r, slices.DeleteFunc(metrics(), func(m metric) bool { return m.agent }))
 }
 

@@ -81,8 +81,8 @@ func localMetrics() []metric {
 			name: "swarmdr_certificate_expiry_timestamp_seconds", labels: []string{"certificate"},
 			help: "When a certificate ends: node, that of this manager, or root, that of the swarm's CA.",
 			collect: ofLocal(func(l health.Local, emit series) {
-				emitTime(emit, l.CertificateEnds, "node")
-				emitTime(emit, l.RootEnds, "root")
+				emitTime(emit, l.CertificateNotAfter, "node")
+				emitTime(emit, l.RootNotAfter, "root")
 			}),
 		},
 		{
@@ -135,7 +135,7 @@ func diskMetrics() []metric {
 			name: "swarmdr_raft_fsync_seconds", labels: []string{"write"},
 			help: "How long a small durable write beside the log took: the fastest and the slowest of some.",
 			collect: ofLocal(func(l health.Local, emit series) {
-				emitDuration(emit, l.FsyncLeast, "fastest")
+				emitDuration(emit, l.FsyncMin, "fastest")
 				emitDuration(emit, l.Fsync, "slowest")
 			}),
 		},

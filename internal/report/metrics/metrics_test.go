@@ -31,8 +31,8 @@ func full() *health.Report {
 	local := health.Local{
 		At: at, Version: "1.0", NodeID: "id1", Hostname: "m1", ClusterID: "c1", Engine: "28.5.2", State: "active",
 		StateError: noted, Autolock: true, KeyOpens: true, KeyError: noted, Term: 3, Index: 120, Commit: 118,
-		LogBytes: 4096, DiskFree: 10, DiskSize: 100, Fsync: 3 * time.Millisecond, FsyncLeast: time.Millisecond, Key: quorum.KeyOpens, Escrow: quorum.EscrowNone, CertificateEnds: at.Add(time.Hour),
-		RootEnds: at.Add(2 * time.Hour), Tasks: 2, Drained: true, Held: &quorum.Hold{Token: noted, From: noted, Since: at},
+		LogBytes: 4096, DiskFree: 10, DiskSize: 100, Fsync: 3 * time.Millisecond, FsyncMin: time.Millisecond, Key: quorum.KeyOpens, Escrow: quorum.EscrowNone, CertificateNotAfter: at.Add(time.Hour),
+		RootNotAfter: at.Add(2 * time.Hour), Tasks: 2, Drained: true, Held: &quorum.Hold{Token: noted, From: noted, Since: at},
 		Shipping: &health.Shipping{Every: time.Second, Stores: []health.ShippingStore{{URL: noted, Active: true}, {Unshipped: time.Minute, Error: noted}}},
 		Peers:    map[string]health.Peer{"id2": {Reach: "reachable", Error: noted}, "id3": {Reach: "unreachable"}, "id4": {Reach: "unknown"}},
 	}
@@ -43,7 +43,7 @@ func full() *health.Report {
 			Findings: []quorum.Finding{{Code: "even-voters", Status: quorum.StatusWarning, Subject: "m1", Text: noted, Runbook: noted}},
 			Managers: []health.Member{
 				{NodeID: "id1", Hostname: "m1", Addr: noted, Zone: "a", Reach: "reachable", Leader: true, Self: true},
-				{NodeID: "id2", Hostname: "m2", Zone: "b", Reach: "reachable", Local: &local, Skew: -2 * time.Second, CertificateEnds: at},
+				{NodeID: "id2", Hostname: "m2", Zone: "b", Reach: "reachable", Local: &local, Skew: -2 * time.Second, CertificateNotAfter: at},
 				{NodeID: "id3", Hostname: "m2", Reach: "unreachable", AgentError: noted},
 			},
 		},
@@ -236,7 +236,7 @@ func TestText(t *testing.T) {
 	for _, c := range []struct {
 		text  func(*health.Report) ([]byte, error)
 		agent bool
-	}{{metrics.Text, true}, {metrics.TextAlone, false}} {
+	}{{metrics.Text, true}, {metrics.TextWithoutAgent, false}} {
 		data, err := c.text(full())
 		require.NoError(t, err)
 		wantLines(t, string(data), `swarmdr_quorum_margin 0`, `swarmdr_raft_term 3`, `# TYPE swarmdr_quorum_margin gauge`)

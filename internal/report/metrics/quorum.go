@@ -112,7 +112,7 @@ func memberMetrics() []metric {
 		{
 			name: "swarmdr_manager_certificate_expiry_timestamp_seconds", labels: []string{"node_id", "hostname"},
 			help:    "Expiry of the certificate on the port of the manager.",
-			collect: eachMember(func(m health.Member, emit series) { emitTime(emit, m.CertificateEnds, m.NodeID, m.Hostname) }),
+			collect: eachMember(func(m health.Member, emit series) { emitTime(emit, m.CertificateNotAfter, m.NodeID, m.Hostname) }),
 		},
 	}
 }

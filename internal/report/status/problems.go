@@ -82,5 +82,5 @@ func styleOf(s quorum.Status) terminal.Style {
 	case quorum.StatusCritical:
 		return terminal.Bad
 	}
-	return terminal.Doubtful
+	return terminal.Warning
 }

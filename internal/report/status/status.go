@@ -82,13 +82,13 @@ func (s Summary) managers() (rows []row) {
 func stateOf(m health.Member) (string, terminal.Style) {
 	switch {
 	case m.Local != nil && m.Local.Held != nil:
-		return "held for a recovery", terminal.Doubtful
+		return "held for a recovery", terminal.Warning
 	case m.Local != nil && m.Local.State == "locked":
 		return "locked", terminal.Bad
 	case m.Reach == "unreachable":
 		return m.Reach, terminal.Bad
 	case m.Reach != "reachable":
-		return "no answer yet", terminal.Doubtful
+		return "no answer yet", terminal.Warning
 	case m.Leader:
 		return "leader", terminal.Plain
 	}
@@ -108,10 +108,10 @@ func (s Summary) autopilot() []row {
 
 func (s Summary) backup() []row {
 	if len(s.Snapshots) == 0 && s.SnapshotsAt.IsZero() {
-		return []row{{"Backup", "not known", terminal.Doubtful}}
+		return []row{{"Backup", "not known", terminal.Warning}}
 	}
 	if len(s.Snapshots) == 0 {
-		return []row{{"Backup", "none yet", terminal.Doubtful}}
+		return []row{{"Backup", "none yet", terminal.Warning}}
 	}
 	last := slices.MaxFunc(s.Snapshots, func(a, b health.Snapshot) int { return a.At.Compare(b.At) })
 	proof := row{"Proof", "decrypted, replayed, read back", terminal.Plain}
@@ -151,9 +151,9 @@ func (s Summary) next() (rows []row) {
 	}
 	switch {
 	case !s.Agent:
-		return []row{{"Next", "nothing: no agent answers here", terminal.Doubtful}}
+		return []row{{"Next", "nothing: no agent answers here", terminal.Warning}}
 	case len(rows) == 0:
-		return []row{{"Next", "nothing is scheduled", terminal.Doubtful}}
+		return []row{{"Next", "nothing is scheduled", terminal.Warning}}
 	}
 	rows[0].label = "Next"
 	return rows

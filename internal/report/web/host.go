@@ -39,23 +39,23 @@ func fsyncOf(l health.Local, found string) cell {
 		return unknownCell()
 	}
 	c := cell{{Text: preciseSpan(l.Fsync), Grade: found}}
-	if l.FsyncLeast > 0 && l.FsyncLeast != l.Fsync {
-		c = append(c, line{Text: "best " + preciseSpan(l.FsyncLeast), Quiet: true})
+	if l.FsyncMin > 0 && l.FsyncMin != l.Fsync {
+		c = append(c, line{Text: "best " + preciseSpan(l.FsyncMin), Quiet: true})
 	}
 	return c
 }
 
 func (c clock) certificate(m health.Member, l health.Local, found string) cell {
-	ends := l.CertificateEnds
+	ends := l.CertificateNotAfter
 	if ends.IsZero() {
-		ends = m.CertificateEnds
+		ends = m.CertificateNotAfter
 	}
 	if ends.IsZero() {
 		return unknownCell()
 	}
 	rows := cell{{Text: c.until(ends), Grade: found, When: c.date(ends)}}
-	if !l.RootEnds.IsZero() {
-		rows = append(rows, line{Text: "CA " + c.until(l.RootEnds), Quiet: true, When: c.date(l.RootEnds)})
+	if !l.RootNotAfter.IsZero() {
+		rows = append(rows, line{Text: "CA " + c.until(l.RootNotAfter), Quiet: true, When: c.date(l.RootNotAfter)})
 	}
 	return rows
 }

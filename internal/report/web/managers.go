@@ -115,8 +115,8 @@ func managerCell(m health.Member) cell {
 
 func state(m health.Member, l health.Local, found string) cell {
 	c := cell{reach(m.Reach)}
-	if m.Stranger != "" {
-		c = append(c, line{Grade: warning, Text: "node " + name(m.Stranger) + " answers there"})
+	if m.UnexpectedNode != "" {
+		c = append(c, line{Grade: warning, Text: "node " + name(m.UnexpectedNode) + " answers there"})
 	}
 	switch {
 	case l.Held != nil:

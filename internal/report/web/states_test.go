@@ -27,7 +27,7 @@ func local(i int) *health.Local {
 	return &health.Local{
 		At: now, Version: "1.4.0", NodeID: id(i), Hostname: host(i), ClusterID: "c1", Engine: "28.5.2", State: "active", Autolock: true, KeyOpens: true,
 		Key: quorum.KeyOpens, Term: 12, Index: 48213, Commit: 48213, LogBytes: 3 << 20, DiskFree: 71e9, DiskSize: 200e9,
-		Fsync: 4200 * time.Microsecond, FsyncLeast: 900 * time.Microsecond, CertificateEnds: now.Add(61 * 24 * time.Hour), RootEnds: now.Add(19 * 365 * 24 * time.Hour),
+		Fsync: 4200 * time.Microsecond, FsyncMin: 900 * time.Microsecond, CertificateNotAfter: now.Add(61 * 24 * time.Hour), RootNotAfter: now.Add(19 * 365 * 24 * time.Hour),
 	}
 }
 
@@ -269,7 +269,7 @@ func hostile() *health.Report {
 	q.Sentence, q.Why, q.SafeToStop = evil, evil, false
 	for i := range q.Managers {
 		m := &q.Managers[i]
-		m.Hostname, m.Addr, m.Zone, m.AgentError, m.Stranger, m.Engine, m.Availability = fmt.Sprint(i)+evil, evil, fmt.Sprint(i)+evil, long, evil, evil, evil
+		m.Hostname, m.Addr, m.Zone, m.AgentError, m.UnexpectedNode, m.Engine, m.Availability = fmt.Sprint(i)+evil, evil, fmt.Sprint(i)+evil, long, evil, evil, evil
 		m.Local.State, m.Local.KeyOpens, m.Local.KeyError, m.Local.Errors = evil, false, evil, []string{evil}
 	}
 	q.Managers[1].Reach, q.Zones[0].Name, q.Managers[1].Hostname = evil, evil, long

@@ -15,9 +15,9 @@ type Facts struct {
 	Index              uint64 // of the last log entry
 	DiskFree, DiskSize int64  // bytes of the file system of the log
 	// The fastest and slowest of several synced writes beside the log.
-	FsyncLeast, FsyncWorst time.Duration
+	FsyncMin, FsyncMax time.Duration
 	// The validity of the node certificate, and the expiry of the CA.
-	CertificateBegins, CertificateEnds, RootEnds time.Time
+	CertificateNotBefore, CertificateNotAfter, RootNotAfter time.Time
 	// DynamicAddr: it has no advertise address. Moved: its host lost the address that the others
 	// know.
 	DynamicAddr, Moved bool

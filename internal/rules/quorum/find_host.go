@@ -53,18 +53,18 @@ func findDisk(f *findings, name string, h Facts) {
 		f.add(severity(h.DiskFree < DiskCritical), CodeDisk, name, "%s has %s of disk left", name, formatBytes(h.DiskFree))
 	}
 	switch {
-	case h.FsyncLeast >= FsyncWarn:
-		f.add(severity(h.FsyncLeast >= FsyncCritical), CodeFsync, name, "the disk of %s takes %s at least to make a write durable", name, h.FsyncLeast.Round(time.Millisecond))
-	case h.FsyncWorst >= FsyncCritical:
-		f.add(StatusWarning, CodeFsync, name, "the disk of %s took %s to make a write durable", name, h.FsyncWorst.Round(time.Millisecond))
+	case h.FsyncMin >= FsyncWarn:
+		f.add(severity(h.FsyncMin >= FsyncCritical), CodeFsync, name, "the disk of %s takes %s at least to make a write durable", name, h.FsyncMin.Round(time.Millisecond))
+	case h.FsyncMax >= FsyncCritical:
+		f.add(StatusWarning, CodeFsync, name, "the disk of %s took %s to make a write durable", name, h.FsyncMax.Round(time.Millisecond))
 	}
 }
 
 // findCertificate prefers the manager's own report to the certificate on its port.
 func (v View) findCertificate(f *findings, m Voter) {
 	begins, ends := m.Begins, m.Ends
-	if m.Facts != nil && !m.Facts.CertificateEnds.IsZero() {
-		begins, ends = m.Facts.CertificateBegins, m.Facts.CertificateEnds
+	if m.Facts != nil && !m.Facts.CertificateNotAfter.IsZero() {
+		begins, ends = m.Facts.CertificateNotBefore, m.Facts.CertificateNotAfter
 	}
 	if v.At.IsZero() {
 		return
@@ -98,10 +98,10 @@ func lifetimeUsed(begins, ends, now time.Time) float64 {
 }
 
 func (v View) findRoot(f *findings, m Voter) {
-	if m.Facts == nil || m.Facts.RootEnds.IsZero() {
+	if m.Facts == nil || m.Facts.RootNotAfter.IsZero() {
 		return
 	}
-	if left := m.Facts.RootEnds.Sub(v.At); left < rootWarn {
+	if left := m.Facts.RootNotAfter.Sub(v.At); left < rootWarn {
 		f.add(severity(left < rootCritical), CodeRoot, m.name(), "the CA certificate on %s %s", m.name(), describeExpiry(left))
 	}
 }

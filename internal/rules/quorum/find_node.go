@@ -14,8 +14,8 @@ func (v View) findNode(f *findings, m Voter) {
 		if m.ID < other.ID {
 			f.addFor("new-addresses", StatusWarning, CodeStale, name, "%s and %s answer at each other's addresses: give each its own again, then both votes count", name, other.name())
 		}
-	} else if m.Stranger != "" {
-		f.add(StatusWarning, CodeStale, name, "%s: another node, %s, answers at its address: its vote is lost until it is removed", name, m.Stranger)
+	} else if m.UnexpectedNode != "" {
+		f.add(StatusWarning, CodeStale, name, "%s: another node, %s, answers at its address: its vote is lost until it is removed", name, m.UnexpectedNode)
 	}
 	if m.State == "down" && m.Reach == Reachable && !m.Leader && !v.restarting(m) {
 		f.add(StatusWarning, CodeOneWay, name, "docker calls %s down, though it takes part: it does not reach port 2377 of %s, which leads", name, v.leaderName())
@@ -35,7 +35,7 @@ func (v View) findNode(f *findings, m Voter) {
 // swappedWith returns the manager that has traded addresses with m.
 func (v View) swappedWith(m Voter) (Voter, bool) {
 	for _, other := range v.Voters {
-		if m.Stranger == other.ID && other.Stranger == m.ID {
+		if m.UnexpectedNode == other.ID && other.UnexpectedNode == m.ID {
 			return other, true
 		}
 	}

@@ -65,8 +65,8 @@ type Voter struct {
 	// Changed is the last update of its node object.
 	Changed time.Time
 	Tasks   int
-	// Stranger is the node that answers at its address instead.
-	Stranger string
+	// UnexpectedNode is the node that answers at its address instead.
+	UnexpectedNode string
 	// Begins and Ends are the validity of the certificate on its port.
 	Begins, Ends time.Time
 	// Facts come from its agent. If they are nil, AgentError may say why.

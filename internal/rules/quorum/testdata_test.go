@@ -137,7 +137,7 @@ func attribute(t *testing.T, v *quorum.Voter, name, value string) {
 	case "changed": // how long ago
 		v.Changed = now().Add(-span(t, value))
 	case "stranger":
-		v.Stranger = value
+		v.UnexpectedNode = value
 	case "agent-error":
 		v.AgentError = value
 	case "port-cert":
@@ -167,11 +167,11 @@ func fact(t *testing.T, f *quorum.Facts, name, value string) {
 		f.DiskFree, f.DiskSize = number(t, value), 1<<40
 	case "fsync": // SHORTEST..LONGEST
 		fastest, worst, _ := strings.Cut(value, "..")
-		f.FsyncLeast, f.FsyncWorst = span(t, fastest), span(t, worst)
+		f.FsyncMin, f.FsyncMax = span(t, fastest), span(t, worst)
 	case "cert":
-		f.CertificateBegins, f.CertificateEnds = life(t, value)
+		f.CertificateNotBefore, f.CertificateNotAfter = life(t, value)
 	case "root":
-		f.RootEnds = now().Add(span(t, value))
+		f.RootNotAfter = now().Add(span(t, value))
 	case "moved":
 		f.Moved = true
 	case "key-error":

@@ -20,9 +20,9 @@ import (
 // one another.
 const marks = ".swarmdr-store-"
 
-// ErrAway is returned by Ready and Put if the directory is not the one used before.
+// ErrMissing is returned by Ready and Put if the directory is not the one used before.
 // Usually its disk is not mounted.
-var ErrAway = errors.New("the store that was here is missing")
+var ErrMissing = errors.New("the store that was here is missing")
 
 // RememberIn makes the first Ready or Put create a mark in the store, and later
 // ones check that it is still there. stateDir is a local directory that remembers
@@ -32,7 +32,7 @@ func (s *Store) RememberIn(stateDir string) {
 	s.record = filepath.Join(stateDir, fmt.Sprintf("store-%x", digest[:8]))
 }
 
-// checkMounted returns ErrAway if the mark is missing. It checks nothing if this
+// checkMounted returns ErrMissing if the mark is missing. It checks nothing if this
 // user may not read the state directory, for example because another user makes the
 // backups.
 func (s *Store) checkMounted() error {
@@ -50,7 +50,7 @@ func (s *Store) checkMounted() error {
 	}
 	_, err = os.Lstat(string(mark))
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%w: %s remembers %s, which is missing", ErrAway, s.record, mark)
+		return fmt.Errorf("%w: %s remembers %s, which is missing", ErrMissing, s.record, mark)
 	}
 	return err
 }

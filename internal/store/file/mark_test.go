@@ -56,10 +56,10 @@ func TestUnmounted(t *testing.T) {
 		t.Fatal(err)
 	}
 	mounted = false
-	if err := remembered(dir, memory).Ready(t.Context()); !errors.Is(err, file.ErrAway) {
+	if err := remembered(dir, memory).Ready(t.Context()); !errors.Is(err, file.ErrMissing) {
 		t.Errorf("ready: %v", err)
 	}
-	if err := put(t, remembered(dir, memory), "c/n/3"); !errors.Is(err, file.ErrAway) {
+	if err := put(t, remembered(dir, memory), "c/n/3"); !errors.Is(err, file.ErrMissing) {
 		t.Errorf("put: %v", err)
 	}
 	if got := verdicts(remembered(dir, memory).Check(t.Context()))["mounted"]; got != snapshot.CheckFail {

@@ -13,9 +13,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// ErrNotKept is returned by Open for a moment that no snapshot and no chain of
+// ErrNotRetained is returned by Open for a moment that no snapshot and no chain of
 // deltas reaches.
-var ErrNotKept = errors.New("that moment is not kept")
+var ErrNotRetained = errors.New("that moment is not kept")
 
 // shortChain is the error for a chain that ends at the index last, before the moment.
 type shortChain struct {
@@ -39,7 +39,7 @@ type Target struct {
 	Directory bool
 }
 
-// Open opens a target. Errors are ErrNotKept and those of Key, snapshot.Fetch,
+// Open opens a target. Errors are ErrNotRetained and those of Key, snapshot.Fetch,
 // raftlog.Open and delta.Resolve.
 func (r *Reader) Open(ctx context.Context, t Target) (*Opened, error) {
 	o, err := r.openNearest(ctx, t)
@@ -116,7 +116,7 @@ func (r *Reader) openAt(ctx context.Context, base *snapshot.Manifest, t Target) 
 		return o, nil
 	}
 	why := cmp.Or(c.Break, fmt.Errorf("the shipped log ends at index %d, %s", c.Last.Index, c.Time.Format(time.RFC3339)))
-	return nil, errors.Join(shortChain{fmt.Errorf("%s: %w: %w", t.At, ErrNotKept, why), c.Last.Index}, o.Close())
+	return nil, errors.Join(shortChain{fmt.Errorf("%s: %w: %w", t.At, ErrNotRetained, why), c.Last.Index}, o.Close())
 }
 
 // openEarlier opens a moment before the latest snapshot. If no deltas lead there,

@@ -170,7 +170,7 @@ func TestGap(t *testing.T) {
 	inGap := now()
 	r.write("c")
 	r.wantSecrets(end, "a", delta.ErrMissing)
-	if _, err := r.reader.Open(t.Context(), pitr.Target{Snapshot: r.latest, Latest: true, At: inGap}); !errors.Is(err, pitr.ErrNotKept) {
+	if _, err := r.reader.Open(t.Context(), pitr.Target{Snapshot: r.latest, Latest: true, At: inGap}); !errors.Is(err, pitr.ErrNotRetained) {
 		t.Errorf("a moment in the gap: %v", err)
 	}
 	r.latest = r.Backup()

@@ -29,11 +29,11 @@ type Style string
 
 // The styles of an answer. Colour repeats what the text says, and never adds to it.
 const (
-	Plain    Style = ""
-	Bad      Style = "31" // red
-	Good     Style = "32" // green
-	Doubtful Style = "33" // yellow
-	Faint    Style = "2"
+	Plain   Style = ""
+	Bad     Style = "31" // red
+	Good    Style = "32" // green
+	Warning Style = "33" // yellow
+	Faint   Style = "2"
 )
 
 func (s Style) sequence() string { return "\x1b[" + string(s) + "m" }
@@ -41,7 +41,7 @@ func (s Style) sequence() string { return "\x1b[" + string(s) + "m" }
 // sequences are all that Paint writes.
 func sequences() []string {
 	var all []string
-	for _, s := range []Style{Plain, Bad, Good, Doubtful, Faint} {
+	for _, s := range []Style{Plain, Bad, Good, Warning, Faint} {
 		all = append(all, s.sequence())
 	}
 	return all
@@ -86,8 +86,8 @@ func styleOf(line string) Style {
 		with string
 		is   Style
 	}{
-		{"ok: ", Good}, {"warning: ", Doubtful}, {"critical: ", Bad}, {"unknown: ", Doubtful},
-		{"  !! ", Bad}, {"  ! ", Doubtful}, {"  - ", Faint}, {"this manager cannot ", Doubtful},
+		{"ok: ", Good}, {"warning: ", Warning}, {"critical: ", Bad}, {"unknown: ", Warning},
+		{"  !! ", Bad}, {"  ! ", Warning}, {"  - ", Faint}, {"this manager cannot ", Warning},
 	} {
 		if strings.HasPrefix(line, begin.with) {
 			return begin.is
@@ -99,7 +99,7 @@ func styleOf(line string) Style {
 		case "unreachable":
 			return Bad
 		case "unknown":
-			return Doubtful
+			return Warning
 		}
 	}
 	return Plain
