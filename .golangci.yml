@@ -27,6 +27,7 @@ linters:
         - fmt.Fprintln
         # A close after reading, or on the way out of an error, has nothing left to say.
         - (*os.File).Close
+        - (github.com/swarmdr/swarmdr/internal/sys/terminal.ErrorFile).Close
         - (io.Closer).Close
         - (io.ReadCloser).Close
         - (io/fs.File).Close

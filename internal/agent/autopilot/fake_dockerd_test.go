@@ -115,9 +115,9 @@ func (d *fakeDockerd) writeCertificate(nodeID, role string) {
 	d.write(nodecert.CertFile, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})))
 }
 
-// run runs the Spare for some virtual time, and then stops it.
-func (d *fakeDockerd) run(span time.Duration) {
-	ctx, cancel := context.WithTimeout(context.Background(), span)
+// run runs the Spare for a minute of virtual time, and then stops it.
+func (d *fakeDockerd) run() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	require.NoError(d.t, d.spare.Run(ctx))
 }

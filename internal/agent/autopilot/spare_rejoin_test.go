@@ -55,7 +55,7 @@ func rejoinTest(t *testing.T, test func(*testing.T, *fakeDockerd, membership.Req
 func TestInvitedManagerRejoinsAsAWorker(t *testing.T) {
 	rejoinTest(t, func(t *testing.T, d *fakeDockerd, invitation membership.Request) {
 		var wg sync.WaitGroup
-		wg.Go(func() { d.run(time.Minute) })
+		wg.Go(func() { d.run() })
 		synctest.Wait()
 		require.NoError(t, d.answer(invitation))
 		wg.Wait()
@@ -85,7 +85,7 @@ func TestInvitationIsRefused(t *testing.T) {
 				c.prepare(d, &invitation)
 				wantText(t, d.answer(invitation), c.err)
 				d.wantRejoining(false)
-				d.run(time.Minute)
+				d.run()
 				d.wantCalls()
 			})
 		})
@@ -105,7 +105,7 @@ func TestAcceptedInvitationIsDropped(t *testing.T) {
 				require.NoError(t, d.answer(invitation))
 				d.wantRejoining(true)
 				meanwhile(d)
-				d.run(time.Minute)
+				d.run()
 				d.wantCalls()
 				d.wantRejoining(false)
 			})
@@ -130,7 +130,7 @@ func TestRejoinOutlastsFailures(t *testing.T) {
 			rejoinTest(t, func(t *testing.T, d *fakeDockerd, invitation membership.Request) {
 				c.prepare(d)
 				require.NoError(t, d.answer(invitation))
-				d.run(time.Minute)
+				d.run()
 				d.wantCalls(c.want...)
 				d.wantRejoining(false)
 			})
@@ -144,11 +144,11 @@ func TestNextAgentResumesAnInterruptedRejoin(t *testing.T) {
 	rejoinTest(t, func(t *testing.T, d *fakeDockerd, invitation membership.Request) {
 		d.inject("join", hang)
 		require.NoError(t, d.answer(invitation))
-		d.run(time.Minute)
+		d.run()
 		d.wantRejoining(true)
 
 		d.startAgent()
-		d.run(time.Minute)
+		d.run()
 		d.wantCalls("leave", "join 192.0.2.1:2377", "leave", "join 192.0.2.1:2377")
 		d.wantRejoining(false)
 		wantText(t, d.joined.AdvertiseAddr, "192.0.2.3:2477")

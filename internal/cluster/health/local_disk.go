@@ -97,7 +97,7 @@ type fsyncProbe struct {
 
 type timing struct {
 	fastest, slowest time.Duration
-	err          error
+	err              error
 }
 
 // run times writes in dir, which must be on the same file system as beside. If ctx ends

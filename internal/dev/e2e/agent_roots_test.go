@@ -35,19 +35,19 @@ func testAgentRoots(t *testing.T, c swarmCase) {
 	ended := a.watchForRefusals()
 	defer ended()
 	f.hangRotation("m1")
-	a.hearEachOther("m1", "m3")
+	a.hearEachOther("m3")
 	leaf := f.withoutChain("m2") // only who knows the CA that is to come believes it
 	a.restartAgent("m2")
-	a.hearEachOther("m1", "m2")
+	a.hearEachOther("m2")
 	// They reach each other; m2's own backup does not like what was done to its files.
 	if _, stderr, _ := a.try("m3", "backup", "--all", "--mode", "hot"); !strings.Contains(stderr, "stopped at m2: verify the copy") {
 		t.Errorf("backup --all while the CA is rotated:\n%s", stderr)
 	}
-	a.hearEachOther("m1", "m3")
+	a.hearEachOther("m3")
 	f.start("w2")
 	f.waitFor("the rotation ends", func() bool { return !f.rotating("m1") })
 	f.waitFor("m1 trusts the new CA", func() bool { return !bytes.Equal(f.rootFile("m1"), old) })
-	a.hearEachOther("m1", "m3")
+	a.hearEachOther("m3")
 	ended()
 
 	// m1 has missed the end of the rotation.
@@ -113,10 +113,11 @@ func (a *agents) hears(name string, others ...string) {
 	})
 }
 
-func (a *agents) hearEachOther(one, other string) {
+// hearEachOther waits until the agents of m1 and another manager reach each other.
+func (a *agents) hearEachOther(other string) {
 	a.Helper()
-	a.hears(one, other)
-	a.hears(other, one)
+	a.hears("m1", other)
+	a.hears(other, "m1")
 }
 
 // watchForRefusals fails the test if m1 and m3 refuse each other before end is called. A

@@ -145,7 +145,7 @@ func (f *fixture) restartUnlocked(name string) {
 	f.stop(name)
 	f.start(name)
 	if key.Key != "" {
-		_, _ = c.SwarmUnlock(f.Context(), client.SwarmUnlockOptions{Key: key.Key}) // An agent may have been faster.
+		_, _ = c.SwarmUnlock(f.Context(), client.SwarmUnlockOptions(key)) // An agent may have been faster.
 	}
 }
 

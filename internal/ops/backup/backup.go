@@ -68,7 +68,7 @@ func Run(ctx context.Context, h *host.Host, o Options) (*Result, error) {
 	if err := wait.lock(ctx); err != nil {
 		return nil, err
 	}
-	defer wait.unlock()
+	defer wait.unlock() //nolint:errcheck // closing a lock file loses nothing
 	// A run that was killed may have left files in the spool, and dockerd stopped.
 	r.to.sweep(ctx)
 	if err := r.outage.EnsureStarted(ctx); err != nil {

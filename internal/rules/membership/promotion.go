@@ -1,7 +1,7 @@
 package membership
 
 import (
-	"net"
+	"net" //nolint:depguard // only to parse addresses
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"

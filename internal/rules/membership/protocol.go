@@ -3,7 +3,7 @@ package membership
 import (
 	"errors"
 	"fmt"
-	"net"
+	"net" //nolint:depguard // only to parse addresses
 	"time"
 )
 
