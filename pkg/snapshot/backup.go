@@ -85,7 +85,7 @@ func Backup(ctx context.Context, o BackupOptions) (*Manifest, error) {
 	}
 	begin := time.Now()
 	if err := o.Store.Ready(ctx); err != nil {
-		return nil, fmt.Errorf("%w %s: %w", ErrStore, o.Store.URL(), err)
+		return nil, storeError(o.Store, err)
 	}
 	if err := precheck(ctx, &o); err != nil {
 		return nil, err

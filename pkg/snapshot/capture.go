@@ -1,11 +1,13 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/await"
@@ -109,8 +111,7 @@ func (c *capture) shouldRetry(err error, elapsed time.Duration) bool {
 }
 
 func isDamage(err error) bool {
-	damage := (*raftlog.DamageError)(nil)
-	return errors.As(err, &damage)
+	return errors.As(err, new(*raftlog.DamageError))
 }
 
 func rewind(f *os.File) error {
@@ -133,22 +134,17 @@ func (c *capture) publish(ctx context.Context, staged *Staged) error {
 	err = (&upload{c.Store, c.m, c.Recipients, c.Signer, c.Progress, c.begin}).put(ctx, func(w io.Writer) (err error) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		result := make(chan error, 1)
-		go func() {
-			err := c.verify(ctx, archive)
-			if err != nil {
+		var verifying sync.WaitGroup
+		verifying.Go(func() {
+			if verifyErr = c.verify(ctx, archive); verifyErr != nil {
 				cancel()
 			}
-			result <- err
-		}()
+		})
 		c.m.Files, err = staged.WriteTar(ctx, w, c.scratch)
-		verifyErr = <-result
+		verifying.Wait()
 		return errors.Join(verifyErr, err)
 	})
-	if verifyErr != nil {
-		return verifyErr
-	}
-	return err
+	return cmp.Or(verifyErr, err)
 }
 
 // verify replays the copy and fills in the manifest. If the key was rotated just

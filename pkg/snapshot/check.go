@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 )
 
 // Checker is a Store that can test everything a backup relies on.
@@ -46,12 +47,7 @@ func (r Report) Failed() bool { return r.has(CheckFail) }
 func (r Report) Warned() bool { return r.has(CheckWarn) }
 
 func (r Report) has(v Verdict) bool {
-	for _, f := range r {
-		if f.Verdict == v {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r, func(a Answer) bool { return a.Verdict == v })
 }
 
 // OK adds a test that passed.

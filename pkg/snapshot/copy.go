@@ -62,9 +62,9 @@ func writeArchive(ctx context.Context, from Store, m *Manifest, w io.Writer) err
 		return storeError(from, err)
 	}
 	defer r.Close()
-	passed := newDigest()
-	if _, err := io.CopyBuffer(io.MultiWriter(w, passed), r, make([]byte, copyBuffer)); err != nil {
+	got := newDigest()
+	if _, err := io.CopyBuffer(io.MultiWriter(w, got), r, make([]byte, copyBuffer)); err != nil {
 		return err
 	}
-	return sameDigest(m, passed)
+	return sameDigest(m, got)
 }

@@ -31,10 +31,7 @@ func ExtendLocks(ctx context.Context, s Store, plan *Plan, until time.Time) ([]N
 			names = append(names, k.Name)
 		}
 	}
-	if err := errors.Join(errs...); err != nil {
-		return names, storeError(s, err)
-	}
-	return names, nil
+	return names, storeError(s, errors.Join(errs...))
 }
 
 // extend ignores objects that were removed meanwhile.

@@ -27,15 +27,17 @@ func Load(ctx context.Context, s Store, name Name, trusted []string) (m *Manifes
 
 // readManifest returns the stored manifest of name with its signature.
 func readManifest(ctx context.Context, s Store, name Name) ([]byte, error) {
-	r, err := s.Get(ctx, name.Manifest())
+	return readObject(ctx, s, name.Manifest(), maxManifest+1)
+}
+
+// readObject reads at most limit bytes of an object.
+func readObject(ctx context.Context, s Store, object string, limit int64) ([]byte, error) {
+	r, err := s.Get(ctx, object)
 	if err != nil {
 		return nil, storeError(s, err)
 	}
-	data, err := io.ReadAll(io.LimitReader(r, maxManifest+1))
-	if err := errors.Join(err, r.Close()); err != nil {
-		return nil, storeError(s, err)
-	}
-	return data, nil
+	data, err := io.ReadAll(io.LimitReader(r, limit))
+	return data, storeError(s, errors.Join(err, r.Close()))
 }
 
 // tooLarge is an ErrMalformed with a reason.
@@ -70,8 +72,13 @@ var ErrDigest = errors.New("the archive is not the one that the manifest describ
 // needs no identity. It returns ErrDigest, ErrNotSealed, or an error of the
 // store.
 func Check(ctx context.Context, s Store, m *Manifest) error {
-	got, err := hashObject(ctx, s, m.Name.Archive())
+	r, err := s.Get(ctx, m.Name.Archive())
 	if err != nil {
+		return storeError(s, err)
+	}
+	got := newDigest()
+	_, err = io.CopyBuffer(got, r, make([]byte, copyBuffer))
+	if err := errors.Join(err, r.Close()); err != nil {
 		return storeError(s, err)
 	}
 	return sameDigest(m, got)
@@ -183,7 +190,13 @@ func (l *limitedWriter) Write(p []byte) (int, error) {
 
 // matches compares every file of the archive with its digest in the manifest.
 func (a *Archive) matches(files []File) error {
-	if n := a.fileCount(); n != len(files) {
+	n := 0
+	for _, node := range a.nodes {
+		if node.header.Typeflag == tar.TypeReg {
+			n++
+		}
+	}
+	if n != len(files) {
 		return fmt.Errorf("%d files of %d: %w", n, len(files), ErrDigest)
 	}
 	for _, want := range files {
@@ -196,16 +209,6 @@ func (a *Archive) matches(files []File) error {
 		}
 	}
 	return nil
-}
-
-func (a *Archive) fileCount() int {
-	n := 0
-	for _, node := range a.nodes {
-		if node.header.Typeflag == tar.TypeReg {
-			n++
-		}
-	}
-	return n
 }
 
 func (a *Archive) hash(name string) (*digest, error) {

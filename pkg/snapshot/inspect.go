@@ -95,7 +95,7 @@ func (i *inspector) run() error {
 	i.checkState()
 	i.checkCertificates()
 	for _, f := range i.report.Findings {
-		if f.Status.severity() > i.report.Verdict.severity() && f.Status.severity() > StatusWarning.severity() {
+		if f.Status.severity() > max(i.report.Verdict.severity(), StatusWarning.severity()) {
 			i.report.Verdict = f.Status
 		}
 	}
@@ -132,13 +132,7 @@ func (i *inspector) openKey() error {
 		return nil
 	}
 	i.nodeKey, i.keyErr = OpenNodeKey(i.fsys, i.o.Key)
-	format := (*unlock.FormatError)(nil)
-	for _, known := range []error{raftlog.ErrNotSwarmDir, unlock.ErrLocked, unlock.ErrWrongKey} {
-		if errors.Is(i.keyErr, known) {
-			return nil
-		}
-	}
-	if errors.As(i.keyErr, &format) {
+	if isAny(i.keyErr, raftlog.ErrNotSwarmDir, unlock.ErrLocked, unlock.ErrWrongKey) || errors.As(i.keyErr, new(*unlock.FormatError)) {
 		return nil
 	}
 	return i.keyErr

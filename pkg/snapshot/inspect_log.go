@@ -87,12 +87,11 @@ func (i *inspector) checkRaftSnapshot() {
 	switch {
 	case base.Index == 0 && i.damage != nil:
 		i.note(check, StatusOK, "none before the damage")
-		return
 	case base.Index == 0:
 		i.note(check, StatusOK, "none yet: the log begins with the swarm")
-		return
+	default:
+		i.note(check, StatusOK, "%s holds everything up to index %d, term %d", base.File, base.Index, base.Term)
 	}
-	i.note(check, StatusOK, "%s holds everything up to index %d, term %d", base.File, base.Index, base.Term)
 }
 
 // unannounced returns the raft snapshots newer than the last one with a marker
@@ -127,13 +126,12 @@ func (i *inspector) checkCommit() {
 // checkKey checks that the node key opens, and the log with it.
 func (i *inspector) checkKey() {
 	const check = "node-key"
-	format := (*unlock.FormatError)(nil)
 	switch {
 	case i.log.Unencrypted():
 		i.note(check, StatusOK, "not needed: Docker 1.12 did not encrypt its log")
 	case i.o.NoKey:
 		i.note(check, StatusSkipped, "not opened, as asked")
-	case errors.As(i.keyErr, &format), errors.Is(i.keyErr, raftlog.ErrNotSwarmDir):
+	case errors.As(i.keyErr, new(*unlock.FormatError)), errors.Is(i.keyErr, raftlog.ErrNotSwarmDir):
 		i.note(check, StatusDamaged, "%v", i.keyErr)
 	case i.keyErr != nil:
 		i.note(check, StatusLocked, "%v", i.keyErr)
@@ -157,9 +155,8 @@ func (i *inspector) keyState() string {
 }
 
 func (i *inspector) checkReplay() {
-	damage := (*raftlog.DamageError)(nil)
-	switch {
-	case i.read.Err != nil && errors.As(i.read.Err, &damage):
+	switch damage, damaged := errors.AsType[*raftlog.DamageError](i.read.Err); {
+	case damaged:
 		i.damaged("decryption", damage)
 	case i.read.Err != nil:
 		i.note("decryption", StatusDamaged, "%v", i.read.Err)

@@ -25,10 +25,8 @@ type latest struct {
 
 // head is the newest good snapshot of one manager.
 type head struct {
-	m      *Manifest
-	all    []Entry // of the manager, oldest first
-	passed []Skipped
-	err    error
+	m   *Manifest
+	all []Entry // of the manager, oldest first
 }
 
 func (l *latest) find(ctx context.Context) (Found, error) {
@@ -71,26 +69,21 @@ func (l *latest) newest(skipped []Skipped) Found {
 // heads returns the newest first. It skips snapshots from after now, unless now
 // is zero.
 func (l *latest) heads(ctx context.Context, now time.Time) (heads []head, skipped []Skipped, err error) {
-	found := make([]head, len(l.managers))
-	inParallel(len(l.managers), func(i int) { found[i] = l.head(ctx, l.managers[i], now) })
-	for _, h := range found {
-		if h.err != nil {
-			return nil, nil, h.err
+	found, o := make([]Newest, len(l.managers)), NewestOptions{Trusted: l.o.Trusted, Now: now}
+	inParallel(len(found), func(i int) { found[i] = findNewest(ctx, l.store, l.managers[i], o) })
+	for i, n := range found {
+		if n.Err != nil {
+			return nil, nil, n.Err
 		}
-		skipped = append(skipped, h.passed...)
-		if h.m != nil {
-			heads = append(heads, h)
+		skipped = append(skipped, n.Passed...)
+		if n.Manifest != nil {
+			heads = append(heads, head{n.Manifest, l.managers[i]})
 		}
 	}
 	slices.SortFunc(heads, func(a, b head) int {
 		return cmp.Or(b.m.Name.Time().Compare(a.m.Name.Time()), comparePosition(b.m, a.m), cmp.Compare(a.m.Name, b.m.Name))
 	})
 	return heads, skipped, nil
-}
-
-func (l *latest) head(ctx context.Context, all []Entry, now time.Time) head {
-	n := findNewest(ctx, l.store, all, NewestOptions{Trusted: l.o.Trusted, Now: now})
-	return head{m: n.Manifest, all: all, passed: n.Passed, err: n.Err}
 }
 
 // choose returns the newest head that does not lag. The head that goes furthest
@@ -158,3 +151,50 @@ func (l *latest) lastBefore(ctx context.Context, all []Entry, then time.Time) (*
 	}
 	return nil, nil
 }
+
+// headNotes describes the heads that are newer than m, or go further.
+func (m *Manifest) headNotes(heads []head) []string {
+	var notes []string
+	for _, h := range heads {
+		age := h.m.Name.Time().Sub(m.Name.Time())
+		switch {
+		case comparePosition(h.m, m) > 0:
+			notes = append(notes, fmt.Sprintf("%s, %s, ends at %s, beyond %s at %s: it is of a history that a recovery ended, or the manager of the newer one was cut off",
+				h.m.Name, describeAge(age), describeEnd(h.m), m.Name, describeEnd(m)))
+		case age > 0:
+			notes = append(notes, fmt.Sprintf("%s, %s, ends at %s, before %s at %s: its manager lags behind, or was cut off",
+				h.m.Name, describeAge(age), describeEnd(h.m), m.Name, describeEnd(m)))
+		}
+	}
+	return notes
+}
+
+func describeAge(age time.Duration) string {
+	if age < 0 {
+		return formatDuration(-age) + " older"
+	}
+	return formatDuration(age) + " newer"
+}
+
+func (f *Found) addSkipped(skipped []Skipped, now time.Time) {
+	var why []error
+	for _, p := range skipped {
+		if !p.Name.Time().After(f.Name.Time()) {
+			continue
+		}
+		f.Notes = append(f.Notes, fmt.Sprintf("%s is skipped: %v", p.Name, p))
+		if !p.isSkippedByListing() {
+			why = append(why, p)
+		}
+	}
+	f.Passed = errors.Join(why...)
+	if ahead := f.Name.Time().Sub(now); ahead > maxClockSkew {
+		f.Notes = append(f.Notes, fmt.Sprintf("%s lies %s in the future, as all others do: is the clock of this host right?", f.Name, formatDuration(ahead)))
+	}
+}
+
+// isSkippedByListing reports whether the listing alone was enough to skip it,
+// without its manifest.
+func (p Skipped) isSkippedByListing() bool { return isAny(p.Err, ErrFuture, ErrMarkedBad) }
+
+func formatDuration(d time.Duration) string { return d.Round(time.Second).String() }

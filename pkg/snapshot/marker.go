@@ -48,20 +48,13 @@ func putMarker(ctx context.Context, s Store, object string, m Marker) error {
 		_, err := w.Write(append(data, '\n'))
 		return err
 	})
-	if err != nil {
-		return storeError(s, err)
-	}
-	return nil
+	return storeError(s, err)
 }
 
 func getMarker(ctx context.Context, s Store, name Name, object string) (Marker, error) {
-	r, err := s.Get(ctx, object)
+	data, err := readObject(ctx, s, object, maxMarker)
 	if err != nil {
-		return Marker{Name: name}, storeError(s, err)
-	}
-	data, err := io.ReadAll(io.LimitReader(r, maxMarker))
-	if err := errors.Join(err, r.Close()); err != nil {
-		return Marker{Name: name}, storeError(s, err)
+		return Marker{Name: name}, err
 	}
 	file := markerFile{}
 	if err := json.Unmarshal(data, &file); err != nil {
@@ -75,18 +68,17 @@ func getMarker(ctx context.Context, s Store, name Name, object string) (Marker, 
 
 // markers reads the markers that the listing shows, in its order. A marker that
 // cannot be read is in the error, and in the result with its name only.
-func markers(ctx context.Context, s Store, prefix string, object func(Entry) string) ([]Marker, error) {
+func markers(ctx context.Context, s Store, prefix string, has func(Entry) bool, object func(Name) string) ([]Marker, error) {
 	entries, err := Entries(ctx, s, prefix)
 	if err != nil {
 		return nil, err
 	}
 	found, unread := []Marker{}, []error(nil)
 	for _, e := range entries {
-		name := object(e)
-		if name == "" {
+		if !has(e) {
 			continue
 		}
-		m, err := getMarker(ctx, s, e.Name, name)
+		m, err := getMarker(ctx, s, e.Name, object(e.Name))
 		if errors.Is(err, ErrNotExist) { // removed since
 			continue
 		}

@@ -56,10 +56,7 @@ func (n Name) Node() string { return n.part(1) }
 // Time returns when the copy began, in UTC, or the zero time for a malformed
 // name.
 func (n Name) Time() time.Time {
-	at, err := time.Parse(timeLayout, n.part(2))
-	if err != nil {
-		return time.Time{}
-	}
+	at, _ := time.Parse(timeLayout, n.part(2))
 	return at
 }
 

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/klauspost/compress/zstd"
 )
@@ -29,14 +30,14 @@ func newPacker(dst io.Writer) (*packer, error) {
 }
 
 func (p *packer) Write(data []byte) (int, error) {
-	for rest := data; len(rest) > 0; {
-		block := rest[:min(len(rest), maxBlock)]
-		rest = rest[len(block):]
+	written := 0
+	for block := range slices.Chunk(data, maxBlock) {
 		if err := p.write(block); err != nil {
-			return len(data) - len(rest) - len(block), err
+			return written, err
 		}
+		written += len(block)
 	}
-	return len(data), nil
+	return written, nil
 }
 
 func (p *packer) write(block []byte) error {

@@ -32,22 +32,14 @@ func protect(ctx context.Context, s Store, m Marker) error {
 
 // Unprotect removes the keep marker. A missing marker is no error.
 func Unprotect(ctx context.Context, s Store, name Name) error {
-	if err := s.Delete(ctx, name.keep()); err != nil {
-		return storeError(s, err)
-	}
-	return nil
+	return storeError(s, s.Delete(ctx, name.keep()))
 }
 
 // Protections reads the keep markers of all snapshots whose name begins with
 // prefix. A marker that cannot be read is in the error, and in the list with its
 // name only.
 func Protections(ctx context.Context, s Store, prefix string) ([]Marker, error) {
-	return markers(ctx, s, prefix, func(e Entry) string {
-		if e.Protected {
-			return e.Name.keep()
-		}
-		return ""
-	})
+	return markers(ctx, s, prefix, func(e Entry) bool { return e.Protected }, Name.keep)
 }
 
 func checkExists(ctx context.Context, s Store, name Name) error {

@@ -44,7 +44,7 @@ func (d *upload) put(ctx context.Context, fill func(io.Writer) error) error {
 // send stores the archive and fills in its size and digest. It returns the echo
 // to compare the stored archive with.
 func (d *upload) send(ctx context.Context, fill func(io.Writer) error) (*echo, error) {
-	written, sent := newDigest(), newEcho()
+	written, sent := newDigest(), new(echo)
 	err := d.store.Put(ctx, d.m.Name.Archive(), func(w io.Writer) error {
 		return seal(io.MultiWriter(w, written, sent), d.to, fill)
 	})
@@ -79,7 +79,7 @@ func (d *upload) confirm(ctx context.Context, sent *echo) (err error) {
 var errArchiveGone = errors.New("the archive was removed before its manifest was there: try again")
 
 func putManifest(ctx context.Context, s Store, name Name, signed []byte) error {
-	sent := newEcho()
+	sent := new(echo)
 	err := s.Put(ctx, name.Manifest(), func(w io.Writer) error {
 		_, err := io.MultiWriter(w, sent).Write(signed)
 		return err
@@ -106,8 +106,6 @@ type echo struct {
 	head []byte
 }
 
-func newEcho() *echo { return &echo{} }
-
 func (e *echo) Write(p []byte) (int, error) {
 	e.size += int64(len(p))
 	e.head = append(e.head, p[:min(len(p), len(ageMagic)-len(e.head))]...)
@@ -123,7 +121,7 @@ func (e *echo) checkReadBack(ctx context.Context, s Store, name string) error {
 	if err != nil {
 		return err
 	}
-	back := newEcho()
+	back := new(echo)
 	back.hash.SetSeed(e.hash.Seed())
 	_, err = io.CopyBuffer(back, r, make([]byte, copyBuffer))
 	if err := errors.Join(err, r.Close()); err != nil {
@@ -138,16 +136,10 @@ func (e *echo) checkReadBack(ctx context.Context, s Store, name string) error {
 	return nil
 }
 
-func hashObject(ctx context.Context, s Store, name string) (*digest, error) {
-	r, err := s.Get(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	d := newDigest()
-	_, err = io.CopyBuffer(d, r, make([]byte, copyBuffer))
-	return d, errors.Join(err, r.Close())
-}
-
+// storeError adds ErrStore and the URL to an error. It returns nil for nil.
 func storeError(s Store, err error) error {
+	if err == nil {
+		return nil
+	}
 	return fmt.Errorf("%w %s: %w", ErrStore, s.URL(), err)
 }

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -84,9 +85,7 @@ func resealTo(ctx context.Context, o ResealOptions, plain *os.File) (*Manifest, 
 	m := *o.Manifest
 	m.Recipients = o.Recipients.Names()
 	m.Resealed = &Resealed{At: time.Now().UTC().Truncate(time.Millisecond), SealedSHA256: m.SealedSHA256, SignedBy: o.SignedBy}
-	if o.Tool != "" {
-		m.Tool = o.Tool
-	}
+	m.Tool = cmp.Or(o.Tool, m.Tool)
 	d := &upload{store: o.To, m: &m, to: o.Recipients, signer: o.Signer, progress: o.Progress}
 	o.Progress("seal and store " + string(m.Name))
 	err := d.put(ctx, func(w io.Writer) error {

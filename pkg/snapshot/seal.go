@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -76,18 +77,15 @@ func seal(dst io.Writer, to *Recipients, fill func(io.Writer) error) error {
 // same time.
 func pipe(dst io.Writer, fill func(io.Writer) error) error {
 	r, w := io.Pipe()
-	passed := make(chan error, 1)
+	copied := make(chan error, 1)
 	go func() {
 		_, err := io.CopyBuffer(dst, r, make([]byte, copyBuffer))
 		r.CloseWithError(err)
-		passed <- err
+		copied <- err
 	}()
 	err := fill(w)
 	w.CloseWithError(err)
-	if copyErr := <-passed; copyErr != nil {
-		return copyErr
-	}
-	return err
+	return cmp.Or(<-copied, err)
 }
 
 // unseal writes the plaintext of src to dst. It returns ErrDamaged for data that

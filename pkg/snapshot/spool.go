@@ -54,10 +54,9 @@ func Drain(ctx context.Context, spool Store, stores []Store, trusted []string) (
 func deliver(ctx context.Context, spool, to Store, names []Name, trusted []string) Delivery {
 	d := Delivery{URL: to.URL()}
 	if len(names) > 0 {
-		d.Err = to.Ready(ctx)
+		d.Err = storeError(to, to.Ready(ctx))
 	}
 	if d.Err != nil {
-		d.Err = storeError(to, d.Err)
 		return d
 	}
 	var failed []error

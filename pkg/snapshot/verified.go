@@ -136,22 +136,14 @@ func IsCorrupt(err error) bool {
 func Record(ctx context.Context, s Store, name Name, outcome error, full bool, by string) (marked bool, err error) {
 	switch {
 	case outcome == nil && full:
-		err = s.Delete(ctx, name.bad())
+		return false, storeError(s, s.Delete(ctx, name.bad()))
 	case IsCorrupt(outcome):
 		err = putMarker(ctx, s, name.bad(), Marker{Name: name, Reason: shorten(outcome), By: by})
-		return err == nil || errors.Is(err, ErrExist), ignoreExist(err)
+		if err == nil || errors.Is(err, ErrExist) {
+			return true, nil
+		}
 	}
-	if err != nil {
-		return false, storeError(s, err)
-	}
-	return false, nil
-}
-
-func ignoreExist(err error) error {
-	if errors.Is(err, ErrExist) {
-		return nil
-	}
-	return err
+	return false, err
 }
 
 // shorten cuts the text of err to fit into a marker.
@@ -163,10 +155,5 @@ func shorten(err error) string {
 // Failures reads the bad markers of all snapshots whose name begins with prefix,
 // like Protections reads the keep markers.
 func Failures(ctx context.Context, s Store, prefix string) ([]Marker, error) {
-	return markers(ctx, s, prefix, func(e Entry) string {
-		if e.Bad {
-			return e.Name.bad()
-		}
-		return ""
-	})
+	return markers(ctx, s, prefix, func(e Entry) bool { return e.Bad }, Name.bad)
 }

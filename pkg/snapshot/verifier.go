@@ -17,11 +17,18 @@ func VerifierOf(signer string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	private, err := signingKey(signer)
-	if err != nil {
-		return "", err
+	// The signer is PRIVATE+KEY+NAME+HASH+KEY, where KEY is a byte for the algorithm and a
+	// seed (golang.org/x/mod/sumdb/note). NAME never contains a plus.
+	const keyField, ed25519Alg = 4, 1
+	fields := strings.SplitN(signer, "+", keyField+1)
+	if len(fields) <= keyField {
+		return "", errMalformedSigner
 	}
-	public, ok := private.Public().(ed25519.PublicKey)
+	key, err := base64.StdEncoding.DecodeString(fields[keyField])
+	if err != nil || len(key) != 1+ed25519.SeedSize || key[0] != ed25519Alg {
+		return "", errMalformedSigner
+	}
+	public, ok := ed25519.NewKeyFromSeed(key[1:]).Public().(ed25519.PublicKey)
 	if !ok {
 		return "", errMalformedSigner
 	}
@@ -33,19 +40,3 @@ func VerifierOf(signer string) (string, error) {
 }
 
 var errMalformedSigner = errors.New("parse signing key: malformed")
-
-// signingKey reads PRIVATE+KEY+NAME+HASH+KEY, where KEY is a byte for the
-// algorithm and a seed (golang.org/x/mod/sumdb/note). NAME never contains a
-// plus.
-func signingKey(signer string) (ed25519.PrivateKey, error) {
-	const keyField, ed25519Alg = 4, 1
-	fields := strings.SplitN(signer, "+", keyField+1)
-	if len(fields) <= keyField {
-		return nil, errMalformedSigner
-	}
-	key, err := base64.StdEncoding.DecodeString(fields[keyField])
-	if err != nil || len(key) != 1+ed25519.SeedSize || key[0] != ed25519Alg {
-		return nil, errMalformedSigner
-	}
-	return ed25519.NewKeyFromSeed(key[1:]), nil
-}

@@ -64,22 +64,29 @@ type VerifiedDir struct {
 // The key can cause unlock.ErrLocked and unlock.ErrWrongKey, the log
 // *raftlog.DamageError, the certificates ErrIncomplete and ErrMismatch. Other
 // errors are those of raftlog.Open and Log.State.
-func VerifyDir(fsys fs.FS, key unlock.Key) (*VerifiedDir, error) { return verifyDir(fsys, key, replay) }
+func VerifyDir(fsys fs.FS, key unlock.Key) (*VerifiedDir, error) { return verifyDir(fsys, key, false) }
 
 // VerifyDamagedDir is VerifyDir for a log that may be damaged after its
 // beginning. It verifies the part before the damage, which Log.Damage locates.
 func VerifyDamagedDir(fsys fs.FS, key unlock.Key) (*VerifiedDir, error) {
-	return verifyDir(fsys, key, replayDamaged)
+	return verifyDir(fsys, key, true)
 }
 
-func verifyDir(fsys fs.FS, key unlock.Key, replay func(fs.FS, raftlog.Decrypter) (*raftlog.Log, *raftlog.State, error)) (*VerifiedDir, error) {
+func verifyDir(fsys fs.FS, key unlock.Key, allowDamage bool) (*VerifiedDir, error) {
 	nodeKey, err := OpenNodeKey(fsys, key)
 	if err != nil {
 		return nil, err
 	}
-	log, state, err := replay(fsys, nodeKey.DEKs())
+	v, err := raftlog.Verify(fsys, nodeKey.DEKs())
 	if err != nil {
 		return nil, err
+	}
+	log, state := v.Log, v.State
+	if damage := log.Damage(); damage != nil && !allowDamage {
+		return nil, damage
+	}
+	if v.Err != nil {
+		return nil, v.Err
 	}
 	if log.Unencrypted() && nodeKey.Locked() { // autolock came after the encryption of logs
 		return nil, fmt.Errorf("an unencrypted log beside a locked node key: %w", ErrMismatch)
@@ -104,26 +111,6 @@ func verifyDir(fsys fs.FS, key unlock.Key, replay func(fs.FS, raftlog.Decrypter)
 		c.KeyFingerprint = key.Fingerprint()
 	}
 	return &VerifiedDir{c, log, state, nodeKey}, nil
-}
-
-// replay treats any damage as an error.
-func replay(fsys fs.FS, deks raftlog.Decrypter) (*raftlog.Log, *raftlog.State, error) {
-	v, err := raftlog.Verify(fsys, deks)
-	if err != nil {
-		return nil, nil, err
-	}
-	if damage := v.Log.Damage(); damage != nil {
-		return nil, nil, damage
-	}
-	return v.Log, v.State, v.Err
-}
-
-func replayDamaged(fsys fs.FS, deks raftlog.Decrypter) (*raftlog.Log, *raftlog.State, error) {
-	v, err := raftlog.Verify(fsys, deks)
-	if err != nil {
-		return nil, nil, err
-	}
-	return v.Log, v.State, v.Err
 }
 
 // OpenNodeKey opens the node key of the swarm directory at the root of fsys.

@@ -38,9 +38,7 @@ func testNames(t *testing.T, s snapshot.Store) {
 	}
 	slices.Sort(names)
 	for _, name := range names {
-		if err := s.Put(t.Context(), name, data([]byte(name))); err != nil {
-			t.Fatal(err)
-		}
+		put(t, s, name, []byte(name))
 	}
 	for _, name := range names {
 		if got := get(t, s, name); string(got) != name {
@@ -77,12 +75,10 @@ func testLarge(t *testing.T, s snapshot.Store) {
 
 func inPieces(b []byte) func(io.Writer) error {
 	return func(w io.Writer) error {
-		for rest := b; len(rest) > 0; {
-			n := min(len(rest), 123457)
-			if _, err := w.Write(rest[:n]); err != nil {
+		for piece := range slices.Chunk(b, 123457) {
+			if _, err := w.Write(piece); err != nil {
 				return err
 			}
-			rest = rest[n:]
 		}
 		return nil
 	}
@@ -112,9 +108,7 @@ func testPutMeanwhile(t *testing.T, s snapshot.Store) {
 
 func testConcurrentGets(t *testing.T, s snapshot.Store) {
 	want := Random(3, 2<<20)
-	if err := s.Put(t.Context(), "c/n/1", data(want)); err != nil {
-		t.Fatal(err)
-	}
+	put(t, s, "c/n/1", want)
 	var wg sync.WaitGroup
 	for range 16 {
 		wg.Go(func() {
@@ -134,9 +128,7 @@ func testConcurrentGets(t *testing.T, s snapshot.Store) {
 
 func testGetClosedEarly(t *testing.T, s snapshot.Store) {
 	want := Random(4, 2<<20)
-	if err := s.Put(t.Context(), "c/n/1", data(want)); err != nil {
-		t.Fatal(err)
-	}
+	put(t, s, "c/n/1", want)
 	for range 20 {
 		r, err := s.Get(t.Context(), "c/n/1")
 		if err != nil {

@@ -15,9 +15,7 @@ func testLock(t *testing.T, s snapshot.Store) {
 	if !ok {
 		return
 	}
-	if err := s.Put(t.Context(), "c/n/1", data([]byte("x"))); err != nil {
-		t.Fatal(err)
-	}
+	put(t, s, "c/n/1", []byte("x"))
 	wantLock(t, locker, time.Time{})
 	soon := time.Now().Add(3 * time.Second).Truncate(time.Second)
 	err := locker.Lock(t.Context(), "c/n/1", soon)

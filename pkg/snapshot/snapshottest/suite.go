@@ -51,9 +51,7 @@ func testReady(t *testing.T, s snapshot.Store) {
 func testPutGet(t *testing.T, s snapshot.Store) {
 	for _, size := range []int{0, 1, 1 << 20} {
 		name, want := fmt.Sprintf("c/n/%d", size), bytes.Repeat([]byte("x"), size)
-		if err := s.Put(t.Context(), name, data(want)); err != nil {
-			t.Fatal(err)
-		}
+		put(t, s, name, want)
 		if got := get(t, s, name); !bytes.Equal(got, want) {
 			t.Errorf("%s: got %d bytes", name, len(got))
 		}
@@ -64,9 +62,7 @@ func testPutGet(t *testing.T, s snapshot.Store) {
 }
 
 func testWriteOnce(t *testing.T, s snapshot.Store) {
-	if err := s.Put(t.Context(), "c/n/1", data([]byte("first"))); err != nil {
-		t.Fatal(err)
-	}
+	put(t, s, "c/n/1", []byte("first"))
 	if err := s.Put(t.Context(), "c/n/1", data([]byte("second"))); !errors.Is(err, snapshot.ErrExist) {
 		t.Errorf("second put: %v", err)
 	}
@@ -123,9 +119,7 @@ func testCanceledPut(t *testing.T, s snapshot.Store) {
 
 func testList(t *testing.T, s snapshot.Store) {
 	for _, name := range []string{"b/n/2", "a/n/1", "a-b/n/1", "a.b/n/1", "a/n/2", "ab/n/1", "a/n/1.json"} {
-		if err := s.Put(t.Context(), name, data([]byte(name))); err != nil {
-			t.Fatal(err)
-		}
+		put(t, s, name, []byte(name))
 	}
 	wantList(t, s, "", "a-b/n/1", "a.b/n/1", "a/n/1", "a/n/1.json", "a/n/2", "ab/n/1", "b/n/2")
 	wantList(t, s, "a/", "a/n/1", "a/n/1.json", "a/n/2")
@@ -140,9 +134,7 @@ func testList(t *testing.T, s snapshot.Store) {
 }
 
 func testDelete(t *testing.T, s snapshot.Store) {
-	if err := s.Put(t.Context(), "c/n/1", data([]byte("x"))); err != nil {
-		t.Fatal(err)
-	}
+	put(t, s, "c/n/1", []byte("x"))
 	for range 2 {
 		if err := s.Delete(t.Context(), "c/n/1"); err != nil {
 			t.Fatal(err)
@@ -156,9 +148,7 @@ func testDelete(t *testing.T, s snapshot.Store) {
 
 // Directories are not objects.
 func testDeletePrefix(t *testing.T, s snapshot.Store) {
-	if err := s.Put(t.Context(), "c/n/1", data([]byte("x"))); err != nil {
-		t.Fatal(err)
-	}
+	put(t, s, "c/n/1", []byte("x"))
 	for _, name := range []string{"c", "c/n"} {
 		if err := s.Delete(t.Context(), name); err != nil {
 			t.Errorf("delete of a prefix: %v", err)
@@ -174,6 +164,13 @@ func data(b []byte) func(io.Writer) error {
 	return func(w io.Writer) error {
 		_, err := w.Write(b)
 		return err
+	}
+}
+
+func put(t *testing.T, s snapshot.Store, name string, content []byte) {
+	t.Helper()
+	if err := s.Put(t.Context(), name, data(content)); err != nil {
+		t.Fatal(err)
 	}
 }
 
