@@ -46,7 +46,11 @@ func (f *keyFile) decryptBody(key Key) ([]byte, error) {
 		return f.block.Bytes, nil
 	}
 	if f.format == FormatPKCS8 {
-		return f.decryptPKCS8(key)
+		sealed, err := parsePBES2(f.block.Bytes)
+		if err != nil {
+			return nil, f.bodyError(err.Error())
+		}
+		return sealed.open(key.kek())
 	}
 	//nolint:staticcheck // SA1019: the engine's file format is RFC 1423, deprecated or not
 	der, err := x509.DecryptPEMBlock(f.block, key.kek())
@@ -59,14 +63,6 @@ func (f *keyFile) decryptBody(key Key) ([]byte, error) {
 	return der, nil
 }
 
-func (f *keyFile) decryptPKCS8(key Key) ([]byte, error) {
-	sealed, err := parsePBES2(f.block.Bytes)
-	if err != nil {
-		return nil, f.bodyError(err.Error())
-	}
-	return sealed.open(key.kek())
-}
-
 func plainBlock(format string, der []byte) *pem.Block {
 	name := typePKCS8
 	if format == FormatPKCS1 {
@@ -77,7 +73,11 @@ func plainBlock(format string, der []byte) *pem.Block {
 
 func lockedBlock(format string, der []byte, key Key) (*pem.Block, error) {
 	if format == FormatPKCS8 {
-		return lockedPKCS8Block(der, key)
+		sealed, err := sealPBES2(der, key.kek())
+		if err != nil {
+			return nil, fmt.Errorf("encrypt key body: %v", err)
+		}
+		return &pem.Block{Type: typePKCS8Locked, Headers: map[string]string{}, Bytes: sealed}, nil
 	}
 	//nolint:staticcheck // SA1019: the engine's file format is RFC 1423, deprecated or not
 	block, err := x509.EncryptPEMBlock(rand.Reader, typeSEC1, der, key.kek(), x509.PEMCipherAES256)
@@ -85,14 +85,6 @@ func lockedBlock(format string, der []byte, key Key) (*pem.Block, error) {
 		return nil, fmt.Errorf("encrypt key body: %v", err)
 	}
 	return block, nil
-}
-
-func lockedPKCS8Block(der []byte, key Key) (*pem.Block, error) {
-	sealed, err := sealPBES2(der, key.kek())
-	if err != nil {
-		return nil, fmt.Errorf("encrypt key body: %v", err)
-	}
-	return &pem.Block{Type: typePKCS8Locked, Headers: map[string]string{}, Bytes: sealed}, nil
 }
 
 func (f *keyFile) bodyError(what string) *FormatError {

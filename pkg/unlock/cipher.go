@@ -40,12 +40,8 @@ func (r *record) checkFernet() error {
 	return nil
 }
 
-// open tries the keys in turn. Its only error is ErrCannotDecrypt.
-func (r *record) open(keys ...secret) ([]byte, error) {
-	return r.appendOpen(nil, keys...)
-}
-
-// appendOpen is open that appends to dst. It skips nil keys.
+// appendOpen tries the keys in turn, except nil ones, and appends the plaintext to dst.
+// Its only error is ErrCannotDecrypt.
 func (r *record) appendOpen(dst []byte, keys ...secret) ([]byte, error) {
 	if r.algorithm == algorithmNone {
 		return append(dst, r.data...), nil
@@ -75,23 +71,15 @@ func (r *record) openWith(dst []byte, key secret) ([]byte, bool) {
 func seal(algorithm uint64, plain []byte, key secret) (*record, error) {
 	switch algorithm {
 	case algorithmSecretbox:
-		return sealSecretbox(plain, key), nil
+		nonce := randomBytes(nonceSize)
+		data := secretbox.Seal(nil, plain, (*[nonceSize]byte)(nonce), key.array())
+		return &record{algorithm: algorithm, data: data, nonce: nonce}, nil
 	case algorithmFernet:
-		return sealFernet(plain, key)
+		data, err := fernet.EncryptAndSign(plain, (*fernet.Key)(key.array()))
+		if err != nil {
+			return nil, fmt.Errorf("seal Fernet token: %v", err)
+		}
+		return &record{algorithm: algorithm, data: data}, nil
 	}
 	return &record{data: plain}, nil
-}
-
-func sealSecretbox(plain []byte, key secret) *record {
-	nonce := randomBytes(nonceSize)
-	data := secretbox.Seal(nil, plain, (*[nonceSize]byte)(nonce), key.array())
-	return &record{algorithm: algorithmSecretbox, data: data, nonce: nonce}
-}
-
-func sealFernet(plain []byte, key secret) (*record, error) {
-	data, err := fernet.EncryptAndSign(plain, (*fernet.Key)(key.array()))
-	if err != nil {
-		return nil, fmt.Errorf("seal Fernet token: %v", err)
-	}
-	return &record{algorithm: algorithmFernet, data: data}, nil
 }

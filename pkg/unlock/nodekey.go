@@ -101,7 +101,7 @@ func (f *keyFile) openDEK(name string, r *record, key Key) (secret, error) {
 	if r == nil {
 		return nil, nil
 	}
-	dek, err := r.open(key.secrets()...)
+	dek, err := r.appendOpen(nil, key.kek)
 	if err != nil {
 		return nil, ErrWrongKey
 	}
@@ -109,13 +109,6 @@ func (f *keyFile) openDEK(name string, r *record, key Key) (secret, error) {
 		return nil, f.headerError(name, fmt.Sprintf("its DEK has %d bytes, not %d", len(dek), keySize))
 	}
 	return hide(dek), nil
-}
-
-func (k Key) secrets() []secret {
-	if k.IsZero() {
-		return nil
-	}
-	return []secret{k.kek}
 }
 
 func (f *keyFile) usesFernet() bool {

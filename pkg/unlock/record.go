@@ -80,20 +80,11 @@ func readField(b []byte) (tag uint64, value []byte, n int) {
 	case tagAlgorithm:
 		return tag, b[n : n+m], n + m
 	case tagData, tagNonce:
-		value, ok := splitAt(b[n+m:], size)
-		if !ok {
-			return 0, nil, 0
+		if rest := b[n+m:]; size <= uint64(len(rest)) {
+			return tag, rest[:size:size], n + m + int(size)
 		}
-		return tag, value, n + m + len(value)
 	}
 	return 0, nil, 0
-}
-
-func splitAt(b []byte, size uint64) ([]byte, bool) {
-	if size > uint64(len(b)) {
-		return nil, false
-	}
-	return b[:size:size], true
 }
 
 func (r *record) check() error {
