@@ -99,7 +99,11 @@ func (a *agents) restartAgent(names ...string) {
 // hears waits until an agent has the words of others from now on.
 func (a *agents) hears(name string, others ...string) {
 	a.Helper()
-	from := time.Now()
+	a.hearsSince(time.Now(), name, others...)
+}
+
+func (a *agents) hearsSince(from time.Time, name string, others ...string) {
+	a.Helper()
 	a.reportOf(name, "the words of the others", func(r health.Report) bool {
 		heard := 0
 		for _, m := range r.Quorum.Managers {
@@ -116,8 +120,9 @@ func (a *agents) hears(name string, others ...string) {
 // hearEachOther waits until the agents of m1 and another manager reach each other.
 func (a *agents) hearEachOther(other string) {
 	a.Helper()
-	a.hears("m1", other)
-	a.hears(other, "m1")
+	from := time.Now()
+	a.hearsSince(from, "m1", other)
+	a.hearsSince(from, other, "m1")
 }
 
 // watchForRefusals fails the test if m1 and m3 refuse each other before end is called. A

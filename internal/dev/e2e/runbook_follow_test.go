@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
-	"time"
 
 	"github.com/moby/moby/client"
 
@@ -111,28 +110,13 @@ var gossipClosed = regexp.MustCompile(`port 7946/tcp of (\S+) is closed`)
 // that finding says to restart dockerd there, so the test does.
 func (r *runbook) awaitQuorumLine(what string, run func() (out string, ok bool)) {
 	r.Helper()
-	const maxRestarts, gossipTimeout = 8, 30 * time.Second
-	for restarts := 0; ; restarts++ {
-		closed, since, ok := "", time.Now(), false
-		r.waitFor(what, func() bool {
-			var out, name string
-			out, ok = run()
-			if found := gossipClosed.FindStringSubmatch(out); found != nil {
-				name = found[1]
-			}
-			if name == "" || name != closed {
-				closed, since = name, time.Now()
-			}
-			return ok || time.Since(since) > gossipTimeout
-		})
-		if ok {
-			return
+	r.waitFor(what, func() bool {
+		out, ok := run()
+		if closed := gossipClosed.FindStringSubmatch(out); !ok && closed != nil {
+			r.restartUnlocked(closed[1])
 		}
-		if restarts == maxRestarts {
-			r.Fatalf("%s: port 7946 of %s is closed after %d restarts", what, closed, restarts)
-		}
-		r.restartUnlocked(closed)
-	}
+		return ok
+	})
 }
 
 // restartUnlocked asks the engine for the unlock key, because a runbook may have rotated it.
