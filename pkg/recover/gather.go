@@ -70,8 +70,12 @@ func Gather(ctx context.Context, o GatherOptions) (*Evidence, error) {
 		return nil, fmt.Errorf("find %s: %w", o.Dir, err)
 	}
 	e := &Evidence{Dir: dir, Addrs: o.Addrs, zoneLabel: o.ZoneLabel, host: o.Host}
-	if e.Others, err = o.otherPositions(); err != nil {
-		return nil, err
+	if o.Others != nil {
+		others, err := o.Others()
+		if err != nil {
+			return nil, err
+		}
+		e.Others = slices.Clone(others)
 	}
 	if o.Snapshot != nil {
 		return gatherSnapshot(ctx, e, o)
@@ -118,14 +122,6 @@ func Gather(ctx context.Context, o GatherOptions) (*Evidence, error) {
 	return e, nil
 }
 
-func (o *GatherOptions) otherPositions() ([]Position, error) {
-	if o.Others == nil {
-		return nil, nil
-	}
-	all, err := o.Others()
-	return slices.Clone(all), err
-}
-
 func (e *Evidence) read(key unlock.Key) (*snapshot.VerifiedDir, error) {
 	verified, damage, err := verifySurvivor(e.Dir, key)
 	if err != nil {
@@ -153,10 +149,7 @@ func (e *Evidence) readSettledLog(ctx context.Context, key unlock.Key) (verified
 		verified, err = e.read(key)
 		return err == nil && (!lost || !running || verified.Log.HardState().Term > verified.Log.LastTerm()), err
 	})
-	if errors.Is(err, ErrTimeout) {
-		return verified, nil
-	}
-	return verified, err
+	return verified, ignoreTimeout(err)
 }
 
 // stepDownTimeout bounds how long a leader that lost its quorum may keep leading. It steps down
@@ -180,10 +173,7 @@ func (e *Evidence) querySurvivor(ctx context.Context, d Survivor) error {
 		e.Leads = err == nil && slices.ContainsFunc(nodes, func(n Node) bool { return n.Leader })
 		return !e.Leads || len(e.alive()) >= e.majority(), nil
 	})
-	if errors.Is(err, ErrTimeout) {
-		return nil
-	}
-	return err
+	return ignoreTimeout(err)
 }
 
 func (e *Evidence) probe(ctx context.Context, p Prober) {

@@ -78,8 +78,7 @@ func openAnyLog(dir string) (log *raftlog.Log, err error) {
 			return log, nil
 		}
 	}
-	damage := (*raftlog.DamageError)(nil)
-	if errors.As(err, &damage) {
+	if errors.As(err, new(*raftlog.DamageError)) {
 		return raftlog.OpenDamaged(os.DirFS(dir), nil)
 	}
 	return nil, err

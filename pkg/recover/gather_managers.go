@@ -110,14 +110,3 @@ func (e *Evidence) addPosition(p Position) {
 		e.Others[i] = p
 	}
 }
-
-// leading returns the peers whose agents report a leader.
-func (e *Evidence) leading() []string {
-	var names []string
-	for _, p := range e.Elsewhere() {
-		if p.Agent != nil && p.Agent.Leads {
-			names = append(names, p.Hostname)
-		}
-	}
-	return names
-}

@@ -46,11 +46,10 @@ func (e *Evidence) recentlyDemoted() ([]Worker, error) {
 
 // demoted returns the host name of a node that was demoted lately.
 func (e *Evidence) demoted(id string) string {
-	i := slices.IndexFunc(e.Demoted, func(w Worker) bool { return w.NodeID == id })
-	if i < 0 {
-		return id
+	if w, ok := find(e.Demoted, func(w Worker) bool { return w.NodeID == id }); ok {
+		return w.Hostname
 	}
-	return e.Demoted[i].Hostname
+	return id
 }
 
 func (e *Evidence) labels(nodeID string) []string {
@@ -61,18 +60,13 @@ func (e *Evidence) labels(nodeID string) []string {
 	return slices.Sorted(maps.Keys(n.Spec.Annotations.Labels))
 }
 
-// zoneLabels returns the node labels that can hold the zone. The first that a node has
-// counts.
-func (e *Evidence) zoneLabels() []string {
-	return []string{e.zoneLabel, "topology.kubernetes.io/zone", "topology.zone", "zone", "az", "datacenter"}
-}
-
 func (e *Evidence) zone(nodeID string) string {
 	n, ok := e.state.Object(raftlog.KindNode, nodeID)
 	if !ok {
 		return ""
 	}
-	for _, label := range e.zoneLabels() {
+	// The first of these labels that the node has counts.
+	for _, label := range []string{e.zoneLabel, "topology.kubernetes.io/zone", "topology.zone", "zone", "az", "datacenter"} {
 		if zone := n.Label(label); zone != "" {
 			return zone
 		}

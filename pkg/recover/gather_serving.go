@@ -40,8 +40,7 @@ func (e *Evidence) gatherWithoutLog(ctx context.Context, o GatherOptions, cause 
 // its directory is whole, then the named ones.
 func (e *Evidence) findServing(ctx context.Context, o GatherOptions) {
 	clusterID, self := e.identity()
-	candidates := []NamedDaemon{{Name: e.Hostname, Daemon: o.Survivor}}
-	candidates = append(candidates, o.Managers...)
+	candidates := append([]NamedDaemon{{Name: e.Hostname, Daemon: o.Survivor}}, o.Managers...)
 	if e.DirError != "" || !e.Leads {
 		candidates = candidates[1:]
 	}

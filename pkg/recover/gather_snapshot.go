@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
@@ -127,10 +128,5 @@ func isHere(addr string, addrs []netip.Addr) bool {
 	if err != nil {
 		return false
 	}
-	for _, a := range addrs {
-		if a.Unmap() == ip.Unmap() {
-			return true
-		}
-	}
-	return len(addrs) == 0
+	return len(addrs) == 0 || slices.ContainsFunc(addrs, func(a netip.Addr) bool { return a.Unmap() == ip.Unmap() })
 }

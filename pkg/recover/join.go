@@ -58,8 +58,12 @@ func (r *run) joinOnce(ctx context.Context, m Manager, d Daemon) error {
 		return err
 	}
 	if !joined {
-		if st, err = r.awaitReleased(ctx, m, d, st); err != nil {
-			return err
+		// A held daemon may answer, for example after a reboot. Unless it is released, its
+		// agent would stop it.
+		if r.releaseHeld(ctx, m) {
+			if st, err = r.awaitDaemon(ctx, m, d); err != nil {
+				return err
+			}
 		}
 		if err := r.join(ctx, m, d, st); err != nil {
 			return err
@@ -149,7 +153,7 @@ func (r *run) awaitReachable(ctx context.Context, m Manager, d Daemon) error {
 		if failed.exceeds(st.State == StateError && !member, joinErrorTimeout) {
 			return false, fmt.Errorf("join %s: %w: %w", m.Name, errJoinFailed, st.failure())
 		}
-		n, _ := (&Serving{Nodes: nodes}).node(st.NodeID)
+		n, _ := nodeByID(nodes, st.NodeID)
 		if pending.exceeds(n.Voter && st.State == StatePending, stuckTimeout) {
 			return false, fmt.Errorf("%s: %w", m.Name, ErrStuck)
 		}

@@ -42,13 +42,10 @@ func (r *run) catchUp(ctx context.Context, name string, d Daemon, takesPart func
 		}
 		return witnessErr == nil, nil
 	})
-	if errors.Is(err, ErrStuck) {
+	if err == nil || errors.Is(err, ErrStuck) {
 		return err
 	}
-	if err != nil {
-		return errors.Join(err, witnessErr)
-	}
-	return nil
+	return errors.Join(err, witnessErr)
 }
 
 type countedWriter struct {
@@ -112,10 +109,7 @@ func (r *run) stallTimeout() time.Duration {
 func logBytes(dir string) int64 {
 	var total int64
 	for _, pattern := range []string{"raft/*/*.snap", "raft/*/*.wal"} {
-		files, err := fs.Glob(os.DirFS(dir), pattern)
-		if err != nil {
-			return 0
-		}
+		files, _ := fs.Glob(os.DirFS(dir), pattern) // fails only for a malformed pattern
 		for _, name := range files {
 			if info, err := os.Stat(filepath.Join(dir, name)); err == nil {
 				total += info.Size()

@@ -72,15 +72,11 @@ func (r *run) managerOf(ctx context.Context, id string) string {
 
 func (r *run) reopen(manager, worker string) error {
 	r.o.Progress(fmt.Sprintf("%s was given the certificate of %s when the leader was lost: %s leaves, and joins as a new node", worker, manager, manager))
-	return r.journal.reopen(StepRejoin, manager)
-}
-
-func (j *Journal) reopen(kind StepKind, target string) error {
-	j.Done = slices.DeleteFunc(j.Done, func(d Done) bool {
-		s := j.Plan.Steps[d.Step]
-		return s.Kind == kind && s.Target == target
+	r.journal.Done = slices.DeleteFunc(r.journal.Done, func(d Done) bool {
+		s := r.plan().Steps[d.Step]
+		return s.Kind == StepRejoin && s.Target == manager
 	})
-	return j.save()
+	return r.journal.save()
 }
 
 // duplicateInLog does the same as duplicateOf for a swarm without a leader, from the log.

@@ -110,9 +110,9 @@ func (r *run) repairPromotion(ctx context.Context, p *promotion, nodes []Node) e
 	if len(all) == 0 { // after a leader died, it may be listed under another name
 		return nil
 	}
-	n := all[0]
-	if i := slices.IndexFunc(all, func(n Node) bool { return n.Ready }); i >= 0 {
-		n = all[i]
+	n, ready := find(all, func(n Node) bool { return n.Ready })
+	if !ready {
+		n = all[0]
 	}
 	if p.since.IsZero() || p.ready != n.Ready {
 		p.since, p.ready = time.Now(), n.Ready
@@ -148,7 +148,7 @@ func (r *run) demoteAbsent(ctx context.Context, p *promotion, n Node) error {
 // it took the worker's report for that of another manager (seen on Docker 28.5.2).
 func (r *run) worker(nodes []Node, name string) (Node, error) {
 	known := r.plan().Evidence.worker(name).NodeID
-	if n, ok := (&Serving{Nodes: nodes}).node(known); ok && n.alive() {
+	if n, ok := nodeByID(nodes, known); ok && n.alive() {
 		return n, nil
 	}
 	return liveNode(nodes, name)
@@ -191,7 +191,7 @@ func (r *run) demoteAgain(ctx context.Context, id string) error {
 			warned = true
 			r.o.Progress(name + " is down: start dockerd there, and if it is locked, run swarmdr key unlock. If that fails, restart dockerd, and unlock it again")
 		}
-		n, ok := (&Serving{Nodes: nodes}).node(id)
+		n, ok := nodeByID(nodes, id)
 		return !ok || !n.Manager || n.Voter && n.Reachable, nil
 	})
 	if errors.Is(err, ErrTimeout) && !errors.Is(err, errLeaderless) {
@@ -205,7 +205,7 @@ func (r *run) demoteAgain(ctx context.Context, id string) error {
 		return err
 	}
 	return r.pollNodes(ctx, name+" is a worker", func(nodes []Node) (bool, error) {
-		n, ok := (&Serving{Nodes: nodes}).node(id)
+		n, ok := nodeByID(nodes, id)
 		return !ok || !n.Voter && !n.Manager, nil
 	})
 }

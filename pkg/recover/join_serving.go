@@ -3,6 +3,7 @@ package recover
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
@@ -65,15 +66,8 @@ func (r *run) isMember(ctx context.Context, b Broken, st Status) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	for _, n := range s.Nodes {
-		if !n.Manager || n.ID == b.NodeID {
-			continue
-		}
-		if isNode(n, Manager{Name: b.Hostname, NodeID: b.NodeID, Addr: b.Addr}, st) {
-			return true, nil
-		}
-	}
-	return false, nil
+	m := Manager{Name: b.Hostname, NodeID: b.NodeID, Addr: b.Addr}
+	return slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Manager && n.ID != b.NodeID && isNode(n, m, st) }), nil
 }
 
 // joinAsNew joins a daemon as a new manager, and waits until it takes part and its own log
@@ -133,20 +127,12 @@ func (r *run) joinServing(ctx context.Context, b Broken, d Daemon, st Status) er
 	if host, _ := hostport.Split(was.Addr); path == host { // the data path moves with the manager
 		path = ""
 	}
-	join := Join{Remote: s.leaderAddr(), Advertise: b.Addr, Listen: listen, DataPath: path, Availability: was.Availability, Token: token}
+	leader, _ := find(s.Nodes, func(n Node) bool { return n.Leader })
+	join := Join{Remote: leader.Addr, Advertise: b.Addr, Listen: listen, DataPath: path, Availability: was.Availability, Token: token}
 	if err := d.Join(ctx, join); err != nil {
 		return fmt.Errorf("join %s: %w", b.Hostname, err)
 	}
 	return nil
-}
-
-func (s *Serving) leaderAddr() string {
-	for _, n := range s.Nodes {
-		if n.Leader {
-			return n.Addr
-		}
-	}
-	return ""
 }
 
 // awaitVoter waits until the daemon takes part, and unlocks it if necessary. Each round

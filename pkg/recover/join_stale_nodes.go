@@ -85,7 +85,7 @@ func (r *run) staleNodes(ctx context.Context, self Node) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	listed, _ := (&Serving{Nodes: nodes}).node(self.ID)
+	listed, _ := nodeByID(nodes, self.ID)
 	self.Hostname, self.Addr = cmp.Or(listed.Hostname, self.Hostname), listed.Addr // the operator may have named it by an id
 	var ids []string
 	for _, n := range nodes {

@@ -44,9 +44,7 @@ func (r *run) joinWithRetry(ctx context.Context, name string, d Daemon, join fun
 	switch {
 	case errors.Is(err, ErrInSwarm), errors.Is(err, errJoinFailed):
 		err = join()
-	case errors.Is(err, errLeaderless):
-		err = r.joinAfterCrash(ctx, name, d, join)
-	case err != nil && !errors.Is(err, ErrTimeout) && r.hasCrashed(ctx, name, d):
+	case errors.Is(err, errLeaderless), err != nil && !errors.Is(err, ErrTimeout) && r.hasCrashed(ctx, name, d):
 		err = r.joinAfterCrash(ctx, name, d, join)
 	}
 	if !errors.Is(err, ErrStuck) {
@@ -121,7 +119,7 @@ func (r *run) removeVote(ctx context.Context, id string) error {
 	}
 	return poll(ctx, r.o.Wait, "node "+id+" is no voter any more", func() (bool, error) {
 		_, nodes, err := r.listNodes(ctx)
-		n, _ := (&Serving{Nodes: nodes}).node(id)
+		n, _ := nodeByID(nodes, id)
 		return err == nil && !n.Voter, err
 	})
 }

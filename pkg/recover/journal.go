@@ -92,12 +92,7 @@ func (j *Journal) save() error {
 
 // IsDone says whether step i of the plan is finished.
 func (j *Journal) IsDone(i int) bool {
-	for _, d := range j.Done {
-		if d.Step == i {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(j.Done, func(d Done) bool { return d.Step == i })
 }
 
 // isNext reports whether all steps before this one are done.
@@ -130,10 +125,7 @@ func (j *Journal) markDone(i int) error {
 
 // swapped reports whether the prepared directory is in place, or the plan needs none.
 func (j *Journal) swapped() (bool, error) {
-	if j.Plan.serves() {
-		return true, nil
-	}
-	if j.isDone(StepSwap) {
+	if j.Plan.serves() || j.isDone(StepSwap) {
 		return true, nil
 	}
 	if j.Prepared == 0 {

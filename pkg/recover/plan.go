@@ -1,6 +1,7 @@
 package recover
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -102,7 +103,7 @@ func planQuorumLost(p *Plan, e *Evidence, o PlanOptions) error {
 	if err := refuse(e, o); err != nil {
 		return err
 	}
-	if err := errors.Join(e.refuseIneligible(o), e.refuseNoSpace()); err != nil {
+	if err := errors.Join(cmp.Or(e.refuseCertificate(), e.refuseDamage(o)), e.refuseNoSpace()); err != nil {
 		return err
 	}
 	if err := errors.Join(p.refuseBehind(e, o), p.planFences(e, o)); err != nil {

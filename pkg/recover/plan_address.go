@@ -44,11 +44,8 @@ func (p *Plan) warnOldAddress(m Manager) {
 // an empty string. Its interfaces alone are no proof: behind NAT none has the advertised
 // address.
 func (p *Plan) doubtAddress(m Manager) string {
-	i := slices.IndexFunc(p.Evidence.Peers, func(v Peer) bool { return v.NodeID == m.NodeID && v.NodeID != "" })
-	peer, own := Peer{}, m.Addrs
-	if i >= 0 {
-		peer = p.Evidence.Peers[i]
-	}
+	peer, _ := find(p.Evidence.Peers, func(v Peer) bool { return v.NodeID == m.NodeID && v.NodeID != "" })
+	own := m.Addrs
 	if len(own) == 0 && peer.Agent != nil {
 		own = peer.Agent.Addrs
 	}

@@ -1,6 +1,7 @@
 package recover
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -79,13 +80,7 @@ func refuseAllLost(e *Evidence, o PlanOptions) error {
 	if e.Removed {
 		return fmt.Errorf("%s: %w", e.Hostname, ErrNotVoter)
 	}
-	if err := refuseTwice(e.Managers); err != nil {
-		return err
-	}
-	if err := refuseRunning(e); err != nil {
-		return err
-	}
-	return refuseNewer(e, o)
+	return cmp.Or(refuseTwice(e.Managers), refuseRunning(e), refuseNewer(e, o))
 }
 
 // refuseDaemon refuses a host that is in another swarm, or in this one with a leader.
@@ -163,10 +158,7 @@ func (p *Plan) warnOtherDir() {
 
 // thisHost returns the name of this host, which may differ from the host in the snapshot.
 func (e *Evidence) thisHost() string {
-	if e.Engine.Hostname != "" {
-		return e.Engine.Hostname
-	}
-	return "this host"
+	return cmp.Or(e.Engine.Hostname, "this host")
 }
 
 func allLostSteps(p *Plan, o PlanOptions) []Step {

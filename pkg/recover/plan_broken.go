@@ -74,10 +74,7 @@ func (e *Evidence) brokenHere(o PlanOptions) ([]Broken, error) {
 	if ok && n.Ready && !n.Manager && !n.Voter {
 		return nil, fmt.Errorf("%s is a healthy worker: %w", cmp.Or(e.Hostname, "this host"), ErrNotVoter)
 	}
-	b := Broken{Hostname: e.Hostname, NodeID: e.Serving.Self, Addr: n.Addr, Here: true}
-	if b.Addr == "" {
-		b.Addr = e.Contents.Address
-	}
+	b := Broken{Hostname: e.Hostname, NodeID: e.Serving.Self, Addr: cmp.Or(n.Addr, e.Contents.Address), Here: true}
 	requested := slices.Contains(o.Replace, e.Hostname) || slices.Contains(o.Replace, n.ID)
 	duplicate := e.duplicateOf(n)
 	if n.Voter && n.Reachable && e.Leads && e.DirError == "" && e.Damage == nil && !requested {

@@ -3,7 +3,6 @@ package recover
 import (
 	"fmt"
 	"slices"
-	"strings"
 )
 
 // Fence says why a silent manager will not act on its old log any more. By is empty if
@@ -155,13 +154,6 @@ func (p *Plan) Unfenced() []string {
 	return names
 }
 
-func (p *Plan) refuseUnfenced() error {
-	if names := p.Unfenced(); len(names) > 0 {
-		return fmt.Errorf("%w: %s", ErrNotFenced, strings.Join(names, ", "))
-	}
-	return nil
-}
-
 // serving returns the managers whose daemons or agents report a leader. The swarm then
 // lives on where this host does not see it.
 func (e *Evidence) serving() []string {
@@ -171,9 +163,9 @@ func (e *Evidence) serving() []string {
 			names = append(names, m.Name)
 		}
 	}
-	for _, name := range e.leading() {
-		if !slices.Contains(names, name) {
-			names = append(names, name)
+	for _, p := range e.Elsewhere() {
+		if p.Agent != nil && p.Agent.Leads && !slices.Contains(names, p.Hostname) {
+			names = append(names, p.Hostname)
 		}
 	}
 	return names

@@ -38,11 +38,8 @@ func (e *Evidence) refusePromotion(name string) error {
 
 // worker returns the worker with that host name or node id, zero if there is none.
 func (e *Evidence) worker(name string) Worker {
-	i := slices.IndexFunc(e.Workers, func(w Worker) bool { return w.Hostname == name || w.NodeID == name })
-	if i < 0 {
-		return Worker{}
-	}
-	return e.Workers[i]
+	w, _ := find(e.Workers, func(w Worker) bool { return w.Hostname == name || w.NodeID == name })
+	return w
 }
 
 // refuseFailover refuses to stop the leader if no other manager could be asked who leads

@@ -33,14 +33,6 @@ func (e *Evidence) refuseNoSpace() error {
 	return fmt.Errorf("%s: %w: %d MiB are left, and %d needed", filepath.Dir(e.Dir), ErrNoSpaceForCopy, e.Room.Free>>20, e.Room.Needed>>20)
 }
 
-// refuseIneligible refuses a survivor whose log or certificate does not allow a recovery.
-func (e *Evidence) refuseIneligible(o PlanOptions) error {
-	if err := e.refuseCertificate(); err != nil {
-		return err
-	}
-	return e.refuseDamage(o)
-}
-
 // refuseUnrenamable refuses a plan that would fail later because the directory cannot be
 // exchanged.
 func (p *Plan) refuseUnrenamable() error {

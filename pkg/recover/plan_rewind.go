@@ -1,6 +1,7 @@
 package recover
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -45,13 +46,7 @@ func refuseRewind(e *Evidence, o PlanOptions) error {
 	case e.Damage != nil:
 		return fmt.Errorf("rewind %s: %w", e.Dir, ErrDamaged)
 	}
-	if err := e.refuseCertificate(); err != nil {
-		return err
-	}
-	if err := refuseManagers(e); err != nil {
-		return err
-	}
-	return e.refuseUnheld()
+	return cmp.Or(e.refuseCertificate(), refuseManagers(e), e.refuseUnheld())
 }
 
 // refuseUnheld refuses while a manager answers that cannot be made to leave. It has to be
@@ -73,12 +68,8 @@ func (e *Evidence) refuseUnheld() error {
 // counts: it lost its leader a moment ago, as after an interrupted rewind, and will
 // answer soon.
 func (e *Evidence) isReached(nodeID string) bool {
-	for _, m := range e.Managers {
-		if m.NodeID == nodeID {
-			return m.Error == "" || m.hangs
-		}
-	}
-	return false
+	m, ok := find(e.Managers, func(m Manager) bool { return m.NodeID == nodeID })
+	return ok && (m.Error == "" || m.hangs)
 }
 
 func rewindWarnings(e *Evidence) []string {

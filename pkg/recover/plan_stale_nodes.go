@@ -76,7 +76,7 @@ func planCleanup(s Serving, o PlanOptions) (*cleanup, error) {
 func (c *cleanup) goneNodes(names []string) ([]Node, error) {
 	var gone []Node
 	for _, n := range c.Nodes {
-		if n.Down && !n.Reachable && (n.Manager && !n.Voter || c.reinstalled(n)) {
+		if n.Down && !n.Reachable && (n.Manager && !n.Voter || successor(c.Nodes, n).ID != "") {
 			gone = append(gone, n)
 		}
 	}
@@ -93,9 +93,6 @@ func (c *cleanup) goneNodes(names []string) ([]Node, error) {
 	}
 	return gone, nil
 }
-
-// reinstalled reports whether the same host is in the swarm under another node id.
-func (c *cleanup) reinstalled(n Node) bool { return successor(c.Nodes, n).ID != "" }
 
 // toRemove returns the dead nodes with that name. There must be at least one, and all
 // must be of one host.
@@ -134,15 +131,10 @@ func (c *cleanup) removeNode(n Node) {
 	case len(n.Labels) > 0 && to.ID != "":
 		text += fmt.Sprintf(", and give its labels (%s) to node %s", n.labelNames(), to.ID)
 	case len(n.Labels) > 0:
-		c.notes = append(c.notes, lostLabels(n.Hostname, n.ID, n.labelNames()))
+		c.notes = append(c.notes, fmt.Sprintf("the labels of %s are lost with its node object: %s; `docker node inspect %s` has them until then", n.Hostname, n.labelNames(), n.ID))
 	}
 	c.remove(n.ID)
 	c.steps = append(c.steps, Step{StepRemoveNode, n.ID, fmt.Sprintf("%s: %s", text, c.tally())})
-}
-
-// lostLabels names the labels that a host needs again when it joins again.
-func lostLabels(hostname, id, names string) string {
-	return fmt.Sprintf("the labels of %s are lost with its node object: %s; `docker node inspect %s` has them until then", hostname, names, id)
 }
 
 func (c *cleanup) promote(name string) error {

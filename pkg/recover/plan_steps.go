@@ -26,7 +26,9 @@ func steps(p *Plan, e *Evidence, o PlanOptions) []Step {
 func finalSteps(p *Plan, o PlanOptions) []Step {
 	e := &p.Evidence
 	var all []Step
-	if stale := unreachablePeers(e); len(stale) > 0 {
+	// The peers that answer, a minority, notice the recovery and come back by themselves.
+	dead := slices.DeleteFunc(slices.Clone(e.Peers), func(p Peer) bool { return p.Alive })
+	if stale := e.namesOf(dead); len(stale) > 0 {
 		all = append(all, Step{Kind: StepRemoveStale, Text: "remove the node objects of the managers that are silent: " + strings.Join(stale, ", ")})
 	}
 	for _, m := range e.Managers {
@@ -82,18 +84,6 @@ func describeRevive(p *Plan, e *Evidence) string {
 	return "wait until it leads"
 }
 
-// unreachablePeers returns the peers that do not answer. The others, a minority, notice the
-// recovery and come back by themselves.
-func unreachablePeers(e *Evidence) []string {
-	dead := slices.DeleteFunc(slices.Clone(e.Peers), func(p Peer) bool { return p.Alive })
-	return e.namesOf(dead)
-}
-
 func (e *Evidence) isNamed(nodeID string) bool {
-	for _, m := range e.Managers {
-		if m.NodeID == nodeID {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(e.Managers, func(m Manager) bool { return m.NodeID == nodeID })
 }

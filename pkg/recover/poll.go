@@ -2,6 +2,7 @@ package recover
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -19,6 +20,14 @@ func poll(ctx context.Context, timeout time.Duration, what string, ask func() (b
 	})
 	if err != nil && asked == nil {
 		return fmt.Errorf("wait until %s: %w", what, err)
+	}
+	return err
+}
+
+// ignoreTimeout is for a wait after which the caller continues anyway.
+func ignoreTimeout(err error) error {
+	if errors.Is(err, ErrTimeout) {
+		return nil
 	}
 	return err
 }

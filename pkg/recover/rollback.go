@@ -121,13 +121,7 @@ func (j *Journal) refuseRollback(ctx context.Context, s Survivor, key unlock.Key
 	if err != nil {
 		return j.refuseRollbackByLog(key, err)
 	}
-	voters := 0
-	for _, n := range nodes {
-		if n.Voter {
-			voters++
-		}
-	}
-	if voters > 1 {
+	if voters := tallyOf(nodes).voters; voters > 1 {
 		return fmt.Errorf("%w: there are %d voters", ErrJoined, voters)
 	}
 	return nil
@@ -191,18 +185,12 @@ func (j *Journal) restoreOldDir(key unlock.Key) error {
 		}
 	}
 	if beside == j.Aside {
-		err = j.renameRecovered(beside)
+		j.Undo.Kept = fmt.Sprintf("%s.swarmdr-undone-%s-%s", j.Plan.Evidence.Dir, j.Plan.Token, j.Undo.Begun.Format("20060102T150405.000Z"))
+		if err = j.save(); err == nil {
+			err = durable.Rename(beside, j.Undo.Kept)
+		}
 	}
 	return errors.Join(err, j.removePrepared())
-}
-
-func (j *Journal) renameRecovered(recovered string) error {
-	kept := fmt.Sprintf("%s.swarmdr-undone-%s-%s", j.Plan.Evidence.Dir, j.Plan.Token, j.Undo.Begun.Format("20060102T150405.000Z"))
-	j.Undo.Kept = kept
-	if err := j.save(); err != nil {
-		return err
-	}
-	return durable.Rename(recovered, kept)
 }
 
 // lockNodeKey locks the node key of the recovered directory if the engine had no time for

@@ -59,7 +59,12 @@ func (j *Journal) verifyOld(dir string) error {
 	if id := leaf.Subject.CommonName; id != want.NodeID {
 		return fmt.Errorf("its certificate is that of node %s", id)
 	}
-	return hasNodeKey(os.DirFS(dir))
+	file, err := fs.ReadFile(os.DirFS(dir), nodecert.KeyFile)
+	if err != nil {
+		return err
+	}
+	_, err = unlock.InspectNodeKey(file)
+	return err
 }
 
 // verifyLocal checks what was on a new host before the recovery, mostly nothing.
@@ -87,13 +92,4 @@ func (p Position) verifyIn(dir string) error {
 		return fmt.Errorf("its log ends at index %d of term %d, and ended at %d of %d", now.Index, now.Term, p.Index, p.Term)
 	}
 	return nil
-}
-
-func hasNodeKey(dir fs.FS) error {
-	file, err := fs.ReadFile(dir, nodecert.KeyFile)
-	if err != nil {
-		return err
-	}
-	_, err = unlock.InspectNodeKey(file)
-	return err
 }

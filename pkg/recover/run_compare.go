@@ -61,17 +61,10 @@ func versionsByKind(s *raftlog.State) map[string]Versions {
 	return map[string]Versions{
 		"nodes":    versions(s.OfKind(raftlog.KindNode)),
 		"services": versions(s.OfKind(raftlog.KindService)),
-		"networks": versions(networks(s)),
+		"networks": versions(slices.DeleteFunc(s.OfKind(raftlog.KindNetwork), swarmstate.IsPredefined)),
 		"secrets":  versions(s.OfKind(raftlog.KindSecret)),
 		"configs":  versions(s.OfKind(raftlog.KindConfig)),
 	}
-}
-
-// networks leaves out the predefined networks, which the swarm API does not list.
-func networks(s *raftlog.State) []raftlog.Object {
-	return slices.DeleteFunc(s.OfKind(raftlog.KindNetwork), func(o raftlog.Object) bool {
-		return swarmstate.IsPredefined(o)
-	})
 }
 
 func versions(objects []raftlog.Object) Versions {

@@ -82,10 +82,8 @@ func (r *run) otherLeader(ctx context.Context, self string) string {
 		if err != nil {
 			continue
 		}
-		for _, n := range nodes {
-			if n.Leader && n.ID != self {
-				return cmp.Or(n.Hostname, n.ID)
-			}
+		if n, ok := find(nodes, func(n Node) bool { return n.Leader && n.ID != self }); ok {
+			return cmp.Or(n.Hostname, n.ID)
 		}
 	}
 	return ""

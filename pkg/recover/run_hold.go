@@ -71,15 +71,6 @@ func (r *run) releaseForgotten(ctx context.Context, m Manager) {
 	_ = r.o.Gather.Agents.Release(ctx, p, r.plan().Token) // there may be no agent, or nothing held
 }
 
-// awaitReleased releases a daemon that is held but answers, for example after a reboot.
-// Otherwise its agent would stop it.
-func (r *run) awaitReleased(ctx context.Context, m Manager, d Daemon, st Status) (Status, error) {
-	if !r.releaseHeld(ctx, m) {
-		return st, nil
-	}
-	return r.awaitDaemon(ctx, m, d)
-}
-
 // release starts the daemons that the recovery holds: all, or those of the given nodes.
 func (j *Journal) release(ctx context.Context, agents Agents, nodes ...string) error {
 	var errs []error

@@ -2,7 +2,6 @@ package recover
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -62,16 +61,16 @@ func Piles(services []Service, free []string) []Pile {
 		if !s.Replicated || s.Bound {
 			continue
 		}
-		maxTasks, nodes := 0, 0
+		maxTasks := 0
 		for _, tasks := range s.Tasks {
-			maxTasks, nodes = max(maxTasks, tasks), nodes+1
+			maxTasks = max(maxTasks, tasks)
 		}
 		minTasks := maxTasks
 		for _, id := range free {
 			minTasks = min(minTasks, s.Tasks[id])
 		}
 		if maxTasks-minTasks > 1 {
-			piles = append(piles, Pile{s.ID, s.Name, s.Running(), nodes, len(free)})
+			piles = append(piles, Pile{s.ID, s.Name, s.Running(), len(s.Tasks), len(free)})
 		}
 	}
 	slices.SortFunc(piles, func(a, b Pile) int { return b.Tasks*a.Nodes - a.Tasks*b.Nodes })
@@ -122,22 +121,13 @@ func (r *run) rebalance(ctx context.Context) error {
 // manager are listed as running until the swarm notices. If a service never converges,
 // the others are spread all the same.
 func (r *run) awaitSettledTasks(ctx context.Context) error {
-	var since time.Time
+	var settled stopwatch
 	err := poll(ctx, settleTimeout, "all tasks run", func() (bool, error) {
-		services, err := r.o.Gather.Survivor.Services(ctx)
-		if err != nil || slices.ContainsFunc(services, func(s Service) bool { return s.Updating || s.Running() < s.Desired }) {
-			since = time.Time{}
-			return false, nil //nolint:nilerr // an election may be under way
-		}
-		if since.IsZero() {
-			since = time.Now()
-		}
-		return time.Since(since) >= settlePeriod, nil
+		services, err := r.o.Gather.Survivor.Services(ctx) // fails during an election
+		running := err == nil && !slices.ContainsFunc(services, func(s Service) bool { return s.Updating || s.Running() < s.Desired })
+		return settled.exceeds(running, settlePeriod), nil
 	})
-	if errors.Is(err, ErrTimeout) {
-		return nil
-	}
-	return err
+	return ignoreTimeout(err)
 }
 
 // awaitUpdate waits until the update has ended. The update begins some time after the
@@ -149,11 +139,10 @@ func (r *run) awaitUpdate(ctx context.Context, p Pile) error {
 		if err != nil {
 			return false, nil //nolint:nilerr // an election may be under way
 		}
-		i := slices.IndexFunc(services, func(s Service) bool { return s.ID == p.ID })
-		if i < 0 {
+		s, ok := find(services, func(s Service) bool { return s.ID == p.ID })
+		if !ok {
 			return true, nil
 		}
-		s := services[i]
 		if s.Ended != "" && s.Ended != updateCompleted {
 			r.o.Progress(fmt.Sprintf("the update of service %s ended as %s: `docker service ps %s` shows why", p.Name, s.Ended, p.Name))
 			return true, nil

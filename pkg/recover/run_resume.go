@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
@@ -124,8 +125,8 @@ func confirmPlan(ctx context.Context, token string, o RunOptions) (*Plan, error)
 	if err != nil {
 		return nil, err
 	}
-	if err := p.refuseUnfenced(); err != nil {
-		return nil, err
+	if names := p.Unfenced(); len(names) > 0 {
+		return nil, fmt.Errorf("%w: %s", ErrNotFenced, strings.Join(names, ", "))
 	}
 	if p.Token != token && !isOldToken(token, *p, o.StateDir) {
 		return nil, ErrEvidenceChanged

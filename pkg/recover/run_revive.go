@@ -61,7 +61,7 @@ type revival struct {
 	timeout time.Duration
 	last    Status
 	forced  bool
-	since   time.Time // when it was first seen running without leading
+	stalled stopwatch // how long it has run without leading
 	again   bool
 }
 
@@ -144,15 +144,6 @@ func (r *run) keyLocked() (bool, error) {
 	return err == nil && info.Locked, nil
 }
 
-// stalls reports whether the survivor has run for longer than an election takes without
-// leading.
-func (v *revival) stalls() bool {
-	if v.since.IsZero() {
-		v.since = time.Now()
-	}
-	return time.Since(v.since) > electionTimeout+v.loadTimeout()
-}
-
 // forceAgain repeats a force-new-cluster during which the engine crashed, once.
 //
 // By then the engine has recorded that it is in a swarm, but the log still has the others
@@ -161,7 +152,7 @@ func (v *revival) stalls() bool {
 // old directory. It may be interrupted anywhere: the directory in place is always
 // complete.
 func (v *revival) forceAgain(ctx context.Context) error {
-	if v.plan().Method != ForceNewCluster || v.again || !v.stalls() {
+	if v.plan().Method != ForceNewCluster || v.again || !v.stalled.exceeds(true, electionTimeout+v.loadTimeout()) {
 		return nil
 	}
 	v.again, v.forced = true, false

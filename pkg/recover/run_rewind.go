@@ -71,15 +71,13 @@ func (r *run) leaveRewound(ctx context.Context, name string) error {
 
 // isUnreachable reports whether no manager of the swarm answers at that node's address.
 func (r *run) isUnreachable(ctx context.Context, nodeID string) bool {
-	for _, p := range r.plan().Evidence.Peers {
-		if p.NodeID != nodeID {
-			continue
-		}
-		p.Alive = false
-		p.setAnswer(r.o.Gather.Prober.Probe(ctx, []string{p.Addr})[0], r.plan().Evidence.Contents.ClusterID)
-		return !p.Alive
+	p, ok := find(r.plan().Evidence.Peers, func(p Peer) bool { return p.NodeID == nodeID })
+	if !ok {
+		return true
 	}
-	return true
+	p.Alive = false
+	p.setAnswer(r.o.Gather.Prober.Probe(ctx, []string{p.Addr})[0], r.plan().Evidence.Contents.ClusterID)
+	return !p.Alive
 }
 
 // refuseAnswering checks, right before the directories are exchanged, that no manager

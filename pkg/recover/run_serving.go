@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
@@ -40,12 +41,7 @@ func servingFacts(p *Plan) []any {
 }
 
 func (p *Plan) joins(id string) bool {
-	for _, b := range p.Broken {
-		if b.NodeID == id {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(p.Broken, func(b Broken) bool { return b.NodeID == id })
 }
 
 // servingManager returns a manager of the serving swarm that is not broken, and the swarm
@@ -109,12 +105,7 @@ func (r *run) servingManagers() []NamedDaemon {
 }
 
 func (r *run) brokenManager(hostname string) (Broken, bool) {
-	for _, b := range r.plan().Broken {
-		if b.Hostname == hostname {
-			return b, true
-		}
-	}
-	return Broken{}, false
+	return find(r.plan().Broken, func(b Broken) bool { return b.Hostname == hostname })
 }
 
 // setAside stops the daemon and renames its directory. Nothing was changed before.

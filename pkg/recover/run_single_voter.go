@@ -37,9 +37,8 @@ func (r *run) restoreLeader(ctx context.Context, cause error) error {
 	if first := r.firstJoinStep(); first.Kind == StepPromote && isWorker(verified.State, voter, first.Target) {
 		return r.dropPromotedWorker(ctx, first, voter)
 	}
-	settles := slices.IndexFunc(r.plan().Steps, func(s Step) bool { return s.Kind == StepSettle && s.Target == voter.NodeID })
-	if settles >= 0 {
-		return r.dropPromotedWorker(ctx, r.plan().Steps[settles], voter)
+	if s, ok := find(r.plan().Steps, func(s Step) bool { return s.Kind == StepSettle && s.Target == voter.NodeID }); ok {
+		return r.dropPromotedWorker(ctx, s, voter)
 	}
 	if worker := r.plan().duplicateInLog(verified.State, voter); worker != "" {
 		return r.dropDuplicate(ctx, worker, voter)
@@ -85,11 +84,8 @@ func (r *run) managerOfVoter(voter raftlog.Member) (Manager, Daemon, error) {
 
 // firstJoinStep returns the step that adds the first of the other voters.
 func (r *run) firstJoinStep() Step {
-	i := slices.IndexFunc(r.plan().Steps, Step.joins)
-	if i < 0 {
-		return Step{}
-	}
-	return r.plan().Steps[i]
+	first, _ := find(r.plan().Steps, Step.joins)
+	return first
 }
 
 func isWorker(s *raftlog.State, voter raftlog.Member, name string) bool {

@@ -76,13 +76,18 @@ func (r *run) absentManagers(nodes []Node) []string {
 }
 
 // verifyWrite checks that the swarm accepts a write, and that each manager that joined has
-// it in its own log.
+// it, and so everything before it, in its own log.
 func (r *run) verifyWrite(ctx context.Context) error {
-	if err := r.awaitWrite(ctx, "the survivor", r.o.Gather.Survivor); err != nil {
+	survivor := r.o.Gather.Survivor
+	if err := awaitWriteWithin(ctx, r.o.Wait, "the survivor", survivor, survivor); err != nil {
 		return err
 	}
 	for _, m := range r.plan().Evidence.Managers {
-		if err := r.awaitWriteAt(ctx, m.Name); err != nil {
+		_, d, err := r.namedManager(m.Name)
+		if err != nil {
+			return err
+		}
+		if err := awaitWriteWithin(ctx, r.o.Wait, m.Name, d, survivor); err != nil {
 			return err
 		}
 	}
@@ -92,20 +97,6 @@ func (r *run) verifyWrite(ctx context.Context) error {
 	}
 	r.o.Progress(text)
 	return nil
-}
-
-// awaitWriteAt waits until the manager's own log holds a new write, and so everything
-// before it.
-func (r *run) awaitWriteAt(ctx context.Context, name string) error {
-	_, d, err := r.namedManager(name)
-	if err != nil {
-		return err
-	}
-	return r.awaitWrite(ctx, name, d)
-}
-
-func (r *run) awaitWrite(ctx context.Context, name string, d Daemon) error {
-	return awaitWriteWithin(ctx, r.o.Wait, name, d, r.o.Gather.Survivor)
 }
 
 // awaitWriteWithin removes its test writes afterwards, if the swarm still accepts writes.

@@ -65,6 +65,14 @@ func (t tally) stopped(n Node) tally {
 	return tally{t.voters, t.reachable - boolToInt(n.Voter && n.Reachable)}
 }
 
+// find returns the first element that matches, or the zero value.
+func find[T any](all []T, match func(T) bool) (found T, ok bool) {
+	if i := slices.IndexFunc(all, match); i >= 0 {
+		return all[i], true
+	}
+	return found, false
+}
+
 func boolToInt(yes bool) int {
 	if yes {
 		return 1
@@ -97,11 +105,11 @@ func (s *Serving) hasLeader() bool {
 }
 
 func (s *Serving) node(id string) (Node, bool) {
-	i := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.ID == id && id != "" })
-	if i < 0 {
-		return Node{}, false
-	}
-	return s.Nodes[i], true
+	return nodeByID(s.Nodes, id)
+}
+
+func nodeByID(nodes []Node, id string) (Node, bool) {
+	return find(nodes, func(n Node) bool { return n.ID == id && id != "" })
 }
 
 func (s *Serving) hasNode(id string) bool {
@@ -138,13 +146,13 @@ func (n Node) alive() bool { return n.Reachable || n.Ready && !n.Voter }
 // is none. Host name and address must both match, because some machines share a host
 // name.
 func successor(nodes []Node, n Node) Node {
-	i := slices.IndexFunc(nodes, func(o Node) bool {
+	to, _ := find(nodes, func(o Node) bool {
 		return o.ID != n.ID && o.Ready && o.Hostname == n.Hostname && o.Host == n.Host
 	})
-	if i < 0 || n.Host == "" || n.Host == hostport.AllIPv4 {
+	if n.Host == "" || n.Host == hostport.AllIPv4 {
 		return Node{}
 	}
-	return nodes[i]
+	return to
 }
 
 // oneNodePerHost returns one node id for each host. A reinstalled host can have left several

@@ -19,7 +19,10 @@ func copyTree(src fs.FS, dst string, without ...string) error {
 			return err
 		}
 		if slices.Contains(without, name) || isLeftover(name) {
-			return skip(d)
+			if d.IsDir() {
+				return fs.SkipDir
+			}
+			return nil
 		}
 		info, err := d.Info()
 		if err != nil {
@@ -34,13 +37,6 @@ func copyTree(src fs.FS, dst string, without ...string) error {
 		return nil
 	})
 	return errors.Join(err, removeDamagedTasks(dst))
-}
-
-func skip(d fs.DirEntry) error {
-	if d.IsDir() {
-		return fs.SkipDir
-	}
-	return nil
 }
 
 // isLeftover reports whether no manager needs the file: preallocated or broken WAL files.

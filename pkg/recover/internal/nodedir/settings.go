@@ -51,14 +51,13 @@ func copySettings(src fs.FS, dst, from, to string, own ...netip.Addr) error {
 	if err != nil {
 		return err
 	}
-	missing := data == nil
-	if !missing {
+	if data != nil {
 		if err := json.Unmarshal(data, &fields); err != nil {
 			return fmt.Errorf("read %s: %v", SettingsFile, err)
 		}
 	}
 	fields["JoinInProgress"] = false
-	if missing || from != to {
+	if data == nil || from != to {
 		listen, _ := fields["ListenAddr"].(string)
 		fields["LocalAddr"], _ = hostport.Split(to)
 		fields["AdvertiseAddr"], fields["DataPathAddr"] = to, ""

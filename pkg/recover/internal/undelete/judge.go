@@ -87,17 +87,17 @@ func references(spec *api.ServiceSpec) []reference {
 	for _, n := range append(spec.Task.Networks, spec.Networks...) {
 		all = append(all, reference{raftlog.KindNetwork, &n.Target, n.Target})
 	}
-	c, ok := spec.Task.Runtime.(*api.TaskSpec_Container)
-	if !ok || c.Container == nil {
+	c := spec.Task.GetContainer()
+	if c == nil {
 		return all
 	}
-	for _, s := range c.Container.Secrets {
+	for _, s := range c.Secrets {
 		all = append(all, reference{raftlog.KindSecret, &s.SecretID, s.SecretName})
 	}
-	for _, s := range c.Container.Configs {
+	for _, s := range c.Configs {
 		all = append(all, reference{raftlog.KindConfig, &s.ConfigID, s.ConfigName})
 	}
-	if p := c.Container.Privileges; p != nil && p.CredentialSpec != nil {
+	if p := c.Privileges; p != nil && p.CredentialSpec != nil {
 		if s, ok := p.CredentialSpec.Source.(*api.Privileges_CredentialSpec_Config); ok {
 			all = append(all, reference{raftlog.KindConfig, &s.Config, s.Config})
 		}

@@ -1,6 +1,7 @@
 package undelete
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -89,18 +90,11 @@ func (d *decision) choose() error {
 	if err := d.chooseNeeded(); err != nil {
 		return err
 	}
-	order := byKind(undeletable())
+	kinds := undeletable()
 	slices.SortStableFunc(d.u.Objects, func(a, b Item) int {
-		if c := order(a.Kind) - order(b.Kind); c != 0 {
-			return c
-		}
-		return strings.Compare(a.Name, b.Name)
+		return cmp.Or(slices.Index(kinds, a.Kind)-slices.Index(kinds, b.Kind), strings.Compare(a.Name, b.Name))
 	})
 	return nil
-}
-
-func byKind(kinds []raftlog.Kind) func(raftlog.Kind) int {
-	return func(k raftlog.Kind) int { return slices.Index(kinds, k) }
 }
 
 func (d *decision) chooseNamed() error {

@@ -156,7 +156,15 @@ func tokenOf(u *Plan) string {
 }
 
 // Missing counts the objects that are not created yet.
-func (u *Plan) Missing() int { return u.count(FateCreate) }
+func (u *Plan) Missing() int {
+	n := 0
+	for _, o := range u.Objects {
+		if o.Fate == FateCreate {
+			n++
+		}
+	}
+	return n
+}
 
 // Refused returns one error with ErrRefused in its tree that lists all objects that
 // cannot be restored. It returns nil if there are none.
@@ -171,14 +179,4 @@ func (u *Plan) Refused() error {
 		return nil
 	}
 	return fmt.Errorf("%w: %s", ErrRefused, strings.Join(all, "; "))
-}
-
-func (u *Plan) count(fate Fate) int {
-	n := 0
-	for _, o := range u.Objects {
-		if o.Fate == fate {
-			n++
-		}
-	}
-	return n
 }
