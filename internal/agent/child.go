@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"slices"
@@ -21,7 +22,7 @@ const (
 	// childGrace is how long a child may run after SIGTERM. It first starts an engine that it
 	// stopped, which takes up to 3 minutes.
 	childGrace = 4 * time.Minute
-	// maxKeptOutput is the number of bytes kept of each stream.
+	// maxKeptOutput is the number of bytes kept of the output of a scheduled command.
 	maxKeptOutput = 16 << 10
 	// exitLost is the exit code of a child that could not be started.
 	exitLost = 1
@@ -69,8 +70,8 @@ func (p program) run(ctx context.Context, maxOutput int, onStep func(string), ar
 	cmd.Env = p.env
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = childGrace
-	stdout, stderr := &tail{max: maxOutput}, &tail{max: maxKeptOutput}
-	cmd.Stdout, cmd.Stderr = stdout, stderr
+	stdout := &tail{max: maxOutput}
+	cmd.Stdout, cmd.Stderr = stdout, io.Discard
 	errorFile, err := terminal.NewErrorFile(cmd)
 	if err != nil {
 		return childResult{exit: exitLost, err: err.Error()}
@@ -85,11 +86,7 @@ func (p program) run(ctx context.Context, maxOutput int, onStep func(string), ar
 		result.stdout = stdout.kept
 	}
 	if result.exit != 0 {
-		message := firstLine(errorFile.Message())
-		if message == "" && cmd.ProcessState != nil && cmd.ProcessState.Exited() {
-			message = lastLine(stderr.String()) // a verdict, such as that of `log verify`, is no error
-		}
-		result.err = failureReason(ctx, err, message)
+		result.err = failureReason(ctx, err, firstLine(errorFile.Message()))
 	}
 	return result
 }
@@ -149,11 +146,6 @@ func firstLine(text string) string {
 	return sanitize.Text(strings.TrimSpace(line))
 }
 
-func lastLine(text string) string {
-	text = strings.TrimSpace(text)
-	return strings.TrimSpace(text[strings.LastIndexByte(text, '\n')+1:])
-}
-
 // tail keeps the last max bytes written to it.
 type tail struct {
 	max  int
@@ -168,5 +160,3 @@ func (t *tail) Write(p []byte) (int, error) {
 	}
 	return len(p), nil
 }
-
-func (t *tail) String() string { return string(t.kept) }

@@ -17,7 +17,7 @@ func TestChild(t *testing.T) {
 		{"agent", 0, ""},
 		{"fail", 6, "the store is full"},
 		{"unit", 6, "the store is full"},
-		{"verdict", 5, "the log is damaged"},
+		{"verdict", 5, "exit status 5"},
 		{"panic", 2, "it crashed: panic: out of order"},
 		{"kill", 137, "signal: killed"},
 	} {
@@ -68,7 +68,7 @@ func TestTail(t *testing.T) {
 			t.Fatal(n, err)
 		}
 	}
-	if got := w.String(); got != "xxxxx\nfour" || !w.cut {
+	if got := string(w.kept); got != "xxxxx\nfour" || !w.cut {
 		t.Errorf("kept %q, cut %v", got, w.cut)
 	}
 }

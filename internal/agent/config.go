@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -43,7 +42,9 @@ func (a *Agent) loadConfig(ctx context.Context, o host.Options) (config.Config, 
 	if err := durable.MkdirAll(cfg.StateDir); err != nil {
 		return cfg, fmt.Errorf("create state directory: %w", err)
 	}
-	a.configCopy = cmp.Or(a.configCopy, filepath.Join(cfg.StateDir, ConfigCopy))
+	if a.configCopy == "" {
+		a.configCopy = filepath.Join(cfg.StateDir, ConfigCopy)
+	}
 	return cfg, durable.WriteFile(a.configCopy, text, 0o600)
 }
 

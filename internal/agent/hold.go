@@ -10,6 +10,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -80,8 +81,17 @@ func (a *Agent) Release(ctx context.Context, r rpc.HoldRequest) (recovery.Positi
 	return a.readPosition(ctx)
 }
 
+// withOutage connects to dockerd again, because dockerd may have another API version than when
+// the agent started. The guard gets the configuration that the agent has accepted.
 func (a *Agent) withOutage(do func(*dockerd.Outage) error) error {
-	o, err := a.host().Outage()
+	cfg, options := *a.config(), a.host().Options()
+	cfg.Host = options.DockerHost // a change needs a restart of the agent
+	if options.ConfigFile != "" {
+		options.ConfigFile = a.configCopy
+	}
+	h := host.New(cfg, options)
+	defer h.Close()
+	o, err := h.Outage()
 	if err != nil {
 		return err
 	}

@@ -46,7 +46,7 @@ func childMain(args []string) int {
 			return childAnswer(args[2])
 		}
 	case "verdict":
-		fmt.Fprint(os.Stderr, "first\nthe log is damaged\n\n")
+		fmt.Fprint(os.Stderr, "swarmdr: this line only looks like an error\n")
 		return 5
 	case "panic":
 		panic("out of order")
