@@ -207,7 +207,7 @@ func TestRewriteCommands(t *testing.T) {
 		}
 		var text strings.Builder
 		for _, path := range files {
-			text.WriteString(document(t, strings.TrimPrefix(path, "../../")))
+			text.WriteString(document(t, strings.TrimPrefix(path, "../../../")))
 		}
 		for _, want := range []string{"\nfunc " + found[2] + "(", `flag.Bool("rewrite"`} {
 			if !strings.Contains(text.String(), want) {
