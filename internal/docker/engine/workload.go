@@ -1,0 +1,124 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	cerrdefs "github.com/containerd/errdefs"
+	"github.com/moby/moby/api/types/swarm"
+	"github.com/moby/moby/client"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+)
+
+// Workloads returns the nodes, services and tasks of the swarm, read one after another. It
+// needs a leader.
+func (c *Client) Workloads(ctx context.Context) (workload.Swarm, error) {
+	var w workload.Swarm
+	err := c.call(ctx, "list services", listTimeout, func(ctx context.Context) error {
+		services, err := c.api.ServiceList(ctx, client.ServiceListOptions{})
+		if err != nil {
+			return err
+		}
+		for _, s := range services.Items {
+			w.Services = append(w.Services, workloadService(s))
+		}
+		nodes, err := c.api.NodeList(ctx, client.NodeListOptions{})
+		if err != nil {
+			return err
+		}
+		for _, n := range nodes.Items {
+			w.Nodes = append(w.Nodes, workloadNode(n))
+		}
+		w.Tasks, err = c.workloadTasks(ctx, w.Services)
+		return err
+	})
+	return w, err
+}
+
+// workloadTasks leaves out most tasks that have ended, because they are the bulk of a large swarm.
+func (c *Client) workloadTasks(ctx context.Context, services []workload.Service) ([]workload.Task, error) {
+	byID := map[string]workload.Task{}
+	list := func(filter string, values ...string) error {
+		if len(values) == 0 {
+			return nil
+		}
+		tasks, err := c.api.TaskList(ctx, client.TaskListOptions{Filters: make(client.Filters).Add(filter, values...)})
+		for _, t := range tasks.Items {
+			byID[t.ID] = workload.Task{
+				ID: t.ID, ServiceID: t.ServiceID, Slot: t.Slot, NodeID: t.NodeID,
+				State: string(t.Status.State), Desired: string(t.DesiredState), Created: t.CreatedAt, Error: t.Status.Err,
+			}
+		}
+		return err
+	}
+	if err := list("desired-state", "running", "ready", "complete"); err != nil {
+		return nil, err
+	}
+	running := map[string]int{}
+	for _, t := range byID {
+		if t.State == "running" {
+			running[t.ServiceID]++
+		}
+	}
+	for _, s := range services {
+		if len(s.LocalData()) == 0 && running[s.ID] >= s.Replicas {
+			continue
+		}
+		// The filter fails for a service that was just removed.
+		if err := list("service", s.ID); err != nil && !cerrdefs.IsNotFound(err) {
+			return nil, err
+		}
+	}
+	return slices.Collect(maps.Values(byID)), nil
+}
+
+func workloadNode(n swarm.Node) workload.Node {
+	d := n.Description
+	return workload.Node{
+		ID: n.ID, Hostname: d.Hostname, Addr: n.Status.Addr, Manager: n.Spec.Role == swarm.NodeRoleManager,
+		Ready: n.Status.State == swarm.NodeStateReady, Availability: string(n.Spec.Availability),
+		Labels: n.Spec.Labels, EngineLabels: d.Engine.Labels,
+		Platform:  workload.Platform{OS: d.Platform.OS, Arch: d.Platform.Architecture},
+		Resources: workload.Resources{NanoCPUs: d.Resources.NanoCPUs, MemoryBytes: d.Resources.MemoryBytes},
+	}
+}
+
+func workloadService(s swarm.Service) workload.Service {
+	mode, task := s.Spec.Mode, s.Spec.TaskTemplate
+	w := workload.Service{
+		ID: s.ID, Name: s.Spec.Name,
+		Global: mode.Global != nil || mode.GlobalJob != nil, Job: mode.ReplicatedJob != nil || mode.GlobalJob != nil,
+	}
+	if r := mode.Replicated; r != nil && r.Replicas != nil {
+		w.Replicas = int(*r.Replicas)
+	}
+	if p := task.Placement; p != nil {
+		w.Constraints, w.MaxPerNode = p.Constraints, int(p.MaxReplicas)
+		for _, platform := range p.Platforms {
+			w.Platforms = append(w.Platforms, workload.Platform{OS: platform.OS, Arch: platform.Architecture})
+		}
+	}
+	if r := task.Resources; r != nil && r.Reservations != nil {
+		w.Reserved = workload.Resources{NanoCPUs: r.Reservations.NanoCPUs, MemoryBytes: r.Reservations.MemoryBytes}
+	}
+	if c := task.ContainerSpec; c != nil {
+		w.Image = c.Image
+		for _, m := range c.Mounts {
+			mount := workload.Mount{Type: string(m.Type), Source: m.Source}
+			if v := m.VolumeOptions; v != nil && v.DriverConfig != nil {
+				mount.Driver, mount.Options = v.DriverConfig.Name, v.DriverConfig.Options
+			}
+			w.Mounts = append(w.Mounts, mount)
+		}
+	}
+	for _, p := range cmp.Or(s.Spec.EndpointSpec, &swarm.EndpointSpec{}).Ports {
+		if p.PublishMode == swarm.PortConfigPublishModeHost && p.PublishedPort != 0 {
+			w.HostPorts = append(w.HostPorts, fmt.Sprintf("%d/%s", p.PublishedPort, cmp.Or(string(p.Protocol), "tcp")))
+		}
+	}
+	return w
+}

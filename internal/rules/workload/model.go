@@ -1,0 +1,164 @@
+package workload
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/moby/swarmkit/v2/api"
+	"github.com/moby/swarmkit/v2/manager/constraint"
+)
+
+// Model answers questions about one state of a swarm. It may be used concurrently.
+type Model struct {
+	nodes    []node
+	byID     map[string]int // index in nodes
+	services []*service     // by name
+}
+
+// node is a Node, also in the form that swarmkit's constraints take.
+type node struct {
+	Node
+	object *api.Node
+}
+
+func newNode(n Node) node {
+	role := api.NodeRoleWorker
+	if n.Manager {
+		role = api.NodeRoleManager
+	}
+	return node{n, &api.Node{
+		ID: n.ID, Role: role, Status: api.NodeStatus{Addr: n.Addr},
+		Spec: api.NodeSpec{Annotations: api.Annotations{Labels: n.Labels}},
+		Description: &api.NodeDescription{
+			Hostname: n.Hostname, Engine: &api.EngineDescription{Labels: n.EngineLabels},
+			Platform: &api.Platform{OS: n.Platform.OS, Architecture: n.Platform.Arch},
+		},
+	}}
+}
+
+// takesTasks reports whether the scheduler assigns new tasks to the node.
+func (n *node) takesTasks() bool { return n.Ready && n.Availability == Active }
+
+type service struct {
+	Service
+	constraints []constraint.Constraint
+	data        []Data
+	slots       []slot
+	lastError   string // of the newest task that has one
+}
+
+// slot is a task that the swarm wants to run, with the history of its slot.
+type slot struct {
+	*Task
+	// home is the ID of the node that has the slot's data: where a task last started, or else
+	// where this one is assigned. earlier are other nodes on which the slot has run.
+	home    string
+	earlier []string
+}
+
+// New indexes a swarm. The model shares the maps and slices of s, and does not change them.
+func New(s Swarm) *Model {
+	m := &Model{byID: make(map[string]int, len(s.Nodes))}
+	for i, n := range slices.SortedFunc(slices.Values(s.Nodes), func(a, b Node) int {
+		return cmp.Or(cmp.Compare(a.Name(), b.Name()), cmp.Compare(a.ID, b.ID))
+	}) {
+		m.nodes, m.byID[n.ID] = append(m.nodes, newNode(n)), i
+	}
+	tasks := map[string][]*Task{}
+	for i := range s.Tasks {
+		t := &s.Tasks[i]
+		tasks[t.ServiceID] = append(tasks[t.ServiceID], t)
+	}
+	for _, spec := range s.Services {
+		m.services = append(m.services, newService(spec, tasks[spec.ID]))
+	}
+	slices.SortFunc(m.services, func(a, b *service) int { return cmp.Compare(a.Name, b.Name) })
+	return m
+}
+
+func newService(spec Service, tasks []*Task) *service {
+	s := &service{Service: spec, data: spec.LocalData()}
+	// The API refuses constraints that do not parse, and the scheduler would ignore them.
+	s.constraints, _ = constraint.Parse(spec.Constraints)
+	slices.SortFunc(tasks, func(a, b *Task) int { return cmp.Or(b.Created.Compare(a.Created), cmp.Compare(a.ID, b.ID)) })
+	ranOn := map[int][]string{} // by slot, the newest first
+	for _, t := range tasks {
+		s.lastError = cmp.Or(s.lastError, t.Error)
+		if len(s.data) > 0 && !s.Global && t.started() && !slices.Contains(ranOn[t.Slot], t.NodeID) {
+			ranOn[t.Slot] = append(ranOn[t.Slot], t.NodeID)
+		}
+	}
+	for _, t := range tasks {
+		switch nodes := ranOn[t.Slot]; {
+		case !t.wanted():
+		case len(nodes) == 0:
+			s.slots = append(s.slots, slot{Task: t, home: t.NodeID})
+		default:
+			s.slots = append(s.slots, slot{t, nodes[0], nodes[1:]})
+		}
+	}
+	return s
+}
+
+// nodeName returns the ID of a node that is no longer in the swarm.
+func (m *Model) nodeName(id string) string {
+	if i, ok := m.byID[id]; ok {
+		return m.nodes[i].Name()
+	}
+	return id
+}
+
+func (m *Model) nodeNames(ids map[string]bool) []string {
+	names := []string{}
+	for id := range ids {
+		if id != "" {
+			names = append(names, m.nodeName(id))
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// matches reports whether the service's constraints and platforms allow the node.
+func (s *service) matches(n *node) bool {
+	return constraint.NodeMatches(s.constraints, n.object) &&
+		(len(s.Platforms) == 0 || slices.ContainsFunc(s.Platforms, n.Platform.runs))
+}
+
+// runs compares as PlatformFilter in swarmkit's manager/scheduler/filter.go does.
+func (p Platform) runs(image Platform) bool {
+	return (image.OS == "" || image.OS == p.OS) && (image.Arch == "" || goArch(image.Arch) == goArch(p.Arch))
+}
+
+func goArch(arch string) string {
+	switch arch {
+	case "x86_64":
+		return "amd64"
+	case "aarch64":
+		return "arm64"
+	}
+	return arch
+}
+
+// list joins names, and names at most five.
+func list(names []string) string {
+	const maxNames = 5
+	switch n := len(names); {
+	case n <= 1:
+		return strings.Join(names, "")
+	case n > maxNames:
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames-1], ", "), n-maxNames+1)
+	default:
+		return strings.Join(names[:n-1], ", ") + " and " + names[n-1]
+	}
+}
+
+func listData(data []Data) string {
+	var names []string
+	for _, d := range data {
+		names = append(names, d.String())
+	}
+	return list(names)
+}

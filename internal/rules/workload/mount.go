@@ -1,0 +1,85 @@
+package workload
+
+import (
+	"path"
+	"slices"
+	"strings"
+)
+
+// Mount is a mount of a service's containers.
+type Mount struct {
+	Type   string // volume, bind, tmpfs, cluster, ...
+	Source string
+	// Driver and Options describe a volume. An empty driver is "local". The options may hold a
+	// password, so no result of the model includes them.
+	Driver  string
+	Options map[string]string
+}
+
+// The kinds of Data.
+const (
+	Volume = "volume"
+	Bind   = "bind"
+)
+
+// Data is a volume or a path whose contents exist only on the node that runs a task.
+type Data struct {
+	Kind string `json:"kind"`
+	// Source is the name of the volume, or the path on the host. It may be a template.
+	Source string `json:"source"`
+}
+
+func (d Data) String() string {
+	if d.Kind == Bind {
+		return "path " + d.Source
+	}
+	return "volume " + d.Source
+}
+
+// LocalData returns the mounts that tie a task to its node.
+//
+// The spec cannot show that a bound path or an existing volume leads to shared storage, so
+// both count as local.
+func (s Service) LocalData() []Data {
+	var all []Data
+	for _, m := range s.Mounts {
+		if d := (Data{m.Type, m.Source}); m.isLocalData() && !slices.Contains(all, d) {
+			all = append(all, d)
+		}
+	}
+	return all
+}
+
+func (m Mount) isLocalData() bool {
+	switch m.Type {
+	case Bind:
+		return !isSystemPath(m.Source)
+	case Volume:
+		// Each new task gets a new anonymous volume, also on the same node.
+		return m.Source != "" && (m.Driver == "" || m.Driver == "local") && isLocalDevice(m.Options)
+	}
+	return false
+}
+
+// isLocalDevice reads the options of the local driver, which are those of mount(8).
+func isLocalDevice(options map[string]string) bool {
+	switch kind, _, _ := strings.Cut(strings.ToLower(options["type"]), "."); kind {
+	case "tmpfs", "nfs", "nfs4", "cifs", "smb3", "smbfs", "ceph", "glusterfs", "lustre", "fuse":
+		return false
+	}
+	return options["device"] == "" || !strings.Contains(options["o"], "bind") || !isSystemPath(options["device"])
+}
+
+// isSystemPath reports whether every host has the path, and a container mounts it to see the
+// host that it runs on, as a proxy or a monitoring agent does.
+func isSystemPath(name string) bool {
+	name = path.Clean(name)
+	switch name {
+	case "/", "/etc/localtime", "/etc/timezone", "/etc/hostname", "/etc/hosts", "/etc/machine-id", "/etc/os-release",
+		"/etc/resolv.conf", "/etc/ssl/certs", "/usr/bin/docker", "/var/lib/docker", "/var/lib/docker/containers",
+		"/var/lib/docker/volumes", "/var/log":
+		return true
+	}
+	return slices.ContainsFunc([]string{"/dev/", "/proc/", "/sys/", "/run/", "/var/run/", "/lib/modules/", "/usr/share/zoneinfo/"},
+		func(dir string) bool { return strings.HasPrefix(name+"/", dir) })
+}

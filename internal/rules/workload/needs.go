@@ -1,0 +1,185 @@
+package workload
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// Need is what one service needs from its nodes, and what can go wrong.
+type Need struct {
+	ID   string `json:"id"`
+	Name string `json:"name"`
+	// Mode is replicated, global, replicated-job or global-job.
+	Mode    string `json:"mode"`
+	Running int    `json:"running"`
+	Desired int    `json:"desired"`
+	// Nodes are the names of the nodes that run its tasks.
+	Nodes       []string   `json:"nodes"`
+	Constraints []string   `json:"constraints,omitempty"`
+	Platforms   []Platform `json:"platforms,omitempty"`
+	// Matching counts the nodes that constraints and platforms allow, in any state.
+	Matching int    `json:"matching_nodes"`
+	Data     []Data `json:"data,omitempty"`
+	// DataNodes are the names of the nodes that have the data, as far as the tasks show it.
+	DataNodes []string `json:"data_nodes,omitempty"`
+	HostPorts []string `json:"host_ports,omitempty"`
+	Image     string   `json:"image,omitempty"`
+	// Risks has the most serious one first.
+	Risks []Risk `json:"risks"`
+}
+
+// Risk is a way in which a service fails or loses its data.
+type Risk struct {
+	Code   string `json:"code"`
+	Text   string `json:"text"`
+	Remedy string `json:"remedy"`
+}
+
+// The codes of risks, the most serious first.
+const (
+	// NotRunning means that fewer tasks run than the service wants.
+	NotRunning = "not-running"
+	// DataLeftBehind means that a task has run on another node, whose data it no longer sees.
+	DataLeftBehind = "data-left-behind"
+	// DataNotPinned means that a task can move to a node without its data.
+	DataNotPinned = "data-not-pinned"
+	// PinnedByID means that the service stops for good if its host rejoins as a new node.
+	PinnedByID = "pinned-by-id"
+	// SingleNode means that the service is down while one node is.
+	SingleNode = "single-node"
+	// ImageNotResolved means that no registry confirmed the image when the service was deployed.
+	ImageNotResolved = "image-not-resolved"
+)
+
+// Needs describes each service, ordered by name.
+func (m *Model) Needs() []Need {
+	needs := make([]Need, 0, len(m.services))
+	matching := map[string][]*node{} // most services share a few placements
+	for _, s := range m.services {
+		key := fmt.Sprintf("%q %q", s.Constraints, s.Platforms)
+		nodes, ok := matching[key]
+		for i := 0; !ok && i < len(m.nodes); i++ {
+			if s.matches(&m.nodes[i]) {
+				nodes = append(nodes, &m.nodes[i])
+			}
+		}
+		matching[key] = nodes
+		needs = append(needs, m.need(s, nodes))
+	}
+	return needs
+}
+
+func (m *Model) need(s *service, matching []*node) Need {
+	n := Need{
+		ID: s.ID, Name: s.Name, Mode: s.mode(), Desired: s.Replicas, Constraints: s.Constraints, Platforms: s.Platforms,
+		Matching: len(matching), Data: s.data, HostPorts: s.HostPorts, Image: s.Image, Risks: []Risk{},
+	}
+	if s.Global || s.Job {
+		n.Desired = len(s.slots)
+	}
+	running, homes, earlier, reason := map[string]bool{}, map[string]bool{}, map[string]bool{}, ""
+	for _, t := range s.slots {
+		if t.State == "running" {
+			n.Running++
+			running[t.NodeID] = true
+		}
+		reason = cmp.Or(reason, t.Error)
+		homes[t.home] = true
+		for _, id := range t.earlier {
+			earlier[id] = true
+		}
+	}
+	n.Nodes = m.nodeNames(running)
+	if !s.Job && n.Running < n.Desired {
+		n.addRisk(NotRunning, fmt.Sprintf("Only %d of %d tasks run%s.", n.Running, n.Desired, prefixed(": ", cmp.Or(reason, s.lastError))),
+			"See `docker service ps --no-trunc "+s.Name+"`.")
+	}
+	if len(s.data) > 0 {
+		n.DataNodes = m.nodeNames(homes)
+		maps.DeleteFunc(earlier, func(id string, _ bool) bool { return homes[id] })
+		n.addDataRisks(s, m.nodeNames(earlier))
+	}
+	n.addPlacementRisks(s, matching, len(m.nodes))
+	if s.Image != "" && !strings.Contains(s.Image, "@") {
+		n.addRisk(ImageNotResolved, "Image "+s.Image+" has no digest, so it may exist only on the nodes that have run it.",
+			"Push the image to a registry, and deploy the service again.")
+	}
+	return n
+}
+
+func (n *Need) addDataRisks(s *service, earlier []string) {
+	if len(earlier) > 0 {
+		n.addRisk(DataLeftBehind, fmt.Sprintf("A task moved from %s, where its earlier data is.", list(earlier)),
+			fmt.Sprintf("Compare the %s on both nodes, and pin the service to the one with the right data.", listData(s.data)))
+	}
+	if s.Global || len(n.DataNodes) == 0 || n.Matching <= 1 || s.isOnEachMatchingNode(n) {
+		return
+	}
+	remedy := fmt.Sprintf("Pin it with `docker service update --constraint-add node.hostname==%s %s`, or use shared storage.", n.DataNodes[0], s.Name)
+	if len(n.DataNodes) > 1 {
+		remedy = "Use one pinned service for each node, a global service, or shared storage."
+	}
+	n.addRisk(DataNotPinned, fmt.Sprintf("If %s stops or is drained, a task can start on another node without its %s.", anyOf(n.DataNodes), listData(s.data)), remedy)
+}
+
+// isOnEachMatchingNode reports whether no task can move, because each node is full.
+func (s *service) isOnEachMatchingNode(n *Need) bool {
+	return (s.MaxPerNode == 1 || len(s.HostPorts) > 0) && len(n.Nodes) == n.Matching
+}
+
+func (n *Need) addPlacementRisks(s *service, matching []*node, allNodes int) {
+	if len(matching) != 1 {
+		return
+	}
+	only := *matching[0]
+	rejoined := only.Node
+	rejoined.ID = "rejoined"
+	if after := newNode(rejoined); !s.matches(&after) {
+		n.addRisk(PinnedByID, fmt.Sprintf("It is pinned to the node ID of %s, and stays pending if that host rejoins as a new node.", only.Name()),
+			"Replace the node.id constraint by node.hostname=="+only.Hostname+", or by a node label.")
+	}
+	if allNodes > 1 {
+		remedy := "Let its constraints match a second node."
+		if len(s.data) > 0 {
+			remedy = "Expect that downtime, and back up its " + listData(s.data) + "."
+		}
+		n.addRisk(SingleNode, fmt.Sprintf("It can run only on %s, and is down while that node is.", only.Name()), remedy)
+	}
+}
+
+func (n *Need) addRisk(code, text, remedy string) {
+	n.Risks = append(n.Risks, Risk{code, text, remedy})
+}
+
+// Has reports whether the service has the risk with this code.
+func (n Need) Has(code string) bool {
+	return slices.ContainsFunc(n.Risks, func(r Risk) bool { return r.Code == code })
+}
+
+func (s *service) mode() string {
+	mode := "replicated"
+	if s.Global {
+		mode = "global"
+	}
+	if s.Job {
+		mode += "-job"
+	}
+	return mode
+}
+
+func anyOf(names []string) string {
+	if len(names) == 1 {
+		return names[0]
+	}
+	return "one of " + list(names)
+}
+
+func prefixed(prefix, text string) string {
+	if text == "" {
+		return ""
+	}
+	return prefix + text
+}

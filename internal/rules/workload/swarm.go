@@ -1,0 +1,105 @@
+// Package workload knows what each service needs from its node, and what happens to its tasks
+// when a node changes.
+//
+// Swarm moves the tasks of a node that stops or is drained. It does not move their data: a
+// task with a local volume starts on the new node with an empty volume of the same name, and
+// no error is reported. So whatever stops, drains, promotes or relabels a node asks
+// [Model.If] first. [Model.Needs] describes each service.
+//
+// The model is a pure function of a [Swarm], which comes from the Docker API or from a raft
+// log. It follows swarmkit's scheduler: availability, constraints, platforms, replicas per
+// node, host ports, and reserved CPUs and memory. It does not know plugins, generic resources
+// or the topology of cluster volumes, so it may expect a task to move where it cannot. It sees
+// only the mounts in a service's spec, and not the VOLUME lines of an image.
+package workload
+
+import (
+	"cmp"
+	"time"
+)
+
+// Swarm is the part of a swarm's state that decides where tasks run.
+type Swarm struct {
+	Nodes    []Node
+	Services []Service
+	// Tasks must include those that have ended for each service with local data: they show
+	// where that data is. Other services need only the tasks that should run.
+	Tasks []Task
+}
+
+// The availabilities of a node.
+const (
+	Active = "active"
+	Paused = "pause"
+	Drain  = "drain"
+)
+
+// Node is a node as the scheduler sees it.
+type Node struct {
+	ID, Hostname, Addr   string
+	Manager              bool
+	Ready                bool
+	Availability         string
+	Labels, EngineLabels map[string]string
+	Platform             Platform
+	Resources            Resources
+}
+
+// Name returns the host name, or the ID of a node that has none.
+func (n Node) Name() string { return cmp.Or(n.Hostname, n.ID) }
+
+// Platform describes a node or an image. In a service, an empty field matches any value.
+type Platform struct {
+	OS   string `json:"os,omitempty"`
+	Arch string `json:"architecture,omitempty"`
+}
+
+// Resources are what a node has, or what a task reserves.
+type Resources struct{ NanoCPUs, MemoryBytes int64 }
+
+// Service is what a service's spec demands of a node.
+type Service struct {
+	ID, Name string
+	// Global services have a task on each matching node, and their tasks never move.
+	Global bool
+	// Job says that the tasks are meant to complete.
+	Job         bool
+	Replicas    int // of a replicated service
+	Image       string
+	Constraints []string
+	Platforms   []Platform
+	MaxPerNode  int // 0 for no limit
+	Reserved    Resources
+	Mounts      []Mount
+	// HostPorts are the fixed ports that are published in host mode, such as "80/tcp".
+	HostPorts []string
+}
+
+// Task is one attempt to run a slot of a service.
+type Task struct {
+	ID, ServiceID string
+	Slot          int
+	NodeID        string // empty until it is scheduled
+	// State and Desired are in the words of the Docker API, such as "running".
+	State, Desired string
+	Created        time.Time
+	Error          string
+}
+
+// wanted reports whether the swarm still wants the task to run.
+func (t Task) wanted() bool {
+	switch t.State {
+	case "complete", "shutdown", "failed", "rejected", "remove", "orphaned":
+		return false
+	}
+	return t.Desired == "running" || t.Desired == "ready" || t.Desired == "complete"
+}
+
+// started reports whether the task may have written data on its node.
+func (t Task) started() bool {
+	switch t.State {
+	case "running", "complete", "shutdown", "failed", "orphaned":
+		return t.NodeID != ""
+	}
+	return false
+}
