@@ -268,6 +268,9 @@ linters:
             - pkg: github.com/spf13
               desc: only internal/cli parses the command line; packaging writes its man pages
         swarmkit:
+          list-mode: lax
+          allow:
+            - github.com/moby/swarmkit/v2/manager/constraint
           files: ["!$test", "!**/internal/dev/test/swarmgen/**", "!**/testfixtures/**"]
           deny:
             - pkg: github.com/moby/swarmkit/v2/manager

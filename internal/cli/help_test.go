@@ -48,7 +48,7 @@ var allCommands = []string{
 	"log export secret", "log export service", "log export stack", "log rewind", "log show", "log state",
 	"log verify", "metrics", "notify test", "quorum", "recover evidence", "recover plan",
 	"recover rollback", "recover run", "recover status", "recover undelete", "recover unfence",
-	"recover worker", "runbook", "setup", "ship", "snapshot copy", "snapshot drain", "snapshot expire",
+	"recover worker", "runbook", "services", "setup", "ship", "snapshot copy", "snapshot drain", "snapshot expire",
 	"snapshot fetch", "snapshot list", "snapshot protect", "snapshot reseal", "snapshot show",
 	"snapshot unprotect", "snapshot verify", "status", "store check", "version",
 }

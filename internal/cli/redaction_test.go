@@ -71,6 +71,7 @@ func uses(p *planted) map[string][]use {
 		"snapshot expire":    {{args: "--keep-last 1"}},
 		"store check":        {{args: ""}},
 		"backup":             {{args: "--mode hot -r " + p.token + " KEY", code: -1}},
+		"services":           {{args: "SOURCE KEY"}, {args: "SOURCE KEY --check-images", code: -1}},
 		"status":             {{args: "KEY", code: -1}},
 		"setup":              {{args: "--dry-run --no-agent KEY", code: -1}},
 		"quorum":             {{args: "KEY", code: -1}},

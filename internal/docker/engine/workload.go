@@ -51,6 +51,7 @@ func (c *Client) workloadTasks(ctx context.Context, services []workload.Service)
 			byID[t.ID] = workload.Task{
 				ID: t.ID, ServiceID: t.ServiceID, Slot: t.Slot, NodeID: t.NodeID,
 				State: string(t.Status.State), Desired: string(t.DesiredState), Created: t.CreatedAt, Error: t.Status.Err,
+				HasContainer: t.Status.ContainerStatus != nil && t.Status.ContainerStatus.ContainerID != "",
 			}
 		}
 		return err

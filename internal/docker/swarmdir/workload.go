@@ -87,8 +87,10 @@ func workloadService(s *api.Service) workload.Service {
 
 func workloadTask(t *api.Task) workload.Task {
 	created, _ := gogotypes.TimestampFromProto(t.Meta.CreatedAt) // a task without a time counts as the oldest
+	container := t.Status.GetContainer()
 	return workload.Task{
 		ID: t.ID, ServiceID: t.ServiceID, Slot: int(t.Slot), NodeID: t.NodeID,
 		State: dockerName(t.Status.State), Desired: dockerName(t.DesiredState), Created: created, Error: t.Status.Err,
+		HasContainer: container != nil && container.ContainerID != "",
 	}
 }

@@ -50,6 +50,8 @@ const (
 	PinnedByID = "pinned-by-id"
 	// SingleNode means that the service is down while one node is.
 	SingleNode = "single-node"
+	// ImageNotPullable means that the registry did not supply the image when it was asked.
+	ImageNotPullable = "image-not-pullable"
 	// ImageNotResolved means that no registry confirmed the image when the service was deployed.
 	ImageNotResolved = "image-not-resolved"
 )
@@ -94,7 +96,7 @@ func (m *Model) need(s *service, matching []*node) Need {
 	}
 	n.Nodes = m.nodeNames(running)
 	if !s.Job && n.Running < n.Desired {
-		n.addRisk(NotRunning, fmt.Sprintf("Only %d of %d tasks run%s.", n.Running, n.Desired, prefixed(": ", cmp.Or(reason, s.lastError))),
+		n.addRisk(NotRunning, fmt.Sprintf("Tasks running: %d of %d%s.", n.Running, n.Desired, prefixed(". The last error is: ", cmp.Or(reason, s.lastError))),
 			"See `docker service ps --no-trunc "+s.Name+"`.")
 	}
 	if len(s.data) > 0 {
@@ -147,6 +149,15 @@ func (n *Need) addPlacementRisks(s *service, matching []*node, allNodes int) {
 			remedy = "Expect that downtime, and back up its " + listData(s.data) + "."
 		}
 		n.addRisk(SingleNode, fmt.Sprintf("It can run only on %s, and is down while that node is.", only.Name()), remedy)
+	}
+}
+
+// SetPullResult replaces the guess about the image by the answer of its registry.
+func (n *Need) SetPullResult(err error) {
+	n.Risks = slices.DeleteFunc(n.Risks, func(r Risk) bool { return r.Code == ImageNotResolved })
+	if err != nil {
+		n.addRisk(ImageNotPullable, fmt.Sprintf("Image %s cannot be pulled, so a task starts only on a node that has it: %v", n.Image, err),
+			"Push the image, or log in and run `docker service update --with-registry-auth "+n.Name+"`.")
 	}
 }
 

@@ -144,6 +144,9 @@ func (w *world) addSlot(service string, history []string) {
 		if node == "-" {
 			task.NodeID, task.State, task.Error = "", "pending", "no suitable node"
 		}
+		if state == "evicted" {
+			task.State, task.HasContainer = "rejected", true
+		}
 		if state == "rejected" {
 			task.Error = "No such image"
 		}

@@ -84,6 +84,8 @@ type Task struct {
 	State, Desired string
 	Created        time.Time
 	Error          string
+	// HasContainer says that the node created a container for the task.
+	HasContainer bool
 }
 
 // wanted reports whether the swarm still wants the task to run.
@@ -100,6 +102,8 @@ func (t Task) started() bool {
 	switch t.State {
 	case "running", "complete", "shutdown", "failed", "orphaned":
 		return t.NodeID != ""
+	case "rejected": // also a running task whose node no longer meets its constraints
+		return t.HasContainer
 	}
 	return false
 }

@@ -1,0 +1,174 @@
+// Package services reads what the services of a swarm need from their nodes, from the running
+// swarm or from a raft log. Package workload draws the conclusions. Nothing is changed.
+package services
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/moby/swarmkit/v2/api"
+
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
+)
+
+// Options say what to read, and what to find out.
+type Options struct {
+	// Source is a snapshot or a swarm directory. If it names neither, the running swarm is asked.
+	Source host.Source
+	// Names restrict the report to these services.
+	Names []string
+	// Stopped and Drained are host names or IDs of nodes. Report.Impact assumes all these changes.
+	Stopped, Drained []string
+	// CheckImages has this host's engine ask the registry of each image. The credentials come
+	// from the raft log, because the API does not show them.
+	CheckImages bool
+}
+
+// Report describes the services of a swarm.
+type Report struct {
+	Services []workload.Need `json:"services"`
+	// Impact is nil unless the options name a change.
+	Impact *workload.Impact `json:"impact,omitempty"`
+}
+
+// Describe returns the report. It returns a host.UsageError for an unknown service or node.
+func Describe(ctx context.Context, h *host.Host, o Options) (*Report, error) {
+	swarm, state, err := read(ctx, h, o)
+	if err != nil {
+		return nil, err
+	}
+	model := workload.New(swarm)
+	r := &Report{Services: model.Needs()}
+	changes, err := o.changes(swarm.Nodes)
+	if err != nil {
+		return nil, err
+	}
+	if len(changes) > 0 {
+		r.Impact = new(model.If(changes...))
+	}
+	if err := r.restrict(o.Names); err != nil || !o.CheckImages {
+		return r, err
+	}
+	return r, r.checkImages(ctx, h, state)
+}
+
+// read returns a state if the source is a log, or if credentials are needed.
+func read(ctx context.Context, h *host.Host, o Options) (swarm workload.Swarm, state *raftlog.State, err error) {
+	fromLog := o.Source.Name != "" || o.Source.Dir != ""
+	if fromLog || o.CheckImages {
+		err = h.WithLog(ctx, o.Source, func(log *host.Log) (err error) {
+			state, err = log.StateAt(o.Source.At)
+			return err
+		})
+		if err != nil {
+			return swarm, nil, err
+		}
+	}
+	if fromLog {
+		swarm, err = swarmdir.Workloads(state)
+		return swarm, state, err
+	}
+	client, err := h.Engine()
+	if err == nil {
+		swarm, err = client.Workloads(ctx)
+	}
+	return swarm, state, err
+}
+
+func (o Options) changes(nodes []workload.Node) (changes []workload.Change, err error) {
+	for i, name := range slices.Concat(o.Stopped, o.Drained) {
+		id, err := findNode(nodes, name)
+		if err != nil {
+			return nil, err
+		}
+		if i < len(o.Stopped) {
+			changes = append(changes, workload.Stop(id))
+		} else {
+			changes = append(changes, workload.SetAvailability(id, workload.Drain))
+		}
+	}
+	return changes, nil
+}
+
+// findNode prefers the node that is ready: a host that has rejoined leaves its old node behind.
+func findNode(nodes []workload.Node, name string) (id string, err error) {
+	found := slices.DeleteFunc(slices.Clone(nodes), func(n workload.Node) bool { return n.ID != name && n.Hostname != name })
+	if slices.ContainsFunc(found, func(n workload.Node) bool { return n.Ready }) {
+		found = slices.DeleteFunc(found, func(n workload.Node) bool { return !n.Ready })
+	}
+	switch len(found) {
+	case 0:
+		return "", host.Usagef("the swarm has no node with the host name or ID %q", name)
+	case 1:
+		return found[0].ID, nil
+	}
+	return "", host.Usagef("%d nodes have the host name %q: give the ID of one", len(found), name)
+}
+
+func (r *Report) restrict(names []string) error {
+	if len(names) == 0 {
+		return nil
+	}
+	for _, name := range names {
+		if !slices.ContainsFunc(r.Services, func(n workload.Need) bool { return n.Name == name }) {
+			return host.Usagef("the swarm has no service %q", name)
+		}
+	}
+	r.Services = slices.DeleteFunc(r.Services, func(n workload.Need) bool { return !slices.Contains(names, n.Name) })
+	if r.Impact != nil {
+		other := func(a workload.Affected) bool { return !slices.Contains(names, a.Service) }
+		r.Impact.Stranded, r.Impact.Separated = slices.DeleteFunc(r.Impact.Stranded, other), slices.DeleteFunc(r.Impact.Separated, other)
+	}
+	return nil
+}
+
+// checkImages asks once for each image and credentials, because registries limit requests.
+func (r *Report) checkImages(ctx context.Context, h *host.Host, state *raftlog.State) error {
+	client, err := h.Engine()
+	if err != nil {
+		return err
+	}
+	results := map[[2]string]error{}
+	for i := range r.Services {
+		s := &r.Services[i]
+		if s.Image == "" {
+			continue
+		}
+		credentials, err := registryCredentials(state, s.ID)
+		if err != nil {
+			return err
+		}
+		key := [2]string{s.Image, credentials}
+		result, asked := results[key]
+		if !asked {
+			result = client.CheckImage(ctx, s.Image, credentials)
+			results[key] = result
+		}
+		if ctx.Err() != nil || errors.Is(result, engine.ErrUnavailable) {
+			return cmp.Or(ctx.Err(), result)
+		}
+		s.SetPullResult(result)
+	}
+	return nil
+}
+
+// registryCredentials returns what `docker service create --with-registry-auth` stored.
+func registryCredentials(state *raftlog.State, serviceID string) (string, error) {
+	object, ok := state.Object(raftlog.KindService, serviceID)
+	if !ok {
+		return "", nil
+	}
+	value, err := object.Value()
+	if service, ok := value.(*api.Service); ok {
+		if c := service.Spec.Task.GetContainer(); c != nil && c.PullOptions != nil {
+			return c.PullOptions.RegistryAuth, nil
+		}
+	}
+	return "", err
+}
