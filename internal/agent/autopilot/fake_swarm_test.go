@@ -20,6 +20,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -45,6 +46,8 @@ type fakeSwarm struct {
 	index    uint64     // of the raft log
 	key      unlock.Key // zero without autolock
 	rotating bool       // the CA
+	// services has services and tasks, which no scheduler moves.
+	services workload.Swarm
 	hooks    map[string]func() error
 	// changes lists the changes of nodes and hosts in order, such as "demote m3".
 	changes []string

@@ -15,6 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/docker/probe"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -129,6 +130,21 @@ func (v fakeView) Nodes(ctx context.Context) (nodes []engine.Node, err error) {
 		nodes = append(nodes, engine.Node{NodeID: n.ID, State: string(state)})
 	}
 	return nodes, err
+}
+
+func (v fakeView) Workloads(ctx context.Context) (w workload.Swarm, err error) {
+	err = v.callLeader(ctx, "read services on "+v.self.name, func() error {
+		w = v.s.services
+		for _, h := range v.s.hosts {
+			if n := h.node(false); h.listed {
+				w.Nodes = append(w.Nodes, workload.Node{
+					ID: n.ID, Hostname: n.Hostname, Manager: n.Manager, Ready: n.Ready, Availability: n.Availability, Labels: n.Labels,
+				})
+			}
+		}
+		return nil
+	})
+	return w, err
 }
 
 func (v fakeView) UpdateNode(ctx context.Context, id string, change func(*swarm.NodeSpec)) error {

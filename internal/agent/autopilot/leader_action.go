@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"time"
 
 	"github.com/moby/moby/api/types/swarm"
@@ -47,14 +46,12 @@ func (a *action) run(ctx context.Context) error {
 			return nil // the next decisions confirm or evict it
 		}
 		return err
-	case membership.Confirm:
-		return a.updateNode(ctx, id, a.confirm)
+	case membership.Confirm, membership.Adopt:
+		return a.updateNode(ctx, id, a.relabel)
 	case membership.Remove:
 		return members.RemoveLost(ctx, id)
 	case membership.Rejoin:
 		return a.invite(ctx)
-	case membership.Adopt:
-		return a.updateNode(ctx, id, a.adopt)
 	case membership.Retire:
 		return members.Demote(ctx, id)
 	case membership.Evict, membership.Separate:
@@ -86,27 +83,12 @@ func (a *action) labelNode(ctx context.Context, id string) error {
 	return a.updateNode(ctx, id, func(*swarm.NodeSpec) {})
 }
 
-func (a *action) confirm(spec *swarm.NodeSpec) {
-	if key, value := a.policy.SpareLabel(); spec.Labels[key] == value {
-		delete(spec.Labels, key)
-	}
+// relabel makes the step's changes to labels and availability.
+func (a *action) relabel(spec *swarm.NodeSpec) {
+	spec.Labels = a.step.Relabel(spec.Labels)
 	if a.step.Drain {
 		spec.Availability = swarm.NodeAvailabilityDrain
 	}
-}
-
-// adopt gives a node the labels that its host had. Those that it has now win.
-func (a *action) adopt(spec *swarm.NodeSpec) {
-	old, _ := a.view.Journal.FindReplaced(a.step.Other)
-	own := maps.Clone(spec.Labels)
-	maps.Copy(spec.Labels, old.Labels)
-	maps.Copy(spec.Labels, own)
-	a.markSpare(spec)
-}
-
-func (a *action) markSpare(spec *swarm.NodeSpec) {
-	key, value := a.policy.SpareLabel()
-	spec.Labels[key] = value
 }
 
 // restart returns when the spare is ready again. Before that, the next decision would
@@ -164,11 +146,13 @@ func (d leasedManager) Promote(ctx context.Context, id string) error {
 func (d leasedManager) Demote(ctx context.Context, id string) error {
 	return d.a.updateNode(ctx, id, func(spec *swarm.NodeSpec) {
 		spec.Role = swarm.NodeRoleWorker
-		if d.a.step.Kind == membership.Retire {
-			d.a.markSpare(spec)
-		}
+		d.a.relabel(spec)
 	})
 }
+
+// DressNode does nothing. The step adopt copies the labels of a removed node to its successor,
+// under the lease, and only if no task would start there without its data.
+func (leasedManager) DressNode(context.Context, string, map[string]string, string) error { return nil }
 
 func (d leasedManager) RemoveNode(ctx context.Context, id string) error {
 	if err := d.a.labelNode(ctx, id); err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -35,6 +36,7 @@ type SwarmAPI interface {
 	JoinTokens(ctx context.Context) (engine.JoinTokens, error)
 	Nodes(ctx context.Context) ([]engine.Node, error)
 	UpdateNode(ctx context.Context, nodeID string, change func(*swarm.NodeSpec)) error
+	Workloads(ctx context.Context) (workload.Swarm, error)
 }
 
 // Local is the part of this host's [Spare] that a Pilot uses.
@@ -62,9 +64,11 @@ type Pilot struct {
 	o       PilotOptions
 	absence absence
 	timers  timers
-	wake    chan struct{}
-	status  atomic.Pointer[membership.Status]
-	serving atomic.Bool
+	// services is nil unless the last decision needed them.
+	services *services
+	wake     chan struct{}
+	status   atomic.Pointer[membership.Status]
+	serving  atomic.Bool
 }
 
 // NewPilot returns a pilot that does nothing before Run.
@@ -111,7 +115,7 @@ func (p *Pilot) round(ctx context.Context) time.Duration {
 	if !c.Autopilot.Enabled() || !p.o.Self.IsManager() {
 		p.status.Store(nil)
 		p.absence.setVoters("", nil)
-		p.timers = nil
+		p.timers, p.services = nil, nil
 		return min(interval, probeInterval)
 	}
 	v, s := p.decide(ctx, portCheckAge)
@@ -140,6 +144,7 @@ func (p *Pilot) decide(ctx context.Context, portAge time.Duration) (membership.V
 		v = membership.View{Err: err}
 	}
 	p.serving.Store(err == nil)
+	v.Workloads = p.lazyWorkloads(ctx)
 	s, before := membership.Describe(v, policy, time.Now()), p.Status()
 	if len(v.Nodes) == 0 && before != nil {
 		s.Journal = before.Journal // the history stays on the page
@@ -164,6 +169,7 @@ func (p *Pilot) actUnderLease(ctx context.Context, v membership.View) error {
 // act takes steps as long as one is due.
 func (p *Pilot) act(ctx context.Context, held *lease.Lease) error {
 	for {
+		p.services = nil // no step rests on an earlier reading
 		v, s := p.decide(ctx, freshPortCheckAge)
 		var err error
 		switch {

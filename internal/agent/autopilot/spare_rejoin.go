@@ -20,9 +20,6 @@ import (
 
 const (
 	rejoinInterval = 5 * time.Second
-	// invitationTTL is how long an invitation counts. Later, somebody may have other plans for
-	// this host.
-	invitationTTL = time.Hour
 	// leaveTimeout is above the 15 s that dockerd gives its node to stop.
 	leaveTimeout = 20 * time.Second
 	// leaderTimeout is how long a manager with a leader takes at most to list the nodes.
@@ -148,7 +145,7 @@ func (s *Spare) followNote(ctx context.Context, try int) error {
 		return err
 	}
 	var note rejoinNote
-	if json.Unmarshal(data, &note) != nil || note.Validate() != nil || time.Since(note.At) > invitationTTL || !s.o.Config().Autopilot.Acts() {
+	if json.Unmarshal(data, &note) != nil || note.Validate() != nil || time.Since(note.At) > membership.InvitationTTL || !s.o.Config().Autopilot.Acts() {
 		return errors.Join(errors.New("the invitation no longer counts"), durable.Remove(path))
 	}
 	err = s.rejoin(ctx, note, note.Managers[try%len(note.Managers)])

@@ -94,7 +94,7 @@ func TestInvitationIsRefused(t *testing.T) {
 
 func TestAcceptedInvitationIsDropped(t *testing.T) {
 	for name, meanwhile := range map[string]func(*fakeDockerd){
-		"it has expired":           func(*fakeDockerd) { time.Sleep(invitationTTL + time.Second) },
+		"it has expired":           func(*fakeDockerd) { time.Sleep(membership.InvitationTTL + time.Second) },
 		"the mode is advise":       func(d *fakeDockerd) { d.config.Autopilot.Mode = "advise" },
 		"its file is damaged":      func(d *fakeDockerd) { d.writeState("rejoin.json", "{") },
 		"the manager has a leader": func(d *fakeDockerd) { d.serving = true },

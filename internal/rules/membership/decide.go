@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 const (
@@ -25,6 +26,11 @@ type decider struct {
 	Policy
 	now           time.Time
 	voters, alive []Node
+	// model and modelErr are the result of View.Workloads, once it was called.
+	model    *workload.Model
+	modelErr error
+	// refused has the reasons of the chores that wait for a person.
+	refused []string
 }
 
 func newDecider(v View, p Policy, now time.Time) *decider {
@@ -36,19 +42,23 @@ func newDecider(v View, p Policy, now time.Time) *decider {
 
 // Decide returns the next step towards the wanted shape, or the reason to wait. No step
 // costs the quorum, even if a new manager never comes up. The mode makes no difference.
-func Decide(v View, p Policy, now time.Time) Decision {
-	d := newDecider(v, p, now)
+func Decide(v View, p Policy, now time.Time) Decision { return newDecider(v, p, now).decide() }
+
+func (d *decider) decide() Decision {
 	if noQuorum := d.checkQuorum(); !noQuorum.Idle() {
 		return noQuorum
 	}
 	next := d.next()
-	if pause := v.Journal.Pause; pause.Active(now) {
+	if pause := d.Journal.Pause; pause.Active(d.now) {
 		return pause.hold(next)
 	}
 	if work := d.otherWork(); work != "" && next.Due() {
 		next.Wait = work
 	}
-	if _, overdue := d.find(func(n Node) bool { return n.Away > p.ReplaceAfter+overdueAfter }); overdue {
+	if d.modelErr != nil && next.Due() {
+		next.Wait, next.Stuck = "it is unknown what the step would do to the services: "+d.modelErr.Error(), true
+	}
+	if _, overdue := d.find(func(n Node) bool { return n.Away > d.ReplaceAfter+overdueAfter }); overdue {
 		next.Stuck = next.Wait != "" && next.Until.IsZero()
 	}
 	return next
@@ -87,6 +97,12 @@ func (d *decider) next() Decision {
 		if d.backOff(chore).Due() {
 			return chore
 		}
+		if chore.Stuck {
+			d.refused = append(d.refused, chore.Wait)
+		}
+	}
+	if votes.Idle() && len(d.refused) > 0 {
+		return stuck("%s", d.refused[0])
 	}
 	return votes
 }
@@ -152,8 +168,9 @@ func (d *decider) inMaintenance(n Node) bool {
 	return n.Away < maintenanceTimeout
 }
 
+// allDrained also counts a manager as drained if only its tasks kept the autopilot from draining it.
 func allDrained(nodes []Node, except func(id string) bool) bool {
-	return !slices.ContainsFunc(nodes, func(n Node) bool { return !n.drained() && !except(n.ID) })
+	return !slices.ContainsFunc(nodes, func(n Node) bool { return !n.drained() && n.Labels[undrainedLabel] != labelSet && !except(n.ID) })
 }
 
 // notBefore makes a decision wait for some time, unless it waits longer anyway.

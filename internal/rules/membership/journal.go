@@ -121,6 +121,10 @@ func (j *Journal) Begin(s Step, v View, p Policy, now time.Time) {
 		if j.promotes(n.ID) {
 			j.setUnfinished(voters != p.Managers, now)
 		}
+	case Remove: // its labels may have changed since the demotion
+		if i := slices.IndexFunc(j.Replaced, func(r Replaced) bool { return r.ID == n.ID }); i >= 0 {
+			j.Replaced[i].Labels = n.Labels
+		}
 	case Retire:
 		j.setUnfinished(voters-1 != p.Managers, now)
 	case Evict, Separate:

@@ -4,18 +4,19 @@
 // reason to wait. There is no plan of several steps. Each step follows from the swarm and
 // the [Journal] in it, so any leader can continue after any other.
 //
+// No step separates a task from its data. A step leaves a task without a node only if the
+// quorum's margin or a node's own labels call for it, and then its text says so.
+//
 // Package autopilot observes the swarm and takes the steps.
 package membership
 
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
-)
 
-// Label is the node label that names the autopilot's last step on that node.
-const Label = "swarmdr.autopilot"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+)
 
 // Policy is the wanted shape of the swarm.
 type Policy struct {
@@ -26,19 +27,6 @@ type Policy struct {
 	Cooldown  time.Duration `json:"cooldown_ns"`
 	Spares    string        `json:"spares"` // node label, KEY=VALUE
 	ZoneLabel string        `json:"zone_label"`
-}
-
-// SpareLabel returns the label that marks spares.
-func (p Policy) SpareLabel() (key, value string) {
-	key, value, _ = strings.Cut(p.Spares, "=")
-	return key, value
-}
-
-// HasSpareLabel reports whether the node has that label, whatever its role.
-func (p Policy) HasSpareLabel(n Node) bool {
-	key, want := p.SpareLabel()
-	value, ok := n.Labels[key]
-	return ok && value == want
 }
 
 // View is what one manager sees. Its durations are measured by that manager's clock.
@@ -58,6 +46,9 @@ type View struct {
 	// Steady is how long the voters have been the same, Promoting how long the node of
 	// Journal.Promotion has had the role manager.
 	Steady, Promoting time.Duration
+	// Workloads returns the model of the services. That is expensive in a large swarm, so a
+	// decision calls it at most once, and only if a step is in view.
+	Workloads func() (*workload.Model, error)
 }
 
 // Host is what is kept of a node after its object is removed.

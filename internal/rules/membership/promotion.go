@@ -1,10 +1,12 @@
 package membership
 
 import (
+	"fmt"
 	"net" //nolint:depguard // only to parse addresses
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 const (
@@ -45,15 +47,33 @@ func (d *decider) awaitPromoted(n Node) Decision {
 	hasLog := n.Agent != nil && n.Agent.Index >= d.Journal.Promotion.Index
 	switch {
 	case n.alive() && (hasLog || late && n.Agent == nil): // a silent agent is no reason to lose a vote
-		next := step(Confirm, n.ID, "confirm %s as a manager", n.Name())
-		if next.Step.Drain = !n.drained() && allDrained(d.voters, d.Journal.promotes); next.Step.Drain {
-			next.Step.Text += ", and drain it like the others"
-		}
-		return next
+		return d.confirm(n)
 	case !late || n.Voter && !n.alive() && n.Away < voteTimeout:
 		return wait("%s is becoming a manager", n.Name())
 	}
 	return d.ifDispensable(n, step(Evict, n.ID, "remove %s, whose manager did not come up", n.Name()))
+}
+
+// confirm takes the spare label off a new manager and drains it like the others, each only if no
+// service suffers.
+func (d *decider) confirm(n Node) Decision {
+	next := step(Confirm, n.ID, "confirm %s as a manager", n.Name())
+	s := next.Step
+	if s.DropLabels = d.spareLabels(n); !d.impact(n, s.labelChange(n)).IsZero() {
+		clear(s.DropLabels) // a chore says why
+	}
+	s.DropLabels[undrainedLabel] = labelSet
+	if n.drained() || !allDrained(d.voters, d.Journal.promotes) {
+		return next
+	}
+	impact := d.impact(n, workload.SetAvailability(n.ID, workload.Drain))
+	if s.Drain = impact.IsZero(); s.Drain {
+		s.Text += ", and drain it like the others"
+		return next
+	}
+	s.AddLabels, s.Attention = map[string]string{undrainedLabel: labelSet}, true
+	s.Text += fmt.Sprintf(", but do not drain it like the others: %s. Drain %s when its tasks and their data have another node", d.explain(impact), n.Name())
+	return next
 }
 
 // findDuplicateID finds a manager whose vote has moved to the address of a promoted worker.
@@ -75,11 +95,19 @@ func (d *decider) findDuplicateID() (manager, worker Node, found bool) {
 }
 
 // ifDispensable lets a step remove a node only if the others have a quorum without it, both
-// before and after.
+// before and after, and if no task is separated from its data.
 func (d *decider) ifDispensable(n Node, next Decision) Decision {
 	others := d.filter(func(o Node) bool { return o.alive() && o.ID != n.ID })
 	if n.Voter && (n.Leader || len(others) < quorum.Majority(len(d.voters))) {
 		next.Wait, next.Stuck = "the quorum depends on the vote of "+n.Name(), true
+		return next
 	}
-	return next
+	impact := d.impact(n, workload.Stop(n.ID))
+	if len(impact.Separated) > 0 {
+		return d.refuse(n.Name()+" is removed after a failed promotion", separation(impact), "To let the autopilot continue, "+pinRemedy)
+	}
+	if pinned := d.services().Unmatched(newID(n.ID)); !pinned.IsZero() {
+		return d.accept(next, pinned, unpinRemedy(d.Journal.beforePromotion(n).Name()))
+	}
+	return d.accept(next, impact, "That lasts until the host has joined again")
 }

@@ -66,6 +66,9 @@ type Request struct {
 	Invitation *Invitation `json:"invitation,omitempty"`
 }
 
+// InvitationTTL is how long an invitation counts. Later, somebody may have other plans for the host.
+const InvitationTTL = time.Hour
+
 // Invitation lets a removed node join as a worker.
 type Invitation struct {
 	From         string   `json:"-"`        // as in Request

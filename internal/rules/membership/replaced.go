@@ -3,6 +3,8 @@ package membership
 import (
 	"slices"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 // forgetAfter is how long a node certificate lasts by default. After that the agent of a
@@ -17,10 +19,20 @@ func (d *decider) chores() []Decision {
 	}
 	for _, n := range d.alive {
 		if d.HasSpareLabel(n) && len(d.voters) <= d.Managers {
-			all = append(all, step(Confirm, n.ID, "take the label %s off %s, which is a manager", d.Spares, n.Name()))
+			all = append(all, d.unlabel(n))
 		}
 	}
 	return all
+}
+
+func (d *decider) unlabel(n Node) Decision {
+	labels := d.spareLabels(n)
+	next := step(Confirm, n.ID, "take %s off %s, which is a manager", formatLabels(labels), n.Name())
+	next.Step.DropLabels = labels
+	if impact := d.impact(n, next.Step.labelChange(n)); !impact.IsZero() {
+		return d.refuse("the manager "+n.Name()+" loses "+formatLabels(labels), impact, "Use different labels for spares and for constraints")
+	}
+	return next
 }
 
 // followReplaced returns the next step that makes a replaced manager a spare.
@@ -31,20 +43,75 @@ func (d *decider) followReplaced(r Replaced) Decision {
 	})
 	switch {
 	case listed && old.Down && !old.Voter:
-		return step(Remove, r.ID, "remove the node of %s, which was replaced", r.Name())
+		return d.remove(r, joined)
 	case listed && !old.Ready:
-	case joined && back.Manager:
+	case joined && back.Manager && len(r.missingLabels(back)) == 0:
 		return step(Forget, r.ID, "stop waiting for %s, which is a manager again", r.Name())
 	case joined:
-		next := step(Adopt, back.ID, "make %s a spare, as it is back as a worker", r.Name())
-		next.Step.Other = r.ID
-		return next
+		return d.adopt(r, back)
 	case r.canRejoin(d.Returned[r.ID].Agent):
-		return step(Rejoin, r.ID, "have %s, which is back, leave and join as a worker", r.Name())
+		return d.rejoin(r)
 	case d.now.Sub(r.At) > forgetAfter:
 		return step(Forget, r.ID, "stop waiting for %s, which did not come back", r.Name())
 	}
 	return Decision{}
+}
+
+// remove keeps the node while a service is pinned to its ID, as the host can still return under
+// that ID. That chance is gone once the host has joined as a new node.
+func (d *decider) remove(r Replaced, joined bool) Decision {
+	pinned := d.services().Unmatched(newID(r.ID))
+	if !pinned.IsZero() && !joined {
+		return d.refuse("the node of "+r.Name()+" is removed", pinned, unpinRemedy(r.Name())+", or start "+r.Name()+" and unlock it if it is locked")
+	}
+	return d.accept(step(Remove, r.ID, "remove the node of %s, which was replaced", r.Name()), pinned, unpinRemedy(r.Name()))
+}
+
+// rejoin asks about a node without labels, because adopt restores them only afterwards.
+func (d *decider) rejoin(r Replaced) Decision {
+	model := d.services().WithRemoved(workload.Node{ID: r.ID, Hostname: r.Hostname, Addr: r.IP, Availability: r.Availability}, d.Self)
+	if impact := separation(model.If(newID(r.ID))); !impact.IsZero() {
+		return d.refuse(r.Name()+" joins again", impact, "To let it join, "+pinRemedy)
+	}
+	next := step(Rejoin, r.ID, "have %s, which is back, leave and join as a worker", r.Name())
+	return d.accept(next, model.Unmatched(newID(r.ID)), unpinRemedy(r.Name()))
+}
+
+// adopt gives a host its old labels, and makes it a spare unless it is a manager.
+func (d *decider) adopt(r Replaced, back Node) Decision {
+	next := step(Adopt, back.ID, "make %s a spare, as it is back as a worker", r.Name())
+	s, missing := next.Step, r.missingLabels(back)
+	s.Other, s.AddLabels = r.ID, missing
+	impactOf := func(labels workload.Change) workload.Impact {
+		if len(missing) > 0 && !d.keptDisk(r) { // the labels stay when somebody activates the node
+			return d.impact(back, labels, workload.SetAvailability(back.ID, workload.Active))
+		}
+		impact := d.impact(back, labels)
+		impact.Separated = slices.DeleteFunc(impact.Separated, func(a workload.Affected) bool {
+			return d.keptDisk(r) && slices.Equal(a.Nodes, []string{r.ID})
+		})
+		return impact
+	}
+	var impact workload.Impact
+	if back.Manager {
+		s.Text, impact = "restore the labels of "+r.Name()+", which is a manager again", impactOf(s.labelChange(back))
+	} else {
+		impact = d.markSpare(s, back, impactOf)
+	}
+	if len(impact.Separated) > 0 {
+		return d.refuse(r.Name()+" gets its old labels", separation(impact),
+			"Check that the data is where the task will start, then add "+formatLabels(missing)+" to node "+back.ID+" yourself")
+	}
+	return d.accept(next, impact, "Check the constraints on node labels")
+}
+
+// keptDisk reports whether the host has just accepted an invitation, for which it needs its old
+// certificate. A host that somebody else has joined may have been reinstalled.
+func (d *decider) keptDisk(r Replaced) bool {
+	invited, _ := d.Journal.count(func(e Event) bool {
+		return e.Kind == Rejoin && e.NodeID == r.ID && e.Outcome != Failed && d.now.Sub(e.At) < InvitationTTL
+	})
+	return invited > 0
 }
 
 // canRejoin is false while dockerd is down there: somebody may have stopped it on purpose.

@@ -11,6 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/scenario"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
@@ -20,8 +22,9 @@ var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 //	NAMES WORD...              nodes; mN is a healthy manager, wN a fit spare, in zones a, b, c in turn
 //	swarm WORD...              the swarm and the policy
 //	OUTCOME KIND NAME AGO      a step in the journal, taken on the nodes as they are so far
+//	service NAME WORD...       a service; the answer then also has the labels after the step
 //
-// setNode and setSwarm have the words.
+// setNode, setSwarm and addService have the words.
 func TestScenarios(t *testing.T) {
 	scenario.Run(t, "testdata/*.txt", func(t *testing.T, input string) string {
 		w := newWorld()
@@ -30,7 +33,21 @@ func TestScenarios(t *testing.T) {
 		}
 		s := membership.Describe(w.View, w.Policy, noon)
 		answer := strings.ReplaceAll(s.Next, "2026-01-01 ", "") + "\n"
+		if step := s.Decision.Step; step != nil && len(w.services.Services) > 0 {
+			if n, listed := w.Node(step.NodeID); listed && len(step.AddLabels)+len(step.DropLabels) > 0 {
+				answer += fmt.Sprintln("labels:", step.Relabel(n.Labels))
+			}
+		}
+		if w.reads > 1 || w.reads > 0 && s.Decision.Idle() && len(w.Journal.Replaced) == 0 {
+			t.Errorf("%s\nreads the services %d times", input, w.reads)
+		}
 		for _, f := range s.Findings {
+			if f.Text == "the autopilot needs help: "+s.Decision.Wait && len(w.services.Services) > 0 {
+				f.Text = "the autopilot needs help: (the same)"
+			}
+			if f.Status == quorum.StatusOK && len(w.services.Services) > 0 {
+				continue
+			}
 			answer += fmt.Sprintf("%s: %s\n", f.Status, f.Text)
 		}
 		return answer
@@ -40,13 +57,49 @@ func TestScenarios(t *testing.T) {
 type world struct {
 	membership.View
 	membership.Policy
+	services    workload.Swarm // without nodes
+	servicesErr error
+	reads       int
 }
 
 func newWorld() *world {
-	return &world{
-		membership.View{Self: "m1", Steady: time.Hour, Autolock: true, Returned: map[string]membership.Returned{}},
-		membership.Policy{Act: true, Managers: 3, ReplaceAfter: 15 * time.Minute, Cooldown: time.Hour, Spares: "role=spare", ZoneLabel: "zone"},
+	w := &world{
+		View:   membership.View{Self: "m1", Steady: time.Hour, Autolock: true, Returned: map[string]membership.Returned{}},
+		Policy: membership.Policy{Act: true, Managers: 3, ReplaceAfter: 15 * time.Minute, Cooldown: time.Hour, Spares: "role=spare", ZoneLabel: "zone"},
 	}
+	w.Workloads = w.model
+	return w
+}
+
+func (w *world) model() (*workload.Model, error) {
+	w.reads++
+	swarm := w.services
+	for _, n := range w.Nodes {
+		if n.ID != "" {
+			swarm.Nodes = append(swarm.Nodes, workload.Node{
+				ID: n.ID, Hostname: n.Hostname, Manager: n.Manager, Ready: n.Ready, Availability: n.Availability, Labels: n.Labels,
+				Platform: workload.Platform{OS: "linux"},
+			})
+		}
+	}
+	return workload.New(swarm), w.servicesErr
+}
+
+func (w *world) addService(t *testing.T, name string, words []string) {
+	s := workload.Service{ID: name, Name: name, Platforms: []workload.Platform{{OS: "linux"}}}
+	addTask := func(node, state, desired string) {
+		w.services.Tasks = append(w.services.Tasks, workload.Task{ServiceID: name, NodeID: node, State: state, Desired: desired})
+	}
+	for _, word := range words {
+		key, value, _ := strings.Cut(word, "=")
+		choose(t, key, map[string]func(){
+			"where":  func() { s.Constraints = append(s.Constraints, "node."+value) },
+			"volume": func() { s.Mounts = []workload.Mount{{Type: workload.Volume, Source: "data"}} },
+			"on":     func() { addTask(value, "running", "running") },
+			"was-on": func() { addTask(value, "running", "shutdown"); addTask("", "pending", "running") },
+		})
+	}
+	w.services.Services = append(w.services.Services, s)
 }
 
 // node returns the node of that name, and adds it if it is new.
@@ -78,6 +131,10 @@ func (w *world) apply(t *testing.T, words []string) {
 		for _, word := range words[1:] {
 			w.setSwarm(t, word)
 		}
+	case "service":
+		for name := range strings.SplitSeq(words[1], ",") {
+			w.addService(t, name, words[2:])
+		}
 	case "done", "failed", "interrupted":
 		at := noon.Add(-duration(t, words[3]))
 		id, other, _ := strings.Cut(words[2], ",")
@@ -104,10 +161,11 @@ func (w *world) setSwarm(t *testing.T, word string) {
 		"paused": func() {
 			w.Journal.Pause = &membership.Pause{Until: noon.Add(duration(t, value)), By: "m2", Reason: "upgrade"}
 		},
-		"leased":   func() { w.Lease = "held by m2 for a rolling backup" },
-		"rotating": func() { w.RotatingCA = true },
-		"open":     func() { w.Autolock = false },
-		"silent":   func() { w.Err = errors.New("no leader") },
+		"leased":      func() { w.Lease = "held by m2 for a rolling backup" },
+		"rotating":    func() { w.RotatingCA = true },
+		"open":        func() { w.Autolock = false },
+		"silent":      func() { w.Err = errors.New("no leader") },
+		"no-services": func() { w.servicesErr = errors.New("list services: timeout") },
 	})
 }
 
@@ -130,6 +188,8 @@ func (w *world) setNode(t *testing.T, n *membership.Node, word string) {
 		"ip":        func() { n.IP = value },
 		"zone":      func() { n.Labels[key] = value },
 		"role":      func() { n.Labels[key] = value },
+		"no-labels": func() { clear(n.Labels) },
+		"label":     func() { key, value, _ = strings.Cut(value, "="); n.Labels[key] = value },
 		"drained":   func() { n.Availability, n.Drained = "drain", duration(t, value) },
 		"back": func() {
 			w.Returned[n.ID] = membership.Returned{Agent: &membership.Report{Acts: true, Engine: "26.1.5"}}

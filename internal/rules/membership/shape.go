@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 const (
@@ -27,7 +28,7 @@ func (d *decider) reshape() Decision {
 	away := d.filter(func(n Node) bool { return n.Voter && !n.alive() })
 	switch have := len(d.voters); {
 	case have < d.Managers && safeToAdd(have, len(d.alive)):
-		return d.whenSteady(d.grow(fmt.Sprintf("there are %d of %d managers", have, d.Managers)))
+		return d.whenSteady(d.grow(d.eligibleSpares(), fmt.Sprintf("there are %d of %d managers", have, d.Managers)))
 	case len(away) > 0:
 		return d.replace(slices.MaxFunc(away, func(a, b Node) int { return cmp.Compare(a.Away, b.Away) }))
 	case have < d.Managers:
@@ -52,14 +53,19 @@ const cooldownText = "the cooldown after the last replacement lasts"
 // two living managers of three would need the new one for their quorum.
 func (d *decider) replace(lost Node) Decision {
 	next := step(Demote, lost.ID, "demote %s, which is away", lost.Name())
-	lead := time.Duration(0)
+	roles, lead := []workload.Change{workload.SetRole(lost.ID, false)}, time.Duration(0)
 	if len(d.voters) <= d.Managers { // without a spare it is better to let it come back
-		switch grow := d.grow(""); {
+		switch grow := d.grow(d.eligibleSpares(), ""); {
 		case !grow.Due():
 			next = grow
 		case grow.Step.Kind == Restart:
 			next, lead = grow, min(restartLead, d.ReplaceAfter/2)
+		default:
+			roles = append(roles, workload.SetRole(grow.Step.NodeID, true))
 		}
+	}
+	if next.Due() && next.Step.Kind == Demote { // such a service is down already
+		next = d.accept(next, d.services().Unmatched(roles...), "Remove the node.role constraint, as "+lost.Name()+" can return only as a worker")
 	}
 	timeout, why := d.ReplaceAfter, lost.Name()+" may still come back"
 	if d.inMaintenance(lost) {
@@ -72,59 +78,112 @@ func (d *decider) replace(lost Node) Decision {
 	return d.notBefore(next, d.Journal.LastReplacement.Add(d.Cooldown-lead), cooldownText)
 }
 
-// grow returns the next step that makes the best spare a manager.
-func (d *decider) grow(why string) Decision {
+// grow returns the next step that makes the best of some eligible spares a manager.
+//
+// Running tasks do not need the quorum, so its margin is not worth a service that stops for good.
+// It is worth the seconds that a restart takes.
+func (d *decider) grow(spares []Node, why string) Decision {
 	evicted, _ := d.Journal.count(func(e Event) bool {
 		return e.Kind == Evict && e.Outcome == Done && d.now.Sub(e.At) < time.Hour
 	})
-	spare, found := d.bestSpare()
 	switch {
 	case evicted >= maxEvictions:
 		return stuck("%d promotions failed within an hour", evicted)
-	case !found:
+	case len(spares) == 0:
 		return stuck("no worker with the label %s is fit to become a manager", d.Spares)
-	case d.isSettling(spare):
-		return wait("the spare %s is still catching up with the leader", spare.Name())
-	case d.needsRestart(spare):
-		return step(Restart, spare.ID, "restart dockerd on the spare %s, which joined through a manager that is gone", spare.Name())
+	}
+	spare := d.bestSpare(spares)
+	switch name := spare.Name(); {
+	case d.isSettling(spare.Node):
+		return wait("the spare %s is still catching up with the leader", name)
+	case !spare.promotion.IsZero():
+		return d.refuse("the spare "+name+" is promoted", spare.promotion, "Add another spare, or remove the node.role constraint")
+	case spare.isHarmful():
+		return d.refuse("dockerd restarts on the spare "+name+", as it must before a promotion", separation(spare.restart), "Add another spare, or "+pinRemedy)
+	case d.needsRestart(spare.Node):
+		next := step(Restart, spare.ID, "restart dockerd on the spare %s, which joined through a manager that is gone", name)
+		return d.accept(next, spare.restart, "That lasts until dockerd is back")
 	}
 	return step(Promote, spare.ID, "promote %s, as %s", spare.Name(), why)
 }
 
 // adviseSecond leaves the second manager to a person: no order of steps makes it safe.
 func (d *decider) adviseSecond() Decision {
-	name := "NAME"
-	if spare, found := d.bestSpare(); found {
-		name = spare.Name()
+	name, warning := "NAME", ""
+	if spares := d.eligibleSpares(); len(spares) > 0 {
+		spare := d.bestSpare(spares)
+		if name = spare.Name(); !spare.promotion.IsZero() {
+			warning = ". Remove the node.role constraint first, or " + d.explain(spare.promotion)
+		}
 	}
-	return stuck("a second manager costs the quorum if it does not come up: make a backup, then run `docker node promote %s`", name)
+	return stuck("a second manager costs the quorum if it does not come up: make a backup, then run `docker node promote %s`%s", name, warning)
 }
 
-// shrink retires a follower of the fullest zone. One that is drained or labelled as a spare
-// goes first.
 func (d *decider) shrink() Decision {
-	n := slices.MaxFunc(d.filter(func(n Node) bool { return n.Voter && !n.Leader }), func(a, b Node) int {
-		return cmp.Or(
+	followers := d.filter(func(n Node) bool { return n.Voter && !n.Leader })
+	return d.retire(followers, fmt.Sprintf("there are %d managers instead of %d", len(d.voters), d.Managers))
+}
+
+// retire makes one of some followers a spare, if no service suffers from that and from the
+// earlier changes. It prefers the fullest zone, then one that is drained or labelled as a spare.
+func (d *decider) retire(followers []Node, why string, earlier ...workload.Change) Decision {
+	slices.SortStableFunc(followers, func(a, b Node) int {
+		return -cmp.Or(
 			cmp.Compare(d.crowding(a), d.crowding(b)),
 			compareBool(a.drained(), b.drained()),
 			compareBool(d.HasSpareLabel(a), d.HasSpareLabel(b)),
 		)
 	})
-	return step(Retire, n.ID, "make %s a spare, as there are %d managers instead of %d", n.Name(), len(d.voters), d.Managers)
+	var refusal Decision
+	for _, n := range followers {
+		next := step(Retire, n.ID, "make %s a spare, as %s", n.Name(), why)
+		impact := d.markSpare(next.Step, n, func(labels workload.Change) workload.Impact {
+			return d.impact(n, append([]workload.Change{workload.SetRole(n.ID, false), labels}, earlier...)...)
+		})
+		if impact.IsZero() {
+			return next
+		}
+		if refusal.Idle() {
+			refusal = d.refuse(n.Name()+" is demoted because "+why, impact, "Remove the node.role constraint")
+		}
+	}
+	return refusal
 }
 
 // balance adds a manager in a zone that has two less than another. shrink does the rest.
 func (d *decider) balance() Decision {
-	spare, found := d.bestSpare()
-	if !found || slices.ContainsFunc(d.voters, func(n Node) bool { return d.zone(n) == "" }) {
+	spares := d.eligibleSpares()
+	if len(spares) == 0 || slices.ContainsFunc(d.voters, func(n Node) bool { return d.zone(n) == "" }) {
 		return Decision{}
 	}
+	spare := slices.MinFunc(spares, func(a, b Node) int {
+		return cmp.Or(compareBool(d.restartFails(a), d.restartFails(b)), cmp.Compare(d.crowding(a), d.crowding(b)))
+	})
 	full := slices.MaxFunc(d.voters, func(a, b Node) int { return cmp.Compare(d.crowding(a), d.crowding(b)) })
 	if d.crowding(full)-d.crowding(spare) < 2 {
 		return Decision{}
 	}
-	next := d.grow(fmt.Sprintf("zone %s has %d managers and zone %s has %d", d.zone(full), d.crowding(full), d.zone(spare), d.crowding(spare)))
-	return d.notBefore(d.whenSteady(next), d.Journal.LastReplacement.Add(d.Cooldown), cooldownText)
+	spares = slices.DeleteFunc(spares, func(n Node) bool { return d.zone(n) == "" || d.crowding(n) != d.crowding(spare) })
+	return d.notBefore(d.whenSteady(d.swap(spares, full)), d.Journal.LastReplacement.Add(d.Cooldown), cooldownText)
+}
+
+// swap begins to put a spare in the place of a manager of a zone as full as that of full. Zones
+// are not worth any impact. If no such manager could retire, shrink would undo the promotion.
+func (d *decider) swap(spares []Node, full Node) Decision {
+	spare := d.bestSpare(spares)
+	why := fmt.Sprintf("zone %s has %d managers and zone %s has %d", d.zone(full), d.crowding(full), d.zone(spare.Node), d.crowding(spare.Node))
+	next := d.grow(spares, why)
+	if !next.Due() {
+		return next
+	}
+	if !spare.restart.IsZero() {
+		return d.refuse("dockerd restarts on the spare "+spare.Name()+" because "+why, spare.restart, "Restart it when it suits you")
+	}
+	crowded := d.filter(func(n Node) bool { return n.Voter && !n.Leader && d.crowding(n) == d.crowding(full) })
+	if retire := d.retire(crowded, why, workload.SetRole(spare.ID, true)); retire.Stuck {
+		return retire
+	}
+	return next
 }
 
 func (d *decider) zone(n Node) string { return n.Labels[d.ZoneLabel] }

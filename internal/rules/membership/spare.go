@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 func (d *decider) spares() []Node {
@@ -17,20 +18,38 @@ func (d *decider) spares() []Node {
 	})
 }
 
-// bestSpare returns an eligible spare of the emptiest zone, if possible one that needs no restart.
-// One whose restart has failed comes last.
-func (d *decider) bestSpare() (Node, bool) {
-	eligible := slices.DeleteFunc(d.spares(), func(n Node) bool { return d.ineligibility(n) != "" })
-	if len(eligible) == 0 {
-		return Node{}, false
+func (d *decider) eligibleSpares() []Node {
+	return slices.DeleteFunc(d.spares(), func(n Node) bool { return d.ineligibility(n) != "" })
+}
+
+// candidate is a spare, with the impact of the steps that make it a manager.
+type candidate struct {
+	Node
+	restart, promotion workload.Impact
+}
+
+func (c candidate) isHarmful() bool { return !c.promotion.IsZero() || len(c.restart.Separated) > 0 }
+
+// bestSpare returns the spare that disturbs the services least, then one of the emptiest zone, if
+// possible one that needs no restart. One whose restart has failed comes last of the harmless ones.
+func (d *decider) bestSpare(spares []Node) candidate {
+	var all []candidate
+	for _, n := range spares {
+		c := candidate{Node: n, promotion: d.impact(n, workload.SetRole(n.ID, true))}
+		if d.needsRestart(n) {
+			c.restart = d.impact(n, workload.Stop(n.ID))
+		}
+		all = append(all, c)
 	}
-	return slices.MinFunc(eligible, func(a, b Node) int {
+	return slices.MinFunc(all, func(a, b candidate) int {
 		return cmp.Or(
-			compareBool(d.restartFails(a), d.restartFails(b)),
-			cmp.Compare(d.crowding(a), d.crowding(b)),
-			compareBool(d.needsRestart(a), d.needsRestart(b)),
+			compareBool(a.isHarmful(), b.isHarmful()),
+			compareBool(d.restartFails(a.Node), d.restartFails(b.Node)),
+			compareBool(!a.restart.IsZero(), !b.restart.IsZero()),
+			cmp.Compare(d.crowding(a.Node), d.crowding(b.Node)),
+			compareBool(d.needsRestart(a.Node), d.needsRestart(b.Node)),
 		)
-	}), true
+	})
 }
 
 // ineligibility returns why a spare must not be promoted, empty if it may.

@@ -11,6 +11,9 @@ import (
 // Runbook is the name of the runbook about the autopilot's steps.
 const Runbook = "manager-replaced"
 
+// attentionTime is how long a step that concerns services is a warning.
+const attentionTime = time.Hour
+
 // Status is what the autopilot sees, would do and did. Names and errors in it come from
 // other hosts: make them plain before you print them.
 type Status struct {
@@ -44,9 +47,9 @@ type Member struct {
 
 // Describe decides, and returns the decision with what it rests on.
 func Describe(v View, p Policy, now time.Time) *Status {
-	next := Decide(v, p, now)
-	s := &Status{At: now, Policy: p, Next: sanitize.Text(next.String()), Decision: next, Journal: v.Journal, Members: []Member{}, Findings: []quorum.Finding{}}
 	d := newDecider(v, p, now)
+	next := d.decide()
+	s := &Status{At: now, Policy: p, Next: sanitize.Text(next.String()), Decision: next, Journal: v.Journal, Members: []Member{}, Findings: []quorum.Finding{}}
 	for _, n := range d.voters {
 		s.addMember(n.Host, RoleManager, n.alive(), n.state())
 	}
@@ -64,7 +67,23 @@ func Describe(v View, p Policy, now time.Time) *Status {
 	case len(d.voters) > 0 && len(d.spares()) == 0:
 		s.addFinding(quorum.StatusWarning, quorum.CodeSpare, "", "the autopilot has no spare: no worker has the label %s", p.Spares)
 	}
+	s.addServiceFindings(d)
 	return s
+}
+
+// addServiceFindings adds the chores that wait because of services, and the recent steps that
+// concern services.
+func (s *Status) addServiceFindings(d *decider) {
+	for _, why := range d.refused {
+		if why != s.Decision.Wait && !d.Journal.Pause.Active(d.now) {
+			s.addFinding(quorum.StatusWarning, quorum.CodeAutopilot, "", "the autopilot needs help: %s", why)
+		}
+	}
+	for _, e := range d.Journal.Events {
+		if e.Attention && e.Outcome != Failed && d.now.Sub(e.At) < attentionTime {
+			s.addFinding(quorum.StatusWarning, quorum.CodeAutopilot, "", "a step of the autopilot concerns services: %s", e.Text)
+		}
+	}
 }
 
 // SetPause brings the status up to date with a pause that began or ended since it was made.
@@ -136,13 +155,16 @@ func (s *Status) addSpare(d *decider, n Node) {
 
 func (s *Status) addReplaced(d *decider, r Replaced) {
 	const byHand = "run `docker swarm leave --force` there unless `docker node ls` still works there, then the command that `docker swarm join-token worker` prints here"
-	if old, _ := d.Node(r.ID); old.Voter {
+	old, listed := d.Node(r.ID)
+	if old.Voter {
 		return
 	}
 	back, answers := d.Returned[r.ID]
 	failed, e := d.failures(Rejoin, r.ID)
 	state := "back"
 	switch {
+	case listed && d.model != nil && d.followReplaced(r).Stuck: // to leave would cost it the node ID
+		state = "its node is kept for a service"
 	case !answers: // a locked manager is silent too
 		state = "away"
 		s.addFinding(quorum.StatusOK, quorum.CodeReplaced, r.Name(), "%s was replaced. If it comes back without an agent, %s", r.Name(), byHand)

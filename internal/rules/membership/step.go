@@ -38,6 +38,12 @@ type Step struct {
 	// Drain says that Confirm drains the node, as all other managers are drained.
 	Drain bool   `json:"drain,omitempty"`
 	Text  string `json:"text"`
+	// Attention says that Text names services that a person should look after.
+	Attention bool `json:"attention,omitempty"`
+	// AddLabels and DropLabels are for Relabel. The journal does not need them, as an
+	// interrupted step is decided again.
+	AddLabels  map[string]string `json:"-"`
+	DropLabels map[string]string `json:"-"`
 }
 
 // Decision is the next step, or why there is none. The zero value means that the swarm

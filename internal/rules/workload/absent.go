@@ -1,0 +1,44 @@
+package workload
+
+import (
+	"maps"
+	"slices"
+)
+
+// WithRemoved returns a model that also has n, a node that was removed from the swarm and whose
+// host may return. The swarm no longer knows its platform and resources, so it gets those of the
+// node with the ID like.
+func (m *Model) WithRemoved(n Node, like string) *Model {
+	if i, ok := m.byID[like]; ok {
+		n.Platform, n.Resources = m.nodes[i].Platform, m.nodes[i].Resources
+	}
+	with := *m
+	with.nodes, with.byID = append(slices.Clone(m.nodes), newNode(n)), maps.Clone(m.byID)
+	with.byID[n.ID] = len(m.nodes)
+	return &with
+}
+
+// Unmatched returns, as stranded, the services whose constraints match a changed node now and no
+// node afterwards. Unlike [Model.If], it also finds the services that wait for a node that is down.
+func (m *Model) Unmatched(changes ...Change) (impact Impact) {
+	after, changed := slices.Clone(m.nodes), map[int]bool{}
+	for _, c := range changes {
+		if i, ok := m.byID[c.nodeID]; ok {
+			n := after[i].Node
+			c.apply(&n)
+			after[i], changed[i] = newNode(n), true
+		}
+	}
+	for _, s := range m.services {
+		var lost []string
+		for i := range changed {
+			if (s.Global || len(s.slots) > 0) && s.matches(&m.nodes[i]) {
+				lost = append(lost, m.nodes[i].ID)
+			}
+		}
+		if len(lost) > 0 && !slices.ContainsFunc(after, func(n node) bool { return s.matches(&n) }) {
+			impact.Stranded = m.appendAffected(impact.Stranded, s, lost)
+		}
+	}
+	return impact
+}
