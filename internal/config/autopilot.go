@@ -19,7 +19,7 @@ type Autopilot struct {
 	// Cooldown is the least time between two replacements.
 	Cooldown Duration `yaml:"cooldown"`
 	// Spares is the node label, KEY=VALUE, of the workers that may be promoted. Each of
-	// them runs an agent.
+	// them runs an agent. The label swarmdr.spare=true always counts too.
 	Spares string `yaml:"spares"`
 }
 

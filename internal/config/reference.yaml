@@ -173,7 +173,7 @@ autopilot:
   # cooldown is the least time between two replacements.
   cooldown: 1h
   # spares is the node label, KEY=VALUE, of the workers that may be promoted.
-  # Each of them runs an agent.
+  # Each of them runs an agent. The label swarmdr.spare=true always counts too.
   spares: role=spare
 
 # schedules are the commands that the agent runs regularly. `config reference
