@@ -64,7 +64,8 @@ func (d *decider) remove(r Replaced, joined bool) Decision {
 	if !pinned.IsZero() && !joined {
 		return d.refuse("the node of "+r.Name()+" is removed", pinned, unpinRemedy(r.Name())+", or start "+r.Name()+" and unlock it if it is locked")
 	}
-	return d.accept(step(Remove, r.ID, "remove the node of %s, which was replaced", r.Name()), pinned, unpinRemedy(r.Name()))
+	next := step(Remove, r.ID, "remove the node of %s, which was replaced", r.Name())
+	return d.accept(next, pinned, unpinRemedy(r.Name())+", once you have checked that the host still has the data")
 }
 
 // rejoin asks about a node without labels, because adopt restores them only afterwards.
@@ -82,6 +83,7 @@ func (d *decider) adopt(r Replaced, back Node) Decision {
 	next := step(Adopt, back.ID, "make %s a spare, as it is back as a worker", r.Name())
 	s, missing := next.Step, r.missingLabels(back)
 	s.Other, s.AddLabels = r.ID, missing
+	restored := s.Relabel(back.Labels)
 	impactOf := func(labels workload.Change) workload.Impact {
 		if len(missing) > 0 && !d.keptDisk(r) { // the labels stay when somebody activates the node
 			return d.impact(back, labels, workload.SetAvailability(back.ID, workload.Active))
@@ -98,9 +100,12 @@ func (d *decider) adopt(r Replaced, back Node) Decision {
 	} else {
 		impact = d.markSpare(s, back, impactOf)
 	}
+	action, remedy := r.Name()+" gets its old labels", "Check that the data is where the task will start, then add "+formatLabels(missing)+" to node "+back.ID+" yourself"
 	if len(impact.Separated) > 0 {
-		return d.refuse(r.Name()+" gets its old labels", separation(impact),
-			"Check that the data is where the task will start, then add "+formatLabels(missing)+" to node "+back.ID+" yourself")
+		return d.refuse(action, separation(impact), remedy)
+	}
+	if global := d.services().GlobalData(workload.SetLabels(back.ID, restored)); len(global) > 0 && !d.keptDisk(r) {
+		return stuck("if %s, the global service %s could start there without its data. %s", action, global[0], remedy)
 	}
 	return d.accept(next, impact, "Check the constraints on node labels")
 }

@@ -42,3 +42,22 @@ func (m *Model) Unmatched(changes ...Change) (impact Impact) {
 	}
 	return impact
 }
+
+// GlobalData returns the names of the global services with local data that start on a node only
+// because of a change to it. [Model.If] leaves them out, as their tasks do not move. They matter
+// if the node's host has run them before, and may have lost its disk.
+func (m *Model) GlobalData(c Change) (names []string) {
+	i, ok := m.byID[c.nodeID]
+	if !ok {
+		return nil
+	}
+	n := m.nodes[i].Node
+	c.apply(&n)
+	after := newNode(n)
+	for _, s := range m.services {
+		if s.Global && len(s.data) > 0 && !s.matches(&m.nodes[i]) && s.matches(&after) {
+			names = append(names, s.Name)
+		}
+	}
+	return names
+}
