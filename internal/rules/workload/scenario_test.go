@@ -21,6 +21,7 @@ import (
 //	task SERVICE NODE...     the history of one more slot, the oldest first; "-" is pending
 //	if CHANGE NODE WORD...   prints the impact; " and " joins changes
 //	needs                    prints the risks
+//	movable, summary         print what these methods return
 //
 // The ID of node m1 is id-m1.
 func TestScenarios(t *testing.T) {
@@ -42,6 +43,14 @@ func TestScenarios(t *testing.T) {
 				fmt.Fprintf(&answer, "%s: %s\n", text, cmp.Or(workload.New(w.Swarm).If(parseChanges(t, text)...).String(), "no impact"))
 			case "needs":
 				printNeeds(&answer, workload.New(w.Swarm).Needs())
+			case "movable":
+				fmt.Fprintln(&answer, "movable:", workload.New(w.Swarm).Movable())
+			case "summary":
+				summary := workload.New(w.Swarm).Summary()
+				fmt.Fprintln(&answer, summary)
+				for _, d := range summary.LocalData {
+					fmt.Fprintln(&answer, d)
+				}
 			default:
 				t.Fatalf("unknown line %q", line)
 			}
