@@ -11,6 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/agent"
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
@@ -48,6 +50,11 @@ docker node update --label-add zone=a m1.
 
 !! marks a critical finding. - marks advice, which does not change the exit code.
 
+It advises draining a manager only if workers can take over its tasks and no task
+would lose its data. With more than 50 workers, or if the tasks are not listed in
+time, it refers to "swarmdr services --if-drained" instead. The advice of --watch and
+of an agent can be 5 minutes old.
+
 -o nagios prints one line with performance data for Nagios and Icinga. It saves
 the log's position in the state directory. From the third call within two hours it
 detects frequent elections and fast log growth, even without an agent.
@@ -57,7 +64,10 @@ is not a terminal, it prints a line for each change.
 
 --safe-to-stop is for scripts: it ends with 0 only if this manager can be stopped
 now, and nobody else holds the right to stop managers; otherwise with 2, and says
-why. It is an answer for this moment, and reserves nothing.
+why. It is an answer for this moment, and reserves nothing. The exit code is about the
+quorum alone. A warning on stderr names the services that the stop would separate from
+their data or leave without a node, or says that they could not be checked within 2 s.
+With -o json, they are also in stop_impact, or the reason is in stop_impact_error.
 
 swarmdr probes 2377/tcp, 7946/tcp and 4789/udp. The last never answers, so only a
 refusal shows, not a firewall that drops packets. It skips 7946/udp, where dockerd
@@ -139,8 +149,7 @@ func (o *quorumOptions) checkAndPrint(ctx context.Context, s *terminal.Streams) 
 		return err
 	}
 	if o.safe {
-		c.CheckLease(ctx, &seen.Quorum)
-		return o.printSafeToStop(s, seen)
+		return o.safeToStop(ctx, s, c, seen)
 	}
 	if err := o.print(s, seen); err != nil {
 		return err
@@ -157,7 +166,7 @@ func (o *quorumOptions) checkAndPrint(ctx context.Context, s *terminal.Streams) 
 func (o *quorumOptions) print(s *terminal.Streams, seen health.Result) error {
 	switch o.format {
 	case "json":
-		return terminal.WriteJSON(s.Out, jsonQuorum{seen.Quorum, append([]string{}, seen.Verdict.Warnings...), seen.Local})
+		return terminal.WriteJSON(s.Out, newJSONQuorum(seen))
 	case "nagios":
 		_, err := fmt.Fprintln(s.Out, nagiosLine(seen))
 		return err
@@ -178,11 +187,27 @@ type jsonQuorum struct {
 	health.Quorum
 	Warnings []string     `json:"warnings"`
 	Local    health.Local `json:"local"`
+	// --safe-to-stop sets one of these.
+	StopImpact      *workload.Impact `json:"stop_impact,omitempty"`
+	StopImpactError string           `json:"stop_impact_error,omitempty"`
 }
 
-func (o *quorumOptions) printSafeToStop(s *terminal.Streams, seen health.Result) (err error) {
+func newJSONQuorum(seen health.Result) jsonQuorum {
+	return jsonQuorum{Quorum: seen.Quorum, Warnings: append([]string{}, seen.Verdict.Warnings...), Local: seen.Local}
+}
+
+func (o *quorumOptions) safeToStop(ctx context.Context, s *terminal.Streams, c *health.Collector, seen health.Result) error {
+	impact, err := c.StopImpact(ctx, seen.Quorum)
+	c.CheckLease(ctx, &seen.Quorum) // last, because the lease can change at any time
+	result := newJSONQuorum(seen)
+	if err != nil {
+		result.StopImpactError = err.Error()
+		fmt.Fprintf(s.Err, "warning: cannot determine what a stop of this manager would do to the services: %s\n", sanitize.Text(err.Error()))
+	} else if result.StopImpact = &impact; !impact.IsZero() {
+		fmt.Fprintf(s.Err, "warning: if this manager stops, %s. See `swarmdr runbook maintenance` first.\n", sanitize.Text(impact.String()))
+	}
 	if o.json() {
-		err = o.print(s, seen)
+		err = terminal.WriteJSON(s.Out, result)
 	} else {
 		_, err = fmt.Fprint(s.Out, stopText(seen.Quorum))
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/probe"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 const (
@@ -34,6 +35,7 @@ type Engine interface {
 	Quorum(ctx context.Context) (quorum.View, error)
 	Tasks(ctx context.Context, nodes []string) (map[string]int, error)
 	RotatesCA(ctx context.Context) (bool, error)
+	Workloads(ctx context.Context) (workload.Swarm, error)
 }
 
 // Agents queries the agents of other managers, concurrently. addr is the host:port of the
@@ -70,9 +72,10 @@ type Options struct {
 	Timeout   time.Duration // DefaultTimeout if 0
 
 	// Monitor.Check sets these.
-	Engine Engine
-	Self   func(ctx context.Context) (Local, error)
-	Lease  func(ctx context.Context) *Lease
+	Engine  Engine
+	Self    func(ctx context.Context) (Local, error)
+	Lease   func(ctx context.Context) *Lease
+	Advisor *DrainAdvisor
 }
 
 // Result is the outcome of a check.

@@ -46,7 +46,12 @@ func (f *survey) probeAll(ctx context.Context, o *Options) {
 	tasks := map[string]int{}
 	if f.source == "api" {
 		// After an error these stay unknown and cause no finding.
-		wg.Go(func() { tasks, _ = o.Engine.Tasks(ctx, ids) })
+		wg.Go(func() {
+			tasks, _ = o.Engine.Tasks(ctx, ids)
+			if o.Advisor != nil {
+				f.view.Movable = o.Advisor.movable(ctx, o.Engine, voters, f.view.Workers, tasks)
+			}
+		})
 		wg.Go(func() { f.view.Rotating, _ = o.Engine.RotatesCA(ctx) })
 	}
 	wg.Wait()

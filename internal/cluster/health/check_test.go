@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 // api is a fake, because a real engine hangs only in a broken swarm. internal/dev/e2e has those.
@@ -49,6 +50,10 @@ func (a api) Tasks(ctx context.Context, _ []string) (map[string]int, error) {
 }
 
 func (a api) RotatesCA(ctx context.Context) (bool, error) { return false, a.wait(ctx) }
+
+func (a api) Workloads(ctx context.Context) (workload.Swarm, error) {
+	return workload.Swarm{}, a.wait(ctx)
+}
 
 // agents answers by node id. Missing ones hang.
 type agents map[string]func() (health.Local, error)

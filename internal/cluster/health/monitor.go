@@ -35,6 +35,7 @@ type Monitor struct {
 	o         MonitorOptions
 	api       monitorEngine
 	local     Cache[Local]
+	advisor   DrainAdvisor
 	lease     *Lease     // of the last check
 	inspector *Inspector // made on first use, under local's lock
 }
@@ -50,7 +51,7 @@ func (m *Monitor) Check(ctx context.Context, o Options) (Result, error) {
 	if m.o.CacheTTL == 0 {
 		m.api.status = Cache[engine.Status]{}
 	}
-	o.Engine, o.Self = &m.api, m.Local
+	o.Engine, o.Self, o.Advisor = &m.api, m.Local, &m.advisor
 	o.LastLease = cmp.Or(o.LastLease, m.lease)
 	o.Lease = func(ctx context.Context) *Lease { return readLease(ctx, m.api.Client, o.LastLease) }
 	if o.Rates.Span == 0 {

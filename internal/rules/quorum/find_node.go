@@ -20,15 +20,23 @@ func (v View) findNode(f *findings, m Voter) {
 	if m.State == "down" && m.Reach == Reachable && !m.Leader && !v.restarting(m) {
 		f.add(StatusWarning, CodeOneWay, name, "docker calls %s down, though it takes part: it does not reach port 2377 of %s, which leads", name, v.leaderName())
 	}
-	drained := m.Availability == "drain"
-	switch {
-	case m.Tasks > 0 && drained:
-		f.add(StatusOK, CodeTasks, name, "%s is drained and still runs %s", name, count(m.Tasks, "task"))
-	case m.Tasks > 0 && v.Workers > 0:
-		f.add(StatusOK, CodeTasks, name, "%s runs %s that workers could run: drain it", name, count(m.Tasks, "task"))
-	}
+	v.findTasks(f, m)
 	if m.AgentError != "" && name != v.stoppedName() {
 		f.add(StatusWarning, CodeAgent, name, "the agent of %s does not answer: %s", name, m.AgentError)
+	}
+}
+
+// findTasks advises a drain only if it is known to harm no service.
+func (v View) findTasks(f *findings, m Voter) {
+	switch name := m.name(); {
+	case m.Tasks == 0:
+	case m.Availability == "drain":
+		f.add(StatusOK, CodeTasks, name, "%s is drained and still runs %s", name, count(m.Tasks, "task"))
+	case v.Workers == 0:
+	case v.Movable == nil:
+		f.add(StatusOK, CodeTasks, name, "%s runs %s: `swarmdr services --if-drained %s` shows whether a drain is safe", name, count(m.Tasks, "task"), name)
+	case v.Movable[m.ID] > 0:
+		f.add(StatusOK, CodeTasks, name, "%s runs %s that workers could run: drain it", name, count(v.Movable[m.ID], "task"))
 	}
 }
 

@@ -99,6 +99,9 @@ type View struct {
 	At time.Time
 	// Workers counts the nodes that are ready to take the tasks of managers.
 	Workers int
+	// Movable counts, by node id, the tasks that a drain would move to workers. It omits the
+	// managers whose drain could harm a service, and is nil if that is not known.
+	Movable map[string]int
 	Rates   Rates
 	// Backup and Drill are the newest that are known to be good.
 	Backup, Drill Age

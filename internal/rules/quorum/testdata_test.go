@@ -21,6 +21,7 @@ import (
 //	untold WORDS
 //	work HOSTNAME | -
 //	workers COUNT
+//	movable [HOSTNAME=TASKS...]
 //	rates SPAN TERMS ENTRIES
 //	backup|drill AGE EVERY | never
 //	----
@@ -88,6 +89,12 @@ func parseView(t *testing.T, input string) quorum.View {
 			v.Work = &quorum.Work{Text: "rolling backup by m1 since 02:10 UTC", Node: "id-" + f[1]}
 		case "workers":
 			v.Workers = int(number(t, f[1]))
+		case "movable":
+			v.Movable = map[string]int{}
+			for _, word := range f[1:] {
+				name, tasks, _ := strings.Cut(word, "=")
+				v.Movable["id-"+name] = int(number(t, tasks))
+			}
 		case "rates":
 			v.Rates = quorum.Rates{Span: span(t, f[1]), Terms: uint64(number(t, f[2])), Entries: uint64(number(t, f[3]))}
 		case "backup":
