@@ -24,9 +24,14 @@ func newStatusCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "status",
 		Short: "Show this swarm on one screen",
-		Long: `Show the quorum, each manager, the last backup and its proof, the last drill, what
-runs next, and what is wrong. It asks the swarm, the stores and the agent of this
-manager, and changes nothing. It also works without a quorum and without an agent.
+		Long: `Show the quorum, each manager, the services, the last backup and its proof, the last
+drill, what runs next, and what is wrong. It asks the swarm, the stores and the agent
+of this manager, and changes nothing. It also works without a quorum and without an
+agent.
+
+It names the services that are not running, have moved or can move without their
+data, or are pinned to a node ID. They do not change the exit code. If the swarm does
+not list its tasks within 5 s, the services are shown as not known.
 
 Exit codes, as those of quorum:
   0    nothing is wrong
@@ -53,6 +58,11 @@ func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *status
 		return err
 	}
 	summary := status.Summarize(r, records.HasAgent(), len(h.Config.Schedules) > 0)
+	if services, err := health.Services(ctx, h, r.Quorum); err != nil {
+		summary.ServicesError = err.Error()
+	} else {
+		summary.Services = &services
+	}
 	if o.json() {
 		err = terminal.WriteJSON(s.Out, summary)
 	} else {

@@ -55,7 +55,11 @@ const maxProblems = 5
 
 func (s Summary) problems() (rows []row) {
 	if s.Status == quorum.StatusOK {
-		rows = append(rows, row{"ok", "nothing is wrong", terminal.Good})
+		text := "nothing is wrong"
+		if s.ServicesError != "" || s.Services != nil && s.Services.Serious() {
+			text += " with the managers or the backups"
+		}
+		rows = append(rows, row{"ok", text, terminal.Good})
 	}
 	for _, p := range s.Problems {
 		switch {

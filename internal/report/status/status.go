@@ -11,6 +11,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
@@ -19,6 +20,9 @@ type Summary struct {
 	Status   quorum.Status    `json:"status"`   // of the worst problem
 	Agent    bool             `json:"agent"`    // whether one answers on this manager
 	Problems []quorum.Finding `json:"problems"` // the worst first, advice last
+	// Services do not affect Status. If they are not known, ServicesError says why.
+	Services      *workload.Summary `json:"services,omitempty"`
+	ServicesError string            `json:"services_error,omitempty"`
 	health.Report
 }
 
@@ -96,7 +100,19 @@ func stateOf(m health.Member) (string, terminal.Style) {
 }
 
 func (s Summary) facts() []row {
-	return slices.Concat(s.backup(), s.shipping(), s.drill(), s.next(), s.autopilot())
+	return slices.Concat(s.services(), s.backup(), s.shipping(), s.drill(), s.next(), s.autopilot())
+}
+
+func (s Summary) services() []row {
+	switch {
+	case s.ServicesError != "":
+		return []row{{"Services", "not known: " + s.ServicesError, terminal.Warning}}
+	case s.Services == nil:
+		return nil
+	case s.Services.Serious():
+		return []row{{"Services", s.Services.String() + "; see `swarmdr services`", terminal.Warning}}
+	}
+	return []row{{"Services", s.Services.String(), terminal.Plain}}
 }
 
 func (s Summary) autopilot() []row {

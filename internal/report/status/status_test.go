@@ -8,6 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/report/status"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
@@ -63,6 +64,28 @@ func TestProblems(t *testing.T) {
 		s := status.Summarize(r, agent, true)
 		if got := s.Text(terminal.Screen{}); s.Status != quorum.StatusWarning || !strings.Contains(got, want) || strings.Contains(got, "nothing is wrong") {
 			t.Errorf("%s, want a warning and %q:\n%s", s.Status, want, got)
+		}
+	}
+}
+
+// Services have a row, and never change the status.
+func TestServices(t *testing.T) {
+	const qualified = "nothing is wrong with the managers or the backups\n"
+	for _, c := range []struct {
+		risks        map[string][]string
+		err, row, ok string
+	}{
+		{map[string][]string{workload.SingleNode: {"a"}}, "", "12 services", "nothing is wrong\n"},
+		{
+			map[string][]string{workload.NotRunning: {"x"}, workload.DataNotPinned: {"a", "b"}}, "",
+			"12 services; 1 is not running all its tasks: x; 2 can move without their data: a and b; see `swarmdr services`", qualified,
+		},
+		{nil, "timeout", "not known: timeout", qualified},
+	} {
+		s := status.Summarize(healthy(), true, true)
+		s.Services, s.ServicesError = &workload.Summary{Total: 12, Risks: c.risks}, c.err
+		if got := s.Text(terminal.Screen{}); !strings.Contains(got, "\nServices  "+c.row+"\n") || !strings.HasSuffix(got, c.ok) {
+			t.Errorf("want %q and %q in\n%s", c.row, c.ok, got)
 		}
 	}
 }
