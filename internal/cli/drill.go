@@ -38,6 +38,10 @@ The drill runs its own dockerd in a network namespace with only a loopback, and
 keeps all files in private memory. It has no contact with the swarm and starts no
 task. It leaves nothing behind, even if it is killed.
 
+A snapshot contains no volumes and no files of the hosts. The report summarizes the
+snapshot's services, and lists the local volumes and bind paths that a recovery does
+not restore, with their nodes. They do not make the drill fail.
+
 It needs memory for twice the opened snapshot, plus what the engine needs: 200 MiB
 for a small swarm, ten to forty times the snapshot for a large one, more with many
 tasks. A real recovery needs the same. The time limit grows with the log.

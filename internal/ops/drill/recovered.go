@@ -11,6 +11,8 @@ import (
 	"github.com/moby/swarmkit/v2/api"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -99,12 +101,18 @@ func drainActions(st *raftlog.State, id string, index uint64) ([]raftlog.Action,
 }
 
 // compare checks that the log of the recovered manager has every object of the
-// snapshot.
+// snapshot. It also summarizes the snapshot's services.
 func (m *recovered) compare() error {
 	want, err := snapshot.VerifyDir(m.opened, m.Key)
 	if err != nil {
 		return err
 	}
+	swarm, err := swarmdir.Workloads(want.State)
+	if err != nil {
+		return fmt.Errorf("read the services of the snapshot: %w", err)
+	}
+	services := workload.New(swarm).Summary()
+	m.report.Services = &services
 	have, err := snapshot.VerifyLiveDir(m.host.path(swarmDir), m.Key)
 	if err != nil {
 		return fmt.Errorf("read the log of the recovered manager: %w", err)

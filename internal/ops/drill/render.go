@@ -38,6 +38,7 @@ func (r *Report) Text() []byte {
 	r.source(&b)
 	r.phases(&b)
 	r.objects(&b)
+	r.services(&b)
 	if c := r.Closed; c != nil {
 		fmt.Fprintf(&b, "host      links %s; routes out: %d; containers: %d\n", strings.Join(c.Links, ", "), len(c.Routes), c.Containers)
 	}
@@ -88,6 +89,26 @@ func (r *Report) objects(b *strings.Builder) {
 		for _, l := range c.Lost {
 			fmt.Fprintf(b, "          %s\n", sanitize.Text(l))
 		}
+	}
+}
+
+// maxDataLines limits the services with local data that the text lists.
+const maxDataLines = 20
+
+func (r *Report) services(b *strings.Builder) {
+	if r.Services == nil {
+		return
+	}
+	fmt.Fprintf(b, "services  in the snapshot: %s\n", sanitize.Text(r.Services.String()))
+	data := r.Services.LocalData
+	if len(data) > 0 {
+		b.WriteString("data      A recovery does not restore the following data. Back it up separately.\n")
+	}
+	for _, d := range data[:min(len(data), maxDataLines)] {
+		fmt.Fprintf(b, "          %s\n", sanitize.Text(d.String()))
+	}
+	if more := len(data) - maxDataLines; more > 0 {
+		fmt.Fprintf(b, "          and %d more: the JSON report lists all\n", more)
 	}
 }
 

@@ -3,6 +3,7 @@ package drill
 import (
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -47,6 +48,9 @@ type Report struct {
 	// Compared has the results by kind of object.
 	Compared map[string]Compared `json:"compared,omitempty"`
 	Closed   *Closed             `json:"closed,omitempty"`
+	// Services describes those of the snapshot. It is nil if the drill failed before the
+	// comparison, and in the reports of older versions.
+	Services *workload.Summary `json:"services,omitempty"`
 }
 
 // Phase is a part of a drill.

@@ -4,11 +4,13 @@ import (
 	"encoding/xml"
 	"errors"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -67,6 +69,22 @@ func TestReportForms(t *testing.T) {
 	}
 	if strings.Contains(text, "\x1b") || strings.Contains(text, "\n— forged") {
 		t.Errorf("it prints what a terminal obeys, or a line that looks like a signature:\n%q", text)
+	}
+}
+
+func TestReportServices(t *testing.T) {
+	r := reported()
+	db := workload.ServiceData{Service: "db", Data: []workload.Data{{Kind: workload.Bind, Source: "/srv\x1b[2J"}}, Nodes: []string{"w1"}}
+	r.Services = &workload.Summary{Total: 30, Risks: map[string][]string{workload.DataNotPinned: {"db"}}, LocalData: slices.Repeat([]workload.ServiceData{db}, 23)}
+	again, err := Parse(forms(t, r)["json"])
+	require.NoError(t, err)
+	text := string(again.Text())
+	for words, want := range map[string]int{
+		"30 services; 1 can move without its data: db\n": 1, "does not restore": 1, "service db: path /srv": 20, " on w1\n": 20, "and 3 more": 1, "\x1b": 0,
+	} {
+		if got := strings.Count(text, words); got != want {
+			t.Errorf("%q occurs %d times, want %d:\n%s", words, got, want, text)
+		}
 	}
 }
 
