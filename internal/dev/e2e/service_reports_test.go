@@ -1,0 +1,61 @@
+package e2e
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+)
+
+// TestServiceReports checks what quorum, status and drill say about a manager that has the
+// application's data, and about the same manager without it.
+func TestServiceReports(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	f := newFixture(t, lab.Options{Managers: 1, Workers: 1})
+	app := f.deployApplication("m1", "m1", "web", "db", "byid", "monitor")
+	// wantSays repeats a command, because each of them gives up on a busy engine.
+	wantSays := func(command string, words ...string) (said string) {
+		t.Helper()
+		f.waitFor(fmt.Sprintf("%s says %q", command, words), func() bool {
+			said, _ = f.shell("m1", "swarmdr "+command+" 2>&1")
+			for _, w := range words {
+				if !strings.Contains(said, w) {
+					return false
+				}
+			}
+			return true
+		})
+		return said
+	}
+	f.waitFor("the global service runs on w1", func() bool { return f.tasks("w1") == 1 })
+
+	f.waitFor("quorum gives no advice on the 5 tasks of m1", func() bool {
+		out, _, _ := f.try("m1", "quorum", "-o", "json")
+		if strings.Contains(out, "drain it") {
+			t.Fatalf("quorum advises a drain:\n%s", out)
+		}
+		return strings.Contains(out, `"tasks": 5`) && !strings.Contains(out, "manager-tasks")
+	})
+	wantSays("quorum --safe-to-stop", "service db could start on another node, without its volume db on m1", "service byid would have no node")
+	wantSays("quorum --safe-to-stop -o json", `"stop_impact": {`, `"separated": [`)
+
+	const summary = "4 services; 1 can move without its data: db; 1 is pinned to a node ID: byid"
+	wantSays("status", "Services  "+summary+"; see `swarmdr services`\n")
+	var status struct {
+		Services workload.Summary `json:"services"`
+	}
+	if f.decode(wantSays("status -o json", `"local_data"`), &status); status.Services.String() != summary {
+		t.Errorf("the JSON of status has %+v", status.Services)
+	}
+
+	f.backup("m1", "--mode", "hot")
+	f.wantSaid("m1", f.drillArgs(f.node("m1").Dockerd), summary+"\n", "service byid: volume byid on m1\n", "service db: volume db on m1\n")
+	app.wantData("m1")
+
+	f.succeed("m1", "docker service rm db byid")
+	wantSays("quorum", "m1 runs 2 tasks that workers could run: drain it")
+	wantSays("quorum --safe-to-stop -o json", `"stop_impact": {}`)
+}
