@@ -71,6 +71,9 @@ func (r *runbook) line(section, host, line string) {
 	r.Helper()
 	r.words["SWARMDIR"] = r.node(host).SwarmDir()
 	n := r.noteOf(section, line)
+	if n.skip {
+		return
+	}
 	if n.before != nil {
 		n.before()
 	}

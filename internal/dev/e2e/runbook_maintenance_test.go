@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -9,15 +10,22 @@ import (
 )
 
 // runbookMaintenance stops and starts three managers, the leader last, while
-// others write.
+// others write. The first one has a service with data.
 func runbookMaintenance(t *testing.T) {
 	r := newRunbook(t, "maintenance", "", lab.Options{Managers: 3, Workers: 1, Autolock: true})
 	r.populate("m1")
 	r.backups()
 	r.loseLeader()
-	stopped := 0
-	for _, name := range r.leaderLast() {
+	stopped, managers := 0, r.leaderLast()
+	app := r.deployApplication("m1", managers[0], "db")
+	r.words["SERVICE"] = "db"
+	for _, name := range managers {
 		r.maintained(name)
+		if name == app.home {
+			r.checksAndPins(app)
+		} else {
+			r.at("What to do", "docker service update").skip = true
+		}
 		r.at("Be sure", "docker node inspect").said = []string{"active"}
 		r.at("Be sure", "swarmdr quorum --safe-to-stop").said = []string{"this manager can be stopped safely"}
 		r.at("Be sure", "swarmdr quorum").said = []string{"you can lose 1 more manager", "this manager can be stopped safely"}
@@ -27,6 +35,7 @@ func runbookMaintenance(t *testing.T) {
 		}
 		r.follow()
 		r.wantManagers(name)
+		app.wantData(name)
 	}
 	if stopped != 3 {
 		t.Errorf("%d managers were stopped", stopped)
@@ -36,6 +45,22 @@ func runbookMaintenance(t *testing.T) {
 	r.waitFor("no task is left on "+r.here, func() bool { return r.tasks(r.here) == 0 })
 	r.follow("To go back")
 	r.waitFor("tasks are on "+r.here+" again", func() bool { return r.tasks(r.here) == 1 })
+}
+
+// checksAndPins expects the check before a drain to name the service db, and the pin to end
+// that risk without a restart.
+func (r *runbook) checksAndPins(app *application) {
+	const separated, tasks = "without its volume db", "docker service ps --quiet db"
+	check, before := r.at("What to do", "swarmdr services --if-drained"), r.succeed(r.here, tasks)
+	check.code, check.said = 8, []string{separated}
+	r.at("What to do", "docker service update --detach --constraint-add").after = func() {
+		if out, _, code := r.try(r.here, "services", "--if-drained", app.home); code != 8 || strings.Contains(out, separated) {
+			r.Errorf("after the pin: exit %d\n%s", code, out)
+		}
+		if after := r.succeed(r.here, tasks); after != before {
+			r.Errorf("the pin changed the tasks of db from %q to %q", before, after)
+		}
+	}
 }
 
 // loseLeader stops more managers than may be, and starts them again.
@@ -63,7 +88,7 @@ func (r *runbook) maintained(name string) {
 		r.waitFor("no task is left on "+name, func() bool { return r.tasks(name) == 0 })
 	}
 	r.at("What to do", "docker node update --availability active").after = func() {
-		r.waitFor("tasks are on "+name+" again", func() bool { return r.tasks(name) == 1 })
+		r.waitFor("tasks are on "+name+" again", func() bool { return r.tasks(name) > 0 })
 	}
 	r.at("See that it worked", "docker node inspect").said = []string{"reachable"}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // runbookReplaceHost replaces m3, which runs, by w1, and then m2, which has gone,
-// by the machine that was m3.
+// by the machine that was m3. A service with data moves from m3 to w1.
 func runbookReplaceHost(t *testing.T) {
 	r := newRunbook(t, "replace-host", "m1", lab.Options{Managers: 3, Workers: 1, Autolock: true})
 	r.populate("m1")
@@ -21,6 +21,15 @@ func runbookReplaceHost(t *testing.T) {
 	r.replaces("m3", "w1")
 	r.words["ADDRESS"] = r.node("m1").Address.String()
 
+	app := r.deployApplication("m1", "m3", "db")
+	r.words["SERVICE"] = "db"
+	r.checksAndPins(app)
+	r.at("What to do", "docker service update --detach --constraint-rm").before = func() {
+		r.waitFor("no task is left on m3", func() bool { return r.tasks("m3") == 0 })
+		r.succeed("w1", "docker volume create db")
+		r.succeed("w1", "cp -a "+app.dataFile("m3", "db")+" "+app.dataFile("w1", "db"))
+	}
+	r.at("What to do", "docker node demote").before = func() { app.wantData("m1") }
 	r.at("What to do", "swarmdr quorum").code = 1 // the number of managers is even
 	r.at("What to do", "docker swarm leave").before = func() { r.awaitWorker("m3") }
 	gone := r.at("What to do", "swarmdr recover plan")
