@@ -80,6 +80,9 @@ func isSystemPath(name string) bool {
 		"/var/lib/docker/volumes", "/var/log":
 		return true
 	}
+	if strings.HasPrefix(name, "/dev/shm/") || strings.HasPrefix(name, "/run/media/") {
+		return false
+	}
 	return slices.ContainsFunc([]string{"/dev/", "/proc/", "/sys/", "/run/", "/var/run/", "/lib/modules/", "/usr/share/zoneinfo/"},
 		func(dir string) bool { return strings.HasPrefix(name+"/", dir) })
 }
