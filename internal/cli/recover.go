@@ -42,7 +42,7 @@ func (o *recoverOptions) AddFlags(c *cobra.Command) {
 	f.StringSliceVar(&o.plan.Behind, "behind", nil, "`NAMES` of managers whose logs are newer, or not known, and are given up")
 	f.StringSliceVar(&o.plan.Fenced, "fenced", nil, "`NAMES` of silent managers: your word that they are stopped or cut off and do not come back with their logs, which are given up")
 	f.StringSliceVar(&o.plan.Promote, "promote", nil, "`NAMES` of workers to make managers of, after the others have joined")
-	f.BoolVar(&o.plan.Rebalance, "rebalance", false, "at the end, update the services whose tasks pile up on few nodes, one at a time")
+	f.BoolVar(&o.plan.Rebalance, "rebalance", false, "at the end, update the services whose tasks pile up on few nodes, one at a time; services with local data or placement rules are left alone")
 	f.BoolVar(&o.plan.ProveFailover, "prove-failover", false, "at the end, stop the leader once and check that another takes over")
 	f.StringSliceVar(&o.plan.Replace, "replace", nil, "`NAME` of a manager to rejoin while the others keep working, even if its log is intact (repeatable)")
 	f.StringSliceVar(&o.plan.Remove, "remove", nil, "`NAME` or id of a dead node that will not return to a working swarm (repeatable)")

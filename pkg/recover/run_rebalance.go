@@ -21,9 +21,10 @@ const updateStartTimeout = 30 * time.Second
 const updateCompleted = "completed"
 
 // Service is a service with its tasks. Tasks counts, by node id, the tasks that run and
-// should run. Bound says that constraints or preferences place them, Updating that an
-// update is under way. Ended is the result of the last update in the engine's words. It
-// is empty as soon as another update is requested.
+// should run. Bound says that they must not be spread: placement rules decide where they
+// run, or they have data on their nodes. Updating says that an update is under way. Ended
+// is the result of the last update in the engine's words. It is empty as soon as another
+// update is requested.
 type Service struct {
 	ID, Name                    string
 	Replicated, Bound, Updating bool

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/moby/moby/api/types/swarm"
@@ -44,9 +45,8 @@ func service(s swarm.Service, tasks []swarm.Task) recovery.Service {
 			out.Ended = string(u.State)
 		}
 	}
-	if p := s.Spec.TaskTemplate.Placement; p != nil {
-		out.Bound = len(p.Constraints) > 0 || len(p.Preferences) > 0 || p.MaxReplicas > 0
-	}
+	p := cmp.Or(s.Spec.TaskTemplate.Placement, &swarm.Placement{})
+	out.Bound = len(p.Constraints) > 0 || len(p.Preferences) > 0 || p.MaxReplicas > 0 || len(workloadService(s).LocalData()) > 0
 	for _, t := range tasks {
 		if t.ServiceID != s.ID {
 			continue
