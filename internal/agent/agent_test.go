@@ -203,3 +203,23 @@ func TestBackup(t *testing.T) {
 		t.Errorf("steps %+v", steps)
 	}
 }
+
+// A request without the optional fields, as an older version sends it, accepts no risk.
+func TestBackupDataPolicy(t *testing.T) {
+	s := newRig(t).start()
+	for _, c := range []struct {
+		request          rpc.BackupRequest
+		flags, hotReason string
+	}{
+		{rpc.BackupRequest{Mode: "cold"}, " --mode cold", ""},
+		{rpc.BackupRequest{Mode: "cold", AllowDataMove: true}, " --mode cold --allow-data-move", ""},
+		{rpc.BackupRequest{Mode: "cold", HotFallback: true}, "", "service db"},
+		{rpc.BackupRequest{Mode: "hot", HotFallback: true}, " --mode hot", ""},
+	} {
+		c.request.LeaseOwner, c.request.LeaseNonce = "n1", "abc"
+		result, err := s.Backup(t.Context(), c.request, nil)
+		if err != nil || !strings.Contains(result.Snapshot, lockWait.String()+c.flags+" --lease ") || result.HotReason != c.hotReason {
+			t.Errorf("%+v: %+v, %v", c.request, result, err)
+		}
+	}
+}

@@ -51,10 +51,16 @@ func (a *Agent) Report(context.Context) (health.Report, error) {
 	return *r, nil
 }
 
-// Backup implements rpc.Backend with `swarmdr backup`, which confirms the lease before it
-// stops the engine.
+// Backup implements rpc.Backend with `swarmdr backup`, which checks the services and
+// confirms the lease before it stops the engine.
 func (a *Agent) Backup(ctx context.Context, r rpc.BackupRequest, onStep func(rpc.Step)) (rpc.BackupResult, error) {
-	args := []string{"backup", "-v", "-o", "json", "--mode", r.Mode, "--lock-wait", lockWait.String()}
+	args := []string{"backup", "-v", "-o", "json", "--lock-wait", lockWait.String()}
+	if r.Mode != "cold" || !r.HotFallback { // which is the default of the command
+		args = append(args, "--mode", r.Mode)
+	}
+	if r.AllowDataMove {
+		args = append(args, "--allow-data-move")
+	}
 	if r.LeaseOwner == "" || r.LeaseNonce == "" {
 		if r.Mode != "hot" {
 			return rpc.BackupResult{}, errNoLease
@@ -73,13 +79,14 @@ func (a *Agent) Backup(ctx context.Context, r rpc.BackupRequest, onStep func(rpc
 func backupResult(e childResult) (rpc.BackupResult, error) {
 	result := rpc.BackupResult{Exit: e.exit, Error: e.err}
 	var m struct {
-		Name   string `json:"name"`
-		DownMS int64  `json:"down_ms"`
+		Name      string `json:"name"`
+		DownMS    int64  `json:"down_ms"`
+		HotReason string `json:"hot_reason"`
 	}
 	err := json.Unmarshal(e.stdout, &m)
 	if err != nil && e.exit == 0 {
 		return rpc.BackupResult{}, fmt.Errorf("read the answer of the backup: %v", err)
 	}
-	result.Snapshot, result.Down = m.Name, time.Duration(m.DownMS)*time.Millisecond
+	result.Snapshot, result.Down, result.HotReason = m.Name, time.Duration(m.DownMS)*time.Millisecond, m.HotReason
 	return result, nil
 }

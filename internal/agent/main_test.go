@@ -45,6 +45,8 @@ func childMain(args []string) int {
 		if len(args) > 2 {
 			return childAnswer(args[2])
 		}
+	case "warn":
+		fmt.Fprint(os.Stderr, "level=INFO msg=working\nwarning: it is hot\n")
 	case "verdict":
 		fmt.Fprint(os.Stderr, "swarmdr: this line only looks like an error\n")
 		return 5
@@ -117,6 +119,9 @@ func childBackup(args []string) int {
 	steps.Report("stop the engine")
 	fmt.Fprintln(os.Stderr, `level=INFO msg="not a step"`)
 	answer := map[string]any{"name": strings.Join(args, " "), "down_ms": 1500}
+	if !slices.Contains(args, "--mode") {
+		answer["hot_reason"] = "service db"
+	}
 	_ = json.NewEncoder(os.Stdout).Encode(answer)
 	return 0
 }

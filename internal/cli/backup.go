@@ -33,7 +33,8 @@ func (o *backupOptions) AddFlags(c *cobra.Command) {
 	f.StringVar(&o.backup.Lease, "lease", "", "`OWNER:NONCE` of the lease to confirm before stopping this manager")
 	f.BoolVar(&o.backup.NoWriteBarrier, "unmarked", false, "write nothing to the swarm for a hot copy: the shipped log continues it")
 	f.IntVar(&o.progressFD, "progress-fd", 0, "report each step to the pipe with this file descriptor")
-	f.StringVar((*string)(&o.backup.Mode), "mode", string(snapshot.Cold), "cold stops the engine for the copy, hot does not")
+	f.StringVar((*string)(&o.backup.Mode), "mode", string(snapshot.Cold), "cold stops the engine for the copy, hot does not; without this flag, a backup that could separate a service from its data is hot")
+	f.BoolVar(&o.backup.AllowDataMove, "allow-data-move", false, "take a cold backup even if a task could then start on another node, without its local data")
 	f.BoolVar(&o.backup.AllowOutage, "allow-outage", false, "stop the only manager of a swarm, which stands still meanwhile")
 	c.MarkFlagsMutuallyExclusive("quiet", "output")
 	must(errors.Join(f.MarkHidden("lease"), f.MarkHidden("unmarked"), f.MarkHidden("progress-fd")))
@@ -84,6 +85,11 @@ tasks may move to other nodes and do not come back; --mode hot stops nothing. Co
 refuses unless a majority of the managers stays reachable without this one; the
 only manager of a swarm is stopped only with --allow-outage.
 
+A task that moves leaves its local volumes and bind mounts behind. If that could
+happen, or if the services cannot be checked, a backup without --mode is hot and
+says why, and --mode cold refuses. --allow-data-move accepts the risk. A service
+that is pinned to this manager keeps its data, and is down while the engine is.
+
 Two managers are never stopped at once: a lease in the swarm (a config named
 swarmdr-lease) is held from before the count until the manager is reachable again,
 and --lock-wait waits for it. If anything fails, or this command is killed, the
@@ -98,9 +104,9 @@ copy, swarmdr copies it again. It gives up once it has tried for two minutes.
 
 With --all every manager is backed up by its own agent and its own configuration,
 one after another, followers first and the leader last, all under one such lease.
-swarmdr counts the quorum before each stop, and waits until the manager is
-reachable and has caught up before the next. If in doubt, it stops and leaves
-everything running; --newer-than resumes from there.
+swarmdr checks the quorum and the services before each stop, and waits until the
+manager is reachable and has caught up before the next. If in doubt, it stops and
+leaves everything running; --newer-than resumes from there.
 ` + exitHelp,
 		Example: `  swarmdr backup --recipients-file /etc/swarmdr/recipients.txt --unlock-key-file /root/unlock.key
   swarmdr backup --mode hot --store file:///mnt/backup/swarm -R /etc/swarmdr/recipients.txt
@@ -110,7 +116,10 @@ everything running; --newer-than resumes from there.
 		PreRunE: func(c *cobra.Command, _ []string) error {
 			return errors.Join(o.Validate(), o.refuseSingleFlags(c))
 		},
-		RunE: func(c *cobra.Command, _ []string) error { return runBackup(c.Context(), s, &o) },
+		RunE: func(c *cobra.Command, _ []string) error {
+			o.backup.HotFallback = !c.Flags().Changed("mode")
+			return runBackup(c.Context(), s, &o)
+		},
 	}
 	o.AddFlags(c)
 	return c

@@ -41,13 +41,13 @@ func printRoll(s *terminal.Streams, r *backup.RollResult, asJSON bool) error {
 	if asJSON {
 		return terminal.WriteJSON(s.Out, r)
 	}
-	t := terminal.NewTable(s.Out, "MANAGER", "STATE", "DOWN", "TOOK", "SNAPSHOT")
+	t := terminal.NewTable(s.Out, "MANAGER", "STATE", "MODE", "DOWN", "TOOK", "SNAPSHOT")
 	for _, m := range r.Managers {
 		state := string(m.State)
 		if m.State == backup.StateFailed {
 			state += ", " + map[bool]string{true: "up again", false: "not known to be up"}[m.Up]
 		}
-		t.Row(m.Hostname, state, formatSeconds(m.Down), formatSeconds(m.Took), m.Snapshot)
+		t.Row(m.Hostname, state, string(m.Mode), formatSeconds(m.Down), formatSeconds(m.Took), m.Snapshot)
 	}
 	return t.Flush()
 }

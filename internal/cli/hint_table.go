@@ -60,6 +60,7 @@ func backupHints() []hintEntry {
 	return []hintEntry{
 		{backup.ErrNotUp, exitEngine, "look at `swarmdr quorum`, and at dockerd and the agent on that manager; then `swarmdr backup --all --newer-than 12h` goes on"},
 		{backup.ErrUnsafe, exitRefused, "look at `swarmdr quorum`; `swarmdr backup --all --mode hot` stops nothing"},
+		{backup.ErrDataMove, exitRefused, "leave out --mode to take a hot backup instead, or pin each service to the node that has its data; --allow-data-move accepts the risk"},
 		{backup.ErrNoAgent, exitRefused, "each manager needs an agent for --all: systemctl start swarmdr there; `swarmdr backup` backs up this manager without an agent"},
 		{lease.ErrHeld, exitRefused, "wait for it to end, or give --lock-wait; if its holder died, the lease expires within 5 minutes"},
 		{lease.ErrLost, exitRefused, "another swarmdr may be stopping managers now: look at `swarmdr quorum`, then run it again; --newer-than skips the managers that are done"},

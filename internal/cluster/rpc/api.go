@@ -35,6 +35,10 @@ type BackupRequest struct {
 	// before it stops anything.
 	LeaseOwner string `json:"lease_owner,omitempty"`
 	LeaseNonce string `json:"lease_nonce,omitempty"`
+	// A cold backup that could separate a service from its data is refused. With HotFallback
+	// the manager takes a hot one instead, and with AllowDataMove it stops anyway.
+	HotFallback   bool `json:"hot_fallback,omitempty"`
+	AllowDataMove bool `json:"allow_data_move,omitempty"`
 }
 
 // Validate refuses values that cannot be arguments of a command.
@@ -74,6 +78,8 @@ type BackupResult struct {
 	Down     time.Duration `json:"down_ns,omitempty"` // how long the engine was down
 	Exit     int           `json:"exit"`              // exit code of the command
 	Error    string        `json:"error,omitempty"`
+	// HotReason says why the manager used the HotFallback of the request.
+	HotReason string `json:"hot_reason,omitempty"`
 }
 
 // answer is any object or line that a Server sends.

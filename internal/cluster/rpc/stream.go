@@ -24,7 +24,7 @@ func (a *api) backup(w http.ResponseWriter, r *http.Request) {
 	s := a.open(w)
 	defer s.close()
 	result, err := a.runBackup(r.Context(), req, s)
-	result.Error = clip(result.Error)
+	result.Error, result.HotReason = clip(result.Error), clip(result.HotReason)
 	s.end(answer{Backup: &result}, err)
 }
 

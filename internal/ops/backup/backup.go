@@ -2,8 +2,9 @@
 // every store. [RunAll] has each manager's agent do that, one manager after another.
 //
 // Package snapshot makes the snapshot. This package adds what concerns the whole swarm and
-// this host: the lease that keeps two managers from being stopped at once, the lock, the
-// spool, and the check for disk space.
+// this host: the lease that keeps two managers from being stopped at once, the check
+// that a stop separates no service from its data, the lock, the spool, and the check for disk
+// space.
 package backup
 
 import (
@@ -22,6 +23,7 @@ import (
 // Options define a backup. Only Mode is required.
 type Options struct {
 	Mode snapshot.Mode
+	DataPolicy
 	// The snapshot is encrypted with the passphrase in PassphraseFile, or else to Recipients,
 	// or else to the configured recipients.
 	Recipients     host.Recipients
@@ -51,6 +53,7 @@ func (o *Options) setDefaults() {
 type Result struct {
 	*snapshot.Manifest
 	Delivery
+	Decision
 }
 
 // Run backs up this manager. It calls host.SaveMemory, which affects the whole process. If it returns
@@ -84,7 +87,7 @@ func Run(ctx context.Context, h *host.Host, o Options) (*Result, error) {
 		}
 		defer r.leased.release(ctx)
 	}
-	r.Engine, r.Hostname, r.EngineVer = r.leased, st.Hostname, st.Version
+	r.Engine, r.Hostname, r.EngineVer, r.nodeID = r.leased, st.Hostname, st.Version, st.NodeID
 	if !o.NoWriteBarrier {
 		r.Mark = writeBarrier(h, r.outage.Client, st.NodeID)
 	}
@@ -98,6 +101,12 @@ type run struct {
 	trusted []string
 	outage  *dockerd.Outage
 	leased  *leasedEngine
+
+	nodeID   string
+	policy   DataPolicy
+	decision Decision
+	warn     func(text string)
+	stopped  bool // dockerd was stopped once
 }
 
 // newRun does all checks that need neither the lock nor the swarm.
@@ -107,6 +116,7 @@ func newRun(ctx context.Context, h *host.Host, o Options) (*run, error) {
 		return nil, err
 	}
 	r := &run{to: &destination{stores: stores, spool: h.Spool(stores), max: int64(h.Config.Spool.Max), progress: o.DeliveryProgress}}
+	r.policy, r.warn = o.DataPolicy, warner(h)
 	if r.BackupOptions, err = snapshotOptions(ctx, h, o); err != nil {
 		return nil, err
 	}
@@ -120,7 +130,7 @@ func newRun(ctx context.Context, h *host.Host, o Options) (*run, error) {
 		systemd.WaitForUnit = true
 	}
 	r.leased = &leasedEngine{Engine: r.outage, swarm: r.outage.Client}
-	r.outage.AllowOutage, r.outage.Fence = o.AllowOutage, r.leased.checkLease
+	r.outage.AllowOutage, r.outage.Fence = o.AllowOutage, r.checkStop
 	return r, r.leased.useToken(o.Lease)
 }
 
@@ -150,13 +160,55 @@ func (r *run) makeSnapshot(ctx context.Context) (*Result, error) {
 	if r.Store, err = r.to.chooseFirst(ctx, need); err != nil {
 		return nil, err
 	}
+	if err := r.chooseMode(ctx); err != nil {
+		return nil, err
+	}
 	host.SaveMemory()
 	m, err := snapshot.Backup(ctx, r.BackupOptions)
 	if err != nil {
 		return nil, err
 	}
 	delivery, err := r.to.deliver(ctx, m.Name, r.trusted)
-	return &Result{m, delivery}, err
+	return &Result{m, delivery, r.decision}, err
+}
+
+// chooseMode checks the services before a cold backup. It runs under the lease, because the
+// previous holder may have moved tasks. If the voters could not be counted, no stop is allowed
+// anyway.
+func (r *run) chooseMode(ctx context.Context) (err error) {
+	if r.Mode != snapshot.Cold || r.leased.countErr != nil {
+		return nil
+	}
+	r.decision, err = r.policy.check(ctx, r.leased.swarm, r.nodeID, r.Hostname)
+	if r.decision.HotReason != "" {
+		r.Mode = snapshot.Hot
+		r.decision.warn(r.Hostname, r.warn)
+		r.leased.release(ctx)
+	}
+	return err
+}
+
+// checkStop is the last check before each stop. A further stop, which repairs overlay
+// networks, checks the services again: tasks may have started here since the first.
+func (r *run) checkStop(ctx context.Context, nodeID string) (err error) {
+	d := r.decision
+	if r.stopped {
+		policy := DataPolicy{AllowDataMove: r.policy.AllowDataMove}
+		if d, err = policy.check(ctx, r.leased.swarm, nodeID, r.Hostname); err != nil {
+			r.warn("dockerd is not restarted a second time: " + err.Error())
+			return err
+		}
+	}
+	if err := r.leased.checkLease(ctx, nodeID); err != nil {
+		return err
+	}
+	d.warn(r.Hostname, r.warn)
+	r.stopped = true
+	return nil
+}
+
+func warner(h *host.Host) func(string) {
+	return func(text string) { h.Noticef("warning: %s", text) }
 }
 
 // writeBarrier returns a function that makes a write which a hot copy must contain. A swarm

@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -32,6 +33,10 @@ type fakeSwarm struct {
 	noAgent  string       // the manager whose agent does not answer
 	view     func() error // returns nil if the managers can be counted
 	writeErr error        // of each change to the lease
+
+	requests    []rpc.BackupRequest
+	workloads   workload.Swarm
+	servicesErr error
 }
 
 // newFakeSwarm creates managers from words such as m1 m2* m3!: the star marks the
@@ -45,6 +50,7 @@ func newFakeSwarm(words string) *fakeSwarm {
 			v.Reach = quorum.Unreachable
 		}
 		f.voters = append(f.voters, v)
+		f.workloads.Nodes = append(f.workloads.Nodes, workload.Node{ID: v.ID, Hostname: v.ID, Ready: true, Availability: workload.Active})
 	}
 	return f
 }
@@ -81,9 +87,29 @@ func (f *fakeSwarm) Quorum(context.Context) (quorum.View, error) {
 	return quorum.View{Voters: slices.Clone(f.voters), LeaderKnown: true}, nil
 }
 
+func (f *fakeSwarm) Workloads(context.Context) (workload.Swarm, error) {
+	return f.workloads, f.servicesErr
+}
+
+// deploy adds a service with a task on each of the nodes. kind is stateless, volume, or pinned:
+// with a volume, and a constraint for the first node.
+func (f *fakeSwarm) deploy(name, kind string, nodes ...string) {
+	s := workload.Service{ID: name, Name: name, Replicas: len(nodes)}
+	if kind != "stateless" {
+		s.Mounts = []workload.Mount{{Type: workload.Volume, Source: name}}
+	}
+	if kind == "pinned" {
+		s.Constraints = []string{"node.hostname==" + nodes[0]}
+	}
+	f.workloads.Services = append(f.workloads.Services, s)
+	for i, node := range nodes {
+		f.workloads.Tasks = append(f.workloads.Tasks, workload.Task{ServiceID: name, Slot: i + 1, NodeID: node, State: "running", Desired: "running"})
+	}
+}
+
 func (f *fakeSwarm) Backup(ctx context.Context, nodeID string, r rpc.BackupRequest, onStep func(rpc.Step)) (rpc.BackupResult, error) {
 	f.mu.Lock()
-	f.asked = append(f.asked, nodeID)
+	f.asked, f.requests = append(f.asked, nodeID), append(f.requests, r)
 	f.mu.Unlock()
 	h := f.holder()
 	f.held = append(f.held, h)

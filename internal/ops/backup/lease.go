@@ -33,7 +33,7 @@ type leasedEngine struct {
 	lease    *lease.Lease // held by this backup
 	countErr error        // why the voters could not be counted
 
-	finished bool // Start has released the lease, or left it to expire
+	finished bool // the lease was released, or left to expire
 }
 
 // useToken makes the engine rely on the lease of a rolling backup. text is OWNER:NONCE, or
@@ -120,11 +120,12 @@ func (e *leasedEngine) Start(ctx context.Context) error {
 	return err
 }
 
-// release releases the lease even if ctx is done. After Start it does nothing.
+// release releases the lease even if ctx is done. After Start or release it does nothing.
 func (e *leasedEngine) release(ctx context.Context) {
 	if e.lease == nil || e.finished {
 		return
 	}
+	e.finished = true
 	if err := e.lease.Close(ctx); err != nil {
 		slog.Warn("cannot release the lease of the swarm: it will expire", "err", err)
 	}

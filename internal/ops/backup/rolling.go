@@ -10,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -33,6 +34,8 @@ type Swarm interface {
 	lease.Store
 	// Quorum returns the leader's view of the managers.
 	Quorum(ctx context.Context) (quorum.View, error)
+	// Workloads returns the nodes, services and tasks.
+	Workloads(ctx context.Context) (workload.Swarm, error)
 }
 
 // Agent sends requests to the managers.
@@ -46,7 +49,7 @@ type Agent interface {
 	Local(ctx context.Context, nodeID string) (health.Local, error)
 }
 
-// RollOptions define what Roll does. NewerThan, Newest and Progress may be zero.
+// RollOptions define what Roll does. DataPolicy and the fields after it may be zero.
 type RollOptions struct {
 	Swarm Swarm
 	Agent Agent
@@ -54,26 +57,31 @@ type RollOptions struct {
 	// Swarm.
 	Lease lease.Options
 	Mode  snapshot.Mode
+	DataPolicy
 	// NewerThan skips managers whose newest snapshot is younger.
 	NewerThan time.Duration
 	// Newest returns when the newest good snapshot of that mode and manager was
 	// taken, the zero time for none.
-	Newest   func(ctx context.Context, nodeID string) (time.Time, error)
-	Progress func(text string)
+	Newest         func(ctx context.Context, nodeID string) (time.Time, error)
+	Progress, Warn func(text string)
 }
 
 // Roll backs up all managers, one after another, under the lease of the swarm: followers
 // first, the leader last.
 //
-// Before each stop it checks the quorum and that the lease is still held. Afterwards the
-// manager must be reachable again and have received everything that the swarm acknowledged
-// meanwhile. Roll ends as soon as anything is wrong or unclear, and stops no further manager.
+// Before each stop it checks the quorum, the services, and that the lease is still held.
+// Afterwards the manager must be reachable again and have received everything that the swarm
+// acknowledged meanwhile. Roll ends as soon as anything is wrong or unclear, and stops no
+// further manager.
 //
 // The result has the state of each manager, whatever the error. A lease.HeldError means that
 // nothing was begun. If Roll ended in the middle, StoppedError is in the tree of its error.
 func Roll(ctx context.Context, o RollOptions) (RollResult, error) {
 	if o.Progress == nil {
 		o.Progress = func(string) {}
+	}
+	if o.Warn == nil {
+		o.Warn = func(string) {}
 	}
 	r := &rollingRun{RollOptions: o, result: RollResult{Begun: time.Now().UTC(), Mode: o.Mode, Managers: []ManagerResult{}}}
 	err := lease.With(ctx, o.Swarm, o.Lease, func(ctx context.Context, l *lease.Lease) error {

@@ -14,8 +14,8 @@ import (
 )
 
 // RunAll is [Roll] through the engine of this host and the agents of all managers. Each
-// manager uses its own configuration, so only Mode, LockWait and Progress of o apply. If
-// newerThan is not zero, a manager with a younger snapshot is skipped.
+// manager uses its own configuration, so only Mode, DataPolicy, LockWait and Progress of o
+// apply. If newerThan is not zero, a manager with a younger snapshot is skipped.
 //
 // The result is nil if the agents cannot be found.
 func RunAll(ctx context.Context, h *host.Host, o Options, newerThan time.Duration) (*RollResult, error) {
@@ -37,7 +37,8 @@ func RunAll(ctx context.Context, h *host.Host, o Options, newerThan time.Duratio
 	}
 	defer agents.Client.Close()
 	result, err := Roll(ctx, RollOptions{
-		Swarm: client, Agent: agents, Mode: o.Mode, Progress: o.Progress, NewerThan: newerThan,
+		Swarm: client, Agent: agents, Mode: o.Mode, DataPolicy: o.DataPolicy,
+		Progress: o.Progress, Warn: warner(h), NewerThan: newerThan,
 		Newest: func(ctx context.Context, nodeID string) (time.Time, error) {
 			return newestSnapshot(ctx, h, st.ClusterID+"/"+nodeID+"/", o.Mode)
 		},

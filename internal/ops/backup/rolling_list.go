@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // begin lists the managers, and refuses now what would otherwise fail in the
@@ -31,7 +32,29 @@ func (r *rollingRun) begin(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := r.checkServices(ctx); err != nil {
+		return err
+	}
 	return r.checkAgents(ctx)
+}
+
+// checkServices returns ErrDataMove for each manager that would be refused at its turn.
+func (r *rollingRun) checkServices(ctx context.Context) error {
+	if r.Mode != snapshot.Cold || r.DataPolicy != (DataPolicy{}) {
+		return nil
+	}
+	s, err := readServices(ctx, r.Swarm)
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for _, m := range r.result.Managers {
+		if m.State == StateWaiting {
+			_, err := r.decide(s, m.NodeID, m.Hostname)
+			errs = append(errs, err)
+		}
+	}
+	return errors.Join(errs...)
 }
 
 func (r *rollingRun) newManager(ctx context.Context, view quorum.View, id string) (ManagerResult, error) {

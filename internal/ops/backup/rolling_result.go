@@ -33,12 +33,14 @@ type ManagerResult struct {
 	NodeID   string        `json:"node_id"`
 	Hostname string        `json:"hostname"`
 	State    State         `json:"state"`
+	Mode     snapshot.Mode `json:"mode,omitempty"` // empty until its backup begins
 	Snapshot string        `json:"snapshot,omitempty"`
 	Down     time.Duration `json:"down_ns,omitempty"` // how long its engine was down
 	Took     time.Duration `json:"took_ns,omitempty"` // until the next one could begin
 	// Up is true if it was seen reachable and caught up after its backup.
 	Up    bool   `json:"up,omitempty"`
 	Error string `json:"error,omitempty"`
+	Decision
 }
 
 // StoppedError means that Roll ended early because something was wrong or

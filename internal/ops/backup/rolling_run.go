@@ -73,10 +73,34 @@ func (r *rollingRun) backUpAll(ctx context.Context) error {
 		if err := r.checkSafe(d, m); err != nil {
 			return r.stoppedError(err)
 		}
+		if err := r.chooseMode(ctx, m); err != nil {
+			return r.stoppedError(err)
+		}
 		if err := r.backUpOne(ctx, m, isLeader); err != nil {
 			return err
 		}
 	}
+}
+
+// chooseMode checks the services at each manager's turn, because each stop moves tasks. An
+// agent checks them too, unless it is of an older version.
+func (r *rollingRun) chooseMode(ctx context.Context, m *ManagerResult) (err error) {
+	if r.Mode == snapshot.Cold {
+		if m.Decision, err = r.check(ctx, r.Swarm, m.NodeID, m.Hostname); err != nil {
+			return err
+		}
+	}
+	r.announceMode(m)
+	return nil
+}
+
+// announceMode sets the mode that follows from m's decision, and reports the decision.
+func (r *rollingRun) announceMode(m *ManagerResult) {
+	m.Mode = r.Mode
+	if m.HotReason != "" {
+		m.Mode = snapshot.Hot
+	}
+	m.warn(m.Hostname, r.Warn)
 }
 
 // awaitFormer waits for the manager that an expired holder of the lease was
@@ -111,7 +135,7 @@ func (r *rollingRun) backUpOne(ctx context.Context, m *ManagerResult, isLeader b
 }
 
 func (r *rollingRun) backUp(ctx context.Context, m *ManagerResult, isLeader bool) error {
-	if r.Mode != snapshot.Cold {
+	if m.Mode != snapshot.Cold {
 		return r.requestBackup(ctx, m)
 	}
 	ttl := r.ttl()
@@ -146,9 +170,16 @@ func (e *exitError) Error() string { return fmt.Sprintf("%s (exit code %d)", e.t
 // requestBackup asks the manager's agent for a backup, and records the result in m.
 func (r *rollingRun) requestBackup(ctx context.Context, m *ManagerResult) error {
 	token := r.lease.Token()
-	request := rpc.BackupRequest{Mode: string(r.Mode), LeaseOwner: token.Owner, LeaseNonce: token.Nonce}
+	request := rpc.BackupRequest{Mode: string(m.Mode), LeaseOwner: token.Owner, LeaseNonce: token.Nonce}
+	if m.Mode == snapshot.Cold {
+		request.HotFallback, request.AllowDataMove = r.HotFallback, r.AllowDataMove
+	}
 	b, err := r.Agent.Backup(ctx, m.NodeID, request, func(s rpc.Step) { r.Progress(m.Hostname + ": " + s.Text) })
 	m.Snapshot, m.Down = b.Snapshot, b.Down
+	if b.HotReason != "" { // the agent found a risk that arose after chooseMode
+		m.Decision = Decision{HotReason: b.HotReason}
+		r.announceMode(m)
+	}
 	if b.Failed() {
 		return &exitError{b.Exit, cmp.Or(b.Error, "the backup failed")}
 	}
