@@ -31,10 +31,11 @@ const (
 )
 
 type childResult struct {
-	exit   int
-	err    string // one line; empty if the exit code is 0
-	stdout []byte // nil if it was too long
-	cpu    time.Duration
+	exit     int
+	err      string // one line; empty if the exit code is 0
+	stdout   []byte // nil if it was too long
+	cpu      time.Duration
+	warnings []string
 }
 
 // program is this executable, and the environment of its children.
@@ -81,6 +82,11 @@ func (p program) run(ctx context.Context, maxOutput int, onStep func(string), ar
 	result := childResult{exit: exitCode(cmd, err)}
 	if state := cmd.ProcessState; state != nil {
 		result.cpu = state.UserTime() + state.SystemTime()
+	}
+	for line := range strings.Lines(stderr.String()) {
+		if text, ok := strings.CutPrefix(line, "warning: "); ok {
+			result.warnings = append(result.warnings, firstLine(text))
+		}
 	}
 	if !stdout.cut {
 		result.stdout = stdout.kept

@@ -110,6 +110,9 @@ func (a *Agent) hostOf(nodeID string) string {
 
 func (a *Agent) recordJob(s config.Schedule, begin time.Time, e childResult) {
 	log := a.log.With("schedule", s.Name, "took", time.Since(begin).Round(time.Millisecond))
+	for _, text := range e.warnings {
+		log.Warn("a schedule printed a warning", "warning", text)
+	}
 	if e.exit == 0 {
 		log.Info("a schedule has run")
 	} else {

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -21,6 +22,16 @@ func TestWaitingForOwn(t *testing.T) {
 	w.deliver("hot", schedule.Run{Slot: time.Now().Round(0), Manual: true, Exit: 4})
 	if run := <-ended; run.Exit != 3 {
 		t.Errorf("it was told of run %d", run.Exit)
+	}
+}
+
+func TestWarningsOfAScheduleAreLogged(t *testing.T) {
+	r := newRig(t)
+	r.cfg.Schedules = []config.Schedule{yearly("cold", "warn")}
+	_, err := r.start().Run(t.Context(), "cold")
+	require.NoError(t, err)
+	if got := r.log.String(); strings.Count(got, " warning=") != 1 || !strings.Contains(got, `warning="it is hot"`) {
+		t.Errorf("the log has\n%s", got)
 	}
 }
 
