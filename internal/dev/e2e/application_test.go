@@ -49,7 +49,11 @@ func (f *fixture) deployApplication(manager, home string, services ...string) *a
 	}
 	setOthers("pause")
 	f.succeed(manager, "docker node update --label-add role=db "+f.nodeID(home))
-	placeholders := strings.NewReplacer("HOME_ID", f.nodeID(home), "HOME", home, "DIR", f.TempDir())
+	// TempDir may be below /dev/shm, and a path below /dev does not count as data.
+	dir, err := os.MkdirTemp("/var/tmp", "swarmdr-test-")
+	f.check(err)
+	f.Cleanup(func() { f.check(os.RemoveAll(dir)) })
+	placeholders := strings.NewReplacer("HOME_ID", f.nodeID(home), "HOME", home, "DIR", dir)
 	for _, name := range services {
 		f.succeed(manager, fmt.Sprintf("docker service create --detach --no-resolve-image --name %s %s %s",
 			name, placeholders.Replace(applicationServices[name]), lab.TaskImage))
