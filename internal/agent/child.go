@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"slices"
@@ -22,7 +21,7 @@ const (
 	// childGrace is how long a child may run after SIGTERM. It first starts an engine that it
 	// stopped, which takes up to 3 minutes.
 	childGrace = 4 * time.Minute
-	// maxKeptOutput is the number of bytes kept of the output of a scheduled command.
+	// maxKeptOutput is the number of bytes kept of each stream.
 	maxKeptOutput = 16 << 10
 	// exitLost is the exit code of a child that could not be started.
 	exitLost = 1
@@ -71,8 +70,8 @@ func (p program) run(ctx context.Context, maxOutput int, onStep func(string), ar
 	cmd.Env = p.env
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = childGrace
-	stdout := &tail{max: maxOutput}
-	cmd.Stdout, cmd.Stderr = stdout, io.Discard
+	stdout, stderr := &tail{max: maxOutput}, &tail{max: maxKeptOutput}
+	cmd.Stdout, cmd.Stderr = stdout, stderr
 	errorFile, err := terminal.NewErrorFile(cmd)
 	if err != nil {
 		return childResult{exit: exitLost, err: err.Error()}
@@ -83,7 +82,7 @@ func (p program) run(ctx context.Context, maxOutput int, onStep func(string), ar
 	if state := cmd.ProcessState; state != nil {
 		result.cpu = state.UserTime() + state.SystemTime()
 	}
-	for line := range strings.Lines(stderr.String()) {
+	for line := range strings.Lines(string(stderr.kept)) {
 		if text, ok := strings.CutPrefix(line, "warning: "); ok {
 			result.warnings = append(result.warnings, firstLine(text))
 		}
