@@ -151,7 +151,9 @@ func (s *fakeSwarm) edit(name string, change func(*fakeHost)) {
 	s.elect()
 }
 
-func (s *fakeSwarm) kill(name string)   { s.edit(name, func(h *fakeHost) { h.down = true }) }
+func (s *fakeSwarm) kill(name string) { s.edit(name, func(h *fakeHost) { h.down = true }) }
+
+//nolint:unparam // the name makes a test readable
 func (s *fakeSwarm) revive(name string) { s.edit(name, func(h *fakeHost) { h.down = false }) }
 
 func (h *fakeHost) votes() bool { return h.voter && !h.down }

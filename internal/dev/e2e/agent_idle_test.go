@@ -20,7 +20,7 @@ const (
 	// ticks of /proc/PID/stat are 10 ms: sysconf(_SC_CLK_TCK) is 100 on Linux.
 	tick = 10 * time.Millisecond
 
-	idleMemory = 30 << 10 // KiB of anonymous resident memory
+	idleMemory = 16 << 10 // KiB of anonymous resident memory
 	idleShare  = 0.002    // of a core
 )
 

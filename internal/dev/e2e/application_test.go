@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
@@ -91,14 +90,10 @@ func (a *application) awaitTask(manager, service string) (node string) {
 	return node
 }
 
-// wantData waits until each service runs, and checks that its volume has the data. Services in
-// except are not checked.
-func (a *application) wantData(manager string, except ...string) {
+// wantData waits until each service runs, and checks that its volume has the data.
+func (a *application) wantData(manager string) {
 	a.Helper()
 	for _, name := range a.services {
-		if slices.Contains(except, name) {
-			continue
-		}
 		if node := a.awaitTask(manager, name); a.hasVolume(name) {
 			if data, err := os.ReadFile(a.dataFile(node, name)); string(data) != name {
 				a.Errorf("service %s runs on %s without its data from %s: %v", name, node, a.home, err)

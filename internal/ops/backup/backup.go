@@ -177,7 +177,7 @@ func (r *run) makeSnapshot(ctx context.Context) (*Result, error) {
 // anyway.
 func (r *run) chooseMode(ctx context.Context) (err error) {
 	if r.Mode != snapshot.Cold || r.leased.countErr != nil {
-		return nil
+		return nil //nolint:nilerr // the check before the stop returns countErr
 	}
 	r.decision, err = r.policy.check(ctx, r.leased.swarm, r.nodeID, r.Hostname)
 	if r.decision.HotReason != "" {
