@@ -128,6 +128,10 @@ func (s *fakeSwarm) start() {
 }
 
 func (s *fakeSwarm) wait(d time.Duration) {
+	// Virtual time orders nothing for the race detector. The lock orders what the test has read
+	// and written before what the pilots do next.
+	s.mu.Lock()
+	s.mu.Unlock() //nolint:staticcheck // see above
 	time.Sleep(d)
 	synctest.Wait()
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,7 +25,10 @@ type coldBackup struct {
 	*leasedEngine
 	wait              *leaseWait
 	startErr, lockErr error
-	events, progress  []string
+	progress          []string
+
+	mu     sync.Mutex
+	events []string
 }
 
 // newColdBackup returns a backup that holds the manager's lock.
@@ -42,6 +46,8 @@ func newColdBackup(t *testing.T, f *fakeSwarm, lockWait time.Duration) *coldBack
 }
 
 func (b *coldBackup) record(event string, err error) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	if err == nil {
 		b.events = append(b.events, event)
 	}
@@ -54,6 +60,8 @@ func (b *coldBackup) begin(ctx context.Context) error {
 
 func (b *coldBackup) wantEvents(t *testing.T, want string) {
 	t.Helper()
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	if got := strings.Join(b.events, " "); got != want {
 		t.Errorf("events %q, want %q", got, want)
 	}

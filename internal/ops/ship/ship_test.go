@@ -143,11 +143,11 @@ func (s urlHook) URL() string {
 func TestSpoolNeverCountsAsShipped(t *testing.T) {
 	withRig(t, swarmgen.Options{}, func(t *testing.T, r *rig) {
 		var s running
-		var during *rpc.ShippingStore
+		var seen atomic.Pointer[rpc.ShippingStore]
 		s = r.start(func(o *ship.Options) {
 			o.Stores[0].Store = urlHook{o.Stores[0].Store, func() {
-				if during == nil && r.spooledBytes() > 0 {
-					during = new(s.first())
+				if seen.Load() == nil && r.spooledBytes() > 0 {
+					seen.Store(new(s.first()))
 				}
 			}}
 		})
@@ -156,7 +156,8 @@ func TestSpoolNeverCountsAsShipped(t *testing.T) {
 		r.bulk(3)
 		r.waitFor("the store is missed", func() bool { return s.first().Error != "" })
 		r.swarm.Snapshot(0)
-		r.waitFor("the spool is written", func() bool { return during != nil })
+		r.waitFor("the spool is written", func() bool { return seen.Load() != nil })
+		during := seen.Load()
 		if during.Position == nil || during.Position.Last.Index != stored || during.Unshipped == 0 {
 			t.Errorf("during the step: %+v at %+v, want index %d", during, during.Position, stored)
 		}
