@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
@@ -81,7 +82,7 @@ func TestRestart(t *testing.T) {
 func TestDockerdThatStartedAfterTheJoinIsNotRestarted(t *testing.T) {
 	d := newWorker(t)
 	if birthTime(d.dir).IsZero() {
-		t.Skip("the file system records no birth times")
+		tier.Missing(t, "a file system that records birth times")
 	}
 	time.Sleep(20 * time.Millisecond) // birth times advance with the kernel's tick
 	require.NoError(t, os.Mkdir(filepath.Join(d.dir, "..", "tmp"), 0o700))
