@@ -72,6 +72,9 @@ func backupHints() []hintEntry {
 
 func recoveryHints() []hintEntry {
 	return []hintEntry{
+		{recovery.ErrServicesDown, exitAtRisk, "`swarmdr services` shows what each service needs"},
+		{recovery.ErrDataMissing, exitRefused, "copy the data first; --on NODE names another node that has it, and --force accepts an empty volume"},
+		{recovery.ErrServiceNotHeld, exitUsage, "`swarmdr services` shows which services are held"},
 		{recovery.ErrDamaged, exitDamaged, "take the log of another manager, or a snapshot: `recover plan --snapshot latest`; --accept-loss keeps only the entries before the damage"},
 		{recovery.ErrClock, exitRefused, "set the clock of that host and plan again"},
 		{recovery.ErrExternalCA, exitRefused, "run it on a manager whose certificate is valid; or let your CA sign one for the same key, with CN=NODE, OU=swarm-manager and O=CLUSTER. Replace certificates/swarm-node.crt with it and plan again. To make the request: `swarmdr key strip --out FILE`, then sed /:/d FILE | openssl req -new -key /dev/stdin -subj /O=CLUSTER/OU=swarm-manager/CN=NODE"},

@@ -36,6 +36,7 @@ func printPlan(w io.Writer, p *recovery.Plan, flags string) error {
 	if err := printRewind(&b, &e); err != nil {
 		return err
 	}
+	printServicePlan(&b, p)
 	fmt.Fprintf(&b, "\nPLAN  %s: %s\n", p.Method, p.Why)
 	for i, step := range p.Steps {
 		fmt.Fprintf(&b, "  %d. %s\n", i+1, sanitize.Text(step.Text))
@@ -123,6 +124,7 @@ func printJournal(w io.Writer, j *recovery.Journal, flags string, asJSON bool) e
 	if j.Undo == nil {
 		printWorkers(&b, &j.Plan)
 	}
+	printProblems(&b, j)
 	_, err := io.WriteString(w, b.String())
 	return err
 }

@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -9,6 +11,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
 func newRecoverRunCommand(s *terminal.Streams) *cobra.Command {
@@ -23,7 +26,11 @@ It refuses if the evidence has changed since. Each finished step is noted on
 disk: after an interruption the same command goes on where it stopped. Before it
 stops or removes a manager of a working swarm, it waits for the lease of the
 swarm, as backups do, so that no backup stops another one meanwhile.
-` + exitHelp,
+
+The last step compares the services with what ran before. If some do not run, it
+prints the reason and the remedy for each. The same command then checks them again.
+` + exitHelp + `  8    the managers are back, but services need attention
+`,
 		Example: `  swarmdr recover run --confirm k3jx7wq2ma --manager m1=ssh://root@10.0.0.1 --manager m2=ssh://root@10.0.0.2`,
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -53,10 +60,10 @@ func runRecoverRun(ctx context.Context, s *terminal.Streams, o *recoverOptions, 
 			fmt.Fprintln(s.Err, text)
 		}
 		j, err := t.Run(ctx, how, run)
-		if err != nil {
+		if err != nil && !errors.Is(err, recovery.ErrServicesDown) {
 			printRollbackHint(s, j, flags)
 			return err
 		}
-		return printJournal(s.Out, j, flags, o.json())
+		return cmp.Or(printJournal(s.Out, j, flags, o.json()), err)
 	})
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
-// exitAtRisk is the exit code of `services` for a change that harms a service, or an image
-// that cannot be pulled.
+// exitAtRisk is the exit code for a change that harms a service, an image that cannot be pulled,
+// and services that do not run after a recovery.
 const exitAtRisk = 8
 
 type servicesOptions struct {
@@ -56,6 +56,8 @@ from the raft log, so an autolocked swarm needs the unlock key.
 			return cmp.Or(o.print(s, r), servicesError(r))
 		}),
 	}
+	c.Args = cobra.ArbitraryArgs
+	c.AddCommand(newServicesReleaseCommand(s))
 	addFlags(c, &o.sourceOptions, &o.outputOptions)
 	c.Flags().StringArrayVar(&o.describe.Stopped, "if-stopped", nil, "show what happens if dockerd stops on this `NODE`, a host name or ID (repeatable)")
 	c.Flags().StringArrayVar(&o.describe.Drained, "if-drained", nil, "show what happens if this `NODE` is drained (repeatable)")

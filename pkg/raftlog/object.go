@@ -3,7 +3,9 @@ package raftlog
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strconv"
 	"sync"
@@ -207,6 +209,30 @@ func (o Object) Value() (api.StoreObject, error) {
 		return nil, fmt.Errorf("decode %s: %w", o, err)
 	}
 	return v, nil
+}
+
+// Edit returns the object as change leaves it, with index as its version. It returns o itself if
+// change does nothing. Unlike an object made from Value, it keeps the fields of a newer engine,
+// except inside a list or a map that changed. The errors are those of Value and NewObject.
+func (o Object) Edit(index uint64, change func(api.StoreObject)) (Object, error) {
+	v, err := o.Value()
+	if err != nil {
+		return o, err
+	}
+	original, _ := o.Value()
+	if change(v); reflect.DeepEqual(original, v) {
+		return o, nil
+	}
+	meta := v.GetMeta()
+	meta.Version.Index = index
+	v.SetMeta(meta)
+	before, err := NewObject(original)
+	after, afterErr := NewObject(v)
+	if err := errors.Join(err, afterErr); err != nil {
+		return o, err
+	}
+	at := rank(o.Kind)
+	return newObject(at, kinds[at].shape().Merge(o.raw, before.raw, after.raw)), nil
 }
 
 // Newer reports whether the object has fields that only a newer engine knows.

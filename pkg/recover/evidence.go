@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -70,6 +71,11 @@ type Evidence struct {
 	Taken *Taken `json:"taken,omitempty"`
 	// Room is the disk space for the copy, nil if no copy is needed.
 	Room *Room `json:"room,omitempty"`
+	// Hosts says what services need on this host and on the named ones.
+	Hosts []HostNeeds `json:"hosts,omitempty"`
+
+	services *workload.Model // nil if there are none, or they are not protected
+	rewound  *raftlog.State  // only during Gather
 
 	state  *raftlog.State
 	hangs  bool   // the daemon runs and does not answer

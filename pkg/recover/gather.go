@@ -56,6 +56,10 @@ type GatherOptions struct {
 	Snapshot *SnapshotSource
 	// RewindTo is the moment to which the log is rewound, nil for no rewind.
 	RewindTo *Moment
+	// ProtectServices holds the services that have local data until they run on the right
+	// nodes, and ends the run with a check of all services. It needs a Survivor that is a
+	// ServiceEditor.
+	ProtectServices bool
 }
 
 // Gather reads the survivor's directory, asks its daemon and the named ones, and probes
@@ -65,6 +69,18 @@ type GatherOptions struct {
 // A leader that lost its quorum keeps writing to its log until it notices. Gather waits
 // for that, up to half a minute.
 func Gather(ctx context.Context, o GatherOptions) (*Evidence, error) {
+	e, err := gatherManagers(ctx, o)
+	if _, capable := o.Survivor.(ServiceEditor); err == nil && capable && o.ProtectServices {
+		err = e.gatherServices(ctx, o)
+	}
+	if err != nil {
+		return nil, err
+	}
+	e.rewound = nil // it may be large
+	return e, nil
+}
+
+func gatherManagers(ctx context.Context, o GatherOptions) (*Evidence, error) {
 	dir, err := filepath.Abs(o.Dir) // also removes a slash at the end
 	if err != nil {
 		return nil, fmt.Errorf("find %s: %w", o.Dir, err)
@@ -108,7 +124,7 @@ func Gather(ctx context.Context, o GatherOptions) (*Evidence, error) {
 		return nil, err
 	}
 	if o.RewindTo != nil {
-		if e.Rewind, err = readRewind(verified, o.Key, e.Dir, *o.RewindTo); err != nil {
+		if err := e.readRewind(verified, o.Key, *o.RewindTo); err != nil {
 			return nil, err
 		}
 	}

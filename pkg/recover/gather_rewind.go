@@ -74,22 +74,23 @@ func (r Rewinding) Changes(then *raftlog.State) (Changes, error) {
 // readRewind finds the entry of the moment and what a rewind changes. It returns
 // raftlog.ErrNotInLog for a moment before the swarm was founded, and the errors of
 // raftlog.Log.State.
-func readRewind(p *snapshot.VerifiedDir, key unlock.Key, dir string, to Moment) (*Rewind, error) {
+func (e *Evidence) readRewind(p *snapshot.VerifiedDir, key unlock.Key, to Moment) error {
 	index := to.Index
 	if index == 0 {
 		var err error
 		if index, err = p.Log.IndexAt(to.Time); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	r := Rewinding{Source: os.DirFS(dir), Proof: p, Key: key, Index: index}
+	r := Rewinding{Source: os.DirFS(e.Dir), Proof: p, Key: key, Index: index}
 	then, err := r.State()
 	if errors.Is(err, raftlog.ErrNoCluster) {
-		return nil, fmt.Errorf("%w: at %d the swarm had not been founded", raftlog.ErrNotInLog, index)
+		return fmt.Errorf("%w: at %d the swarm had not been founded", raftlog.ErrNotInLog, index)
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
 	changes, err := r.Changes(then)
-	return &Rewind{Index: index, Last: p.Log.LastIndex(), Changes: changes}, err
+	e.Rewind, e.rewound = &Rewind{Index: index, Last: p.Log.LastIndex(), Changes: changes}, then
+	return err
 }

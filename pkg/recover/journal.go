@@ -28,6 +28,8 @@ type Journal struct {
 	// be. Unproven is why the planned failover was not proven.
 	LeaderStopped bool   `json:"leader_stopped,omitempty"`
 	Unproven      string `json:"unproven,omitempty"`
+	// Problems are left to a person. Run looks at them again when it is repeated.
+	Problems []Problem `json:"problems,omitempty"`
 
 	path string
 	down bool // this process has stopped the daemon

@@ -71,9 +71,11 @@ type Plan struct {
 	Broken []Broken `json:"broken,omitempty"`
 	// Warnings are what a person should think about.
 	Warnings []string `json:"warnings,omitempty"`
-	Evidence Evidence `json:"evidence"`
-	Steps    []Step   `json:"steps"`
-	Token    string   `json:"token"`
+	// Services is nil if the swarm has none, or without GatherOptions.ProtectServices.
+	Services *ServicePlan `json:"services,omitempty"`
+	Evidence Evidence     `json:"evidence"`
+	Steps    []Step       `json:"steps"`
+	Token    string       `json:"token"`
 
 	promote []string // the workers of PlanOptions, in the order of the steps
 }
@@ -95,6 +97,7 @@ func NewPlan(e *Evidence, o PlanOptions) (*Plan, error) {
 	if len(p.Unfenced()) == 0 {
 		p.Token = token(p)
 	}
+	p.planServices()
 	return p, nil
 }
 

@@ -50,7 +50,7 @@ func (p *Plan) Held() []Fence {
 }
 
 func (p *Plan) holds(nodeID string) bool {
-	return slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Kind == StepHold && s.Target == nodeID })
+	return p.hasStep(StepHold, nodeID)
 }
 
 // warnHeld names managers that may come back without a recovery.

@@ -40,7 +40,7 @@ func finalSteps(p *Plan, o PlanOptions) []Step {
 	for _, w := range e.Demoted {
 		all = append(all, Step{StepSettle, w.NodeID, fmt.Sprintf("%s was demoted just before and still holds a manager's certificate: let it come back as one, and demote it then", w.Hostname)})
 	}
-	all = append(all, Step{Kind: StepVerify, Text: "prove: every manager Reachable, unlock key and autolock as before, a write accepted, tasks running"})
+	all = append(all, Step{Kind: StepVerify, Text: "prove: every manager Reachable, unlock key and autolock as before, a write accepted"})
 	if o.ProveFailover {
 		all = append(all, Step{Kind: StepFailover, Text: "stop the leader, wait until another one leads, start it again"})
 	}

@@ -34,7 +34,9 @@ func token(p *Plan) string {
 		facts = append(facts, a.NodeID, a.Term, a.Index)
 	}
 	for _, s := range p.Steps {
-		facts = append(facts, s.Kind, s.Target)
+		if !s.isForServices() {
+			facts = append(facts, s.Kind, s.Target)
+		}
 	}
 	facts = append(facts, p.Fenced)
 	return digest.Token(facts)

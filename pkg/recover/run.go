@@ -46,8 +46,8 @@ func (r *run) plan() *Plan { return &r.journal.Plan }
 // is in place, an error leaves everything as it was, with the engine running.
 //
 // It returns ErrLocked while another process runs a recovery, ErrTimeout, ErrOtherSwarm,
-// ErrObjectsMissing, and the errors of Gather, NewPlan and the Lease. An error of a daemon
-// is prefixed with the name of the step.
+// ErrObjectsMissing, ErrServicesDown, and the errors of Gather, NewPlan and the Lease. An
+// error of a daemon is prefixed with the name of the step.
 func Run(ctx context.Context, token string, o RunOptions) (*Journal, error) {
 	if o.Progress == nil {
 		o.Progress = func(string) {}
@@ -68,7 +68,7 @@ func Run(ctx context.Context, token string, o RunOptions) (*Journal, error) {
 	if err := r.restartSurvivor(ctx); err != nil {
 		return j, fmt.Errorf("wake the survivor: %w", err)
 	}
-	return j, r.runPlan(ctx)
+	return j, r.finish(ctx)
 }
 
 func (r *run) runSteps(ctx context.Context) error {

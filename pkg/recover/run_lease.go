@@ -22,7 +22,7 @@ func (r *run) withLease(ctx context.Context, through Daemon, work func(context.C
 // runPlan runs the remaining steps. In a swarm that serves it holds the lease, so that
 // nobody else stops a manager meanwhile. A swarm without a quorum cannot grant one.
 func (r *run) runPlan(ctx context.Context) error {
-	if !r.plan().serves() || !r.journal.Finished.IsZero() {
+	if !r.plan().serves() {
 		return r.runSteps(ctx)
 	}
 	manager, _, err := r.servingManager(ctx)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
+	"github.com/swarmdr/swarmdr/pkg/recover/internal/swarmstate"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -30,10 +31,10 @@ func (r *run) prepareDir(src, dst string) error {
 	}
 	dir := nodedir.Recovered{
 		Source: os.DirFS(src), Proof: verified, Address: p.Address, HostAddrs: p.Evidence.Addrs,
-		NewHost: p.Situation == AllLost, DiscardTail: p.DiscardTail,
+		NewHost: p.Situation == AllLost, DiscardTail: p.DiscardTail, Repairs: swarmstate.Repairs{Guards: p.guards()},
 	}
 	for _, w := range p.Evidence.Demoted {
-		dir.Demoted = append(dir.Demoted, w.NodeID)
+		dir.Repairs.Demoted = append(dir.Repairs.Demoted, w.NodeID)
 	}
 	if d := p.Evidence.Damage; d != nil {
 		dir.Index, dir.Term = d.Index, d.Term

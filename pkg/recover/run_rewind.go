@@ -6,6 +6,7 @@ import (
 	"os"
 	"reflect"
 
+	"github.com/swarmdr/swarmdr/pkg/recover/internal/swarmstate"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -33,6 +34,9 @@ func (r *run) prepareRewind(src, dst string, p *snapshot.VerifiedDir) error {
 	}
 	if !reflect.DeepEqual(changes, planned.Rewind.Changes) {
 		return ErrEvidenceChanged
+	}
+	if err := (swarmstate.Repairs{Guards: r.plan().guards()}).Apply(then); err != nil {
+		return err
 	}
 	return w.dir(then).WriteStopped(dst)
 }

@@ -35,7 +35,9 @@ func servingFacts(p *Plan) []any {
 		facts = append(facts, b.Addr)
 	}
 	for _, s := range p.Steps {
-		facts = append(facts, s.Kind, s.Target)
+		if !s.isForServices() {
+			facts = append(facts, s.Kind, s.Target)
+		}
 	}
 	return facts
 }

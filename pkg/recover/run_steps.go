@@ -61,7 +61,16 @@ const (
 
 	// StepLeaveForRewind makes a manager leave a swarm that is rewound.
 	StepLeaveForRewind StepKind = "fence"
+
+	// These carry out the ServicePlan.
+	StepHoldServices StepKind = "hold-services"
+	StepFindData     StepKind = "find-data"
+	StepServices     StepKind = "services"
 )
+
+func (s Step) isForServices() bool {
+	return s.Kind == StepHoldServices || s.Kind == StepFindData || s.Kind == StepServices
+}
 
 // handlers run the steps. After an interruption at any point each can be called again, and
 // then does the rest.
@@ -94,6 +103,10 @@ var handlers = map[StepKind]func(*run, context.Context, Step) error{
 
 	StepHold:           func(r *run, ctx context.Context, s Step) error { return r.hold(ctx, s.Target) },
 	StepLeaveForRewind: func(r *run, ctx context.Context, s Step) error { return r.leaveRewound(ctx, s.Target) },
+
+	StepHoldServices: func(r *run, ctx context.Context, _ Step) error { return r.holdServices(ctx) },
+	StepFindData:     func(r *run, ctx context.Context, _ Step) error { return r.findData(ctx) },
+	StepServices:     func(r *run, ctx context.Context, _ Step) error { return r.checkServices(ctx) },
 }
 
 // StepKinds returns all kinds of steps, sorted.

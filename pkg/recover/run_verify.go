@@ -31,6 +31,9 @@ func (r *run) verify(ctx context.Context) error {
 	if err := r.verifyWrite(ctx); err != nil {
 		return err
 	}
+	if r.plan().Services != nil { // the last step looks at them
+		return nil
+	}
 	return r.awaitTasks(ctx)
 }
 

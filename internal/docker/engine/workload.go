@@ -91,7 +91,7 @@ func workloadNode(n swarm.Node) workload.Node {
 func workloadService(s swarm.Service) workload.Service {
 	mode, task := s.Spec.Mode, s.Spec.TaskTemplate
 	w := workload.Service{
-		ID: s.ID, Name: s.Spec.Name,
+		ID: s.ID, Name: s.Spec.Name, Labels: s.Spec.Labels,
 		Global: mode.Global != nil || mode.GlobalJob != nil, Job: mode.ReplicatedJob != nil || mode.GlobalJob != nil,
 	}
 	if r := mode.Replicated; r != nil && r.Replicas != nil {

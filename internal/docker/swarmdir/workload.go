@@ -1,96 +1,11 @@
 package swarmdir
 
 import (
-	"cmp"
-	"fmt"
-	"strings"
-
-	gogotypes "github.com/gogo/protobuf/types"
-	"github.com/moby/swarmkit/v2/api"
-
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
 // Workloads returns the nodes, services and tasks in the state of a raft log.
 func Workloads(state *raftlog.State) (workload.Swarm, error) {
-	var w workload.Swarm
-	for _, kind := range []raftlog.Kind{raftlog.KindNode, raftlog.KindService, raftlog.KindTask} {
-		for _, o := range state.OfKind(kind) {
-			value, err := o.Value()
-			if err != nil {
-				return w, err
-			}
-			switch v := value.(type) {
-			case *api.Node:
-				w.Nodes = append(w.Nodes, workloadNode(v))
-			case *api.Service:
-				w.Services = append(w.Services, workloadService(v))
-			case *api.Task:
-				w.Tasks = append(w.Tasks, workloadTask(v))
-			}
-		}
-	}
-	return w, nil
-}
-
-// dockerName returns the name of a value in the Docker API.
-func dockerName(enum fmt.Stringer) string { return strings.ToLower(enum.String()) }
-
-func workloadNode(n *api.Node) workload.Node {
-	d := cmp.Or(n.Description, &api.NodeDescription{})
-	platform, resources := cmp.Or(d.Platform, &api.Platform{}), cmp.Or(d.Resources, &api.Resources{})
-	return workload.Node{
-		ID: n.ID, Hostname: d.Hostname, Addr: n.Status.Addr, Manager: n.Spec.DesiredRole == api.NodeRoleManager,
-		Ready: n.Status.State == api.NodeStatus_READY, Availability: dockerName(n.Spec.Availability),
-		Labels: n.Spec.Annotations.Labels, EngineLabels: cmp.Or(d.Engine, &api.EngineDescription{}).Labels,
-		Platform:  workload.Platform{OS: platform.OS, Arch: platform.Architecture},
-		Resources: workload.Resources{NanoCPUs: resources.NanoCPUs, MemoryBytes: resources.MemoryBytes},
-	}
-}
-
-func workloadService(s *api.Service) workload.Service {
-	spec := &s.Spec
-	w := workload.Service{
-		ID: s.ID, Name: spec.Annotations.Name,
-		Global: spec.GetGlobal() != nil || spec.GetGlobalJob() != nil, Job: spec.GetReplicatedJob() != nil || spec.GetGlobalJob() != nil,
-	}
-	if r := spec.GetReplicated(); r != nil {
-		w.Replicas = int(r.Replicas)
-	}
-	if p := spec.Task.Placement; p != nil {
-		w.Constraints, w.MaxPerNode = p.Constraints, int(p.MaxReplicas)
-		for _, platform := range p.Platforms {
-			w.Platforms = append(w.Platforms, workload.Platform{OS: platform.OS, Arch: platform.Architecture})
-		}
-	}
-	if r := spec.Task.Resources; r != nil && r.Reservations != nil {
-		w.Reserved = workload.Resources{NanoCPUs: r.Reservations.NanoCPUs, MemoryBytes: r.Reservations.MemoryBytes}
-	}
-	if c := spec.Task.GetContainer(); c != nil {
-		w.Image = c.Image
-		for _, m := range c.Mounts {
-			mount := workload.Mount{Type: dockerName(m.Type), Source: m.Source}
-			if v := m.VolumeOptions; v != nil && v.DriverConfig != nil {
-				mount.Driver, mount.Options = v.DriverConfig.Name, v.DriverConfig.Options
-			}
-			w.Mounts = append(w.Mounts, mount)
-		}
-	}
-	for _, p := range cmp.Or(spec.Endpoint, &api.EndpointSpec{}).Ports {
-		if p.PublishMode == api.PublishModeHost && p.PublishedPort != 0 {
-			w.HostPorts = append(w.HostPorts, fmt.Sprintf("%d/%s", p.PublishedPort, dockerName(p.Protocol)))
-		}
-	}
-	return w
-}
-
-func workloadTask(t *api.Task) workload.Task {
-	created, _ := gogotypes.TimestampFromProto(t.Meta.CreatedAt) // a task without a time counts as the oldest
-	container := t.Status.GetContainer()
-	return workload.Task{
-		ID: t.ID, ServiceID: t.ServiceID, Slot: int(t.Slot), NodeID: t.NodeID,
-		State: dockerName(t.Status.State), Desired: dockerName(t.DesiredState), Created: created, Error: t.Status.Err,
-		HasContainer: container != nil && container.ContainerID != "",
-	}
+	return workload.Decode(state.OfKind(raftlog.KindNode), state.OfKind(raftlog.KindService), state.OfKind(raftlog.KindTask))
 }

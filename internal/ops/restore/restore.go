@@ -52,7 +52,7 @@ func Open(ctx context.Context, h *host.Host, dir string) (*Target, error) {
 	host.SaveMemory()
 	g := recovery.GatherOptions{
 		Host: hostID(), Survivor: engine.Daemon{Client: outage.Client}, Prober: engine.Prober{},
-		ZoneLabel: h.Config.ZoneLabel, DirUnverified: dir != "" && dir != h.Config.SwarmDir,
+		ProtectServices: true, ZoneLabel: h.Config.ZoneLabel, DirUnverified: dir != "" && dir != h.Config.SwarmDir,
 	}
 	if g.Dir, err = h.SourceDir(ctx, dir); err != nil {
 		return nil, err

@@ -1,5 +1,6 @@
 // Package services reads what the services of a swarm need from their nodes, from the running
-// swarm or from a raft log. Package workload draws the conclusions. Nothing is changed.
+// swarm or from a raft log. Package workload draws the conclusions. Only Release changes
+// the swarm.
 package services
 
 import (

@@ -36,7 +36,7 @@ func (m *Model) Unmatched(changes ...Change) (impact Impact) {
 				lost = append(lost, m.nodes[i].ID)
 			}
 		}
-		if len(lost) > 0 && !slices.ContainsFunc(after, func(n node) bool { return s.matches(&n) }) {
+		if len(lost) > 0 && !slices.ContainsFunc(after, func(n node) bool { return n.ID != "" && s.matches(&n) }) {
 			impact.Stranded = m.appendAffected(impact.Stranded, s, lost)
 		}
 	}

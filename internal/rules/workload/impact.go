@@ -34,6 +34,9 @@ func SetLabels(nodeID string, labels map[string]string) Change {
 	return Change{nodeID, func(n *Node) { n.Labels = labels }}
 }
 
+// Remove is a node that leaves the swarm for good.
+func Remove(nodeID string) Change { return Change{nodeID, func(n *Node) { *n = Node{} }} }
+
 // Return is a host that is ready again, with its disk and its labels. An empty ID or host name
 // stays as it was.
 func Return(nodeID, newID, newHostname string) Change {

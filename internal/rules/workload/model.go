@@ -3,6 +3,7 @@ package workload
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -79,9 +80,7 @@ func New(s Swarm) *Model {
 }
 
 func newService(spec Service, tasks []*Task) *service {
-	s := &service{Service: spec, data: spec.LocalData()}
-	// The API refuses constraints that do not parse, and the scheduler would ignore them.
-	s.constraints, _ = constraint.Parse(spec.Constraints)
+	s := &service{Service: spec, data: spec.LocalData(), constraints: parseConstraints(spec.Constraints)}
 	slices.SortFunc(tasks, func(a, b *Task) int { return cmp.Or(b.Created.Compare(a.Created), cmp.Compare(a.ID, b.ID)) })
 	ranOn := map[int][]string{} // by slot, the newest first
 	for _, t := range tasks {
@@ -101,6 +100,14 @@ func newService(spec Service, tasks []*Task) *service {
 	}
 	return s
 }
+
+func parseConstraints(texts []string) []constraint.Constraint {
+	parsed, _ := constraint.Parse(texts) // the API refuses those that do not parse, and the scheduler would ignore them
+	return parsed
+}
+
+// NodeIDs returns the IDs of all nodes.
+func (m *Model) NodeIDs() []string { return slices.Sorted(maps.Keys(m.byID)) }
 
 // nodeName returns the ID of a node that is no longer in the swarm.
 func (m *Model) nodeName(id string) string {

@@ -33,7 +33,7 @@ func (d Data) String() string {
 	if d.Kind == Bind {
 		return "path " + d.Source
 	}
-	return "volume " + d.Source
+	return d.Kind + " " + d.Source
 }
 
 // LocalData returns the mounts that tie a task to its node.

@@ -40,6 +40,8 @@ type Risk struct {
 
 // The codes of risks, the most serious first.
 const (
+	// IsHeld means that the service may run only on the nodes that are known to have its data.
+	IsHeld = "held"
 	// NotRunning means that fewer tasks run than the service wants.
 	NotRunning = "not-running"
 	// DataLeftBehind means that a task has run on another node, whose data it no longer sees.
@@ -95,6 +97,10 @@ func (m *Model) need(s *service, matching []*node) Need {
 		}
 	}
 	n.Nodes = m.nodeNames(running)
+	if _, held := s.Hold(); held {
+		text, remedy := m.describeHold(s)
+		n.addRisk(IsHeld, text, remedy)
+	}
 	if !s.Job && n.Running < n.Desired {
 		n.addRisk(NotRunning, fmt.Sprintf("Tasks running: %d of %d%s.", n.Running, n.Desired, prefixed(". The last error is: ", cmp.Or(reason, s.lastError))),
 			"See `docker service ps --no-trunc "+s.Name+"`.")
@@ -104,7 +110,9 @@ func (m *Model) need(s *service, matching []*node) Need {
 		maps.DeleteFunc(earlier, func(id string, _ bool) bool { return homes[id] })
 		n.addDataRisks(s, m.nodeNames(earlier))
 	}
-	n.addPlacementRisks(s, matching, len(m.nodes))
+	if !n.Has(IsHeld) {
+		n.addPlacementRisks(s, matching, len(m.nodes))
+	}
 	if s.Image != "" && !strings.Contains(s.Image, "@") {
 		n.addRisk(ImageNotResolved, "Image "+s.Image+" has no digest, so it may exist only on the nodes that have run it.",
 			"Push the image to a registry, and deploy the service again.")

@@ -43,6 +43,7 @@ func (m *Model) Summary() Summary {
 
 // seriousRisks are those that a Summary's text names, in the singular and the plural.
 var seriousRisks = []struct{ code, one, many string }{
+	{IsHeld, "is held", "are held"},
 	{NotRunning, "is not running all its tasks", "are not running all their tasks"},
 	{DataLeftBehind, "has moved without its data", "have moved without their data"},
 	{DataNotPinned, "can move without its data", "can move without their data"},

@@ -60,6 +60,8 @@ type Resources struct{ NanoCPUs, MemoryBytes int64 }
 // Service is what a service's spec demands of a node.
 type Service struct {
 	ID, Name string
+	// Labels may hold secrets, so no result of the model includes them.
+	Labels map[string]string
 	// Global services have a task on each matching node, and their tasks never move.
 	Global bool
 	// Job says that the tasks are meant to complete.

@@ -28,8 +28,7 @@ type Recovered struct {
 	NewHost bool
 	// DiscardTail drops the entries beyond the commit index on disk.
 	DiscardTail bool
-	// Demoted are the ids of nodes that become managers again, see swarmstate.Repairs.
-	Demoted []string
+	Repairs     swarmstate.Repairs
 	// Index and Term are the highest that a damaged log ever named, otherwise 0. The new
 	// log begins behind them, so that nothing new is older than what a node or a key file
 	// has seen.
@@ -109,16 +108,33 @@ func (r Recovered) appendRepairs(dst string) error {
 	if err != nil || r.Proof.Log.Unencrypted() {
 		return err
 	}
-	changes, err := swarmstate.Repairs(state, r.Demoted, state.Index+1)
-	if err != nil || len(changes) == 0 {
-		return err
+	changes, err := r.Repairs.Actions(state, state.Index+1)
+	keys := r.Proof.NodeKey.DEKs()
+	for first := true; err == nil && len(changes) > 0; first = false {
+		n := fitInEntry(changes)
+		if first && r.DiscardTail && state.Index != r.Proof.Log.LastIndex() {
+			err = r.replaceTail(dst, state.Index, changes[:n])
+		} else {
+			err = raftlog.Amend(dst, keys, keys, changes[:n])
+		}
+		changes = changes[n:]
 	}
-	log, keys := r.Proof.Log, r.Proof.NodeKey.DEKs()
-	if !r.DiscardTail || state.Index == log.LastIndex() {
-		return raftlog.Amend(dst, keys, keys, changes)
+	return err
+}
+
+// fitInEntry returns how many changes go into the next entry. Managers accept messages of up to
+// 4 MB from each other (swarmkit raft/transport/peer.go, GRPCMaxMsgSize).
+func fitInEntry(changes []raftlog.Action) (n int) {
+	for size := 0; n < len(changes) && size < 1<<20; n++ {
+		size += len(changes[n].Object.Raw())
 	}
+	return n
+}
+
+func (r Recovered) replaceTail(dst string, last uint64, changes []raftlog.Action) error {
+	log := r.Proof.Log
 	var segment bytes.Buffer
-	if err := log.WriteLastSegment(&segment, keys, state.Index, changes); err != nil {
+	if err := log.WriteLastSegment(&segment, r.Proof.NodeKey.DEKs(), last, changes); err != nil {
 		return err
 	}
 	names := log.Segments()
@@ -133,7 +149,7 @@ func (r Recovered) fillRebuilt(dst string) error {
 	if err != nil {
 		return err
 	}
-	if err := swarmstate.Repair(state, r.Demoted); err != nil {
+	if err := r.Repairs.Apply(state); err != nil {
 		return err
 	}
 	rebuilt := *state

@@ -1,0 +1,48 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/services"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+func newServicesReleaseCommand(s *terminal.Streams) *cobra.Command {
+	o, release := hostOptions{}, recovery.ReleaseOptions{}
+	c := &cobra.Command{
+		Use:   "release SERVICE...",
+		Short: "Start a held service on the node that has its data, and restore its spec",
+		Long: `A recovery holds a service whose data it does not find, so that no task starts on an
+empty volume. Copy the data to the node first. This command then starts the tasks
+there, waits until they run, and restores the service's spec.
+
+It checks for the data only on the host where it runs. After an error the service
+stays held.
+` + exitHelp + `  8    the tasks did not start
+`,
+		Example: `  swarmdr services release db
+  swarmdr services release db --on m4`,
+		Args: cobra.MinimumNArgs(1),
+		RunE: o.hostRun(s, nil, func(ctx context.Context, h *host.Host, args []string) error {
+			for _, name := range args {
+				if err := services.Release(ctx, h, name, release); err != nil {
+					return err
+				}
+				fmt.Fprintf(s.Out, "Released service %s.\n", sanitize.Text(name))
+			}
+			return nil
+		}),
+	}
+	o.AddFlags(c, withEngine)
+	c.Flags().StringArrayVar(&release.On, "on", nil, "the `NODE` that has the data now, a host name or ID (repeatable; default: the host that had it)")
+	c.Flags().BoolVar(&release.Force, "force", false, "release the service even if its data is missing or its tasks do not start; a task may get an empty volume")
+	c.Flags().DurationVar(&release.Wait, "wait", 5*time.Minute, "how long to wait for the tasks")
+	return c
+}

@@ -1,0 +1,119 @@
+package engine
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+
+	"github.com/containerd/errdefs"
+	"github.com/moby/moby/api/types/swarm"
+	"github.com/moby/moby/client"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+var _ recovery.ServiceEditor = Daemon{}
+
+// Workloads implements recovery.ServiceEditor.
+func (d Daemon) Workloads(ctx context.Context) (workload.Swarm, error) {
+	return d.Client.Workloads(ctx)
+}
+
+// Has implements recovery.ServiceEditor.
+func (d Daemon) Has(ctx context.Context, what workload.Data) (bool, error) {
+	err := d.Client.call(ctx, "inspect "+what.String(), callTimeout, func(ctx context.Context) (err error) {
+		if what.Kind == workload.Image {
+			_, err = d.Client.api.ImageInspect(ctx, what.Source)
+		} else {
+			_, err = d.Client.api.VolumeInspect(ctx, what.Source, client.VolumeInspectOptions{})
+		}
+		return err
+	})
+	if errdefs.IsNotFound(err) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// EditNodeLabels implements recovery.ServiceEditor.
+func (d Daemon) EditNodeLabels(ctx context.Context, id string, edit func(map[string]string)) error {
+	err := d.Client.UpdateNode(ctx, id, func(spec *swarm.NodeSpec) {
+		spec.Labels = maps.Collect(maps.All(spec.Labels))
+		edit(spec.Labels)
+	})
+	if errdefs.IsNotFound(err) {
+		return nil
+	}
+	return err
+}
+
+// EditService implements recovery.ServiceEditor. It edits the engine's own JSON, so that the
+// spec keeps the fields that this client does not know.
+func (d Daemon) EditService(ctx context.Context, id string, edit func(*workload.Service)) error {
+	err := d.Client.call(ctx, "update service "+id, callTimeout, func(ctx context.Context) error {
+		return retryOnConflict(ctx, func() error {
+			found, err := d.Client.api.ServiceInspect(ctx, id, client.ServiceInspectOptions{})
+			if err != nil {
+				return err
+			}
+			s := workloadService(found.Service)
+			edit(&s)
+			spec, err := editedSpec(found.Raw, s)
+			if err != nil {
+				return err
+			}
+			return d.Client.post(ctx, fmt.Sprintf("/services/%s/update?version=%d", found.Service.ID, found.Service.Version.Index), spec)
+		})
+	})
+	if errdefs.IsNotFound(err) {
+		return nil
+	}
+	return err
+}
+
+// editedSpec returns the spec of a service with the labels and the placement of s. It never
+// removes the placement itself, because swarmkit's orchestrator dereferences it.
+func editedSpec(service []byte, s workload.Service) ([]byte, error) {
+	var raw struct{ Spec map[string]any }
+	decoder := json.NewDecoder(bytes.NewReader(service))
+	decoder.UseNumber()
+	if err := decoder.Decode(&raw); err != nil {
+		return nil, err
+	}
+	task, ok := raw.Spec["TaskTemplate"].(map[string]any)
+	if !ok {
+		return nil, fmt.Errorf("service %s has no task template", s.Name)
+	}
+	old, _ := task["Placement"].(map[string]any)
+	placement := maps.Collect(maps.All(old))
+	placement["Constraints"], placement["MaxReplicas"] = s.Constraints, s.MaxPerNode
+	raw.Spec["Labels"], task["Placement"] = s.Labels, placement
+	return json.Marshal(raw.Spec)
+}
+
+// post sends JSON that the types of the client could not represent.
+func (c *Client) post(ctx context.Context, path string, body []byte) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+client.DummyHost+"/v"+c.api.ClientVersion()+path, bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	req.Header.Set("Content-Type", "application/json")
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return c.api.Dialer()(ctx) }
+	resp, err := (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode == http.StatusOK {
+		return nil
+	}
+	var answer struct{ Message string }
+	_ = json.NewDecoder(io.LimitReader(resp.Body, 1<<16)).Decode(&answer) // the status alone will do
+	return fmt.Errorf("%s: %s", resp.Status, answer.Message)
+}

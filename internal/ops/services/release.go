@@ -1,0 +1,39 @@
+package services
+
+import (
+	"context"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+// Release is recovery.Release through this host's engine. o.On may have host names, and o.Self
+// is ignored. It returns a host.UsageError for an unknown service or node.
+func Release(ctx context.Context, h *host.Host, service string, o recovery.ReleaseOptions) error {
+	client, err := h.Engine()
+	if err != nil {
+		return err
+	}
+	swarm, err := client.Workloads(ctx)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(swarm.Services, func(s workload.Service) bool { return s.Name == service || s.ID == service }) {
+		return host.Usagef("the swarm has no service %q", service)
+	}
+	o.On = slices.Clone(o.On)
+	for i, name := range o.On {
+		if o.On[i], err = findNode(swarm.Nodes, name); err != nil {
+			return err
+		}
+	}
+	status, err := client.Status(ctx)
+	if err != nil {
+		return err
+	}
+	o.Self = status.NodeID
+	return recovery.Release(ctx, engine.Daemon{Client: client}, service, o)
+}

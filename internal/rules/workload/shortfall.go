@@ -1,0 +1,130 @@
+package workload
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Running counts the running tasks of each service, by its ID. It leaves out jobs.
+func (m *Model) Running() map[string]int {
+	counts := map[string]int{}
+	for _, s := range m.services {
+		for _, t := range s.slots {
+			if !s.Job && t.State == "running" {
+				counts[s.ID]++
+			}
+		}
+	}
+	return counts
+}
+
+// Shortfall is a service that runs fewer tasks than it should.
+type Shortfall struct {
+	ServiceID string `json:"service_id"`
+	Service   string `json:"service"`
+	Running   int    `json:"running"`
+	Expected  int    `json:"expected"`
+	Reason    string `json:"reason"`
+	Remedy    string `json:"remedy"`
+	// Starting says that a task is on its way. Waits says that no task can start before a
+	// person acts.
+	Starting, Waits bool `json:"-"`
+}
+
+// Shortfalls compares the running tasks with expected, which is in the form of [Model.Running].
+// A service is not expected to run more tasks than it wants now. A task counts only if its node
+// is ready, because the swarm lists the tasks of a node that is away as it last saw them.
+func (m *Model) Shortfalls(expected map[string]int) []Shortfall {
+	var all []Shortfall
+	for _, s := range m.services {
+		wanted := s.Replicas
+		if s.Global {
+			wanted = max(1, len(s.slots)+len(m.awaited(s)))
+		}
+		f := Shortfall{ServiceID: s.ID, Service: s.Name, Expected: min(expected[s.ID], wanted)}
+		state := ""
+		for _, t := range s.slots {
+			switch i, assigned := m.byID[t.NodeID]; {
+			case !assigned:
+				f.Reason = cmp.Or(f.Reason, t.Error)
+			case !m.nodes[i].Ready:
+				f.Starting, state = true, "Its node "+m.nodes[i].Name()+" is not ready."
+			case t.State == "running":
+				f.Running++
+			default:
+				f.Starting, state = f.Starting || t.Desired == "running", fmt.Sprintf("A task on %s is %s.", m.nodes[i].Name(), t.State)
+			}
+		}
+		if f.Running < f.Expected {
+			m.explain(s, &f, state)
+			all = append(all, f)
+		}
+	}
+	return all
+}
+
+// explain sets the reason and the remedy. f.Reason is the scheduler's error, if there is one.
+func (m *Model) explain(s *service, f *Shortfall, state string) {
+	own := *s
+	own.Unpin()
+	own.constraints = parseConstraints(own.Constraints)
+	scheduler := prefixed(" The scheduler reports: ", f.Reason)
+	switch {
+	case m.countMatching(&own) == 0:
+		f.Waits, f.Reason = true, "No node matches "+cmp.Or(list(own.Constraints), "its platforms")+"."+scheduler
+		f.Remedy = "Bring back a matching node, or change the constraint with `docker service update --constraint-rm OLD --constraint-add NEW " + s.Name + "`."
+	case len(m.awaited(s)) > 0:
+		f.Reason, f.Remedy = m.describeHold(s)
+		f.Waits = !f.Starting
+	case scheduler != "":
+		f.Reason = strings.TrimSpace(scheduler)
+		f.Remedy = "Start or activate a node that fits. `swarmdr services " + s.Name + "` shows what the service needs."
+	default:
+		f.Reason = cmp.Or(strings.TrimSpace(state+prefixed(" The last error is: ", s.lastError)), "It has no task.")
+		f.Remedy = s.remedyForTask()
+	}
+}
+
+func (s *service) remedyForTask() string {
+	says := func(text string) bool { return strings.Contains(strings.ToLower(s.lastError), text) }
+	switch {
+	case says("bind source path does not exist"):
+		return "Copy that path to the node. Swarm then starts the task again."
+	case slices.ContainsFunc([]string{"no such image", "pull access denied", "failed to resolve reference"}, says):
+		return "Load or build image " + s.Image + " on the node, or push it to a registry. Swarm then starts the task again."
+	}
+	return "See `docker service ps --no-trunc " + s.Name + "` and `docker service logs " + s.Name + "`."
+}
+
+// Requirement is a volume, a bound path or an image that a node must have for a service.
+type Requirement struct {
+	Service string `json:"service"`
+	Data
+}
+
+// Image is the Data.Kind of an image in a Requirement.
+const Image = "image"
+
+func (r Requirement) String() string { return fmt.Sprintf("%s (service %s)", r.Data, r.Service) }
+
+// Requirements returns, by node ID, the local data of the services, and the images of their
+// tasks that no registry has confirmed.
+func (m *Model) Requirements() map[string][]Requirement {
+	byNode := map[string][]Requirement{}
+	for _, s := range m.services {
+		for _, h := range m.homes(s) {
+			for _, d := range h.Data {
+				byNode[h.NodeID] = append(byNode[h.NodeID], Requirement{s.Name, d})
+			}
+		}
+		image := Requirement{s.Name, Data{Image, s.Image}}
+		for _, t := range s.slots {
+			if id := cmp.Or(t.NodeID, t.home); s.Image != "" && !strings.Contains(s.Image, "@") && !slices.Contains(byNode[id], image) {
+				byNode[id] = append(byNode[id], image)
+			}
+		}
+	}
+	return byNode
+}

@@ -1,0 +1,203 @@
+package recover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
+)
+
+// HostNeeds is what services need on a host that takes part in a recovery, and may not find.
+type HostNeeds struct {
+	// NodeID is the node that the host was, and Name is what the host is called now.
+	NodeID string `json:"node_id"`
+	Name   string `json:"name"`
+	// Missing is what the host does not have. Unchecked is what could not be looked up.
+	Missing   []workload.Requirement `json:"missing,omitempty"`
+	Unchecked []workload.Requirement `json:"unchecked,omitempty"`
+}
+
+// hasData reports whether a task may start on the host. A path that could not be checked counts
+// as present, because Docker creates a missing volume but rejects a missing path.
+func (h HostNeeds) hasData(data []workload.Data) bool {
+	missing := func(r workload.Requirement) bool { return slices.Contains(data, r.Data) }
+	unchecked := func(r workload.Requirement) bool { return missing(r) && r.Kind != workload.Bind }
+	return !slices.ContainsFunc(h.Missing, missing) && !slices.ContainsFunc(h.Unchecked, unchecked)
+}
+
+// gatherServices reads the services from state, or from a swarm that serves, and looks for what
+// they need on this host and on the named ones.
+func (e *Evidence) gatherServices(ctx context.Context, o GatherOptions) error {
+	swarm, err := e.readWorkloads(ctx, o)
+	if err != nil {
+		return fmt.Errorf("read the services: %w", err)
+	}
+	if len(swarm.Services) == 0 {
+		return nil
+	}
+	e.services = workload.New(swarm)
+	needs := e.services.Requirements()
+	hosts := e.hosts(o)
+	e.Hosts = make([]HostNeeds, len(hosts))
+	var wg sync.WaitGroup
+	for i, h := range hosts {
+		wg.Go(func() { e.Hosts[i] = h.inspect(ctx, needs[h.nodeID]) })
+	}
+	wg.Wait()
+	return nil
+}
+
+func (e *Evidence) readWorkloads(ctx context.Context, o GatherOptions) (workload.Swarm, error) {
+	if e.Serving != nil && e.Rewind == nil {
+		var through Daemon = o.Survivor
+		if d, ok := find(o.Managers, func(d NamedDaemon) bool { return d.Name == e.Serving.Through }); ok {
+			through = d.Daemon
+		}
+		if editor, ok := through.(ServiceEditor); ok {
+			return editor.Workloads(ctx)
+		}
+		return workload.Swarm{}, nil
+	}
+	now, err := decodeWorkloads(e.state)
+	if err != nil || e.Rewind == nil {
+		return now, err
+	}
+	then, err := decodeWorkloads(e.rewound)
+	// The data is not rewound: it is where the tasks run today.
+	current := map[string]bool{}
+	for _, t := range now.Tasks {
+		current[t.ServiceID] = true
+	}
+	then.Tasks = append(slices.DeleteFunc(then.Tasks, func(t workload.Task) bool { return current[t.ServiceID] }), now.Tasks...)
+	return then, err
+}
+
+func decodeWorkloads(s *raftlog.State) (workload.Swarm, error) {
+	return workload.Decode(s.OfKind(raftlog.KindNode), s.OfKind(raftlog.KindService), s.OfKind(raftlog.KindTask))
+}
+
+// inspector looks for volumes, paths and images on one host.
+type inspector struct {
+	nodeID, name string
+	editor       ServiceEditor // nil if the daemon does not answer
+	// local says that it is this host. Then dataRoot is its Docker directory, if that is known.
+	local    bool
+	dataRoot string
+	// newDisk says that the manager's log is not on this host. Then an empty directory is more
+	// likely made by provisioning than the data of a service.
+	newDisk bool
+}
+
+// hosts returns this host and the named ones.
+func (e *Evidence) hosts(o GatherOptions) []inspector {
+	self := inspector{nodeID: e.Contents.NodeID, name: e.Hostname, local: true, dataRoot: filepath.Dir(e.Dir)}
+	if e.Serving != nil {
+		self.nodeID = e.Serving.Self
+	}
+	if e.Snapshot != nil {
+		self.name, self.newDisk = e.thisHost(), e.Snapshot.Local == nil
+	}
+	if e.EngineError == "" || e.hangs {
+		self.editor, _ = o.Survivor.(ServiceEditor)
+	}
+	all := []inspector{self}
+	for _, m := range e.Managers {
+		h := inspector{nodeID: m.NodeID, name: m.Name}
+		if e.Serving != nil && h.nodeID == "" {
+			n, _ := find(e.Serving.nodesNamed(m.Name), func(n Node) bool { return n.Manager || n.Voter })
+			h.nodeID = n.ID
+		}
+		if d, ok := find(o.Managers, func(d NamedDaemon) bool { return d.Name == m.Name }); ok && (m.Error == "" || m.hangs) {
+			h.editor, _ = d.Daemon.(ServiceEditor)
+		}
+		all = append(all, h)
+	}
+	return all
+}
+
+type presence int
+
+const (
+	unknown presence = iota
+	absent
+	present
+)
+
+func (h inspector) inspect(ctx context.Context, needs []workload.Requirement) HostNeeds {
+	found := HostNeeds{NodeID: h.nodeID, Name: h.name}
+	results := map[workload.Data]presence{}
+	for _, r := range needs {
+		if _, ok := results[r.Data]; !ok {
+			results[r.Data] = h.check(ctx, r.Data)
+		}
+		switch results[r.Data] {
+		case absent:
+			found.Missing = append(found.Missing, r)
+		case unknown:
+			found.Unchecked = append(found.Unchecked, r)
+			if r.Kind != workload.Bind {
+				h.editor = nil // each further request would take as long to fail
+			}
+		case present:
+		}
+	}
+	return found
+}
+
+// inspectTimeout is short, because a manager without a leader looks for an unknown volume in the
+// swarm too, and does not answer for 20 s.
+const inspectTimeout = 5 * time.Second
+
+func (h inspector) check(ctx context.Context, d workload.Data) presence {
+	if d.Kind == workload.Bind && h.local {
+		return h.checkPath(d.Source)
+	}
+	if volumes := filepath.Join(h.dataRoot, "volumes"); d.Kind == workload.Volume && h.dataRoot != "" && pathExists(volumes) {
+		if pathExists(filepath.Join(volumes, d.Source, "opts.json")) { // its device is mounted only while it is in use
+			return present
+		}
+		return h.checkPath(filepath.Join(volumes, d.Source, "_data"))
+	}
+	if d.Kind == workload.Bind || h.editor == nil {
+		return unknown
+	}
+	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
+	defer cancel()
+	switch has, err := h.editor.Has(ctx, d); {
+	case err != nil:
+		return unknown
+	case has:
+		return present
+	}
+	return absent
+}
+
+func (h inspector) checkPath(path string) presence {
+	info, err := os.Stat(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist), err == nil && info.IsDir() && h.newDisk && isEmptyDir(path):
+		return absent
+	case err != nil:
+		return unknown
+	}
+	return present
+}
+
+func isEmptyDir(path string) bool {
+	dir, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer dir.Close()
+	_, err = dir.Readdirnames(1)
+	return errors.Is(err, io.EOF)
+}

@@ -1,0 +1,127 @@
+package recover
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+)
+
+// ServicePlan is what a recovery does for the services. The token does not depend on it, so
+// the operator can copy data to the hosts between the plan and the run.
+type ServicePlan struct {
+	// Guards are the services that are held until they run on the nodes that have their data.
+	Guards []workload.Guard `json:"guards,omitempty"`
+	// Stranded are the services whose constraints will match no node.
+	Stranded []workload.Affected `json:"stranded,omitempty"`
+	// Running counts the tasks that ran before, by service ID.
+	Running map[string]int `json:"running"`
+}
+
+// planServices adds the protection of the services to a plan that is otherwise complete.
+func (p *Plan) planServices() {
+	model := p.Evidence.services
+	if model == nil {
+		return
+	}
+	promotions := p.promotions()
+	grows := len(promotions) > 0 || slices.ContainsFunc(p.Evidence.Managers, func(m Manager) bool { return m.NodeID == "" })
+	guards := slices.DeleteFunc(model.Guards(p.hasData, grows), func(g workload.Guard) bool {
+		return !slices.ContainsFunc(g.Homes(), func(h workload.Home) bool { return p.disturbs(h.NodeID) })
+	})
+	p.Services = &ServicePlan{Guards: guards, Stranded: model.Unmatched(append(promotions, p.departures()...)...).Stranded, Running: model.Running()}
+	if len(guards) > 0 {
+		if p.serves() { // otherwise the holds are written into the copy of the log
+			p.Steps = slices.Insert(p.Steps, 0, Step{Kind: StepHoldServices, Text: "hold the services that have local data, so that they wait for their nodes"})
+		}
+		verify := slices.IndexFunc(p.Steps, func(s Step) bool { return s.Kind == StepVerify || s.Kind == StepVerifyRepair })
+		p.Steps = slices.Insert(p.Steps, verify, Step{Kind: StepFindData, Text: "let the held services start on the hosts that have their data"})
+	}
+	p.Steps = append(p.Steps, Step{Kind: StepServices, Text: "compare the services with what ran before, and release those that run with their data"})
+	for _, g := range guards {
+		if homes := g.Homes(); len(homes) > 1 && !slices.Equal(homes[0].Data, homes[1].Data) && g.Limit > 0 {
+			p.Warnings = append(p.Warnings, fmt.Sprintf("each replica of service %s has a volume of its own, and Swarm may swap the nodes of replicas that restart together: check `swarmdr services %[1]s` afterwards", g.Service))
+		}
+	}
+}
+
+// hasData reports whether a service may run on a node from the start. A node that the recovery
+// leaves alone has its data: it still has its certificate, which is on the same disk.
+func (p *Plan) hasData(home workload.Home) bool {
+	if h, ok := find(p.Evidence.Hosts, func(h HostNeeds) bool { return h.NodeID == home.NodeID }); ok {
+		return h.hasData(home.Data)
+	}
+	return !home.Awaited && !p.removes(home.NodeID)
+}
+
+// removes reports whether a node leaves the swarm for good.
+func (p *Plan) removes(id string) bool {
+	if p.serves() {
+		return p.hasStep(StepRemoveNode, id)
+	}
+	return !p.Evidence.isNamed(id) && slices.ContainsFunc(p.Evidence.Peers, func(peer Peer) bool { return peer.NodeID == id && !peer.Alive })
+}
+
+// disturbs reports whether the tasks of a node may be rescheduled. After a loss of the quorum
+// that holds for workers too, if they are slow to find the managers.
+func (p *Plan) disturbs(id string) bool {
+	return !p.serves() || p.joins(id) || slices.Contains(p.promotedIDs(), id)
+}
+
+func (p *Plan) hasStep(kind StepKind, target string) bool {
+	return slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Kind == kind && s.Target == target })
+}
+
+func (p *Plan) promotedIDs() (ids []string) {
+	for _, name := range p.promoted() {
+		if !p.serves() {
+			ids = append(ids, p.Evidence.worker(name).NodeID)
+			continue
+		}
+		for _, n := range p.Evidence.Serving.nodesNamed(name) {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids
+}
+
+func (p *Plan) promotions() (changes []workload.Change) {
+	for _, id := range p.promotedIDs() {
+		changes = append(changes, workload.SetRole(id, true))
+	}
+	return changes
+}
+
+// departures are the nodes that are removed, and the hosts that return under another name.
+func (p *Plan) departures() (changes []workload.Change) {
+	e := &p.Evidence
+	for _, id := range e.services.NodeIDs() {
+		if p.removes(id) {
+			changes = append(changes, workload.Remove(id))
+		}
+	}
+	if e.Snapshot != nil {
+		changes = append(changes, workload.Return(e.Contents.NodeID, "", e.Engine.Hostname))
+	}
+	for _, m := range e.Managers {
+		changes = append(changes, workload.Return(m.NodeID, "", m.Status.Hostname))
+	}
+	return changes
+}
+
+// guards returns the services that are held in the copy of the log.
+func (p *Plan) guards() []workload.Guard {
+	if p.Services == nil {
+		return nil
+	}
+	return p.Services.Guards
+}
+
+// ChecksOnReturn reports whether the run looks for the data of a home again, when its host has
+// joined. The volumes of a host that is down cannot be seen before.
+func (p *Plan) ChecksOnReturn(home workload.Home) bool {
+	return slices.ContainsFunc(p.Evidence.Hosts, func(h HostNeeds) bool {
+		return h.NodeID == home.NodeID && !slices.ContainsFunc(h.Missing, func(r workload.Requirement) bool { return slices.Contains(home.Data, r.Data) }) ||
+			h.NodeID == "" && h.Name == home.Hostname
+	})
+}

@@ -1,0 +1,166 @@
+package recover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+)
+
+// Problem is something that a finished recovery leaves to a person. It is about a service or a node.
+type Problem struct {
+	Service string `json:"service,omitempty"`
+	Node    string `json:"node,omitempty"`
+	Reason  string `json:"reason"`
+	Remedy  string `json:"remedy"`
+}
+
+// editor returns a manager through which the services can be changed.
+func (r *run) editor(ctx context.Context) (ServiceEditor, error) {
+	manager, _, err := r.listNodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	editor, ok := manager.(ServiceEditor)
+	if !ok {
+		return nil, errors.New("the plan protects the services, but the daemon is not a ServiceEditor")
+	}
+	return editor, nil
+}
+
+// holdServices holds services in a swarm that serves. It labels the nodes first, or the swarm
+// would stop the tasks on them.
+func (r *run) holdServices(ctx context.Context) error {
+	d, err := r.editor(ctx)
+	if err != nil {
+		return err
+	}
+	for _, g := range r.plan().guards() {
+		for _, home := range g.Present {
+			err = errors.Join(err, markPresent(ctx, d, home.NodeID, g.NodeLabel))
+		}
+		for _, home := range g.Missing { // an earlier hold may have labeled it
+			err = errors.Join(err, d.EditNodeLabels(ctx, home.NodeID, func(labels map[string]string) { delete(labels, g.NodeLabel) }))
+		}
+		if err != nil {
+			return err
+		}
+		if err := d.EditService(ctx, g.ServiceID, g.Apply); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// findData labels each host of the recovery that has the data of a held service. By now every
+// host answers, also one that was down for the plan or has a new node ID.
+func (r *run) findData(ctx context.Context) error {
+	d, err := r.editor(ctx)
+	if err != nil {
+		return err
+	}
+	for _, g := range r.plan().guards() {
+		if err := rewriteSpec(ctx, d, g.ServiceID); err != nil {
+			return err
+		}
+	}
+	for i, host := range r.plan().Evidence.hosts(r.o.Gather) {
+		var daemon Daemon = r.o.Gather.Survivor
+		if i > 0 {
+			if _, daemon, err = r.namedManager(host.name); err != nil {
+				return err
+			}
+		}
+		host.editor, _ = daemon.(ServiceEditor)
+		if err := r.findDataOn(ctx, d, host, daemon); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *run) findDataOn(ctx context.Context, d ServiceEditor, host inspector, daemon Daemon) error {
+	if r.plan().serves() && !r.plan().joins(host.nodeID) {
+		return nil
+	}
+	st, err := awaitNodeID(ctx, host.name, daemon)
+	if err != nil {
+		return err
+	}
+	for _, g := range r.plan().guards() {
+		for _, home := range g.Homes() {
+			if home.NodeID != host.nodeID && (host.nodeID != "" || home.Hostname != st.Hostname) {
+				continue
+			}
+			var needs []workload.Requirement
+			for _, data := range home.Data {
+				needs = append(needs, workload.Requirement{Service: g.Service, Data: data})
+			}
+			if !host.inspect(ctx, needs).hasData(home.Data) {
+				r.o.Progress(fmt.Sprintf("service %s stays held: %s was not found", g.Service, home))
+			} else if err := markPresent(ctx, d, st.NodeID, g.NodeLabel); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// checkServices waits for the tasks that ran before, releases the services that run with all
+// their data, and records what is left.
+func (r *run) checkServices(ctx context.Context) error {
+	d, err := r.editor(ctx)
+	if err != nil {
+		return err
+	}
+	before := r.plan().Services.Running
+	model, short, err := awaitServices(ctx, r.o.Wait, before, true, d.Workloads)
+	if err != nil {
+		return err
+	}
+	problems := slices.DeleteFunc(slices.Clone(r.journal.Problems), func(p Problem) bool { return p.Service != "" })
+	for _, f := range short {
+		problems = append(problems, Problem{Service: f.Service, Reason: fmt.Sprintf("It runs %d of %d tasks. %s", f.Running, f.Expected, f.Reason), Remedy: f.Remedy})
+	}
+	for _, held := range model.Held() {
+		switch {
+		case !slices.ContainsFunc(r.plan().guards(), func(g workload.Guard) bool { return g.ServiceID == held.ID }):
+		case slices.ContainsFunc(short, func(f workload.Shortfall) bool { return f.ServiceID == held.ID }):
+			if i := slices.IndexFunc(problems, func(p Problem) bool { return p.Service == held.Name }); problems[i].Remedy != held.Remedy {
+				problems[i].Remedy += " The service is held. " + held.Remedy
+			}
+		case len(held.Awaited) > 0:
+			problems = append(problems, Problem{Service: held.Name, Reason: held.Text, Remedy: held.Remedy})
+		default:
+			if err := unhold(ctx, d, held.ID); err != nil {
+				return err
+			}
+		}
+	}
+	if len(r.plan().guards()) > 0 {
+		if err := removeUnusedLabels(ctx, d); err != nil {
+			return err
+		}
+	}
+	r.o.Progress(fmt.Sprintf("services that run as before: %d of %d", len(before)-len(short), len(before)))
+	r.journal.Problems = problems
+	if err := r.journal.save(); err != nil || r.plan().serves() {
+		return err
+	}
+	return r.reportPiles(ctx)
+}
+
+// finish runs the remaining steps. If the recovery had finished with problems, it looks again.
+func (r *run) finish(ctx context.Context) (err error) {
+	if r.journal.Finished.IsZero() {
+		err = r.runPlan(ctx)
+	} else if len(r.journal.Problems) > 0 && r.plan().Services != nil {
+		err = r.checkServices(ctx)
+	}
+	if err == nil && len(r.journal.Problems) > 0 {
+		err = fmt.Errorf("the managers are back, but %w", ErrServicesDown)
+	}
+	return err
+}

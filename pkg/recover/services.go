@@ -1,0 +1,221 @@
+package recover
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+)
+
+var (
+	// ErrServicesDown is returned by Run, with a finished journal, if the managers are back but
+	// Journal.Problems is not empty. Release returns it if the tasks of the service do not start.
+	ErrServicesDown = errors.New("services need attention")
+	// ErrServiceNotHeld is returned by Release for a service that is not held.
+	ErrServiceNotHeld = errors.New("the service is not held")
+	// ErrDataMissing is returned by Release if the data of the service is not where its tasks
+	// would start, or if it does not know where they should start.
+	ErrDataMissing = errors.New("the data of the service is missing")
+)
+
+// ServiceEditor is an optional interface of a Daemon, for GatherOptions.ProtectServices. Its
+// types are internal, so only the daemons of this module implement it.
+type ServiceEditor interface {
+	// Workloads needs a leader.
+	Workloads(ctx context.Context) (workload.Swarm, error)
+	// Has reports whether the daemon's own host has a volume or an image. It needs no swarm.
+	Has(ctx context.Context, what workload.Data) (bool, error)
+	// EditService stores the labels, the constraints and the limit per node that edit sets.
+	// Like EditNodeLabels it may call edit several times, and ignores an object that is gone.
+	EditService(ctx context.Context, id string, edit func(*workload.Service)) error
+	EditNodeLabels(ctx context.Context, id string, edit func(map[string]string)) error
+}
+
+// ReleaseOptions say where the data of a held service is.
+type ReleaseOptions struct {
+	// On are the IDs of the nodes that have the data now. If it is empty, they are the hosts
+	// that had the data before.
+	On []string
+	// Self is the node ID of the daemon. Only its host can be checked for the data.
+	Self string
+	// Force releases the service even if its data is missing or its tasks do not start.
+	Force bool
+	// Wait limits the wait for the tasks.
+	Wait time.Duration
+}
+
+// Release ends the hold of a service, given by name or ID. It first starts the tasks on the nodes
+// that have the data, because afterwards the scheduler could choose any node. Then it restores
+// the service's spec. After an error the service stays held, and Release can be repeated.
+//
+// It returns ErrServiceNotHeld, ErrDataMissing, ErrServicesDown, and the errors of the daemon.
+func Release(ctx context.Context, d ServiceEditor, service string, o ReleaseOptions) error {
+	swarm, err := d.Workloads(ctx)
+	if err != nil {
+		return err
+	}
+	held, ok := find(workload.New(swarm).Held(), func(h workload.Held) bool { return h.Name == service || h.ID == service })
+	if !ok {
+		return errors.Join(fmt.Errorf("%s: %w", service, ErrServiceNotHeld), removeUnusedLabels(ctx, d))
+	}
+	homes, err := o.newHomes(ctx, d, held, swarm.Nodes)
+	if err != nil && !o.Force {
+		return err
+	}
+	if err := rewriteSpec(ctx, d, held.ID); err != nil {
+		return err
+	}
+	for _, id := range homes {
+		if err := markPresent(ctx, d, id, held.NodeLabel); err != nil {
+			return err
+		}
+	}
+	if err := awaitAllTasks(ctx, d, held, o.Wait); err != nil && (!o.Force || !errors.Is(err, ErrServicesDown)) {
+		return err
+	}
+	if err := unhold(ctx, d, held.ID); err != nil {
+		return err
+	}
+	return removeUnusedLabels(ctx, d)
+}
+
+// newHomes returns the IDs of the nodes that get the data label, also with an error.
+func (o ReleaseOptions) newHomes(ctx context.Context, d ServiceEditor, held workload.Held, nodes []workload.Node) ([]string, error) {
+	ids := slices.Clone(o.On)
+	var errs []error
+	for _, home := range held.Awaited {
+		n, found := nodeOfHome(nodes, home)
+		switch {
+		case len(o.On) == 1 && len(held.Awaited) == 1:
+			n.ID = o.On[0]
+		case len(o.On) > 0 && !slices.Contains(o.On, n.ID): // which node replaces this one is not known
+			continue
+		case !found:
+			errs = append(errs, fmt.Errorf("%w: service %s had %s, which is not a ready node of the swarm", ErrDataMissing, held.Name, home))
+			continue
+		}
+		ids = append(ids, n.ID)
+		for _, data := range home.Data {
+			if n.ID == o.Self && (inspector{editor: d, local: true}).check(ctx, data) == absent {
+				errs = append(errs, fmt.Errorf("%w: this host does not have %s of service %s", ErrDataMissing, data, held.Name))
+			}
+		}
+	}
+	return ids, errors.Join(errs...)
+}
+
+// nodeOfHome finds a host that may have a new node ID, or the only node of the swarm.
+func nodeOfHome(nodes []workload.Node, home workload.Home) (workload.Node, bool) {
+	if n, ok := find(nodes, func(n workload.Node) bool { return n.ID == home.NodeID && n.Ready || len(nodes) == 1 }); ok {
+		return n, true
+	}
+	named := slices.DeleteFunc(slices.Clone(nodes), func(n workload.Node) bool { return n.Hostname != home.Hostname || !n.Ready })
+	if len(named) != 1 {
+		return workload.Node{}, false
+	}
+	return named[0], true
+}
+
+func markPresent(ctx context.Context, d ServiceEditor, nodeID, label string) error {
+	return d.EditNodeLabels(ctx, nodeID, func(labels map[string]string) { labels[label] = workload.DataLabelValue })
+}
+
+// rewriteSpec stores a spec unchanged. An engine of another version may fill in defaults when
+// it does that, and so restart the tasks. That must happen while the service is still held.
+func rewriteSpec(ctx context.Context, d ServiceEditor, id string) error {
+	return d.EditService(ctx, id, func(*workload.Service) {})
+}
+
+func awaitAllTasks(ctx context.Context, d ServiceEditor, held workload.Held, timeout time.Duration) error {
+	const all = 1 << 30
+	_, short, err := awaitServices(ctx, timeout, map[string]int{held.ID: all}, false, d.Workloads)
+	if err != nil || len(short) == 0 {
+		return err
+	}
+	f := short[0]
+	return fmt.Errorf("%w: service %s runs %d of %d tasks and stays held. %s %s", ErrServicesDown, f.Service, f.Running, f.Expected, f.Reason, f.Remedy)
+}
+
+// unhold restores the spec of a service. Tasks whose nodes match its constraints keep running.
+// It takes two updates, so that `docker service rollback` does not bring the constraint back.
+func unhold(ctx context.Context, d ServiceEditor, id string) error {
+	if err := d.EditService(ctx, id, (*workload.Service).Unpin); err != nil {
+		return err
+	}
+	return d.EditService(ctx, id, func(s *workload.Service) { delete(s.Labels, workload.HeldLabel) })
+}
+
+// removeUnusedLabels removes the data labels of services that are no longer held.
+func removeUnusedLabels(ctx context.Context, d ServiceEditor) error {
+	swarm, err := d.Workloads(ctx)
+	if err != nil {
+		return err
+	}
+	used := map[string]bool{}
+	for _, h := range workload.New(swarm).Held() {
+		used[h.NodeLabel] = true
+	}
+	unused := func(key, _ string) bool { return strings.HasPrefix(key, workload.DataLabelPrefix) && !used[key] }
+	for _, n := range swarm.Nodes {
+		before := len(n.Labels)
+		if maps.DeleteFunc(n.Labels, unused); len(n.Labels) < before {
+			err = errors.Join(err, d.EditNodeLabels(ctx, n.ID, func(labels map[string]string) { maps.DeleteFunc(labels, unused) }))
+		}
+	}
+	return err
+}
+
+const (
+	// steadyPeriod is how long a result must last. A node that has just become ready needs a
+	// moment to report that its old containers have exited.
+	steadyPeriod = 2 * time.Second
+	// stalledTimeout is the wait while no task is starting. Swarm restarts a task after 5 s.
+	stalledTimeout = 15 * time.Second
+	// startingTimeout is the wait while a task is starting, for example pulling its image.
+	startingTimeout = 2 * time.Minute
+	// servicesInterval is the pause between two lists of all tasks.
+	servicesInterval = 500 * time.Millisecond
+)
+
+// awaitServices waits until the expected tasks run, or no more will. It returns the last state
+// and what is short in it. With giveUp it does not wait for services that need a person.
+func awaitServices(ctx context.Context, timeout time.Duration, expected map[string]int, giveUp bool,
+	read func(context.Context) (workload.Swarm, error),
+) (model *workload.Model, short []workload.Shortfall, err error) {
+	var steady stopwatch
+	var readErr error
+	fewest, progress := 0, time.Now()
+	err = poll(ctx, timeout, "the services run", func() (bool, error) {
+		if model != nil {
+			_ = await.Sleep(ctx, servicesInterval) // poll notices that ctx has ended
+		}
+		var swarm workload.Swarm
+		if swarm, readErr = read(ctx); readErr != nil {
+			return false, nil //nolint:nilerr // an election may be under way
+		}
+		model = workload.New(swarm)
+		short = model.Shortfalls(expected)
+		missing, limit, settled := 0, stalledTimeout, true
+		for _, f := range short {
+			missing, settled = missing+f.Expected-f.Running, settled && giveUp && f.Waits
+			if f.Starting {
+				limit = startingTimeout
+			}
+		}
+		if fewest == 0 || missing < fewest {
+			fewest, progress = missing, time.Now()
+		}
+		return steady.exceeds(settled, steadyPeriod) || time.Since(progress) > limit, nil
+	})
+	if model == nil {
+		return nil, nil, cmp.Or(readErr, err)
+	}
+	return model, short, ignoreTimeout(err)
+}
