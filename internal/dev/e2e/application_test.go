@@ -2,8 +2,10 @@ package e2e
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
@@ -11,7 +13,8 @@ import (
 
 // applicationServices are the flags of the services that tests of backups, recoveries and the
 // autopilot must not harm. HOME, HOME_ID and DIR are replaced. A service with a volume names it
-// after itself.
+// after itself. The client is global, so that one of its tasks is on another node than the
+// server wherever that moves. Both use DNS round robin, because a virtual IP needs IPVS.
 var applicationServices = map[string]string{
 	"web":     "--replicas 2",
 	"db":      "--mount type=volume,src=db,dst=/data",
@@ -20,6 +23,8 @@ var applicationServices = map[string]string{
 	"bylabel": "--mount type=volume,src=bylabel,dst=/data --constraint node.labels.role==db",
 	"panel":   "--mount type=bind,src=DIR,dst=/data",
 	"monitor": "--mode global",
+	"server":  "--network backend --endpoint-mode dnsrr --hostname {{.Node.Hostname}} --env " + lab.TaskListen + "=:80",
+	"client":  "--network backend --endpoint-mode dnsrr --mode global",
 }
 
 // application is some of applicationServices, with all their data on one node.
@@ -27,14 +32,17 @@ type application struct {
 	*fixture
 	home     string
 	services []string
+	dir      string // bound by panel; all hosts of a lab see it
 }
 
-// deployApplication starts the named services through a manager, and writes a file into each
-// volume. The unpinned ones start on home, because all other nodes are paused meanwhile. It
-// gives home the label role=db.
+// deployApplication starts the named services, or all, through a manager, and writes a file
+// into each volume and the bound directory. The unpinned ones start on home, because all other
+// nodes are paused meanwhile. It gives home the label role=db.
 func (f *fixture) deployApplication(manager, home string, services ...string) *application {
 	f.Helper()
-	a := &application{f, home, services}
+	if len(services) == 0 {
+		services = slices.Sorted(maps.Keys(applicationServices))
+	}
 	var others []string
 	for _, n := range f.nodes(manager) {
 		if n.Description.Hostname != home && n.Spec.Availability == "active" {
@@ -52,6 +60,11 @@ func (f *fixture) deployApplication(manager, home string, services ...string) *a
 	dir, err := os.MkdirTemp("/var/tmp", "swarmdr-test-")
 	f.check(err)
 	f.Cleanup(func() { f.check(os.RemoveAll(dir)) })
+	a := &application{f, home, services, dir}
+	f.write(filepath.Join(dir, "rows"), "panel")
+	if slices.Contains(services, "server") {
+		f.succeed(manager, "docker network create --driver overlay --internal backend")
+	}
 	placeholders := strings.NewReplacer("HOME_ID", f.nodeID(home), "HOME", home, "DIR", dir)
 	for _, name := range services {
 		f.succeed(manager, fmt.Sprintf("docker service create --detach --no-resolve-image --name %s %s %s",
@@ -63,6 +76,9 @@ func (f *fixture) deployApplication(manager, home string, services ...string) *a
 		}
 	}
 	setOthers("active")
+	if slices.Contains(services, "client") && len(others) > 0 {
+		f.waitFor("a client on another node", func() bool { return len(a.taskNodes(manager, "client")) > 1 })
+	}
 	return a
 }
 
@@ -75,29 +91,69 @@ func (a *application) dataFile(node, service string) string {
 	return filepath.Join(strings.TrimSpace(a.succeed(node, "docker volume inspect --format '{{.Mountpoint}}' "+service)), "rows")
 }
 
+// taskNodes returns the nodes that the manager lists with a running task of the service.
+func (a *application) taskNodes(manager, service string) (nodes []string) {
+	a.Helper()
+	out, _ := a.shell(manager, "docker service ps --filter desired-state=running --format '{{.Node}} {{.CurrentState}}' "+service)
+	for line := range strings.Lines(out) {
+		if name, _, running := strings.Cut(line, " Running"); running {
+			nodes = append(nodes, name)
+		}
+	}
+	return nodes
+}
+
 // awaitTask returns a node that runs a task of the service.
 func (a *application) awaitTask(manager, service string) (node string) {
 	a.Helper()
 	a.waitFor("a task of "+service, func() bool {
-		out, _ := a.shell(manager, "docker service ps --filter desired-state=running --format '{{.Node}} {{.CurrentState}}' "+service)
-		for line := range strings.Lines(out) {
-			if name, _, running := strings.Cut(line, " Running"); running {
-				node = name
-			}
+		for _, node = range a.taskNodes(manager, service) {
+			return true
 		}
-		return node != ""
+		return false
 	})
 	return node
 }
 
-// wantData waits until each service runs, and checks that its volume has the data.
+// wantData waits until each service runs, and checks that its volume or directory has the data,
+// and that a client reaches the server from another node, if there is one.
 func (a *application) wantData(manager string) {
 	a.Helper()
 	for _, name := range a.services {
-		if node := a.awaitTask(manager, name); a.hasVolume(name) {
+		switch node := a.awaitTask(manager, name); {
+		case a.hasVolume(name):
 			if data, err := os.ReadFile(a.dataFile(node, name)); string(data) != name {
 				a.Errorf("service %s runs on %s without its data from %s: %v", name, node, a.home, err)
 			}
+		case name == "panel":
+			a.waitFor("panel to see its file", func() bool {
+				data, _ := a.shell(a.awaitTask(manager, name), "cat /proc/$(docker inspect --format '{{.State.Pid}}' "+containerOf(name)+")/root/data/rows")
+				return data == name
+			})
+		case name == "client":
+			a.waitFor("a client to reach the server", func() bool {
+				nodes := a.taskNodes(manager, name)
+				return slices.ContainsFunc(nodes, func(node string) bool {
+					server := a.callServer(node)
+					return server != "" && (server != node || len(nodes) == 1)
+				})
+			})
 		}
 	}
+}
+
+// callServer has the client on a node call the server by its name. It returns the node of the
+// server, or nothing if the call fails.
+func (a *application) callServer(node string) string {
+	a.Helper()
+	out, code := a.shell(node, "docker exec --env "+lab.TaskCall+"=server:80 "+containerOf("client")+" /swarmdr lab task")
+	if code != 0 {
+		return ""
+	}
+	return out
+}
+
+// containerOf is shell text for a running container of the service on that host.
+func containerOf(service string) string {
+	return "$(docker ps --quiet --filter label=com.docker.swarm.service.name=" + service + " | head -1)"
 }

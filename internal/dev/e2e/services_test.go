@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -30,11 +29,11 @@ func TestServices(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, installedFirst(t), autolockFirst, func(t *testing.T, c swarmCase) {
 		f := newFixture(t, c.lab(1, 1))
-		a := f.deployApplication("m1", "w1", slices.Collect(maps.Keys(applicationServices))...)
+		a := f.deployApplication("m1", "w1")
 		f.settledTasks()
 		live := f.services()
 		want := map[string][]string{
-			"web": nil, "monitor": nil, "db": {workload.DataNotPinned}, "panel": {workload.DataNotPinned},
+			"web": nil, "monitor": nil, "server": nil, "client": nil, "db": {workload.DataNotPinned}, "panel": {workload.DataNotPinned},
 			"byid": {workload.PinnedByID, workload.SingleNode}, "byname": {workload.SingleNode}, "bylabel": {workload.SingleNode},
 		}
 		got := map[string][]string{}

@@ -19,20 +19,6 @@ const TaskImage = "swarmdr/task:1"
 
 const tarBlock = 512
 
-// Task is the program of the task image: it reports that it runs, and waits
-// until ctx is done.
-func Task(ctx context.Context, out io.Writer) error {
-	host, err := os.Hostname()
-	if err != nil {
-		return fmt.Errorf("read host name: %v", err)
-	}
-	if _, err := fmt.Fprintf(out, "task runs on %s\n", host); err != nil {
-		return err
-	}
-	<-ctx.Done()
-	return nil
-}
-
 func (n *Node) importImage(ctx context.Context) error {
 	exe, err := os.Open(n.lab.state.Swarmdr)
 	if err != nil {
