@@ -11,13 +11,23 @@ import (
 // package encodes for raw, so they lack the fields of a newer engine. Those fields stay, except
 // inside a list or a map that changed. All three must pass [Message.Check].
 func (m *Message) Merge(raw, before, after []byte) []byte {
+	before, after = bytes.Clone(before), bytes.Clone(after)
+	m.sortMaps(before)
+	m.sortMaps(after)
+	if bytes.Equal(before, after) {
+		return raw
+	}
+	return m.merge(raw, before, after)
+}
+
+func (m *Message) merge(raw, before, after []byte) []byte {
 	merged, old, changed := byNumber(raw), byNumber(before), byNumber(after)
 	for number := range m.fields {
 		f := m.field(number)
 		switch {
 		case f == nil || bytes.Equal(old[number], changed[number]):
 		case f.kind == kindMessage && !f.list && !f.isMap && merged[number] != nil && changed[number] != nil:
-			inner := f.child.Merge(Bytes(raw, number), Bytes(before, number), Bytes(after, number))
+			inner := f.child.merge(Bytes(raw, number), Bytes(before, number), Bytes(after, number))
 			head := binary.AppendUvarint(binary.AppendUvarint(nil, uint64(number)<<3|wireBytes), uint64(len(inner)))
 			merged[number] = append(head, inner...)
 		default:
@@ -29,6 +39,40 @@ func (m *Message) Merge(raw, before, after []byte) []byte {
 		out = append(out, merged[number]...)
 	}
 	return out
+}
+
+// sortMaps sorts the entries of all maps in place. The api package writes them one after
+// another, in random order.
+func (m *Message) sortMaps(raw []byte) {
+	for len(raw) > 0 {
+		first, rest, err := Next(raw)
+		if err != nil {
+			return
+		}
+		switch f := m.field(first.Number); {
+		case f == nil:
+		case f.isMap:
+			rest = sortRun(raw, first.Number)
+		case f.kind == kindMessage:
+			f.child.sortMaps(first.Data)
+		}
+		raw = rest
+	}
+}
+
+// sortRun sorts the fields with this number at the start of raw, and returns what follows.
+func sortRun(raw []byte, number int) (rest []byte) {
+	var entries [][]byte
+	for rest = raw; len(rest) > 0; {
+		f, next, err := Next(rest)
+		if err != nil || f.Number != number {
+			break
+		}
+		entries, rest = append(entries, rest[:len(rest)-len(next)]), next
+	}
+	slices.SortFunc(entries, bytes.Compare)
+	copy(raw, slices.Concat(entries...))
+	return rest
 }
 
 // byNumber returns the encoded fields of a message, with their tags.
