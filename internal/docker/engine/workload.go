@@ -94,6 +94,9 @@ func workloadService(s swarm.Service) workload.Service {
 		ID: s.ID, Name: s.Spec.Name, Labels: s.Spec.Labels,
 		Global: mode.Global != nil || mode.GlobalJob != nil, Job: mode.ReplicatedJob != nil || mode.GlobalJob != nil,
 	}
+	if u := s.UpdateStatus; u != nil {
+		w.Updating = u.State == swarm.UpdateStateUpdating || u.State == swarm.UpdateStateRollbackStarted
+	}
 	if r := mode.Replicated; r != nil && r.Replicas != nil {
 		w.Replicas = int(*r.Replicas)
 	}

@@ -28,7 +28,10 @@ type Hold struct {
 	NodeLabel string `json:"node_label"`
 	// Missing are the nodes that did not get the label when the hold began.
 	Missing []Home `json:"missing,omitempty"`
-	// MaxPerNode is the service's own limit of replicas per node.
+	// Limit, if not 0, is the number of replicas per node while the service is held. It keeps
+	// a replica whose node is away from using the volume of another replica.
+	Limit int `json:"limit,omitempty"`
+	// MaxPerNode is the service's own limit, which Limit replaces. [Guard.Apply] sets it.
 	MaxPerNode int `json:"max_replicas_per_node,omitempty"`
 }
 
@@ -61,9 +64,6 @@ type Guard struct {
 	Hold
 	// Present are the nodes that get the label at once.
 	Present []Home `json:"present,omitempty"`
-	// Limit, if not 0, is the number of replicas per node while the service is held. It keeps
-	// a replica whose node is away from using the volume of another replica.
-	Limit int `json:"limit,omitempty"`
 }
 
 // Homes returns all nodes on which the service has kept data.
@@ -71,19 +71,38 @@ func (g Guard) Homes() []Home { return slices.Concat(g.Present, g.Missing) }
 
 // Apply changes the labels, the constraints and the limit per node. It can be repeated.
 func (g Guard) Apply(s *Service) {
-	value, _ := json.Marshal(g.Hold) // it has only strings and numbers
-	s.Labels = maps.Collect(maps.All(s.Labels))
-	s.Labels[HeldLabel] = string(value)
-	if !slices.Contains(s.Constraints, g.constraint()) {
-		s.Constraints = append(slices.Clone(s.Constraints), g.constraint())
+	s.Unpin()
+	if g.Limit > 0 {
+		g.MaxPerNode, s.MaxPerNode = s.MaxPerNode, g.Limit
 	}
-	s.MaxPerNode = cmp.Or(g.Limit, g.MaxPerNode)
+	s.Constraints = append(slices.Clone(s.Constraints), g.constraint())
+	s.setHold(g.Hold)
 }
 
-// Unpin restores the placement of a held service. It leaves the HeldLabel.
+func (s *Service) setHold(h Hold) {
+	value, _ := json.Marshal(h) // it has only strings and numbers
+	s.Labels = maps.Collect(maps.All(s.Labels))
+	s.Labels[HeldLabel] = string(value)
+}
+
+// MoveHome records in a held service that the node with the ID to replaces a missing one.
+func (s *Service) MoveHome(from, to string) {
+	h, held := s.Hold()
+	if i := slices.IndexFunc(h.Missing, func(h Home) bool { return h.NodeID == from }); held && i >= 0 {
+		h.Missing[i].NodeID = to
+		s.setHold(h)
+	}
+}
+
+// Unpin restores the placement of a held service. It leaves the HeldLabel, and a limit per node
+// that the operator has set in the meantime.
 func (s *Service) Unpin() {
-	if h, held := s.Hold(); held {
-		s.Constraints = slices.DeleteFunc(slices.Clone(s.Constraints), func(c string) bool { return c == h.constraint() })
+	h, held := s.Hold()
+	if !held {
+		return
+	}
+	s.Constraints = slices.DeleteFunc(slices.Clone(s.Constraints), func(c string) bool { return c == h.constraint() })
+	if h.Limit > 0 && s.MaxPerNode == h.Limit {
 		s.MaxPerNode = h.MaxPerNode
 	}
 }
@@ -100,10 +119,10 @@ func (m *Model) Guards(hasData func(Home) bool, grows bool) []Guard {
 		if s.Job || len(homes) == 0 {
 			continue
 		}
-		g := Guard{ServiceID: s.ID, Service: s.Name, Hold: Hold{NodeLabel: DataLabelPrefix + s.ID, MaxPerNode: s.MaxPerNode}}
+		g := Guard{ServiceID: s.ID, Service: s.Name, Hold: Hold{NodeLabel: DataLabelPrefix + s.ID}}
 		old, held := s.Hold()
 		if held {
-			g.NodeLabel, g.MaxPerNode = old.NodeLabel, old.MaxPerNode
+			g.NodeLabel = old.NodeLabel
 		}
 		for _, h := range homes {
 			if hasData(h) {
@@ -136,23 +155,35 @@ func (m *Model) homes(s *service) []Home {
 	if len(s.data) == 0 {
 		return nil
 	}
-	byID := map[string]Home{}
-	for _, t := range s.slots {
-		if t.home == "" {
-			continue
-		}
-		h := byID[t.home]
-		_, exists := m.byID[t.home]
-		h.NodeID, h.Hostname, h.Awaited = t.home, m.nodeName(t.home), !exists
+	byID, expand := map[string]Home{}, m.expander(s)
+	type place struct {
+		nodeID string
+		data   Data
+	}
+	seen := map[place]bool{}
+	add := func(id string, slot int) {
+		h := byID[id]
+		_, exists := m.byID[id]
+		h.NodeID, h.Hostname, h.Awaited = id, m.nodeName(id), !exists
 		h.Tasks++
 		for _, d := range s.data {
-			if d.Source = s.expand(d.Source, t.Slot, h); !slices.Contains(h.Data, d) {
-				h.Data = append(h.Data, d)
+			if d.Source = expand(d.Source, slot, id); !seen[place{id, d}] {
+				h.Data, seen[place{id, d}] = append(h.Data, d), true
 			}
 		}
-		byID[t.home] = h
+		byID[id] = h
 	}
-	// The tasks of a removed node are removed with it, so only the hold remembers that node.
+	for _, t := range s.slots {
+		if t.home != "" {
+			add(t.home, t.Slot)
+		}
+	}
+	for _, n := range m.idleHomes(s) {
+		if _, ok := byID[n.ID]; !ok {
+			add(n.ID, 0)
+		}
+	}
+	// The swarm deletes old tasks, and then only the hold remembers a node that was removed.
 	for _, h := range m.awaited(s) {
 		h.Awaited = true
 		byID[h.NodeID] = h
@@ -162,34 +193,77 @@ func (m *Model) homes(s *service) []Home {
 	})
 }
 
+// idleHomes returns nodes that have data of a service, although no task may be meant for them:
+// those with the label of its hold, and those that ran a global service until they went down.
+func (m *Model) idleHomes(s *service) []*node {
+	var all []*node
+	if hold, held := s.Hold(); held {
+		all = m.labeled(hold)
+	}
+	for _, id := range s.stoppedOn {
+		if i, ok := m.byID[id]; ok && !m.nodes[i].Ready && m.nodes[i].Availability != Drain && s.matches(&m.nodes[i]) {
+			all = append(all, &m.nodes[i])
+		}
+	}
+	return all
+}
+
+func (m *Model) labeled(h Hold) (nodes []*node) {
+	for i := range m.nodes {
+		if m.nodes[i].Labels[h.NodeLabel] == DataLabelValue {
+			nodes = append(nodes, &m.nodes[i])
+		}
+	}
+	return nodes
+}
+
 // awaited returns the homes of a held service that no node with the label has replaced.
 func (m *Model) awaited(s *service) []Home {
-	hold, _ := s.Hold()
+	hold, held := s.Hold()
+	if !held || len(hold.Missing) == 0 {
+		return nil
+	}
+	// A host name counts only for a node that is gone or down, because hosts may share a name.
+	ids, names := map[string]bool{}, map[string]bool{}
+	for _, n := range m.labeled(hold) {
+		ids[n.ID], names[n.Hostname] = true, true
+	}
 	return slices.DeleteFunc(hold.Missing, func(h Home) bool {
-		return slices.ContainsFunc(m.nodes, func(n node) bool {
-			return n.Labels[hold.NodeLabel] != "" && (n.ID == h.NodeID || n.Hostname == h.Hostname)
-		})
+		i, exists := m.byID[h.NodeID]
+		return ids[h.NodeID] || names[h.Hostname] && (!exists || !m.nodes[i].Ready)
 	})
 }
 
-// expand fills in the placeholders that Docker allows in a mount, except those that differ
-// for each task. It returns a source that it cannot expand as it is.
-func (s *service) expand(source string, slot int, h Home) string {
-	if !strings.Contains(source, "{{") {
-		return source
+// expander returns a function that fills in the placeholders that Docker allows in a mount
+// (swarmkit template/context.go). It returns a source that it cannot expand as it is.
+func (m *Model) expander(s *service) func(source string, slot int, nodeID string) string {
+	templates := map[string]*template.Template{}
+	for _, d := range s.data {
+		if strings.Contains(d.Source, "{{") {
+			templates[d.Source], _ = template.New("").Option("missingkey=error").Parse(d.Source) // nil after an error
+		}
 	}
-	task := map[string]any{"Slot": h.NodeID}
-	if slot > 0 {
-		task["Slot"] = strconv.Itoa(slot)
+	service := map[string]any{"ID": s.ID, "Name": s.Name, "Labels": s.Labels}
+	return func(source string, slot int, nodeID string) string {
+		if templates[source] == nil {
+			return source
+		}
+		node, task := map[string]any{"ID": nodeID}, map[string]any{}
+		if i, ok := m.byID[nodeID]; ok {
+			n := &m.nodes[i]
+			node["Hostname"], node["Platform"] = n.Hostname, n.object.Description.Platform
+		}
+		if s.Global {
+			task["Slot"] = nodeID
+		} else if slot > 0 {
+			task["Slot"] = strconv.Itoa(slot)
+		}
+		var b strings.Builder
+		if templates[source].Execute(&b, map[string]map[string]any{"Service": service, "Node": node, "Task": task}) != nil {
+			return source
+		}
+		return b.String()
 	}
-	var b strings.Builder
-	t, err := template.New("").Option("missingkey=error").Parse(source)
-	if err != nil || t.Execute(&b, map[string]map[string]any{
-		"Service": {"ID": s.ID, "Name": s.Name, "Labels": s.Labels}, "Node": {"ID": h.NodeID, "Hostname": h.Hostname}, "Task": task,
-	}) != nil {
-		return source
-	}
-	return b.String()
 }
 
 // describeHold returns the text and the remedy of the risk IsHeld.
@@ -198,15 +272,23 @@ func (m *Model) describeHold(s *service) (text, remedy string) {
 	if len(awaited) == 0 {
 		return "It may run only on the nodes that have its data.", "When its tasks run, release it with `swarmdr services release " + s.Name + "`."
 	}
+	names := map[string]bool{}
+	for i := range m.nodes {
+		names[m.nodes[i].Hostname] = true
+	}
 	var missing []string
 	on := ""
 	for _, h := range awaited {
 		missing = append(missing, h.String())
-		if !slices.ContainsFunc(m.nodes, func(n node) bool { return n.ID == h.NodeID || n.Hostname == h.Hostname }) {
+		if _, exists := m.byID[h.NodeID]; !exists && !names[h.Hostname] {
 			on = " --on NODE"
 		}
 	}
-	return "It waits for its data: " + strings.Join(missing[:min(len(missing), 5)], "; ") + ".",
+	const maxHomes = 5
+	if len(missing) > maxHomes {
+		missing = append(missing[:maxHomes-1], fmt.Sprintf("and on %d more nodes", len(missing)-maxHomes+1))
+	}
+	return "It waits for its data: " + strings.Join(missing, "; ") + ".",
 		fmt.Sprintf("Copy the data to the node, then run `swarmdr services release %s%s`.", s.Name, on)
 }
 

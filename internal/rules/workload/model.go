@@ -47,7 +47,8 @@ type service struct {
 	constraints []constraint.Constraint
 	data        []Data
 	slots       []slot
-	lastError   string // of the newest task that has one
+	lastError   string   // of the newest task that has one
+	stoppedOn   []string // IDs of the nodes of a global service's tasks that have run and ended
 }
 
 // slot is a task that the swarm wants to run, with the history of its slot.
@@ -92,6 +93,9 @@ func newService(spec Service, tasks []*Task) *service {
 	for _, t := range tasks {
 		switch nodes := ranOn[t.Slot]; {
 		case !t.wanted():
+			if s.Global && len(s.data) > 0 && t.started() {
+				s.stoppedOn = append(s.stoppedOn, t.NodeID)
+			}
 		case len(nodes) == 0:
 			s.slots = append(s.slots, slot{Task: t, home: t.NodeID})
 		default:

@@ -51,6 +51,9 @@ func (s Service) LocalData() []Data {
 }
 
 func (m Mount) isLocalData() bool {
+	if strings.Contains(m.Source, ".Task.ID") || strings.Contains(m.Source, ".Task.Name") {
+		return false // the template gives each new task another name
+	}
 	switch m.Type {
 	case Bind:
 		return !isSystemPath(m.Source)

@@ -23,7 +23,7 @@ import (
 //	needs                    prints the risks
 //	movable, summary         print what these methods return
 //
-// The ID of node m1 is id-m1.
+// or one of those of [world.holdLine]. The ID of node m1 is id-m1.
 func TestScenarios(t *testing.T) {
 	scenario.Run(t, "testdata/*.txt", func(t *testing.T, input string) string {
 		var w world
@@ -52,7 +52,7 @@ func TestScenarios(t *testing.T) {
 					fmt.Fprintln(&answer, d)
 				}
 			default:
-				t.Fatalf("unknown line %q", line)
+				w.holdLine(t, &answer, words)
 			}
 		}
 		return answer.String()
@@ -102,6 +102,10 @@ func (w *world) addService(t *testing.T, name string, words []string) {
 			s.Global = true
 		case "job":
 			s.Job = true
+		case "updating":
+			s.Updating = true
+		case "label":
+			s.Labels = map[string]string{"tier": value}
 		case "image":
 			s.Image = value
 		case "where":
@@ -137,14 +141,23 @@ func parseMount(kind, text string) workload.Mount {
 	return m
 }
 
-// addSlot takes NODE or NODE:STATE for each task. Only the last task is wanted.
+// addSlot takes NODE or NODE:STATE for each task. Only the last task is wanted, unless its
+// state is "left": then the swarm has given it up, and still lists it as running.
 func (w *world) addSlot(service string, history []string) {
-	s := &w.Services[slices.IndexFunc(w.Services, func(s workload.Service) bool { return s.Name == service })]
+	s := w.service(service)
 	s.Replicas++
+	w.addTasks(service, s.Replicas, history)
+}
+
+func (w *world) service(name string) *workload.Service {
+	return &w.Services[slices.IndexFunc(w.Services, func(s workload.Service) bool { return s.Name == name })]
+}
+
+func (w *world) addTasks(service string, slot int, history []string) {
 	for i, word := range history {
 		node, state, _ := strings.Cut(word, ":")
 		task := workload.Task{
-			ID: strconv.Itoa(len(w.Tasks)), ServiceID: service, Slot: s.Replicas, NodeID: "id-" + node,
+			ID: strconv.Itoa(len(w.Tasks)), ServiceID: service, Slot: slot, NodeID: "id-" + node,
 			State: cmp.Or(state, "shutdown"), Desired: "shutdown", Created: time.Unix(int64(len(w.Tasks)), 0),
 		}
 		if i == len(history)-1 {
@@ -153,11 +166,17 @@ func (w *world) addSlot(service string, history []string) {
 		if node == "-" {
 			task.NodeID, task.State, task.Error = "", "pending", "no suitable node"
 		}
-		if state == "evicted" {
+		switch state {
+		case "evicted":
 			task.State, task.HasContainer = "rejected", true
-		}
-		if state == "rejected" {
+		case "rejected":
 			task.Error = "No such image"
+		case "nopath":
+			task.State, task.Error = "rejected", "bind source path does not exist: /srv"
+		case "failed":
+			task.Error = "task: non-zero exit (1)"
+		case "left":
+			task.State, task.Desired = "running", "shutdown"
 		}
 		w.Tasks = append(w.Tasks, task)
 	}
@@ -175,7 +194,7 @@ func parseChanges(t *testing.T, text string) (changes []workload.Change) {
 			"stop": workload.Stop(id), "promote": workload.SetRole(id, true), "demote": workload.SetRole(id, false),
 			"drain": workload.SetAvailability(id, workload.Drain), "pause": workload.SetAvailability(id, workload.Paused),
 			"activate": workload.SetAvailability(id, workload.Active), "label": workload.SetLabels(id, pairs),
-			"return": workload.Return(id, pairs["id"], pairs["name"]),
+			"return": workload.Return(id, pairs["id"], pairs["name"]), "remove": workload.Remove(id),
 		}[words[0]]
 		if !ok {
 			t.Fatalf("unknown change %q", one)

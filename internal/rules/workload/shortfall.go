@@ -11,13 +11,28 @@ import (
 func (m *Model) Running() map[string]int {
 	counts := map[string]int{}
 	for _, s := range m.services {
+		running := map[slotKey]bool{}
 		for _, t := range s.slots {
 			if !s.Job && t.State == "running" {
-				counts[s.ID]++
+				running[s.keyOf(t)] = true
+				counts[s.ID] = len(running)
 			}
 		}
 	}
 	return counts
+}
+
+// slotKey identifies a replica. An update that starts the new task first runs two tasks for it.
+type slotKey struct {
+	slot   int
+	nodeID string
+}
+
+func (s *service) keyOf(t slot) slotKey {
+	if s.Global {
+		return slotKey{nodeID: t.NodeID}
+	}
+	return slotKey{slot: t.Slot}
 }
 
 // Shortfall is a service that runs fewer tasks than it should.
@@ -36,33 +51,57 @@ type Shortfall struct {
 // Shortfalls compares the running tasks with expected, which is in the form of [Model.Running].
 // A service is not expected to run more tasks than it wants now. A task counts only if its node
 // is ready, because the swarm lists the tasks of a node that is away as it last saw them.
+//
+// A held service also falls short during an update, because after a release the remaining tasks
+// could be replaced on any node.
 func (m *Model) Shortfalls(expected map[string]int) []Shortfall {
 	var all []Shortfall
 	for _, s := range m.services {
+		if expected[s.ID] == 0 {
+			continue
+		}
+		f := Shortfall{ServiceID: s.ID, Service: s.Name}
+		replicas, state := m.countTasks(s, &f)
 		wanted := s.Replicas
 		if s.Global {
-			wanted = max(1, len(s.slots)+len(m.awaited(s)))
+			wanted = max(1, replicas+len(m.awaited(s)))
 		}
-		f := Shortfall{ServiceID: s.ID, Service: s.Name, Expected: min(expected[s.ID], wanted)}
-		state := ""
-		for _, t := range s.slots {
-			switch i, assigned := m.byID[t.NodeID]; {
-			case !assigned:
-				f.Reason = cmp.Or(f.Reason, t.Error)
-			case !m.nodes[i].Ready:
-				f.Starting, state = true, "Its node "+m.nodes[i].Name()+" is not ready."
-			case t.State == "running":
-				f.Running++
-			default:
-				f.Starting, state = f.Starting || t.Desired == "running", fmt.Sprintf("A task on %s is %s.", m.nodes[i].Name(), t.State)
-			}
-		}
-		if f.Running < f.Expected {
+		f.Expected = min(expected[s.ID], wanted)
+		switch _, held := s.Hold(); {
+		case f.Running < f.Expected:
 			m.explain(s, &f, state)
-			all = append(all, f)
+		case held && s.Updating:
+			f.Starting, f.Reason = true, "An update is replacing its tasks."
+			f.Remedy = "Wait until the update has ended. `docker service ps " + s.Name + "` shows its progress."
+		default:
+			continue
 		}
+		all = append(all, f)
 	}
 	return all
+}
+
+// countTasks sets f.Running and f.Starting, and f.Reason to the scheduler's error. It returns the
+// number of replicas that have a task, and the state of one that does not run.
+func (m *Model) countTasks(s *service, f *Shortfall) (replicas int, state string) {
+	runs := map[slotKey]bool{}
+	for _, t := range s.slots {
+		key := s.keyOf(t)
+		counted := runs[key]
+		runs[key] = counted
+		switch i, assigned := m.byID[t.NodeID]; {
+		case !assigned:
+			f.Reason = cmp.Or(f.Reason, t.Error)
+		case !m.nodes[i].Ready:
+			f.Starting, state = true, "Its node "+m.nodes[i].Name()+" is not ready."
+		case t.State != "running":
+			f.Starting, state = f.Starting || t.Desired == "running", fmt.Sprintf("A task on %s is %s.", m.nodes[i].Name(), t.State)
+		case !counted:
+			runs[key] = true
+			f.Running++
+		}
+	}
+	return len(runs), state
 }
 
 // explain sets the reason and the remedy. f.Reason is the scheduler's error, if there is one.
@@ -119,10 +158,13 @@ func (m *Model) Requirements() map[string][]Requirement {
 				byNode[h.NodeID] = append(byNode[h.NodeID], Requirement{s.Name, d})
 			}
 		}
-		image := Requirement{s.Name, Data{Image, s.Image}}
+		if s.Image == "" || strings.Contains(s.Image, "@") {
+			continue
+		}
+		listed := map[string]bool{}
 		for _, t := range s.slots {
-			if id := cmp.Or(t.NodeID, t.home); s.Image != "" && !strings.Contains(s.Image, "@") && !slices.Contains(byNode[id], image) {
-				byNode[id] = append(byNode[id], image)
+			if id := cmp.Or(t.NodeID, t.home); id != "" && !listed[id] {
+				byNode[id], listed[id] = append(byNode[id], Requirement{s.Name, Data{Image, s.Image}}), true
 			}
 		}
 	}

@@ -75,6 +75,8 @@ type Service struct {
 	Mounts      []Mount
 	// HostPorts are the fixed ports that are published in host mode, such as "80/tcp".
 	HostPorts []string
+	// Updating says that the swarm is replacing the tasks, for an update or a rollback.
+	Updating bool
 }
 
 // Task is one attempt to run a slot of a service.

@@ -55,6 +55,9 @@ func decodeService(s *api.Service) Service {
 		ID: s.ID, Name: spec.Annotations.Name, Labels: spec.Annotations.Labels,
 		Global: spec.GetGlobal() != nil || spec.GetGlobalJob() != nil, Job: spec.GetReplicatedJob() != nil || spec.GetGlobalJob() != nil,
 	}
+	if u := s.UpdateStatus; u != nil {
+		w.Updating = u.State == api.UpdateStatus_UPDATING || u.State == api.UpdateStatus_ROLLBACK_STARTED
+	}
 	if r := spec.GetReplicated(); r != nil {
 		w.Replicas = int(r.Replicas)
 	}
