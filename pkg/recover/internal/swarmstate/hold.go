@@ -34,7 +34,7 @@ func (h holds) service(s *api.Service) {
 			return
 		}
 		p := cmp.Or(spec.Task.Placement, &api.Placement{})
-		held := workload.Service{Labels: spec.Annotations.Labels, Constraints: p.Constraints}
+		held := workload.Service{Labels: spec.Annotations.Labels, Constraints: p.Constraints, MaxPerNode: int(p.MaxReplicas)}
 		g.Apply(&held)
 		spec.Annotations.Labels, p.Constraints, p.MaxReplicas = held.Labels, held.Constraints, uint64(held.MaxPerNode)
 		spec.Task.Placement = p
@@ -56,10 +56,17 @@ func (h holds) node(n *api.Node) {
 }
 
 // task ends a task that is not on a node with its data. A task has its own copy of the
-// placement, and an assigned one is not scheduled again. The orchestrator replaces it.
+// placement, and an assigned one is not scheduled again. With several homes it also ends a task
+// that has not started, which may be assigned to the home of another replica.
+//
+// It rejects the task as swarmkit's constraint enforcer does, so that the replacement gets the
+// same slot. After a shutdown it would get the lowest free slot, and a volume may be named after it.
 func (h holds) task(t *api.Task) {
 	g, ok := h.byService[t.ServiceID]
-	if ok && t.DesiredState <= api.TaskStateRunning && !slices.Contains(h.labels[t.NodeID], g.NodeLabel) {
-		t.DesiredState = api.TaskStateShutdown
+	if !ok || t.DesiredState > api.TaskStateRunning || t.Status.State > api.TaskStateRunning {
+		return
+	}
+	if !slices.Contains(h.labels[t.NodeID], g.NodeLabel) || g.Limit > 0 && t.Status.State < api.TaskStateRunning {
+		t.Status.State, t.Status.Message, t.Status.Err = api.TaskStateRejected, "task rejected by swarmdr, which holds the service", ""
 	}
 }
