@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -97,9 +98,15 @@ func editedSpec(service []byte, s workload.Service) ([]byte, error) {
 	return json.Marshal(raw.Spec)
 }
 
-// post sends JSON that the types of the client could not represent.
+// post sends JSON that the types of the client could not represent. It uses the engine's own API
+// version, because the engine clears the fields that are newer than the version of a request.
 func (c *Client) post(ctx context.Context, path string, body []byte) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+client.DummyHost+"/v"+c.api.ClientVersion()+path, bytes.NewReader(body))
+	ping, err := c.api.Ping(ctx, client.PingOptions{})
+	if err != nil {
+		return err
+	}
+	version := cmp.Or(ping.APIVersion, c.api.ClientVersion())
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+client.DummyHost+"/v"+version+path, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
