@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -18,6 +19,9 @@ func printSnapshot(b *strings.Builder, p *recovery.Plan) {
 		return
 	}
 	fmt.Fprintf(b, "  snapshot  %s, %s old, engine %s\n", f.Name, age(f.Created), f.Engine)
+	if from := f.TakenFrom; from != nil {
+		fmt.Fprintf(b, "  this host has the %s of %s, and keeps that node ID and its labels; the snapshot is from %s\n", f.RecognizedBy, sanitize.Text(e.Hostname), sanitize.Text(from.Hostname))
+	}
 	last := fmt.Sprintf("%d, at %s", e.Contents.Index, f.Created.Format(time.RFC3339))
 	if r := f.Replayed; r != nil {
 		fmt.Fprintf(b, "  replayed  %s\n", r)

@@ -201,7 +201,11 @@ func (e *Evidence) probe(ctx context.Context, p Prober) {
 			continue
 		}
 		addrs = append(addrs, m.Addr)
-		e.Peers = append(e.Peers, Peer{NodeID: m.NodeID, Hostname: e.hostname(m.NodeID), Addr: m.Addr, Zone: e.zone(m.NodeID), Labels: e.labels(m.NodeID)})
+		peer := Peer{NodeID: m.NodeID, Hostname: e.hostname(m.NodeID), Addr: m.Addr, Zone: e.zone(m.NodeID)}
+		if m.NodeID != e.relabeling().From { // otherwise this host has its labels
+			peer.Labels = e.labels(m.NodeID)
+		}
+		e.Peers = append(e.Peers, peer)
 	}
 	for i, a := range p.Probe(ctx, addrs) {
 		e.Peers[i].setAnswer(a, e.Contents.ClusterID)

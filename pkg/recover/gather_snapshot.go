@@ -28,6 +28,14 @@ type SnapshotSource struct {
 	Replayed *snapshot.Replayed
 	// Addrs are the addresses of this host, empty if they are not known.
 	Addrs []netip.Addr
+	// Recognize lets this host keep its node ID and labels if it was another voter than the
+	// snapshot's manager. Hostname is the name of this host, empty if it is not known.
+	Recognize bool
+	Hostname  string
+	// Certificate is set by Gather if this host becomes another voter, before it asks the
+	// Agents. It is that voter's certificate file for the node key in the snapshot. The Agents
+	// must use it, because only the node that asked for a hold can end it.
+	Certificate []byte
 }
 
 // OpenedSnapshot is a fetched snapshot. It reads as a swarm directory. Extract writes
@@ -45,8 +53,14 @@ type Fetched struct {
 	Engine  string        `json:"engine,omitempty"`
 	// Replayed is nil if the swarm comes back as it was at Created.
 	Replayed *snapshot.Replayed `json:"replayed,omitempty"`
-	// Manager is the manager that the snapshot was taken from.
-	Manager Peer `json:"manager"`
+	// Manager is the manager that this host becomes. The snapshot was taken from it, unless
+	// TakenFrom is set. Then RecognizedBy says what shows that this host was Manager, and
+	// Evidence.Contents has the IDs and the address of Manager.
+	Manager      Peer   `json:"manager"`
+	TakenFrom    *Peer  `json:"taken_from,omitempty"`
+	RecognizedBy string `json:"recognized_by,omitempty"`
+	// OtherHost is set if this host is known not to be the host of Manager.
+	OtherHost *OtherHost `json:"other_host,omitempty"`
 	// Notes name snapshots that were not chosen and may be newer.
 	Notes []string `json:"notes,omitempty"`
 	// Here says that this host has the manager's address.
@@ -75,6 +89,9 @@ func gatherSnapshot(ctx context.Context, e *Evidence, o GatherOptions) (*Evidenc
 	e.Snapshot.Notes, e.Snapshot.Replayed = o.Snapshot.Notes, o.Snapshot.Replayed
 	e.Snapshot.readLocal(e.Dir)
 	e.Snapshot.Here = isHere(e.Contents.Address, o.Snapshot.Addrs)
+	if err := e.identifyHost(o, opened); err != nil {
+		return nil, err
+	}
 	e.probe(ctx, o.Prober)
 	e.Snapshot.Manager.setAnswer(o.Prober.Probe(ctx, []string{e.Contents.Address})[0], e.Contents.ClusterID)
 	if err := e.querySurvivor(ctx, o.Survivor); err != nil {

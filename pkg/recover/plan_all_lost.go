@@ -14,9 +14,10 @@ import (
 // snapshot.
 var ErrNotHere = errors.New("this host does not have the address of the snapshot's manager")
 
-// planAllLost makes this host the manager that the snapshot was taken from, as the only
-// voter, and joins the others to it.
+// planAllLost makes this host a manager of the snapshot and the only voter, and joins the
+// others to it.
 func planAllLost(p *Plan, e *Evidence, o PlanOptions) error {
+	o.Fenced = e.fencedElsewhere(o.Fenced)
 	if err := errors.Join(e.refuseCertificate(), refuseAllLost(e, o), e.refuseNoSpace()); err != nil {
 		return err
 	}
@@ -24,13 +25,17 @@ func planAllLost(p *Plan, e *Evidence, o PlanOptions) error {
 		return err
 	}
 	if !e.Snapshot.Here && o.Advertise == "" {
+		if e.isOtherVoter() {
+			return fmt.Errorf("%w, nor the address that it had as %s: %s", ErrNotHere, e.Hostname, p.Address)
+		}
 		return fmt.Errorf("%w: %s", ErrNotHere, p.Address)
 	}
-	if err := errors.Join(p.choose(p.moved()), p.planManagers(e, o)); err != nil {
+	if err := errors.Join(p.chooseForSnapshot(), p.planManagers(e, o)); err != nil {
 		return err
 	}
 	p.warnLost(o)
 	p.warnLabels()
+	p.warnOtherHost()
 	p.Warnings = append(p.Warnings, e.Snapshot.Notes...)
 	p.warnNotHere(p.Address)
 	p.warnOtherDir()
@@ -65,6 +70,8 @@ func (p *Plan) setAddresses(o PlanOptions) (err error) {
 			}
 		case p.Situation == AllLost && p.moved():
 			m.Addr = ""
+		case p.Evidence.isOtherVoter() && o.Advertise != "" && p.doubtAddress(*m) != "": // the others may have moved without this host
+			m.Addr = ""
 		}
 	}
 	if left > 0 {
@@ -80,7 +87,7 @@ func refuseAllLost(e *Evidence, o PlanOptions) error {
 	if e.Removed {
 		return fmt.Errorf("%s: %w", e.Hostname, ErrNotVoter)
 	}
-	return cmp.Or(refuseTwice(e.Managers), refuseRunning(e), refuseNewer(e, o))
+	return cmp.Or(refuseTwice(e.Managers), refuseRunning(e), refuseDuplicate(e), refuseNewer(e, o))
 }
 
 // refuseDaemon refuses a host that is in another swarm, or in this one with a leader.
@@ -105,8 +112,7 @@ func refuseDir(e *Evidence, o PlanOptions) error {
 	return fmt.Errorf("%s is of the swarm %s, the snapshot of the swarm %s: %w", e.Dir, id, e.Contents.ClusterID, ErrOtherSwarm)
 }
 
-// refuseRunning refuses if a majority of the old managers answers, or the manager that
-// this host would replace.
+// refuseRunning refuses if a majority of the old managers answers.
 func refuseRunning(e *Evidence) error {
 	peers := append([]Peer{e.Snapshot.Manager}, e.Peers...)
 	var alive []string
@@ -118,9 +124,6 @@ func refuseRunning(e *Evidence) error {
 	if len(alive) >= e.majority() {
 		return fmt.Errorf("%w: %s; needed are %d of %d", ErrQuorumAlive, strings.Join(alive, ", "), e.majority(), len(peers))
 	}
-	if self := peers[0]; self.Alive {
-		return fmt.Errorf("%w: %s at %s runs; two nodes cannot be one: stop it", ErrRevivable, self.Hostname, self.Addr)
-	}
 	return nil
 }
 
@@ -129,6 +132,7 @@ func refuseNewer(e *Evidence, o PlanOptions) error {
 	c, own := e.Contents, e.Snapshot.Local
 	ours := own != nil && (own.ClusterID == "" || own.ClusterID == c.ClusterID)
 	given := slices.Contains(o.Behind, e.thisHost()) || own != nil && slices.Contains(o.Behind, own.NodeID)
+	given = given || e.isOtherVoter() && slices.Contains(o.Behind, e.Hostname) // a stopped daemon reports no host name
 	if ours && !given && (own.Term > c.Term || own.Term == c.Term && own.Index > c.Index) {
 		return fmt.Errorf("%w: %s on %s, node %s, ends at index %d of term %d, the snapshot at index %d of term %d: recover from that, without a snapshot",
 			ErrBehind, e.Dir, e.thisHost(), own.NodeID, own.Index, own.Term, c.Index, c.Term)

@@ -26,12 +26,19 @@ func (r *run) prepareDir(src, dst string) error {
 		return r.prepareRewind(src, dst, verified)
 	}
 	c, planned := verified.Contents, p.Evidence.Contents
-	if c.Index != planned.Index || c.Term != planned.Term || c.NodeID != planned.NodeID {
+	if c.Index != planned.Index || c.Term != planned.Term || c.NodeID != p.Evidence.sourceNodeID() {
 		return ErrEvidenceChanged
 	}
 	dir := nodedir.Recovered{
 		Source: os.DirFS(src), Proof: verified, Address: p.Address, HostAddrs: p.Evidence.Addrs,
-		NewHost: p.Situation == AllLost, DiscardTail: p.DiscardTail, Repairs: swarmstate.Repairs{Guards: p.guards()},
+		NewHost: p.Situation == AllLost, DiscardTail: p.DiscardTail,
+		Repairs: swarmstate.Repairs{Guards: p.guards(), Relabel: p.Evidence.relabeling()},
+	}
+	if p.Evidence.isOtherVoter() {
+		dir.NodeID = planned.NodeID
+		if hasCertificateOf(p.Evidence.Dir, planned.NodeID) {
+			dir.Settings = os.DirFS(p.Evidence.Dir)
+		}
 	}
 	for _, w := range p.Evidence.Demoted {
 		dir.Repairs.Demoted = append(dir.Repairs.Demoted, w.NodeID)

@@ -11,6 +11,10 @@ import (
 
 // answering returns the other voters of the log that answer on their ports now.
 func (e *Evidence) answering(ctx context.Context, p Prober) []Peer {
+	return slices.DeleteFunc(e.probeAgain(ctx, p), func(p Peer) bool { return !p.Alive })
+}
+
+func (e *Evidence) probeAgain(ctx context.Context, p Prober) []Peer {
 	now := Evidence{Contents: e.Contents}
 	var addrs []string
 	for _, peer := range e.Elsewhere() {
@@ -21,7 +25,7 @@ func (e *Evidence) answering(ctx context.Context, p Prober) []Peer {
 		now.Peers[i].setAnswer(a, e.Contents.ClusterID)
 	}
 	now.resolveReplaced()
-	return slices.DeleteFunc(now.Peers, func(p Peer) bool { return !p.Alive })
+	return now.Peers
 }
 
 // answerTimeout bounds how long to wait for a manager that answered when the plan was made.
@@ -71,11 +75,13 @@ func (r *run) refuseReturned(ctx context.Context) error {
 		needed-- // this one makes up the majority
 	}
 	var names []string
-	for _, p := range e.answering(ctx, r.o.Gather.Prober) {
-		if e.Snapshot != nil && p.NodeID == e.Contents.NodeID {
-			return fmt.Errorf("%w: %s answers again, and two nodes cannot be one: stop it", ErrRevivable, p.Hostname)
+	for _, p := range e.probeAgain(ctx, r.o.Gather.Prober) {
+		if self := e.Contents.NodeID; e.Snapshot != nil && (p.Alive && p.NodeID == self || p.AnswersAs == self) {
+			return fmt.Errorf("%w: %s answers again, and two nodes cannot be one: stop it at %s", ErrRevivable, e.Hostname, p.Addr)
 		}
-		names = append(names, p.Hostname)
+		if p.Alive {
+			names = append(names, p.Hostname)
+		}
 	}
 	if len(names) == 0 || len(names) < needed {
 		return nil

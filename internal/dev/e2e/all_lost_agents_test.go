@@ -59,3 +59,35 @@ func allLostByAgents(t *testing.T, c swarmCase) {
 		f.Errorf("m1 and m3 are to be held:\n%s", &run.said)
 	}
 }
+
+// TestAllLostOnOtherManagerByAgents restores a snapshot of m1 on m2, which has lost its disk. The
+// agents of m1 and m3 release their daemons only to the node that asked them for the hold.
+func TestAllLostOnOtherManagerByAgents(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	onSwarms(t, installedFirst(t), autolockOnly, func(t *testing.T, c swarmCase) { // the key verifies the snapshot
+		f := newFixture(t, c.lab(3, 0))
+		a, id, others := f.agents(), f.nodeID("m2"), f.others("m2")
+		a.configure("  []\n")
+		a.startAgent(a.managers()...)
+		a.awaitAgents()
+		f.backup("m1", "--mode", "hot")
+		f.cutPort(f.managers()...)
+		f.renew("m2")
+		for _, name := range others {
+			f.waitFor(name+" has no leader", func() bool { return !f.hasLeader(name) })
+		}
+
+		flags := slices.Concat(f.snapshotFlags(), f.managerFlags(others), []string{"--behind", "m1,m3"})
+		var plan planJSON
+		f.decode(f.on("m2", append([]string{"recover", "plan", "-o", "json"}, flags...)...), &plan)
+		run := f.begin("m2", append([]string{"recover", "run", "--confirm", plan.Token}, flags...)...)
+		f.poll(20*time.Millisecond, "both are held", func() bool { return f.isHeld("m1") && f.isHeld("m3") })
+		(&heldSwarm{agents: a}).heal()
+		run.wantFinished()
+
+		f.wantManagers("m2")
+		if now := f.nodeID("m2"); now != id || f.isHeld("m1") || f.isHeld("m3") {
+			f.Errorf("m2 was node %s and is %s, or a daemon is still held:\n%s", id, now, &run.said)
+		}
+	})
+}

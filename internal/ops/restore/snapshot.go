@@ -1,19 +1,23 @@
 package restore
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io/fs"
 	"log/slog"
+	"os"
 
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // snapshotSource returns a source that fetches the snapshot on first use.
 func (t *Target) snapshotSource(ref host.SnapshotRef) *recovery.SnapshotSource {
-	source := &recovery.SnapshotSource{Addrs: t.gather.Addrs}
+	source := &recovery.SnapshotSource{Addrs: t.gather.Addrs, Recognize: !resumesAsSnapshotManager(t.host.Config.StateDir)}
+	source.Hostname, _ = os.Hostname()
 	source.Open = func(ctx context.Context) (*snapshot.Manifest, recovery.OpenedSnapshot, error) {
 		if t.snapshot == nil {
 			opened, err := t.fetch(ctx, ref)
@@ -25,6 +29,17 @@ func (t *Target) snapshotSource(ref host.SnapshotRef) *recovery.SnapshotSource {
 		return t.snapshot.Manifest, t.snapshot, nil
 	}
 	return source
+}
+
+// resumesAsSnapshotManager reports whether an unfinished recovery makes this host the snapshot's
+// manager. Earlier releases did that on every host, and their tokens must stay valid.
+func resumesAsSnapshotManager(stateDir string) bool {
+	j, err := recovery.OpenJournal(stateDir)
+	if err != nil || !j.Finished.IsZero() || j.Undo != nil {
+		return false
+	}
+	s := j.Plan.Evidence.Snapshot
+	return s != nil && !s.Here && s.TakenFrom == nil && s.OtherHost == nil
 }
 
 // fetch opens the snapshot as a directory that holds the shipped entries too.
@@ -49,10 +64,35 @@ func (t *Target) fetch(ctx context.Context, ref host.SnapshotRef) (*host.OpenedS
 	return opened, nil
 }
 
-// snapshotFiles returns nil until the snapshot is open.
+// snapshotFiles returns the snapshot with the certificate of the node that this host becomes.
+// It returns nil until the snapshot is open.
 func (t *Target) snapshotFiles() fs.FS {
 	if t.snapshot == nil {
 		return nil
 	}
+	if cert := t.gather.Snapshot.Certificate; cert != nil {
+		return withCertificate{t.snapshot, cert}
+	}
 	return t.snapshot
 }
+
+// withCertificate is a swarm directory with another node certificate.
+type withCertificate struct {
+	dir  fs.FS
+	cert []byte
+}
+
+func (w withCertificate) Open(name string) (fs.File, error) {
+	file, err := w.dir.Open(name)
+	if err != nil || name != nodecert.CertFile {
+		return file, err
+	}
+	return replacedFile{file, bytes.NewReader(w.cert)}, nil
+}
+
+type replacedFile struct {
+	fs.File
+	content *bytes.Reader
+}
+
+func (f replacedFile) Read(p []byte) (int, error) { return f.content.Read(p) }

@@ -20,6 +20,10 @@ type Recovered struct {
 	// Source is the old directory. Proof holds its log and keys.
 	Source fs.FS
 	Proof  *snapshot.VerifiedDir
+	// NodeID, if set, is another voter of the log that the manager becomes. Settings, if set,
+	// is the directory with that voter's own settings. Both are for WriteRebuilt only.
+	NodeID   string
+	Settings fs.FS
 	// Address is the manager's address from now on.
 	Address string
 	// HostAddrs are the addresses of its host, if they are known.
@@ -149,17 +153,27 @@ func (r Recovered) fillRebuilt(dst string) error {
 	if err != nil {
 		return err
 	}
+	self := r.Proof.Log.Self()
+	settings, settingsAddr := r.Source, self.Addr
+	if r.NodeID != "" {
+		if self, err = r.becomeOtherVoter(dst, state); err != nil {
+			return err
+		}
+		r.Repairs.Rekey = r.NodeID
+	}
+	if r.Settings != nil {
+		settings, settingsAddr = r.Settings, self.Addr
+	}
 	if err := r.Repairs.Apply(state); err != nil {
 		return err
 	}
 	rebuilt := *state
 	rebuilt.Index, rebuilt.HighestTerm = max(state.Index, r.Index), max(state.HighestTerm, r.Term)
-	self := r.Proof.Log.Self()
 	self.Addr = r.Address
 	if err := raftlog.WriteRebuilt(dst, &rebuilt, self, r.Proof.NodeKey.DEKs()); err != nil {
 		return err
 	}
-	return copySettings(r.Source, dst, r.Proof.Contents.Address, r.Address, r.HostAddrs...)
+	return copySettings(settings, dst, settingsAddr, r.Address, r.HostAddrs...)
 }
 
 // WriteSingleVoter writes the directory of a manager to dst with itself as the only member,

@@ -2,8 +2,10 @@ package swarmstate
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/moby/swarmkit/v2/api"
 
@@ -18,6 +20,30 @@ type Repairs struct {
 	Demoted []string
 	// Guards hold services before the scheduler runs.
 	Guards []workload.Guard
+	// Rekey is the ID of a node that is told to get a new key and certificate, as in a rotation
+	// of the CA. A certificate that is due for renewal would do that too, but the engine then
+	// retries without a pause until it has loaded its log (swarmkit ca/renewer.go).
+	Rekey   string
+	Relabel Relabel
+}
+
+// Relabel gives a node the labels and the availability of the node From, or those of a new node
+// if From is empty. The data labels of holds stay where they are.
+type Relabel struct{ NodeID, From string }
+
+func relabel(n, from *api.Node) {
+	labels := map[string]string{}
+	for name, value := range from.Spec.Annotations.Labels {
+		if !strings.HasPrefix(name, workload.DataLabelPrefix) {
+			labels[name] = value
+		}
+	}
+	for name, value := range n.Spec.Annotations.Labels {
+		if strings.HasPrefix(name, workload.DataLabelPrefix) {
+			labels[name] = value
+		}
+	}
+	n.Spec.Annotations.Labels, n.Spec.Availability = labels, from.Spec.Availability
 }
 
 // Actions returns the changes to the state. index is the raft index that changed objects get.
@@ -32,8 +58,12 @@ func (r Repairs) Actions(st *raftlog.State, index uint64) ([]raftlog.Action, err
 	if len(r.Guards) > 0 {
 		objects = slices.Concat(objects, st.OfKind(raftlog.KindService), st.OfKind(raftlog.KindTask))
 	}
+	from, err := st.Node(r.Relabel.From)
+	if err != nil {
+		return nil, err
+	}
 	for _, o := range objects {
-		changed, err := o.Edit(index, func(value api.StoreObject) { r.edit(value, holds) })
+		changed, err := o.Edit(index, func(value api.StoreObject) { r.edit(value, holds, from) })
 		if err != nil {
 			return nil, err
 		}
@@ -44,11 +74,17 @@ func (r Repairs) Actions(st *raftlog.State, index uint64) ([]raftlog.Action, err
 	return changes, nil
 }
 
-func (r Repairs) edit(value api.StoreObject, holds holds) {
+func (r Repairs) edit(value api.StoreObject, holds holds, labelsFrom *api.Node) {
 	switch v := value.(type) {
 	case *api.Node:
 		if slices.Contains(r.Demoted, v.ID) {
 			v.Role, v.Spec.DesiredRole = api.NodeRoleManager, api.NodeRoleManager
+		}
+		if v.ID == r.Rekey {
+			v.Certificate.Status.State = api.IssuanceStateRotate
+		}
+		if v.ID == r.Relabel.NodeID {
+			relabel(v, cmp.Or(labelsFrom, &api.Node{}))
 		}
 		holds.node(v)
 	case *api.Service:

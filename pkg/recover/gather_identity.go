@@ -1,0 +1,150 @@
+package recover
+
+import (
+	"fmt"
+	"io/fs"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/moby/swarmkit/v2/api"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
+	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
+	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
+	"github.com/swarmdr/swarmdr/pkg/recover/internal/swarmstate"
+)
+
+// OtherHost describes a host that gets the node ID of the snapshot's manager although it is
+// known to be another host. It does not get that manager's labels and availability.
+type OtherHost struct {
+	// NodeID and Hostname are those of the voter that this host was, and Reason says why it
+	// cannot keep that ID. All three are empty for a new host.
+	NodeID   string `json:"node_id,omitempty"`
+	Hostname string `json:"hostname,omitempty"`
+	Reason   string `json:"reason,omitempty"`
+	// ManagerLabels are the names of the labels that the snapshot's manager had, and
+	// ManagerAvailability is the availability that it had.
+	ManagerLabels       []string `json:"manager_labels,omitempty"`
+	ManagerAvailability string   `json:"manager_availability"`
+	// Pinned lists, by node ID, the services whose constraints name one of the two nodes.
+	Pinned map[string][]string `json:"pinned,omitempty"`
+}
+
+// identifyHost decides which node of the snapshot this host becomes.
+func (e *Evidence) identifyHost(o GatherOptions, opened fs.FS) error {
+	s, addrs := e.Snapshot, slices.Clone(o.Snapshot.Addrs)
+	advertised, _ := hostport.Parse(o.Advertise, s.Manager.Addr) // NewPlan reports the error
+	if at, err := netip.ParseAddrPort(advertised); err == nil {  // behind NAT no interface has that address
+		addrs = append(addrs, at.Addr())
+	}
+	if !o.Snapshot.Recognize || s.Here || isHere(s.Manager.Addr, addrs) {
+		return nil
+	}
+	voter, by := e.recognize(o, addrs)
+	switch {
+	case voter.NodeID == s.Manager.NodeID:
+		return nil
+	case by == "" && namesManager(o.Managers, s.Manager):
+		return e.relabel(&OtherHost{})
+	case by == "":
+		return nil
+	}
+	name := e.hostname(voter.NodeID)
+	cert, err := nodedir.CertificateAs(opened, e.state, voter.NodeID)
+	if err != nil {
+		return e.relabel(&OtherHost{NodeID: voter.NodeID, Hostname: name, Reason: err.Error()})
+	}
+	o.Snapshot.Certificate = cert
+	from := s.Manager
+	s.TakenFrom, s.RecognizedBy = &from, by
+	s.Manager, s.Here = Peer{NodeID: voter.NodeID, Hostname: name, Addr: voter.Addr}, isHere(voter.Addr, o.Snapshot.Addrs)
+	e.Contents.NodeID, e.Contents.RaftID, e.Contents.Address = voter.NodeID, fmt.Sprintf("%x", voter.RaftID), voter.Addr
+	e.Hostname = name
+	return e.readCertificates(opened)
+}
+
+// recognize returns the voter that this host was, and what shows that. The certificate comes
+// first, because it is on the same disk as the volumes. It asks no daemon: a run that was
+// interrupted with dockerd stopped must arrive at the same token.
+func (e *Evidence) recognize(o GatherOptions, addrs []netip.Addr) (voter raftlog.Member, by string) {
+	for _, sign := range []struct {
+		name    string
+		matches func(raftlog.Member) bool
+	}{
+		{"node certificate", func(m raftlog.Member) bool { return hasCertificateOf(e.Dir, m.NodeID) }},
+		{"address", func(m raftlog.Member) bool { return isHere(m.Addr, addrs) }},
+		{"host name", func(m raftlog.Member) bool { return e.hostname(m.NodeID) == o.Snapshot.Hostname }},
+	} {
+		found := slices.DeleteFunc(slices.Clone(e.state.Members), func(m raftlog.Member) bool { return !sign.matches(m) })
+		if len(found) != 1 {
+			continue
+		}
+		id := found[0].NodeID
+		if e.staysManager(id) && !namesManager(o.Managers, Peer{NodeID: id, Hostname: e.hostname(id)}) {
+			return found[0], sign.name
+		}
+	}
+	return raftlog.Member{}, ""
+}
+
+func hasCertificateOf(dir, nodeID string) bool {
+	leaf, err := nodedir.ReadLeaf(os.DirFS(dir))
+	return err == nil && leaf.Subject.CommonName == nodeID
+}
+
+// staysManager is false for a voter that is being demoted.
+func (e *Evidence) staysManager(nodeID string) bool {
+	n, err := e.state.Node(nodeID)
+	return err == nil && n != nil && n.Role == api.NodeRoleManager && n.Spec.DesiredRole == api.NodeRoleManager
+}
+
+// namesManager reports whether the operator says that the manager is on another host.
+func namesManager(named []NamedDaemon, p Peer) bool {
+	return slices.ContainsFunc(named, func(d NamedDaemon) bool { return p.hasName(d.Name) })
+}
+
+// relabel records that this host is another one than the snapshot's. It also changes the labels
+// in the state, so that the plan judges the services by the labels that they will find.
+func (e *Evidence) relabel(h *OtherHost) error {
+	self := e.Contents.NodeID
+	node, err := e.state.Node(self)
+	if err != nil || node == nil {
+		return err
+	}
+	swarm, err := workload.Decode(nil, e.state.OfKind(raftlog.KindService), nil)
+	if err != nil {
+		return err
+	}
+	h.ManagerAvailability, h.Pinned = availability(node), map[string][]string{}
+	h.ManagerLabels = slices.DeleteFunc(e.labels(self), func(name string) bool { return strings.HasPrefix(name, workload.DataLabelPrefix) })
+	for _, s := range swarm.Services {
+		for _, id := range []string{self, h.NodeID} {
+			if id != "" && slices.ContainsFunc(s.Constraints, func(c string) bool { return strings.Contains(strings.ToLower(c), id) }) {
+				h.Pinned[id] = append(h.Pinned[id], s.Name)
+			}
+		}
+	}
+	e.Snapshot.OtherHost = h
+	return swarmstate.Repairs{Relabel: e.relabeling()}.Apply(e.state)
+}
+
+func (e *Evidence) relabeling() swarmstate.Relabel {
+	if e.Snapshot == nil || e.Snapshot.OtherHost == nil {
+		return swarmstate.Relabel{}
+	}
+	return swarmstate.Relabel{NodeID: e.Contents.NodeID, From: e.Snapshot.OtherHost.NodeID}
+}
+
+// isOtherVoter reports whether this host becomes another voter than the snapshot's manager.
+func (e *Evidence) isOtherVoter() bool { return e.Snapshot != nil && e.Snapshot.TakenFrom != nil }
+
+// sourceNodeID returns the node whose directory the recovery starts from.
+func (e *Evidence) sourceNodeID() string {
+	if e.isOtherVoter() {
+		return e.Snapshot.TakenFrom.NodeID
+	}
+	return e.Contents.NodeID
+}
