@@ -44,6 +44,8 @@ well() { # one more manager may fail
 quorum() { # a slow disk is worth a warning: exit code 1
 	show on "$1" swarmdr quorum || [ $? = 1 ]
 }
+running() { [ "$(on "$1" docker service ls --format '{{.Replicas}}' | sort -u | tr '\n' ' ')" = "1/1 3/3 " ]; }
+table() { printf '%s/orders' "$(on "$1" docker volume inspect --format '{{.Mountpoint}}' dbdata)"; }
 objects() { # ids and names of all that the swarm holds
 	on "$1" docker service ls -q | sort
 	on "$1" docker secret ls -q | sort
@@ -54,22 +56,25 @@ objects() { # ids and names of all that the swarm holds
 bold "1. A swarm: three managers with autolock, and a worker, each a real dockerd"
 lab up --managers 3 --workers 1 --autolock 2>&1 | indent
 
-bold "2. It has work to do: networks, configs, secrets, services with running tasks"
+bold "2. It has work to do: networks, configs, secrets, services, and a volume with data"
 {
 	on m1 docker network create -d overlay front
 	on m1 docker network create -d overlay back
 	printf 'workers=4\n' | on m1 docker config create app.conf -
 	for s in db-password api-token tls-key; do head -c 32 /dev/urandom | on m1 docker secret create "$s" -; done
 	on m1 docker service create -d --no-resolve-image --name web --network front --secret api-token --config app.conf --replicas 3 swarmdr/task:1
-	on m1 docker service create -d --no-resolve-image --name db --network back --secret db-password --constraint node.role==worker swarmdr/task:1
+	on m1 docker service create -d --no-resolve-image --name queue --network back --constraint node.role==worker swarmdr/task:1
+	on m1 docker service create -d --no-resolve-image --name db --network back --secret db-password --mount src=dbdata,dst=/data --constraint node.hostname==m3 swarmdr/task:1
 } >/dev/null
 for _ in $(seq 100); do
-	running=$(on m1 docker service ls --format '{{.Replicas}}' | tr '\n' ' ')
-	[ "$running" = "3/3 1/1 " ] || [ "$running" = "1/1 3/3 " ] && break
+	running m1 && break
 	sleep 0.3
 done
+on m1 docker service update -d --no-resolve-image --constraint-rm node.hostname==m3 db >/dev/null
+echo "42 orders" >"$(table m3)"
 show on m1 docker service ls --format 'table {{.Name}}\t{{.Mode}}\t{{.Replicas}}'
-[ "$(on m1 docker service ls --format '{{.Replicas}}' | sort -u | tr '\n' ' ')" = "1/1 3/3 " ] || die "the services do not run"
+running m1 || die "the services do not run"
+say "db has written \"42 orders\" to its volume on m3; nothing pins it to that node"
 well m1
 quorum m1
 
@@ -85,7 +90,7 @@ now=$(on m1 swarmdr quorum) || true
 [[ $now == *" 3 reachable"* ]] || die "the backup cost a manager: $now"
 ok "three of three managers are well after it"
 
-bold "4. One more write is acknowledged, then two of three managers are lost with their disks"
+bold "4. One more write is acknowledged, then two of three managers fail and lose their swarm directories"
 survivor=$(on m1 docker node ls --format '{{.Hostname}} {{.ManagerStatus}}' | awk '$2 == "Leader" { print $1 }')
 lost=$(printf 'm1\nm2\nm3\n' | grep -v "$survivor")
 before=$(objects "$survivor")
@@ -109,7 +114,7 @@ show on "$survivor" swarmdr recover plan "${flags[@]}"
 token=$(on "$survivor" swarmdr recover plan "${flags[@]}" -o json | sed -n 's/.*"token": "\(.*\)".*/\1/p')
 [ -n "$token" ] || die "no token"
 
-bold "7. New machines for the lost managers; then the plan is carried out"
+bold "7. The two hosts are started; then the plan is carried out"
 lab start $lost 2>&1 | indent
 show on "$survivor" swarmdr recover run --confirm "$token" "${flags[@]}"
 
@@ -125,11 +130,10 @@ ok "autolock is on, with the same unlock key"
 ok "the $(printf '%s\n' "$containers" | wc -l) containers on the worker never stopped"
 for m in $lost; do on "$m" docker node ls >/dev/null || die "$m does not serve"; done
 ok "each manager serves the API"
-for _ in $(seq 200); do
-	[ "$(on "$survivor" docker service ls --format '{{.Replicas}}' | sort -u | tr '\n' ' ')" = "1/1 3/3 " ] && break
-	sleep 0.3
-done
-[ "$(on "$survivor" docker service ls --format '{{.Replicas}}' | sort -u | tr '\n' ' ')" = "1/1 3/3 " ] || die "the services do not run"
+running "$survivor" || die "the services do not run"
 ok "the services run with all their replicas"
+node=$(on "$survivor" docker service ps --filter desired-state=running --format '{{.Node}}' db)
+[ "$(cat "$(table "$node")")" = "42 orders" ] || die "db runs on $node without its data"
+ok "db runs on $node, and its volume has the 42 orders"
 
 bold "The swarm is whole again. ($SECONDS s)"

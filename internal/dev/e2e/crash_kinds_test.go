@@ -29,6 +29,7 @@ func struck() map[string][]recovery.StepKind {
 		"all lost, rebuild":                     with(recovery.StepFetch, recovery.StepClean),
 		"manager broken":                        append(slices.Clone(anew), recovery.StepAside, recovery.StepStart),
 		"manager broken, mended from elsewhere": append(slices.Clone(anew), recovery.StepLeave),
+		"manager replaced, with data":           {recovery.StepHoldServices, recovery.StepFindData, recovery.StepServices},
 		"ghosts":                                {recovery.StepDemote, recovery.StepRemoveNode, recovery.StepPromote, recovery.StepVerifyRepair},
 		"rewind":                                {recovery.StepStop, recovery.StepPrepare, recovery.StepLeaveForRewind, recovery.StepSwap, recovery.StepRejoin, recovery.StepVerify},
 		"all lost, moved":                       with(recovery.StepFetch, recovery.StepClean),

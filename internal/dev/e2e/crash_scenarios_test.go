@@ -33,6 +33,7 @@ var scenarios = []scenario{
 	{"all lost, rebuild", lab.Options{Managers: 3, Workers: 1}, losingAll("rebuild")},
 	{"manager broken", lab.Options{Managers: 3, Autolock: true}, breaking},
 	{"manager broken, mended from elsewhere", lab.Options{Managers: 3, Autolock: true}, breakingElsewhere},
+	{"manager replaced, with data", lab.Options{Managers: 3}, replacingWithData},
 	{"ghosts", lab.Options{Managers: 3, Workers: 1}, haunting},
 	{"rewind", lab.Options{Managers: 3, Workers: 1, Autolock: true}, rewinding},
 	{"all lost, moved", lab.Options{Managers: 3, Workers: 4, Autolock: true}, losingAllMoved},
