@@ -74,8 +74,9 @@ type Evidence struct {
 	// Hosts says what services need on this host and on the named ones.
 	Hosts []HostNeeds `json:"hosts,omitempty"`
 
-	services *workload.Model // nil if there are none, or they are not protected
-	rewound  *raftlog.State  // only during Gather
+	services    *workload.Model // nil if there are none, or they are not protected
+	servicesErr error           // why they cannot be protected
+	rewound     *raftlog.State  // only during Gather
 
 	state  *raftlog.State
 	hangs  bool   // the daemon runs and does not answer

@@ -38,10 +38,11 @@ func (h HostNeeds) hasData(data []workload.Data) bool {
 // they need on this host and on the named ones.
 func (e *Evidence) gatherServices(ctx context.Context, o GatherOptions) error {
 	swarm, err := e.readWorkloads(ctx, o)
-	if err != nil {
+	if err != nil && e.Serving != nil {
 		return fmt.Errorf("read the services: %w", err)
 	}
-	if len(swarm.Services) == 0 {
+	// An object that this version cannot decode must not prevent the recovery.
+	if e.servicesErr = err; e.servicesErr != nil || len(swarm.Services) == 0 {
 		return nil
 	}
 	e.services = workload.New(swarm)

@@ -21,6 +21,9 @@ type ServicePlan struct {
 // planServices adds the protection of the services to a plan that is otherwise complete.
 func (p *Plan) planServices() {
 	model := p.Evidence.services
+	if why := p.Evidence.servicesErr; why != nil {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("the run neither holds nor checks the services, so a task may start on an empty volume: %v", why))
+	}
 	if model == nil {
 		return
 	}
@@ -65,7 +68,16 @@ func (p *Plan) removes(id string) bool {
 // disturbs reports whether the tasks of a node may be rescheduled. After a loss of the quorum
 // that holds for workers too, if they are slow to find the managers.
 func (p *Plan) disturbs(id string) bool {
-	return !p.serves() || p.joins(id) || slices.Contains(p.promotedIDs(), id)
+	return !p.serves() || p.joins(id) || p.successorOf(id) != "" || slices.Contains(p.promotedIDs(), id)
+}
+
+// successorOf returns the ID of the node that gets the labels of one that is removed, if any.
+func (p *Plan) successorOf(id string) string {
+	if !p.serves() || !p.removes(id) {
+		return ""
+	}
+	n, _ := p.Evidence.Serving.node(id)
+	return successor(p.Evidence.Serving.Nodes, n).ID
 }
 
 func (p *Plan) hasStep(kind StepKind, target string) bool {
@@ -96,7 +108,7 @@ func (p *Plan) promotions() (changes []workload.Change) {
 func (p *Plan) departures() (changes []workload.Change) {
 	e := &p.Evidence
 	for _, id := range e.services.NodeIDs() {
-		if p.removes(id) {
+		if p.removes(id) && p.successorOf(id) == "" {
 			changes = append(changes, workload.Remove(id))
 		}
 	}

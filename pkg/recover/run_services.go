@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
@@ -94,11 +96,14 @@ func (r *run) findDataOn(ctx context.Context, d ServiceEditor, host inspector, d
 			if home.NodeID != host.nodeID && (host.nodeID != "" || home.Hostname != st.Hostname) {
 				continue
 			}
+			renamed := st.NodeID != home.NodeID && slices.ContainsFunc(home.Data, func(d workload.Data) bool {
+				return strings.Contains(d.Source, home.NodeID) // a template now leads to another volume
+			})
 			var needs []workload.Requirement
 			for _, data := range home.Data {
 				needs = append(needs, workload.Requirement{Service: g.Service, Data: data})
 			}
-			if !host.inspect(ctx, needs).hasData(home.Data) {
+			if renamed || !host.inspect(ctx, needs).hasData(home.Data) {
 				r.o.Progress(fmt.Sprintf("service %s stays held: %s was not found", g.Service, home))
 			} else if err := markPresent(ctx, d, st.NodeID, g.NodeLabel); err != nil {
 				return err
@@ -115,7 +120,10 @@ func (r *run) checkServices(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	before := r.plan().Services.Running
+	before := maps.Collect(maps.All(r.plan().Services.Running))
+	for _, g := range r.plan().guards() { // a task that is still pending at the release could start anywhere
+		before[g.ServiceID] = allTasks
+	}
 	model, short, err := awaitServices(ctx, r.o.Wait, before, true, d.Workloads)
 	if err != nil {
 		return err
@@ -126,12 +134,11 @@ func (r *run) checkServices(ctx context.Context) error {
 	}
 	for _, held := range model.Held() {
 		switch {
-		case !slices.ContainsFunc(r.plan().guards(), func(g workload.Guard) bool { return g.ServiceID == held.ID }):
 		case slices.ContainsFunc(short, func(f workload.Shortfall) bool { return f.ServiceID == held.ID }):
 			if i := slices.IndexFunc(problems, func(p Problem) bool { return p.Service == held.Name }); problems[i].Remedy != held.Remedy {
 				problems[i].Remedy += " The service is held. " + held.Remedy
 			}
-		case len(held.Awaited) > 0:
+		case len(held.Awaited) > 0 || before[held.ID] != allTasks:
 			problems = append(problems, Problem{Service: held.Name, Reason: held.Text, Remedy: held.Remedy})
 		default:
 			if err := unhold(ctx, d, held.ID); err != nil {

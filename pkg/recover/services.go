@@ -65,14 +65,19 @@ func Release(ctx context.Context, d ServiceEditor, service string, o ReleaseOpti
 	if !ok {
 		return errors.Join(fmt.Errorf("%s: %w", service, ErrServiceNotHeld), removeUnusedLabels(ctx, d))
 	}
-	homes, err := o.newHomes(ctx, d, held, swarm.Nodes)
-	if err != nil && !o.Force {
+	moves, err := o.newHomes(held, swarm.Nodes)
+	if err = errors.Join(err, o.checkHere(ctx, d, held, moves, workload.New(swarm))); err != nil && !o.Force {
 		return err
 	}
-	if err := rewriteSpec(ctx, d, held.ID); err != nil {
+	err = d.EditService(ctx, held.ID, func(s *workload.Service) { // also for the reason of rewriteSpec
+		for from, to := range moves {
+			s.MoveHome(from, to)
+		}
+	})
+	if err != nil {
 		return err
 	}
-	for _, id := range homes {
+	for _, id := range slices.AppendSeq(slices.Clone(o.On), maps.Values(moves)) {
 		if err := markPresent(ctx, d, id, held.NodeLabel); err != nil {
 			return err
 		}
@@ -86,29 +91,50 @@ func Release(ctx context.Context, d ServiceEditor, service string, o ReleaseOpti
 	return removeUnusedLabels(ctx, d)
 }
 
-// newHomes returns the IDs of the nodes that get the data label, also with an error.
-func (o ReleaseOptions) newHomes(ctx context.Context, d ServiceEditor, held workload.Held, nodes []workload.Node) ([]string, error) {
-	ids := slices.Clone(o.On)
-	var errs []error
+// newHomes maps the node IDs of the awaited homes to the nodes that replace them, also with an
+// error. The nodes of On replace those that are gone, in their order.
+func (o ReleaseOptions) newHomes(held workload.Held, nodes []workload.Node) (map[string]string, error) {
+	moves, spare := map[string]string{}, slices.Clone(o.On)
+	var gone []workload.Home
 	for _, home := range held.Awaited {
-		n, found := nodeOfHome(nodes, home)
-		switch {
-		case len(o.On) == 1 && len(held.Awaited) == 1:
-			n.ID = o.On[0]
-		case len(o.On) > 0 && !slices.Contains(o.On, n.ID): // which node replaces this one is not known
-			continue
-		case !found:
-			errs = append(errs, fmt.Errorf("%w: service %s had %s, which is not a ready node of the swarm", ErrDataMissing, held.Name, home))
-			continue
-		}
-		ids = append(ids, n.ID)
-		for _, data := range home.Data {
-			if n.ID == o.Self && (inspector{editor: d, local: true}).check(ctx, data) == absent {
-				errs = append(errs, fmt.Errorf("%w: this host does not have %s of service %s", ErrDataMissing, data, held.Name))
-			}
+		if n, found := nodeOfHome(nodes, home); found && (len(o.On) == 0 || slices.Contains(o.On, n.ID)) {
+			moves[home.NodeID] = n.ID
+			spare = slices.DeleteFunc(spare, func(id string) bool { return id == n.ID })
+		} else {
+			gone = append(gone, home)
 		}
 	}
-	return ids, errors.Join(errs...)
+	var errs []error
+	for i, home := range gone {
+		if i < len(spare) {
+			moves[home.NodeID] = spare[i]
+		} else {
+			errs = append(errs, fmt.Errorf("%w: service %s had %s, and no ready node replaces that one", ErrDataMissing, held.Name, home))
+		}
+	}
+	return moves, errors.Join(errs...)
+}
+
+// checkHere looks for the data on this host, if tasks are to start here.
+func (o ReleaseOptions) checkHere(ctx context.Context, d ServiceEditor, held workload.Held, moves map[string]string, model *workload.Model) error {
+	var needed []workload.Data
+	for _, home := range held.Awaited {
+		if to, ok := moves[home.NodeID]; ok && to == o.Self {
+			needed = append(needed, home.Data...)
+		}
+	}
+	if needed == nil && slices.Contains(o.On, o.Self) { // it replaces a node that has the label and is gone
+		g, _ := find(model.Guards(func(workload.Home) bool { return true }, false), func(g workload.Guard) bool { return g.ServiceID == held.ID })
+		if len(g.Present) > 0 {
+			needed = g.Present[0].Data
+		}
+	}
+	for _, data := range needed {
+		if (inspector{editor: d, local: true}).check(ctx, data) != present {
+			return fmt.Errorf("%w: this host does not have %s of service %s", ErrDataMissing, data, held.Name)
+		}
+	}
+	return nil
 }
 
 // nodeOfHome finds a host that may have a new node ID, or the only node of the swarm.
@@ -133,9 +159,11 @@ func rewriteSpec(ctx context.Context, d ServiceEditor, id string) error {
 	return d.EditService(ctx, id, func(*workload.Service) {})
 }
 
+// allTasks is more than any service wants.
+const allTasks = 1 << 30
+
 func awaitAllTasks(ctx context.Context, d ServiceEditor, held workload.Held, timeout time.Duration) error {
-	const all = 1 << 30
-	_, short, err := awaitServices(ctx, timeout, map[string]int{held.ID: all}, false, d.Workloads)
+	_, short, err := awaitServices(ctx, timeout, map[string]int{held.ID: allTasks}, false, d.Workloads)
 	if err != nil || len(short) == 0 {
 		return err
 	}
@@ -144,23 +172,30 @@ func awaitAllTasks(ctx context.Context, d ServiceEditor, held workload.Held, tim
 }
 
 // unhold restores the spec of a service. Tasks whose nodes match its constraints keep running.
-// It takes two updates, so that `docker service rollback` does not bring the constraint back.
+// The label goes last, so that an interrupted release is still shown, and so that the spec of
+// `docker service rollback` never has the constraint. The third update takes the label out of it.
 func unhold(ctx context.Context, d ServiceEditor, id string) error {
 	if err := d.EditService(ctx, id, (*workload.Service).Unpin); err != nil {
 		return err
 	}
-	return d.EditService(ctx, id, func(s *workload.Service) { delete(s.Labels, workload.HeldLabel) })
+	if err := d.EditService(ctx, id, func(s *workload.Service) { delete(s.Labels, workload.HeldLabel) }); err != nil {
+		return err
+	}
+	return rewriteSpec(ctx, d, id)
 }
 
-// removeUnusedLabels removes the data labels of services that are no longer held.
+// removeUnusedLabels removes the data labels that no constraint names.
 func removeUnusedLabels(ctx context.Context, d ServiceEditor) error {
 	swarm, err := d.Workloads(ctx)
 	if err != nil {
 		return err
 	}
 	used := map[string]bool{}
-	for _, h := range workload.New(swarm).Held() {
-		used[h.NodeLabel] = true
+	for _, s := range swarm.Services {
+		for _, c := range s.Constraints {
+			label, _, _ := strings.Cut(strings.TrimPrefix(c, "node.labels."), "==")
+			used[label] = true
+		}
 	}
 	unused := func(key, _ string) bool { return strings.HasPrefix(key, workload.DataLabelPrefix) && !used[key] }
 	for _, n := range swarm.Nodes {
@@ -214,7 +249,7 @@ func awaitServices(ctx context.Context, timeout time.Duration, expected map[stri
 		}
 		return steady.exceeds(settled, steadyPeriod) || time.Since(progress) > limit, nil
 	})
-	if model == nil {
+	if model == nil || readErr != nil && len(short) == 0 {
 		return nil, nil, cmp.Or(readErr, err)
 	}
 	return model, short, ignoreTimeout(err)

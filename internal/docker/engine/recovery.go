@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"strings"
 	"syscall"
@@ -13,6 +14,7 @@ import (
 	"github.com/moby/moby/api/types/swarm"
 
 	"github.com/swarmdr/swarmdr/internal/docker/probe"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -194,7 +196,16 @@ func (d Daemon) RemoveNode(ctx context.Context, id string) error {
 // DressNode implements recovery.Survivor.
 func (d Daemon) DressNode(ctx context.Context, id string, labels map[string]string, availability string) error {
 	return d.Client.UpdateNode(ctx, id, func(spec *swarm.NodeSpec) {
-		spec.Labels, spec.Availability = labels, swarm.NodeAvailability(availability)
+		// The data labels of held services describe one disk, so they never come from another node.
+		isDataLabel := func(key, _ string) bool { return strings.HasPrefix(key, workload.DataLabelPrefix) }
+		merged := maps.Collect(maps.All(labels))
+		maps.DeleteFunc(merged, isDataLabel)
+		for key, value := range spec.Labels {
+			if isDataLabel(key, value) {
+				merged[key] = value
+			}
+		}
+		spec.Labels, spec.Availability = merged, swarm.NodeAvailability(availability)
 	})
 }
 
