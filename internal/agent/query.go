@@ -20,6 +20,7 @@ const (
 	topicChanges = "changes" // the latest changes in the log
 	topicRoots   = "roots"   // the CA certificates in the log
 	topicVoters  = "voters"  // the voters in the log
+	topicRestart = "restart" // no question: it restarts a dockerd without overlay networks
 	// TopicRuns asks for the problems in the command lines of schedules. The command line
 	// interface answers it, not Query.
 	TopicRuns = "runs"
@@ -66,6 +67,8 @@ func Query(ctx context.Context, h *host.Host, topic string) (Observed, error) {
 		return queryRoots(ctx, h)
 	case topicVoters:
 		return queryVoters(ctx, h)
+	case topicRestart:
+		return Observed{}, restartForOverlay(ctx, h)
 	}
 	return Observed{}, host.Usagef("unknown topic %q", topic)
 }

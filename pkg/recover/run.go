@@ -12,7 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/fault"
 )
 
-// RunOptions are the means to carry out a plan. Only Progress and Lease may be nil.
+// RunOptions are the means to carry out a plan. Only Progress, Lease and Overlay may be nil.
 type RunOptions struct {
 	Gather   GatherOptions
 	Plan     PlanOptions
@@ -21,6 +21,9 @@ type RunOptions struct {
 	// Lease is held while managers of a serving swarm are repaired, and while the leader
 	// of a recovered one is stopped.
 	Lease Lease
+	// Overlay checks the overlay networks of the recovered managers, if Gather.ProtectServices is
+	// set.
+	Overlay Overlay
 	// Wait bounds how long Run waits for one manager.
 	Wait     time.Duration
 	Progress func(text string)

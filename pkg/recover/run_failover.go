@@ -19,7 +19,10 @@ func (r *run) verifyFailover(ctx context.Context) error {
 			return err
 		}
 	}
-	return r.withLease(ctx, d, r.stopLeaderIfSafe)
+	if err := r.withLease(ctx, d, r.stopLeaderIfSafe); err != nil || !r.journal.LeaderStopped {
+		return err
+	}
+	return r.verifyOverlays(ctx) // the daemon may have come back without them
 }
 
 // stopLeaderIfSafe first checks that enough managers are reachable.
@@ -96,7 +99,7 @@ func (r *run) awaitSurvivorReady(ctx context.Context) error {
 		return err
 	}
 	d := r.o.Gather.Survivor
-	return poll(ctx, leaderTimeout, "the survivor is Reachable and Ready", func() (bool, error) {
+	return poll(ctx, leaderTimeout+r.loadTimeout(), "the survivor is Reachable and Ready", func() (bool, error) {
 		st, err := d.Status(ctx)
 		if err != nil {
 			return false, nil //nolint:nilerr // it may not be up yet

@@ -164,7 +164,9 @@ func (r *run) finish(ctx context.Context) (err error) {
 	if r.journal.Finished.IsZero() {
 		err = r.runPlan(ctx)
 	} else if len(r.journal.Problems) > 0 && r.plan().Services != nil {
-		err = r.checkServices(ctx)
+		if err = r.verifyOverlays(ctx); err == nil {
+			err = r.checkServices(ctx)
+		}
 	}
 	if err == nil && len(r.journal.Problems) > 0 {
 		err = fmt.Errorf("the managers are back, but %w", ErrServicesDown)

@@ -38,7 +38,10 @@ func (r *run) verifyRepair(ctx context.Context) error {
 		return fmt.Errorf("write a config: %w", err)
 	}
 	r.o.Progress(s.tally().String() + ", and a write is accepted")
-	return manager.RemoveProofs(ctx)
+	if err := manager.RemoveProofs(ctx); err != nil {
+		return err
+	}
+	return r.verifyOverlays(ctx)
 }
 
 func (r *run) verifyDir(ctx context.Context, b Broken, manager Survivor) error {

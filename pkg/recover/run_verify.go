@@ -31,8 +31,8 @@ func (r *run) verify(ctx context.Context) error {
 	if err := r.verifyWrite(ctx); err != nil {
 		return err
 	}
-	if r.plan().Services != nil { // the last step looks at them
-		return nil
+	if r.plan().Services != nil { // the last step looks at the tasks
+		return r.verifyOverlays(ctx)
 	}
 	return r.awaitTasks(ctx)
 }

@@ -24,7 +24,7 @@ type route struct {
 
 // peers handles the requests of other agents.
 func (a *api) peers() http.Handler {
-	return a.router(slices.Concat(a.sharedRoutes(), a.holdRoutes(), a.settingsRoutes(), a.unlockRoutes()), nil)
+	return a.router(slices.Concat(a.sharedRoutes(), a.holdRoutes(), a.restartRoutes(), a.settingsRoutes(), a.unlockRoutes()), nil)
 }
 
 // local handles the requests of this machine.

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/probe"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
@@ -93,7 +94,7 @@ func (o *Outage) mayStop(ctx context.Context) (nodeID string, err error) {
 	if err := checkHost(st); err != nil {
 		return "", err
 	}
-	if st.NodeAddr != "" && gossips(ctx, st.NodeAddr) {
+	if st.NodeAddr != "" && probe.Gossips(ctx, st.NodeAddr) {
 		o.gossipHost = st.NodeAddr
 	}
 	view, err := settledQuorum(ctx, o.Client)

@@ -172,6 +172,6 @@ func (t *Target) Run(ctx context.Context, o Options, run RunOptions) (*recovery.
 	}
 	return recovery.Run(ctx, run.Token, recovery.RunOptions{
 		Gather: t.gather, Plan: o.Plan, Control: t.outage, StateDir: stateDir, Wait: run.Wait,
-		Lease: swarmLease{run, t.host.LeaseSeenFile()}, Progress: run.Progress,
+		Lease: swarmLease{run, t.host.LeaseSeenFile()}, Overlay: overlay{t}, Progress: run.Progress,
 	})
 }

@@ -1,0 +1,84 @@
+package e2e
+
+import (
+	"bufio"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+)
+
+// TestRecoveryRestoresOverlay has the survivor and a rejoined manager start without overlay
+// networks. The real fault comes by chance, so the test holds their port 7946/udp until the
+// restart, and the engine then gives up the TCP port too. On the third manager a firewall
+// refuses the port, which is no reason for a restart.
+func TestRecoveryRestoresOverlay(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	onSwarms(t, installedFirst(t), autolockFirst, func(t *testing.T, c swarmCase) {
+		f := newFixture(t, c.lab(3, 0))
+		app := f.deployApplication("m1", "m1", "db", "server", "client")
+		agents := f.agents()
+		agents.configure("  []\n")
+		agents.startAgent("m2")
+		f.awaitLogs()
+		others := f.others("m1")
+		f.kill(f.managers()...)
+		held := map[string]net.PacketConn{"m1": f.holdGossipPort("m1"), "m2": f.holdGossipPort("m2")}
+		firewall := []string{"INPUT", "-p", "tcp", "--dport", "7946", "-j", "REJECT"}
+		f.filter("m3", append([]string{"-A"}, firewall...)...)
+		f.start("m1")
+		c.method = "rebuild"
+		flags := f.recoverFlags(c, others)
+		token := f.plan("m1", flags).Token
+		f.start(others...)
+
+		restarted := f.runAndFreePorts(held, append([]string{"recover", "run", "--confirm", token}, flags...))
+		if !slices.Equal(restarted, []string{"m1", "m2"}) {
+			t.Errorf("restarted: %v", restarted)
+		}
+		f.filter("m3", append([]string{"-D"}, firewall...)...)
+		app.wantData("m1")
+		for name := range held {
+			f.waitFor("the client on "+name+" to reach the server", func() bool { return app.callServer(name) != "" })
+		}
+	})
+}
+
+func (f *fixture) holdGossipPort(node string) (conn net.PacketConn) {
+	f.waitFor("port 7946 of "+node, func() bool {
+		return lab.InNetwork(f.node(node).NetNS(), func() (err error) {
+			conn, err = net.ListenPacket("udp4", ":7946")
+			return err
+		}) == nil
+	})
+	f.Cleanup(func() { conn.Close() })
+	return conn
+}
+
+// runAndFreePorts runs swarmdr on m1, and frees the port of each host whose restart it
+// announces. It returns those hosts.
+func (f *fixture) runAndFreePorts(held map[string]net.PacketConn, args []string) (restarted []string) {
+	cmd := f.command("m1", args...)
+	out, err := cmd.StdoutPipe()
+	f.check(err)
+	cmd.Stderr = cmd.Stdout
+	f.check(cmd.Start())
+	for lines := bufio.NewScanner(out); lines.Scan(); {
+		f.Log(lines.Text())
+		for _, name := range f.managers() {
+			if !strings.Contains(lines.Text(), name+" has no overlay networks") {
+				continue
+			}
+			restarted = append(restarted, name)
+			if conn := held[name]; conn != nil {
+				conn.Close()
+			}
+		}
+	}
+	f.check(cmd.Wait())
+	slices.Sort(restarted)
+	return slices.Compact(restarted)
+}

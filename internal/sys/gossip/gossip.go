@@ -1,0 +1,46 @@
+// Package gossip has the waits and retries with which a cold backup and a recovery repair a
+// dockerd that runs without overlay networks. Its gossip port then stays closed until the next
+// restart. That can follow an unlock, above all on a busy host (seen on Docker 20.10.24).
+package gossip
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+)
+
+const (
+	// openTimeout is the wait for the port of an engine that is up. It opens within a second.
+	openTimeout = 30 * time.Second
+	interval    = 250 * time.Millisecond
+	maxRestarts = 2
+)
+
+// ErrClosed is returned by Repair if the restarts did not help.
+var ErrClosed = errors.New("two restarts did not help")
+
+// Repair waits until open returns true, and calls restart if that takes too long. It returns
+// ErrClosed, the error of restart, or that of ctx.
+func Repair(ctx context.Context, open func(context.Context) bool, restart func(context.Context) error) error {
+	for restarts := 0; !awaitOpen(ctx, open); restarts++ {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if restarts == maxRestarts {
+			return ErrClosed
+		}
+		if err := restart(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitOpen does not pass its timeout to open, which might take an interrupted check for success.
+func awaitOpen(ctx context.Context, open func(context.Context) bool) bool {
+	limited, cancel := context.WithTimeout(ctx, openTimeout)
+	defer cancel()
+	return await.Until(limited, interval, func() (bool, error) { return open(ctx) && ctx.Err() == nil, nil }) == nil
+}

@@ -1,0 +1,183 @@
+package recover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/gossip"
+)
+
+// Overlay finds managers that run without overlay networks, and restarts those of other hosts.
+type Overlay interface {
+	// Closed reports, in the order of addrs, which managers answer at their address but refuse
+	// connections to port 7946. It returns within seconds.
+	Closed(ctx context.Context, addrs []string) []bool
+	// Restart restarts and unlocks the daemon of another host if the quorum survives that, and
+	// returns when the manager is reachable again.
+	Restart(ctx context.Context, n Node, token string) error
+}
+
+// OverlayReporter is an optional interface of a Daemon.
+type OverlayReporter interface {
+	// Overlays reports whether the swarm has an overlay network, which may be the ingress
+	// network, and whether this daemon has joined one.
+	Overlays(ctx context.Context) (exist, joined bool, err error)
+}
+
+const (
+	noOverlay = "Overlay networks do not work there: port 7946/tcp refuses connections."
+	// taskReportDelay is the time for a restarted daemon to report that its tasks have ended.
+	// Until then they are listed as running, and their services must stay held.
+	taskReportDelay = 5 * time.Second
+)
+
+// verifyOverlays restarts the recovered managers that have no overlay networks, and records a
+// Problem for each one that is left. Without a ServicePlan it does nothing, because a restart
+// could move a service away from its data. A finished recovery has released the services, so
+// it only checks.
+func (r *run) verifyOverlays(ctx context.Context) error {
+	if r.o.Overlay == nil || r.plan().Services == nil {
+		return nil
+	}
+	manager, nodes, err := r.listNodes(ctx)
+	if err != nil {
+		return err
+	}
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return !r.plan().recovers(n) })
+	// The problem of an unreachable manager stays, because it cannot be checked.
+	problems := slices.DeleteFunc(slices.Clone(r.journal.Problems), func(p Problem) bool {
+		return strings.HasPrefix(p.Reason, noOverlay) && !slices.ContainsFunc(nodes, func(n Node) bool { return n.Hostname == p.Node && !n.Reachable })
+	})
+	var addrs []string
+	for _, n := range nodes {
+		addrs = append(addrs, n.Addr)
+	}
+	for i, closed := range r.o.Overlay.Closed(ctx, addrs) {
+		if !closed || !nodes[i].Reachable {
+			continue
+		}
+		reason, err := r.repairOverlay(ctx, manager, nodes[i])
+		if err != nil {
+			return err
+		}
+		if name := nodes[i].Hostname; reason != "" {
+			problems = append(problems, Problem{Node: name, Reason: reason, Remedy: fmt.Sprintf(
+				"Check that no firewall or other program blocks port 7946 on %s. Then restart and unlock dockerd there when `swarmdr quorum --safe-to-stop` and `swarmdr services --if-stopped %[1]s` agree.", name)})
+		}
+	}
+	if err := ctx.Err(); err != nil || slices.Equal(problems, r.journal.Problems) {
+		return err
+	}
+	r.journal.Problems = problems
+	return r.journal.save()
+}
+
+// recovers reports whether a node is a manager that the recovery has started, joined or promoted.
+// After a loss of the quorum, that is every manager.
+func (p *Plan) recovers(n Node) bool {
+	return n.Voter && (p.disturbs(n.ID) || slices.ContainsFunc(p.Broken, func(b Broken) bool { return b.Hostname == n.Hostname }))
+}
+
+// repairOverlay returns the reason of a Problem if the node still has no overlay networks. It
+// returns an error only if ctx has ended, or this host's manager has not come back.
+func (r *run) repairOverlay(ctx context.Context, manager Daemon, n Node) (reason string, fatal error) {
+	own, here := r.daemonOfNode(ctx, n.ID)
+	works := func(ctx context.Context) bool {
+		return !r.o.Overlay.Closed(ctx, []string{n.Addr})[0] || closedHarmlessly(ctx, manager, own)
+	}
+	if !r.journal.Finished.IsZero() {
+		if works(ctx) {
+			return "", nil
+		}
+		return noOverlay, nil
+	}
+	restarted := false
+	restart := func(ctx context.Context) error {
+		if err := r.refuseRestart(ctx, n); err != nil {
+			return err
+		}
+		r.o.Progress(n.Hostname + " has no overlay networks: restarting its dockerd")
+		restarted = true
+		if !here {
+			return r.o.Overlay.Restart(ctx, n, r.plan().Token)
+		}
+		fatal = r.restartHere(ctx, n)
+		return fatal
+	}
+	err := gossip.Repair(ctx, works, func(ctx context.Context) error {
+		if r.plan().serves() { // the whole run holds the lease
+			return restart(ctx)
+		}
+		return r.withLease(ctx, manager, restart)
+	})
+	if fatal == nil && restarted {
+		_ = await.Sleep(ctx, taskReportDelay) // the error of ctx follows
+	}
+	if fatal != nil || err == nil || ctx.Err() != nil {
+		return "", errors.Join(fatal, ctx.Err())
+	}
+	return fmt.Sprintf("%s The recovery could not repair that: %v.", noOverlay, err), nil
+}
+
+// closedHarmlessly reports whether the swarm has no overlay network, or the node's own daemon
+// has joined one, so that the refusal comes from a firewall. own may be nil.
+func closedHarmlessly(ctx context.Context, manager, own Daemon) bool {
+	if own != nil {
+		manager = own
+	}
+	reporter, ok := manager.(OverlayReporter)
+	if !ok {
+		return false
+	}
+	exist, joined, err := reporter.Overlays(ctx)
+	return err == nil && (!exist || joined && own != nil)
+}
+
+// daemonOfNode returns nil for a node that is neither this host nor a named one.
+func (r *run) daemonOfNode(ctx context.Context, id string) (d Daemon, here bool) {
+	for i, m := range append([]NamedDaemon{{Daemon: r.o.Gather.Survivor}}, r.o.Gather.Managers...) {
+		if st, err := m.Daemon.Status(ctx); err == nil && st.NodeID == id {
+			return m.Daemon, i == 0
+		}
+	}
+	return nil, false
+}
+
+// refuseRestart returns ErrCostsQuorum if the other managers need the node for their quorum.
+func (r *run) refuseRestart(ctx context.Context, n Node) error {
+	_, nodes, err := r.listNodes(ctx)
+	if err != nil {
+		return err
+	}
+	s := Serving{Nodes: nodes}
+	if r.plan().serves() {
+		s.Strays = r.plan().Evidence.Serving.Strays
+	}
+	if s.tally().voters == 1 {
+		return nil
+	}
+	n, _ = s.node(n.ID)
+	return s.refuseStop(n)
+}
+
+// restartHere starts the daemon even if it did not stop cleanly. After a kill, restartSurvivor
+// starts it, and the step unlocks it.
+func (r *run) restartHere(ctx context.Context, n Node) error {
+	if err := r.o.Control.Stop(ctx); err != nil {
+		r.o.Progress(fmt.Sprintf("dockerd on %s did not stop cleanly: %v", n.Hostname, err))
+	}
+	if err := startAgain(ctx, r.o.Control); err != nil {
+		return err
+	}
+	if r.plan().serves() { // the unlock key may be known only to the other managers
+		if err := r.awaitVoter(ctx, n.Hostname, r.o.Gather.Survivor); err != nil {
+			return err
+		}
+	}
+	return r.awaitSurvivorReady(ctx)
+}
