@@ -14,10 +14,11 @@ import (
 // TestRecoveryRestoresOverlay has the survivor and a rejoined manager start without overlay
 // networks. The real fault comes by chance, so the test holds their port 7946/udp until the
 // restart, and the engine then gives up the TCP port too. On the third manager a firewall
-// refuses the port, which is no reason for a restart.
+// refuses the port, which is no reason for a restart. There is no autolock, because each unlock
+// may cause the real fault and use up the restarts.
 func TestRecoveryRestoresOverlay(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	onSwarms(t, installedFirst(t), autolockFirst, func(t *testing.T, c swarmCase) {
+	onSwarms(t, installedFirst(t), openOnly, func(t *testing.T, c swarmCase) {
 		f := newFixture(t, c.lab(3, 0))
 		app := f.deployApplication("m1", "m1", "db", "server", "client")
 		agents := f.agents()
