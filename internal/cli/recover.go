@@ -45,6 +45,7 @@ func (o *recoverOptions) AddFlags(c *cobra.Command) {
 	f.BoolVar(&o.plan.Rebalance, "rebalance", false, "at the end, update the services whose tasks pile up on few nodes, one at a time; services with local data or placement rules are left alone")
 	f.BoolVar(&o.plan.ProveFailover, "prove-failover", false, "at the end, stop the leader once and check that another takes over")
 	f.StringSliceVar(&o.plan.Replace, "replace", nil, "`NAME` of a manager to rejoin while the others keep working, even if its log is intact (repeatable)")
+	f.StringSliceVar(&o.plan.NewID, "new-id", nil, "`NAME` of a manager that rejoins with a new node ID, which revokes its old certificate; use it if its disk was stolen (repeatable)")
 	f.StringSliceVar(&o.plan.Remove, "remove", nil, "`NAME` or id of a dead node that will not return to a working swarm (repeatable)")
 	f.StringVar(&o.snapshot, "snapshot", "", "read the snapshot of this `NAME`, or latest")
 	f.BoolVar(&o.plan.OtherSwarm, "other-swarm", false, "continue even if the source belongs to a different swarm")

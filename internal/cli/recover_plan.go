@@ -31,6 +31,10 @@ Each must be named with --manager, or be stopped and named with --fenced. It
 reaches as far back as the log of this manager, to its last raft snapshot; you
 cannot combine it with --snapshot.
 
+A manager that rejoins keeps its node ID, so node.id constraints keep working.
+Its old certificate stays valid too: if its disk was stolen, name it with
+--new-id. Where an ID changes, the run rewrites the constraints.
+
 If a store has a snapshot that goes further than the log of the survivor, the plan warns
 of it.
 

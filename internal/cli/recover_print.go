@@ -36,6 +36,7 @@ func printPlan(w io.Writer, p *recovery.Plan, flags string) error {
 	if err := printRewind(&b, &e); err != nil {
 		return err
 	}
+	printIdentities(&b, p)
 	printServicePlan(&b, p)
 	fmt.Fprintf(&b, "\nPLAN  %s: %s\n", p.Method, p.Why)
 	for i, step := range p.Steps {

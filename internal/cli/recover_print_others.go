@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
@@ -108,6 +109,31 @@ func printFences(b *strings.Builder, p *recovery.Plan) {
 	}
 }
 
+// printIdentities writes which hosts keep their node IDs, and what a new ID means for the services.
+func printIdentities(b *strings.Builder, p *recovery.Plan) {
+	if len(p.Identities) > 0 {
+		fmt.Fprintln(b, "\nNODE IDS")
+	}
+	kept := false
+	for _, id := range p.Identities {
+		if id.Keeps {
+			kept = true
+			fmt.Fprintf(b, "  %s keeps its node ID %s\n", sanitize.Text(id.Name), id.NodeID)
+			continue
+		}
+		fmt.Fprintf(b, "  %s does not keep its node ID %s: %s\n", sanitize.Text(id.Name), id.NodeID, sanitize.Text(id.Why))
+		if len(id.Rewritten) > 0 {
+			fmt.Fprintf(b, "      The run rewrites the node.id constraints of %s. Update your stack files too.\n", sanitize.Text(strings.Join(id.Rewritten, ", ")))
+		}
+		if len(id.Manual) > 0 {
+			fmt.Fprintf(b, "      Change the node.id constraints of %s yourself: an update reruns a job, and may start a service without its data.\n", sanitize.Text(strings.Join(id.Manual, ", ")))
+		}
+	}
+	if kept {
+		fmt.Fprintln(b, "  Old certificates for a kept ID stay valid. If a manager's disk was stolen, add --new-id NAME.")
+	}
+}
+
 func printConfirm(b *strings.Builder, p *recovery.Plan, flags string) {
 	if names := p.Unfenced(); len(names) > 0 {
 		fmt.Fprintf(b, "\nNo token yet. Make sure that %s cannot come back with the old log: stopped, or cut\noff. Then give your word, to plan and to run: --fenced %s\nOr start the agents there: they fence the managers for you.\n", strings.Join(names, " and "), strings.Join(names, ","))
@@ -131,6 +157,11 @@ func printNextSteps(b *strings.Builder, j *recovery.Journal) {
 			first = "set its old swarm directory aside, because this host is that node now; then "
 		}
 		fmt.Fprintf(b, "the agent of %s keeps its dockerd stopped: %s`swarmdr recover unfence` there ends that\n", f.Name, first)
+	}
+	for _, id := range j.Plan.Identities {
+		if slices.Contains(j.LostIDs, id.NodeID) {
+			fmt.Fprintf(b, "%s could not keep its node ID %s: update that ID in your stack files\n", sanitize.Text(id.Name), id.NodeID)
+		}
 	}
 	if j.Unproven != "" {
 		fmt.Fprintf(b, "no failover was proven: %s\n", j.Unproven)

@@ -26,6 +26,7 @@ func printServing(w io.Writer, p *recovery.Plan, flags string) error {
 	for _, m := range e.Managers {
 		fmt.Fprintf(&b, "  daemon    %s, %s: %s\n", m.Name, m.Host, sanitize.Text(describeManager(m)))
 	}
+	printIdentities(&b, p)
 	printServicePlan(&b, p)
 	fmt.Fprintf(&b, "\nPLAN  %s: %s\n", p.Situation, p.Why)
 	for i, step := range p.Steps {

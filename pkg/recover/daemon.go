@@ -181,6 +181,14 @@ type SlowStatuser interface {
 	PatientStatus(ctx context.Context) (Status, error)
 }
 
+// CertificateWriter is an optional interface of a Daemon. Managers keep their node IDs only if
+// they and the Survivor implement it.
+type CertificateWriter interface {
+	// WriteCertificates replaces all certificates and keys of a daemon that is in no swarm. The
+	// keys of files are paths in its swarm directory. One file is a secret.
+	WriteCertificates(ctx context.Context, files map[string][]byte) error
+}
+
 // statusOf returns the status of a daemon that may be joining right now.
 func statusOf(ctx context.Context, d Daemon) (Status, error) {
 	st, err := d.Status(ctx)

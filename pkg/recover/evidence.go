@@ -82,6 +82,8 @@ type Evidence struct {
 	hangs  bool   // the daemon runs and does not answer
 	listen string // the --listen-addr of this manager
 
+	writesCertificates bool // the survivor is a CertificateWriter
+
 	zoneLabel string // of GatherOptions
 	host      string // of GatherOptions
 }

@@ -86,6 +86,7 @@ func gatherManagers(ctx context.Context, o GatherOptions) (*Evidence, error) {
 		return nil, fmt.Errorf("find %s: %w", o.Dir, err)
 	}
 	e := &Evidence{Dir: dir, Addrs: o.Addrs, zoneLabel: o.ZoneLabel, host: o.Host}
+	_, e.writesCertificates = o.Survivor.(CertificateWriter)
 	if o.Others != nil {
 		others, err := o.Others()
 		if err != nil {

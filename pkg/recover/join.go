@@ -13,7 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
-// rejoin brings one manager back as a new member: it leaves the old swarm and joins
+// rejoin brings one manager back as a new raft member: it leaves the old swarm and joins
 // again. It never copies a raft directory. A member that a killed run left half joined
 // never leaves: it already is a voter, and without it there would be no quorum
 // (moby#30847).
@@ -28,6 +28,13 @@ func (r *run) rejoin(ctx context.Context, name string) error {
 	st, err := awaitNodeID(ctx, name, d)
 	if err != nil {
 		return err
+	}
+	if st.NodeID == m.NodeID && slices.Contains(r.plan().NewIDs, m.NodeID) {
+		r.o.Progress(name + " has rejoined by itself under its old node ID: removing that node")
+		if err := r.expel(ctx, d, st.NodeID); err != nil {
+			return err
+		}
+		return r.rejoin(ctx, name)
 	}
 	if err := r.replaceNode(ctx, m, st); err != nil {
 		return err
@@ -78,8 +85,13 @@ func (r *run) join(ctx context.Context, m Manager, d Daemon, st Status) error {
 	if err := r.leaveLost(ctx, m, d, st); err != nil {
 		return err
 	}
-	token, err := r.o.Gather.Survivor.ManagerToken(ctx)
+	token, err := r.managerToken(ctx)
 	if err != nil {
+		return err
+	}
+	id := r.plan().identity(m.NodeID)
+	id.IsOldNode = id.IsOldNode || st.NodeID == m.NodeID
+	if err := r.prepareIdentity(ctx, id, d, token); err != nil {
 		return err
 	}
 	e := &r.plan().Evidence
@@ -97,6 +109,15 @@ func (r *run) join(ctx context.Context, m Manager, d Daemon, st Status) error {
 	return nil
 }
 
+// managerToken returns errLeaderless if the daemon that has just left took the quorum with it: it
+// may have rejoined by itself at that moment.
+func (r *run) managerToken(ctx context.Context) (string, error) {
+	if err := r.pollNodes(ctx, "the survivor lists its nodes", func([]Node) (bool, error) { return true, nil }); err != nil {
+		return "", err
+	}
+	return r.o.Gather.Survivor.ManagerToken(ctx)
+}
+
 func (r *run) hasJoined(ctx context.Context, m Manager, st Status) (joined bool, err error) {
 	if st.State == StateInactive {
 		return false, nil
@@ -106,7 +127,9 @@ func (r *run) hasJoined(ctx context.Context, m Manager, st Status) (joined bool,
 		if err != nil {
 			return false, nil //nolint:nilerr // a joining voter may cost the leader its seat for a moment
 		}
-		joined = slices.ContainsFunc(nodes, func(n Node) bool { return isNode(n, m, st) && r.plan().duplicateOf(nodes, n) == "" })
+		joined = slices.ContainsFunc(nodes, func(n Node) bool {
+			return (isNode(n, m, st) || r.joinsAs(n, m, st)) && r.plan().duplicateOf(nodes, n) == ""
+		})
 		return true, nil
 	})
 	if errors.Is(err, ErrTimeout) {
@@ -213,10 +236,13 @@ func (r *run) awaitDaemon(ctx context.Context, m Manager, d Daemon) (st Status, 
 }
 
 // replaceNode copies the labels and the availability of the old node object to the new
-// one, and removes the old one.
+// one, moves the constraints to it, and removes the old one.
 func (r *run) replaceNode(ctx context.Context, m Manager, st Status) error {
-	if m.NodeID == "" || st.NodeID == m.NodeID { // the host is new, or came back with its log
+	if m.NodeID == "" { // the host is new
 		return nil
+	}
+	if st.NodeID == m.NodeID {
+		return r.awaitRenewal(ctx, m.Name, m.NodeID)
 	}
 	old, err := r.oldNode(m.NodeID)
 	if err != nil {
@@ -227,6 +253,9 @@ func (r *run) replaceNode(ctx context.Context, m Manager, st Status) error {
 			return err
 		}
 	}
+	if err := r.rewriteConstraints(ctx, m.NodeID, st.NodeID); err != nil {
+		return err
+	}
 	return r.removeNode(ctx, m.NodeID)
 }
 
@@ -234,10 +263,10 @@ func availability(n *api.Node) string { return strings.ToLower(n.Spec.Availabili
 
 // removeUnreachablePeers removes the node objects of old voters that were silent. It keeps those
 // that are voters again: a manager that was only cut off finds its way back by itself and
-// needs its node object for that.
+// needs its node object for that. So does a manager that keeps its node ID.
 func (r *run) removeUnreachablePeers(ctx context.Context) error {
 	for _, p := range r.plan().Evidence.Peers {
-		if p.Alive {
+		if r.plan().keeps(p.NodeID) || p.Alive && !slices.Contains(r.plan().NewIDs, p.NodeID) {
 			continue
 		}
 		if err := r.removeNode(ctx, p.NodeID); err != nil {

@@ -49,7 +49,7 @@ func (r *run) resolveDuplicates(ctx context.Context, nodes []Node) error {
 		}
 		switch m := r.managerOf(ctx, n.ID); {
 		case r.hasRejoined(m):
-			if err := r.reopen(m, worker); err != nil {
+			if err := r.reopen(m, n.ID, worker); err != nil {
 				return err
 			}
 			return errReopened
@@ -70,8 +70,11 @@ func (r *run) managerOf(ctx context.Context, id string) string {
 	return ""
 }
 
-func (r *run) reopen(manager, worker string) error {
+func (r *run) reopen(manager, nodeID, worker string) error {
 	r.o.Progress(fmt.Sprintf("%s was given the certificate of %s when the leader was lost: %s leaves, and joins as a new node", worker, manager, manager))
+	if r.keepsID(nodeID) {
+		r.journal.LostIDs = append(r.journal.LostIDs, nodeID)
+	}
 	r.journal.Done = slices.DeleteFunc(r.journal.Done, func(d Done) bool {
 		s := r.plan().Steps[d.Step]
 		return s.Kind == StepRejoin && s.Target == manager
@@ -94,7 +97,7 @@ func (p *Plan) duplicateInLog(s *raftlog.State, voter raftlog.Member) (worker st
 // a swarm of two has acknowledged. The worker has the other vote but no log for it.
 func (r *run) dropDuplicate(ctx context.Context, worker string, voter raftlog.Member) error {
 	if m := r.managerOf(ctx, voter.NodeID); m != "" { // it may already have left
-		if err := r.reopen(m, worker); err != nil {
+		if err := r.reopen(m, voter.NodeID, worker); err != nil {
 			return err
 		}
 	}
@@ -114,7 +117,7 @@ func (r *run) replacePromotedNodes(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if known || old == "" {
+		if known && !slices.Contains(r.journal.LostIDs, n.ID) || old == "" {
 			continue
 		}
 		if err := r.replaceNode(ctx, Manager{NodeID: old}, Status{NodeID: n.ID}); err != nil {

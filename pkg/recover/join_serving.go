@@ -57,7 +57,7 @@ func (r *run) awaitBroken(ctx context.Context, hostname string) (b Broken, d Dae
 	return b, d, st, err
 }
 
-// isMember reports whether the daemon is a manager of the swarm under a new node id.
+// isMember reports whether the daemon has rejoined the swarm as a manager.
 func (r *run) isMember(ctx context.Context, b Broken, st Status) (bool, error) {
 	if st.State == StateInactive {
 		return false, nil
@@ -67,7 +67,9 @@ func (r *run) isMember(ctx context.Context, b Broken, st Status) (bool, error) {
 		return false, err
 	}
 	m := Manager{Name: b.Hostname, NodeID: b.NodeID, Addr: b.Addr}
-	return slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Manager && n.ID != b.NodeID && isNode(n, m, st) }), nil
+	return slices.ContainsFunc(s.Nodes, func(n Node) bool {
+		return n.Manager && n.ID != b.NodeID && isNode(n, m, st) || r.joinsAs(n, m, st)
+	}), nil
 }
 
 // joinAsNew joins a daemon as a new manager, and waits until it takes part and its own log
@@ -110,13 +112,16 @@ func (r *run) joinServing(ctx context.Context, b Broken, d Daemon, st Status) er
 	if err != nil {
 		return err
 	}
-	if st.State == StateError { // left by a join that failed
+	if st.State == StateError || st.NodeID == b.NodeID && r.isCertified(b.NodeID) { // left by a join that failed
 		if err := leaveSwarm(ctx, d, st); err != nil {
 			return fmt.Errorf("%s leaves what it could not join: %w", b.Hostname, err)
 		}
 	}
 	token, err := manager.ManagerToken(ctx)
 	if err != nil {
+		return err
+	}
+	if err := r.prepareIdentity(ctx, r.plan().identity(b.NodeID), d, token); err != nil {
 		return err
 	}
 	path, listen := r.plan().Evidence.dataPath(b.NodeID), r.plan().Evidence.listenAddr(b.NodeID, b.Addr)
@@ -196,7 +201,7 @@ func (r *run) finishJoin(ctx context.Context, hostname string) error {
 }
 
 // replaceBrokenNode copies the labels and the availability of the old node object to the
-// new one, and removes the old one.
+// new one, moves the constraints to it, and removes the old one.
 func (r *run) replaceBrokenNode(ctx context.Context, hostname string) (self Node, err error) {
 	b, d, st, err := r.awaitBroken(ctx, hostname)
 	if err != nil {
@@ -212,12 +217,19 @@ func (r *run) replaceBrokenNode(ctx context.Context, hostname string) (self Node
 	self = Node{ID: st.NodeID, Hostname: hostname}
 	old, ok := s.node(b.NodeID)
 	switch {
-	case !ok || st.NodeID == old.ID:
+	case st.NodeID == b.NodeID:
+		return self, r.awaitRenewal(ctx, hostname, b.NodeID)
+	case !ok && st.NodeID != "":
+		return self, r.rewriteConstraints(ctx, b.NodeID, st.NodeID)
+	case !ok:
 		return self, nil
 	case st.NodeID == "" || old.Voter:
 		return self, fmt.Errorf("%s is %s, and its old node %s: %w", hostname, st.State, old.describeRole(), ErrEvidenceChanged)
 	}
 	if err := manager.DressNode(ctx, st.NodeID, old.Labels, old.Availability); err != nil {
+		return self, err
+	}
+	if err := r.rewriteConstraints(ctx, old.ID, st.NodeID); err != nil {
 		return self, err
 	}
 	return self, manager.RemoveNode(ctx, old.ID)

@@ -88,14 +88,25 @@ func (r *run) evict(ctx context.Context, name string, d Daemon) error {
 		return err
 	}
 	r.o.Progress(fmt.Sprintf("%s has joined while the leader was lost, and cannot take part: taking its vote away and joining it again", name))
-	if err := r.removeVote(ctx, st.NodeID); err != nil {
+	if err := r.expel(ctx, d, st.NodeID); err != nil {
 		return fmt.Errorf("take the vote of %s away: %w", name, err)
+	}
+	return nil
+}
+
+// expel takes the vote of a daemon and makes it leave. It removes its node unless the ID is kept.
+func (r *run) expel(ctx context.Context, d Daemon, id string) error {
+	if err := r.removeVote(ctx, id); err != nil {
+		return err
+	}
+	if r.keepsID(id) {
+		return d.Leave(ctx)
 	}
 	asked, _, err := r.listNodes(ctx)
 	if err != nil {
 		return err
 	}
-	if err := asked.RemoveNode(ctx, st.NodeID); err != nil {
+	if err := asked.RemoveNode(ctx, id); err != nil {
 		return err
 	}
 	return d.Leave(ctx)

@@ -24,6 +24,10 @@ type Journal struct {
 	// Joining says that managers may have joined the recovered one.
 	Joining bool     `json:"joining,omitempty"`
 	Undo    *Undoing `json:"undo,omitempty"`
+	// Certified are the old node IDs for which a host may have received a new certificate.
+	// LostIDs are those that the plan kept and the run could not.
+	Certified []string `json:"certified,omitempty"`
+	LostIDs   []string `json:"lost_ids,omitempty"`
 	// LeaderStopped says that the leader was stopped to prove a failover, or is about to
 	// be. Unproven is why the planned failover was not proven.
 	LeaderStopped bool   `json:"leader_stopped,omitempty"`

@@ -40,6 +40,9 @@ type PlanOptions struct {
 	// Replace names managers, by host name or node id, that are joined anew to a
 	// swarm that serves although their logs may be whole.
 	Replace []string
+	// NewID names managers, by host name or node id, that rejoin as new nodes. Their old nodes
+	// are removed, which revokes their certificates.
+	NewID []string
 	// Remove names nodes, by host name or node id, that are dead and will not
 	// return to a swarm that serves.
 	Remove []string
@@ -69,6 +72,10 @@ type Plan struct {
 	Ahead []Ahead `json:"ahead,omitempty"`
 	// Broken are the managers that are joined anew to a swarm that serves.
 	Broken []Broken `json:"broken,omitempty"`
+	// Identities say which of the hosts that rejoin keep their node IDs. NewIDs are the old IDs
+	// of those in PlanOptions.NewID.
+	Identities []Identity `json:"identities,omitempty"`
+	NewIDs     []string   `json:"new_ids,omitempty"`
 	// Warnings are what a person should think about.
 	Warnings []string `json:"warnings,omitempty"`
 	// Services is nil if the swarm has none, or without GatherOptions.ProtectServices.
@@ -91,13 +98,14 @@ func NewPlan(e *Evidence, o PlanOptions) (*Plan, error) {
 	if err := planners[p.Situation](p, e, o); err != nil {
 		return nil, err
 	}
-	if err := p.refuseUnrenamable(); err != nil {
+	if err := cmp.Or(p.refuseUnrenamable(), p.refuseUnknownNewID(o)); err != nil {
 		return nil, err
 	}
 	if len(p.Unfenced()) == 0 {
 		p.Token = token(p)
 	}
 	p.planServices()
+	p.planConstraints()
 	return p, nil
 }
 

@@ -184,7 +184,8 @@ func planBroken(p *Plan, e *Evidence, o PlanOptions) error {
 	left := *e.Serving
 	left.Nodes = slices.Clone(left.Nodes)
 	for _, b := range p.Broken {
-		steps, err := b.steps(&left, e)
+		p.planBrokenIdentity(b, o)
+		steps, err := b.steps(&left, e, p.keeps(b.NodeID))
 		if err != nil {
 			return err
 		}
@@ -200,7 +201,7 @@ func planBroken(p *Plan, e *Evidence, o PlanOptions) error {
 
 // steps returns the steps for one manager. It checks the quorum after each of them, and
 // updates left, the swarm as it will be.
-func (b Broken) steps(left *Serving, e *Evidence) ([]Step, error) {
+func (b Broken) steps(left *Serving, e *Evidence, keepsID bool) ([]Step, error) {
 	n, _ := left.node(b.NodeID)
 	var all []Step
 	if b.Here {
@@ -228,7 +229,11 @@ func (b Broken) steps(left *Serving, e *Evidence) ([]Step, error) {
 	}
 	left.remove(b.NodeID)
 	left.Nodes = append(left.Nodes, Node{Hostname: b.Hostname, Manager: true, Voter: true, Reachable: true})
+	finish := "give it the labels and the availability of its old node object, and remove that"
+	if keepsID {
+		finish = "wait until " + b.Hostname + " has renewed the certificate for its old node ID"
+	}
 	return append(all,
 		Step{StepJoin, b.Hostname, fmt.Sprintf("join %s at %s, wait until it is Reachable and has caught up: %s", b.Hostname, cmp.Or(b.Addr, "an address of the engine's choice"), left.tally())},
-		Step{StepRestoreLabels, b.Hostname, "give it the labels and the availability of its old node object, and remove that"}), nil
+		Step{StepRestoreLabels, b.Hostname, finish}), nil
 }

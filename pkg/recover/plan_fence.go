@@ -134,6 +134,14 @@ func describeReturn(by FencedBy, named bool) string {
 	return returnsRejected
 }
 
+// describeKeptReturn describes the same for a manager whose node object stays.
+func describeKeptReturn(by FencedBy) string {
+	if by == FencedAgent {
+		return "its agent keeps it stopped until the recovery asks for it; then it discards its log and rejoins under its old node ID"
+	}
+	return "once it reaches the recovered swarm, it discards its log and rejoins under its old node ID, even before the recovery asks for it"
+}
+
 // describeDuplicateReturn describes the same for the manager that a snapshot was taken from, if
 // another host replaces it.
 func describeDuplicateReturn(by FencedBy) string {

@@ -21,6 +21,7 @@ func (p *Plan) planManagers(e *Evidence, o PlanOptions) error {
 	zoneCounts := e.zoneCounts()
 	p.Evidence.Managers = spreadOverZones(p.Evidence.Managers, zoneCounts, func(m Manager) string { return m.Zone })
 	p.promote = spreadOverZones(o.Promote, zoneCounts, func(name string) string { return e.worker(name).Zone })
+	p.planIdentities(o)
 	p.warnManagers(zoneCounts, o)
 	return nil
 }

@@ -27,6 +27,7 @@ func planStaleNodes(p *Plan, e *Evidence, o PlanOptions) error {
 	p.Warnings = append(p.Warnings, c.notes...)
 	p.Why = "the swarm serves: only what is gone is removed"
 	p.Steps = append(c.steps, Step{Kind: StepVerifyRepair, Text: fmt.Sprintf("prove: %s, a write is accepted", c.tally())})
+	p.planSuccessors()
 	return nil
 }
 

@@ -22,14 +22,15 @@ func steps(p *Plan, e *Evidence, o PlanOptions) []Step {
 //
 // The node objects of silent managers are removed first. Then a manager that comes back
 // with its old log is not let in. It also cannot tell other old managers that they were
-// removed, which would make them delete their logs.
+// removed, which would make them delete their logs. The exceptions are the managers that
+// keep their node IDs, whose logs the recovery deletes anyway.
 func finalSteps(p *Plan, o PlanOptions) []Step {
 	e := &p.Evidence
 	var all []Step
 	// The peers that answer, a minority, notice the recovery and come back by themselves.
 	dead := slices.DeleteFunc(slices.Clone(e.Peers), func(p Peer) bool { return p.Alive })
-	if stale := e.namesOf(dead); len(stale) > 0 {
-		all = append(all, Step{Kind: StepRemoveStale, Text: "remove the node objects of the managers that are silent: " + strings.Join(stale, ", ")})
+	if len(dead) > 0 {
+		all = append(all, Step{Kind: StepRemoveStale, Text: p.describeRemoval(dead)})
 	}
 	for _, m := range e.Managers {
 		all = append(all, Step{StepRejoin, m.Name, describeRejoin(m)})
@@ -48,6 +49,14 @@ func finalSteps(p *Plan, o PlanOptions) []Step {
 		all = append(all, Step{Kind: StepRebalance, Text: "update the services whose tasks pile up on few nodes, one at a time"})
 	}
 	return all
+}
+
+func (p *Plan) describeRemoval(dead []Peer) string {
+	removed := slices.DeleteFunc(slices.Clone(dead), func(peer Peer) bool { return p.keeps(peer.NodeID) })
+	if len(removed) == 0 {
+		return "keep the node objects of the managers that rejoin: " + strings.Join(p.Evidence.namesOf(dead), ", ")
+	}
+	return "remove the node objects of the managers that are silent: " + strings.Join(p.Evidence.namesOf(removed), ", ")
 }
 
 func describeRejoin(m Manager) string {

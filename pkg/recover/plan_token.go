@@ -7,10 +7,10 @@ import "github.com/swarmdr/swarmdr/pkg/recover/internal/digest"
 // steps.
 func token(p *Plan) string {
 	if p.serves() {
-		return digest.Token(servingFacts(p))
+		return digest.Token(p.appendNewIDs(servingFacts(p)))
 	}
 	if p.Evidence.Rewind != nil {
-		return digest.Token(p.Evidence.appendHost(rewindFacts(p)))
+		return digest.Token(p.appendNewIDs(p.Evidence.appendHost(rewindFacts(p))))
 	}
 	e := p.Evidence
 	facts := []any{p.Situation, e.Dir, e.Contents.ClusterID, e.Contents.NodeID, e.Contents.Index, e.Contents.Term, p.Method, p.Address, p.DiscardTail}
@@ -39,7 +39,16 @@ func token(p *Plan) string {
 		}
 	}
 	facts = append(facts, p.Fenced)
-	return digest.Token(facts)
+	return digest.Token(p.appendNewIDs(facts))
+}
+
+// appendNewIDs keeps a run from dropping the revocations that the operator confirmed. It adds
+// nothing if there are none, so the tokens of earlier releases stay valid.
+func (p *Plan) appendNewIDs(facts []any) []any {
+	if len(p.NewIDs) == 0 {
+		return facts
+	}
+	return append(facts, p.NewIDs)
 }
 
 // appendHost binds a token to this host. Otherwise it would also confirm the recovery of a

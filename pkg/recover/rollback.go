@@ -140,7 +140,7 @@ func (j *Journal) isSwapped() (bool, error) {
 func (j *Journal) refuseRollbackByLog(key unlock.Key, cause error) error {
 	verified, err := snapshot.VerifyDir(os.DirFS(j.Plan.Evidence.Dir), key)
 	switch {
-	case j.Joining && j.Undo == nil, err == nil && j.Plan.Evidence.hasUnexpectedVoters(verified):
+	case j.Joining && j.Undo == nil, err == nil && j.Plan.hasUnexpectedVoters(verified):
 		return fmt.Errorf("%w, as far as is known: %w", ErrJoined, cause)
 	case errors.Is(err, unlock.ErrLocked) || errors.Is(err, unlock.ErrWrongKey):
 		return fmt.Errorf("read who has joined: %w", err)

@@ -78,10 +78,10 @@ func versions(objects []raftlog.Object) Versions {
 // initialSwarm holds what a run needs from the swarm's state before the recovery. The state
 // itself may be large and is not kept.
 type initialSwarm struct {
-	forceRotate uint64
-	key         unlock.Key // the unlock key, zero if autolock was off
-	objects     map[string]Versions
-	nodes       map[string]*api.Node
+	cluster *api.Cluster
+	key     unlock.Key // the unlock key, zero if autolock was off
+	objects map[string]Versions
+	nodes   map[string]*api.Node
 }
 
 // initialSwarm reads the old log on first use. After the swap nobody writes to it any
@@ -103,7 +103,7 @@ func (r *run) initialSwarm() (*initialSwarm, error) {
 		return nil, err
 	}
 	swarmstate.RemoveOwn(state)
-	was := &initialSwarm{cluster.Spec.CAConfig.ForceRotate, key, versionsByKind(state), map[string]*api.Node{}}
+	was := &initialSwarm{cluster, key, versionsByKind(state), map[string]*api.Node{}}
 	for _, o := range state.OfKind(raftlog.KindNode) {
 		if was.nodes[o.ID], err = state.Node(o.ID); err != nil {
 			return nil, err

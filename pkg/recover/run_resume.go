@@ -171,11 +171,15 @@ func (j *Journal) isGone() bool {
 // none.
 func (j *Journal) hasUnexpectedVoters(key unlock.Key) bool {
 	verified, err := snapshot.VerifyDir(os.DirFS(j.Plan.Evidence.Dir), key)
-	return err == nil && j.Plan.Evidence.hasUnexpectedVoters(verified)
+	return err == nil && j.Plan.hasUnexpectedVoters(verified)
 }
 
-func (e *Evidence) hasUnexpectedVoters(p *snapshot.VerifiedDir) bool {
-	return slices.ContainsFunc(p.State.Members, func(m raftlog.Member) bool { return !e.wasVoter(m.NodeID) })
+// hasUnexpectedVoters recognizes a manager that rejoined under its old node ID by its new raft ID.
+func (p *Plan) hasUnexpectedVoters(dir *snapshot.VerifiedDir) bool {
+	return slices.ContainsFunc(dir.State.Members, func(m raftlog.Member) bool {
+		id := p.identity(m.NodeID)
+		return !p.Evidence.wasVoter(m.NodeID) || id.Keeps && id.RaftID != m.RaftID
+	})
 }
 
 // wasVoter reports whether the node was a voter when the recovery was planned.

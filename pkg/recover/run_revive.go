@@ -115,7 +115,7 @@ func (v *revival) force(ctx context.Context) error {
 	}
 	return r.o.Gather.Survivor.ForceNewCluster(ctx, ForceRequest{
 		Listen: set.ListenAddr, Advertise: e.Contents.Address, DataPath: set.DataPathAddr,
-		Autolock: !was.key.IsZero(), ForceRotate: was.forceRotate, Limit: v.timeout,
+		Autolock: !was.key.IsZero(), ForceRotate: was.cluster.Spec.CAConfig.ForceRotate, Limit: v.timeout,
 	})
 }
 
@@ -184,7 +184,7 @@ func (v *revival) standsAlone(dir string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if v.plan().Evidence.hasUnexpectedVoters(verified) {
+	if v.plan().hasUnexpectedVoters(verified) {
 		return false, fmt.Errorf("%w since: what is in place has gone on, and needs a plan of its own", ErrJoined)
 	}
 	state, err := verified.Log.State(raftlog.StateOptions{CommittedOnly: true})

@@ -216,12 +216,22 @@ func (r *run) removeGone(ctx context.Context, id string) error {
 	case node.ID == "":
 		return nil
 	}
-	if to := successor(s.Nodes, node); to.ID != "" && len(node.Labels) > 0 {
+	if to := successor(s.Nodes, node); to.ID != "" {
+		if err := r.handOver(ctx, manager, node, to); err != nil {
+			return err
+		}
+	}
+	return manager.RemoveNode(ctx, id)
+}
+
+// handOver gives the labels and the constraints of a host's old node to its successor.
+func (r *run) handOver(ctx context.Context, manager Survivor, node, to Node) error {
+	if len(node.Labels) > 0 {
 		labels := maps.Clone(node.Labels)
 		maps.Copy(labels, to.Labels)
 		if err := manager.DressNode(ctx, to.ID, labels, to.Availability); err != nil {
 			return err
 		}
 	}
-	return manager.RemoveNode(ctx, id)
+	return r.rewriteConstraints(ctx, node.ID, to.ID)
 }

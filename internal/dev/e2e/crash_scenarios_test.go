@@ -52,6 +52,7 @@ var scenarios = []scenario{
 func losing(method string) func(*fixture) situation {
 	return func(f *fixture) situation {
 		survivor, others, acked := f.establish()
+		ids := f.nodeIDs(others...)
 		f.label(survivor, others[0])
 		f.kill(survivor)
 		f.start(survivor)
@@ -59,6 +60,7 @@ func losing(method string) func(*fixture) situation {
 		return situation{host: survivor, flags: f.recoverFlags(swarmCase{method: method}, others), end: func() {
 			f.wantSame(survivor, acked)
 			f.wantLabel(survivor, others[0])
+			f.wantNodeIDs(ids)
 		}}
 	}
 }

@@ -42,16 +42,14 @@ func TestStuckVoter(t *testing.T) {
 	f.filter(others[1], "-F")
 	f.start(survivor)
 	f.wantStuck(others[0], others[1])
-	stuck := f.nodeID(others[1])
+	ids := f.nodeIDs(others[1])
 
 	out, said, code := f.try(survivor, run...)
 	if code != 0 || !strings.Contains(out, "finished") || !strings.Contains(said, others[1]+" has joined while the leader was lost") {
 		f.Fatalf("exit %d\n%s%s", code, out, said)
 	}
 	f.wantSame(survivor, acked)
-	if now := f.nodeID(others[1]); now == stuck || slices.ContainsFunc(f.nodes(survivor), func(n swarm.Node) bool { return n.ID == stuck }) {
-		f.Errorf("%s was node %s, and is %s", others[1], stuck, now)
-	}
+	f.wantNodeIDs(ids)
 	f.wantNoProofs(survivor)
 }
 

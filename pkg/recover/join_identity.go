@@ -1,0 +1,223 @@
+package recover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/moby/swarmkit/v2/api"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
+)
+
+// A daemon that finds a valid certificate in its swarm directory joins under that certificate's
+// node ID (swarmkit node/node.go, loadSecurityConfig). So a manager keeps its ID if its node object
+// stays, and it gets a new certificate for that ID between leaving and joining.
+
+// errIDLost is the cause when a manager gets a new ID although the plan kept the old one.
+var errIDLost = errors.New("cannot keep its node ID")
+
+// keepsID reports whether the run still tries to keep a node ID.
+func (r *run) keepsID(id string) bool {
+	return r.plan().keeps(id) && !slices.Contains(r.journal.LostIDs, id)
+}
+
+// isCertified reports whether a daemon with this node ID has it from this run, not from its old
+// directory.
+func (r *run) isCertified(id string) bool {
+	return r.keepsID(id) && slices.Contains(r.journal.Certified, id)
+}
+
+// joinsAs reports whether the daemon is joining, or has joined, as n with a certificate of this run.
+func (r *run) joinsAs(n Node, m Manager, st Status) bool {
+	if n.ID != m.NodeID || !r.isCertified(n.ID) {
+		return false
+	}
+	return isNode(n, m, st) || n.Manager && st.NodeID == n.ID && st.State != StateError
+}
+
+// prepareIdentity decides the node ID under which a daemon that is in no swarm will join. token is
+// the swarm's join token.
+func (r *run) prepareIdentity(ctx context.Context, id Identity, d Daemon, token string) error {
+	mayHaveCertificate := slices.Contains(r.journal.Certified, id.NodeID)
+	w, capable := d.(CertificateWriter)
+	if r.keepsID(id.NodeID) {
+		err := fmt.Errorf("%w: the Docker client cannot write certificates", errIDLost)
+		if capable {
+			err = r.certify(ctx, id, w, token)
+		}
+		if !errors.Is(err, errIDLost) || ctx.Err() != nil {
+			return err
+		}
+		r.o.Progress(fmt.Sprintf("%s joins as a new node, because it %v", id.Name, err))
+		r.journal.LostIDs = append(r.journal.LostIDs, id.NodeID)
+		if err := r.journal.save(); err != nil {
+			return err
+		}
+	}
+	if !capable || !mayHaveCertificate && !slices.Contains(r.plan().NewIDs, id.NodeID) {
+		return nil
+	}
+	// An interrupted run may have left a certificate, which the daemon would use.
+	if err := w.WriteCertificates(ctx, nil); err != nil {
+		r.o.Progress(fmt.Sprintf("could not check %s for a certificate from an interrupted run: %v", id.Name, err))
+	}
+	return nil
+}
+
+// certify gives a daemon a certificate for its old node ID. An error without errIDLost may be
+// temporary.
+func (r *run) certify(ctx context.Context, id Identity, w CertificateWriter, token string) error {
+	cluster, err := r.signingCluster()
+	if err != nil {
+		return fmt.Errorf("%w: read the CA key: %w", errIDLost, err)
+	}
+	if caDigest(cluster.RootCA.JoinTokens.Manager) != caDigest(token) {
+		return fmt.Errorf("%w: the swarm's CA is no longer the one in this host's log", errIDLost)
+	}
+	if err := r.vacate(ctx, id); err != nil {
+		return err
+	}
+	files, err := nodedir.Bootstrap(cluster, id.NodeID, time.Now())
+	if err != nil {
+		return fmt.Errorf("%w: %w", errIDLost, err)
+	}
+	if !slices.Contains(r.journal.Certified, id.NodeID) {
+		r.journal.Certified = append(r.journal.Certified, id.NodeID)
+		if err := r.journal.save(); err != nil {
+			return err
+		}
+	}
+	err = w.WriteCertificates(ctx, files)
+	if d, ok := w.(Daemon); ok && err != nil {
+		if st, statusErr := statusOf(ctx, d); statusErr == nil && st.State == StateInactive { // not a crash
+			return fmt.Errorf("%w: %w", errIDLost, err)
+		}
+	}
+	return err
+}
+
+// caDigest returns the part of a join token, SWMTKN-1-DIGEST-SECRET, that identifies the root CA.
+func caDigest(token string) string { return token[:max(0, strings.LastIndex(token, "-"))] }
+
+// signingCluster returns the cluster object with the CA key.
+func (r *run) signingCluster() (*api.Cluster, error) {
+	if !r.plan().serves() {
+		was, err := r.initialSwarm()
+		if err != nil {
+			return nil, err
+		}
+		return was.cluster, nil
+	}
+	dir := r.plan().Evidence.Dir
+	if r.isAside() {
+		dir = r.asideDir()
+	}
+	verified, _, err := verifySurvivor(dir, r.o.Gather.Key)
+	if err != nil {
+		return nil, err
+	}
+	return verified.State.Cluster()
+}
+
+// vacate waits until no host uses a node ID, and makes its node a manager without a vote.
+//
+// The ID has a vote if a join failed halfway, or if the daemon rejoined by itself just before it
+// left. A daemon without a log must not inherit that vote: the leader would take it for up to date.
+// If the quorum depends on the vote, the swarm loses its leader, and restoreLeader takes over.
+func (r *run) vacate(ctx context.Context, id Identity) error {
+	var used stopwatch
+	return r.pollSwarm(ctx, "node "+id.NodeID+" is free for "+id.Name, func(manager Survivor, s *Serving) (bool, error) {
+		n, listed := s.node(id.NodeID)
+		// The swarm lists a node as ready for 15 s after it has left.
+		inUse := n.Ready && !id.IsOldNode || r.answersAs(ctx, id.NodeID, id.Addr, n.Addr).NodeID != ""
+		switch {
+		case !listed:
+			return false, fmt.Errorf("%w: node %s was removed from the swarm", errIDLost, id.NodeID)
+		case used.exceeds(inUse, goneTimeout):
+			return false, fmt.Errorf("%w: another host is running as node %s", errIDLost, id.NodeID)
+		case inUse, n.Voter && (!n.Manager || s.refuseStop(n) != nil):
+			return false, nil
+		case n.Voter:
+			return false, manager.Demote(ctx, n.ID)
+		case !n.Manager:
+			return false, manager.Promote(ctx, n.ID)
+		}
+		return true, nil
+	})
+}
+
+// pollSwarm is pollNodes for any situation.
+func (r *run) pollSwarm(ctx context.Context, what string, ask func(Survivor, *Serving) (bool, error)) error {
+	if !r.plan().serves() {
+		return r.pollNodes(ctx, what, func(nodes []Node) (bool, error) { return ask(r.o.Gather.Survivor, &Serving{Nodes: nodes}) })
+	}
+	return poll(ctx, r.o.Wait, what, func() (bool, error) {
+		manager, s, err := r.servingManager(ctx)
+		if err != nil {
+			return false, err
+		}
+		return ask(manager, s)
+	})
+}
+
+// answersAs returns the answer of a manager with that node ID at one of the addresses, or zero.
+func (r *run) answersAs(ctx context.Context, nodeID string, addrs ...string) Answer {
+	addrs = slices.DeleteFunc(slices.Compact(addrs), func(addr string) bool { return addr == "" })
+	a, _ := find(r.o.Gather.Prober.Probe(ctx, addrs), func(a Answer) bool { return a.NodeID == nodeID })
+	return a
+}
+
+// renewalTimeout allows for an election while the engine renews its certificate.
+const renewalTimeout = time.Minute
+
+// awaitRenewal waits until a manager has replaced the certificate of this run. The engine writes
+// its own key with it, locked if autolock is on.
+func (r *run) awaitRenewal(ctx context.Context, name, nodeID string) error {
+	if !r.isCertified(nodeID) {
+		return nil
+	}
+	_, nodes, err := r.listNodes(ctx)
+	if err != nil {
+		return err
+	}
+	n, _ := nodeByID(nodes, nodeID)
+	err = poll(ctx, renewalTimeout, name+" has renewed its certificate", func() (bool, error) {
+		a := r.answersAs(ctx, nodeID, n.Addr)
+		return a.NodeID != "" && !nodedir.IsBootstrap(a.NotBefore, a.NotAfter, time.Now()), nil
+	})
+	if errors.Is(err, ErrTimeout) {
+		r.o.Progress(name + " was not seen to renew its temporary certificate, which expires in 24 hours: check it with `swarmdr status`")
+	}
+	return ignoreTimeout(err)
+}
+
+// rewriteConstraints makes the services that name a host's old node ID name its new one.
+func (r *run) rewriteConstraints(ctx context.Context, from, to string) error {
+	if r.plan().Services == nil {
+		return nil
+	}
+	d, err := r.editor(ctx)
+	if err != nil {
+		return err
+	}
+	swarm, err := d.Workloads(ctx)
+	if err != nil {
+		return err
+	}
+	for _, s := range workload.New(swarm).NamingNode(from) {
+		if !r.plan().mayRewrite(s) {
+			r.o.Progress(fmt.Sprintf("service %s was not updated: change node ID %s to %s in its constraints", s.Name, from, to))
+			continue
+		}
+		if err := d.EditService(ctx, s.ID, func(s *workload.Service) { s.ReplaceNodeID(from, to) }); err != nil {
+			return err
+		}
+		r.o.Progress(fmt.Sprintf("changed node ID %s to %s in the constraints of service %s", from, to, s.Name))
+	}
+	return nil
+}
