@@ -15,7 +15,7 @@ func TestClonedManager(t *testing.T) {
 		f, leader, others, acked := establish(t, c.lab(3, 1))
 		original, clone := others[0], "w1"
 		addr := f.node(original).Address.String() + ":2377"
-		f.drainAndLabel(leader, original)
+		drained := f.drainAndLabel(leader, original)
 		f.awaitLogs()
 		f.stop(original)
 		f.destroy(clone)
@@ -34,7 +34,7 @@ func TestClonedManager(t *testing.T) {
 		f.wantExit(2, "has another swarm directory", original, append(plan, "--dir", noLog)...)
 
 		f.joinAnew(original, flags)
-		f.wantDrainedAndLabeled(leader, original)
+		f.wantDrainedAndLabeled(leader, original, drained)
 		f.wantListenAddr(original, addr)
 
 		f.label(leader, others[1])

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/moby/moby/api/types/swarm"
 	"github.com/moby/moby/client"
@@ -21,7 +22,7 @@ func TestSharedHostNames(t *testing.T) {
 		f, survivor, others, acked := establish(t, c.lab(3, 1))
 		locked, fresh := others[0], others[1]
 		ids := []string{f.nodeID(locked), f.nodeID(fresh)}
-		f.drainAndLabel(survivor, locked)
+		drained := f.drainAndLabel(survivor, locked)
 		f.renameHosts(survivor, map[string]string{"m1": "ubuntu", "m2": "ubuntu", "m3": "ubuntu", "w1": "w1\nFORGED: reboot\x1b[2K"})
 		f.kill(locked)
 		f.destroy(fresh)
@@ -42,7 +43,7 @@ func TestSharedHostNames(t *testing.T) {
 		}
 		f.bringBack(survivor, flags, others)
 		f.wantSame(survivor, acked)
-		f.wantDrainedAndLabeled(survivor, locked)
+		f.wantDrainedAndLabeled(survivor, locked, drained)
 	})
 }
 
@@ -79,16 +80,17 @@ func setHostname(namespace, name string) error {
 	return errors.Join(unix.Sethostname([]byte(name)), unix.Setns(int(own.Fd()), unix.CLONE_NEWUTS))
 }
 
-func (f *fixture) drainAndLabel(manager, node string) {
+func (f *fixture) drainAndLabel(manager, node string) time.Time {
 	f.Helper()
 	f.updateNode(manager, f.nodeID(node), func(s *swarm.NodeSpec) {
 		s.Availability, s.Labels = swarm.NodeAvailabilityDrain, map[string]string{"rack": "r7"}
 	})
+	return time.Now()
 }
 
 // wantDrainedAndLabeled checks a node that joined again. Had it been active for a moment,
-// it would have a task of the global service.
-func (f *fixture) wantDrainedAndLabeled(manager, node string) {
+// it would have a new task of the global service.
+func (f *fixture) wantDrainedAndLabeled(manager, node string, drained time.Time) {
 	f.Helper()
 	c, id := f.client(manager), f.nodeID(node)
 	defer c.Close()
@@ -96,6 +98,7 @@ func (f *fixture) wantDrainedAndLabeled(manager, node string) {
 	f.check(err)
 	tasks, err := c.TaskList(f.Context(), client.TaskListOptions{Filters: make(client.Filters).Add("node", id)})
 	f.check(err)
+	tasks.Items = slices.DeleteFunc(tasks.Items, func(t swarm.Task) bool { return t.CreatedAt.Before(drained) })
 	if s := now.Node.Spec; s.Availability != swarm.NodeAvailabilityDrain || s.Labels["rack"] != "r7" || len(tasks.Items) > 0 {
 		f.Errorf("%s has %d tasks and is %+v", node, len(tasks.Items), s)
 	}

@@ -29,7 +29,7 @@ func testPortHeld(t *testing.T, c swarmCase) {
 	f.unlock(broken) // it finds out that it cannot
 	f.awaitUnreachable(leader)
 	free := f.hold(broken)
-	flags := []string{"--manager", broken + "=" + f.node(broken).DockerHost()}
+	flags := []string{"--manager", broken + "=" + f.node(broken).DockerHost(), "--new-id", broken} // a failed join under the old ID leaves nothing
 	run := append([]string{"recover", "run", "--confirm", f.plan(leader, flags).Token}, flags...)
 	for range 2 { // in the leave, if the engine says it by then, and in the join
 		f.wantExit(1, restartHint, leader, run...)
