@@ -98,10 +98,9 @@ func (e *Evidence) canSign() bool {
 
 // planSuccessors lists the removed nodes whose hosts are in the swarm under another ID.
 func (p *Plan) planSuccessors() {
-	nodes := p.Evidence.Serving.Nodes
-	for _, n := range nodes {
-		if to := successor(nodes, n); to.ID != "" && p.hasStep(StepRemoveNode, n.ID) {
-			p.Identities = append(p.Identities, Identity{Name: n.Hostname, NodeID: n.ID, Why: "it has already joined as node " + to.ID})
+	for _, n := range p.Evidence.Serving.Nodes {
+		if to := p.successorOf(n.ID); to != "" {
+			p.Identities = append(p.Identities, Identity{Name: n.Hostname, NodeID: n.ID, Why: "it has already joined as node " + to})
 		}
 	}
 }
@@ -131,17 +130,15 @@ func (p *Plan) planConstraints() {
 				id.Manual = append(id.Manual, s.Name)
 			}
 		}
-		p.Services.Stranded = slices.DeleteFunc(p.Services.Stranded, func(a workload.Affected) bool {
-			return p.Situation == StaleNodes && slices.Contains(id.Rewritten, a.Service)
-		})
 	}
 }
 
 // mayRewrite reports whether the run may change the constraints of a service. An update runs a
-// job again. A plan that only removes stale nodes does not look for data, so a service could start
-// on an empty volume.
+// job again. A host that has rejoined by other means may have a new disk, so a service with data
+// must be held first.
 func (p *Plan) mayRewrite(s workload.Service) bool {
-	return !s.Job && (p.Situation != StaleNodes || len(s.LocalData()) == 0)
+	held := slices.ContainsFunc(p.guards(), func(g workload.Guard) bool { return g.ServiceID == s.ID })
+	return !s.Job && (p.Situation != StaleNodes || held || len(s.LocalData()) == 0)
 }
 
 // identity is zero for a new host, and in the journals of releases that kept no IDs.
