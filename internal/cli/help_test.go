@@ -48,7 +48,7 @@ var allCommands = []string{
 	"log export secret", "log export service", "log export stack", "log rewind", "log show", "log state",
 	"log verify", "metrics", "notify test", "quorum", "recover evidence", "recover plan",
 	"recover rollback", "recover run", "recover status", "recover undelete", "recover unfence",
-	"recover worker", "runbook", "services", "setup", "ship", "snapshot copy", "snapshot drain", "snapshot expire",
+	"recover worker", "runbook", "services", "services release", "setup", "ship", "snapshot copy", "snapshot drain", "snapshot expire",
 	"snapshot fetch", "snapshot list", "snapshot protect", "snapshot reseal", "snapshot show",
 	"snapshot unprotect", "snapshot verify", "status", "store check", "version",
 }
@@ -183,7 +183,7 @@ func TestExitCodesAreTold(t *testing.T) {
 			t.Errorf("%v: exit code %d, want %d: an earlier line of the table hides it", a.err, got, a.code)
 		}
 		told := false
-		for line := range strings.Lines(exitHelp + newSnapshotVerifyCommand(&terminal.Streams{}).Long) {
+		for line := range strings.Lines(exitHelp + newSnapshotVerifyCommand(&terminal.Streams{}).Long + newRecoverRunCommand(&terminal.Streams{}).Long) {
 			words := strings.Fields(line)
 			told = told || len(words) > 1 && words[0] == strconv.Itoa(a.code)
 		}
