@@ -107,3 +107,20 @@ func TestWorkloadsShowAnUpdate(t *testing.T) {
 		}
 	}
 }
+
+// A host that rejoins may have a new disk, so it must not inherit the label for the old one.
+func TestDressNodeCopiesNoDataLabel(t *testing.T) {
+	sent := make(chan string, 1)
+	d := engine.Daemon{Client: serveEngine(t, "1.41", func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			fmt.Fprint(w, `{"ID":"n1","Spec":{"Labels":{"swarmdr.data.own":"present"}}}`)
+			return
+		}
+		body, _ := io.ReadAll(r.Body)
+		sent <- string(body)
+	})}
+	require.NoError(t, d.DressNode(t.Context(), "n1", map[string]string{"swarmdr.data.old": "present", "zone": "a"}, "active"))
+	if got := <-sent; !strings.Contains(got, `"Labels":{"swarmdr.data.own":"present","zone":"a"}`) {
+		t.Errorf("sent %s", got)
+	}
+}

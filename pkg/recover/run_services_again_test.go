@@ -1,0 +1,93 @@
+package recover
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/moby/swarmkit/v2/api"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+)
+
+// heldBefore is what an earlier recovery left, which found the data on the node.
+func heldBefore(db *api.Service, _ *api.Task, home *api.Node) {
+	var s workload.Service
+	label := workload.DataLabelPrefix + db.ID
+	workload.Guard{Hold: workload.Hold{NodeLabel: label}}.Apply(&s)
+	db.Spec.Annotations.Labels, db.Spec.Task.Placement = s.Labels, &api.Placement{Constraints: s.Constraints}
+	home.Spec.Annotations.Labels = map[string]string{label: workload.DataLabelValue}
+}
+
+func TestSecondRecoveryOfAHeldService(t *testing.T) {
+	bubble(t, "its data is there", func(t *testing.T) {
+		s := newScheduledSwarm(t, "m1", heldBefore)
+		if _, err := runScheduled(t, s.options(t, PlanOptions{})); err != nil {
+			t.Error(err)
+		}
+		s.f.want(t, "db", "on m1")
+	})
+	bubble(t, "its host has a new disk", func(t *testing.T) {
+		s := newScheduledSwarm(t, "m1", heldBefore)
+		clear(s.f.volumes)
+		j, err := runScheduled(t, s.options(t, PlanOptions{}))
+		s.f.want(t, "db", "down, held")
+		wantProblem(t, j, err, "db", "volume pg on m1")
+	})
+	bubble(t, "it still waits for a worker", func(t *testing.T) {
+		s := newScheduledSwarm(t, "w1", func(db *api.Service, task *api.Task, home *api.Node) {
+			heldBefore(db, task, home)
+			task.NodeID, task.Status.State = "", api.TaskStatePending
+		})
+		s.workerUp = false
+		j, err := runScheduled(t, s.options(t, PlanOptions{}))
+		s.f.want(t, "db", "down, label on w1, held")
+		wantProblem(t, j, err, "db")
+	})
+}
+
+func TestServiceThatWasStartingStaysHeld(t *testing.T) {
+	bubble(t, "while its worker is down", func(t *testing.T) {
+		s := newScheduledSwarm(t, "w1", func(_ *api.Service, task *api.Task, _ *api.Node) { task.Status.State = api.TaskStateStarting })
+		s.workerUp = false
+		j, err := runScheduled(t, s.options(t, PlanOptions{}))
+		s.f.want(t, "db", "down, label on w1, held")
+		wantProblem(t, j, err, "db")
+	})
+}
+
+func TestServicesAreNotJudgedByAnOldList(t *testing.T) {
+	bubble(t, "the leader is lost", func(t *testing.T) {
+		f, reads := schedulerWith("m1", "m1"), 0
+		_, _, err := awaitServices(t.Context(), time.Minute, map[string]int{"id-db": 1}, true, func(context.Context) (workload.Swarm, error) {
+			if reads++; reads > 1 {
+				return workload.Swarm{}, errDown
+			}
+			return f.Swarm, nil
+		})
+		if !errors.Is(err, errDown) {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
+func TestLabelStaysWhileAConstraintNeedsIt(t *testing.T) {
+	f := heldForM2("m2")
+	f.Nodes[1].Labels = map[string]string{workload.DataLabelPrefix + "id-db": workload.DataLabelValue}
+	delete(f.service("db").Labels, workload.HeldLabel)
+	if err := removeUnusedLabels(t.Context(), fakeEditor{f, "m1"}); err != nil || len(f.mishaps) > 0 {
+		t.Errorf("%v, %v", f.mishaps, err)
+	}
+}
+
+func TestReleaseDoesNotGuess(t *testing.T) {
+	bubble(t, "the volume cannot be looked up", func(t *testing.T) {
+		f := heldForM2()
+		f.hasErr = errDown
+		if err := Release(t.Context(), fakeEditor{f, "m2"}, "db", ReleaseOptions{Self: "id-m2", Wait: time.Minute}); err == nil {
+			t.Error("it was released")
+		}
+		f.want(t, "db", "down, held")
+	})
+}
