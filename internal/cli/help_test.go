@@ -144,6 +144,7 @@ var flagVariants = map[string][][]string{
 	"timeout":         {{"lab stop"}},
 	"to":              {{"log rewind"}, {"log show"}, {"snapshot copy"}},
 	"unlock-key-file": {{"setup"}, {"snapshot fetch", "snapshot verify"}},
+	"wait":            {{"services release"}},
 }
 
 // extraFormat matches a format of --output that only one command has.
