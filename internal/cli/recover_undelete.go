@@ -43,11 +43,18 @@ is left alone, what cannot come back and why, and a token. Objects are matched b
 name: a second run creates nothing, and the same command resumes an interrupted
 run.
 
+The plan names the nodes that had each service's local data, and the constraints that
+match no node today. A service that could start without its data is created held: it
+may run only on those nodes, and gets its own spec back when it runs there. If such a
+node has left the swarm, or the tasks do not start, the service stays held until you
+run "swarmdr services release". Volumes are looked up only on this host.
+
 The API never reveals a secret's content, so swarmdr reads this manager's log to
 compare secrets of the same name.
 
 ` + pointInTimeHelp + `
-` + shippedHelp + exitHelp,
+` + shippedHelp + exitHelp + `  8    the objects are back, but a service stays held
+`,
 		Example: `  swarmdr recover undelete --stack shop --at "2026-11-21 14:02"
   swarmdr recover undelete --secret db-pass --snapshot latest -i /root/identity.txt
   swarmdr recover undelete --all-missing --at 4711 --confirm k3jx7wq2ma`,

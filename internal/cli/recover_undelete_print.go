@@ -3,8 +3,10 @@ package cli
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -19,16 +21,61 @@ func printUndelete(w io.Writer, u *recovery.Undelete, done bool, flags string) e
 		return err
 	}
 	fmt.Fprintln(w)
+	printUndeletedServices(w, u, done)
 	var err error
 	switch missing := u.Missing(); {
 	case done:
 		_, err = fmt.Fprintf(w, "%s to be created\n", terminal.Count(missing, "object is left", "objects are left"))
+	case missing == 0 && slices.ContainsFunc(u.Objects, func(o recovery.UndeleteItem) bool { return o.Held }):
+		_, err = fmt.Fprintf(w, "There is nothing to create. To release the held services that run with their data: swarmdr recover undelete --confirm %s --at %d%s\n", u.Token, u.Index, flags)
 	case missing == 0:
 		_, err = fmt.Fprintln(w, "there is nothing to create")
 	default:
 		_, err = fmt.Fprintf(w, "Nothing was created yet. To do just this: swarmdr recover undelete --confirm %s --at %d%s\n", u.Token, u.Index, flags)
 	}
 	return err
+}
+
+func printUndeletedServices(w io.Writer, u *recovery.Undelete, done bool) {
+	for _, o := range u.Objects {
+		lines := describePlacement(o)
+		switch {
+		case o.Problem != "":
+			lines = append(lines, "HELD: "+o.Problem)
+		case !o.Held:
+		case done || o.Placement == nil:
+			lines = append(lines, "It is held.")
+		case len(o.Placement.Missing) > 0:
+			lines = append(lines, "It will stay HELD until you have copied the data and run `swarmdr services release "+o.Name+"`.")
+		default:
+			lines = append(lines, "It will be held until it runs on the nodes that had its data.")
+		}
+		if len(lines) == 0 {
+			continue
+		}
+		fmt.Fprintf(w, "service %s\n", sanitize.Text(o.Name))
+		for _, line := range lines {
+			fmt.Fprintf(w, "  %s\n", sanitize.Text(line))
+		}
+		fmt.Fprintln(w)
+	}
+}
+
+func describePlacement(o recovery.UndeleteItem) (lines []string) {
+	p := o.Placement
+	if p == nil {
+		return nil
+	}
+	for _, home := range p.Present {
+		lines = append(lines, fmt.Sprintf("It had %s.", home))
+	}
+	for _, home := range p.Missing {
+		lines = append(lines, fmt.Sprintf("It had %s. That node has left the swarm, or does not have the data.", home))
+	}
+	if len(p.Unmatched) > 0 {
+		lines = append(lines, "No node matches "+strings.Join(p.Unmatched, " and ")+". Its tasks stay pending until you change that.")
+	}
+	return append(lines, p.Warnings...)
 }
 
 func describeFate(f recovery.Fate) string {

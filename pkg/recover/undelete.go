@@ -2,7 +2,12 @@ package recover
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
 
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/undelete"
 )
 
@@ -26,6 +31,9 @@ import (
 //
 //	// Create creates an object with the spec of v. It fails if the name is taken.
 //	Create(ctx context.Context, v api.StoreObject) (id string, err error)
+//
+// If the target is also a [ServiceEditor], a service with local data starts only on the nodes
+// that had the data.
 type UndeleteTarget = undelete.Swarm
 
 // TargetObject is an object that exists in an [UndeleteTarget]. Its fields are:
@@ -40,6 +48,7 @@ type TargetObject = undelete.Object
 //	Living     UndeleteTarget // the swarm to restore into
 //	Select     Selection
 //	OtherSwarm bool // allows State and Living to be different swarms
+//	Self       string // the node ID of the target's daemon, whose volumes are then checked
 type UndeleteOptions = undelete.Options
 
 // Selection specifies the objects to restore. A service brings the objects that it refers
@@ -77,6 +86,12 @@ type Undelete = undelete.Plan
 //	Why      string   // why it is refused or omitted; for a job, that it runs again
 //	NeededBy string   // the service that needs it, if the caller did not select it
 //	Unsaid   []string // fields that are lost because the API does not support them
+//
+// For a service, if the target is a [ServiceEditor], also:
+//
+//	Placement *struct{…} // where its data was, and which constraints match no node
+//	Held      bool       // it is held, or will be created held
+//	Problem   string     // why RunUndelete left it held, and what to do
 type UndeleteItem = undelete.Item
 
 // Fate is the outcome for an object. Its underlying type is string.
@@ -104,6 +119,56 @@ func NewUndelete(ctx context.Context, o UndeleteOptions) (*Undelete, error) {
 // ErrEvidenceChanged if the plan is another one by now. After an interruption, call it
 // again: it creates the rest. If one object fails, it still creates those that do not
 // need it, and returns the plan with all errors.
+//
+// It releases each held service when its tasks run on the nodes that have its data. If a
+// service stays held and nothing failed, the error wraps ErrServicesDown.
 func RunUndelete(ctx context.Context, token string, o UndeleteOptions, progress func(string)) (*Undelete, error) {
-	return undelete.Run(ctx, token, o, progress)
+	u, err := undelete.Run(ctx, token, o, progress)
+	editor, ok := o.Living.(ServiceEditor)
+	if u == nil || !ok || ctx.Err() != nil {
+		return u, err
+	}
+	var held []string
+	for i := range u.Objects {
+		item := &u.Objects[i]
+		if !item.Held || item.ID == "" {
+			continue
+		}
+		if releaseErr := releaseUndeleted(ctx, editor, item, progress); releaseErr != nil {
+			return u, errors.Join(err, fmt.Errorf("release service %s: %w", item.Name, releaseErr))
+		}
+		if item.Held {
+			held = append(held, item.Name)
+		}
+	}
+	if len(held) > 0 && err == nil {
+		err = fmt.Errorf("the objects are back, but %w: %s", ErrServicesDown, strings.Join(held, ", "))
+	}
+	return u, err
+}
+
+// undeleteTimeout limits the wait for the tasks of one service.
+const undeleteTimeout = 5 * time.Minute
+
+// releaseUndeleted clears item.Held, or sets item.Problem.
+func releaseUndeleted(ctx context.Context, d ServiceEditor, item *UndeleteItem, progress func(string)) error {
+	swarm, err := d.Workloads(ctx)
+	if err != nil {
+		return err
+	}
+	held, _ := find(workload.New(swarm).Held(), func(h workload.Held) bool { return h.ID == item.ID })
+	if len(held.Awaited) > 0 { // Release would trust a host of the same name, which only a person may do
+		item.Problem = held.Text + " " + held.Remedy
+		return nil
+	}
+	progress("wait until service " + item.Name + " runs on the nodes that have its data")
+	switch err := Release(ctx, d, item.ID, ReleaseOptions{Wait: undeleteTimeout}); {
+	case errors.Is(err, ErrServicesDown):
+		item.Problem = fmt.Sprintf("%s Then run `swarmdr services release %s`.", strings.TrimPrefix(err.Error(), ErrServicesDown.Error()+": "), item.Name)
+	case err == nil, errors.Is(err, ErrServiceNotHeld):
+		item.Held = false
+	default:
+		return err
+	}
+	return nil
 }

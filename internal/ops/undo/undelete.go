@@ -27,7 +27,7 @@ type UndeleteOptions struct {
 }
 
 // Undelete plans which objects to recreate in this host's swarm and, with a token, recreates
-// them. With both a result and an error, it created only some.
+// them. With both a result and an error, it created only some, or a service stays held.
 func Undelete(ctx context.Context, h *host.Host, o UndeleteOptions) (*recovery.Undelete, error) {
 	state, err := readState(ctx, h, o)
 	if err != nil {
@@ -37,14 +37,24 @@ func Undelete(ctx context.Context, h *host.Host, o UndeleteOptions) (*recovery.U
 	if err != nil {
 		return nil, err
 	}
+	status, err := client.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
 	u := recovery.UndeleteOptions{
-		State: state, Select: o.Select, OtherSwarm: o.OtherSwarm,
-		Living: engine.Living{Client: client, SecretData: (&currentSecrets{host: h}).data},
+		State: state, Select: o.Select, OtherSwarm: o.OtherSwarm, Self: status.NodeID,
+		Living: target{engine.Living{Client: client, SecretData: (&currentSecrets{host: h}).data}, engine.Daemon{Client: client}},
 	}
 	if o.Token == "" {
 		return recovery.NewUndelete(ctx, u)
 	}
 	return recovery.RunUndelete(ctx, o.Token, u, func(text string) { h.Noticef("%s", text) })
+}
+
+// target is a swarm in which an undelete can hold services.
+type target struct {
+	recovery.UndeleteTarget
+	recovery.ServiceEditor
 }
 
 func readState(ctx context.Context, h *host.Host, o UndeleteOptions) (state *raftlog.State, err error) {

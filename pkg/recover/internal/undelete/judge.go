@@ -7,6 +7,7 @@ import (
 
 	"github.com/moby/swarmkit/v2/api"
 
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/swarmstate"
 )
@@ -34,6 +35,9 @@ func (d *decision) judge(ctx context.Context, o *Item) {
 		if isJob(o.value) {
 			o.Why = "a job: it runs again"
 		}
+		if r, ok := d.revivals[o.OldID]; ok && o.Kind == raftlog.KindService {
+			o.Placement, o.Held = &r, r.Guard != nil
+		}
 	}
 }
 
@@ -52,7 +56,12 @@ func (d *decision) refusal(ctx context.Context, o *Item) string {
 		return err.Error()
 	}
 	o.Unsaid = unsupported
+	id, held := d.targetID(o.Kind, o.Name), false
 	if s, ok := o.value.(*api.Service); ok {
+		if _, placed := d.revivals[o.OldID]; placed { // the revival has its earlier hold
+			workload.EditSpec(&s.Spec, (*workload.Service).Unhold)
+			held = d.matchHold(&s.Spec, id)
+		}
 		if why := d.remap(&s.Spec); why != "" {
 			return why
 		}
@@ -60,7 +69,6 @@ func (d *decision) refusal(ctx context.Context, o *Item) string {
 			return why
 		}
 	}
-	id := d.targetID(o.Kind, o.Name)
 	if id == "" {
 		return d.subnetTaken(o.value)
 	}
@@ -71,7 +79,7 @@ func (d *decision) refusal(ctx context.Context, o *Item) string {
 	if len(differs) > 0 {
 		return fmt.Sprintf("another of that name exists, %s, and differs in %s", id, strings.Join(differs, ", "))
 	}
-	o.ID = id
+	o.ID, o.Held = id, held
 	return ""
 }
 

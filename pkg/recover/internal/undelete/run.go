@@ -49,6 +49,11 @@ func (d *decision) create(ctx context.Context, o *Item) (err error) {
 		if why := d.remap(&s.Spec); why != "" {
 			return fmt.Errorf("create service %s: %s", o.Name, why)
 		}
+		if o.Held {
+			if err := d.hold(ctx, &s.Spec, o.Placement.Guard); err != nil {
+				return err
+			}
+		}
 	}
 	if o.ID, err = d.o.Living.Create(ctx, o.value); err != nil {
 		return err

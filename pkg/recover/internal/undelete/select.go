@@ -9,6 +9,7 @@ import (
 
 	"github.com/moby/swarmkit/v2/api"
 
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/swarmstate"
 )
@@ -43,6 +44,9 @@ type decision struct {
 	ids      map[objectKey]string
 	// gone holds the names of objects that cannot be restored.
 	gone map[objectKey]string
+	// today and revivals are empty unless a service is missing and the swarm is a Placer.
+	today    workload.Swarm
+	revivals map[string]workload.Revival
 }
 
 type objectKey struct {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/moby/swarmkit/v2/api"
 
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/digest"
 )
@@ -56,6 +57,8 @@ type Options struct {
 	Select Selection
 	// OtherSwarm allows objects of one swarm to be restored into another.
 	OtherSwarm bool
+	// Self is the node ID of the daemon behind Living. Only its volumes can be looked up.
+	Self string
 }
 
 // Plan lists the objects to restore into a living swarm, in the order of their creation.
@@ -86,6 +89,12 @@ type Item struct {
 	NeededBy string `json:"needed_by,omitempty"`
 	// Unsaid are fields that are lost, because the API cannot set them.
 	Unsaid []string `json:"unsaid,omitempty"`
+	// Placement is set for a service that the plan creates, if Living is a Placer.
+	Placement *workload.Revival `json:"placement,omitempty"`
+	// Held says that the service is held, or will be created held. After a run, Problem says
+	// why it stays held, and what to do.
+	Held    bool   `json:"held,omitempty"`
+	Problem string `json:"problem,omitempty"`
 
 	value   api.StoreObject
 	version uint64
@@ -135,6 +144,9 @@ func newDecision(ctx context.Context, o Options) (*decision, error) {
 	if err := d.choose(); err != nil {
 		return nil, err
 	}
+	if err := d.findPlaces(ctx); err != nil {
+		return nil, err
+	}
 	for i := range u.Objects {
 		d.judge(ctx, &u.Objects[i])
 	}
@@ -144,7 +156,8 @@ func newDecision(ctx context.Context, o Options) (*decision, error) {
 }
 
 // tokenOf digests the wanted result. An object counts the same before and after its
-// creation. Jobs that the caller did not name do not count.
+// creation. Jobs that the caller did not name do not count, and neither do holds: the operator
+// may start a node or copy data between the plan and the run.
 func tokenOf(u *Plan) string {
 	facts := []any{u.Of, u.Into}
 	for _, o := range u.Objects {

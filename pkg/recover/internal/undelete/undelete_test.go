@@ -13,6 +13,7 @@ import (
 	"github.com/moby/swarmkit/v2/api"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/scenario"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/fault"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/swarmstate"
@@ -21,7 +22,10 @@ import (
 // TestUndelete runs the files in testdata. A case is
 //
 //	then KIND NAME [id=ID] [stack=NAME] [data=TEXT] [secret=ID[:NAME]]... [config=ID]... [network=ID]... [volume=ID]... [subnet=CIDR] [ingress] [predefined] [plugin] [job|global-job]
+//	    [global] [local=VOLUME] [where=CONSTRAINT]... [held[=MISSING_NODE]] [unpinned]
 //	now KIND NAME ...
+//	node then|now NAME [id=ID] [down] [KEY=VALUE]...    makes the swarm a Placer; m1 is its own node
+//	task SERVICE NODE [STATE]                           a task of that time, in the next slot
 //	undelete [KIND=NAME]... [stack=NAME]... [all] [all-secrets] [into=CLUSTER] [other-swarm] [fail=NAME]
 //	----
 //	what is planned, and then what was created by it and by a second run
@@ -49,6 +53,9 @@ func formatUndelete(t *testing.T, input string) string {
 			lines = append(lines, strings.TrimSpace("created: "+strings.Join(swarm.created, "; ")))
 		}
 	}
+	if placer, ok := o.Living.(*placingSwarm); ok {
+		lines = append(lines, placer.format()...)
+	}
 	return strings.Join(lines, "\n")
 }
 
@@ -64,7 +71,7 @@ func formatFates(u *Plan) []string {
 		if o.NeededBy != "" {
 			line += ", for " + o.NeededBy
 		}
-		lines = append(lines, line)
+		lines = append(lines, line+formatPlacement(o))
 	}
 	return lines
 }
@@ -84,6 +91,7 @@ type memorySwarm struct {
 	objects []api.StoreObject
 	fail    string // the name of what cannot be created
 	created []string
+	nodes   []workload.Node
 }
 
 func (s *memorySwarm) ClusterID(context.Context) (string, error) { return s.cluster, nil }
@@ -204,6 +212,9 @@ func parseUndelete(t *testing.T, input string) (Options, *memorySwarm) {
 			}
 		case "now":
 			swarm.objects = append(swarm.objects, parseObject(t, f[1], f[2], f[3:]))
+		case "node", "task":
+			o.Living, o.Self = &placingSwarm{swarm}, "m1"
+			parsePlace(t, f, st, swarm)
 		case "undelete":
 			parseSelection(t, f[1:], &o, swarm)
 		default:
@@ -280,6 +291,11 @@ func parseObject(t *testing.T, kind, name string, words []string) api.StoreObjec
 			service.Spec.Mode = &api.ServiceSpec_ReplicatedJob{ReplicatedJob: &api.ReplicatedJob{}}
 		case "global-job":
 			service.Spec.Mode = &api.ServiceSpec_GlobalJob{GlobalJob: &api.GlobalJob{}}
+		case "global":
+			service.Spec.Mode = &api.ServiceSpec_Global{Global: &api.GlobalService{}}
+		case "local":
+			c.Mounts = append(c.Mounts, api.Mount{Type: api.MountTypeVolume, Source: value, Target: "/data"})
+		case "where", "held", "unpinned": // parsePlacement
 		case "plugin":
 			task.Runtime = &api.TaskSpec_Generic{Generic: &api.GenericRuntimeSpec{Kind: "plugin"}}
 		default:
@@ -297,6 +313,7 @@ func parseObject(t *testing.T, kind, name string, words []string) api.StoreObjec
 		return &api.Volume{ID: id, Spec: api.VolumeSpec{Annotations: notes}}
 	}
 	service.ID, service.Spec.Annotations, service.Spec.Task = id, notes, task
+	workload.EditSpec(&service.Spec, func(s *workload.Service) { parsePlacement(s, name, words) })
 	return service
 }
 

@@ -1,0 +1,127 @@
+package workload
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/moby/swarmkit/v2/api"
+)
+
+// Revival is what a removed service finds in today's swarm if it is created again.
+type Revival struct {
+	// Present are the nodes that had its data and are still in the swarm. Missing are the
+	// others, and those that are known to have lost the data.
+	Present []Home `json:"present,omitempty"`
+	Missing []Home `json:"missing,omitempty"`
+	// Unmatched are the service's own constraints that no node meets.
+	Unmatched []string `json:"unmatched_constraints,omitempty"`
+	// Warnings name the risks that a hold does not remove.
+	Warnings []string `json:"warnings,omitempty"`
+	// Guard is nil if the service needs no hold. Its node label is the same in every call.
+	Guard *Guard `json:"-"`
+}
+
+// Revivals returns, by ID, what the services of an earlier state find among the nodes of m.
+// lost reports whether a node that is still in the swarm is known to have lost its data.
+func (m *Model) Revivals(earlier Swarm, lost func(Home) bool) map[string]Revival {
+	earlier.Tasks = slices.Clone(earlier.Tasks)
+	for i, t := range earlier.Tasks {
+		if !t.started() { // it wrote nothing on its node
+			earlier.Tasks[i].NodeID = ""
+		}
+	}
+	then, all := New(earlier), map[string]Revival{}
+	for _, s := range then.services {
+		all[s.ID] = m.revival(s, then.homes(s), lost)
+	}
+	return all
+}
+
+func (m *Model) revival(s *service, homes []Home, lost func(Home) bool) Revival {
+	own := *s
+	own.Unhold()
+	own.constraints = parseConstraints(own.Constraints)
+	r := Revival{Unmatched: m.unmatchedConstraints(&own), Warnings: s.revivalWarnings(homes)}
+	g := Guard{ServiceID: s.ID, Service: s.Name, Hold: Hold{NodeLabel: DataLabelPrefix + s.ID, MaxPerNode: own.MaxPerNode}}
+	for _, h := range homes {
+		if h.Awaited || !m.hasHost(h) || lost(h) {
+			r.Missing = append(r.Missing, h)
+		} else {
+			r.Present = append(r.Present, h)
+		}
+		if len(homes) > 1 && !s.Global {
+			g.Limit = max(g.Limit, h.Tasks)
+		}
+	}
+	g.Present, g.Missing = r.Present, r.Missing
+	canStray := !s.Global && slices.ContainsFunc(m.nodes, func(n node) bool {
+		return own.matches(&n) && slices.ContainsFunc(homes, func(h Home) bool { return h.NodeID != n.ID })
+	})
+	if _, held := s.Hold(); !s.Job && (held || canStray || len(r.Missing) > 0) {
+		r.Guard = &g
+	}
+	return r
+}
+
+// hasHost is false also for a node whose host has joined again under another ID.
+func (m *Model) hasHost(h Home) bool {
+	i, listed := m.byID[h.NodeID]
+	return listed && (m.nodes[i].Ready || !slices.ContainsFunc(m.nodes, func(n node) bool { return n.Ready && n.Hostname == h.Hostname }))
+}
+
+// unmatchedConstraints returns all constraints if each matches a node, but no node matches them all.
+func (m *Model) unmatchedConstraints(s *service) []string {
+	matchesNone := func(constraints ...string) bool {
+		return m.countMatching(&service{constraints: parseConstraints(constraints)}) == 0
+	}
+	if !matchesNone(s.Constraints...) {
+		return nil
+	}
+	if alone := slices.DeleteFunc(slices.Clone(s.Constraints), func(c string) bool { return !matchesNone(c) }); len(alone) > 0 {
+		return alone
+	}
+	return s.Constraints
+}
+
+func (s *service) revivalWarnings(homes []Home) (warnings []string) {
+	uses := func(placeholder string) bool {
+		return slices.ContainsFunc(s.data, func(d Data) bool { return strings.Contains(d.Source, placeholder) })
+	}
+	switch {
+	case len(s.data) == 0:
+	case s.Job:
+		warnings = append(warnings, fmt.Sprintf("A job cannot be held, so it may run on a node without its %s.", listData(s.data)))
+	case len(homes) == 0:
+		warnings = append(warnings, fmt.Sprintf("No task shows which node has its %s, so it may start without that data.", listData(s.data)))
+	case len(homes) > 1 && !s.Global && uses(".Task.Slot"):
+		warnings = append(warnings, "Each replica has data of its own, and may start on the node of another replica, without that data.")
+	}
+	if uses(".Service.ID") {
+		warnings = append(warnings, "The name of a mount contains the service ID, which changes, so it starts without that data.")
+	}
+	return warnings
+}
+
+// Unhold gives a held service its own labels and placement.
+func (s *Service) Unhold() {
+	if _, held := s.Hold(); !held {
+		return
+	}
+	s.Unpin()
+	s.Labels = maps.Clone(s.Labels)
+	delete(s.Labels, HeldLabel)
+}
+
+// EditSpec stores in spec the labels, the constraints and the limit per node that edit sets.
+func EditSpec(spec *api.ServiceSpec, edit func(*Service)) {
+	p := cmp.Or(spec.Task.Placement, &api.Placement{})
+	s := Service{Labels: spec.Annotations.Labels, Constraints: p.Constraints, MaxPerNode: int(p.MaxReplicas)}
+	edit(&s)
+	spec.Annotations.Labels, p.Constraints, p.MaxReplicas = s.Labels, s.Constraints, uint64(s.MaxPerNode)
+	if p.Size() > 0 {
+		spec.Task.Placement = p
+	}
+}

@@ -1,0 +1,99 @@
+package undelete
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/moby/swarmkit/v2/api"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
+)
+
+// Placer is an optional interface of a Swarm. With it, a service that has local data is created
+// held, so that it starts only on the nodes that have the data. The caller releases it.
+type Placer interface {
+	Workloads(ctx context.Context) (workload.Swarm, error)
+	Has(ctx context.Context, what workload.Data) (bool, error)
+	EditNodeLabels(ctx context.Context, id string, edit func(map[string]string)) error
+}
+
+// findPlaces reads where the missing services had their data, and what the swarm has today.
+func (d *decision) findPlaces(ctx context.Context) error {
+	placer, ok := d.o.Living.(Placer)
+	var missing []raftlog.Object
+	for _, o := range d.u.Objects {
+		if o.Kind == raftlog.KindService && !d.existsInTarget(o.Kind, o.OldID) {
+			service, _ := d.o.State.Object(o.Kind, o.OldID)
+			missing = append(missing, service)
+		}
+	}
+	if !ok || len(missing) == 0 {
+		return nil
+	}
+	earlier, err := workload.Decode(missing, d.o.State.OfKind(raftlog.KindNode), d.o.State.OfKind(raftlog.KindTask))
+	if err != nil {
+		return err
+	}
+	if d.today, err = placer.Workloads(ctx); err != nil {
+		return err
+	}
+	// Only volumes are looked up, because Docker rejects a task whose bound path is missing.
+	d.revivals = workload.New(d.today).Revivals(earlier, func(h workload.Home) bool {
+		return h.NodeID == d.o.Self && slices.ContainsFunc(h.Data, func(data workload.Data) bool {
+			if data.Kind != workload.Volume || err != nil {
+				return false
+			}
+			var has bool
+			has, err = placer.Has(ctx, data)
+			return !has
+		})
+	})
+	return err
+}
+
+// matchHold gives spec the hold of the service that has its name today, so that a comparison
+// ignores the hold. It reports whether that service is held.
+func (d *decision) matchHold(spec *api.ServiceSpec, id string) bool {
+	i := slices.IndexFunc(d.today.Services, func(s workload.Service) bool { return s.ID == id })
+	if i < 0 {
+		return false
+	}
+	live := d.today.Services[i]
+	hold, held := live.Hold()
+	if !held {
+		return false
+	}
+	own := live
+	own.Unhold()
+	workload.EditSpec(spec, func(s *workload.Service) {
+		same := slices.Equal(s.Constraints, own.Constraints) && s.MaxPerNode == own.MaxPerNode
+		workload.Guard{Hold: hold}.Apply(s)
+		s.Labels[workload.HeldLabel] = live.Labels[workload.HeldLabel]
+		if same { // a release that was interrupted has restored the placement already
+			s.Constraints, s.MaxPerNode = live.Constraints, live.MaxPerNode
+		}
+	})
+	return true
+}
+
+// hold labels the nodes that have the data of a service, and adds the hold to its spec. It takes
+// the label off the other nodes, where an earlier hold of the service may have left it.
+func (d *decision) hold(ctx context.Context, spec *api.ServiceSpec, g *workload.Guard) error {
+	for _, n := range d.today.Nodes {
+		present := slices.ContainsFunc(g.Present, func(h workload.Home) bool { return h.NodeID == n.ID })
+		if _, labeled := n.Labels[g.NodeLabel]; !present && !labeled {
+			continue
+		}
+		if err := d.o.Living.(Placer).EditNodeLabels(ctx, n.ID, func(labels map[string]string) {
+			if delete(labels, g.NodeLabel); present {
+				labels[g.NodeLabel] = workload.DataLabelValue
+			}
+		}); err != nil {
+			return fmt.Errorf("create service %s: label node %s: %w", g.Service, n.Name(), err)
+		}
+	}
+	workload.EditSpec(spec, g.Apply)
+	return nil
+}
