@@ -9,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/swarmdr/swarmdr/internal/docker/spec/unconverted"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 // container returns nil for services that run plugins or attachments.
@@ -35,6 +36,12 @@ func (x *exporter) service(svc *api.Service, short string) {
 	left := svc.Copy()
 	spec := &left.Spec
 	pop(&spec.Annotations.Name)
+	workload.EditSpec(spec, func(s *workload.Service) {
+		if _, held := s.Hold(); held {
+			s.Unhold()
+			x.note("service %s is held, and this file has its own spec. If you deploy the file, a task may start without its data: see swarmdr services", whole)
+		}
+	})
 	if x.project.Stack != "" && x.project.Stack+"_"+key != whole {
 		x.note("service %s: docker stack deploy calls it %s_%s", whole, x.project.Stack, key)
 	}
