@@ -11,7 +11,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/agent"
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
-	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
@@ -51,9 +50,10 @@ docker node update --label-add zone=a m1.
 !! marks a critical finding. - marks advice, which does not change the exit code.
 
 It advises draining a manager only if workers can take over its tasks and no task
-would lose its data. With more than 50 workers, or if the tasks are not listed in
-time, it refers to "swarmdr services --if-drained" instead. The advice of --watch and
-of an agent can be 5 minutes old.
+would lose its data. If a stop of this manager would harm a service, it calls the stop
+safe only "for the quorum", and names the service. With more than 50 workers, or if the
+tasks are not listed in time, it refers to "swarmdr services" instead. What --watch and
+an agent say about services can be 5 minutes old.
 
 -o nagios prints one line with performance data for Nagios and Icinga. It saves
 the log's position in the state directory. From the third call within two hours it
@@ -80,8 +80,8 @@ Exit codes, as Nagios plugins use them:
   3    unknown: nothing could be asked, or bad usage
 
 With --safe-to-stop:
-  0    this manager can be stopped safely
-  2    it cannot
+  0    the quorum survives a stop of this manager
+  2    it does not, or somebody else may stop managers
   3    unknown: nothing could be asked, or bad usage
 `,
 		Example: `  swarmdr quorum
@@ -187,9 +187,8 @@ type jsonQuorum struct {
 	health.Quorum
 	Warnings []string     `json:"warnings"`
 	Local    health.Local `json:"local"`
-	// --safe-to-stop sets one of these.
-	StopImpact      *workload.Impact `json:"stop_impact,omitempty"`
-	StopImpactError string           `json:"stop_impact_error,omitempty"`
+	// StopImpactError is why --safe-to-stop has no Quorum.StopImpact.
+	StopImpactError string `json:"stop_impact_error,omitempty"`
 }
 
 func newJSONQuorum(seen health.Result) jsonQuorum {
@@ -201,7 +200,7 @@ func (o *quorumOptions) safeToStop(ctx context.Context, s *terminal.Streams, c *
 	c.CheckLease(ctx, &seen.Quorum) // last, because the lease can change at any time
 	result := newJSONQuorum(seen)
 	if err != nil {
-		result.StopImpactError = err.Error()
+		result.StopImpact, result.StopImpactError = nil, err.Error()
 		fmt.Fprintf(s.Err, "warning: cannot determine what a stop of this manager would do to the services: %s\n", sanitize.Text(err.Error()))
 	} else if result.StopImpact = &impact; !impact.IsZero() {
 		fmt.Fprintf(s.Err, "warning: if this manager stops, %s. See `swarmdr runbook maintenance` first.\n", sanitize.Text(impact.String()))
@@ -209,7 +208,7 @@ func (o *quorumOptions) safeToStop(ctx context.Context, s *terminal.Streams, c *
 	if o.json() {
 		err = terminal.WriteJSON(s.Out, result)
 	} else {
-		_, err = fmt.Fprint(s.Out, stopText(seen.Quorum))
+		_, err = fmt.Fprint(s.Out, stopText(result.Quorum))
 	}
 	if err == nil && !seen.Quorum.SafeToStop {
 		err = exitStatus{int(quorum.StatusCritical)}
@@ -219,7 +218,7 @@ func (o *quorumOptions) safeToStop(ctx context.Context, s *terminal.Streams, c *
 
 func stopText(q health.Quorum) string {
 	if q.SafeToStop {
-		return "this manager can be stopped safely\n"
+		return "this manager can be stopped safely" + sanitize.Text(q.StopCaveat()) + "\n"
 	}
 	return fmt.Sprintf("this manager cannot be stopped safely: %s\n", q.Why)
 }

@@ -30,8 +30,9 @@ of this manager, and changes nothing. It also works without a quorum and without
 agent.
 
 It names the services that are not running, have moved or can move without their
-data, or are pinned to a node ID. They do not change the exit code. If the swarm does
-not list its tasks within 5 s, the services are shown as not known.
+data, or are pinned to a node ID. They do not change the exit code, but a service that
+is held is a warning. If the swarm does not list its tasks within 5 s, the services are
+shown as not known.
 
 Exit codes, as those of quorum:
   0    nothing is wrong
@@ -61,7 +62,7 @@ func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *status
 	if services, err := health.Services(ctx, h, r.Quorum); err != nil {
 		summary.ServicesError = err.Error()
 	} else {
-		summary.Services = &services
+		summary.SetServices(services)
 	}
 	if o.json() {
 		err = terminal.WriteJSON(s.Out, summary)

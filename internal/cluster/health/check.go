@@ -130,6 +130,8 @@ type survey struct {
 	localErr error
 	apiErr   error
 	lease    *Lease
+
+	stopImpact *workload.Impact
 }
 
 type voterKey struct{ id, addr string }

@@ -47,9 +47,9 @@ func (f *survey) probeAll(ctx context.Context, o *Options) {
 	if f.source == "api" {
 		// After an error these stay unknown and cause no finding.
 		wg.Go(func() {
-			tasks, _ = o.Engine.Tasks(ctx, ids)
-			if o.Advisor != nil {
-				f.view.Movable = o.Advisor.movable(ctx, o.Engine, voters, f.view.Workers, tasks)
+			var err error
+			if tasks, err = o.Engine.Tasks(ctx, ids); err == nil && o.Advisor != nil {
+				f.view.Movable, f.stopImpact = o.Advisor.advise(ctx, o.Engine, voters, f.self, f.view.Workers, tasks)
 			}
 		})
 		wg.Go(func() { f.view.Rotating, _ = o.Engine.RotatesCA(ctx) })

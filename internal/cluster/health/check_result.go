@@ -132,7 +132,7 @@ func (f *survey) report(v quorum.Verdict) Quorum {
 	safe, why := v.SafeToStop(f.self)
 	q := Quorum{
 		Status: v.Status.String(), Sentence: v.Sentence(), Source: f.source, Voters: v.Voters, Reachable: v.Reachable,
-		Majority: v.Majority, MayFail: v.MayFail, HasQuorum: v.HasQuorum, SafeToStop: safe, Why: why,
+		Majority: v.Majority, MayFail: v.MayFail, HasQuorum: v.HasQuorum, SafeToStop: safe, Why: why, StopImpact: f.stopImpact,
 		Findings: append([]quorum.Finding{}, v.Findings...), Managers: []Member{},
 		At: f.view.At, Unasked: v.Unasked, Zones: append([]quorum.Zone{}, v.Zones()...), Workers: f.view.Workers, Rates: f.view.Rates,
 	}

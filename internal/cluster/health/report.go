@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 // Report is everything that one agent knows. It never changes once it is published.
@@ -52,6 +53,9 @@ type Quorum struct {
 	Why        string           `json:"why_not_safe,omitempty"`
 	Findings   []quorum.Finding `json:"findings"`
 	Managers   []Member         `json:"managers"`
+	// StopImpact is what a stop of this manager would do to the services, nil if that is not
+	// known. SafeToStop is about the quorum alone.
+	StopImpact *workload.Impact `json:"stop_impact,omitempty"`
 
 	At      time.Time     `json:"at"`
 	Unasked int           `json:"unasked"` // neither reachable nor unreachable

@@ -1,8 +1,10 @@
 package health
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -23,31 +25,69 @@ const (
 	servicesTimeout   = 5 * time.Second
 )
 
-// DrainAdvisor finds out which managers can be drained, and caches the answer between checks.
+// DrainAdvisor finds out which managers can be drained, and what a stop of this manager would do
+// to the services. It caches the answers between checks.
 type DrainAdvisor struct {
 	askedAt time.Time
-	// The answer is valid for this number of workers, and of tasks on each manager.
+	// The answers are valid for this number of workers, and of tasks on each manager.
 	workers int
 	tasks   map[string]int
-	answer  map[string]int
+	movable map[string]int
+	stop    *workload.Impact
 }
 
-// movable returns quorum.View.Movable. It lists tasks only if a drain could be advised.
-func (a *DrainAdvisor) movable(ctx context.Context, e Engine, voters []quorum.Voter, workers int, tasks map[string]int) map[string]int {
+// advise returns quorum.View.Movable and Quorum.StopImpact. It lists tasks only if a drain could
+// be advised, or if this manager runs tasks and the quorum could survive its stop.
+func (a *DrainAdvisor) advise(ctx context.Context, e Engine, voters []quorum.Voter, self string, workers int, tasks map[string]int) (map[string]int, *workload.Impact) {
 	if workers != a.workers || !maps.Equal(tasks, a.tasks) || time.Since(a.askedAt) >= maxAdviceAge {
-		a.workers, a.tasks, a.answer = workers, tasks, nil
+		a.workers, a.tasks, a.movable, a.stop = workers, tasks, nil, nil
 	}
-	busy := slices.ContainsFunc(voters, func(v quorum.Voter) bool { return tasks[v.ID] > 0 && v.Availability != workload.Drain })
-	if a.answer != nil || !busy || workers == 0 || workers > maxAdviceWorkers || time.Since(a.askedAt) < minAdviceInterval {
-		return a.answer
+	busy := func(v quorum.Voter) bool { return tasks[v.ID] > 0 && v.Availability != workload.Drain }
+	selfBusy := slices.ContainsFunc(voters, func(v quorum.Voter) bool { return v.ID == self && busy(v) })
+	needed := workers > 0 && slices.ContainsFunc(voters, busy) || selfBusy && len(voters) > 2
+	if needed && a.movable == nil && workers <= maxAdviceWorkers && time.Since(a.askedAt) >= minAdviceInterval {
+		a.askedAt = time.Now()
+		if swarm, err := e.Workloads(ctx); err != nil {
+			slog.Debug("cannot determine which managers can be drained", "err", err)
+		} else {
+			model := workload.New(swarm)
+			stop := model.If(workload.Stop(self))
+			a.movable, a.stop = model.Movable(), &stop
+		}
 	}
-	a.askedAt = time.Now()
-	if swarm, err := e.Workloads(ctx); err != nil {
-		slog.Debug("cannot determine which managers can be drained", "err", err)
-	} else {
-		a.answer = workload.New(swarm).Movable()
+	switch {
+	case self == "":
+		return a.movable, nil
+	case !selfBusy:
+		return a.movable, &workload.Impact{}
 	}
-	return a.answer
+	return a.movable, a.stop
+}
+
+// StopCaveat qualifies SafeToStop, as the rest of a sentence that says that the manager can be
+// stopped safely. It is empty if the stop is known to harm no service.
+func (q Quorum) StopCaveat() string {
+	name := "NODE"
+	if i := slices.IndexFunc(q.Managers, func(m Member) bool { return m.Self }); i >= 0 {
+		name = cmp.Or(q.Managers[i].Hostname, q.Managers[i].NodeID)
+	}
+	command := "`swarmdr services --if-stopped " + name + "`"
+	if q.StopImpact == nil {
+		return " for the quorum, but its services were not checked: run " + command
+	}
+	var harmed []string
+	for _, a := range slices.Concat(q.StopImpact.Separated, q.StopImpact.Stranded) {
+		if !slices.Contains(harmed, a.Service) {
+			harmed = append(harmed, a.Service)
+		}
+	}
+	if len(harmed) == 0 {
+		return ""
+	}
+	if len(harmed) > 1 {
+		harmed[0] += fmt.Sprintf(" and %d more", len(harmed)-1)
+	}
+	return " for the quorum, but not for service " + harmed[0] + ": see " + command
 }
 
 // errNoAPI spares a request that would only time out.
@@ -74,20 +114,20 @@ func (c *Collector) StopImpact(ctx context.Context, q Quorum) (workload.Impact, 
 	return workload.New(swarm).If(workload.Stop(q.Managers[self].NodeID)), nil
 }
 
-// Services summarizes the services of the swarm whose check returned q.
-func Services(ctx context.Context, h *host.Host, q Quorum) (workload.Summary, error) {
+// Services returns the model of the swarm whose check returned q.
+func Services(ctx context.Context, h *host.Host, q Quorum) (*workload.Model, error) {
 	if q.Source != "api" {
-		return workload.Summary{}, errNoAPI
+		return nil, errNoAPI
 	}
 	client, err := h.Engine()
 	if err != nil {
-		return workload.Summary{}, err
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, servicesTimeout)
 	defer cancel()
 	swarm, err := client.Workloads(ctx)
 	if err != nil {
-		return workload.Summary{}, err
+		return nil, err
 	}
-	return workload.New(swarm).Summary(), nil
+	return workload.New(swarm), nil
 }

@@ -59,8 +59,9 @@ func TestDrainAdvice(t *testing.T) {
 			{"no retry at once", 0, func() { a.slow = false }, unknown, 0},
 			{"a retry", time.Minute, func() {}, drain, 1},
 			{"a large swarm", time.Hour, func() { a.view.Workers = 2000 }, unknown, 0},
-			{"no workers", time.Hour, func() { a.view.Workers = 0 }, none, 0},
-			{"drained", time.Hour, func() { a.view.Workers, a.view.Voters[0].Availability = 1, "drain" }, "still runs", 0},
+			{"no workers", time.Hour, func() { a.view.Workers = 0 }, none, 1}, // for the impact of a stop
+			{"no workers, and idle here", time.Hour, func() { a.tasks = map[string]int{"n2": 1} }, none, 0},
+			{"drained", time.Hour, func() { a.view.Workers, a.tasks, a.view.Voters[0].Availability = 1, map[string]int{"n1": 2}, "drain" }, "still runs", 0},
 		} {
 			time.Sleep(step.after)
 			step.change()
@@ -79,4 +80,31 @@ func TestDrainAdvice(t *testing.T) {
 			}
 		}
 	})
+}
+
+// The verdict on a stop includes the services, also in a swarm without workers.
+func TestStopCaveat(t *testing.T) {
+	voters := three(t)
+	for _, c := range []struct {
+		name, want string
+		api        listingAPI
+		workers    int
+		tasks      int
+	}{
+		{name: "no tasks", api: listingAPI{slow: true}},
+		{name: "a stateless task", tasks: 1},
+		{
+			name: "a task with data", tasks: 1, api: listingAPI{mounts: []workload.Mount{{Type: workload.Volume, Source: "db"}}},
+			want: " for the quorum, but not for service s: see `swarmdr services --if-stopped m1`",
+		},
+		{name: "a large swarm", tasks: 1, workers: 2000, want: " for the quorum, but its services were not checked: run `swarmdr services --if-stopped m1`"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c.api.view, c.api.tasks = quorum.View{Voters: voters, LeaderKnown: true, Workers: c.workers}, map[string]int{"n1": c.tasks}
+			q := check(t, health.Options{Engine: &c.api, Advisor: &health.DrainAdvisor{}, Known: health.Members{Self: "n1"}}).Quorum
+			if got := q.StopCaveat(); got != c.want {
+				t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+			}
+		})
+	}
 }

@@ -31,7 +31,7 @@ func quorumMetrics() []metric {
 		},
 		{
 			name:    "swarmdr_quorum_safe_to_stop",
-			help:    "1 if this manager can be stopped for a while without harm.",
+			help:    "1 if the quorum survives a stop of this manager. It says nothing about services.",
 			collect: ofVoters(func(q health.Quorum, emit series) { emit(boolValue(q.SafeToStop)) }),
 		},
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
@@ -33,11 +34,26 @@ func Summarize(r health.Report, agent, scheduled bool) Summary {
 	if r.Drill != nil && !r.Drill.OK {
 		s.warn("drill-failed", "rehearsal", "the last drill failed: "+r.Drill.Error)
 	}
+	s.rank()
+	return s
+}
+
+// SetServices summarizes the services, and puts each held one before the other warnings.
+func (s *Summary) SetServices(m *workload.Model) {
+	services := m.Summary()
+	s.Services = &services
+	for i, h := range m.Held() {
+		text := "service " + h.Name + " is held. " + h.Text + " " + h.Remedy
+		s.Problems = slices.Insert(s.Problems, i, quorum.Finding{Code: "service-held", Status: quorum.StatusWarning, Text: text})
+	}
+	s.rank()
+}
+
+func (s *Summary) rank() {
 	slices.SortStableFunc(s.Problems, func(a, b quorum.Finding) int { return severity(b.Status) - severity(a.Status) })
 	if len(s.Problems) > 0 {
 		s.Status = s.Problems[0].Status
 	}
-	return s
 }
 
 func (s *Summary) warn(code, runbook, text string) {

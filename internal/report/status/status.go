@@ -20,7 +20,7 @@ type Summary struct {
 	Status   quorum.Status    `json:"status"`   // of the worst problem
 	Agent    bool             `json:"agent"`    // whether one answers on this manager
 	Problems []quorum.Finding `json:"problems"` // the worst first, advice last
-	// Services do not affect Status. If they are not known, ServicesError says why.
+	// Only held services affect Status. If the services are not known, ServicesError says why.
 	Services      *workload.Summary `json:"services,omitempty"`
 	ServicesError string            `json:"services_error,omitempty"`
 	health.Report

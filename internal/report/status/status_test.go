@@ -68,7 +68,21 @@ func TestProblems(t *testing.T) {
 	}
 }
 
-// Services have a row, and never change the status.
+func TestHeldServiceIsAProblem(t *testing.T) {
+	db := workload.Service{ID: "s", Name: "db"}
+	missing := []workload.Home{{NodeID: "n9", Hostname: "w9", Data: []workload.Data{{Kind: workload.Volume, Source: "rows"}}}}
+	workload.Guard{Hold: workload.Hold{NodeLabel: workload.DataLabelPrefix + "s", Missing: missing}}.Apply(&db)
+	s := status.Summarize(healthy(), true, true)
+	s.SetServices(workload.New(workload.Swarm{Services: []workload.Service{db}}))
+	got := s.Text(terminal.Screen{})
+	for _, want := range []string{"1 is held: db", "\nwarning   service db is held.", "volume rows on w9", "`swarmdr services release db --on NODE`"} {
+		if s.Status != quorum.StatusWarning || !strings.Contains(got, want) {
+			t.Errorf("status %s, want a warning and %q in\n%s", s.Status, want, got)
+		}
+	}
+}
+
+// Services have a row. Their other risks do not change the status.
 func TestServices(t *testing.T) {
 	const qualified = "nothing is wrong with the managers or the backups\n"
 	for _, c := range []struct {

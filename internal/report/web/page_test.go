@@ -47,6 +47,7 @@ func TestTells(t *testing.T) {
 			"critical: bad: do not restore from it", "ok: proven", "2 snapshots (28.4 MB) on this machine not yet in a store", "ok: Succeeded in 94 s", "2 days ago",
 			"service web-11 updated", "warning: a: without it 5 of 7 would be left, no quorum", "majority: 4",
 		},
+		"pinned":     {"safely for the quorum, but not for service db and 1 more"},
 		"three":      {"ok : You can lose 1 more manager", "This manager can be stopped without harm", "No problem was found", "Nobody holds the lease"},
 		"piloted":    {"Mode act, 3 managers. Next: promote worker-2", "Spares that can become managers: 1 of 2", "failed: promote worker-1: <script>"},
 		"lost":       {"critical : The quorum is lost", "none: the quorum is lost", "the raft log on disk: the API does not answer", "quorum-lost runbook quorum-lost"},

@@ -8,6 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 // evil is what a hostile node, store or log may send.
@@ -17,7 +18,7 @@ const evil = `"><script>window.owned=1</script><img src=x onerror="window.owned=
 func states() map[string]*health.Report {
 	return map[string]*health.Report{
 		"seven": seven(), "three": three(), "one": one(), "lost": lost(), "leaderless": leaderless(), "log": fromLog(),
-		"stale": stale(), "bare": {At: time.Now(), Quorum: health.Quorum{Status: "unknown", Sentence: "no manager is known"}},
+		"pinned": pinned(), "stale": stale(), "bare": {At: time.Now(), Quorum: health.Quorum{Status: "unknown", Sentence: "no manager is known"}},
 		"silent": silent(), "held": held(), "crowd": crowd(), "hostile": hostile(), "piloted": piloted(), "nothing": nil,
 	}
 }
@@ -41,8 +42,9 @@ func swarm(n, zones int) *health.Report {
 		At: now.Add(-12 * time.Second), Version: "1.4.0", Local: *local(1), SnapshotsAt: now.Add(-40 * time.Second),
 		Quorum: health.Quorum{
 			Status: "ok", Source: "api", Voters: n, Reachable: n, Majority: n/2 + 1, MayFail: n - n/2 - 1, HasQuorum: true, SafeToStop: n > 2,
-			Sentence: fmt.Sprintf("you can lose %d more managers (%d managers, %d reachable, %d needed)", n-n/2-1, n, n, n/2+1),
-			At:       now.Add(-12 * time.Second), Workers: 24, Rates: quorum.Rates{Span: time.Hour, Entries: 9100, Bytes: 5e6},
+			StopImpact: &workload.Impact{},
+			Sentence:   fmt.Sprintf("you can lose %d more managers (%d managers, %d reachable, %d needed)", n-n/2-1, n, n, n/2+1),
+			At:         now.Add(-12 * time.Second), Workers: 24, Rates: quorum.Rates{Span: time.Hour, Entries: 9100, Bytes: 5e6},
 		},
 		Drill: &health.Drill{At: now.Add(-70 * time.Hour), Snapshot: "manager-2-20261122T000000Z-cold", Took: 94 * time.Second, OK: true},
 	}
@@ -297,5 +299,12 @@ func piloted() *health.Report {
 			{Step: membership.Step{Text: "promote worker-1"}, At: r.At, By: host(1), Outcome: membership.Failed, Error: "<script>alert(1)</script>"},
 		}},
 	}
+	return r
+}
+
+// pinned has a service that a stop of this manager would leave without a node.
+func pinned() *health.Report {
+	r := three()
+	r.Quorum.StopImpact = &workload.Impact{Stranded: []workload.Affected{{Service: "db"}, {Service: "panel"}}}
 	return r
 }

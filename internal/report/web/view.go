@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"html/template"
+	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
@@ -127,6 +128,8 @@ func (c clock) stale(r *health.Report) string {
 
 func stop(q health.Quorum) line {
 	switch {
+	case q.SafeToStop && q.StopCaveat() != "":
+		return line{Grade: warning, Text: "This manager can be stopped safely" + text(strings.ReplaceAll(q.StopCaveat(), "`", "")) + "."}
 	case q.SafeToStop:
 		return line{Grade: ok, Text: "This manager can be stopped without harm."}
 	case q.Why != "":
