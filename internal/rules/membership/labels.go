@@ -74,14 +74,34 @@ func (d *decider) markSpare(s *Step, n Node, impactOf func(labels workload.Chang
 	return try(ownSpareLabel, labelSet)
 }
 
-// missingLabels returns the operator's labels that a replaced host had, and its new node lacks.
-func (r Replaced) missingLabels(back Node) map[string]string {
-	missing := maps.Clone(r.Labels)
+// missingLabels returns the labels that a replaced host had, and that its new node is to get.
+//
+// A data label states that the host has the data of a held service. It is restored only if the
+// host has kept its disk and the service is still held. If the disk may be new, unconfirmed has
+// the names of those services.
+func (d *decider) missingLabels(r Replaced, back Node) (missing map[string]string, unconfirmed []string) {
+	missing = maps.Clone(r.Labels)
 	maps.DeleteFunc(missing, func(key, _ string) bool {
-		_, has := back.Labels[key]
-		return has || back.ID == r.ID || key == Label || key == undrainedLabel
+		if _, has := back.Labels[key]; has || back.ID == r.ID || key == Label || key == undrainedLabel {
+			return true
+		}
+		if !strings.HasPrefix(key, workload.DataLabelPrefix) {
+			return false
+		}
+		held := d.services().Held()
+		i := slices.IndexFunc(held, func(h workload.Held) bool { return h.NodeLabel == key })
+		if i >= 0 && !d.keptDisk(r) {
+			unconfirmed = append(unconfirmed, held[i].Name)
+		}
+		return i < 0 || !d.keptDisk(r)
 	})
-	return missing
+	slices.Sort(unconfirmed)
+	return missing, unconfirmed
+}
+
+func (d *decider) lacksLabels(r Replaced, back Node) bool {
+	missing, unconfirmed := d.missingLabels(r, back)
+	return len(missing)+len(unconfirmed) > 0
 }
 
 func formatLabels(labels map[string]string) string {

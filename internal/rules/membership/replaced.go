@@ -1,7 +1,9 @@
 package membership
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -45,7 +47,7 @@ func (d *decider) followReplaced(r Replaced) Decision {
 	case listed && old.Down && !old.Voter:
 		return d.remove(r, joined)
 	case listed && !old.Ready:
-	case joined && back.Manager && len(r.missingLabels(back)) == 0:
+	case joined && back.Manager && !d.lacksLabels(r, back):
 		return step(Forget, r.ID, "stop waiting for %s, which is a manager again", r.Name())
 	case joined:
 		return d.adopt(r, back)
@@ -81,7 +83,8 @@ func (d *decider) rejoin(r Replaced) Decision {
 // adopt gives a host its old labels, and makes it a spare unless it is a manager.
 func (d *decider) adopt(r Replaced, back Node) Decision {
 	next := step(Adopt, back.ID, "make %s a spare, as it is back as a worker", r.Name())
-	s, missing := next.Step, r.missingLabels(back)
+	s := next.Step
+	missing, unconfirmed := d.missingLabels(r, back)
 	s.Other, s.AddLabels = r.ID, missing
 	restored := s.Relabel(back.Labels)
 	impactOf := func(labels workload.Change) workload.Impact {
@@ -107,7 +110,13 @@ func (d *decider) adopt(r Replaced, back Node) Decision {
 	if global := d.services().GlobalData(workload.SetLabels(back.ID, restored)); len(global) > 0 && !d.keptDisk(r) {
 		return stuck("if %s, the global service %s could start there without its data. %s", action, global[0], remedy)
 	}
-	return d.accept(next, impact, "Check the constraints on node labels")
+	next = d.accept(next, impact, "Check the constraints on node labels")
+	if len(unconfirmed) > 0 {
+		s.Attention = true
+		s.Text += fmt.Sprintf(". The host may have a new disk, so check its data, then run `swarmdr services release %s --on %s`",
+			strings.Join(unconfirmed[:min(len(unconfirmed), maxNamed)], " "), back.ID)
+	}
+	return next
 }
 
 // keptDisk reports whether the host has just accepted an invitation, for which it needs its old

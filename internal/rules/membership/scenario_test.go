@@ -94,6 +94,7 @@ func (w *world) addService(t *testing.T, name string, words []string) {
 		key, value, _ := strings.Cut(word, "=")
 		choose(t, key, map[string]func(){
 			"where":  func() { s.Constraints = append(s.Constraints, "node."+value) },
+			"held":   func() { workload.Guard{Hold: workload.Hold{NodeLabel: workload.DataLabelPrefix + name}}.Apply(&s) },
 			"global": func() { s.Global = true },
 			"volume": func() { s.Mounts = []workload.Mount{{Type: workload.Volume, Source: "data"}} },
 			"on":     func() { addTask(value, "running", "running") },
