@@ -6,7 +6,6 @@ import (
 	"github.com/moby/moby/api/types/swarm"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
-	"github.com/swarmdr/swarmdr/internal/docker/lab"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 )
 
@@ -15,7 +14,11 @@ import (
 // both the spare and the last active node.
 func TestAutopilotSparesServices(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	p := newFixture(t, lab.Options{Managers: 4, Autolock: true}).withSpares(briskPilot)
+	onBothEnginesAndLocks(t, testAutopilotSparesServices)
+}
+
+func testAutopilotSparesServices(t *testing.T, c swarmCase) {
+	p := newFixture(t, c.lab(4, 0)).withSpares(briskPilot)
 	p.updateNode("m1", p.nodeID("m4"), func(s *swarm.NodeSpec) { s.Labels["zone"] = zoneOf("m2") })
 	app := p.deployApplication("m1", "m2", "web", "db", "bylabel")
 	wantM2 := func(want string) {
@@ -53,15 +56,17 @@ func TestAutopilotReturnsServices(t *testing.T) {
 		},
 	} {
 		t.Run(service, func(t *testing.T) {
-			p := newFixture(t, lab.Options{Managers: 3, Workers: 1, Autolock: true}).withAutopilot(briskPilot)
-			app := p.deployApplication("m1", "m3", service)
-			p.loseHost("m3")
-			bringBack(p)
-			p.awaitDone("m1", membership.Adopt)
-			app.wantData("m1")
-			p.awaitStatus("m1", "m3 is a fit spare", func(s *membership.Status) bool {
-				fit, _ := s.Spares()
-				return fit == 1
+			onBothEnginesAndLocks(t, func(t *testing.T, c swarmCase) {
+				p := newFixture(t, c.lab(3, 1)).withAutopilot(briskPilot)
+				app := p.deployApplication("m1", "m3", service)
+				p.loseHost("m3")
+				bringBack(p)
+				p.awaitDone("m1", membership.Adopt)
+				app.wantData("m1")
+				p.awaitStatus("m1", "m3 is a fit spare", func(s *membership.Status) bool {
+					fit, _ := s.Spares()
+					return fit == 1
+				})
 			})
 		})
 	}

@@ -6,21 +6,45 @@ import (
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
 	"github.com/swarmdr/swarmdr/internal/ops/backup"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// TestBackupKeepsData backs up the follower that has the data of the application. It runs on
-// the oldest engine with autolock and on the newest without; make matrix adds the others.
+// TestBackupKeepsData backs up the follower that has the data of the application.
 func TestBackupKeepsData(t *testing.T) {
 	tier.Need(t, tier.E2E)
+	onBothEnginesAndLocks(t, testBackupKeepsData)
+}
+
+// onBothEnginesAndLocks runs a test on the oldest engine with autolock and the newest without;
+// make matrix adds the others.
+func onBothEnginesAndLocks(t *testing.T, test func(*testing.T, swarmCase)) {
+	t.Helper()
 	engines := installedFirst(t)
 	if inMatrix() {
-		onSwarms(t, engines, autolockFirst, testBackupKeepsData)
+		onSwarms(t, engines, autolockFirst, test)
 		return
 	}
-	onEach(t, []swarmCase{{engine: engines[0], autolock: true}, {engine: engines[1]}}, testBackupKeepsData)
+	onEach(t, []swarmCase{{engine: engines[0], autolock: true}, {engine: engines[1]}}, test)
+}
+
+// TestBackupAllowsDataMove accepts the risk that an explicit cold backup refuses.
+func TestBackupAllowsDataMove(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	f := newFixture(t, lab.Options{Managers: 3})
+	home := f.others(f.leader())[0]
+	f.deployApplication(home, home, "db")
+	pid := f.node(home).PID()
+	out, warnings, code := f.try(home, f.backupArgs("--mode", "cold", "--allow-data-move", "-o", "json")...)
+	if code != 0 || !strings.Contains(warnings, "service db could start on another node") {
+		t.Fatalf("exit %d\n%s", code, warnings)
+	}
+	var result backup.Result
+	if f.decode(out, &result); result.Mode != snapshot.Cold || affected(result.Impact.Separated) != "db" || f.node(home).PID() == pid {
+		t.Errorf("mode %s, %+v; dockerd was process %d and is %d", result.Mode, result.Decision, pid, f.node(home).PID())
+	}
 }
 
 func testBackupKeepsData(t *testing.T, c swarmCase) {
