@@ -79,7 +79,8 @@ func rewindSteps(a *undo.Rewound) []string {
 	if lost := lostNodes(a); len(lost) > 0 {
 		lines = append(lines, "  nodes that joined since must leave and join again: "+strings.Join(lost, ", "))
 	}
-	return lines
+	return append(lines, "These steps can start a service on a node without its data. Check `swarmdr services` first, or use",
+		"`swarmdr recover plan --rewind-to`, which holds such services.")
 }
 
 func lostNodes(a *undo.Rewound) []string {

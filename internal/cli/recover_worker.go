@@ -23,7 +23,8 @@ learns where the managers are. It keeps its identity and its containers. Nothing
 changes on a manager, or on a worker that already knows one of the managers.
 
 --restart instead stops dockerd, writes the new addresses into its swarm directory
-and starts it again. The old file is kept. The containers restart.
+and starts it again. The old file is kept. The containers restart, and the swarm may
+move their tasks: run "swarmdr services --if-stopped NODE" on a manager first.
 
 Afterwards, check on a manager that the worker is Ready: docker node ls.
 ` + exitHelp,

@@ -63,7 +63,7 @@ func (v View) leaderName() string {
 func (v View) findRotation(f *findings) {
 	if v.Rotating && len(v.Down) > 0 {
 		names := strings.Join(v.Down, ", ")
-		f.add(StatusWarning, CodeRotation, "", "the rotation of the CA waits for nodes that are down: %s. Start them, or remove them from the swarm", names)
+		f.add(StatusWarning, CodeRotation, "", "the rotation of the CA waits for nodes that are down: %s. Start them, or remove them from the swarm if `swarmdr services` shows no service that waits for them", names)
 	}
 }
 
