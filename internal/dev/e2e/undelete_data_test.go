@@ -30,7 +30,7 @@ func TestUndeleteKeepsData(t *testing.T) {
 			if now := f.succeed("m1", inspect); now != spec {
 				t.Errorf("the spec was %s and is %s", spec, now)
 			}
-			if nodes := f.succeed("m1", "docker node inspect $(docker node ls -q)"); strings.Contains(nodes, "swarmdr.data") {
+			if nodes := f.succeed("m1", "docker node inspect --format '{{.Spec.Labels}}' $(docker node ls -q)"); strings.Contains(nodes, "swarmdr.data") {
 				t.Errorf("a data label is left:\n%s", nodes)
 			}
 		}

@@ -15,7 +15,7 @@ func TestHeldServiceHasItsOwnSpec(t *testing.T) {
 	swarm := shop()
 	for _, service := range swarm.Services {
 		workload.EditSpec(&service.Spec, func(s *workload.Service) {
-			workload.Guard{Hold: workload.Hold{NodeLabel: workload.DataLabelPrefix + "x", MaxPerNode: s.MaxPerNode}, Limit: 77}.Apply(s)
+			workload.Guard{Hold: workload.Hold{NodeLabel: workload.DataLabelPrefix + "x", Limit: 77}}.Apply(s)
 		})
 	}
 	got, err := compose.Stack(swarm, "shop", false)

@@ -45,7 +45,7 @@ func (m *Model) revival(s *service, homes []Home, lost func(Home) bool) Revival 
 	own.Unhold()
 	own.constraints = parseConstraints(own.Constraints)
 	r := Revival{Unmatched: m.unmatchedConstraints(&own), Warnings: s.revivalWarnings(homes)}
-	g := Guard{ServiceID: s.ID, Service: s.Name, Hold: Hold{NodeLabel: DataLabelPrefix + s.ID, MaxPerNode: own.MaxPerNode}}
+	g := Guard{ServiceID: s.ID, Service: s.Name, Hold: Hold{NodeLabel: DataLabelPrefix + s.ID}}
 	for _, h := range homes {
 		if h.Awaited || !m.hasHost(h) || lost(h) {
 			r.Missing = append(r.Missing, h)

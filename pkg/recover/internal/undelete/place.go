@@ -3,6 +3,7 @@ package undelete
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/moby/swarmkit/v2/api"
@@ -53,29 +54,23 @@ func (d *decision) findPlaces(ctx context.Context) error {
 	return err
 }
 
-// matchHold gives spec the hold of the service that has its name today, so that a comparison
-// ignores the hold. It reports whether that service is held.
-func (d *decision) matchHold(spec *api.ServiceSpec, id string) bool {
+// matchHold reports whether the service with this ID is held, and has the placement of spec apart
+// from that. Then spec gets the same hold, so that a comparison ignores it.
+func (d *decision) matchHold(spec *api.ServiceSpec, id string) (matches bool) {
 	i := slices.IndexFunc(d.today.Services, func(s workload.Service) bool { return s.ID == id })
 	if i < 0 {
 		return false
 	}
-	live := d.today.Services[i]
-	hold, held := live.Hold()
-	if !held {
-		return false
-	}
-	own := live
+	live, own := d.today.Services[i], d.today.Services[i]
+	_, held := live.Hold()
 	own.Unhold()
 	workload.EditSpec(spec, func(s *workload.Service) {
-		same := slices.Equal(s.Constraints, own.Constraints) && s.MaxPerNode == own.MaxPerNode
-		workload.Guard{Hold: hold}.Apply(s)
-		s.Labels[workload.HeldLabel] = live.Labels[workload.HeldLabel]
-		if same { // a release that was interrupted has restored the placement already
-			s.Constraints, s.MaxPerNode = live.Constraints, live.MaxPerNode
+		if matches = held && slices.Equal(s.Constraints, own.Constraints) && s.MaxPerNode == own.MaxPerNode; matches {
+			s.Labels = maps.Collect(maps.All(s.Labels))
+			s.Labels[workload.HeldLabel], s.Constraints, s.MaxPerNode = live.Labels[workload.HeldLabel], live.Constraints, live.MaxPerNode
 		}
 	})
-	return true
+	return matches
 }
 
 // hold labels the nodes that have the data of a service, and adds the hold to its spec. It takes
