@@ -100,7 +100,7 @@ func parseCase(t *testing.T, input string) (*Evidence, PlanOptions) {
 		case "agent":
 			parseAgent(t, f, e.Peers)
 		case "snapshot":
-			e.Snapshot = &Fetched{Name: "a-snapshot", Engine: f[1], Here: true}
+			e.Snapshot = &Fetched{Name: "a-snapshot", Engine: f[1], Here: true, Manager: Peer{NodeID: e.Contents.NodeID}}
 		case "worker":
 			e.Workers = append(e.Workers, parseWorker(f))
 		default:
@@ -384,10 +384,10 @@ func TestToken(t *testing.T) {
 		"another host":       func(e *Evidence, _ *PlanOptions) { e.Managers[0].Host = "ssh://elsewhere" },
 		"another one joined": func(e *Evidence, _ *PlanOptions) { e.Managers[0].Name, e.Managers[0].NodeID = "m2", "id-m2" },
 		"another one of two hosts": func(e *Evidence, _ *PlanOptions) {
-			e.Snapshot, e.host = &Fetched{Here: true}, "b"
+			e.Snapshot, e.host = &Fetched{Here: true, Manager: Peer{NodeID: e.Contents.NodeID}}, "b"
 		},
 		"the first of two hosts": func(e *Evidence, _ *PlanOptions) {
-			e.Snapshot, e.host = &Fetched{Here: true}, "a"
+			e.Snapshot, e.host = &Fetched{Here: true, Manager: Peer{NodeID: e.Contents.NodeID}}, "a"
 		},
 		"one of five lives": func(e *Evidence, o *PlanOptions) {
 			e.Peers = append(e.Peers, Peer{NodeID: "id-m4", Alive: true}, Peer{NodeID: "id-m5"})

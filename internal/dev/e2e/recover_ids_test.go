@@ -38,7 +38,7 @@ func TestRecoveryKeepsNodeIDs(t *testing.T) {
 				t.Errorf("the plan does not keep the ID of %s:\n%s", name, plan)
 			}
 		}
-		f.startWhenAsked(survivor, flags)
+		f.runStarting(survivor, flags, func(name string) { f.start(name) })
 		f.wantSame(survivor, acked)
 		f.wantNodeIDs(ids)
 		f.wantPinnedRun(survivor, others...)
@@ -84,15 +84,34 @@ func TestRecoveryWithNewID(t *testing.T) {
 	})
 }
 
-// startWhenAsked runs a recovery, and starts each manager when the run waits for it.
-func (f *fixture) startWhenAsked(survivor string, flags []string) {
+// TestManagerRejoinsEarly starts a manager with its old log while the run waits for another one.
+func TestManagerRejoinsEarly(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	onSwarms(t, installedFirst(t), []bool{false}, func(t *testing.T, c swarmCase) {
+		f, survivor, others, acked := establish(t, c.lab(3, 0))
+		ids, early := f.nodeIDs(others...), others[1]
+		f.kill(survivor, early)
+		f.destroy(others[0])
+		f.start(survivor)
+		f.runStarting(survivor, f.recoverFlags(swarmCase{method: "auto"}, others), func(name string) {
+			f.start(early)
+			f.waitFor(early+" has rejoined by itself", func() bool { return slices.Contains(f.managersOf(survivor), early) })
+			f.start(name)
+		})
+		f.wantSame(survivor, acked)
+		f.wantNodeIDs(ids)
+	})
+}
+
+// runStarting runs a recovery, and calls start for each manager that the run waits for.
+func (f *fixture) runStarting(survivor string, flags []string, start func(name string)) {
 	f.Helper()
 	defer f.revivePanicked()()
 	run := append([]string{"recover", "run", "--confirm", f.plan(survivor, flags).Token}, flags...)
 	said, err := f.hear(survivor, run, func(line string, _ *os.Process) {
 		if rest, asked := strings.CutPrefix(line, "waiting for dockerd on "); asked {
 			name, _, _ := strings.Cut(rest, ":")
-			f.start(name)
+			start(name)
 		}
 	})
 	if err != nil {
