@@ -84,7 +84,8 @@ type Plan struct {
 	Steps    []Step       `json:"steps"`
 	Token    string       `json:"token"`
 
-	promote []string // the workers of PlanOptions, in the order of the steps
+	promote  []string // the workers of PlanOptions, in the order of the steps
+	replaced string   // the raft ID of this host, if it is in PlanOptions.Replace and keeps its node ID
 }
 
 // NewPlan decides from the evidence. It refuses with ErrQuorumAlive,

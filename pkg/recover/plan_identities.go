@@ -64,6 +64,9 @@ func (p *Plan) planBrokenIdentity(b Broken, o PlanOptions) {
 		id.Why = "this host has no log with the CA key (a plan on a healthy manager can keep the ID)"
 	}
 	p.addIdentity(id, b.Addr, o)
+	if b.Here && p.keeps(b.NodeID) && (slices.Contains(o.Replace, b.Hostname) || slices.Contains(o.Replace, b.NodeID)) {
+		p.replaced = e.Contents.RaftID
+	}
 }
 
 // addIdentity completes the decision for a manager that joins at addr. Two hosts must never have

@@ -65,7 +65,9 @@ func TestPlanListsWhatIsMissing(t *testing.T) {
 		"present":   {func(*scheduledSwarm, *RunOptions) {}, "present [volume pg on m1], missing []"},
 		"new disk":  {func(s *scheduledSwarm, _ *RunOptions) { clear(s.f.volumes) }, "m1 lacks volume pg, present [], missing [volume pg on m1]"},
 		"host down": {func(s *scheduledSwarm, o *RunOptions) { s.others["m1"].down, o.Plan.Fenced = true, []string{"m1"} }, "m1 may lack volume pg, present [], missing [volume pg on m1], checked on return"},
-		"host lost": {func(_ *scheduledSwarm, o *RunOptions) { o.Gather.Managers, o.Plan.Fenced = o.Gather.Managers[1:], []string{"m1"} }, "present [], missing [volume pg on m1]"},
+		"host lost": {func(_ *scheduledSwarm, o *RunOptions) {
+			o.Gather.Managers, o.Plan.Fenced = o.Gather.Managers[1:], []string{"m1"}
+		}, "present [], missing [volume pg on m1]"},
 	} {
 		bubble(t, name, func(t *testing.T) {
 			s := newScheduledSwarm(t, "m1", nil)

@@ -34,6 +34,9 @@ func servingFacts(p *Plan) []any {
 	for _, b := range p.Broken {
 		facts = append(facts, b.Addr)
 	}
+	if p.replaced != "" { // nothing else changes, so a repeated command would replace the manager again
+		facts = append(facts, p.replaced)
+	}
 	for _, s := range p.Steps {
 		if !s.isForServices() {
 			facts = append(facts, s.Kind, s.Target)
