@@ -52,12 +52,9 @@ func restoreOnOtherManager(t *testing.T, c swarmCase) {
 	f.bringBack("m2", flags, others)
 
 	f.wantManagers("m2")
-	if id := f.nodeID("m2"); id != ids["m2"] {
-		f.Errorf("m2 was node %s and is %s", ids["m2"], id)
-	}
 	for _, n := range f.nodes("m2") {
-		if name := n.Description.Hostname; n.Spec.Labels["host"] != name {
-			f.Errorf("%s has the labels %v", name, n.Spec.Labels)
+		if name := n.Description.Hostname; n.ID != ids[name] || n.Spec.Labels["host"] != name {
+			f.Errorf("%s was node %s, and is node %s with the labels %v", name, ids[name], n.ID, n.Spec.Labels)
 		}
 	}
 	f.waitFor("both services run where they ran", func() bool { return f.runsOnly("m1", "by-label") && f.runsOnly("m2", "by-id") })
