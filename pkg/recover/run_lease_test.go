@@ -66,7 +66,7 @@ func TestServingHasTheLease(t *testing.T) {
 		r, f := servingCase(t)
 		r.o.Lease = fakeLease{note: func(text string) { f.calls = append(f.calls, text) }}
 		for range 2 { // finished, it needs none
-			require.NoError(t, r.runPlan(t.Context()))
+			require.NoError(t, r.finish(t.Context()))
 		}
 		f.wantCalls(t, "lease of m1 through m1, demote id-m2, leave m2, given back")
 	})
