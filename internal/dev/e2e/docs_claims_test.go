@@ -61,6 +61,7 @@ func exampleClaims() [][2]string {
 		{"recover run", "TestExamplesOfRecovery"},
 		{"recover status", "TestExamplesOfRecovery"},
 		{"recover undelete", "TestExamplesOfWork"},
+		{"services release", "TestHeldService"},
 		{"setup", "TestSetupWithoutPackage"},
 		{"recover worker", "TestExamplesOfRecovery"},
 		{"ship", "TestExamplesOfWork"},

@@ -76,7 +76,8 @@ func (a *application) testHeldOnPeer(flags []string) {
 		a.succeed(a.home, "docker volume create "+name)
 		a.write(a.dataFile(a.home, name), name)
 	}
-	a.on("m1", append([]string{"services", "release"}, held...)...)
+	a.on("m1", "services", "release", "db", "--on", a.home)
+	a.on("m1", "services", "release", "byid", "bylabel", "byname")
 }
 
 // TestHeldService restores the only manager on a host with another name, which lacks a volume
@@ -88,19 +89,19 @@ func TestHeldService(t *testing.T) {
 func testHeldService(t *testing.T, c swarmCase) {
 	f := newFixture(t, c.lab(1, 0))
 	app := f.deployApplication("m1", "m1", "web", "db")
-	f.succeed("m1", "docker tag "+lab.TaskImage+" built:here && docker service create --detach --no-resolve-image --name built built:here")
+	f.succeed("m1", "docker tag "+lab.TaskImage+" localhost:1/built:here && docker service create --detach --no-resolve-image --name built localhost:1/built:here")
 	f.succeed("m1", "docker service create --detach --no-resolve-image --name named --constraint node.hostname==m1 "+lab.TaskImage)
 	app.awaitTask("m1", "built")
 	app.awaitTask("m1", "named")
 	before := f.specs("m1")["service db"]
 	f.backup("m1", "--mode", "hot")
-	f.succeed("m1", "docker swarm leave --force; docker rm --force $(docker ps --all --quiet); docker volume rm db && docker rmi built:here")
+	f.succeed("m1", "docker swarm leave --force; docker container prune --force; docker volume rm db && docker rmi localhost:1/built:here")
 	f.stop("m1")
 	f.check(setHostname(filepath.Join(f.node("m1").Dir(), "uts"), "fresh"))
 	f.start("m1")
 
 	flags := f.snapshotFlags()
-	f.wantSaid("m1", recoverPlan(flags), "on fresh: volume db (service db)", "on fresh: image built:here (service built)",
+	f.wantSaid("m1", recoverPlan(flags), "on fresh: volume db (service db)", "on fresh: image localhost:1/built:here (service built)",
 		"service db does not start without volume db on m1", "the constraints of service named match only m1")
 	run := recoverRun(f.plan("m1", flags).Token, flags)
 	if said, err := f.hear("m1", run, func(line string, p *os.Process) {
@@ -111,14 +112,14 @@ func testHeldService(t *testing.T, c swarmCase) {
 		f.Fatalf("the run was not killed:\n%s", said)
 	}
 	app.awaitTask("m1", "web")
-	f.succeed("m1", "docker service rm built")
-	f.wantProblems("m1", run, "It waits for its data: volume db on m1.", "service named: It runs 0 of 1 tasks. No node matches node.hostname==m1.")
+	f.wantProblems("m1", run, "It waits for its data: volume db on m1.", "Load or build image localhost:1/built:here on the node",
+		"service named: It runs 0 of 1 tasks. No node matches node.hostname==m1.")
 	f.wantNoVolumes("db")
 	if out, _, _ := f.try("m1", "status"); !strings.Contains(out, "1 is held: db") {
 		f.Errorf("status does not show the held service:\n%s", out)
 	}
 
-	f.succeed("m1", "docker service rm named")
+	f.succeed("m1", "docker service rm named built")
 	f.backup("m1", "--mode", "hot")
 	f.succeed("m1", "docker swarm leave --force")
 	run = recoverRun(f.plan("m1", flags).Token, flags)
