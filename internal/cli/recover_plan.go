@@ -38,8 +38,8 @@ Its old certificate stays valid too: if its disk was stolen, name it with
 If a store has a snapshot that goes further than the log of the survivor, the plan warns
 of it.
 
-With --snapshot, when all managers are lost, this host becomes the manager that
-the snapshot was taken from. Agents of old managers are asked with the node
+With --snapshot, when all managers are lost, this host becomes the manager that it
+was, or else the snapshot's manager. Agents of old managers are asked with the node
 certificate in the snapshot, as long as it is valid. Latest is the newest of a
 cluster that does not lag behind another; what may be newer is named in the plan.
 The directory of another swarm is set aside only with --other-swarm.

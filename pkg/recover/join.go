@@ -244,19 +244,24 @@ func (r *run) replaceNode(ctx context.Context, m Manager, st Status) error {
 	if st.NodeID == m.NodeID {
 		return r.awaitRenewal(ctx, m.Name, m.NodeID)
 	}
-	old, err := r.oldNode(m.NodeID)
+	if err := r.inherit(ctx, m.NodeID, st.NodeID); err != nil {
+		return err
+	}
+	return r.removeNode(ctx, m.NodeID)
+}
+
+// inherit gives a node the labels, the availability and the constraints of one from before.
+func (r *run) inherit(ctx context.Context, oldID, newID string) error {
+	old, err := r.oldNode(oldID)
 	if err != nil {
 		return err
 	}
 	if old != nil {
-		if err := r.o.Gather.Survivor.DressNode(ctx, st.NodeID, old.Spec.Annotations.Labels, availability(old)); err != nil {
+		if err := r.o.Gather.Survivor.DressNode(ctx, newID, old.Spec.Annotations.Labels, availability(old)); err != nil {
 			return err
 		}
 	}
-	if err := r.rewriteConstraints(ctx, m.NodeID, st.NodeID); err != nil {
-		return err
-	}
-	return r.removeNode(ctx, m.NodeID)
+	return r.rewriteConstraints(ctx, oldID, newID)
 }
 
 func availability(n *api.Node) string { return strings.ToLower(n.Spec.Availability.String()) }

@@ -32,6 +32,8 @@ type Journal struct {
 	// be. Unproven is why the planned failover was not proven.
 	LeaderStopped bool   `json:"leader_stopped,omitempty"`
 	Unproven      string `json:"unproven,omitempty"`
+	// Relabeled says that the host of the snapshot's manager has its labels and constraints again.
+	Relabeled bool `json:"relabeled,omitempty"`
 	// Problems are left to a person. Run looks at them again when it is repeated.
 	Problems []Problem `json:"problems,omitempty"`
 

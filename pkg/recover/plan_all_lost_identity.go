@@ -67,9 +67,18 @@ func (p *Plan) warnOtherHost() {
 	}
 	warn := func(format string, args ...any) { p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...)) }
 	if h.NodeID == "" {
-		warn("this host gets the node ID of %s, without its labels, and will be active. %[1]s joins as a new node. To keep its node ID and labels, run the recovery on %[1]s.", e.Hostname)
+		warn("this host gets the node ID of %s, without its labels, and will be active. %[1]s joins as a new node, with its labels. To keep its node ID, run the recovery on %[1]s.", e.Hostname)
 	} else {
 		warn("this host is %s, but cannot keep that node ID (%s). It gets the node ID of %s, and keeps the labels and the availability of %[1]s. To avoid that, recover from a snapshot of %[1]s.", h.Hostname, h.Reason, e.Hostname)
+	}
+	for _, name := range h.Pinned[h.NodeID] {
+		warn("the run changes node ID %s, which this host had, to %s in the constraints of service %s", h.NodeID, e.Contents.NodeID, name)
+	}
+	if _, named := e.snapshotHost(); named {
+		for _, name := range h.Pinned[e.Contents.NodeID] {
+			warn("the run changes node ID %s to the new ID of %s in the constraints of service %s", e.Contents.NodeID, e.Hostname, name)
+		}
+		return
 	}
 	if len(h.ManagerLabels) > 0 {
 		warn("the labels of %s are not restored: %s. When %[1]s has joined, add them with `docker node update --label-add`. `swarmdr log state node --reveal` shows their values in the snapshot.", e.Hostname, strings.Join(h.ManagerLabels, ", "))
@@ -79,8 +88,5 @@ func (p *Plan) warnOtherHost() {
 	}
 	for _, name := range h.Pinned[e.Contents.NodeID] {
 		warn("a constraint of service %s names node %s, which was %s and will be this host. When %[3]s has joined, put its new node ID in that constraint with `docker service update`.", name, e.Contents.NodeID, e.Hostname)
-	}
-	for _, name := range h.Pinned[h.NodeID] {
-		warn("a constraint of service %s names node %s, the old ID of this host. After the recovery, replace it by %s with `docker service update`.", name, h.NodeID, e.Contents.NodeID)
 	}
 }

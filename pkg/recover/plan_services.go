@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/pkg/recover/internal/swarmstate"
 )
 
 // ServicePlan is what a recovery does for the services. The token does not depend on it, so
@@ -119,6 +120,15 @@ func (p *Plan) departures() (changes []workload.Change) {
 		changes = append(changes, workload.Return(m.NodeID, "", m.Status.Hostname))
 	}
 	return changes
+}
+
+// repairs returns what the plan changes in the copy of the log.
+func (p *Plan) repairs() swarmstate.Repairs {
+	r := swarmstate.Repairs{Guards: p.guards(), Relabel: p.Evidence.relabeling()}
+	for _, h := range p.Evidence.Hosts {
+		r.Restarted = append(r.Restarted, h.NodeID)
+	}
+	return r
 }
 
 // guards returns the services that are held in the copy of the log.

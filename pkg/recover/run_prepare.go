@@ -10,7 +10,6 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
-	"github.com/swarmdr/swarmdr/pkg/recover/internal/swarmstate"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -32,7 +31,7 @@ func (r *run) prepareDir(src, dst string) error {
 	dir := nodedir.Recovered{
 		Source: os.DirFS(src), Proof: verified, Address: p.Address, HostAddrs: p.Evidence.Addrs,
 		NewHost: p.Situation == AllLost, DiscardTail: p.DiscardTail,
-		Repairs: swarmstate.Repairs{Guards: p.guards(), Relabel: p.Evidence.relabeling()},
+		Repairs: p.repairs(),
 	}
 	if p.Evidence.isOtherVoter() {
 		dir.NodeID = planned.NodeID

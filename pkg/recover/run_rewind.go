@@ -6,7 +6,6 @@ import (
 	"os"
 	"reflect"
 
-	"github.com/swarmdr/swarmdr/pkg/recover/internal/swarmstate"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -35,7 +34,7 @@ func (r *run) prepareRewind(src, dst string, p *snapshot.VerifiedDir) error {
 	if !reflect.DeepEqual(changes, planned.Rewind.Changes) {
 		return ErrEvidenceChanged
 	}
-	if err := (swarmstate.Repairs{Guards: r.plan().guards()}).Apply(then); err != nil {
+	if err := r.plan().repairs().Apply(then); err != nil {
 		return err
 	}
 	return w.dir(then).WriteStopped(dst)

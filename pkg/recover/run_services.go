@@ -63,11 +63,6 @@ func (r *run) findData(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, g := range r.plan().guards() {
-		if err := rewriteSpec(ctx, d, g.ServiceID); err != nil {
-			return err
-		}
-	}
 	for i, host := range r.plan().Evidence.hosts(r.o.Gather) {
 		var daemon Daemon = r.o.Gather.Survivor
 		if i > 0 {
@@ -80,7 +75,11 @@ func (r *run) findData(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	var ids []string
+	for _, g := range r.plan().guards() {
+		ids = append(ids, g.ServiceID)
+	}
+	return resubmit(ctx, d, ids...)
 }
 
 func (r *run) findDataOn(ctx context.Context, d ServiceEditor, host inspector, daemon Daemon) error {

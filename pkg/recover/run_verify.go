@@ -25,6 +25,9 @@ func (r *run) verify(ctx context.Context) error {
 	if err := r.replacePromotedNodes(ctx); err != nil {
 		return err
 	}
+	if err := r.followHosts(ctx); err != nil {
+		return err
+	}
 	if err := r.verifyKey(ctx); err != nil {
 		return err
 	}

@@ -69,7 +69,7 @@ func Release(ctx context.Context, d ServiceEditor, service string, o ReleaseOpti
 	if err = errors.Join(err, o.checkHere(ctx, d, held, moves, workload.New(swarm))); err != nil && !o.Force {
 		return err
 	}
-	err = d.EditService(ctx, held.ID, func(s *workload.Service) { // also for the reason of rewriteSpec
+	err = d.EditService(ctx, held.ID, func(s *workload.Service) {
 		for from, to := range moves {
 			s.MoveHome(from, to)
 		}
@@ -81,6 +81,9 @@ func Release(ctx context.Context, d ServiceEditor, service string, o ReleaseOpti
 		if err := markPresent(ctx, d, id, held.NodeLabel); err != nil {
 			return err
 		}
+	}
+	if err := resubmit(ctx, d, held.ID); err != nil {
+		return err
 	}
 	if err := awaitAllTasks(ctx, d, held, o.Wait); err != nil && (!o.Force || !errors.Is(err, ErrServicesDown)) {
 		return err
@@ -153,10 +156,29 @@ func markPresent(ctx context.Context, d ServiceEditor, nodeID, label string) err
 	return d.EditNodeLabels(ctx, nodeID, func(labels map[string]string) { labels[label] = workload.DataLabelValue })
 }
 
-// rewriteSpec stores a spec unchanged. An engine of another version may fill in defaults when
-// it does that, and so restart the tasks. That must happen while the service is still held.
-func rewriteSpec(ctx context.Context, d ServiceEditor, id string) error {
-	return d.EditService(ctx, id, func(*workload.Service) {})
+// resubmit updates held services whose nodes have just got their labels. An engine of another
+// version may fill in defaults at the first update, and so restart the tasks: that must happen
+// while the service is still held. It also replaces the tasks that the scheduler has forgotten.
+func resubmit(ctx context.Context, d ServiceEditor, ids ...string) error {
+	var held []workload.Held
+	err := poll(ctx, steadyPeriod, "the tasks have nodes", func() (bool, error) {
+		swarm, err := d.Workloads(ctx)
+		held = slices.DeleteFunc(workload.New(swarm).Held(), func(h workload.Held) bool {
+			return !slices.Contains(ids, h.ID) || h.Pending && len(h.Awaited) > 0
+		})
+		return !slices.ContainsFunc(held, func(h workload.Held) bool { return h.Pending }), err
+	})
+	if errors.Is(err, ErrTimeout) && len(held) > 0 {
+		err = nil
+	}
+	for i := 0; err == nil && i < len(held); i++ {
+		err = d.EditService(ctx, held[i].ID, func(s *workload.Service) {
+			if held[i].Pending {
+				s.Reschedule()
+			}
+		})
+	}
+	return err
 }
 
 // allTasks is more than any service wants.
@@ -181,7 +203,7 @@ func unhold(ctx context.Context, d ServiceEditor, id string) error {
 	if err := d.EditService(ctx, id, func(s *workload.Service) { delete(s.Labels, workload.HeldLabel) }); err != nil {
 		return err
 	}
-	return rewriteSpec(ctx, d, id)
+	return d.EditService(ctx, id, func(*workload.Service) {})
 }
 
 // removeUnusedLabels removes the data labels that no constraint names.

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"bufio"
 	"net"
 	"slices"
 	"strings"
@@ -34,7 +33,6 @@ func TestRecoveryRestoresOverlay(t *testing.T) {
 		c.method = "rebuild"
 		flags := f.recoverFlags(c, others)
 		token := f.plan("m1", flags).Token
-		f.start(others...)
 
 		restarted := f.runAndFreePorts(held, append([]string{"recover", "run", "--confirm", token}, flags...))
 		if !slices.Equal(restarted, []string{"m1", "m2"}) {
@@ -62,15 +60,9 @@ func (f *fixture) holdGossipPort(node string) (conn net.PacketConn) {
 // runAndFreePorts runs swarmdr on m1, and frees the port of each host whose restart it
 // announces. It returns those hosts.
 func (f *fixture) runAndFreePorts(held map[string]net.PacketConn, args []string) (restarted []string) {
-	cmd := f.command("m1", args...)
-	out, err := cmd.StdoutPipe()
-	f.check(err)
-	cmd.Stderr = cmd.Stdout
-	f.check(cmd.Start())
-	for lines := bufio.NewScanner(out); lines.Scan(); {
-		f.Log(lines.Text())
+	f.recoverStarting("m1", args, func(line string) {
 		for _, name := range f.managers() {
-			if !strings.Contains(lines.Text(), name+" has no overlay networks") {
+			if !strings.Contains(line, name+" has no overlay networks") {
 				continue
 			}
 			restarted = append(restarted, name)
@@ -78,8 +70,7 @@ func (f *fixture) runAndFreePorts(held map[string]net.PacketConn, args []string)
 				conn.Close()
 			}
 		}
-	}
-	f.check(cmd.Wait())
+	})
 	slices.Sort(restarted)
 	return slices.Compact(restarted)
 }

@@ -43,7 +43,7 @@ func testRecoveryKeepsData(t *testing.T, c swarmCase) {
 	f.kill(others...)
 	flags := append(f.recoverFlags(c, others), "--prove-failover")
 	f.wantSaid("m1", recoverPlan(flags), "service db starts when the run has found volume db on m2")
-	f.bringBack("m1", flags, others)
+	f.recoverStarting("m1", recoverRun(f.plan("m1", flags).Token, flags), func(string) {})
 	wantAsBefore("the loss of the quorum")
 
 	f.joinAnew("m2", append(f.managerFlags([]string{"m1"}), "--replace", "m2"))
@@ -137,6 +137,23 @@ func testHeldService(t *testing.T, c swarmCase) {
 	f.on("m1", run...)
 	if volumes := f.succeed("m1", "docker ps --filter volume=db --quiet"); volumes == "" {
 		f.Error("no container uses the volume")
+	}
+}
+
+// recoverStarting runs a recovery, and starts each host when the run asks for it. If they were
+// started earlier with their disks, the quorum would come back by itself.
+func (f *fixture) recoverStarting(node string, run []string, heard func(line string)) {
+	f.Helper()
+	said, err := f.hear(node, run, func(line string, _ *os.Process) {
+		heard(line)
+		for _, name := range f.others(node) {
+			if strings.HasPrefix(line, "waiting for dockerd on "+name) {
+				f.start(name)
+			}
+		}
+	})
+	if f.Log(said); err != nil {
+		f.Fatalf("%v\n%s", err, f.on(node, "recover", "status"))
 	}
 }
 

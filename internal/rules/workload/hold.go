@@ -57,6 +57,29 @@ func (s Service) Hold() (h Hold, held bool) {
 
 func (h Hold) constraint() string { return "node.labels." + h.NodeLabel + "==" + DataLabelValue }
 
+// counter begins a constraint that every node meets. See [Service.Reschedule].
+func (h Hold) counter() string { return "node.labels." + h.NodeLabel + "!=" }
+
+// Reschedule changes the placement of a held service without changing which nodes match it, so
+// that the swarm replaces the pending tasks and keeps the others. That is needed because the
+// scheduler forgets a pending task after an update that leaves the task's own spec as it is
+// (swarmkit manager/scheduler/scheduler.go, noSuitableNode; seen on Docker 20.10.24).
+func (s *Service) Reschedule() {
+	h, held := s.Hold()
+	if !held {
+		return
+	}
+	count := 0
+	s.Constraints = slices.DeleteFunc(slices.Clone(s.Constraints), func(c string) bool {
+		number, found := strings.CutPrefix(c, h.counter())
+		if found {
+			count, _ = strconv.Atoi(number) // any other number will do
+		}
+		return found
+	})
+	s.Constraints = append(s.Constraints, h.counter()+strconv.Itoa(count+1))
+}
+
 // Guard is the plan to hold one service.
 type Guard struct {
 	ServiceID string `json:"service_id"`
@@ -101,7 +124,9 @@ func (s *Service) Unpin() {
 	if !held {
 		return
 	}
-	s.Constraints = slices.DeleteFunc(slices.Clone(s.Constraints), func(c string) bool { return c == h.constraint() })
+	s.Constraints = slices.DeleteFunc(slices.Clone(s.Constraints), func(c string) bool {
+		return c == h.constraint() || strings.HasPrefix(c, h.counter())
+	})
 	if h.Limit > 0 && s.MaxPerNode == h.Limit {
 		s.MaxPerNode = h.MaxPerNode
 	}
@@ -300,6 +325,8 @@ type Held struct {
 	Awaited []Home
 	// Text and Remedy are those of the risk IsHeld.
 	Text, Remedy string
+	// Pending says that a task has no node yet.
+	Pending bool
 }
 
 // Held returns the services that are held, ordered by name.
@@ -308,7 +335,8 @@ func (m *Model) Held() []Held {
 	for _, s := range m.services {
 		if hold, held := s.Hold(); held {
 			text, remedy := m.describeHold(s)
-			all = append(all, Held{s.ID, s.Name, hold, m.awaited(s), text, remedy})
+			pending := slices.ContainsFunc(s.slots, func(t slot) bool { return t.NodeID == "" })
+			all = append(all, Held{s.ID, s.Name, hold, m.awaited(s), text, remedy, pending})
 		}
 	}
 	return all

@@ -20,6 +20,10 @@ type Repairs struct {
 	Demoted []string
 	// Guards hold services before the scheduler runs.
 	Guards []workload.Guard
+	// Restarted are the IDs of the nodes whose containers have all exited. Their tasks count as
+	// failed. A node that keeps its ID would otherwise adopt them, and after a crash Docker 28.5.2
+	// can list a dead container as running for ever.
+	Restarted []string
 	// Rekey is the ID of a node that is told to get a new key and certificate, as in a rotation
 	// of the CA. A certificate that is due for renewal would do that too, but the engine then
 	// retries without a pause until it has loaded its log (swarmkit ca/renewer.go).
@@ -56,7 +60,10 @@ func (r Repairs) Actions(st *raftlog.State, index uint64) ([]raftlog.Action, err
 	}
 	objects, holds := st.OfKind(raftlog.KindNode), newHolds(r.Guards)
 	if len(r.Guards) > 0 {
-		objects = slices.Concat(objects, st.OfKind(raftlog.KindService), st.OfKind(raftlog.KindTask))
+		objects = append(objects, st.OfKind(raftlog.KindService)...)
+	}
+	if len(r.Guards)+len(r.Restarted) > 0 {
+		objects = append(objects, st.OfKind(raftlog.KindTask)...)
 	}
 	from, err := st.Node(r.Relabel.From)
 	if err != nil {
@@ -90,6 +97,9 @@ func (r Repairs) edit(value api.StoreObject, holds holds, labelsFrom *api.Node) 
 	case *api.Service:
 		holds.service(v)
 	case *api.Task:
+		if v.ServiceID != "" && v.Status.State == api.TaskStateRunning && slices.Contains(r.Restarted, v.NodeID) {
+			v.Status.State, v.Status.Message = api.TaskStateFailed, "its node was restarted for a recovery"
+		}
 		holds.task(v)
 	}
 }

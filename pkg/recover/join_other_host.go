@@ -1,0 +1,45 @@
+package recover
+
+import "context"
+
+// followHosts moves labels and constraints to the hosts that they belonged to, if this host has
+// taken the node ID of the snapshot's manager.
+//
+// The second rewrite produces the ID that the first one replaces, so the journal keeps a repeated
+// step from doing the first one again.
+func (r *run) followHosts(ctx context.Context) error {
+	e := &r.plan().Evidence
+	if e.Snapshot == nil || e.Snapshot.OtherHost == nil {
+		return nil
+	}
+	if m, named := e.snapshotHost(); named && !r.journal.Relabeled {
+		if err := r.relabel(ctx, m.Name, e.Contents.NodeID); err != nil {
+			return err
+		}
+		r.journal.Relabeled = true
+		if err := r.journal.save(); err != nil {
+			return err
+		}
+	}
+	if own := e.Snapshot.OtherHost.NodeID; own != "" {
+		return r.rewriteConstraints(ctx, own, e.Contents.NodeID)
+	}
+	return nil
+}
+
+// snapshotHost returns the named manager that the snapshot was taken from.
+func (e *Evidence) snapshotHost() (Manager, bool) {
+	return find(e.Managers, func(m Manager) bool { return m.NodeID == "" && e.Snapshot.Manager.hasName(m.Name) })
+}
+
+func (r *run) relabel(ctx context.Context, name, oldID string) error {
+	_, d, err := r.namedManager(name)
+	if err != nil {
+		return err
+	}
+	st, err := awaitNodeID(ctx, name, d)
+	if err != nil {
+		return err
+	}
+	return r.inherit(ctx, oldID, st.NodeID)
+}
