@@ -37,7 +37,7 @@ func refuseFinal(o PlanOptions) error {
 	case o.ProveFailover:
 		return errors.New("--prove-failover is for a swarm that is recovered: this one serves")
 	case o.Rebalance:
-		return errors.New("--rebalance is for a swarm that is recovered: this one serves; `docker service update --force` spreads the tasks of a service")
+		return errors.New("--rebalance is for a swarm that is recovered: this one serves; `docker service update --force` spreads the tasks of a service, but not their local data")
 	}
 	return nil
 }
@@ -177,7 +177,7 @@ func (c *cleanup) suggestion() string {
 	}
 	for _, n := range slices.Backward(c.Nodes) {
 		if n.Voter && n.Reachable && !n.Leader && c.tally().voters > 2 && c.refuseRemoval(n) == nil {
-			options = append(options, "`docker node demote "+n.ID+"` ("+n.Hostname+") makes one less")
+			options = append(options, "`docker node demote "+n.ID+"` ("+n.Hostname+") makes one less, and moves the tasks that need a manager, without their local data")
 			break
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/moby/moby/api/types/swarm"
 	"github.com/moby/moby/client"
 
+	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
@@ -80,4 +81,30 @@ func (f *fixture) certifiedKey(node string) []byte {
 	chain, err := nodecert.ReadFS(os.DirFS(f.node(node).SwarmDir()), nodecert.CertFile)
 	f.check(err)
 	return chain[0].RawSubjectPublicKeyInfo
+}
+
+// TestAllLostOnNewHost restores a snapshot of m1 on a host that the swarm never had. That host
+// takes m1's node ID, while m1 joins it and has the labels and the data.
+func TestAllLostOnNewHost(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	onSwarms(t, labtest.Engines(t), openFirst, func(t *testing.T, c swarmCase) {
+		f := newFixture(t, c.lab(1, 1))
+		id := f.nodeID("w1")
+		f.succeed("w1", "docker swarm leave")
+		f.succeed("m1", "docker node rm --force "+id)
+		app := f.deployApplication("m1", "m1", "db", "byid", "bylabel")
+		f.backup("m1", "--mode", "hot")
+		f.succeed("m1", "docker swarm leave --force")
+
+		flags := slices.Concat(f.snapshotFlags(), f.managerFlags([]string{"m1"}),
+			[]string{"--any-signer", "--fenced", "m1", "--advertise-addr", f.node("w1").Address.String()})
+		f.wantSaid("w1", recoverPlan(flags), "to the new ID of m1 in the constraints of service byid")
+		f.bringBack("w1", flags, nil)
+		app.wantData("w1")
+		for _, n := range f.nodes("w1") {
+			if (n.Spec.Labels["role"] == "db") != (n.Description.Hostname == "m1") {
+				f.Errorf("%s has the labels %v", n.Description.Hostname, n.Spec.Labels)
+			}
+		}
+	})
 }

@@ -1,7 +1,6 @@
 package swarmstate
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/moby/swarmkit/v2/api"
@@ -33,11 +32,7 @@ func (h holds) service(s *api.Service) {
 		if !ok || spec == nil {
 			return
 		}
-		p := cmp.Or(spec.Task.Placement, &api.Placement{})
-		held := workload.Service{Labels: spec.Annotations.Labels, Constraints: p.Constraints, MaxPerNode: int(p.MaxReplicas)}
-		g.Apply(&held)
-		spec.Annotations.Labels, p.Constraints, p.MaxReplicas = held.Labels, held.Constraints, uint64(held.MaxPerNode)
-		spec.Task.Placement = p
+		workload.EditSpec(spec, g.Apply)
 	}
 }
 
