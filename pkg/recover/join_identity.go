@@ -141,7 +141,7 @@ func (r *run) vacate(ctx context.Context, id Identity) error {
 		case used.exceeds(inUse, goneTimeout):
 			return false, fmt.Errorf("%w: another host is running as node %s", errIDLost, id.NodeID)
 		case inUse, n.Voter && (!n.Manager || s.refuseStop(n) != nil):
-			return false, nil
+			return false, nil //nolint:nilerr // the quorum may soon do without this vote
 		case n.Voter:
 			return false, manager.Demote(ctx, n.ID)
 		case !n.Manager:

@@ -29,12 +29,12 @@ func TestRecoveryKeepsData(t *testing.T) {
 func testRecoveryKeepsData(t *testing.T, c swarmCase) {
 	f := newFixture(t, c.lab(3, 0))
 	app := f.deployApplication("m1", "m2")
-	before := f.specs("m1")
+	before := f.specs()
 	others := []string{"m2", "m3"}
 	wantAsBefore := func(after string) {
 		f.Helper()
 		app.wantData("m1")
-		if diff := cmp.Diff(before, f.specs("m1")); diff != "" {
+		if diff := cmp.Diff(before, f.specs()); diff != "" {
 			f.Fatalf("after %s:\n%s", after, diff)
 		}
 	}
@@ -93,7 +93,7 @@ func testHeldService(t *testing.T, c swarmCase) {
 	f.succeed("m1", "docker service create --detach --no-resolve-image --name named --constraint node.hostname==m1 "+lab.TaskImage)
 	app.awaitTask("m1", "built")
 	app.awaitTask("m1", "named")
-	before := f.specs("m1")["service db"]
+	before := f.specs()["service db"]
 	f.backup("m1", "--mode", "hot")
 	f.succeed("m1", "docker swarm leave --force; docker container prune --force; docker volume rm db && docker rmi localhost:1/built:here")
 	f.stop("m1")
@@ -130,7 +130,7 @@ func testHeldService(t *testing.T, c swarmCase) {
 	f.succeed("m1", "docker volume create db")
 	f.write(app.dataFile("m1", "db"), "db")
 	f.on("m1", "services", "release", "db")
-	if after := f.specs("m1")["service db"]; after != before {
+	if after := f.specs()["service db"]; after != before {
 		f.Errorf("the spec was\n%s\nand is\n%s", before, after)
 	}
 	f.wantExit(2, "is not held", "m1", "services", "release", "db")
@@ -194,8 +194,9 @@ func (f *fixture) loseVolumes(node string) {
 }
 
 // specs returns the spec of each service, and the ID and the spec of each node, in the engine's words.
-func (f *fixture) specs(manager string) map[string]string {
+func (f *fixture) specs() map[string]string {
 	f.Helper()
+	const manager = "m1"
 	all := map[string]string{}
 	services, err := f.client(manager).ServiceList(f.Context(), client.ServiceListOptions{})
 	f.check(err)
@@ -216,10 +217,10 @@ func (f *fixture) specs(manager string) map[string]string {
 // replacingWithData is a crash scenario: the node of the application is joined again.
 func replacingWithData(f *fixture) situation {
 	app := f.deployApplication("m1", "m2", "db", "byid")
-	before := f.specs("m1")
+	before := f.specs()
 	return situation{host: "m2", flags: append(f.managerFlags([]string{"m1"}), "--replace", "m2"), end: func() {
 		app.wantData("m1")
-		if diff := cmp.Diff(before, f.specs("m1")); diff != "" {
+		if diff := cmp.Diff(before, f.specs()); diff != "" {
 			f.Error(diff)
 		}
 	}}
