@@ -127,8 +127,10 @@ func (f *fakeScheduler) describe(name string) string {
 			words = append(words, "label on "+n.Hostname)
 		}
 	}
-	switch _, held := s.Hold(); {
-	case held && len(s.Constraints) == 1:
+	unpinned := *s
+	unpinned.Unpin()
+	switch hold, held := s.Hold(); {
+	case held && slices.Contains(s.Constraints, "node.labels."+hold.NodeLabel+"==present") && len(unpinned.Constraints) == 0:
 		words = append(words, "held")
 	case len(s.Labels)+len(s.Constraints)+s.MaxPerNode > 0:
 		words = append(words, fmt.Sprintf("with %v %v %d", s.Labels, s.Constraints, s.MaxPerNode))

@@ -233,3 +233,21 @@ func cpuTime(t *testing.T) time.Duration {
 	require.NoError(t, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
 	return time.Duration(usage.Utime.Nano())
 }
+
+// Each call must change the placement, or the swarm would not replace a pending task.
+func TestRescheduleChangesThePlacementAndNotTheNodes(t *testing.T) {
+	s := workload.Service{ID: "db", Name: "db", Constraints: []string{"node.role==worker"}}
+	workload.Guard{Hold: workload.Hold{NodeLabel: workload.DataLabelPrefix + "db"}}.Apply(&s)
+	nodes := []workload.Node{{ID: "w1", Labels: map[string]string{workload.DataLabelPrefix + "db": workload.DataLabelValue}}, {ID: "w2"}}
+	for range 3 {
+		before := s.Constraints
+		s.Reschedule()
+		matching := workload.New(workload.Swarm{Nodes: nodes, Services: []workload.Service{s}}).Needs()[0].Matching
+		if slices.Equal(before, s.Constraints) || len(s.Constraints) != 3 || matching != 1 {
+			t.Fatalf("%v became %v, which %d nodes match", before, s.Constraints, matching)
+		}
+	}
+	if s.Unpin(); !slices.Equal(s.Constraints, []string{"node.role==worker"}) {
+		t.Errorf("after Unpin: %v", s.Constraints)
+	}
+}
