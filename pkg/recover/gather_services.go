@@ -47,6 +47,7 @@ func (e *Evidence) gatherServices(ctx context.Context, o GatherOptions) error {
 	e.services = workload.New(swarm)
 	needs := e.services.Requirements()
 	hosts := e.hosts(o)
+	needs[hosts[0].nodeID] = e.addOrphanedImages(needs[hosts[0].nodeID], needs)
 	e.Hosts = make([]HostNeeds, len(hosts))
 	var wg sync.WaitGroup
 	for i, h := range hosts {
@@ -54,6 +55,19 @@ func (e *Evidence) gatherServices(ctx context.Context, o GatherOptions) error {
 	}
 	wg.Wait()
 	return nil
+}
+
+// addOrphanedImages adds the images of managers that do not return. This host is the only one that
+// is sure to be there for their tasks.
+func (e *Evidence) addOrphanedImages(own []workload.Requirement, byNode map[string][]workload.Requirement) []workload.Requirement {
+	for _, p := range e.Peers {
+		for _, r := range byNode[p.NodeID] {
+			if e.Serving == nil && !p.Alive && !e.isNamed(p.NodeID) && r.Kind == workload.Image && !slices.Contains(own, r) {
+				own = append(own, r)
+			}
+		}
+	}
+	return own
 }
 
 func (e *Evidence) readWorkloads(ctx context.Context, o GatherOptions) (workload.Swarm, error) {

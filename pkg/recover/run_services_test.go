@@ -89,6 +89,18 @@ func TestPlanListsWhatIsMissing(t *testing.T) {
 	}
 }
 
+func TestPlanListsTheImageOfALostManager(t *testing.T) {
+	bubble(t, "m1 does not return", func(t *testing.T) {
+		s := newScheduledSwarm(t, "m1", func(s *api.Service, _ *api.Task, _ *api.Node) { s.Spec.Task.GetContainer().Image = "shop:local" })
+		o := s.options(t, PlanOptions{Fenced: []string{"m1"}})
+		o.Gather.Managers = o.Gather.Managers[1:]
+		here := planned(t, o).Evidence.Hosts[0]
+		if got := fmt.Sprint(here.Missing, here.Unchecked); !strings.Contains(got, "image shop:local (service db)") {
+			t.Errorf("%s lacks %s", here.Name, got)
+		}
+	})
+}
+
 // describeGuard describes the only guard of a plan, and what the hosts lack for it.
 func describeGuard(p *Plan) string {
 	var words []string
