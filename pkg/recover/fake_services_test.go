@@ -164,7 +164,7 @@ func (e fakeEditor) Workloads(context.Context) (swarm workload.Swarm, err error)
 func (e fakeEditor) Has(_ context.Context, d workload.Data) (bool, error) {
 	e.f.mu.Lock()
 	defer e.f.mu.Unlock()
-	return d.Kind == workload.Image || e.f.volumes[e.host+"/"+d.Source], e.f.hasErr
+	return d.Kind == workload.Image && !strings.HasSuffix(d.Source, ":local") || e.f.volumes[e.host+"/"+d.Source], e.f.hasErr
 }
 
 func (e fakeEditor) EditService(_ context.Context, id string, edit func(*workload.Service)) error {
