@@ -31,6 +31,8 @@ type OverlayReporter interface {
 
 const (
 	noOverlay = "Overlay networks do not work there: port 7946/tcp refuses connections."
+	// overlayRestarts allows for the unlock after each restart, which can cause the fault again.
+	overlayRestarts = 5
 	// taskReportDelay is the time for a restarted daemon to report that its tasks have ended.
 	// Until then they are listed as running, and their services must stay held.
 	taskReportDelay = 5 * time.Second
@@ -109,7 +111,7 @@ func (r *run) repairOverlay(ctx context.Context, manager Daemon, n Node) (reason
 		fatal = r.restartHere(ctx, n)
 		return fatal
 	}
-	err := gossip.Repair(ctx, works, func(ctx context.Context) error {
+	err := gossip.Repair(ctx, overlayRestarts, works, func(ctx context.Context) error {
 		if r.plan().serves() { // the whole run holds the lease
 			return restart(ctx)
 		}

@@ -103,7 +103,7 @@ func TestVerifyOverlays(t *testing.T) {
 		{name: "the port opens late", needs: needs{"m2": 1}, waits: true, change: func(_ *run, f *fakeOverlay) { f.opens = time.Now().Add(10 * time.Second) }},
 		{name: "this host", needs: needs{"m1": 1}, calls: here},
 		{name: "all hosts", needs: needs{"m1": 2, "m2": 1, "m3": 1}, calls: here + ", " + here + ", restart m2, restart m3"},
-		{name: "restarts do not help", needs: needs{"m1": 3}, calls: here + ", " + here, problem: "m1: two restarts did not help."},
+		{name: "restarts do not help", needs: needs{"m1": 6}, calls: strings.Repeat(here+", ", 4) + here, problem: "m1: restarts did not help."},
 		{name: "the only manager", needs: needs{"m1": 1}, calls: here, change: func(_ *run, f *fakeOverlay) { f.nodes = f.nodes[:1] }},
 		{
 			name: "two managers", needs: needs{"m1": 1}, problem: "m1: 1 of 2 voters reachable, 2 needed without it.",

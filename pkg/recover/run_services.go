@@ -103,13 +103,37 @@ func (r *run) findDataOn(ctx context.Context, d ServiceEditor, host inspector, d
 				needs = append(needs, workload.Requirement{Service: g.Service, Data: data})
 			}
 			if renamed || !host.inspect(ctx, needs).hasData(home.Data) {
-				r.o.Progress(fmt.Sprintf("service %s stays held: %s was not found", g.Service, home))
-			} else if err := markPresent(ctx, d, st.NodeID, g.NodeLabel); err != nil {
+				continue
+			}
+			if err := markPresent(ctx, d, st.NodeID, g.NodeLabel); err != nil {
+				return err
+			}
+			if st.NodeID == home.NodeID {
+				continue
+			}
+			if err := d.EditService(ctx, g.ServiceID, func(s *workload.Service) { s.MoveHome(home.NodeID, st.NodeID) }); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// excuseWorkers marks as ready the workers that cannot know the new addresses yet, and returns
+// their IDs. The operator redirects them after the run. If the run waited for them, the swarm would
+// declare them down and restart their containers.
+func (p *Plan) excuseWorkers(nodes []workload.Node) (ids []string) {
+	for i, n := range nodes {
+		if !p.serves() && p.moved() && !n.Manager && !n.Ready {
+			nodes[i].Ready, ids = true, append(ids, n.ID)
+		}
+	}
+	return ids
+}
+
+func (p *Plan) hasDataOn(serviceID string, nodeIDs []string) bool {
+	g, _ := find(p.guards(), func(g workload.Guard) bool { return g.ServiceID == serviceID })
+	return slices.ContainsFunc(g.Homes(), func(h workload.Home) bool { return slices.Contains(nodeIDs, h.NodeID) })
 }
 
 // checkServices waits for the tasks that ran before, releases the services that run with all
@@ -123,9 +147,17 @@ func (r *run) checkServices(ctx context.Context) error {
 	for _, g := range r.plan().guards() { // a task that is still pending at the release could start anywhere
 		before[g.ServiceID] = allTasks
 	}
-	model, short, err := awaitServices(ctx, r.o.Wait, before, true, d.Workloads)
+	var away []string
+	model, short, err := awaitServices(ctx, r.o.Wait, before, true, func(ctx context.Context) (workload.Swarm, error) {
+		swarm, err := d.Workloads(ctx)
+		away = r.plan().excuseWorkers(swarm.Nodes)
+		return swarm, err
+	})
 	if err != nil {
 		return err
+	}
+	if len(away) > 0 {
+		r.o.Progress("the tasks on the workers count as they were last seen, until the workers have the new addresses")
 	}
 	problems := slices.DeleteFunc(slices.Clone(r.journal.Problems), func(p Problem) bool { return p.Service != "" })
 	for _, f := range short {
@@ -137,7 +169,7 @@ func (r *run) checkServices(ctx context.Context) error {
 			if i := slices.IndexFunc(problems, func(p Problem) bool { return p.Service == held.Name }); problems[i].Remedy != held.Remedy {
 				problems[i].Remedy += " The service is held. " + held.Remedy
 			}
-		case len(held.Awaited) > 0 || before[held.ID] != allTasks:
+		case len(held.Awaited) > 0 || before[held.ID] != allTasks || r.plan().hasDataOn(held.ID, away):
 			problems = append(problems, Problem{Service: held.Name, Reason: held.Text, Remedy: held.Remedy})
 		default:
 			if err := unhold(ctx, d, held.ID); err != nil {

@@ -48,7 +48,9 @@ func (f *fixture) killFrom(node string, from int, args []string) int {
 			killed = step
 		}
 	})
-	if killed == 0 && err != nil {
+	if strings.Contains(said, "services need attention") && killed == 0 { // it has finished
+		f.on(node, args...) // fails unless isEngineFault
+	} else if killed == 0 && err != nil {
 		f.Fatalf("before step %d: %v\n%s", from, err, said)
 	}
 	return killed

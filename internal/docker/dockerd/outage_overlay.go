@@ -16,7 +16,8 @@ func (o *Outage) restoreOverlay(ctx context.Context, r *record) (startErr error)
 		return nil
 	}
 	open := func(ctx context.Context) bool { return probe.Gossips(ctx, o.gossipHost) }
-	err := gossip.Repair(ctx, open, func(ctx context.Context) error {
+	const maxRestarts = 2
+	err := gossip.Repair(ctx, maxRestarts, open, func(ctx context.Context) error {
 		if _, err := o.mayStop(ctx); err != nil {
 			return err
 		}

@@ -15,15 +15,14 @@ const (
 	// openTimeout is the wait for the port of an engine that is up. It opens within a second.
 	openTimeout = 30 * time.Second
 	interval    = 250 * time.Millisecond
-	maxRestarts = 2
 )
 
 // ErrClosed is returned by Repair if the restarts did not help.
-var ErrClosed = errors.New("two restarts did not help")
+var ErrClosed = errors.New("restarts did not help")
 
-// Repair waits until open returns true, and calls restart if that takes too long. It returns
-// ErrClosed, the error of restart, or that of ctx.
-func Repair(ctx context.Context, open func(context.Context) bool, restart func(context.Context) error) error {
+// Repair waits until open returns true, and calls restart if that takes too long, up to
+// maxRestarts times. It returns ErrClosed, the error of restart, or that of ctx.
+func Repair(ctx context.Context, maxRestarts int, open func(context.Context) bool, restart func(context.Context) error) error {
 	for restarts := 0; !awaitOpen(ctx, open); restarts++ {
 		if err := ctx.Err(); err != nil {
 			return err
