@@ -225,3 +225,27 @@ func replacingWithData(f *fixture) situation {
 		}
 	}}
 }
+
+// TestPromotionKeepsData removes a dead manager, and promotes the worker that has the data.
+func TestPromotionKeepsData(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	engines := installedFirst(t)
+	var cases []swarmCase
+	for _, engine := range engines[:2] {
+		cases = append(cases, swarmCase{engine: engine, autolock: true}, swarmCase{engine: engine})
+	}
+	onEach(t, cases, func(t *testing.T, c swarmCase) {
+		f := newFixture(t, c.lab(3, 1))
+		app := f.deployApplication("m1", "w1")
+		before := f.specs()["service db"]
+		f.kill("m3")
+		f.awaitUnreachable("m1")
+		flags := []string{"--remove", "m3", "--promote", "w1"}
+		f.wantSaid("m1", recoverPlan(flags), "service db may start only where its data is")
+		f.joinAnew("m1", flags)
+		app.wantData("m1")
+		if after := f.specs()["service db"]; after != before {
+			f.Errorf("the spec was\n%s\nand is\n%s", before, after)
+		}
+	})
+}
