@@ -213,7 +213,7 @@ func (o Object) Value() (api.StoreObject, error) {
 
 // Edit returns the object as change leaves it, with index as its version. It returns o itself if
 // change does nothing. Unlike an object made from Value, it keeps the fields of a newer engine,
-// except inside a list or a map that changed. The errors are those of Value and NewObject.
+// except inside a list or a map that changed. It returns the errors of Value and NewObject.
 func (o Object) Edit(index uint64, change func(api.StoreObject)) (Object, error) {
 	v, err := o.Value()
 	if err != nil {

@@ -268,7 +268,7 @@ func (s *scheduledSwarm) Nodes(ctx context.Context) ([]Node, error) {
 	return nodes, err
 }
 
-// DressNode copies no data label, as that of package engine.
+// DressNode copies no data label, like engine.Daemon.DressNode.
 func (s *scheduledSwarm) DressNode(ctx context.Context, id string, labels map[string]string, availability string) error {
 	return errors.Join(s.fakeSwarm.DressNode(ctx, id, labels, availability), s.f.call(func() {
 		s.f.editLabels(id, func(own map[string]string) {

@@ -20,7 +20,7 @@ import (
 // OtherHost describes a host that gets the node ID of the snapshot's manager although it is
 // known to be another host. It does not get that manager's labels and availability.
 type OtherHost struct {
-	// NodeID and Hostname are those of the voter that this host was, and Reason says why it
+	// NodeID and Hostname identify the voter that this host was, and Reason says why it
 	// cannot keep that ID. All three are empty for a new host.
 	NodeID   string `json:"node_id,omitempty"`
 	Hostname string `json:"hostname,omitempty"`

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// fencedElsewhere returns the fenced names without that of this host, which needs no fence. It
+// fencedElsewhere returns the fenced names except this host's, which needs no fence. It
 // is among the old managers, so an operator who names them all names it too.
 func (e *Evidence) fencedElsewhere(fenced []string) []string {
 	return slices.DeleteFunc(slices.Clone(fenced), func(name string) bool {

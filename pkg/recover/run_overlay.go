@@ -12,7 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/gossip"
 )
 
-// Overlay finds managers that run without overlay networks, and restarts those of other hosts.
+// Overlay finds managers that run without overlay networks, and restarts remote daemons.
 type Overlay interface {
 	// Closed reports, in the order of addrs, which managers answer at their address but refuse
 	// connections to port 7946. It returns within seconds.

@@ -323,7 +323,7 @@ type Held struct {
 	Hold
 	// Awaited are the homes that still lack the label.
 	Awaited []Home
-	// Text and Remedy are those of the risk IsHeld.
+	// Text and Remedy come from the risk IsHeld.
 	Text, Remedy string
 	// Pending says that a task has no node yet.
 	Pending bool

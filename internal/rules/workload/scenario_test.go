@@ -23,7 +23,7 @@ import (
 //	needs                    prints the risks
 //	movable, summary         print what these methods return
 //
-// or one of those of [world.holdLine]. The ID of node m1 is id-m1.
+// or a line that [world.holdLine] reads. The ID of node m1 is id-m1.
 func TestScenarios(t *testing.T) {
 	scenario.Run(t, "testdata/*.txt", func(t *testing.T, input string) string {
 		var w world

@@ -21,7 +21,7 @@ const (
 var ErrClosed = errors.New("restarts did not help")
 
 // Repair waits until open returns true, and calls restart if that takes too long, up to
-// maxRestarts times. It returns ErrClosed, the error of restart, or that of ctx.
+// maxRestarts times. It returns ErrClosed, the error of restart, or the context's error.
 func Repair(ctx context.Context, maxRestarts int, open func(context.Context) bool, restart func(context.Context) error) error {
 	for restarts := 0; !awaitOpen(ctx, open); restarts++ {
 		if err := ctx.Err(); err != nil {
