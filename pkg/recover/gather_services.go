@@ -103,8 +103,9 @@ func decodeWorkloads(s *raftlog.State) (workload.Swarm, error) {
 type inspector struct {
 	nodeID, name string
 	editor       ServiceEditor // nil if the daemon does not answer
-	// local says that it is this host. Then dataRoot is its Docker directory, if that is known.
-	local    bool
+	// isEmptyDir is nil if the paths of the host cannot be seen.
+	isEmptyDir func(ctx context.Context, path string) (bool, error)
+	// dataRoot is the Docker directory, if this is the local host and the directory is known.
 	dataRoot string
 	// newDisk says that the manager's log is not on this host. Then an empty directory is more
 	// likely made by provisioning than the data of a service.
@@ -113,7 +114,7 @@ type inspector struct {
 
 // hosts returns this host and the named ones.
 func (e *Evidence) hosts(o GatherOptions) []inspector {
-	self := inspector{nodeID: e.Contents.NodeID, name: e.Hostname, local: true, dataRoot: filepath.Dir(e.Dir)}
+	self := inspector{nodeID: e.Contents.NodeID, name: e.Hostname, isEmptyDir: isEmptyDir, dataRoot: filepath.Dir(e.Dir)}
 	if e.Serving != nil {
 		self.nodeID = e.Serving.Self
 	}
@@ -130,9 +131,11 @@ func (e *Evidence) hosts(o GatherOptions) []inspector {
 			n, _ := find(e.Serving.nodesNamed(m.Name), func(n Node) bool { return n.Manager || n.Voter })
 			h.nodeID = n.ID
 		}
-		if d, ok := find(o.Managers, func(d NamedDaemon) bool { return d.Name == m.Name }); ok && (m.Error == "" || m.hangs) {
+		d, _ := find(o.Managers, func(d NamedDaemon) bool { return d.Name == m.Name })
+		if m.Error == "" || m.hangs {
 			h.editor, _ = d.Daemon.(ServiceEditor)
 		}
+		h.isEmptyDir, h.newDisk = d.IsEmptyDir, m.Error == "" && m.Status.State == StateInactive
 		all = append(all, h)
 	}
 	return all
@@ -158,8 +161,11 @@ func (h inspector) inspect(ctx context.Context, needs []workload.Requirement) Ho
 			found.Missing = append(found.Missing, r)
 		case unknown:
 			found.Unchecked = append(found.Unchecked, r)
+			// Each further request would take as long to fail.
 			if r.Kind != workload.Bind {
-				h.editor = nil // each further request would take as long to fail
+				h.editor = nil
+			} else if h.dataRoot == "" {
+				h.isEmptyDir = nil
 			}
 		case present:
 		}
@@ -172,20 +178,20 @@ func (h inspector) inspect(ctx context.Context, needs []workload.Requirement) Ho
 const inspectTimeout = 5 * time.Second
 
 func (h inspector) check(ctx context.Context, d workload.Data) presence {
-	if d.Kind == workload.Bind && h.local {
-		return h.checkPath(d.Source)
+	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
+	defer cancel()
+	if d.Kind == workload.Bind {
+		return h.checkPath(ctx, d.Source)
 	}
 	if volumes := filepath.Join(h.dataRoot, "volumes"); d.Kind == workload.Volume && h.dataRoot != "" && pathExists(volumes) {
 		if pathExists(filepath.Join(volumes, d.Source, "opts.json")) { // its device is mounted only while it is in use
 			return present
 		}
-		return h.checkPath(filepath.Join(volumes, d.Source, "_data"))
+		return h.checkPath(ctx, filepath.Join(volumes, d.Source, "_data"))
 	}
-	if d.Kind == workload.Bind || h.editor == nil {
+	if h.editor == nil {
 		return unknown
 	}
-	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
-	defer cancel()
 	switch has, err := h.editor.Has(ctx, d); {
 	case err != nil:
 		return unknown
@@ -195,10 +201,12 @@ func (h inspector) check(ctx context.Context, d workload.Data) presence {
 	return absent
 }
 
-func (h inspector) checkPath(path string) presence {
-	info, err := os.Stat(path)
-	switch {
-	case errors.Is(err, fs.ErrNotExist), err == nil && info.IsDir() && h.newDisk && isEmptyDir(path):
+func (h inspector) checkPath(ctx context.Context, path string) presence {
+	if h.isEmptyDir == nil {
+		return unknown
+	}
+	switch empty, err := h.isEmptyDir(ctx, path); {
+	case errors.Is(err, fs.ErrNotExist), empty && h.newDisk:
 		return absent
 	case err != nil:
 		return unknown
@@ -206,12 +214,16 @@ func (h inspector) checkPath(path string) presence {
 	return present
 }
 
-func isEmptyDir(path string) bool {
+// isEmptyDir is NamedDaemon.IsEmptyDir for this host.
+func isEmptyDir(_ context.Context, path string) (bool, error) {
+	if info, err := os.Stat(path); err != nil || !info.IsDir() {
+		return false, err
+	}
 	dir, err := os.Open(path)
 	if err != nil {
-		return false
+		return false, err
 	}
 	defer dir.Close()
 	_, err = dir.Readdirnames(1)
-	return errors.Is(err, io.EOF)
+	return errors.Is(err, io.EOF), nil
 }

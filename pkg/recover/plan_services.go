@@ -17,6 +17,8 @@ type ServicePlan struct {
 	Stranded []workload.Affected `json:"stranded,omitempty"`
 	// Running counts the tasks that ran before, by service ID.
 	Running map[string]int `json:"running"`
+	// GlobalNodes are the sorted IDs of the nodes that must run their global tasks again.
+	GlobalNodes []string `json:"global_nodes,omitempty"`
 }
 
 // planServices adds the protection of the services to a plan that is otherwise complete.
@@ -30,10 +32,12 @@ func (p *Plan) planServices() {
 	}
 	promotions := p.promotions()
 	grows := len(promotions) > 0 || slices.ContainsFunc(p.Evidence.Managers, func(m Manager) bool { return m.NodeID == "" })
-	guards := slices.DeleteFunc(model.Guards(p.hasData, grows), func(g workload.Guard) bool {
-		return !slices.ContainsFunc(g.Homes(), func(h workload.Home) bool { return p.disturbs(h.NodeID) })
-	})
-	p.Services = &ServicePlan{Guards: guards, Stranded: model.Unmatched(append(promotions, p.departures()...)...).Stranded, Running: model.Running()}
+	disturbed := func(h workload.Home) bool { return p.disturbs(h.NodeID) }
+	guards := slices.DeleteFunc(model.Guards(p.hasData, grows), func(g workload.Guard) bool { return !slices.ContainsFunc(g.Homes(), disturbed) })
+	p.Services = &ServicePlan{
+		Guards: guards, Stranded: model.Unmatched(append(promotions, p.departures()...)...).Stranded, Running: model.Running(),
+		GlobalNodes: slices.DeleteFunc(model.GlobalNodes(), func(id string) bool { return !p.disturbs(id) || p.removes(id) }),
+	}
 	if len(guards) > 0 {
 		if p.serves() { // otherwise the holds are written into the copy of the log
 			p.Steps = slices.Insert(p.Steps, 0, Step{Kind: StepHoldServices, Text: "hold the services that have local data, so that they wait for their nodes"})
@@ -42,11 +46,7 @@ func (p *Plan) planServices() {
 		p.Steps = slices.Insert(p.Steps, verify, Step{Kind: StepFindData, Text: "let the held services start on the hosts that have their data"})
 	}
 	p.Steps = append(p.Steps, Step{Kind: StepServices, Text: "compare the services with what ran before, and release those that run with their data"})
-	for _, g := range guards {
-		if homes := g.Homes(); len(homes) > 1 && !slices.Equal(homes[0].Data, homes[1].Data) && g.Limit > 0 {
-			p.Warnings = append(p.Warnings, fmt.Sprintf("each replica of service %s has a volume of its own, and Swarm may swap the nodes of replicas that restart together: check `swarmdr services %[1]s` afterwards", g.Service))
-		}
-	}
+	p.Warnings = append(p.Warnings, model.Unguarded(disturbed)...)
 }
 
 // hasData reports whether a service may run on a node from the start. A node that the recovery

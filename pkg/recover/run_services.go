@@ -151,6 +151,9 @@ func (r *run) checkServices(ctx context.Context) error {
 	model, short, err := awaitServices(ctx, r.o.Wait, before, true, func(ctx context.Context) (workload.Swarm, error) {
 		swarm, err := d.Workloads(ctx)
 		away = r.plan().excuseWorkers(swarm.Nodes)
+		for i, n := range swarm.Nodes {
+			_, swarm.Nodes[i].Expected = slices.BinarySearch(r.plan().Services.GlobalNodes, n.ID)
+		}
 		return swarm, err
 	})
 	if err != nil {

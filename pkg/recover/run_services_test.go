@@ -271,7 +271,7 @@ func TestInspectThisHost(t *testing.T) {
 		{Kind: workload.Image, Source: "app"}: {unknown, unknown},
 	} {
 		for i, newDisk := range []bool{false, true} {
-			if got := (inspector{local: true, dataRoot: root, newDisk: newDisk}).check(t.Context(), data); got != want[i] {
+			if got := (inspector{isEmptyDir: isEmptyDir, dataRoot: root, newDisk: newDisk}).check(t.Context(), data); got != want[i] {
 				t.Errorf("%s, new disk %v: %d, want %d", data, newDisk, got, want[i])
 			}
 		}

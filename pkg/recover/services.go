@@ -133,7 +133,7 @@ func (o ReleaseOptions) checkHere(ctx context.Context, d ServiceEditor, held wor
 		}
 	}
 	for _, data := range needed {
-		if (inspector{editor: d, local: true}).check(ctx, data) != present {
+		if (inspector{editor: d, isEmptyDir: isEmptyDir}).check(ctx, data) != present {
 			return fmt.Errorf("%w: this host does not have %s of service %s", ErrDataMissing, data, held.Name)
 		}
 	}

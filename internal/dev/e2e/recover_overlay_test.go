@@ -1,7 +1,10 @@
 package e2e
 
 import (
+	"fmt"
 	"net"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -44,6 +47,32 @@ func TestRecoveryRestoresOverlay(t *testing.T) {
 			f.waitFor("the client on "+name+" to reach the server", func() bool { return app.callServer(name) != "" })
 		}
 	})
+}
+
+// TestOverlayAndPathsOverSSH has no agents, as in the README's recovery.
+func TestOverlayAndPathsOverSSH(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	f := newFixture(t, lab.Options{Managers: 3})
+	app := f.deployApplication("m1", "m2", "panel", "server", "client")
+	f.awaitLogs()
+	f.kill("m2", "m3")
+	f.sshKeys()
+	f.sshd("m2", filepath.Dir(exe))
+	f.env = append(f.env, "PATH="+f.dir+":"+os.Getenv("PATH"))
+	flags := append(f.managerFlags([]string{"m3"}), "--manager", fmt.Sprintf("m2=ssh://root@%s", f.node("m2").Address), "--fenced", "m2,m3")
+
+	f.check(os.Rename(app.dir, app.dir+".away"))
+	f.wantSaid("m1", recoverPlan(flags), "missing   on m2: path "+app.dir+" (service panel)", "HELD      service panel")
+	f.check(os.Rename(app.dir+".away", app.dir))
+	if plan := f.on("m1", recoverPlan(flags)...); strings.Contains(plan, "on m2: path") {
+		t.Errorf("the path is back:\n%s", plan)
+	}
+
+	held := map[string]net.PacketConn{"m2": f.holdGossipPort("m2")}
+	if restarted := f.runAndFreePorts(held, recoverRun(f.plan("m1", flags).Token, flags)); !slices.Contains(restarted, "m2") {
+		t.Errorf("restarted: %v", restarted)
+	}
+	app.wantData("m1")
 }
 
 func (f *fixture) holdGossipPort(node string) (conn net.PacketConn) {

@@ -249,3 +249,38 @@ func TestPromotionKeepsData(t *testing.T) {
 		}
 	})
 }
+
+// TestReplicasAndLostWorker loses the quorum and a worker. Two replicas must return to their own
+// volumes, and the global service must be reported.
+func TestReplicasAndLostWorker(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	f := newFixture(t, lab.Options{Managers: 2, Workers: 1})
+	app := f.deployApplication("m1", "m1", "monitor")
+	const create = "docker service create --detach --no-resolve-image --constraint node.role==manager "
+	f.succeed("m1", create+"--name pair --replicas 2 --mount type=volume,src=pair,dst=/data "+lab.TaskImage)
+	f.succeed("m1", create+"--name job --mode replicated-job --mount type=volume,src=job,dst=/data "+lab.TaskImage)
+	spread := func() bool {
+		return slices.Equal(slices.Sorted(slices.Values(app.taskNodes("m1", "pair"))), []string{"m1", "m2"})
+	}
+	f.waitFor("all tasks", func() bool {
+		return spread() && len(app.taskNodes("m1", "monitor")) == 3 && strings.Contains(f.succeed("m1", "docker service ps job"), " Running ")
+	})
+	before := f.specs()["service pair"]
+	f.awaitLogs()
+	f.kill("m2", "w1")
+
+	flags := append(f.managerFlags([]string{"m2"}), "--fenced", "m2")
+	f.wantSaid("m1", recoverPlan(flags), "service pair starts when the run has found volume pair on m2", "service job: A job cannot be held")
+	run := recoverRun(f.plan("m1", flags).Token, flags)
+	_, _ = f.hear("m1", run, func(line string, _ *os.Process) { // wantProblems checks the result
+		if strings.HasPrefix(line, "waiting for dockerd on m2") {
+			f.start("m2")
+		}
+	})
+	f.wantProblems("m1", run, "service monitor: It runs 2 of 3 tasks. It has no task on w1")
+	if after := f.specs()["service pair"]; after != before || !spread() {
+		f.Errorf("the replicas run on %v; the spec was\n%s\nand is\n%s", app.taskNodes("m1", "pair"), before, after)
+	}
+	f.succeed("m1", "docker node rm w1")
+	f.on("m1", run...)
+}

@@ -57,8 +57,8 @@ func (f *fixture) sshd(name string, programs ...string) (stop func()) {
 	conf := filepath.Join(f.dir, name+".sshd")
 	f.write(conf, fmt.Sprintf(
 		"ListenAddress %s\nHostKey %s/host_key\nAuthorizedKeysFile %s/user_key.pub\nStrictModes no\nUsePAM yes\nPidFile none\n"+
-			"PasswordAuthentication no\nKbdInteractiveAuthentication no\nPermitRootLogin yes\nSubsystem sftp internal-sftp\nSetEnv PATH=%s DOCKER_HOST=%s\n",
-		n.Address, f.dir, f.dir, strings.Join(append(programs, os.Getenv("PATH")), ":"), n.DockerHost()))
+			"PasswordAuthentication no\nKbdInteractiveAuthentication no\nPermitRootLogin yes\nSubsystem sftp internal-sftp\nSetEnv PATH=%s DOCKER_HOST=%s SWARMDR_CONFIG=%s\n",
+		n.Address, f.dir, f.dir, strings.Join(append(programs, os.Getenv("PATH")), ":"), n.DockerHost(), n.ConfigFile()))
 	cmd := n.Command(f.Context(), "/usr/sbin/sshd", "-D", "-e", "-f", conf)
 	f.check(cmd.Start())
 	stop = sync.OnceFunc(func() {

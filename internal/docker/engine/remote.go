@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -26,28 +28,60 @@ const (
 // ssh:// URL, as Docker's own tools run `docker system dial-stdio` there. It
 // returns ErrNoSwarmdr where that is not installed.
 func RemotePosition(ctx context.Context, host string) (*recovery.Position, error) {
-	spec, err := ssh.ParseURL(host)
-	if err != nil {
-		return nil, err
-	}
-	spec.Path = ""
-	args, err := spec.Command([]string{"-o", "ConnectTimeout=10", "-o", "BatchMode=yes", "-T"}, "swarmdr", "recover", "evidence", "-o", "json")
-	if err != nil {
-		return nil, err
-	}
 	ctx, cancel := context.WithTimeout(ctx, remoteTimeout)
 	defer cancel()
+	p := &recovery.Position{}
+	if err := RemoteSwarmdr(ctx, host, p, "recover", "evidence", "-o", "json"); err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// RemoteSwarmdr runs swarmdr on the host of an ssh:// URL, and decodes its JSON output into
+// result. It returns ErrNoSwarmdr where that is not installed.
+func RemoteSwarmdr(ctx context.Context, host string, result any, args ...string) error {
+	out, message, err := runRemote(ctx, host, append([]string{"swarmdr"}, args...)...)
+	if err != nil {
+		return remoteError(host, err, message)
+	}
+	if err := json.Unmarshal(out, result); err != nil {
+		return fmt.Errorf("read what swarmdr on %s says: %v", host, err)
+	}
+	return nil
+}
+
+// RemoteIsEmptyDir implements recovery.NamedDaemon.IsEmptyDir for an ssh:// URL. It needs no
+// swarmdr on that host.
+func RemoteIsEmptyDir(ctx context.Context, host, path string) (bool, error) {
+	if !filepath.IsAbs(path) { // find could take it for an option
+		return false, fmt.Errorf("%q is not an absolute path", path)
+	}
+	out, message, err := runRemote(ctx, host, "env", "LC_ALL=C", "find", "-H", path, "-maxdepth", "0", "-type", "d", "-empty")
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 1 && strings.HasSuffix(message, ": No such file or directory\n") {
+		return false, fs.ErrNotExist
+	}
+	if err != nil { // not wrapped: a missing ssh program is no missing path
+		return false, fmt.Errorf("look for %s on %s: %v", path, host, err)
+	}
+	return len(out) > 0, nil
+}
+
+// runRemote quotes the command for the remote shell.
+func runRemote(ctx context.Context, host string, command ...string) (stdout []byte, stderr string, err error) {
+	spec, err := ssh.ParseURL(host)
+	if err != nil {
+		return nil, "", err
+	}
+	spec.Path = ""
+	args, err := spec.Command([]string{"-o", "ConnectTimeout=10", "-o", "BatchMode=yes", "-T"}, command...)
+	if err != nil {
+		return nil, "", err
+	}
 	out, errs := capped{maxBytes: maxRemoteOutput}, capped{maxBytes: maxRemoteOutput}
 	cmd := exec.CommandContext(ctx, "ssh", args...)
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &out, &errs, time.Second
-	if err := cmd.Run(); err != nil {
-		return nil, remoteError(host, err, string(errs.text))
-	}
-	p := &recovery.Position{}
-	if err := json.Unmarshal(out.text, p); err != nil {
-		return nil, fmt.Errorf("read what swarmdr on %s says: %v", host, err)
-	}
-	return p, nil
+	err = cmd.Run()
+	return out.text, string(errs.text), err
 }
 
 // notFound is a shell's exit code for an unknown command.

@@ -74,6 +74,7 @@ func namedDaemon(m host.Manager) recovery.NamedDaemon {
 			}
 			return pos, err
 		}
+		d.IsEmptyDir = func(ctx context.Context, path string) (bool, error) { return engine.RemoteIsEmptyDir(ctx, url, path) }
 	}
 	return d
 }

@@ -1,14 +1,12 @@
 package workload
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
-	"text/template"
 )
 
 // A held service may run only on the nodes that are known to have its data. Those nodes get a
@@ -144,26 +142,62 @@ func (m *Model) Guards(hasData func(Home) bool, grows bool) []Guard {
 		if s.Job || len(homes) == 0 {
 			continue
 		}
-		g := Guard{ServiceID: s.ID, Service: s.Name, Hold: Hold{NodeLabel: DataLabelPrefix + s.ID}}
+		g := s.guard(homes, hasData)
 		old, held := s.Hold()
 		if held {
 			g.NodeLabel = old.NodeLabel
-		}
-		for _, h := range homes {
-			if hasData(h) {
-				g.Present = append(g.Present, h)
-			} else {
-				g.Missing = append(g.Missing, h)
-			}
-			if len(homes) > 1 && !s.Global {
-				g.Limit = max(g.Limit, h.Tasks)
-			}
 		}
 		if held || len(g.Missing) > 0 || !s.Global && (grows || m.countMatching(s) > 1) {
 			all = append(all, g)
 		}
 	}
 	return all
+}
+
+func (s *service) guard(homes []Home, hasData func(Home) bool) Guard {
+	g := Guard{ServiceID: s.ID, Service: s.Name, Hold: Hold{NodeLabel: DataLabelPrefix + s.ID}}
+	for _, h := range homes {
+		if hasData(h) {
+			g.Present = append(g.Present, h)
+		} else {
+			g.Missing = append(g.Missing, h)
+		}
+		if len(homes) > 1 && !s.Global {
+			g.Limit = max(g.Limit, h.Tasks)
+		}
+	}
+	return g
+}
+
+// Unguarded returns a warning for each service that can start without its data in spite of
+// [Model.Guards], if restarts reports true for one of its nodes.
+func (m *Model) Unguarded(restarts func(Home) bool) (warnings []string) {
+	for _, s := range m.services {
+		if homes := m.homes(s); slices.ContainsFunc(homes, restarts) {
+			if text := s.unguarded(homes); text != "" {
+				warnings = append(warnings, "service "+s.Name+": "+text)
+			}
+		}
+	}
+	return warnings
+}
+
+// unguarded returns the risk that a hold does not remove, if there is one.
+func (s *service) unguarded(homes []Home) string {
+	switch {
+	case s.Job:
+		return fmt.Sprintf("A job cannot be held, so it may run on a node without its %s.", listData(s.data))
+	case s.Global || len(homes) < 2:
+	case s.mountsUse(".Task.Slot"):
+		return "Each replica has data of its own, and may start on the node of another replica, without that data."
+	case slices.ContainsFunc(homes, func(h Home) bool { return h.Tasks != homes[0].Tasks }):
+		return "Its nodes run different numbers of replicas, so a replica may start on the node of another one, with the data there."
+	}
+	return ""
+}
+
+func (s *service) mountsUse(placeholder string) bool {
+	return slices.ContainsFunc(s.data, func(d Data) bool { return strings.Contains(d.Source, placeholder) })
 }
 
 func (m *Model) countMatching(s *service) (n int) {
@@ -173,122 +207,6 @@ func (m *Model) countMatching(s *service) (n int) {
 		}
 	}
 	return n
-}
-
-// homes returns the nodes that have the data of a service, ordered by name.
-func (m *Model) homes(s *service) []Home {
-	if len(s.data) == 0 {
-		return nil
-	}
-	byID, expand := map[string]Home{}, m.expander(s)
-	type place struct {
-		nodeID string
-		data   Data
-	}
-	seen := map[place]bool{}
-	add := func(id string, slot int) {
-		h := byID[id]
-		_, exists := m.byID[id]
-		h.NodeID, h.Hostname, h.Awaited = id, m.nodeName(id), !exists
-		h.Tasks++
-		for _, d := range s.data {
-			if d.Source = expand(d.Source, slot, id); !seen[place{id, d}] {
-				h.Data, seen[place{id, d}] = append(h.Data, d), true
-			}
-		}
-		byID[id] = h
-	}
-	for _, t := range s.slots {
-		if t.home != "" {
-			add(t.home, t.Slot)
-		}
-	}
-	for _, n := range m.idleHomes(s) {
-		if _, ok := byID[n.ID]; !ok {
-			add(n.ID, 0)
-		}
-	}
-	// The swarm deletes old tasks, and then only the hold remembers a node that was removed.
-	for _, h := range m.awaited(s) {
-		h.Awaited = true
-		byID[h.NodeID] = h
-	}
-	return slices.SortedFunc(maps.Values(byID), func(a, b Home) int {
-		return cmp.Or(cmp.Compare(a.Hostname, b.Hostname), cmp.Compare(a.NodeID, b.NodeID))
-	})
-}
-
-// idleHomes returns nodes that have data of a service, although no task may be meant for them:
-// those with the label of its hold, and those that ran a global service until they went down.
-func (m *Model) idleHomes(s *service) []*node {
-	var all []*node
-	if hold, held := s.Hold(); held {
-		all = m.labeled(hold)
-	}
-	for _, id := range s.stoppedOn {
-		if i, ok := m.byID[id]; ok && !m.nodes[i].Ready && m.nodes[i].Availability != Drain && s.matches(&m.nodes[i]) {
-			all = append(all, &m.nodes[i])
-		}
-	}
-	return all
-}
-
-func (m *Model) labeled(h Hold) (nodes []*node) {
-	for i := range m.nodes {
-		if m.nodes[i].Labels[h.NodeLabel] == DataLabelValue {
-			nodes = append(nodes, &m.nodes[i])
-		}
-	}
-	return nodes
-}
-
-// awaited returns the homes of a held service that no node with the label has replaced.
-func (m *Model) awaited(s *service) []Home {
-	hold, held := s.Hold()
-	if !held || len(hold.Missing) == 0 {
-		return nil
-	}
-	// A host name counts only for a node that is gone or down, because hosts may share a name.
-	ids, names := map[string]bool{}, map[string]bool{}
-	for _, n := range m.labeled(hold) {
-		ids[n.ID], names[n.Hostname] = true, true
-	}
-	return slices.DeleteFunc(hold.Missing, func(h Home) bool {
-		i, exists := m.byID[h.NodeID]
-		return ids[h.NodeID] || names[h.Hostname] && (!exists || !m.nodes[i].Ready)
-	})
-}
-
-// expander returns a function that fills in the placeholders that Docker allows in a mount
-// (swarmkit template/context.go). It returns a source that it cannot expand as it is.
-func (m *Model) expander(s *service) func(source string, slot int, nodeID string) string {
-	templates := map[string]*template.Template{}
-	for _, d := range s.data {
-		if strings.Contains(d.Source, "{{") {
-			templates[d.Source], _ = template.New("").Option("missingkey=error").Parse(d.Source) // nil after an error
-		}
-	}
-	service := map[string]any{"ID": s.ID, "Name": s.Name, "Labels": s.Labels}
-	return func(source string, slot int, nodeID string) string {
-		if templates[source] == nil {
-			return source
-		}
-		node, task := map[string]any{"ID": nodeID}, map[string]any{}
-		if i, ok := m.byID[nodeID]; ok {
-			n := &m.nodes[i]
-			node["Hostname"], node["Platform"] = n.Hostname, n.object.Description.Platform
-		}
-		if s.Global {
-			task["Slot"] = nodeID
-		} else if slot > 0 {
-			task["Slot"] = strconv.Itoa(slot)
-		}
-		var b strings.Builder
-		if templates[source].Execute(&b, map[string]map[string]any{"Service": service, "Node": node, "Task": task}) != nil {
-			return source
-		}
-		return b.String()
-	}
 }
 
 // describeHold returns the text and the remedy of the risk IsHeld.

@@ -23,6 +23,7 @@ import (
 //
 //	guards [grows] NODE...      prints the guards if these nodes lack their data
 //	hold [grows] NODE...        applies them without printing
+//	unguarded NODE...           prints the warnings if these nodes restart
 //	held, requirements          print what these methods return
 //	short [SERVICE=N]...        prints the shortfalls; by default every task is expected
 //	running                     prints the counts
@@ -54,6 +55,8 @@ func (w *world) holdLine(t *testing.T, out io.Writer, words []string) {
 		}
 	case "short":
 		w.printShortfalls(out, m, args)
+	case "unguarded":
+		fmt.Fprintln(out, strings.Join(m.Unguarded(func(h workload.Home) bool { return slices.Contains(args, h.Hostname) }), "\n"))
 	case "running":
 		fmt.Fprintln(out, "running:", m.Running())
 	case "unmatched":

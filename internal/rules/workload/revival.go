@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/moby/swarmkit/v2/api"
 )
@@ -44,19 +43,8 @@ func (m *Model) revival(s *service, homes []Home, lost func(Home) bool) Revival 
 	own := *s
 	own.Unhold()
 	own.constraints = parseConstraints(own.Constraints)
-	r := Revival{Unmatched: m.unmatchedConstraints(&own), Warnings: s.revivalWarnings(homes)}
-	g := Guard{ServiceID: s.ID, Service: s.Name, Hold: Hold{NodeLabel: DataLabelPrefix + s.ID}}
-	for _, h := range homes {
-		if h.Awaited || !m.hasHost(h) || lost(h) {
-			r.Missing = append(r.Missing, h)
-		} else {
-			r.Present = append(r.Present, h)
-		}
-		if len(homes) > 1 && !s.Global {
-			g.Limit = max(g.Limit, h.Tasks)
-		}
-	}
-	g.Present, g.Missing = r.Present, r.Missing
+	g := s.guard(homes, func(h Home) bool { return !h.Awaited && m.hasHost(h) && !lost(h) })
+	r := Revival{Present: g.Present, Missing: g.Missing, Unmatched: m.unmatchedConstraints(&own), Warnings: s.revivalWarnings(homes)}
 	canStray := !s.Global && slices.ContainsFunc(m.nodes, func(n node) bool {
 		return own.matches(&n) && slices.ContainsFunc(homes, func(h Home) bool { return h.NodeID != n.ID })
 	})
@@ -87,19 +75,14 @@ func (m *Model) unmatchedConstraints(s *service) []string {
 }
 
 func (s *service) revivalWarnings(homes []Home) (warnings []string) {
-	uses := func(placeholder string) bool {
-		return slices.ContainsFunc(s.data, func(d Data) bool { return strings.Contains(d.Source, placeholder) })
-	}
-	switch {
+	switch text := s.unguarded(homes); {
 	case len(s.data) == 0:
-	case s.Job:
-		warnings = append(warnings, fmt.Sprintf("A job cannot be held, so it may run on a node without its %s.", listData(s.data)))
+	case text != "":
+		warnings = append(warnings, text)
 	case len(homes) == 0:
 		warnings = append(warnings, fmt.Sprintf("No task shows which node has its %s, so it may start without that data.", listData(s.data)))
-	case len(homes) > 1 && !s.Global && uses(".Task.Slot"):
-		warnings = append(warnings, "Each replica has data of its own, and may start on the node of another replica, without that data.")
 	}
-	if uses(".Service.ID") {
+	if s.mountsUse(".Service.ID") {
 		warnings = append(warnings, "The name of a mount contains the service ID, which changes, so it starts without that data.")
 	}
 	return warnings

@@ -79,6 +79,8 @@ func (w *world) addNode(t *testing.T, name string, words []string) {
 		switch key, value, isPair := strings.Cut(word, "="); {
 		case word == "down":
 			n.Ready = false
+		case word == "expected":
+			n.Expected = true
 		case word == workload.Drain || word == workload.Paused:
 			n.Availability = word
 		case key == "arch":

@@ -3,6 +3,7 @@ package workload
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -20,6 +21,32 @@ func (m *Model) Running() map[string]int {
 		}
 	}
 	return counts
+}
+
+// GlobalNodes returns the IDs of the nodes that run a task of a global service.
+func (m *Model) GlobalNodes() []string {
+	ids := map[string]bool{}
+	for _, s := range m.services {
+		for _, t := range s.slots {
+			if s.Global && !s.Job && t.State == "running" {
+				ids[t.NodeID] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(ids))
+}
+
+// absentNodes returns the names of the expected nodes that are down, and have no task of a
+// global service for that reason.
+func (m *Model) absentNodes(s *service) (names []string) {
+	for i := range m.nodes {
+		n := &m.nodes[i]
+		if s.Global && n.Expected && !n.Ready && n.Availability != Drain && s.matches(n) &&
+			m.hasHost(Home{NodeID: n.ID, Hostname: n.Hostname}) && !slices.ContainsFunc(s.slots, func(t slot) bool { return t.NodeID == n.ID }) {
+			names = append(names, n.Name())
+		}
+	}
+	return names
 }
 
 // slotKey identifies a replica. An update that starts the new task first runs two tasks for it.
@@ -64,7 +91,7 @@ func (m *Model) Shortfalls(expected map[string]int) []Shortfall {
 		replicas, state := m.countTasks(s, &f)
 		wanted := s.Replicas
 		if s.Global {
-			wanted = max(1, replicas+len(m.awaited(s)))
+			wanted = max(1, replicas+max(len(m.awaited(s)), len(m.absentNodes(s))))
 		}
 		f.Expected = min(expected[s.ID], wanted)
 		switch _, held := s.Hold(); {
@@ -110,13 +137,16 @@ func (m *Model) explain(s *service, f *Shortfall, state string) {
 	own.Unpin()
 	own.constraints = parseConstraints(own.Constraints)
 	scheduler := prefixed(" The scheduler reports: ", f.Reason)
-	switch {
+	switch absent := m.absentNodes(s); {
 	case m.countMatching(&own) == 0:
 		f.Waits, f.Reason = true, "No node matches "+cmp.Or(list(own.Constraints), "its platforms")+"."+scheduler
 		f.Remedy = "Bring back a matching node, or change the constraint with `docker service update --constraint-rm OLD --constraint-add NEW " + s.Name + "`."
 	case len(m.awaited(s)) > 0:
 		f.Reason, f.Remedy = m.describeHold(s)
 		f.Waits = !f.Starting
+	case len(absent) > 0:
+		f.Reason = "It has no task on " + list(absent) + ", which the swarm lists as down."
+		f.Remedy = "Start dockerd on " + list(absent) + ". If a host is gone for good, run `docker node rm NODE`."
 	case scheduler != "":
 		f.Reason = strings.TrimSpace(scheduler)
 		f.Remedy = "Start or activate a node that fits. `swarmdr services " + s.Name + "` shows what the service needs."

@@ -43,6 +43,9 @@ type Node struct {
 	Labels, EngineLabels map[string]string
 	Platform             Platform
 	Resources            Resources
+	// Expected says that the node ran tasks of global services, and should run them again. The
+	// swarm gives up those tasks when the node is down, so the caller must remember this.
+	Expected bool
 }
 
 // Name returns the host name, or the ID of a node that has none.

@@ -1,0 +1,126 @@
+package workload
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"text/template"
+)
+
+// homes returns the nodes that have the data of a service, ordered by name.
+func (m *Model) homes(s *service) []Home {
+	if len(s.data) == 0 {
+		return nil
+	}
+	byID, expand := map[string]Home{}, m.expander(s)
+	type place struct {
+		nodeID string
+		data   Data
+	}
+	seen := map[place]bool{}
+	add := func(id string, slot int) {
+		h := byID[id]
+		_, exists := m.byID[id]
+		h.NodeID, h.Hostname, h.Awaited = id, m.nodeName(id), !exists
+		h.Tasks++
+		for _, d := range s.data {
+			if d.Source = expand(d.Source, slot, id); !seen[place{id, d}] {
+				h.Data, seen[place{id, d}] = append(h.Data, d), true
+			}
+		}
+		byID[id] = h
+	}
+	for _, t := range s.slots {
+		if t.home != "" {
+			add(t.home, t.Slot)
+		}
+	}
+	for _, n := range m.idleHomes(s) {
+		if _, ok := byID[n.ID]; !ok {
+			add(n.ID, 0)
+		}
+	}
+	// The swarm deletes old tasks, and then only the hold remembers a node that was removed.
+	for _, h := range m.awaited(s) {
+		h.Awaited = true
+		byID[h.NodeID] = h
+	}
+	return slices.SortedFunc(maps.Values(byID), func(a, b Home) int {
+		return cmp.Or(cmp.Compare(a.Hostname, b.Hostname), cmp.Compare(a.NodeID, b.NodeID))
+	})
+}
+
+// idleHomes returns nodes that have data of a service, although no task may be meant for them:
+// those with the label of its hold, and those that ran a global service until they went down.
+func (m *Model) idleHomes(s *service) []*node {
+	var all []*node
+	if hold, held := s.Hold(); held {
+		all = m.labeled(hold)
+	}
+	for _, id := range s.stoppedOn {
+		if i, ok := m.byID[id]; ok && !m.nodes[i].Ready && m.nodes[i].Availability != Drain && s.matches(&m.nodes[i]) {
+			all = append(all, &m.nodes[i])
+		}
+	}
+	return all
+}
+
+func (m *Model) labeled(h Hold) (nodes []*node) {
+	for i := range m.nodes {
+		if m.nodes[i].Labels[h.NodeLabel] == DataLabelValue {
+			nodes = append(nodes, &m.nodes[i])
+		}
+	}
+	return nodes
+}
+
+// awaited returns the homes of a held service that no node with the label has replaced.
+func (m *Model) awaited(s *service) []Home {
+	hold, held := s.Hold()
+	if !held || len(hold.Missing) == 0 {
+		return nil
+	}
+	// A host name counts only for a node that is gone or down, because hosts may share a name.
+	ids, names := map[string]bool{}, map[string]bool{}
+	for _, n := range m.labeled(hold) {
+		ids[n.ID], names[n.Hostname] = true, true
+	}
+	return slices.DeleteFunc(hold.Missing, func(h Home) bool {
+		i, exists := m.byID[h.NodeID]
+		return ids[h.NodeID] || names[h.Hostname] && (!exists || !m.nodes[i].Ready)
+	})
+}
+
+// expander returns a function that fills in the placeholders that Docker allows in a mount
+// (swarmkit template/context.go). It returns a source that it cannot expand as it is.
+func (m *Model) expander(s *service) func(source string, slot int, nodeID string) string {
+	templates := map[string]*template.Template{}
+	for _, d := range s.data {
+		if strings.Contains(d.Source, "{{") {
+			templates[d.Source], _ = template.New("").Option("missingkey=error").Parse(d.Source) // nil after an error
+		}
+	}
+	service := map[string]any{"ID": s.ID, "Name": s.Name, "Labels": s.Labels}
+	return func(source string, slot int, nodeID string) string {
+		if templates[source] == nil {
+			return source
+		}
+		node, task := map[string]any{"ID": nodeID}, map[string]any{}
+		if i, ok := m.byID[nodeID]; ok {
+			n := &m.nodes[i]
+			node["Hostname"], node["Platform"] = n.Hostname, n.object.Description.Platform
+		}
+		if s.Global {
+			task["Slot"] = nodeID
+		} else if slot > 0 {
+			task["Slot"] = strconv.Itoa(slot)
+		}
+		var b strings.Builder
+		if templates[source].Execute(&b, map[string]map[string]any{"Service": service, "Node": node, "Task": task}) != nil {
+			return source
+		}
+		return b.String()
+	}
+}
