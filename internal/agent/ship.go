@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -80,10 +81,11 @@ func (a *Agent) shipWith(ctx context.Context, h *host.Host) {
 		}
 	}
 	o.Dir, o.Log, o.Leader, o.Peers, o.FreeMemory = a.dir, a.log, a.leader, a.shippingPeers, debug.FreeOSMemory
-	o.Snapshot = func(ctx context.Context) ([]string, error) {
+	o.Snapshot = func(ctx context.Context) (string, []string, error) {
 		defer a.store.wake()
 		return a.program.hotSnapshot(ctx)
 	}
+	o.Touch = a.touch
 	s := ship.New(o)
 	a.shipping.status.Store(new(s.Status))
 	soon, cancel := context.WithTimeout(ctx, rosterTimeout)
@@ -165,11 +167,20 @@ func (a *Agent) leader(ctx context.Context) (nodeID string, err error) {
 	return "", engine.ErrNoLeader
 }
 
-// hotSnapshot returns the URLs of the stores that have the snapshot.
-func (p program) hotSnapshot(ctx context.Context, flags ...string) (stored []string, err error) {
+// touch implements ship.Options.Touch.
+func (a *Agent) touch(ctx context.Context) error {
+	_, _, err := a.client.Mark(ctx, "swarmdr-mark-timeline")
+	return err
+}
+
+// hotSnapshot implements ship.Options.Snapshot.
+func (p program) hotSnapshot(ctx context.Context, flags ...string) (timeline string, stored []string, err error) {
 	args := []string{"backup", "--mode", "hot", "--unmarked", "-o", "json", "--lock-wait", lockWait.String()}
 	child := p.run(ctx, maxAnswer, nil, append(args, flags...)...)
-	var result struct{ Stores []struct{ URL, Error string } }
+	var result struct {
+		Timeline struct{ ID string }
+		Stores   []struct{ URL, Error string }
+	}
 	if err = json.Unmarshal(child.stdout, &result); child.exit != 0 {
 		err = errors.New(child.err)
 	}
@@ -178,7 +189,7 @@ func (p program) hotSnapshot(ctx context.Context, flags ...string) (stored []str
 			stored = append(stored, s.URL)
 		}
 	}
-	return stored, err
+	return cmp.Or(result.Timeline.ID, snapshot.InitialTimeline), stored, err
 }
 
 // ShipAlone ships until ctx ends, with no other part of an agent and without peers. It
@@ -193,8 +204,9 @@ func ShipAlone(ctx context.Context, h *host.Host, o ship.Options, backupFlags []
 	if err != nil {
 		return err
 	}
-	o.Leader, o.FreeMemory = (&Agent{client: client}).leader, debug.FreeOSMemory
-	o.Snapshot = func(ctx context.Context) ([]string, error) { return self.hotSnapshot(ctx, backupFlags...) }
+	a := &Agent{client: client}
+	o.Leader, o.Touch, o.FreeMemory = a.leader, a.touch, debug.FreeOSMemory
+	o.Snapshot = func(ctx context.Context) (string, []string, error) { return self.hotSnapshot(ctx, backupFlags...) }
 	s := ship.New(o)
 	if err := s.Check(ctx); err != nil {
 		return err

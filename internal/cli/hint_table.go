@@ -177,6 +177,8 @@ func damageHints() []hintEntry {
 		{delta.ErrMissing, exitDamaged, "try another --store; `swarmdr snapshot list` shows what is kept; a new backup begins a new chain"},
 		{delta.ErrDamaged, exitDamaged, "try another --store, or an --at before it; a new backup begins a new chain"},
 		{delta.ErrNotEndorsed, exitDamaged, "it was planted, or the CA was rotated since the snapshot: list your managers in trusted_signers"},
+		{delta.ErrSeveralTimelines, exitUsage, "choose one with --timeline ID; `swarmdr snapshot list` shows them"},
+		{delta.ErrNoTimeline, exitUsage, "`swarmdr snapshot list` shows the timelines"},
 		{pitr.ErrNotRetained, exitFailed, "`swarmdr snapshot list` shows how far each chain reaches"},
 		{snapshot.ErrDamaged, exitDamaged, "the archive was already damaged when it was sealed: use another snapshot"},
 		{snapshot.ErrUntrusted, exitDamaged, "whoever can write the store may have planted it; add its signer to trusted_signers only if you know it"},

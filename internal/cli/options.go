@@ -82,6 +82,7 @@ type latestOptions struct{ host.Latest }
 
 func (o *latestOptions) AddFlags(c *cobra.Command) {
 	c.Flags().StringVar(&o.Cluster, "cluster", "", "`ID` of the cluster to use (default: the only one in the store, or that of this host)")
+	c.Flags().StringVar(&o.Timeline, "timeline", "", "`ID` of the history to use, from snapshot list (default: the one that was live at that time)")
 }
 
 type identityOptions struct{ host.Identities }

@@ -21,25 +21,30 @@ import (
 
 // Latest says whose latest snapshot is meant: that of a cluster by its ID, or that
 // of the cluster in a swarm directory. Without either it is the only cluster in the
-// store, or that of this host.
-type Latest struct{ Cluster, Dir string }
+// store, or that of this host. Timeline is optional; see delta.History.Choose.
+type Latest struct{ Cluster, Dir, Timeline string }
 
-// FindSnapshot finds a snapshot by its name, or the latest one. It logs any doubts about the
-// choice.
-func (h *Host) FindSnapshot(ctx context.Context, store snapshot.Store, name string, of Latest) (snapshot.Found, error) {
-	trusted, err := h.TrustedSigners()
+// FindSnapshot finds a snapshot by its name, or the latest one of the timeline that has the
+// point at. It logs any doubts about the choice.
+func (h *Host) FindSnapshot(ctx context.Context, store snapshot.Store, name string, of Latest, at delta.PointInTime) (snapshot.Found, error) {
+	o, err := h.findOptions(ctx, of)
 	if err != nil {
 		return snapshot.Found{}, err
 	}
-	here := func() string { return h.ClusterID(ctx) }
-	if of.Dir != "" {
-		here = func() string { return swarmdir.ClusterID(os.DirFS(of.Dir)) }
-	}
-	found, err := snapshot.Find(ctx, store, name, snapshot.FindOptions{Cluster: of.Cluster, Trusted: trusted, Now: time.Now(), Here: here})
+	found, err := delta.FindPoint(ctx, store, name, at, o)
 	for _, note := range found.Notes {
 		slog.Warn(note)
 	}
 	return found, err
+}
+
+func (h *Host) findOptions(ctx context.Context, of Latest) (o snapshot.FindOptions, err error) {
+	o = snapshot.FindOptions{Cluster: of.Cluster, Timeline: of.Timeline, Now: time.Now(), Here: func() string { return h.ClusterID(ctx) }}
+	if of.Dir != "" {
+		o.Here = func() string { return swarmdir.ClusterID(os.DirFS(of.Dir)) }
+	}
+	o.Trusted, err = h.TrustedSigners()
+	return o, err
 }
 
 // ClusterID returns the ID of this host's cluster, or "" if it is not known. It asks the
@@ -76,51 +81,51 @@ type OpenedSnapshot struct {
 
 // OpenSnapshot fetches a snapshot from the first store. Close it when done.
 func (h *Host) OpenSnapshot(ctx context.Context, r SnapshotRef) (*OpenedSnapshot, error) {
-	found, err := h.LoadSnapshot(ctx, r)
+	reader, err := h.reader(r)
 	if err != nil {
 		return nil, err
 	}
-	opened, err := found.Reader.Open(ctx, pitr.Target{Snapshot: found.Manifest, Latest: r.Shipped && r.Name == snapshot.Latest, At: r.At, Directory: r.Directory})
+	found, err := h.FindSnapshot(ctx, reader.Store, r.Name, r.Latest, r.At)
 	if err != nil {
 		return nil, err
 	}
-	return &OpenedSnapshot{opened, found.Reader.Store, found.Notes}, nil
+	m, _, err := snapshot.Load(ctx, reader.Store, found.Name, reader.Trusted)
+	if err != nil {
+		return nil, err
+	}
+	opened, err := reader.Open(ctx, pitr.Target{Snapshot: m, Latest: r.Shipped && r.Name == snapshot.Latest, At: r.At, Directory: r.Directory})
+	if err != nil {
+		return nil, err
+	}
+	return &OpenedSnapshot{opened, reader.Store, found.Notes}, nil
 }
 
-// FoundSnapshot is a snapshot that is not fetched yet, and what opens it.
-type FoundSnapshot struct {
-	Manifest *snapshot.Manifest
-	Reader   *pitr.Reader
-	Notes    []string // doubts about the choice
+// HistoryReader returns a reader of the first store, and the ID of the cluster that r means.
+func (h *Host) HistoryReader(ctx context.Context, r SnapshotRef) (reader *pitr.Reader, cluster string, err error) {
+	if reader, err = h.reader(r); err != nil {
+		return nil, "", err
+	}
+	o, err := h.findOptions(ctx, Latest{Cluster: r.Latest.Cluster, Dir: r.Latest.Dir})
+	if err != nil {
+		return nil, "", err
+	}
+	found, err := snapshot.Find(ctx, reader.Store, r.Name, o)
+	return reader, found.Name.Cluster(), err
 }
 
-// LoadSnapshot reads the manifest of a snapshot in the first store.
-func (h *Host) LoadSnapshot(ctx context.Context, r SnapshotRef) (*FoundSnapshot, error) {
-	ids, err := r.Identities.Read()
-	if err != nil {
+func (h *Host) reader(r SnapshotRef) (reader *pitr.Reader, err error) {
+	reader = &pitr.Reader{Key: OneKey(r.Key), AnySigner: r.AnySigner, ScratchDir: os.TempDir()}
+	if reader.Identities, err = r.Identities.Read(); err != nil {
 		return nil, err
 	}
-	if ids == nil {
+	if reader.Identities == nil {
 		return nil, KeyError{ErrNoIdentity}
 	}
-	store, err := h.Store()
-	if err != nil {
+	if reader.Store, err = h.Store(); err != nil {
 		return nil, err
 	}
-	found, err := h.FindSnapshot(ctx, store, r.Name, r.Latest)
-	if err != nil {
-		return nil, err
-	}
-	trusted, err := h.TrustedSigners()
-	if err != nil {
-		return nil, err
-	}
-	m, _, err := snapshot.Load(ctx, store, found.Name, trusted)
-	if err != nil {
-		return nil, err
-	}
-	reader := &pitr.Reader{Store: store, Identities: ids, Key: OneKey(r.Key), Trusted: trusted, AnySigner: r.AnySigner, ScratchDir: os.TempDir()}
-	return &FoundSnapshot{m, reader, found.Notes}, nil
+	reader.Trusted, err = h.TrustedSigners()
+	return reader, err
 }
 
 // OneKey offers the same unlock key for each snapshot, see CheckKey.

@@ -24,6 +24,9 @@ type Chain struct {
 	// Break says why the chain ends although the store has later deltas. In its tree
 	// is ErrMissing, ErrNotEndorsed, or an error of Parse or Delta.Open.
 	Break error
+	// Ambiguous is true if deltas from before timelines existed continue the snapshot in another
+	// way too, so that the chain may be of the wrong history.
+	Ambiguous bool
 
 	leadership uint64 // under which Last was shipped
 	links      []*link

@@ -13,11 +13,11 @@ import (
 // their number. It needs no identity, so it cannot tell whether their entries
 // follow from each other. ErrMissing means that an index is in none of them.
 func Check(ctx context.Context, s snapshot.Store, m *snapshot.Manifest, trusted []string) (int, error) {
-	all, err := listRange(ctx, s, m.Name.Cluster(), m.Contents.Index+1, PointInTime{})
+	all, err := listRange(ctx, s, LogOf(m), m.Contents.Index+1, PointInTime{})
 	if err != nil {
 		return 0, err
 	}
-	reach, merged := reachFrom(m.Contents.Index, all), newMerges(all, PointInTime{})
+	reach, merged := Reach(m, all), newMerges(all, PointInTime{})
 	all = slices.DeleteFunc(all, func(d Stored) bool { return d.Until.Before(m.Created) || merged.covering(d.Name) != nil })
 	for some := range slices.Chunk(all, maxRequests) {
 		errs := inParallel(some, func(d Stored) error {

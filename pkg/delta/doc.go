@@ -6,6 +6,8 @@
 // another stopped, and deltas may overlap. docs/format.md is the normative
 // description.
 //
-// A writer needs [FindHead], [Sealer] and [Put], a reader [Resolve]. [Spans] and
-// [PlanExpiry] need no identity.
+// Each snapshot and each delta belongs to one [Timeline]. [ReadHistory] finds those of a
+// cluster. A writer needs [History.Identify] or [History.Continued], and then [FindHead],
+// [Sealer] and [Put]. A reader needs [FindPoint] and [Resolve]. [Reach] is the rule for what is
+// recoverable, and [PlanRetention] keeps it so. Only Resolve needs an identity.
 package delta

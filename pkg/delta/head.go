@@ -16,6 +16,20 @@ type OwnLog struct {
 	First, Last uint64
 	// Point identifies an entry between them. It returns false if it cannot.
 	Point func(index uint64) (Point, bool)
+
+	// Timeline is the ID of the timeline in which FindHead looks. Empty means
+	// snapshot.InitialTimeline.
+	Timeline string
+
+	// The other fields are for [Timeline.Compare]. Committed is the last committed entry, Written
+	// the time of the newest write up to it, and Leadership the term of the last entry.
+	Committed  Point
+	Written    time.Time
+	Leadership uint64
+	// Node is the manager's ID. RaftID is as in snapshot.Contents, and optional.
+	Node, RaftID string
+	// Current says that the log has every entry that was committed when the history was read.
+	Current bool
 }
 
 func (l OwnLog) point(index uint64) (Point, bool) {
@@ -41,12 +55,12 @@ type Head struct {
 // it lists only the deltas since the latest snapshot, and reads one of them.
 // Errors are those of the store and of trusted.
 func FindHead(ctx context.Context, s snapshot.Store, cluster string, trusted []string, own OwnLog) (Head, error) {
-	base, err := latestManifest(ctx, s, cluster, trusted)
+	base, err := latestManifest(ctx, s, cluster, cmp.Or(own.Timeline, snapshot.InitialTimeline), trusted)
 	if err != nil || base == nil {
 		return Head{NeedSnapshot: true}, err
 	}
 	for _, from := range slices.Compact([]uint64{base.Contents.Commit, min(base.Contents.Commit, own.First)}) {
-		all, err := listRange(ctx, s, cluster, from, PointInTime{})
+		all, err := listRange(ctx, s, LogOf(base), from, PointInTime{})
 		if err != nil {
 			return Head{}, err
 		}
@@ -61,16 +75,14 @@ func FindHead(ctx context.Context, s snapshot.Store, cluster string, trusted []s
 	return Head{NeedSnapshot: true}, nil
 }
 
-// latestManifest returns nil if the cluster has no good snapshot.
-func latestManifest(ctx context.Context, s snapshot.Store, cluster string, trusted []string) (m *snapshot.Manifest, err error) {
-	found, err := snapshot.Find(ctx, s, snapshot.Latest, snapshot.FindOptions{Cluster: cluster, Trusted: trusted, Now: time.Now()})
+// latestManifest returns nil if the timeline has no good snapshot.
+func latestManifest(ctx context.Context, s snapshot.Store, cluster, timeline string, trusted []string) (m *snapshot.Manifest, err error) {
+	found, err := snapshot.Find(ctx, s, snapshot.Latest, snapshot.FindOptions{Cluster: cluster, Timeline: timeline, Trusted: trusted, Now: time.Now()})
 	if err == nil {
 		m, _, err = snapshot.Load(ctx, s, found.Name, trusted)
 	}
-	for _, none := range []error{snapshot.ErrNotExist, snapshot.ErrUntrusted, snapshot.ErrMalformed, snapshot.ErrMismatch} {
-		if errors.Is(err, none) {
-			return nil, nil
-		}
+	if isUnusable(err) || err == nil && m.TimelineID() != timeline {
+		return nil, nil
 	}
 	return m, err
 }
@@ -106,14 +118,4 @@ func headAfter(last Stored, end Point, all []Stored, base snapshot.Contents, own
 		}
 	}
 	return h
-}
-
-// reachFrom returns the index before the first gap. all is sorted byFirst.
-func reachFrom(index uint64, all []Stored) uint64 {
-	for _, d := range all {
-		if d.First <= index+1 {
-			index = max(index, d.Last)
-		}
-	}
-	return index
 }

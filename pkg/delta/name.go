@@ -21,6 +21,8 @@ const (
 // Name is what a listing tells of a delta. Names sort by Last.
 type Name struct {
 	Cluster string
+	// Timeline is the ID of its timeline. It is empty for snapshot.InitialTimeline.
+	Timeline string
 	// Merged is true for a delta that repeats the entries of many small ones.
 	Merged bool
 	// First and Last are indexes. For Leadership see Batch.
@@ -34,7 +36,7 @@ type Name struct {
 
 // String returns the name of the object in a store.
 func (n Name) String() string {
-	return fmt.Sprintf("%s-%d-%d-%s-%s-%s%s", indexPrefix(n.Cluster, n.Merged, n.Last), n.First, n.Leadership,
+	return fmt.Sprintf("%s-%d-%d-%s-%s-%s%s", indexPrefix(Log(n.Cluster, n.Timeline), n.Merged, n.Last), n.First, n.Leadership,
 		n.From.UTC().Format(timeLayout), n.Until.UTC().Format(timeLayout), n.Digest, suffix)
 }
 
@@ -43,23 +45,46 @@ func (n Name) EndsAt(p Point) bool { return n.Last == p.Index && n.Digest == sho
 
 func shortDigest(p Point) string { return hex.EncodeToString(p.Digest[:nameDigestBytes]) }
 
-func directory(cluster string, merged bool) string {
-	if merged {
-		return snapshot.DeltaPrefix + cluster + "/merged/"
+// Log names the shipped log of a timeline. For snapshot.InitialTimeline and for "", that is the
+// cluster's ID.
+func Log(cluster, timeline string) string {
+	if timeline = storedID(timeline); timeline == "" {
+		return cluster
 	}
-	return snapshot.DeltaPrefix + cluster + "/small/"
+	return cluster + "/" + timeline
 }
 
-func indexPrefix(cluster string, merged bool, last uint64) string {
-	return fmt.Sprintf("%s%020d", directory(cluster, merged), last)
+// LogOf names the shipped log that continues a snapshot.
+func LogOf(m *snapshot.Manifest) string { return Log(m.Name.Cluster(), m.TimelineID()) }
+
+// storedID returns an ID in the form of Name.Timeline.
+func storedID(timeline string) string {
+	if timeline == snapshot.InitialTimeline {
+		return ""
+	}
+	return timeline
+}
+
+func directory(log string, merged bool) string {
+	if merged {
+		return snapshot.DeltaPrefix + log + "/merged/"
+	}
+	return snapshot.DeltaPrefix + log + "/small/"
+}
+
+func indexPrefix(log string, merged bool, last uint64) string {
+	return fmt.Sprintf("%s%020d", directory(log, merged), last)
 }
 
 // ParseName refuses what Name.String cannot have returned.
 func ParseName(object string) (Name, error) {
 	dirs := strings.Split(strings.TrimSuffix(object, suffix), "/")
 	parts := strings.Split(dirs[len(dirs)-1], "-")
-	if len(dirs) == 4 && len(parts) == 6 {
-		n := Name{Cluster: dirs[1], Merged: dirs[2] == "merged", Digest: parts[5]}
+	if (len(dirs) == 4 || len(dirs) == 5 && snapshot.IsTimelineID(dirs[2])) && len(parts) == 6 {
+		n := Name{Cluster: dirs[1], Merged: dirs[len(dirs)-2] == "merged", Digest: parts[5]}
+		if len(dirs) == 5 {
+			n.Timeline = dirs[2]
+		}
 		var errs [6]error
 		n.Last, errs[0] = strconv.ParseUint(parts[0], 10, 63)
 		n.First, errs[1] = strconv.ParseUint(parts[1], 10, 63)

@@ -31,6 +31,8 @@ type Header struct {
 	// Prev is the entry before the first.
 	Prev Point `json:"prev"`
 	Last Point `json:"last"`
+	// Committed is the last entry up to Last that the writer knew to be committed, if any.
+	Committed Point `json:"committed,omitzero"`
 	// Size counts the bytes of the records before they are packed.
 	Size         int    `json:"size"`
 	SealedSHA256 Digest `json:"sealed_sha256"`
@@ -49,6 +51,14 @@ type Delta struct {
 // any signer will do. The result refers to object. Errors are ErrDamaged,
 // snapshot.ErrUntrusted and snapshot.ErrNewerFormat.
 func Parse(name Name, object []byte, trusted []string) (*Delta, error) {
+	d, err := parseHeader(name, object, trusted)
+	if err == nil && d.SealedSHA256 != sha256.Sum256(d.sealed) {
+		return nil, fmt.Errorf("%w: the content is not what the header describes", ErrDamaged)
+	}
+	return d, err
+}
+
+func parseHeader(name Name, object []byte, trusted []string) (*Delta, error) {
 	lines := bytes.SplitN(object, []byte("\n"), 4)
 	if len(lines) < 4 {
 		return nil, fmt.Errorf("%w: no header", ErrDamaged)
@@ -66,8 +76,6 @@ func Parse(name Name, object []byte, trusted []string) (*Delta, error) {
 		return nil, fmt.Errorf("%w: malformed header", ErrDamaged)
 	case d.Name != name.String() || d.Prev.Index+1 != name.First || !name.EndsAt(d.Last):
 		return nil, fmt.Errorf("%w: the header is that of another delta", ErrDamaged)
-	case d.SealedSHA256 != sha256.Sum256(d.sealed):
-		return nil, fmt.Errorf("%w: the content is not what the header describes", ErrDamaged)
 	}
 	return d, nil
 }

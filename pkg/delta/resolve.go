@@ -17,7 +17,9 @@ import (
 // Base is the snapshot that a chain begins with.
 type Base struct {
 	Cluster string
-	Time    time.Time // when it was taken
+	// Timeline is the ID of its timeline. Empty means snapshot.InitialTimeline.
+	Timeline string
+	Time     time.Time // when it was taken
 	// Tail is its last committed entry and those after it, see TailOf.
 	Tail []Point
 }
@@ -60,7 +62,7 @@ func Resolve(ctx context.Context, s snapshot.Store, o ResolveOptions) (*Chain, e
 	if len(o.Base.Tail) == 0 {
 		return nil, errors.New("resolve deltas: the snapshot has no last entry")
 	}
-	listed, err := listRange(ctx, s, o.Base.Cluster, o.Base.Tail[0].Index+1, o.To)
+	listed, err := listRange(ctx, s, Log(o.Base.Cluster, o.Base.Timeline), o.Base.Tail[0].Index+1, o.To)
 	if err != nil {
 		return nil, err
 	}
@@ -104,6 +106,7 @@ func (r *resolver) resolve(ctx context.Context, deltas []Stored) (*Chain, error)
 		return nil, errors.Join(err, scratch.Close())
 	}
 	c := &Chain{Last: tip.last, Time: tip.time, leadership: tip.name.Leadership, links: tip.path(), scratch: scratch, Complete: r.isComplete(tip)}
+	c.Ambiguous = t.hasRival(tip)
 	if !c.Complete {
 		c.Break = r.findBreak(tip)
 	}
@@ -147,7 +150,7 @@ func (r *resolver) open(ctx context.Context, name Name) opened {
 	if err != nil {
 		return opened{name: name, err: err}
 	}
-	o := opened{name: name, header: Header{Prev: d.Prev, Last: d.Last, Size: d.Size}}
+	o := opened{name: name, header: Header{Prev: d.Prev, Last: d.Last, Committed: d.Committed, Size: d.Size}}
 	if err = r.checkEndorsement(d); err == nil {
 		o.packed, err = d.decrypt(r.With)
 	}

@@ -3,7 +3,9 @@ package delta
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -26,13 +28,53 @@ type Plan struct {
 	Bases []snapshot.Name
 }
 
-// PlanExpiry lists the deltas of a cluster and decides like NewPlan. verified are
-// the cluster's good snapshots. It changes nothing. Errors are those of the store
-// and of snapshot.Load.
+// PlanRetention completes a plan of snapshot.PlanExpiry: it retains the snapshots that a point in
+// the period keep needs. It returns the plan for the deltas of each cluster that has any, unless
+// the snapshots' plan covers only a part of the cluster. It changes nothing in the store. Errors
+// are those of PlanExpiry.
+func PlanRetention(ctx context.Context, s snapshot.Store, snapshots *snapshot.Plan, keep time.Duration, now time.Time) ([]*Plan, error) {
+	verified := map[string][]snapshot.Name{}
+	add := func(c snapshot.Candidate) {
+		if c.Verified {
+			verified[c.Name.Cluster()] = append(verified[c.Name.Cluster()], c.Name)
+		}
+	}
+	for _, k := range snapshots.Keep {
+		add(k.Candidate)
+	}
+	for _, c := range snapshots.Remove {
+		add(c)
+	}
+	var plans []*Plan
+	var bases []snapshot.Name
+	for _, cluster := range slices.Sorted(maps.Keys(verified)) {
+		p, err := PlanExpiry(ctx, s, cluster, verified[cluster], keep, now)
+		if err != nil {
+			return nil, err
+		}
+		if bases = append(bases, p.Bases...); p.Stay+len(p.Old) > 0 && strings.HasPrefix(cluster+"/", snapshots.Prefix) {
+			plans = append(plans, p)
+		}
+	}
+	snapshots.Retain(bases, "base of the shipped log")
+	return plans, nil
+}
+
+// PlanExpiry lists the deltas of all timelines of a cluster and decides like NewPlan. verified
+// are the cluster's good snapshots. It changes nothing. Errors are those of the store and of
+// snapshot.Load.
 func PlanExpiry(ctx context.Context, s snapshot.Store, cluster string, verified []snapshot.Name, keep time.Duration, now time.Time) (*Plan, error) {
-	all, err := listRange(ctx, s, cluster, 0, PointInTime{})
-	if err != nil || len(all) == 0 {
-		return &Plan{}, err
+	var all []Stored
+	for o, err := range s.List(ctx, snapshot.DeltaPrefix+cluster+"/") {
+		if err != nil {
+			return nil, storeError(s, err)
+		}
+		if name, err := ParseName(o.Name); err == nil {
+			all = append(all, Stored{name, o.Size, o.Modified})
+		}
+	}
+	if len(all) == 0 {
+		return &Plan{}, nil
 	}
 	var manifests []*snapshot.Manifest
 	for _, l := range snapshot.LoadAll(ctx, s, verified, nil) {
@@ -48,36 +90,81 @@ func PlanExpiry(ctx context.Context, s snapshot.Store, cluster string, verified 
 // NewPlan keeps every point in the period keep before the newest snapshot: the last
 // snapshot before that time, and all deltas after it. So neither a clock that is
 // ahead nor a stop of the backups makes deltas old. It also keeps a snapshot after
-// each gap, election, new key, and 100,000 entries.
+// each gap, election, new key, and 100,000 entries, and one for a manager that leaves.
+//
+// Each timeline has bases of its own. The period is that of the timeline that has the
+// oldest newest snapshot among those that have not ended, so a copy of the swarm makes
+// nothing old. An ended timeline keeps its last snapshot and the deltas after it.
 func NewPlan(deltas []Stored, verified []*snapshot.Manifest, keep time.Duration, now time.Time) *Plan {
-	deltas = slices.SortedFunc(slices.Values(deltas), byFirst)
-	verified = slices.SortedFunc(slices.Values(verified), func(a, b *snapshot.Manifest) int { return a.Created.Compare(b.Created) })
-	verified = slices.DeleteFunc(verified, func(m *snapshot.Manifest) bool { return m.Created.After(now.Add(maxSkew)) })
+	byTimeline := map[string][]Stored{}
+	for _, d := range slices.SortedFunc(slices.Values(deltas), byFirst) {
+		byTimeline[d.Timeline] = append(byTimeline[d.Timeline], d)
+	}
+	h := History{Timelines: groupByTimeline(slices.DeleteFunc(slices.Clone(verified), func(m *snapshot.Manifest) bool {
+		return m.Created.After(now.Add(maxSkew))
+	}))}
+	for _, t := range h.Timelines {
+		t.addSnapshots(nil)
+		for _, d := range byTimeline[storedID(t.ID)] {
+			t.Until = later(t.Until, d.Until)
+		}
+	}
 	p := &Plan{Merged: map[Name][]Name{}}
-	if i := oldestNeeded(deltas, verified, keep); i >= 0 {
+	for _, t := range h.Timelines {
+		end := slices.MinFunc(h.Unended(), func(a, b *Timeline) int { return byCreation(a.Newest(), b.Newest()) }).Newest().Created
+		p.addTimeline(byTimeline[storedID(t.ID)], t.Snapshots, end.Add(-keep))
+		delete(byTimeline, storedID(t.ID))
+	}
+	for _, orphans := range byTimeline { // their snapshot may be on its way
+		p.addTimeline(orphans, nil, time.Time{})
+	}
+	return p
+}
+
+func (p *Plan) addTimeline(deltas []Stored, verified []*snapshot.Manifest, begin time.Time) {
+	if i := oldestNeeded(deltas, verified, begin); i >= 0 {
 		verified = verified[i:]
 		deltas = p.addOld(deltas, verified[0])
 	}
 	deltas = p.addMerged(deltas)
-	p.Stay = len(deltas)
+	p.Stay += len(deltas)
 	p.addBases(deltas, verified)
-	return p
 }
 
-// oldestNeeded returns the position of the last snapshot before the time that is
-// kept, or -1. If nothing was shipped in that time, it is the newest snapshot.
-func oldestNeeded(deltas []Stored, verified []*snapshot.Manifest, keep time.Duration) int {
+// oldestNeeded returns the position of the last snapshot before begin, or -1. If nothing
+// was shipped since then, it is the newest snapshot. If that snapshot's manager may have left,
+// it is an earlier one of a manager that has stayed.
+func oldestNeeded(deltas []Stored, verified []*snapshot.Manifest, begin time.Time) int {
 	i := len(verified) - 1
-	if i < 0 {
+	if !slices.ContainsFunc(deltas, func(d Stored) bool { return d.Until.After(begin) }) {
 		return i
 	}
-	begin := verified[i].Created.Add(-keep)
-	if slices.ContainsFunc(deltas, func(d Stored) bool { return d.Until.After(begin) }) {
-		for i >= 0 && verified[i].Created.After(begin) {
-			i--
+	for i >= 0 && verified[i].Created.After(begin) {
+		i--
+	}
+	oldest := i
+	for j := i - 1; j >= 0; j-- {
+		if next := nextOfMember(verified, j); next > i && !outlasts(verified, i, j) && Reach(verified[j], deltas) > verified[i].Contents.Index {
+			oldest = j
 		}
 	}
-	return i
+	return oldest
+}
+
+func sameMember(a, b *snapshot.Manifest) bool {
+	return a.Contents.NodeID == b.Contents.NodeID && a.Contents.RaftID == b.Contents.RaftID
+}
+
+// nextOfMember returns the position of the next snapshot of the same raft member, or i.
+func nextOfMember(verified []*snapshot.Manifest, i int) int {
+	return i + 1 + slices.IndexFunc(verified[i+1:], func(m *snapshot.Manifest) bool { return sameMember(m, verified[i]) })
+}
+
+// outlasts reports whether the manager of the snapshot base is known to be one for as long as
+// the snapshot other could be needed. A recovery can only begin with the snapshot of a node that
+// is still a manager at the wanted point.
+func outlasts(verified []*snapshot.Manifest, base, other int) bool {
+	return slices.ContainsFunc(verified[nextOfMember(verified, other):], func(m *snapshot.Manifest) bool { return sameMember(m, verified[base]) })
 }
 
 // addOld takes the deltas that cannot continue the snapshot, and returns the rest.
@@ -112,18 +199,16 @@ func (p *Plan) addMerged(deltas []Stored) (rest []Stored) {
 	return slices.SortedFunc(slices.Values(append(rest, merged...)), byFirst)
 }
 
-// addBases keeps each snapshot that deltas continue, unless an earlier one leads
-// there.
+// addBases keeps each snapshot that deltas continue, unless an earlier one leads there.
 func (p *Plan) addBases(deltas []Stored, verified []*snapshot.Manifest) {
-	var base *snapshot.Manifest
-	var reach uint64
-	for _, m := range verified {
+	base, reach := -1, uint64(0)
+	for i, m := range verified {
 		index := m.Contents.Index
-		if base != nil && index <= min(reach, base.Contents.Index+baseDistance) && sameEra(base, m) || reachFrom(index, deltas) == index {
+		if reachFrom(index, deltas) == index || base >= 0 && index <= min(reach, verified[base].Contents.Index+baseDistance) &&
+			sameEra(verified[base], m) && outlasts(verified, base, i) {
 			continue
 		}
-		since := slices.DeleteFunc(slices.Clone(deltas), func(d Stored) bool { return d.Until.Before(m.Created.Add(-maxSkew)) })
-		base, reach = m, reachFrom(index, since)
+		base, reach = i, Reach(m, deltas)
 		p.Bases = append(p.Bases, m.Name)
 	}
 }

@@ -40,6 +40,12 @@ type Batch struct {
 	// because a manager that is cut off raises it alone.
 	Leadership uint64
 	Merged     bool
+	// Timeline is the ID of the timeline that the entries belong to; see History.Continued. Empty
+	// means snapshot.InitialTimeline.
+	Timeline string
+	// Committed is the last committed entry, at most the last of Entries. It is optional, but without
+	// it a rolled back manager can be mistaken for a new leader that replaced a tail.
+	Committed Point
 }
 
 // Sealer makes the deltas of one manager. It is not safe for concurrent use.
@@ -79,12 +85,12 @@ func (s *Sealer) Seal(b Batch) (Name, []byte, error) {
 	entries := withTimes(b.Entries, time.Now())
 	first, last := entries[0], entries[len(entries)-1]
 	h := s.header
-	h.Prev, h.Last, h.Size = b.Prev, PointOf(last), recordsSize(entries)
+	h.Prev, h.Last, h.Committed, h.Size = b.Prev, PointOf(last), b.Committed, recordsSize(entries)
 	if h.Size > maxPlain {
 		return Name{}, nil, fmt.Errorf("seal delta: %d bytes, more than %d", h.Size, maxPlain)
 	}
 	name := Name{
-		Cluster: s.cluster, Merged: b.Merged, First: first.Index, Last: last.Index, Leadership: max(b.Leadership, last.Term),
+		Cluster: s.cluster, Timeline: storedID(b.Timeline), Merged: b.Merged, First: first.Index, Last: last.Index, Leadership: max(b.Leadership, last.Term),
 		From: first.Time.Truncate(time.Millisecond), Until: last.Time.Truncate(time.Millisecond), Digest: shortDigest(h.Last),
 	}
 	sealed, err := s.encrypt(entries)

@@ -18,11 +18,11 @@ type Span struct {
 	Size int64 `json:"size"`
 }
 
-// Spans tells how far the deltas of a cluster reach, oldest first. It reads no
+// Spans tells how far the deltas of a [Log] reach, oldest first. It reads no
 // object, and jumps over long runs of small deltas that are merged. Only Resolve
 // proves that they follow from each other. Errors are those of the store.
-func Spans(ctx context.Context, s snapshot.Store, cluster string) ([]Span, error) {
-	all, err := listKind(ctx, s, cluster, true, 0, PointInTime{})
+func Spans(ctx context.Context, s snapshot.Store, log string) ([]Span, error) {
+	all, err := listKind(ctx, s, log, true, 0, PointInTime{})
 	if err != nil {
 		return nil, err
 	}
@@ -30,7 +30,7 @@ func Spans(ctx context.Context, s snapshot.Store, cluster string) ([]Span, error
 	merged := newMerges(all, PointInTime{})
 	for from := uint64(1); from != 0; {
 		var small []Stored
-		if small, from, err = listUnmerged(ctx, s, cluster, from, merged); err != nil {
+		if small, from, err = listUnmerged(ctx, s, log, from, merged); err != nil {
 			return nil, err
 		}
 		all = append(all, small...)
@@ -41,9 +41,9 @@ func Spans(ctx context.Context, s snapshot.Store, cluster string) ([]Span, error
 
 // listUnmerged lists the small deltas that are not merged. After a long run of
 // merged ones it stops, and returns the index at which to continue.
-func listUnmerged(ctx context.Context, s snapshot.Store, cluster string, from uint64, merged merges) (small []Stored, next uint64, err error) {
+func listUnmerged(ctx context.Context, s snapshot.Store, log string, from uint64, merged merges) (small []Stored, next uint64, err error) {
 	run := 0
-	for d, err := range List(ctx, s, cluster, false, from) {
+	for d, err := range List(ctx, s, log, false, from) {
 		if err != nil {
 			return nil, 0, err
 		}

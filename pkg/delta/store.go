@@ -8,6 +8,7 @@ import (
 	"io"
 	"iter"
 	"slices"
+	"time"
 
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -18,7 +19,8 @@ const maxObject = maxPlain + 1<<20
 // Stored is a delta in a listing.
 type Stored struct {
 	Name
-	Size int64 // in bytes
+	Size     int64     // in bytes
+	Modified time.Time // by the store's clock
 }
 
 // Put stores what Seal returned. A name that is taken is no error: another
@@ -37,16 +39,9 @@ func Put(ctx context.Context, s snapshot.Store, name Name, object []byte) error 
 // Load reads a delta. Errors are those of Parse, snapshot.ErrNotExist, and
 // snapshot.ErrStore if the store fails.
 func Load(ctx context.Context, s snapshot.Store, name Name, trusted []string) (*Delta, error) {
-	r, err := s.Get(ctx, name.String())
-	if errors.Is(err, snapshot.ErrNotExist) {
-		return nil, err
-	}
+	object, err := readObject(ctx, s, name, maxObject)
 	if err != nil {
-		return nil, storeError(s, err)
-	}
-	object, err := io.ReadAll(io.LimitReader(r, maxObject))
-	if err := errors.Join(err, r.Close(), ctx.Err()); err != nil {
-		return nil, storeError(s, err)
+		return nil, err
 	}
 	d, err := Parse(name, object, trusted)
 	if err != nil {
@@ -55,26 +50,55 @@ func Load(ctx context.Context, s snapshot.Store, name Name, trusted []string) (*
 	return d, nil
 }
 
-// List yields the merged or the small deltas of a cluster that end at the index
+// loadHeader is Load without the content, which it does not check.
+func loadHeader(ctx context.Context, s snapshot.Store, name Name, trusted []string) (*Header, error) {
+	const maxHeader = 32 << 10 // bytes; it has a certificate chain
+	object, err := readObject(ctx, s, name, maxHeader)
+	if err != nil {
+		return nil, err
+	}
+	d, err := parseHeader(name, object, trusted)
+	if err != nil {
+		return nil, err
+	}
+	return &d.Header, nil
+}
+
+func readObject(ctx context.Context, s snapshot.Store, name Name, limit int64) ([]byte, error) {
+	r, err := s.Get(ctx, name.String())
+	if errors.Is(err, snapshot.ErrNotExist) {
+		return nil, err
+	}
+	if err != nil {
+		return nil, storeError(s, err)
+	}
+	object, err := io.ReadAll(io.LimitReader(r, limit))
+	if err := errors.Join(err, r.Close(), ctx.Err()); err != nil {
+		return nil, storeError(s, err)
+	}
+	return object, nil
+}
+
+// List yields the merged or the small deltas of a [Log] that end at the index
 // from or later, in the order of their last indexes. It reads no object.
-func List(ctx context.Context, s snapshot.Store, cluster string, merged bool, from uint64) iter.Seq2[Stored, error] {
+func List(ctx context.Context, s snapshot.Store, log string, merged bool, from uint64) iter.Seq2[Stored, error] {
 	return func(yield func(Stored, error) bool) {
-		for o, err := range snapshot.ListAfter(ctx, s, directory(cluster, merged), indexPrefix(cluster, merged, from)) {
+		for o, err := range snapshot.ListAfter(ctx, s, directory(log, merged), indexPrefix(log, merged, from)) {
 			if err != nil {
 				yield(Stored{}, storeError(s, err))
 				return
 			}
-			if name, err := ParseName(o.Name); err == nil && !yield(Stored{name, o.Size}, nil) {
+			if name, err := ParseName(o.Name); err == nil && !yield(Stored{name, o.Size, o.Modified}, nil) {
 				return
 			}
 		}
 	}
 }
 
-// Exists reports whether the store has a delta of the cluster.
-func Exists(ctx context.Context, s snapshot.Store, cluster string) (bool, error) {
+// Exists reports whether the store has a delta of the [Log].
+func Exists(ctx context.Context, s snapshot.Store, log string) (bool, error) {
 	for _, merged := range []bool{true, false} {
-		for _, err := range List(ctx, s, cluster, merged, 0) {
+		for _, err := range List(ctx, s, log, merged, 0) {
 			return err == nil, err
 		}
 	}
@@ -83,12 +107,12 @@ func Exists(ctx context.Context, s snapshot.Store, cluster string) (bool, error)
 
 // listRange is listKind for both kinds, sorted byFirst. It lists the small ones
 // first, because they are removed after their merge.
-func listRange(ctx context.Context, s snapshot.Store, cluster string, from uint64, to PointInTime) ([]Stored, error) {
-	small, err := listKind(ctx, s, cluster, false, from, to)
+func listRange(ctx context.Context, s snapshot.Store, log string, from uint64, to PointInTime) ([]Stored, error) {
+	small, err := listKind(ctx, s, log, false, from, to)
 	if err != nil {
 		return nil, err
 	}
-	merged, err := listKind(ctx, s, cluster, true, from, to)
+	merged, err := listKind(ctx, s, log, true, from, to)
 	return slices.SortedStableFunc(slices.Values(append(merged, small...)), byFirst), err
 }
 
@@ -97,10 +121,10 @@ func listRange(ctx context.Context, s snapshot.Store, cluster string, from uint6
 const longRun = 500
 
 // listKind collects List until it is well beyond a point in time.
-func listKind(ctx context.Context, s snapshot.Store, cluster string, merged bool, from uint64, to PointInTime) ([]Stored, error) {
+func listKind(ctx context.Context, s snapshot.Store, log string, merged bool, from uint64, to PointInTime) ([]Stored, error) {
 	var all []Stored
 	run := 0
-	for d, err := range List(ctx, s, cluster, merged, from) {
+	for d, err := range List(ctx, s, log, merged, from) {
 		if err != nil {
 			return nil, err
 		}

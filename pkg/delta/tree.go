@@ -132,6 +132,23 @@ func (t *tree) tip() (*link, error) {
 	return best, nil
 }
 
+// hasRival reports whether a delta that predates timelines is off the path to tip, and cannot be a
+// tail that a later leader replaced.
+func (t *tree) hasRival(tip *link) bool {
+	for _, l := range t.links[1:] {
+		if l.header.Committed.Index != 0 || !l.name.Merged && l.name.Leadership < tip.name.Leadership && !l.time.After(tip.time.Add(maxSkew)) {
+			continue
+		}
+		if l.last.Index > tip.last.Index {
+			return true
+		}
+		if shared, err := t.holds(tip, l.last); err == nil && !shared {
+			return true
+		}
+	}
+	return false
+}
+
 // path returns the deltas from the snapshot to l.
 func (l *link) path() []*link {
 	var links []*link

@@ -47,10 +47,12 @@ type OpenedSnapshot interface {
 
 // Fetched describes the snapshot that a swarm is recovered from.
 type Fetched struct {
-	Name    snapshot.Name `json:"name"`
-	SHA256  string        `json:"sealed_sha256"`
-	Created time.Time     `json:"created"`
-	Engine  string        `json:"engine,omitempty"`
+	Name snapshot.Name `json:"name"`
+	// Timeline is the ID of the timeline that the recovery continues.
+	Timeline string    `json:"timeline,omitempty"`
+	SHA256   string    `json:"sealed_sha256"`
+	Created  time.Time `json:"created"`
+	Engine   string    `json:"engine,omitempty"`
 	// Replayed is nil if the swarm comes back as it was at Created.
 	Replayed *snapshot.Replayed `json:"replayed,omitempty"`
 	// Manager is the manager that this host becomes. The snapshot was taken from it, unless
@@ -117,7 +119,7 @@ func (e *Evidence) readSnapshot(m *snapshot.Manifest, opened fs.FS, key unlock.K
 		return err
 	}
 	e.Snapshot = &Fetched{
-		Name: m.Name, SHA256: m.SealedSHA256, Created: m.Created, Engine: m.Engine,
+		Name: m.Name, SHA256: m.SealedSHA256, Created: m.Created, Engine: m.Engine, Timeline: m.TimelineID(),
 		Manager: Peer{NodeID: e.Contents.NodeID, Hostname: e.Hostname, Addr: e.Contents.Address},
 	}
 	return e.readCertificates(opened)

@@ -70,8 +70,8 @@ func TestDamagedLog(t *testing.T) {
 	dst := filepath.Join(t.TempDir(), "new")
 	require.NoError(t, r.prepareDir(s.swarm.Dir, dst))
 	rebuilt := verifiedDirOf(t, dst, s.swarm.Key)
-	if changes := raftlog.Diff(before, rebuilt.State); len(changes) > 0 {
-		t.Errorf("%s differs", changes[0].Object())
+	if changes := raftlog.Diff(before, rebuilt.State); len(changes) != 1 || changes[0].Object().Kind != raftlog.KindCluster {
+		t.Errorf("only the label of the timeline may differ: %v", changes)
 	}
 	if rebuilt.Contents.Index <= whole.Log.LastIndex() || rebuilt.Contents.Term < whole.Log.LastTerm() {
 		t.Errorf("the new log is at %d, the old one was at %d", rebuilt.Contents.Index, whole.Log.LastIndex())

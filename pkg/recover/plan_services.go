@@ -3,9 +3,11 @@ package recover
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/swarmstate"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // ServicePlan is what a recovery does for the services. The token does not depend on it, so
@@ -125,6 +127,11 @@ func (p *Plan) departures() (changes []workload.Change) {
 // repairs returns what the plan changes in the copy of the log.
 func (p *Plan) repairs() swarmstate.Repairs {
 	r := swarmstate.Repairs{Guards: p.guards(), Relabel: p.Evidence.relabeling()}
+	// The ID does not follow from the token, because one plan can be run twice.
+	r.Timeline = snapshot.Timeline{ID: snapshot.NewTimelineID(), Started: time.Now().UTC(), Cause: string(p.Situation)}
+	if s := p.Evidence.Snapshot; s != nil {
+		r.Timeline.Parent = s.Timeline
+	}
 	for _, h := range p.Evidence.Hosts {
 		r.Restarted = append(r.Restarted, h.NodeID)
 	}

@@ -86,8 +86,11 @@ func TestPrepareForce(t *testing.T) {
 			want := verify(t, s.Dir, s.Key)
 			dst := prepared(t, s, PlanOptions{Method: ForceNewCluster})
 			got := verify(t, dst, unlock.Key{}) // without the key: the engine has none
-			if got.Autolock || got.Commit != got.Index || got.Index != want.Index || got.Objects["secret"] != want.Objects["secret"] {
+			if got.Autolock || got.Commit != got.Index || got.Index != want.Index+1 || got.Objects["secret"] != want.Objects["secret"] {
 				t.Errorf("%+v", got)
+			}
+			if timeline, ok := verifiedDirOf(t, dst, unlock.Key{}).LastRecovery(); !ok || timeline.ForkIndex != want.Index || timeline.Cause != string(QuorumLost) {
+				t.Errorf("the added entry begins the timeline %+v", timeline)
 			}
 			for _, name := range []string{nodedir.SettingsFile, "state.json"} {
 				if exists(dst, name) {
@@ -111,8 +114,8 @@ func TestPrepareForceDiscardingTheTail(t *testing.T) {
 	s := fixture.Copy(t, fixture.Autolock)
 	want := verify(t, s.Dir, s.Key)
 	got := verify(t, prepared(t, s, PlanOptions{Method: ForceNewCluster, DiscardTail: true}), unlock.Key{})
-	if got.Commit != want.Commit || got.Commit == got.Index {
-		t.Errorf("commit %d, index %d: the engine drops what lies beyond", got.Commit, got.Index)
+	if got.Commit != want.Commit+1 || got.Commit != got.Index || got.Objects["secret"] != want.Objects["secret"]-1 {
+		t.Errorf("the timeline's first entry has not replaced the tail: %+v", got)
 	}
 }
 

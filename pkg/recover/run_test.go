@@ -85,13 +85,13 @@ func (s *fakeSwarm) wantRecovered(t *testing.T, j *Journal, before *snapshot.Ver
 		t.Errorf("%+v", p.Contents)
 	}
 	secrets := want.Objects["secret"]
-	if j.Plan.DiscardTail && j.Plan.Method == Rebuild {
+	if j.Plan.DiscardTail {
 		secrets-- // the last one is the tail
 	}
 	if p.Contents.Objects["secret"] != secrets {
 		t.Errorf("%d secrets, want %d", p.Contents.Objects["secret"], secrets)
 	}
-	if j.Plan.Method == ForceNewCluster && (p.Contents.Commit == p.Contents.Index) == j.Plan.DiscardTail {
+	if j.Plan.Method == ForceNewCluster && p.Contents.Commit != p.Contents.Index {
 		t.Errorf("commit %d, index %d", p.Contents.Commit, p.Contents.Index)
 	}
 	s.wantAside(t, j, before)

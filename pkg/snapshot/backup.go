@@ -33,7 +33,7 @@ var (
 )
 
 // BackupOptions say what to back up, how and where to. Optional are Engine for a
-// hot copy, Key for a manager without autolock, ReadKey, Hostname, EngineVer and
+// hot copy, Key for a manager without autolock, ReadKey, Identify, Hostname, EngineVer and
 // Progress.
 type BackupOptions struct {
 	Dir        string // the swarm directory
@@ -46,7 +46,10 @@ type BackupOptions struct {
 	ReadKey func(context.Context) (unlock.Key, error)
 	// Mark writes to the swarm before a hot capture. The capture must then contain
 	// that write.
-	Mark       func(context.Context) (WriteBarrier, error)
+	Mark func(context.Context) (WriteBarrier, error)
+	// Identify sets Timeline and Committed in the manifest. Use delta.History.Identify: the
+	// default notices only the forks that package recover has made.
+	Identify   func(context.Context, *VerifiedDir, *Manifest) error
 	Store      Store
 	Recipients *Recipients
 	Signer     string
@@ -82,6 +85,9 @@ func Backup(ctx context.Context, o BackupOptions) (*Manifest, error) {
 	}
 	if o.Progress == nil {
 		o.Progress = func(string) {}
+	}
+	if o.Identify == nil {
+		o.Identify = identifyByLabel
 	}
 	begin := time.Now()
 	if err := o.Store.Ready(ctx); err != nil {

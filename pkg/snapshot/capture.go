@@ -167,5 +167,5 @@ func (c *capture) verify(ctx context.Context, archive *Archive) error {
 		return fmt.Errorf("verify the copy: %w", err)
 	}
 	c.m.Contents = p.Contents
-	return nil
+	return c.Identify(ctx, p, c.m)
 }

@@ -29,6 +29,9 @@ type FindOptions struct {
 	// Here returns the cluster id of this host, empty if there is none. Find calls
 	// it only if the store holds several clusters. It may be nil.
 	Here func() string
+	// Timeline, if set, is the ID of the only timeline whose snapshots count. Without it, Find
+	// can choose a snapshot of a copy of the swarm. delta.FindPoint chooses the timeline too.
+	Timeline string
 	// Trusted is as in Load.
 	Trusted []string
 	Now     time.Time

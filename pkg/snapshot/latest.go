@@ -70,6 +70,9 @@ func (l *latest) newest(skipped []Skipped) Found {
 // is zero.
 func (l *latest) heads(ctx context.Context, now time.Time) (heads []head, skipped []Skipped, err error) {
 	found, o := make([]Newest, len(l.managers)), NewestOptions{Trusted: l.o.Trusted, Now: now}
+	if id := l.o.Timeline; id != "" {
+		o.Fits = func(m *Manifest) bool { return m.TimelineID() == id }
+	}
 	inParallel(len(found), func(i int) { found[i] = findNewest(ctx, l.store, l.managers[i], o) })
 	for i, n := range found {
 		if n.Err != nil {
@@ -125,7 +128,8 @@ func (l *latest) lags(ctx context.Context, h head, other *Manifest) (bool, error
 		return false, nil
 	}
 	then := other.Name.Time().Add(maxLag)
-	if !h.m.Name.Time().After(then) {
+	// Only the initial timeline can contain several histories.
+	if !h.m.Name.Time().After(then) || l.o.Timeline != "" && h.m.Committed != nil && other.Committed != nil {
 		return true, nil
 	}
 	before, err := l.lastBefore(ctx, h.all, then)
@@ -147,7 +151,9 @@ func (l *latest) lastBefore(ctx context.Context, all []Entry, then time.Time) (*
 		if err != nil && !errors.Is(err, ErrNotExist) && !isManifestError(err) {
 			return nil, err
 		}
-		return m, nil
+		if m == nil || l.o.Timeline == "" || m.TimelineID() == l.o.Timeline {
+			return m, nil
+		}
 	}
 	return nil, nil
 }

@@ -55,6 +55,11 @@ type Manifest struct {
 	Contents Contents `json:"contents"`
 	Files    []File   `json:"files"`
 
+	// Timeline is nil for InitialTimeline. Committed is nil if the writer did not compare the
+	// log with the store; older versions of swarmdr never did.
+	Timeline  *Timeline  `json:"timeline,omitempty"`
+	Committed *Committed `json:"committed,omitempty"`
+
 	SealedSize   int64    `json:"sealed_size"`
 	SealedSHA256 string   `json:"sealed_sha256"`
 	Recipients   []string `json:"recipients"`
@@ -224,7 +229,7 @@ func (m *Manifest) validate() error {
 			return fmt.Errorf("file %d: no path, no size or no digest", i+1)
 		}
 	}
-	return nil
+	return m.Timeline.validate()
 }
 
 func isSHA256(text string) bool {

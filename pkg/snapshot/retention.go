@@ -53,6 +53,8 @@ type Candidate struct {
 	Protected bool   `json:"protected,omitempty"`
 	// LockedUntil is when the store's lock ends; zero without a lock.
 	LockedUntil time.Time `json:"locked_until,omitzero"`
+	// Timeline is the ID of its timeline. It is empty for InitialTimeline, and if unknown.
+	Timeline string `json:"timeline,omitempty"`
 }
 
 // Kept is a snapshot that stays, with all reasons. Future means that its time
@@ -74,6 +76,8 @@ type Plan struct {
 	Orphans []Name `json:"orphans"`
 
 	refused []*ShrinkError
+	// basesKnown says that the caller has had the chance to keep the bases of the shipped log.
+	basesKnown bool
 }
 
 // Allow accepts the refused managers for which may returns true, and returns the
@@ -83,8 +87,14 @@ func (p *Plan) Allow(may func(*ShrinkError) bool) error {
 	return p.refusal()
 }
 
-// Retain lets these snapshots of the plan stay, for the given reason.
+// Retain lets these snapshots of the plan stay, for the given reason. A plan for a cluster
+// whose log is shipped needs a call with delta.Plan.Bases; delta.PlanRetention makes it.
 func (p *Plan) Retain(names []Name, reason string) {
+	p.basesKnown = true
+	p.retain(names, reason)
+}
+
+func (p *Plan) retain(names []Name, reason string) {
 	named := func(c Candidate) bool { return slices.Contains(names, c.Name) }
 	for _, c := range p.Remove {
 		if named(c) {
@@ -124,9 +134,9 @@ func (p *Plan) refusal() error {
 //     rule.
 //
 // The policy is applied separately to verified snapshots, to those with a bad
-// marker, to the others, and to those of each signer. So planted snapshots never
-// displace signed ones. Nor do planted markers, except that they can end the
-// protection of the newest verified snapshot.
+// marker, to the others, and to those of each signer and timeline. So forged snapshots
+// never displace signed ones, nor a rehearsal or an emptied swarm the real one.
+// Nor do forged markers, except that they can end the protection of the newest verified snapshot.
 //
 // Errors are ErrEmptyPolicy, those of a malformed name or policy, and
 // *ShrinkError, one for each manager, unless policy.AllowShrink is set. With a
@@ -223,8 +233,8 @@ func (k *Kept) reason(text string) { k.Reasons = append(k.Reasons, text) }
 
 // kind groups the snapshots to which the policy is applied separately.
 type kind struct {
-	trust  trust
-	signer string
+	trust            trust
+	signer, timeline string
 }
 
 type trust int
@@ -238,9 +248,9 @@ const (
 func (c Candidate) kind() kind {
 	switch {
 	case c.Verified:
-		return kind{verified, c.Signer}
+		return kind{verified, c.Signer, c.Timeline}
 	case c.Bad:
-		return kind{bad, c.Signer}
+		return kind{bad, c.Signer, c.Timeline}
 	}
 	return kind{trust: other}
 }

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,10 @@ import (
 // ErrStalePlan is in the error's tree when Expire removed nothing of a manager,
 // because a snapshot that the plan keeps is gone or bad by now.
 var ErrStalePlan = errors.New("a snapshot that the plan keeps has since gone or turned bad")
+
+// ErrBasesUnknown is returned by Expire if the store has deltas that may depend on the snapshots
+// to remove, and Plan.Retain was not called. Use delta.PlanRetention.
+var ErrBasesUnknown = errors.New("the plan does not consider the shipped log")
 
 // Expired lists what Expire removed, and what it kept against the plan. Locked
 // snapshots are locked by the store. Spared ones were protected, removed by
@@ -27,11 +32,15 @@ type Expired struct {
 // marker and a lock before each removal.
 //
 // It continues after a failure and returns all errors. If NewPlan refused the
-// plan, Expire returns its *ShrinkError and removes nothing.
+// plan, Expire returns its *ShrinkError and removes nothing. The same holds for
+// ErrBasesUnknown.
 func Expire(ctx context.Context, s Store, plan *Plan) (*Expired, error) {
 	e := &expiry{store: s, entries: map[Name]Entry{}}
 	e.done = Expired{Removed: []Name{}, Orphans: []Name{}, Locked: []Name{}, Spared: []Name{}}
 	if err := plan.refusal(); err != nil {
+		return &e.done, err
+	}
+	if err := plan.checkBases(ctx, s); err != nil {
 		return &e.done, err
 	}
 	entries, err := Entries(ctx, s, plan.Prefix)
@@ -45,6 +54,21 @@ func Expire(ctx context.Context, s Store, plan *Plan) (*Expired, error) {
 	e.removeSnapshots(ctx, plan)
 	e.removeOrphans(ctx, plan)
 	return &e.done, errors.Join(e.errs...)
+}
+
+func (p *Plan) checkBases(ctx context.Context, s Store) error {
+	checked := map[string]bool{}
+	for _, c := range p.Remove {
+		cluster := c.Name.Cluster()
+		if p.basesKnown || checked[cluster] {
+			continue
+		}
+		checked[cluster] = true
+		for _, err := range s.List(ctx, DeltaPrefix+cluster+"/") {
+			return cmp.Or(storeError(s, err), fmt.Errorf("cluster %s: %w", cluster, ErrBasesUnknown))
+		}
+	}
+	return nil
 }
 
 type expiry struct {

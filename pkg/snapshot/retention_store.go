@@ -3,6 +3,7 @@ package snapshot
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 )
 
@@ -12,7 +13,8 @@ const orphanAge = 24 * time.Hour
 
 // PlanExpiry loads the manifests of the snapshots whose name begins with prefix
 // and decides like NewPlan which to remove, with the same errors. trusted is as
-// in Candidates. It changes nothing.
+// in Candidates. It also keeps the last snapshot before a log went backwards, until
+// that break is accepted. It changes nothing.
 func PlanExpiry(ctx context.Context, s Store, prefix string, policy Policy, trusted []string, now time.Time) (*Plan, error) {
 	if err := policy.check(); err != nil {
 		return nil, err
@@ -21,7 +23,7 @@ func PlanExpiry(ctx context.Context, s Store, prefix string, policy Policy, trus
 	if err != nil {
 		return nil, err
 	}
-	candidates, err := Candidates(ctx, s, entries, trusted)
+	candidates, manifests, err := readCandidates(ctx, s, entries, trusted)
 	if err != nil {
 		return nil, err
 	}
@@ -34,12 +36,35 @@ func PlanExpiry(ctx context.Context, s Store, prefix string, policy Policy, trus
 		return nil, err
 	}
 	plan.Prefix = prefix
+	if failed := plan.retainBeforeBreaks(ctx, s, manifests); failed != nil {
+		return nil, failed
+	}
 	for _, e := range entries {
 		if e.orphaned(written) {
 			plan.Orphans = append(plan.Orphans, e.Name)
 		}
 	}
 	return plan, err
+}
+
+// retainBeforeBreaks protects snapshots that do not name their timeline. Each other timeline
+// keeps its newest snapshot anyway.
+func (p *Plan) retainBeforeBreaks(ctx context.Context, s Store, manifests []*Manifest) error {
+	breaks := Chain(slices.DeleteFunc(manifests, func(m *Manifest) bool { return m.Timeline != nil }))
+	if !slices.ContainsFunc(breaks, Break.Grave) {
+		return nil
+	}
+	kept, err := Protections(ctx, s, p.Prefix)
+	if errors.Is(err, ErrStore) {
+		return err
+	}
+	Accept(breaks, kept)
+	for _, b := range breaks {
+		if b.Grave() {
+			p.retain(b.Names[:1], "last before a break in the history")
+		}
+	}
+	return nil
 }
 
 // storeTime returns when the store was last written to, or now if that is

@@ -38,40 +38,47 @@ func LoadAll(ctx context.Context, s Store, names []Name, trusted []string) []Loa
 // and of trusted. If one manifest cannot be read from the store, Candidates
 // fails: it must not take that snapshot for a bad one.
 func Candidates(ctx context.Context, s Store, entries []Entry, trusted []string) ([]Candidate, error) {
+	candidates, _, err := readCandidates(ctx, s, entries, trusted)
+	return candidates, err
+}
+
+// readCandidates also returns the manifests of the verified candidates.
+func readCandidates(ctx context.Context, s Store, entries []Entry, trusted []string) (present []Candidate, good []*Manifest, err error) {
 	entries = slices.DeleteFunc(slices.Clone(entries), func(e Entry) bool { return !e.Manifest })
 	if err := CheckVerifiers(trusted); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	candidates, errs := make([]Candidate, len(entries)), make([]error, len(entries))
-	unnamed := make([][]byte, len(entries))
+	manifests, unnamed := make([]*Manifest, len(entries)), make([][]byte, len(entries))
 	inParallel(len(entries), func(i int) {
-		candidates[i], unnamed[i], errs[i] = candidate(ctx, s, entries[i], trusted)
+		candidates[i], manifests[i], unnamed[i], errs[i] = candidate(ctx, s, entries[i], trusted)
 	})
 	if len(trusted) == 0 {
 		nameSigners(candidates, unnamed)
 	}
-	var present []Candidate
 	for i, err := range errs {
 		if errors.Is(err, ErrNotExist) {
 			continue
 		}
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		present = append(present, candidates[i])
+		if present = append(present, candidates[i]); candidates[i].Verified {
+			good = append(good, manifests[i])
+		}
 	}
-	return present, nil
+	return present, good, nil
 }
 
 // candidate also returns the signed manifest if it does not name its signer but
 // has to.
-func candidate(ctx context.Context, s Store, e Entry, trusted []string) (c Candidate, unnamed []byte, err error) {
+func candidate(ctx context.Context, s Store, e Entry, trusted []string) (c Candidate, m *Manifest, unnamed []byte, err error) {
 	c = Candidate{Name: e.Name, Size: e.Size, Protected: e.Protected}
 	signed, err := readManifest(ctx, s, e.Name)
 	if err != nil {
-		return c, nil, err
+		return c, nil, nil, err
 	}
-	m, _, err := openNamed(e.Name, signed, trusted)
+	m, _, err = openNamed(e.Name, signed, trusted)
 	if err == nil && len(trusted) == 0 {
 		if c.Signer = m.Signer; c.Signer == "" {
 			unnamed = signed
@@ -89,8 +96,10 @@ func candidate(ctx context.Context, s Store, e Entry, trusted []string) (c Candi
 	case e.Bad:
 		c.Problem, c.Bad = "a verification failed", true
 	}
-	c.Verified = c.Problem == ""
-	return c, unnamed, nil
+	if c.Verified = c.Problem == ""; err == nil && m.Timeline != nil {
+		c.Timeline = m.Timeline.ID
+	}
+	return c, m, unnamed, nil
 }
 
 // nameSigners finds the signers of manifests that do not name them, from earlier

@@ -33,6 +33,20 @@ type ShippingStore struct {
 	// Unshipped is the age of the oldest write that the store lacks, 0 without one.
 	Unshipped time.Duration `json:"unshipped_ns"`
 	Error     string        `json:"error,omitempty"`
+	// Timeline is the ID of the timeline of Position. Older agents know only the initial one.
+	Timeline string `json:"timeline,omitempty"`
+	// Conflict is set only by the active shipper.
+	Conflict *TimelineConflict `json:"conflict,omitempty"`
+}
+
+// TimelineConflict is another history of the cluster that is live in the same store.
+type TimelineConflict struct {
+	Timeline string `json:"timeline"`
+	// Hostname is that of its newest snapshot, and Until the time of its last write.
+	Hostname string    `json:"hostname,omitempty"`
+	Until    time.Time `json:"until"`
+	// Displaces says that the latest snapshot is not that of this swarm, or is ambiguous.
+	Displaces bool `json:"displaces,omitempty"`
 }
 
 // ShippingPosition says how much of the log a store has.

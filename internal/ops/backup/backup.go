@@ -160,14 +160,17 @@ func (r *run) makeSnapshot(ctx context.Context) (*Result, error) {
 	if r.Store, err = r.to.chooseFirst(ctx, need); err != nil {
 		return nil, err
 	}
+	history := r.readHistory(ctx)
 	if err := r.chooseMode(ctx); err != nil {
 		return nil, err
 	}
 	host.SaveMemory()
+	r.Identify = history.Identify
 	m, err := snapshot.Backup(ctx, r.BackupOptions)
 	if err != nil {
 		return nil, err
 	}
+	r.noteTimeline(history, m)
 	delivery, err := r.to.deliver(ctx, m.Name, r.trusted)
 	return &Result{m, delivery, r.decision}, err
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -34,8 +35,8 @@ func Open(h *host.Host) (*Catalog, error) {
 // URL returns the URL of the store.
 func (c *Catalog) URL() string { return c.store.URL() }
 
-func (c *Catalog) load(ctx context.Context, ref string, of host.Latest) (m *snapshot.Manifest, signedBy string, err error) {
-	found, err := c.host.FindSnapshot(ctx, c.store, ref, of)
+func (c *Catalog) load(ctx context.Context, ref string, of host.Latest, at delta.PointInTime) (m *snapshot.Manifest, signedBy string, err error) {
+	found, err := c.host.FindSnapshot(ctx, c.store, ref, of, at)
 	if err != nil {
 		return nil, "", err
 	}
@@ -53,7 +54,7 @@ type Details struct {
 
 // Describe returns the details of a snapshot. It does not read the archive.
 func (c *Catalog) Describe(ctx context.Context, ref string, of host.Latest) (*Details, error) {
-	m, signedBy, err := c.load(ctx, ref, of)
+	m, signedBy, err := c.load(ctx, ref, of, delta.PointInTime{})
 	if err != nil {
 		return nil, err
 	}

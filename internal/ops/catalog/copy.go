@@ -6,6 +6,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/store/file"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
+	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -47,7 +48,7 @@ func (c *Catalog) choose(ctx context.Context, refs []string, of host.Latest) ([]
 	if len(refs) == 0 {
 		return snapshot.List(ctx, c.store, "")
 	}
-	found, err := c.host.FindSnapshot(ctx, c.store, refs[0], of)
+	found, err := c.host.FindSnapshot(ctx, c.store, refs[0], of, delta.PointInTime{})
 	return []snapshot.Name{found.Name}, err
 }
 

@@ -44,7 +44,7 @@ func (c *Catalog) Fetch(ctx context.Context, ref string, of host.Latest, o Fetch
 	if err != nil {
 		return nil, err
 	}
-	m, _, err := c.load(ctx, ref, of)
+	m, _, err := c.load(ctx, ref, of, o.At)
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +103,7 @@ func (c *Catalog) Reseal(ctx context.Context, ref string, of host.Latest, o Rese
 	if r.ScratchDir, err = c.host.StateDir(); err != nil {
 		return nil, "", err
 	}
-	if r.Manifest, r.SignedBy, err = c.load(ctx, ref, of); err != nil {
+	if r.Manifest, r.SignedBy, err = c.load(ctx, ref, of, delta.PointInTime{}); err != nil {
 		return nil, "", err
 	}
 	m, err = snapshot.Reseal(ctx, r)

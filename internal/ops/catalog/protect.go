@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -49,7 +50,7 @@ func markEverywhere(ctx context.Context, h *host.Host, ref string, of host.Lates
 	if err != nil {
 		return "", err
 	}
-	found, err := h.FindSnapshot(ctx, first, ref, of)
+	found, err := h.FindSnapshot(ctx, first, ref, of, delta.PointInTime{})
 	if err != nil {
 		return "", err
 	}

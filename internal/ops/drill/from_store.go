@@ -100,7 +100,7 @@ func readIdentities(cfg config.Config, named host.Identities) (*snapshot.Identit
 }
 
 func findSnapshot(ctx context.Context, h *host.Host, r pitr.Reader, ref host.SnapshotRef) (m *snapshot.Manifest, signedBy string, err error) {
-	found, err := h.FindSnapshot(ctx, r.Store, ref.Name, ref.Latest)
+	found, err := h.FindSnapshot(ctx, r.Store, ref.Name, ref.Latest, ref.At)
 	if err != nil {
 		return nil, "", err
 	}

@@ -108,7 +108,7 @@ func (r *Report) readManifest(ctx context.Context, h *host.Host, source host.Sou
 	if err != nil {
 		return err
 	}
-	found, err := h.FindSnapshot(ctx, store, source.Name, source.Latest)
+	found, err := h.FindSnapshot(ctx, store, source.Name, source.Latest, source.At)
 	if err != nil {
 		return err
 	}

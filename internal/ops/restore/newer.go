@@ -46,7 +46,7 @@ func newerIn(ctx context.Context, h *host.Host, c config.Store, log snapshot.Con
 	if err != nil {
 		return "", err
 	}
-	found, err := snapshot.Find(ctx, store, snapshot.Latest, snapshot.FindOptions{Cluster: log.ClusterID, Trusted: trusted, Now: time.Now()})
+	found, err := delta.FindPoint(ctx, store, snapshot.Latest, delta.PointInTime{}, snapshot.FindOptions{Cluster: log.ClusterID, Trusted: trusted, Now: time.Now()})
 	if err != nil {
 		return "", err
 	}
@@ -56,21 +56,21 @@ func newerIn(ctx context.Context, h *host.Host, c config.Store, log snapshot.Con
 	}
 	last := m.Contents
 	if last.Term < log.Term || last.Term == log.Term && last.Index <= log.Index {
-		return newerDeltas(ctx, store, log, m.Created)
+		return newerDeltas(ctx, store, log, m)
 	}
 	return fmt.Sprintf("the snapshot %s in %s goes to index %d of term %d, further than this log: unless the swarm was rolled back since, --snapshot %s with --identity FILE loses less",
 		found.Name, store.URL(), last.Index, last.Term, found.Name), nil
 }
 
-// newerDeltas returns "" if no delta shipped since the given time is ahead of the log.
-func newerDeltas(ctx context.Context, store snapshot.Store, log snapshot.Contents, since time.Time) (string, error) {
+// newerDeltas returns "" if no delta shipped since the snapshot base is ahead of the log.
+func newerDeltas(ctx context.Context, store snapshot.Store, log snapshot.Contents, base *snapshot.Manifest) (string, error) {
 	last := log.Index
 	for _, merged := range []bool{true, false} {
-		for d, err := range delta.List(ctx, store, log.ClusterID, merged, log.Index+1) {
+		for d, err := range delta.List(ctx, store, delta.LogOf(base), merged, log.Index+1) {
 			if err != nil {
 				return "", err
 			}
-			if d.Leadership >= log.Term && d.Until.After(since) {
+			if d.Leadership >= log.Term && d.Until.After(base.Created) {
 				last = max(last, d.Last)
 			}
 		}

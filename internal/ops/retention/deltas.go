@@ -3,7 +3,6 @@ package retention
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/pkg/delta"
@@ -23,45 +22,20 @@ type Deltas struct {
 	plans  []*delta.Plan
 }
 
-// planDeltas plans the expiry of the deltas older than keep, and changes the plan for the
-// snapshots so that it retains those that the remaining deltas need. It returns nil if there
-// are no deltas. A plan for a part of a cluster removes no delta.
+// planDeltas is delta.PlanRetention with counts. It returns nil if no delta is to be considered.
 func planDeltas(ctx context.Context, store snapshot.Store, snapshots *snapshot.Plan, keep time.Duration) (*Deltas, error) {
-	d := &Deltas{}
-	for cluster, verified := range verifiedByCluster(snapshots) {
-		p, err := delta.PlanExpiry(ctx, store, cluster, verified, keep, time.Now())
-		if err != nil {
-			return nil, err
-		}
-		snapshots.Retain(p.Bases, "base of the shipped log")
-		if p.Stay+len(p.Old) == 0 || !strings.HasPrefix(cluster+"/", snapshots.Prefix) {
-			continue
-		}
-		d.plans, d.Stay, d.Old = append(d.plans, p), d.Stay+p.Stay, d.Old+len(p.Old)
+	plans, err := delta.PlanRetention(ctx, store, snapshots, keep, time.Now())
+	if len(plans) == 0 {
+		return nil, err
+	}
+	d := &Deltas{plans: plans}
+	for _, p := range plans {
+		d.Stay, d.Old = d.Stay+p.Stay, d.Old+len(p.Old)
 		for _, small := range p.Merged {
 			d.Merged += len(small)
 		}
 	}
-	if len(d.plans) == 0 {
-		return nil, nil
-	}
 	return d, nil
-}
-
-func verifiedByCluster(p *snapshot.Plan) map[string][]snapshot.Name {
-	verified := map[string][]snapshot.Name{}
-	add := func(c snapshot.Candidate) {
-		if c.Verified {
-			verified[c.Name.Cluster()] = append(verified[c.Name.Cluster()], c.Name)
-		}
-	}
-	for _, k := range p.Keep {
-		add(k.Candidate)
-	}
-	for _, c := range p.Remove {
-		add(c)
-	}
-	return verified
 }
 
 func (d *Deltas) remove(ctx context.Context, store snapshot.Store, trusted []string) (err error) {

@@ -1,10 +1,8 @@
 // Package retention removes the snapshots and deltas that the retention policy does not
 // keep.
 //
-// It adds two rules to snapshot.PlanExpiry. A snapshot stays while shipped log entries
-// depend on it: without that rule, an expiry can delete the base of the shipped log. And a
-// policy may remove more than half of a manager's snapshots if it is the one that was last
-// applied to that manager.
+// It adds one rule to snapshot.PlanExpiry and delta.PlanRetention: a policy may remove more
+// than half of a manager's snapshots if it is the one that was last applied to that manager.
 package retention
 
 import (

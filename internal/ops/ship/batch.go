@@ -28,18 +28,18 @@ func (s *session) maxBatchBytes() int {
 
 // sealNext seals the next upload. To a store that has just failed it offers little:
 // sealing the whole backlog for each try would cost more and more.
-func (s *session) sealNext(from position, healthy bool) (sealedDelta, error) {
+func (s *session) sealNext(u *uploader, from position) (sealedDelta, error) {
 	const probeBytes = 256 << 10
 	switch {
-	case !healthy:
-		return s.seal(from, false, probeBytes)
+	case u.err != nil:
+		return s.seal(u, from, false, probeBytes)
 	case s.mergeIsDue(from) && s.mergeDelaysNothing(from):
-		if p, err := s.seal(from, true, min(from.Unmerged, mergeBytes)+s.maxBatchBytes()); err == nil {
+		if p, err := s.seal(u, from, true, min(from.Unmerged, mergeBytes)+s.maxBatchBytes()); err == nil {
 			return p, nil
 		}
 		from.Merged, from.Unmerged = from.Last.Index, 0 // the small deltas stay as they are
 	}
-	return s.seal(from, false, s.maxBatchBytes())
+	return s.seal(u, from, false, s.maxBatchBytes())
 }
 
 func (s *session) mergeIsDue(p position) bool {
@@ -59,8 +59,8 @@ func (s *session) mergeDelaysNothing(p position) bool {
 }
 
 // seal seals about limit bytes of the entries that follow a position. There must be one.
-func (s *session) seal(from position, merged bool, limit int) (p sealedDelta, err error) {
-	batch, last := delta.Batch{Prev: from.Last, Leadership: s.log.leadership(), Merged: merged}, s.log.last()
+func (s *session) seal(u *uploader, from position, merged bool, limit int) (p sealedDelta, err error) {
+	batch, last := delta.Batch{Prev: from.Last, Leadership: s.log.leadership(), Merged: merged, Timeline: u.timeline}, s.log.last()
 	if merged {
 		s.freeMemory(from.Unmerged)
 		batch.Prev, _ = s.log.point(from.Merged)
@@ -71,6 +71,9 @@ func (s *session) seal(from position, merged bool, limit int) (p sealedDelta, er
 		return p, err
 	}
 	s.freeMemory(size)
+	if committed, ok := s.log.point(min(s.log.commit(), batch.Prev.Index+uint64(len(batch.Entries)))); ok {
+		batch.Committed = committed
+	}
 	if p.name, p.data, err = s.keys.sealer.Seal(batch); err != nil {
 		return p, err
 	}

@@ -71,16 +71,21 @@ func newRig(t *testing.T, o swarmgen.Options) *rig {
 	return r
 }
 
-func (r *rig) snapshot(ctx context.Context) ([]string, error) {
-	_, err := snapshot.Backup(ctx, snapshot.BackupOptions{
-		Dir: r.swarm.Dir, ScratchDir: r.options.StateDir, Mode: snapshot.Hot, Key: *r.key.Load(),
+func (r *rig) snapshot(ctx context.Context) (string, []string, error) {
+	history, err := delta.ReadHistory(ctx, r.dir, r.swarm.ClusterID(), delta.HistoryOptions{})
+	if err != nil {
+		return "", nil, err
+	}
+	m, err := snapshot.Backup(ctx, snapshot.BackupOptions{
+		Identify: history.Identify,
+		Dir:      r.swarm.Dir, ScratchDir: r.options.StateDir, Mode: snapshot.Hot, Key: *r.key.Load(),
 		Store: r.dir, Recipients: r.options.Recipients, Signer: r.options.Signer,
 	})
 	if err != nil {
-		return nil, err
+		return "", nil, err
 	}
 	r.snapshots.Add(1)
-	return []string{r.dir.URL()}, nil
+	return m.TimelineID(), []string{r.dir.URL()}, nil
 }
 
 // saveKey configures the unlock key that the swarm has now.

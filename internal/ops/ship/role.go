@@ -1,12 +1,14 @@
 package ship
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/store/file"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 const (
@@ -116,16 +118,30 @@ func matchStores(status rpc.ShippingStatus, uploaders []*uploader) peer {
 func (s *session) adoptPositions() {
 	for _, p := range s.role.peers {
 		for u, theirs := range p.stores {
-			if theirs.Position == nil {
-				continue
-			}
-			if at := s.log.adopt(*theirs.Position, u.gap.IsZero() && !s.leads()); at != nil {
-				// Only a position that is used says something about this uploader's gap.
-				if u.moveTo(at); u.at == at {
-					u.gap = time.Time{}
-				}
+			if theirs.Position != nil {
+				s.adoptPosition(u, theirs)
 			}
 		}
+	}
+}
+
+func (s *session) adoptPosition(u *uploader, theirs rpc.ShippingStore) {
+	timeline := cmp.Or(theirs.Timeline, snapshot.InitialTimeline)
+	at := s.log.adopt(*theirs.Position, u.gap.IsZero() && !s.leads() && u.timeline == timeline)
+	if at == nil || !snapshot.IsTimelineID(timeline) {
+		return
+	}
+	if u.timeline != timeline {
+		// The peer's engine may have been down since before a recovery, or the peer may be a
+		// standby that has not heard of the new timeline yet.
+		if u.at != nil && (!theirs.Active || u.active && s.leads()) || s.log.recoveredAfter(at.Last.Index, timeline) {
+			return
+		}
+		u.at, u.timeline, s.timeline = nil, timeline, timeline
+	}
+	// Only a position that is used says something about this uploader's gap.
+	if u.moveTo(at); u.at == at {
+		u.gap = time.Time{}
 	}
 }
 

@@ -25,6 +25,7 @@ type session struct {
 	ending  bool
 
 	log       *tail
+	timeline  string // the ID that the last snapshot or a peer gave the log, if any
 	keys      keys
 	uploaders []*uploader
 	role      role
@@ -45,7 +46,7 @@ func (sh *Shipper) runSession(stop context.Context) error {
 		return err
 	}
 	changed := make(chan struct{})
-	s.tasks.Go(func() { s.watch(ctx, log.Dir(), changed) })
+	s.tasks.Go(func() { s.Watch(ctx, log.Dir(), changed) })
 	if err := s.loop(stop, changed); err != nil {
 		return err
 	}
@@ -61,7 +62,9 @@ func (s *session) open(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		s.uploaders = append(s.uploaders, &uploader{store: store, spool: spool, gap: s.status.Load().times[i].waiting})
+		s.uploaders = append(s.uploaders, &uploader{
+			store: store, spool: spool, gap: s.status.Load().times[i].waiting, audit: audit{next: time.Now().Add(auditInterval)},
+		})
 	}
 	return s.openSnapshots()
 }
@@ -110,6 +113,7 @@ func (s *session) step() error {
 	s.pollPeers()
 	for _, u := range s.uploaders {
 		s.advance(u)
+		s.startAudit(u)
 	}
 	s.releaseSegments()
 	s.startSnapshot()

@@ -26,7 +26,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// Options are what a shipper needs. Peers and FreeMemory are optional. The
+// Options are what a shipper needs. Touch, Watch, Peers and FreeMemory are optional. The
 // functions may be called at the same time, and must end with their context.
 type Options struct {
 	Dir      string // the swarm directory
@@ -45,8 +45,14 @@ type Options struct {
 	Key func(context.Context) (unlock.Key, error)
 	// Leader returns the node id of the leader, or an error if this manager knows none.
 	Leader func(context.Context) (string, error)
-	// Snapshot makes a hot snapshot, and returns the URLs of the stores that have it.
-	Snapshot func(context.Context) ([]string, error)
+	// Snapshot makes a hot snapshot. It returns the ID of its timeline, and the URLs of the
+	// stores that have it.
+	Snapshot func(context.Context) (timeline string, stored []string, err error)
+	// Touch makes a write to the swarm that leaves nothing behind.
+	Touch func(context.Context) error
+	// Watch sends to changed when the files in dir may have changed, until ctx ends. The default
+	// uses inotify, on which a simulation in virtual time cannot wait.
+	Watch func(ctx context.Context, dir string, changed chan<- struct{})
 	// Peers returns the status of the other shippers that answer in time.
 	Peers func(context.Context) []rpc.ShippingStatus
 	// FreeMemory returns unused memory to the system.
@@ -72,6 +78,9 @@ type Shipper struct {
 // New returns a shipper that does nothing before Run.
 func New(o Options) *Shipper {
 	s := &Shipper{Options: o, openEvents: openInotify}
+	if s.Watch == nil {
+		s.Watch = s.watch
+	}
 	s.publishStopped("")
 	return s
 }

@@ -48,14 +48,19 @@ func TestOneRequestAnIntervalAndOneAtTheEnd(t *testing.T) {
 	})
 }
 
-func TestIdleMakesNoRequest(t *testing.T) {
+func TestIdleOnlyAudits(t *testing.T) {
 	withRig(t, swarmgen.Options{}, func(t *testing.T, r *rig) {
 		s := r.start()
 		s.store.requests.Store(0)
-		time.Sleep(time.Minute) // longer than each of its timers
-		s.stop()
+		time.Sleep(50 * time.Second)
 		if n := s.store.requests.Load(); n != 0 {
-			t.Errorf("%d requests", n)
+			t.Errorf("%d requests before the first audit", n)
+		}
+		time.Sleep(10 * time.Minute)
+		s.stop()
+		// Each audit makes three listings and reads one header. The first also reads the manifest.
+		if n, deltas := s.store.requests.Load(), r.deltas(false); n != 10*4+1 || len(deltas) != 1 || r.snapshots.Load() != 1 {
+			t.Errorf("%d requests, %d deltas, %d snapshots", n, len(deltas), r.snapshots.Load())
 		}
 	})
 }
@@ -242,10 +247,9 @@ func TestNoSnapshotWithoutALeader(t *testing.T) {
 		s := r.launch(func(o *ship.Options) {
 			o.Leader = func(context.Context) (string, error) { return "", errors.New("no leader") }
 		})
-		r.waitFor("it ships, and tells of the gap", func() bool {
-			return strings.Contains(s.first().Error, "no leader") && len(r.deltas(false)) > 0
-		})
-		if store := s.first(); r.snapshots.Load() != 0 || store.Unshipped == 0 || store.Position != nil {
+		r.waitFor("it reports the gap", func() bool { return strings.Contains(s.first().Error, "no leader") })
+		// Without a snapshot, a delta would have no timeline.
+		if store := s.first(); r.snapshots.Load() != 0 || len(r.deltas(false)) != 0 || store.Unshipped == 0 || store.Position != nil {
 			t.Errorf("%d snapshots; %+v", r.snapshots.Load(), store)
 		}
 	})
@@ -293,7 +297,7 @@ func TestSuccessorOfARemovedManagerMakesTheSnapshot(t *testing.T) {
 		r.start().stop()
 		var cut atomic.Bool
 		leader := r.start(func(o *ship.Options) {
-			o.Snapshot = func(context.Context) ([]string, error) { return nil, errors.New("no manager any more") }
+			o.Snapshot = func(context.Context) (string, []string, error) { return "", nil, errors.New("no manager any more") }
 		})
 		standby := r.start(standbyOf(leader, &cut))
 		r.swarm.RemoveMember(other.RaftID)

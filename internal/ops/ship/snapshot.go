@@ -2,6 +2,7 @@ package ship
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -29,11 +30,14 @@ type snapshots struct {
 	index uint64
 	at    time.Time
 	// trust is that of the last one: a recovery takes the node's keys from a snapshot.
-	trust     string
-	requested time.Time // one that began before does not close a gap
-	running   bool
-	retry     backoff
-	err       error
+	trust string
+	// readers is a digest of the recipients and the trusted signers at the last one, and
+	// wanted that of the current ones. Older deltas may be unusable with these.
+	readers, wanted string
+	requested       time.Time // one that began before does not close a gap
+	running         bool
+	retry           backoff
+	err             error
 }
 
 func (s *session) trustFile() string { return filepath.Join(s.StateDir, "shipping-trust") }
@@ -45,8 +49,23 @@ func (s *session) openSnapshots() error {
 		trust = []byte(s.keys.trust)
 		err = durable.WriteFile(s.trustFile(), trust, 0o600)
 	}
-	s.snapshots = snapshots{at: time.Now(), trust: string(trust)}
+	readers, _ := os.ReadFile(s.readersFile()) // without the file, noteTrust assumes no change
+	s.snapshots = snapshots{at: time.Now(), trust: string(trust), readers: string(readers), wanted: string(readers)}
+	if trusted, err := s.Trusted(); err == nil { // otherwise each request reports the error
+		s.noteTrust(trusted)
+	}
 	return err
+}
+
+func (s *session) readersFile() string { return filepath.Join(s.StateDir, "shipping-readers") }
+
+// noteTrust records the current recipients and trusted signers.
+func (s *session) noteTrust(trusted []string) {
+	n := &s.snapshots
+	n.wanted = fmt.Sprintf("%x\n", sha256.Sum256(fmt.Append(nil, slices.Sorted(slices.Values(slices.Concat(s.Recipients.Names(), trusted))))))
+	if n.readers == "" && durable.WriteFile(s.readersFile(), []byte(n.wanted), 0o600) == nil {
+		n.readers = n.wanted
+	}
 }
 
 // snapshotReason returns why a snapshot is due, "" if none is.
@@ -54,12 +73,14 @@ func (s *session) snapshotReason() string {
 	n := &s.snapshots
 	since := max(n.index, s.log.initial)
 	switch {
-	case slices.ContainsFunc(s.uploaders, func(u *uploader) bool { return u.works() && !u.gap.IsZero() }):
+	case slices.ContainsFunc(s.uploaders, func(u *uploader) bool { return u.works() && (!u.gap.IsZero() || u.timeline == "") }):
 		return "a chain begins with one"
 	case !slices.ContainsFunc(s.uploaders, (*uploader).works):
 		return ""
 	case n.trust != s.keys.trust:
 		return "the unlock key or the CA changed"
+	case n.readers != n.wanted:
+		return "the recipients or the trusted signers changed"
 	case s.log.removal > n.index:
 		return "a manager was removed"
 	case s.log.last() >= since+chainEntries || s.log.seen(s.log.last()).Sub(n.at) >= chainAge:
@@ -77,16 +98,18 @@ func (s *session) startSnapshot() {
 		return
 	}
 	n.running = true
-	made := snapshots{index: s.log.last(), at: time.Now(), trust: s.keys.trust}
+	made := snapshots{index: s.log.last(), at: time.Now(), trust: s.keys.trust, readers: n.wanted}
+	begin := s.log.chainStart()
 	s.start(snapshotTimeout, func(ctx context.Context) func() {
 		// The log of a manager that is cut off must not become the latest snapshot.
 		if _, err := s.Leader(ctx); err != nil {
 			return func() { s.endSnapshot(err, maxRetryDelay) }
 		}
 		s.Log.Info("a hot snapshot begins", "reason", reason)
-		stored, err := s.Snapshot(ctx)
+		timeline, stored, err := s.Snapshot(ctx)
 		return func() {
 			if len(stored) > 0 {
+				s.enterTimeline(timeline, begin, made.at)
 				err = errors.Join(err, s.recordSnapshot(made, stored))
 			}
 			s.endSnapshot(err, maxSnapshotRetryDelay)
@@ -94,16 +117,27 @@ func (s *session) startSnapshot() {
 	})
 }
 
+// enterTimeline moves the uploaders to the timeline of a snapshot, which began at the position
+// begin and the time at.
+func (s *session) enterTimeline(timeline string, begin *position, at time.Time) {
+	s.timeline = timeline
+	for _, u := range s.uploaders {
+		if u.at != nil && u.timeline != timeline {
+			u.at, u.timeline, u.gap = new(*begin), timeline, earliest(u.gap, at)
+		}
+	}
+}
+
 func (s *session) recordSnapshot(made snapshots, stored []string) error {
 	n := &s.snapshots
-	n.index, n.at, n.trust = made.index, made.at, made.trust
+	n.index, n.at, n.trust, n.readers = made.index, made.at, made.trust, made.readers
 	for _, u := range s.uploaders {
 		if u.at != nil && slices.Contains(stored, u.store.URL()) && !made.at.Before(n.requested) {
 			u.gap = time.Time{}
 		}
 	}
 	s.Log.Info("the hot snapshot is stored")
-	return durable.WriteFile(s.trustFile(), []byte(n.trust), 0o600)
+	return errors.Join(durable.WriteFile(s.trustFile(), []byte(n.trust), 0o600), durable.WriteFile(s.readersFile(), []byte(n.readers), 0o600))
 }
 
 func (s *session) endSnapshot(err error, maxDelay time.Duration) {

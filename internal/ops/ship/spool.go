@@ -101,6 +101,9 @@ func (s *session) releaseSegments() {
 			oldest = 0
 			continue
 		}
+		if u.timeline == "" { // it waits for a snapshot, which gives it a new position
+			continue
+		}
 		oldest = min(oldest, u.at.Merged, u.at.Committed.Index)
 		switch {
 		case removed == 0 || u.at.Merged >= kept:
@@ -118,7 +121,7 @@ func (s *session) releaseSegments() {
 
 func (s *session) spoolUpTo(u *uploader, index uint64) {
 	for from := s.log.resume(*u.at); from != nil && from.Merged < min(index, s.log.commit()); from = u.at {
-		p, err := s.seal(*from, true, s.maxBatchBytes())
+		p, err := s.seal(u, *from, true, s.maxBatchBytes())
 		if err == nil {
 			err = u.spool.push(s.ctx, p)
 		}

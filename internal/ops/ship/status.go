@@ -54,9 +54,9 @@ func (s *session) publish() {
 }
 
 func (s *session) storeStatus(u *uploader) (rpc.ShippingStore, storeTimes) {
-	store := rpc.ShippingStore{ID: u.id, URL: u.store.URL(), Active: u.active}
+	store := rpc.ShippingStore{ID: u.id, URL: u.store.URL(), Active: u.active, Timeline: u.timeline, Conflict: u.audit.conflict}
 	times := storeTimes{waiting: s.waitingSince(u)}
-	if u.gap.IsZero() && len(u.spool.waiting) == 0 && (!u.active || s.log.removal <= s.snapshots.index) {
+	if u.gap.IsZero() && u.timeline != "" && len(u.spool.waiting) == 0 && (!u.active || s.log.removal <= s.snapshots.index) {
 		store.Position = u.at
 	}
 	if !u.active && s.storeIsAhead(u) {
@@ -67,6 +67,8 @@ func (s *session) storeStatus(u *uploader) (rpc.ShippingStore, storeTimes) {
 		store.Error = u.err.Error()
 	case !u.gap.IsZero() && s.snapshots.err != nil:
 		store.Error = s.snapshots.err.Error()
+	case u.audit.err != nil:
+		store.Error = u.audit.err.Error()
 	case u.busy() && u.at == nil:
 		times.stalls = u.started.Add(connectStall)
 	case u.busy():

@@ -1,14 +1,18 @@
 package ship
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
 	"sort"
 	"time"
 
+	"github.com/moby/swarmkit/v2/api"
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -129,4 +133,35 @@ func (t *tail) point(index uint64) (p delta.Point, ok bool) {
 func (t *tail) continues(p delta.Point) bool {
 	own, _ := t.point(p.Index)
 	return own == p && p.Index+1 >= t.FirstIndex() && p.Index <= t.last()
+}
+
+// written returns the time of the newest committed write, if one of the last entries has one.
+func (t *tail) written() time.Time {
+	const lookBack = 16 // entries
+	for back := range min(lookBack, t.commit()) {
+		if e, err := t.entry(t.commit() - back); err == nil && !e.Written().IsZero() {
+			return e.Written()
+		}
+	}
+	return time.Time{}
+}
+
+// recoveredAfter reports whether an entry after index has the label of a recovery whose timeline
+// is none of known. Later updates of the cluster repeat the label.
+func (t *tail) recoveredAfter(index uint64, known ...string) bool {
+	for index = max(index+1, t.FirstIndex()); index <= t.last(); index++ {
+		e, err := t.entry(index)
+		var request api.InternalRaftRequest
+		if err != nil || !bytes.Contains(e.Data, []byte(snapshot.TimelineLabel)) || request.Unmarshal(e.Data) != nil {
+			continue
+		}
+		for _, action := range request.Action {
+			if cluster := action.GetCluster(); cluster != nil {
+				if recovery, ok := snapshot.RecoveryOf(cluster); ok && !slices.Contains(known, recovery.ID) {
+					return true
+				}
+			}
+		}
+	}
+	return false
 }

@@ -25,6 +25,9 @@ type uploader struct {
 	// at counts what is in the spool as stored. It is nil while it is not known.
 	at     *position
 	active bool
+	// timeline is the ID of the timeline of at. While it is empty, uploads wait for a snapshot.
+	timeline string
+	audit    audit
 	// gap is since when the deltas may follow from no snapshot, zero if they do.
 	gap     time.Time
 	next    time.Time // of the next upload, at the earliest
@@ -58,7 +61,7 @@ func (s *session) advance(u *uploader) {
 	case s.awaitsPeers():
 	case u.at == nil:
 		s.findHead(u)
-	case s.due(u.next):
+	case u.timeline != "" && s.due(u.next):
 		s.upload(u)
 	}
 }
@@ -104,23 +107,34 @@ func (s *session) connect(u *uploader) {
 	}, func() { u.id = id })
 }
 
-// findHead asks the store how far it has the log.
+// findHead asks the store which timeline the log continues, and how far it has the log.
 func (s *session) findHead(u *uploader) {
 	cluster, begin := s.keys.cluster, s.log.chainStart()
-	own := delta.OwnLog{First: s.log.FirstIndex(), Last: s.log.last(), Point: func(index uint64) (p delta.Point, ok bool) {
-		s.inLoop(func() { p, ok = s.log.point(index) })
-		return p, ok
-	}}
+	var own delta.OwnLog
 	var head delta.Head
 	s.request(u, connectTimeout, func(ctx context.Context) error {
 		trusted, err := s.Trusted()
-		if err == nil {
+		if err != nil {
+			return err
+		}
+		history, err := delta.ReadHistory(ctx, u.store.Store, cluster, delta.HistoryOptions{Trusted: trusted, Now: time.Now()})
+		if err != nil {
+			return err
+		}
+		s.inLoop(func() {
+			own = s.ownLog(func(index uint64) (p delta.Point, ok bool) {
+				s.inLoop(func() { p, ok = s.log.point(index) })
+				return p, ok
+			})
+			own.Timeline = s.timelineIn(history)
+		})
+		if own.Timeline != "" {
 			head, err = delta.FindHead(ctx, u.store.Store, cluster, trusted, own)
 		}
 		return err
 	}, func() {
 		found := head.Found && s.log.continues(head.After)
-		if u.at = begin; found {
+		if u.at, u.timeline = begin, own.Timeline; found {
 			u.at = s.log.positionAt(head.After.Index)
 		}
 		if found && !head.NeedSnapshot {
@@ -144,7 +158,7 @@ func (s *session) upload(u *uploader) {
 		return
 	}
 	begin := time.Now()
-	p, err := s.sealNext(*from, u.err == nil)
+	p, err := s.sealNext(u, *from)
 	if errors.Is(err, unlock.ErrCannotDecrypt) {
 		if s.keys.loading {
 			return
@@ -159,8 +173,13 @@ func (s *session) upload(u *uploader) {
 		s.setError(u, err)
 		return
 	}
+	timeline := u.timeline
 	u.next = begin.Add(s.Every)
-	s.put(u, p.name, p.data, func() { u.moveTo(p.end) })
+	s.put(u, p.name, p.data, func() {
+		if u.timeline == timeline {
+			u.moveTo(p.end)
+		}
+	})
 }
 
 func (s *session) put(u *uploader, name delta.Name, data []byte, done func()) {

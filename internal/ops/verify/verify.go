@@ -57,7 +57,7 @@ func Snapshot(ctx context.Context, h *host.Host, o Options, ref string, of host.
 	if v.store, err = h.Store(); err != nil {
 		return nil, err
 	}
-	found, err := h.FindSnapshot(ctx, v.store, ref, of)
+	found, err := h.FindSnapshot(ctx, v.store, ref, of, at)
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +104,7 @@ func (v *verifier) verifyShipped(ctx context.Context, ref string, at delta.Point
 		r.Deltas, r.err = delta.Check(ctx, v.store, l.Manifest, v.trusted)
 	case t.Latest:
 		var shipped bool
-		if shipped, r.err = delta.Exists(ctx, v.store, l.Name.Cluster()); shipped {
+		if shipped, r.err = delta.Exists(ctx, v.store, delta.LogOf(l.Manifest)); shipped {
 			r.err = v.checkReplay(ctx, &r, t)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/store/pitr"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
@@ -26,16 +27,16 @@ func ShowSource(ctx context.Context, s *terminal.Streams, h *host.Host, source h
 	if source.Key, err = h.UnlockKey(ctx); err != nil {
 		return err
 	}
-	found, err := h.LoadSnapshot(ctx, source.SnapshotRef)
+	reader, cluster, err := h.HistoryReader(ctx, source.SnapshotRef)
 	if err != nil {
 		return err
 	}
-	return found.Reader.Walk(ctx, pitr.History{
-		Latest: found.Manifest, From: from, To: to,
-		Warn: func(text string) { fmt.Fprintln(s.Err, text) },
-		Read: func(log *raftlog.Log, from uint64) error {
+	return reader.Walk(ctx, pitr.History{
+		Cluster: cluster, Timeline: source.Latest.Timeline, From: from, To: to,
+		Warn: func(text string) { fmt.Fprintln(s.Err, sanitize.Text(text)) },
+		Read: func(log *raftlog.Log, _ string, from, to uint64) error {
 			rest := *f
-			rest.From = max(f.From, from)
+			rest.From, rest.To = max(f.From, from), to
 			return Show(ctx, s, log, &rest, form)
 		},
 	})

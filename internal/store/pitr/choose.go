@@ -27,10 +27,10 @@ func (e shortChain) Unwrap() error { return e.error }
 
 // Target says what to open.
 type Target struct {
-	// Snapshot was named, or is the latest. One that was named stands alone unless
-	// At is given.
+	// Snapshot was named, or is the latest of the timeline that has At; see delta.FindPoint.
+	// One that was named stands alone unless At is given.
 	Snapshot *snapshot.Manifest
-	// Latest means the cluster's whole history: the last shipped entry, or At from
+	// Latest means the snapshot's whole timeline: the last shipped entry, or At from
 	// the nearest snapshot before it.
 	Latest bool
 	At     delta.PointInTime
@@ -43,22 +43,47 @@ type Target struct {
 // raftlog.Open and delta.Resolve.
 func (r *Reader) Open(ctx context.Context, t Target) (*Opened, error) {
 	o, err := r.openNearest(ctx, t)
+	if err == nil && t.Latest && !t.At.IsZero() {
+		r.noteOldBreaks(ctx, o)
+	}
 	if err != nil || !t.Directory || !t.Latest || o.Replayed == nil {
 		return o, err
 	}
 	return r.preferManager(ctx, o)
 }
 
+// noteOldBreaks warns if snapshots from before timelines existed are of several histories. It is
+// only advice, so it ignores manifests that do not load.
+func (r *Reader) noteOldBreaks(ctx context.Context, o *Opened) {
+	if o.Manifest.Committed != nil || o.Manifest.Timeline != nil {
+		return
+	}
+	names, _ := snapshot.List(ctx, r.Store, o.Manifest.Name.Cluster()+"/")
+	var manifests []*snapshot.Manifest
+	for _, l := range snapshot.LoadAll(ctx, r.Store, names, r.Trusted) {
+		if l.Err == nil && l.Manifest.Timeline == nil {
+			manifests = append(manifests, l.Manifest)
+		}
+	}
+	breaks := snapshot.Chain(manifests)
+	if i := slices.IndexFunc(breaks, snapshot.Break.Grave); i >= 0 {
+		o.Notes = append(o.Notes, fmt.Sprintf("an older swarmdr has stored several histories without their timelines, so this may be the wrong one: %s does not continue %s",
+			breaks[i].Names[1], breaks[i].Names[0]))
+	}
+}
+
 func (r *Reader) openNearest(ctx context.Context, t Target) (*Opened, error) {
 	if !t.Latest && (t.At.IsZero() || !beginsBefore(t.Snapshot, t.At)) {
 		return r.fetch(ctx, t.Snapshot, t.At)
 	}
-	shipped, err := delta.Exists(ctx, r.Store, t.Snapshot.Name.Cluster())
+	shipped, err := delta.Exists(ctx, r.Store, delta.LogOf(t.Snapshot))
 	switch {
 	case err != nil:
 		return nil, err
-	case !shipped:
+	case !shipped && (!t.Latest || t.At.IsZero() || endsBefore(t.Snapshot, t.At)):
 		return r.fetch(ctx, t.Snapshot, t.At)
+	case !shipped:
+		return r.openInLog(ctx, t)
 	case t.At.IsZero():
 		return r.openEnd(ctx, t.Snapshot)
 	case !t.Latest || endsBefore(t.Snapshot, t.At):
@@ -85,7 +110,7 @@ func (r *Reader) openEnd(ctx context.Context, latest *snapshot.Manifest) (*Opene
 	if err != nil || o.chain == nil {
 		return o, err
 	}
-	heads, err := r.basesBefore(ctx, latest.Name.Cluster(), delta.PointInTime{Time: time.Now()})
+	heads, err := r.basesBefore(ctx, latest, delta.PointInTime{Time: time.Now()})
 	if err != nil {
 		return nil, errors.Join(err, o.Close())
 	}
@@ -122,7 +147,7 @@ func (r *Reader) openAt(ctx context.Context, base *snapshot.Manifest, t Target) 
 // openEarlier opens a moment before the latest snapshot. If no deltas lead there,
 // the log in that snapshot may still hold it.
 func (r *Reader) openEarlier(ctx context.Context, t Target) (*Opened, error) {
-	bases, err := r.basesBefore(ctx, t.Snapshot.Name.Cluster(), t.At)
+	bases, err := r.basesBefore(ctx, t.Snapshot, t.At)
 	if err != nil {
 		return nil, err
 	}
@@ -134,7 +159,7 @@ func (r *Reader) openEarlier(ctx context.Context, t Target) (*Opened, error) {
 		}
 		first = cmp.Or(first, err)
 	}
-	o, err := r.fetch(ctx, t.Snapshot, t.At)
+	o, err := r.openInLog(ctx, t)
 	if err != nil {
 		return nil, cmp.Or(first, err)
 	}
@@ -144,24 +169,47 @@ func (r *Reader) openEarlier(ctx context.Context, t Target) (*Opened, error) {
 		return nil, errors.Join(cmp.Or(first, err), o.Close())
 	}
 	if first != nil {
-		o.Notes = append(o.Notes, fmt.Sprintf("the log in %s is read, in which removals have no time, because no deltas lead there: %v", t.Snapshot.Name, first))
+		o.Notes = append(o.Notes, fmt.Sprintf("the log in %s is read, in which removals have no time, because no deltas lead there: %v", o.Manifest.Name, first))
 	}
 	return o, nil
 }
 
-// basesBefore returns each manager's last good snapshot before a moment, the
-// newest first. If there is none, one that was being taken will do.
-func (r *Reader) basesBefore(ctx context.Context, cluster string, at delta.PointInTime) ([]*snapshot.Manifest, error) {
-	bases, err := r.newestThat(ctx, cluster, endsBefore, at)
+// openInLog opens a snapshot whose own log may have the point: the latest one, or else the first
+// one after the point.
+func (r *Reader) openInLog(ctx context.Context, t Target) (*Opened, error) {
+	o, err := r.fetch(ctx, t.Snapshot, t.At)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := o.stateAtPoint(); !errors.Is(err, raftlog.ErrNotInLog) {
+		return o, nil // the caller meets any other error again
+	}
+	h, err := delta.ReadHistory(ctx, r.Store, t.Snapshot.Name.Cluster(), delta.HistoryOptions{Trusted: r.Trusted, Period: delta.AllTime})
+	if err != nil {
+		return nil, errors.Join(err, o.Close())
+	}
+	if timeline := h.Get(t.Snapshot.TimelineID()); timeline != nil {
+		if i := slices.IndexFunc(timeline.Snapshots, func(m *snapshot.Manifest) bool { return !beginsBefore(m, t.At) }); i >= 0 && timeline.Snapshots[i].Name != t.Snapshot.Name {
+			o.Close()
+			return r.fetch(ctx, timeline.Snapshots[i], t.At)
+		}
+	}
+	return o, nil
+}
+
+// basesBefore returns each manager's last good snapshot before a moment, in the timeline of
+// like, the newest first. If there is none, one that was being taken will do.
+func (r *Reader) basesBefore(ctx context.Context, like *snapshot.Manifest, at delta.PointInTime) ([]*snapshot.Manifest, error) {
+	bases, err := r.newestThat(ctx, like, endsBefore, at)
 	if err != nil || len(bases) > 0 {
 		return bases, err
 	}
-	return r.newestThat(ctx, cluster, beginsBefore, at)
+	return r.newestThat(ctx, like, beginsBefore, at)
 }
 
-func (r *Reader) newestThat(ctx context.Context, cluster string, fits func(*snapshot.Manifest, delta.PointInTime) bool, at delta.PointInTime) ([]*snapshot.Manifest, error) {
-	newest, err := snapshot.NewestOfEach(ctx, r.Store, cluster+"/", snapshot.NewestOptions{
-		Trusted: r.Trusted, Now: at.Time, Fits: func(m *snapshot.Manifest) bool { return fits(m, at) },
+func (r *Reader) newestThat(ctx context.Context, like *snapshot.Manifest, fits func(*snapshot.Manifest, delta.PointInTime) bool, at delta.PointInTime) ([]*snapshot.Manifest, error) {
+	newest, err := snapshot.NewestOfEach(ctx, r.Store, like.Name.Cluster()+"/", snapshot.NewestOptions{
+		Trusted: r.Trusted, Now: at.Time, Fits: func(m *snapshot.Manifest) bool { return m.TimelineID() == like.TimelineID() && fits(m, at) },
 	})
 	var bases []*snapshot.Manifest
 	for _, n := range newest {

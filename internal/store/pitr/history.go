@@ -14,92 +14,139 @@ import (
 
 // History is a stretch of a cluster's past, and who reads it.
 type History struct {
-	Latest *snapshot.Manifest
-	// From is where to begin, zero for the latest snapshot. To is where to end.
+	// Cluster is read in all its timelines, or in the one with the ID Timeline and its ancestors.
+	Cluster, Timeline string
+	// From is where to begin. To is where to end, zero for the end of the log.
 	From, To delta.PointInTime
 	// Read gets each chain, oldest first. Entries before the index from were in
-	// the chain before.
-	Read func(log *raftlog.Log, from uint64) error
+	// the chain before, and those after to, unless that is 0, are of another timeline.
+	// timeline is empty if the store has only one.
+	Read func(log *raftlog.Log, timeline string, from, to uint64) error
 	// Warn gets the gaps, and at once how long a long read takes.
 	Warn func(text string)
 }
 
-// Walk reads a history. Where a chain ends, it continues with the next snapshot.
-// Errors are those of Read and of the store, and those of Open for the latest
-// snapshot.
+// Walk reads a history, timeline by timeline. Where a chain ends, it continues with the next
+// snapshot. Errors are those of Read, of the store and of delta.History.Choose, and those of Open
+// for the newest snapshot of the last timeline.
 func (r *Reader) Walk(ctx context.Context, h History) error {
-	cluster := h.Latest.Name.Cluster()
-	spans, err := delta.Spans(ctx, r.Store, cluster)
+	all, err := delta.ReadHistory(ctx, r.Store, h.Cluster, delta.HistoryOptions{Trusted: r.Trusted, Period: delta.AllTime})
 	if err != nil {
 		return err
 	}
-	names := []snapshot.Name{h.Latest.Name}
-	if len(spans) > 0 && !h.From.IsZero() {
-		if text := estimate(spans, h.From, h.To); text != "" {
-			h.Warn(text)
-		}
-		if names, err = r.snapshotsFrom(ctx, cluster, h.From); err != nil {
-			return err
-		}
+	parts, err := h.parts(all)
+	if err != nil {
+		return err
 	}
-	w := &walk{Reader: r, History: h}
-	for _, name := range names {
-		if w.done {
-			break
+	for i, w := range parts {
+		if w.Reader = r; len(all.Timelines) > 1 {
+			w.label = w.timeline.ID
+			h.Warn("timeline " + w.timeline.String())
 		}
-		if err := w.visit(ctx, name); err != nil {
+		w.required = i == len(parts)-1
+		if err := w.run(ctx); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// snapshotsFrom returns the last snapshot before a moment and all later ones, by
-// time.
-func (r *Reader) snapshotsFrom(ctx context.Context, cluster string, from delta.PointInTime) ([]snapshot.Name, error) {
+// parts returns a walk for each timeline that has entries in the range, in order. Each leaves out
+// the entries that its parent shows.
+func (h History) parts(all *delta.History) (parts []*walk, err error) {
+	limits := map[string]uint64{} // the last index that counts, by timeline
+	if h.Timeline != "" {
+		t, err := all.Choose(h.Timeline, delta.PointInTime{})
+		if err != nil {
+			return nil, err
+		}
+		for limit := t.Last; t != nil && limits[t.ID] == 0 && limit > 0; t = all.Get(t.Parent) {
+			limits[t.ID], limit = limit, min(limit, t.ForkIndex)
+		}
+	}
+	for _, t := range all.Timelines {
+		w := &walk{History: h, timeline: t}
+		if parent := all.Get(t.Parent); parent != nil {
+			w.first = min(t.ForkIndex, parent.Last) + 1
+		}
+		if limit := limits[t.ID]; h.Timeline != "" && t.ID != h.Timeline && (h.To.Index == 0 || limit < h.To.Index) {
+			w.To.Index = limit
+		}
+		outside := h.From.Index > t.Last || h.From.Time.After(t.Until) || h.To.Precedes(w.first, t.Started)
+		if (h.Timeline == "" || limits[t.ID] > 0) && (!outside || len(all.Timelines) == 1) {
+			parts = append(parts, w)
+		}
+	}
+	if len(all.Timelines) == 0 {
+		return nil, fmt.Errorf("no good snapshot of cluster %s: %w", h.Cluster, snapshot.ErrNotExist)
+	}
+	return parts, nil
+}
+
+func (w *walk) run(ctx context.Context) error {
+	newest := w.timeline.Newest()
+	spans, err := delta.Spans(ctx, w.Store, delta.LogOf(newest))
+	if err != nil {
+		return err
+	}
+	snapshots := []*snapshot.Manifest{newest}
+	if len(spans) > 0 {
+		if text := estimate(spans, w.From, w.To); text != "" {
+			w.Warn(text)
+		}
+		snapshots = snapshotsFrom(w.timeline.Snapshots, w.From)
+	}
+	for _, m := range snapshots {
+		if w.done {
+			break
+		}
+		if err := w.visit(ctx, m); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// snapshotsFrom returns the last snapshot before a point and all later ones.
+func snapshotsFrom(all []*snapshot.Manifest, from delta.PointInTime) []*snapshot.Manifest {
 	if from.Index > 1 {
 		from.Index--
 	}
-	bases, err := r.basesBefore(ctx, cluster, from)
-	if err != nil {
-		return nil, err
+	for _, before := range []func(*snapshot.Manifest, delta.PointInTime) bool{endsBefore, beginsBefore} {
+		for i, m := range slices.Backward(all) {
+			if before(m, from) {
+				return all[i:]
+			}
+		}
 	}
-	names, err := snapshot.List(ctx, r.Store, cluster+"/")
-	slices.SortStableFunc(names, func(a, b snapshot.Name) int { return a.Time().Compare(b.Time()) })
-	if len(bases) > 0 {
-		names = names[max(0, slices.Index(names, bases[0].Name)):]
-	}
-	return names, err
+	return all
 }
 
-// walk is a Walk under way.
+// walk is the part of a Walk in one timeline.
 type walk struct {
 	*Reader
 	History
-	last    delta.Point // the last entry so far
-	time    time.Time   // when it was written
-	done    bool
-	skipped bool // the snapshot before did not open
+	timeline *delta.Timeline
+	label    string      // for Read
+	first    uint64      // the first index that its parent does not show
+	required bool        // its newest snapshot must open
+	last     delta.Point // the last entry so far
+	time     time.Time   // when it was written
+	done     bool
+	skipped  bool // the snapshot before did not open
 }
 
 // visit reads the chain of a snapshot, unless the chains before have all of it.
-func (w *walk) visit(ctx context.Context, name snapshot.Name) error {
-	if name.Time().Before(w.time) {
+func (w *walk) visit(ctx context.Context, m *snapshot.Manifest) error {
+	if m.Created.Before(w.time) || m.Contents.Index == w.last.Index && m.Contents.Term == w.last.Term {
 		return nil
 	}
-	m, _, err := snapshot.Load(ctx, w.Store, name, w.Trusted)
-	var o *Opened
-	if err == nil {
-		if m.Contents.Index == w.last.Index && m.Contents.Term == w.last.Term {
-			return nil
-		}
-		o, err = w.follow(ctx, m, w.To)
-	}
+	o, err := w.follow(ctx, m, w.To)
 	if err == nil {
 		w.skipped = false
 		return errors.Join(w.readChain(o), o.Close())
 	}
-	if name == w.Latest.Name || errors.Is(err, snapshot.ErrStore) && !errors.Is(err, snapshot.ErrNotExist) {
+	if w.required && m == w.timeline.Newest() || errors.Is(err, snapshot.ErrStore) && !errors.Is(err, snapshot.ErrNotExist) {
 		return err
 	}
 	if !w.skipped {
@@ -117,7 +164,7 @@ func (w *walk) readChain(o *Opened) error {
 	if err != nil {
 		return err
 	}
-	if err := w.Read(o.Log, from); err != nil {
+	if err := w.Read(o.Log, w.label, max(from, w.first), w.To.Index); err != nil {
 		return err
 	}
 	for _, text := range o.Warnings() {

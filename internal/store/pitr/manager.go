@@ -34,7 +34,7 @@ func (r *Reader) preferManager(ctx context.Context, o *Opened) (*Opened, error) 
 		return o, nil
 	}
 	end := delta.PointInTime{Index: state.Index}
-	bases, err := r.basesBefore(ctx, o.Manifest.Name.Cluster(), end)
+	bases, err := r.basesBefore(ctx, o.Manifest, end)
 	if err != nil {
 		return nil, errors.Join(err, o.Close())
 	}

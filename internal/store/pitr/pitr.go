@@ -123,6 +123,9 @@ func (r *Reader) extend(ctx context.Context, o *Opened) error {
 		return err
 	}
 	o.chain, o.Break, o.Log = c, c.Break, o.own
+	if c.Ambiguous {
+		o.Notes = append(o.Notes, fmt.Sprintf("an older swarmdr has shipped several histories after %s without their timelines: this one may be the wrong one", o.Manifest.Name))
+	}
 	if c.Len() == 0 {
 		return nil
 	}
@@ -134,7 +137,7 @@ func (r *Reader) extend(ctx context.Context, o *Opened) error {
 
 func (r *Reader) resolveOptions(o *Opened) (options delta.ResolveOptions, err error) {
 	options = delta.ResolveOptions{
-		Base: delta.Base{Cluster: o.Manifest.Name.Cluster(), Time: o.Manifest.Created},
+		Base: delta.Base{Cluster: o.Manifest.Name.Cluster(), Timeline: o.Manifest.TimelineID(), Time: o.Manifest.Created},
 		To:   o.at, With: r.Identities, Trusted: r.Trusted, ScratchDir: r.ScratchDir,
 	}
 	if err := o.openOwnLog(); err != nil {

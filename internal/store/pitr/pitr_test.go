@@ -179,8 +179,8 @@ func TestGap(t *testing.T) {
 
 	next, warnings := uint64(1), ""
 	require.NoError(t, r.reader.Walk(t.Context(), pitr.History{
-		Latest: r.latest, From: begin, Warn: func(text string) { warnings += text },
-		Read: func(log *raftlog.Log, from uint64) error {
+		Cluster: r.latest.Name.Cluster(), From: begin, Warn: func(text string) { warnings += text },
+		Read: func(log *raftlog.Log, _ string, from, _ uint64) error {
 			for e, err := range log.Entries(from) {
 				if err != nil || e.Index != next {
 					t.Fatalf("entry %d, %v; want %d", e.Index, err, next)

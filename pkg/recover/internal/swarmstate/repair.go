@@ -3,7 +3,9 @@ package swarmstate
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 
@@ -11,6 +13,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // Repairs are changes to a state before the engine first sees it. They always remove swarmdr's
@@ -29,6 +32,8 @@ type Repairs struct {
 	// retries without a pause until it has loaded its log (swarmkit ca/renewer.go).
 	Rekey   string
 	Relabel Relabel
+	// Timeline, if it has an ID, begins with the repairs. They complete its ForkIndex and Recovery.
+	Timeline snapshot.Timeline
 }
 
 // Relabel gives a node the labels and the availability of the node From, or those of a new node
@@ -59,6 +64,9 @@ func (r Repairs) Actions(st *raftlog.State, index uint64) ([]raftlog.Action, err
 		}
 	}
 	objects, holds := st.OfKind(raftlog.KindNode), newHolds(r.Guards)
+	if r.Timeline.ID != "" {
+		objects, r.Timeline.ForkIndex = append(objects, st.OfKind(raftlog.KindCluster)...), st.Index
+	}
 	if len(r.Guards) > 0 {
 		objects = append(objects, st.OfKind(raftlog.KindService)...)
 	}
@@ -70,7 +78,7 @@ func (r Repairs) Actions(st *raftlog.State, index uint64) ([]raftlog.Action, err
 		return nil, err
 	}
 	for _, o := range objects {
-		changed, err := o.Edit(index, func(value api.StoreObject) { r.edit(value, holds, from) })
+		changed, err := o.Edit(max(index, o.Version()), func(value api.StoreObject) { r.edit(value, holds, from) })
 		if err != nil {
 			return nil, err
 		}
@@ -94,6 +102,12 @@ func (r Repairs) edit(value api.StoreObject, holds holds, labelsFrom *api.Node) 
 			relabel(v, cmp.Or(labelsFrom, &api.Node{}))
 		}
 		holds.node(v)
+	case *api.Cluster:
+		before, _ := snapshot.RecoveryOf(v)
+		r.Timeline.Recovery = before.ID
+		label, _ := json.Marshal(r.Timeline) // it has only strings, numbers and times
+		v.Spec.Annotations.Labels = maps.Collect(maps.All(v.Spec.Annotations.Labels))
+		v.Spec.Annotations.Labels[snapshot.TimelineLabel] = string(label)
 	case *api.Service:
 		holds.service(v)
 	case *api.Task:

@@ -1,0 +1,171 @@
+package delta
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+var (
+	// ErrSeveralTimelines is returned if a point in time, or the latest, can mean several
+	// timelines. The message lists them.
+	ErrSeveralTimelines = errors.New("several timelines match")
+	// ErrNoTimeline is returned for a timeline that the store lacks, or that had not begun yet.
+	ErrNoTimeline = errors.New("no such timeline")
+)
+
+// String describes the timeline in a line.
+func (t *Timeline) String() string {
+	end := fmt.Sprintf("last write at %s, index %d", t.Until.UTC().Format(time.RFC3339), t.Last)
+	if host := t.Newest().Hostname; host != "" {
+		end += ", backed up on " + host
+	}
+	if t.ID == snapshot.InitialTimeline {
+		return t.ID + " (" + end + ")"
+	}
+	return fmt.Sprintf("%s (left %s after index %d at %s, cause %s; %s)",
+		t.ID, cmp.Or(t.Parent, "its parent"), t.ForkIndex, t.Started.UTC().Format(time.RFC3339), cmp.Or(t.Cause, "unknown"), end)
+}
+
+// Get returns nil if the history has no timeline with that ID.
+func (h *History) Get(id string) *Timeline {
+	if i := slices.IndexFunc(h.Timelines, func(t *Timeline) bool { return t.ID == id }); i >= 0 {
+		return h.Timelines[i]
+	}
+	return nil
+}
+
+func (h *History) filter(keep func(*Timeline) bool) []*Timeline {
+	return slices.DeleteFunc(slices.Clone(h.Timelines), func(t *Timeline) bool { return !keep(t) })
+}
+
+// Unended returns the timelines that may still be live. A timeline has ended if it has no write
+// since another one began, or since the breaks were accepted for another one, or in the last
+// RivalPeriod of another one.
+func (h *History) Unended() []*Timeline {
+	rest := h.filter(func(t *Timeline) bool {
+		newer := h.Timelines[slices.Index(h.Timelines, t)+1:]
+		return !slices.ContainsFunc(newer, func(other *Timeline) bool { return !t.Until.After(other.Follows) })
+	})
+	if len(rest) == 0 {
+		return nil
+	}
+	chosen := slices.MaxFunc(rest, func(a, b *Timeline) int { return a.accepted.Compare(b.accepted) })
+	end := slices.MaxFunc(rest, byUntil).Until
+	return slices.DeleteFunc(rest, func(t *Timeline) bool {
+		return t != chosen && t.Until.Before(chosen.accepted) || end.Sub(t.Until) > RivalPeriod
+	})
+}
+
+func byUntil(a, b *Timeline) int { return a.Until.Compare(b.Until) }
+
+// Latest returns the timeline that a recovery uses by default, or nil if there is none.
+//
+// Of several that have not ended, the one that existed first counts if it also has the last
+// write: the others were copies, such as a rehearsal. Otherwise the error is ErrSeveralTimelines,
+// because a copy that outlives the swarm looks the same as a recovery after a split brain.
+func (h *History) Latest() (*Timeline, error) {
+	live := h.Unended()
+	if len(live) == 0 {
+		return nil, nil
+	}
+	senior := live[0]
+	for _, t := range live {
+		if t.Original && t.Parent == senior.ID {
+			senior = t
+		}
+	}
+	for _, t := range live {
+		// Each clock alone can mislead: those of the managers differ, and an upload can be late.
+		if t != senior && (!senior.Until.After(t.Until) || senior.modified.Before(t.modified)) {
+			return nil, several("the latest", live)
+		}
+	}
+	return senior, nil
+}
+
+// Choose returns the timeline that has a point in time. With an ID, it is that timeline, or for
+// an index before its fork, the ancestor. Otherwise a time means the timeline that was live then.
+// It returns nil for an empty history. Errors are ErrSeveralTimelines and ErrNoTimeline.
+func (h *History) Choose(id string, at PointInTime) (*Timeline, error) {
+	var matches []*Timeline
+	switch {
+	case id != "":
+		return h.named(id, at)
+	case at.Index != 0:
+		matches = h.filter(func(t *Timeline) bool { return t.ForkIndex < at.Index && at.Index <= t.Last })
+	case !at.Time.IsZero():
+		matches = h.liveAt(at.Time)
+	}
+	switch len(matches) {
+	case 0:
+		latest, err := h.Latest()
+		return h.ancestorWith(latest, at), err
+	case 1:
+		return matches[0], nil
+	}
+	return nil, several(at.String(), matches)
+}
+
+func (h *History) named(id string, at PointInTime) (*Timeline, error) {
+	t := h.Get(id)
+	switch {
+	case t == nil:
+		return nil, fmt.Errorf("%q: %w; the store has %s", id, ErrNoTimeline, cmp.Or(describe(h.Timelines), "none"))
+	case !at.Time.IsZero() && at.Time.Before(t.Started) && !h.hasUnstoredPast(t, at.Time):
+		return nil, fmt.Errorf("%w at %s: it began later: %s", ErrNoTimeline, at, t)
+	}
+	return h.ancestorWith(t, at), nil
+}
+
+// ancestorWith goes back while the parent has the index too.
+func (h *History) ancestorWith(t *Timeline, at PointInTime) *Timeline {
+	for range h.Timelines { // forged manifests could form a cycle
+		if t == nil || at.Index == 0 || at.Index > t.ForkIndex {
+			break
+		}
+		if parent := h.Get(t.Parent); parent != nil && at.Index <= parent.Last {
+			t = parent
+		}
+	}
+	return t
+}
+
+// liveAt returns none for a time after the last write of all timelines.
+func (h *History) liveAt(at time.Time) []*Timeline {
+	live := h.filter(func(t *Timeline) bool { return !at.Before(t.Started) && !at.After(t.Until) })
+	next := h.filter(func(t *Timeline) bool { return at.Before(t.Started) })
+	if len(live) > 0 || len(next) == 0 {
+		return live
+	}
+	before := h.filter(func(t *Timeline) bool { return at.After(t.Until) })
+	if len(before) == 0 || h.hasUnstoredPast(next[0], at) {
+		return next[:1]
+	}
+	// The swarm was quiet or down.
+	return []*Timeline{slices.MaxFunc(before, byUntil)}
+}
+
+// hasUnstoredPast reports whether only the snapshots of t can have a time before its start: it
+// has kept entries of its parent that the parent never stored.
+func (h *History) hasUnstoredPast(t *Timeline, at time.Time) bool {
+	parent := h.Get(t.Parent)
+	return parent == nil || t.ForkIndex > parent.Last && at.After(parent.Until)
+}
+
+func several(what string, all []*Timeline) error {
+	return fmt.Errorf("%w %s: %s", ErrSeveralTimelines, what, describe(all))
+}
+
+func describe(all []*Timeline) string {
+	var lines []string
+	for _, t := range all {
+		lines = append(lines, t.String())
+	}
+	return strings.Join(lines, " and ")
+}

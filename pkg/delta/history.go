@@ -1,0 +1,264 @@
+package delta
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+// Timeline is what a store has of one timeline.
+type Timeline struct {
+	snapshot.Timeline
+	// Last is its highest index, and Until the time of its last write.
+	Last  uint64    `json:"last_index"`
+	Until time.Time `json:"until"`
+	// Snapshots are the good ones that were read, oldest first. There is at least one.
+	Snapshots []*snapshot.Manifest `json:"-"`
+
+	deltas   []Stored  // those after the newest snapshot, sorted byFirst
+	ends     []witness // the newest entries whose digests are known
+	modified time.Time // when the store got its newest object, by the store's clock
+	accepted time.Time // when an operator last accepted the breaks for it
+}
+
+// Newest returns the newest snapshot.
+func (t *Timeline) Newest() *snapshot.Manifest { return t.Snapshots[len(t.Snapshots)-1] }
+
+// Reach returns the last index that a recovery from the newest snapshot reaches. See [Reach].
+func (t *Timeline) Reach() uint64 { return Reach(t.Newest(), t.deltas) }
+
+// History is the timelines of one cluster in one store, in the order in which they began.
+// Its methods may be called concurrently.
+type History struct {
+	Timelines []*Timeline
+
+	store   snapshot.Store
+	cluster string
+}
+
+// HistoryOptions say how much ReadHistory reads. All fields are optional.
+type HistoryOptions struct {
+	Trusted []string
+	// Now excludes snapshots from the future.
+	Now time.Time
+	// Period is how long before the newest snapshot the manifests are read. The newest good one
+	// of each manager is always read.
+	Period time.Duration
+	// Known are manifests that count even if the store lacks them.
+	Known []*snapshot.Manifest
+	// Cache keeps manifests from one call to the next. Calls that share it must not overlap,
+	// and must trust the same signers.
+	Cache map[snapshot.Name]*snapshot.Manifest
+}
+
+const (
+	// RivalPeriod is how long a timeline must continue alone until one that was live at the
+	// same time no longer counts for [History.Latest].
+	RivalPeriod = 7 * 24 * time.Hour
+	// AllTime is the HistoryOptions.Period that reads every manifest.
+	AllTime time.Duration = 1<<63 - 1
+)
+
+// ReadHistory reads the manifests of a cluster, and the end of each timeline's shipped log. It
+// needs no identity. A nil store is an empty one. Errors are those of the store and of Trusted,
+// and snapshot.ErrNewerFormat.
+func ReadHistory(ctx context.Context, s snapshot.Store, cluster string, o HistoryOptions) (*History, error) {
+	h := &History{store: s, cluster: cluster}
+	var entries []snapshot.Entry
+	var manifests []*snapshot.Manifest
+	var err error
+	if s != nil {
+		if entries, err = snapshot.Entries(ctx, s, cluster+"/"); err != nil {
+			return nil, err
+		}
+		if manifests, err = o.readManifests(ctx, s, entries); err != nil {
+			return nil, err
+		}
+	}
+	for _, m := range o.Known {
+		if m.Name.Cluster() == cluster && !slices.ContainsFunc(manifests, func(other *snapshot.Manifest) bool { return other.Name == m.Name }) {
+			manifests = append(manifests, m)
+		}
+	}
+	h.Timelines = groupByTimeline(manifests)
+	for _, t := range h.Timelines {
+		t.addSnapshots(entries)
+		if s != nil {
+			if err := t.addDeltas(ctx, s, o.Trusted); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return h, h.readAcceptance(ctx)
+}
+
+func (o HistoryOptions) readManifests(ctx context.Context, s snapshot.Store, entries []snapshot.Entry) (all []*snapshot.Manifest, err error) {
+	entries = slices.DeleteFunc(slices.Clone(entries), func(e snapshot.Entry) bool {
+		return !e.Manifest || !e.Archive || e.Bad || !o.Now.IsZero() && e.Name.Time().After(o.Now.Add(maxClockSkew))
+	})
+	slices.SortStableFunc(entries, func(a, b snapshot.Entry) int { return b.Name.Time().Compare(a.Name.Time()) })
+	// Each round reads the snapshots that are wanted given the good ones so far, so that forged
+	// ones do not hide them.
+	var newest time.Time
+	for found, quota := map[string]bool{}, 1; ; quota = min(4*quota, maxRequests) {
+		var wanted []snapshot.Entry
+		asked := map[string]int{}
+		entries = slices.DeleteFunc(entries, func(e snapshot.Entry) bool {
+			node := e.Name.Node()
+			take := !found[node] && asked[node] < quota || !newest.IsZero() && newest.Sub(e.Name.Time()) < o.Period
+			if take {
+				wanted, asked[node] = append(wanted, e), asked[node]+1
+			}
+			return take
+		})
+		if len(wanted) == 0 {
+			return all, nil
+		}
+		good, err := o.load(ctx, s, wanted)
+		if err != nil {
+			return nil, err
+		}
+		for _, m := range good {
+			all, found[m.Name.Node()], newest = append(all, m), true, later(newest, m.Name.Time())
+		}
+	}
+}
+
+// load leaves out the snapshots that are not good.
+func (o HistoryOptions) load(ctx context.Context, s snapshot.Store, entries []snapshot.Entry) (good []*snapshot.Manifest, err error) {
+	cache := o.Cache
+	if cache == nil {
+		cache = map[snapshot.Name]*snapshot.Manifest{}
+	}
+	var names []snapshot.Name
+	for _, e := range entries {
+		if _, known := cache[e.Name]; !known {
+			names = append(names, e.Name)
+		}
+	}
+	for _, l := range snapshot.LoadAll(ctx, s, names, o.Trusted) {
+		if l.Err != nil && !isUnusable(l.Err) {
+			return nil, l.Err
+		}
+		cache[l.Name] = l.Manifest
+	}
+	for _, e := range entries {
+		if m := cache[e.Name]; m != nil && m.SealedSize == e.Size {
+			good = append(good, m)
+		}
+	}
+	return good, nil
+}
+
+// isUnusable reports whether an error means that there is no good snapshot, in a store that works.
+func isUnusable(err error) bool {
+	return slices.ContainsFunc([]error{snapshot.ErrNotExist, snapshot.ErrUntrusted, snapshot.ErrMalformed, snapshot.ErrMismatch},
+		func(target error) bool { return errors.Is(err, target) })
+}
+
+func groupByTimeline(manifests []*snapshot.Manifest) (all []*Timeline) {
+	for _, m := range slices.SortedFunc(slices.Values(manifests), byCreation) {
+		i := slices.IndexFunc(all, func(t *Timeline) bool { return t.ID == m.TimelineID() })
+		if i < 0 {
+			i, all = len(all), append(all, &Timeline{Timeline: *cmp.Or(m.Timeline, &snapshot.Timeline{ID: snapshot.InitialTimeline})})
+		}
+		all[i].Snapshots = append(all[i].Snapshots, m)
+	}
+	slices.SortStableFunc(all, func(a, b *Timeline) int { return a.Follows.Compare(b.Follows) })
+	return all
+}
+
+func byCreation(a, b *snapshot.Manifest) int {
+	return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.Name, b.Name))
+}
+
+func (t *Timeline) addSnapshots(entries []snapshot.Entry) {
+	t.Until = t.Started
+	for i, m := range t.Snapshots {
+		t.Last = max(t.Last, m.Contents.Index)
+		// The time of the backup is no sign of life: a manager without a quorum is backed up too.
+		switch {
+		case m.Committed != nil:
+			t.Until = later(t.Until, m.Committed.Written)
+		case !m.Unmarked || i == 0:
+			t.Until = later(t.Until, m.Created)
+		}
+		// Older snapshots without a digest may be of several histories.
+		if newer := len(t.Snapshots) - 1 - i; newer == 0 || newer == 1 && m.Committed != nil {
+			t.ends = append(t.ends, snapshotWitness(m))
+		}
+	}
+	if i := slices.IndexFunc(entries, func(e snapshot.Entry) bool { return e.Name == t.Newest().Name }); i >= 0 {
+		t.modified = entries[i].Modified
+	}
+}
+
+// addDeltas lists the deltas after the newest snapshot, and reads the header of the last one.
+func (t *Timeline) addDeltas(ctx context.Context, s snapshot.Store, trusted []string) (err error) {
+	base := t.Newest()
+	if t.deltas, err = listAfter(ctx, s, base); err != nil {
+		return err
+	}
+	lastFirst := slices.SortedFunc(slices.Values(t.deltas), func(a, b Stored) int {
+		return cmp.Or(cmp.Compare(b.Leadership, a.Leadership), cmp.Compare(b.Last, a.Last))
+	})
+	for _, d := range lastFirst[:min(len(lastFirst), maxRequests)] {
+		header, err := loadHeader(ctx, s, d.Name, trusted)
+		if errors.Is(err, snapshot.ErrStore) {
+			return err
+		}
+		if err == nil {
+			t.ends = append(t.ends, deltaWitnesses(d.Name, header)...)
+			t.Last, t.Until, t.modified = max(t.Last, d.Last), later(t.Until, d.Until), later(t.modified, d.Modified)
+			break
+		}
+	}
+	return nil
+}
+
+// listAfter lists the deltas that may continue a snapshot, sorted byFirst. It skips the small
+// ones that merged ones lead past.
+func listAfter(ctx context.Context, s snapshot.Store, base *snapshot.Manifest) ([]Stored, error) {
+	log, from := LogOf(base), base.Contents.Commit
+	merged, err := listKind(ctx, s, log, true, from, PointInTime{})
+	if err != nil {
+		return nil, err
+	}
+	slices.SortFunc(merged, byFirst)
+	if reach := Reach(base, merged); reach > base.Contents.Index {
+		from = reach
+	}
+	small, err := listKind(ctx, s, log, false, from, PointInTime{})
+	all := slices.DeleteFunc(append(merged, small...), func(d Stored) bool { return !d.mayFollow(base) })
+	return slices.SortedStableFunc(slices.Values(all), byFirst), err
+}
+
+// readAcceptance reads the keep markers if they can decide between timelines.
+func (h *History) readAcceptance(ctx context.Context) error {
+	if h.store == nil || len(h.Unended()) < 2 {
+		return nil
+	}
+	markers, err := snapshot.Protections(ctx, h.store, h.cluster+"/")
+	if errors.Is(err, snapshot.ErrStore) {
+		return err
+	}
+	for _, t := range h.Timelines {
+		for _, marker := range markers {
+			if marker.AcceptsBreaks && slices.ContainsFunc(t.Snapshots, func(m *snapshot.Manifest) bool { return m.Name == marker.Name }) {
+				t.accepted = later(t.accepted, marker.At)
+			}
+		}
+	}
+	return nil
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
