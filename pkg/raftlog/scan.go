@@ -234,7 +234,8 @@ func (s *scan) addEntry(fr frame) *DamageError {
 		return damage
 	}
 	at := s.spot(fr.offset)
-	if s.reset != nil && e.Index == s.reset.Index+1 {
+	// The oldest segment that is left may begin inside a tail that a later leader replaces.
+	if s.reset != nil && e.Index == s.reset.Index+1 || s.state.Commit < e.Index && e.Index < s.span.first {
 		s.dropAll(at)
 	}
 	s.reset = nil
@@ -262,8 +263,7 @@ func (s *scan) truncate(index uint64, at spot) {
 	}
 }
 
-// dropAll drops the entries before a spot, because the raft snapshot from the
-// leader replaces them.
+// dropAll drops the entries before a spot, because the leader has replaced them all.
 func (s *scan) dropAll(at spot) {
 	s.truncate(s.span.first, at)
 }
