@@ -40,7 +40,8 @@ field by field. A and B each name a state:
   SOURCE@INDEX|TIME    a moment in the log of such a directory or snapshot
 
 B defaults to the end of the log: the one of A where A is SOURCE@INDEX|TIME, else
-that of --dir, --snapshot or this manager.
+that of --dir, --snapshot or this manager. --timeline applies to each state that is
+read from the store.
 
 ` + pointInTimeHelp + `
 
@@ -73,6 +74,7 @@ Secrets are redacted unless asked for; the diff still shows that one changed.
 
 func (o *logDiffOptions) AddFlags(c *cobra.Command) {
 	o.logOptions.AddFlags(c)
+	c.PreRunE = nil // an argument can name the snapshot for --timeline
 	c.Flags().BoolVar(&o.all, "all", false, "also show what a swarm changes by itself")
 	c.Flags().BoolVar(&o.exitCode, "exit-code", false, "exit with 8 if there are differences")
 	c.Flags().StringArrayVar(&o.kinds, "kind", nil, "only objects of this `KIND` (repeatable)")
@@ -106,6 +108,10 @@ func runLogDiff(ctx context.Context, s *terminal.Streams, args []string, o *logD
 	points, err := parsePoints(args)
 	if err != nil {
 		return err
+	}
+	isSnapshot := func(p logview.Point) bool { return p.Source != "" && !isDir(p.Source) }
+	if o.Timeline != "" && o.snapshot == "" && !slices.ContainsFunc(points[:], isSnapshot) {
+		return errTimelineWithoutSnapshot
 	}
 	h, err := o.openHost(s)
 	if err != nil {

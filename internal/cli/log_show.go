@@ -48,7 +48,10 @@ shown again.
 
 Where the log is shipped, --snapshot latest goes on to the last shipped entry, and
 --since or --from go back as far as it is kept. There a removal has the time when the
-shipper saw it. A long search says at once how long it takes.
+shipper saw it. A long search says at once how long it takes. After a
+recovery, the search covers each timeline in turn, and every entry names its timeline.
+Give that as --timeline wherever you use its index. Here, --timeline shows one
+timeline and what led to it.
 ` + exitHelp,
 		Example: `  swarmdr log show
   swarmdr log show --since 2h --kind service --kind node

@@ -82,8 +82,13 @@ type latestOptions struct{ host.Latest }
 
 func (o *latestOptions) AddFlags(c *cobra.Command) {
 	c.Flags().StringVar(&o.Cluster, "cluster", "", "`ID` of the cluster to use (default: the only one in the store, or that of this host)")
-	c.Flags().StringVar(&o.Timeline, "timeline", "", "`ID` of the history to use, from snapshot list (default: the one that was live at that time)")
+	c.Flags().StringVar(&o.Timeline, "timeline", "", "`ID` of the timeline to read from the store, as snapshot list shows it (default: the one that was live at the chosen point)")
 }
+
+var (
+	errTimelineWithoutSnapshot = usagef("--timeline needs --snapshot: a swarm directory has only one history")
+	errTimelineWithAll         = usagef("--timeline takes one snapshot, or latest, not --all")
+)
 
 type identityOptions struct{ host.Identities }
 

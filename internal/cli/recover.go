@@ -103,6 +103,9 @@ func (o *recoverOptions) parse(stdin io.Reader) (how restore.Options, err error)
 	if o.snapshot == "" && o.atText != "" {
 		return how, usagef("--at needs --snapshot; --rewind-to goes back in the log of this manager")
 	}
+	if o.snapshot == "" && o.Timeline != "" {
+		return how, errTimelineWithoutSnapshot
+	}
 	if err := o.parseAt(); err != nil {
 		return how, err
 	}
@@ -149,6 +152,17 @@ func repeatFlags(c, next *cobra.Command) string {
 		b.WriteString(", and the same --unlock-key-command")
 	}
 	return b.String()
+}
+
+// pinFlag makes repeatFlags print a choice that the command has made, unless value is empty.
+func pinFlag(c *cobra.Command, name, value string) {
+	if value == "" {
+		return
+	}
+	if list, ok := c.Flags().Lookup(name).Value.(pflag.SliceValue); ok {
+		must(list.Replace(nil))
+	}
+	must(c.Flags().Set(name, value))
 }
 
 func formatFlag(f *pflag.Flag) string {

@@ -8,6 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // printSnapshot names the snapshot to recover from when no manager is left, and what is
@@ -19,6 +20,9 @@ func printSnapshot(b *strings.Builder, p *recovery.Plan) {
 		return
 	}
 	fmt.Fprintf(b, "  snapshot  %s, %s old, engine %s\n", f.Name, age(f.Created), f.Engine)
+	if f.Timeline != "" && f.Timeline != snapshot.InitialTimeline {
+		fmt.Fprintf(b, "  timeline  %s\n", f.Timeline)
+	}
 	if from := f.TakenFrom; from != nil {
 		fmt.Fprintf(b, "  this host has the %s of %s, and keeps that node ID and its labels; the snapshot is from %s\n", f.RecognizedBy, sanitize.Text(e.Hostname), sanitize.Text(from.Hostname))
 	}

@@ -61,7 +61,7 @@ compare secrets of the same name.
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, args []string) error {
 			return o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
-				return o.run(ctx, s, h, repeatFlags(c, c))
+				return o.run(ctx, s, h, c)
 			})(c, args)
 		},
 	}
@@ -95,8 +95,8 @@ func (o *undeleteOptions) Validate() error {
 	return cmp.Or(o.outputOptions.Validate(), o.parseAt())
 }
 
-// run prints flags in the command that confirms the plan.
-func (o *undeleteOptions) run(ctx context.Context, s *terminal.Streams, h *host.Host, flags string) error {
+// run prints the flags of c in the command that confirms the plan.
+func (o *undeleteOptions) run(ctx context.Context, s *terminal.Streams, h *host.Host, c *cobra.Command) error {
 	source := o.sourceAt(o.at)
 	source.AnySigner = o.anySigner
 	u, err := undo.Undelete(ctx, h, undo.UndeleteOptions{
@@ -109,7 +109,8 @@ func (o *undeleteOptions) run(ctx context.Context, s *terminal.Streams, h *host.
 	if o.json() {
 		return errors.Join(terminal.WriteJSON(s.Out, u), err, u.Refused())
 	}
-	return errors.Join(printUndelete(s.Out, u, o.token != "", flags), err, u.Refused())
+	pinFlag(c, "timeline", u.Timeline) // the printed command has an index
+	return errors.Join(printUndelete(s.Out, u.Undelete, o.token != "", repeatFlags(c, c)), err, u.Refused())
 }
 
 // withUndeleteHint replaces the hint of a recovery, which names `recover plan`.

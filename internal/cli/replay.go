@@ -12,6 +12,8 @@ import (
 const shippedHelp = `
 Where the log is shipped, latest goes on to the last shipped entry, and --at to any
 moment that is kept. A snapshot that you name stands alone, unless --at is given.
+Indexes repeat after a recovery. If a point matches several timelines, they are
+listed, and --timeline chooses one.
 `
 
 // atOptions choose a moment in a snapshot, or in the shipped log.

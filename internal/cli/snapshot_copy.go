@@ -28,6 +28,9 @@ not written again.
 			if all == (len(args) == 1) {
 				return usagef("want the name of one snapshot, or latest, or --all")
 			}
+			if all && o.Timeline != "" {
+				return errTimelineWithAll
+			}
 			return o.catalogRun(s, func(ctx context.Context, cat *catalog.Catalog, args []string) error {
 				results, err := cat.Copy(ctx, args, o.Latest, to)
 				return errors.Join(printCopied(s, results, o.json()), err)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/ops/catalog"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -25,52 +25,66 @@ func newSnapshotListCommand(s *terminal.Streams) *cobra.Command {
 		Use:   "list [PREFIX]",
 		Short: "List the snapshots in a store",
 		Long: `List the complete snapshots in a store whose names begin with PREFIX. Names are
-CLUSTER/NODE/TIME. The host name is from the newest manifest of each node; with --long
-each manifest is read, and its signature is checked.
+CLUSTER/NODE/TIME. --long shows more of each manifest, and fails if one is damaged or
+not trusted.
 
-Where the log is shipped, a second table has a line for each chain of deltas without a
-gap. In JSON, next_chain is the first chain that ends after a snapshot was taken.
+After a recovery or a fork, a second table shows the timelines. Their IDs are what
+--timeline takes. The state is "latest" for the one that a recovery uses by default,
+"ended" for one that a newer one has replaced, and "rival" if two were written at once.
+
+Where the log is shipped, the last table has a line for each chain of deltas without a
+gap. In JSON, each snapshot has timeline_id, timeline_status, and next_chain, which is
+the first chain of its timeline that ends after it was taken.
 ` + exitHelp,
 		Example: "  swarmdr snapshot list --store file:///var/lib/swarmdr/snapshots -o json",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: o.catalogRun(s, func(ctx context.Context, cat *catalog.Catalog, args []string) error {
-			entries, err := cat.Entries(ctx, strings.Join(args, ""))
+			l, err := cat.List(ctx, strings.Join(args, ""))
 			if err != nil {
 				return err
 			}
-			if len(entries) == 0 {
+			if len(l.Entries) == 0 {
 				fmt.Fprintf(s.Err, "no snapshots in %s\n", cat.URL())
 			}
-			shipped, err := cat.Chains(ctx, entries)
-			if err != nil {
-				return err
+			for _, text := range l.Warnings {
+				fmt.Fprintln(s.Err, "warning:", sanitize.Text(text))
 			}
 			if !long {
-				return printEntries(ctx, s, cat, entries, shipped, o.json())
+				return printEntries(s.Out, l, o.json())
 			}
-			manifests, err := cat.Manifests(ctx, entries)
-			return errors.Join(printSnapshots(s, manifests, shipped, o.json()), err)
+			return errors.Join(printSnapshots(s.Out, l, o.json()), l.Unloadable)
 		}),
 	}
 	o.AddFlags(c)
-	c.Flags().BoolVarP(&long, "long", "l", false, "read the manifests too")
+	c.Flags().BoolVarP(&long, "long", "l", false, "show more of each manifest")
 	return c
 }
 
-func printEntries(ctx context.Context, s *terminal.Streams, cat *catalog.Catalog, entries []snapshot.Entry, shipped catalog.Chains, asJSON bool) error {
+func printEntries(w io.Writer, l *catalog.Listing, asJSON bool) error {
 	if asJSON {
 		listed := []listedEntry{}
-		for _, e := range entries {
-			listed = append(listed, listedEntry{e, shipped.After(e.Name)})
+		for _, e := range l.Entries {
+			listed = append(listed, listedEntry{e, historyOf(l, e.Name)})
 		}
-		return terminal.WriteJSON(s.Out, listed)
+		return terminal.WriteJSON(w, listed)
 	}
-	hosts := cat.Hostnames(ctx, entries)
-	t := terminal.NewTable(s.Out, "NAME", "HOST", "AGE", "SIZE", "NOTES")
-	for _, e := range entries {
-		t.Row(e.Name, cmp.Or(hosts[e.Name.Node()], "-"), age(e.Name.Time()), kib(e.Size), notesColumn(e))
+	t := terminal.NewTable(w, withTimeline(l, "TIMELINE", "NAME", "HOST", "AGE", "SIZE", "NOTES")...)
+	for _, e := range l.Entries {
+		hostname, timeline := "", ""
+		if m := l.Manifests[e.Name]; m != nil {
+			hostname, timeline = m.Hostname, m.TimelineID()
+		}
+		t.Row(withTimeline(l, cmp.Or(timeline, "-"), e.Name, cmp.Or(hostname, "-"), age(e.Name.Time()), kib(e.Size), notesColumn(e))...)
 	}
-	return errors.Join(t.Flush(), printChains(s.Out, shipped))
+	return errors.Join(t.Flush(), printTimelines(w, l), printChains(w, l))
+}
+
+// withTimeline makes timeline the second cell of a row, unless there is only the initial one.
+func withTimeline(l *catalog.Listing, timeline any, cells ...any) []any {
+	if l.HasForks() {
+		return slices.Insert(cells, 1, timeline)
+	}
+	return cells
 }
 
 func notesColumn(e snapshot.Entry) string {
@@ -87,21 +101,23 @@ func notesColumn(e snapshot.Entry) string {
 	return strings.Join(notes, ", ")
 }
 
-func printSnapshots(s *terminal.Streams, manifests []*snapshot.Manifest, shipped catalog.Chains, asJSON bool) error {
-	if asJSON {
-		listed := []listedManifest{}
-		for _, m := range manifests {
-			listed = append(listed, listedManifest{m, shipped.After(m.Name)})
+func printSnapshots(w io.Writer, l *catalog.Listing, asJSON bool) error {
+	listed := []listedManifest{}
+	for _, e := range l.Entries {
+		if m := l.Manifests[e.Name]; m != nil {
+			listed = append(listed, listedManifest{m, historyOf(l, m.Name)})
 		}
-		return terminal.WriteJSON(s.Out, listed)
 	}
-	t := terminal.NewTable(s.Out, "NAME", "HOST", "MODE", "AGE", "SIZE", "INDEX", "SERVICES", "SECRETS", "CONFIGS", "UNLOCK KEY")
-	for _, m := range manifests {
+	if asJSON {
+		return terminal.WriteJSON(w, listed)
+	}
+	t := terminal.NewTable(w, withTimeline(l, "TIMELINE", "NAME", "HOST", "MODE", "AGE", "SIZE", "INDEX", "SERVICES", "SECRETS", "CONFIGS", "UNLOCK KEY")...)
+	for _, m := range listed {
 		c := m.Contents
-		t.Row(m.Name, m.Hostname, modeColumn(m), age(m.Created), kib(m.SealedSize),
-			c.Index, c.Objects["service"], c.Objects["secret"], c.Objects["config"], keyColumn(c))
+		t.Row(withTimeline(l, m.ID, m.Name, m.Hostname, modeColumn(m.Manifest), age(m.Created), kib(m.SealedSize),
+			c.Index, c.Objects["service"], c.Objects["secret"], c.Objects["config"], keyColumn(c))...)
 	}
-	return errors.Join(t.Flush(), printChains(s.Out, shipped))
+	return errors.Join(t.Flush(), printTimelines(w, l), printChains(w, l))
 }
 
 func age(at time.Time) time.Duration { return time.Since(at).Round(time.Second) }
@@ -126,24 +142,65 @@ func keyColumn(c snapshot.Contents) string {
 type (
 	listedEntry struct {
 		snapshot.Entry
-		NextChain *delta.Span `json:"next_chain,omitempty"`
+		listedHistory
 	}
 	listedManifest struct {
 		*snapshot.Manifest
-		NextChain *delta.Span `json:"next_chain,omitempty"`
+		listedHistory
+	}
+	listedHistory struct {
+		ID        string            `json:"timeline_id,omitempty"`
+		Status    *catalog.Timeline `json:"timeline_status,omitempty"`
+		NextChain *delta.Span       `json:"next_chain,omitempty"`
 	}
 )
 
-func printChains(w io.Writer, c catalog.Chains) error {
-	if len(c) == 0 {
+func historyOf(l *catalog.Listing, name snapshot.Name) listedHistory {
+	h := listedHistory{Status: l.TimelineOf(name), NextChain: l.ChainAfter(name)}
+	if m := l.Manifests[name]; m != nil {
+		h.ID = m.TimelineID()
+	}
+	return h
+}
+
+func printTimelines(w io.Writer, l *catalog.Listing) error {
+	if !l.HasForks() {
 		return nil
 	}
 	fmt.Fprintln(w)
-	t := terminal.NewTable(w, "SHIPPED LOG OF", "INDEXES", "FROM", "UNTIL", "AGE", "SIZE")
-	for _, cluster := range slices.Sorted(maps.Keys(c)) {
-		for _, s := range c[cluster] {
-			t.Row(cluster, fmt.Sprintf("%d-%d", s.First, s.Last), s.From.Format(time.RFC3339), s.Until.Format(time.RFC3339), age(s.Until), kib(s.Size))
+	table := terminal.NewTable(w, "CLUSTER", "TIMELINE", "PARENT", "FORK INDEX", "STARTED", "CAUSE", "LAST INDEX", "LAST WRITE", "STATE")
+	for _, t := range l.Timelines {
+		fork, cause, state := "-", "-", "rival"
+		if t.ID != snapshot.InitialTimeline {
+			fork, cause = fmt.Sprint(t.ForkIndex), sanitize.Text(cmp.Or(t.Cause, "unknown"))
+		}
+		if t.Latest {
+			state = "latest"
+		} else if t.Ended {
+			state = "ended"
+		}
+		table.Row(t.Cluster, t.ID, cmp.Or(t.Parent, "-"), fork, timeColumn(t.Started), cause, t.Last, timeColumn(t.Until), state)
+	}
+	return table.Flush()
+}
+
+func timeColumn(at time.Time) string {
+	if at.IsZero() {
+		return "-"
+	}
+	return at.UTC().Format(time.RFC3339)
+}
+
+func printChains(w io.Writer, l *catalog.Listing) error {
+	if !slices.ContainsFunc(l.Timelines, func(t *catalog.Timeline) bool { return len(t.Chains) > 0 }) {
+		return nil
+	}
+	fmt.Fprintln(w)
+	table := terminal.NewTable(w, withTimeline(l, "TIMELINE", "SHIPPED LOG OF", "INDEXES", "FROM", "UNTIL", "AGE", "SIZE")...)
+	for _, t := range l.Timelines {
+		for _, s := range t.Chains {
+			table.Row(withTimeline(l, t.ID, t.Cluster, fmt.Sprintf("%d-%d", s.First, s.Last), timeColumn(s.From), timeColumn(s.Until), age(s.Until), kib(s.Size))...)
 		}
 	}
-	return t.Flush()
+	return table.Flush()
 }

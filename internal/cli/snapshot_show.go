@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/ops/catalog"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -50,6 +51,9 @@ func printDetails(w io.Writer, d *catalog.Details) error {
 	t.Row("  manager", fmt.Sprintf("%s, node %s, %s", d.Hostname, c.NodeID, c.Address))
 	t.Row("  engine", d.Engine)
 	t.Row("  cluster", c.ClusterID)
+	if d.Timeline != nil {
+		t.Row("  timeline", describeTimeline(d.Timeline))
+	}
 	t.Row("  taken", fmt.Sprintf("%s, %s ago, %s", d.Created.Format(time.RFC3339), age(d.Created), describeMode(d.Manifest)))
 	if d.DurationMS > 0 {
 		t.Row("  took", fmt.Sprintf("%.1f s until it was stored and read back", float64(d.DurationMS)/1000))
@@ -71,6 +75,11 @@ func printDetails(w io.Writer, d *catalog.Details) error {
 		t.Row("  locked", "until "+d.LockedUntil.Format(time.RFC3339))
 	}
 	return t.Flush()
+}
+
+func describeTimeline(t *snapshot.Timeline) string {
+	return sanitize.Text(fmt.Sprintf("%s, which left %s after index %d at %s, cause %s",
+		t.ID, cmp.Or(t.Parent, "its parent"), t.ForkIndex, timeColumn(t.Started), cmp.Or(t.Cause, "unknown")))
 }
 
 func describeMode(d *snapshot.Manifest) string {

@@ -104,6 +104,9 @@ func (o *snapshotVerifyOptions) validate(args []string) error {
 	if o.all && o.atText != "" {
 		return usagef("--at takes one snapshot, or latest, not --all")
 	}
+	if o.all && o.Timeline != "" {
+		return errTimelineWithAll
+	}
 	return errors.Join(o.parseAt(), o.outputOptions.Validate())
 }
 
@@ -113,6 +116,9 @@ func printVerified(w io.Writer, d *verify.Result) error {
 		fmt.Fprintf(w, "  signed by %s\n", d.SignedBy)
 	} else {
 		fmt.Fprintln(w, "  signature not checked: no trusted_signers in the configuration")
+	}
+	if d.Timeline != "" {
+		fmt.Fprintf(w, "  timeline %s\n", d.Timeline)
 	}
 	if d.ReplayedTo != nil {
 		fmt.Fprintf(w, "  replayed %s\n", d.ReplayedTo)
@@ -153,7 +159,11 @@ func printVerifiedStores(w io.Writer, all []*verify.StoreResult, asJSON bool) er
 func printVerifiedStore(w io.Writer, r *verify.StoreResult) error {
 	t := terminal.NewTable(w, "NAME", "RESULT", "INDEX")
 	for _, d := range r.Snapshots {
-		t.Row(d.Name, describeVerified(d), d.Contents.Index)
+		index := fmt.Sprint(d.Contents.Index)
+		if d.Timeline != "" {
+			index += " of timeline " + d.Timeline
+		}
+		t.Row(d.Name, describeVerified(d), index)
 	}
 	if err := t.Flush(); err != nil {
 		return err

@@ -22,6 +22,16 @@ func (o *sourceOptions) AddFlags(c *cobra.Command) {
 	c.Flags().StringVar(&o.dir, "dir", "", "read this swarm `DIRECTORY` (default: that of this manager)")
 	c.Flags().StringVar(&o.snapshot, "snapshot", "", "read the snapshot of this `NAME`, or latest")
 	c.MarkFlagsMutuallyExclusive("dir", "snapshot")
+	validate := c.PreRunE
+	c.PreRunE = func(c *cobra.Command, args []string) error {
+		if o.Timeline != "" && o.snapshot == "" {
+			return errTimelineWithoutSnapshot
+		}
+		if validate == nil {
+			return nil
+		}
+		return validate(c, args)
+	}
 }
 
 func (o *sourceOptions) source() host.Source { return o.sourceAt(delta.PointInTime{}) }

@@ -100,6 +100,20 @@ func (h *Host) OpenSnapshot(ctx context.Context, r SnapshotRef) (*OpenedSnapshot
 	return &OpenedSnapshot{opened, reader.Store, found.Notes}, nil
 }
 
+// HasForks reports whether the store of a snapshot may have a timeline other than the initial one
+// of its cluster. An index alone is then not enough to name a point.
+func (h *Host) HasForks(ctx context.Context, s *OpenedSnapshot) bool {
+	if s.Manifest.Timeline != nil {
+		return true
+	}
+	trusted, err := h.TrustedSigners()
+	if err != nil {
+		return true
+	}
+	history, err := delta.ReadWholeHistory(ctx, s.Store, s.Manifest.Name.Cluster(), trusted, nil)
+	return err != nil || len(history.Timelines) > 1
+}
+
 // HistoryReader returns a reader of the first store, and the ID of the cluster that r means.
 func (h *Host) HistoryReader(ctx context.Context, r SnapshotRef) (reader *pitr.Reader, cluster string, err error) {
 	if reader, err = h.reader(r); err != nil {

@@ -2,7 +2,7 @@ package catalog
 
 import (
 	"context"
-	"maps"
+	"fmt"
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
@@ -10,69 +10,128 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// Entries lists the snapshots that have a manifest and whose names begin with prefix.
-func (c *Catalog) Entries(ctx context.Context, prefix string) ([]snapshot.Entry, error) {
-	entries, err := snapshot.Entries(ctx, c.store, prefix)
-	return slices.DeleteFunc(entries, func(e snapshot.Entry) bool { return !e.Manifest }), err
+// Listing is what a store has of the snapshots with a prefix, and of their clusters.
+type Listing struct {
+	// Entries are the snapshots that have a manifest.
+	Entries []snapshot.Entry
+	// Manifests are those that can be loaded, and Unloadable has the errors of the others: a
+	// damaged or forged one must not hide the rest.
+	Manifests  map[snapshot.Name]*snapshot.Manifest
+	Unloadable error
+	// Timelines are ordered by cluster, then by their start.
+	Timelines []*Timeline
+	Warnings  []string
 }
 
-// Manifests returns the manifests that can be loaded, and the errors of the others: a
-// damaged or forged one must not hide the rest.
-func (c *Catalog) Manifests(ctx context.Context, entries []snapshot.Entry) (manifests []*snapshot.Manifest, err error) {
+// Timeline is a timeline with its shipped log.
+type Timeline struct {
+	delta.Timeline
+	// Latest is true for the one that a recovery uses by default. Ended is false for that one,
+	// and for its rivals.
+	Latest bool `json:"latest"`
+	Ended  bool `json:"ended"`
+	// Mixed is true if an older swarmdr has stored several histories in it.
+	Mixed   bool   `json:"mixed,omitempty"`
+	Cluster string `json:"-"`
+	// Chains are the gapless runs of deltas, oldest first.
+	Chains []delta.Span `json:"-"`
+}
+
+// List reads the manifests of the snapshots whose names begin with prefix, and the timelines of
+// their clusters.
+func (c *Catalog) List(ctx context.Context, prefix string) (*Listing, error) {
+	entries, err := snapshot.Entries(ctx, c.store, prefix)
+	if err != nil {
+		return nil, err
+	}
+	l := &Listing{Entries: slices.DeleteFunc(entries, func(e snapshot.Entry) bool { return !e.Manifest }), Manifests: map[snapshot.Name]*snapshot.Manifest{}}
 	var names []snapshot.Name
-	for _, e := range entries {
-		names = append(names, e.Name)
+	var clusters []string
+	for _, e := range l.Entries {
+		names, clusters = append(names, e.Name), append(clusters, e.Name.Cluster())
 	}
 	var failed errlist.List
-	for _, l := range snapshot.LoadAll(ctx, c.store, names, c.trusted) {
-		if failed.Add(l.Err); l.Err == nil {
-			manifests = append(manifests, l.Manifest)
+	loaded := snapshot.LoadAll(ctx, c.store, names, c.trusted)
+	for _, one := range loaded {
+		if failed.Add(one.Err); one.Err == nil {
+			l.Manifests[one.Name] = one.Manifest
 		}
 	}
-	return manifests, failed.Err()
-}
-
-// Hostnames maps node IDs to host names. It reads one manifest per node.
-func (c *Catalog) Hostnames(ctx context.Context, entries []snapshot.Entry) map[string]string {
-	newest, hosts := map[string]snapshot.Name{}, map[string]string{}
-	for _, e := range entries {
-		newest[e.Name.Node()] = max(newest[e.Name.Node()], e.Name)
-	}
-	for _, l := range snapshot.LoadAll(ctx, c.store, slices.Collect(maps.Values(newest)), c.trusted) {
-		if l.Err == nil {
-			hosts[l.Name.Node()] = l.Manifest.Hostname
-		}
-	}
-	return hosts
-}
-
-// Chains has the gapless runs of deltas of each cluster, oldest first.
-type Chains map[string][]delta.Span
-
-// Chains lists the shipped log of the clusters that have entries.
-func (c *Catalog) Chains(ctx context.Context, entries []snapshot.Entry) (Chains, error) {
-	all := Chains{}
-	for i, e := range entries {
-		cluster := e.Name.Cluster()
-		if i > 0 && entries[i-1].Name.Cluster() == cluster {
-			continue
-		}
-		spans, err := delta.Spans(ctx, c.store, cluster)
+	l.Unloadable = failed.Err()
+	for _, cluster := range slices.Compact(clusters) {
+		h, err := delta.ReadWholeHistory(ctx, c.store, cluster, c.trusted, loaded)
 		if err != nil {
+			l.Warnings = append(l.Warnings, fmt.Sprintf("cannot read the timelines of cluster %s: %v", cluster, err))
+		} else if err := l.addHistory(ctx, c.store, cluster, h); err != nil {
 			return nil, err
 		}
-		if len(spans) > 0 {
-			all[cluster] = spans
-		}
 	}
-	return all, nil
+	return l, nil
 }
 
-// After returns the first chain that ends after a snapshot was taken, or nil.
-func (c Chains) After(name snapshot.Name) *delta.Span {
-	for _, span := range c[name.Cluster()] {
-		if !span.Until.Before(name.Time()) {
-			return &span
+func (l *Listing) addHistory(ctx context.Context, store snapshot.Store, cluster string, h *delta.History) error {
+	latest, err := h.Latest()
+	if err != nil {
+		l.Warnings = append(l.Warnings, fmt.Sprintf("in cluster %s, %v", cluster, err))
+	}
+	unended := h.Unended()
+	for _, t := range h.Timelines {
+		one := &Timeline{Timeline: *t, Cluster: cluster, Latest: t == latest, Ended: !slices.Contains(unended, t)}
+		if one.Chains, err = delta.Spans(ctx, store, delta.Log(cluster, t.ID)); err != nil {
+			return err
+		}
+		if why := one.whyMixed(); why != "" {
+			one.Mixed = true
+			l.Warnings = append(l.Warnings, fmt.Sprintf("an older swarmdr has stored several histories of cluster %s in timeline %s, so a point in time there can be ambiguous: %s", cluster, t.ID, why))
+		}
+		l.Timelines = append(l.Timelines, one)
+	}
+	return nil
+}
+
+// whyMixed returns "" unless objects from before timelines existed contradict each other.
+func (t *Timeline) whyMixed() string {
+	old := slices.DeleteFunc(slices.Clone(t.Snapshots), func(m *snapshot.Manifest) bool { return m.Committed != nil || m.Timeline != nil })
+	if len(old) == 0 {
+		return ""
+	}
+	breaks := snapshot.Chain(old)
+	if i := slices.IndexFunc(breaks, snapshot.Break.Grave); i >= 0 {
+		return fmt.Sprintf("%s does not continue %s", breaks[i].Names[1], breaks[i].Names[0])
+	}
+	for i, later := range t.Chains {
+		for _, earlier := range t.Chains[:i] {
+			if first := max(earlier.First, later.First); first <= min(earlier.Last, later.Last) {
+				return fmt.Sprintf("two chains of deltas have index %d", first)
+			}
+		}
+	}
+	return ""
+}
+
+// HasForks reports whether there is a timeline other than the initial one.
+func (l *Listing) HasForks() bool {
+	return slices.ContainsFunc(l.Timelines, func(t *Timeline) bool { return t.ID != snapshot.InitialTimeline })
+}
+
+// TimelineOf returns nil if a snapshot's manifest cannot be loaded, or its timeline has no good
+// snapshot.
+func (l *Listing) TimelineOf(name snapshot.Name) *Timeline {
+	for _, t := range l.Timelines {
+		if m := l.Manifests[name]; m != nil && t.Cluster == name.Cluster() && t.ID == m.TimelineID() {
+			return t
+		}
+	}
+	return nil
+}
+
+// ChainAfter returns the first chain of a snapshot's timeline that ends after it was taken, or nil.
+func (l *Listing) ChainAfter(name snapshot.Name) *delta.Span {
+	if t := l.TimelineOf(name); t != nil {
+		for _, span := range t.Chains {
+			if !span.Until.Before(name.Time()) {
+				return &span
+			}
 		}
 	}
 	return nil

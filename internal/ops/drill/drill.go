@@ -112,7 +112,9 @@ func (d *driller) setManifest(m *snapshot.Manifest) {
 	if m.Signer != d.manifest.Signer && r.SignedBy != "" {
 		r.SignedBy, _, _ = strings.Cut(m.Signer, "+")
 	}
-	d.manifest = m
+	if d.manifest, r.Timeline = m, ""; m.Timeline != nil {
+		r.Timeline = m.Timeline.ID
+	}
 	r.Snapshot, r.Created, r.SHA256, r.Hostname, r.SnapshotEngine, r.Contents = m.Name, m.Created, m.SealedSHA256, m.Hostname, m.Engine, m.Contents
 }
 

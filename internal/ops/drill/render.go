@@ -58,6 +58,9 @@ func (r *Report) source(b *strings.Builder) {
 		signed = "signed by " + sanitize.Text(r.SignedBy)
 	}
 	fmt.Fprintf(b, "snapshot  %s, of %s, index %d; %s\n", r.Snapshot, sanitize.Text(r.Hostname), r.Contents.Index, signed)
+	if r.Timeline != "" {
+		fmt.Fprintf(b, "timeline  %s\n", sanitize.Text(r.Timeline))
+	}
 	if r.Replayed != nil {
 		fmt.Fprintf(b, "replayed  %s\n", r.Replayed)
 	}

@@ -32,6 +32,8 @@ type Report struct {
 	SignedBy string            `json:"signed_by,omitempty"`
 	Hostname string            `json:"hostname,omitempty"`
 	Contents snapshot.Contents `json:"contents,omitzero"`
+	// Timeline is the ID of the snapshot's timeline. It is empty for the initial one.
+	Timeline string `json:"timeline,omitempty"`
 	// Replayed is nil if the snapshot was recovered as it was taken.
 	Replayed *snapshot.Replayed `json:"replayed,omitempty"`
 

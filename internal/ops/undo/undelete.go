@@ -11,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // UndeleteOptions say which objects to recreate, and from where.
@@ -26,10 +27,17 @@ type UndeleteOptions struct {
 	Opened func(*raftlog.Log)
 }
 
+// Undeleted is a plan or its outcome.
+type Undeleted struct {
+	*recovery.Undelete
+	// Timeline is the ID of the timeline of its index. It is empty unless swarmdr had to choose one.
+	Timeline string `json:"timeline,omitempty"`
+}
+
 // Undelete plans which objects to recreate in this host's swarm and, with a token, recreates
 // them. With both a result and an error, it created only some, or a service stays held.
-func Undelete(ctx context.Context, h *host.Host, o UndeleteOptions) (*recovery.Undelete, error) {
-	state, err := readState(ctx, h, o)
+func Undelete(ctx context.Context, h *host.Host, o UndeleteOptions) (*Undeleted, error) {
+	state, timeline, err := readState(ctx, h, o)
 	if err != nil {
 		return nil, err
 	}
@@ -45,10 +53,16 @@ func Undelete(ctx context.Context, h *host.Host, o UndeleteOptions) (*recovery.U
 		State: state, Select: o.Select, OtherSwarm: o.OtherSwarm, Self: status.NodeID,
 		Living: target{engine.Living{Client: client, SecretData: (&currentSecrets{host: h}).data}, engine.Daemon{Client: client}},
 	}
+	var result *recovery.Undelete
 	if o.Token == "" {
-		return recovery.NewUndelete(ctx, u)
+		result, err = recovery.NewUndelete(ctx, u)
+	} else {
+		result, err = recovery.RunUndelete(ctx, o.Token, u, func(text string) { h.Noticef("%s", text) })
 	}
-	return recovery.RunUndelete(ctx, o.Token, u, func(text string) { h.Noticef("%s", text) })
+	if result == nil {
+		return nil, err
+	}
+	return &Undeleted{result, timeline}, err
 }
 
 // target is a swarm in which an undelete can hold services.
@@ -57,9 +71,13 @@ type target struct {
 	recovery.ServiceEditor
 }
 
-func readState(ctx context.Context, h *host.Host, o UndeleteOptions) (state *raftlog.State, err error) {
+func readState(ctx context.Context, h *host.Host, o UndeleteOptions) (state *raftlog.State, timeline string, err error) {
 	err = h.WithLog(ctx, o.Source, func(log *host.Log) error {
-		if opened, ok := log.Source.FS.(*host.OpenedSnapshot); ok && !o.Source.AnySigner {
+		opened, ok := log.Source.FS.(*host.OpenedSnapshot)
+		if ok && o.Source.Name == snapshot.Latest && o.Source.Latest.Timeline == "" && h.HasForks(ctx, opened) {
+			timeline = opened.Manifest.TimelineID()
+		}
+		if ok && !o.Source.AnySigner {
 			if err := h.CheckOrigin(ctx, opened, log.Source.Key); err != nil {
 				return err
 			}
@@ -72,7 +90,7 @@ func readState(ctx context.Context, h *host.Host, o UndeleteOptions) (state *raf
 		state, err = log.State(raftlog.StateOptions{Through: through})
 		return err
 	})
-	return state, err
+	return state, timeline, err
 }
 
 // currentSecrets reads the content of the swarm's secrets from the log of this manager:

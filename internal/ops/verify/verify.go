@@ -31,9 +31,11 @@ type Options struct {
 // replayed, Marked if it is marked as bad. NeedsKey is the fingerprint of a missing
 // unlock key.
 type Result struct {
-	Name     snapshot.Name     `json:"name"`
-	Created  time.Time         `json:"created,omitzero"`
-	SignedBy string            `json:"signed_by,omitempty"`
+	Name     snapshot.Name `json:"name"`
+	Created  time.Time     `json:"created,omitzero"`
+	SignedBy string        `json:"signed_by,omitempty"`
+	// Timeline is the ID of its timeline. It is empty for the initial one.
+	Timeline string            `json:"timeline,omitempty"`
 	Replayed bool              `json:"replayed"`
 	Contents snapshot.Contents `json:"contents,omitzero"`
 	Error    string            `json:"error,omitempty"`
@@ -44,6 +46,13 @@ type Result struct {
 	ReplayedTo *snapshot.Replayed `json:"replayed_to,omitempty"`
 	Deltas     int                `json:"deltas,omitempty"`
 	err        error
+}
+
+func (r *Result) describe(m *snapshot.Manifest) {
+	r.Name, r.Created, r.Contents = m.Name, m.Created, m.Contents
+	if m.Timeline != nil {
+		r.Timeline = m.Timeline.ID
+	}
 }
 
 // Snapshot checks the snapshot that ref names in the first store. It also checks the shipped
@@ -116,7 +125,7 @@ func (v *verifier) verifyShipped(ctx context.Context, ref string, at delta.Point
 func (v *verifier) verify(ctx context.Context, l snapshot.Loaded) Result {
 	r := Result{Name: l.Name, SignedBy: l.SignedBy, err: l.Err}
 	if l.Err == nil {
-		r.Created, r.Contents = l.Manifest.Created, l.Manifest.Contents
+		r.describe(l.Manifest)
 		r.err = v.checkArchive(ctx, &r, l.Manifest)
 	}
 	if v.Mark && ctx.Err() == nil {
@@ -179,7 +188,8 @@ func (v *verifier) checkReplay(ctx context.Context, r *Result, t pitr.Target) er
 	}
 	defer opened.Close()
 	m := opened.Manifest
-	r.Name, r.Created, r.Contents, r.Replayed, r.ReplayedTo = m.Name, m.Created, m.Contents, true, opened.Replayed
+	r.describe(m)
+	r.Replayed, r.ReplayedTo = true, opened.Replayed
 	if _, r.SignedBy, err = snapshot.Load(ctx, v.store, m.Name, v.trusted); err != nil {
 		return err
 	}

@@ -20,6 +20,8 @@ import (
 type Form struct {
 	Format string // "table" or "json", for entries also "text", for a state "yaml"
 	Reveal bool   // show secrets instead of (redacted)
+
+	timeline string // the ID that each entry is shown with, if any
 }
 
 // Show writes the entries that pass the filter.
@@ -80,11 +82,11 @@ type printer interface {
 func newPrinter(out *bufio.Writer, log *raftlog.Log, form Form, screen terminal.Screen) printer {
 	switch form.Format {
 	case "json":
-		return newJSONPrinter(out, form.Reveal)
+		return newJSONPrinter(out, form)
 	case "text":
-		return &textPrinter{out: out, reveal: form.Reveal}
+		return &textPrinter{out: out, reveal: form.Reveal, timeline: form.timeline}
 	}
-	return newTablePrinter(out, log, screen)
+	return newTablePrinter(out, log, form.timeline, screen)
 }
 
 // viewer replays a log and prints its entries. It needs the state before each

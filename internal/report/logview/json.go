@@ -14,13 +14,14 @@ import (
 // jsonPrinter writes one JSON object a line. It renders objects concurrently, into
 // buffers that it reuses: encoding/json would cost more than reading and decrypting.
 type jsonPrinter struct {
-	out     *bufio.Writer
-	reveal  bool
-	buffers sync.Pool
+	out      *bufio.Writer
+	reveal   bool
+	timeline string
+	buffers  sync.Pool
 }
 
-func newJSONPrinter(out *bufio.Writer, reveal bool) *jsonPrinter {
-	return &jsonPrinter{out: out, reveal: reveal, buffers: sync.Pool{New: func() any { return new([]byte) }}}
+func newJSONPrinter(out *bufio.Writer, form Form) *jsonPrinter {
+	return &jsonPrinter{out: out, reveal: form.Reveal, timeline: form.timeline, buffers: sync.Pool{New: func() any { return new([]byte) }}}
 }
 
 func (p *jsonPrinter) header() error { return nil }
@@ -30,6 +31,9 @@ func (p *jsonPrinter) prepare(e *entry) (err error) {
 	b := (*e.text)[:0]
 	b = strconv.AppendUint(append(b, `{"index":`...), e.Index, 10)
 	b = strconv.AppendUint(append(b, `,"term":`...), e.Term, 10)
+	if p.timeline != "" {
+		b = appendMember(b, "timeline", p.timeline)
+	}
 	b = appendMember(b, "kind", string(e.Kind))
 	b = strconv.AppendBool(append(b, `,"committed":`...), e.Committed)
 	if len(e.passed) > 0 {

@@ -34,9 +34,10 @@ func ShowSource(ctx context.Context, s *terminal.Streams, h *host.Host, source h
 	return reader.Walk(ctx, pitr.History{
 		Cluster: cluster, Timeline: source.Latest.Timeline, From: from, To: to,
 		Warn: func(text string) { fmt.Fprintln(s.Err, sanitize.Text(text)) },
-		Read: func(log *raftlog.Log, _ string, from, to uint64) error {
+		Read: func(log *raftlog.Log, timeline string, from, to uint64) error {
 			rest := *f
 			rest.From, rest.To = max(f.From, from), to
+			form.timeline = timeline
 			return Show(ctx, s, log, &rest, form)
 		},
 	})

@@ -14,13 +14,14 @@ import (
 // rows are printed at once.
 type tablePrinter struct {
 	out         io.Writer
-	index, term int // widths
+	index, term int    // widths
+	timeline    string // empty without that column
 	screen      terminal.Screen
 }
 
-func newTablePrinter(out io.Writer, log *raftlog.Log, screen terminal.Screen) *tablePrinter {
+func newTablePrinter(out io.Writer, log *raftlog.Log, timeline string, screen terminal.Screen) *tablePrinter {
 	return &tablePrinter{
-		out: out, screen: screen,
+		out: out, screen: screen, timeline: timeline,
 		index: max(len("INDEX"), digits(log.LastIndex())+1),
 		term:  max(len("TERM"), digits(log.LastTerm())),
 	}
@@ -28,7 +29,9 @@ func newTablePrinter(out io.Writer, log *raftlog.Log, screen terminal.Screen) *t
 
 func digits(n uint64) int { return len(strconv.FormatUint(n, 10)) }
 
-func (p *tablePrinter) header() error { return p.row("INDEX", "TERM", "TIME", "WHAT", terminal.Plain) }
+func (p *tablePrinter) header() error {
+	return p.row("INDEX", "TIMELINE", "TERM", "TIME", "WHAT", terminal.Plain)
+}
 
 func (p *tablePrinter) prepare(*entry) error { return nil }
 
@@ -36,7 +39,7 @@ func (p *tablePrinter) describe(*entry, *replay) error { return nil }
 
 func (p *tablePrinter) print(e *entry) error {
 	for i, what := range e.what {
-		err := p.row(marked(e), strconv.FormatUint(e.Term, 10), localTime(e.time), effect(what, e.refused), e.style(i))
+		err := p.row(marked(e), p.timeline, strconv.FormatUint(e.Term, 10), localTime(e.time), effect(what, e.refused), e.style(i))
 		if err != nil {
 			return err
 		}
@@ -60,22 +63,24 @@ func (e *entry) style(i int) terminal.Style {
 	return terminal.Plain
 }
 
-func (p *tablePrinter) row(index, term, at, what string, s terminal.Style) error {
+func (p *tablePrinter) row(index, timeline, term, at, what string, s terminal.Style) error {
+	if p.timeline != "" {
+		index = fmt.Sprintf("%-*s  %-*s", p.index, index, len("TIMELINE"), timeline)
+	}
 	line := fmt.Sprintf("%-*s  %-*s  %-*s  %s", p.index, index, p.term, term, len(time.DateTime), at, what)
 	if p.screen.Columns == 0 {
 		_, err := fmt.Fprintln(p.out, line)
 		return err
 	}
-	return p.draw(line, s)
+	return p.draw(line, len(line)-len(what), s)
 }
 
 // minWhatWidth is the minimum width of the WHAT column. On a narrower screen the terminal
 // wraps the lines.
 const minWhatWidth = 24
 
-// draw wraps and paints the column WHAT.
-func (p *tablePrinter) draw(line string, s terminal.Style) error {
-	before := p.index + p.term + len(time.DateTime) + 6
+// draw wraps and paints the column WHAT, which begins at the byte before.
+func (p *tablePrinter) draw(line string, before int, s terminal.Style) error {
 	parts := []string{line}
 	if p.screen.Columns >= before+minWhatWidth {
 		parts = terminal.WrapIndented(line, p.screen.Columns, before)

@@ -41,9 +41,10 @@ func effect(what, refused string) string {
 
 // textPrinter writes a block for each entry, with every field that changed.
 type textPrinter struct {
-	out    io.Writer
-	reveal bool
-	begun  bool
+	out      io.Writer
+	reveal   bool
+	timeline string
+	begun    bool
 }
 
 func (p *textPrinter) header() error { return nil }
@@ -78,7 +79,11 @@ func (p *textPrinter) print(e *entry) error {
 		fmt.Fprintln(p.out)
 	}
 	p.begun = true
-	_, err := fmt.Fprintf(p.out, "entry %s, term %d, %s\n%s", marked(e), e.Term, localTime(e.time), *e.text)
+	index := marked(e)
+	if p.timeline != "" {
+		index += " of timeline " + p.timeline
+	}
+	_, err := fmt.Fprintf(p.out, "entry %s, term %d, %s\n%s", index, e.Term, localTime(e.time), *e.text)
 	return err
 }
 

@@ -3,6 +3,7 @@
 package deltatest
 
 import (
+	"context"
 	"io"
 	"os"
 	"path/filepath"
@@ -29,6 +30,8 @@ type Writer struct {
 	Recipients   *snapshot.Recipients
 	Signer       string
 	Verifier     string
+	// Timeline, if set, is that of further snapshots and deltas.
+	Timeline *snapshot.Timeline
 
 	t testing.TB
 }
@@ -52,9 +55,16 @@ func New(t testing.TB, dir string) *Writer {
 // Backup stores a snapshot.
 func (w *Writer) Backup() *snapshot.Manifest {
 	w.t.Helper()
-	m, err := snapshot.Backup(w.t.Context(), snapshot.BackupOptions{
+	o := snapshot.BackupOptions{
 		Dir: w.Dir, ScratchDir: w.t.TempDir(), Mode: snapshot.Hot, Key: w.Key, Store: w.Store, Recipients: w.Recipients, Signer: w.Signer,
-	})
+	}
+	if w.Timeline != nil {
+		o.Identify = func(_ context.Context, _ *snapshot.VerifiedDir, m *snapshot.Manifest) error {
+			m.Timeline = w.Timeline
+			return nil
+		}
+	}
+	m, err := snapshot.Backup(w.t.Context(), o)
 	require.NoError(w.t, err)
 	return m
 }
@@ -83,6 +93,9 @@ func (w *Writer) Sealer(cluster string) *delta.Sealer {
 // Batch returns the entries after an index.
 func (w *Writer) Batch(after uint64) (b delta.Batch) {
 	w.t.Helper()
+	if w.Timeline != nil {
+		b.Timeline = w.Timeline.ID
+	}
 	for e, err := range w.Log().PlainEntries(after) {
 		require.NoError(w.t, err)
 		if e.Index == after {
