@@ -8,11 +8,14 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
 const (
 	storeInterval   = 5 * time.Minute
 	changesInterval = 10 * time.Minute
+	// recheckInterval lets a finding about a timeline end soon after a recovery or a backup.
+	recheckInterval = time.Minute
 	// maxAnswer limits the output of a child, in bytes.
 	maxAnswer      = 1 << 20
 	observeTimeout = 5 * time.Minute
@@ -35,7 +38,7 @@ func (o Observed) mergeOlder(old Observed) Observed {
 		}
 	}
 	if o.SnapshotsAt.IsZero() {
-		o.SnapshotsAt = old.SnapshotsAt
+		o.SnapshotsAt, o.Stores = old.SnapshotsAt, old.Stores
 	}
 	if o.Changes == nil {
 		o.Changes, o.ChangesAt = old.Changes, old.ChangesAt
@@ -107,7 +110,11 @@ func (o *observer) interval(cpu time.Duration) time.Duration {
 	if o.last().err != nil {
 		return o.minInterval
 	}
-	return max(o.minInterval, min(idleFactor*cpu, maxInterval))
+	least := o.minInterval
+	if slices.ContainsFunc(o.last().Stores, quorum.Store.IsDisplaced) {
+		least = min(least, recheckInterval)
+	}
+	return max(least, min(idleFactor*cpu, maxInterval))
 }
 
 // refresh returns the child's processor time. After a failure it keeps the old data.

@@ -11,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/report/logview"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
 // The topics of `swarmdr agent query`. The agent leaves them to a child, because a listing may
@@ -32,6 +33,7 @@ type Observed struct {
 	Snapshots      []health.Snapshot `json:"snapshots,omitempty"`
 	SnapshotsAt    time.Time         `json:"snapshots_at,omitzero"`
 	SnapshotsError string            `json:"snapshots_error,omitempty"`
+	Stores         []quorum.Store    `json:"stores,omitempty"`
 	Spool          *health.Spool     `json:"spool,omitempty"`
 	Changes        []health.Change   `json:"changes,omitempty"`
 	ChangesAt      time.Time         `json:"changes_at,omitzero"`
@@ -80,9 +82,9 @@ func queryStore(ctx context.Context, h *host.Host) (Observed, error) {
 		r.Local.ClusterID, err = health.ClusterID(dir)
 	}
 	if err == nil {
-		err = r.AddSnapshots(ctx, h)
+		err = r.AddSnapshots(ctx, h, dir)
 	}
-	answer := Observed{Snapshots: r.Snapshots, SnapshotsAt: r.SnapshotsAt}
+	answer := Observed{Snapshots: r.Snapshots, SnapshotsAt: r.SnapshotsAt, Stores: r.Stores}
 	if err != nil {
 		answer.SnapshotsError = err.Error()
 	}

@@ -15,7 +15,7 @@ func (w *watcher) report() *health.Report {
 	r := &health.Report{
 		At: w.at, Version: w.a.host().Options().Version, Local: w.result.Local, Quorum: w.result.Quorum, Lease: w.result.Lease,
 		Schedules: w.a.schedules(),
-		Snapshots: store.Snapshots, SnapshotsAt: store.SnapshotsAt, SnapshotsError: store.errorText(), Spool: store.Spool,
+		Snapshots: store.Snapshots, SnapshotsAt: store.SnapshotsAt, SnapshotsError: store.errorText(), Stores: store.Stores, Spool: store.Spool,
 		Drill: w.drill(), Changes: changes.Changes, ChangesAt: changes.ChangesAt, ChangesError: changes.errorText(),
 	}
 	r.Autopilot = w.a.pilot.Status()

@@ -19,6 +19,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/ship"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -119,7 +120,10 @@ func (a *Agent) shippingHealth() *health.Shipping {
 	}
 	h := &health.Shipping{Every: status.Every}
 	for _, s := range status.Stores {
-		store := health.ShippingStore{URL: s.URL, Active: s.Active, Unshipped: s.Unshipped, Error: s.Error}
+		store := health.ShippingStore{URL: s.URL, Active: s.Active, Unshipped: s.Unshipped, Error: s.Error, Unverified: s.Unverified}
+		if c := s.Conflict; c != nil {
+			store.Conflict = &quorum.Conflict{Store: s.URL, Timeline: c.Timeline, Hostname: c.Hostname, Until: c.Until, Displaces: c.Displaces}
+		}
 		if s.Position != nil {
 			store.Index = s.Position.Last.Index
 		}

@@ -32,10 +32,13 @@ interval, and --at goes back to any moment. Agents do the same if the configurat
 shipping.every, and take turns; this command ships whether or not another manager does.
 
 It goes on where the store ends. If no snapshot there leads to this log, it makes
-a hot one. It writes nothing to the swarm, and makes no request while the swarm
-changes nothing. If a store is unreachable, it says so, keeps running, and catches
-up later. SIGINT and SIGTERM end it after one last upload, with exit code 6 if a
-store is failing then.
+a hot one. Every minute it checks that a recovery from each store would reach what it
+has uploaded, and makes a new snapshot if not. It writes to the swarm only to show that
+its timeline is live, if another one writes to the same store.
+
+If a store is unreachable, it says so, keeps running, and catches up later. SIGINT and
+SIGTERM end it after one last upload, with exit code 6 if a store is failing then. With
+shipping.every in the configuration, swarmdr status reports a log that is not shipped.
 ` + exitHelp,
 		Example: `  swarmdr ship
   swarmdr ship --every 5s --store s3://swarm-backups/prod -R /etc/swarmdr/recipients.txt`,

@@ -8,8 +8,11 @@
 groups:
   - name: swarmdr-quorum
     rules:
+      # Any critical finding makes the status critical, so a leader rules these two out.
       - alert: SwarmdrQuorumLost
-        expr: min by (cluster, job) (swarmdr_quorum_status{status="critical"}) == 1
+        expr: |
+          min by (cluster, job) (swarmdr_quorum_status{status="critical"}) == 1
+          unless on (cluster, job) swarmdr_manager_leader == 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -22,6 +25,7 @@ groups:
         expr: |
           swarmdr_quorum_status{status="critical"} == 1
           and on (cluster, job) min by (cluster, job) (swarmdr_quorum_status{status="critical"}) == 0
+          unless on (cluster, job, instance) swarmdr_manager_leader == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -192,6 +196,58 @@ groups:
           description: If all managers are lost now, so is all since then. `swarmdr quorum` says why the log is not shipped.
           runbook: backup-failing
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
+
+      - alert: SwarmdrShipperAbsent
+        expr: |
+          max by (cluster, job) (swarmdr_finding{code="shipping-late"}) == 1
+          unless on (cluster, job) swarmdr_shipping_interval_seconds
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Shipping is configured, but the log does not reach a store and no agent ships it
+          description: "Start or reload the agents, or `swarmdr ship`. `swarmdr status` says how far a recovery reaches."
+          runbook: backup-failing
+          runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
+
+      - alert: SwarmdrShippingUnverified
+        expr: max by (cluster, job) (swarmdr_finding{code="shipping-unverified"}) == 1
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: A recovery may not reach the last write
+          description: "The shipper cannot verify what it has uploaded. `swarmdr status` names the store and the error."
+          runbook: backup-failing
+          runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
+
+      - alert: SwarmdrSnapshotOutdated
+        expr: max by (cluster, job) (swarmdr_finding{code="snapshot-outdated"}) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A store needs a new snapshot
+          description: "It has none of this timeline, or its newest predates a change of the unlock key or the recipients. Run `swarmdr backup --mode hot`."
+          runbook: backup-failing
+          runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
+
+      - alert: SwarmdrTimelineConflict
+        expr: max by (cluster, job, severity) (swarmdr_finding{code="timeline-conflict"}) == 1
+        for: 3m
+        labels: {severity: "{{ $labels.severity }}"}
+        annotations:
+          summary: Another swarm with this cluster ID writes to a store
+          description: "If this is critical, `latest` is ambiguous or is not this swarm. `swarmdr status` names the other timeline."
+          runbook: split-brain
+          runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/split-brain.md
+
+      - alert: SwarmdrLogBackwards
+        expr: max by (cluster, job, severity) (swarmdr_finding{code="log-backwards"}) == 1
+        for: 3m
+        labels: {severity: "{{ $labels.severity }}"}
+        annotations:
+          summary: The raft log went backwards without a recovery
+          description: "Objects may be missing. `swarmdr status` names the last snapshot of the earlier history."
+          runbook: split-brain
+          runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/split-brain.md
 
       - alert: SwarmdrDrillStale
         expr: |

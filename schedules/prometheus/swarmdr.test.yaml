@@ -387,6 +387,40 @@ tests:
           - {labels: '{alertname="SwarmdrLeaderChanges", severity="warning"}', value: 1}
 
   # The swarm "slow" ships every ten minutes, and is never late.
+  - name: findings about the stores have their own alerts, and are no lost quorum
+    interval: 1m
+    input_series:
+      - series: 'swarmdr_build_info{job="swarmdr", instance="m1"}'
+        values: 1x30
+      - series: 'swarmdr_quorum_status{job="swarmdr", instance="m1", status="critical"}'
+        values: 1x30
+      - series: 'swarmdr_quorum_status{job="swarmdr", instance="m2", status="critical"}'
+        values: 0x9 1x20
+      - series: 'swarmdr_manager_leader{job="swarmdr", instance="m1", node_id="1"}'
+        values: 1x30
+      - series: 'swarmdr_finding{job="swarmdr", instance="m1", code="shipping-unverified", severity="warning"}'
+        values: 1x30
+      - series: 'swarmdr_finding{job="swarmdr", instance="m1", code="snapshot-outdated", severity="warning"}'
+        values: 1x30
+      - series: 'swarmdr_finding{job="swarmdr", instance="m1", code="timeline-conflict", severity="critical"}'
+        values: 1x30
+      - series: 'swarmdr_finding{job="swarmdr", instance="m1", code="log-backwards", severity="critical"}'
+        values: 1x30
+      - series: 'swarmdr_finding{job="swarmdr", instance="m1", code="shipping-late", severity="warning"}'
+        values: 1x30
+    promql_expr_test:
+      - expr: ALERTS{alertname="SwarmdrManagerCutOff"}
+        eval_time: 8m
+        exp_samples: []
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="SwarmdrShipperAbsent", severity="warning"}', value: 1}
+          - {labels: '{alertname="SwarmdrShippingUnverified", severity="warning"}', value: 1}
+          - {labels: '{alertname="SwarmdrSnapshotOutdated", severity="warning"}', value: 1}
+          - {labels: '{alertname="SwarmdrTimelineConflict", severity="critical"}', value: 1}
+          - {labels: '{alertname="SwarmdrLogBackwards", severity="critical"}', value: 1}
+
   - name: shipping falls behind
     interval: 1m
     input_series:

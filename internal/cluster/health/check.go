@@ -66,6 +66,7 @@ type Options struct {
 	Ages      func(ctx context.Context) (backup, drill quorum.Age)
 	Failing   []quorum.Failing
 	Shipping  *Shipping // as the agent of this manager knows it
+	Stores    []quorum.Store
 	Autopilot []quorum.Finding
 	ZoneLabel string        // the node label that names the zone
 	Rates     quorum.Rates  // if zero, the monitor measures them

@@ -20,7 +20,7 @@ func (f *survey) result(o Options) Result {
 		f.annotateVoter(i, o.ZoneLabel)
 	}
 	f.view.Rates, f.view.Failing, f.view.Work = o.Rates, o.Failing, f.work()
-	f.view.Autopilot = o.Autopilot
+	f.view.Autopilot, f.view.Stores = o.Autopilot, o.Stores
 	if f.source != "api" {
 		f.view.APIFailure, f.view.LeaderKnown = f.explainNoLeader()
 	}
@@ -120,7 +120,7 @@ func facts(l Local, skew time.Duration) *quorum.Facts {
 		Key: l.Key, KeyError: l.KeyError, SeenAt: l.PeersAt, UpSince: l.UpSince, Escrow: l.Escrow, Index: l.Index, DiskFree: l.DiskFree, DiskSize: l.DiskSize,
 		FsyncMin: l.FsyncMin, FsyncMax: l.Fsync, CertificateNotBefore: l.CertificateNotBefore,
 		CertificateNotAfter: l.CertificateNotAfter, RootNotAfter: l.RootNotAfter, DynamicAddr: l.DynamicAddr, Skew: skew,
-		Sees: map[string]quorum.Reach{}, Closed: map[string][]string{}, Shipping: l.Shipping.Worst(),
+		Sees: map[string]quorum.Reach{}, Closed: map[string][]string{}, Shipping: l.Shipping.Worst(), Conflict: l.Shipping.conflict(),
 	}
 	for id, p := range l.Peers {
 		f.Sees[id], f.Closed[id] = quorum.ParseReach(p.Reach), p.Closed

@@ -85,8 +85,8 @@ func (c *Collector) Check(ctx context.Context, records Records) (Result, error) 
 	result, err := c.monitor.Check(ctx, Options{
 		Known: c.known, Log: c.LoggedMembers, ZoneLabel: c.host.Config.ZoneLabel, Shipping: report.Local.Shipping,
 		Reported: report.Quorum.Managers, Rates: report.Quorum.Rates, LastLease: report.Lease, Failing: report.Failing(),
-		Autopilot: report.Autopilot.QuorumFindings(),
-		Ages:      func(ctx context.Context) (backup, drill quorum.Age) { return c.ages(ctx, records) },
+		Autopilot: report.Autopilot.QuorumFindings(), Stores: report.currentStores(),
+		Ages: func(ctx context.Context) (backup, drill quorum.Age) { return c.ages(ctx, records) },
 	})
 	if err != nil {
 		return result, err

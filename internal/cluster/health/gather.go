@@ -22,7 +22,17 @@ func Gather(ctx context.Context, h *host.Host, records Records) (*Report, error)
 		return r, err
 	}
 	r.At, r.Quorum, r.Local = time.Now(), result.Quorum, result.Local
-	return r, r.AddSnapshots(ctx, h)
+	dir, _ := c.monitor.Dir(ctx) // without it, r has no cluster ID either
+	if err = r.AddSnapshots(ctx, h, dir); r.SnapshotsAt.IsZero() {
+		return r, err
+	}
+	view := result.Verdict.View
+	view.Stores = r.currentStores()
+	if backup, _ := r.Ages(); r.SnapshotsError == "" {
+		view.Backup.At = backup.At // the check has counted the snapshots of all timelines
+	}
+	r.Quorum = result.judge(view).Quorum
+	return r, err
 }
 
 // RefreshTimeout bounds Refresh, which may wait for an unreachable store.
@@ -44,6 +54,7 @@ func Refresh(ctx context.Context, h *host.Host, records Records) (Report, error)
 	}
 	if !now.SnapshotsAt.IsZero() {
 		r.Snapshots, r.SnapshotsAt = now.Snapshots, now.SnapshotsAt
+		r.Stores, r.storesAreFresh = now.Stores, true
 	}
 	if records.DrillErr != nil {
 		slog.Warn("the report of the last drill cannot be read", "err", records.DrillErr)

@@ -17,12 +17,17 @@ func (r *Report) Ages() (backup, drill quorum.Age) {
 		}
 	}
 	listed := !r.SnapshotsAt.IsZero() && r.SnapshotsError == ""
-	backup.Never = backup.Every > 0 && listed && backup.At.IsZero()
+	backup.Never = backup.Every > 0 && listed && backup.At.IsZero() && !r.HasOtherTimeline()
 	if good := r.Drill.Good(); good != nil {
 		drill.At = good.At
 	}
 	drill.Never = drill.Every > 0 && drill.At.IsZero()
 	return backup, drill
+}
+
+// HasOtherTimeline reports whether a store has good snapshots, but none of this swarm's timeline.
+func (r *Report) HasOtherTimeline() bool {
+	return slices.ContainsFunc(r.Stores, func(s quorum.Store) bool { return s.Timeline == "" && s.IsDisplaced() })
 }
 
 // shortestInterval returns 0 if no schedule runs the command.
@@ -75,6 +80,11 @@ func (s Result) Rejudge(r *Report) Result {
 	view := s.Verdict.View
 	view.Backup, view.Drill = r.Ages()
 	view.Failing, view.Autopilot = r.Failing(), r.Autopilot.QuorumFindings()
+	view.Stores = r.currentStores()
+	return s.judge(view)
+}
+
+func (s Result) judge(view quorum.View) Result {
 	s.Verdict = quorum.Judge(view)
 	s.Quorum.Status, s.Quorum.Findings = s.Verdict.Status.String(), slices.Clone(s.Verdict.Findings)
 	return s

@@ -21,11 +21,13 @@ type Report struct {
 	// Lease is nil if nobody holds it.
 	Lease     *Lease     `json:"lease,omitempty"`
 	Schedules []Schedule `json:"schedules"`
-	// Snapshots are the newest of each manager, as listed at SnapshotsAt. If a later listing
-	// fails, they stay and SnapshotsError says why.
+	// Snapshots are the newest of each manager in this swarm's timeline, as listed at SnapshotsAt.
+	// If a later listing fails, they stay and SnapshotsError says why.
 	Snapshots      []Snapshot `json:"snapshots"`
 	SnapshotsAt    time.Time  `json:"snapshots_at"`
 	SnapshotsError string     `json:"snapshots_error,omitempty"`
+	// Stores say what a recovery would find in each store that could be read.
+	Stores []quorum.Store `json:"stores,omitempty"`
 	// Spool is nil if none is configured.
 	Spool *Spool `json:"spool,omitempty"`
 	// Drill is the last one, nil if there was none.
@@ -37,6 +39,9 @@ type Report struct {
 	ChangesError string    `json:"changes_error,omitempty"`
 	// Autopilot is nil if it is not configured.
 	Autopilot *membership.Status `json:"autopilot,omitempty"`
+
+	// storesAreFresh says that Stores were read after Local.Shipping.
+	storesAreFresh bool
 }
 
 // Quorum is a verdict and its evidence.

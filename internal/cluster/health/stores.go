@@ -11,14 +11,17 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 const storeTimeout = 30 * time.Second
 
-// AddSnapshots adds the newest snapshot of each manager of r's cluster to r. If a store cannot
-// be listed, it sets r.SnapshotsError and returns the error, and the other stores still count.
-func (r *Report) AddSnapshots(ctx context.Context, h *host.Host) error {
+// AddSnapshots adds the newest snapshot of each manager of r's cluster to r, and compares each
+// store with the log in the swarm directory dir. If a store cannot be listed, it sets
+// r.SnapshotsError and returns the error, and the other stores still count.
+func (r *Report) AddSnapshots(ctx context.Context, h *host.Host, dir string) error {
 	if r.Local.ClusterID == "" {
 		return nil
 	}
@@ -28,14 +31,22 @@ func (r *Report) AddSnapshots(ctx context.Context, h *host.Host) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	all, failed := queryStores(stores, func(s snapshot.Store) (listing, error) {
-		return listNewest(ctx, s, r.Local.ClusterID+"/", trusted)
-	})
+	c := &storeCheck{
+		cluster: r.Local.ClusterID, dir: dir, trusted: trusted, every: time.Duration(h.Config.Shipping.Every),
+		key: sync.OnceValues(func() (unlock.Key, error) { return h.UnlockKey(ctx) }),
+	}
+	if recipients, err := new(host.Recipients).Parse(h.Config, ""); err == nil { // otherwise each backup fails
+		c.recipients = recipients.Names()
+	}
+	all, failed := queryStores(stores, func(s snapshot.Store) (listing, error) { return c.list(ctx, s) })
+	for _, l := range all {
+		r.Stores = append(r.Stores, l.store)
+	}
 	if failed != nil {
 		r.SnapshotsError = failed.Error()
 	}
 	if len(all) > 0 {
-		r.SnapshotsAt = time.Now()
+		r.SnapshotsAt, r.storesAreFresh = time.Now(), true
 	}
 	r.Snapshots, err = newestOf(all)
 	return errors.Join(failed, err)
@@ -109,18 +120,32 @@ func NewestIn(stores []snapshot.Store, query func(snapshot.Store) (time.Time, er
 type listing struct {
 	snapshots []Snapshot
 	unread    error
+	store     quorum.Store
 }
 
-// listNewest lists the newest complete snapshot of each manager.
-func listNewest(ctx context.Context, store snapshot.Store, prefix string, trusted []string) (listing, error) {
-	newest, err := snapshot.NewestOfEach(ctx, store, prefix, snapshot.NewestOptions{Trusted: trusted, Now: time.Now(), Bad: true})
+func (c *storeCheck) list(ctx context.Context, store snapshot.Store) (listing, error) {
+	state, own, checkErr := c.check(ctx, store)
+	l, err := listNewest(ctx, store, c.cluster+"/", c.trusted, own)
+	l.store, l.unread = state, cmp.Or(l.unread, checkErr)
+	return l, err
+}
+
+// listNewest lists the newest complete snapshot of each manager in the timeline own, or in any
+// if that is nil.
+func listNewest(ctx context.Context, store snapshot.Store, prefix string, trusted []string, own *snapshot.Timeline) (listing, error) {
+	isOwn := func(m *snapshot.Manifest) bool { return own == nil || m.TimelineID() == own.ID }
+	newest, err := snapshot.NewestOfEach(ctx, store, prefix, snapshot.NewestOptions{
+		Trusted: trusted, Now: time.Now(), Bad: true,
+		// The search ends where the timeline began.
+		Fits: func(m *snapshot.Manifest) bool { return isOwn(m) || m.Created.Before(own.Started) },
+	})
 	if err != nil {
 		return listing{}, err
 	}
 	h, unread := listing{}, []error(nil)
 	for _, n := range newest {
 		unread = append(unread, unreadErrors(n)...)
-		if n.Manifest != nil {
+		if n.Manifest != nil && isOwn(n.Manifest) {
 			h.snapshots = append(h.snapshots, snapshotOf(n.Entry, n.Manifest))
 		}
 	}

@@ -54,7 +54,7 @@ func TestNewestThatCounts(t *testing.T) {
 	if at, err := NewestTime(t.Context(), store, "c/n/", snapshot.NewestOptions{Trusted: trusted, Now: time.Now()}); err != nil || !day(at) {
 		t.Errorf("the newest is of %v, %v", at, err)
 	}
-	h, err := listNewest(t.Context(), store, "c/", trusted)
+	h, err := listNewest(t.Context(), store, "c/", trusted, nil)
 	if err != nil || len(h.snapshots) != 1 || !day(h.snapshots[0].At) {
 		t.Errorf("reported are %+v, %v", h.snapshots, err)
 	}

@@ -33,6 +33,8 @@ type ShippingStore struct {
 	// Unshipped is the age of the oldest write that the store lacks, 0 without one.
 	Unshipped time.Duration `json:"unshipped_ns"`
 	Error     string        `json:"error,omitempty"`
+	// Unverified says that Error is that of the audit, so Position may not be recoverable.
+	Unverified bool `json:"unverified,omitempty"`
 	// Timeline is the ID of the timeline of Position. Older agents know only the initial one.
 	Timeline string `json:"timeline,omitempty"`
 	// Conflict is set only by the active shipper.

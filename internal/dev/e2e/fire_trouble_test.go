@@ -201,13 +201,25 @@ func TestShippingCost(t *testing.T) {
 	s.awaitShipped(s.managers()...)
 	time.Sleep(20 * time.Second) // the agents list the snapshots, and the new swarm settles
 	s.gate.drain()
-	time.Sleep(20 * time.Second)
-	if idle := s.gate.drain(); len(idle) > 0 {
+	const idleFor = 50 * time.Second // the first audit falls into it
+	time.Sleep(idleFor)
+	// withoutAudit removes the leader's reads, after checking that its audits account for them.
+	withoutAudit := func(all []gateRequest, took time.Duration) []gateRequest {
+		const perAudit = 5 // the first audit also reads the manifest
+		rest := slices.DeleteFunc(slices.Clone(all), func(r gateRequest) bool { return r.host == leader && r.method == http.MethodGet })
+		reads := len(all) - len(rest)
+		if t.Logf("%d reads in %v", reads, took); reads > perAudit*(int(took/time.Minute)+1) {
+			t.Errorf("%s reads more than its audits need: %v", leader, all)
+		}
+		return rest
+	}
+	if idle := withoutAudit(s.gate.drain(), idleFor); len(idle) > 0 {
 		t.Errorf("requests of an idle swarm: %v", idle)
 	}
 	begin := time.Now()
 	s.compactLog(leader)
-	busy, took := s.gate.drain(), time.Since(begin)
+	took := time.Since(begin)
+	busy := withoutAudit(s.gate.drain(), took)
 	merges := slices.DeleteFunc(slices.Clone(busy), func(r gateRequest) bool { return !strings.Contains(r.path, "/merged/") })
 	t.Logf("%d requests in %v, %d of them merges", len(busy), took, len(merges))
 	if len(busy) > int(took/time.Second)+1 || len(merges) == 0 || slices.ContainsFunc(busy, func(r gateRequest) bool { return r.host != leader || !r.putsDelta() }) {

@@ -6,7 +6,7 @@ func quorumMetrics() []metric {
 	return []metric{
 		{
 			name: "swarmdr_quorum_status", labels: []string{"status"},
-			help:    "1 for the status that the swarm has: ok, warning, critical or unknown, as `swarmdr quorum` reports. Critical is no quorum, or no leader.",
+			help:    "1 for the status that the swarm has: ok, warning, critical or unknown, as `swarmdr quorum` reports. Critical is no quorum, no leader, or a critical finding.",
 			collect: ofQuorum(func(q health.Quorum, emit series) { emitStates(emit, q.Status, "ok", "warning", "critical", "unknown") }),
 		},
 		{

@@ -21,7 +21,7 @@ func snapshotMetrics() []metric {
 		},
 		{
 			name: "swarmdr_snapshot_timestamp_seconds", labels: each,
-			help:    "When the newest snapshot of a manager in any store was made.",
+			help:    "When the newest snapshot of a manager in any store was made. Snapshots of other timelines do not count.",
 			collect: eachSnapshot(func(s health.Snapshot, emit series) { emitTime(emit, s.At) }),
 		},
 		{

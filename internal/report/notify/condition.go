@@ -99,7 +99,7 @@ func ended(r *health.Report, key string) (gone, known bool) {
 	decided := r.Quorum.Status != "unknown" && !isQuorumCritical(r)
 	if of, ok := strings.CutPrefix(key, critical); ok {
 		code, subject, _ := strings.Cut(of, " ")
-		return false, decided && reportsItself(r, subject) && isAgeKnown(r, code)
+		return false, decided && reportsItself(r, subject) && isEndKnown(r, code)
 	}
 	if strings.HasPrefix(key, bad) {
 		return true, hasSnapshotList(r) // a newer snapshot replaced it; it did not become good
@@ -111,15 +111,17 @@ func ended(r *health.Report, key string) (gone, known bool) {
 
 func hasSnapshotList(r *health.Report) bool { return r.SnapshotsError == "" && !r.SnapshotsAt.IsZero() }
 
-// isAgeKnown reports whether the age of the newest backup or drill is known, if
-// the condition is about that.
-func isAgeKnown(r *health.Report, code string) bool {
+// isEndKnown reports whether r has the facts that a condition about backups, drills or
+// timelines needs. A shipper that has just started knows of no conflict yet.
+func isEndKnown(r *health.Report, code string) bool {
 	backup, drill := r.Ages()
 	switch code {
 	case quorum.CodeBackup:
 		return !backup.At.IsZero()
 	case quorum.CodeDrill:
 		return !drill.At.IsZero()
+	case quorum.CodeConflict, quorum.CodeBackwards:
+		return !r.SnapshotsAt.IsZero() && !slices.ContainsFunc(r.Stores, quorum.Store.IsDisplaced)
 	}
 	return true
 }

@@ -20,7 +20,7 @@ func Summarize(r health.Report, agent, scheduled bool) Summary {
 	}
 	if r.SnapshotsError != "" {
 		s.warn("store-error", "backup-failing", "a store cannot be read: "+r.SnapshotsError)
-	} else if len(r.Snapshots) == 0 && !r.SnapshotsAt.IsZero() {
+	} else if len(r.Snapshots) == 0 && !r.SnapshotsAt.IsZero() && !r.HasOtherTimeline() {
 		s.warn(quorum.CodeNoBackup, "backup-failing", "no backup has succeeded yet")
 	}
 	if r.Spool != nil && r.Spool.Snapshots > 0 {

@@ -126,6 +126,9 @@ func (s Summary) backup() []row {
 	if len(s.Snapshots) == 0 && s.SnapshotsAt.IsZero() {
 		return []row{{"Backup", "not known", terminal.Warning}}
 	}
+	if len(s.Snapshots) == 0 && s.HasOtherTimeline() {
+		return []row{{"Backup", "none of this swarm's timeline", terminal.Warning}}
+	}
 	if len(s.Snapshots) == 0 {
 		return []row{{"Backup", "none yet", terminal.Warning}}
 	}
@@ -138,7 +141,7 @@ func (s Summary) backup() []row {
 }
 
 func (s Summary) shipping() []row {
-	worst := s.Local.Shipping.Worst()
+	worst := s.WorstShipping()
 	if worst == nil {
 		return nil
 	}

@@ -16,13 +16,15 @@ func (c clock) store(r *health.Report) []line {
 		lines = append(lines, line{Grade: critical, Text: "The store could not be listed: " + text(r.SnapshotsError)})
 	case r.SnapshotsAt.IsZero():
 		lines = append(lines, line{Grade: unknown, Text: "The store was not listed yet."})
+	case len(r.Snapshots) == 0 && r.HasOtherTimeline():
+		lines = append(lines, line{Grade: warning, Text: "The store holds no snapshot of this swarm's timeline."})
 	case len(r.Snapshots) == 0:
 		lines = append(lines, line{Grade: warning, Text: "The store holds no snapshot of this swarm."})
 	}
 	if !r.SnapshotsAt.IsZero() {
 		lines = append(lines, line{Text: "Last listed", When: c.when(r.SnapshotsAt), Quiet: true})
 	}
-	if s := r.Local.Shipping.Worst(); s != nil {
+	if s := r.WorstShipping(); s != nil {
 		lines = append(lines, line{Grade: s.Status().String(), Text: sentence(text(s.Sentence()))})
 	}
 	if r.Spool != nil && r.Spool.Snapshots > 0 {

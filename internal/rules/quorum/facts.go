@@ -8,6 +8,7 @@ type Facts struct {
 	// Stopped is true while swarmdr restarts its daemon for a backup.
 	Stopped            bool
 	Shipping           *Shipping
+	Conflict           *Conflict
 	Held               *Hold
 	Key                KeyState
 	KeyError           string

@@ -45,7 +45,7 @@ func (v View) findHold(f *findings, name string, h *Hold) {
 		return
 	}
 	f.add(StatusWarning, CodeHeld, name, "dockerd of %s is kept stopped for a recovery on %s, since %s (token %s): once that is over or given up, `swarmdr recover unfence` on %s starts it",
-		name, v.nameOf(h.From), h.Since.UTC().Format("2006-01-02 15:04 UTC"), h.Token, name)
+		name, v.nameOf(h.From), formatTime(h.Since), h.Token, name)
 }
 
 func findDisk(f *findings, name string, h Facts) {

@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 )
@@ -11,17 +12,33 @@ const (
 	shippingCritical = 15 * time.Minute
 )
 
-// Shipping is the state of the store that is furthest behind a manager's log.
+// Shipping is how much of a manager's log a recovery from one store reaches.
 type Shipping struct {
-	Store string
-	Every time.Duration
-	// Unshipped is the age of the oldest write that it lacks, 0 without one.
-	Unshipped time.Duration
-	Error     string
+	Store string        `json:"store"`
+	Every time.Duration `json:"every_ns"`
+	// Index is the last entry that a recovery reaches, 0 if that is not known.
+	Index uint64 `json:"index"`
+	// Unshipped is the age of the oldest write that the store lacks, 0 without one.
+	Unshipped time.Duration `json:"unshipped_ns"`
+	Error     string        `json:"error,omitempty"`
+	// Unverified says that Error is about what was uploaded before.
+	Unverified bool `json:"unverified,omitempty"`
+	// Displaced says that a recovery needs to be told the timeline.
+	Displaced bool `json:"displaced,omitempty"`
 }
 
-// Status grades the delay.
+// Status grades the delay and the state of the store.
 func (s Shipping) Status() Status {
+	switch {
+	case s.Displaced:
+		return StatusCritical
+	case s.isUnverified():
+		return max(s.delayStatus(), StatusWarning)
+	}
+	return s.delayStatus()
+}
+
+func (s Shipping) delayStatus() Status {
 	switch late := s.Unshipped - s.Every; {
 	case late > shippingCritical:
 		return StatusCritical
@@ -31,35 +48,62 @@ func (s Shipping) Status() Status {
 	return StatusOK
 }
 
-// Sentence says how old the oldest unshipped write is, and why if that is known.
-func (s Shipping) Sentence() string {
-	age := formatDuration(s.Unshipped)
-	switch {
-	case s.Unshipped == 0:
-		return "every write is shipped"
-	case s.Unshipped < time.Minute:
-		age = fmt.Sprintf("%.1f s", s.Unshipped.Seconds())
+// isUnverified reports whether there is an error that will not show as a growing delay.
+func (s Shipping) isUnverified() bool { return s.Unverified || s.Error != "" && s.Unshipped == 0 }
+
+// Worse returns the one with the worse status, or else with the longer delay. Each may be nil.
+func (s *Shipping) Worse(other *Shipping) *Shipping {
+	if s == nil || other != nil && cmp.Or(cmp.Compare(other.Status(), s.Status()), cmp.Compare(other.Unshipped, s.Unshipped)) > 0 {
+		return other
 	}
-	text := "the oldest unshipped write is " + age + " old"
-	if s.Error != "" {
-		text += ": " + s.Error
-	}
-	return text
+	return s
 }
 
-// worstShipping returns nil if no manager ships its log.
+// Sentence says how far a recovery reaches, and why no further if that is known.
+func (s Shipping) Sentence() string {
+	switch {
+	case s.isUnverified():
+		return "a recovery may not reach the last write: " + s.Error
+	case s.Displaced:
+		return "recoverable only with --timeline, because the store has another live timeline"
+	case s.Unshipped == 0:
+		return "recoverable up to the last write"
+	case s.Index == 0:
+		return s.describeDelay()
+	}
+	return fmt.Sprintf("recoverable up to index %d; %s", s.Index, s.describeDelay())
+}
+
+func (s Shipping) describeDelay() string {
+	age := formatDuration(s.Unshipped)
+	if s.Unshipped < time.Minute {
+		age = fmt.Sprintf("%.1f s", s.Unshipped.Seconds())
+	}
+	return "the oldest unshipped write is " + age + " old" + reasonSuffix(s.Error)
+}
+
+// worstShipping returns nil if the log is not shipped.
 func (v View) worstShipping() (worst *Shipping, manager string) {
 	for _, m := range v.Voters {
-		if m.Facts != nil && m.Facts.Shipping != nil && (worst == nil || m.Facts.Shipping.Unshipped > worst.Unshipped) {
+		if m.Facts != nil && worst.Worse(m.Facts.Shipping) != worst {
 			worst, manager = m.Facts.Shipping, m.name()
+		}
+	}
+	for _, s := range v.Stores {
+		if worst.Worse(s.Shipping) != worst {
+			worst, manager = s.Shipping, "this manager"
 		}
 	}
 	return worst, manager
 }
 
-// findShipping makes one finding for all managers: they mostly wait for the same store.
+// findShipping makes one finding for all managers: they usually wait for the same store.
 func (v View) findShipping(f *findings) {
-	if s, manager := v.worstShipping(); s != nil && s.Status() != StatusOK {
-		f.add(s.Status(), CodeShipping, "", "the log of %s does not reach %s: %s", manager, s.Store, s.Sentence())
+	switch s, manager := v.worstShipping(); {
+	case s == nil:
+	case s.delayStatus() != StatusOK:
+		f.add(s.delayStatus(), CodeShipping, "", "the log of %s does not reach %s: %s", manager, s.Store, s.describeDelay())
+	case s.isUnverified():
+		f.add(StatusWarning, CodeUnverified, "", "a recovery from %s may not reach the last write of %s: %s", s.Store, manager, s.Error)
 	}
 }

@@ -60,6 +60,10 @@ const (
 	CodeBackup      = "backup-stale"
 	CodeNoBackup    = "no-backup"
 	CodeShipping    = "shipping-late"
+	CodeUnverified  = "shipping-unverified"
+	CodeConflict    = "timeline-conflict"
+	CodeBackwards   = "log-backwards"
+	CodeOutdated    = "snapshot-outdated"
 	CodeDrill       = "drill-stale"
 	CodeNoDrill     = "no-drill"
 	CodeWork        = "work"
@@ -78,7 +82,7 @@ func Codes() []string {
 		CodeDynamic, CodeLocked, CodeHeld, CodeKeyWrong, CodeKeyUnknown, CodeNoEscrow, CodeDisk, CodeFsync, CodeCertificate, CodeRoot,
 		CodeClock, CodeLag, CodeChurn, CodeGrowth, CodePort, CodeOneWay, CodeCut, CodeAgent,
 		CodeBackup, CodeNoBackup, CodeShipping, CodeDrill, CodeNoDrill, CodeWork, CodeRotation, CodeSchedule,
-		CodeAutopilot, CodeSpare, CodeReplaced,
+		CodeAutopilot, CodeSpare, CodeReplaced, CodeUnverified, CodeConflict, CodeBackwards, CodeOutdated,
 	}
 }
 
@@ -109,7 +113,7 @@ func runbook(code string) string {
 		return "quorum-lost"
 	case CodeUnreachable, CodeNoMargin, CodeLag:
 		return "manager-broken"
-	case CodeGhost, CodeStale, CodeOneWay, CodeCut, CodePort:
+	case CodeGhost, CodeStale, CodeOneWay, CodeCut, CodePort, CodeConflict, CodeBackwards:
 		return "split-brain"
 	case CodeLocked:
 		return "locked-after-reboot"
@@ -129,7 +133,7 @@ func runbook(code string) string {
 		return "new-addresses"
 	case CodeAgent:
 		return "agent-down"
-	case CodeBackup, CodeNoBackup, CodeShipping:
+	case CodeBackup, CodeNoBackup, CodeShipping, CodeUnverified, CodeOutdated:
 		return "backup-failing"
 	case CodeDrill, CodeNoDrill:
 		return "rehearsal"

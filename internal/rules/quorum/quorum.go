@@ -105,6 +105,8 @@ type View struct {
 	Rates   Rates
 	// Backup and Drill are the newest that are known to be good.
 	Backup, Drill Age
+	// Stores are those that the observer could read.
+	Stores []Store
 }
 
 // Ghost is what remains of a dead manager, or a promotion under way.

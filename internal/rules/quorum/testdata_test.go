@@ -1,12 +1,14 @@
 package quorum_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/scenario"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
@@ -18,6 +20,8 @@ import (
 //	ghost HOSTNAME [ready and closed [AGE]]
 //	rotation [HOSTNAME...] of nodes that are down
 //	failing SCHEDULE RUNS
+//	shipping EVERY UNSHIPPED [unverified]
+//	store URL JSON
 //	untold WORDS
 //	work HOSTNAME | -
 //	workers COUNT
@@ -81,8 +85,12 @@ func parseView(t *testing.T, input string) quorum.View {
 		case "failing":
 			v.Failing = append(v.Failing, quorum.Failing{Name: f[1], Runs: int(number(t, f[2])), Error: "store: no room", Runbook: "backup-failing"})
 		case "shipping": // of the manager in the line before
-			s := &quorum.Shipping{Store: "s3://b", Every: span(t, f[1]), Unshipped: span(t, f[2]), Error: "no room"}
+			s := &quorum.Shipping{Store: "s3://b", Every: span(t, f[1]), Unshipped: span(t, f[2]), Error: "no room", Unverified: len(f) > 3}
 			v.Voters[len(v.Voters)-1].Facts = &quorum.Facts{Shipping: s}
+		case "store":
+			s := quorum.Store{URL: f[1]}
+			require.NoError(t, json.Unmarshal([]byte(f[2]), &s))
+			v.Stores = append(v.Stores, s)
 		case "untold":
 			v.APIFailure = strings.Join(f[1:], " ")
 		case "work":
@@ -179,6 +187,8 @@ func fact(t *testing.T, f *quorum.Facts, name, value string) {
 		f.CertificateNotBefore, f.CertificateNotAfter = life(t, value)
 	case "root":
 		f.RootNotAfter = now().Add(span(t, value))
+	case "conflict":
+		f.Conflict = &quorum.Conflict{Store: "s3://b", Timeline: "k3x7q2ma", Hostname: "spare", Until: now(), Displaces: value == "displaces"}
 	case "moved":
 		f.Moved = true
 	case "key-error":

@@ -1,0 +1,135 @@
+package quorum
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// forkWarning is how long a fork is reported once its timeline is the latest.
+const forkWarning = 24 * time.Hour
+
+// Store is what a recovery would find in one store, compared with the log of this manager.
+type Store struct {
+	URL string `json:"url"`
+	// Timeline is that of this manager, and Snapshot its newest good one. Timeline is empty if
+	// the store has none that the log continues, or if the log cannot be read.
+	Timeline string `json:"timeline,omitempty"`
+	Snapshot string `json:"snapshot,omitempty"`
+	// Index is the last entry that a recovery reaches, and Until the time of that write, if known.
+	Index uint64    `json:"index,omitempty"`
+	Until time.Time `json:"until,omitzero"`
+	// Empty says that the store has no good snapshot of the cluster.
+	Empty bool `json:"empty,omitempty"`
+	// Recovered says that it has none since the swarm was recovered.
+	Recovered bool `json:"recovered,omitempty"`
+	// OldKey is the fingerprint of the unlock key of Snapshot, if that is not the current key.
+	OldKey string `json:"old_key,omitempty"`
+	// MissingRecipients counts the configured recipients that cannot decrypt Snapshot.
+	MissingRecipients int       `json:"missing_recipients,omitempty"`
+	Conflict          *Conflict `json:"conflict,omitempty"`
+	Fork              *Fork     `json:"fork,omitempty"`
+	// Shipping is set if the log should be shipped, and no agent reports correctly how far it is.
+	Shipping *Shipping `json:"shipping,omitempty"`
+}
+
+// IsDisplaced reports whether the latest snapshot is ambiguous, or not of this manager's timeline.
+func (s Store) IsDisplaced() bool {
+	return s.Recovered || s.Fork != nil && !s.Fork.Settled || s.Conflict != nil && s.Conflict.Displaces
+}
+
+// Conflict is another timeline of the cluster that is live in a store.
+type Conflict struct {
+	Store    string `json:"store"`
+	Timeline string `json:"timeline"`
+	// Hostname is that of its newest snapshot, and Until the time of its last write.
+	Hostname string    `json:"hostname,omitempty"`
+	Until    time.Time `json:"until"`
+	// Displaces says that the latest snapshot is not that of this swarm, or is ambiguous.
+	Displaces bool `json:"displaces,omitempty"`
+}
+
+// Fork says that the log has left a stored timeline without a recovery.
+type Fork struct {
+	At time.Time `json:"at"`
+	// Emptied says that the log began again at index 1.
+	Emptied bool `json:"emptied,omitempty"`
+	// Timeline is the one that the log has left, and Snapshot its newest.
+	Timeline string `json:"timeline"`
+	Snapshot string `json:"snapshot"`
+	// Settled says that the new timeline is stored, and is the latest.
+	Settled bool `json:"settled,omitempty"`
+}
+
+// Worse prefers a conflict that displaces this swarm. Each may be nil.
+func (c *Conflict) Worse(other *Conflict) *Conflict {
+	if c == nil || other != nil && other.Displaces && !c.Displaces {
+		return other
+	}
+	return c
+}
+
+// findConflict makes one finding for all stores and shippers.
+func (v View) findConflict(f *findings) {
+	var c *Conflict
+	for _, m := range v.Voters {
+		if m.Facts != nil {
+			c = c.Worse(m.Facts.Conflict)
+		}
+	}
+	for _, s := range v.Stores {
+		c = c.Worse(s.Conflict)
+	}
+	if c == nil {
+		return
+	}
+	other := fmt.Sprintf("timeline %s (last write at %s", c.Timeline, formatTime(c.Until))
+	if c.Hostname != "" {
+		other += ", backed up on " + c.Hostname
+	}
+	if c.Displaces {
+		f.add(StatusCritical, CodeConflict, "", "`latest` in %s is ambiguous or is not this swarm, because of %s). If this is the real swarm, stop the other one, make a hot backup, and run `swarmdr snapshot protect latest --timeline ID --accept-breaks --reason TEXT`", c.Store, other)
+		return
+	}
+	f.add(StatusWarning, CodeConflict, "", "another swarm with this cluster ID writes to %s, as %s). Stop that swarm, or give it a store of its own", c.Store, other)
+}
+
+// findFork reports the first store that shows one.
+func (v View) findFork(f *findings) {
+	for _, s := range v.Stores {
+		fork := s.Fork
+		if fork == nil || fork.Settled && v.At.Sub(fork.At) > forkWarning {
+			continue
+		}
+		what := "the log went backwards without a recovery, as after a restored disk or VM snapshot"
+		if fork.Emptied {
+			what = "the log went backwards: the raft directory was lost, and dockerd started an empty swarm"
+		}
+		f.add(severity(!fork.Settled), CodeBackwards, "", "%s. The last snapshot of the earlier history is %s (timeline %s) in %s. Recover from it if objects are missing", what, fork.Snapshot, fork.Timeline, s.URL)
+		return
+	}
+}
+
+// findOutdated reports the first store that needs a new snapshot. If all are empty, there is no
+// backup at all, which has its own finding.
+func (v View) findOutdated(f *findings) {
+	for _, s := range v.Stores {
+		var what string
+		switch {
+		case s.Empty && slices.ContainsFunc(v.Stores, func(other Store) bool { return !other.Empty }):
+			what = s.URL + " has no good snapshot of this swarm"
+		case s.Recovered:
+			what = s.URL + " has no snapshot since the swarm was recovered, so `latest` is the earlier timeline"
+		case s.OldKey != "":
+			what = fmt.Sprintf("the newest snapshot in %s needs an earlier unlock key (%s)", s.URL, s.OldKey)
+		case s.MissingRecipients > 0:
+			what = fmt.Sprintf("the newest snapshot in %s is not encrypted to %s", s.URL, count(s.MissingRecipients, "configured recipient"))
+		default:
+			continue
+		}
+		f.add(StatusWarning, CodeOutdated, "", "%s. Run `swarmdr backup --mode hot`", what)
+		return
+	}
+}
+
+func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
