@@ -127,7 +127,7 @@ func conflictWith(url string, other *delta.Timeline, displaces bool) *quorum.Con
 // compareContent sets how far a recovery from t reaches, and whether the current keys open it.
 func (c *storeCheck) compareContent(s *quorum.Store, t *delta.Timeline, log *liveLog) {
 	newest := t.Newest()
-	s.Timeline, s.Snapshot, s.Index = t.ID, string(newest.Name), t.Reach()
+	s.Timeline, s.Index = t.ID, t.Reach()
 	for _, m := range t.Snapshots { // the newest may be of a manager that lags
 		s.Index = max(s.Index, m.Contents.Index)
 	}

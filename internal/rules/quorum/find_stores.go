@@ -12,10 +12,9 @@ const forkWarning = 24 * time.Hour
 // Store is what a recovery would find in one store, compared with the log of this manager.
 type Store struct {
 	URL string `json:"url"`
-	// Timeline is that of this manager, and Snapshot its newest good one. Timeline is empty if
-	// the store has none that the log continues, or if the log cannot be read.
+	// Timeline is that of this manager. It is empty if the store has no snapshot of it, or if the
+	// log cannot be read.
 	Timeline string `json:"timeline,omitempty"`
-	Snapshot string `json:"snapshot,omitempty"`
 	// Index is the last entry that a recovery reaches, and Until the time of that write, if known.
 	Index uint64    `json:"index,omitempty"`
 	Until time.Time `json:"until,omitzero"`
@@ -23,9 +22,9 @@ type Store struct {
 	Empty bool `json:"empty,omitempty"`
 	// Recovered says that it has none since the swarm was recovered.
 	Recovered bool `json:"recovered,omitempty"`
-	// OldKey is the fingerprint of the unlock key of Snapshot, if that is not the current key.
+	// OldKey is the fingerprint of the unlock key of the newest snapshot, if that is not the current key.
 	OldKey string `json:"old_key,omitempty"`
-	// MissingRecipients counts the configured recipients that cannot decrypt Snapshot.
+	// MissingRecipients counts the configured recipients that cannot decrypt that snapshot.
 	MissingRecipients int       `json:"missing_recipients,omitempty"`
 	Conflict          *Conflict `json:"conflict,omitempty"`
 	Fork              *Fork     `json:"fork,omitempty"`
