@@ -129,6 +129,9 @@ func printExpiry(w io.Writer, e *retention.Result) error {
 		fmt.Fprintf(w, "deltas: %d stay, %d are too old, %d are merged into others", d.Stay, d.Old, d.Merged)
 		if d.Done != nil {
 			fmt.Fprintf(w, "; %d removed, %d locked, %d spared", d.Done.Removed, d.Done.Locked, d.Done.Spared)
+			if d.Done.Deferred > 0 {
+				fmt.Fprintf(w, ", %d not tried because an earlier upload is still locked", d.Done.Deferred)
+			}
 		}
 		fmt.Fprintln(w)
 	}

@@ -26,6 +26,8 @@ type Plan struct {
 	Stay int
 	// Bases must stay, whatever the retention of snapshots says.
 	Bases []snapshot.Name
+
+	listed []Stored // for the times of upload
 }
 
 // PlanRetention completes a plan of snapshot.PlanExpiry: it retains the snapshots that a point in
@@ -109,7 +111,7 @@ func NewPlan(deltas []Stored, verified []*snapshot.Manifest, keep time.Duration,
 			t.Until = later(t.Until, d.Until)
 		}
 	}
-	p := &Plan{Merged: map[Name][]Name{}}
+	p := &Plan{Merged: map[Name][]Name{}, listed: deltas}
 	for _, t := range h.Timelines {
 		end := slices.MinFunc(h.Unended(), func(a, b *Timeline) int { return byCreation(a.Newest(), b.Newest()) }).Newest().Created
 		p.addTimeline(byTimeline[storedID(t.ID)], t.Snapshots, end.Add(-keep))

@@ -45,6 +45,7 @@ func (d *Deltas) remove(ctx context.Context, store snapshot.Store, trusted []str
 		d.Done.Removed += done.Removed
 		d.Done.Locked += done.Locked
 		d.Done.Spared += done.Spared
+		d.Done.Deferred += done.Deferred
 		err = errors.Join(err, failed)
 	}
 	return err
