@@ -56,7 +56,9 @@ stores:
   #   sse: kms
   #   # kms_key is the key that the server uses with kms.
   #   kms_key: alias/swarm-backups
-  #   # storage_class is the storage class, as the server names it.
+  #   # storage_class is the storage class, as the server names it. If it bills a
+  #   # minimum size or duration, small deltas and objects below 128 KiB go to
+  #   # STANDARD.
   #   storage_class: STANDARD_IA
   #   # lock_mode is governance or compliance; new objects are locked for
   #   # lock_for.

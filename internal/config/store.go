@@ -36,7 +36,8 @@ type Store struct {
 	SSE string `yaml:"sse" example:"kms"`
 	// KMSKey is the key that the server uses with kms.
 	KMSKey string `yaml:"kms_key" example:"alias/swarm-backups"`
-	// StorageClass is the storage class, as the server names it.
+	// StorageClass is the storage class, as the server names it. If it bills a minimum size
+	// or duration, small deltas and objects below 128 KiB go to STANDARD.
 	StorageClass string `yaml:"storage_class" example:"STANDARD_IA"`
 	// LockMode is governance or compliance; new objects are locked for LockFor.
 	LockMode string `yaml:"lock_mode" example:"compliance"`

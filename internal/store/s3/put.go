@@ -18,6 +18,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -42,6 +43,9 @@ func (s *Store) Put(ctx context.Context, name string, fill func(io.Writer) error
 	}
 	u := s.newUpload(ctx, key)
 	defer u.release()
+	if d, err := delta.ParseName(name); err == nil && !d.Merged {
+		u.avoidMinimums() // it is removed soon after its merge
+	}
 	err = fill(u)
 	if err == nil {
 		err = u.finish()
@@ -84,6 +88,9 @@ func (u *upload) explain(err error) error {
 
 // single uploads an object that fits into one part.
 func (u *upload) single() error {
+	if len(u.buf) < minBilledSize {
+		u.avoidMinimums()
+	}
 	if u.features.Single.Condition != enforced {
 		if err := u.checkFree(); err != nil {
 			return err
@@ -113,7 +120,7 @@ func (u *upload) adapt(refusal error) bool {
 
 func (u *upload) putObject() error {
 	mode, sum := u.features.Single, sha256.Sum256(u.buf)
-	o := u.s.putOptions(u.token)
+	o := u.putOptions()
 	mode.addChecksum(o.UserMetadata, sum[:])
 	mode.addCondition(&o)
 	for try := 1; ; try++ {
@@ -127,11 +134,23 @@ func (u *upload) putObject() error {
 	}
 }
 
-func (s *Store) putOptions(token string) minio.PutObjectOptions {
+// minBilledSize is the least size in bytes that AWS bills in its classes for infrequent access.
+const minBilledSize = 128 << 10
+
+// avoidMinimums leaves a class of AWS or Google that bills a minimum size or duration.
+func (u *upload) avoidMinimums() {
+	switch u.class {
+	case "STANDARD_IA", "ONEZONE_IA", "GLACIER_IR", "GLACIER", "DEEP_ARCHIVE", "NEARLINE", "COLDLINE", "ARCHIVE":
+		u.class = "STANDARD"
+	}
+}
+
+func (u *upload) putOptions() minio.PutObjectOptions {
+	s := u.s
 	o := minio.PutObjectOptions{
-		UserMetadata:         map[string]string{tokenKey: token},
+		UserMetadata:         map[string]string{tokenKey: u.token},
 		ServerSideEncryption: s.sse,
-		StorageClass:         s.o.StorageClass,
+		StorageClass:         u.class,
 		DisableContentSha256: true, // for chunks; the whole body is signed
 	}
 	if s.o.LockFor > 0 {
@@ -208,12 +227,19 @@ func (u *upload) ours(etag string) (bool, error) {
 	return err == nil && bytes.Equal(sum, u.all.Sum(nil)), err
 }
 
+// storedSum reads the object and hashes it like upload.all.
 func (u *upload) storedSum() ([]byte, error) {
 	r, err := u.s.open(u.ctx, u.key, minio.GetObjectOptions{})
 	if err != nil {
 		return nil, err
 	}
-	stored := sha256.New()
-	_, err = io.Copy(stored, r)
-	return stored.Sum(nil), errors.Join(err, r.Close())
+	all := sha256.New()
+	for n := 1; ; n++ {
+		part := sha256.New()
+		size, err := io.Copy(part, io.LimitReader(r, int64(u.s.partSize(n))))
+		if size == 0 || err != nil {
+			return all.Sum(nil), errors.Join(err, r.Close())
+		}
+		all.Write(part.Sum(nil))
+	}
 }

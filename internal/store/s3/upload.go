@@ -36,10 +36,11 @@ type upload struct {
 	ctx      context.Context
 	key      string
 	token    string
+	class    string
 	features features
 	buf      []byte                   // the current part
 	size     int64                    // bytes written
-	all      hash.Hash                // SHA-256 of all parts, see ours
+	all      hash.Hash                // SHA-256 of the parts' SHA-256 sums, see ours
 	id       string                   // "" before the second part
 	resumed  bool                     // an earlier Put started the upload
 	stored   map[int]minio.ObjectPart // by an earlier Put
@@ -48,7 +49,7 @@ type upload struct {
 }
 
 func (s *Store) newUpload(ctx context.Context, key string) *upload {
-	return &upload{s: s, ctx: ctx, key: key, token: rand.Text(), features: s.features(), all: sha256.New()}
+	return &upload{s: s, ctx: ctx, key: key, token: rand.Text(), class: s.o.StorageClass, features: s.features(), all: sha256.New()}
 }
 
 // Write uploads a part when it is full and there is more data.
@@ -96,7 +97,6 @@ func sizeOfPart(n, first int) int {
 // flush uploads the part in the buffer. If the server rejects a header of the first one,
 // the upload starts again without it.
 func (u *upload) flush() error {
-	u.all.Write(u.buf)
 	err := u.sendPart()
 	if len(u.parts) > 0 || !u.adapt(err) {
 		return err
@@ -130,6 +130,7 @@ func (u *upload) sendPart() error {
 	if !u.features.Multipart.NoChecksum {
 		done.ChecksumSHA256 = base64.StdEncoding.EncodeToString(sum[:])
 	}
+	u.all.Write(sum[:])
 	u.parts, u.buf = append(u.parts, done), u.buf[:0]
 	return nil
 }
@@ -185,7 +186,7 @@ func (u *upload) begin() error {
 }
 
 func (u *upload) create() error {
-	o := u.s.putOptions(u.token)
+	o := u.putOptions()
 	o.UserMetadata[partKey] = strconv.Itoa(u.s.o.PartSize)
 	if !u.features.Multipart.NoChecksum {
 		o.UserMetadata["X-Amz-Checksum-Algorithm"] = "SHA256"
