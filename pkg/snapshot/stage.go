@@ -155,15 +155,15 @@ const zeroBlock = 4096
 // file system for holes first, to read little. Afterwards f is at its start.
 func dataEnd(f *os.File, size int64) (int64, error) {
 	end := lastData(f, size)
-	block := make([]byte, 64*zeroBlock)
+	block, zeros := make([]byte, 64*zeroBlock), make([]byte, 64*zeroBlock)
 	for end > 0 {
 		start := max(0, end-int64(len(block)))
 		n, err := f.ReadAt(block[:end-start], start)
 		if err != nil && !errors.Is(err, io.EOF) {
 			return 0, err
 		}
-		if used := len(bytes.TrimRight(block[:n], "\x00")); used > 0 {
-			end = start + int64(used)
+		if !bytes.Equal(block[:n], zeros[:n]) { // much faster than TrimRight
+			end = start + int64(len(bytes.TrimRight(block[:n], "\x00")))
 			break
 		}
 		end = start

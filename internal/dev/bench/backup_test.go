@@ -10,6 +10,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/store/file"
+	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -26,6 +27,7 @@ func BenchmarkBackup(b *testing.B) {
 	}
 	backup.report(b, pipe, "of-pipe")
 	b.ReportMetric(backup.wall.Seconds()/float64(b.N), "backup-s")
+	b.ReportMetric(backup.cpu.Seconds()/float64(b.N), "backup-cpu-s")
 }
 
 // pipeline keeps what it wrote, as a backup does: both end on the disk.
@@ -51,6 +53,7 @@ func backUp(ctx context.Context, dir, place, recipient string) error {
 	store := filepath.Join(place, "store")
 	_, err = snapshot.Backup(ctx, snapshot.BackupOptions{
 		Dir: dir, ScratchDir: place, Mode: snapshot.Hot, Store: file.New(store), Recipients: to, Signer: signer, Tool: "bench",
+		Identify: new(delta.History).Identify,
 	})
 	if err != nil {
 		return err

@@ -23,7 +23,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// shipping is one manager, and a MinIO for `swarmdr ship` with an interval of 1 s.
+// shipping is one manager, and a MinIO for `swarmdr ship`.
 type shipping struct {
 	*testing.B
 	node   *lab.Node
@@ -32,7 +32,7 @@ type shipping struct {
 	config string
 }
 
-func newShipping(b *testing.B) *shipping {
+func newShipping(b *testing.B, every string) *shipping {
 	s := &shipping{B: b, node: labtest.Up(b, lab.Options{Managers: 1, Autolock: true}).Nodes()[0], config: filepath.Join(b.TempDir(), "config.yaml")}
 	server := s3test.MinIO(b)
 	bucket := server.Bucket(b)
@@ -42,6 +42,7 @@ func newShipping(b *testing.B) *shipping {
 	config, err := os.ReadFile(s.node.ConfigFile())
 	require.NoError(b, err)
 	config = fmt.Appendf(config, "recipients: [%s]\nstores:\n- {url: '%s', endpoint: '%s', credentials_file: %s}\n", recipient, s.store.URL(), server.Endpoint, server.CredentialsFile)
+	config = fmt.Appendf(config, "shipping: {every: %s}\n", every)
 	require.NoError(b, os.WriteFile(s.config, config, 0o600))
 	s.api, err = s.node.Client()
 	require.NoError(b, err)
@@ -99,7 +100,13 @@ func quantileMS(all []time.Duration, q float64) float64 {
 // BenchmarkShipLatency is the time from the acknowledgement to the time that MinIO gives
 // the object, at 100 writes a second.
 func BenchmarkShipLatency(b *testing.B) {
-	s := newShipping(b)
+	for _, every := range []string{"1s", "200ms"} {
+		b.Run(every, func(b *testing.B) { shipLatency(b, every) })
+	}
+}
+
+func shipLatency(b *testing.B, every string) {
+	s := newShipping(b, every)
 	_, stop := s.start()
 	defer stop()
 	var delays []time.Duration
@@ -129,7 +136,7 @@ func BenchmarkShipLatency(b *testing.B) {
 // BenchmarkShipProcess is what the process needs at 10 writes a second, and idle. The
 // writes are so large that merges happen, which need the most memory.
 func BenchmarkShipProcess(b *testing.B) {
-	s := newShipping(b)
+	s := newShipping(b, "1s")
 	pid, stop := s.start()
 	defer stop()
 	var busy, idle cost
@@ -161,7 +168,7 @@ func processTime(b *testing.B, pid int) time.Duration {
 // BenchmarkShipWrites pairs the manager's own write latency with a shipper and without.
 // Two runs without one, before and after, tell the noise.
 func BenchmarkShipWrites(b *testing.B) {
-	s := newShipping(b)
+	s := newShipping(b, "1s")
 	var before, with, after []time.Duration
 	add := func(to *[]time.Duration) {
 		_, took := s.write(100, 3, 1<<10)
