@@ -48,6 +48,8 @@ type OpenedSnapshot interface {
 // Fetched describes the snapshot that a swarm is recovered from.
 type Fetched struct {
 	Name snapshot.Name `json:"name"`
+	// Store is the URL of its store, if the caller has set it. The token does not depend on it.
+	Store string `json:"store,omitempty"`
 	// Timeline is the ID of the timeline that the recovery continues.
 	Timeline string    `json:"timeline,omitempty"`
 	SHA256   string    `json:"sealed_sha256"`

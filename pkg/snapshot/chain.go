@@ -15,6 +15,8 @@ type Break struct {
 	Kind  BreakKind `json:"kind"`
 	Names []Name    `json:"names"` // the earlier one first
 	Words string    `json:"words"`
+	// Until is when a lasting break was last seen. Otherwise that is the time of the later snapshot.
+	Until time.Time `json:"until,omitzero"`
 	// Accepted is the marker with which somebody accepted this break, see Accept.
 	Accepted *Marker `json:"accepted,omitempty"`
 }
@@ -24,11 +26,13 @@ type BreakKind string
 
 // Backwards is a log that lost entries, or a manager that lags behind the
 // others: it was rolled back, restored or cut off. Fork is two histories under
-// one cluster id. Gap is an unusually long time without snapshots.
+// one cluster id. Gap is an unusually long time without snapshots, LogGap a period
+// that the shipped log lacks.
 const (
 	Backwards BreakKind = "backwards"
 	Fork      BreakKind = "fork"
 	Gap       BreakKind = "gap"
+	LogGap    BreakKind = "log-gap"
 )
 
 // maxLag is how far one manager may be behind another, clock differences
@@ -40,23 +44,61 @@ const maxLag = 10 * time.Minute
 //
 // It relies on what raft guarantees within one history: a term and an index name
 // one entry, entries committed in a term are in the logs of all later terms, and
-// no log loses committed entries. A restore breaks these rules on purpose. It is
-// reported once: after a break, Chain follows the new history.
+// no log loses committed entries. A restore breaks these rules on purpose, so each
+// timeline is checked alone. The start of one is a break unless a recovery began it.
+// After a break within a timeline, Chain follows the new history.
 func Chain(manifests []*Manifest) []Break {
 	clusters := map[string][]*Manifest{}
 	for _, m := range manifests {
 		clusters[m.Name.Cluster()] = append(clusters[m.Name.Cluster()], m)
 	}
-	breaks := []Break{}
+	var breaks []Break
 	for _, id := range slices.Sorted(maps.Keys(clusters)) {
 		cluster := clusters[id]
 		slices.SortFunc(cluster, func(a, b *Manifest) int {
 			return cmp.Or(a.Name.Time().Compare(b.Name.Time()), cmp.Compare(a.Name, b.Name))
 		})
-		breaks = append(breaks, findBreaks(cluster)...)
-		breaks = append(breaks, findGaps(cluster)...)
+		var order []string
+		timelines := map[string][]*Manifest{}
+		for _, m := range cluster {
+			if timelines[m.TimelineID()] == nil {
+				order = append(order, m.TimelineID())
+			}
+			timelines[m.TimelineID()] = append(timelines[m.TimelineID()], m)
+		}
+		for _, id := range order {
+			own := timelines[id]
+			if t := own[0].Timeline; t != nil && t.Recovery != t.ID && timelines[t.Parent] != nil {
+				breaks = append(breaks, *forkWithoutRecovery(timelines[t.Parent], own[0]))
+			}
+			breaks = slices.Concat(breaks, findBreaks(own), findGaps(own))
+		}
 	}
-	return breaks
+	return append([]Break{}, breaks...)
+}
+
+// forkWithoutRecovery describes the first snapshot of a timeline that no recovery began.
+func forkWithoutRecovery(parent []*Manifest, m *Manifest) *Break {
+	before, sameNode := parent[0], (*Manifest)(nil)
+	for _, other := range parent {
+		if other.Name.Time().After(m.Name.Time()) {
+			break
+		}
+		if before = other; other.Name.Node() == m.Name.Node() {
+			sameNode = other
+		}
+	}
+	t := m.Timeline
+	b := findRollback(sameNode, m)
+	if b == nil {
+		b = newBreak(Fork, before, m, "the log does not continue the stored one after index %d", t.ForkIndex)
+	}
+	b.Words += fmt.Sprintf("; timeline %s has left %s without a recovery", t.ID, t.Parent)
+	if before.Name.Time().After(m.Name.Time()) { // the parent's older snapshots have expired
+		slices.Reverse(b.Names)
+		b.Until = m.Name.Time()
+	}
+	return b
 }
 
 func findBreaks(cluster []*Manifest) []Break {
@@ -175,10 +217,10 @@ func Accept(breaks []Break, kept []Marker) {
 
 func (m Marker) accepts(b *Break) bool {
 	last := b.Names[len(b.Names)-1]
-	return m.AcceptsBreaks && m.Name.Cluster() == last.Cluster() && !last.Time().After(m.At)
+	return m.AcceptsBreaks && m.Name.Cluster() == last.Cluster() && !cmp.Or(b.Until, last.Time()).After(m.At)
 }
 
-// Grave is true if the break is no gap and nobody has accepted it: acknowledged
+// Grave is true if the break is not a Gap and nobody has accepted it: acknowledged
 // writes may be lost, or there are two swarms.
 func (b Break) Grave() bool { return b.Kind != Gap && b.Accepted == nil }
 

@@ -68,3 +68,12 @@ func writeArchive(ctx context.Context, from Store, m *Manifest, w io.Writer) err
 	}
 	return sameDigest(m, got)
 }
+
+// CopyMarker stores a keep marker that Protections has read from another store, with its time. It
+// leaves an existing marker as it is.
+func CopyMarker(ctx context.Context, to Store, m Marker) error {
+	if err := storeMarker(ctx, to, m.Name.keep(), m); !errors.Is(err, ErrExist) {
+		return err
+	}
+	return nil
+}

@@ -40,6 +40,10 @@ func putMarker(ctx context.Context, s Store, object string, m Marker) error {
 		return fmt.Errorf("put %s: the reason is longer than %d bytes", object, maxReason)
 	}
 	m.At = time.Now().UTC().Truncate(time.Millisecond) // the resolution of snapshot names
+	return storeMarker(ctx, s, object, m)
+}
+
+func storeMarker(ctx context.Context, s Store, object string, m Marker) error {
 	data, err := json.Marshal(markerFile{markerFormat, m})
 	if err != nil {
 		return fmt.Errorf("encode marker: %w", err)

@@ -53,14 +53,15 @@ func hundredths(text string) (uint64, bool) {
 func (s Sample) Pick(names []Name, now time.Time) []Name {
 	picked := []Name{}
 	for _, name := range names {
-		if s.has(name, now) {
+		if s.Has(string(name), now) {
 			picked = append(picked, name)
 		}
 	}
 	return picked
 }
 
-func (s Sample) has(name Name, now time.Time) bool {
+// Has is Pick for one object of any kind.
+func (s Sample) Has(name string, now time.Time) bool {
 	sum := sha256.Sum256([]byte(name))
 	place := binary.BigEndian.Uint64(sum[:])
 	if s.parts > 0 {
