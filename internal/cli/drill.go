@@ -47,8 +47,8 @@ for a small swarm, ten to forty times the snapshot for a large one, more with ma
 tasks. A real recovery needs the same. The time limit grows with the log.
 
 The identity is the one given, else drill.identity_file of the configuration. With
-several stores the drill reads the first, as "recover run" does, and the report
-names it; --store picks another.
+several stores the drill reads the one that "recover run" would try first, and the
+report names it; --store picks another.
 
 The report is signed with this host's signing key and kept in the state directory,
 where quorum, metrics and the agent's status page find it. --report writes it to a

@@ -134,7 +134,7 @@ func shellWords(line string) []string {
 // an inner list agree with each other, and so do all that are not listed. A name also
 // stands for its subcommands.
 var flagVariants = map[string][][]string{
-	"all":             {{"backup"}, {"log diff"}, {"snapshot copy"}},
+	"all":             {{"backup"}, {"log diff"}, {"snapshot copy"}, {"snapshot reseal"}},
 	"at":              {{"log export"}},
 	"dir":             {{"key escrow"}, {"lab"}, {"recover evidence"}, {"recover plan", "recover run"}, {"recover worker"}},
 	"dockerd":         {{"lab up"}},
@@ -143,7 +143,7 @@ var flagVariants = map[string][][]string{
 	"out":             {{"log export config", "log export secret"}, {"log export service", "log export stack"}, {"log rewind"}, {"snapshot fetch"}},
 	"timeout":         {{"lab stop"}},
 	"to":              {{"log rewind"}, {"log show"}, {"snapshot copy"}},
-	"unlock-key-file": {{"setup"}, {"snapshot fetch", "snapshot verify"}},
+	"unlock-key-file": {{"setup"}, {"snapshot fetch", "snapshot reseal", "snapshot verify"}},
 	"wait":            {{"services release"}},
 }
 

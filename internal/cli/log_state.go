@@ -38,7 +38,7 @@ The whole log counts: acknowledged writes lie beyond the commit index on disk.
 
 With -o json or yaml the objects are as the swarm keeps them. Secrets are
 redacted unless asked for.
-` + shippedHelp + exitHelp,
+` + shippedHelp + furthestHelp + exitHelp,
 		Example: `  swarmdr log state
   swarmdr log state services --dir /var/lib/docker/swarm
   swarmdr log state service web -o yaml --at "2026-11-21 14:02"

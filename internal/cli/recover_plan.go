@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"fmt"
 	"time"
 
@@ -43,7 +42,7 @@ was, or else the snapshot's manager. Agents of old managers are asked with the n
 certificate in the snapshot, as long as it is valid. Latest is the newest of a
 cluster that does not lag behind another; what may be newer is named in the plan.
 The directory of another swarm is set aside only with --other-swarm.
-` + shippedHelp + `
+` + shippedHelp + furthestHelp + `
 In a working swarm the plan is a repair. Run it on a healthy manager, or on the
 broken one with a working --manager. It removes the remains of dead managers, and
 counts the quorum before each step.
@@ -56,14 +55,15 @@ managers is alive.
   swarmdr recover plan --rewind-to 4711 --manager m2=ssh://root@10.0.0.2 --manager m3=ssh://root@10.0.0.3`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			return runRecoverPlan(c.Context(), s, &o, repeatFlags(c, newRecoverRunCommand(s)))
+			return runRecoverPlan(c, s, &o)
 		},
 	}
 	o.AddFlags(c)
 	return c
 }
 
-func runRecoverPlan(ctx context.Context, s *terminal.Streams, o *recoverOptions, flags string) error {
+func runRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions) error {
+	ctx := c.Context()
 	return o.withTarget(ctx, s, func(t *restore.Target, how restore.Options, answered func()) error {
 		p, err := t.Plan(ctx, how)
 		answered()
@@ -73,6 +73,9 @@ func runRecoverPlan(ctx context.Context, s *terminal.Streams, o *recoverOptions,
 		if o.json() {
 			return terminal.WriteJSON(s.Out, p)
 		}
+		pinFlag(c, "store", t.Source().URL)
+		pinFlag(c, "timeline", t.Source().Latest.Timeline)
+		flags := repeatFlags(c, newRecoverRunCommand(s))
 		if !o.at.IsZero() { // "90m" will mean a later point in time
 			flags = " --at " + o.at.String() + flags
 		}

@@ -20,6 +20,9 @@ func printSnapshot(b *strings.Builder, p *recovery.Plan) {
 		return
 	}
 	fmt.Fprintf(b, "  snapshot  %s, %s old, engine %s\n", f.Name, age(f.Created), f.Engine)
+	if f.Store != "" {
+		fmt.Fprintf(b, "  store     %s\n", f.Store)
+	}
 	if f.Timeline != "" && f.Timeline != snapshot.InitialTimeline {
 		fmt.Fprintf(b, "  timeline  %s\n", f.Timeline)
 	}

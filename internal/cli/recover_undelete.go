@@ -53,7 +53,7 @@ The API never reveals a secret's content, so swarmdr reads this manager's log to
 compare secrets of the same name.
 
 ` + pointInTimeHelp + `
-` + shippedHelp + exitHelp + `  8    the objects are back, but a service stays held
+` + shippedHelp + furthestHelp + exitHelp + `  8    the objects are back, but a service stays held
 `,
 		Example: `  swarmdr recover undelete --stack shop --at "2026-11-21 14:02"
   swarmdr recover undelete --secret db-pass --snapshot latest -i /root/identity.txt
@@ -109,6 +109,7 @@ func (o *undeleteOptions) run(ctx context.Context, s *terminal.Streams, h *host.
 	if o.json() {
 		return errors.Join(terminal.WriteJSON(s.Out, u), err, u.Refused())
 	}
+	pinFlag(c, "store", u.Store)
 	pinFlag(c, "timeline", u.Timeline) // the printed command has an index
 	return errors.Join(printUndelete(s.Out, u.Undelete, o.token != "", repeatFlags(c, c)), err, u.Refused())
 }

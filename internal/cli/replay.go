@@ -16,6 +16,11 @@ Indexes repeat after a recovery. If a point matches several timelines, they are
 listed, and --timeline chooses one.
 `
 
+// furthestHelp is for the commands that compare the stores.
+const furthestHelp = `With several stores, latest is read from the one that reaches furthest, and a store
+that does not answer is skipped with a warning. A single --store is used as it is.
+`
+
 // atOptions choose a moment in a snapshot, or in the shipped log.
 type atOptions struct {
 	atText string

@@ -18,30 +18,37 @@ func newSnapshotCopyCommand(s *terminal.Streams) *cobra.Command {
 		Short: "Copy snapshots to another store",
 		Long: `Copy a snapshot, or with --all every one, from a store to another as it is,
 sealed and signed, and read it back there. What is there already is compared,
-not written again.
+not written again, so the same command resumes an interrupted copy.
+
+With latest, the shipped log after that snapshot is copied too. --all copies the shipped
+log of every timeline, and the markers that accept breaks. A snapshot that you name is
+copied alone.
 ` + exitHelp,
 		Example: `  swarmdr snapshot copy latest --to file:///mnt/usb/swarm
   swarmdr snapshot copy --all --store s3://swarm-backups/prod --to file:///mnt/usb/swarm`,
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: o.completeName,
-		RunE: func(c *cobra.Command, args []string) error {
-			if all == (len(args) == 1) {
-				return usagef("want the name of one snapshot, or latest, or --all")
-			}
-			if all && o.Timeline != "" {
-				return errTimelineWithAll
-			}
-			return o.catalogRun(s, func(ctx context.Context, cat *catalog.Catalog, args []string) error {
-				results, err := cat.Copy(ctx, args, o.Latest, to)
-				return errors.Join(printCopied(s, results, o.json()), err)
-			})(c, args)
-		},
+		PreRunE:           func(_ *cobra.Command, args []string) error { return o.checkOneOrAll(args, all) },
+		RunE: o.catalogRun(s, func(ctx context.Context, cat *catalog.Catalog, args []string) error {
+			results, err := cat.Copy(ctx, args, o.Latest, to)
+			return errors.Join(printCopied(s, results, o.json()), err)
+		}),
 	}
 	o.AddFlags(c)
 	c.Flags().StringArrayVar(&to, "to", nil, "`URL` of the store to copy to (repeatable)")
 	c.Flags().BoolVar(&all, "all", false, "copy every snapshot")
 	must(c.MarkFlagRequired("to"))
 	return c
+}
+
+func (o *namedOptions) checkOneOrAll(args []string, all bool) error {
+	if all == (len(args) == 1) {
+		return usagef("want the name of one snapshot, or latest, or --all")
+	}
+	if all && o.Timeline != "" {
+		return errTimelineWithAll
+	}
+	return nil
 }
 
 // printCopied prints nothing if results is nil.
@@ -52,9 +59,16 @@ func printCopied(s *terminal.Streams, results []catalog.Copied, asJSON bool) err
 	for _, r := range results {
 		if r.Error == "" {
 			fmt.Fprintf(s.Out, "%s: stored in %s\n", r.Name, r.To)
+			printCopiedDeltas(s, r)
 		}
 	}
 	return nil
+}
+
+func printCopiedDeltas(s *terminal.Streams, r catalog.Copied) {
+	if r.Deltas > 0 {
+		fmt.Fprintf(s.Out, "  with %s of its timeline\n", terminal.Count(r.Deltas, "delta", "deltas"))
+	}
 }
 
 func newSnapshotDrainCommand(s *terminal.Streams) *cobra.Command {

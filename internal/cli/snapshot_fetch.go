@@ -27,7 +27,7 @@ func newSnapshotFetchCommand(s *terminal.Streams) *cobra.Command {
 swarm directory in it to the new directory DIR. Unless it is autolocked and no
 unlock key is given, it is decrypted and replayed first. DIR holds all secrets
 of the swarm. A sealed copy is made by snapshot copy.
-` + shippedHelp + exitHelp,
+` + shippedHelp + furthestHelp + exitHelp,
 		Example:           "  swarmdr snapshot fetch latest -i /root/identity.txt --out /root/swarm",
 		Args:              oneArg("the name of one snapshot, or latest"),
 		ValidArgsFunction: o.completeName,

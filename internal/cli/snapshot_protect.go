@@ -22,9 +22,11 @@ func newSnapshotProtectCommand(s *terminal.Streams) *cobra.Command {
 snapshot unprotect. This does not stop anybody who may delete in the store: use a
 bucket's locks for that.
 
---accept-breaks also records why the current snapshots fork or go backwards.
-snapshot verify --all still reports those breaks, but fails only for later ones.
-This holds for the cluster in these stores while the snapshot is protected.
+--accept-breaks also records why the current snapshots fork or go backwards, or the
+shipped log has gaps. snapshot verify --all still reports those breaks, but fails only
+for later ones. This holds for the cluster in these stores while the snapshot is
+protected. If two timelines were live at once, the one of this snapshot becomes the
+latest, unless the other one is written again. Name it with --timeline.
 ` + exitHelp,
 		Example: `  swarmdr snapshot protect latest --reason "before the upgrade"
   swarmdr snapshot protect latest --accept-breaks --reason "recovered from a snapshot on 20 November"`,
@@ -47,7 +49,7 @@ This holds for the cluster in these stores while the snapshot is protected.
 	}
 	o.AddFlags(c)
 	c.Flags().StringVar(&p.Reason, "reason", "", "`TEXT` that tells your colleagues why")
-	c.Flags().BoolVar(&p.AcceptBreaks, "accept-breaks", false, "accept all forks and backward steps so far")
+	c.Flags().BoolVar(&p.AcceptBreaks, "accept-breaks", false, "accept all forks, backward steps and gaps in the shipped log so far")
 	return c
 }
 

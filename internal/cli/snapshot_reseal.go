@@ -2,49 +2,78 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/ops/catalog"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 type snapshotResealOptions struct {
 	namedOptions
 	identityOptions
 	sealOptions
-	to []string
+	keysOptions
+	to  []string
+	all bool
 }
 
 func newSnapshotResealCommand(s *terminal.Streams) *cobra.Command {
 	o := snapshotResealOptions{}
 	c := &cobra.Command{
-		Use:   "reseal NAME|latest --identity FILE --to URL",
+		Use:   "reseal [NAME|latest] --identity FILE --to URL",
 		Short: "Seal a snapshot to other recipients, into another store",
 		Long: `Open a snapshot and seal it to other recipients, under the same name, in another
 store or below another prefix. The original stays: remove it with
 snapshot expire, or the store's own means, once the new one has verified.
+
+With latest, the shipped log after that snapshot is resealed too. --all reseals every
+snapshot, and the shipped log of every timeline. Both resume an interrupted run. A
+snapshot that you name is resealed alone.
+
+This host signs the new objects. The node key in the snapshot endorses that signature
+on the deltas, which needs the unlock key if the swarm is autolocked. Without that key,
+the shipped log is left out with a warning, unless trusted_signers is configured. It
+is also left out if you seal with a passphrase.
 ` + exitHelp,
 		Example:           "  swarmdr snapshot reseal latest -i /root/old-identity.txt -R /etc/swarmdr/recipients.txt --to file:///mnt/backup/resealed",
-		Args:              oneArg("the name of one snapshot, or latest"),
+		Args:              cobra.MaximumNArgs(1),
+		PreRunE:           func(_ *cobra.Command, args []string) error { return o.checkOneOrAll(args, o.all) },
 		ValidArgsFunction: o.completeName,
 		RunE: o.catalogRun(s, func(ctx context.Context, cat *catalog.Catalog, args []string) error {
-			m, url, err := cat.Reseal(ctx, args[0], o.Latest, catalog.ResealOptions{
-				Identities: o.Identities, Recipients: o.Recipients, PassphraseFile: o.passphrase, To: o.to, Progress: s.Progress(),
+			results, err := cat.Reseal(ctx, args, o.Latest, catalog.ResealOptions{
+				Identities: o.Identities, Keys: o.KeySources, Recipients: o.Recipients, PassphraseFile: o.passphrase, To: o.to, Progress: s.Progress(),
 			})
-			if err != nil {
-				return err
-			}
-			if o.json() {
-				return terminal.WriteJSON(s.Out, m)
-			}
-			_, err = fmt.Fprintf(s.Out, "%s: sealed again and stored in %s, read back\n", m.Name, url)
-			return err
+			return errors.Join(o.print(s, results), err)
 		}),
 	}
-	addFlags(c, &o.namedOptions, &o.identityOptions, &o.sealOptions)
+	addFlags(c, &o.namedOptions, &o.identityOptions, &o.sealOptions, &o.keysOptions)
+	c.Flags().BoolVar(&o.all, "all", false, "reseal every snapshot")
 	c.Flags().StringArrayVar(&o.to, "to", nil, "`URL` of the store for the new one")
 	must(c.MarkFlagRequired("to"))
 	return c
+}
+
+// print writes JSON as snapshot copy does for --all, and otherwise as the new manifest.
+func (o *snapshotResealOptions) print(s *terminal.Streams, results []catalog.Resealed) error {
+	if o.json() && o.all && results != nil {
+		return terminal.WriteJSON(s.Out, results)
+	}
+	for _, r := range results {
+		if r.Error != "" {
+			continue
+		}
+		if o.json() {
+			return terminal.WriteJSON(s.Out, struct {
+				*snapshot.Manifest
+				Deltas int `json:"deltas,omitempty"`
+			}{r.Manifest, r.Deltas})
+		}
+		fmt.Fprintf(s.Out, "%s: sealed again and stored in %s, read back\n", r.Name, r.To)
+		printCopiedDeltas(s, r.Copied)
+	}
+	return nil
 }

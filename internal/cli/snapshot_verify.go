@@ -39,11 +39,12 @@ the objects with the manifest. NAME may be any part that occurs in one name; lat
 is the newest of a cluster that does not lag behind another and is not marked bad. It
 fails if it had to pass over a newer one that is not marked.
 
-With --all every snapshot of every store is checked, and whether those of a store
-follow from each other: logs that go backwards, forks and gaps are reported, with
-the names of the two snapshots. It fails for a fork or one that goes backwards,
-until snapshot protect --accept-breaks says how it came about. --sample reads all
-manifests but only some archives; a percentage picks different ones each day. A
+With --all, every snapshot of every store is checked, and the shipped log of every
+timeline. Breaks are reported with the names of two snapshots: a log that goes
+backwards or forks without a recovery, timelines that were live at once, and gaps in
+the shipped log. They fail until snapshot protect --accept-breaks records their cause.
+A gap between snapshots is only reported. --sample reads all manifests, but only some
+archives and older deltas; a percentage picks different ones each day. A
 failing store does not hold up the others. With several stores, JSON shows the
 first at the top level and the rest under "others".
 
@@ -56,7 +57,7 @@ cluster's newest snapshot.
 count on it, and takes the note away from one that is good.
 ` + shippedHelp + `A delta that is missing, planted or damaged is a failure. Without an identity, the
 signatures, digests and indexes of the deltas after the latest snapshot are checked.
-` + exitHelp + `  8    forks, or logs that go backwards, that are not accepted
+` + exitHelp + `  8    forks, logs that go backwards, or gaps in the shipped log, that are not accepted
 `,
 		Example: `  swarmdr snapshot verify latest
   swarmdr snapshot verify latest -i /root/identity.txt --unlock-key-file /root/unlock.key
@@ -82,7 +83,7 @@ signatures, digests and indexes of the deltas after the latest snapshot are chec
 	}
 	addFlags(c, &o.namedOptions, &o.identityOptions, &o.keysOptions, &o.atOptions)
 	c.Flags().BoolVar(&o.all, "all", false, "check every snapshot")
-	c.Flags().StringVar(&o.sampleText, "sample", "", "with --all: read this `PART` of the archives, as 10% or 2/7")
+	c.Flags().StringVar(&o.sampleText, "sample", "", "with --all: read this `PART` of the archives and deltas, as 10% or 2/7")
 	c.Flags().BoolVar(&o.mark, "mark", false, "note the outcome in the store")
 	return c
 }
@@ -173,6 +174,9 @@ func printVerifiedStore(w io.Writer, r *verify.StoreResult) error {
 		if b.Accepted != nil {
 			fmt.Fprintf(w, "  accepted: %s\n", formatMarker(b.Accepted))
 		}
+	}
+	if r.Deltas+r.DeltasSkipped > 0 {
+		fmt.Fprintf(w, "shipped log: %s read, %d left out\n", terminal.Count(r.Deltas, "delta", "deltas"), r.DeltasSkipped)
 	}
 	if r.NeedKey > 0 {
 		fmt.Fprintf(w, "%d not opened: the unlock key was not given\n", r.NeedKey)

@@ -3,6 +3,7 @@ package cli_test
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -14,9 +15,11 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/deltatest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
+	"github.com/swarmdr/swarmdr/internal/store/file"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 // shippedRig is a generated swarm with one snapshot, and a configuration for its store.
@@ -34,6 +37,11 @@ func newShippedRig(t *testing.T, o swarmgen.Options) *shippedRig {
 	s := swarmgen.New(t, filepath.Join(dir, "swarm"), o)
 	r := &shippedRig{Writer: deltatest.New(t, s.Dir), t: t, swarm: s, dir: dir}
 	r.words = map[string]string{"KEY": "-i " + r.IdentityFile, "DIR": dir, "STORE": r.Store.URL()}
+	if o.Autolock {
+		var err error
+		r.Key, err = unlock.ParseKey(s.UnlockKey())
+		require.NoError(t, err)
+	}
 	r.configure(r.Store.URL())
 	r.words["FIRST"] = r.beginChain()
 	return r
@@ -75,7 +83,7 @@ func (r *shippedRig) recoverOnce() {
 }
 
 // want runs a command line. Its output must match each pattern, or not match one that begins with "!".
-func (r *shippedRig) want(code int, line string, patterns ...string) {
+func (r *shippedRig) want(code int, line string, patterns ...string) string {
 	r.t.Helper()
 	fill := func(text string) string { return os.Expand(text, func(name string) string { return r.words[name] }) }
 	var out bytes.Buffer
@@ -90,6 +98,7 @@ func (r *shippedRig) want(code int, line string, patterns ...string) {
 			r.t.Errorf("%s: want %q", line, fill(pattern))
 		}
 	}
+	return out.String()
 }
 
 func TestCommandsShowTimelines(t *testing.T) {
@@ -152,4 +161,156 @@ func TestListWarnsOfOldHistories(t *testing.T) {
 	r.Dir = r.dir + "/before"
 	r.beginChain()
 	r.want(0, "snapshot list -o json", "^warning: an older swarmdr has stored several histories .* does not continue $SECOND", `"mixed": true`)
+}
+
+func TestVerifyAllChecksTheShippedLog(t *testing.T) {
+	r := newShippedRig(t, swarmgen.Options{})
+	old := r.write("a")
+	r.write("b")
+	r.beginChain()
+	r.recoverOnce()
+	r.want(0, "snapshot verify --all $KEY", "^shipped log: 5 deltas read, 0 left out$", " 0 breaks$", "of timeline recovery")
+
+	r.swarm.Secrets("unshipped", 2)
+	r.beginChain()
+	r.write("c")
+	r.want(8, "snapshot verify --all", "^log-gap: no delta of timeline recovery has the entries", "--accept-breaks")
+	r.want(0, "snapshot protect latest --accept-breaks --reason stopped")
+	r.want(0, "snapshot verify --all", "^log-gap: ", "accepted: stopped")
+
+	forged := r.forge("forged")
+	r.want(5, "snapshot verify --all $KEY", forged.String()+": no manager of this swarm")
+	r.Damage(old)
+	r.want(5, "snapshot verify --all", old.String()+": the delta is damaged")
+	r.want(0, "snapshot verify --all --sample 1/2000000000", "^shipped log: 5 deltas read, 2 left out$")
+}
+
+// forge ships a secret under a signer that no manager has endorsed.
+func (r *shippedRig) forge(secret string) delta.Name {
+	r.swarm.Secret(secret, []byte("forged"))
+	sealer, err := delta.NewSealer(r.swarm.ClusterID(), "node", r.Recipients, r.Signer)
+	require.NoError(r.t, err)
+	return r.Put(sealer, r.Batch(r.shipped))
+}
+
+// rehearse begins timeline rehearse, and then writes to the initial one again.
+func (r *shippedRig) rehearse() {
+	now := time.Now()
+	r.Timeline = &snapshot.Timeline{ID: "rehearse", Recovery: "rehearse", Parent: snapshot.InitialTimeline, ForkIndex: r.shipped, Cause: "all-lost", Started: now, Follows: now}
+	r.beginChain()
+	r.Timeline = nil
+	r.write("production")
+}
+
+func TestAcceptingBreaksNamesTheRealTimeline(t *testing.T) {
+	r := newShippedRig(t, swarmgen.Options{})
+	r.rehearse()
+	r.want(0, "snapshot copy --all --to file://$DIR/senior")
+	r.want(0, "snapshot show latest --store file://$DIR/senior", "^$FIRST")
+	r.Timeline, r.shipped = &snapshot.Timeline{ID: "rehearse"}, r.shipped-1
+	r.write("rehearsal")
+	r.want(0, "snapshot list", "^warning: .*several timelines match the latest", `rehearse .* rival$`)
+	r.want(8, "snapshot verify --all", "^fork: timelines initial and rehearse were both live", " 1 breaks$")
+	r.want(2, "snapshot protect latest --accept-breaks --reason rehearsal", "--timeline ID")
+
+	time.Sleep(2 * time.Millisecond)
+	r.want(0, "snapshot protect latest --timeline initial --accept-breaks --reason rehearsal", "^$FIRST: protected")
+	r.want(0, "snapshot copy --all --to file://$DIR/copy")
+	for _, store := range []string{"$STORE", "file://$DIR/copy"} {
+		r.want(0, "snapshot verify --all --store "+store, "accepted: rehearsal")
+		r.want(0, "snapshot show latest --store "+store, "^$FIRST")
+	}
+
+	r.write("again")
+	r.Timeline, r.shipped = nil, r.shipped-2
+	r.write("both")
+	r.want(8, "snapshot verify --all", "^fork: ", "!accepted: ")
+}
+
+func TestCopyCarriesTheShippedLog(t *testing.T) {
+	r := newShippedRig(t, swarmgen.Options{})
+	first := r.write("a")
+	r.want(0, "snapshot copy $FIRST --to file://$DIR/named", "!delta")
+	r.want(0, "snapshot list --store file://$DIR/named", "!SHIPPED")
+	r.want(0, "snapshot copy latest --to file://$DIR/latest", "^  with 1 delta of")
+	r.write("b")
+	r.write("c")
+	r.beginChain()
+	r.write("d")
+	r.want(0, "snapshot copy latest --to file://$DIR/latest -o json", `"deltas": 3`)
+	r.want(0, "snapshot verify --all $KEY --store file://$DIR/latest", "4 deltas read", " 0 breaks")
+
+	r.recoverOnce()
+	for range 2 {
+		r.want(0, "snapshot copy --all --to file://$DIR/all", "with 6 deltas", "with 1 delta ")
+	}
+	r.want(0, "log state secrets --snapshot latest $KEY --store file://$DIR/all --at $BOTH --timeline initial", "old-2")
+	r.want(0, "log state secrets --snapshot latest $KEY --store file://$DIR/all", "new", "!old-")
+
+	r.Damage(first)
+	r.want(5, "snapshot copy --all --to file://$DIR/rest -o json", first.String()+": the delta is damaged", `"deltas": 5`)
+	r.want(5, "snapshot copy --all --store file://$DIR/all --to $STORE", "in $STORE: .*the delta is damaged")
+	r.Remove(first)
+	r.want(0, "snapshot copy --all --store file://$DIR/all --to $STORE")
+	r.want(0, "snapshot verify --all $KEY", "7 deltas read")
+}
+
+func TestResealCarriesTheShippedLog(t *testing.T) {
+	r := newShippedRig(t, swarmgen.Options{Autolock: true})
+	require.NoError(t, os.WriteFile(r.dir+"/unlock.key", []byte(r.swarm.UnlockKey()), 0o600))
+	other := deltatest.New(t, "")
+	r.words["UNLOCK"], r.words["TO"] = "--unlock-key-file "+r.dir+"/unlock.key", "-r "+other.Recipients.Names()[0]+" --to "+other.Store.URL()
+	r.words["TARGET"] = "-i " + other.IdentityFile + " --store " + other.Store.URL()
+	id := r.swarm.Secret("removed", []byte("hunter2"))
+	r.swarm.RemoveSecret(id)
+	r.write("kept")
+	r.recoverOnce()
+
+	r.want(0, "snapshot reseal latest $KEY $TO", "the shipped log is left out, because signing it needs the unlock key", "!with 1 delta")
+	r.want(0, "snapshot reseal latest $KEY $TO $UNLOCK -o json", `"deltas": 1`, `"resealed"`)
+	orphan := snapshot.Name(r.words["FIRST"]).Archive()
+	require.NoError(t, other.Store.Put(t.Context(), orphan, func(io.Writer) error { return nil }))
+	r.want(0, "snapshot reseal --all $KEY $TO $UNLOCK", "with 3 deltas", "with 1 delta ")
+	r.want(0, "snapshot verify --all $TARGET $UNLOCK", "4 deltas read")
+	r.want(0, "snapshot verify latest $TARGET $UNLOCK", "replayed to index $BOTH")
+	show := "log show --snapshot latest --since 1h -o json $UNLOCK "
+	if before, after := r.want(0, show+"$KEY", "removed"), r.want(0, show+"$TARGET"); before != after {
+		t.Error("the resealed log differs")
+	}
+	r.want(6, "snapshot reseal latest $KEY $UNLOCK -r "+r.Recipients.Names()[0]+" --to "+other.Store.URL(), "object exists")
+
+	forged := r.forge("forged")
+	r.want(5, "snapshot reseal latest $KEY $TO $UNLOCK", forged.String()+": no manager of this swarm")
+	r.want(0, "log state secrets --snapshot latest $TARGET $UNLOCK", "new", "!forged")
+}
+
+func TestLatestIsReadFromTheFurthestStore(t *testing.T) {
+	r := newShippedRig(t, swarmgen.Options{})
+	r.words["EARLY"] = fmt.Sprint(r.write("early").Last)
+	r.want(0, "snapshot copy --all --to file://$DIR/stale")
+	late := r.write("late")
+	r.words["LATE"], r.words["THEN"] = fmt.Sprint(late.Last), time.Now().Format(time.RFC3339Nano)
+	r.want(0, "snapshot copy --all --to file://$DIR/second")
+	r.configure("file://"+r.dir+"/config.yaml", "file://"+r.dir+"/stale", r.Store.URL(), "file://"+r.dir+"/second")
+
+	state := "log state secrets --snapshot latest $KEY"
+	for _, at := range []string{"", " --at $LATE", " --at $THEN"} {
+		r.want(0, state+at, " late ", "$STORE is used", "a store is skipped: .*config.yaml")
+	}
+	r.want(0, state+" --at $EARLY", "$DIR/stale is used")
+	r.want(0, state+" --store file://$DIR/stale", " early ", "! late ", "!is used")
+	r.want(0, "snapshot fetch latest $KEY --out $DIR/fetched", "to index $LATE")
+	r.Damage(late)
+	r.want(0, state, " late ", "$DIR/second is used", "the delta is damaged")
+
+	// The other stores have missed the recovery, and have the higher indexes.
+	r.want(0, "snapshot copy --all --store file://$DIR/stale --to file://$DIR/recovered")
+	r.swarm.Uncommitted(func() { r.write("lost-1"); r.write("lost-2"); r.write("lost-3") })
+	r.swarm.Overwrite(late.Last + 1)
+	now := time.Now()
+	r.Store = file.New(r.dir + "/recovered")
+	r.Timeline = &snapshot.Timeline{ID: "recovery", Recovery: "recovery", Parent: snapshot.InitialTimeline, ForkIndex: late.Last, Cause: "all-lost", Started: now, Follows: now}
+	r.beginChain()
+	r.configure(r.words["STORE"], r.Store.URL())
+	r.want(0, state, " late ", "!lost", "$DIR/recovered is used")
 }

@@ -1,6 +1,9 @@
 package config
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Shipping sends the raft log to the stores as it is written.
 type Shipping struct {
@@ -23,4 +26,9 @@ func (s Shipping) check(addProblem func(field, text string)) {
 	if s.Every != 0 && !s.ValidEvery() {
 		addProblem("shipping.every", "want "+ShippingRange)
 	}
+}
+
+// KeepOrDefault returns Keep, or its default.
+func (s Shipping) KeepOrDefault() time.Duration {
+	return cmp.Or(time.Duration(s.Keep), 30*24*time.Hour)
 }

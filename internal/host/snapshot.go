@@ -75,29 +75,18 @@ type SnapshotRef struct {
 // OpenedSnapshot is a snapshot, with the store where it was found.
 type OpenedSnapshot struct {
 	*pitr.Opened
-	Store  snapshot.Store
+	Candidate
 	Choice []string // doubts about the choice
 }
 
-// OpenSnapshot fetches a snapshot from the first store. Close it when done.
+// OpenSnapshot fetches a snapshot from the first store or, with r.Shipped, from the one that
+// reaches furthest. Close it when done.
 func (h *Host) OpenSnapshot(ctx context.Context, r SnapshotRef) (*OpenedSnapshot, error) {
 	reader, err := h.reader(r)
 	if err != nil {
 		return nil, err
 	}
-	found, err := h.FindSnapshot(ctx, reader.Store, r.Name, r.Latest, r.At)
-	if err != nil {
-		return nil, err
-	}
-	m, _, err := snapshot.Load(ctx, reader.Store, found.Name, reader.Trusted)
-	if err != nil {
-		return nil, err
-	}
-	opened, err := reader.Open(ctx, pitr.Target{Snapshot: m, Latest: r.Shipped && r.Name == snapshot.Latest, At: r.At, Directory: r.Directory})
-	if err != nil {
-		return nil, err
-	}
-	return &OpenedSnapshot{opened, reader.Store, found.Notes}, nil
+	return h.OpenFurthest(ctx, *reader, r)
 }
 
 // HasForks reports whether the store of a snapshot may have a timeline other than the initial one
@@ -114,12 +103,17 @@ func (h *Host) HasForks(ctx context.Context, s *OpenedSnapshot) bool {
 	return err != nil || len(history.Timelines) > 1
 }
 
-// HistoryReader returns a reader of the first store, and the ID of the cluster that r means.
+// HistoryReader returns a reader of a store that is up to date, and the ID of the cluster that r means.
 func (h *Host) HistoryReader(ctx context.Context, r SnapshotRef) (reader *pitr.Reader, cluster string, err error) {
 	if reader, err = h.reader(r); err != nil {
 		return nil, "", err
 	}
-	o, err := h.findOptions(ctx, Latest{Cluster: r.Latest.Cluster, Dir: r.Latest.Dir})
+	c, err := h.historyStore(ctx, r.Latest)
+	if err != nil {
+		return nil, "", err
+	}
+	reader.Store = c.Store
+	o, err := h.findOptions(ctx, Latest{Cluster: c.Latest.Cluster, Dir: r.Latest.Dir})
 	if err != nil {
 		return nil, "", err
 	}
@@ -134,9 +128,6 @@ func (h *Host) reader(r SnapshotRef) (reader *pitr.Reader, err error) {
 	}
 	if reader.Identities == nil {
 		return nil, KeyError{ErrNoIdentity}
-	}
-	if reader.Store, err = h.Store(); err != nil {
-		return nil, err
 	}
 	reader.Trusted, err = h.TrustedSigners()
 	return reader, err

@@ -14,7 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// Store opens the first store, the one that is read.
+// Store opens the first store. See Candidates for the one that a recovery reads.
 func (h *Host) Store() (snapshot.Store, error) {
 	return h.openMounted(h.StoreConfigs()[0])
 }

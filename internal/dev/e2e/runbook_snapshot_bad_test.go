@@ -18,7 +18,7 @@ func runbookSnapshotBad(t *testing.T) {
 	r.words["STORE"] = second
 	r.populate("m1")
 	r.on("m1", "backup", "--mode", "hot")
-	r.comeBackFrom(r.newestSnapshot())
+	r.restoreOldDisk()
 	r.on("m1", "backup", "--mode", "hot")
 	r.symptom("m1", "swarmdr snapshot verify --all")
 
@@ -37,7 +37,7 @@ func runbookSnapshotBad(t *testing.T) {
 	sure.code, sure.said = 8, []string{"backwards: ", " 1 breaks", bad}
 	r.at("What to do", "swarmdr snapshot verify --all").code = 8
 	r.at("What to do", "swarmdr quorum").code = 1 // a single manager
-	r.at("See that it worked", "swarmdr snapshot verify --all").said = []string{"backwards: ", "accepted: recovered"}
+	r.at("See that it worked", "swarmdr snapshot verify --all").said = []string{"backwards: ", "accepted: restored"}
 	list := r.at("See that it worked", "swarmdr snapshot list")
 	list.said = []string{bad}
 	r.follow()
@@ -49,18 +49,23 @@ func runbookSnapshotBad(t *testing.T) {
 	}
 }
 
-// comeBackFrom loses m1, and what was written since that snapshot, and a backup of
-// that.
-func (r *runbook) comeBackFrom(snapshot string) {
+// restoreOldDisk takes m1 back to before some writes and their backup, as a VM snapshot does.
+func (r *runbook) restoreOldDisk() {
 	r.Helper()
-	r.secrets("m1", "later", 200) // more than what a recovery writes itself
+	dir, saved := r.node("m1").SwarmDir(), r.dir+"/old-disk"
+	restart := func(meanwhile func()) {
+		r.stop("m1")
+		meanwhile()
+		r.start("m1")
+		r.on("m1", "key", "unlock")
+	}
+	restart(func() { r.check(os.CopyFS(saved, os.DirFS(dir))) })
+	r.secrets("m1", "later", 200) // more than what a restart writes itself
 	r.on("m1", "backup", "--mode", "hot")
-	r.kill("m1")
-	r.lose([]string{"m1"})
-	r.start("m1")
-	flags := []string{"--snapshot", snapshot, "--identity", r.identity()}
-	plan := r.plan("m1", flags)
-	r.on("m1", append([]string{"recover", "run", "--confirm", plan.Token}, flags...)...)
+	restart(func() {
+		r.check(os.RemoveAll(dir))
+		r.check(os.CopyFS(dir, os.DirFS(saved)))
+	})
 }
 
 // newestSnapshot is the name of the newest snapshot in the first store.

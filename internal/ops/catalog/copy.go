@@ -1,7 +1,11 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"log/slog"
+	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/store/file"
@@ -10,46 +14,131 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// Copied is the outcome for one snapshot and one destination.
+// Copied is the outcome for one snapshot and one destination. The last snapshot of a timeline also
+// has the outcome for the shipped log: Deltas counts those that are in the destination now.
 type Copied struct {
-	Name  snapshot.Name `json:"name"`
-	To    string        `json:"to"`
-	Error string        `json:"error,omitempty"`
+	Name   snapshot.Name `json:"name"`
+	To     string        `json:"to"`
+	Deltas int           `json:"deltas,omitempty"`
+	Error  string        `json:"error,omitempty"`
 }
 
 // Copy copies snapshots unchanged to the stores at the given URLs: the one that refs names,
-// or all if refs is empty. It continues after a failed copy. The result is nil if it could
-// not begin or was interrupted.
+// or all if refs is empty. The shipped log goes with all and with snapshot.Latest. It continues
+// after a failed copy. The result is nil if it could not begin or was interrupted.
 func (c *Catalog) Copy(ctx context.Context, refs []string, of host.Latest, urls []string) ([]Copied, error) {
 	targets, err := c.host.WithStores(urls...).Stores()
 	if err != nil {
 		return nil, err
 	}
-	names, err := c.choose(ctx, refs, of)
+	parts, err := c.choose(ctx, refs, of)
 	if err != nil {
 		return nil, err
 	}
 	host.DetectFeatures(ctx, targets)
 	results, failed := []Copied{}, errlist.List(nil)
 	for _, to := range targets {
-		for _, name := range names {
-			err := snapshot.Copy(ctx, c.store, to, name, c.trusted)
-			results = append(results, Copied{name, to.URL(), errlist.Text(err)})
-			failed.Add(err)
-			if ctx.Err() != nil {
-				return nil, failed.Err()
+		copied, err := transfer(ctx, parts, to,
+			func(ctx context.Context, name snapshot.Name) error {
+				return snapshot.Copy(ctx, c.store, to, name, c.trusted)
+			},
+			func(ctx context.Context, p part) (int, error) {
+				return delta.Copy(ctx, delta.CopyOptions{From: c.store, To: to, Base: p.base(), Trusted: c.trusted})
+			})
+		if failed.Add(err); copied == nil {
+			return nil, failed.Err()
+		}
+		results = append(results, copied...)
+	}
+	return results, failed.Err()
+}
+
+// part is snapshots that are copied together.
+type part struct {
+	names []snapshot.Name
+	// bases are their manifests, oldest first, if the deltas of their timeline go with them.
+	bases []*snapshot.Manifest
+	// accepted are their markers that accept breaks. Without them the copy may have no latest timeline.
+	accepted []snapshot.Marker
+}
+
+// base returns the snapshot that needs the most deltas.
+func (p part) base() *snapshot.Manifest {
+	return slices.MinFunc(p.bases, func(a, b *snapshot.Manifest) int { return cmp.Compare(a.Contents.Commit, b.Contents.Commit) })
+}
+
+// transfer stores each part in a destination, its snapshots before its deltas. The result is nil
+// if it was interrupted.
+func transfer(ctx context.Context, parts []part, to snapshot.Store, one func(context.Context, snapshot.Name) error, deltas func(context.Context, part) (int, error)) ([]Copied, error) {
+	results, failed := []Copied{}, errlist.List(nil)
+	for _, p := range parts {
+		hasBase := false
+		for i, name := range p.names {
+			r, err := Copied{Name: name, To: to.URL()}, one(ctx, name)
+			hasBase = hasBase || err == nil
+			if m := slices.IndexFunc(p.accepted, func(m snapshot.Marker) bool { return m.Name == name }); m >= 0 && err == nil {
+				err = snapshot.CopyMarker(ctx, to, p.accepted[m])
+			}
+			if hasBase && len(p.bases) > 0 && i == len(p.names)-1 {
+				var logErr error
+				r.Deltas, logErr = deltas(ctx, p)
+				err = errors.Join(err, logErr)
+			}
+			r.Error = errlist.Text(err)
+			results = append(results, r)
+			if failed.Add(err); ctx.Err() != nil {
+				return nil, cmp.Or(failed.Err(), ctx.Err())
 			}
 		}
 	}
 	return results, failed.Err()
 }
 
-func (c *Catalog) choose(ctx context.Context, refs []string, of host.Latest) ([]snapshot.Name, error) {
+func (c *Catalog) choose(ctx context.Context, refs []string, of host.Latest) ([]part, error) {
 	if len(refs) == 0 {
-		return snapshot.List(ctx, c.store, "")
+		return c.chooseAll(ctx)
 	}
-	found, err := c.host.FindSnapshot(ctx, c.store, refs[0], of, delta.PointInTime{})
-	return []snapshot.Name{found.Name}, err
+	m, _, err := c.load(ctx, refs[0], of, delta.PointInTime{})
+	if err != nil {
+		return nil, err
+	}
+	p := part{names: []snapshot.Name{m.Name}}
+	if refs[0] == snapshot.Latest {
+		p.bases = []*snapshot.Manifest{m}
+	}
+	return []part{p}, nil
+}
+
+// chooseAll returns the snapshots that are not good, and then the timelines in the order of their
+// last writes: delta.History.Latest also compares when a store got them.
+func (c *Catalog) chooseAll(ctx context.Context) ([]part, error) {
+	l, err := c.List(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	for _, text := range l.Warnings {
+		slog.Warn(text)
+	}
+	markers, err := snapshot.Protections(ctx, c.store, "")
+	if errors.Is(err, snapshot.ErrStore) {
+		return nil, err
+	}
+	markers = slices.DeleteFunc(markers, func(m snapshot.Marker) bool { return !m.AcceptsBreaks })
+	slices.SortStableFunc(l.Timelines, func(a, b *Timeline) int { return a.Until.Compare(b.Until) })
+	parts, good := []part{{}}, map[snapshot.Name]bool{}
+	for _, t := range l.Timelines {
+		p := part{bases: t.Snapshots, accepted: markers}
+		for _, m := range t.Snapshots {
+			p.names, good[m.Name] = append(p.names, m.Name), true
+		}
+		parts = append(parts, p)
+	}
+	for _, e := range l.Entries {
+		if !good[e.Name] {
+			parts[0].names = append(parts[0].names, e.Name)
+		}
+	}
+	return parts, nil
 }
 
 // Drain copies the snapshots in the spool to every store of the host, and removes from the

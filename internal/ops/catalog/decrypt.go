@@ -34,7 +34,7 @@ type Fetched struct {
 }
 
 // Fetch writes the swarm directory in a snapshot to o.Dir. For snapshot.Latest it includes
-// the shipped log.
+// the shipped log, from the store that reaches furthest.
 func (c *Catalog) Fetch(ctx context.Context, ref string, of host.Latest, o FetchOptions) (*Fetched, error) {
 	ids, err := requireIdentities(o.Identities)
 	if err != nil {
@@ -44,20 +44,19 @@ func (c *Catalog) Fetch(ctx context.Context, ref string, of host.Latest, o Fetch
 	if err != nil {
 		return nil, err
 	}
-	m, _, err := c.load(ctx, ref, of, o.At)
-	if err != nil {
-		return nil, err
-	}
-	r := pitr.Reader{Store: c.store, Identities: ids, Key: keys.ForManifest, Trusted: c.trusted, ScratchDir: filepath.Dir(o.Dir)}
+	r := pitr.Reader{Identities: ids, Key: keys.ForManifest, Trusted: c.trusted, ScratchDir: filepath.Dir(o.Dir)}
 	if len(keys) == 0 {
 		r.Key = host.OneKey(unlock.Key{})
 	}
-	opened, err := r.OpenDirectory(ctx, pitr.Target{Snapshot: m, Latest: ref == snapshot.Latest, At: o.At})
+	opened, err := c.host.OpenFurthest(ctx, r, host.SnapshotRef{Name: ref, Latest: of, At: o.At, Shipped: true, Directory: true})
 	if err != nil {
 		return nil, err
 	}
-	if opened.Break != nil {
-		slog.Warn(opened.Break.Error())
+	if err := opened.Apply(); err != nil {
+		return nil, errors.Join(err, opened.Close())
+	}
+	for _, text := range opened.Warnings() {
+		slog.Warn(text)
 	}
 	readable := !opened.Manifest.Contents.Autolock || !opened.Key.IsZero()
 	if readable {
@@ -70,44 +69,6 @@ func (c *Catalog) Fetch(ctx context.Context, ref string, of host.Latest, o Fetch
 		return nil, err
 	}
 	return &Fetched{opened.Manifest.Name, o.Dir, readable, opened.Replayed}, nil
-}
-
-// ResealOptions say what opens a snapshot, whom to encrypt it to, and where it goes.
-type ResealOptions struct {
-	Identities host.Identities
-	Recipients host.Recipients
-	// PassphraseFile, if set, replaces Recipients.
-	PassphraseFile string
-	// To are URLs of stores. The first one is used.
-	To []string
-	// Progress, if set, receives the name of each step.
-	Progress func(step string)
-}
-
-// Reseal encrypts a snapshot to other recipients, into another store. It returns the new
-// manifest and the URL of that store.
-func (c *Catalog) Reseal(ctx context.Context, ref string, of host.Latest, o ResealOptions) (m *snapshot.Manifest, url string, err error) {
-	r := snapshot.ResealOptions{From: c.store, Tool: "swarmdr " + c.host.Options().Version, Progress: o.Progress}
-	if r.With, err = requireIdentities(o.Identities); err != nil {
-		return nil, "", err
-	}
-	if r.Recipients, err = o.Recipients.Parse(c.host.Config, o.PassphraseFile); err != nil {
-		return nil, "", err
-	}
-	if r.To, err = c.host.WithStores(o.To...).Store(); err != nil {
-		return nil, "", err
-	}
-	if r.Signer, err = c.host.Signer(); err != nil {
-		return nil, "", err
-	}
-	if r.ScratchDir, err = c.host.StateDir(); err != nil {
-		return nil, "", err
-	}
-	if r.Manifest, r.SignedBy, err = c.load(ctx, ref, of, delta.PointInTime{}); err != nil {
-		return nil, "", err
-	}
-	m, err = snapshot.Reseal(ctx, r)
-	return m, r.To.URL(), err
 }
 
 func requireIdentities(from host.Identities) (*snapshot.Identities, error) {

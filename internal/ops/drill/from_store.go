@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/store/pitr"
+	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -33,8 +34,8 @@ type Request struct {
 	Progress func(string)
 }
 
-// FromStore runs a drill with a snapshot of the first store. It signs the report and keeps it
-// in the state directory, even if the drill failed or was interrupted. It returns no report
+// FromStore runs a drill with a snapshot of the store that a recovery would try first. It signs the
+// report and keeps it in the state directory, even if the drill failed or was interrupted. It returns no report
 // if nothing was tried.
 func FromStore(ctx context.Context, h *host.Host, req Request) (*Report, error) {
 	o, err := prepare(ctx, h, req)
@@ -64,9 +65,16 @@ func prepare(ctx context.Context, h *host.Host, req Request) (Options, error) {
 	if o.Key, err = h.UnlockKey(ctx); err != nil {
 		return o, err
 	}
-	if r.Store, err = h.Store(); err != nil {
+	stores, err := h.Candidates(ctx, ref.Name, ref.Latest, ref.At)
+	if errors.Is(err, delta.ErrSeveralTimelines) { // a recovery would fail too, so this needs a report
+		o.Find = func(context.Context) (*snapshot.Manifest, string, error) { return nil, "", err }
+		return o, nil
+	}
+	if err != nil {
 		return o, err
 	}
+	h.Announce(stores[0])
+	r.Store, ref.Latest = stores[0].Store, stores[0].Latest
 	if r.Trusted, err = h.TrustedSigners(); err != nil {
 		return o, err
 	}

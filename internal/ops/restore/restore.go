@@ -138,8 +138,20 @@ func (t *Target) Plan(ctx context.Context, o Options) (*recovery.Plan, error) {
 	if err != nil {
 		return nil, classifyRefusal(e, err)
 	}
+	if s := p.Evidence.Snapshot; s != nil {
+		s.Store = t.snapshot.Store.URL()
+	}
 	warnOfNewer(ctx, t.host, p)
 	return p, nil
+}
+
+// Source returns the store that Plan has chosen, or the zero value if it has read no snapshot. Run
+// arrives at the same token if it is given that store, whichever others answer by then.
+func (t *Target) Source() host.Candidate {
+	if t.snapshot == nil {
+		return host.Candidate{}
+	}
+	return t.snapshot.Candidate
 }
 
 // RunOptions are what Run needs besides the options of the plan.

@@ -9,9 +9,6 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// defaultKeep applies if shipping.keep is not configured.
-const defaultKeep = 30 * 24 * time.Hour
-
 // Deltas counts a store's deltas by what the plan does with them. Done is nil if
 // the plan was only shown.
 type Deltas struct {

@@ -125,7 +125,7 @@ func (x *expirer) expire(ctx context.Context, store snapshot.Store, lockFor time
 	if r.Plan == nil {
 		return r, err
 	}
-	deltas, deltaErr := planDeltas(ctx, store, r.Plan, cmp.Or(time.Duration(x.cfg.Shipping.Keep), defaultKeep))
+	deltas, deltaErr := planDeltas(ctx, store, r.Plan, x.cfg.Shipping.KeepOrDefault())
 	r.Deltas, err = deltas, errors.Join(err, deltaErr)
 	if !x.Delete {
 		return r, err

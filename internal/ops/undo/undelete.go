@@ -30,14 +30,20 @@ type UndeleteOptions struct {
 // Undeleted is a plan or its outcome.
 type Undeleted struct {
 	*recovery.Undelete
-	// Timeline is the ID of the timeline of its index. It is empty unless swarmdr had to choose one.
+	Origin
+}
+
+// Origin has the URL of the store, and the ID of the timeline, to which the index of a plan refers.
+// Each is empty if there was no choice.
+type Origin struct {
+	Store    string `json:"store,omitempty"`
 	Timeline string `json:"timeline,omitempty"`
 }
 
 // Undelete plans which objects to recreate in this host's swarm and, with a token, recreates
 // them. With both a result and an error, it created only some, or a service stays held.
 func Undelete(ctx context.Context, h *host.Host, o UndeleteOptions) (*Undeleted, error) {
-	state, timeline, err := readState(ctx, h, o)
+	state, origin, err := readState(ctx, h, o)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +68,7 @@ func Undelete(ctx context.Context, h *host.Host, o UndeleteOptions) (*Undeleted,
 	if result == nil {
 		return nil, err
 	}
-	return &Undeleted{result, timeline}, err
+	return &Undeleted{result, origin}, err
 }
 
 // target is a swarm in which an undelete can hold services.
@@ -71,11 +77,13 @@ type target struct {
 	recovery.ServiceEditor
 }
 
-func readState(ctx context.Context, h *host.Host, o UndeleteOptions) (state *raftlog.State, timeline string, err error) {
+func readState(ctx context.Context, h *host.Host, o UndeleteOptions) (state *raftlog.State, origin Origin, err error) {
 	err = h.WithLog(ctx, o.Source, func(log *host.Log) error {
 		opened, ok := log.Source.FS.(*host.OpenedSnapshot)
-		if ok && o.Source.Name == snapshot.Latest && o.Source.Latest.Timeline == "" && h.HasForks(ctx, opened) {
-			timeline = opened.Manifest.TimelineID()
+		if ok && o.Source.Name == snapshot.Latest {
+			if origin = (Origin{opened.URL, opened.Latest.Timeline}); origin.Timeline == "" && h.HasForks(ctx, opened) {
+				origin.Timeline = opened.Manifest.TimelineID()
+			}
 		}
 		if ok && !o.Source.AnySigner {
 			if err := h.CheckOrigin(ctx, opened, log.Source.Key); err != nil {
@@ -90,7 +98,7 @@ func readState(ctx context.Context, h *host.Host, o UndeleteOptions) (state *raf
 		state, err = log.State(raftlog.StateOptions{Through: through})
 		return err
 	})
-	return state, timeline, err
+	return state, origin, err
 }
 
 // currentSecrets reads the content of the swarm's secrets from the log of this manager:

@@ -26,7 +26,7 @@ func TestIndexAndTimelineNameTheStateAtATime(t *testing.T) {
 			Name: snapshot.Latest, Identities: host.Identities{Files: []string{w.IdentityFile}}, Latest: host.Latest{Timeline: timeline}, At: at, AnySigner: true,
 		}}})
 		require.NoError(t, err)
-		return state, chosen
+		return state, chosen.Timeline
 	}
 	fork := w.Backup().Contents.Index
 	s.Uncommitted(func() { s.Secrets("old", 1) })

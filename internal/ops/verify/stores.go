@@ -2,9 +2,12 @@ package verify
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/config"
@@ -14,23 +17,27 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// ErrBreaks reports a fork, or a log that went backwards, that nobody has accepted.
+// ErrBreaks reports a fork, a log that went backwards, or a gap in the shipped log, that nobody has
+// accepted.
 var ErrBreaks = errors.New("the snapshots do not follow from each other")
 
 // StoreResult is the outcome for a whole store. Skipped counts the snapshots outside the
 // sample, NeedKey those without their unlock key. Breaks is nil if the store could not
 // be listed.
 type StoreResult struct {
-	Store     string           `json:"store,omitempty"`
-	Snapshots []Result         `json:"snapshots"`
-	Skipped   int              `json:"skipped"`
-	NeedKey   int              `json:"need_key"`
-	Breaks    []snapshot.Break `json:"breaks"`
-	Error     string           `json:"error,omitempty"`
+	Store     string   `json:"store,omitempty"`
+	Snapshots []Result `json:"snapshots"`
+	Skipped   int      `json:"skipped"`
+	NeedKey   int      `json:"need_key"`
+	// Deltas counts the deltas that were read, DeltasSkipped those outside the sample.
+	Deltas        int              `json:"deltas"`
+	DeltasSkipped int              `json:"deltas_skipped"`
+	Breaks        []snapshot.Break `json:"breaks"`
+	Error         string           `json:"error,omitempty"`
 }
 
 // Stores checks the snapshots of each store, even if another store fails, and whether they
-// follow from each other. It reads every manifest, and the archives of the sample, or all if
+// follow from each other. It reads every manifest, and the archives and deltas of the sample, or all if
 // sample is nil. It returns no results if it could not begin or was interrupted.
 func Stores(ctx context.Context, h *host.Host, o Options, sample *snapshot.Sample) (results []*StoreResult, err error) {
 	v, err := newVerifier(ctx, h, o)
@@ -58,11 +65,12 @@ func (v *verifier) verifyStore(ctx context.Context, c config.Store, sample *snap
 	if err != nil {
 		return err
 	}
-	v.newest = newestNames(names)
+	v.newest, v.roots = newestNames(names), map[snapshot.Name][]*x509.Certificate{}
 	sampled := pick(names, sample)
 	var failed errlist.List
 	var manifests []*snapshot.Manifest
-	for _, l := range snapshot.LoadAll(ctx, v.store, names, v.trusted) {
+	loaded := snapshot.LoadAll(ctx, v.store, names, v.trusted)
+	for _, l := range loaded {
 		if l.Err == nil {
 			manifests = append(manifests, l.Manifest)
 		}
@@ -82,14 +90,48 @@ func (v *verifier) verifyStore(ctx context.Context, c config.Store, sample *snap
 			r.NeedKey++
 		}
 	}
-	for _, m := range manifests {
-		if v.newest[m.Name.Cluster()] == m.Name {
-			_, err := delta.Check(ctx, v.store, m, v.trusted)
-			failed.Add(err)
+	r.Breaks = snapshot.Chain(manifests)
+	for _, cluster := range slices.Sorted(maps.Keys(v.newest)) {
+		faults, err := v.verifyHistory(ctx, cluster, loaded, sample, r)
+		failed = append(failed, faults...)
+		failed.Add(err)
+	}
+	return errors.Join(failed.Err(), v.accept(ctx, r.Breaks))
+}
+
+// verifyHistory checks the timelines of a cluster and their deltas, and adds the outcome to r.
+func (v *verifier) verifyHistory(ctx context.Context, cluster string, loaded []snapshot.Loaded, sample *snapshot.Sample, r *StoreResult) (faults []error, err error) {
+	h, err := delta.ReadWholeHistory(ctx, v.store, cluster, v.trusted, loaded)
+	if err != nil {
+		return nil, err
+	}
+	now := time.Now()
+	o := delta.CheckOptions{Trusted: v.trusted, Roots: v.rootsOf(h), With: v.ids, Since: now.Add(-v.host.Config.Shipping.KeepOrDefault())}
+	if sample != nil {
+		o.Sample = func(d delta.Name) bool { return sample.Has(d.String(), now) }
+	}
+	c, err := h.Check(ctx, o)
+	r.Deltas, r.DeltasSkipped = r.Deltas+c.Read, r.DeltasSkipped+c.Skipped
+	r.Breaks = append(append(r.Breaks, h.Overlaps()...), c.Gaps...)
+	return c.Faults, err
+}
+
+// rootsOf returns the CAs under which a recovery would accept deltas. It returns none if signers are
+// trusted instead, or a snapshot was not opened: that one may have another CA.
+func (v *verifier) rootsOf(h *delta.History) (roots []*x509.Certificate) {
+	for _, t := range h.Timelines {
+		for _, m := range t.Snapshots {
+			if len(v.trusted) > 0 || v.roots[m.Name] == nil {
+				return nil
+			}
+			for _, root := range v.roots[m.Name] {
+				if !slices.ContainsFunc(roots, root.Equal) {
+					roots = append(roots, root)
+				}
+			}
 		}
 	}
-	r.Breaks, err = v.breaks(ctx, manifests)
-	return errors.Join(failed.Err(), err)
+	return roots
 }
 
 // pick returns the set of snapshots whose archives are read.
@@ -114,22 +156,24 @@ func newestNames(names []snapshot.Name) map[string]snapshot.Name {
 	return newest
 }
 
-// breaks compares the snapshots with each other, and marks the breaks that were
-// accepted.
-func (v *verifier) breaks(ctx context.Context, manifests []*snapshot.Manifest) ([]snapshot.Break, error) {
-	breaks := snapshot.Chain(manifests)
+// accept marks the breaks that were accepted, and returns ErrBreaks for the other grave ones.
+func (v *verifier) accept(ctx context.Context, breaks []snapshot.Break) error {
 	if countUnaccepted(breaks) == 0 {
-		return breaks, nil
+		return nil
 	}
 	kept, err := snapshot.Protections(ctx, v.store, "")
 	snapshot.Accept(breaks, kept)
-	if n := countUnaccepted(breaks); n > 0 {
-		err = errors.Join(err, fmt.Errorf("%w: %d of the breaks are forks or go backwards, and are not accepted", ErrBreaks, n))
+	n, what := countUnaccepted(breaks), "are forks or go backwards"
+	if slices.ContainsFunc(breaks, func(b snapshot.Break) bool { return b.Grave() && b.Kind == snapshot.LogGap }) {
+		what = "are gaps in the shipped log, forks or backward steps"
 	}
-	return breaks, err
+	if n > 0 {
+		err = errors.Join(err, fmt.Errorf("%w: %d of the breaks %s, and are not accepted", ErrBreaks, n, what))
+	}
+	return err
 }
 
-// countUnaccepted counts the forks and backward steps that nobody has accepted.
+// countUnaccepted counts the grave breaks that nobody has accepted.
 func countUnaccepted(breaks []snapshot.Break) int {
 	n := 0
 	for _, b := range breaks {

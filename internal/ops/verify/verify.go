@@ -7,12 +7,14 @@ package verify
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/store/pitr"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -82,7 +84,8 @@ type verifier struct {
 	ids     *snapshot.Identities // nil if none was given
 	keys    host.UnlockKeys
 	store   snapshot.Store
-	newest  map[string]snapshot.Name // by cluster; nil unless the whole store is checked
+	newest  map[string]snapshot.Name              // by cluster; nil unless the whole store is checked
+	roots   map[snapshot.Name][]*x509.Certificate // of the opened snapshots; nil like newest
 }
 
 func newVerifier(ctx context.Context, h *host.Host, o Options) (v *verifier, err error) {
@@ -155,6 +158,9 @@ func (v *verifier) checkArchive(ctx context.Context, r *Result, m *snapshot.Mani
 		return err
 	}
 	defer opened.Close()
+	if v.roots != nil {
+		v.roots[m.Name], _ = nodecert.ReadFS(opened, nodecert.RootFile) // VerifyContents reports an error
+	}
 	r.Replayed = true
 	return snapshot.VerifyContents(opened, m, key)
 }
