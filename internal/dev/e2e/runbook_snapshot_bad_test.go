@@ -36,7 +36,8 @@ func runbookSnapshotBad(t *testing.T) {
 	sure := r.at("Be sure", "swarmdr snapshot verify --all --mark")
 	sure.code, sure.said = 8, []string{"backwards: ", " 1 breaks", bad}
 	r.at("What to do", "swarmdr snapshot verify --all").code = 8
-	r.at("What to do", "swarmdr quorum").code = 1 // a single manager
+	r.at("What to do", "swarmdr quorum").code = 1         // a single manager
+	r.at("What to do", "swarmdr recover status").code = 1 // no recovery explains the break
 	r.at("See that it worked", "swarmdr snapshot verify --all").said = []string{"backwards: ", "accepted: restored"}
 	list := r.at("See that it worked", "swarmdr snapshot list")
 	list.said = []string{bad}
