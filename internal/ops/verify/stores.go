@@ -93,7 +93,9 @@ func (v *verifier) verifyStore(ctx context.Context, c config.Store, sample *snap
 	r.Breaks = snapshot.Chain(manifests)
 	for _, cluster := range slices.Sorted(maps.Keys(v.newest)) {
 		faults, err := v.verifyHistory(ctx, cluster, loaded, sample, r)
-		failed = append(failed, faults...)
+		for _, fault := range faults {
+			failed.Add(fmt.Errorf("in %s: %w", r.Store, fault))
+		}
 		failed.Add(err)
 	}
 	return errors.Join(failed.Err(), v.accept(ctx, r.Breaks))
