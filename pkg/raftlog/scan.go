@@ -234,8 +234,8 @@ func (s *scan) addEntry(fr frame) *DamageError {
 		return damage
 	}
 	at := s.spot(fr.offset)
-	// The oldest segment that is left may begin inside a tail that a later leader replaces.
-	if s.reset != nil && e.Index == s.reset.Index+1 || s.state.Commit < e.Index && e.Index < s.span.first {
+	// The oldest segment that is left may begin inside a tail that a later leader or a rewind replaces.
+	if s.reset != nil && e.Index == s.reset.Index+1 || 0 < e.Index && e.Index < s.span.first {
 		s.dropAll(at)
 	}
 	s.reset = nil
@@ -263,7 +263,7 @@ func (s *scan) truncate(index uint64, at spot) {
 	}
 }
 
-// dropAll drops the entries before a spot, because the leader has replaced them all.
+// dropAll drops the entries before a spot, because they are all replaced.
 func (s *scan) dropAll(at spot) {
 	s.truncate(s.span.first, at)
 }

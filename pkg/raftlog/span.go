@@ -65,7 +65,7 @@ func (s *span) checkNext(e raftpb.Entry) *DamageError {
 		s.first = e.Index
 		return nil
 	}
-	if e.Index < s.first || e.Index > s.last()+1 {
+	if e.Index > s.last()+1 {
 		return &DamageError{Breaks: Entries, What: fmt.Sprintf("entry %d does not follow entries %d to %d", e.Index, s.first, s.last())}
 	}
 	if before, _ := s.term(e.Index - 1); e.Term < before {
