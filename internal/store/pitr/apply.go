@@ -37,7 +37,7 @@ func (o *Opened) Apply() error {
 	if !isManager(state, before.Contents.NodeID) {
 		o.Notes = append(o.Notes, o.demotedNote(state.Index))
 	}
-	amendment, err := o.keepKeys(before.State, state)
+	amendment, err := o.amendment(before, state)
 	if err != nil {
 		return err
 	}
@@ -53,18 +53,19 @@ func (o *Opened) Apply() error {
 	return nil
 }
 
-// keepKeys returns a change that gives the swarm the snapshot's unlock key and CA,
+// amendment returns a change that gives the swarm the snapshot's unlock key and CA,
 // if it has others at the moment. The manager's key file and certificates are not
-// in the log, and fit only those.
-func (o *Opened) keepKeys(ofSnapshot, atPoint *raftlog.State) ([]raftlog.Action, error) {
-	kept, err1 := ofSnapshot.Cluster()
+// in the log, and fit only those. A log that ends at its raft snapshot needs an
+// entry too, which drops the later ones.
+func (o *Opened) amendment(dir *snapshot.VerifiedDir, atPoint *raftlog.State) ([]raftlog.Action, error) {
+	kept, err1 := dir.State.Cluster()
 	cluster, err2 := atPoint.Cluster()
 	if err := errors.Join(err1, err2); err != nil {
 		return nil, err
 	}
 	otherKey := !reflect.DeepEqual(kept.UnlockKeys, cluster.UnlockKeys)
 	otherCA := !bytes.Equal(kept.RootCA.CACert, cluster.RootCA.CACert)
-	if !otherKey && !otherCA {
+	if !otherKey && !otherCA && atPoint.Index != dir.Log.RaftSnapshot().Index {
 		return nil, nil
 	}
 	if otherKey {
@@ -74,6 +75,9 @@ func (o *Opened) keepKeys(ofSnapshot, atPoint *raftlog.State) ([]raftlog.Action,
 	if otherCA {
 		cluster.RootCA, cluster.Spec.CAConfig = kept.RootCA, kept.Spec.CAConfig
 		o.Notes = append(o.Notes, "the CA changed between the snapshot and this moment: one more entry sets it as in the snapshot; workers that trust the other must join again")
+	}
+	if !otherKey && !otherCA { // the object keeps the fields of a newer engine
+		return []raftlog.Action{{Op: raftlog.Update, Object: atPoint.OfKind(raftlog.KindCluster)[0]}}, nil
 	}
 	cluster.Meta.Version.Index = atPoint.Index
 	object, err := raftlog.NewObject(cluster)

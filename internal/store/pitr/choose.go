@@ -46,7 +46,7 @@ func (r *Reader) Open(ctx context.Context, t Target) (*Opened, error) {
 	if err == nil && t.Latest && !t.At.IsZero() {
 		r.noteOldBreaks(ctx, o)
 	}
-	if err != nil || !t.Directory || !t.Latest || o.Replayed == nil {
+	if err != nil || !t.Directory || !t.Latest || o.chain == nil {
 		return o, err
 	}
 	return r.preferManager(ctx, o)
@@ -97,8 +97,11 @@ func beginsBefore(m *snapshot.Manifest, at delta.PointInTime) bool {
 }
 
 // endsBefore reports whether a snapshot has no entry after the moment. A copy takes
-// time, and holds what was written meanwhile.
+// time, and holds what was written meanwhile. The leader's clock may also be ahead.
 func endsBefore(m *snapshot.Manifest, at delta.PointInTime) bool {
+	if m.Committed != nil && at.Precedes(m.Contents.Index, m.Committed.Written) {
+		return false
+	}
 	return !at.Precedes(m.Contents.Index, m.Created.Add(time.Duration(m.DurationMS)*time.Millisecond))
 }
 
@@ -163,12 +166,16 @@ func (r *Reader) openEarlier(ctx context.Context, t Target) (*Opened, error) {
 	if err != nil {
 		return nil, cmp.Or(first, err)
 	}
+	state, err := o.stateAtPoint()
+	if err == nil && state.Index > o.Manifest.Contents.Commit { // a later leader may have replaced that entry
+		err = r.extend(ctx, o)
+	}
 	// A log that had less than the chain at that time was taken back by a recovery.
 	var short shortChain
-	if state, err := o.stateAtPoint(); err != nil || errors.As(first, &short) && state.Index < short.last {
+	if err != nil || errors.As(first, &short) && state.Index < short.last {
 		return nil, errors.Join(cmp.Or(first, err), o.Close())
 	}
-	if first != nil {
+	if first != nil && o.Replayed == nil {
 		o.Notes = append(o.Notes, fmt.Sprintf("the log in %s is read, in which removals have no time, because no deltas lead there: %v", o.Manifest.Name, first))
 	}
 	return o, nil
@@ -181,7 +188,9 @@ func (r *Reader) openInLog(ctx context.Context, t Target) (*Opened, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := o.stateAtPoint(); !errors.Is(err, raftlog.ErrNotInLog) {
+	state, err := o.stateAtPoint()
+	compacted := err == nil && t.Directory && state.Index < o.own.RaftSnapshot().Index // a directory cannot end there
+	if !compacted && !errors.Is(err, raftlog.ErrNotInLog) {
 		return o, nil // the caller meets any other error again
 	}
 	h, err := delta.ReadHistory(ctx, r.Store, t.Snapshot.Name.Cluster(), delta.HistoryOptions{Trusted: r.Trusted, Period: delta.AllTime})
