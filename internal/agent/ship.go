@@ -82,9 +82,9 @@ func (a *Agent) shipWith(ctx context.Context, h *host.Host) {
 		}
 	}
 	o.Dir, o.Log, o.Leader, o.Peers, o.FreeMemory = a.dir, a.log, a.leader, a.shippingPeers, debug.FreeOSMemory
-	o.Snapshot = func(ctx context.Context) (string, []string, error) {
+	o.Snapshot = func(ctx context.Context, barrier bool) (string, []string, error) {
 		defer a.store.wake()
-		return a.program.hotSnapshot(ctx)
+		return a.program.hotSnapshot(ctx, barrier)
 	}
 	o.Touch = a.touch
 	s := ship.New(o)
@@ -178,8 +178,11 @@ func (a *Agent) touch(ctx context.Context) error {
 }
 
 // hotSnapshot implements ship.Options.Snapshot.
-func (p program) hotSnapshot(ctx context.Context, flags ...string) (timeline string, stored []string, err error) {
-	args := []string{"backup", "--mode", "hot", "--unmarked", "-o", "json", "--lock-wait", lockWait.String()}
+func (p program) hotSnapshot(ctx context.Context, barrier bool, flags ...string) (timeline string, stored []string, err error) {
+	args := []string{"backup", "--mode", "hot", "-o", "json", "--lock-wait", lockWait.String()}
+	if !barrier {
+		args = append(args, "--unmarked")
+	}
 	child := p.run(ctx, maxAnswer, nil, append(args, flags...)...)
 	var result struct {
 		Timeline struct{ ID string }
@@ -210,7 +213,9 @@ func ShipAlone(ctx context.Context, h *host.Host, o ship.Options, backupFlags []
 	}
 	a := &Agent{client: client}
 	o.Leader, o.Touch, o.FreeMemory = a.leader, a.touch, debug.FreeOSMemory
-	o.Snapshot = func(ctx context.Context) (string, []string, error) { return self.hotSnapshot(ctx, backupFlags...) }
+	o.Snapshot = func(ctx context.Context, barrier bool) (string, []string, error) {
+		return self.hotSnapshot(ctx, barrier, backupFlags...)
+	}
 	s := ship.New(o)
 	if err := s.Check(ctx); err != nil {
 		return err

@@ -46,12 +46,15 @@ func (h *History) filter(keep func(*Timeline) bool) []*Timeline {
 
 // Unended returns the timelines that may still be live. A timeline has ended if it has no write
 // since another one began, or since the breaks were accepted for another one, or in the last
-// RivalPeriod of another one.
+// RivalPeriod of another one. It has also ended if another one includes all its entries.
 func (h *History) Unended() []*Timeline {
-	rest := h.filter(func(t *Timeline) bool {
-		newer := h.Timelines[slices.Index(h.Timelines, t)+1:]
-		return !slices.ContainsFunc(newer, func(other *Timeline) bool { return !t.Until.After(other.Follows) })
-	})
+	distinct := h.filter(func(t *Timeline) bool { return !h.isIncluded(t) })
+	var rest []*Timeline
+	for i, t := range distinct {
+		if !slices.ContainsFunc(distinct[i+1:], func(newer *Timeline) bool { return !t.Until.After(newer.Follows) }) {
+			rest = append(rest, t)
+		}
+	}
 	if len(rest) == 0 {
 		return nil
 	}
@@ -62,12 +65,20 @@ func (h *History) Unended() []*Timeline {
 	})
 }
 
+// isIncluded is true for only one of two timelines that include each other.
+func (h *History) isIncluded(t *Timeline) bool {
+	return slices.ContainsFunc(h.Timelines, func(other *Timeline) bool {
+		last, ok := other.includes[t.ID]
+		return ok && last >= t.Last && cmp.Or(cmp.Compare(other.Last, t.Last), byCreation(other.Newest(), t.Newest())) > 0
+	})
+}
+
 func byUntil(a, b *Timeline) int { return a.Until.Compare(b.Until) }
 
 // Latest returns the timeline that a recovery uses by default, or nil if there is none.
 //
 // Of several that have not ended, the one that existed first counts if it also has the last
-// write: the others were copies, such as a rehearsal. Otherwise the error is ErrSeveralTimelines,
+// write, and the others were made from it, as a rehearsal is. Otherwise the error is ErrSeveralTimelines,
 // because a copy that outlives the swarm looks the same as a recovery after a split brain.
 func (h *History) Latest() (*Timeline, error) {
 	live := h.Unended()
@@ -82,11 +93,31 @@ func (h *History) Latest() (*Timeline, error) {
 	}
 	for _, t := range live {
 		// Each clock alone can mislead: those of the managers differ, and an upload can be late.
-		if t != senior && (!senior.Until.After(t.Until) || senior.modified.Before(t.modified)) {
+		if t != senior && (!senior.Until.After(t.Until) || senior.modified.Before(t.modified) || !h.isCopy(t, senior)) {
 			return nil, several("the latest", live)
 		}
 	}
 	return senior, nil
+}
+
+// isCopy reports whether t is known to have been made from the swarm of another timeline. Being
+// the younger one is not enough: the real swarm may be recovered while a rehearsal runs.
+func (h *History) isCopy(t, of *Timeline) bool {
+	switch {
+	case of.Cause == CauseEmptyLog:
+		return false
+	case t.Cause == CauseEmptyLog, of.Original && of.Parent == t.ID:
+		return true
+	case t.Cause == "" && t.Newest().Contents.Voters > 1: // it may be the real one, whose copy was stored first
+		return false
+	}
+	for range h.Timelines { // forged manifests could form a cycle
+		if t == nil || t == of || t.ForkIndex == 0 { // without a fork, the parent is a guess
+			break
+		}
+		t = h.Get(t.Parent)
+	}
+	return t == of
 }
 
 // Choose returns the timeline that has a point in time. With an ID, it is that timeline, or for

@@ -19,17 +19,28 @@ type Timeline struct {
 	// Snapshots are the good ones that were read, oldest first. There is at least one.
 	Snapshots []*snapshot.Manifest `json:"-"`
 
-	deltas   []Stored  // those after the newest snapshot, sorted byFirst
-	ends     []witness // the newest entries whose digests are known
-	modified time.Time // when the store got its newest object, by the store's clock
-	accepted time.Time // when an operator last accepted the breaks for it
+	deltas   []Stored          // those after the newest snapshot, sorted byFirst
+	ends     []witness         // the newest entries whose digests are known
+	modified time.Time         // when the store got its newest object, by the store's clock
+	includes map[string]uint64 // see snapshot.Committed.Includes
+	known    bool              // it has a snapshot of HistoryOptions.Known
+	accepted time.Time         // when an operator last accepted the breaks for it
 }
 
 // Newest returns the newest snapshot.
 func (t *Timeline) Newest() *snapshot.Manifest { return t.Snapshots[len(t.Snapshots)-1] }
 
 // Reach returns the last index that a recovery from the newest snapshot reaches. See [Reach].
-func (t *Timeline) Reach() uint64 { return Reach(t.Newest(), t.deltas) }
+func (t *Timeline) Reach() uint64 {
+	base := *t.Newest()
+	if t.hasLeadership(base.Contents.Term + 1) { // that leader may have replaced the snapshot's tail
+		base.Contents.Index = min(base.Contents.Index, base.Contents.Commit)
+	}
+	return Reach(&base, t.deltas)
+}
+
+// Reaches reports whether a recovery from the newest snapshot reaches a committed entry.
+func (t *Timeline) Reaches(p Point) bool { return t.Reach() >= p.Index && t.hasLeadership(p.Term) }
 
 // History is the timelines of one cluster in one store, in the order in which they began.
 // Its methods may be called concurrently.
@@ -46,7 +57,8 @@ type HistoryOptions struct {
 	// Now excludes snapshots from the future.
 	Now time.Time
 	// Period is how long before the newest snapshot the manifests are read. The newest good one
-	// of each manager is always read.
+	// of each manager is always read. While a timeline is younger than RivalPeriod, at least that
+	// period is read, because a copy of a manager hides the newest snapshot of the original.
 	Period time.Duration
 	// Known are manifests that count even if the store lacks them.
 	Known []*snapshot.Manifest
@@ -87,6 +99,7 @@ func ReadHistory(ctx context.Context, s snapshot.Store, cluster string, o Histor
 	h.Timelines = groupByTimeline(manifests)
 	for _, t := range h.Timelines {
 		t.addSnapshots(entries)
+		t.known = slices.ContainsFunc(o.Known, func(m *snapshot.Manifest) bool { return m.Name.Cluster() == cluster && m.TimelineID() == t.ID })
 		if s != nil {
 			if err := t.addDeltas(ctx, s, o.Trusted); err != nil {
 				return nil, err
@@ -124,6 +137,9 @@ func (o HistoryOptions) readManifests(ctx context.Context, s snapshot.Store, ent
 		}
 		for _, m := range good {
 			all, found[m.Name.Node()], newest = append(all, m), true, later(newest, m.Name.Time())
+			if m.Timeline != nil && m.Created.Sub(m.Timeline.Started) < RivalPeriod {
+				o.Period = max(o.Period, RivalPeriod)
+			}
 		}
 	}
 }
@@ -177,13 +193,16 @@ func byCreation(a, b *snapshot.Manifest) int {
 }
 
 func (t *Timeline) addSnapshots(entries []snapshot.Entry) {
-	t.Until = t.Started
+	t.Until, t.includes = t.Started, map[string]uint64{}
 	for i, m := range t.Snapshots {
 		t.Last = max(t.Last, m.Contents.Index)
 		// The time of the backup is no sign of life: a manager without a quorum is backed up too.
 		switch {
 		case m.Committed != nil:
 			t.Until = later(t.Until, m.Committed.Written)
+			for id, last := range m.Committed.Includes {
+				t.includes[id] = max(t.includes[id], last)
+			}
 		case !m.Unmarked || i == 0:
 			t.Until = later(t.Until, m.Created)
 		}

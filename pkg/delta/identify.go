@@ -3,10 +3,10 @@ package delta
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
-	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -111,20 +111,38 @@ func (l OwnLog) cannotReach(w witness) bool {
 	return l.Current || l.Committed.Term > w.Term || l.RaftID != "" && l.RaftID == w.raftID || l.Written.After(w.written.Add(skew))
 }
 
-// Continued returns the timeline whose newest entries the log has, or nil. It is the last of a
-// line of descent. The log may also contain a recovery that began another timeline since.
-func (h *History) Continued(own OwnLog) *Timeline {
-	return lastDescendant(h.filter(func(t *Timeline) bool { return t.Compare(own) == Continues }))
-}
-
-// lastDescendant prefers the older of two siblings: two managers may notice one fork at once.
-func lastDescendant(all []*Timeline) *Timeline {
-	for _, t := range all {
-		if !slices.ContainsFunc(all, func(child *Timeline) bool { return child.Parent == t.ID }) {
-			return t
+// Continued returns the timeline whose newest entries the log has, or nil. Of several, it is the
+// one that goes furthest. The log may also contain a recovery that began another timeline since.
+func (h *History) Continued(own OwnLog) (furthest *Timeline) {
+	for _, t := range h.Timelines {
+		if (furthest == nil || t.Last >= furthest.Last) && t.Compare(own) == Continues {
+			furthest = t
 		}
 	}
-	return nil
+	return furthest
+}
+
+// Duplicates returns the other timelines that seem live, although the log of t has their entries.
+// The next snapshot ends them: see snapshot.Committed.Includes.
+func (h *History) Duplicates(t snapshot.Timeline, own OwnLog) []*Timeline {
+	return slices.DeleteFunc(h.Unended(), func(other *Timeline) bool {
+		return other.ID == t.ID || other.Recovery != t.Recovery || other.Compare(own) != Continues
+	})
+}
+
+// includes repeats what earlier snapshots have noted, because those expire.
+func (h *History) includes(t snapshot.Timeline, own OwnLog) map[string]uint64 {
+	all := map[string]uint64{}
+	if stored := h.Get(t.ID); stored != nil {
+		maps.Copy(all, stored.includes)
+	}
+	for _, other := range h.Duplicates(t, own) {
+		all[other.ID] = other.Last
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	return all
 }
 
 // Identify implements snapshot.BackupOptions.Identify. It finds the timeline of the directory
@@ -135,141 +153,23 @@ func (h *History) Identify(ctx context.Context, dir *snapshot.VerifiedDir, m *sn
 	if err != nil {
 		return err
 	}
-	own.Current = m.Mode == snapshot.Hot && !m.Unmarked
+	members := dir.State.Members
+	own.Current = m.Mode == snapshot.Hot && !m.Unmarked ||
+		len(members) == 1 && members[0].RaftID == dir.Log.Self().RaftID && dir.Log.HardState().Vote == members[0].RaftID && dir.Log.HardState().Term == own.Leadership
 	m.Committed = &snapshot.Committed{Index: own.Committed.Index, Term: own.Committed.Term, Written: own.Written}
 	if digest, _ := own.Committed.Digest.MarshalText(); own.Committed.Digest != (Digest{}) {
 		m.Committed.SHA256 = string(digest)
 	}
 	recovery, _ := dir.LastRecovery()
-	related := h.filter(func(t *Timeline) bool { return t.Recovery == recovery.ID })
-	var t snapshot.Timeline
-	switch found := own.bestOf(related); {
-	case found != nil:
-		t = found.Timeline
-	case len(related) == 0 && recovery.ID != "":
-		t = h.recovered(recovery)
-	case len(h.Timelines) > 0:
-		t = h.foreignFork(ctx, own, dir.Log, m.Created)
-		t.Recovery = recovery.ID
+	search := &search{History: h, own: own, log: dir.Log}
+	t := search.timeline(ctx, recovery, m.Created)
+	if t.ID != "" {
+		m.Committed.Includes = h.includes(t, own)
 	}
 	if m.Timeline = nil; t.ID != "" && t.ID != snapshot.InitialTimeline {
 		m.Timeline = &t
 	}
 	return nil
-}
-
-// bestOf returns nil if the log diverges from all timelines.
-func (l OwnLog) bestOf(all []*Timeline) *Timeline {
-	by := map[Relation][]*Timeline{}
-	for _, t := range all {
-		r := t.Compare(l)
-		by[r] = append(by[r], t)
-	}
-	if t := lastDescendant(by[Continues]); t != nil {
-		return t
-	}
-	if possible := append(by[Unknown], by[Behind]...); len(possible) > 0 {
-		return slices.MaxFunc(possible, byUntil)
-	}
-	return nil
-}
-
-// recovered completes the timeline in a label.
-func (h *History) recovered(t snapshot.Timeline) snapshot.Timeline {
-	if t.Parent == "" {
-		t.Parent = cmp.Or(t.Recovery, snapshot.InitialTimeline)
-		if before := h.filter(func(other *Timeline) bool { return other.Recovery == t.Recovery }); len(before) > 0 {
-			t.Parent = slices.MaxFunc(before, byUntil).ID
-		}
-	}
-	t.Recovery, t.Follows = t.ID, h.follows(t.Started)
-	return t
-}
-
-func (h *History) follows(started time.Time) time.Time {
-	follows := started
-	for _, t := range h.Timelines {
-		if end := later(t.Until, t.Follows); end.Sub(started) < maxClockSkew {
-			follows = later(follows, end)
-		}
-	}
-	return follows
-}
-
-// foreignFork begins a timeline for a log that diverges from the stored ones without a recovery.
-func (h *History) foreignFork(ctx context.Context, own OwnLog, log *raftlog.Log, now time.Time) snapshot.Timeline {
-	points, times := map[uint64]Point{}, []time.Time{}
-	for e, err := range log.PlainEntries(0) {
-		if err != nil { // the log was verified, and fewer points only make the fork earlier
-			break
-		}
-		points[e.Index] = PointOf(e)
-		if at := e.Written(); !at.IsZero() {
-			times = append(times, at.UTC())
-		}
-	}
-	parent, fork := slices.MaxFunc(h.Timelines, byUntil), Point{}
-	var forkTime time.Time
-	for _, t := range h.Timelines {
-		if p, at := h.lastSharedWith(ctx, t, own, points); p.Index > fork.Index {
-			parent, fork, forkTime = t, p, at
-		}
-	}
-	t := snapshot.Timeline{ID: snapshot.NewTimelineID(), Parent: parent.ID, ForkIndex: fork.Index, Started: now}
-	first := slices.IndexFunc(times, parent.Until.Add(time.Millisecond).Before)
-	if first >= 0 {
-		t.Started = times[first]
-	}
-	switch t.Follows = parent.Follows.Add(time.Millisecond); {
-	case own.First == 1 && first == 0: // it must not end its parent, and so become the latest
-		t.Cause, t.ForkIndex = CauseEmptyLog, 0
-	case fork.Index > 0 && fork.Term == own.Leadership && parent.hasLeadershipAfter(own.Leadership):
-		t.Original, t.Started = true, forkTime.Add(time.Millisecond)
-	default:
-		t.Follows = h.follows(t.Started)
-	}
-	return t
-}
-
-func (t *Timeline) hasLeadershipAfter(term uint64) bool {
-	return slices.ContainsFunc(t.ends, func(w witness) bool { return w.leadership > term })
-}
-
-// lastSharedWith returns the last entry that a snapshot or a delta of t shows to be in the log
-// too. A store that fails only makes that an earlier one. An empty entry shows nothing, but it
-// can only be mistaken for one at the same index.
-func (h *History) lastSharedWith(ctx context.Context, t *Timeline, own OwnLog, points map[uint64]Point) (last Point, at time.Time) {
-	for _, m := range t.Snapshots {
-		if w := snapshotWitness(m); w.Point == points[w.Index] && w.Index > last.Index {
-			last, at = w.Point, w.written
-		}
-	}
-	if h.store == nil {
-		return last, at
-	}
-	all, _ := listRange(ctx, h.store, LogOf(t.Newest()), own.First, PointInTime{Index: own.Last})
-	end := t.firstForeign(all, points)
-	for _, d := range all {
-		if p := points[d.Last]; d.EndsAt(p) && p.Index > last.Index && p.Index < end {
-			last, at = p, d.Until
-		}
-	}
-	return last, at
-}
-
-// firstForeign returns the first index of the newest leadership in the deltas that the log lacks.
-// The original swarm may have stored entries beyond it before it noticed its copy.
-func (t *Timeline) firstForeign(all []Stored, points map[uint64]Point) uint64 {
-	var leadership uint64
-	for _, w := range t.ends {
-		leadership = max(leadership, w.leadership)
-	}
-	for _, d := range all {
-		if d.Leadership == leadership && !d.EndsAt(points[d.Last]) {
-			return d.Last
-		}
-	}
-	return ^uint64(0)
 }
 
 // ownLogOf reads only the end of the log, and other entries on demand.

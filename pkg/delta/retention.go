@@ -108,7 +108,7 @@ func NewPlan(deltas []Stored, verified []*snapshot.Manifest, keep time.Duration,
 	for _, t := range h.Timelines {
 		t.addSnapshots(nil)
 		for _, d := range byTimeline[storedID(t.ID)] {
-			t.Until = later(t.Until, d.Until)
+			t.Last, t.Until = max(t.Last, d.Last), later(t.Until, d.Until)
 		}
 	}
 	p := &Plan{Merged: map[Name][]Name{}, listed: deltas}

@@ -53,6 +53,9 @@ type Committed struct {
 	SHA256 string `json:"sha256,omitempty"`
 	// Written is the time of the newest write up to that entry, if the log shows one.
 	Written time.Time `json:"written,omitzero"`
+	// Includes has the other timelines of the same history, with the last index that they had. Two
+	// managers that notice one fork at the same time begin a timeline each.
+	Includes map[string]uint64 `json:"includes,omitempty"`
 }
 
 // NewTimelineID returns a random ID.

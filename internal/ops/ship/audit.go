@@ -25,7 +25,9 @@ const (
 type audit struct {
 	next      time.Time
 	running   bool
+	checked   bool          // see checkManager
 	repair    time.Duration // the delay after the next repair
+	merge     backoff       // of snapshots that end duplicates of the timeline
 	trusted   []string      // by which the manifests were loaded
 	manifests map[snapshot.Name]*snapshot.Manifest
 	// err is why the last check failed, and conflict what it found.
@@ -80,10 +82,19 @@ func (s *session) endAudit(u *uploader, h *delta.History, at position) {
 		u.at, u.timeline, u.gap, s.snapshots.requested = s.log.chainStart(), "", time.Now(), time.Now()
 		a.repair = min(max(2*a.repair, auditInterval), maxRepairDelay)
 		s.snapshots.retry.until = time.Now().Add(a.repair - auditInterval)
+		a.next = time.Now().Add(auditInterval / 6) // the snapshot may begin a timeline that has a rival
 		return
 	}
 	a.repair = 0
-	conflict, overtaken := findConflict(h, t, own)
+	s.checkManager(a, t.Newest())
+	if len(h.Duplicates(t.Timeline, own)) == 0 {
+		a.merge = backoff{}
+	} else if !time.Now().Before(a.merge.until) {
+		s.snapshots.reason = "another timeline has the same history"
+		a.merge.fail(maxRepairDelay)
+		return
+	}
+	conflict, overtaken := findConflict(h, t)
 	if conflict != nil && a.conflict == nil {
 		s.Log.Warn("another swarm with this cluster ID writes to the store", "store", u.store.URL(), "timeline", conflict.Timeline)
 	}
@@ -93,14 +104,34 @@ func (s *session) endAudit(u *uploader, h *delta.History, at position) {
 	}
 }
 
+// checkManager asks for a snapshot if the manager of the newest one may have been removed. It does
+// so once for each takeover, because a shipper sees later removals in its log.
+func (s *session) checkManager(a *audit, newest *snapshot.Manifest) {
+	node, checked := newest.Contents.NodeID, a.checked
+	if a.checked = true; checked || s.Peers == nil || node == s.nodeID() {
+		return
+	}
+	s.start(peerTimeout, func(ctx context.Context) func() {
+		answers := slices.ContainsFunc(s.Peers(ctx), func(p rpc.ShippingStatus) bool { return p.NodeID == node })
+		return func() {
+			if !answers {
+				s.snapshots.reason = "the manager of the newest snapshot may have been removed"
+			}
+		}
+	})
+}
+
 // whyUnrecoverable returns "" if a recovery from the timeline reaches the position. t may be nil.
 func (s *session) whyUnrecoverable(t *delta.Timeline, own delta.OwnLog, at position) string {
+	if at.Last.Index <= s.log.commit() && s.log.continues(at.Last) {
+		at.Committed = at.Last
+	}
 	switch {
 	case t == nil:
 		return "the store has no good snapshot of this timeline"
 	case t.Compare(own) == delta.Diverges:
 		return "a copy of this swarm has written to its timeline"
-	case t.Reach() < at.Committed.Index:
+	case !t.Reaches(at.Committed):
 		return fmt.Sprintf("the deltas after %s end at index %d", t.Newest().Name, t.Reach())
 	case slices.ContainsFunc(s.Recipients.Names(), func(name string) bool { return !slices.Contains(t.Newest().Recipients, name) }):
 		return fmt.Sprintf("%s is not encrypted to all recipients", t.Newest().Name)
@@ -110,11 +141,11 @@ func (s *session) whyUnrecoverable(t *delta.Timeline, own delta.OwnLog, at posit
 
 // findConflict looks for another timeline that is live, or that keeps t from being the latest.
 // overtaken says that t needs a new write to show that it is live.
-func findConflict(h *delta.History, t *delta.Timeline, own delta.OwnLog) (conflict *rpc.TimelineConflict, overtaken bool) {
+func findConflict(h *delta.History, t *delta.Timeline) (conflict *rpc.TimelineConflict, overtaken bool) {
 	live := h.Unended()
 	latest, _ := h.Latest() // nil if that is ambiguous
 	for _, other := range live {
-		if other == t || other.Compare(own) == delta.Continues && other.Recovery == t.Recovery && latest == t {
+		if other == t {
 			continue
 		}
 		overtaken = overtaken || !slices.Contains(live, t) || !t.Until.After(other.Until)
@@ -151,6 +182,7 @@ func (s *session) ownLog(point func(uint64) (delta.Point, bool)) delta.OwnLog {
 // snapshot can tell: that reads the whole state, and with it the label of a recovery.
 func (s *session) timelineIn(h *delta.History) string {
 	own := s.ownLog(s.log.point)
+	s.snapshots.barrier = slices.ContainsFunc(h.Timelines, func(t *delta.Timeline) bool { return t.Compare(own) == delta.Behind })
 	if t := h.Continued(own); t != nil && !s.log.recoveredAfter(t.Newest().Contents.Commit, t.ID, t.Recovery) {
 		return t.ID
 	}

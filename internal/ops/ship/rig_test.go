@@ -71,7 +71,7 @@ func newRig(t *testing.T, o swarmgen.Options) *rig {
 	return r
 }
 
-func (r *rig) snapshot(ctx context.Context) (string, []string, error) {
+func (r *rig) snapshot(ctx context.Context, _ bool) (string, []string, error) {
 	history, err := delta.ReadHistory(ctx, r.dir, r.swarm.ClusterID(), delta.HistoryOptions{})
 	if err != nil {
 		return "", nil, err

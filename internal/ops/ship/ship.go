@@ -46,8 +46,9 @@ type Options struct {
 	// Leader returns the node id of the leader, or an error if this manager knows none.
 	Leader func(context.Context) (string, error)
 	// Snapshot makes a hot snapshot. It returns the ID of its timeline, and the URLs of the
-	// stores that have it.
-	Snapshot func(context.Context) (timeline string, stored []string, err error)
+	// stores that have it. With barrier, it writes to the swarm first, which tells a log that
+	// has lost entries from one that lags.
+	Snapshot func(ctx context.Context, barrier bool) (timeline string, stored []string, err error)
 	// Touch makes a write to the swarm that leaves nothing behind.
 	Touch func(context.Context) error
 	// Watch sends to changed when the files in dir may have changed, until ctx ends. The default

@@ -297,7 +297,9 @@ func TestSuccessorOfARemovedManagerMakesTheSnapshot(t *testing.T) {
 		r.start().stop()
 		var cut atomic.Bool
 		leader := r.start(func(o *ship.Options) {
-			o.Snapshot = func(context.Context) (string, []string, error) { return "", nil, errors.New("no manager any more") }
+			o.Snapshot = func(context.Context, bool) (string, []string, error) {
+				return "", nil, errors.New("no manager any more")
+			}
 		})
 		standby := r.start(standbyOf(leader, &cut))
 		r.swarm.RemoveMember(other.RaftID)

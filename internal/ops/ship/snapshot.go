@@ -35,6 +35,8 @@ type snapshots struct {
 	// wanted that of the current ones. Older deltas may be unusable with these.
 	readers, wanted string
 	requested       time.Time // one that began before does not close a gap
+	barrier         bool      // the store has entries beyond this log
+	reason          string    // why an audit wants one
 	running         bool
 	retry           backoff
 	err             error
@@ -81,6 +83,8 @@ func (s *session) snapshotReason() string {
 		return "the unlock key or the CA changed"
 	case n.readers != n.wanted:
 		return "the recipients or the trusted signers changed"
+	case n.reason != "":
+		return n.reason
 	case s.log.removal > n.index:
 		return "a manager was removed"
 	case s.log.last() >= since+chainEntries || s.log.seen(s.log.last()).Sub(n.at) >= chainAge:
@@ -99,16 +103,17 @@ func (s *session) startSnapshot() {
 	}
 	n.running = true
 	made := snapshots{index: s.log.last(), at: time.Now(), trust: s.keys.trust, readers: n.wanted}
-	begin := s.log.chainStart()
+	begin, barrier := s.log.chainStart(), n.barrier
 	s.start(snapshotTimeout, func(ctx context.Context) func() {
 		// The log of a manager that is cut off must not become the latest snapshot.
 		if _, err := s.Leader(ctx); err != nil {
 			return func() { s.endSnapshot(err, maxRetryDelay) }
 		}
 		s.Log.Info("a hot snapshot begins", "reason", reason)
-		timeline, stored, err := s.Snapshot(ctx)
+		timeline, stored, err := s.Snapshot(ctx, barrier)
 		return func() {
 			if len(stored) > 0 {
+				n.barrier, n.reason = n.barrier && !barrier, ""
 				s.enterTimeline(timeline, begin, made.at)
 				err = errors.Join(err, s.recordSnapshot(made, stored))
 			}

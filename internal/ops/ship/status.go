@@ -68,7 +68,7 @@ func (s *session) storeStatus(u *uploader) (rpc.ShippingStore, storeTimes) {
 	case !u.gap.IsZero() && s.snapshots.err != nil:
 		store.Error = s.snapshots.err.Error()
 	case u.audit.err != nil:
-		store.Error = u.audit.err.Error()
+		store.Error, store.Unverified = u.audit.err.Error(), true
 	case u.busy() && u.at == nil:
 		times.stalls = u.started.Add(connectStall)
 	case u.busy():
