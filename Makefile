@@ -75,6 +75,7 @@ matrix: build setup $(NFPM)
 	$(RUN) SWARMDR_TIER=matrix $(GO) test -count=1 -parallel 1 -timeout 600m -v ./internal/dev/e2e ./internal/dev/packaging
 
 soak: build setup
+	SWARMDR_TIER=soak $(GO) test -count=1 -timeout 600m ./internal/dev/sim
 	$(RUN) SWARMDR_TIER=soak $(GO) test -count=1 -timeout 600m -v -run 'TestHot|TestFire|TestRecordedMoments|TestSoakAgents|TestVerdictAmidTrouble|TestAutopilotAmidTrouble|TestDayOfSchedules' ./internal/dev/e2e
 
 # The pairs of docs/performance.md, for benchstat. Takes some minutes and 5 GB
