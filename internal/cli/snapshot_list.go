@@ -26,7 +26,7 @@ func newSnapshotListCommand(s *terminal.Streams) *cobra.Command {
 		Short: "List the snapshots in a store",
 		Long: `List the complete snapshots in a store whose names begin with PREFIX. Names are
 CLUSTER/NODE/TIME. --long shows more of each manifest, and fails if one is damaged or
-not trusted.
+not trusted. Without it, only the newest 500 are read, unless they show a fork.
 
 After a recovery or a fork, a second table shows the timelines. Their IDs are what
 --timeline takes. The state is "latest" for the one that a recovery uses by default,
@@ -39,7 +39,7 @@ the first chain of its timeline that ends after it was taken.
 		Example: "  swarmdr snapshot list --store file:///var/lib/swarmdr/snapshots -o json",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: o.catalogRun(s, func(ctx context.Context, cat *catalog.Catalog, args []string) error {
-			l, err := cat.List(ctx, strings.Join(args, ""))
+			l, err := cat.List(ctx, strings.Join(args, ""), long)
 			if err != nil {
 				return err
 			}
@@ -70,7 +70,7 @@ func printEntries(w io.Writer, l *catalog.Listing, asJSON bool) error {
 	}
 	t := terminal.NewTable(w, withTimeline(l, "TIMELINE", "NAME", "HOST", "AGE", "SIZE", "NOTES")...)
 	for _, e := range l.Entries {
-		hostname, timeline := "", ""
+		hostname, timeline := l.Hostnames[e.Name.Node()], ""
 		if m := l.Manifests[e.Name]; m != nil {
 			hostname, timeline = m.Hostname, m.TimelineID()
 		}

@@ -112,7 +112,7 @@ func (c *Catalog) choose(ctx context.Context, refs []string, of host.Latest) ([]
 // chooseAll returns the snapshots that are not good, and then the timelines in the order of their
 // last writes: delta.History.Latest also compares when a store got them.
 func (c *Catalog) chooseAll(ctx context.Context) ([]part, error) {
-	l, err := c.List(ctx, "")
+	l, err := c.List(ctx, "", true)
 	if err != nil {
 		return nil, err
 	}

@@ -2,8 +2,10 @@ package catalog
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	"github.com/swarmdr/swarmdr/pkg/delta"
@@ -18,6 +20,8 @@ type Listing struct {
 	// damaged or forged one must not hide the rest.
 	Manifests  map[snapshot.Name]*snapshot.Manifest
 	Unloadable error
+	// Hostnames maps node IDs to host names.
+	Hostnames map[string]string
 	// Timelines are ordered by cluster, then by their start.
 	Timelines []*Timeline
 	Warnings  []string
@@ -38,23 +42,26 @@ type Timeline struct {
 }
 
 // List reads the manifests of the snapshots whose names begin with prefix, and the timelines of
-// their clusters.
-func (c *Catalog) List(ctx context.Context, prefix string) (*Listing, error) {
+// their clusters. Unless all is set, it may leave out the older manifests of a large store.
+func (c *Catalog) List(ctx context.Context, prefix string, all bool) (*Listing, error) {
 	entries, err := snapshot.Entries(ctx, c.store, prefix)
 	if err != nil {
 		return nil, err
 	}
-	l := &Listing{Entries: slices.DeleteFunc(entries, func(e snapshot.Entry) bool { return !e.Manifest }), Manifests: map[snapshot.Name]*snapshot.Manifest{}}
+	l := &Listing{
+		Entries:   slices.DeleteFunc(entries, func(e snapshot.Entry) bool { return !e.Manifest }),
+		Manifests: map[snapshot.Name]*snapshot.Manifest{}, Hostnames: map[string]string{},
+	}
 	var names []snapshot.Name
 	var clusters []string
 	for _, e := range l.Entries {
 		names, clusters = append(names, e.Name), append(clusters, e.Name.Cluster())
 	}
 	var failed errlist.List
-	loaded := snapshot.LoadAll(ctx, c.store, names, c.trusted)
+	loaded := c.loadManifests(ctx, names, all)
 	for _, one := range loaded {
 		if failed.Add(one.Err); one.Err == nil {
-			l.Manifests[one.Name] = one.Manifest
+			l.Manifests[one.Name], l.Hostnames[one.Name.Node()] = one.Manifest, one.Manifest.Hostname
 		}
 	}
 	l.Unloadable = failed.Err()
@@ -67,6 +74,40 @@ func (c *Catalog) List(ctx context.Context, prefix string) (*Listing, error) {
 		}
 	}
 	return l, nil
+}
+
+// enoughManifests is how many of the newest manifests List reads to look for timelines.
+const enoughManifests = 500
+
+var errNotRead = errors.New("the manifest was not read")
+
+// loadManifests reads the older manifests only if all is set, or a newer one shows a fork. The
+// newest of each manager counts as newer. names are in the order of a listing.
+func (c *Catalog) loadManifests(ctx context.Context, names []snapshot.Name, all bool) []snapshot.Loaded {
+	if all || len(names) <= enoughManifests {
+		return snapshot.LoadAll(ctx, c.store, names, c.trusted)
+	}
+	var times []time.Time
+	for _, name := range names {
+		times = append(times, name.Time())
+	}
+	since := slices.SortedFunc(slices.Values(times), time.Time.Compare)[len(times)-enoughManifests]
+	var newer, older []snapshot.Name
+	for i, name := range names {
+		if times[i].Before(since) && i+1 < len(names) && names[i+1].Node() == name.Node() {
+			older = append(older, name)
+		} else {
+			newer = append(newer, name)
+		}
+	}
+	loaded := snapshot.LoadAll(ctx, c.store, newer, c.trusted)
+	if slices.ContainsFunc(loaded, func(l snapshot.Loaded) bool { return l.Err == nil && l.Manifest.Timeline != nil }) {
+		return append(loaded, snapshot.LoadAll(ctx, c.store, older, c.trusted)...)
+	}
+	for _, name := range older {
+		loaded = append(loaded, snapshot.Loaded{Name: name, Err: errNotRead})
+	}
+	return loaded
 }
 
 func (l *Listing) addHistory(ctx context.Context, store snapshot.Store, cluster string, h *delta.History) error {
@@ -114,11 +155,12 @@ func (l *Listing) HasForks() bool {
 	return slices.ContainsFunc(l.Timelines, func(t *Timeline) bool { return t.ID != snapshot.InitialTimeline })
 }
 
-// TimelineOf returns nil if a snapshot's manifest cannot be loaded, or its timeline has no good
-// snapshot.
+// TimelineOf returns nil if a snapshot's timeline has no good snapshot, or if there are forks and
+// its manifest cannot be loaded.
 func (l *Listing) TimelineOf(name snapshot.Name) *Timeline {
+	m := l.Manifests[name]
 	for _, t := range l.Timelines {
-		if m := l.Manifests[name]; m != nil && t.Cluster == name.Cluster() && t.ID == m.TimelineID() {
+		if t.Cluster == name.Cluster() && (m != nil && t.ID == m.TimelineID() || m == nil && !l.HasForks()) {
 			return t
 		}
 	}
