@@ -47,6 +47,13 @@ func PointOf(e Entry) Point {
 	return Point{e.Index, e.Term, Digest(h.Sum(nil))}
 }
 
+// IsForced reports whether --force-new-cluster has written the entry: it removes a member without
+// the ID of a request (swarmkit raft.go, createConfigChangeEnts).
+func IsForced(e Entry) bool {
+	var change raftpb.ConfChange
+	return e.Type == raftpb.EntryConfChange && change.Unmarshal(e.Data) == nil && change.Type == raftpb.ConfChangeRemoveNode && change.ID == 0
+}
+
 // A record is time, index, term, type and length, then the data.
 const (
 	timeBytes       = 8

@@ -92,8 +92,10 @@ func (s *search) recovered(ctx context.Context, t snapshot.Timeline) snapshot.Ti
 		t.Parent = cmp.Or(t.Recovery, snapshot.InitialTimeline)
 	case len(before) == 1:
 		t.Parent = before[0].ID
-	default:
-		t.Parent = s.nearest(ctx, before).parent.ID
+	default: // a guess could make a copy the ancestor, and so the latest
+		if f := s.nearest(ctx, before); f.Index > 0 || f.parent.known {
+			t.Parent = f.parent.ID
+		}
 	}
 	t.Recovery, t.Follows = t.ID, s.follows(t.Started)
 	return t
@@ -119,7 +121,9 @@ func (s *search) foreignFork(f fork, now time.Time) snapshot.Timeline {
 	switch t.Follows = f.parent.Follows.Add(time.Millisecond); {
 	case whole && f.Index == 0 && len(s.times) > 0 && (s.times[0].After(f.parent.Until) || s.times[0].After(f.parent.Snapshots[0].Created)):
 		t.Cause, t.Started = CauseEmptyLog, s.times[0] // it must not end its parent, and so become the latest
-	case f.Index > 0 && f.Term == s.own.Leadership && f.parent.hasLeadership(s.own.Leadership+1):
+	case s.own.forced > f.Index && f.parent.compareEnds(s.own) != Diverges && s.own.forced > f.parent.Last:
+		t.Cause, t.Follows = CauseForced, s.follows(t.Started)
+	case s.own.forced <= f.Index && f.Index > 0 && f.Term == s.own.Leadership && f.parent.hasLeadership(s.own.Leadership+1):
 		t.Original, t.Started = true, f.written.Add(time.Millisecond)
 	default:
 		t.Follows = s.follows(t.Started)
@@ -149,12 +153,13 @@ func (s *search) readLog() {
 }
 
 // nearest returns the fork from the candidate that shares the most with the log. Without evidence,
-// the parent is the one with the last write, but not an emptied swarm.
+// the parent is that of the manager's last backup, or the one with the last write, but not an
+// emptied swarm.
 func (s *search) nearest(ctx context.Context, candidates []*Timeline) fork {
 	s.readLog()
 	best := fork{parent: candidates[0]}
 	for _, t := range candidates {
-		if t.Cause != CauseEmptyLog && t.Until.After(best.parent.Until) {
+		if t.Cause != CauseEmptyLog && (t.known || !best.parent.known && t.Until.After(best.parent.Until)) {
 			best.parent = t
 		}
 	}

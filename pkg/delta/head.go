@@ -30,6 +30,8 @@ type OwnLog struct {
 	Node, RaftID string
 	// Current says that the log has every entry that was committed when the history was read.
 	Current bool
+
+	forced uint64 // the last committed entry for which IsForced is true
 }
 
 func (l OwnLog) point(index uint64) (Point, bool) {

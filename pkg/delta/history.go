@@ -19,12 +19,13 @@ type Timeline struct {
 	// Snapshots are the good ones that were read, oldest first. There is at least one.
 	Snapshots []*snapshot.Manifest `json:"-"`
 
-	deltas   []Stored          // those after the newest snapshot, sorted byFirst
-	ends     []witness         // the newest entries whose digests are known
-	modified time.Time         // when the store got its newest object, by the store's clock
-	includes map[string]uint64 // see snapshot.Committed.Includes
-	known    bool              // it has a snapshot of HistoryOptions.Known
-	accepted time.Time         // when an operator last accepted the breaks for it
+	deltas    []Stored          // those after the newest snapshot, sorted byFirst
+	ends      []witness         // the newest entries whose digests are known
+	modified  time.Time         // when the store got its newest object, by the store's clock
+	junctions []Point           // see addJunctions
+	includes  map[string]uint64 // see snapshot.Committed.Includes
+	known     bool              // it has a snapshot of HistoryOptions.Known
+	accepted  time.Time         // when an operator last accepted the breaks for it
 }
 
 // Newest returns the newest snapshot.
@@ -32,14 +33,21 @@ func (t *Timeline) Newest() *snapshot.Manifest { return t.Snapshots[len(t.Snapsh
 
 // Reach returns the last index that a recovery from the newest snapshot reaches. See [Reach].
 func (t *Timeline) Reach() uint64 {
-	base := *t.Newest()
+	base, deltas := *t.Newest(), slices.Clone(t.deltas)
 	if t.hasLeadership(base.Contents.Term + 1) { // that leader may have replaced the snapshot's tail
 		base.Contents.Index = min(base.Contents.Index, base.Contents.Commit)
 	}
-	return Reach(&base, t.deltas)
+	for _, p := range t.junctions { // the deltas of a deposed leader do not fill a hole
+		for i, d := range deltas {
+			if d.Leadership < p.Term {
+				deltas[i].Last = min(d.Last, p.Index-1)
+			}
+		}
+	}
+	return Reach(&base, deltas)
 }
 
-// Reaches reports whether a recovery from the newest snapshot reaches a committed entry.
+// Reaches reports whether a recovery from the newest snapshot reaches an entry.
 func (t *Timeline) Reaches(p Point) bool { return t.Reach() >= p.Index && t.hasLeadership(p.Term) }
 
 // History is the timelines of one cluster in one store, in the order in which they began.
@@ -234,6 +242,28 @@ func (t *Timeline) addDeltas(ctx context.Context, s snapshot.Store, trusted []st
 			t.ends = append(t.ends, deltaWitnesses(d.Name, header)...)
 			t.Last, t.Until, t.modified = max(t.Last, d.Last), later(t.Until, d.Until), later(t.modified, d.Modified)
 			break
+		}
+	}
+	return t.addJunctions(ctx, s, trusted)
+}
+
+// addJunctions reads the entry before each delta that continues only those of earlier leaders.
+func (t *Timeline) addJunctions(ctx context.Context, s snapshot.Store, trusted []string) error {
+	var reach, leadership uint64 // of the latest leadership so far
+	for _, d := range t.deltas {
+		if leadership > 0 && d.Leadership >= leadership && (d.Leadership > leadership || d.First > reach+1) && len(t.junctions) < maxRequests {
+			header, err := loadHeader(ctx, s, d.Name, trusted)
+			if errors.Is(err, snapshot.ErrStore) {
+				return err
+			}
+			if err == nil && header.Prev.Index > 0 {
+				t.junctions = append(t.junctions, header.Prev)
+			}
+		}
+		if d.Leadership > leadership {
+			reach, leadership = d.Last, d.Leadership
+		} else if d.Leadership == leadership {
+			reach = max(reach, d.Last)
 		}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -16,6 +17,10 @@ const maxClockSkew = 5 * time.Minute
 // CauseEmptyLog is the cause of a timeline whose engine has lost its raft directory, and has
 // started an empty swarm under the same IDs.
 const CauseEmptyLog = "empty-log"
+
+// CauseForced is the cause of a timeline that --force-new-cluster has begun by hand, with every
+// stored entry of its parent.
+const CauseForced = "force-new-cluster"
 
 // witness is an entry that a timeline is known to have.
 type witness struct {
@@ -67,7 +72,15 @@ const (
 
 // Compare compares a log with the newest entries of the timeline. The log must have been read
 // after the history, or it may seem to have lost entries.
-func (t *Timeline) Compare(own OwnLog) (r Relation) {
+func (t *Timeline) Compare(own OwnLog) Relation {
+	// The managers that a forced removal has dropped may continue the timeline without it.
+	if own.forced > 0 && !slices.ContainsFunc(t.ends, func(w witness) bool { return w.Index >= own.forced && (w.committed || w.Digest == Digest{}) }) {
+		return Diverges
+	}
+	return t.compareEnds(own)
+}
+
+func (t *Timeline) compareEnds(own OwnLog) (r Relation) {
 	for _, w := range t.ends {
 		r = max(r, own.compare(w))
 	}
@@ -91,6 +104,8 @@ func (l OwnLog) compare(w witness) Relation {
 		return Unknown
 	case own.Term == w.Term && w.Digest == Digest{}:
 		return Unknown
+	case own == w.Point && own == PointOf(Entry{Index: w.Index, Term: w.Term}):
+		return Unknown // two histories may have an election at the same index
 	case own == w.Point:
 		return Continues
 	case own.Term == w.Term,
@@ -202,5 +217,22 @@ func ownLogOf(dir *snapshot.VerifiedDir) (OwnLog, error) {
 		}
 		return Point{}, false
 	}
+	own.forced = lastForced(log, commit)
 	return own, nil
+}
+
+// lastForced returns the index of the last committed removal if it was forced.
+func lastForced(log *raftlog.Log, commit uint64) uint64 {
+	for _, change := range slices.Backward(log.ConfChanges()) {
+		if change.Op != raftlog.Remove || change.Index > commit {
+			continue
+		}
+		for e, err := range log.PlainEntries(change.Index) {
+			if err == nil && IsForced(e) {
+				return e.Index
+			}
+			return 0
+		}
+	}
+	return 0
 }

@@ -201,12 +201,12 @@ func (p *Plan) addMerged(deltas []Stored) (rest []Stored) {
 	return slices.SortedFunc(slices.Values(append(rest, merged...)), byFirst)
 }
 
-// addBases keeps each snapshot that deltas continue, unless an earlier one leads there.
+// addBases keeps each snapshot that deltas continue or end at, unless an earlier one leads there.
 func (p *Plan) addBases(deltas []Stored, verified []*snapshot.Manifest) {
 	base, reach := -1, uint64(0)
 	for i, m := range verified {
 		index := m.Contents.Index
-		if reachFrom(index, deltas) == index || base >= 0 && index <= min(reach, verified[base].Contents.Index+baseDistance) &&
+		if !slices.ContainsFunc(deltas, func(d Stored) bool { return d.First <= index+1 && index <= d.Last }) || base >= 0 && index <= min(reach, verified[base].Contents.Index+baseDistance) &&
 			sameEra(verified[base], m) && outlasts(verified, base, i) {
 			continue
 		}

@@ -21,6 +21,10 @@ type ConfChange struct {
 	Member Member
 }
 
+// ConfChanges returns the membership changes that the log still has, oldest first. It leaves out
+// those of an extension.
+func (l *Log) ConfChanges() []ConfChange { return slices.Clone(l.confs) }
+
 // confChange decrypts a membership change.
 func (l *Log) confChange(conf confData) (ConfChange, error) {
 	plain, err := l.decrypt(conf.index, conf.at, conf.data, nil)

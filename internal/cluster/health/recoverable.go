@@ -103,13 +103,13 @@ func compareTimelines(s *quorum.Store, h *delta.History, own *snapshot.Timeline)
 		return nil
 	}
 	t := h.Get(own.ID)
-	if parent := h.Get(own.Parent); parent != nil && own.ID != own.Recovery && !own.Original {
+	if parent := h.Get(own.Parent); parent != nil && own.ID != own.Recovery && !own.Original && own.Cause != delta.CauseForced {
 		s.Fork = &quorum.Fork{
 			At: own.Started, Emptied: own.Cause == delta.CauseEmptyLog,
 			Timeline: parent.ID, Snapshot: string(parent.Newest().Name), Settled: t != nil && t == latest,
 		}
 	}
-	s.Recovered = t == nil && own.ID == own.Recovery
+	s.Recovered = t == nil && (own.ID == own.Recovery || own.Cause == delta.CauseForced)
 	for _, other := range h.Unended() {
 		// The findings for a recovery and for a fork already cover the timeline that was left.
 		left := s.Recovered || s.Fork != nil && other.ID == own.Parent && (t == nil || !other.Until.After(own.Started))

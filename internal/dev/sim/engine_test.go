@@ -43,6 +43,7 @@ func (h *host) boot(force bool) {
 				h.must(err)
 				changes = append(changes, raftpb.Entry{Type: raftpb.EntryConfChange, Term: hard.Term, Index: h.tip.index + 1, Data: change})
 				h.record(changes[len(changes)-1])
+				h.swarm.forced = h.tip.index
 			}
 		}
 		entries, hard.Commit = append(entries, changes...), h.tip.index

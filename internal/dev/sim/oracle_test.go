@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -87,8 +88,11 @@ func (s *swarm) noteTimeline(id string) {
 			}
 		}
 	}
-	s.timelines[id], s.unnoticed = true, s.unnoticed || joins && s.byHand && lacks <= 1
+	s.timelines[id], s.unnoticed = true, s.unnoticed || joins && s.byHand && lacks <= 1 && !s.showsForce()
 }
+
+// showsForce reports whether the log still has the removals of --force-new-cluster.
+func (s *swarm) showsForce() bool { return s.forced > s.hosts[0].compacted }
 
 // promised returns the shipped states within keep, oldest first.
 func (w *world) promised() (all []*state) {
@@ -223,6 +227,10 @@ func (w *world) repeats(at *state) bool {
 	})
 }
 
+func (s *swarm) sharesTimeline(other *swarm) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(s.timelines)), func(id string) bool { return other.timelines[id] })
+}
+
 // split reports whether a history has several timelines.
 func (s *swarm) split() bool { return len(s.timelines) > 1 }
 
@@ -264,7 +272,7 @@ func (w *world) checkTime(at *state, timeline string) {
 	for _, other := range w.swarms {
 		for _, candidate := range other.states {
 			// A recovery keeps the uncommitted entries of a survivor, and its own have no timestamp.
-			continues := !other.clone && s.head == at && candidate.has(at)
+			continues := !other.clone && s.head == at && s.mayHaveHad(candidate, t) && other.born.After(s.born)
 			if r.is(candidate) && other.mayHaveHad(candidate, t) && (continues || slices.Contains(live, other)) {
 				w.checkManager(candidate, r)
 				return
@@ -320,6 +328,9 @@ func (s *swarm) mayHaveHad(at *state, t time.Time) bool {
 // checkLatest requires that shipping has caught up, and that latest is the real swarm.
 func (w *world) checkLatest() {
 	s := w.real
+	if slices.ContainsFunc(w.swarms, func(c *swarm) bool { return c.clone && (c.unnoticed || s.unnoticed && c.sharesTimeline(s)) }) {
+		return // a limit, see docs/timelines.md
+	}
 	for try := 0; try < 3 && time.Since(s.head.at) < 3*time.Second; try++ { // a shipper has just shown its timeline to be live
 		w.pass(5*time.Second, false)
 	}
@@ -344,10 +355,10 @@ func (w *world) checkLatest() {
 // and still does, or was not made from it, or has not been outlived by a write.
 func (w *world) rivals(c *swarm) bool {
 	if c == w.real { // compaction can remove the evidence that two timelines are one history
-		return c.split() && (c.unnoticed || w.autolock || w.compactAfter < 100)
+		return c.split() && (c.byHand || w.autolock || w.compactAfter < 100)
 	}
 	if !c.clone || !c.live() && !w.real.unnoticed && c.died.Add(2*w.skew).Before(w.real.born) {
 		return false
 	}
-	return c.live() || c.unnoticed || c.parent != w.real || !w.real.head.lastWrite().After(c.died.Add(2*w.skew))
+	return c.live() || c.parent != w.real || !w.real.head.lastWrite().After(c.died.Add(2*w.skew))
 }

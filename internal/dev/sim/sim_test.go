@@ -9,7 +9,6 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -122,9 +121,6 @@ func (w *world) run() {
 		w.checkShipped()
 		w.heal()
 		w.pass(calm, false)
-		if slices.ContainsFunc(w.swarms, func(s *swarm) bool { return s.live() && s.unnoticed }) {
-			w.pass(calm, false) // the two swarms leave their timeline one after the other
-		}
 		w.damaged = false
 		w.observe()
 		w.expire()

@@ -26,6 +26,7 @@ type swarm struct {
 	hosts      []*host
 	states     map[position]*state
 	head       *state // the last committed one
+	forced     uint64 // the index of the last removal by --force-new-cluster
 	wrote      bool
 	touch      atomic.Bool // a shipper has asked for a write
 	marks      chan chan snapshot.WriteBarrier
@@ -238,7 +239,7 @@ func (s *swarm) keepThreeManagers(leader *host) {
 	for _, id := range s.head.voters() {
 		if h := s.member(id); h == nil || !s.head.isManager(h.self.NodeID) {
 			s.say("%s removes member %d", s.title, id)
-			_ = leader.raft.ProposeConfChange(raftpb.ConfChange{Type: raftpb.ConfChangeRemoveNode, NodeID: id})
+			_ = leader.raft.ProposeConfChange(raftpb.ConfChange{ID: leader.tip.index, Type: raftpb.ConfChangeRemoveNode, NodeID: id})
 			s.settle()
 			return
 		}

@@ -123,16 +123,13 @@ func (s *session) checkManager(a *audit, newest *snapshot.Manifest) {
 
 // whyUnrecoverable returns "" if a recovery from the timeline reaches the position. t may be nil.
 func (s *session) whyUnrecoverable(t *delta.Timeline, own delta.OwnLog, at position) string {
-	if at.Last.Index <= s.log.commit() && s.log.continues(at.Last) {
-		at.Committed = at.Last
-	}
 	switch {
 	case t == nil:
 		return "the store has no good snapshot of this timeline"
 	case t.Compare(own) == delta.Diverges:
 		return "a copy of this swarm has written to its timeline"
-	case !t.Reaches(at.Committed):
-		return fmt.Sprintf("the deltas after %s end at index %d", t.Newest().Name, t.Reach())
+	case !t.Reaches(at.Last):
+		return fmt.Sprintf("the deltas after %s do not reach index %d", t.Newest().Name, at.Last.Index)
 	case slices.ContainsFunc(s.Recipients.Names(), func(name string) bool { return !slices.Contains(t.Newest().Recipients, name) }):
 		return fmt.Sprintf("%s is not encrypted to all recipients", t.Newest().Name)
 	}

@@ -147,10 +147,13 @@ func (t *tail) written() time.Time {
 }
 
 // recoveredAfter reports whether an entry after index has the label of a recovery whose timeline
-// is none of known. Later updates of the cluster repeat the label.
+// is none of known, or is of --force-new-cluster. Later updates of the cluster repeat the label.
 func (t *tail) recoveredAfter(index uint64, known ...string) bool {
 	for index = max(index+1, t.FirstIndex()); index <= t.last(); index++ {
 		e, err := t.entry(index)
+		if err == nil && delta.IsForced(e) {
+			return true
+		}
 		var request api.InternalRaftRequest
 		if err != nil || !bytes.Contains(e.Data, []byte(snapshot.TimelineLabel)) || request.Unmarshal(e.Data) != nil {
 			continue

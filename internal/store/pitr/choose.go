@@ -139,7 +139,7 @@ func (r *Reader) openAt(ctx context.Context, base *snapshot.Manifest, t Target) 
 		return nil, err
 	}
 	c, newest := o.chain, t.Snapshot.Contents
-	nothingSince := base.Name == t.Snapshot.Name || c.Last.Index == newest.Index && c.Last.Term == newest.Term
+	nothingSince := base.Name == t.Snapshot.Name || c.Last.Term > newest.Term && t.Snapshot.Committed != nil || c.Last.Term == newest.Term && c.Last.Index >= newest.Index
 	if c.Complete || c.Break == nil && t.At.Index == 0 && nothingSince {
 		return o, nil
 	}
@@ -189,8 +189,8 @@ func (r *Reader) openInLog(ctx context.Context, t Target) (*Opened, error) {
 		return nil, err
 	}
 	state, err := o.stateAtPoint()
-	compacted := err == nil && t.Directory && state.Index < o.own.RaftSnapshot().Index // a directory cannot end there
-	if !compacted && !errors.Is(err, raftlog.ErrNotInLog) {
+	unusable := err == nil && t.Directory && (state.Index < o.own.RaftSnapshot().Index || !isManager(state, t.Snapshot.Contents.NodeID))
+	if !unusable && !errors.Is(err, raftlog.ErrNotInLog) {
 		return o, nil // the caller meets any other error again
 	}
 	h, err := delta.ReadHistory(ctx, r.Store, t.Snapshot.Name.Cluster(), delta.HistoryOptions{Trusted: r.Trusted, Period: delta.AllTime})

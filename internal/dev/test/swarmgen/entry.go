@@ -80,7 +80,7 @@ func (s *Swarm) RemoveMember(raftID uint64) {
 	s.t.Helper()
 	delete(s.members, raftID)
 	s.removed = append(s.removed, raftID)
-	s.confChange(raftpb.ConfChange{Type: raftpb.ConfChangeRemoveNode, NodeID: raftID})
+	s.confChange(raftpb.ConfChange{ID: s.Index(), Type: raftpb.ConfChangeRemoveNode, NodeID: raftID})
 }
 
 func (s *Swarm) confChange(cc raftpb.ConfChange) {
