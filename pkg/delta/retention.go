@@ -206,7 +206,10 @@ func (p *Plan) addBases(deltas []Stored, verified []*snapshot.Manifest) {
 	base, reach := -1, uint64(0)
 	for i, m := range verified {
 		index := m.Contents.Index
-		if !slices.ContainsFunc(deltas, func(d Stored) bool { return d.First <= index+1 && index <= d.Last }) || base >= 0 && index <= min(reach, verified[base].Contents.Index+baseDistance) &&
+		touches := func(d Stored) bool {
+			return d.First <= index+1 && (index < d.Last || index == d.Last && m.Committed != nil)
+		}
+		if !slices.ContainsFunc(deltas, touches) || base >= 0 && index <= min(reach, verified[base].Contents.Index+baseDistance) &&
 			sameEra(verified[base], m) && outlasts(verified, base, i) {
 			continue
 		}
