@@ -33,7 +33,7 @@ var (
 )
 
 const (
-	quickSeeds, soakSeeds = 40, 5000
+	quickSeeds, soakSeeds = 70, 5000
 
 	// An episode has a storm before and after its incident. The calm that follows is long enough
 	// for an audit, a repair and a write that shows a timeline to be live.
