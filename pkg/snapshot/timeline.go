@@ -50,7 +50,8 @@ type Committed struct {
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`
 	// SHA256 is the entry's digest, as in a delta. It is empty if only a raft snapshot is left.
-	SHA256 string `json:"sha256,omitempty"`
+	// In JSON it is not called sha256, which the script in docs/restore-by-hand.md takes for a file's.
+	SHA256 string `json:"digest,omitempty"`
 	// Written is the time of the newest write up to that entry, if the log shows one.
 	Written time.Time `json:"written,omitzero"`
 	// Includes has the other timelines of the same history, with the last index that they had. Two

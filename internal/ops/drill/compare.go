@@ -7,6 +7,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // compareStates checks that a recovered state has each object of a snapshot. It
@@ -59,8 +60,8 @@ func (c *Compared) addLost(o raftlog.Object, how string) {
 }
 
 // differing returns the fields that differ between two versions of an object. If
-// have is newer, it ignores fields that a swarm changes by itself. It does not
-// compare bytes, because an engine writes maps such as labels in random order.
+// have is newer, it ignores fields that a swarm changes by itself. It ignores the
+// timeline, which each recovery changes. It does not compare bytes, because an engine writes maps such as labels in random order.
 func differing(want, have raftlog.Object, drained bool) ([]string, error) {
 	changes, err := raftlog.Change{Op: raftlog.Update, Before: want, After: have}.Fields(false)
 	if err != nil {
@@ -69,10 +70,11 @@ func differing(want, have raftlog.Object, drained bool) ([]string, error) {
 	newer := have.Version() > want.Version()
 	var fields []string
 	for _, f := range changes {
-		if newer && (f.Churn || drained && byDrill(f.Path)) {
-			continue
+		path := strings.Join(f.Path, ".")
+		isTimeline := want.Kind == raftlog.KindCluster && path == "spec.annotations.labels."+snapshot.TimelineLabel
+		if !isTimeline && (!newer || !f.Churn && (!drained || !byDrill(f.Path))) {
+			fields = append(fields, path)
 		}
-		fields = append(fields, strings.Join(f.Path, "."))
 	}
 	return fields, nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 func put(t *testing.T, st *raftlog.State, all ...api.StoreObject) {
@@ -37,6 +38,10 @@ func node(index uint64, state api.NodeStatus_State, availability api.NodeSpec_Av
 
 // Each object of the snapshot must exist and be the same, except for what a
 // swarm changes by itself.
+func clusterWithLabel(name string) *api.Cluster {
+	return &api.Cluster{ID: "c", Spec: api.ClusterSpec{Annotations: api.Annotations{Labels: map[string]string{name: "x"}}}}
+}
+
 func TestCompared(t *testing.T) {
 	const ready, down = api.NodeStatus_READY, api.NodeStatus_DOWN
 	const active, drained = api.NodeAvailabilityActive, api.NodeAvailabilityDrain
@@ -55,6 +60,8 @@ func TestCompared(t *testing.T) {
 		{"a node that went down", node(5, ready, active), []api.StoreObject{node(9, down, active)}, "", ""},
 		{"a node that was drained", node(5, ready, active), []api.StoreObject{node(9, ready, drained)}, "", "differs in spec.availability"},
 		{"the node of the drill", node(5, ready, active), []api.StoreObject{node(9, ready, drained)}, "n1", ""},
+		{"a new timeline", &api.Cluster{ID: "c"}, []api.StoreObject{clusterWithLabel(snapshot.TimelineLabel)}, "", ""},
+		{"another label", &api.Cluster{ID: "c"}, []api.StoreObject{clusterWithLabel("a")}, "", "differs in spec.annotations.labels.a"},
 		{"a task that is gone", &api.Task{ID: "t1"}, nil, "", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
