@@ -52,10 +52,15 @@ func expireAndRecover(t *testing.T, c swarmCase) {
 	if !strings.Contains(text, "renew the node certificate, expired since") {
 		t.Errorf("the plan says\n%s", text)
 	}
-	f.bringBack(survivor, flags, others)
+	run := recoverRun(f.plan(survivor, flags).Token, flags)
+	f.start(others...)
+	stop := f.revivePanicked()
+	f.wantProblems(survivor, run, "It has no task on w1") // its certificate has expired too
+	stop()
 	f.wantRecovered(survivor, acked)
 	f.wantReady(survivor, "w2")
 	f.workerAgain(survivor, "w1")
+	f.on(survivor, run...)
 	f.kill(survivor)
 	f.start(survivor)
 	f.unlocked(survivor, c.autolock)
