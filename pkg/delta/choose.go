@@ -186,7 +186,11 @@ func (h *History) liveAt(at time.Time) []*Timeline {
 // has kept entries of its parent that the parent never stored.
 func (h *History) hasUnstoredPast(t *Timeline, at time.Time) bool {
 	parent := h.Get(t.Parent)
-	return parent == nil || t.ForkIndex > parent.Last && at.After(parent.Until)
+	if parent == nil {
+		return true
+	}
+	deposed := slices.ContainsFunc(parent.deltas, func(d Stored) bool { return d.Last > parent.Last }) // t may have that tail
+	return t.ForkIndex > parent.Last && at.After(parent.Until) && !deposed
 }
 
 func several(what string, all []*Timeline) error {

@@ -35,6 +35,7 @@ type fork struct {
 	Point
 	parent  *Timeline
 	written time.Time
+	foreign uint64 // see firstForeign
 }
 
 // timeline takes the label of the last recovery in the log. It returns the zero value for an empty history.
@@ -86,8 +87,9 @@ func (s *search) match(ctx context.Context, related []*Timeline) *Timeline {
 
 // recovered completes the timeline in a label.
 func (s *search) recovered(ctx context.Context, t snapshot.Timeline) snapshot.Timeline {
+	fromStore := t.Parent != ""
 	switch before := s.after(t.Recovery); {
-	case t.Parent != "":
+	case fromStore:
 	case len(before) == 0:
 		t.Parent = cmp.Or(t.Recovery, snapshot.InitialTimeline)
 	case len(before) == 1:
@@ -95,6 +97,13 @@ func (s *search) recovered(ctx context.Context, t snapshot.Timeline) snapshot.Ti
 	default: // a guess could make a copy the ancestor, and so the latest
 		if f := s.nearest(ctx, before); f.Index > 0 || f.parent.known {
 			t.Parent = f.parent.ID
+		}
+	}
+	if parent := s.Get(t.Parent); parent != nil && !fromStore {
+		s.readLog()
+		// The survivor may be a deposed leader, whose last entries the parent has replaced.
+		if f := s.forkFrom(ctx, parent); f.foreign != 0 && f.foreign <= t.ForkIndex {
+			t.ForkIndex = f.Index
 		}
 	}
 	t.Recovery, t.Follows = t.ID, s.follows(t.Started)
@@ -184,16 +193,16 @@ func (s *search) forkFrom(ctx context.Context, t *Timeline) fork {
 		return f
 	}
 	all, _ := listRange(ctx, s.store, LogOf(t.Newest()), s.own.First, PointInTime{Index: s.own.Last})
-	end := s.firstForeign(t, all)
+	f.foreign = s.firstForeign(t, all)
 	for _, d := range all {
-		if e := s.entries[d.Last]; e.unique && d.EndsAt(e.Point) && e.Index > f.Index && e.Index < end {
+		if e := s.entries[d.Last]; e.unique && d.EndsAt(e.Point) && e.Index > f.Index && (f.foreign == 0 || e.Index < f.foreign) {
 			f.Point, f.written = e.Point, d.Until
 		}
 	}
 	return f
 }
 
-// firstForeign returns the first index of the newest leadership in the deltas that the log lacks.
+// firstForeign returns the first index of the newest leadership in the deltas that the log lacks, or 0.
 // The original swarm may have stored entries beyond it before it noticed its copy.
 func (s *search) firstForeign(t *Timeline, all []Stored) uint64 {
 	for _, d := range all {
@@ -201,5 +210,5 @@ func (s *search) firstForeign(t *Timeline, all []Stored) uint64 {
 			return d.Last
 		}
 	}
-	return ^uint64(0)
+	return 0
 }

@@ -16,16 +16,16 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot/snapshottest"
 )
 
-// forkAt describes a timeline that leaves its parent after index 2, at the time of a letter.
-func forkAt(id, parent, cause string, letter byte) *snapshot.Timeline {
-	return &snapshot.Timeline{ID: id, Parent: parent, ForkIndex: 2, Cause: cause, Started: at(letter), Follows: at(letter)}
+// forkAt describes a timeline that leaves the initial one after index 2, at the time of a letter.
+func forkAt(id, cause string, letter byte) *snapshot.Timeline {
+	return &snapshot.Timeline{ID: id, Parent: snapshot.InitialTimeline, ForkIndex: 2, Cause: cause, Started: at(letter), Follows: at(letter)}
 }
 
 func TestChoose(t *testing.T) {
 	type snapshots = []*snapshot.Manifest
 	const initial, several = snapshot.InitialTimeline, "several"
-	first, second := forkAt("first", initial, "all-lost", 'e'), forkAt("second", initial, "all-lost", 'g')
-	threeVoters, merging := manifestAt('f', forkAt("by-hand", initial, "", 'e')), manifestAt('h', first)
+	first, second := forkAt("first", "all-lost", 'e'), forkAt("second", "all-lost", 'g')
+	threeVoters, merging := manifestAt('f', forkAt("by-hand", "", 'e')), manifestAt('h', first)
 	threeVoters.Contents.Voters, merging.Committed.Includes = 3, map[string]uint64{"second": 7}
 	recovered, rehearsed := snapshots{manifestAt('c', nil), manifestAt('g', first)}, snapshots{manifestAt('f', first), manifestAt('h', nil)}
 	for _, c := range []struct {
@@ -74,7 +74,7 @@ func TestBasesOfTimelinesAndManagers(t *testing.T) {
 		}
 		return all
 	}
-	keep, fork := at('d').Sub(at('a')), forkAt("first", snapshot.InitialTimeline, "rewind", 'c')
+	keep, fork := at('d').Sub(at('a')), forkAt("first", "rewind", 'c')
 	for _, c := range []struct {
 		name      string
 		snapshots []*snapshot.Manifest
