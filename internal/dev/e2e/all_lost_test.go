@@ -4,6 +4,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/moby/moby/client"
 
@@ -50,7 +51,8 @@ func loseAndStay(t *testing.T, c swarmCase) {
 type lost struct {
 	acked, late []string // secrets before and after it
 	container   string
-	worker      string // node id of w1
+	worker      string    // node id of w1
+	at          time.Time // after the snapshot
 }
 
 // loseAll takes a snapshot of a manager, writes on, and loses them all.
@@ -79,6 +81,7 @@ func (f *fixture) save(saved string) lost {
 	l.acked = f.secrets(saved, "acked", 5)
 	f.backup(saved, "--mode", "hot")
 	l.late = f.secrets(saved, "late", 1)
+	l.at = time.Now()
 	return l
 }
 
@@ -111,7 +114,8 @@ func (f *fixture) wantRestored(node string, l lost, autolock bool) {
 	configs, err := f.client(node).ConfigList(f.Context(), client.ConfigListOptions{})
 	f.check(err)
 	for _, c := range configs.Items { // a cold snapshot has the lease by which it was taken
-		if strings.HasPrefix(c.Spec.Name, "swarmdr-") {
+		// The recovery takes a lease of its own if it must restart an engine for its overlay networks.
+		if strings.HasPrefix(c.Spec.Name, "swarmdr-") && (c.Spec.Name != "swarmdr-lease" || l.at.IsZero() || c.CreatedAt.Before(l.at)) {
 			f.Errorf("the config %s came back", c.Spec.Name)
 		}
 	}
