@@ -154,6 +154,37 @@ func TestForksWithoutRecovery(t *testing.T) {
 	})
 }
 
+// TestTimelinesOfLostQuorum loses the quorum twice: swarmdr recovers it, and then an operator.
+func TestTimelinesOfLostQuorum(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	s := newTimelines(t, lab.Options{Managers: 3})
+	others := s.others("m1")
+	s.startAgent("m1")
+	s.create("m1", "s-a")
+	s.awaitLogs()
+	s.destroy(others...)
+	s.bringBack("m1", s.recoverFlags(swarmCase{method: "force-new-cluster"}, others), others)
+	s.create("m1", "s-b")
+	recovered, _ := s.timeline("m1")
+	for _, name := range s.managers() {
+		if id, cause := s.timeline(name); id != recovered || cause != "quorum-lost" {
+			t.Errorf("%s is in timeline %s, with the cause %q; want %s", name, id, cause, recovered)
+		}
+	}
+	before := s.now()
+
+	s.awaitLogs()
+	s.kill(others...)
+	s.succeed("m1", "docker swarm init --force-new-cluster >/dev/null")
+	s.create("m1", "s-c")
+	if id, _ := s.timeline("m1"); id == recovered {
+		t.Error("force-new-cluster by hand has begun no timeline")
+	}
+	s.create("m1", "s-d")
+	s.wantStored("s-a s-b s-c s-d")
+	s.wantStored("s-a s-b", "--at", before)
+}
+
 // TestEmptiedStore removes all objects under a running shipper, and later one delta.
 func TestEmptiedStore(t *testing.T) {
 	tier.Need(t, tier.E2E)
@@ -198,7 +229,9 @@ func TestExpiryAfterReplacement(t *testing.T) {
 	s.create(leader, "s-b")
 	at := s.now()
 	s.create(leader, "s-c")
-	s.timeline(leader)
+	if id, _ := s.timeline(leader); id != "initial" {
+		t.Errorf("the demotion has begun the timeline %s", id)
+	}
 	s.create(leader, "s-d")
 	s.expire(leader)
 

@@ -45,7 +45,9 @@ func (f *fixture) toldByEngine(node string) objects {
 	configs, err := c.ConfigList(ctx, client.ConfigListOptions{})
 	f.check(err)
 	for _, s := range configs.Items {
-		all.add("config", s.ID, ofMeta(s.Meta, s.Spec.Annotations, base64.StdEncoding.EncodeToString(s.Spec.Data)))
+		if s.Spec.Name != "swarmdr-lease" { // a recovery takes it to restart an engine for its overlay networks
+			all.add("config", s.ID, ofMeta(s.Meta, s.Spec.Annotations, base64.StdEncoding.EncodeToString(s.Spec.Data)))
+		}
 	}
 	services, err := c.ServiceList(ctx, client.ServiceListOptions{})
 	f.check(err)
