@@ -33,9 +33,11 @@ type loggedEntry struct {
 // fork is the last entry that a log is known to share with a timeline. It is zero if there is none.
 type fork struct {
 	Point
-	parent  *Timeline
-	written time.Time
-	foreign uint64 // see firstForeign
+	// matching is like Index, but may be that of an entry that is not unique.
+	matching uint64
+	parent   *Timeline
+	written  time.Time
+	foreign  uint64 // see firstForeign
 }
 
 // timeline takes the label of the last recovery in the log. It returns the zero value for an empty history.
@@ -103,7 +105,10 @@ func (s *search) recovered(ctx context.Context, t snapshot.Timeline) snapshot.Ti
 		s.readLog()
 		// The survivor may be a deposed leader, whose last entries the parent has replaced.
 		if f := s.forkFrom(ctx, parent); f.foreign != 0 && f.foreign <= t.ForkIndex {
-			t.ForkIndex = f.Index
+			// It shares what it had committed. Within one history, an election is an entry like any other.
+			if t.ForkIndex = f.matching; s.log.RaftSnapshot().Index < f.foreign {
+				t.ForkIndex = max(f.matching, s.log.RaftSnapshot().Index)
+			}
 		}
 	}
 	t.Recovery, t.Follows = t.ID, s.follows(t.Started)
@@ -195,10 +200,15 @@ func (s *search) forkFrom(ctx context.Context, t *Timeline) fork {
 	all, _ := listRange(ctx, s.store, LogOf(t.Newest()), s.own.First, PointInTime{Index: s.own.Last})
 	f.foreign = s.firstForeign(t, all)
 	for _, d := range all {
-		if e := s.entries[d.Last]; e.unique && d.EndsAt(e.Point) && e.Index > f.Index && (f.foreign == 0 || e.Index < f.foreign) {
+		e := s.entries[d.Last]
+		if !d.EndsAt(e.Point) || f.foreign != 0 && e.Index >= f.foreign {
+			continue
+		}
+		if f.matching = max(f.matching, e.Index); e.unique && e.Index > f.Index {
 			f.Point, f.written = e.Point, d.Until
 		}
 	}
+	f.matching = max(f.matching, f.Index)
 	return f
 }
 

@@ -54,7 +54,14 @@ func TestSimulation(t *testing.T) {
 	wal.SegmentSizeBytes = segmentSize
 	swarmlog.L.Logger.SetOutput(io.Discard)
 	slog.SetDefault(slog.New(slog.DiscardHandler))
-	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
+	var all []uint64
+	for i := range count {
+		all = append(all, *firstSeed+i)
+	}
+	if *seeds == 0 && count == quickSeeds {
+		all = append(all, 1097, 1516, 1577) // each has found a bug
+	}
+	for _, seed := range all {
 		ok := t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			cryptotest.SetGlobalRandom(t, seed)
 			synctest.Test(t, func(t *testing.T) { newWorld(t, seed).run() })

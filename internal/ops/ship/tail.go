@@ -53,6 +53,12 @@ func (t *tail) update() error {
 		t.arrivals = append(t.arrivals[:t.arrivalsBefore(changed)], arrival{changed, time.Now()})
 		t.removal = min(t.removal, t.last())
 		t.findRemoval(changed, t.last())
+		// --force-new-cluster appends to the log of a running engine, and begins another timeline.
+		if t.removal >= changed && err == nil {
+			if e, failed := t.entry(t.removal); failed == nil && delta.IsForced(e) {
+				return raftlog.ErrReplaced
+			}
+		}
 	}
 	return err
 }
