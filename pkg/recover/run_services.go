@@ -119,6 +119,9 @@ func (r *run) findDataOn(ctx context.Context, d ServiceEditor, host inspector, d
 	return nil
 }
 
+// oldAddresses is the Problem.Reason of a worker that has not found the moved managers.
+const oldAddresses = "It has not connected to the managers at their new addresses, so its tasks are not known to run."
+
 // excuseWorkers marks as ready the workers that cannot know the new addresses yet, and returns
 // their IDs. The operator redirects them after the run. If the run waited for them, the swarm would
 // declare them down and restart their containers.
@@ -129,6 +132,22 @@ func (p *Plan) excuseWorkers(nodes []workload.Node) (ids []string) {
 		}
 	}
 	return ids
+}
+
+// workerProblems reports the workers among away that should run tasks.
+func (p *Plan) workerProblems(swarm workload.Swarm, away []string) (problems []Problem) {
+	busy := map[string]bool{}
+	for _, t := range swarm.Tasks {
+		busy[t.NodeID] = busy[t.NodeID] || t.Desired == "running"
+	}
+	for _, n := range swarm.Nodes {
+		if slices.Contains(away, n.ID) && (n.Expected || busy[n.ID]) {
+			problems = append(problems, Problem{Node: n.Name(), Reason: oldAddresses, Remedy: fmt.Sprintf(
+				"Run `swarmdr recover worker --managers %s` on %s. If that host is lost, run `docker node rm --force %s`.",
+				strings.Join(p.NewAddresses(), ","), n.Name(), n.ID)})
+		}
+	}
+	return problems
 }
 
 func (p *Plan) hasDataOn(serviceID string, nodeIDs []string) bool {
@@ -148,21 +167,24 @@ func (r *run) checkServices(ctx context.Context) error {
 		before[g.ServiceID] = allTasks
 	}
 	var away []string
+	var workers []Problem
 	model, short, err := awaitServices(ctx, r.o.Wait, before, true, func(ctx context.Context) (workload.Swarm, error) {
 		swarm, err := d.Workloads(ctx)
-		away = r.plan().excuseWorkers(swarm.Nodes)
+		if err != nil {
+			return swarm, err
+		}
 		for i, n := range swarm.Nodes {
 			_, swarm.Nodes[i].Expected = slices.BinarySearch(r.plan().Services.GlobalNodes, n.ID)
 		}
-		return swarm, err
+		away = r.plan().excuseWorkers(swarm.Nodes)
+		workers = r.plan().workerProblems(swarm, away)
+		return swarm, nil
 	})
 	if err != nil {
 		return err
 	}
-	if len(away) > 0 {
-		r.o.Progress("the tasks on the workers count as they were last seen, until the workers have the new addresses")
-	}
-	problems := slices.DeleteFunc(slices.Clone(r.journal.Problems), func(p Problem) bool { return p.Service != "" })
+	problems := slices.DeleteFunc(slices.Clone(r.journal.Problems), func(p Problem) bool { return p.Service != "" || p.Reason == oldAddresses })
+	problems = append(problems, workers...)
 	for _, f := range short {
 		problems = append(problems, Problem{Service: f.Service, Reason: fmt.Sprintf("It runs %d of %d tasks. %s", f.Running, f.Expected, f.Reason), Remedy: f.Remedy})
 	}
@@ -185,7 +207,9 @@ func (r *run) checkServices(ctx context.Context) error {
 			return err
 		}
 	}
-	r.o.Progress(fmt.Sprintf("services that run as before: %d of %d", len(before)-len(short), len(before)))
+	if len(workers) == 0 {
+		r.o.Progress(fmt.Sprintf("services that run as before: %d of %d", len(before)-len(short), len(before)))
+	}
 	r.journal.Problems = problems
 	if err := r.journal.save(); err != nil || r.plan().serves() {
 		return err

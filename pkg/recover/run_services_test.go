@@ -277,3 +277,17 @@ func TestInspectThisHost(t *testing.T) {
 		}
 	}
 }
+
+func TestAwayWorkersWithTasksAreProblems(t *testing.T) {
+	swarm := workload.Swarm{
+		Nodes: []workload.Node{{ID: "busy"}, {ID: "global", Expected: true}, {ID: "idle"}, {ID: "back", Expected: true}},
+		Tasks: []workload.Task{{NodeID: "busy", Desired: "running"}, {NodeID: "busy", Desired: "shutdown"}, {NodeID: "idle", Desired: "shutdown"}},
+	}
+	var nodes []string
+	for _, p := range (&Plan{}).workerProblems(swarm, []string{"busy", "global", "idle"}) {
+		nodes = append(nodes, p.Node)
+	}
+	if !slices.Equal(nodes, []string{"busy", "global"}) {
+		t.Errorf("problems of %v", nodes)
+	}
+}

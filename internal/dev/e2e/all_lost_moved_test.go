@@ -53,6 +53,7 @@ func loseAndMove(t *testing.T, c swarmCase) {
 	}
 	command := fmt.Sprintf("swarmdr recover worker --managers %s:2377,%s:2377", addr, f.node(others[0]).Address)
 	f.wantSaid(first, append([]string{"recover", "plan"}, flags...), command)
+	f.awayWorker = "w1"
 	f.runRecovery(first, plan.Token, flags, others)
 	f.wantSaid(first, []string{"recover", "status"}, command)
 	if c.autolock {
@@ -69,6 +70,8 @@ func loseAndMove(t *testing.T, c swarmCase) {
 	} else {
 		f.bringRestarted(first, addr+":2377", l)
 	}
+	f.awayWorker = ""
+	f.on(first, recoverRun(plan.Token, flags)...)
 	f.kill(first)
 	f.waitFor("another manager leads", func() bool { return slices.ContainsFunc(others, f.leads) })
 }

@@ -19,6 +19,7 @@ func losingAllMoved(f *fixture) situation {
 	f.removeDown(saved, 3)
 	l := f.loseAll(saved)
 	addr := f.node(first).Address.String()
+	f.awayWorker = "w1"
 	flags := slices.Concat(f.snapshotFlags(), f.managerFlags(others), []string{
 		"--fenced", "m1,m2,m3", "--advertise-addr", addr, "--manager-addr", others[0] + "=" + f.node(others[0]).Address.String(),
 	})

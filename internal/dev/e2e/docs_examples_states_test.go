@@ -97,7 +97,9 @@ func TestExamplesOfRecovery(t *testing.T) {
 		r.addAddress("m3", moved+"/24")
 	}
 	r.befores["swarmdr recover status"] = func() {
-		r.first("swarmdr recover run --confirm k3jx7wq2ma --advertise-addr 10.0.9.3 --fenced m1,m2")
+		if out, code := r.shell(r.here, r.fill("swarmdr recover run --confirm k3jx7wq2ma --advertise-addr 10.0.9.3 --fenced m1,m2")); code != 8 {
+			r.Fatalf("exit %d, want 8 while w1 has the old addresses\n%s", code, out)
+		}
 	}
 	r.befores["swarmdr recover worker"] = func() { r.wayTo("w1") }
 	r.befores["swarmdr recover rollback"] = func() {

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -23,6 +24,9 @@ type fixture struct {
 	recipient string
 	env       []string // of its commands, besides that of the lab
 	story     *labtest.Story
+	// awayWorker has a task and does not know the managers' new addresses. While it is set, a
+	// recovery must report that worker and nothing else, which then counts as exit code 0.
+	awayWorker string
 }
 
 // newFixture runs the test beside others. One that measures time or load calls
@@ -104,7 +108,17 @@ func (f *fixture) try(node string, args ...string) (stdout, stderr string, code 
 	}
 	code = cmd.ProcessState.ExitCode()
 	f.story.Ran(node, "swarmdr "+strings.Join(args, " "), code, errs.String())
-	if f.isEngineFault(code, out.String()) {
+	report := out.String()
+	if f.awayWorker != "" && len(args) > 1 && args[0] == "recover" && args[1] == "run" && (code == 0 || code == 8) {
+		problem := regexp.MustCompile(`(?m)^  node ` + f.awayWorker + `: It has not connected to the managers.*\n.*recover worker --managers.*\n`)
+		if code != 8 || !problem.MatchString(report) {
+			f.Errorf("exit %d, want 8 and a report of %s\n%s", code, f.awayWorker, report)
+		}
+		if report = problem.ReplaceAllString(report, ""); strings.HasSuffix(report, "\nNEEDS ATTENTION\n") {
+			code = 0
+		}
+	}
+	if f.isEngineFault(code, report) {
 		code = 0
 	}
 	return out.String(), errs.String(), code

@@ -56,10 +56,13 @@ func loseAndRecover(t *testing.T, c swarmCase) {
 	if c.allDown {
 		f.start(survivor)
 	}
+	if c.method == "readdress" {
+		f.awayWorker = "w1"
+	}
 	f.bringBack(survivor, f.recoverFlags(c, others), others)
 	f.wantRecovered(survivor, acked)
 	f.wantLabel(survivor, others[0])
-	if c.method != "readdress" { // workers know the old addresses only
+	if f.awayWorker == "" {
 		f.wantReady(survivor, "w1")
 	}
 	f.wantContainer(container)

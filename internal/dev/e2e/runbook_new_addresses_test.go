@@ -24,6 +24,7 @@ func runbookNewAddresses(t *testing.T) {
 	r.symptom("m1", "docker node ls")
 	r.at("Be sure", "swarmdr quorum").code = 2
 	r.at("Be sure", "ip").said = []string{"10.99.0.201/24"}
+	r.at("What to do", "swarmdr recover run").code = 8
 	r.at("See that it worked", "docker node inspect").said = []string{"10.99.0.201:2377"}
 	r.follow()
 	r.wantManagers("m1")
