@@ -99,7 +99,7 @@ func (h *Host) HasForks(ctx context.Context, s *OpenedSnapshot) bool {
 	if err != nil {
 		return true
 	}
-	history, err := delta.ReadWholeHistory(ctx, s.Store, s.Manifest.Name.Cluster(), trusted, nil)
+	history, err := delta.ReadHistory(ctx, s.Store, s.Manifest.Name.Cluster(), delta.HistoryOptions{Trusted: trusted, Now: time.Now(), Period: delta.AllTime})
 	return err != nil || len(history.Timelines) > 1
 }
 

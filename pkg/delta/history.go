@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -70,9 +71,13 @@ type HistoryOptions struct {
 	Period time.Duration
 	// Known are manifests that count even if the store lacks them.
 	Known []*snapshot.Manifest
-	// Cache keeps manifests from one call to the next. Calls that share it must not overlap,
-	// and must trust the same signers.
+	// Cache keeps manifests from one call to the next, as long as the store has them. Calls that
+	// share it must not overlap, and must read the same cluster and trust the same signers.
 	Cache map[snapshot.Name]*snapshot.Manifest
+	// Listed is the result of snapshot.Entries for the whole cluster, if the caller has it.
+	Listed []snapshot.Entry
+	// Loaded manifests are not read again. Those that have failed to load are left out.
+	Loaded []snapshot.Loaded
 }
 
 const (
@@ -88,13 +93,16 @@ const (
 // and snapshot.ErrNewerFormat.
 func ReadHistory(ctx context.Context, s snapshot.Store, cluster string, o HistoryOptions) (*History, error) {
 	h := &History{store: s, cluster: cluster}
-	var entries []snapshot.Entry
+	entries := o.Listed
 	var manifests []*snapshot.Manifest
 	var err error
-	if s != nil {
+	if s != nil && entries == nil {
 		if entries, err = snapshot.Entries(ctx, s, cluster+"/"); err != nil {
 			return nil, err
 		}
+	}
+	if s != nil {
+		o.updateCache(entries)
 		if manifests, err = o.readManifests(ctx, s, entries); err != nil {
 			return nil, err
 		}
@@ -115,6 +123,21 @@ func ReadHistory(ctx context.Context, s snapshot.Store, cluster string, o Histor
 		}
 	}
 	return h, h.readAcceptance(ctx)
+}
+
+func (o *HistoryOptions) updateCache(entries []snapshot.Entry) {
+	stored := map[snapshot.Name]bool{}
+	for _, e := range entries {
+		stored[e.Name] = true
+	}
+	if maps.DeleteFunc(o.Cache, func(name snapshot.Name, _ *snapshot.Manifest) bool { return !stored[name] }); o.Cache == nil {
+		o.Cache = map[snapshot.Name]*snapshot.Manifest{}
+	}
+	for _, l := range o.Loaded {
+		if o.Cache[l.Name] = nil; l.Err == nil {
+			o.Cache[l.Name] = l.Manifest
+		}
+	}
 }
 
 func (o HistoryOptions) readManifests(ctx context.Context, s snapshot.Store, entries []snapshot.Entry) (all []*snapshot.Manifest, err error) {
@@ -155,9 +178,6 @@ func (o HistoryOptions) readManifests(ctx context.Context, s snapshot.Store, ent
 // load leaves out the snapshots that are not good.
 func (o HistoryOptions) load(ctx context.Context, s snapshot.Store, entries []snapshot.Entry) (good []*snapshot.Manifest, err error) {
 	cache := o.Cache
-	if cache == nil {
-		cache = map[snapshot.Name]*snapshot.Manifest{}
-	}
 	var names []snapshot.Name
 	for _, e := range entries {
 		if _, known := cache[e.Name]; !known {

@@ -110,6 +110,36 @@ func TestRehearsalIsNotLatest(t *testing.T) {
 	}
 }
 
+// TestCopyByHandIsNotLatest starts a copy of the only manager's disk on a spare host. Its log looks
+// like that of a restarted manager, so only the real swarm can tell that it is a copy.
+func TestCopyByHandIsNotLatest(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	s := newTimelines(t, lab.Options{Managers: 1, Workers: 1})
+	s.leave("w1")
+	s.removeDown("m1", 1)
+	s.check(s.lab.Partition("w1"))
+	s.startAgent("m1")
+	s.create("m1", "s-real")
+	s.awaitStored("m1")
+	s.stop("w1")
+	s.copyDir(s.node("m1").SwarmDir(), s.node("w1").SwarmDir())
+	s.start("w1")
+	s.succeed("w1", "docker swarm init --force-new-cluster --advertise-addr "+s.node("w1").Address.String()+" >/dev/null")
+	s.startAgent("w1")
+	s.create("w1", "s-copy")
+	s.endAgent("w1", syscall.SIGTERM)
+
+	begin := time.Now()
+	s.waitFor("the real swarm to be the latest again", func() bool {
+		out, _, code := s.try("m1", append([]string{"log", "state", "secret"}, s.snapshotFlags()...)...)
+		return code == 0 && !strings.Contains(out, "s-copy")
+	})
+	t.Logf("the real swarm was the latest again after %v", time.Since(begin))
+	s.create("m1", "s-real-later")
+	s.expire("m1")
+	s.wantStored("s-real s-real-later")
+}
+
 // TestForksWithoutRecovery restores an older copy of the manager's disk, and then removes its log.
 func TestForksWithoutRecovery(t *testing.T) {
 	tier.Need(t, tier.E2E)

@@ -188,3 +188,32 @@ func (w *world) emptyLog() {
 	s := w.found(h, delta.CauseEmptyLog)
 	s.clone, s.byHand = true, true
 }
+
+// replaceFollower demotes the follower that has made the last backup before the period keep. A
+// point after the demotion then needs an older snapshot, of a manager that has stayed.
+func (w *world) replaceFollower() {
+	s := w.real
+	leader := s.leader()
+	followers := s.where(func(h *host) bool { return h != leader })
+	if leader == nil || len(followers) < 2 {
+		return
+	}
+	follower := pick(w, followers...)
+	w.say("INCIDENT %s is replaced", follower.id)
+	for _, step := range []func(){
+		leader.scheduledBackup, follower.scheduledBackup, func() { w.pass(keep+2*w.skew, false) }, follower.demote, func() {}, leader.scheduledBackup,
+	} {
+		step()
+		if leader := s.leader(); leader != nil {
+			leader.change()
+		}
+		w.pass(3*time.Second, false)
+	}
+	w.observe()
+	w.expire()
+	for _, at := range w.promised() {
+		if at.of == s {
+			w.checkIndex(at, s.shipped[at].timeline).Close()
+		}
+	}
+}

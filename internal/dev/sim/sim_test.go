@@ -134,6 +134,9 @@ func (w *world) run() {
 		w.checkLatest()
 		w.checkPoints()
 	}
+	if w.oneIn(8) {
+		w.replaceFollower()
+	}
 }
 
 // pass lets time pass, with writes and faults if it is stormy.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
@@ -66,7 +67,11 @@ func (c *Catalog) List(ctx context.Context, prefix string, all bool) (*Listing, 
 	}
 	l.Unloadable = failed.Err()
 	for _, cluster := range slices.Compact(clusters) {
-		h, err := delta.ReadWholeHistory(ctx, c.store, cluster, c.trusted, loaded)
+		o := delta.HistoryOptions{Trusted: c.trusted, Now: time.Now(), Period: delta.AllTime, Loaded: loaded}
+		if strings.HasPrefix(cluster+"/", prefix) {
+			o.Listed = slices.DeleteFunc(slices.Clone(l.Entries), func(e snapshot.Entry) bool { return e.Name.Cluster() != cluster })
+		}
+		h, err := delta.ReadHistory(ctx, c.store, cluster, o)
 		if err != nil {
 			l.Warnings = append(l.Warnings, fmt.Sprintf("cannot read the timelines of cluster %s: %v", cluster, err))
 		} else if err := l.addHistory(ctx, c.store, cluster, h); err != nil {

@@ -103,7 +103,7 @@ func (v *verifier) verifyStore(ctx context.Context, c config.Store, sample *snap
 
 // verifyHistory checks the timelines of a cluster and their deltas, and adds the outcome to r.
 func (v *verifier) verifyHistory(ctx context.Context, cluster string, loaded []snapshot.Loaded, sample *snapshot.Sample, r *StoreResult) (faults []error, err error) {
-	h, err := delta.ReadWholeHistory(ctx, v.store, cluster, v.trusted, loaded)
+	h, err := delta.ReadHistory(ctx, v.store, cluster, delta.HistoryOptions{Trusted: v.trusted, Now: time.Now(), Period: delta.AllTime, Loaded: loaded})
 	if err != nil {
 		return nil, err
 	}
