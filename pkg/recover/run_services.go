@@ -126,8 +126,12 @@ const oldAddresses = "It has not connected to the managers at their new addresse
 // their IDs. The operator redirects them after the run. If the run waited for them, the swarm would
 // declare them down and restart their containers.
 func (p *Plan) excuseWorkers(nodes []workload.Node) (ids []string) {
+	addrs := p.NewAddresses()
+	if p.serves() || !p.moved() || slices.ContainsFunc(p.Evidence.Peers, func(old Peer) bool { return slices.Contains(addrs, old.Addr) }) {
+		return nil // the workers find a manager at its old address
+	}
 	for i, n := range nodes {
-		if !p.serves() && p.moved() && !n.Manager && !n.Ready {
+		if !n.Manager && !n.Ready {
 			nodes[i].Ready, ids = true, append(ids, n.ID)
 		}
 	}

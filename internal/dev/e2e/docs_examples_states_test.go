@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"strings"
 	"syscall"
 	"testing"
 
@@ -90,6 +91,9 @@ func TestExamplesOfRecovery(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	r := newReader(t, lab.Options{Managers: 3, Workers: 1, Autolock: true}, "m3")
 	r.populate("m3")
+	r.waitFor("w1 runs a task", func() bool {
+		return r.tasks("w1") == 1 && strings.Contains(r.succeed("m3", "docker service ls"), "4/4")
+	})
 	const moved = "10.99.0.200"
 	r.words["10.0.9.3,10.0.9.4"], r.words["10.0.9.3"] = moved, moved
 	r.befores["swarmdr recover plan --advertise-addr"] = func() {

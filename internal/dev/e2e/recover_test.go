@@ -56,15 +56,10 @@ func loseAndRecover(t *testing.T, c swarmCase) {
 	if c.allDown {
 		f.start(survivor)
 	}
-	if c.method == "readdress" {
-		f.awayWorker = "w1"
-	}
 	f.bringBack(survivor, f.recoverFlags(c, others), others)
 	f.wantRecovered(survivor, acked)
 	f.wantLabel(survivor, others[0])
-	if f.awayWorker == "" {
-		f.wantReady(survivor, "w1")
-	}
+	f.wantReady(survivor, "w1") // the other managers have kept their addresses
 	f.wantContainer(container)
 	f.wantGoesOnWithout(survivor, others[0])
 }
