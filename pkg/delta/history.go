@@ -21,6 +21,7 @@ type Timeline struct {
 	Snapshots []*snapshot.Manifest `json:"-"`
 
 	deltas    []Stored          // those after the newest snapshot, sorted byFirst
+	merged    []Stored          // all that end at the commit index of the newest snapshot, or later
 	ends      []witness         // the newest entries whose digests are known
 	modified  time.Time         // when the store got its newest object, by the store's clock
 	junctions []Point           // see addJunctions
@@ -247,7 +248,10 @@ func (t *Timeline) addSnapshots(entries []snapshot.Entry) {
 // addDeltas lists the deltas after the newest snapshot, and reads the header of the last one.
 func (t *Timeline) addDeltas(ctx context.Context, s snapshot.Store, trusted []string) (err error) {
 	base := t.Newest()
-	if t.deltas, err = listAfter(ctx, s, base); err != nil {
+	if t.merged, err = listKind(ctx, s, LogOf(base), true, base.Contents.Commit, PointInTime{}); err != nil {
+		return err
+	}
+	if t.deltas, err = listAfter(ctx, s, base, slices.Clone(t.merged)); err != nil {
 		return err
 	}
 	lastFirst := slices.SortedFunc(slices.Values(t.deltas), func(a, b Stored) int {
@@ -291,12 +295,8 @@ func (t *Timeline) addJunctions(ctx context.Context, s snapshot.Store, trusted [
 
 // listAfter lists the deltas that may continue a snapshot, sorted byFirst. It skips the small
 // ones that merged ones lead past.
-func listAfter(ctx context.Context, s snapshot.Store, base *snapshot.Manifest) ([]Stored, error) {
+func listAfter(ctx context.Context, s snapshot.Store, base *snapshot.Manifest, merged []Stored) ([]Stored, error) {
 	log, from := LogOf(base), base.Contents.Commit
-	merged, err := listKind(ctx, s, log, true, from, PointInTime{})
-	if err != nil {
-		return nil, err
-	}
 	slices.SortFunc(merged, byFirst)
 	if reach := Reach(base, merged); reach > base.Contents.Index {
 		from = reach

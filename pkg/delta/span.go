@@ -26,6 +26,26 @@ func Spans(ctx context.Context, s snapshot.Store, log string) ([]Span, error) {
 	if err != nil {
 		return nil, err
 	}
+	return spansOf(ctx, s, log, all)
+}
+
+// Spans is the function [Spans] for a timeline of h. It does not list again what h has listed.
+func (h *History) Spans(ctx context.Context, t *Timeline) ([]Span, error) {
+	base, all := t.Newest(), slices.Clone(t.merged)
+	for d, err := range List(ctx, h.store, LogOf(base), true, 0) {
+		if err != nil {
+			return nil, err
+		}
+		if d.Last >= base.Contents.Commit {
+			break
+		}
+		all = append(all, d)
+	}
+	return spansOf(ctx, h.store, LogOf(base), all)
+}
+
+// spansOf takes all merged deltas of the log.
+func spansOf(ctx context.Context, s snapshot.Store, log string, all []Stored) (_ []Span, err error) {
 	slices.SortFunc(all, byFirst)
 	merged := newMerges(all, PointInTime{})
 	for from := uint64(1); from != 0; {

@@ -74,7 +74,7 @@ func (c *Catalog) List(ctx context.Context, prefix string, all bool) (*Listing, 
 		h, err := delta.ReadHistory(ctx, c.store, cluster, o)
 		if err != nil {
 			l.Warnings = append(l.Warnings, fmt.Sprintf("cannot read the timelines of cluster %s: %v", cluster, err))
-		} else if err := l.addHistory(ctx, c.store, cluster, h); err != nil {
+		} else if err := l.addHistory(ctx, cluster, h); err != nil {
 			return nil, err
 		}
 	}
@@ -115,7 +115,7 @@ func (c *Catalog) loadManifests(ctx context.Context, names []snapshot.Name, all 
 	return loaded
 }
 
-func (l *Listing) addHistory(ctx context.Context, store snapshot.Store, cluster string, h *delta.History) error {
+func (l *Listing) addHistory(ctx context.Context, cluster string, h *delta.History) error {
 	latest, err := h.Latest()
 	if err != nil {
 		l.Warnings = append(l.Warnings, fmt.Sprintf("in cluster %s, %v", cluster, err))
@@ -123,7 +123,7 @@ func (l *Listing) addHistory(ctx context.Context, store snapshot.Store, cluster 
 	unended := h.Unended()
 	for _, t := range h.Timelines {
 		one := &Timeline{Timeline: *t, Cluster: cluster, Latest: t == latest, Ended: !slices.Contains(unended, t)}
-		if one.Chains, err = delta.Spans(ctx, store, delta.Log(cluster, t.ID)); err != nil {
+		if one.Chains, err = h.Spans(ctx, t); err != nil {
 			return err
 		}
 		if why := one.whyMixed(); why != "" {
