@@ -101,8 +101,10 @@ func TestExamplesOfRecovery(t *testing.T) {
 		r.addAddress("m3", moved+"/24")
 	}
 	r.befores["swarmdr recover status"] = func() {
-		if out, code := r.shell(r.here, r.fill("swarmdr recover run --confirm k3jx7wq2ma --advertise-addr 10.0.9.3 --fenced m1,m2")); code != 8 {
-			r.Fatalf("exit %d, want 8 while w1 has the old addresses\n%s", code, out)
+		// m3 has its old address too, where w1 may find it before the run ends.
+		out, code := r.shell(r.here, r.fill("swarmdr recover run --confirm k3jx7wq2ma --advertise-addr 10.0.9.3 --fenced m1,m2"))
+		if succeeded, reported := code == 0 && r.ready("m3", "w1"), code == 8 && strings.Contains(out, "node w1: "); !succeeded && !reported {
+			r.Fatalf("exit %d, want 0 with w1 ready, or 8 with a report of w1\n%s", code, out)
 		}
 	}
 	r.befores["swarmdr recover worker"] = func() { r.wayTo("w1") }
