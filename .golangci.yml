@@ -184,6 +184,7 @@ linters:
           list-mode: lax
           files: ["**/internal/config/**", "!$test"]
           allow:
+            - github.com/swarmdr/swarmdr/internal/config
             - github.com/swarmdr/swarmdr/internal/sys
           deny:
             - pkg: github.com/swarmdr/swarmdr

@@ -51,6 +51,7 @@ type Agent struct {
 	watcher  *watcher
 	store    *observer
 	changes  *observer
+	kit      *observer
 	notifier *notifier
 	waiters  waiters
 	shipping shipping
@@ -106,6 +107,7 @@ func (a *Agent) Serve(ctx context.Context, reload <-chan os.Signal) error {
 	start("notify", a.notifier.run)
 	start("ship the log", a.ship)
 	start("list the stores", a.store.run)
+	start("update the kit", a.kit.run)
 	start("read the log", a.changes.run)
 	start("restart the engine", a.restartEngine)
 	start("keep the engine stopped", a.keepHeld)
@@ -141,6 +143,7 @@ func (a *Agent) setUp() error {
 	})
 	a.agents = rpc.NewClient(a.identity)
 	a.store = newObserver(a, storeInterval, topicStore)
+	a.kit = newObserver(a, kitInterval, topicKit)
 	a.changes = newObserver(a, changesInterval, topicChanges)
 	a.shipping.changed = make(chan struct{}, 1)
 	a.notifier = newNotifier(a)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/kitsync"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/report/logview"
@@ -21,6 +22,7 @@ const (
 	topicChanges = "changes" // the latest changes in the log
 	topicRoots   = "roots"   // the CA certificates in the log
 	topicVoters  = "voters"  // the voters in the log
+	topicKit     = "kit"     // it updates the records of the recovery kit, and reports them
 	topicRestart = "restart" // no question: it restarts a dockerd without overlay networks
 	// TopicRuns asks for the problems in the command lines of schedules. The command line
 	// interface answers it, not Query.
@@ -41,6 +43,7 @@ type Observed struct {
 	Roots    string           `json:"roots,omitempty"`
 	Members  savedMembers     `json:"members,omitzero"`
 	Problems []config.Problem `json:"problems,omitempty"`
+	Kit      *kitsync.State   `json:"kit,omitempty"`
 	// Error says why the query failed.
 	Error string `json:"error,omitempty"`
 }
@@ -69,6 +72,8 @@ func Query(ctx context.Context, h *host.Host, topic string) (Observed, error) {
 		return queryRoots(ctx, h)
 	case topicVoters:
 		return queryVoters(ctx, h)
+	case topicKit:
+		return updateKit(ctx, h)
 	case topicRestart:
 		return Observed{}, restartForOverlay(ctx, h)
 	}

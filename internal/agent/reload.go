@@ -34,6 +34,7 @@ func (a *Agent) reloadConfig(ctx context.Context) error {
 	a.runner.Set(all)
 	a.notifier.reload()
 	a.store.wake()
+	a.kit.wake()
 	a.log.Info("the configuration was read again")
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
+	"github.com/swarmdr/swarmdr/internal/config/document"
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
@@ -30,7 +31,7 @@ func (a *Agent) Settings(caller string) (*rpc.Settings, error) {
 	if err != nil {
 		return nil, err
 	}
-	settings, err := setup.Share(text, signers)
+	settings, err := document.Share(text, signers)
 	if err != nil {
 		return nil, err
 	}
@@ -51,6 +52,7 @@ func (a *Agent) learnSigner(nodeID, signer string) error {
 	if isNew {
 		a.log.Info("the signer of another manager is now trusted", "manager", a.hostOf(nodeID), "signer", signer)
 		a.store.wake()
+		a.kit.wake()
 	}
 	return err
 }

@@ -58,7 +58,7 @@ func (o *agentQueryOptions) answer(ctx context.Context, s *terminal.Streams, top
 		})
 		return answer, err
 	}
-	h, err := o.openHost(s)
+	h, err := o.openHost(ctx, s)
 	if err != nil {
 		return answer, err
 	}

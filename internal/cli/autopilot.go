@@ -139,7 +139,7 @@ func setPause(ctx context.Context, s *terminal.Streams, o *autopilotOptions, pau
 	if err := o.Validate(); err != nil {
 		return err
 	}
-	h, err := o.openHost(s)
+	h, err := o.openHost(ctx, s)
 	if err != nil {
 		return err
 	}

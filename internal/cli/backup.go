@@ -63,7 +63,7 @@ func (o *backupOptions) refuseSingleFlags(c *cobra.Command) error {
 	if !o.all {
 		return nil
 	}
-	for _, name := range []string{"recipient", "recipients-file", "store", "allow-outage", "lease"} {
+	for _, name := range []string{"recipient", "recipients-file", "store", "endpoint", "region", "credentials-file", "profile", "allow-outage", "lease"} {
 		if c.Flags().Changed(name) {
 			return usagef("--%s does not work with --all: each manager uses its own configuration", name)
 		}
@@ -134,7 +134,7 @@ func runBackup(ctx context.Context, s *terminal.Streams, o *backupOptions) (err 
 			return usagef("--progress-fd: %v", err)
 		}
 	}
-	h, err := o.openHost(s)
+	h, err := o.openHost(ctx, s)
 	if err != nil {
 		return err
 	}

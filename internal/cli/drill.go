@@ -81,7 +81,7 @@ Exit codes:
 `
 
 func (o *drillOptions) AddFlags(c *cobra.Command) {
-	o.hostOptions.AddFlags(c, withKey|withStores)
+	o.hostOptions.AddFlags(c, withKey|withStores|withKit)
 	addFlags(c, &o.latestOptions, &o.identityOptions, &o.outputOptions, &o.atOptions)
 	f := c.Flags()
 	f.StringVar(&o.snapshot, "snapshot", "", "read the snapshot of this `NAME`, or latest")
@@ -111,7 +111,7 @@ func runDrill(c *cobra.Command, s *terminal.Streams, o *drillOptions) error {
 		}
 		s.OpenErrorFile()
 	}
-	h, err := o.openHost(s)
+	h, err := o.openHost(c.Context(), s)
 	if err != nil {
 		return err
 	}

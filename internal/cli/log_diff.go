@@ -113,7 +113,7 @@ func runLogDiff(ctx context.Context, s *terminal.Streams, args []string, o *logD
 	if o.Timeline != "" && o.snapshot == "" && !slices.ContainsFunc(points[:], isSnapshot) {
 		return errTimelineWithoutSnapshot
 	}
-	h, err := o.openHost(s)
+	h, err := o.openHost(ctx, s)
 	if err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ func (o *exportOptions) withState(ctx context.Context, s *terminal.Streams, f fu
 	if err != nil {
 		return err
 	}
-	h, err := o.openHost(s)
+	h, err := o.openHost(ctx, s)
 	if err != nil {
 		return err
 	}

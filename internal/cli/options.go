@@ -14,7 +14,10 @@ import (
 )
 
 // hostOptions are the flags that package host opens. They override the configuration.
-type hostOptions struct{ host.Options }
+type hostOptions struct {
+	host.Options
+	kitOptions
+}
 
 // hostFlags is a set of the flags that a command takes besides --config.
 type hostFlags int
@@ -24,6 +27,7 @@ const (
 	withEngine hostFlags = 1 << iota
 	withKey
 	withStores
+	withKit
 )
 
 func (o *hostOptions) AddFlags(c *cobra.Command, with hostFlags) {
@@ -38,13 +42,24 @@ func (o *hostOptions) AddFlags(c *cobra.Command, with hostFlags) {
 	}
 	if with&withStores != 0 {
 		c.Flags().StringArrayVar(&o.Stores, "store", nil, "`URL` of a store, file:///DIR or s3://BUCKET/PREFIX (repeatable; default: those of the configuration)")
+		c.Flags().StringVar(&o.Bucket.Endpoint, "endpoint", "", "`URL` of the bucket's server (default: as configured, or AWS)")
+		c.Flags().StringVar(&o.Bucket.Region, "region", "", "`REGION` of the bucket (default: as configured, or the server is asked)")
+		c.Flags().StringVar(&o.Bucket.CredentialsFile, "credentials-file", "", "`FILE` with the credentials of the bucket")
+		c.Flags().StringVar(&o.Bucket.Profile, "profile", "", "`NAME` of the section in the credentials file")
+	}
+	if with&withKit != 0 {
+		o.addKitFlags(c)
 	}
 }
 
-// openHost reads the configuration. The host prints its notices on stderr.
-func (o *hostOptions) openHost(s *terminal.Streams) (*host.Host, error) {
+// openHost reads the configuration and the kit. The host prints its notices on stderr.
+func (o *hostOptions) openHost(ctx context.Context, s *terminal.Streams) (*host.Host, error) {
 	o.Version, o.Notice = version, notice(s)
-	return host.Open(o.Options)
+	h, err := host.Open(o.Options)
+	if err != nil {
+		return nil, err
+	}
+	return h.WithKit(ctx, o.kit(s))
 }
 
 func notice(s *terminal.Streams) func(string) {
@@ -69,7 +84,7 @@ func (o *hostOptions) hostRun(s *terminal.Streams, validate func() error, run fu
 				return err
 			}
 		}
-		h, err := o.openHost(s)
+		h, err := o.openHost(c.Context(), s)
 		if err != nil {
 			return err
 		}

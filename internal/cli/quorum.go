@@ -127,7 +127,7 @@ func runQuorum(ctx context.Context, s *terminal.Streams, o *quorumOptions) error
 }
 
 func (o *quorumOptions) checkAndPrint(ctx context.Context, s *terminal.Streams) error {
-	h, err := o.openHost(s)
+	h, err := o.openHost(ctx, s)
 	if err != nil {
 		return err
 	}

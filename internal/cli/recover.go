@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // recoverOptions are the flags of plan and run. The same flags give the same token.
@@ -27,10 +29,11 @@ type recoverOptions struct {
 	plan                            recovery.PlanOptions
 	dir, method, snapshot, rewindTo string
 	survivors, addresses            []string
+	noSetup                         bool
 }
 
 func (o *recoverOptions) AddFlags(c *cobra.Command) {
-	o.hostOptions.AddFlags(c, withEngine|withKey|withStores)
+	o.hostOptions.AddFlags(c, withEngine|withKey|withStores|withKit)
 	addFlags(c, &o.outputOptions, &o.managerOptions, &o.identityOptions, &o.latestOptions, &o.anySignerOptions, &o.atOptions)
 	f := c.Flags()
 	f.StringVar(&o.dir, "dir", "", "swarm `DIRECTORY` of the survivor (default: that of this manager)")
@@ -51,6 +54,7 @@ func (o *recoverOptions) AddFlags(c *cobra.Command) {
 	f.BoolVar(&o.plan.OtherSwarm, "other-swarm", false, "continue even if the source belongs to a different swarm")
 	f.StringArrayVar(&o.addresses, "manager-addr", nil, "`NAME=ADDRESS` that a --manager is to advertise (default: the one in the log; in a swarm that moves: the engine's choice; repeatable)")
 	f.StringVar(&o.rewindTo, "rewind-to", "", "go back to this `INDEX|TIME`, the last entry that counts, as far back as the log of this manager goes; the other managers leave and join again")
+	f.BoolVar(&o.noSetup, "no-setup", false, "with --kit: do not set up backups on this host at the end")
 	must(c.RegisterFlagCompletionFunc("method", cobra.FixedCompletions([]string{"auto", "force-new-cluster", "rebuild"}, cobra.ShellCompDirectiveNoFileComp)))
 }
 
@@ -68,7 +72,7 @@ func (o *recoverOptions) withTarget(ctx context.Context, s *terminal.Streams, wo
 	if err := o.Validate(); err != nil {
 		return err
 	}
-	h, err := o.openHost(s)
+	h, err := o.openHost(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -96,6 +100,9 @@ func (o *recoverOptions) parse(stdin io.Reader) (how restore.Options, err error)
 			return how, usagef("--manager-addr %q: want NAME=ADDRESS", text)
 		}
 		how.Plan.Addresses[name] = addr
+	}
+	if o.kitFile != "" {
+		o.snapshot = cmp.Or(o.snapshot, snapshot.Latest)
 	}
 	if o.snapshot == "" && o.plan.OtherSwarm {
 		return how, usagef("--other-swarm needs --snapshot")

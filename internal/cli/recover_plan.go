@@ -79,6 +79,9 @@ func runRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions) er
 		if !o.at.IsZero() { // "90m" will mean a later point in time
 			flags = " --at " + o.at.String() + flags
 		}
+		if t.Kit() != nil && !o.noSetup {
+			p.Warnings = append(p.Warnings, setupAfterwards)
+		}
 		return printPlan(s.Out, p, flags)
 	})
 }

@@ -64,6 +64,15 @@ func runRecoverRun(ctx context.Context, s *terminal.Streams, o *recoverOptions, 
 			printRollbackHint(s, j, flags)
 			return err
 		}
-		return cmp.Or(printJournal(s.Out, j, flags, o.json()), err)
+		if err := printJournal(s.Out, j, flags, o.json()); err != nil {
+			return err
+		}
+		if t.Kit() != nil && !o.noSetup {
+			return cmp.Or(setUpAfterRecovery(ctx, s, o, t.Kit()), err)
+		}
+		if j.Plan.Evidence.Snapshot != nil && !o.noSetup && !o.json() && len(t.Config().Recipients) == 0 {
+			fmt.Fprintln(s.Out, "\nNo backups run yet. Run `swarmdr setup` on this host, and then on each other manager.")
+		}
+		return err
 	})
 }

@@ -88,7 +88,7 @@ func printRunbook(ctx context.Context, s *terminal.Streams, o *runbookOptions, n
 	if _, err := runbooks.Read(name); errors.Is(err, runbooks.ErrUnknown) {
 		return usagef("no runbook %q: want one of %s", name, strings.Join(runbooks.Names(), ", "))
 	}
-	h, err := o.openHost(s)
+	h, err := o.openHost(ctx, s)
 	if err != nil {
 		// Print the runbook even if the configuration is wrong: that may be the failure.
 		fmt.Fprintf(s.Err, "swarmdr: %v\n", err)

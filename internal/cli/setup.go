@@ -22,14 +22,14 @@ import (
 
 type setupOptions struct {
 	hostOptions
+	identityOptions
 	recipientOptions
 	outputOptions
-	setup       setup.Options
-	credentials string
+	setup setup.Options
 }
 
 func newSetupCommand(s *terminal.Streams) *cobra.Command {
-	o, unlockAtStart := setupOptions{}, false
+	o, unlockAtStart, separateKey := setupOptions{}, false, false
 	c := &cobra.Command{
 		Use:   "setup",
 		Short: "Set up this manager: configuration, agent, first backup",
@@ -37,13 +37,15 @@ func newSetupCommand(s *terminal.Streams) *cobra.Command {
 the swarm, writes the configuration, starts the agent, and makes a hot backup. It
 stops no container.
 
-On the first manager, name a store. Without a recipient it makes an identity, the
-private key that opens the backups: move that off the swarm. On a terminal it asks
-for what no flag has answered.
+On the first manager, name a store. It writes the recovery kit, the one file that
+brings the swarm back: move that off the swarm. Without a recipient, the kit gets a new
+identity. The managers keep each unlock key in the store, encrypted to that identity,
+so the kit alone opens all secrets. On a terminal it asks for what no flag has answered.
 
 On the other managers it needs no flag. It takes the settings, the credentials of the
 bucket and the signers from an agent that runs, on port 2378. If all managers are set
-up at once, only one makes an identity, and the others wait for its agent.
+up at once, only one makes a kit, and the others wait for its agent. If no manager has
+the settings any more, --kit restores them from the store.
 
 You can run it again. It keeps the configuration and changes only what a flag names.
 It also saves a new unlock key, and lists the signers that the agent has learned.
@@ -58,28 +60,37 @@ With -o json, "changed" says whether it had anything to do.
 			if c.Flags().Changed("unlock-at-start") {
 				o.setup.Answers.UnlockAtStart = &unlockAtStart
 			}
+			if c.Flags().Changed("separate-unlock-key") {
+				o.setup.Answers.SeparateUnlockKey = &separateKey
+			}
 			return runSetup(c.Context(), s, &o)
 		},
 	}
 	o.AddFlags(c)
 	c.Flags().BoolVar(&unlockAtStart, "unlock-at-start", false, "let the agent unlock this manager after a reboot")
+	c.Flags().BoolVar(&separateKey, "separate-unlock-key", false, "do not store the unlock key: a recovery then needs the kit and your own copy of the current key")
 	return c
 }
 
 func (o *setupOptions) AddFlags(c *cobra.Command) {
-	o.hostOptions.AddFlags(c, withEngine|withKey|withStores)
+	o.hostOptions.AddFlags(c, withEngine|withKey|withStores|withKit)
 	addFlags(c, &o.recipientOptions, &o.outputOptions)
 	f := c.Flags()
 	f.Lookup("unlock-key-file").Usage = "`FILE` to keep the unlock key in, or credential:NAME of systemd (default: unlock-key beside the configuration)"
-	f.StringVar(&o.setup.Answers.Endpoint, "endpoint", "", "`URL` of the bucket's server (default: AWS)")
-	f.StringVar(&o.setup.Answers.Region, "region", "", "`REGION` of the bucket (default: the server is asked)")
-	f.StringVar(&o.credentials, "credentials-file", "", "`FILE` with the credentials of the bucket; it is copied beside the configuration")
-	f.StringVar(&o.setup.IdentityPath, "new-identity", "", "`FILE` for the identity, if this manager makes one (default ~/"+setup.DefaultIdentityName+")")
+	f.Lookup("credentials-file").Usage += "; it is copied beside the configuration"
+	f.Lookup("kit").Usage = "recovery kit `FILE` of this swarm, to restore the settings from and to make this manager's backups trusted"
+	f.Lookup("kit-passphrase-file").Usage = "`FILE` that holds the passphrase of the given kit, or for the new one"
+	f.StringVar(&o.setup.NewKit.Path, "new-kit", "", "`FILE` for the recovery kit, if this manager makes one (default ~/"+setup.DefaultIdentityName+", or ~/"+setup.DefaultKitName+" with a recipient)")
+	f.StringVar(&o.setup.NewKit.Path, "new-identity", "", "`FILE` for the recovery kit with a new identity; like --new-kit")
+	f.StringVar(&o.setup.NewKit.CredentialsFile, "kit-credentials-file", "", "`FILE` with read-only credentials of the bucket for the kit, or none (default: the managers' credentials)")
+	o.identityOptions.AddFlags(c)
+	f.Lookup("identity").Usage = "`FILE` with the identity, if the given kit has none (repeatable)"
 	f.StringVar(&o.setup.Answers.Textfile, "metrics-textfile", "", "`FILE` that the agent writes for node_exporter")
 	f.StringSliceVar(&o.setup.Answers.Schedules, "schedule", nil, "`NAMES` of the schedules to run, of "+strings.Join(schedules.Names(), ", ")+" (default hot,verify,expire)")
 	f.DurationVar(&o.setup.SettingsWait, "settings-wait", 2*time.Minute, "how long to wait for the agent of the first manager")
 	f.BoolVar(&o.setup.NoAgent, "no-agent", false, "leave systemd alone: you start the agent, or use cron")
 	f.BoolVar(&o.setup.DryRun, "dry-run", false, "show the files, and change nothing")
+	c.MarkFlagsMutuallyExclusive("new-identity", "new-kit", "kit")
 	c.MarkFlagsMutuallyExclusive("new-identity", "recipient")
 	c.MarkFlagsMutuallyExclusive("new-identity", "recipients-file")
 }
@@ -100,13 +111,23 @@ func runSetup(ctx context.Context, s *terminal.Streams, o *setupOptions) error {
 	p := setupPrinter{s, o.json()}
 	o.setup.Progress, o.setup.Warn = p.field, p.warn
 	o.setup.Checks = []config.Check{configcheck.Schedules, checkRuns, configcheck.Keys, configcheck.Notify}
+	if o.kitFile != "" && o.setup.Kit == nil {
+		h, err := o.openHost(ctx, s)
+		if err != nil {
+			return err
+		}
+		o.setup.Kit = h.Kit()
+	}
 	if s.IsInteractive() && !o.json() {
-		o.setup.Ask = (&prompter{s: s, in: bufio.NewReader(s.In), newIdentity: o.setup.IdentityPath != ""}).ask
+		o.setup.Ask = (&prompter{s: s, in: bufio.NewReader(s.In), newIdentity: o.flags != nil && o.flags.Changed("new-identity")}).ask
 	}
 	o.Version, o.Notice = version, notice(s)
 	result, err := setup.Run(ctx, o.Options, o.setup)
 	if failed, ok := errors.AsType[*setup.StoreError](err); ok {
 		return hinted{err, failed.Check.Do}
+	}
+	if errors.Is(err, setup.ErrRecovered) {
+		return hinted{host.UsageError{Err: err}, "run `swarmdr setup --kit FILE`; without a kit, give --store and --recipient"}
 	}
 	if _, ok := errors.AsType[*setup.AgentBackupError](err); ok {
 		return hinted{err, "the agent runs, and sees neither /root nor the variables of this shell: correct the cause, and run `swarmdr setup` again"}
@@ -121,13 +142,19 @@ func runSetup(ctx context.Context, s *terminal.Streams, o *setupOptions) error {
 func (o *setupOptions) readAnswers() (err error) {
 	a := &o.setup.Answers
 	a.Stores, a.UnlockKeyCommand = o.Stores, o.KeyCommand
+	a.Endpoint, a.Region, a.Profile = o.Bucket.Endpoint, o.Bucket.Region, o.Bucket.Profile
+	if o.kitFile == "" {
+		if o.setup.NewKit.Passphrase, err = o.readKitPassphrase(); err != nil {
+			return err
+		}
+	}
 	if a.Recipients, err = o.recipientOptions.Read(config.Config{}); err != nil {
 		return err
 	}
 	if _, err := snapshot.ParseRecipients(a.Recipients); err != nil && len(a.Recipients) > 0 {
 		return host.UsageError{Err: err}
 	}
-	if a.Credentials, err = readCredentials(o.credentials); err != nil {
+	if a.Credentials, err = readCredentials(o.Bucket.CredentialsFile); err != nil {
 		return err
 	}
 	if a.UnlockKeyFile, err = host.AbsPath(o.KeyFile); err != nil {

@@ -53,16 +53,25 @@ func (p setupPrinter) files(files []setup.FileResult) {
 
 func (p setupPrinter) nextSteps(r *setup.Result) {
 	fmt.Fprintln(p.s.Out)
-	if r.Identity != "" {
-		p.field("To do", "rehearse: swarmdr drill -i "+r.Identity)
-		p.field("To do", "move that file off the swarm, and keep two copies")
+	if r.Kit != "" {
+		drill := "rehearse: swarmdr drill --kit " + shellQuote(r.Kit)
+		if r.Identity == "" {
+			drill += " --identity FILE"
+		}
+		p.field("To do", drill)
+		p.field("To do", "move the kit off the swarm, and keep two copies")
+	}
+	if r.NeedsUnlockKey && r.Changed {
+		p.field("To do", "keep a copy of the unlock key off the swarm, and renew it after each rotation")
 	}
 	switch {
 	case len(r.WithoutAgent) > 0:
 		p.field("To do", "run `swarmdr setup` on "+strings.Join(r.WithoutAgent, ", "))
-	case r.Changed:
-		p.field("To do", "copy "+filepath.Dir(r.ConfigPath)+" off the swarm: you need it and the identity if all managers are lost")
-	default:
+	case !r.Changed:
 		p.field("Done", "nothing needed to change")
+	case !r.HasKit:
+		p.field("To do", "copy "+filepath.Dir(r.ConfigPath)+" off the swarm: you need it and the identity if all managers are lost")
+	case r.Kit == "":
+		p.field("Done", "this manager makes backups")
 	}
 }

@@ -35,7 +35,7 @@ type snapshotOptions struct {
 }
 
 func (o *snapshotOptions) AddFlags(c *cobra.Command) {
-	o.hostOptions.AddFlags(c, withStores)
+	o.hostOptions.AddFlags(c, withStores|withKit)
 	o.outputOptions.AddFlags(c)
 }
 

@@ -1,10 +1,13 @@
 package cli
 
 import (
+	"cmp"
+
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/pkg/delta"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // sourceOptions choose what to read: this manager's swarm directory, another directory
@@ -17,13 +20,16 @@ type sourceOptions struct {
 }
 
 func (o *sourceOptions) AddFlags(c *cobra.Command) {
-	o.hostOptions.AddFlags(c, withEngine|withKey|withStores)
+	o.hostOptions.AddFlags(c, withEngine|withKey|withStores|withKit)
 	addFlags(c, &o.identityOptions, &o.latestOptions)
 	c.Flags().StringVar(&o.dir, "dir", "", "read this swarm `DIRECTORY` (default: that of this manager)")
 	c.Flags().StringVar(&o.snapshot, "snapshot", "", "read the snapshot of this `NAME`, or latest")
 	c.MarkFlagsMutuallyExclusive("dir", "snapshot")
 	validate := c.PreRunE
 	c.PreRunE = func(c *cobra.Command, args []string) error {
+		if o.kitFile != "" && o.dir == "" {
+			o.snapshot = cmp.Or(o.snapshot, snapshot.Latest)
+		}
 		if o.Timeline != "" && o.snapshot == "" {
 			return errTimelineWithoutSnapshot
 		}

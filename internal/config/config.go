@@ -35,6 +35,10 @@ type Config struct {
 	UnlockKeyFile string `yaml:"unlock_key_file" example:"credential:unlock-key"`
 	// UnlockKeyCommand prints the unlock key. It is run without a shell.
 	UnlockKeyCommand []string `yaml:"unlock_key_command" example:"[pass, show, swarm/unlock-key]"`
+	// FollowUnlockKey lets the agent and backups update UnlockKeyFile when the key is rotated. The
+	// old key stays in a file beside it. It has no effect on a credential or a command. `swarmdr
+	// setup` sets it for the file that it writes.
+	FollowUnlockKey bool `yaml:"follow_unlock_key" example:"true"`
 	// UnlockAtStart lets the agent unlock this manager after its engine starts locked, once
 	// a majority is available. Every manager needs an agent for this. Anyone who can boot
 	// these hosts then controls the swarm; see the threat model.
@@ -58,6 +62,8 @@ type Config struct {
 	// TrustedSigners, unless that is empty. They are files in signers, below the state
 	// directory.
 	TrustManagers bool `yaml:"trust_managers" example:"true"`
+	// Kit keeps a recovery kit current.
+	Kit Kit `yaml:"kit"`
 	// Engine says how to stop and start the daemon. The default is systemd.
 	Engine Engine `yaml:"engine"`
 	// ZoneLabel is the node label that names a manager's zone. swarmdr uses it to check
@@ -163,6 +169,9 @@ func decode(data []byte) (Config, *yaml.Node, []Problem) {
 func (c *Config) check(addProblem func(field, text string)) {
 	if c.UnlockKeyFile != "" && len(c.UnlockKeyCommand) > 0 {
 		addProblem("unlock_key_command", "unlock_key_file and unlock_key_command exclude each other")
+	}
+	if c.Kit.Anchor == "" && c.Kit.StoreUnlockKey {
+		addProblem("kit.store_unlock_key", "it needs a recovery kit: run `swarmdr kit create`")
 	}
 	if len(c.Engine.Stop) > 0 && len(c.Engine.Start) == 0 {
 		addProblem("engine.stop", "engine.stop and engine.start need each other")

@@ -22,6 +22,11 @@ state_dir: /var/lib/swarmdr/state
 # unlock_key_command prints the unlock key. It is run without a shell.
 # unlock_key_command: [pass, show, swarm/unlock-key]
 
+# follow_unlock_key lets the agent and backups update unlock_key_file when the
+# key is rotated. The old key stays in a file beside it. It has no effect on a
+# credential or a command. `swarmdr setup` sets it for the file that it writes.
+# follow_unlock_key: true
+
 # unlock_at_start lets the agent unlock this manager after its engine starts
 # locked, once a majority is available. Every manager needs an agent for this.
 # Anyone who can boot these hosts then controls the swarm; see the threat
@@ -121,6 +126,20 @@ shipping:
 # to trusted_signers, unless that is empty. They are files in signers, below
 # the state directory.
 # trust_managers: true
+
+# kit keeps a recovery kit current.
+kit:
+  # anchor is the public key of the kit. If it is set, backups and the agent
+  # keep the signers, the settings and the managers' addresses in every store,
+  # so that the kit finds them.
+  # anchor: swarmdr-kit+1d8a3c2f+AaVdJ5FqfVmRR3vNjCwXZsTUZ7qvhCqgV0vJbZkM5m5A
+  # store_unlock_key also keeps each unlock key there, encrypted to the
+  # recipients. The kit alone then recovers the swarm. Otherwise a recovery
+  # needs the unlock key as a second secret.
+  # store_unlock_key: true
+  # stores are digests of the stores and access keys in the kit. The agent
+  # warns if none of them fits a configured store any more.
+  # stores: [5f0c2a9be1d4]
 
 # engine says how to stop and start the daemon. The default is systemd.
 engine:

@@ -53,6 +53,9 @@ type Store struct {
 	PartSize Size `yaml:"part_size" example:"16MiB"`
 }
 
+// IsBucket reports whether the store is not a directory.
+func (s Store) IsBucket() bool { return !strings.HasPrefix(s.URL, "file:") }
+
 // UnmarshalYAML accepts a bare URL or a map.
 func (s *Store) UnmarshalYAML(n *yaml.Node) error {
 	if n.Kind == yaml.ScalarNode {

@@ -1,11 +1,13 @@
 package host
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
 
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/store/kit"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -46,15 +48,29 @@ func (i *Identities) Read() (*snapshot.Identities, error) {
 }
 
 func (i *Identities) open(path string) (*snapshot.Identities, error) {
-	f, err := os.Open(path)
+	file, err := textfile.Read(path)
 	if err != nil {
 		return nil, fmt.Errorf("read identity: %w", err)
 	}
-	defer f.Close()
-	if i.Passphrase == "" {
-		return snapshot.ParseIdentities(f)
+	if !kit.IsKit(file) {
+		return snapshot.OpenIdentities(bytes.NewReader(file), i.passphrase())
 	}
-	return snapshot.OpenIdentities(f, func() ([]byte, error) { return textfile.Read(i.Passphrase) })
+	k, err := kit.Parse(file, i.passphrase())
+	if err != nil {
+		return nil, err
+	}
+	if len(k.Identity) == 0 {
+		return nil, errors.New("this recovery kit has no identity")
+	}
+	return i.ofKit(k)
+}
+
+// passphrase returns nil if none is named.
+func (i *Identities) passphrase() func() ([]byte, error) {
+	if i.Passphrase == "" {
+		return nil
+	}
+	return func() ([]byte, error) { return textfile.Read(i.Passphrase) }
 }
 
 // Recipients name the public keys that a snapshot is sealed to.

@@ -227,7 +227,7 @@ func (h *Host) openIn(ctx context.Context, c Candidate, reader pitr.Reader, r Sn
 	if err != nil {
 		return nil, err
 	}
-	return &OpenedSnapshot{opened, c, slices.Concat(c.skipped, found.Notes)}, nil
+	return &OpenedSnapshot{opened, c, slices.Concat(h.kitWarnings(), c.skipped, found.Notes)}, nil
 }
 
 func lastIndex(o *pitr.Opened) uint64 {

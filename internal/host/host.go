@@ -30,6 +30,9 @@ type Options struct {
 	KeyFile, KeyCommand string
 	// Stores are URLs. A store that the configuration also has gets its settings from there.
 	Stores []string
+	// Bucket has the settings Endpoint, Region, CredentialsFile and Profile that were named. They
+	// apply to each bucket that is read or written.
+	Bucket config.Store
 	// Version is the version of this program.
 	Version string
 	// Notice, if set, receives lines for the operator, such as warnings.
@@ -56,6 +59,8 @@ type Host struct {
 	options   Options
 	engine    *sharedEngine
 	cachedKey *unlock.Key // see cacheUnlockKey
+	fixedKey  *unlock.Key // see WithUnlockKey
+	kit       *Kit        // see WithKit
 }
 
 type sharedEngine struct {

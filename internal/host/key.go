@@ -21,6 +21,8 @@ func (h *Host) UnlockKeyFile() string {
 // the swarm may not be autolocked.
 func (h *Host) UnlockKey(ctx context.Context) (unlock.Key, error) {
 	switch path := h.UnlockKeyFile(); {
+	case h.fixedKey != nil:
+		return *h.fixedKey, nil
 	case path != "":
 		key, err := readKeyFile(path)
 		if err != nil && h.cachedKey != nil {
@@ -33,6 +35,14 @@ func (h *Host) UnlockKey(ctx context.Context) (unlock.Key, error) {
 		return runKeyCommand(ctx, h.Config.UnlockKeyCommand)
 	}
 	return unlock.Key{}, nil
+}
+
+// WithUnlockKey returns the same host with a key that is in memory alone. A guard cannot get it, so
+// it leaves dockerd locked.
+func (h *Host) WithUnlockKey(key unlock.Key) *Host {
+	other := *h
+	other.fixedKey = &key
+	return &other
 }
 
 // cacheUnlockKey keeps a key that is a credential of systemd, for a process that outlives its

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
@@ -19,25 +20,65 @@ import (
 func (h *Host) VerifierFile() string { return filepath.Join(h.Config.StateDir, "signing.pub") }
 
 // TrustedSigners returns the signers of the configuration, those that the agent has
-// learned, and this host. It returns none if the configuration has none: then no signature
-// is checked.
+// learned, and this host, without those that the kit has revoked. It returns none if the
+// configuration has none: then no signature is checked. A host with a kit trusts what the kit does.
 func (h *Host) TrustedSigners() ([]string, error) {
-	if len(h.Config.TrustedSigners) == 0 {
-		return nil, nil
+	if len(h.Config.TrustedSigners) == 0 || h.Kit() != nil {
+		return slices.Clone(h.Config.TrustedSigners), nil
 	}
 	learned, err := h.learnedSigners()
 	if err != nil {
 		return nil, err
 	}
-	others := slices.Concat(h.Config.TrustedSigners, learned)
-	own, err := textfile.Read(h.VerifierFile())
-	if errors.Is(err, fs.ErrNotExist) {
-		return others, nil
+	own, ownErr := readSigners(h.VerifierFile())
+	revoked, err := readSigners(h.revokedFile())
+	if err := errors.Join(ownErr, err); err != nil {
+		return nil, err
 	}
-	if err != nil {
-		return nil, fmt.Errorf("read own verifier: %w", err)
+	trusted := slices.DeleteFunc(slices.Concat(own, h.Config.TrustedSigners, learned), func(s string) bool { return slices.Contains(revoked, s) })
+	if len(trusted) == 0 {
+		return nil, errors.New("all trusted signers are revoked: run `swarmdr setup --kit FILE`")
 	}
-	return append([]string{string(bytes.TrimSpace(own))}, others...), nil
+	return trusted, nil
+}
+
+// readSigners returns none for a missing file.
+func readSigners(path string) ([]string, error) {
+	text, err := textfile.Read(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("read signers: %w", err)
+	}
+	return strings.Fields(string(text)), nil
+}
+
+func (h *Host) revokedFile() string { return filepath.Join(h.Config.StateDir, "revoked-signers") }
+
+// Revoke makes TrustedSigners leave out these signers for ever.
+func (h *Host) Revoke(signers []string) error {
+	before, err := readSigners(h.revokedFile())
+	all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(before, signers))))
+	if err != nil || slices.Equal(all, before) {
+		return err
+	}
+	if _, err := h.StateDir(); err != nil {
+		return err
+	}
+	return durable.WriteFile(h.revokedFile(), []byte(strings.Join(all, "\n")+"\n"), 0o644)
+}
+
+// ReplaceRevokedSigner removes this host's signing key if it is revoked, so that Signer creates
+// another. It reports whether it has.
+func (h *Host) ReplaceRevokedSigner() (bool, error) {
+	own, ownErr := readSigners(h.VerifierFile())
+	revoked, err := readSigners(h.revokedFile())
+	if err := errors.Join(ownErr, err); err != nil || len(own) == 0 || !slices.Contains(revoked, own[0]) {
+		return false, err
+	}
+	if err := durable.Remove(filepath.Join(h.Config.StateDir, "signing.key")); err != nil {
+		return false, err
+	}
+	_, err = h.Signer()
+	return true, err
 }
 
 // Signer returns this host's signing key. The first call creates it: several processes

@@ -2,6 +2,7 @@ package host
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,6 +41,9 @@ func (h *Host) FindSnapshot(ctx context.Context, store snapshot.Store, name stri
 
 func (h *Host) findOptions(ctx context.Context, of Latest) (o snapshot.FindOptions, err error) {
 	o = snapshot.FindOptions{Cluster: of.Cluster, Timeline: of.Timeline, Now: time.Now(), Here: func() string { return h.ClusterID(ctx) }}
+	if k := h.Kit(); k != nil {
+		o.Cluster = cmp.Or(o.Cluster, k.Cluster)
+	}
 	if of.Dir != "" {
 		o.Here = func() string { return swarmdir.ClusterID(os.DirFS(of.Dir)) }
 	}
@@ -122,8 +126,8 @@ func (h *Host) HistoryReader(ctx context.Context, r SnapshotRef) (reader *pitr.R
 }
 
 func (h *Host) reader(r SnapshotRef) (reader *pitr.Reader, err error) {
-	reader = &pitr.Reader{Key: OneKey(r.Key), AnySigner: r.AnySigner, ScratchDir: os.TempDir()}
-	if reader.Identities, err = r.Identities.Read(); err != nil {
+	reader = &pitr.Reader{Key: h.KeyChooser(r.Key), AnySigner: r.AnySigner, ScratchDir: os.TempDir()}
+	if reader.Identities, err = h.Identities(r.Identities); err != nil {
 		return nil, err
 	}
 	if reader.Identities == nil {
@@ -133,18 +137,21 @@ func (h *Host) reader(r SnapshotRef) (reader *pitr.Reader, err error) {
 	return reader, err
 }
 
-// OneKey offers the same unlock key for each snapshot, see CheckKey.
-func OneKey(key unlock.Key) func(*snapshot.Manifest) (unlock.Key, error) {
-	return func(m *snapshot.Manifest) (unlock.Key, error) { return key, CheckKey(m, key) }
-}
-
-// CheckKey refuses an unlock key that does not open the snapshot, before anything is
-// fetched. It accepts the zero key.
-func CheckKey(m *snapshot.Manifest, key unlock.Key) (err error) {
-	if !key.IsZero() {
-		_, err = UnlockKeys{key}.ForManifest(m)
+// KeyChooser returns the unlock key for each snapshot: the given one, or else the one that the kit
+// finds. It refuses a key that does not fit, before anything is fetched. Without a key and a kit,
+// it returns the zero key.
+func (h *Host) KeyChooser(given unlock.Key) func(*snapshot.Manifest) (unlock.Key, error) {
+	return func(m *snapshot.Manifest) (unlock.Key, error) {
+		keys := UnlockKeys{kit: h.kit}
+		if !given.IsZero() {
+			keys.given = append(keys.given, given)
+		}
+		key, err := keys.ForManifest(m)
+		if !m.Contents.Autolock || given.IsZero() && h.Kit() == nil && err != nil {
+			return given, nil
+		}
+		return key, err
 	}
-	return err
 }
 
 // ErrUnauthenticated is returned by CheckOrigin.

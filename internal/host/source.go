@@ -49,7 +49,7 @@ func (h *Host) OpenSourceWithKey(ctx context.Context, s Source) (*swarmdir.Sourc
 	for _, text := range opened.Warnings() {
 		slog.Warn(text)
 	}
-	return &swarmdir.Source{FS: opened, Key: s.Key, Extended: opened.Log}, nil
+	return &swarmdir.Source{FS: opened, Key: opened.Key, Extended: opened.Log}, nil
 }
 
 // Log is the raft log of a source that is open.

@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -33,11 +34,9 @@ func (h *Host) Stores() ([]snapshot.Store, error) {
 }
 
 // StoreConfigs returns the stores that were named, with their settings in the
-// configuration. If none was named, it returns all of the configuration.
+// configuration. If none was named, it returns all of the configuration. Options.Bucket
+// overrides those settings.
 func (h *Host) StoreConfigs() []config.Store {
-	if len(h.options.Stores) == 0 {
-		return h.Config.Stores
-	}
 	var chosen []config.Store
 	for _, text := range h.options.Stores {
 		store := config.Store{URL: text}
@@ -48,13 +47,31 @@ func (h *Host) StoreConfigs() []config.Store {
 		}
 		chosen = append(chosen, store)
 	}
+	if len(chosen) == 0 {
+		chosen = slices.Clone(h.Config.Stores)
+	}
+	for i, named := 0, h.options.Bucket; i < len(chosen); i++ {
+		if c := &chosen[i]; c.IsBucket() {
+			if named.CredentialsFile != "" {
+				c.CredentialsFile, c.Profile = named.CredentialsFile, ""
+			}
+			c.Endpoint, c.Region, c.Profile = cmp.Or(named.Endpoint, c.Endpoint), cmp.Or(named.Region, c.Region), cmp.Or(named.Profile, c.Profile)
+		}
+	}
 	return chosen
 }
 
 // WithStores returns the same host with other stores. Without URLs, they are the configured ones.
+// If all URLs are configured, Options.Bucket does not apply to them: it is meant for the source.
 func (h *Host) WithStores(urls ...string) *Host {
 	other := *h
 	other.options.Stores = urls
+	isNew := func(url string) bool {
+		return !slices.ContainsFunc(h.Config.Stores, func(c config.Store) bool { return c.URL == url })
+	}
+	if len(urls) > 0 && !slices.ContainsFunc(urls, isNew) {
+		other.options.Bucket = config.Store{}
+	}
 	return &other
 }
 

@@ -17,7 +17,13 @@ type KeySources struct {
 }
 
 // UnlockKeys are the keys that a manifest chooses from.
-type UnlockKeys []unlock.Key
+type UnlockKeys struct {
+	given []unlock.Key
+	kit   *Kit
+}
+
+// IsEmpty reports whether there is neither a key nor a kit.
+func (k UnlockKeys) IsEmpty() bool { return len(k.given) == 0 && k.kit == nil }
 
 // UnlockKeys reads the keys. It returns none if no source is named.
 func (h *Host) UnlockKeys(ctx context.Context, from KeySources) (UnlockKeys, error) {
@@ -25,16 +31,16 @@ func (h *Host) UnlockKeys(ctx context.Context, from KeySources) (UnlockKeys, err
 	if len(files) == 0 {
 		files = []string{""}
 	}
-	var keys UnlockKeys
+	keys := UnlockKeys{kit: h.kit}
 	for _, file := range files {
 		source := *h
 		source.options.KeyFile, source.options.KeyCommand = file, from.Command
 		key, err := source.UnlockKey(ctx)
 		if err != nil {
-			return nil, err
+			return keys, err
 		}
 		if !key.IsZero() {
-			keys = append(keys, key)
+			keys.given = append(keys.given, key)
 		}
 	}
 	return keys, nil
@@ -48,11 +54,20 @@ func (k UnlockKeys) ForManifest(m *snapshot.Manifest) (unlock.Key, error) {
 		return unlock.Key{}, nil
 	}
 	var have []string
-	for _, key := range k {
+	for _, key := range k.given {
 		if key.Fingerprint() == want {
 			return key, nil
 		}
 		have = append(have, key.Fingerprint())
+	}
+	if k.kit != nil {
+		key, err := k.kit.UnlockKey(want)
+		if err == nil {
+			return key, nil
+		}
+		if len(have) == 0 && !k.kit.keysOnly {
+			return key, fmt.Errorf("%s needs the %w", m.Name, err)
+		}
 	}
 	switch len(have) {
 	case 0:

@@ -80,6 +80,9 @@ func Keys(c *config.Config, wrong func(field, text string)) {
 			wrong(fmt.Sprintf("recipients[%d]", i), err.Error())
 		}
 	}
+	if err := snapshot.CheckVerifiers([]string{c.Kit.Anchor}); err != nil && c.Kit.Anchor != "" {
+		wrong("kit.anchor", err.Error())
+	}
 	for i, name := range c.TrustedSigners {
 		if err := snapshot.CheckVerifiers([]string{name}); err != nil {
 			wrong(fmt.Sprintf("trusted_signers[%d]", i), err.Error())

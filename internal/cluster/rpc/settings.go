@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/swarmdr/swarmdr/internal/config/document"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -17,14 +18,8 @@ type Sharer interface {
 	ExchangeSigners(caller, signer string) (string, error)
 }
 
-// Settings are the part of a configuration that holds for every manager. They contain
-// secrets, such as the credentials of a bucket.
-type Settings struct {
-	Config []byte            `json:"config"` // YAML
-	Files  map[string][]byte `json:"files"`  // by their paths in Config
-	// KeyProtected is true if that manager does not keep the unlock key in a plain file.
-	KeyProtected bool `json:"key_protected,omitempty"`
-}
+// Settings are what Sharer.Settings returns.
+type Settings = document.Shared
 
 // ErrNotShared is returned by Client.Settings.
 var ErrNotShared = errors.New("it does not share its settings")

@@ -18,6 +18,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 // Options define a backup. Only Mode is required.
@@ -91,7 +92,12 @@ func Run(ctx context.Context, h *host.Host, o Options) (*Result, error) {
 	if !o.NoWriteBarrier {
 		r.Mark = writeBarrier(h, r.outage.Client, st.NodeID)
 	}
-	return r.makeSnapshot(ctx)
+	updateKit(ctx, h) // first, so that no snapshot is stored without its unlock key
+	result, err := r.makeSnapshot(ctx)
+	if result != nil && result.Contents.Autolock && result.Contents.KeyFingerprint != r.Key.Fingerprint() {
+		updateKit(ctx, h)
+	}
+	return result, err
 }
 
 // run is one backup of this manager.
@@ -135,11 +141,15 @@ func newRun(ctx context.Context, h *host.Host, o Options) (*run, error) {
 }
 
 func snapshotOptions(ctx context.Context, h *host.Host, o Options) (b snapshot.BackupOptions, err error) {
-	b = snapshot.BackupOptions{Mode: o.Mode, Tool: "swarmdr " + h.Options().Version, ReadKey: h.UnlockKey, Progress: o.Progress}
+	b = snapshot.BackupOptions{Mode: o.Mode, Tool: "swarmdr " + h.Options().Version, Progress: o.Progress}
 	if b.Recipients, err = o.Recipients.Parse(h.Config, o.PassphraseFile); err != nil {
 		return b, err
 	}
-	if b.Key, err = h.UnlockKey(ctx); err != nil {
+	b.ReadKey = func(ctx context.Context) (unlock.Key, error) {
+		followKey(ctx, h)
+		return h.UnlockKey(ctx)
+	}
+	if b.Key, err = b.ReadKey(ctx); err != nil {
 		return b, err
 	}
 	if b.Signer, err = h.Signer(); err != nil {

@@ -36,7 +36,7 @@ type Fetched struct {
 // Fetch writes the swarm directory in a snapshot to o.Dir. For snapshot.Latest it includes
 // the shipped log, from the store that reaches furthest.
 func (c *Catalog) Fetch(ctx context.Context, ref string, of host.Latest, o FetchOptions) (*Fetched, error) {
-	ids, err := requireIdentities(o.Identities)
+	ids, err := c.requireIdentities(o.Identities)
 	if err != nil {
 		return nil, err
 	}
@@ -45,8 +45,8 @@ func (c *Catalog) Fetch(ctx context.Context, ref string, of host.Latest, o Fetch
 		return nil, err
 	}
 	r := pitr.Reader{Identities: ids, Key: keys.ForManifest, Trusted: c.trusted, ScratchDir: filepath.Dir(o.Dir)}
-	if len(keys) == 0 {
-		r.Key = host.OneKey(unlock.Key{})
+	if keys.IsEmpty() {
+		r.Key = c.host.KeyChooser(unlock.Key{})
 	}
 	opened, err := c.host.OpenFurthest(ctx, r, host.SnapshotRef{Name: ref, Latest: of, At: o.At, Shipped: true, Directory: true})
 	if err != nil {
@@ -71,8 +71,8 @@ func (c *Catalog) Fetch(ctx context.Context, ref string, of host.Latest, o Fetch
 	return &Fetched{opened.Manifest.Name, o.Dir, readable, opened.Replayed}, nil
 }
 
-func requireIdentities(from host.Identities) (*snapshot.Identities, error) {
-	ids, err := from.Read()
+func (c *Catalog) requireIdentities(from host.Identities) (*snapshot.Identities, error) {
+	ids, err := c.host.Identities(from)
 	if ids == nil && err == nil {
 		return nil, host.KeyError{Err: host.ErrNoIdentity}
 	}

@@ -68,7 +68,7 @@ type resealer struct {
 
 func (c *Catalog) newResealer(o ResealOptions) (_ *resealer, err error) {
 	r := snapshot.ResealOptions{From: c.store, Tool: "swarmdr " + c.host.Options().Version, Progress: o.Progress}
-	if r.With, err = requireIdentities(o.Identities); err != nil {
+	if r.With, err = c.requireIdentities(o.Identities); err != nil {
 		return nil, err
 	}
 	if r.Recipients, err = o.Recipients.Parse(c.host.Config, o.PassphraseFile); err != nil {

@@ -78,7 +78,7 @@ func prepare(ctx context.Context, h *host.Host, req Request) (Options, error) {
 	if r.Trusted, err = h.TrustedSigners(); err != nil {
 		return o, err
 	}
-	o.Store, ref.Key, r.Key = r.Store.URL(), o.Key, host.OneKey(o.Key)
+	o.Store, ref.Key, r.Key = r.Store.URL(), o.Key, h.KeyChooser(o.Key)
 	o.Find = func(ctx context.Context) (*snapshot.Manifest, string, error) { return findSnapshot(ctx, h, r, ref) }
 	o.Fetch = func(ctx context.Context, m *snapshot.Manifest) (*pitr.Opened, error) {
 		scratch, err := Memory()
@@ -121,7 +121,8 @@ func findSnapshot(ctx context.Context, h *host.Host, r pitr.Reader, ref host.Sna
 	if m.Contents.Autolock && ref.Key.IsZero() {
 		return nil, "", host.KeyError{Err: fmt.Errorf("%s: %w", found.Name, unlock.ErrLocked)}
 	}
-	return m, signedBy, host.CheckKey(m, ref.Key)
+	_, err = r.Key(m)
+	return m, signedBy, err
 }
 
 // Sandboxed reports whether this process is root but may not make namespaces, as in the

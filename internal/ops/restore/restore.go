@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -82,9 +83,12 @@ func (t *Target) Close() {
 	}
 }
 
-// configure sends no request and reads no snapshot or survivor: a resumed recovery may no
+// configure reads no snapshot or survivor for the recovery with that token: a resumed one may no
 // longer need them, and they may be gone.
-func (t *Target) configure(o Options) (err error) {
+func (t *Target) configure(ctx context.Context, o Options, token string) (err error) {
+	if err := t.useStoredKey(ctx, o.Snapshot, token); err != nil {
+		return err
+	}
 	g := &t.gather
 	g.Advertise = o.Plan.Advertise
 	// Only a snapshot needs the addresses. They are unknown where a unit allows no netlink.
@@ -127,7 +131,7 @@ func classifyRefusal(e *recovery.Evidence, err error) error {
 
 // Plan gathers the evidence and returns what Run would do. It changes nothing.
 func (t *Target) Plan(ctx context.Context, o Options) (*recovery.Plan, error) {
-	if err := t.configure(o); err != nil {
+	if err := t.configure(ctx, o, ""); err != nil {
 		return nil, err
 	}
 	e, err := recovery.Gather(ctx, t.gather)
@@ -154,6 +158,12 @@ func (t *Target) Source() host.Candidate {
 	return t.snapshot.Candidate
 }
 
+// Kit returns the recovery kit that the snapshot is read with, or nil.
+func (t *Target) Kit() *host.Kit { return t.host.Kit() }
+
+// Config returns the configuration of this host.
+func (t *Target) Config() config.Config { return t.host.Config }
+
 // RunOptions are what Run needs besides the options of the plan.
 type RunOptions struct {
 	// Token confirms the plan.
@@ -168,7 +178,7 @@ type RunOptions struct {
 // even with an error. Run returns recovery.ErrHeld if this manager is kept stopped for the
 // recovery of another one.
 func (t *Target) Run(ctx context.Context, o Options, run RunOptions) (*recovery.Journal, error) {
-	if err := t.configure(o); err != nil {
+	if err := t.configure(ctx, o, run.Token); err != nil {
 		return nil, err
 	}
 	stateDir := t.host.Config.StateDir

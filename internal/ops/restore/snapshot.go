@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
@@ -24,8 +25,9 @@ func (t *Target) snapshotSource(ref host.SnapshotRef) *recovery.SnapshotSource {
 			if err != nil {
 				return nil, nil, err
 			}
-			t.snapshot, source.Notes, source.Replayed = opened, append(opened.Choice, opened.Warnings()...), opened.Replayed
+			t.snapshot = opened
 		}
+		source.Notes, source.Replayed = slices.Concat(t.snapshot.Choice, t.snapshot.Warnings()), t.snapshot.Replayed
 		return t.snapshot.Manifest, t.snapshot, nil
 	}
 	return source
@@ -50,7 +52,7 @@ func (t *Target) fetch(ctx context.Context, ref host.SnapshotRef) (*host.OpenedS
 		return nil, err
 	}
 	if !ref.AnySigner {
-		err = t.host.CheckOrigin(ctx, opened, ref.Key)
+		err = t.host.CheckOrigin(ctx, opened, opened.Key)
 	}
 	if err == nil {
 		err = opened.Apply()

@@ -23,17 +23,21 @@ import (
 // has accepted.
 const AgentConfigCopy = "agent.yaml"
 
-// claimFirst drops the new identity if another manager was faster, and takes that one's
-// settings.
+// claimFirst drops the new kit if another manager was faster. Unless a recipient was given, it takes
+// that manager's settings.
 func (r *run) claimFirst(ctx context.Context) error {
 	if !r.isFirst() {
 		return nil
 	}
 	first, err := writeClaim(ctx, r.engine, claim{NodeID: r.node.NodeID, Hostname: r.node.Hostname})
-	if err != nil || first.NodeID == r.node.NodeID || r.identity == nil {
+	if err != nil || first.NodeID == r.node.NodeID || r.recovered() {
 		return err
 	}
-	r.identity, r.Answers.Recipients = nil, nil
+	hadIdentity := r.kit.hasIdentity
+	if r.kit, r.Answers.Kit = nil, (config.Kit{}); !hadIdentity {
+		return nil
+	}
+	r.Answers.Recipients = nil
 	return r.awaitSettings(ctx, first)
 }
 
@@ -153,7 +157,7 @@ func (r *run) backUpByAgent(ctx context.Context) error {
 func purposeOf(kind Kind) string {
 	switch kind {
 	case Identity:
-		return ": only this opens the backups"
+		return ": the recovery kit"
 	case UnlockKey:
 		return ": whoever has this disk has the key"
 	}
@@ -163,15 +167,20 @@ func purposeOf(kind Kind) string {
 // finish completes the result, and warns of what the setup does not protect against.
 func (r *run) finish(context.Context) error {
 	cfg := r.plan.Config
-	if !slices.ContainsFunc(cfg.Stores, func(s config.Store) bool { return IsBucket(s.URL) }) {
+	if !slices.ContainsFunc(cfg.Stores, config.Store.IsBucket) {
 		r.warnf("unless the store is mounted from elsewhere, the backups are lost with this host")
 	}
 	if !r.manager.UnlockKey.IsZero() && !cfg.UnlockAtStart {
 		r.warnf("after a reboot this manager waits for `swarmdr key unlock`; --unlock-at-start changes that")
 	}
 	r.result.Recipients, r.result.ConfigPath = cfg.Recipients, r.manager.ConfigPath
-	if r.identity != nil {
-		r.result.Identity = r.identity.Path
+	if r.result.HasKit = cfg.Kit.Anchor != ""; r.kit != nil {
+		if r.result.Kit = r.kit.path; r.kit.hasIdentity {
+			r.result.Identity = r.kit.path
+		}
+	}
+	if r.Kit != nil && !cfg.TrustManagers {
+		r.warnf("trust_managers is not set, so each other manager needs `swarmdr setup --kit FILE`")
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"github.com/swarmdr/swarmdr/internal/config/document"
 	"io"
 	"os"
 	"path/filepath"
@@ -13,11 +14,13 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/kitsync"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/store/kit"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -93,7 +96,7 @@ func (m *fakeManager) withStore() Options {
 
 func (m *fakeManager) setUp(o Options) (*Result, error) {
 	m.calls, m.steps = nil, nil
-	o.IdentityPath = m.path(identityFile)
+	o.NewKit.Path = m.path(identityFile)
 	o.Progress = func(label, text string) { m.steps = append(m.steps, label+": "+text) }
 	o.Warn = func(text string) { o.Progress("Note", text) }
 	r, err := newRun(host.Options{ConfigFile: m.path(configFile)}, o)
@@ -102,6 +105,7 @@ func (m *fakeManager) setUp(o Options) (*Result, error) {
 	}
 	r.system = system{
 		engine: m, systemd: systemd{root: m.root, systemctl: m.systemctl}, findAgents: m.findAgents,
+		syncKit:        m.syncKit,
 		openSocket:     func(string) localAgent { return m },
 		backUpDirectly: func(ctx context.Context) error { return m.putSnapshot(ctx, "backup directly") },
 	}
@@ -179,16 +183,19 @@ func (m *fakeManager) Settings(_ context.Context, p rpc.Peer) (*rpc.Settings, er
 	if err != nil {
 		return nil, err
 	}
-	settings, err := Share([]byte(other.read(configFile)), other.learned)
+	settings, err := document.Share([]byte(other.read(configFile)), other.learned)
 	return &settings, err
 }
 
-func (m *fakeManager) ExchangeSigners(_ context.Context, p rpc.Peer, own string) (string, error) {
+func (m *fakeManager) ExchangeSigners(ctx context.Context, p rpc.Peer, own string) (string, error) {
 	other, err := m.agentOf(p, "signers")
 	if err != nil {
 		return "", err
 	}
 	other.learned = append(other.learned, own)
+	if _, err := other.syncKit(ctx, other.host(), kitsync.Options{Cluster: "c", Signers: []string{own}}); err != nil {
+		return "", err
+	}
 	return other.host().OwnSigner()
 }
 
@@ -250,4 +257,9 @@ func wantError(t *testing.T, got, want error) {
 	if !errors.Is(got, want) {
 		t.Errorf("error %v, want %v", got, want)
 	}
+}
+
+func (m *fakeManager) syncKit(ctx context.Context, h *host.Host, o kitsync.Options) (*kitsync.State, error) {
+	o.Dir, o.Managers = m.path("swarm"), []kit.Manager{{NodeID: m.name, Hostname: m.name}}
+	return kitsync.Sync(ctx, h, o)
 }

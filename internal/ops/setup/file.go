@@ -3,19 +3,15 @@ package setup
 import (
 	"bytes"
 	"errors"
-	"fmt"
+	"github.com/swarmdr/swarmdr/internal/config/document"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 
-	"filippo.io/age"
-
 	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
-	"github.com/swarmdr/swarmdr/internal/sys/agekey"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
-	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -26,7 +22,7 @@ type Kind string
 const (
 	Configuration Kind = "configuration"
 	Unit          Kind = "unit"
-	Identity      Kind = "identity"
+	Identity      Kind = "identity" // the recovery kit
 	UnlockKey     Kind = "unlock key"
 	Secret        Kind = "credentials"
 )
@@ -37,6 +33,8 @@ type File struct {
 	Kind Kind
 	data []byte
 	key  unlock.Key
+	// replaces lets a kit replace one with the same identity and anchor.
+	replaces bool
 }
 
 // Mode returns the permissions of such a file.
@@ -56,17 +54,17 @@ func (f File) Preview() (string, error) {
 	if f.Kind != Configuration {
 		return "", nil
 	}
-	doc, err := parseDocument(f.data)
+	doc, err := document.Parse(f.data)
 	if err != nil {
 		return "", err
 	}
-	for _, url := range get(doc.root(), "notify.urls").Content {
+	for _, url := range document.Get(doc.Root(), "notify.urls").Content {
 		url.Value = "(redacted)"
 	}
-	for _, store := range get(doc.root(), "stores").Content {
-		get(store, "proxy").Value = "(redacted)"
+	for _, store := range document.Get(doc.Root(), "stores").Content {
+		document.Get(store, "proxy").Value = "(redacted)"
 	}
-	text, err := doc.text()
+	text, err := doc.Text()
 	return string(text), err
 }
 
@@ -96,13 +94,13 @@ func (f File) Write() (kept string, err error) {
 	}
 	old, err := textfile.Read(f.Path)
 	switch {
-	case errors.Is(err, fs.ErrNotExist), f.Kind == Identity:
+	case errors.Is(err, fs.ErrNotExist), f.Kind == Identity && !f.replaces:
 		return "", f.create()
 	case err != nil:
 		return "", err
 	case f.Kind == UnlockKey:
 		return keyring.Replace(f.Path, f.key)
-	case f.Kind != Unit:
+	case f.Kind != Unit && f.Kind != Identity:
 		kept = f.Path + ".old"
 		if err := durable.WriteFile(kept, old, f.Kind.Mode()); err != nil {
 			return "", err
@@ -129,22 +127,3 @@ func (f File) create() error {
 }
 
 func makePublicDir(dir string) error { return os.MkdirAll(dir, 0o755) }
-
-// IdentityFile returns a new identity for path, and its recipient. If path holds one
-// already, as after an interrupted run, it returns that.
-func IdentityFile(path string) (f File, recipient string, err error) {
-	data, err := textfile.Read(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		identity, recipient, err := snapshot.GenerateIdentity()
-		return File{Path: path, Kind: Identity, data: fmt.Appendf(nil, "# recipient: %s\n%s\n", recipient, identity)}, recipient, err
-	}
-	if err != nil {
-		return f, "", fmt.Errorf("read identity: %w", err)
-	}
-	if ids, err := agekey.ParseIdentities(data, nil); err == nil {
-		if id, ok := ids[0].(*age.X25519Identity); ok {
-			return File{Path: path, Kind: Identity, data: data}, id.Recipient().String(), nil
-		}
-	}
-	return f, "", fmt.Errorf("%s exists and is not overwritten: name another file, or give a --recipient", path)
-}

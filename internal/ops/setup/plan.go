@@ -4,10 +4,9 @@ import (
 	"cmp"
 	_ "embed"
 	"fmt"
+	"github.com/swarmdr/swarmdr/internal/config/document"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 
 	"go.yaml.in/yaml/v3"
 
@@ -24,15 +23,18 @@ var defaults []byte
 type Answers struct {
 	Host   string
 	Stores []string // URLs
-	// Endpoint, Region and Credentials, the content of such a file, are for every bucket.
-	Endpoint, Region string
-	Credentials      []byte
-	Recipients       []string
-	UnlockKeyFile    string
-	UnlockKeyCommand string // for sh -c
-	UnlockAtStart    *bool
-	Textfile         string
-	Schedules        []string // of schedules.Names
+	// Endpoint, Region, Profile and Credentials, the content of such a file, are for every bucket.
+	Endpoint, Region, Profile string
+	Credentials               []byte
+	Recipients                []string
+	UnlockKeyFile             string
+	UnlockKeyCommand          string // for sh -c
+	UnlockAtStart             *bool
+	Textfile                  string
+	Schedules                 []string // of schedules.Names
+	// Kit replaces the configured one if it has an anchor. SeparateUnlockKey overrides its StoreUnlockKey.
+	Kit               config.Kit
+	SeparateUnlockKey *bool
 }
 
 // Manager is what is known of the manager to set up.
@@ -46,8 +48,8 @@ type Manager struct {
 
 // Has reports whether the configuration sets a field already.
 func (m Manager) Has(field string) bool {
-	doc, err := parseDocument(m.Config)
-	return err == nil && (get(doc.root(), field).Value != "" || len(get(doc.root(), field).Content) > 0)
+	doc, err := document.Parse(m.Config)
+	return err == nil && (document.Get(doc.Root(), field).Value != "" || len(document.Get(doc.Root(), field).Content) > 0)
 }
 
 // IsNew reports whether the manager was never set up, by hand or by this package.
@@ -63,22 +65,22 @@ type Plan struct {
 // from the first of these that has it: the answers, the existing file, the settings of another
 // manager, the defaults. NewPlan returns an error if the configuration would be invalid.
 func NewPlan(m Manager, a Answers, checks ...config.Check) (*Plan, error) {
-	doc, err := parseDocument(m.Config)
+	doc, err := document.Parse(m.Config)
 	if err != nil {
 		return nil, err
 	}
-	e := &editor{Manager: m, Answers: a, root: doc.root(), secrets: map[string][]byte{}}
-	for _, edit := range []func() error{e.addShared, e.setAnswers, e.setBuckets, e.setKeySource, e.addDefaults, e.setSchedules} {
+	e := &editor{Manager: m, Answers: a, root: doc.Root(), secrets: map[string][]byte{}}
+	for _, edit := range []func() error{e.addShared, e.setAnswers, e.setBuckets, e.setKeySource, e.followKey, e.setKit, e.addDefaults, e.setSchedules} {
 		if err := edit(); err != nil {
 			return nil, err
 		}
 	}
 	if len(m.Config) == 0 {
-		doc.file.HeadComment = "Written by `swarmdr setup`. `swarmdr config reference` explains each field.\nAfter a change, run `swarmdr setup` again: it keeps what you wrote."
+		doc.SetComment("Written by `swarmdr setup`. `swarmdr config reference` explains each field.\nAfter a change, run `swarmdr setup` again: it keeps what you wrote.")
 	}
 	text := m.Config
-	if !doc.hasValuesOf(text) {
-		if text, err = doc.text(); err != nil {
+	if !doc.HasValuesOf(text) {
+		if text, err = doc.Text(); err != nil {
 			return nil, err
 		}
 	}
@@ -107,43 +109,43 @@ func (e *editor) addShared() error {
 	if e.Shared == nil {
 		return nil
 	}
-	doc, err := parseDocument(e.Shared.Config)
+	doc, err := document.Parse(e.Shared.Config)
 	if err != nil {
 		return err
 	}
-	theirs := fileFields(doc.root())
-	addMissing(e.root, doc.root())
-	for _, f := range fileFields(e.root) {
+	theirs := document.FileFields(doc.Root())
+	document.AddMissing(e.root, doc.Root())
+	for _, f := range document.FileFields(e.root) {
 		if slices.Contains(theirs, f) {
-			path := e.besideConfig(f.name)
-			e.secrets[path], f.path.Value = e.Shared.Files[f.path.Value], path
+			path := e.besideConfig(f.Name)
+			e.secrets[path], f.Path.Value = e.Shared.Files[f.Path.Value], path
 		}
 	}
-	if e.IsNew() && len(get(e.root, "recipients").Content) == 0 {
-		set(e.root, "recipients", sequence(values(get(doc.root(), "recipients"))))
+	if e.IsNew() && len(document.Get(e.root, "recipients").Content) == 0 {
+		document.Set(e.root, "recipients", document.Sequence(document.Values(document.Get(doc.Root(), "recipients"))))
 	}
 	return nil
 }
 
 func (e *editor) setAnswers() error {
-	setIfGiven(e.root, "host", e.Host)
+	document.SetIfGiven(e.root, "host", e.Host)
 	if len(e.Recipients) > 0 {
-		set(e.root, "recipients", sequence(e.Recipients))
+		document.Set(e.root, "recipients", document.Sequence(e.Recipients))
 	}
 	if len(e.Stores) > 0 {
-		set(e.root, "stores", e.namedStores())
+		document.Set(e.root, "stores", e.namedStores())
 	}
-	setIfGiven(e.root, "metrics.textfile", e.Textfile)
+	document.SetIfGiven(e.root, "metrics.textfile", e.Textfile)
 	if e.UnlockAtStart != nil {
-		set(e.root, "unlock_at_start", &yaml.Node{Kind: yaml.ScalarNode, Value: strconv.FormatBool(*e.UnlockAtStart)})
+		document.Set(e.root, "unlock_at_start", document.Bool(*e.UnlockAtStart))
 	}
 	return nil
 }
 
 // namedStores keeps the settings of stores that are configured already.
 func (e *editor) namedStores() *yaml.Node {
-	named := sequence(e.Stores)
-	for _, old := range get(e.root, "stores").Content {
+	named := document.Sequence(e.Stores)
+	for _, old := range document.Get(e.root, "stores").Content {
 		if i := slices.Index(e.Stores, storeURL(old)); i >= 0 {
 			named.Content[i] = old
 		}
@@ -151,30 +153,31 @@ func (e *editor) namedStores() *yaml.Node {
 	return named
 }
 
-func storeURL(store *yaml.Node) string { return cmp.Or(get(store, "url").Value, store.Value) }
+func storeURL(store *yaml.Node) string { return cmp.Or(document.Get(store, "url").Value, store.Value) }
 
 // IsBucket reports whether the URL of a store is not that of a directory.
-func IsBucket(url string) bool { return !strings.HasPrefix(url, "file:") }
+func IsBucket(url string) bool { return config.Store{URL: url}.IsBucket() }
 
 func (e *editor) buckets() []*yaml.Node {
-	return slices.DeleteFunc(slices.Clone(get(e.root, "stores").Content), func(s *yaml.Node) bool { return !IsBucket(storeURL(s)) })
+	return slices.DeleteFunc(slices.Clone(document.Get(e.root, "stores").Content), func(s *yaml.Node) bool { return !IsBucket(storeURL(s)) })
 }
 
 func (e *editor) setBuckets() error {
-	if e.Endpoint == "" && e.Region == "" && e.Credentials == nil {
+	if e.Endpoint == "" && e.Region == "" && e.Profile == "" && e.Credentials == nil {
 		return nil
 	}
 	if len(e.buckets()) == 0 {
 		return fmt.Errorf("endpoint, region and credentials are for a bucket, and no store is one")
 	}
 	for _, bucket := range e.buckets() {
-		set(bucket, "url", scalar(storeURL(bucket)))
-		setIfGiven(bucket, "endpoint", e.Endpoint)
-		setIfGiven(bucket, "region", e.Region)
+		document.Set(bucket, "url", document.Scalar(storeURL(bucket)))
+		document.SetIfGiven(bucket, "endpoint", e.Endpoint)
+		document.SetIfGiven(bucket, "region", e.Region)
+		document.SetIfGiven(bucket, "profile", e.Profile)
 		if e.Credentials != nil {
-			path := e.besideConfig(credentialsName)
+			path := e.besideConfig(document.CredentialsName)
 			e.secrets[path] = e.Credentials
-			set(bucket, "credentials_file", scalar(path))
+			document.Set(bucket, "credentials_file", document.Scalar(path))
 		}
 	}
 	return nil
@@ -183,16 +186,38 @@ func (e *editor) setBuckets() error {
 func (e *editor) setKeySource() error {
 	switch {
 	case e.UnlockKeyCommand != "":
-		remove(e.root, "unlock_key_file")
-		set(e.root, "unlock_key_command", sequence([]string{"sh", "-c", e.UnlockKeyCommand}))
+		document.Remove(e.root, "unlock_key_file")
+		document.Set(e.root, "unlock_key_command", document.Sequence([]string{"sh", "-c", e.UnlockKeyCommand}))
 	case e.UnlockKeyFile != "":
-		remove(e.root, "unlock_key_command")
-		set(e.root, "unlock_key_file", scalar(e.UnlockKeyFile))
+		document.Remove(e.root, "unlock_key_command")
+		document.Set(e.root, "unlock_key_file", document.Scalar(e.UnlockKeyFile))
 	case e.UnlockKey.IsZero(), e.Has("unlock_key_file"), e.Has("unlock_key_command"):
 	case e.Shared != nil && e.Shared.KeyProtected:
 		return fmt.Errorf("the other manager keeps the unlock key out of plain files: say where this one gets it, with --unlock-key-file or --unlock-key-command")
 	default:
-		set(e.root, "unlock_key_file", scalar(e.besideConfig("unlock-key")))
+		document.Set(e.root, "unlock_key_file", document.Scalar(e.besideConfig(keyFileName)))
+	}
+	return nil
+}
+
+const keyFileName = "unlock-key"
+
+// followKey lets the agent update the key file that setup has chosen, and no other.
+func (e *editor) followKey() error {
+	if document.Get(e.root, "unlock_key_file").Value == e.besideConfig(keyFileName) && !e.Has("follow_unlock_key") {
+		document.Set(e.root, "follow_unlock_key", document.Bool(true))
+	}
+	return nil
+}
+
+func (e *editor) setKit() error {
+	if e.Kit.Anchor != "" {
+		document.Set(e.root, "kit.anchor", document.Scalar(e.Kit.Anchor))
+		document.Set(e.root, "kit.store_unlock_key", document.Bool(e.Kit.StoreUnlockKey))
+		document.Set(e.root, "kit.stores", document.Sequence(e.Kit.Stores))
+	}
+	if e.SeparateUnlockKey != nil && document.Get(e.root, "kit.anchor").Value != "" {
+		document.Set(e.root, "kit.store_unlock_key", document.Bool(!*e.SeparateUnlockKey))
 	}
 	return nil
 }
@@ -201,14 +226,14 @@ func (e *editor) setKeySource() error {
 // nobody asked for would remove or refuse snapshots.
 func (e *editor) addDefaults() error {
 	if e.IsNew() && e.Shared == nil {
-		doc, err := parseDocument(defaults)
+		doc, err := document.Parse(defaults)
 		if err != nil {
 			return err
 		}
-		addMissing(e.root, doc.root())
+		document.AddMissing(e.root, doc.Root())
 	}
-	if trusts := false; get(e.root, "trust_managers").Decode(&trusts) == nil && trusts {
-		addSigners(e.root, e.Signers)
+	if trusts := false; document.Get(e.root, "trust_managers").Decode(&trusts) == nil && trusts {
+		document.AddSigners(e.root, e.Signers)
 	}
 	return nil
 }
@@ -217,35 +242,35 @@ func (e *editor) setSchedules() error {
 	names := e.Schedules
 	switch {
 	case len(names) > 0:
-	case get(e.root, "schedules").Kind == yaml.SequenceNode:
+	case document.Get(e.root, "schedules").Kind == yaml.SequenceNode:
 		return nil
 	case e.IsNew():
 		names = []string{"hot", "verify", "expire"}
 	default:
 		names = []string{"hot"}
 	}
-	doc, err := parseDocument([]byte(schedules.Of(names...)))
+	doc, err := document.Parse([]byte(schedules.Of(names...)))
 	if err != nil {
 		return err
 	}
-	list := get(doc.root(), "schedules")
-	onlyBuckets := len(e.buckets()) > 0 && len(e.buckets()) == len(get(e.root, "stores").Content)
+	list := document.Get(doc.Root(), "schedules")
+	onlyBuckets := len(e.buckets()) > 0 && len(e.buckets()) == len(document.Get(e.root, "stores").Content)
 	for i, s := range list.Content {
 		// A directory may be on this disk alone, and so is the identity of a drill.
 		if names[i] == "drill" || !onlyBuckets && names[i] != "cold" {
-			remove(s, "once")
+			document.Remove(s, "once")
 		}
 	}
-	set(e.root, "schedules", list)
+	document.Set(e.root, "schedules", list)
 	return nil
 }
 
 // secretFiles returns the files that the configuration names and this host lacks.
 func (e *editor) secretFiles(cfg config.Config) (files []File) {
-	for _, f := range fileFields(e.root) {
-		if data, ok := e.secrets[f.path.Value]; ok {
-			files = append(files, File{Path: f.path.Value, Kind: Secret, data: data})
-			delete(e.secrets, f.path.Value)
+	for _, f := range document.FileFields(e.root) {
+		if data, ok := e.secrets[f.Path.Value]; ok {
+			files = append(files, File{Path: f.Path.Value, Kind: Secret, data: data})
+			delete(e.secrets, f.Path.Value)
 		}
 	}
 	if path := cfg.UnlockKeyFile; path != "" && !config.IsCredential(path) && !e.UnlockKey.IsZero() {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/swarmdr/swarmdr/internal/config/document"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/textforms"
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
@@ -94,7 +95,7 @@ func TestShare(t *testing.T) {
 	first, answers := newManager(t, "state_dir: /first\ndrill: {identity_file: /first/identity}\n"), bucket()
 	answers.Schedules = []string{"hot", "drill"}
 	apply(t, first, answers)
-	shared, err := setup.Share(first.Config, []string{"learned"})
+	shared, err := document.Share(first.Config, []string{"learned"})
 	require.NoError(t, err)
 	if text := string(shared.Config); len(shared.Files) != 1 || strings.Contains(text, "/first") || strings.Contains(text, "unlock-key") {
 		t.Errorf("%d files, and\n%s", len(shared.Files), text)
@@ -112,7 +113,7 @@ func TestShare(t *testing.T) {
 
 func TestProtectedKeyIsNotWrittenInPlain(t *testing.T) {
 	for _, source := range []string{"unlock_key_file: credential:key", "unlock_key_command: [vault]"} {
-		shared, err := setup.Share([]byte("recipients: [age1a]\n"+source), nil)
+		shared, err := document.Share([]byte("recipients: [age1a]\n"+source), nil)
 		require.NoError(t, err)
 		m := newManager(t, "")
 		m.Shared = &shared
@@ -122,21 +123,5 @@ func TestProtectedKeyIsNotWrittenInPlain(t *testing.T) {
 		if _, written := apply(t, m, setup.Answers{UnlockKeyFile: "credential:key"}); written != "config.yaml" {
 			t.Errorf("%s: written: %s", source, written)
 		}
-	}
-}
-
-func TestIdentityIsNeverReplaced(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "identity")
-	first, recipient, err := setup.IdentityFile(path)
-	require.NoError(t, err)
-	rival, _, err := setup.IdentityFile(path)
-	require.NoError(t, err)
-	_, err = first.Write()
-	require.NoError(t, err)
-	if _, err := rival.Write(); err == nil {
-		t.Error("it was replaced")
-	}
-	if _, again, err := setup.IdentityFile(path); again != recipient {
-		t.Errorf("the next run has %s, want %s: %v", again, recipient, err)
 	}
 }

@@ -1,13 +1,11 @@
 package setup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -55,16 +54,31 @@ func (r *run) findEngine(ctx context.Context) error {
 func (r *run) findSettings(ctx context.Context) error {
 	if !r.manager.IsNew() {
 		r.progressf("Settings", "kept from %s", r.manager.ConfigPath)
+	}
+	switch {
+	case r.Kit != nil:
+		return r.useKit()
+	case !r.manager.IsNew():
+		if r.host.Config.Kit.Anchor == "" {
+			r.adoptKit(ctx)
+		}
 		return nil
 	}
 	failed := r.fetchSettings(ctx)
 	if r.manager.Shared != nil {
 		return nil
 	}
+	if r.findKit(ctx); r.Kit != nil {
+		return r.useKit()
+	}
 	first, err := readClaim(ctx, r.engine)
 	switch {
 	case err != nil:
 		return err
+	case r.recovered() && len(r.Answers.Stores) == 0 && !r.manager.Has("stores"):
+		return ErrRecovered
+	case r.recovered():
+		r.warnf("the signers of the lost managers are not known, so their snapshots are not trusted: add them to trusted_signers, or use --kit")
 	case len(r.Answers.Recipients) > 0:
 	case first.NodeID != "" && first.NodeID != r.node.NodeID:
 		return r.awaitSettings(ctx, first)
@@ -100,7 +114,7 @@ func (r *run) awaitSettings(ctx context.Context, first claim) error {
 		switch {
 		case r.manager.Shared != nil:
 			return true, nil
-		case len(failed) == 0:
+		case !slices.ContainsFunc(r.others, func(p rpc.Peer) bool { return p.NodeID == first.NodeID }):
 			return false, fmt.Errorf("%w: %s is no manager now", ErrNoSettings, first.Hostname)
 		case time.Now().After(deadline):
 			return false, fmt.Errorf("%w:\n%v", ErrNoSettings, errors.Join(failed...))
@@ -109,27 +123,23 @@ func (r *run) awaitSettings(ctx context.Context, first claim) error {
 	})
 }
 
-func (r *run) isFirst() bool { return r.manager.IsNew() && r.manager.Shared == nil }
-
-// makeIdentity creates an identity in memory if no recipient is set.
-func (r *run) makeIdentity(context.Context) error {
-	if !r.isFirst() || len(r.Answers.Recipients) > 0 {
-		return nil
-	}
-	path, err := filepath.Abs(cmp.Or(r.IdentityPath, filepath.Join(cmp.Or(os.Getenv("HOME"), "/root"), DefaultIdentityName)))
-	if err != nil {
-		return err
-	}
-	file, recipient, err := IdentityFile(path)
-	r.identity, r.Answers.Recipients = &file, []string{recipient}
-	return err
+// recovered reports whether the swarm was recovered on this host from a snapshot. The claim in it is
+// then that of a manager whose settings are lost.
+func (r *run) recovered() bool {
+	j, err := recovery.OpenJournal(r.host.Config.StateDir)
+	return err == nil && !j.Finished.IsZero() && j.Undo == nil && j.Plan.Evidence.Snapshot != nil && j.Plan.Evidence.Contents.ClusterID == r.node.ClusterID
 }
+
+func (r *run) isFirst() bool { return r.manager.IsNew() && r.manager.Shared == nil }
 
 func (r *run) makePlan(context.Context) (err error) {
 	if r.isFirst() && len(r.Answers.Stores) == 0 && !r.manager.Has("stores") {
 		return host.Usagef("this is the first manager: say where the backups go, with --store s3://BUCKET/PREFIX or --store file:///DIRECTORY")
 	}
 	r.plan, err = NewPlan(r.manager, r.Answers, r.Checks...)
+	if err == nil && r.kit != nil {
+		err = r.addKit()
+	}
 	if err == nil && !r.NoAgent {
 		err = errors.Join(r.systemd.addUnits(r.plan, r.manager.ConfigPath, r.node.DataRoot), checkShellVariables(r.plan.Config))
 	}
@@ -139,9 +149,6 @@ func (r *run) makePlan(context.Context) (err error) {
 	if slices.Contains(r.Answers.Schedules, "drill") && r.plan.Config.Drill.IdentityFile == "" {
 		return host.Usagef("the schedule drill needs an identity on this manager: set drill.identity_file in %s first", r.manager.ConfigPath)
 	}
-	if r.identity != nil {
-		r.plan.Files = slices.Insert(r.plan.Files, 0, *r.identity)
-	}
 	return nil
 }
 
@@ -149,7 +156,7 @@ func (r *run) makePlan(context.Context) (err error) {
 func checkShellVariables(cfg config.Config) error {
 	for _, s := range cfg.Stores {
 		switch {
-		case IsBucket(s.URL) && s.CredentialsFile == "" && os.Getenv("AWS_ACCESS_KEY_ID") != "":
+		case s.IsBucket() && s.CredentialsFile == "" && os.Getenv("AWS_ACCESS_KEY_ID") != "":
 			return errors.New("the agent will not see AWS_ACCESS_KEY_ID of this shell: give --credentials-file")
 		case strings.HasPrefix(s.URL, "s3:") && s.Endpoint == "" && os.Getenv("AWS_ENDPOINT_URL")+os.Getenv("AWS_ENDPOINT_URL_S3") != "":
 			return errors.New("the agent will not see AWS_ENDPOINT_URL of this shell: give --endpoint")
@@ -186,18 +193,20 @@ func (r *run) checkSystemd(context.Context) error {
 // run that changes no file.
 func (r *run) tryStores(ctx context.Context) error {
 	changes := slices.ContainsFunc(r.plan.Files, func(f File) bool { return !f.IsCurrent() })
-	return r.plan.withStores(func(stores []config.Store) error {
-		for _, c := range stores {
-			store, err := host.OpenStore(c)
-			if err == nil && changes && !r.DryRun {
-				err = r.tryStore(ctx, store)
-			}
-			if err != nil {
-				return err
-			}
+	stores, err := r.plan.stores()
+	if err != nil {
+		return err
+	}
+	for _, c := range stores {
+		store, err := host.OpenStore(c)
+		if err == nil && changes && !r.DryRun {
+			err = r.tryStore(ctx, store)
 		}
-		return nil
-	})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (r *run) tryStore(ctx context.Context, store snapshot.Store) error {
@@ -226,8 +235,11 @@ func (r *run) previewFiles(context.Context) error {
 		if err != nil {
 			return err
 		}
-		if r.identity != nil && !r.identity.IsCurrent() { // nobody must encrypt to a key that is thrown away
-			preview = strings.ReplaceAll(preview, r.Answers.Recipients[0], "(that of the new identity)")
+		if r.kit != nil && !r.kit.exists { // nobody must use a key that is thrown away
+			preview = strings.ReplaceAll(preview, r.kit.Verifier(), "(from the new kit)")
+			if r.kit.hasIdentity {
+				preview = strings.ReplaceAll(preview, r.Answers.Recipients[0], "(from the new kit)")
+			}
 		}
 		r.result.add(f, preview)
 	}

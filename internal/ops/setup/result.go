@@ -17,7 +17,12 @@ type Result struct {
 	Snapshot     snapshot.Name `json:"snapshot,omitempty"`
 	WithoutAgent []string      `json:"without_agent,omitempty"` // host names of managers
 	Warnings     []string      `json:"warnings,omitempty"`
-	ConfigPath   string        `json:"-"`
+	// Kit is the file of the recovery kit, if this run made one.
+	Kit string `json:"kit,omitempty"`
+	// NeedsUnlockKey says that a recovery needs a copy of the unlock key, which the stores lack.
+	NeedsUnlockKey bool   `json:"needs_unlock_key,omitempty"`
+	HasKit         bool   `json:"-"`
+	ConfigPath     string `json:"-"`
 }
 
 // FileResult is a file that the setup needs.
@@ -37,6 +42,9 @@ func (r *Result) add(f File, preview string) bool {
 
 // ErrNoSettings keeps a second manager from creating a second identity.
 var ErrNoSettings = errors.New("another manager is set up already, and its settings cannot be fetched")
+
+// ErrRecovered means that no manager has settings, because all were lost.
+var ErrRecovered = errors.New("the swarm was recovered on this host, and no manager has the settings any more")
 
 // StoreError is a check that a store failed. It wraps snapshot.ErrStore.
 type StoreError struct {

@@ -1,7 +1,7 @@
 // Package setup sets up a manager: it writes the configuration and the files that it names,
 // starts the agent, and makes the first backup.
 //
-// The first manager records a claim in the swarm, and only that manager creates an identity.
+// The first manager records a claim in the swarm, and only that manager creates a recovery kit.
 // The others fetch their settings from an agent that runs, so that all encrypt to the same
 // recipients. Every step can run twice, so an interrupted [Run] can be repeated.
 package setup
@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/kitsync"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
@@ -26,9 +27,6 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// DefaultIdentityName is the name of a new identity's file in the home directory.
-const DefaultIdentityName = "swarmdr-identity.txt"
-
 // Options define a setup. Progress and Warn are required.
 type Options struct {
 	Answers Answers
@@ -37,8 +35,10 @@ type Options struct {
 	Ask func(ctx context.Context, m Manager, localStore string, a *Answers) error
 	// Checks validate the new configuration.
 	Checks []config.Check
-	// IdentityPath is the file for the identity, if this run creates one.
-	IdentityPath string
+	// NewKit applies if this run creates a recovery kit.
+	NewKit NewKit
+	// Kit, if set, supplies the settings of a new manager, and makes its signer trusted.
+	Kit *host.Kit
 	// SettingsWait is how long to wait for the agent of the first manager.
 	SettingsWait time.Duration
 	// NoAgent leaves systemd alone. DryRun changes nothing, and lists the files.
@@ -78,20 +78,21 @@ type system struct {
 	findAgents     func(context.Context, unlock.Key) (remoteAgents, []rpc.Peer, error)
 	openSocket     func(path string) localAgent
 	backUpDirectly func(context.Context) error
+	syncKit        func(context.Context, *host.Host, kitsync.Options) (*kitsync.State, error)
 }
 
 // run is one setup. Its steps fill in the fields from top to bottom.
 type run struct {
 	Options
 	system
-	host     *host.Host // under the configuration from before the run
-	manager  Manager
-	node     engine.Status
-	agents   remoteAgents // nil if agents do not listen
-	others   []rpc.Peer
-	identity *File // nil unless this run creates one
-	plan     *Plan
-	result   Result
+	host    *host.Host // under the configuration from before the run
+	manager Manager
+	node    engine.Status
+	agents  remoteAgents // nil if agents do not listen
+	others  []rpc.Peer
+	kit     *newKit // nil unless this run creates one
+	plan    *Plan
+	result  Result
 }
 
 // Run sets up the manager that at names. It takes no Host, because the configuration file
@@ -122,10 +123,15 @@ func newRun(at host.Options, o Options) (r *run, err error) {
 	if err != nil {
 		return nil, host.UsageError{Err: err}
 	}
-	at.KeyFile, at.KeyCommand, at.Stores = "", "", nil
+	at.KeyFile, at.KeyCommand, at.Stores, at.Bucket = "", "", nil, config.Store{}
 	r.host = host.New(cfg, at)
 	if r.host.DockerHost() != cfg.Host {
 		r.Answers.Host = r.host.DockerHost()
+	}
+	if !o.DryRun {
+		if r.result.Changed, err = r.host.ReplaceRevokedSigner(); err != nil {
+			return nil, err
+		}
 	}
 	m.Signers, err = r.host.TrustedSigners()
 	return r, err
@@ -135,6 +141,7 @@ func systemOf(h *host.Host) (system, error) {
 	client, err := h.Engine()
 	return system{
 		engine:  client,
+		syncKit: kitsync.Sync,
 		systemd: systemd{root: "/", systemctl: systemctl},
 		findAgents: func(ctx context.Context, key unlock.Key) (remoteAgents, []rpc.Peer, error) {
 			a, err := backup.FindAgents(ctx, h, func() (unlock.Key, error) { return key, nil })
@@ -162,12 +169,12 @@ func (r *run) execute(ctx context.Context) (*Result, error) {
 			r.agents.Close()
 		}
 	}()
-	steps := []func(context.Context) error{r.findEngine, r.checkSystemd, r.findSettings, r.makeIdentity, r.makePlan, r.checkKeySource, r.tryStores}
+	steps := []func(context.Context) error{r.findEngine, r.checkSystemd, r.findSettings, r.makeKit, r.makePlan, r.checkKeySource, r.tryStores}
 	if r.DryRun {
 		steps = append(steps, r.previewFiles)
 	} else {
 		// The claim and the signers can change the plan.
-		steps = append(steps, r.claimFirst, r.exchangeSigners, r.makePlan, r.writeFiles, r.startAgent, r.backUp, r.finish)
+		steps = append(steps, r.claimFirst, r.exchangeSigners, r.makePlan, r.writeFiles, r.updateKit, r.startAgent, r.backUp, r.finish)
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {

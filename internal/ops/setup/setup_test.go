@@ -152,7 +152,7 @@ func TestNoSecondIdentity(t *testing.T) {
 			_, recipient, err := snapshot.GenerateIdentity()
 			require.NoError(t, err)
 			o.Answers.Recipients = []string{recipient}
-			if result := m.mustSetUp(o); !slices.Equal(result.Recipients, o.Answers.Recipients) || m.read(identityFile) != "" {
+			if result := m.mustSetUp(o); !slices.Equal(result.Recipients, o.Answers.Recipients) || strings.Contains(m.read(identityFile), "AGE-SECRET") {
 				t.Errorf("result %+v", result)
 			}
 		})

@@ -1,35 +1,28 @@
 package setup
 
 import (
-	"fmt"
+	"cmp"
 	"os"
 	"slices"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/host"
 )
 
-// withStores calls use with the stores of the plan before anything is written. Their
-// credentials are files in memory until use returns.
-func (p *Plan) withStores(use func([]config.Store) error) error {
+// stores returns the stores of the plan before anything is written. Their credentials are files in memory.
+func (p *Plan) stores() ([]config.Store, error) {
 	stores := slices.Clone(p.Config.Stores)
 	for _, f := range p.Files {
 		if f.Kind != Secret {
 			continue
 		}
-		fd, err := unix.MemfdCreate("credentials", unix.MFD_CLOEXEC)
+		path, err := host.MemoryFile(f.data)
 		if err != nil {
-			return fmt.Errorf("hold credentials in memory: %w", err)
+			return nil, err
 		}
-		memory := os.NewFile(uintptr(fd), fmt.Sprintf("/proc/self/fd/%d", fd))
-		defer memory.Close()
-		if _, err := memory.Write(f.data); err != nil {
-			return fmt.Errorf("hold credentials in memory: %w", err)
-		}
-		replacePath(stores, f.Path, memory.Name())
+		replacePath(stores, f.Path, cmp.Or(path, os.DevNull))
 	}
-	return use(stores)
+	return stores, nil
 }
 
 func replacePath(stores []config.Store, old, path string) {

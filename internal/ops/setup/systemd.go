@@ -40,6 +40,9 @@ type systemd struct {
 	systemctl func(ctx context.Context, args ...string) (output string, err error)
 }
 
+// CanRunAgent reports whether systemd could run the agent on this host.
+func CanRunAgent() bool { return systemd{root: "/"}.check() == nil }
+
 // check returns an error if systemd could not run the agent on this host.
 func (s systemd) check() error {
 	if !s.existsIn("system", "/run/systemd") {
@@ -98,6 +101,9 @@ func writableDirs(cfg config.Config) []string {
 		if u, err := url.Parse(s.URL); err == nil && u.Scheme == "file" {
 			dirs = append(dirs, u.Path)
 		}
+	}
+	if cfg.FollowUnlockKey && filepath.IsAbs(cfg.UnlockKeyFile) {
+		dirs = append(dirs, filepath.Dir(cfg.UnlockKeyFile))
 	}
 	if cfg.Metrics.Textfile != "" {
 		dirs = append(dirs, filepath.Dir(cfg.Metrics.Textfile))

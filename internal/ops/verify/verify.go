@@ -93,7 +93,7 @@ func newVerifier(ctx context.Context, h *host.Host, o Options) (v *verifier, err
 	if v.trusted, err = h.TrustedSigners(); err != nil {
 		return nil, err
 	}
-	if v.ids, err = o.Identities.Read(); err != nil {
+	if v.ids, err = h.Identities(o.Identities); err != nil {
 		return nil, err
 	}
 	v.keys, err = h.UnlockKeys(ctx, o.Keys)

@@ -144,3 +144,18 @@ func parseCSV(text string) profile {
 	}
 	return nil
 }
+
+// PermanentKeys returns the keys of a profile in a credentials file. It returns none if the file has
+// none, or they expire.
+func PermanentKeys(path, profile string) (accessKey, secretKey string) {
+	v, err := readKeys(path, cmp.Or(profile, os.Getenv("AWS_PROFILE"), "default"))
+	if err != nil || v.SessionToken != "" {
+		return "", ""
+	}
+	return v.AccessKeyID, v.SecretAccessKey
+}
+
+// CredentialsFile returns the content of a file with these keys in the profile default.
+func CredentialsFile(accessKey, secretKey string) []byte {
+	return fmt.Appendf(nil, "[default]\naws_access_key_id = \"%s\"\naws_secret_access_key = \"%s\"\n", accessKey, secretKey)
+}

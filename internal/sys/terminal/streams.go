@@ -93,3 +93,10 @@ func File(w io.Writer) *os.File {
 	f, _ := w.(*os.File)
 	return f
 }
+
+// AskSecret reads a line without showing it. Call it only if IsInteractive.
+func (s *Streams) AskSecret(prompt string) ([]byte, error) {
+	fmt.Fprintf(s.Err, "%s: ", prompt)
+	defer fmt.Fprintln(s.Err)
+	return term.ReadPassword(int(s.In.(*os.File).Fd()))
+}

@@ -59,3 +59,9 @@ func CheckSize(paths ...string) error {
 	}
 	return nil
 }
+
+// IsRegular reports whether path is a regular file, which can be read twice.
+func IsRegular(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular()
+}

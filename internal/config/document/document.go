@@ -1,10 +1,13 @@
-package setup
+// Package document edits a configuration file without losing its comments, and extracts the part
+// that managers share.
+package document
 
 import (
 	"bytes"
 	"fmt"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -12,24 +15,29 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
-// document is a configuration file that can be edited without losing its comments.
-// Fields are named by their paths: "agent.http".
-type document struct{ file *yaml.Node }
+// Document is a configuration file. Fields are named by their paths: "agent.http".
+type Document struct{ file *yaml.Node }
 
-func parseDocument(text []byte) (document, error) {
+// Parse reads a file. An empty one has no fields.
+func Parse(text []byte) (Document, error) {
 	file := &yaml.Node{}
 	if err := yaml.Unmarshal(textfile.Normalize(text), file); err != nil {
-		return document{}, fmt.Errorf("read configuration: %v", err)
+		return Document{}, fmt.Errorf("read configuration: %v", err)
 	}
 	if len(file.Content) == 0 || file.Content[0].Kind != yaml.MappingNode {
 		file = &yaml.Node{Kind: yaml.DocumentNode, Content: []*yaml.Node{{Kind: yaml.MappingNode}}}
 	}
-	return document{file}, nil
+	return Document{file}, nil
 }
 
-func (d document) root() *yaml.Node { return d.file.Content[0] }
+// SetComment sets the comment at the top of the file.
+func (d Document) SetComment(text string) { d.file.HeadComment = text }
 
-func (d document) text() ([]byte, error) {
+// Root returns the mapping at the top, which may be edited.
+func (d Document) Root() *yaml.Node { return d.file.Content[0] }
+
+// Text returns the file.
+func (d Document) Text() ([]byte, error) {
 	var b bytes.Buffer
 	enc := yaml.NewEncoder(&b)
 	enc.SetIndent(2)
@@ -40,8 +48,8 @@ func (d document) text() ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// hasValuesOf reports whether text differs in layout and comments at most.
-func (d document) hasValuesOf(text []byte) bool {
+// HasValuesOf reports whether text differs in layout and comments at most.
+func (d Document) HasValuesOf(text []byte) bool {
 	var ours, theirs any
 	return d.file.Decode(&ours) == nil && yaml.Unmarshal(textfile.Normalize(text), &theirs) == nil && reflect.DeepEqual(ours, theirs)
 }
@@ -56,8 +64,8 @@ func keyIndex(mapping *yaml.Node, key string) int {
 	return -1
 }
 
-// get returns the zero node for a field that is missing.
-func get(n *yaml.Node, path string) *yaml.Node {
+// Get returns the zero node for a field that is missing.
+func Get(n *yaml.Node, path string) *yaml.Node {
 	for key := range strings.SplitSeq(path, ".") {
 		i := keyIndex(n, key)
 		if i < 0 {
@@ -68,15 +76,16 @@ func get(n *yaml.Node, path string) *yaml.Node {
 	return n
 }
 
-func set(n *yaml.Node, path string, value *yaml.Node) {
+// Set sets a field, and adds the mappings that lead to it.
+func Set(n *yaml.Node, path string, value *yaml.Node) {
 	for key := range strings.SplitSeq(path, ".") {
 		if n.Kind != yaml.MappingNode {
 			*n = yaml.Node{Kind: yaml.MappingNode}
 		}
 		if keyIndex(n, key) < 0 {
-			n.Content = append(n.Content, scalar(key), &yaml.Node{})
+			n.Content = append(n.Content, Scalar(key), &yaml.Node{})
 		}
-		n = get(n, key)
+		n = Get(n, key)
 	}
 	if value.Kind == yaml.ScalarNode {
 		value.LineComment = n.LineComment
@@ -84,53 +93,59 @@ func set(n *yaml.Node, path string, value *yaml.Node) {
 	*n = *value
 }
 
-// setIfGiven sets a field unless the text is empty.
-func setIfGiven(n *yaml.Node, path, text string) {
+// SetIfGiven sets a field unless the text is empty.
+func SetIfGiven(n *yaml.Node, path, text string) {
 	if text != "" {
-		set(n, path, scalar(text))
+		Set(n, path, Scalar(text))
 	}
 }
 
-func remove(n *yaml.Node, path string) {
+// Remove removes a field if it exists.
+func Remove(n *yaml.Node, path string) {
 	if parent, rest, nested := strings.Cut(path, "."); nested {
-		remove(get(n, parent), rest)
+		Remove(Get(n, parent), rest)
 	} else if i := keyIndex(n, path); i >= 0 {
 		n.Content = slices.Delete(n.Content, i, i+2)
 	}
 }
 
-// addMissing copies the fields that a mapping lacks from another one.
-func addMissing(to, from *yaml.Node) {
+// AddMissing copies the fields that a mapping lacks from another one.
+func AddMissing(to, from *yaml.Node) {
 	if to.Kind != yaml.MappingNode || from.Kind != yaml.MappingNode {
 		return
 	}
 	for field := range slices.Chunk(from.Content, 2) {
 		key := field[0].Value
-		switch own := get(to, key); {
+		switch own := Get(to, key); {
 		case own.IsZero():
 			to.Content = append(to.Content, field...)
 		case own.Tag == "!!null":
 			*own = *field[1]
 		case key != "retention": // two policies do not mix
-			addMissing(own, field[1])
+			AddMissing(own, field[1])
 		}
 	}
 }
 
-func scalar(text string) *yaml.Node {
+// Scalar returns a string.
+func Scalar(text string) *yaml.Node {
 	return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text}
 }
 
-func sequence(texts []string) *yaml.Node {
+// Bool returns true or false.
+func Bool(b bool) *yaml.Node { return &yaml.Node{Kind: yaml.ScalarNode, Value: strconv.FormatBool(b)} }
+
+// Sequence returns a list of strings.
+func Sequence(texts []string) *yaml.Node {
 	n := &yaml.Node{Kind: yaml.SequenceNode}
 	for _, text := range texts {
-		n.Content = append(n.Content, scalar(text))
+		n.Content = append(n.Content, Scalar(text))
 	}
 	return n
 }
 
-// values returns the texts of a sequence.
-func values(n *yaml.Node) (texts []string) {
+// Values returns the texts of a sequence.
+func Values(n *yaml.Node) (texts []string) {
 	for _, item := range n.Content {
 		texts = append(texts, item.Value)
 	}

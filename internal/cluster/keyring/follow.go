@@ -1,0 +1,95 @@
+package keyring
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
+)
+
+// followTimeout limits the request for the key, which hangs without a leader.
+const followTimeout = 5 * time.Second
+
+// Current returns the host's unlock key if the node key in the swarm directory dir is locked with
+// it. Otherwise it returns the zero key.
+func Current(ctx context.Context, h *host.Host, dir string) unlock.Key {
+	file, info, err := swarmdir.ReadNodeKey(os.DirFS(dir))
+	if err != nil || !info.Locked {
+		return unlock.Key{}
+	}
+	if key, err := h.UnlockKey(ctx); err == nil && opens(file, key) {
+		return key
+	}
+	return unlock.Key{}
+}
+
+func opens(nodeKey []byte, key unlock.Key) bool {
+	_, err := unlock.OpenNodeKey(nodeKey, key)
+	return err == nil
+}
+
+// Follow updates the configured key file after somebody has rotated the unlock key, if
+// follow_unlock_key is set. It reports whether it has. It asks the swarm only if the file does not
+// open the node key in the swarm directory dir, and keeps the old key as Replace does.
+func Follow(ctx context.Context, h *host.Host, dir string) (followed bool, err error) {
+	path := h.Config.UnlockKeyFile
+	if !h.Config.FollowUnlockKey || !filepath.IsAbs(path) || path != h.UnlockKeyFile() {
+		return false, nil
+	}
+	file, info, err := swarmdir.ReadNodeKey(os.DirFS(dir))
+	if err != nil || !info.Locked {
+		return false, nil //nolint:nilerr // the caller needs the node key too, and reports it
+	}
+	old, readErr := Read(path)
+	if readErr == nil && opens(file, old) {
+		return false, nil
+	}
+	client, err := h.Engine()
+	if err != nil {
+		return false, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, followTimeout)
+	defer cancel()
+	key, err := engine.Daemon{Client: client}.UnlockKey(ctx)
+	switch {
+	case err != nil:
+	case !opens(file, key):
+		err = errors.New("this manager has not switched to the swarm's key yet")
+	case errors.Is(readErr, fs.ErrNotExist):
+		err = Write(path, key)
+	default:
+		_, err = Replace(path, key)
+	}
+	if now, _ := Read(path); err != nil && !opens(file, now) { // another process may have been faster
+		return false, fmt.Errorf("save the new unlock key in %s: %w", path, err)
+	}
+	return true, nil
+}
+
+var keptSuffix = regexp.MustCompile(`^\.[0-9a-f]{12}$`)
+
+// Kept returns the earlier keys that Replace has kept beside a key file.
+func Kept(path string) (keys []unlock.Key) {
+	if !filepath.IsAbs(path) {
+		return nil
+	}
+	files, _ := os.ReadDir(filepath.Dir(path))
+	for _, f := range files {
+		if suffix, ok := strings.CutPrefix(f.Name(), filepath.Base(path)); ok && keptSuffix.MatchString(suffix) {
+			if key, err := Read(path + suffix); err == nil {
+				keys = append(keys, key)
+			}
+		}
+	}
+	return keys
+}

@@ -1,0 +1,62 @@
+package kitsync
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/store/kit"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
+)
+
+// State says what the kit would find of this manager. It holds no secrets. What it says of the
+// stores holds for each one that could be read.
+type State struct {
+	// Read counts the stores that could be read. If it is 0, the fields about them are false.
+	Read int
+	// Trusted says that a chain leads from the anchor to this manager's signer, and Revoked that
+	// the anchor has revoked it.
+	Trusted, Revoked bool
+	// HasKey says that the stores have the current unlock key, and HasSettings any manager's settings.
+	HasKey, HasSettings bool
+	// Outdated says that no store in the kit is configured any more, with the kit's access key.
+	Outdated bool
+	// Drills are the records of drills that the anchor has signed, the newest first.
+	Drills []*kit.Record
+}
+
+// Inspect is Sync without any change.
+func Inspect(ctx context.Context, h *host.Host, o Options) (*State, error) {
+	m, err := open(ctx, h, o)
+	if m == nil {
+		return nil, err
+	}
+	own, _ := textfile.Read(h.VerifierFile()) // missing before the first backup
+	m.own = strings.TrimSpace(string(own))
+	return m.state(), nil
+}
+
+func (m *manager) state() *State {
+	stores := slices.DeleteFunc(slices.Clone(m.stores[1:]), func(s *store) bool { return s.ledger == nil })
+	inAll := func(has func(*kit.Ledger) bool) bool {
+		return len(stores) > 0 && !slices.ContainsFunc(stores, func(s *store) bool { return !has(s.ledger) })
+	}
+	return &State{
+		Read:    len(stores),
+		Trusted: inAll(func(l *kit.Ledger) bool { return slices.Contains(l.Trusted(), m.own) }),
+		Revoked: slices.Contains(m.all.Revoked(), m.own),
+		HasKey: !m.Key.IsZero() && inAll(func(l *kit.Ledger) bool {
+			return slices.ContainsFunc(l.Find(kit.UnlockKey), func(r *kit.Record) bool { return m.hasKey(r, m.Key) })
+		}),
+		HasSettings: inAll(func(l *kit.Ledger) bool { return len(l.Find(kit.SettingsOf)) > 0 }),
+		Outdated:    len(m.config.Stores) > 0 && !slices.ContainsFunc(m.host.Config.Stores, m.isInKit),
+		Drills:      slices.DeleteFunc(m.all.Find(kit.Drill), func(r *kit.Record) bool { return r.Signer != m.config.Anchor }),
+	}
+}
+
+func (m *manager) isInKit(c config.Store) bool {
+	s, err := host.StoreForKit(c)
+	return err == nil && (slices.Contains(m.config.Stores, host.StoreDigest(s, true)) || slices.Contains(m.config.Stores, host.StoreDigest(s, false)))
+}

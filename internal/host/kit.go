@@ -1,0 +1,276 @@
+package host
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+
+	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/store/kit"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
+)
+
+// KitOptions name a recovery kit.
+type KitOptions struct {
+	File string
+	// Passphrase, if set, is called for an encrypted kit.
+	Passphrase func() ([]byte, error)
+	// Identities replace the identity in the kit. If File is empty and one of them is a kit, the
+	// host takes only unlock keys from it.
+	Identities Identities
+}
+
+// Kit is a recovery kit with the records in its stores. Its methods may be called concurrently.
+type Kit struct {
+	*kit.Kit
+	// Path is its file.
+	Path   string
+	Ledger *kit.Ledger
+	// Identities is nil if the kit has none, and none was named.
+	Identities *snapshot.Identities
+	// Settings are the newest that a trusted signer has stored. SettingsErr says why they are nil.
+	Settings    *kit.Settings
+	SettingsErr error
+	// Warnings are about stores that could not be read.
+	Warnings []string
+
+	keysOnly bool
+	managed  []config.Store // the stores in Settings, with the managers' credentials
+	keys     sync.Map       // fingerprint to unlock.Key; a hardware key may ask for a touch each time
+}
+
+// ReadKit reads the file of a kit. Its errors are KeyErrors.
+func ReadKit(o KitOptions) (*kit.Kit, error) {
+	file, err := textfile.Read(o.File)
+	if err != nil {
+		return nil, KeyError{fmt.Errorf("read recovery kit: %w", err)}
+	}
+	k, err := kit.Parse(file, o.Passphrase)
+	if err != nil {
+		return nil, KeyError{fmt.Errorf("%s: %w", o.File, err)}
+	}
+	return k, nil
+}
+
+// WithKit returns a host that takes the stores, the identity, the trusted signers and the unlock
+// keys from a kit, and none of them from its own files. Options that name a store, an identity or
+// an unlock key still count. It reads the stores, and fails if none answers. Without a kit in o,
+// it returns h.
+func (h *Host) WithKit(ctx context.Context, o KitOptions) (*Host, error) {
+	if o.File == "" {
+		return h.withKeysOfKit(ctx, o.Identities), nil
+	}
+	file, err := ReadKit(o)
+	if err != nil {
+		return nil, err
+	}
+	k := &Kit{Kit: file, Path: o.File}
+	if len(o.Identities.Files) > 0 {
+		k.Identities, err = o.Identities.Read()
+	} else {
+		k.Identities, err = o.Identities.ofKit(file)
+	}
+	if err != nil {
+		return nil, asKeyError(err)
+	}
+	cfg := h.Config
+	cfg.UnlockKeyFile, cfg.UnlockKeyCommand, cfg.TrustManagers = "", nil, false
+	if cfg.Stores, err = storesOfKit(file); err != nil {
+		return nil, err
+	}
+	with := h.WithConfig(cfg)
+	k.Ledger = &kit.Ledger{Cluster: k.Cluster, Anchor: k.Verifier()}
+	// The settings in the kit's stores name those that the managers got later.
+	own := with.WithStores().StoreConfigs()
+	failed := k.read(ctx, own)
+	k.readSettings()
+	with.Config.Stores = append(with.Config.Stores, without(k.managed, own)...)
+	if more := without(with.StoreConfigs(), own); len(more) > 0 {
+		if err := k.read(ctx, more); err == nil || failed != nil {
+			failed = err
+		}
+		k.readSettings()
+	}
+	if failed != nil {
+		return nil, failed
+	}
+	for _, text := range k.Warnings {
+		slog.Warn(text)
+	}
+	with.Config.TrustedSigners, with.kit = k.Ledger.Trusted(), k
+	return with, nil
+}
+
+// withKeysOfKit returns h unless an identity file is a kit, and a store has its records.
+func (h *Host) withKeysOfKit(ctx context.Context, named Identities) *Host {
+	for _, path := range named.Files {
+		if !textfile.IsRegular(path) { // a pipe can be read only once
+			continue
+		}
+		file, err := ReadKit(KitOptions{File: path, Passphrase: named.passphrase()})
+		if err != nil {
+			continue
+		}
+		k := &Kit{Kit: file, Path: path, Ledger: &kit.Ledger{Cluster: file.Cluster, Anchor: file.Verifier()}, keysOnly: true}
+		if k.Identities, err = named.Read(); err == nil && k.read(ctx, h.StoreConfigs()) == nil {
+			with := *h
+			with.kit = k
+			return &with
+		}
+	}
+	return h
+}
+
+// Kit returns the kit that WithKit was given, or nil.
+func (h *Host) Kit() *Kit {
+	if h.kit == nil || h.kit.keysOnly {
+		return nil
+	}
+	return h.kit
+}
+
+func (h *Host) kitWarnings() []string {
+	if h.Kit() == nil {
+		return nil
+	}
+	return h.kit.Warnings
+}
+
+// HasStoredKeys reports whether KeyChooser can find unlock keys in the stores.
+func (h *Host) HasStoredKeys() bool { return h.kit != nil }
+
+// Identities returns the named identities, or else those of the kit. It returns nil if there are none.
+func (h *Host) Identities(named Identities) (*snapshot.Identities, error) {
+	if h.kit != nil {
+		return h.kit.Identities, nil
+	}
+	return named.Read()
+}
+
+func (i *Identities) ofKit(k *kit.Kit) (*snapshot.Identities, error) {
+	if len(k.Identity) == 0 {
+		return nil, nil
+	}
+	return snapshot.OpenIdentities(bytes.NewReader(k.Identity), i.passphrase())
+}
+
+// read adds the records in the stores to the ledger. It fails only if all stores do.
+func (k *Kit) read(ctx context.Context, stores []config.Store) error {
+	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
+	defer cancel()
+	ledgers, errs := make([]*kit.Ledger, len(stores)), make([]error, len(stores))
+	var all sync.WaitGroup
+	for i, c := range stores {
+		all.Go(func() {
+			var store snapshot.Store
+			if store, errs[i] = OpenStore(c); errs[i] == nil {
+				ledgers[i], errs[i] = kit.Read(ctx, store, k.Cluster, k.Verifier())
+			}
+		})
+	}
+	all.Wait()
+	for i, l := range ledgers {
+		if l == nil {
+			k.Warnings = append(k.Warnings, fmt.Sprintf("cannot read the kit's records in a store, so a signer or a revocation may be missing: %v", errs[i]))
+		} else {
+			k.Ledger.Add(l.Records...)
+		}
+	}
+	if slices.Contains(errs, nil) {
+		return nil
+	}
+	return errors.Join(errs...)
+}
+
+// ErrNoRecords means that the stores have nothing that a kit's anchor leads to.
+var ErrNoRecords = errors.New("the stores have no settings that this recovery kit trusts")
+
+func (k *Kit) readSettings() {
+	records := k.Ledger.Find(kit.SettingsOf)
+	switch {
+	case len(records) == 0:
+		k.SettingsErr = ErrNoRecords
+	case k.Identities == nil:
+		k.SettingsErr = KeyError{ErrNoIdentity}
+	default:
+		if k.Settings, k.SettingsErr = records[0].OpenSettings(k.Identities); k.SettingsErr == nil {
+			k.managed, k.SettingsErr = storesOfSettings(k.Settings)
+		}
+	}
+	if k.SettingsErr != nil {
+		k.Settings, k.SettingsErr = nil, fmt.Errorf("read the settings of cluster %s: %w", k.Cluster, k.SettingsErr)
+	}
+}
+
+func without(stores, others []config.Store) []config.Store {
+	return slices.DeleteFunc(slices.Clone(stores), func(c config.Store) bool {
+		return slices.ContainsFunc(others, func(other config.Store) bool { return other.URL == c.URL })
+	})
+}
+
+// ErrKeyNotStored is returned by Kit.UnlockKey. It wraps unlock.ErrLocked.
+var ErrKeyNotStored = fmt.Errorf("the stores do not have that unlock key: %w", unlock.ErrLocked)
+
+// UnlockKey returns the stored key with a fingerprint. Errors are ErrKeyNotStored, and those of
+// kit.Record.OpenUnlockKey.
+func (k *Kit) UnlockKey(fingerprint string) (key unlock.Key, err error) {
+	if known, ok := k.keys.Load(fingerprint); ok {
+		return known.(unlock.Key), nil
+	}
+	records := k.Ledger.Find(kit.UnlockKey)
+	// The fingerprint is from a trusted manifest, so a revoked signer's record will do. That is
+	// not so if only the unlock key authenticates the snapshot: see CheckOrigin.
+	if !k.keysOnly {
+		records = append(records, k.Ledger.Records...)
+	}
+	for _, r := range records {
+		if r.Kind != kit.UnlockKey || r.Subject != fingerprint || k.Identities == nil {
+			continue
+		}
+		key, failed := r.OpenUnlockKey(k.Identities)
+		if failed == nil {
+			k.keys.Store(fingerprint, key)
+			return key, nil
+		}
+		err = cmp.Or(err, failed)
+	}
+	return key, fmt.Errorf("unlock key %s: %w", fingerprint, cmp.Or(err, ErrKeyNotStored))
+}
+
+// UpdateKit calls update for each store of a host with a kit, with the records in that store. If it
+// fails, as with credentials that only read, it is called again with the managers' credentials.
+// UpdateKit continues after an error.
+func (h *Host) UpdateKit(ctx context.Context, update func(snapshot.Store, *kit.Ledger) error) (failed error) {
+	k := h.kit
+	try := func(c config.Store) error {
+		store, err := OpenStore(c)
+		if err != nil {
+			return err
+		}
+		ledger, err := kit.Read(ctx, store, k.Cluster, k.Verifier())
+		if err != nil {
+			return err
+		}
+		return update(store, ledger)
+	}
+	for _, c := range h.StoreConfigs() {
+		// The managers' settings also have the locks and the encryption that the bucket may demand.
+		err := try(c)
+		if i := slices.IndexFunc(k.managed, func(m config.Store) bool { return m.URL == c.URL }); err != nil && i >= 0 {
+			managed := k.managed[i]
+			managed.Endpoint = cmp.Or(c.Endpoint, managed.Endpoint)
+			if try(managed) == nil {
+				err = nil
+			}
+		}
+		failed = errors.Join(failed, err)
+	}
+	return failed
+}

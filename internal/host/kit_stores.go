@@ -1,0 +1,93 @@
+package host
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"os"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/store/kit"
+	"github.com/swarmdr/swarmdr/internal/store/s3"
+)
+
+// StoreForKit returns what a kit needs to reach a store. It has the keys in the store's credentials
+// file, unless they are temporary or come from a program.
+func StoreForKit(c config.Store) (s kit.Store, err error) {
+	s = kit.Store{URL: c.URL}
+	if !c.IsBucket() {
+		return s, nil
+	}
+	s.Endpoint, s.Region, s.PathStyle = c.Endpoint, c.Region, c.PathStyle
+	if at, err := s3.ParseURL(c.URL); err == nil && !at.EndpointInURL {
+		s.Endpoint = cmp.Or(c.Endpoint, os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"))
+	}
+	if c.CAFile != "" {
+		if s.CA, err = config.ReadSecretFile(c.CAFile); err != nil {
+			return s, fmt.Errorf("store %s: ca_file: %w", c.URL, err)
+		}
+	}
+	if path, err := config.SecretPath(c.CredentialsFile); err == nil && path != "" {
+		s.AccessKey, s.SecretKey = s3.PermanentKeys(path, c.Profile)
+	}
+	return s, nil
+}
+
+// StoreDigest is an entry of config.Kit.Stores. withKey says that the kit has a manager's access key,
+// so that it is out of date when that changes.
+func StoreDigest(s kit.Store, withKey bool) string {
+	if !withKey {
+		s.AccessKey = ""
+	}
+	return fmt.Sprintf("%.6x", sha256.Sum256(fmt.Appendf(nil, "%s\n%s\n%s", s.URL, s.Endpoint, s.AccessKey)))
+}
+
+func storesOfKit(k *kit.Kit) (stores []config.Store, err error) {
+	for _, s := range k.Stores {
+		c := config.Store{URL: s.URL, Endpoint: s.Endpoint, Region: s.Region, PathStyle: s.PathStyle}
+		if s.AccessKey != "" {
+			c.Profile = "default"
+			if c.CredentialsFile, err = MemoryFile(s3.CredentialsFile(s.AccessKey, s.SecretKey)); err != nil {
+				return nil, err
+			}
+		}
+		if c.CAFile, err = MemoryFile(s.CA); err != nil {
+			return nil, err
+		}
+		stores = append(stores, c)
+	}
+	return stores, nil
+}
+
+func storesOfSettings(s *kit.Settings) ([]config.Store, error) {
+	cfg, err := config.Parse("the stored settings", s.Config)
+	if err != nil {
+		return nil, err
+	}
+	for i := range cfg.Stores {
+		for _, path := range []*string{&cfg.Stores[i].CredentialsFile, &cfg.Stores[i].CAFile} {
+			if *path, err = MemoryFile(s.Files[*path]); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return cfg.Stores, nil
+}
+
+// MemoryFile returns a path at which this process can read data for as long as it runs. The data
+// reaches no disk and no child. For no data it returns "".
+func MemoryFile(data []byte) (string, error) {
+	if len(data) == 0 {
+		return "", nil
+	}
+	fd, err := unix.MemfdCreate("credentials", unix.MFD_CLOEXEC)
+	if err == nil {
+		_, err = unix.Write(fd, data)
+	}
+	if err != nil {
+		return "", fmt.Errorf("keep credentials in memory: %w", err)
+	}
+	return fmt.Sprintf("/proc/self/fd/%d", fd), nil
+}

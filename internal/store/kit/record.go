@@ -1,0 +1,173 @@
+package kit
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"golang.org/x/mod/sumdb/note"
+
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
+)
+
+// Kind is what a record states.
+type Kind string
+
+// The kinds of records, and what their Subject is.
+const (
+	// Endorsement makes the verifier in Subject trusted.
+	Endorsement Kind = "signer"
+	// Revocation ends the trust in the verifier in Subject. Only the anchor can sign one.
+	Revocation Kind = "revocation"
+	// UnlockKey has the encrypted key with the fingerprint in Subject.
+	UnlockKey Kind = "unlock-key"
+	// SettingsOf has the encrypted Settings of a manager. Subject changes whenever they do.
+	SettingsOf Kind = "settings"
+	// Drill has the report of a drill with the kit, in JSON. Subject is "ok" or "failed".
+	Drill Kind = "drill"
+)
+
+// Record is a signed statement about a cluster. It must not be changed once it is signed.
+type Record struct {
+	Cluster string    `json:"cluster"`
+	Kind    Kind      `json:"kind"`
+	Time    time.Time `json:"time"`
+	// Signer is the verifier of the key that has signed the record.
+	Signer  string `json:"signer"`
+	Subject string `json:"subject"`
+	// Recipients can decrypt Data. Without any, Data is not encrypted.
+	Recipients []string `json:"recipients,omitempty"`
+	Data       []byte   `json:"data,omitempty"`
+
+	signed []byte
+	id     string // the digest of the signed text
+}
+
+// Settings are what a manager needs to make backups again. They contain secrets.
+type Settings struct {
+	// Hostname is that of the manager that has stored them.
+	Hostname string `json:"hostname"`
+	// Config, Files and KeyProtected are as in document.Shared.
+	Config       []byte            `json:"config"`
+	Files        map[string][]byte `json:"files"`
+	KeyProtected bool              `json:"key_protected,omitempty"`
+	Managers     []Manager         `json:"managers"`
+}
+
+// Manager is a manager of the swarm. Addr is HOST:PORT.
+type Manager struct {
+	NodeID   string `json:"node_id"`
+	Hostname string `json:"hostname"`
+	Addr     string `json:"addr"`
+}
+
+// recordHeader tells a record from the manifests and reports that the same keys sign.
+const recordHeader = "swarmdr kit record 1\n"
+
+// Author signs the records of one cluster. Key is a manager's signing key, or the anchor.
+type Author struct{ Cluster, Key string }
+
+// Sign returns a record with data that is not encrypted.
+func (a Author) Sign(kind Kind, subject string, data []byte) (*Record, error) {
+	return a.sign(Record{Kind: kind, Subject: subject, Data: data})
+}
+
+func (a Author) sign(r Record) (*Record, error) {
+	var err error
+	if r.Signer, err = snapshot.VerifierOf(a.Key); err != nil {
+		return nil, err
+	}
+	signer, _ := note.NewSigner(a.Key) // VerifierOf has parsed it
+	r.Cluster, r.Time = a.Cluster, time.Now().UTC()
+	body, err := json.Marshal(r)
+	if err != nil {
+		return nil, err
+	}
+	signed, err := note.Sign(&note.Note{Text: recordHeader + string(body) + "\n"}, signer)
+	if err != nil {
+		return nil, err
+	}
+	return parseRecord(signed)
+}
+
+func (a Author) encrypt(kind Kind, subject string, plain []byte, to *snapshot.Recipients) (*Record, error) {
+	data, err := encrypt(plain, to)
+	if err != nil {
+		return nil, err
+	}
+	return a.sign(Record{Kind: kind, Subject: subject, Recipients: to.Names(), Data: data})
+}
+
+// UnlockKey returns a record with an encrypted unlock key.
+func (a Author) UnlockKey(key unlock.Key, to *snapshot.Recipients) (*Record, error) {
+	return a.encrypt(UnlockKey, key.Fingerprint(), []byte(key.Reveal()+"\n"), to)
+}
+
+// Settings returns a record with encrypted settings.
+func (a Author) Settings(s Settings, to *snapshot.Recipients) (*Record, error) {
+	plain, err := json.Marshal(s)
+	if err != nil {
+		return nil, err
+	}
+	mac := hmac.New(sha256.New, []byte(a.Key)) // a plain digest would let anybody test a guessed password
+	mac.Write(plain)
+	return a.encrypt(SettingsOf, fmt.Sprintf("%.16x", mac.Sum(nil)), plain, to)
+}
+
+var errNotRecord = errors.New("not a record")
+
+// parseRecord verifies the signature with the key that the record names. Whether that key is
+// trusted is for a Ledger to say.
+func parseRecord(signed []byte) (*Record, error) {
+	rest, ok := strings.CutPrefix(string(signed), recordHeader)
+	body, _, _ := strings.Cut(rest, "\n")
+	r := &Record{signed: signed}
+	if !ok || json.Unmarshal([]byte(body), r) != nil {
+		return nil, errNotRecord
+	}
+	verifier, err := note.NewVerifier(r.Signer)
+	if err != nil {
+		return nil, errNotRecord
+	}
+	n, err := note.Open(signed, note.VerifierList(verifier))
+	if err != nil || n.Text != recordHeader+body+"\n" {
+		return nil, errNotRecord
+	}
+	if (r.Kind == Endorsement || r.Kind == Revocation) && snapshot.CheckVerifiers([]string{r.Subject}) != nil {
+		return nil, errNotRecord
+	}
+	r.id = fmt.Sprintf("%x", sha256.Sum256([]byte(n.Text)))
+	return r, nil
+}
+
+// OpenUnlockKey decrypts a record of the kind UnlockKey, and checks the fingerprint. Errors are
+// snapshot.ErrNoIdentity and snapshot.ErrDamaged.
+func (r *Record) OpenUnlockKey(with *snapshot.Identities) (unlock.Key, error) {
+	plain, err := decrypt(r.Data, with)
+	if err != nil {
+		return unlock.Key{}, err
+	}
+	key, err := unlock.FindKey(plain)
+	if err != nil || key.Fingerprint() != r.Subject {
+		return unlock.Key{}, fmt.Errorf("%w: the record holds another key", snapshot.ErrDamaged)
+	}
+	return key, nil
+}
+
+// OpenSettings decrypts a record of the kind SettingsOf. Errors are as for OpenUnlockKey.
+func (r *Record) OpenSettings(with *snapshot.Identities) (*Settings, error) {
+	plain, err := decrypt(r.Data, with)
+	if err != nil {
+		return nil, err
+	}
+	s := &Settings{}
+	if json.Unmarshal(plain, s) != nil { // the error may quote a secret
+		return nil, fmt.Errorf("%w: the record holds no settings", snapshot.ErrDamaged)
+	}
+	return s, nil
+}
