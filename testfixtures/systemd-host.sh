@@ -10,7 +10,7 @@
 # mirror, suite and components are those of this machine.
 set -euo pipefail
 
-packages=systemd,systemd-sysv,dbus,iproute2,procps,docker.io,iptables,cron
+packages=systemd,systemd-sysv,dbus,iproute2,procps,docker.io,iptables,cron,openssh-server
 dir=${1:-${XDG_CACHE_HOME:-/var/cache}/swarmdr/systemd-host-$(cksum <<<"$packages" | cut -d' ' -f1)}
 
 mkdir -p "$(dirname "$dir")"
@@ -33,7 +33,7 @@ rm -rf "$dir.part"
 mmdebstrap --variant=minbase --components="$components" \
 	--include="$packages" "$suite" "$dir.part" "$mirror" >&2
 rm -rf "$dir.part"/var/cache/apt/archives/*.deb "$dir.part"/var/lib/docker
-rm -f "$dir.part"/etc/systemd/system/*.wants/cron.service # its test starts it
+rm -f "$dir.part"/etc/systemd/system/*.wants/{cron,ssh}.service # their tests start them
 : >"$dir.part/etc/machine-id"
 mv "$dir.part" "$dir"
 echo "$dir"
