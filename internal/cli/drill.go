@@ -46,9 +46,20 @@ It needs memory for twice the opened snapshot, plus what the engine needs: 200 M
 for a small swarm, ten to forty times the snapshot for a large one, more with many
 tasks. A real recovery needs the same. The time limit grows with the log.
 
-The identity is the one given, else drill.identity_file of the configuration. With
-several stores the drill reads the one that "recover run" would try first, and the
-report names it; --store picks another.
+With --kit, the drill takes the stores, the credentials, the signers and the unlock
+key from the recovery kit, and none of them from this host. So it also runs on a
+machine outside the swarm. It fails if the kit cannot read the stored settings, or
+does not trust the newest backups. It writes its report to the stores, where
+"swarmdr status" on the managers finds it. If the unlock key is not stored, give
+your own copy with --unlock-key-file.
+
+Without --kit, it uses --identity, or else drill.identity_file of the configuration.
+If that file is a kit, the drill is a kit drill too. Otherwise it uses this host's
+configuration and unlock key, and the report says so: they may be lost with the
+managers.
+
+With several stores the drill reads the one that "recover run" would try first, and
+the report names it; --store picks another.
 
 The report is signed with this host's signing key and kept in the state directory,
 where quorum, metrics and the agent's status page find it. --report writes it to a
@@ -75,7 +86,7 @@ Exit codes:
   2    bad usage or bad configuration
   3    refused: no manager could be recovered from this, or the host was not closed
   4    unlock key or identity missing or wrong
-  5    the snapshot is damaged, or not all came back
+  5    the snapshot is damaged or not trusted, or not all came back
   6    the store cannot be read
   130  interrupted
 `
@@ -111,13 +122,14 @@ func runDrill(c *cobra.Command, s *terminal.Streams, o *drillOptions) error {
 		}
 		s.OpenErrorFile()
 	}
-	h, err := o.openHost(c.Context(), s)
+	o.Version, o.Notice = version, notice(s)
+	h, err := host.Open(o.Options)
 	if err != nil {
 		return err
 	}
 	r, failed := drill.FromStore(c.Context(), h, drill.Request{
-		Snapshot: host.SnapshotRef{Name: o.snapshot, Identities: o.Identities, Latest: o.Latest, At: o.at},
-		Dockerd:  o.dockerd, Wait: o.wait, Reports: o.reports, Progress: s.Progress(),
+		Snapshot: host.SnapshotRef{Name: o.snapshot, Latest: o.Latest, At: o.at}, Keys: o.kit(s),
+		Dockerd: o.dockerd, Wait: o.wait, Reports: o.reports, Progress: s.Progress(),
 	})
 	if r == nil {
 		return failed

@@ -248,6 +248,7 @@ func notifyHints() []hintEntry {
 func drillHints() []hintEntry {
 	return []hintEntry{
 		{drill.ErrDiffers, exitDamaged, "the report names what differs; drill with an older snapshot: `swarmdr snapshot list`"},
+		{drill.ErrUntrustedBackups, exitDamaged, "run `swarmdr setup --kit FILE` on the manager that made them; if none of your managers did, see `swarmdr runbook ransomware`"},
 		{drill.ErrNotClosed, exitRefused, "do not trust this drill: the report shows what it found on its host"},
 		{drill.ErrNotAllowed, exitFailed, "run it as root; in a container or a sandbox it needs CAP_SYS_ADMIN"},
 		{drill.ErrEngine, exitFailed, "its output says why; if it was killed, it ran out of memory. A real recovery may fail the same way: drill with more memory and processors, or while the host is idle; --dockerd PATH names another engine"},

@@ -11,7 +11,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/sandbox"
 	"github.com/swarmdr/swarmdr/internal/store/pitr"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
-	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 // Options configure a drill. Find, Fetch, Inside and Wait are required.
@@ -22,8 +21,8 @@ type Options struct {
 	Fetch func(ctx context.Context, m *snapshot.Manifest) (*pitr.Opened, error)
 	// Store is the name of the store, without credentials.
 	Store string
-	// Key is the unlock key at the time of the snapshot; zero without autolock.
-	Key unlock.Key
+	// CheckKit is set in a kit drill, and runs first.
+	CheckKit func(ctx context.Context) error
 	// Inside is the command line of a process that calls the function Inside.
 	Inside []string
 	// Dockerd is the engine's executable; the one in PATH if it is empty.
@@ -61,6 +60,11 @@ type driller struct {
 }
 
 func (d *driller) run(ctx context.Context) error {
+	if d.CheckKit != nil {
+		if err := d.phase("kit", "check that the kit reads the settings and trusts the newest backups", true, func() error { return d.CheckKit(ctx) }); err != nil {
+			return err
+		}
+	}
 	if err := d.phase("find", "find the snapshot and check its signature", false, func() error { return d.find(ctx) }); err != nil {
 		return err
 	}

@@ -10,7 +10,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/store/pitr"
 	"github.com/swarmdr/swarmdr/pkg/delta"
@@ -23,9 +22,11 @@ const HostCommand = "drill-host"
 
 // Request says which snapshot to drill with, and where the report goes.
 type Request struct {
-	// Snapshot is the latest one if it has no name. Without identities it uses the one of the
-	// configuration.
+	// Snapshot is the latest one if it has no name. Its identities are ignored.
 	Snapshot host.SnapshotRef
+	// Keys name the kit or the identities. The default is drill.identity_file. An identity file
+	// that is a kit counts as the kit.
+	Keys host.KitOptions
 	// Reports are further files for the report: see IsReportFile.
 	Reports []string
 	// See Options for the rest.
@@ -35,50 +36,74 @@ type Request struct {
 }
 
 // FromStore runs a drill with a snapshot of the store that a recovery would try first. It signs the
-// report and keeps it in the state directory, even if the drill failed or was interrupted. It returns no report
-// if nothing was tried.
-func FromStore(ctx context.Context, h *host.Host, req Request) (*Report, error) {
-	o, err := prepare(ctx, h, req)
+// report and keeps it in the state directory, even if the drill failed or was interrupted. A kit drill also
+// writes it to the stores. It returns no report if nothing was tried.
+func FromStore(ctx context.Context, local *host.Host, req Request) (*Report, error) {
+	keys, err := chooseKeys(local.Config, req.Keys)
 	if err != nil {
+		return nil, err
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return nil, fmt.Errorf("find this program: %w", err)
+	}
+	o := Options{Inside: []string{self, HostCommand}, Dockerd: req.Dockerd, Tool: "swarmdr " + local.Options().Version, Wait: req.Wait, Progress: req.Progress}
+	req.Snapshot.Identities = keys.Identities
+	h, source := local, ""
+	if keys.File != "" {
+		h, err = local.WithKit(ctx, keys)
+	}
+	if err == nil {
+		source, err = prepare(ctx, h, req.Snapshot, &o)
+	}
+	if errors.Is(err, delta.ErrSeveralTimelines) || errors.Is(err, snapshot.ErrStore) { // a recovery would fail too, so this needs a report
+		o.Find = func(context.Context) (*snapshot.Manifest, string, error) { return nil, "", err }
+	} else if err != nil {
 		return nil, err
 	}
 	r, failed := Run(ctx, o)
 	if errors.Is(failed, ErrNotAllowed) {
 		return nil, failed
 	}
-	return r, errors.Join(failed, keep(h, r, req.Reports))
+	if r.Kind = WithIdentity; keys.File != "" {
+		r.Kind = WithKit
+	}
+	if r.OK {
+		r.noteInputs(local, h.Kit(), source)
+	}
+	if h != nil && h.Kit() != nil && ctx.Err() == nil {
+		publish(ctx, h, *r)
+	}
+	return r, errors.Join(failed, keep(local, r, req.Reports))
 }
 
-// prepare reads all keys before the drill starts.
-func prepare(ctx context.Context, h *host.Host, req Request) (Options, error) {
-	o := Options{Dockerd: req.Dockerd, Tool: "swarmdr " + h.Options().Version, Wait: req.Wait, Progress: req.Progress}
-	self, err := os.Executable()
-	if err != nil {
-		return o, fmt.Errorf("find this program: %w", err)
-	}
-	o.Inside = []string{self, HostCommand}
-	ref, r := req.Snapshot, pitr.Reader{}
+// prepare reads all keys before the drill starts, and sets the options that read the store. It
+// returns the URL of that store as it is configured.
+func prepare(ctx context.Context, h *host.Host, ref host.SnapshotRef, o *Options) (url string, err error) {
+	r := pitr.Reader{}
 	ref.Name = cmp.Or(ref.Name, snapshot.Latest)
-	if r.Identities, err = readIdentities(h.Config, ref.Identities); err != nil {
-		return o, err
+	if r.Identities, err = h.Identities(ref.Identities); err != nil {
+		return "", err
 	}
-	if o.Key, err = h.UnlockKey(ctx); err != nil {
-		return o, err
+	if r.Identities == nil {
+		return "", host.KeyError{Err: host.ErrNoIdentity}
+	}
+	if ref.Key, err = h.UnlockKey(ctx); err != nil {
+		return "", err
 	}
 	stores, err := h.Candidates(ctx, ref.Name, ref.Latest, ref.At)
-	if errors.Is(err, delta.ErrSeveralTimelines) { // a recovery would fail too, so this needs a report
-		o.Find = func(context.Context) (*snapshot.Manifest, string, error) { return nil, "", err }
-		return o, nil
-	}
 	if err != nil {
-		return o, err
+		return "", err
 	}
 	h.Announce(stores[0])
 	r.Store, ref.Latest = stores[0].Store, stores[0].Latest
 	if r.Trusted, err = h.TrustedSigners(); err != nil {
-		return o, err
+		return "", err
 	}
-	o.Store, ref.Key, r.Key = r.Store.URL(), o.Key, h.KeyChooser(o.Key)
+	o.Store, r.Key = r.Store.URL(), h.KeyChooser(ref.Key)
+	if k := h.Kit(); k != nil {
+		o.CheckKit = func(ctx context.Context) error { return checkKit(ctx, k, r.Store) }
+	}
 	o.Find = func(ctx context.Context) (*snapshot.Manifest, string, error) { return findSnapshot(ctx, h, r, ref) }
 	o.Fetch = func(ctx context.Context, m *snapshot.Manifest) (*pitr.Opened, error) {
 		scratch, err := Memory()
@@ -89,22 +114,7 @@ func prepare(ctx context.Context, h *host.Host, req Request) (Options, error) {
 		r.ScratchDir = scratch.Name()
 		return r.OpenDirectory(ctx, pitr.Target{Snapshot: m, Latest: ref.Name == snapshot.Latest, At: ref.At})
 	}
-	return o, nil
-}
-
-func readIdentities(cfg config.Config, named host.Identities) (*snapshot.Identities, error) {
-	if file := cfg.Drill.IdentityFile; file != "" && len(named.Files) == 0 && named.Passphrase == "" {
-		path, err := config.SecretPath(file)
-		if err != nil {
-			return nil, host.KeyError{Err: err}
-		}
-		named.Files = []string{path}
-	}
-	ids, err := named.Read()
-	if err == nil && ids == nil {
-		err = host.KeyError{Err: host.ErrNoIdentity}
-	}
-	return ids, err
+	return cmp.Or(stores[0].URL, h.StoreConfigs()[0].URL), nil
 }
 
 func findSnapshot(ctx context.Context, h *host.Host, r pitr.Reader, ref host.SnapshotRef) (m *snapshot.Manifest, signedBy string, err error) {
@@ -118,7 +128,7 @@ func findSnapshot(ctx context.Context, h *host.Host, r pitr.Reader, ref host.Sna
 	if !ref.At.IsZero() { // it may need another snapshot, and so another key
 		return m, signedBy, nil
 	}
-	if m.Contents.Autolock && ref.Key.IsZero() {
+	if m.Contents.Autolock && ref.Key.IsZero() && h.Kit() == nil {
 		return nil, "", host.KeyError{Err: fmt.Errorf("%s: %w", found.Name, unlock.ErrLocked)}
 	}
 	_, err = r.Key(m)

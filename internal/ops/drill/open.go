@@ -79,14 +79,17 @@ func (o *Opened) readJUnit(text []byte) error {
 
 func (s *junitSuite) text() []byte {
 	var b bytes.Buffer
-	snapshot := "a snapshot"
+	snapshot, caution := "a snapshot", ""
 	for _, p := range s.Props {
 		if p.Name == "snapshot" && p.Value != "" {
 			snapshot = sanitize.Text(p.Value)
 		}
+		if p.Name == "caution" {
+			caution = "caution   " + sanitize.Text(p.Value) + "\n"
+		}
 	}
 	if s.Failures == 0 {
-		fmt.Fprintf(&b, "%s%s can be recovered\n", proven, snapshot)
+		fmt.Fprintf(&b, "%s%s can be recovered\n%s", proven, snapshot, caution)
 	} else {
 		fmt.Fprintf(&b, "%s%d of %d parts of the drill of %s\n", failed, s.Failures, s.Tests, snapshot)
 	}

@@ -17,7 +17,7 @@ import (
 func (d *driller) recover(ctx context.Context) error {
 	manager := &recovered{Daemon: engine.Daemon{Client: d.host.client}, driller: d}
 	gather := recovery.GatherOptions{
-		Dir: d.host.path(swarmDir), Key: d.Key, Survivor: manager, Prober: noPeers{}, Snapshot: d.source(),
+		Dir: d.host.path(swarmDir), Key: d.opened.Key, Survivor: manager, Prober: noPeers{}, Snapshot: d.source(),
 	}
 	var plan *recovery.Plan
 	options := recovery.PlanOptions{}

@@ -55,7 +55,7 @@ func (m *recovered) drain() error {
 	if _, err := os.Stat(filepath.Join(dir, "raft")); errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
-	p, err := snapshot.VerifyDir(os.DirFS(dir), m.Key)
+	p, err := snapshot.VerifyDir(os.DirFS(dir), m.opened.Key)
 	if err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func drainActions(st *raftlog.State, id string, index uint64) ([]raftlog.Action,
 // compare checks that the log of the recovered manager has every object of the
 // snapshot. It also summarizes the snapshot's services.
 func (m *recovered) compare() error {
-	want, err := snapshot.VerifyDir(m.opened, m.Key)
+	want, err := snapshot.VerifyDir(m.opened, m.opened.Key)
 	if err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (m *recovered) compare() error {
 	}
 	services := workload.New(swarm).Summary()
 	m.report.Services = &services
-	have, err := snapshot.VerifyLiveDir(m.host.path(swarmDir), m.Key)
+	have, err := snapshot.VerifyLiveDir(m.host.path(swarmDir), m.opened.Key)
 	if err != nil {
 		return fmt.Errorf("read the log of the recovered manager: %w", err)
 	}

@@ -31,10 +31,11 @@ const (
 func (r *Report) Text() []byte {
 	var b strings.Builder
 	if r.OK {
-		fmt.Fprintf(&b, proven+"%s can be recovered, in %.1f s\n", r.Snapshot, r.Recovery().Seconds())
+		fmt.Fprintf(&b, proven+"%s can be recovered%s, in %.1f s\n", r.Snapshot, r.condition(), r.Recovery().Seconds())
 	} else {
 		fmt.Fprintf(&b, failed+"%s\n", sanitize.Text(r.Error))
 	}
+	r.inputs(&b)
 	r.source(&b)
 	r.phases(&b)
 	r.objects(&b)
@@ -44,6 +45,25 @@ func (r *Report) Text() []byte {
 	}
 	fmt.Fprintf(&b, "drilled   on %s at %s, in %.1f s, by %s\n", sanitize.Text(r.Host), r.Begun.Format(time.RFC3339), r.Took().Seconds(), r.Tool)
 	return []byte(b.String())
+}
+
+func (r *Report) condition() string {
+	switch {
+	case r.Caution != "":
+		return " if the unlock key of " + sanitize.Text(r.Host) + " survives"
+	case r.Kind == WithKit:
+		return " with the kit"
+	}
+	return ""
+}
+
+func (r *Report) inputs(b *strings.Builder) {
+	if r.Caution != "" {
+		fmt.Fprintf(b, "caution   %s\n", sanitize.Text(r.Caution))
+	}
+	if r.Kind != "" {
+		fmt.Fprintf(b, "used      the %s\n", sanitize.Text(strings.Join(append([]string{r.Kind}, r.ReliedOn...), "; ")))
+	}
 }
 
 func (r *Report) source(b *strings.Builder) {
@@ -155,6 +175,11 @@ func (r *Report) JUnit() ([]byte, error) {
 			{"store", sanitize.Text(r.Store)}, {"snapshot", string(r.Snapshot)}, {"sealed_sha256", r.SHA256}, {"engine", sanitize.Text(r.Engine)},
 			{"recovery_seconds", seconds(r.Recovery())}, {"tool", r.Tool},
 		},
+	}
+	for _, p := range []junitProp{{"kind", r.Kind}, {"relied_on", strings.Join(r.ReliedOn, "; ")}, {"caution", r.Caution}} {
+		if p.Value != "" {
+			s.Props = append(s.Props, junitProp{p.Name, sanitize.Text(p.Value)})
+		}
 	}
 	for _, p := range r.Phases {
 		s.add("phase", p.Name, time.Duration(p.MS)*time.Millisecond, p.Error)

@@ -10,6 +10,12 @@ import (
 // FormatVersion is the version of the reports that this package writes.
 const FormatVersion = 1
 
+// The values of Report.Kind.
+const (
+	WithKit      = "kit"
+	WithIdentity = "identity"
+)
+
 // Report is the result of a drill. It contains no secrets.
 type Report struct {
 	Format int    `json:"format"`
@@ -23,6 +29,13 @@ type Report struct {
 	// Otherwise Error says why not.
 	OK    bool   `json:"ok"`
 	Error string `json:"error,omitempty"`
+
+	// Kind is WithKit or WithIdentity. It is empty in the reports of older versions.
+	Kind string `json:"kind,omitempty"`
+	// ReliedOn lists what a successful drill has used besides the kit or the identity. Caution is
+	// set if that includes the unlock key of Host.
+	ReliedOn []string `json:"relied_on,omitempty"`
+	Caution  string   `json:"caution,omitempty"`
 
 	// Store is the snapshot's store, without credentials.
 	Store    string            `json:"store,omitempty"`
