@@ -134,17 +134,20 @@ func shellWords(line string) []string {
 // an inner list agree with each other, and so do all that are not listed. A name also
 // stands for its subcommands.
 var flagVariants = map[string][][]string{
-	"all":             {{"backup"}, {"log diff"}, {"snapshot copy"}, {"snapshot reseal"}},
-	"at":              {{"log export"}},
-	"dir":             {{"key escrow"}, {"lab"}, {"recover evidence"}, {"recover plan", "recover run"}, {"recover worker"}},
-	"dockerd":         {{"lab up"}},
-	"every":           {{"quorum"}},
-	"managers":        {{"lab up"}},
-	"out":             {{"log export config", "log export secret"}, {"log export service", "log export stack"}, {"log rewind"}, {"snapshot fetch"}},
-	"timeout":         {{"lab stop"}},
-	"to":              {{"log rewind"}, {"log show"}, {"snapshot copy"}},
-	"unlock-key-file": {{"setup"}, {"snapshot fetch", "snapshot reseal", "snapshot verify"}},
-	"wait":            {{"services release"}},
+	"all":                 {{"backup"}, {"log diff"}, {"snapshot copy"}, {"snapshot reseal"}},
+	"at":                  {{"log export"}},
+	"credentials-file":    {{"setup"}},
+	"dir":                 {{"key escrow"}, {"lab"}, {"recover evidence"}, {"recover plan", "recover run"}, {"recover worker"}},
+	"dockerd":             {{"lab up"}},
+	"every":               {{"quorum"}},
+	"kit":                 {{"setup"}},
+	"kit-passphrase-file": {{"setup"}},
+	"managers":            {{"lab up"}},
+	"out":                 {{"log export config", "log export secret"}, {"log export service", "log export stack"}, {"log rewind"}, {"snapshot fetch"}},
+	"timeout":             {{"lab stop"}},
+	"to":                  {{"log rewind"}, {"log show"}, {"snapshot copy"}},
+	"unlock-key-file":     {{"setup"}, {"snapshot fetch", "snapshot reseal", "snapshot verify"}},
+	"wait":                {{"services release"}},
 }
 
 // extraFormat matches a format of --output that only one command has.

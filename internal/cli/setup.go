@@ -84,7 +84,6 @@ func (o *setupOptions) AddFlags(c *cobra.Command) {
 	f.StringVar(&o.setup.NewKit.Path, "new-identity", "", "`FILE` for the recovery kit with a new identity; like --new-kit")
 	f.StringVar(&o.setup.NewKit.CredentialsFile, "kit-credentials-file", "", "`FILE` with read-only credentials of the bucket for the kit, or none (default: the managers' credentials)")
 	o.identityOptions.AddFlags(c)
-	f.Lookup("identity").Usage = "`FILE` with the identity, if the given kit has none (repeatable)"
 	f.StringVar(&o.setup.Answers.Textfile, "metrics-textfile", "", "`FILE` that the agent writes for node_exporter")
 	f.StringSliceVar(&o.setup.Answers.Schedules, "schedule", nil, "`NAMES` of the schedules to run, of "+strings.Join(schedules.Names(), ", ")+" (default hot,verify,expire)")
 	f.DurationVar(&o.setup.SettingsWait, "settings-wait", 2*time.Minute, "how long to wait for the agent of the first manager")
