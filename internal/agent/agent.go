@@ -40,26 +40,27 @@ type Agent struct {
 	log        *slog.Logger
 	reload     <-chan os.Signal
 
-	client   *engine.Client
-	identity *rpc.Identity
-	roots    *roots
-	agents   *rpc.Client
-	roster   rpc.Roster
-	runner   *schedule.Runner
-	pilot    *autopilot.Pilot
-	spare    *autopilot.Spare
-	watcher  *watcher
-	store    *observer
-	changes  *observer
-	kit      *observer
-	notifier *notifier
-	waiters  waiters
-	shipping shipping
-	state    *state
-	gaps     sync.Map // *schedule.Line to time.Duration
-	evidence health.Cache[recovery.Position]
-	drillErr errorLatch
-	newest   atomic.Pointer[health.Report]
+	client    *engine.Client
+	identity  *rpc.Identity
+	roots     *roots
+	agents    *rpc.Client
+	roster    rpc.Roster
+	runner    *schedule.Runner
+	pilot     *autopilot.Pilot
+	spare     *autopilot.Spare
+	watcher   *watcher
+	store     *observer
+	changes   *observer
+	kit       *observer
+	notifier  *notifier
+	waiters   waiters
+	shipping  shipping
+	state     *state
+	gaps      sync.Map // *schedule.Line to time.Duration
+	evidence  health.Cache[recovery.Position]
+	drillErr  errorLatch
+	followErr errorLatch
+	newest    atomic.Pointer[health.Report]
 }
 
 // New reads and checks the configuration that o names, and finds the swarm directory. A bad
@@ -143,7 +144,7 @@ func (a *Agent) setUp() error {
 	})
 	a.agents = rpc.NewClient(a.identity)
 	a.store = newObserver(a, storeInterval, topicStore)
-	a.kit = newObserver(a, kitInterval, topicKit)
+	a.kit = newKitObserver(a)
 	a.changes = newObserver(a, changesInterval, topicChanges)
 	a.shipping.changed = make(chan struct{}, 1)
 	a.notifier = newNotifier(a)
@@ -161,8 +162,6 @@ func (a *Agent) setUp() error {
 func (a *Agent) host() *host.Host { return a.current.Load() }
 
 func (a *Agent) config() *config.Config { return &a.host().Config }
-
-func (a *Agent) unlockKey(ctx context.Context) (unlock.Key, error) { return a.host().UnlockKey(ctx) }
 
 func (a *Agent) path(name string) string { return filepath.Join(a.initial.StateDir, name) }
 

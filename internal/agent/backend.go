@@ -71,7 +71,7 @@ func (a *Agent) Backup(ctx context.Context, r rpc.BackupRequest, onStep func(rpc
 	e := a.program.run(ctx, maxAnswer, func(text string) {
 		onStep(rpc.Step{Text: text, Down: text == snapshot.StepStop})
 	}, args...)
-	a.store.wake()
+	a.afterJob()
 	return backupResult(e)
 }
 

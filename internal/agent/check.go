@@ -6,6 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
+	"slices"
+	"sync"
 	"syscall"
 	"time"
 
@@ -33,6 +36,7 @@ type checker struct {
 	readAt    time.Time
 	readErr   error
 	readIndex uint64
+	answered  sync.Map // the node IDs of the agents that have answered since the start
 }
 
 func newChecker(a *Agent) *checker {
@@ -40,8 +44,9 @@ func newChecker(a *Agent) *checker {
 	l.monitor = health.NewMonitor(a.client, health.MonitorOptions{
 		Local: health.LocalOptions{
 			Version: a.host().Options().Version, Dir: a.dir, StateDir: a.initial.StateDir,
-			Key:    a.unlockKey,
-			Escrow: func() bool { return len(a.config().Recipients) > 0 },
+			Key:       a.unlockKey,
+			Escrow:    func() bool { return len(a.config().Recipients) > 0 },
+			KeySource: func() quorum.KeySource { return health.KeySourceOf(a.host()) },
 		},
 		CacheTTL: maxLocalAge, OnVoters: l.setRoster,
 	})
@@ -76,7 +81,20 @@ func (l *checker) Local(ctx context.Context, nodeID, addr string) (health.Local,
 	if errno := syscall.Errno(0); errors.Is(err, rpc.ErrNoAgent) && errors.As(err, &errno) {
 		err = fmt.Errorf("port %s: %w", port, errno) // the finding names the manager
 	}
+	if err == nil {
+		l.answered.Store(nodeID, true)
+	} else if errors.Is(err, syscall.ECONNREFUSED) && l.neverRan(nodeID) {
+		err = health.NotSetUpError{Err: err}
+	}
 	return local, err
+}
+
+// neverRan reports whether there is no sign that a manager was set up. A setup ends with a backup.
+func (l *checker) neverRan(nodeID string) bool {
+	_, answered := l.answered.Load(nodeID)
+	stored := l.a.store.last()
+	return !answered && !stored.SnapshotsAt.IsZero() && stored.err == nil &&
+		!slices.ContainsFunc(stored.Snapshots, func(s health.Snapshot) bool { return s.NodeID == nodeID })
 }
 
 // errDemoted means that the engine has discarded its log.
@@ -93,6 +111,7 @@ func (l *checker) check(ctx context.Context) (health.Result, error) {
 	}
 	o := health.Options{
 		Known: l.knownVoters(ctx), Log: l.refreshVoters, ZoneLabel: l.a.config().ZoneLabel, Shipping: l.a.shippingHealth(),
+		Kit: l.a.kitHealth(), UnitDisabled: unitIsDisabled(os.DirFS("/")),
 		Ages: func(context.Context) (backup, drill quorum.Age) {
 			if r := l.a.Newest(); r != nil {
 				return r.Ages()

@@ -121,7 +121,7 @@ func (a *Agent) recordJob(s config.Schedule, begin time.Time, e childResult) {
 	if isDrill(s) {
 		a.recordDrill(begin, e)
 	}
-	a.store.wake()
+	a.afterJob()
 }
 
 func (a *Agent) onScheduleEvent(e schedule.Event) {

@@ -43,7 +43,7 @@ func (o Observed) mergeOlder(old Observed) Observed {
 	if o.Changes == nil {
 		o.Changes, o.ChangesAt = old.Changes, old.ChangesAt
 	}
-	o.Spool = cmp.Or(o.Spool, old.Spool)
+	o.Spool, o.Drill = cmp.Or(o.Spool, old.Spool), health.LastDrill(o.Drill, old.Drill)
 	return o
 }
 
@@ -64,15 +64,19 @@ func (o observation) errorText() string {
 type observer struct {
 	a           *Agent
 	minInterval time.Duration
-	topic       string
-	timeout     time.Duration
-	woken       chan struct{}
-	latest      atomic.Pointer[observation]
-	fails       errorLatch
+	maxInterval time.Duration
+	// isOff says that there is nothing to observe, and isUrgent that something must be seen to
+	// change within recheckInterval. Both may be nil.
+	isOff, isUrgent func() bool
+	topic           string
+	timeout         time.Duration
+	woken           chan struct{}
+	latest          atomic.Pointer[observation]
+	fails           errorLatch
 }
 
 func newObserver(a *Agent, minInterval time.Duration, topic string) *observer {
-	return &observer{a: a, minInterval: minInterval, topic: topic, timeout: observeTimeout, woken: make(chan struct{}, 1)}
+	return &observer{a: a, minInterval: minInterval, maxInterval: maxInterval, topic: topic, timeout: observeTimeout, woken: make(chan struct{}, 1)}
 }
 
 func (o *observer) wake() { trySend(o.woken) }
@@ -110,15 +114,22 @@ func (o *observer) interval(cpu time.Duration) time.Duration {
 	if o.last().err != nil {
 		return o.minInterval
 	}
+	if o.isUrgent != nil && o.isUrgent() {
+		return recheckInterval
+	}
 	least := o.minInterval
 	if slices.ContainsFunc(o.last().Stores, quorum.Store.IsDisplaced) {
 		least = min(least, recheckInterval)
 	}
-	return max(least, min(idleFactor*cpu, maxInterval))
+	return max(least, min(idleFactor*cpu, o.maxInterval))
 }
 
 // refresh returns the child's processor time. After a failure it keeps the old data.
 func (o *observer) refresh(ctx context.Context) time.Duration {
+	if o.isOff != nil && o.isOff() {
+		o.latest.Store(nil)
+		return 0
+	}
 	result, cpu, err := o.a.program.query(ctx, o.timeout, o.topic, "--dir", o.a.dir)
 	if ctx.Err() != nil {
 		return cpu

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
-	"github.com/swarmdr/swarmdr/internal/cluster/kitsync"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/report/logview"
@@ -43,7 +42,9 @@ type Observed struct {
 	Roots    string           `json:"roots,omitempty"`
 	Members  savedMembers     `json:"members,omitzero"`
 	Problems []config.Problem `json:"problems,omitempty"`
-	Kit      *kitsync.State   `json:"kit,omitempty"`
+	Kit      *quorum.Kit      `json:"kit,omitempty"`
+	// Drill is the last one in the records of the kit.
+	Drill *health.Drill `json:"drill,omitempty"`
 	// Error says why the query failed.
 	Error string `json:"error,omitempty"`
 }

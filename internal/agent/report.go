@@ -27,9 +27,9 @@ func (w *watcher) report() *health.Report {
 	return r
 }
 
-// drill returns the latest drill of any manager: one may drill for all.
+// drill returns the latest drill of any manager, or with the kit: one host may drill for all.
 func (w *watcher) drill() *health.Drill {
-	drills := []*health.Drill{w.a.lastDrill()}
+	drills := []*health.Drill{w.a.kit.last().Drill, w.a.lastDrill()}
 	for _, m := range w.result.Quorum.Managers {
 		if m.Local != nil {
 			drills = append(drills, m.Local.Drill)

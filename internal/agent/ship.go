@@ -83,10 +83,10 @@ func (a *Agent) shipWith(ctx context.Context, h *host.Host) {
 	}
 	o.Dir, o.Log, o.Leader, o.Peers, o.FreeMemory = a.dir, a.log, a.leader, a.shippingPeers, debug.FreeOSMemory
 	o.Snapshot = func(ctx context.Context, barrier bool) (string, []string, error) {
-		defer a.store.wake()
+		defer a.afterJob()
 		return a.program.hotSnapshot(ctx, barrier)
 	}
-	o.Touch = a.touch
+	o.Touch, o.Key = a.touch, a.unlockKey
 	s := ship.New(o)
 	a.shipping.status.Store(new(s.Status))
 	soon, cancel := context.WithTimeout(ctx, rosterTimeout)

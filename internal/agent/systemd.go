@@ -2,7 +2,9 @@ package agent
 
 import (
 	"fmt"
+	"io/fs"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
@@ -66,4 +68,21 @@ func oneLine(text string) string {
 		}
 	}
 	return string(line)
+}
+
+// unitIsDisabled reports whether this process runs as swarmdr.service, and no unit pulls that in at
+// boot. It reads the links of `systemctl enable`, which takes no process and no access to systemd.
+func unitIsDisabled(root fs.FS) bool {
+	cgroups, _ := fs.ReadFile(root, "proc/self/cgroup")
+	if !strings.Contains(string(cgroups), "/swarmdr.service\n") {
+		return false
+	}
+	for _, dir := range []string{"etc", "usr/local/lib", "usr/lib", "lib"} {
+		for _, kind := range []string{"wants", "requires", "upholds"} {
+			if links, _ := fs.Glob(root, dir+"/systemd/system/*."+kind+"/swarmdr.service"); len(links) > 0 {
+				return false
+			}
+		}
+	}
+	return true
 }

@@ -20,9 +20,10 @@ type watcher struct {
 	woken   chan struct{}
 	sd      *systemd
 
-	result  health.Result
-	at      time.Time // of the last check
-	failure error     // of the last check
+	result    health.Result
+	at        time.Time // of the last check
+	failure   error     // of the last check
+	kitInputs string    // see noteKitInputs
 }
 
 func newWatcher(a *Agent) *watcher {
@@ -97,6 +98,7 @@ func (w *watcher) check(ctx context.Context) {
 	w.result = result
 	if result.Quorum.Source == "api" {
 		w.a.state.setMembers(result.Members)
+		w.noteKitInputs(result)
 	}
 }
 
@@ -129,7 +131,9 @@ func (w *watcher) local(ctx context.Context) (health.Local, error) {
 		return local, err
 	}
 	local.Drill, local.Shipping = w.a.lastDrill(), w.a.shippingHealth()
+	local.Kit = w.a.kitHealth()
 	if r := w.a.Newest(); r != nil {
+		local.Failing, local.UnitDisabled = r.Failing(), r.Local.UnitDisabled
 		local.Peers, local.PeersAt = r.Local.Peers, r.Local.PeersAt
 		local.Leader, local.Tasks, local.Drained = r.Local.Leader, r.Local.Tasks, r.Local.Drained
 	}

@@ -16,7 +16,8 @@ type keyEscrowOptions struct {
 	recipientOptions
 	outOption
 	outputOptions
-	dir string
+	dir     string
+	confirm bool
 }
 
 func newKeyEscrowCommand(s *terminal.Streams) *cobra.Command {
@@ -37,11 +38,19 @@ the key of an older copy.
 
 The file is noted, by the key's fingerprint, in the history in the state
 directory.
+
+A file on a manager is lost with it. Once you keep the current key or its escrow
+elsewhere, run the command again with --confirm-copy. That writes no escrow, and ends
+the warning of "swarmdr status" until the next rotation. Add --unlock-key-file to have
+your copy checked.
 ` + exitHelp,
 		Example: `  swarmdr key escrow --recipients-file /etc/swarmdr/recipients.txt --out /root/unlock-key.age
   swarmdr key escrow --unlock-key-file /root/old.key --dir /mnt/copy/swarm -R /etc/swarmdr/recipients.txt --out /root/old-key.age`,
 		Args: cobra.NoArgs,
 		RunE: o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
+			if o.confirm {
+				return o.confirmCopy(ctx, s, h)
+			}
 			e, err := keys.Escrow(ctx, h, keys.EscrowOptions{Recipients: o.Recipients, Out: o.out, Dir: o.dir})
 			if err != nil {
 				return err
@@ -56,11 +65,27 @@ directory.
 	o.hostOptions.AddFlags(c, withEngine|withKey)
 	addFlags(c, &o.recipientOptions, &o.outOption, &o.outputOptions)
 	c.Flags().StringVar(&o.dir, "dir", "", "swarm `DIRECTORY` that a given key must open (default: that of this manager)")
+	c.Flags().BoolVar(&o.confirm, "confirm-copy", false, "record that you keep a copy of the current key off the managers")
+	for _, other := range []string{"out", "dir", "recipient", "recipients-file"} {
+		c.MarkFlagsMutuallyExclusive("confirm-copy", other)
+	}
 	return c
 }
 
+func (o *keyEscrowOptions) confirmCopy(ctx context.Context, s *terminal.Streams, h *host.Host) error {
+	confirmed, err := keys.ConfirmCopy(ctx, h)
+	if err != nil {
+		return err
+	}
+	if o.json() {
+		return terminal.WriteJSON(s.Out, confirmed)
+	}
+	_, err = fmt.Fprintf(s.Out, "Recorded that you keep the unlock key %s off the managers. Confirm again after each rotation.\n", confirmed.Fingerprint)
+	return err
+}
+
 func (o *keyEscrowOptions) Validate() error {
-	if o.out == "" {
+	if o.out == "" && !o.confirm {
 		return usagef("no --out: where to write the escrow to")
 	}
 	return o.outputOptions.Validate()

@@ -64,8 +64,9 @@ is not a terminal, it prints a line for each change.
 
 --safe-to-stop is for scripts: it ends with 0 only if this manager can be stopped
 now, and nobody else holds the right to stop managers; otherwise with 2, and says
-why. It is an answer for this moment, and reserves nothing. The exit code is about the
-quorum alone. A warning on stderr names the services that the stop would separate from
+why. A manager that its configured unlock key does not open cannot be stopped. It is an
+answer for this moment, and reserves nothing. The exit code is not about the
+services. A warning on stderr names the services that the stop would separate from
 their data or leave without a node, or says that they could not be checked within 2 s.
 With -o json, they are also in stop_impact, or the reason is in stop_impact_error.
 
@@ -81,7 +82,7 @@ Exit codes, as Nagios plugins use them:
 
 With --safe-to-stop:
   0    the quorum survives a stop of this manager
-  2    it does not, or somebody else may stop managers
+  2    it does not, it could not be unlocked again, or somebody else may stop managers
   3    unknown: nothing could be asked, or bad usage
 `,
 		Example: `  swarmdr quorum

@@ -29,6 +29,11 @@ drill, what runs next, and what is wrong. It asks the swarm, the stores and the 
 of this manager, and changes nothing. It also works without a quorum and without an
 agent.
 
+The agents report for all managers: failing schedules, a unit that is not enabled, a
+manager that is not set up, and what the recovery kit lacks. It warns until the unlock
+key is known to be off the managers: stored for the kit, or confirmed with
+"swarmdr key escrow --confirm-copy". A drill with the kit counts wherever it ran.
+
 It names the services that are not running, have moved or can move without their
 data, or are pinned to a node ID. They do not change the exit code, but a service that
 is held is a warning. If the swarm does not list its tasks within 5 s, the services are
@@ -54,6 +59,7 @@ Exit codes, as those of quorum:
 
 func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *statusOptions) error {
 	records := agent.ReadRecords(ctx, h.Config, health.RefreshTimeout)
+	agent.InspectKit(ctx, h, &records)
 	r, err := health.Refresh(ctx, h, records)
 	if err != nil {
 		return err

@@ -29,6 +29,12 @@ const (
 // ErrNoSwarm is returned by Monitor.Check on a node that is in no swarm.
 var ErrNoSwarm = errors.New("this node is not part of a swarm")
 
+// NotSetUpError is returned by Agents.Local for a manager that has no agent, and no sign of an
+// earlier one.
+type NotSetUpError struct{ Err error }
+
+func (e NotSetUpError) Error() string { return e.Err.Error() }
+
 // Engine is the part of the Docker API that a check uses, concurrently.
 type Engine interface {
 	Status(ctx context.Context) (engine.Status, error)
@@ -63,14 +69,18 @@ type Options struct {
 	// LastLease counts until it expires, if the API does not answer.
 	LastLease *Lease
 
-	Ages      func(ctx context.Context) (backup, drill quorum.Age)
-	Failing   []quorum.Failing
-	Shipping  *Shipping // as the agent of this manager knows it
-	Stores    []quorum.Store
-	Autopilot []quorum.Finding
-	ZoneLabel string        // the node label that names the zone
-	Rates     quorum.Rates  // if zero, the monitor measures them
-	Timeout   time.Duration // DefaultTimeout if 0
+	Ages     func(ctx context.Context) (backup, drill quorum.Age)
+	Failing  []quorum.Failing
+	Shipping *Shipping // as the agent of this manager knows it
+	Kit      *quorum.Kit
+	// UnitDisabled is as in Local. Follows says that the agent of this manager follows rotations of the
+	// unlock key, and had the right key at its last check.
+	UnitDisabled, Follows bool
+	Stores                []quorum.Store
+	Autopilot             []quorum.Finding
+	ZoneLabel             string        // the node label that names the zone
+	Rates                 quorum.Rates  // if zero, the monitor measures them
+	Timeout               time.Duration // DefaultTimeout if 0
 
 	// Monitor.Check sets these.
 	Engine  Engine

@@ -157,6 +157,8 @@ func reportedReply(m Member) agentReply {
 	switch {
 	case m.Local != nil:
 		return agentReply{queried: true, local: *m.Local, skew: m.Skew}
+	case m.NotSetUp:
+		return agentReply{queried: true, err: NotSetUpError{errors.New(m.AgentError)}}
 	case m.AgentError != "":
 		return agentReply{queried: true, err: errors.New(m.AgentError)}
 	}

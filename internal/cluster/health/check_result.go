@@ -2,6 +2,7 @@ package health
 
 import (
 	"cmp"
+	"errors"
 	"net"
 	"slices"
 	"time"
@@ -16,6 +17,8 @@ func (f *survey) result(o Options) Result {
 	})
 	f.self = cmp.Or(f.self, f.local.NodeID) // a busy engine may not have answered
 	f.local.Peers, f.local.PeersAt, f.local.Shipping = f.peers(), f.probedAt, o.Shipping
+	f.local.Kit, f.local.UnitDisabled = o.Kit, o.UnitDisabled
+	f.local.KeySource.Pending = o.Follows && f.local.KeySource.Kind == quorum.KeyFile
 	for i := range f.view.Voters {
 		f.annotateVoter(i, o.ZoneLabel)
 	}
@@ -50,7 +53,7 @@ func (f *survey) annotateVoter(i int, zoneLabel string) {
 		v.Facts = facts(f.local, 0)
 		v.Facts.Moved = a.port.Err != nil && v.Reach != quorum.Reachable && !isLocalAddr(v.Addr)
 	case a.agent.err != nil:
-		v.AgentError = a.agent.err.Error()
+		v.AgentError, v.NotSetUp = a.agent.err.Error(), errors.As(a.agent.err, new(NotSetUpError))
 	case a.agent.queried:
 		v.Facts = facts(a.agent.local, a.agent.skew)
 	}
@@ -121,6 +124,7 @@ func facts(l Local, skew time.Duration) *quorum.Facts {
 		FsyncMin: l.FsyncMin, FsyncMax: l.Fsync, CertificateNotBefore: l.CertificateNotBefore,
 		CertificateNotAfter: l.CertificateNotAfter, RootNotAfter: l.RootNotAfter, DynamicAddr: l.DynamicAddr, Skew: skew,
 		Sees: map[string]quorum.Reach{}, Closed: map[string][]string{}, Shipping: l.Shipping.Worst(), Conflict: l.Shipping.conflict(),
+		Autolock: l.Autolock, KeySource: l.KeySource, KeyCopied: l.KeyCopied, Kit: l.Kit, Failing: l.Failing, UnitDisabled: l.UnitDisabled,
 	}
 	for id, p := range l.Peers {
 		f.Sees[id], f.Closed[id] = quorum.ParseReach(p.Reach), p.Closed
@@ -146,7 +150,7 @@ func (f *survey) member(v quorum.Voter) Member {
 	agent := f.replies[voterKey{v.ID, v.Addr}].agent
 	m := Member{
 		NodeID: v.ID, Hostname: v.Hostname, Addr: v.Addr, Zone: v.Zone, Reach: v.Reach.String(), Leader: v.Leader,
-		Self: v.ID == f.self, AgentError: v.AgentError, Engine: v.Engine, Availability: v.Availability, Tasks: v.Tasks,
+		Self: v.ID == f.self, AgentError: v.AgentError, NotSetUp: v.NotSetUp, Engine: v.Engine, Availability: v.Availability, Tasks: v.Tasks,
 		CertificateNotAfter: v.Ends, UnexpectedNode: v.UnexpectedNode, Skew: agent.skew,
 	}
 	if v.Facts == nil {

@@ -32,9 +32,11 @@ const (
 type Records struct {
 	// Agent is the report of the local agent. It is zero if there is no recent one.
 	Agent Report
-	// Drill is the last drill on this host. It is nil if there was none, or DrillErr is set.
+	// Drill is the last drill on this host or, with Kit, in the stores. It is nil if none is known.
 	Drill    *Drill
 	DrillErr error
+	// Kit, if set, is newer than the one in Agent.
+	Kit *quorum.Kit
 	// DrillAge is used if Agent is zero.
 	DrillAge quorum.Age
 }
@@ -72,7 +74,8 @@ func NewCollector(h *host.Host) (*Collector, error) {
 	monitor := NewMonitor(client, MonitorOptions{
 		Local: LocalOptions{
 			Version: h.Options().Version, Dir: cfg.SwarmDir, StateDir: cfg.StateDir, Key: h.UnlockKey,
-			Escrow: func() bool { return len(cfg.Recipients) > 0 },
+			Escrow:    func() bool { return len(cfg.Recipients) > 0 },
+			KeySource: func() quorum.KeySource { return KeySourceOf(h) },
 		},
 		FindDir: h.DirOnDisk,
 	})
@@ -86,7 +89,9 @@ func (c *Collector) Check(ctx context.Context, records Records) (Result, error) 
 		Known: c.known, Log: c.LoggedMembers, ZoneLabel: c.host.Config.ZoneLabel, Shipping: report.Local.Shipping,
 		Reported: report.Quorum.Managers, Rates: report.Quorum.Rates, LastLease: report.Lease, Failing: report.Failing(),
 		Autopilot: report.Autopilot.QuorumFindings(), Stores: report.currentStores(),
-		Ages: func(ctx context.Context) (backup, drill quorum.Age) { return c.ages(ctx, records) },
+		Kit: KitOf(&c.host.Config, cmp.Or(records.Kit, report.Local.Kit)), UnitDisabled: report.Local.UnitDisabled,
+		Follows: c.host.Config.FollowUnlockKey && report.Local.KeyOpens,
+		Ages:    func(ctx context.Context) (backup, drill quorum.Age) { return c.ages(ctx, records) },
 	})
 	if err != nil {
 		return result, err

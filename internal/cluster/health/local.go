@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -26,6 +27,8 @@ type LocalOptions struct {
 	Key func(ctx context.Context) (unlock.Key, error)
 	// Escrow reports whether recipients for an escrow are configured.
 	Escrow func() bool
+	// KeySource describes where a wrong key comes from.
+	KeySource func() quorum.KeySource
 	// Timeout is DefaultTimeout if 0.
 	Timeout time.Duration
 }

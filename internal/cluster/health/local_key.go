@@ -45,7 +45,16 @@ func (l *Inspector) checkKey(ctx context.Context, local *Local) {
 	if err != nil {
 		local.KeyError = err.Error()
 	}
-	if local.KeyOpens && l.o.StateDir != "" {
+	if local.Key == quorum.KeyWrong && l.o.KeySource != nil {
+		local.KeySource = l.o.KeySource()
+	}
+	if !local.KeyOpens {
+		return
+	}
+	l.mu.Lock()
+	local.KeyFingerprint = l.key.fingerprint
+	l.mu.Unlock()
+	if l.o.StateDir != "" {
 		l.readEscrow(local)
 	}
 }
@@ -56,9 +65,9 @@ func (l *Inspector) readEscrow(local *Local) {
 		local.addError(err)
 		return
 	}
-	l.mu.Lock()
-	fingerprint := l.key.fingerprint
-	l.mu.Unlock()
+	if e := history.Find(local.ClusterID, local.KeyFingerprint); e != nil {
+		local.KeyCopied = !e.Copied.IsZero()
+	}
 	if l.o.Escrow != nil && l.o.Escrow() {
 		local.Escrow = quorum.EscrowNone
 	}
@@ -66,7 +75,7 @@ func (l *Inspector) readEscrow(local *Local) {
 		if e.ClusterID != local.ClusterID || len(e.Escrows) == 0 {
 			continue
 		}
-		if e.Fingerprint == fingerprint {
+		if e.Fingerprint == local.KeyFingerprint {
 			local.Escrow = quorum.EscrowKnown
 			return
 		}

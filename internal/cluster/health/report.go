@@ -81,6 +81,8 @@ type Member struct {
 	Self       bool   `json:"self"`
 	Local      *Local `json:"local,omitempty"`
 	AgentError string `json:"agent_error,omitempty"`
+	// NotSetUp says that no agent listens there, and that there is no sign of an earlier one.
+	NotSetUp bool `json:"not_set_up,omitempty"`
 
 	Engine       string `json:"engine,omitempty"`       // version of dockerd
 	Availability string `json:"availability,omitempty"` // active, pause, drain
@@ -111,6 +113,17 @@ type Local struct {
 	// Key distinguishes a wrong key from a missing one. It is empty without autolock.
 	Key    quorum.KeyState    `json:"key_state,omitempty"`
 	Escrow quorum.EscrowState `json:"escrow,omitempty"`
+	// KeyFingerprint is set if the key opens the node key, and KeySource if it is wrong.
+	KeyFingerprint string           `json:"key_fingerprint,omitempty"`
+	KeySource      quorum.KeySource `json:"key_source,omitzero"`
+	// KeyCopied says that the operator has confirmed a copy of this key off the managers.
+	KeyCopied bool `json:"key_copied,omitempty"`
+	// Kit is nil if this manager has no recipients, or its agent is older than recovery kits.
+	Kit *quorum.Kit `json:"kit,omitempty"`
+	// Failing are the schedules whose last run failed. The agent sets it for its peers.
+	Failing []quorum.Failing `json:"failing,omitempty"`
+	// UnitDisabled says that systemd runs the agent, and will not start it after a reboot.
+	UnitDisabled bool `json:"unit_disabled,omitempty"`
 	// Term, Index and Commit come from the log on disk. The engine does not show its applied
 	// index, but it applies before it writes more (swarmkit raft.go, Run): if applying hangs,
 	// the log falls behind.
@@ -241,6 +254,8 @@ type Drill struct {
 	Took     time.Duration `json:"took_ns"`
 	OK       bool          `json:"ok"`
 	Error    string        `json:"error,omitempty"`
+	// Host is the machine that ran the drill, if the report comes from a store.
+	Host string `json:"host,omitempty"`
 	// Recovery is Took without the steps that only a drill has, or 0 if unknown.
 	Recovery time.Duration `json:"recovery_ns,omitempty"`
 	Phases   []DrillPhase  `json:"phases,omitempty"`

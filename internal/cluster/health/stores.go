@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/kitsync"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -40,6 +41,9 @@ func (r *Report) AddSnapshots(ctx context.Context, h *host.Host, dir string) err
 	}
 	all, failed := queryStores(stores, func(s snapshot.Store) (listing, error) { return c.list(ctx, s) })
 	for _, l := range all {
+		if l.store.OldKey != "" && kitsync.KeepsKey(ctx, h, c.cluster, l.store.OldKey) {
+			l.store.OldKey = ""
+		}
 		r.Stores = append(r.Stores, l.store)
 	}
 	if failed != nil {

@@ -46,6 +46,8 @@ type Entry struct {
 	Rotated time.Time `json:"rotated,omitzero"`
 	// Escrows are the files that it was sealed into.
 	Escrows []string `json:"escrows,omitempty"`
+	// Copied is when the operator confirmed that a copy is kept off the managers.
+	Copied time.Time `json:"copied,omitzero"`
 }
 
 // Rotating records that a rotation from a key was started. Version is that of

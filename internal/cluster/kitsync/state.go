@@ -2,11 +2,13 @@ package kitsync
 
 import (
 	"context"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/store/file"
 	"github.com/swarmdr/swarmdr/internal/store/kit"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
@@ -19,6 +21,8 @@ type State struct {
 	// Trusted says that a chain leads from the anchor to this manager's signer, and Revoked that
 	// the anchor has revoked it.
 	Trusted, Revoked bool
+	// Endorsed is Trusted for all records together, with those in the state directory.
+	Endorsed bool
 	// HasKey says that the stores have the current unlock key, and HasSettings any manager's settings.
 	HasKey, HasSettings bool
 	// Outdated says that no store in the kit is configured any more, with the kit's access key.
@@ -44,9 +48,10 @@ func (m *manager) state() *State {
 		return len(stores) > 0 && !slices.ContainsFunc(stores, func(s *store) bool { return !has(s.ledger) })
 	}
 	return &State{
-		Read:    len(stores),
-		Trusted: inAll(func(l *kit.Ledger) bool { return slices.Contains(l.Trusted(), m.own) }),
-		Revoked: slices.Contains(m.all.Revoked(), m.own),
+		Read:     len(stores),
+		Trusted:  inAll(func(l *kit.Ledger) bool { return slices.Contains(l.Trusted(), m.own) }),
+		Endorsed: slices.Contains(m.all.Trusted(), m.own),
+		Revoked:  slices.Contains(m.all.Revoked(), m.own),
 		HasKey: !m.Key.IsZero() && inAll(func(l *kit.Ledger) bool {
 			return slices.ContainsFunc(l.Find(kit.UnlockKey), func(r *kit.Record) bool { return m.hasKey(r, m.Key) })
 		}),
@@ -59,4 +64,14 @@ func (m *manager) state() *State {
 func (m *manager) isInKit(c config.Store) bool {
 	s, err := host.StoreForKit(c)
 	return err == nil && (slices.Contains(m.config.Stores, host.StoreDigest(s, true)) || slices.Contains(m.config.Stores, host.StoreDigest(s, false)))
+}
+
+// KeepsKey reports whether this manager keeps the unlock key with a fingerprint in the stores. It
+// reads only the copy in the state directory.
+func KeepsKey(ctx context.Context, h *host.Host, cluster, fingerprint string) bool {
+	if !h.Config.Kit.StoreUnlockKey {
+		return false
+	}
+	l, err := kit.Read(ctx, file.New(filepath.Join(h.Config.StateDir, "kit")), cluster, h.Config.Kit.Anchor)
+	return err == nil && slices.ContainsFunc(l.Find(kit.UnlockKey), func(r *kit.Record) bool { return r.Subject == fingerprint })
 }

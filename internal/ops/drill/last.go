@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -8,7 +9,9 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/store/kit"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
 // LastPath returns the file with the last report in a state directory. Its
@@ -77,6 +80,23 @@ func Last(stateDir string) (*health.Drill, error) {
 		return nil, err
 	}
 	return health.LastDrill(forHealth(last), forHealth(good)), nil
+}
+
+// LastStored returns the last of the drills in the records of a kit, like Last. The records must
+// be sorted from the newest to the oldest. It skips those that hold no report.
+func LastStored(records []*kit.Record) (last *health.Drill) {
+	for _, record := range records {
+		r := &Report{}
+		if json.Unmarshal(record.Data, r) != nil || r.Ended.IsZero() {
+			continue
+		}
+		d := forHealth(r)
+		d.Host, d.Error = sanitize.Text(r.Host), sanitize.Text(r.Error)
+		if last = health.LastDrill(last, d); d.OK {
+			break
+		}
+	}
+	return last
 }
 
 func forHealth(r *Report) *health.Drill {

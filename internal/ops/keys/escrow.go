@@ -143,3 +143,32 @@ func noteEscrow(stateDir string, p *verifiedKey, path string) error {
 	e.Escrowed(abs)
 	return h.Save(stateDir)
 }
+
+// Confirmed is a key of which the operator keeps a copy off the managers.
+type Confirmed struct {
+	ClusterID   string `json:"cluster_id"`
+	Fingerprint string `json:"fingerprint"`
+}
+
+// ConfirmCopy records in the history of keys that a copy of the swarm's current key is kept off the
+// managers. If the options of h name a key, that must be the current one.
+func ConfirmCopy(ctx context.Context, h *host.Host) (*Confirmed, error) {
+	p, err := verifyKey(ctx, h, "")
+	if err != nil {
+		return nil, err
+	}
+	if !p.current {
+		return nil, fmt.Errorf("the swarm does not confirm that this is its current key: %w", ErrUnverified)
+	}
+	lock, err := lockState(ctx, h)
+	if err != nil {
+		return nil, err
+	}
+	defer lock.Close()
+	history, err := keyring.Load(h.Config.StateDir)
+	if err != nil {
+		return nil, err
+	}
+	history.Note(p.clusterID, p.key.Fingerprint(), p.version, time.Now()).Copied = time.Now().UTC().Truncate(time.Second)
+	return &Confirmed{p.clusterID, p.key.Fingerprint()}, history.Save(h.Config.StateDir)
+}

@@ -63,7 +63,7 @@ func full() *health.Report {
 			{Hostname: "m1", NodeID: "id1", At: at, Mode: "hot", Proof: "bad"},
 		},
 		SnapshotsAt: at, SnapshotsError: noted, Spool: &health.Spool{Snapshots: 2, Bytes: 80},
-		Drill:   &health.Drill{At: at, Snapshot: noted, Took: time.Minute, OK: true, Error: noted, Recovery: 9 * time.Second, Phases: []health.DrillPhase{{Name: "revive", Took: 2 * time.Second}}},
+		Drill:   &health.Drill{At: at, Host: "laptop", Snapshot: noted, Took: time.Minute, OK: true, Error: noted, Recovery: 9 * time.Second, Phases: []health.DrillPhase{{Name: "revive", Took: 2 * time.Second}}},
 		Changes: []health.Change{{Text: noted}},
 	}
 }

@@ -90,6 +90,15 @@ func drillMetrics() []metric {
 			collect: ofDrill(func(d health.Drill, emit series) { emitTime(emit, d.At) }),
 		},
 		{
+			name: "swarmdr_drill_info", agent: true, labels: []string{"host"},
+			help: "1, with the host that ran that rehearsal. Nothing unless its report comes from a store.",
+			collect: ofDrill(func(d health.Drill, emit series) {
+				if d.Host != "" {
+					emit(1, d.Host)
+				}
+			}),
+		},
+		{
 			name: "swarmdr_drill_succeeded", agent: true,
 			help:    "1 if that rehearsal brought back all that the snapshot holds.",
 			collect: ofDrill(func(d health.Drill, emit series) { emit(boolValue(d.OK)) }),

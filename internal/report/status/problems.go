@@ -15,6 +15,11 @@ import (
 // agent says whether one answers on this manager, scheduled whether it has work to do.
 func Summarize(r health.Report, agent, scheduled bool) Summary {
 	s := Summary{Report: r, Agent: agent, Problems: append([]quorum.Finding{}, r.Quorum.Findings...)}
+	for i, p := range s.Problems {
+		if p.Code == quorum.CodeNoEscrow { // it is no risk to the quorum, but to every backup
+			s.Problems[i].Status = quorum.StatusWarning
+		}
+	}
 	if scheduled && !agent {
 		s.warn("agent-down", "agent-down", "the agent of this manager does not answer: its schedules do not run")
 	}
@@ -32,7 +37,7 @@ func Summarize(r health.Report, agent, scheduled bool) Summary {
 		}
 	}
 	if r.Drill != nil && !r.Drill.OK {
-		s.warn("drill-failed", "rehearsal", "the last drill failed: "+r.Drill.Error)
+		s.warn("drill-failed", "rehearsal", "the last drill failed"+onHost(r.Drill)+": "+r.Drill.Error)
 	}
 	s.rank()
 	return s

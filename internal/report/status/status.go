@@ -153,10 +153,17 @@ func (s Summary) drill() []row {
 	case d == nil:
 		return []row{{"Drill", "none yet on a manager", terminal.Plain}}
 	case d.OK:
-		return []row{{"Drill", fmt.Sprintf("%s, recovered in %.1f s", s.ago(d.At), cmp.Or(d.Recovery, d.Took).Seconds()), terminal.Plain}}
+		return []row{{"Drill", fmt.Sprintf("%s%s, recovered in %.1f s", s.ago(d.At), onHost(d), cmp.Or(d.Recovery, d.Took).Seconds()), terminal.Plain}}
 	default:
-		return []row{{"Drill", "failed " + s.ago(d.At), terminal.Bad}}
+		return []row{{"Drill", "failed " + s.ago(d.At) + onHost(d), terminal.Bad}}
 	}
+}
+
+func onHost(d *health.Drill) string {
+	if d.Host == "" {
+		return ""
+	}
+	return " on " + d.Host
 }
 
 func (s Summary) next() (rows []row) {

@@ -75,7 +75,7 @@ func (c clock) manager(m health.Member, l health.Local, newest uint64, found []q
 		diskOf(l, worst(quorum.CodeDisk)),
 		fsyncOf(l, worst(quorum.CodeFsync)),
 		c.certificate(m, l, worst(quorum.CodeCertificate, quorum.CodeRoot)),
-		agentOf(m, l, worst(quorum.CodeAgent, quorum.CodeClock)),
+		agentOf(m, l, worst(quorum.CodeAgent, quorum.CodeNotSetUp, quorum.CodeDisabled, quorum.CodeClock)),
 	}
 }
 

@@ -79,6 +79,9 @@ func (c clock) drill(d *health.Drill, q health.Quorum) []line {
 	if parts := strings.Split(d.Snapshot, "/"); len(parts) == 3 { // CLUSTER/NODE/TIME
 		from.Text = "from a snapshot of " + nameOf(q, parts[1]) + ": " + name(d.Snapshot)
 	}
+	if d.Host != "" {
+		from.Text = "run on " + text(d.Host) + " with the recovery kit, " + from.Text
+	}
 	if d.OK {
 		lines := []line{{Grade: ok, Text: "Succeeded in " + preciseSpan(d.Took) + " on", When: c.when(d.At)}, from}
 		if d.Recovery > 0 {

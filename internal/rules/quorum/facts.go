@@ -6,13 +6,21 @@ import "time"
 type Facts struct {
 	Locked bool // the daemon waits for the unlock key
 	// Stopped is true while swarmdr restarts its daemon for a backup.
-	Stopped            bool
-	Shipping           *Shipping
-	Conflict           *Conflict
-	Held               *Hold
-	Key                KeyState
-	KeyError           string
-	Escrow             EscrowState
+	Stopped   bool
+	Shipping  *Shipping
+	Conflict  *Conflict
+	Held      *Hold
+	Key       KeyState
+	KeyError  string
+	KeySource KeySource // set if the key is wrong
+	Autolock  bool
+	Escrow    EscrowState
+	// KeyCopied says that the operator has confirmed a copy of the current key off the managers.
+	KeyCopied bool
+	Kit       *Kit
+	// Failing are its schedules, unless it is the observer.
+	Failing            []Failing
+	UnitDisabled       bool
 	Index              uint64 // of the last log entry
 	DiskFree, DiskSize int64  // bytes of the file system of the log
 	// The fastest and slowest of several synced writes beside the log.
@@ -49,6 +57,53 @@ const (
 	KeyNone    KeyState = "none"    // none is configured
 	KeyUnknown KeyState = "unknown" // one of the keys cannot be read
 )
+
+// KeySource says where a manager's configuration takes the unlock key from. It is zero if that is
+// not known, or if a flag names the key.
+type KeySource struct {
+	Kind KeyKind `json:"kind"`
+	// Name is that of a credential. Path is the file that systemd loads it from, if known.
+	Name      string `json:"name,omitempty"`
+	Path      string `json:"path,omitempty"`
+	Encrypted bool   `json:"encrypted,omitempty"`
+	// Pending says that the agent follows rotations, and has not noticed this one yet.
+	Pending bool `json:"pending,omitempty"`
+}
+
+// KeyKind is the kind of a KeySource.
+type KeyKind string
+
+// The kinds of key sources.
+const (
+	KeyFile       KeyKind = "file"
+	KeyCredential KeyKind = "credential"
+	KeyCommand    KeyKind = "command"
+)
+
+// Kit says how a manager maintains the recovery kit.
+type Kit struct {
+	// Anchor is empty if the manager makes backups without a kit.
+	Anchor    string `json:"anchor"`
+	StoresKey bool   `json:"stores_unlock_key"`
+	// Read counts the stores that could be read. If it is 0, Trusted, HasKey and HasSettings are unknown.
+	Read int `json:"stores_read"`
+	// Endorsed says that the manager has a chain from the anchor to its signer, and Trusted that
+	// each of those stores has one.
+	Endorsed    bool `json:"endorsed"`
+	Trusted     bool `json:"trusted"`
+	Revoked     bool `json:"revoked"`
+	HasKey      bool `json:"has_unlock_key"`
+	HasSettings bool `json:"has_settings"`
+	// Outdated says that the kit names no configured store with a current access key.
+	Outdated bool `json:"outdated"`
+	// Error says why the last update of the records failed.
+	Error string `json:"error,omitempty"`
+}
+
+// IsComplete reports whether the stores have all that the kit needs from a manager with this key.
+func (k *Kit) IsComplete(key KeyState) bool {
+	return k != nil && k.Trusted && k.HasSettings && (k.HasKey || !k.StoresKey || key != KeyOpens)
+}
 
 // EscrowState says whether the configured unlock key has a known escrow.
 type EscrowState string

@@ -15,7 +15,7 @@ func (v View) findLocked(f *findings, m Voter) {
 func findHost(f *findings, name string, h Facts) {
 	switch h.Key {
 	case KeyWrong:
-		f.add(StatusCritical, CodeKeyWrong, name, "the given unlock key does not open the node key of %s", name)
+		findWrongKey(f, name, h)
 	case KeyUnknown:
 		f.add(StatusWarning, CodeKeyUnknown, name, "whether the unlock key opens the node key of %s is unknown%s", name, reasonSuffix(h.KeyError))
 	case KeyNone:
@@ -103,24 +103,6 @@ func (v View) findRoot(f *findings, m Voter) {
 	}
 	if left := m.Facts.RootNotAfter.Sub(v.At); left < rootWarn {
 		f.add(severity(left < rootCritical), CodeRoot, m.name(), "the CA certificate on %s %s", m.name(), describeExpiry(left))
-	}
-}
-
-// findEscrow considers all managers, because only the one that made an escrow knows of it. A
-// missing escrow is only advice: people may keep the key elsewhere.
-func (v View) findEscrow(f *findings) {
-	states := map[EscrowState]int{}
-	for _, m := range v.Voters {
-		if m.Facts != nil {
-			states[m.Facts.Escrow]++
-		}
-	}
-	switch {
-	case states[EscrowKnown] > 0:
-	case states[EscrowOld] > 0:
-		f.add(StatusWarning, CodeNoEscrow, "", "the unlock key was changed, and no escrow of the new one is known: `swarmdr key escrow --recipient RECIPIENT --out FILE` makes one")
-	case states[EscrowNone] > 0:
-		f.add(StatusOK, CodeNoEscrow, "", "no escrow of the unlock key is known: `swarmdr key escrow --recipient RECIPIENT --out FILE` makes one")
 	}
 }
 

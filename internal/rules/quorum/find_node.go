@@ -21,7 +21,17 @@ func (v View) findNode(f *findings, m Voter) {
 		f.add(StatusWarning, CodeOneWay, name, "docker calls %s down, though it takes part: it does not reach port 2377 of %s, which leads", name, v.leaderName())
 	}
 	v.findTasks(f, m)
-	if m.AgentError != "" && name != v.stoppedName() {
+	v.findAgent(f, m)
+}
+
+func (v View) findAgent(f *findings, m Voter) {
+	switch name := m.name(); {
+	case m.Facts != nil && m.Facts.UnitDisabled:
+		f.add(StatusWarning, CodeDisabled, name, "the agent of %s will not start after a reboot. Run `systemctl enable swarmdr` on %[1]s", name)
+	case m.AgentError == "" || name == v.stoppedName():
+	case m.NotSetUp && m.Reach == Reachable:
+		f.add(StatusWarning, CodeNotSetUp, name, "%s is not set up: it has no agent and no backup. Run `swarmdr setup` on %[1]s", name)
+	default:
 		f.add(StatusWarning, CodeAgent, name, "the agent of %s does not answer: %s", name, m.AgentError)
 	}
 }
@@ -70,6 +80,11 @@ func (v View) findRotation(f *findings) {
 func (v View) findFailing(f *findings) {
 	for _, s := range v.Failing {
 		f.addFor(s.Runbook, StatusWarning, CodeSchedule, "", "the schedule %s fails: %s in a row%s", s.Name, count(s.Runs, "run"), reasonSuffix(s.Error))
+	}
+	for _, m := range v.reporting() {
+		for _, s := range m.Facts.Failing {
+			f.addFor(s.Runbook, StatusWarning, CodeSchedule, m.name(), "the schedule %s fails on %s: %s in a row%s", s.Name, m.name(), count(s.Runs, "run"), reasonSuffix(s.Error))
+		}
 	}
 }
 

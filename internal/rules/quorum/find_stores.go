@@ -22,7 +22,8 @@ type Store struct {
 	Empty bool `json:"empty,omitempty"`
 	// Recovered says that it has none since the swarm was recovered.
 	Recovered bool `json:"recovered,omitempty"`
-	// OldKey is the fingerprint of the unlock key of the newest snapshot, if that is not the current key.
+	// OldKey is the fingerprint of the unlock key of the newest snapshot, if that is not the current key
+	// and is not stored for the recovery kit.
 	OldKey string `json:"old_key,omitempty"`
 	// MissingRecipients counts the configured recipients that cannot decrypt that snapshot.
 	MissingRecipients int       `json:"missing_recipients,omitempty"`

@@ -72,6 +72,8 @@ type Voter struct {
 	// Facts come from its agent. If they are nil, AgentError may say why.
 	Facts      *Facts
 	AgentError string
+	// NotSetUp says that no agent listens there, and that there is no sign of an earlier one.
+	NotSetUp bool
 }
 
 // View is the swarm as observed at one moment.
@@ -140,10 +142,10 @@ type Work struct {
 
 // Failing is a schedule whose last run failed.
 type Failing struct {
-	Name    string
-	Runs    int // that failed in a row
-	Error   string
-	Runbook string
+	Name    string `json:"name"`
+	Runs    int    `json:"runs"` // that failed in a row
+	Error   string `json:"error,omitempty"`
+	Runbook string `json:"runbook"`
 }
 
 // Majority is how many of n voters a quorum needs.

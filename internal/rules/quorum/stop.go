@@ -6,7 +6,8 @@ import (
 )
 
 // SafeToStop reports whether the quorum survives a stop of this manager: the other reachable
-// voters must be a majority. If not, it gives the reason.
+// voters must be a majority, and a configured unlock key must open it again. If not,
+// it gives the reason.
 func (d Verdict) SafeToStop(id string) (safe bool, reason string) {
 	m, found := d.View.voter(id)
 	switch {
@@ -28,6 +29,10 @@ func (d Verdict) SafeToStop(id string) (safe bool, reason string) {
 		return false, "none of the others reaches enough of them to lead"
 	case d.View.Work != nil:
 		return false, "managers are being stopped: " + d.View.Work.Text
+	case m.Facts != nil && m.Facts.Key == KeyWrong:
+		return false, "its unlock key does not open it, so it would stay locked"
+	case m.Facts != nil && m.Facts.Key == KeyUnknown && m.Facts.Autolock:
+		return false, "its unlock key cannot be checked, so it might stay locked"
 	default:
 		return true, ""
 	}

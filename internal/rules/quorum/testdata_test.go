@@ -155,6 +155,8 @@ func attribute(t *testing.T, v *quorum.Voter, name, value string) {
 		v.UnexpectedNode = value
 	case "agent-error":
 		v.AgentError = value
+	case "not-set-up":
+		v.NotSetUp = true
 	case "port-cert":
 		v.Begins, v.Ends = life(t, value)
 	default:
@@ -176,6 +178,18 @@ func fact(t *testing.T, f *quorum.Facts, name, value string) {
 		f.Key = quorum.KeyState(value)
 	case "escrow":
 		f.Escrow = quorum.EscrowState(value)
+	case "kit": // JSON
+		require.NoError(t, json.Unmarshal([]byte(value), &f.Kit))
+	case "source": // JSON
+		require.NoError(t, json.Unmarshal([]byte(value), &f.KeySource))
+	case "autolock":
+		f.Autolock = true
+	case "copied":
+		f.KeyCopied = true
+	case "disabled":
+		f.UnitDisabled = true
+	case "failing":
+		f.Failing = append(f.Failing, quorum.Failing{Name: value, Runs: 2, Error: "the bucket is full"})
 	case "index":
 		f.Index = uint64(number(t, value))
 	case "disk":

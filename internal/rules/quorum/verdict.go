@@ -98,6 +98,7 @@ func (d Verdict) allFindings() []Finding {
 	d.View.findLinks(&f)
 	d.View.findRates(&f)
 	d.View.findEscrow(&f)
+	d.View.findKit(&f)
 	d.View.findAge(&f, "backup", CodeBackup, CodeNoBackup, d.View.Backup)
 	d.View.findAge(&f, "drill", CodeDrill, CodeNoDrill, d.View.Drill)
 	d.View.findShipping(&f)

@@ -1,0 +1,53 @@
+package health
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+// KitOf returns what is known of a manager's recovery kit. checked is the result of the last look
+// at the stores. It may be nil, or belong to an earlier configuration.
+func KitOf(cfg *config.Config, checked *quorum.Kit) *quorum.Kit {
+	switch {
+	case cfg.Kit.Anchor == "" && len(cfg.Recipients) == 0:
+		return nil
+	case checked != nil && checked.Anchor == cfg.Kit.Anchor:
+		return checked
+	}
+	return &quorum.Kit{Anchor: cfg.Kit.Anchor, StoresKey: cfg.Kit.StoreUnlockKey}
+}
+
+// KeySourceOf describes where the configuration of h takes the unlock key from.
+func KeySourceOf(h *host.Host) quorum.KeySource {
+	switch o, file := h.Options(), h.Config.UnlockKeyFile; {
+	case o.KeyFile != "" || o.KeyCommand != "":
+		return quorum.KeySource{}
+	case config.IsCredential(file):
+		_, name, _ := strings.Cut(file, ":")
+		return findCredential("/etc/systemd/system/swarmdr.service.d", name)
+	case file != "":
+		return quorum.KeySource{Kind: quorum.KeyFile}
+	}
+	return quorum.KeySource{Kind: quorum.KeyCommand}
+}
+
+// findCredential looks for the file of a credential in the drop-ins of a unit; the last one counts.
+// It leaves out a path that systemd would expand, or a shell would.
+func findCredential(dropIns, name string) quorum.KeySource {
+	s := quorum.KeySource{Kind: quorum.KeyCredential, Name: name}
+	setting := regexp.MustCompile(`(?m)^LoadCredential(Encrypted)?=` + regexp.QuoteMeta(name) + `:(?:(/[\w./-]+)|.*)$`)
+	files, _ := filepath.Glob(filepath.Join(dropIns, "*.conf"))
+	for _, file := range files {
+		text, _ := os.ReadFile(file)
+		for _, m := range setting.FindAllStringSubmatch(string(text), -1) {
+			s.Encrypted, s.Path = m[1] != "", m[2]
+		}
+	}
+	return s
+}

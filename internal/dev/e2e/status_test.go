@@ -1,0 +1,86 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+// TestStatusOfAllManagers sets up m1, whose agent follows the unlock key, and m2, whose agent does
+// not. Then docker's own command rotates the key.
+func TestStatusOfAllManagers(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	f := newFixture(t, lab.Options{Managers: 3, Autolock: true})
+	f.beforeSetup()
+	a := f.agents()
+	f.setUp("m1", "--store", f.store(), "--new-kit", filepath.Join(f.dir, "kit.txt"), "--separate-unlock-key")
+	a.startAgent("m1")
+	f.setUp("m2", "--unlock-key-file", filepath.Join(f.dir, "key-of-m2"))
+	a.startAgent("m2")
+	says := func(text string, want bool) {
+		t.Helper()
+		f.waitFor("the status of m1 and "+text, func() bool {
+			var status struct{ Problems []quorum.Finding }
+			out, _, _ := f.try("m1", "status", "-o", "json")
+			f.decode(out, &status)
+			return want == slices.ContainsFunc(status.Problems, func(p quorum.Finding) bool {
+				return p.Status != quorum.StatusOK && strings.Contains(p.Text, text)
+			})
+		})
+	}
+	const unsaved = "not known to be off the managers"
+	says("m3 is not set up: it has no agent and no backup. Run `swarmdr setup` on m3", true)
+	says(unsaved, true)
+	f.on("m1", "key", "escrow", "--confirm-copy")
+	says(unsaved, false)
+
+	f.succeed("m1", "docker swarm unlock-key --rotate -q > /dev/null")
+	says("the saved unlock key does not open the node key of m2. Run `swarmdr setup` on m2", true)
+	if out, _, code := f.try("m2", "quorum", "--safe-to-stop"); code != 2 || !strings.Contains(out, "would stay locked") {
+		t.Errorf("--safe-to-stop on m2: exit code %d: %s", code, out)
+	}
+	f.wantExit(4, "unlock key", "m2", "backup", "--mode", "cold")
+	if run, err := a.runSchedule("m2", "hot"); err != nil || run.Exit != 4 {
+		t.Fatalf("the backup of m2: %+v, %v", run, err)
+	}
+	says("the schedule hot fails on m2", true)
+	says(unsaved, true)
+	a.wantLog("m1", "the unlock key was rotated, and the new one is saved")
+
+	f.setUp("m2")
+	says("node key", false)
+	a.endAgent("m2", syscall.SIGTERM)
+	says("the agent of m2 does not answer", true)
+
+	// From now on the agent stores each key. The last backup needs an earlier one, which is no problem.
+	f.setUp("m1", "--separate-unlock-key=false")
+	a.endAgent("m1", syscall.SIGTERM)
+	a.startAgent("m1")
+	f.on("m1", "backup", "--mode", "hot")
+	keys := func() int {
+		stored, _ := filepath.Glob(filepath.Join(f.storeDir(), "recovery-kit/*/unlock-key.*"))
+		return len(stored)
+	}
+	before, old := keys(), a.report("m1").Local.KeyFingerprint
+	f.succeed("m1", "docker swarm unlock-key --rotate -q > /dev/null")
+	a.reportOf("m1", "the new key", func(r health.Report) bool {
+		if !r.Local.KeyOpens {
+			t.Fatalf("the agent reports %s: %s", r.Local.Key, r.Local.KeyError)
+		}
+		return r.Local.KeyFingerprint != old && keys() > before
+	})
+	says("unlock key", false)
+
+	f.check(os.RemoveAll(filepath.Join(f.storeDir(), "recovery-kit")))
+	says("a store lacks records that the recovery kit needs from m1. Run `swarmdr backup --mode hot` on m1", true)
+	f.on("m1", "backup", "--mode", "hot")
+	says("recovery kit", false)
+}

@@ -1,0 +1,134 @@
+package quorum
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// reporting returns the managers that have facts.
+func (v View) reporting() []Voter {
+	return slices.DeleteFunc(slices.Clone(v.Voters), func(m Voter) bool { return m.Facts == nil })
+}
+
+// first returns the name of the first manager with such facts, or "".
+func (v View) first(has func(*Facts) bool) string {
+	for _, m := range v.reporting() {
+		if has(m.Facts) {
+			return m.name()
+		}
+	}
+	return ""
+}
+
+func (h *Facts) hasKit() bool { return h.Kit != nil && h.Kit.Anchor != "" }
+
+func findWrongKey(f *findings, name string, h Facts) {
+	const runbook = "unlock-key-rotated"
+	switch {
+	case h.KeySource.Kind == "":
+		f.add(StatusCritical, CodeKeyWrong, name, "the given unlock key does not open the node key of %s", name)
+	case h.Locked:
+		f.addFor(runbook, StatusCritical, CodeKeyWrong, name, "the saved unlock key does not open the node key of %s, which is locked. It needs the key that the swarm had when %[1]s stopped", name)
+	case h.KeySource.Pending:
+		f.addFor(runbook, StatusOK, CodeKeyWrong, name, "the agent of %s has not saved the swarm's current unlock key yet", name)
+	default:
+		f.addFor(runbook, StatusCritical, CodeKeyWrong, name, "the saved unlock key does not open the node key of %s. %s", name, h.KeySource.remedy(name))
+	}
+}
+
+// remedy says how to save the swarm's current key. Its commands keep the old key for older snapshots.
+func (s KeySource) remedy(host string) string {
+	const printKey, restart = "docker swarm unlock-key -q", "systemctl restart swarmdr"
+	switch {
+	case s.Kind == KeyFile:
+		return "Run `swarmdr setup` on " + host
+	case s.Kind == KeyCommand:
+		return fmt.Sprintf("Store the output of `%s` where the unlock_key_command of %s reads it, and keep the old key", printKey, host)
+	case s.Path == "":
+		return fmt.Sprintf("Store the output of `%s` in the systemd credential %s, and keep the old key. Then run `%s` on %s", printKey, s.Name, restart, host)
+	}
+	write := fmt.Sprintf("(umask 077 && %s > %s.new)", printKey, s.Path)
+	if s.Encrypted {
+		write = fmt.Sprintf("%s | systemd-creds encrypt --name=%s - %s.new", printKey, s.Name, s.Path)
+	}
+	return fmt.Sprintf("Run `%s && mv --backup=numbered %s.new %[2]s && %s` on %s", write, s.Path, restart, host)
+}
+
+// findEscrow reports an unlock key that may be lost with the managers. An escrow file does not
+// count until the operator confirms that it has left them. Only the manager on which that was done
+// knows of it. The finding is advice unless the key has changed since the last escrow, so that the
+// exit code of the quorum stays; the status raises it to a warning.
+func (v View) findEscrow(f *findings) {
+	with := func(state EscrowState) string { return v.first(func(h *Facts) bool { return h.Escrow == state }) }
+	host := v.first(func(h *Facts) bool { return h.Escrow != "" })
+	// findKit reports a key that should be in the stores and is not.
+	if host == "" || v.first(func(h *Facts) bool { return h.KeyCopied || h.hasKit() && (h.Kit.StoresKey || h.Kit.HasKey) }) != "" {
+		return
+	}
+	status, key := StatusOK, "the unlock key"
+	if with(EscrowOld) != "" && with(EscrowKnown) == "" {
+		status, key = StatusWarning, "the new unlock key"
+	}
+	remedy := "Run `swarmdr kit create` on %[2]s. If you keep a copy elsewhere, run `swarmdr key escrow --confirm-copy` instead"
+	if v.first((*Facts).hasKit) != "" {
+		remedy = "Keep a copy elsewhere, then run `swarmdr key escrow --confirm-copy` on %[2]s"
+	}
+	f.add(status, CodeNoEscrow, "", "%s is not known to be off the managers, and no backup can be restored without it. "+remedy, key, host)
+}
+
+func (v View) findKit(f *findings) {
+	if v.first((*Facts).hasKit) == "" {
+		if host := v.first(func(h *Facts) bool { return h.Kit != nil }); host != "" {
+			f.add(StatusOK, CodeNoKit, "", "this swarm has no recovery kit. Run `swarmdr kit create` on %s", host)
+		}
+		return
+	}
+	v.findAnchors(f)
+	if host := v.first(func(h *Facts) bool { return h.hasKit() && h.Kit.Outdated }); host != "" {
+		f.add(StatusWarning, CodeKitOutdated, "", "the recovery kit is out of date: the stores or access keys of %s have changed. Run `swarmdr kit create --kit FILE` on %[1]s, and replace your copies", host)
+	}
+	for _, m := range v.reporting() {
+		findRecords(f, m.name(), m.Facts)
+	}
+}
+
+// findAnchors cannot tell which kit the operator keeps, so it names all.
+func (v View) findAnchors(f *findings) {
+	var anchors []string
+	hosts := map[string][]string{}
+	for _, m := range v.reporting() {
+		if m.Facts.hasKit() {
+			anchor := m.Facts.Kit.Anchor
+			if hosts[anchor] = append(hosts[anchor], m.name()); len(hosts[anchor]) == 1 {
+				anchors = append(anchors, anchor)
+			}
+		}
+	}
+	if len(anchors) < 2 {
+		return
+	}
+	var groups []string
+	for _, anchor := range anchors {
+		groups = append(groups, "one on "+strings.Join(hosts[anchor], ", "))
+	}
+	f.add(StatusWarning, CodeKitDiffers, "", "the managers maintain different recovery kits (%s). Run `swarmdr setup --kit FILE` on each of them, with the kit that you keep", strings.Join(groups, "; "))
+}
+
+func findRecords(f *findings, name string, h *Facts) {
+	switch k := h.Kit; {
+	case k == nil:
+		f.add(StatusWarning, CodeNoKit, name, "%s does not maintain the recovery kit. Upgrade swarmdr if it is older, and run `swarmdr setup` on %[1]s", name)
+	case k.Anchor == "":
+		f.add(StatusWarning, CodeNoKit, name, "%s does not maintain the recovery kit. Run `swarmdr setup` on %[1]s", name)
+	case k.Revoked:
+		f.add(StatusWarning, CodeKitUntrusted, name, "the signer of %s is revoked, so the recovery kit rejects its backups. If you trust the host, run `swarmdr setup --kit FILE` on %[1]s", name)
+	case k.IsComplete(h.Key), k.Read == 0 && k.Error == "":
+	case k.Error != "":
+		f.add(StatusWarning, CodeKitIncomplete, name, "%s cannot update the records of the recovery kit: %s. Run `swarmdr store check` on %[1]s", name, k.Error)
+	case !k.Trusted && !k.Endorsed:
+		f.add(StatusWarning, CodeKitUntrusted, name, "the recovery kit does not trust the backups of %s. Run `swarmdr setup --kit FILE` on %[1]s", name)
+	default:
+		f.add(StatusWarning, CodeKitIncomplete, name, "a store lacks records that the recovery kit needs from %s. Run `swarmdr backup --mode hot` on %[1]s", name)
+	}
+}
