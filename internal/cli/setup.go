@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
+	"github.com/swarmdr/swarmdr/internal/report/notify"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -25,7 +26,8 @@ type setupOptions struct {
 	identityOptions
 	recipientOptions
 	outputOptions
-	setup setup.Options
+	setup      setup.Options
+	notifyFile string
 }
 
 func newSetupCommand(s *terminal.Streams) *cobra.Command {
@@ -84,6 +86,7 @@ func (o *setupOptions) AddFlags(c *cobra.Command) {
 	f.StringVar(&o.setup.NewKit.Path, "new-identity", "", "`FILE` for the recovery kit with a new identity; like --new-kit")
 	f.StringVar(&o.setup.NewKit.CredentialsFile, "kit-credentials-file", "", "`FILE` with read-only credentials of the bucket for the kit, or none (default: the managers' credentials)")
 	o.identityOptions.AddFlags(c)
+	f.StringVar(&o.notifyFile, "notify-urls-file", "", "`FILE` with the URLs to notify of failures, one per line; it is copied beside the configuration")
 	f.StringVar(&o.setup.Answers.Textfile, "metrics-textfile", "", "`FILE` that the agent writes for node_exporter")
 	f.StringSliceVar(&o.setup.Answers.Schedules, "schedule", nil, "`NAMES` of the schedules to run, of "+strings.Join(schedules.Names(), ", ")+" (default hot,verify,expire)")
 	f.DurationVar(&o.setup.SettingsWait, "settings-wait", 2*time.Minute, "how long to wait for the agent of the first manager")
@@ -156,6 +159,9 @@ func (o *setupOptions) readAnswers() (err error) {
 	if a.Credentials, err = readCredentials(o.Bucket.CredentialsFile); err != nil {
 		return err
 	}
+	if a.NotifyURLs, err = readNotifyURLs(o.notifyFile); err != nil {
+		return err
+	}
 	if a.UnlockKeyFile, err = host.AbsPath(o.KeyFile); err != nil {
 		return err
 	}
@@ -171,6 +177,30 @@ func readCredentials(path string) ([]byte, error) {
 	data, err := textfile.Read(path)
 	if err != nil {
 		return nil, usagef("read the credentials of the bucket: %w", err)
+	}
+	return data, nil
+}
+
+// readNotifyURLs returns nil for no path. Its errors quote no URL.
+func readNotifyURLs(path string) ([]byte, error) {
+	if path == "" {
+		return nil, nil
+	}
+	data, err := textfile.Read(path)
+	if err != nil {
+		return nil, usagef("read the notification URLs: %w", err)
+	}
+	urls, err := config.URLLines(data)
+	if err != nil {
+		return nil, usagef("%s: %w", path, err)
+	}
+	if len(urls) == 0 {
+		return nil, usagef("%s has no notification URL", path)
+	}
+	for i, url := range urls {
+		if err := notify.CheckURL(url); err != nil {
+			return nil, usagef("%s: notification URL %d: %w", path, i+1, err)
+		}
 	}
 	return data, nil
 }

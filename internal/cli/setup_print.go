@@ -52,6 +52,9 @@ func (p setupPrinter) files(files []setup.FileResult) {
 }
 
 func (p setupPrinter) nextSteps(r *setup.Result) {
+	if !r.Notifies && r.Changed {
+		p.warn("nobody is notified if backups fail or the quorum is lost. Run `swarmdr setup --notify-urls-file FILE` on each manager, or alert on the metrics")
+	}
 	fmt.Fprintln(p.s.Out)
 	if r.Kit != "" {
 		drill := "rehearse: swarmdr drill --kit " + shellQuote(r.Kit)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
+	"github.com/swarmdr/swarmdr/internal/report/notify"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
@@ -36,10 +37,29 @@ func (p *prompter) ask(ctx context.Context, m setup.Manager, localStore string, 
 		answer := p.prompt(ctx, "Should the agent unlock this manager after a reboot? Then whoever can boot the managers has the swarm.", "yes or no [no]")
 		a.UnlockAtStart = new(strings.EqualFold(answer, "yes") || strings.EqualFold(answer, "y"))
 	}
+	if a.NotifyURLs == nil && !m.Has("notify") {
+		a.NotifyURLs = p.askNotifyURL(ctx)
+	}
 	if credentials != "" && p.err == nil {
 		a.Credentials, p.err = readCredentials(credentials)
 	}
 	return p.err
+}
+
+// askNotifyURL asks until it gets a valid URL, or returns nil for an empty answer.
+func (p *prompter) askNotifyURL(ctx context.Context) []byte {
+	question := "Where should failures be reported? Give a URL for mail, Slack, Teams, ntfy or another service (https://shoutrrr.nickfedor.com). Without one, nobody is notified if backups fail or the quorum is lost."
+	for {
+		url := p.prompt(ctx, question, "Notification URL [none]")
+		if url == "" {
+			return nil
+		}
+		err := notify.CheckURL(url)
+		if err == nil {
+			return []byte(url + "\n")
+		}
+		question = fmt.Sprintf("That URL is not valid: %v.", err)
+	}
 }
 
 // prompter asks nothing more after its first error.

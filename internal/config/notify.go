@@ -26,6 +26,11 @@ type Notify struct {
 	Heartbeats []Heartbeat `yaml:"heartbeats"`
 }
 
+// IsSet reports whether anybody is notified, or an outside service gets heartbeats.
+func (n *Notify) IsSet() bool {
+	return n.URLsFile != "" || len(n.URLs)+len(n.URLsCommand)+len(n.Heartbeats) > 0
+}
+
 // The values of Notify.On.
 const (
 	OnFailure  = "failure"

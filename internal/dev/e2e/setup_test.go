@@ -125,6 +125,7 @@ func (f *fixture) testSetupWritesNothing() {
 	f.wantExit(6, "not a directory", "m1", "setup", "--no-agent", "--store", "file://"+credentials+"/below")
 	good := []string{"setup", "--no-agent", "--store", f.store()}
 	f.wantExit(2, "no store is one", "m1", append(good, "--region", "north-1")...)
+	f.wantExit(2, "credentials", "m1", append(good, "--notify-urls-file", credentials)...)
 	f.wantExit(2, "drill.identity_file", "m1", append(good, "--schedule", "drill")...)
 	f.wantExit(4, credentials, "m1", append(good, "--unlock-key-file", credentials)...)
 	f.wantExit(4, "another key", "m1", append(good, "--unlock-key-command", "echo SWMKEY-1-"+strings.Repeat("A", 43))...)
@@ -137,7 +138,10 @@ func (f *fixture) testSetupQuestions() {
 	term, cmd := openTerminal(f.T), f.command("m1", "setup", "--no-agent")
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = term.tty, term.tty, term.tty
 	f.check(cmd.Start())
-	for _, turn := range [][2]string{{"Store [", f.storeDir()}, {"Public key [", ""}, {"yes or no [", "yes"}} {
+	for _, turn := range [][2]string{
+		{"Store [", f.storeDir()}, {"Public key [", ""}, {"yes or no [", "yes"},
+		{"Notification URL [", "ops@example.net"}, {"is not valid", "generic+http://127.0.0.1:9/hook"},
+	} {
 		f.waitFor("it asks "+turn[0], func() bool { return strings.Contains(term.written(), turn[0]) })
 		_, err := term.master.WriteString(turn[1] + "\n")
 		f.check(err)
@@ -145,7 +149,7 @@ func (f *fixture) testSetupQuestions() {
 	err := cmd.Wait()
 	f.Log(term.written())
 	f.check(err)
-	if cfg := f.loadConfig(f.node("m1").ConfigFile()); !cfg.UnlockAtStart || cfg.Stores[0].URL != f.store() {
+	if cfg := f.loadConfig(f.node("m1").ConfigFile()); !cfg.UnlockAtStart || cfg.Stores[0].URL != f.store() || f.read(cfg.Notify.URLsFile) != "generic+http://127.0.0.1:9/hook\n" {
 		f.Errorf("the answers are not in %+v", cfg)
 	}
 	f.on("m1", "snapshot", "verify", "latest", "-i", filepath.Join(f.dir, "swarmdr-identity.txt"))
@@ -156,6 +160,7 @@ func (f *fixture) testSetupChanges() {
 	host := f.node("m1").DockerHost()
 	f.write(path, strings.Replace(f.read(f.node("m1").ConfigFile()), host, "unix://"+f.dir+"/none.sock", 1))
 	f.write(list, f.recipient+"\n")
+	f.write(list+".urls", "generic+http://127.0.0.1:9/other\n")
 	f.env = append(f.env, "DOCKER_HOST=")
 	old := f.loadConfig(path).Recipients
 	for _, c := range []struct {
@@ -168,6 +173,7 @@ func (f *fixture) testSetupChanges() {
 		{[]string{"--store", f.store(), "--store", f.store() + "2"}, func(c config.Config) bool { return len(c.Stores) == 2 }},
 		{[]string{"--schedule", "hot,cold"}, func(c config.Config) bool { return len(c.Schedules) == 2 && c.Schedules[1].Once }},
 		{[]string{"--metrics-textfile", list + ".prom"}, func(c config.Config) bool { return c.Metrics.Textfile == list+".prom" }},
+		{[]string{"--notify-urls-file", list + ".urls"}, func(c config.Config) bool { return f.read(c.Notify.URLsFile) == f.read(list+".urls") }},
 		{[]string{"--unlock-at-start=false"}, func(c config.Config) bool { return !c.UnlockAtStart }},
 		{[]string{"--unlock-key-command", "cat " + f.lab.UnlockKeyFile()}, func(c config.Config) bool { return c.UnlockKeyFile == "" }},
 		{[]string{"--unlock-key-file", keyFile}, func(c config.Config) bool { return c.UnlockKeyFile == keyFile }},

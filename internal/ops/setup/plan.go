@@ -31,6 +31,7 @@ type Answers struct {
 	UnlockKeyCommand          string // for sh -c
 	UnlockAtStart             *bool
 	Textfile                  string
+	NotifyURLs                []byte   // the content of a file for notify.urls_file
 	Schedules                 []string // of schedules.Names
 	// Kit replaces the configured one if it has an anchor. SeparateUnlockKey overrides its StoreUnlockKey.
 	Kit               config.Kit
@@ -136,6 +137,11 @@ func (e *editor) setAnswers() error {
 		document.Set(e.root, "stores", e.namedStores())
 	}
 	document.SetIfGiven(e.root, "metrics.textfile", e.Textfile)
+	if e.NotifyURLs != nil {
+		path := e.besideConfig("notify-urls")
+		e.secrets[path] = e.NotifyURLs
+		document.Set(e.root, "notify.urls_file", document.Scalar(path))
+	}
 	if e.UnlockAtStart != nil {
 		document.Set(e.root, "unlock_at_start", document.Bool(*e.UnlockAtStart))
 	}

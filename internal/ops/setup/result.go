@@ -22,6 +22,7 @@ type Result struct {
 	// NeedsUnlockKey says that a recovery needs a copy of the unlock key, which the stores lack.
 	NeedsUnlockKey bool   `json:"needs_unlock_key,omitempty"`
 	HasKit         bool   `json:"-"`
+	Notifies       bool   `json:"-"`
 	ConfigPath     string `json:"-"`
 }
 

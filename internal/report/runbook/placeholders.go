@@ -18,6 +18,7 @@ type placeholders struct {
 	values      map[string]string
 	from        string
 	unreachable []string
+	isReachable bool // this manager
 }
 
 func newPlaceholders(cfg config.Config) placeholders {
@@ -40,7 +41,8 @@ func configuredValues(cfg config.Config) map[string]string {
 	if cfg.SwarmDir != "" {
 		values["SWARMDIR"] = cfg.SwarmDir
 	}
-	if len(cfg.Stores) > 0 {
+	// Without recipients, the default store has no backups: the host has no configuration.
+	if len(cfg.Stores) > 0 && (len(cfg.Recipients) > 0 || cfg.Stores[0].URL != config.Default().Stores[0].URL) {
 		values["STORE"] = cfg.Stores[0].URL
 	}
 	if !config.IsCredential(cfg.UnlockKeyFile) {
@@ -86,7 +88,7 @@ func (p *placeholders) addManagers(managers []health.Member) {
 		}
 		switch {
 		case m.Self && hasAddress(host):
-			p.values["ADDRESS"] = host
+			p.values["ADDRESS"], p.isReachable = host, m.Reach == "reachable"
 		case m.Self:
 		case m.Reach == "unreachable":
 			p.unreachable, flags = append(p.unreachable, name), append(flags, flag)
@@ -100,12 +102,27 @@ func (p *placeholders) addManagers(managers []health.Member) {
 	}
 }
 
-// forRunbook removes values that would be wrong in a runbook: after the managers have
-// moved, the swarm still knows the old addresses.
+// forRunbook removes the values that mean something else in a runbook.
 func (p *placeholders) forRunbook(name string) {
-	if name == "new-addresses" {
-		delete(p.values, "MANAGERS")
-		delete(p.values, "OTHERS")
+	var wrong []string
+	switch name {
+	case "new-addresses": // the swarm still knows the old addresses
+		wrong = []string{"MANAGERS", "OTHERS", "SERVING"}
+	case "all-managers-lost": // new hosts may have other addresses
+		wrong = []string{"MANAGERS", "OTHERS", "SERVING", "ADDRESS"}
+	case "ransomware": // it continues on clean hosts, with a copy of the store
+		wrong = []string{"MANAGERS", "OTHERS", "SERVING", "ADDRESS", "STORE"}
+	case "snapshot-bad": // STORE is another one than the first
+		wrong = []string{"STORE", "ADDRESS"}
+	case "replace-host": // ADDRESS is that of a manager that works
+		if !p.isReachable {
+			wrong = []string{"ADDRESS"}
+		}
+	default: // ADDRESS is a new one, or that of another manager
+		wrong = []string{"ADDRESS"}
+	}
+	for _, word := range wrong {
+		delete(p.values, word)
 	}
 }
 

@@ -42,3 +42,33 @@ func TestForPage(t *testing.T) {
 		}
 	}
 }
+
+func TestNothingIsGuessed(t *testing.T) {
+	q := health.Quorum{Managers: []health.Member{
+		{Hostname: "m1", Addr: "127.0.0.1:2377", Reach: "reachable", Self: true}, {Hostname: "m2", Addr: "10.0.0.2:2377", Reach: "unreachable"},
+	}}
+	configured := config.Default()
+	configured.Recipients = []string{"age1abc"}
+	for _, c := range []struct {
+		runbook, word string
+		cfg           config.Config
+		filled        bool
+	}{
+		{"torn-wal", "STORE", configured, true},
+		{"torn-wal", "STORE", config.Default(), false},
+		{"snapshot-bad", "STORE", configured, false},
+		{"ransomware", "STORE", configured, false},
+		{"replace-host", "ADDRESS", configured, true},
+		{"ransomware", "ADDRESS", configured, false},
+		{"manager-broken", "ADDRESS", configured, false},
+		{"quorum-lost", "ADDRESS", configured, false},
+		{"quorum-lost", "MANAGERS", configured, true},
+		{"all-managers-lost", "MANAGERS", configured, false},
+	} {
+		r, err := Fill(c.runbook, c.cfg, q)
+		require.NoError(t, err)
+		if value := r.Filled[c.word]; (value != "") != c.filled {
+			t.Errorf("%s: %s is %q", c.runbook, c.word, value)
+		}
+	}
+}
