@@ -34,11 +34,12 @@ func runbookBackupFailing(t *testing.T) {
 	}
 	r.at("What to do", "swarmdr snapshot drain").said = []string{s.url}
 	r.at("What to do", "docker config inspect").said = []string{"m9"}
+	r.setsUp()
 	r.follow()
 	var entries []struct{}
 	r.decode(r.on("m1", "snapshot", "list", "-o", "json"), &entries)
-	if len(entries) != 4 {
-		t.Errorf("%d snapshots in the bucket, want the first, two from the spool, and the last", len(entries))
+	if len(entries) != 5 {
+		t.Errorf("%d snapshots in the bucket, want the first, two from the spool, one from setup, and the last", len(entries))
 	}
 }
 

@@ -80,7 +80,7 @@ func (r *runbook) line(section, host, line string) {
 	if strings.Contains(line, "swarmdr recover run") {
 		defer r.revivePanicked()()
 	}
-	filled := r.filled(line)
+	filled := r.filled(line) + n.flags
 	var out string
 	code := -1
 	run := func() (string, bool) {
@@ -134,6 +134,13 @@ func (f *fixture) restartUnlocked(name string) {
 	if key.Key != "" {
 		_, _ = c.SwarmUnlock(f.Context(), client.SwarmUnlockOptions(key)) // An agent may have been faster.
 	}
+}
+
+// setsUp is the note for `swarmdr setup`, which cannot start an agent without systemd.
+func (r *runbook) setsUp() *note {
+	n := r.at("What to do", "swarmdr setup")
+	n.flags = " --no-agent"
+	return n
 }
 
 // wantManagers waits until the three of them have a quorum and are reachable.

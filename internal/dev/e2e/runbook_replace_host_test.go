@@ -49,6 +49,7 @@ func runbookReplaceHost(t *testing.T) {
 		r.wantManagers("m1")
 		r.words["OTHERS"] = r.flags("m3", "w1")
 	}
+	r.setsUp()
 	then := r.unlockKey()
 	r.follow()
 	r.wantManagers("m1")

@@ -85,7 +85,8 @@ type note struct {
 	code          int    // the exit code that is right
 	before, after func() // what a person does just then, or nil
 	said          []string
-	skip          bool // the runbook says that the line does not apply
+	flags         string // appended to the line
+	skip          bool   // the runbook says that the line does not apply
 	used          bool
 	out           string // what it printed
 }

@@ -1,8 +1,10 @@
 package e2e
 
 import (
+	"syscall"
 	"testing"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
@@ -13,6 +15,14 @@ func runbookTooFewManagers(t *testing.T) {
 	r.symptom("m1", "swarmdr quorum")
 	r.at("Be sure", "swarmdr quorum").code = 1
 	r.at("See that it worked", "swarmdr quorum").said = []string{"you can lose 1 more manager"}
+	a, setup := r.agents(), r.setsUp()
+	setup.before = func() {
+		r.wantManagers("m1")
+		r.setUp("m1", "--store", r.store(), "--new-kit", r.dir+"/kit.txt")
+		a.startAgent("m1")
+		a.reportOf("m1", "the new manager", func(r health.Report) bool { return r.Quorum.Voters == 3 })
+	}
+	setup.after, setup.said = func() { a.endAgent("m1", syscall.SIGTERM) }, []string{"taken from the agent of m1"}
 	r.follow()
 	r.notes = nil
 	r.follow("To go back")

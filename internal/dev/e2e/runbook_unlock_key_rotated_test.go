@@ -44,6 +44,10 @@ func runbookUnlockKeyRotated(t *testing.T) {
 			return code == 0
 		})
 	}
+	r.setsUp().before = func() { // the managers of a lab share one key file
+		r.write(r.lab.UnlockKeyFile(), r.read(kept[0]))
+		r.wantExit(4, "", "m3", "key", "check")
+	}
 	r.at("See that it worked", "swarmdr key check").said = []string{"current"}
 	r.follow()
 	r.wantManagers("m3")
