@@ -119,3 +119,16 @@ func TestFitsTheScreen(t *testing.T) {
 		}
 	}
 }
+
+func TestUnsavedKeyAndOutsideDrill(t *testing.T) {
+	now := time.Now()
+	r := health.Report{At: now, Drill: &health.Drill{At: now, OK: true, Host: "laptop", Took: time.Second}}
+	r.Quorum.Findings = []quorum.Finding{{Code: quorum.CodeNoEscrow, Status: quorum.StatusOK}}
+	s := status.Summarize(r, true, true)
+	if s.Status != quorum.StatusWarning || r.Quorum.Findings[0].Status != quorum.StatusOK {
+		t.Errorf("the status is %s, and the finding of the quorum %s", s.Status, r.Quorum.Findings[0].Status)
+	}
+	if text := s.Text(terminal.Screen{}); !strings.Contains(text, "0 s ago on laptop, recovered in 1.0 s") {
+		t.Error(text)
+	}
+}
