@@ -26,7 +26,8 @@ func newConfigCheckCommand(s *terminal.Streams) *cobra.Command {
 		Long: `Check a configuration file, and print each problem with its line: fields that do
 not exist, cron lines and time zones, the commands of schedules, stores, public
 keys, retention, the URLs of notifications. It also reads unlock_key_file,
-drill.identity_file and notify.urls_file. It runs no command and asks no host.
+drill.identity_file and notify.urls_file, and looks for the age plugins that the keys
+need. It runs no command and asks no host.
 ` + exitHelp,
 		Example: `  swarmdr config check
   swarmdr config check /etc/swarmdr/config.yaml.new -o json`,

@@ -88,7 +88,7 @@ func isSignedBy(signed []byte, verifier string) bool {
 	return err == nil
 }
 
-// Open returns the entries. Errors are ErrDamaged and snapshot.ErrNoIdentity.
+// Open returns the entries. Errors are ErrDamaged, snapshot.ErrNoIdentity and snapshot.ErrPlugin.
 func (d *Delta) Open(with *snapshot.Identities) ([]Entry, error) {
 	packed, err := d.decrypt(with)
 	if err != nil {
@@ -99,7 +99,7 @@ func (d *Delta) Open(with *snapshot.Identities) ([]Entry, error) {
 
 func (d *Delta) decrypt(with *snapshot.Identities) ([]byte, error) {
 	r, err := with.Decrypt(bytes.NewReader(d.sealed))
-	if errors.Is(err, snapshot.ErrNoIdentity) {
+	if errors.Is(err, snapshot.ErrNoIdentity) || errors.Is(err, snapshot.ErrPlugin) {
 		return nil, err
 	}
 	packed := bytes.NewBuffer(make([]byte, 0, len(d.sealed)+bytes.MinRead))

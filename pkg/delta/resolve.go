@@ -121,7 +121,7 @@ func (r *resolver) grow(ctx context.Context, t *tree, deltas []Stored) error {
 			break
 		}
 		for _, d := range inParallel(some, func(d Stored) opened { return r.open(ctx, d.Name) }) {
-			if errors.Is(d.err, snapshot.ErrStore) {
+			if errors.Is(d.err, snapshot.ErrStore) || errors.Is(d.err, snapshot.ErrPlugin) { // the delta may be intact
 				return d.err
 			}
 			if d.err == nil {

@@ -7,8 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"filippo.io/age/plugin"
 	"pgregory.net/rapid"
 
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -85,6 +87,18 @@ func TestResolveNeedsSignerAndIdentity(t *testing.T) {
 		if got, c := r.resolve("a1", delta.ResolveOptions{Trusted: trusted}); got != "a1 b1" || !errors.Is(c.Break, want) {
 			t.Errorf("%q, %v; want %v", got, c.Break, want)
 		}
+	}
+}
+
+// A plugin that fails must not pass for a gap: a recovery would lose intact deltas.
+func TestResolveFailsWithoutPlugin(t *testing.T) {
+	r := newRig(t)
+	r.ship("a1 [b1]")
+	with, err := snapshot.ParseIdentities(strings.NewReader(plugin.EncodeIdentity("missing", []byte{1})))
+	require.NoError(t, err)
+	base := delta.Base{Cluster: "c", Time: at('a'), Tail: []delta.Point{delta.PointOf(logOf("a1")[0])}}
+	if _, err := delta.Resolve(t.Context(), r.Store, delta.ResolveOptions{Base: base, With: with, ScratchDir: t.TempDir()}); !errors.Is(err, snapshot.ErrPlugin) {
+		t.Errorf("got %v", err)
 	}
 }
 

@@ -38,7 +38,8 @@ type Recipients struct {
 
 // ParseRecipients reads age public keys: "age1…" (X25519), "age1pq1…" (hybrid
 // post-quantum), "age1tag1…" and "age1tagpq1…" (keys in hardware), "ssh-ed25519 …" and
-// "ssh-rsa …" as in authorized_keys. It ignores duplicates.
+// "ssh-rsa …" as in authorized_keys, and those of age plugins, which it does not run. It
+// ignores duplicates.
 //
 // Errors are ErrNoRecipient for an empty list, ErrMixedRecipients for
 // post-quantum keys with others, and those of a malformed key. They give the

@@ -9,12 +9,18 @@ import (
 
 	"filippo.io/age"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/swarmdr/swarmdr/internal/sys/agekey"
 )
 
 var (
 	// ErrNoIdentity is returned by Fetch when none of the identities opens the
 	// archive: it was sealed to other recipients.
 	ErrNoIdentity = errors.New("none of the identities opens the archive")
+	// ErrPlugin is returned when the age plugin of a recipient or an identity is missing or
+	// fails. It says nothing about the archive. A plugin is a program in PATH. Its prompts go
+	// to the controlling terminal, and fail without one.
+	ErrPlugin = agekey.ErrPlugin
 	// ErrNotSealed is returned by Backup, Reseal and Fetch when a stored archive
 	// is not an age file. Backup and Reseal also return it when the number of
 	// recipients is wrong.
@@ -42,11 +48,11 @@ func (r *Recipients) Encrypt(dst io.Writer) (io.WriteCloser, error) {
 	return sealed, nil
 }
 
-// Decrypt opens the age file in src. Errors are ErrNoIdentity and ErrDamaged.
+// Decrypt opens the age file in src. Errors are ErrNoIdentity, ErrPlugin and ErrDamaged.
 func (ids *Identities) Decrypt(src io.Reader) (io.Reader, error) {
 	opened, err := age.Decrypt(src, ids.open()...)
 	if noMatch := (*age.NoIdentityMatchError)(nil); errors.As(err, &noMatch) {
-		return nil, ErrNoIdentity
+		return nil, cmp.Or(agekey.PluginFailure(noMatch), ErrNoIdentity)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %v", ErrDamaged, err)
@@ -130,7 +136,7 @@ func sealedTo(got *digest, to *Recipients) error {
 	if !got.sealed() {
 		return ErrNotSealed
 	}
-	if n := got.recipients(); n != len(to.keys) {
+	if n := got.recipients(); !agekey.StanzasFit(n, to.keys) {
 		return fmt.Errorf("%w to %d recipients: its header names %d", ErrNotSealed, len(to.keys), n)
 	}
 	return nil

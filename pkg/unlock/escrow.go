@@ -2,6 +2,7 @@ package unlock
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -53,7 +54,7 @@ func (k Key) Escrow(recipients []string) ([]byte, error) {
 	armored := armor.NewWriter(&file)
 	sealed, err := age.Encrypt(armored, to...)
 	if err != nil {
-		return nil, fmt.Errorf("seal unlock key: %v", err)
+		return nil, fmt.Errorf("seal unlock key: %w", err)
 	}
 	if _, err := io.WriteString(sealed, k.Reveal()+"\n"); err != nil {
 		return nil, fmt.Errorf("seal unlock key: %v", err)
@@ -96,7 +97,22 @@ func parseRecipients(names []string) ([]age.Recipient, error) {
 // be a complete age file with the given number of recipients and the length of
 // an unlock key, and must not show key. Only an identity can tell whether it
 // opens. The error has ErrNotEscrow in its tree.
+//
+// An age plugin may write several stanzas for one recipient: use CheckEscrowFor then.
 func CheckEscrow(file []byte, key Key, recipients int) error {
+	return checkEscrow(file, key, recipients, func(stanzas int) bool { return stanzas == recipients })
+}
+
+// CheckEscrowFor is CheckEscrow for the recipients that Key.Escrow was given.
+func CheckEscrowFor(file []byte, key Key, recipients []string) error {
+	to, err := parseRecipients(recipients)
+	if err != nil {
+		return err
+	}
+	return checkEscrow(file, key, len(to), func(stanzas int) bool { return agekey.StanzasFit(stanzas, to) })
+}
+
+func checkEscrow(file []byte, key Key, recipients int, fits func(stanzas int) bool) error {
 	binary, err := unarmor(file)
 	if err != nil {
 		return err
@@ -106,7 +122,7 @@ func CheckEscrow(file []byte, key Key, recipients int) error {
 	if !ok || !whole {
 		return fmt.Errorf("%w: its header is cut", ErrNotEscrow)
 	}
-	if n := bytes.Count(header, []byte("\n-> ")); n != recipients {
+	if n := bytes.Count(header, []byte("\n-> ")); !fits(n) {
 		return fmt.Errorf("%w: it is sealed to %d recipients, not %d", ErrNotEscrow, n, recipients)
 	}
 	if len(payload) != escrowPayload {
@@ -143,7 +159,7 @@ func OpenEscrowWith(file []byte, ids []age.Identity) (Key, error) {
 	}
 	plain, err := age.Decrypt(bytes.NewReader(binary), ids...)
 	if noMatch := (*age.NoIdentityMatchError)(nil); errors.As(err, &noMatch) {
-		return Key{}, ErrNoIdentity
+		return Key{}, cmp.Or(agekey.PluginFailure(noMatch), ErrNoIdentity)
 	}
 	if err != nil {
 		return Key{}, fmt.Errorf("%w: %v", ErrNotEscrow, err)

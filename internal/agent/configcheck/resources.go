@@ -1,7 +1,7 @@
 package configcheck
 
 import (
-	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -9,15 +9,26 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/report/notify"
+	"github.com/swarmdr/swarmdr/internal/store/kit"
+	"github.com/swarmdr/swarmdr/internal/sys/agekey"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
-	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 // Resources returns the checks of the files and services that a configuration names. An agent
 // starts even if they would fail: it can still watch the quorum and report the failures.
 func Resources(notes io.Writer) []config.Check {
-	return []config.Check{checkServices, checkFiles(notes)}
+	return []config.Check{checkServices, Plugins, checkFiles(notes)}
+}
+
+// Plugins checks that the age plugins of the recipients are installed. It does not run them.
+func Plugins(c *config.Config, wrong func(field, text string)) {
+	for i, name := range c.Recipients {
+		_, key, _ := agekey.ParseRecipient(name) // Keys reports the error
+		if err := agekey.FindPlugin(key); err != nil {
+			wrong(fmt.Sprintf("recipients[%d]", i), err.Error())
+		}
+	}
 }
 
 // checkFiles reads the files that a configuration names. It writes a note for each one
@@ -51,10 +62,28 @@ func checkUnlockKeyFile(data []byte) error {
 	return err
 }
 
+// checkIdentityFile accepts a file that needs a passphrase or another identity: the drill's command
+// line may name them.
 func checkIdentityFile(data []byte) error {
-	_, err := snapshot.ParseIdentities(bytes.NewReader(data))
-	if errors.Is(err, snapshot.ErrNeedPassphrase) { // the drill's command line may name it
+	if kit.IsKit(data) {
+		k, err := kit.Parse(data, nil)
+		if errors.Is(err, kit.ErrNeedPassphrase) {
+			return nil
+		}
+		if err != nil || len(k.Identity) == 0 {
+			return err
+		}
+		data = k.Identity
+	}
+	ids, err := agekey.ParseIdentities(data, nil)
+	if errors.Is(err, agekey.ErrNeedPassphrase) {
 		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("parse identity: %w", err)
+	}
+	for _, id := range ids {
+		err = cmp.Or(err, agekey.FindPlugin(id))
 	}
 	return err
 }

@@ -245,15 +245,15 @@ func (r *Rotation) escrow(key unlock.Key) (string, error) {
 func (r *Rotation) ensureEscrow(path string, key unlock.Key) error {
 	err := Escrow(path, key, r.Recipients)
 	if errors.Is(err, fs.ErrExist) {
-		return checkEscrowFile(path, key, len(r.Recipients))
+		return checkEscrowFile(path, key, r.Recipients)
 	}
 	return err
 }
 
-func checkEscrowFile(path string, key unlock.Key, recipients int) error {
+func checkEscrowFile(path string, key unlock.Key, recipients []string) error {
 	file, err := os.ReadFile(path)
 	if err == nil {
-		err = unlock.CheckEscrow(file, key, recipients)
+		err = unlock.CheckEscrowFor(file, key, recipients)
 	}
 	if err != nil {
 		return fmt.Errorf("check %s: %w", path, err)

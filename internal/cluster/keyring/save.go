@@ -32,7 +32,7 @@ func Escrow(path string, key unlock.Key, recipients []string) error {
 	if err != nil {
 		return err
 	}
-	if err := unlock.CheckEscrow(sealed, key, len(recipients)); err != nil {
+	if err := unlock.CheckEscrowFor(sealed, key, recipients); err != nil {
 		return fmt.Errorf("seal unlock key: %w", err)
 	}
 	return create(path, sealed)

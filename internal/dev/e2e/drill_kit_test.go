@@ -2,9 +2,13 @@ package e2e
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"filippo.io/age"
+	"filippo.io/age/plugin"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
@@ -65,5 +69,40 @@ func (f *fixture) wantDrillRecords(k *kit.Kit, want string) {
 	}
 	if strings.Join(got, " ") != want {
 		f.Errorf("records of drills: %q, want %q", got, want)
+	}
+}
+
+// TestPluginEverywhere sets up a manager with the recipient of an age plugin, rotates the unlock key
+// with an escrow, and reads with the plugin's identity, beside the kit and in it.
+func TestPluginEverywhere(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	f := newFixture(t, lab.Options{Managers: 1, Autolock: true})
+	f.beforeSetup()
+	id, err := age.GenerateX25519Identity()
+	f.check(err)
+	path, recipient := filepath.Join(f.dir, "kit.txt"), plugin.EncodeRecipient("soft", []byte(id.Recipient().String()))
+	f.write(f.identity(), plugin.EncodeIdentity("soft", []byte(id.String()))+"\n")
+	flags := []string{"--store", f.store(), "--new-kit", path, "-r", recipient}
+	f.wantExit(2, "age-plugin-soft: it is not installed", "m1", append([]string{"setup", "--no-agent"}, flags...)...)
+
+	f.run(exec.Command("go", "build", "-o", f.dir, "../test/age-plugin-soft"))
+	f.env = []string{"PATH=" + f.dir + ":" + os.Getenv("PATH")}
+	f.setUp("m1", flags...)
+	f.on("m1", "config", "check")
+	f.on("m1", "key", "rotate")
+	f.on("m1", "backup", "--mode", "hot")
+	f.on("m1", "snapshot", "verify", "latest", "--kit", path, "-i", f.identity())
+	k, err := host.ReadKit(host.KitOptions{File: path})
+	f.check(err)
+	k.Identity = []byte(f.read(f.identity()))
+	text, err := k.Encode(nil)
+	f.check(err)
+	f.write(path, string(text))
+	f.wantSaid("m1", []string{"drill", "--kit", path}, "can be recovered with the kit")
+
+	f.env = nil
+	f.wantExit(4, "age-plugin-soft: it is not installed", "m1", "drill", "--kit", path)
+	if out, _, code := f.try("m1", "config", "check"); code != 2 || !strings.Contains(out, "age-plugin-soft") {
+		t.Errorf("config check without the plugin: exit %d\n%s", code, out)
 	}
 }

@@ -105,7 +105,7 @@ func TestIdentityLineAndCause(t *testing.T) {
 		strings.TrimSpace(p.private) + " # ops": "malformed age identity: more text follows",
 		"key: " + p.private:                     "not an age identity",
 		"SWMKEY-1-abc":                          "it is the unlock key",
-		plugin.EncodeIdentity("yubikey", []byte{1}): "it needs the plugin age-plugin-yubikey",
+		plugin.EncodeIdentity("yubikey", []byte{1})[:22]: "malformed age identity: it is cut off",
 	} {
 		_, err := agekey.ParseIdentities([]byte("# keys\r\n\r\n"+p.private+line), nil)
 		if err == nil || !strings.HasPrefix(err.Error(), "line 4: "+want) || strings.Contains(err.Error(), p.private[20:30]) {
@@ -136,10 +136,9 @@ func TestSameRecipientsEverywhere(t *testing.T) {
 		require.NoError(t, unlock.CheckEscrow(escrow, key, len(names)))
 	}
 	for want, names := range map[string][]string{
-		"the plugin age-plugin-yubikey": {plugin.EncodeRecipient("yubikey", compressed)},
-		"cannot be mixed":               {tag, tagPQ},
-		"malformed age public key":      {tag[:len(tag)-2]},
-		"private key":                   {agePair(t).private},
+		"cannot be mixed":          {tag, tagPQ},
+		"malformed age public key": {tag[:len(tag)-2]},
+		"private key":              {agePair(t).private},
 	} {
 		_, err := snapshot.ParseRecipients(names)
 		for _, err := range []error{err, unlock.CheckRecipients(names)} {

@@ -55,6 +55,10 @@ func CleanArmor(file []byte) []byte {
 func plainIdentities(file []byte) ([]age.Identity, error) {
 	var all []age.Identity
 	for number, line := range textfile.Lines(file) {
+		if name, _, err := plugin.ParseIdentity(line); err == nil {
+			all = append(all, pluginIdentity{newPluginKey(name, line)})
+			continue
+		}
 		ids, err := age.ParseIdentities(strings.NewReader(line))
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %s", number, identityProblem(line))
@@ -69,17 +73,14 @@ func plainIdentities(file []byte) ([]age.Identity, error) {
 
 // identityProblem says why a line is no identity. The errors of age may quote the line.
 func identityProblem(line string) string {
-	pluginName, _, notPlugin := plugin.ParseIdentity(line)
 	switch {
-	case notPlugin == nil:
-		return "it needs the plugin age-plugin-" + pluginName + ", and swarmdr runs no plugins: use another identity, or decrypt with age"
 	case strings.HasPrefix(line, "age1"), strings.HasPrefix(line, "ssh-"):
 		return "it is a public key, want the private one"
 	case strings.HasPrefix(line, "SWMKEY-"):
 		return "it is the unlock key of a swarm, want an age identity"
 	case strings.HasPrefix(line, "PuTTY-User-Key-File"):
 		return "it is a key of PuTTY: export it as an OpenSSH key"
-	case !strings.HasPrefix(line, secretPrefix):
+	case !strings.HasPrefix(line, secretPrefix) && !strings.HasPrefix(line, pluginPrefix):
 		return "not an age identity: it does not begin with " + strings.TrimSuffix(secretPrefix, "-")
 	case len(strings.Fields(line)) > 1:
 		return "malformed age identity: more text follows it on the line"

@@ -55,7 +55,7 @@ func parseAgeRecipient(text string) (key age.Recipient, err error) {
 	case strings.HasPrefix(text, tagPrefix), strings.HasPrefix(text, hybridTagPrefix):
 		key, err = tag.ParseRecipient(text)
 	case notPlugin == nil:
-		return nil, fmt.Errorf("it needs the plugin age-plugin-%s, and swarmdr runs no plugins: use the key's age1tag1 form if the plugin prints one", pluginName)
+		key = pluginRecipient{newPluginKey(pluginName, text)}
 	default:
 		key, err = age.ParseX25519Recipient(text)
 	}
@@ -66,16 +66,21 @@ func parseAgeRecipient(text string) (key age.Recipient, err error) {
 }
 
 // CheckMix returns ErrMixed if only some of the public keys are post-quantum: the file
-// would be only as safe as the weakest.
+// would be only as safe as the weakest. Only a plugin knows that of its keys, so age checks
+// them when it encrypts.
 func CheckMix(public []string) error {
-	strong := 0
+	strong, others := 0, 0
 	for _, name := range public {
-		if strings.HasPrefix(name, hybridPrefix) || strings.HasPrefix(name, hybridTagPrefix) {
+		_, _, notPlugin := plugin.ParseRecipient(name)
+		switch {
+		case strings.HasPrefix(name, hybridPrefix), strings.HasPrefix(name, hybridTagPrefix):
 			strong++
+		case notPlugin != nil, strings.HasPrefix(name, tagPrefix):
+			others++
 		}
 	}
-	if strong > 0 && strong < len(public) {
-		return fmt.Errorf("%w: %d post-quantum keys with %d others", ErrMixed, strong, len(public)-strong)
+	if strong > 0 && others > 0 {
+		return fmt.Errorf("%w: %d post-quantum keys with %d others", ErrMixed, strong, others)
 	}
 	return nil
 }
