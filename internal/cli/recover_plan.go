@@ -37,6 +37,12 @@ Its old certificate stays valid too: if its disk was stolen, name it with
 If a store has a snapshot that goes further than the log of the survivor, the plan warns
 of it.
 
+If all managers are lost, run it with --kit on a new host that has the address of any
+old manager. The kit supplies the stores, the identity, the signers and the unlock key,
+and implies --snapshot latest. Name each other host with --manager: the plan prints
+these flags. On a host with another address it lists the old managers and stops.
+--advertise-addr moves the swarm to that address, which the workers must then be told.
+
 With --snapshot, when all managers are lost, this host becomes the manager that it
 was, or else the snapshot's manager. Agents of old managers are asked with the node
 certificate in the snapshot, as long as it is valid. Latest is the newest of a
@@ -80,7 +86,7 @@ func runRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions) er
 			flags = " --at " + o.at.String() + flags
 		}
 		if t.Kit() != nil && !o.noSetup {
-			p.Warnings = append(p.Warnings, setupAfterwards)
+			p.Warnings = append(p.Warnings, o.describeSetup(t.Kit(), p))
 		}
 		return printPlan(s.Out, p, flags)
 	})

@@ -134,7 +134,25 @@ func printIdentities(b *strings.Builder, p *recovery.Plan) {
 	}
 }
 
+// printManagerFlags suggests a --manager for each lost manager that is not named.
+func printManagerFlags(b *strings.Builder, p *recovery.Plan) {
+	e, flags := &p.Evidence, ""
+	for _, f := range p.Fences {
+		i := slices.IndexFunc(e.Peers, func(peer recovery.Peer) bool { return peer.NodeID == f.NodeID && !peer.Replaced() })
+		if i >= 0 && !slices.ContainsFunc(e.Managers, func(m recovery.Manager) bool { return m.NodeID == f.NodeID }) {
+			addr := e.Peers[i].Addr
+			flags += " --manager " + shellQuote(f.Name+"=ssh://root@"+addr[:max(0, strings.LastIndex(addr, ":"))])
+		}
+	}
+	if e.Snapshot == nil || flags == "" || len(e.Managers) >= len(e.Peers) && len(p.Unfenced()) == 0 {
+		return
+	}
+	fmt.Fprintf(b, "\nTo bring the other managers back too, install Docker on their hosts and plan again with:\n %s\n", sanitize.Text(flags))
+	fmt.Fprintln(b, "These are the old names and addresses. Keep a name even if the new host has another one.\nA manager needs no --fenced if the host that you name for it is in no swarm.")
+}
+
 func printConfirm(b *strings.Builder, p *recovery.Plan, flags string) {
+	printManagerFlags(b, p)
 	if names := p.Unfenced(); len(names) > 0 {
 		fmt.Fprintf(b, "\nNo token yet. Make sure that %s cannot come back with the old log: stopped, or cut\noff. Then give your word, to plan and to run: --fenced %s\nOr start the agents there: they fence the managers for you.\n", strings.Join(names, " and "), strings.Join(names, ","))
 		return

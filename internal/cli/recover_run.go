@@ -29,6 +29,11 @@ swarm, as backups do, so that no backup stops another one meanwhile.
 
 The last step compares the services with what ran before. If some do not run, it
 prints the reason and the remedy for each. The same command then checks them again.
+
+With --kit, the run ends with "swarmdr setup --kit": it restores this host's
+configuration, starts the agent and makes a backup. Then run "swarmdr setup" on each
+other manager. For a rehearsal, add --no-setup, so that the copy writes nothing to
+the stores.
 ` + exitHelp + `  8    the managers are back, but services need attention
 `,
 		Example: `  swarmdr recover run --confirm k3jx7wq2ma --manager m1=ssh://root@10.0.0.1 --manager m2=ssh://root@10.0.0.2`,

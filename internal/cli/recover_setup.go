@@ -8,10 +8,24 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// setupAfterwards is the part of a plan that setUpAfterRecovery carries out.
-const setupAfterwards = "at the end, the run restores this host's configuration, starts the agent and makes a backup; for a rehearsal, add --no-setup"
+// describeSetup returns the part of a plan that setUpAfterRecovery carries out.
+func (o *recoverOptions) describeSetup(k *host.Kit, p *recovery.Plan) string {
+	switch {
+	case k.Settings == nil:
+		return fmt.Sprintf("the run will recover the swarm, but cannot set up backups on this host: %v", k.SettingsErr)
+	case p.Evidence.Contents.Autolock && o.lacksKeySource(k):
+		return "the run will recover the swarm, but cannot set up backups on this host, because the old managers kept the unlock key out of plain files. Add --unlock-key-command, or run `swarmdr setup --kit` with a key source afterwards."
+	}
+	return "at the end, the run restores this host's configuration, starts the agent and makes a backup; for a rehearsal, add --no-setup"
+}
+
+// lacksKeySource reports whether setup has to be told where this host gets the unlock key.
+func (o *recoverOptions) lacksKeySource(k *host.Kit) bool {
+	return k.Settings != nil && k.Settings.KeyProtected && o.KeyFile == "" && o.KeyCommand == ""
+}
 
 // setUpAfterRecovery runs `swarmdr setup --kit`. Without systemd it leaves the agent to the operator.
 func setUpAfterRecovery(ctx context.Context, s *terminal.Streams, o *recoverOptions, k *host.Kit) error {
@@ -27,9 +41,17 @@ func setUpAfterRecovery(ctx context.Context, s *terminal.Streams, o *recoverOpti
 		so.KeyFile, so.KeyCommand = o.KeyFile, o.KeyCommand
 	}
 	if err := runSetup(ctx, &out, so); err != nil {
+		command := "swarmdr setup --kit " + shellQuote(k.Path)
+		for _, file := range o.Files {
+			command += " --identity " + shellQuote(file)
+		}
+		next := "correct the cause, and run `" + command + "`"
+		if o.lacksKeySource(k) {
+			next = "run `" + command + "` with --unlock-key-file or --unlock-key-command"
+		}
 		return hinted{
 			fmt.Errorf("the swarm is recovered, but this manager makes no backups yet: %v", err),
-			"correct the cause, and run `swarmdr setup --kit " + shellQuote(k.Path) + "`",
+			next + "; then run `swarmdr setup` on each other manager",
 		}
 	}
 	return nil

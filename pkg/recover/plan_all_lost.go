@@ -25,10 +25,7 @@ func planAllLost(p *Plan, e *Evidence, o PlanOptions) error {
 		return err
 	}
 	if !e.Snapshot.Here && o.Advertise == "" {
-		if e.isOtherVoter() {
-			return fmt.Errorf("%w, nor the address that it had as %s: %s", ErrNotHere, e.Hostname, p.Address)
-		}
-		return fmt.Errorf("%w: %s", ErrNotHere, p.Address)
+		return e.refuseNotHere()
 	}
 	if err := errors.Join(p.chooseForSnapshot(), p.planManagers(e, o)); err != nil {
 		return err
@@ -44,6 +41,27 @@ func planAllLost(p *Plan, e *Evidence, o PlanOptions) error {
 	p.warnDowngrade()
 	p.Steps = allLostSteps(p, o)
 	return nil
+}
+
+// refuseNotHere lists the hosts on which the recovery would keep the swarm's addresses.
+func (e *Evidence) refuseNotHere() error {
+	self := e.Snapshot.Manager
+	err := fmt.Errorf("%w %s, %s", ErrNotHere, self.Hostname, self.Addr)
+	if e.isOtherVoter() {
+		err = fmt.Errorf("%w, nor the address that it had as %s: %s", ErrNotHere, self.Hostname, self.Addr)
+	}
+	if h := e.Snapshot.OtherHost; h != nil && h.NodeID != "" {
+		return fmt.Errorf("%w\nthis host was %s, but cannot keep that node ID with a snapshot of %s: %s", err, h.Hostname, self.Hostname, h.Reason)
+	}
+	var managers []string
+	for _, p := range append([]Peer{self}, e.Peers...) {
+		managers = append(managers, p.Hostname+" at "+p.Addr)
+	}
+	if len(managers) == 1 {
+		return err
+	}
+	slices.Sort(managers)
+	return fmt.Errorf("%w\nthe managers were: %s", err, strings.Join(managers, ", "))
 }
 
 func (p *Plan) moved() bool { return p.Address != p.Evidence.Contents.Address }

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -154,6 +155,20 @@ func failOn(name string) func(string, bool) error {
 		}
 		return nil
 	}
+}
+
+func TestNotHereListsManagers(t *testing.T) {
+	bubble(t, "", func(t *testing.T) {
+		s, _, source := lostCase(t)
+		e := gather(t, s.lostOptions("", source, PlanOptions{}).Gather)
+		e.Snapshot.Here = false
+		_, err := NewPlan(e, PlanOptions{})
+		for _, p := range append(e.Peers, e.Snapshot.Manager) {
+			if err == nil || !strings.Contains(err.Error(), p.Hostname+" at "+p.Addr) {
+				t.Errorf("%s is not in %v", p.Hostname, err)
+			}
+		}
+	})
 }
 
 func TestPlanAllLostRefuses(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
 // TestExternalCA is a swarm whose CA lies outside of it: no log can renew a
@@ -185,4 +187,22 @@ func (ca *outsideCA) signed(name string) {
 	if strings.TrimSpace(string(root)) != strings.TrimSpace(string(ca.cert)) {
 		ca.Errorf("%s trusts another CA", name)
 	}
+}
+
+// TestExternalCANamesOwnSnapshot plans on m2 with a snapshot of m1. No certificate can make that m2's.
+func TestExternalCANamesOwnSnapshot(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	f := newFixture(t, lab.Options{Managers: 2})
+	f.moveCA("m1")
+	f.backup("m2", "--mode", "hot")
+	f.backup("m1", "--mode", "hot")
+	id := f.nodeID("m2")
+	f.renew(f.managers()...)
+	plan := append([]string{"recover", "plan", "--any-signer"}, f.snapshotFlags()...)
+	_, stderr, code := f.try("m2", plan...)
+	own := regexp.MustCompile(`give --snapshot (\S+)\.\n`).FindStringSubmatch(stderr)
+	if code != 2 || own == nil || !strings.Contains(stderr, "this host was m2") {
+		t.Fatalf("exit %d\n%s", code, stderr)
+	}
+	f.wantSaid("m2", append(plan, "--snapshot", own[1]), "survivor  m2, node "+id)
 }

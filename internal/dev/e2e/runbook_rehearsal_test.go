@@ -18,8 +18,9 @@ func runbookRehearsal(t *testing.T) {
 	dir := r.labElsewhere()
 	r.populate("m1")
 	a := r.agents()
-	a.configure("  - {name: drill, cron: '@yearly', run: [drill]}\n")
-	r.on("m1", "backup", "--mode", "hot")
+	a.write(r.node("m1").ConfigFile(), a.base["m1"]+"schedules:\n  - {name: drill, cron: '@yearly', run: [drill]}\n")
+	r.words["KITFILE"] = filepath.Join(r.dir, "kit.txt")
+	r.setUp("m1", "--store", r.store(), "--new-kit", r.words["KITFILE"])
 	a.startAgent("m1")
 	r.symptom("m1", "swarmdr quorum")
 

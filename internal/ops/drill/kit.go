@@ -136,6 +136,9 @@ func besidesKit(k *host.Kit, o host.Options, store string) (inputs []string) {
 func publish(ctx context.Context, h *host.Host, r Report) {
 	r.Services = nil
 	k, subject := h.Kit(), "failed"
+	if r.Snapshot != "" && r.Snapshot.Cluster() != k.Cluster { // it says nothing about the kit's swarm
+		return
+	}
 	if r.OK {
 		subject = "ok"
 	}

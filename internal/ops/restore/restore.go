@@ -139,8 +139,16 @@ func (t *Target) Plan(ctx context.Context, o Options) (*recovery.Plan, error) {
 		return nil, err
 	}
 	p, err := recovery.NewPlan(e, o.Plan)
-	if err != nil {
+	if err != nil && !errors.Is(err, recovery.ErrNotHere) {
 		return nil, classifyRefusal(e, err)
+	}
+	switch own := t.suggestOwnSnapshot(ctx, e, o.Snapshot); {
+	case err != nil && own != "":
+		return nil, fmt.Errorf("%w\n%s", err, own)
+	case err != nil:
+		return nil, err
+	case own != "":
+		p.Warnings = append(p.Warnings, own)
 	}
 	if s := p.Evidence.Snapshot; s != nil {
 		s.Store = t.snapshot.Store.URL()
