@@ -56,7 +56,7 @@ func TestStatusOfAllManagers(t *testing.T) {
 	a.wantLog("m1", "the unlock key was rotated, and the new one is saved")
 
 	f.setUp("m2")
-	says("node key", false)
+	says("the saved unlock key", false)
 	a.endAgent("m2", syscall.SIGTERM)
 	says("the agent of m2 does not answer", true)
 

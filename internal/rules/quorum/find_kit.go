@@ -70,7 +70,7 @@ func (v View) findEscrow(f *findings) {
 	if with(EscrowOld) != "" && with(EscrowKnown) == "" {
 		status, key = StatusWarning, "the new unlock key"
 	}
-	remedy := "Run `swarmdr kit create` on %[2]s. If you keep a copy elsewhere, run `swarmdr key escrow --confirm-copy` instead"
+	remedy := "Run `swarmdr kit create --identity FILE` on %[2]s. If you keep a copy elsewhere, run `swarmdr key escrow --confirm-copy` instead"
 	if v.first((*Facts).hasKit) != "" {
 		remedy = "Keep a copy elsewhere, then run `swarmdr key escrow --confirm-copy` on %[2]s"
 	}
@@ -80,13 +80,13 @@ func (v View) findEscrow(f *findings) {
 func (v View) findKit(f *findings) {
 	if v.first((*Facts).hasKit) == "" {
 		if host := v.first(func(h *Facts) bool { return h.Kit != nil }); host != "" {
-			f.add(StatusOK, CodeNoKit, "", "this swarm has no recovery kit. Run `swarmdr kit create` on %s", host)
+			f.add(StatusOK, CodeNoKit, "", "this swarm has no recovery kit. Run `swarmdr kit create --identity FILE` on %s", host)
 		}
 		return
 	}
 	v.findAnchors(f)
 	if host := v.first(func(h *Facts) bool { return h.hasKit() && h.Kit.Outdated }); host != "" {
-		f.add(StatusWarning, CodeKitOutdated, "", "the recovery kit is out of date: the stores or access keys of %s have changed. Run `swarmdr kit create --kit FILE` on %[1]s, and replace your copies", host)
+		f.add(StatusWarning, CodeKitOutdated, "", "the recovery kit is out of date: the stores or access keys of %s have changed. Run `swarmdr kit create --kit FILE --out NEWFILE` on %[1]s, and replace your copies", host)
 	}
 	for _, m := range v.reporting() {
 		findRecords(f, m.name(), m.Facts)
