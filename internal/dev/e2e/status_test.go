@@ -3,6 +3,7 @@ package e2e
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -20,6 +21,10 @@ func TestStatusOfAllManagers(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newFixture(t, lab.Options{Managers: 3, Autolock: true})
 	f.beforeSetup()
+	for _, name := range f.managers() {
+		path := f.node(name).ConfigFile()
+		f.write(path, regexp.MustCompile(`(?m)^( +)socket: `).ReplaceAllString(f.read(path), "${1}interval: 3s\n$0"))
+	}
 	a := f.agents()
 	f.setUp("m1", "--store", f.store(), "--new-kit", filepath.Join(f.dir, "kit.txt"), "--separate-unlock-key")
 	a.startAgent("m1")
