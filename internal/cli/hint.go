@@ -27,6 +27,7 @@ func hints() []hintEntry {
 		backupHints(),
 		recoveryHints(),
 		busyHints(),
+		kitHints(),
 		keyHints(),
 		storeHints(),
 		damageHints(),

@@ -28,6 +28,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/report/logview"
 	"github.com/swarmdr/swarmdr/internal/report/notify"
 	"github.com/swarmdr/swarmdr/internal/store/file"
+	"github.com/swarmdr/swarmdr/internal/store/kit"
 	"github.com/swarmdr/swarmdr/internal/store/pitr"
 	"github.com/swarmdr/swarmdr/internal/store/s3"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
@@ -123,6 +124,25 @@ func busyHints() []hintEntry {
 	}
 }
 
+// kitHints are for the recovery kit and its records.
+func kitHints() []hintEntry {
+	return []hintEntry{
+		{kit.ErrNotKit, exitKey, "give the file that `swarmdr setup` or `swarmdr kit create` wrote; a plain identity belongs in --identity"},
+		{kit.ErrDamaged, exitKey, "use another copy, or compare the lines from BEGIN SWARMDR KIT to END SWARMDR KIT with the original"},
+		{kit.ErrNeedPassphrase, exitKey, "give it with --kit-passphrase-file, or with --identity-passphrase-file if the kit is the --identity"},
+		{kit.ErrBadPassphrase, exitKey, "the kit is intact: check the passphrase"},
+		{host.ErrNotRecipient, exitKey, "use --identity to name the identity of one of the recipients in the configuration"},
+		{host.ErrKeyNotStored, exitKey, "give the unlock key with --unlock-key-file; on a running manager, `swarmdr setup --separate-unlock-key=false` stores the current one"},
+		{keys.ErrNewerUntrusted, exitDamaged, "if one of your managers made them, run `swarmdr setup --kit FILE` there; otherwise somebody with write access to the store has forged them"},
+		{host.ErrNoRecords, exitDamaged, "run `swarmdr setup --kit FILE` on a running manager; if the managers use another store now, name it with --store"},
+		{keys.ErrUnknownSigner, exitUsage, "`swarmdr kit check --kit FILE` lists the signers"},
+		{keys.ErrDependents, exitRefused, "name each of them: as another SIGNER to revoke it, or with --keep if you know that it belongs to one of your managers"},
+		{keys.ErrWrongToken, exitRefused, "run it again without --confirm: it shows the plan and its token"},
+		{setup.ErrNotSetUp, exitUsage, "run `swarmdr setup`, which also writes a kit"},
+		{setup.ErrHasKit, exitRefused, "`swarmdr setup` connects a manager to that kit, and --kit FILE reissues it; if it is lost, give --replace"},
+	}
+}
+
 // keyHints are for unlock keys and identities.
 func keyHints() []hintEntry {
 	return []hintEntry{
@@ -134,7 +154,7 @@ func keyHints() []hintEntry {
 		{unlock.ErrWrongKey, exitKey, "the key may have been rotated: try the key from before or after that; " + keyLost},
 		{config.ErrNoCredential, exitFailed, "the credential exists only while the agent runs, and only if LoadCredential= names it: systemctl status swarmdr; or name a file that holds the secret, as with --unlock-key-file"},
 		{snapshot.ErrPlugin, exitKey, "install the plugin in /usr/local/bin or /usr/bin; connect its hardware key, and run the command on a terminal if it needs a PIN"},
-		{host.ErrNoIdentity, exitKey, "give the identity with --identity FILE"},
+		{host.ErrNoIdentity, exitKey, "give the identity with --identity FILE, or the recovery kit with --kit FILE"},
 		{snapshot.ErrNeedPassphrase, exitKey, "give it with --identity-passphrase-file"},
 		{snapshot.ErrBadPassphrase, exitKey, ""},
 		{snapshot.ErrNoIdentity, exitKey, "`swarmdr snapshot show NAME` names the recipients: one of their identities is needed"},
@@ -264,7 +284,7 @@ func drillHints() []hintEntry {
 
 func agentHints() []hintEntry {
 	return []hintEntry{
-		{setup.ErrNoSettings, exitRefused, "start the agent there, with agent.share_settings, and open port 2378; or give --store and the --recipient of the other managers. To begin anew with another identity: docker config rm " + setup.ClaimName},
+		{setup.ErrNoSettings, exitRefused, "start the agent there, with agent.share_settings, and open port 2378; or give the recovery kit with --kit FILE; or give --store and the --recipient of the other managers. To begin anew with another identity: docker config rm " + setup.ClaimName},
 		{setup.ErrNoSystemd, exitFailed, "give --no-agent, and have your init system run `swarmdr agent`"},
 		{setup.ErrNotInstalled, exitFailed, "copy it to /usr/local/bin, or install the package"},
 		{setup.ErrAgent, exitFailed, "journalctl -u swarmdr says why; then run `swarmdr setup` again"},

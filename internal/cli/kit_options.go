@@ -11,6 +11,11 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
+const (
+	separateKeyUsage    = "do not store the unlock key: a recovery then needs the kit and your own copy of the current key"
+	kitCredentialsUsage = "`FILE` with read-only credentials of the bucket for the kit, or none (default: the managers' credentials)"
+)
+
 // kitOptions name a recovery kit.
 type kitOptions struct {
 	kitFile, kitPassphraseFile string

@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/report/logview"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // exitDiffers is the exit code for differences, with --exit-code.
@@ -110,6 +111,9 @@ func runLogDiff(ctx context.Context, s *terminal.Streams, args []string, o *logD
 		return err
 	}
 	isSnapshot := func(p logview.Point) bool { return p.Source != "" && !isDir(p.Source) }
+	if o.kitFile != "" && o.dir == "" && o.snapshot == "" && points[0].Source == "" {
+		o.snapshot = snapshot.Latest
+	}
 	if o.Timeline != "" && o.snapshot == "" && !slices.ContainsFunc(points[:], isSnapshot) {
 		return errTimelineWithoutSnapshot
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
 	"github.com/swarmdr/swarmdr/internal/store/file"
+	"github.com/swarmdr/swarmdr/internal/store/kit"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -126,6 +127,7 @@ type planted struct {
 	keyFile, wrongKey       string
 	malformed, failing      string // a key with more behind it; a command that shows it and fails
 	identity, escrow, token string
+	kit                     string
 	canaries                int
 	before                  uint64 // index before the last changes
 	secrets                 map[string][]byte
@@ -209,6 +211,34 @@ func (p *planted) keys(t *testing.T, s *swarmgen.Swarm) {
 		"unlock key": []byte(key.Reveal()), "another unlock key": []byte(other.Reveal()), "identity": []byte(strings.TrimSpace(identity)),
 	}
 	maps.Copy(p.secrets, nodeSecrets(t, p.dir, key))
+	k := storeKit(t, filepath.Join(p.work, "store"), kit.Author{Cluster: s.ClusterID(), Key: signer}, key, recipients)
+	k.Identity = []byte(identity)
+	text, err := k.Encode(nil)
+	require.NoError(t, err)
+	p.kit, p.secrets["anchor"] = write("kit.txt", string(text)), []byte(strings.SplitN(k.Anchor, "+", 5)[4])
+}
+
+// storeKit returns a kit without an identity, and stores a manager's records for it.
+func storeKit(t *testing.T, dir string, manager kit.Author, key unlock.Key, to *snapshot.Recipients) *kit.Kit {
+	t.Helper()
+	k, err := kit.New(manager.Cluster)
+	require.NoError(t, err)
+	k.Stores = []kit.Store{{URL: "file://" + dir}}
+	ledger, err := kit.Read(t.Context(), file.New(dir), k.Cluster, k.Verifier())
+	require.NoError(t, err)
+	put := func(r *kit.Record, err error) {
+		require.NoError(t, err)
+		require.NoError(t, ledger.Put(t.Context(), file.New(dir), r))
+	}
+	verifier, err := snapshot.VerifierOf(manager.Key)
+	require.NoError(t, err)
+	put(kit.Author{Cluster: k.Cluster, Key: k.Anchor}.Sign(kit.Endorsement, verifier, nil))
+	put(manager.UnlockKey(key, to))
+	put(manager.Settings(kit.Settings{
+		Hostname: "m1", Config: []byte("stores: [file://" + dir + "]\n"), Files: map[string][]byte{"secret": []byte(canary(1))},
+		Managers: []kit.Manager{{Hostname: "m1", Addr: "192.0.2.1:2377"}},
+	}, to))
+	return k
 }
 
 // nodeSecrets are what the bytes of the unlock key, the DEK and the private key

@@ -70,7 +70,7 @@ With -o json, "changed" says whether it had anything to do.
 	}
 	o.AddFlags(c)
 	c.Flags().BoolVar(&unlockAtStart, "unlock-at-start", false, "let the agent unlock this manager after a reboot")
-	c.Flags().BoolVar(&separateKey, "separate-unlock-key", false, "do not store the unlock key: a recovery then needs the kit and your own copy of the current key")
+	c.Flags().BoolVar(&separateKey, "separate-unlock-key", false, separateKeyUsage)
 	return c
 }
 
@@ -84,7 +84,7 @@ func (o *setupOptions) AddFlags(c *cobra.Command) {
 	f.Lookup("kit-passphrase-file").Usage = "`FILE` that holds the passphrase of the given kit, or for the new one"
 	f.StringVar(&o.setup.NewKit.Path, "new-kit", "", "`FILE` for the recovery kit, if this manager makes one (default ~/"+setup.DefaultIdentityName+", or ~/"+setup.DefaultKitName+" with a recipient)")
 	f.StringVar(&o.setup.NewKit.Path, "new-identity", "", "`FILE` for the recovery kit with a new identity; like --new-kit")
-	f.StringVar(&o.setup.NewKit.CredentialsFile, "kit-credentials-file", "", "`FILE` with read-only credentials of the bucket for the kit, or none (default: the managers' credentials)")
+	f.StringVar(&o.setup.NewKit.CredentialsFile, "kit-credentials-file", "", kitCredentialsUsage)
 	o.identityOptions.AddFlags(c)
 	f.StringVar(&o.notifyFile, "notify-urls-file", "", "`FILE` with the URLs to notify of failures, one per line; it is copied beside the configuration")
 	f.StringVar(&o.setup.Answers.Textfile, "metrics-textfile", "", "`FILE` that the agent writes for node_exporter")

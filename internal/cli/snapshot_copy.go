@@ -22,7 +22,8 @@ not written again, so the same command resumes an interrupted copy.
 
 With latest, the shipped log after that snapshot is copied too. --all copies the shipped
 log of every timeline, and the markers that accept breaks. A snapshot that you name is
-copied alone.
+copied alone. The records of the recovery kit are always copied, so the kit opens the copy
+if you name it with --store.
 ` + exitHelp,
 		Example: `  swarmdr snapshot copy latest --to file:///mnt/usb/swarm
   swarmdr snapshot copy --all --store s3://swarm-backups/prod --to file:///mnt/usb/swarm`,
@@ -60,6 +61,9 @@ func printCopied(s *terminal.Streams, results []catalog.Copied, asJSON bool) err
 		if r.Error == "" {
 			fmt.Fprintf(s.Out, "%s: stored in %s\n", r.Name, r.To)
 			printCopiedDeltas(s, r)
+		}
+		if r.KitRecords > 0 {
+			fmt.Fprintf(s.Out, "  with %s of the recovery kit\n", terminal.Count(r.KitRecords, "record", "records"))
 		}
 	}
 	return nil

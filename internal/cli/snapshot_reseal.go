@@ -38,6 +38,9 @@ This host signs the new objects. The node key in the snapshot endorses that sign
 on the deltas, which needs the unlock key if the swarm is autolocked. Without that key,
 the shipped log is left out with a warning, unless trusted_signers is configured. It
 is also left out if you seal with a passphrase.
+
+If the store has the records of a recovery kit, the signers are copied, and the unlock
+keys of the resealed snapshots are encrypted to the new recipients.
 ` + exitHelp,
 		Example:           "  swarmdr snapshot reseal latest -i /root/old-identity.txt -R /etc/swarmdr/recipients.txt --to file:///mnt/backup/resealed",
 		Args:              cobra.MaximumNArgs(1),

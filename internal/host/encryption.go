@@ -48,12 +48,21 @@ func (i *Identities) Read() (*snapshot.Identities, error) {
 }
 
 func (i *Identities) open(path string) (*snapshot.Identities, error) {
+	file, err := i.content(path)
+	if err != nil {
+		return nil, err
+	}
+	return snapshot.OpenIdentities(bytes.NewReader(file), i.passphrase())
+}
+
+// content returns an identity file, or the identity in a kit.
+func (i *Identities) content(path string) ([]byte, error) {
 	file, err := textfile.Read(path)
 	if err != nil {
 		return nil, fmt.Errorf("read identity: %w", err)
 	}
 	if !kit.IsKit(file) {
-		return snapshot.OpenIdentities(bytes.NewReader(file), i.passphrase())
+		return file, nil
 	}
 	k, err := kit.Parse(file, i.passphrase())
 	if err != nil {
@@ -62,7 +71,7 @@ func (i *Identities) open(path string) (*snapshot.Identities, error) {
 	if len(k.Identity) == 0 {
 		return nil, errors.New("this recovery kit has no identity")
 	}
-	return i.ofKit(k)
+	return k.Identity, nil
 }
 
 // passphrase returns nil if none is named.

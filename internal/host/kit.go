@@ -7,10 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"slices"
 	"sync"
 
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
 	"github.com/swarmdr/swarmdr/internal/store/kit"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -161,6 +163,37 @@ func (i *Identities) ofKit(k *kit.Kit) (*snapshot.Identities, error) {
 	return snapshot.OpenIdentities(bytes.NewReader(k.Identity), i.passphrase())
 }
 
+// ErrNotRecipient is returned by Identities.ForKit.
+var ErrNotRecipient = errors.New("the identity belongs to none of the configured recipients")
+
+// ForKit returns the identity for a new kit: the content of the first file, or else old. It refuses
+// an identity that cannot decrypt what is encrypted to recipients. Its errors are KeyErrors.
+func (i *Identities) ForKit(old []byte, recipients *snapshot.Recipients) (identity []byte, err error) {
+	if identity = old; len(i.Files) > 0 {
+		if identity, err = i.content(i.Files[0]); err != nil {
+			return nil, KeyError{fmt.Errorf("%s: %w", i.Files[0], err)}
+		}
+	} else if len(old) == 0 {
+		return nil, nil
+	}
+	ids, err := snapshot.OpenIdentities(bytes.NewReader(identity), i.passphrase())
+	if err != nil {
+		return nil, KeyError{err}
+	}
+	var probe bytes.Buffer
+	w, err := recipients.Encrypt(&probe)
+	if err == nil {
+		err = w.Close()
+	}
+	if err == nil {
+		_, err = ids.Decrypt(&probe)
+	}
+	if errors.Is(err, snapshot.ErrNoIdentity) {
+		err = ErrNotRecipient
+	}
+	return identity, asKeyError(err)
+}
+
 // read adds the records in the stores to the ledger. It fails only if all stores do.
 func (k *Kit) read(ctx context.Context, stores []config.Store) error {
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
@@ -201,7 +234,7 @@ func (k *Kit) readSettings() {
 		k.SettingsErr = KeyError{ErrNoIdentity}
 	default:
 		if k.Settings, k.SettingsErr = records[0].OpenSettings(k.Identities); k.SettingsErr == nil {
-			k.managed, k.SettingsErr = storesOfSettings(k.Settings)
+			k.managed, k.SettingsErr = StoresOfSettings(k.Settings.Config, k.Settings.Files)
 		}
 	}
 	if k.SettingsErr != nil {
@@ -225,12 +258,13 @@ func (k *Kit) UnlockKey(fingerprint string) (key unlock.Key, err error) {
 		return known.(unlock.Key), nil
 	}
 	records := k.Ledger.Find(kit.UnlockKey)
+	trusted := len(records)
 	// The fingerprint is from a trusted manifest, so a revoked signer's record will do. That is
 	// not so if only the unlock key authenticates the snapshot: see CheckOrigin.
 	if !k.keysOnly {
 		records = append(records, k.Ledger.Records...)
 	}
-	for _, r := range records {
+	for i, r := range records {
 		if r.Kind != kit.UnlockKey || r.Subject != fingerprint || k.Identities == nil {
 			continue
 		}
@@ -239,9 +273,39 @@ func (k *Kit) UnlockKey(fingerprint string) (key unlock.Key, err error) {
 			k.keys.Store(fingerprint, key)
 			return key, nil
 		}
-		err = cmp.Or(err, failed)
+		if i < trusted { // a forged record must not choose the error
+			err = cmp.Or(err, failed)
+		}
+	}
+	if k.Identities == nil {
+		err = KeyError{ErrNoIdentity}
 	}
 	return key, fmt.Errorf("unlock key %s: %w", fingerprint, cmp.Or(err, ErrKeyNotStored))
+}
+
+// keyOfDir returns the stored key that opens a swarm directory, or the zero key.
+func (k *Kit) keyOfDir(dir string) unlock.Key {
+	file, info, err := swarmdir.ReadNodeKey(os.DirFS(dir))
+	if err != nil || !info.Locked {
+		return unlock.Key{}
+	}
+	for _, r := range k.Ledger.Find(kit.UnlockKey) {
+		if key, err := k.UnlockKey(r.Subject); err == nil {
+			if _, err := unlock.OpenNodeKey(file, key); err == nil {
+				return key
+			}
+		}
+	}
+	return unlock.Key{}
+}
+
+// KeyOfDir returns the given key. If that is zero, it returns the key of a kit that opens the swarm
+// directory dir.
+func (h *Host) KeyOfDir(dir string, given unlock.Key) unlock.Key {
+	if !given.IsZero() || h.kit == nil {
+		return given
+	}
+	return h.kit.keyOfDir(dir)
 }
 
 // UpdateKit calls update for each store of a host with a kit, with the records in that store. If it
@@ -265,7 +329,8 @@ func (h *Host) UpdateKit(ctx context.Context, update func(snapshot.Store, *kit.L
 		err := try(c)
 		if i := slices.IndexFunc(k.managed, func(m config.Store) bool { return m.URL == c.URL }); err != nil && i >= 0 {
 			managed := k.managed[i]
-			managed.Endpoint = cmp.Or(c.Endpoint, managed.Endpoint)
+			// A stolen manager may have signed them, and must not divert its own revocation.
+			managed.Endpoint, managed.Proxy, managed.CAFile = c.Endpoint, c.Proxy, c.CAFile
 			if try(managed) == nil {
 				err = nil
 			}

@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"os"
+	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -44,16 +46,16 @@ func StoreDigest(s kit.Store, withKey bool) string {
 	return fmt.Sprintf("%.6x", sha256.Sum256(fmt.Appendf(nil, "%s\n%s\n%s", s.URL, s.Endpoint, s.AccessKey)))
 }
 
+// IsInKit reports whether a store has one of the digests in config.Kit.Stores.
+func IsInKit(digests []string, c config.Store) bool {
+	s, err := StoreForKit(c)
+	return err == nil && (slices.Contains(digests, StoreDigest(s, true)) || slices.Contains(digests, StoreDigest(s, false)))
+}
+
 func storesOfKit(k *kit.Kit) (stores []config.Store, err error) {
 	for _, s := range k.Stores {
 		c := config.Store{URL: s.URL, Endpoint: s.Endpoint, Region: s.Region, PathStyle: s.PathStyle}
-		if s.AccessKey != "" {
-			c.Profile = "default"
-			if c.CredentialsFile, err = MemoryFile(s3.CredentialsFile(s.AccessKey, s.SecretKey)); err != nil {
-				return nil, err
-			}
-		}
-		if c.CAFile, err = MemoryFile(s.CA); err != nil {
+		if err := setFiles(&c, s); err != nil {
 			return nil, err
 		}
 		stores = append(stores, c)
@@ -61,19 +63,41 @@ func storesOfKit(k *kit.Kit) (stores []config.Store, err error) {
 	return stores, nil
 }
 
-func storesOfSettings(s *kit.Settings) ([]config.Store, error) {
-	cfg, err := config.Parse("the stored settings", s.Config)
+// StoresOfSettings returns the stores in another manager's configuration, which names the files.
+// Of a credentials file it keeps only permanent keys: a profile can also name a program to run.
+func StoresOfSettings(text []byte, files map[string][]byte) ([]config.Store, error) {
+	cfg, err := config.Parse("the stored settings", text)
 	if err != nil {
 		return nil, err
 	}
 	for i := range cfg.Stores {
-		for _, path := range []*string{&cfg.Stores[i].CredentialsFile, &cfg.Stores[i].CAFile} {
-			if *path, err = MemoryFile(s.Files[*path]); err != nil {
-				return nil, err
-			}
+		c := &cfg.Stores[i]
+		path, err := MemoryFile(files[c.CredentialsFile])
+		if err != nil {
+			return nil, err
+		}
+		s := kit.Store{CA: files[c.CAFile]}
+		if path != "" {
+			s.AccessKey, s.SecretKey = s3.PermanentKeys(path, c.Profile)
+		}
+		if err := setFiles(c, s); err != nil {
+			return nil, err
 		}
 	}
 	return cfg.Stores, nil
+}
+
+// setFiles makes c use the keys and the CA of s, and no other files.
+func setFiles(c *config.Store, s kit.Store) (err error) {
+	c.CredentialsFile, c.Profile = "", ""
+	if s.AccessKey != "" && !strings.ContainsAny(s.AccessKey+s.SecretKey, "\r\n") {
+		c.Profile = "default"
+		if c.CredentialsFile, err = MemoryFile(s3.CredentialsFile(s.AccessKey, s.SecretKey)); err != nil {
+			return err
+		}
+	}
+	c.CAFile, err = MemoryFile(s.CA)
+	return err
 }
 
 // MemoryFile returns a path at which this process can read data for as long as it runs. The data

@@ -53,6 +53,9 @@ func readSigners(path string) ([]string, error) {
 
 func (h *Host) revokedFile() string { return filepath.Join(h.Config.StateDir, "revoked-signers") }
 
+// RevokedSigners returns all that Revoke was given.
+func (h *Host) RevokedSigners() ([]string, error) { return readSigners(h.revokedFile()) }
+
 // Revoke makes TrustedSigners leave out these signers for ever.
 func (h *Host) Revoke(signers []string) error {
 	before, err := readSigners(h.revokedFile())

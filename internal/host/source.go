@@ -40,7 +40,7 @@ func (h *Host) OpenSourceWithKey(ctx context.Context, s Source) (*swarmdir.Sourc
 		if err != nil {
 			return nil, err
 		}
-		return swarmdir.Open(dir, s.Key)
+		return swarmdir.Open(dir, h.KeyOfDir(dir, s.Key))
 	}
 	opened, err := h.OpenSnapshot(ctx, s.SnapshotRef)
 	if err != nil {

@@ -80,7 +80,7 @@ func Sync(ctx context.Context, h *host.Host, o Options) (*State, error) {
 		return nil, err
 	}
 	author := kit.Author{Cluster: m.Cluster, Key: key}
-	if err := errors.Join(h.Revoke(m.all.Revoked()), m.endorse(author), m.addKeys(author)); err != nil {
+	if err := errors.Join(h.Revoke(m.all.Revoked()), m.repeatRevocations(), m.endorse(author), m.addKeys(author)); err != nil {
 		return nil, err
 	}
 	settings, failed := m.settings(ctx, author)
@@ -176,8 +176,36 @@ func (m *manager) lasting() (records []*kit.Record) {
 	return records
 }
 
+// repeatRevocations revokes with a new anchor what an earlier one has revoked. The managers' old
+// endorsements would otherwise make those signers trusted again.
+func (m *manager) repeatRevocations() error {
+	if m.Anchor == "" {
+		return nil
+	}
+	signers, err := m.host.RevokedSigners()
+	if err != nil {
+		return err
+	}
+	revoked := m.all.Revoked()
+	for _, signer := range signers {
+		if slices.Contains(revoked, signer) {
+			continue
+		}
+		r, err := kit.Author{Cluster: m.Cluster, Key: m.Anchor}.Sign(kit.Revocation, signer, nil)
+		if err != nil {
+			return err
+		}
+		m.all.Add(r)
+	}
+	return nil
+}
+
 // endorse makes the signers that this manager trusts known to the kit.
 func (m *manager) endorse(author kit.Author) error {
+	trusted, revoked := m.all.Trusted(), m.all.Revoked()
+	if slices.Contains(revoked, m.own) || m.Anchor == "" && !slices.Contains(trusted, m.own) {
+		return nil
+	}
 	signers, err := m.host.TrustedSigners()
 	if err != nil {
 		return err
@@ -185,12 +213,8 @@ func (m *manager) endorse(author kit.Author) error {
 	if m.Anchor != "" { // so they do not depend on this manager, which may be revoked one day
 		author.Key, signers = m.Anchor, append(signers, m.own)
 	}
-	trusted, revoked := m.all.Trusted(), m.all.Revoked()
-	if m.Anchor == "" && !slices.Contains(trusted, m.own) {
-		return nil
-	}
 	for _, signer := range slices.Compact(slices.Sorted(slices.Values(append(signers, m.Signers...)))) {
-		if slices.Contains(trusted, signer) || slices.Contains(revoked, signer) {
+		if slices.Contains(trusted, signer) || slices.Contains(revoked, signer) || !kit.IsVerifier(signer) {
 			continue
 		}
 		r, err := author.Sign(kit.Endorsement, signer, nil)
@@ -247,6 +271,9 @@ func (m *manager) settings(ctx context.Context, author kit.Author) (*kit.Record,
 	}
 	s.Config, s.Files, s.KeyProtected = shared.Config, shared.Files, shared.KeyProtected
 	s.Hostname, _ = os.Hostname()
+	if all := m.all.Find(kit.SettingsOf); len(all) > 0 { // the kit takes the newest, whatever the clocks were
+		author.After = all[0].Time
+	}
 	r, err := author.Settings(s, m.recipients)
 	if err != nil || last != nil && last.Subject == r.Subject {
 		return last, err

@@ -47,6 +47,7 @@ func (m *manager) state() *State {
 	inAll := func(has func(*kit.Ledger) bool) bool {
 		return len(stores) > 0 && !slices.ContainsFunc(stores, func(s *store) bool { return !has(s.ledger) })
 	}
+	isInKit := func(c config.Store) bool { return host.IsInKit(m.config.Stores, c) }
 	return &State{
 		Read:     len(stores),
 		Trusted:  inAll(func(l *kit.Ledger) bool { return slices.Contains(l.Trusted(), m.own) }),
@@ -56,14 +57,9 @@ func (m *manager) state() *State {
 			return slices.ContainsFunc(l.Find(kit.UnlockKey), func(r *kit.Record) bool { return m.hasKey(r, m.Key) })
 		}),
 		HasSettings: inAll(func(l *kit.Ledger) bool { return len(l.Find(kit.SettingsOf)) > 0 }),
-		Outdated:    len(m.config.Stores) > 0 && !slices.ContainsFunc(m.host.Config.Stores, m.isInKit),
+		Outdated:    len(m.config.Stores) > 0 && !slices.ContainsFunc(m.host.Config.Stores, isInKit),
 		Drills:      slices.DeleteFunc(m.all.Find(kit.Drill), func(r *kit.Record) bool { return r.Signer != m.config.Anchor }),
 	}
-}
-
-func (m *manager) isInKit(c config.Store) bool {
-	s, err := host.StoreForKit(c)
-	return err == nil && (slices.Contains(m.config.Stores, host.StoreDigest(s, true)) || slices.Contains(m.config.Stores, host.StoreDigest(s, false)))
 }
 
 // KeepsKey reports whether this manager keeps the unlock key with a fingerprint in the stores. It

@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/store/file"
+	"github.com/swarmdr/swarmdr/internal/store/kit"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -21,11 +22,14 @@ type Copied struct {
 	To     string        `json:"to"`
 	Deltas int           `json:"deltas,omitempty"`
 	Error  string        `json:"error,omitempty"`
+	// KitRecords counts the records of the recovery kit, with the last snapshot of a destination.
+	KitRecords int `json:"kit_records,omitempty"`
 }
 
 // Copy copies snapshots unchanged to the stores at the given URLs: the one that refs names,
 // or all if refs is empty. The shipped log goes with all and with snapshot.Latest. It continues
-// after a failed copy. The result is nil if it could not begin or was interrupted.
+// after a failed copy. The records of the recovery kit always go along.
+// The result is nil if it could not begin or was interrupted.
 func (c *Catalog) Copy(ctx context.Context, refs []string, of host.Latest, urls []string) ([]Copied, error) {
 	targets, err := c.host.WithStores(urls...).Stores()
 	if err != nil {
@@ -48,9 +52,23 @@ func (c *Catalog) Copy(ctx context.Context, refs []string, of host.Latest, urls 
 		if failed.Add(err); copied == nil {
 			return nil, failed.Err()
 		}
+		for _, cluster := range clustersOf(copied) {
+			n, err := kit.Copy(ctx, c.store, to, cluster)
+			copied[len(copied)-1].KitRecords += n
+			failed.Add(err)
+		}
 		results = append(results, copied...)
 	}
 	return results, failed.Err()
+}
+
+func clustersOf(copied []Copied) (clusters []string) {
+	for _, one := range copied {
+		if one.Error == "" && !slices.Contains(clusters, one.Name.Cluster()) {
+			clusters = append(clusters, one.Name.Cluster())
+		}
+	}
+	return clusters
 }
 
 // part is snapshots that are copied together.

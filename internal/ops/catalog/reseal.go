@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/store/kit"
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -50,6 +51,9 @@ func (c *Catalog) Reseal(ctx context.Context, refs []string, of host.Latest, o R
 	copied, err := transfer(ctx, parts, r.options.To, r.snapshot, r.deltas)
 	if copied == nil {
 		return nil, err
+	}
+	for _, cluster := range clustersOf(copied) {
+		err = errors.Join(err, r.kitRecords(ctx, cluster))
 	}
 	results := []Resealed{}
 	for _, one := range copied {
@@ -100,6 +104,55 @@ func (r *resealer) snapshot(ctx context.Context, name snapshot.Name) (err error)
 		r.done[name] = m
 	}
 	return err
+}
+
+// kitRecords copies the signers and revocations of the recovery kit, and encrypts the unlock keys
+// of the resealed snapshots to the new recipients.
+func (r *resealer) kitRecords(ctx context.Context, cluster string) error {
+	o := r.options
+	source, err := kit.Read(ctx, r.store, cluster, "")
+	if err != nil || len(source.Records) == 0 {
+		return err
+	}
+	if o.Recipients.IsPassphrase() {
+		slog.Warn("the records of the recovery kit are left out, because a kit cannot open a snapshot with a passphrase. Keep the unlock key: `swarmdr key open --kit FILE` prints it")
+		return nil
+	}
+	target, err := kit.Read(ctx, o.To, cluster, "")
+	if err != nil {
+		return err
+	}
+	own, err := snapshot.VerifierOf(o.Signer)
+	if err != nil {
+		return err
+	}
+	needed := map[string]bool{}
+	for _, m := range r.done {
+		needed[m.Contents.KeyFingerprint] = m.Contents.Autolock
+	}
+	for _, there := range target.Records {
+		if there.Kind == kit.UnlockKey && there.Signer == own && slices.Equal(there.Recipients, o.Recipients.Names()) {
+			delete(needed, there.Subject)
+		}
+	}
+	var records []*kit.Record
+	for _, record := range source.Records {
+		if record.Kind == kit.Endorsement || record.Kind == kit.Revocation {
+			records = append(records, record)
+		} else if record.Kind == kit.UnlockKey && needed[record.Subject] {
+			key, err := record.OpenUnlockKey(o.With)
+			if err != nil {
+				continue // it is forged, or for other recipients
+			}
+			if record, err = (kit.Author{Cluster: cluster, Key: o.Signer}).UnlockKey(key, o.Recipients); err != nil {
+				return err
+			}
+			records, needed[record.Subject] = append(records, record), false
+		}
+	}
+	slog.Warn("a recovery kit opens the resealed snapshots only if it has the new identity and trusts this host's signer, " + kit.Label(own) +
+		". Configure the new recipients and the store on the managers, and run `swarmdr kit create --kit OLD-KIT --identity NEW-IDENTITY` on one of them")
+	return target.Put(ctx, o.To, records...)
 }
 
 // earlierResult returns the snapshot in the target if this host has resealed it in the same way, and

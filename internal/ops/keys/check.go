@@ -70,6 +70,11 @@ func Check(ctx context.Context, h *host.Host, source host.Source) (*Report, erro
 	if err != nil {
 		return nil, err
 	}
+	if key.IsZero() && h.Kit() != nil {
+		if key, err = keyOfKit(ctx, h, source); err != nil {
+			return nil, err
+		}
+	}
 	history, err := keyring.Load(h.Config.StateDir)
 	if err != nil {
 		return nil, err
@@ -83,6 +88,19 @@ func Check(ctx context.Context, h *host.Host, source host.Source) (*Report, erro
 	return r, logErr
 }
 
+// keyOfKit returns the stored key that a source needs.
+func keyOfKit(ctx context.Context, h *host.Host, source host.Source) (unlock.Key, error) {
+	if source.Name == "" {
+		dir, err := h.SourceDir(ctx, source.Dir)
+		return h.KeyOfDir(dir, unlock.Key{}), err
+	}
+	m, err := loadManifest(ctx, h, source.SnapshotRef)
+	if err != nil {
+		return unlock.Key{}, err
+	}
+	return h.KeyChooser(unlock.Key{})(m)
+}
+
 // readSource reads the source, and returns the key that its log names.
 func (r *Report) readSource(ctx context.Context, h *host.Host, source host.Source, key unlock.Key) (known *unlock.Known, err error) {
 	name := "snapshot " + source.Name
@@ -91,7 +109,7 @@ func (r *Report) readSource(ctx context.Context, h *host.Host, source host.Sourc
 			return nil, err
 		}
 		name = source.Dir
-	} else if len(source.Identities.Files) == 0 {
+	} else if len(source.Identities.Files) == 0 && (h.Kit() == nil || h.Kit().Identities == nil) {
 		return nil, r.readManifest(ctx, h, source, key)
 	}
 	src, err := h.OpenSourceWithKey(ctx, source) // without the key, which may be wrong
@@ -103,25 +121,38 @@ func (r *Report) readSource(ctx context.Context, h *host.Host, source host.Sourc
 	return known, errors.Join(err, src.Close())
 }
 
-func (r *Report) readManifest(ctx context.Context, h *host.Host, source host.Source, key unlock.Key) error {
+// loadManifest reads the first store or, with ref.Shipped, the one that reaches furthest.
+func loadManifest(ctx context.Context, h *host.Host, ref host.SnapshotRef) (*snapshot.Manifest, error) {
 	store, err := h.Store()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	found, err := h.FindSnapshot(ctx, store, source.Name, source.Latest, source.At)
+	if ref.Shipped {
+		all, err := h.Candidates(ctx, ref.Name, ref.Latest, ref.At)
+		if err != nil {
+			return nil, err
+		}
+		store, ref.Latest = all[0].Store, all[0].Latest
+	}
+	found, err := h.FindSnapshot(ctx, store, ref.Name, ref.Latest, ref.At)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	trusted, err := h.TrustedSigners()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	m, _, err := snapshot.Load(ctx, store, found.Name, trusted)
+	return m, err
+}
+
+func (r *Report) readManifest(ctx context.Context, h *host.Host, source host.Source, key unlock.Key) error {
+	m, err := loadManifest(ctx, h, source.SnapshotRef)
 	if err != nil {
 		return err
 	}
 	c := m.Contents
-	r.Source, r.Locked, r.ClusterID = "snapshot "+string(found.Name), c.Autolock, c.ClusterID
+	r.Source, r.Locked, r.ClusterID = "snapshot "+string(m.Name), c.Autolock, c.ClusterID
 	r.Opens = !c.Autolock || c.KeyFingerprint == key.Fingerprint()
 	if c.Autolock {
 		r.Needs = &Needs{Fingerprint: c.KeyFingerprint}

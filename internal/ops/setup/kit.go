@@ -15,6 +15,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/kitsync"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/config/document"
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -95,12 +96,14 @@ func (r *run) useKit() error {
 	if k.Cluster != r.node.ClusterID {
 		return host.Usagef("the recovery kit %s is for the swarm %s, but this manager is in the swarm %s", k.Path, k.Cluster, r.node.ClusterID)
 	}
-	if k.Settings == nil {
+	stored := r.host.Config // for a manager that is set up, if the revoked signers have signed all settings
+	if k.Settings != nil {
+		var err error
+		if stored, err = config.Parse("the stored settings", k.Settings.Config); err != nil {
+			return err
+		}
+	} else if r.manager.IsNew() {
 		return k.SettingsErr
-	}
-	stored, err := config.Parse("the stored settings", k.Settings.Config)
-	if err != nil {
-		return err
 	}
 	if r.Answers.Kit = stored.Kit; stored.Kit.Anchor != k.Verifier() { // the managers had a newer kit
 		r.Answers.Kit.Anchor, r.Answers.Kit.Stores = k.Verifier(), nil
@@ -114,19 +117,57 @@ func (r *run) useKit() error {
 	return nil
 }
 
-// adoptKit connects a configured manager to the kit of another one.
+// adoptKit connects a configured manager to the kit of another one. If it has a kit whose stores
+// are out of date, it takes the digests of a manager where that kit was reissued.
 func (r *run) adoptKit(ctx context.Context) {
+	own, stores := r.host.Config.Kit, r.host.Config.Stores
+	if plan, err := NewPlan(r.manager, r.Answers); err == nil { // a later step reports the error
+		stores, _ = plan.stores()
+	}
+	fit := func(digests []string, stores []config.Store) bool {
+		return slices.ContainsFunc(stores, func(c config.Store) bool { return host.IsInKit(digests, c) })
+	}
+	if own.Anchor != "" && fit(own.Stores, stores) {
+		return
+	}
 	for _, p := range r.others {
-		settings, err := r.agents.Settings(ctx, p)
-		if err != nil {
+		theirs, theirStores := r.kitOf(ctx, p)
+		if theirs.Anchor == "" || own.Anchor != "" && own.Anchor != theirs.Anchor {
 			continue
 		}
-		if cfg, err := config.Parse("its settings", settings.Config); err == nil && cfg.Kit.Anchor != "" {
-			r.Answers.Kit = cfg.Kit
+		if own.Anchor == "" {
+			own, r.Answers.Kit = theirs, theirs
 			r.progressf("Kit", "this manager joins the recovery kit of %s", p.Hostname)
+		}
+		if fit(theirs.Stores, stores) {
+			own.Stores = theirs.Stores
+			r.Answers.Kit = own
 			return
 		}
+		// The kit has the access key of that manager, which therefore warns when it changes.
+		if fit(theirs.Stores, slices.DeleteFunc(theirStores, func(c config.Store) bool { return !hasStore(stores, c) })) {
+			own.Stores = nil
+			r.Answers.Kit = own
+		}
 	}
+}
+
+func hasStore(stores []config.Store, c config.Store) bool {
+	return slices.ContainsFunc(stores, func(s config.Store) bool { return s.URL == c.URL && s.Endpoint == c.Endpoint })
+}
+
+// kitOf returns the kit and the stores of another manager, or nothing if it does not share them.
+func (r *run) kitOf(ctx context.Context, p rpc.Peer) (config.Kit, []config.Store) {
+	settings, err := r.agents.Settings(ctx, p)
+	if err != nil {
+		return config.Kit{}, nil
+	}
+	cfg, err := config.Parse("its settings", settings.Config)
+	if err != nil {
+		return config.Kit{}, nil
+	}
+	stores, _ := host.StoresOfSettings(settings.Config, settings.Files)
+	return cfg.Kit, stores
 }
 
 // makeKit creates a kit in memory on the first manager, with an identity if no recipient is set.
@@ -263,16 +304,16 @@ func (r *run) updateKit(ctx context.Context) error {
 	asked := h.Config.TrustManagers && len(r.others) > len(r.result.WithoutAgent)
 	var state *kitsync.State
 	err := await.Until(ctx, settingsInterval, func() (done bool, err error) {
-		state, err = r.syncKit(ctx, h, o)
-		return state == nil || state.Trusted || state.Revoked || !asked || time.Now().After(deadline), err
+		if state, err = r.syncKit(ctx, h, o); err == nil && state != nil && state.Revoked {
+			return false, r.replaceSigner(ctx)
+		}
+		return state == nil || state.Trusted || !asked || time.Now().After(deadline), err
 	})
 	switch {
 	case err != nil:
 		return fmt.Errorf("store the records of the recovery kit: %w", err)
 	case state == nil:
 		r.warnf("this manager has no recovery kit: run `swarmdr kit create` on one manager, and then `swarmdr setup` on the others")
-	case state.Revoked:
-		return errors.New("the recovery kit has revoked this manager's signing key: run `swarmdr setup` again to replace it")
 	case !state.Trusted:
 		r.warnf("the recovery kit does not trust this manager's backups: run `swarmdr setup --kit FILE` here")
 	case r.manager.UnlockKey.IsZero():
@@ -287,4 +328,15 @@ func (r *run) updateKit(ctx context.Context) error {
 	}
 	r.result.NeedsUnlockKey = !r.manager.UnlockKey.IsZero() && (state == nil || !state.HasKey)
 	return nil
+}
+
+// replaceSigner is for a revocation that this manager did not know of when the run began.
+func (r *run) replaceSigner(ctx context.Context) error {
+	replaced, err := r.host.WithConfig(r.plan.Config).ReplaceRevokedSigner()
+	if err != nil || !replaced {
+		return cmp.Or(err, errors.New("this manager's signing key is revoked, and was not replaced"))
+	}
+	r.progressf("Kit", "this manager's signing key is revoked, so it has a new one now")
+	r.result.Changed, r.result.WithoutAgent = true, nil
+	return r.exchangeSigners(ctx)
 }

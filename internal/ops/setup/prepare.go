@@ -59,9 +59,7 @@ func (r *run) findSettings(ctx context.Context) error {
 	case r.Kit != nil:
 		return r.useKit()
 	case !r.manager.IsNew():
-		if r.host.Config.Kit.Anchor == "" {
-			r.adoptKit(ctx)
-		}
+		r.adoptKit(ctx)
 		return nil
 	}
 	failed := r.fetchSettings(ctx)

@@ -115,7 +115,7 @@ func escape(value string) string {
 			b.WriteByte(c)
 		}
 	}
-	return b.String()
+	return strings.ReplaceAll(b.String(), "SWARMDRKIT", "SWARMDR%4BIT") // it would end the kit
 }
 
 func checksum(fields []field) string {
@@ -134,9 +134,12 @@ var (
 )
 
 // compact removes what mail, password managers and editors add or change: white space, invisible
-// characters, and the marks of comments and quotations.
+// characters, and the marks of comments and quotations. It also undoes typographic hyphens.
 func compact(text string) string {
 	return strings.Map(func(r rune) rune {
+		if unicode.Is(unicode.Pd, r) {
+			return '-'
+		}
 		if unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) || r == unicode.ReplacementChar || strings.ContainsRune("#>|", r) {
 			return -1
 		}

@@ -125,6 +125,23 @@ func (l *Ledger) Delete(ctx context.Context, s snapshot.Store, replaced func(*Re
 	}
 }
 
+// Copy stores the records of a cluster that to lacks, and returns how many from has. It needs no
+// anchor, because a copy makes no record trusted. Errors wrap snapshot.ErrStore.
+func Copy(ctx context.Context, from, to snapshot.Store, cluster string) (int, error) {
+	source, err := Read(ctx, from, cluster, "")
+	if err != nil || len(source.Records) == 0 {
+		return 0, err
+	}
+	target, err := Read(ctx, to, cluster, "")
+	if err == nil {
+		err = target.Put(ctx, to, source.Records...)
+	}
+	if err != nil {
+		return 0, err
+	}
+	return len(source.Records), nil
+}
+
 // Revoked returns the signers that the anchor has revoked, sorted.
 func (l *Ledger) Revoked() (signers []string) {
 	for _, r := range l.Records {

@@ -70,7 +70,11 @@ type Manager struct {
 const recordHeader = "swarmdr kit record 1\n"
 
 // Author signs the records of one cluster. Key is a manager's signing key, or the anchor.
-type Author struct{ Cluster, Key string }
+type Author struct {
+	Cluster, Key string
+	// After is a time that the records must follow, even if this host's clock is behind it.
+	After time.Time
+}
 
 // Sign returns a record with data that is not encrypted.
 func (a Author) Sign(kind Kind, subject string, data []byte) (*Record, error) {
@@ -84,6 +88,9 @@ func (a Author) sign(r Record) (*Record, error) {
 	}
 	signer, _ := note.NewSigner(a.Key) // VerifierOf has parsed it
 	r.Cluster, r.Time = a.Cluster, time.Now().UTC()
+	if !r.Time.After(a.After) {
+		r.Time = a.After.Add(time.Millisecond).UTC()
+	}
 	body, err := json.Marshal(r)
 	if err != nil {
 		return nil, err
@@ -119,6 +126,18 @@ func (a Author) Settings(s Settings, to *snapshot.Recipients) (*Record, error) {
 	return a.encrypt(SettingsOf, fmt.Sprintf("%.16x", mac.Sum(nil)), plain, to)
 }
 
+// IsVerifier reports whether text is the public key of a signer. It refuses line breaks, which a
+// decoder of base64 skips.
+func IsVerifier(text string) bool {
+	return snapshot.CheckVerifiers([]string{text}) == nil && !strings.ContainsAny(text, "\r\n")
+}
+
+// Label returns NAME+HASH of a verifier.
+func Label(verifier string) string {
+	parts := strings.SplitN(verifier, "+", 3)
+	return strings.Join(parts[:min(2, len(parts))], "+")
+}
+
 var errNotRecord = errors.New("not a record")
 
 // parseRecord verifies the signature with the key that the record names. Whether that key is
@@ -138,7 +157,7 @@ func parseRecord(signed []byte) (*Record, error) {
 	if err != nil || n.Text != recordHeader+body+"\n" {
 		return nil, errNotRecord
 	}
-	if (r.Kind == Endorsement || r.Kind == Revocation) && snapshot.CheckVerifiers([]string{r.Subject}) != nil {
+	if (r.Kind == Endorsement || r.Kind == Revocation) && !IsVerifier(r.Subject) {
 		return nil, errNotRecord
 	}
 	r.id = fmt.Sprintf("%x", sha256.Sum256([]byte(n.Text)))

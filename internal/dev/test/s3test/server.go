@@ -146,6 +146,18 @@ func WriteCredentials(t testing.TB, access, secret string) string {
 	return path
 }
 
+// ReadOnlyCredentials returns a file with temporary keys of a MinIO that only read a bucket.
+func (s *Server) ReadOnlyCredentials(t testing.TB, bucket string) string {
+	t.Helper()
+	policy := fmt.Sprintf(`{"Version": "2012-10-17", "Statement": [{"Effect": "Allow",
+		"Action": ["s3:ListBucket", "s3:GetBucketLocation", "s3:GetObject"], "Resource": ["arn:aws:s3:::%[1]s", "arn:aws:s3:::%[1]s/*"]}]}`, bucket)
+	session, err := credentials.NewSTSAssumeRole(s.Endpoint, credentials.STSAssumeRoleOptions{AccessKey: s.AccessKey, SecretKey: s.SecretKey, Policy: policy})
+	require.NoError(t, err)
+	v, err := session.GetWithContext(s.Client(t).CredContext())
+	require.NoError(t, err)
+	return WriteCredentials(t, v.AccessKeyID, v.SecretAccessKey+"\naws_session_token = "+v.SessionToken)
+}
+
 func freeAddress(t testing.TB) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

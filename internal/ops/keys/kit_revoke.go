@@ -1,0 +1,144 @@
+package keys
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/base32"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/store/kit"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+// Errors of Revoke.
+var (
+	ErrUnknownSigner = errors.New("the name does not identify one signer of the recovery kit")
+	ErrDependents    = errors.New("other signers are trusted only through a signer that would be revoked")
+	ErrWrongToken    = errors.New("the token does not confirm this revocation")
+)
+
+// RevokeOptions name signers by their verifier, by NAME+HASH, or by their host name.
+type RevokeOptions struct {
+	// Keep are endorsed by the anchor.
+	Revoke, Keep []string
+	// Token confirms the plan. Without it nothing is written.
+	Token string
+}
+
+// Revocation is a plan, or what was done.
+type Revocation struct {
+	Revoke []string `json:"revoke"`
+	Keep   []string `json:"keep,omitempty"`
+	// Untrusted are the snapshots that the revoked signers have signed, the oldest first.
+	Untrusted []snapshot.Name `json:"untrusted"`
+	// Newest is the newest snapshot that stays trusted.
+	Newest snapshot.Name `json:"newest,omitempty"`
+	// LosesSettings says that no trusted signer has stored settings afterwards.
+	LosesSettings bool   `json:"loses_settings,omitempty"`
+	Token         string `json:"token"`
+	Done          bool   `json:"done"`
+}
+
+// Revoke ends the trust of the host's kit in signers. It can be repeated with the same token.
+func Revoke(ctx context.Context, h *host.Host, o RevokeOptions) (*Revocation, error) {
+	l, r := h.Kit().Ledger, &Revocation{Untrusted: []snapshot.Name{}}
+	var keepErr, err error
+	r.Revoke, err = findSigners(o.Revoke, slices.Concat(l.Trusted()[1:], l.Revoked()))
+	if r.Keep, keepErr = findSigners(o.Keep, l.Trusted()[1:]); err != nil || keepErr != nil {
+		return nil, errors.Join(err, keepErr)
+	}
+	records, after, err := r.plan(h.Kit())
+	if err != nil {
+		return nil, err
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", l.Anchor, r.Revoke, r.Keep))
+	if r.Token = strings.ToLower(base32.StdEncoding.EncodeToString(sum[:])[:10]); o.Token != "" && o.Token != r.Token {
+		return nil, ErrWrongToken
+	}
+	r.LosesSettings = len(after.Find(kit.SettingsOf)) == 0
+	lost, _ := loadSnapshots(ctx, h, r.Revoke)
+	kept, _ := loadSnapshots(ctx, h, after.Trusted())
+	for _, name := range sortedByTime(kept) {
+		if kept[name].Manifest != nil {
+			r.Newest = name
+		} else if lost[name].Manifest != nil {
+			r.Untrusted = append(r.Untrusted, name)
+		}
+	}
+	if o.Token == "" {
+		return r, ctx.Err()
+	}
+	err = h.UpdateKit(ctx, func(s snapshot.Store, there *kit.Ledger) error { return there.Put(ctx, s, records...) })
+	r.Done = err == nil
+	return r, err
+}
+
+// plan returns the records to store, and the ledger with them. Their order is safe to interrupt: a
+// signer is kept or revoked before the one through which it is trusted.
+func (r *Revocation) plan(k *host.Kit) (records []*kit.Record, after *kit.Ledger, err error) {
+	if i := slices.IndexFunc(r.Keep, func(s string) bool { return slices.Contains(r.Revoke, s) }); i >= 0 {
+		return nil, nil, host.Usagef("%s cannot be both revoked and kept", kit.Label(r.Keep[i]))
+	}
+	before := k.Ledger.Trusted()
+	order := slices.SortedFunc(slices.Values(r.Revoke), func(a, b string) int { return slices.Index(before, b) - slices.Index(before, a) })
+	revocations, err := signWithAnchor(k, kit.Revocation, order)
+	if err != nil {
+		return nil, nil, err
+	}
+	after = &kit.Ledger{Cluster: k.Cluster, Anchor: k.Verifier()}
+	after.Add(slices.Concat(k.Ledger.Records, revocations)...)
+	named := slices.Concat(after.Trusted(), r.Revoke, r.Keep)
+	var dependents []string
+	for _, signer := range before {
+		if !slices.Contains(named, signer) {
+			dependents = append(dependents, kit.Label(signer))
+		}
+	}
+	if len(dependents) > 0 {
+		return nil, nil, fmt.Errorf("%w: %s", ErrDependents, strings.Join(dependents, ", "))
+	}
+	records, err = signWithAnchor(k, kit.Endorsement, r.Keep)
+	after.Add(records...)
+	return append(records, revocations...), after, err
+}
+
+// signWithAnchor returns a record for each signer. It reuses those that exist.
+func signWithAnchor(k *host.Kit, kind kit.Kind, signers []string) (records []*kit.Record, err error) {
+	existing := k.Ledger.Find(kind)
+	for _, signer := range signers {
+		if i := slices.IndexFunc(existing, func(r *kit.Record) bool { return r.Subject == signer && r.Signer == k.Ledger.Anchor }); i >= 0 {
+			records = append(records, existing[i])
+			continue
+		}
+		r, err := kit.Author{Cluster: k.Cluster, Key: k.Anchor}.Sign(kind, signer, nil)
+		if err != nil {
+			return nil, err
+		}
+		records = append(records, r)
+	}
+	return records, nil
+}
+
+// findSigners returns the verifiers among known that the names mean, sorted.
+func findSigners(names, known []string) (signers []string, err error) {
+	for _, name := range names {
+		var labels []string
+		for _, signer := range known {
+			fits := func(text string) bool { return strings.HasPrefix(text+"+", name+"+") }
+			if fits(signer) || fits(strings.TrimPrefix(signer, "swarmdr/")) {
+				signers, labels = append(signers, signer), append(labels, kit.Label(signer))
+			}
+		}
+		switch {
+		case len(labels) == 0: // only the label is shown, in case the name is a private key
+			return nil, fmt.Errorf("%w: none is called %s", ErrUnknownSigner, kit.Label(name))
+		case len(labels) > 1:
+			return nil, fmt.Errorf("%w: %s can mean %s", ErrUnknownSigner, name, strings.Join(labels, " or "))
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(signers))), nil
+}
