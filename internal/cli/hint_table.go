@@ -139,7 +139,7 @@ func kitHints() []hintEntry {
 		{keys.ErrDependents, exitRefused, "name each of them: as another SIGNER to revoke it, or with --keep if you know that it belongs to one of your managers"},
 		{keys.ErrWrongToken, exitRefused, "run it again without --confirm: it shows the plan and its token"},
 		{setup.ErrNotSetUp, exitUsage, "run `swarmdr setup`, which also writes a kit"},
-		{setup.ErrHasKit, exitRefused, "`swarmdr setup` connects a manager to that kit, and --kit FILE reissues it; if it is lost, give --replace"},
+		{setup.ErrHasKit, exitRefused, "`swarmdr setup` connects a manager to that kit, and --kit FILE reissues it; if it is lost, give --new-anchor"},
 	}
 }
 

@@ -44,8 +44,8 @@ The kit alone then opens all secrets of the swarm, unless you give
 --separate-unlock-key. --kit-passphrase-file encrypts the kit.
 
 After you change the stores or their credentials, reissue the kit with --kit. The new
-file has the same anchor, identity and passphrase. If the kit is lost, --replace makes
-one with a new anchor.
+file has the same anchor, identity and passphrase. If the kit is lost, --new-anchor makes
+another.
 
 If the command is interrupted, run it again with the same flags.
 ` + exitHelp,
@@ -64,7 +64,7 @@ If the command is interrupted, run it again with the same flags.
 	addFlags(c, &o.identityOptions, &o.outOption, &o.outputOptions)
 	c.Flags().StringVar(&o.create.CredentialsFile, "kit-credentials-file", "", kitCredentialsUsage)
 	c.Flags().BoolVar(&separateKey, "separate-unlock-key", false, separateKeyUsage)
-	c.Flags().BoolVar(&o.create.Replace, "replace", false, "replace the kit that the managers have; the old one still opens the backups")
+	c.Flags().BoolVar(&o.create.Replace, "new-anchor", false, "replace the kit that the managers have; the old one still opens the backups")
 	return c
 }
 
