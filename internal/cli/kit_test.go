@@ -105,21 +105,20 @@ func (r *kitRig) confirm(line string, words ...string) {
 
 func TestKitAloneOpensEverything(t *testing.T) {
 	r := newKitRig(t)
-	t.Log(r.want(0, "kit check", "m1 at 192.0.2.1:2377", "trusted the kit", "the kit alone opens"))
+	r.want(0, "kit check", "m1 at 192.0.2.1:2377", "trusted the kit", "the kit alone opens")
 	r.want(0, "key open", r.swarm.Key.Reveal())
 	r.want(0, "key open --fingerprint "+r.swarm.Key.Fingerprint(), r.swarm.Key.Reveal())
 	r.want(exitKey, "key open --fingerprint 000000000000", "do not have that unlock key", "hint: give the unlock key")
+	if _, err := os.Stat(r.dir + "/state"); err == nil {
+		t.Error("reading has created the state directory")
+	}
 	for _, line := range []string{
 		"key check", "key check --dir " + r.swarm.Dir, "key strip --out " + r.dir, "log verify", "log state", "log show", "log diff 5",
-		"log diff latest " + r.swarm.Dir, "services", "snapshot list", "snapshot show latest", "snapshot verify --all",
+		"log diff latest " + r.swarm.Dir, "services", "store check", "snapshot list", "snapshot show latest", "snapshot verify --all",
 		"snapshot fetch latest --out " + r.dir + "/fetched",
 	} {
 		r.want(0, line)
 	}
-	if _, err := os.Stat(r.dir + "/state"); err == nil {
-		t.Error("reading has created the state directory")
-	}
-	r.want(0, "store check")
 }
 
 func TestKitTrustsNothingForged(t *testing.T) {
@@ -177,7 +176,7 @@ func TestKitRevoke(t *testing.T) {
 	r.want(exitRefused, "kit revoke m2", "swarmdr/m3+", "swarmdr/m4+", "--keep")
 	r.want(exitRefused, "kit revoke m2 --keep m3", "swarmdr/m4+")
 	r.want(exitRefused, "kit revoke m2 m3 m4 --confirm wrong")
-	t.Log(r.want(0, "kit revoke m2 m3 m4"))
+	r.want(0, "kit revoke m2 m3 m4", "Nothing was revoked yet")
 	if said := r.want(0, "kit check"); strings.Contains(said, "revoked") {
 		t.Errorf("a plan has revoked:\n%s", said)
 	}
