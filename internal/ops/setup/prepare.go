@@ -44,9 +44,15 @@ func (r *run) findEngine(ctx context.Context) error {
 	if r.host.Config.Agent.Listen == "" {
 		return nil
 	}
-	r.agents, r.others, err = r.findAgents(ctx, r.manager.UnlockKey)
-	r.others = slices.DeleteFunc(r.others, func(p rpc.Peer) bool { return p.NodeID == r.node.NodeID })
-	return err
+	agents, managers, err := r.findAgents(ctx, r.manager.UnlockKey)
+	if err != nil {
+		return err
+	}
+	r.others = slices.DeleteFunc(managers, func(p rpc.Peer) bool { return p.NodeID == r.node.NodeID })
+	r.agents = &retryingAgents{agents, time.Now().Add(min(r.SettingsWait, refusalTimeout)), func(p rpc.Peer) {
+		r.progressf("Waiting", "the agent of %s does not accept this manager yet", p.Hostname)
+	}}
+	return nil
 }
 
 // findSettings fetches another manager's settings. On the first manager it asks the

@@ -133,6 +133,34 @@ func TestWaitsForTheAgentOfTheFirstManager(t *testing.T) {
 	})
 }
 
+// An agent refuses a manager that has joined since its last check.
+func TestWaitsUntilTheAgentsKnowANewManager(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		all := newFakeSwarm(t, 2)
+		first, m := all[0], all[1]
+		first.mustSetUp(first.withStore())
+		m.claim = map[string]string{"node": "replaced", "host": "m0"}
+		refuse := func(call string, d time.Duration) {
+			until := time.Now().Add(d)
+			m.before[call] = func() error {
+				if time.Now().Before(until) {
+					return rpc.ErrRefused
+				}
+				return nil
+			}
+		}
+		refuse("settings m1", time.Hour)
+		_, err := m.setUp(Options{SettingsWait: time.Minute})
+		wantError(t, err, ErrNoSettings)
+
+		refuse("settings m1", 10*time.Second)
+		refuse("signers m1", 15*time.Second)
+		if r := m.mustSetUp(Options{SettingsWait: time.Minute}); r.SettingsFrom != "m1" || len(r.WithoutAgent) > 0 {
+			t.Errorf("result %+v", r)
+		}
+	})
+}
+
 func TestNoSecondIdentity(t *testing.T) {
 	for name, prepare := range map[string]func(m *fakeManager){
 		"an agent refuses": func(m *fakeManager) { m.before["settings m2"] = func() error { return rpc.ErrNotShared } },
