@@ -40,6 +40,9 @@ func claims() []claim {
 	for _, path := range runbooks {
 		all = append(all, claim{"docs/runbooks/" + filepath.Base(path), "", "", "TestRunbook"})
 	}
+	for _, begins := range []string{"swarmdr recover plan --kit", "swarmdr recover run --confirm TOKEN --kit"} {
+		all = append(all, claim{"docs/runbooks/all-managers-lost.md", "", begins, "TestFirstHalfHour"})
+	}
 	return all
 }
 

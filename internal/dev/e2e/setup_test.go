@@ -80,15 +80,20 @@ func TestSetupInParallel(t *testing.T) {
 		var r setupJSON
 		f.decode(run.out.String(), &r)
 		f.on(first, "snapshot", "verify", r.Snapshot, "-i", identity)
-		f.waitFor(name+" trusts all signers, and shows all backups", func() bool {
-			out, _, _ := f.try(name, "status")
-			return len(regexp.MustCompile(`(?m)^m\d .*, backup \d+ \w+ ago`).FindAllString(out, -1)) == 3 && strings.Contains(out, "\nNext ")
-		})
+		f.awaitBackupsInStatus(name)
 	}
 	f.setUp(first)
 	if signers := f.loadConfig(f.node(first).ConfigFile()).TrustedSigners; len(signers) != 3 || f.setUp(first).Changed {
 		t.Errorf("want three signers, and then no change: %v", signers)
 	}
+}
+
+func (f *fixture) awaitBackupsInStatus(name string) {
+	f.Helper()
+	f.waitFor(name+" trusts all signers, and shows all backups", func() bool {
+		out, _, _ := f.try(name, "status")
+		return len(regexp.MustCompile(`(?m)^m\d .*, backup \d+ \w+ ago`).FindAllString(out, -1)) == 3 && strings.Contains(out, "\nNext ")
+	})
 }
 
 // TestSetupFlags gives setup each of its flags, wrong answers, and answers at a terminal.

@@ -23,7 +23,7 @@ import (
 type rack struct {
 	hosts  []agentHost
 	netns  string
-	cables int
+	sshKey string // lets root in on each host whose ssh.service runs
 }
 
 const switchAddr = "10.0.0.254"
@@ -42,16 +42,15 @@ func startRack(t *testing.T, managers int) *rack {
 	})
 	r := &rack{netns: fmt.Sprintf("/proc/%d/ns/net", holder.Process.Pid)}
 	r.onSwitch(t, "ip link add br0 address 02:00:00:00:00:fe up type bridge && ip addr add "+switchAddr+"/24 dev br0")
+	r.sshKey = filepath.Join(t.TempDir(), "id_ed25519")
+	here(t, "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", r.sshKey)
 	for i := range managers {
-		h := newHost(t)
-		require.WriteFile(t, filepath.Join(h.dir, "root/etc/hostname"), fmt.Sprintf("m%d\n", i+1))
-		r.hosts = append(r.hosts, agentHost{h})
+		r.hosts = append(r.hosts, r.newHost(t, i))
 	}
 	r.powerOn(t)
 	r.hosts[0].must(t, "docker", "swarm", "init", "--advertise-addr", "10.0.0.1", "--autolock")
-	token := r.hosts[0].must(t, "docker", "swarm", "join-token", "-q", "manager")
-	for i, h := range r.hosts[1:] {
-		h.must(t, "docker", "swarm", "join", "--token", token, "--advertise-addr", fmt.Sprintf("10.0.0.%d", i+2), "10.0.0.1")
+	for i := 1; i < managers; i++ {
+		r.join(t, i, 0)
 	}
 	r.awaitManagers(t)
 	return r
@@ -62,30 +61,75 @@ func (r *rack) onSwitch(t *testing.T, script string) {
 	here(t, "nsenter", "--net="+r.netns, "sh", "-c", script)
 }
 
+// newHost returns a host with new disks for slot i. It is switched off.
+func (r *rack) newHost(t *testing.T, i int) agentHost {
+	t.Helper()
+	h := newHost(t)
+	require.WriteFile(t, filepath.Join(h.dir, "root/etc/hostname"), fmt.Sprintf("m%d\n", i+1))
+	ssh := filepath.Join(h.dir, "root/root/.ssh")
+	require.WriteFile(t, filepath.Join(ssh, "config"), "StrictHostKeyChecking accept-new\n")
+	here(t, "cp", "-p", r.sshKey, ssh)
+	here(t, "cp", r.sshKey+".pub", filepath.Join(ssh, "authorized_keys"))
+	return agentHost{h}
+}
+
+// join makes host i a manager, through the manager via.
+func (r *rack) join(t *testing.T, i, via int) {
+	t.Helper()
+	token := r.hosts[via].must(t, "docker", "swarm", "join-token", "-q", "manager")
+	r.hosts[i].must(t, "docker", "swarm", "join", "--token", token, "--advertise-addr", address(i), address(via))
+}
+
+func address(i int) string { return fmt.Sprintf("10.0.0.%d", i+1) }
+
 func (r *rack) powerOn(t *testing.T) {
 	t.Helper()
-	for i, h := range r.hosts {
-		h.boot(t)
-		r.cables++
-		r.onSwitch(t, fmt.Sprintf("ip link add v%d up master br0 type veth peer name eth0 address 02:00:00:00:00:%02x netns %d", r.cables, i+1, h.pid))
-		here(t, "nsenter", "-n", "-t", fmt.Sprint(h.pid), "sh", "-c", fmt.Sprintf("ip addr add 10.0.0.%d/24 dev eth0 && ip link set eth0 up", i+1))
+	for i := range r.hosts {
+		r.switchOn(t, i)
 	}
 	for _, h := range r.hosts {
 		h.awaitDocker(t)
 	}
 }
 
-// cutPower kills every process of every host, and boots them again. Unlike a real power
+func (r *rack) switchOn(t *testing.T, i int) {
+	t.Helper()
+	h := r.hosts[i]
+	h.boot(t)
+	r.onSwitch(t, fmt.Sprintf("ip link add v%d up master br0 type veth peer name eth0 address 02:00:00:00:00:%02x netns %d", i, i+1, h.pid))
+	here(t, "nsenter", "-n", "-t", fmt.Sprint(h.pid), "sh", "-c", "ip addr add "+address(i)+"/24 dev eth0 && ip link set eth0 up")
+}
+
+// switchOff kills every process of these hosts.
+func (r *rack) switchOff(t *testing.T, slots ...int) {
+	t.Helper()
+	for _, i := range slots { // a namespace outlives its processes while it has connections
+		r.onSwitch(t, fmt.Sprintf("ip link delete v%d", i))
+	}
+	for _, i := range slots {
+		r.hosts[i].off(t, r.hosts[i].nspawn)
+	}
+}
+
+// cutPower switches all three hosts off, and boots them again. Unlike a real power
 // cut, it loses no write that was not synced.
 func (r *rack) cutPower(t *testing.T) {
 	t.Helper()
-	for i := range r.hosts { // a namespace outlives its processes while it has connections
-		r.onSwitch(t, fmt.Sprintf("ip link delete v%d", r.cables-i))
-	}
-	for _, h := range r.hosts {
-		h.off(t, h.nspawn)
-	}
+	r.switchOff(t, 0, 1, 2)
 	r.powerOn(t)
+}
+
+// destroy replaces hosts with new ones that have only their names and addresses.
+func (r *rack) destroy(t *testing.T, slots ...int) {
+	t.Helper()
+	r.switchOff(t, slots...)
+	for _, i := range slots {
+		r.hosts[i] = r.newHost(t, i)
+		r.switchOn(t, i)
+	}
+	for _, i := range slots {
+		r.hosts[i].awaitDocker(t)
+	}
 }
 
 func (r *rack) awaitManagers(t *testing.T) {

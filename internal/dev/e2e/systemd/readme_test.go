@@ -15,12 +15,14 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
+const deb = "swarmdr_1.2.3_amd64.deb"
+
 // TestFirstHalfHour copies the README's commands to three fresh Debian hosts with an
-// autolocked swarm and a real bucket. Then it cuts the power of all three.
+// autolocked swarm and a real bucket. It keeps only the recovery kit, changes all that can
+// change, and recovers twice from the loss of all hosts. Then it cuts the power of all three.
 func TestFirstHalfHour(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
-	const deb = "swarmdr_1.2.3_amd64.deb"
 	dist, server, rack := release(t), s3test.VersityGW(t), startRack(t, 3)
 	own := strings.NewReplacer(
 		"swarm-backups", server.Bucket(t), "https://s3.example.com", rack.forward(t, server.Endpoint),
@@ -54,7 +56,14 @@ func TestFirstHalfHour(t *testing.T) {
 	wantContains(t, last.page(t, "/runbooks/replace-host"), "--manager m1=ssh://root@10.0.0.1")
 	last.wantSetupHarmless(t)
 
-	last.follow(t, commandLines(own.Replace(codeBlocks(documentSection(t, "docs/threat-model.md", "Unlocking at start"), "sh")[0]))...)
+	story := keepOnlyKit(t, rack, dist, codeBlocks(readme, "sh")[1])
+	story.rotateKeys(t)
+	story.replaceManagers(t)
+	for range 2 {
+		story.loseAllAndRecover(t)
+	}
+
+	rack.hosts[2].follow(t, commandLines(own.Replace(codeBlocks(documentSection(t, "docs/threat-model.md", "Unlocking at start"), "sh")[0]))...)
 	begin := time.Now()
 	rack.cutPower(t)
 	rack.awaitManagers(t)
