@@ -21,6 +21,7 @@ func Words() []Word {
 		{"STORE", "the URL of a store with snapshots: `file:///mnt/backup` or `s3://BUCKET/PREFIX`"},
 		{"SNAPSHOT", "the name of a snapshot, as `swarmdr snapshot list` prints it"},
 		{"KITFILE", "the recovery kit, the file that `swarmdr setup` wrote on the first manager"},
+		{"SIGNERS", "the host names of the managers whose signing keys were stolen, with spaces: `m1 m2`"},
 		{"IDENTITY", "the file with the age identity that opens the snapshots"},
 		{"RECIPIENT", "an age or ssh public key, whose identity is not on the managers"},
 		{"KEYFILE", "a file that holds the unlock key, mode 0600"},

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -22,6 +23,8 @@ func runbookRansomware(t *testing.T) {
 	s := r.s3("m1", "w1")
 	yaml := "stores: [{" + s.yaml + "}]\nrecipients: [" + r.recipient + "]\n"
 	r.configure("m1", yaml)
+	r.words["KITFILE"], r.words["SIGNERS"] = filepath.Join(r.dir, "kit.txt"), "m1"
+	r.on("m1", "kit", "create", "-i", r.identity(), "--out", r.words["KITFILE"])
 	r.populate("m1")
 	r.on("m1", "backup", "--mode", "hot")
 	r.secrets("m1", "acked", 3)
@@ -45,15 +48,24 @@ func runbookRansomware(t *testing.T) {
 	r.at("What to do", "rclone lsf").said = []string{good + ".json"}
 	r.at("What to do", "swarmdr snapshot verify --all").said = []string{"2 verified, 0 left out, 0 breaks"}
 	r.at("What to do", "swarmdr log state secret").said = []string{"acked-2"}
+	withKit := fmt.Sprintf("swarmdr snapshot verify %s --store %s --kit %s", good, r.words["STORE"], r.words["KITFILE"])
+	wantKitAccepts := func(want bool) {
+		if _, code := r.shell("w1", withKit); (code == 0) != want {
+			t.Errorf("%s: exit %d", withKit, code)
+		}
+	}
+	r.at("What to do", "swarmdr recover plan").before = func() { wantKitAccepts(true) }
 	r.at("What to do", "swarmdr key rotate").after = func() {
 		key, err := os.ReadFile(r.words["KEYFILE"])
 		r.check(err)
 		r.write(r.lab.UnlockKeyFile(), string(key)) // which the configuration names
 	}
+	r.at("What to do", "swarmdr kit revoke").said = []string{"2 snapshots lose trust"}
 	r.at("See that it worked", "swarmdr quorum").code = 1 // a single manager
 	r.at("See that it worked", "docker secret ls").said = []string{"acked-0", "acked-2"}
 	r.at("See that it worked", "swarmdr snapshot show").said = []string{"locked"}
 	r.follow()
+	wantKitAccepts(false)
 }
 
 // aSecondPasses returns a time, in seconds, after all that was and before all
