@@ -121,7 +121,7 @@ func (r *run) backUp(ctx context.Context) error {
 		return err
 	}
 	r.result.Changed = true
-	r.progressf("Backup", "made, proven and read back")
+	r.progressf("Backup", "made, verified and read back")
 	return r.findSnapshot(ctx)
 }
 
