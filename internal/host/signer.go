@@ -26,7 +26,7 @@ func (h *Host) TrustedSigners() ([]string, error) {
 	if len(h.Config.TrustedSigners) == 0 || h.Kit() != nil {
 		return slices.Clone(h.Config.TrustedSigners), nil
 	}
-	learned, err := h.learnedSigners()
+	learned, err := h.LearnedSigners()
 	if err != nil {
 		return nil, err
 	}

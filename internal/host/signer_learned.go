@@ -53,8 +53,9 @@ func (h *Host) LearnSigner(signer string) (isNew bool, err error) {
 	return err == nil, err
 }
 
-// learnedSigners returns none unless trust_managers is set.
-func (h *Host) learnedSigners() (signers []string, err error) {
+// LearnedSigners returns what LearnSigner has kept, even if it is revoked. It returns none unless
+// trust_managers is set.
+func (h *Host) LearnedSigners() (signers []string, err error) {
 	files, err := os.ReadDir(h.learnedDir())
 	if !h.Config.TrustManagers || errors.Is(err, fs.ErrNotExist) {
 		return nil, nil

@@ -207,9 +207,11 @@ func (m *manager) endorse(author kit.Author) error {
 		return nil
 	}
 	signers, err := m.host.TrustedSigners()
-	if err != nil {
+	learned, learnedErr := m.host.LearnedSigners() // they are not among those without trusted_signers
+	if err := errors.Join(err, learnedErr); err != nil {
 		return err
 	}
+	signers = append(signers, learned...)
 	if m.Anchor != "" { // so they do not depend on this manager, which may be revoked one day
 		author.Key, signers = m.Anchor, append(signers, m.own)
 	}

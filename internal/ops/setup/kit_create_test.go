@@ -99,6 +99,18 @@ func TestCreateKit(t *testing.T) {
 	}
 }
 
+func TestLearnedSignerIsEndorsedWithoutTrustedSigners(t *testing.T) {
+	all, o := withoutKit(t, 2)
+	all[1].agentRuns = false
+	all[0].mustCreateKit(o)
+	_, err := all[0].host().LearnSigner(all[1].signer())
+	require.NoError(t, err)
+	all[0].kitState()
+	if trusted := all[0].openKit(o.Path).Ledger.Trusted(); !slices.Contains(trusted, all[1].signer()) {
+		t.Errorf("the kit trusts %q", trusted)
+	}
+}
+
 func TestCreateKitRefuses(t *testing.T) {
 	all, o := withoutKit(t, 1)
 	m, before := all[0], all[0].read(configFile)
