@@ -35,7 +35,9 @@ func runbookAllManagersLost(t *testing.T) {
 	const without = "What to do/Without a kit"
 	r.at(without, "swarmdr snapshot list").said = []string{"SHIPPED LOG OF"}
 	r.at(without, "swarmdr recover plan").said = []string{"of the shipped log", "LOST      everything written after index "}
-	r.at(without, "swarmdr recover run").said = []string{"Run `swarmdr setup`"}
+	run := r.at(without, "swarmdr recover run")
+	run.said = []string{"Run `swarmdr setup`"}
+	run.after = func() { r.wantRestored("m1", l, true) } // before setup adds its config
 	agents, waiting := r.agents(), r.managers()
 	setup := r.at(without, "swarmdr setup")
 	setup.flags = " --no-agent" // a lab has no systemd
@@ -48,7 +50,6 @@ func runbookAllManagersLost(t *testing.T) {
 	status.before = func() { r.awaitBackupsInStatus("m1") }
 	r.follow("Be sure", without, "See that it worked")
 	r.wantManagers("m1")
-	r.wantRestored("m1", l, true)
 	r.wantKey("m1", true)
 	r.wantReady("m1", "w1")
 	if got := r.container("w1"); got != l.container {
