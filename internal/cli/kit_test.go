@@ -226,11 +226,14 @@ func TestKitWithReadOnlyCredentials(t *testing.T) {
 	server := s3test.MinIO(t)
 	bucket := server.Bucket(t)
 	url := "s3://" + bucket + "/prod"
+	r.want(0, "snapshot copy latest --store file://"+r.dir+"/store --to "+url+" --endpoint "+server.Endpoint+" --credentials-file "+server.CredentialsFile)
+	o := server.Options(bucket)
+	o.Prefix = "prod"
+	r.store = s3test.Open(t, o)
 	r.put(r.m1.Settings(kit.Settings{
 		Config: fmt.Appendf(nil, "stores: [{url: '%s', endpoint: '%s', credentials_file: /keys}]\n", url, s3test.Fake(t).Endpoint),
 		Files:  map[string][]byte{"/keys": fmt.Appendf(nil, "AWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n", server.AccessKey, server.SecretKey)},
 	}, r.to))
-	r.want(0, "snapshot copy latest --store file://"+r.dir+"/store --to "+url+" --endpoint "+server.Endpoint+" --credentials-file "+server.CredentialsFile)
 	r.kit.Stores = []kit.Store{{URL: url, Endpoint: server.Endpoint, AccessKey: "expired", SecretKey: "expired-secret"}}
 	r.writeKit()
 	if said := r.want(exitStore, "kit check"); strings.Contains(said, "expired-secret") {
