@@ -148,7 +148,7 @@ func (h *Host) KeyChooser(given unlock.Key) func(*snapshot.Manifest) (unlock.Key
 		}
 		key, err := keys.ForManifest(m)
 		if !m.Contents.Autolock || given.IsZero() && h.Kit() == nil && err != nil {
-			return given, nil
+			return given, nil //nolint:nilerr // without a key, the caller decides whether it needs one
 		}
 		return key, err
 	}

@@ -48,7 +48,7 @@ func Follow(ctx context.Context, h *host.Host, dir string) (followed bool, err e
 	}
 	file, info, err := swarmdir.ReadNodeKey(os.DirFS(dir))
 	if err != nil || !info.Locked {
-		return false, nil //nolint:nilerr // the caller needs the node key too, and reports it
+		return false, nil // the caller needs the node key too, and reports it
 	}
 	old, readErr := Read(path)
 	if readErr == nil && opens(file, old) {

@@ -80,8 +80,8 @@ func TestForgedObjectsAreIgnored(t *testing.T) {
 	good, own := s.record(t, "K>a"), s.record(t, "x>x")
 	otherCluster, err := Author{Cluster: "c2", Key: s["K"].Key}.Sign(Endorsement, s.verifier(t, "x"), nil)
 	require.NoError(t, err)
-	replace := func(r *Record, old, new string) []byte {
-		return bytes.Replace(r.signed, []byte(old), []byte(new), 1)
+	replace := func(r *Record, from, to string) []byte {
+		return bytes.Replace(r.signed, []byte(from), []byte(to), 1)
 	}
 	for name, data := range map[string][]byte{
 		"good":          good.signed,
