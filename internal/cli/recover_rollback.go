@@ -43,7 +43,7 @@ damaged. After an interruption, run the same command again.
 		}
 		return printJournal(s.Out, j, repeatFlags(c, c), out.json())
 	})
-	o.AddFlags(c, withEngine|withKey)
+	o.AddFlags(c, withEngine|withKey|withKit)
 	out.AddFlags(c)
 	c.Flags().StringVar(&token, "confirm", "", "`TOKEN` of the plan")
 	return c

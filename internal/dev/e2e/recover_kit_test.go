@@ -58,7 +58,6 @@ func TestKitRecoveryKilled(t *testing.T) {
 		r.killed()
 	}
 	out := f.on("m2", run...)
-	t.Log(out)
 	if last := out[strings.LastIndex(strings.TrimSpace(out), "\n"):]; !strings.Contains(last, "`swarmdr setup") || !strings.Contains(last, "m1") {
 		t.Errorf("the last line does not name the next step:\n%s", out)
 	}
@@ -99,9 +98,12 @@ func TestKitRecoveryWithOwnKey(t *testing.T) {
 			if name == "protected" {
 				f.wantSaid("m1", append([]string{"recover", "plan"}, flags...), "Add --unlock-key-command")
 				f.wantExit(1, "the swarm is recovered", "m1", run...)
-				run = append(run, how...)
+				f.kill("m1")
+				f.on("m1", "recover", "rollback", "--confirm", run[3], "--kit", path)
+				flags = append(flags, how...)
+				run = slices.Concat([]string{"recover", "run", "--confirm", f.plan("m1", flags).Token}, flags)
 			}
-			t.Log(f.on("m1", run...))
+			f.on("m1", run...)
 			f.wantSecrets("m1", secrets)
 			f.on("m1", "backup", "--mode", "hot")
 			if stored := f.loadConfig(f.node("m1").ConfigFile()).Kit.StoreUnlockKey; stored != (name != "separate") {
@@ -109,4 +111,22 @@ func TestKitRecoveryWithOwnKey(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestKitRecoveryOnRenamedHosts needs neither --fenced nor --any-signer, also without autolock.
+func TestKitRecoveryOnRenamedHosts(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	f := newFixture(t, lab.Options{Managers: 2})
+	path, secrets := filepath.Join(f.dir, "kit.txt"), f.secrets("m1", "kept", 1)
+	f.setUp("m1", "--store", f.store(), "--new-kit", path)
+	f.renew(f.managers()...)
+	for _, name := range f.managers() {
+		f.check(setHostname(filepath.Join(f.node(name).Dir(), "uts"), "new-"+name))
+	}
+	f.wantSaid("m2", []string{"recover", "plan", "--kit", path, "--manager", "new-m1=" + f.node("m1").DockerHost()}, "--manager m1=ssh://", "Keep a name")
+	flags := append(f.managerFlags([]string{"m1"}), "--kit", path)
+	if out := f.on("m2", append([]string{"recover", "run", "--confirm", f.plan("m2", flags).Token}, flags...)...); !strings.Contains(out, "run `swarmdr setup` on new-m1") {
+		t.Errorf("the next step is missing:\n%s", out)
+	}
+	f.wantSecrets("m2", secrets)
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 // useStoredKey takes the unlock key of the snapshot from the kit's records. A run that is resumed
@@ -16,7 +17,7 @@ func (t *Target) useStoredKey(ctx context.Context, ref host.SnapshotRef, token s
 	}
 	key := t.gather.Key
 	if j, failed := recovery.OpenJournal(t.host.Config.StateDir); failed == nil && j.Plan.Token == token && j.Plan.Evidence.Snapshot != nil {
-		key, err = t.host.KeyChooser(key)(&snapshot.Manifest{Name: j.Plan.Evidence.Snapshot.Name, Contents: j.Plan.Evidence.Contents})
+		key, err = journalKey(t.host, j, key)
 	} else if t.snapshot, err = t.fetch(ctx, ref); err == nil {
 		key = t.snapshot.Key
 	}
@@ -26,4 +27,14 @@ func (t *Target) useStoredKey(ctx context.Context, ref host.SnapshotRef, token s
 	t.host, t.gather.Key = t.host.WithUnlockKey(key), key
 	t.outage, err = uncheckedOutage(t.host)
 	return err
+}
+
+// journalKey returns the unlock key of the snapshot that a recovery has begun with: the given one,
+// or else the one that the kit finds.
+func journalKey(h *host.Host, j *recovery.Journal, given unlock.Key) (unlock.Key, error) {
+	e := &j.Plan.Evidence
+	if e.Snapshot == nil || !h.HasStoredKeys() {
+		return given, nil
+	}
+	return h.KeyChooser(given)(&snapshot.Manifest{Name: e.Snapshot.Name, Contents: e.Contents})
 }

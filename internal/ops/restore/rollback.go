@@ -28,6 +28,9 @@ func Rollback(ctx context.Context, h *host.Host, token string) (*recovery.Journa
 	if err != nil {
 		return nil, err
 	}
+	if key, err := journalKey(h, j, o.Key); err == nil { // most rollbacks need none
+		o.Key = key
+	}
 	if a := newAgents(h.Config, j.Plan.Evidence.Dir, func() fs.FS { return setAside(o.StateDir) }, o.Key); a != nil {
 		defer a.close()
 		o.Agents = a
