@@ -109,6 +109,7 @@ func checkHintedCommand(root *cobra.Command, words []string) error {
 	var args []string
 	for i, word := range rest {
 		name, isFlag := strings.CutPrefix(word, "--")
+		name, _, _ = strings.Cut(name, "=")
 		if isFlag && c.Flags().Lookup(name) == nil {
 			return fmt.Errorf("%s has no %s", c.CommandPath(), word)
 		}

@@ -68,12 +68,32 @@ func (s *kitStory) replaceManagers(t *testing.T) {
 		s.hosts[via].await(t, name+" has no vote", "[ \"$(docker node inspect --format '{{json .ManagerStatus}}' "+name+")\" = null ]")
 		s.destroy(t, i)
 		s.hosts[via].await(t, name+" is removed", "docker node rm --force "+name)
+		if i == 1 {
+			s.drillOutside(t, s.hosts[i], s.hosts[via])
+			s.destroy(t, i)
+		}
 		s.join(t, i, via)
 		s.awaitManagers(t)
 		copyFile(t, filepath.Join(s.dist, deb), s.hosts[i].path("/root/"+deb))
 		s.hosts[i].follow(t, s.newManager...)
 		s.addSecret(t, s.hosts[i])
 	}
+}
+
+// drillOutside drills on a bare host named m2, and wants a manager's status to show that.
+func (s *kitStory) drillOutside(t *testing.T, bare, manager agentHost) {
+	copyFile(t, filepath.Join(s.dist, deb), bare.path("/root/"+deb))
+	require.WriteFile(t, bare.path(kitPath), s.kit)
+	bare.follow(t, "dpkg --install "+deb, "swarmdr kit check --kit "+kitPath, "swarmdr drill --kit "+kitPath)
+	manager.follow(t, "systemctl reload swarmdr") // or it reads the store in five minutes
+	manager.await(t, "status shows the drill", "swarmdr status | grep '^Drill .* on m2'")
+}
+
+// wantDisabledUnitReported disables the agent's unit on m3, and asks m1.
+func (s *kitStory) wantDisabledUnitReported(t *testing.T) {
+	s.hosts[2].follow(t, "systemctl disable swarmdr")
+	s.hosts[0].await(t, "status names the unit", "swarmdr status | tr -s ' \\n' ' ' | grep 'agent of m3 will not start after a reboot'")
+	s.hosts[2].follow(t, "systemctl enable swarmdr")
 }
 
 // loseAllAndRecover follows the runbook on three new hosts.

@@ -57,6 +57,7 @@ func TestFirstHalfHour(t *testing.T) {
 	last.wantSetupHarmless(t)
 
 	story := keepOnlyKit(t, rack, dist, codeBlocks(readme, "sh")[1])
+	story.wantDisabledUnitReported(t)
 	story.rotateKeys(t)
 	story.replaceManagers(t)
 	for range 2 {
