@@ -30,7 +30,7 @@ const (
 // It stops the socket first. Otherwise any client of docker.sock would start
 // docker.service again.
 type Systemd struct {
-	Service string // docker.service if empty
+	Service string // if empty, docker.service or the unit of the snap
 	Socket  string // docker.socket if empty; a host without one is fine
 	// Address of the bus, as in unix:path=/run/dbus/system_bus_socket; the
 	// system's own if empty.
@@ -53,7 +53,7 @@ type Systemd struct {
 // Stop stops the socket and the service. If the daemon hangs, Stop kills only its main
 // process: containers and shims stay.
 func (s *Systemd) Stop(ctx context.Context) error {
-	conn, err := s.connect(ctx)
+	conn, err := s.connectToEngine(ctx)
 	if err != nil {
 		return err
 	}
@@ -123,7 +123,7 @@ func (s *Systemd) stopTimeout(ctx context.Context, conn *dbus.Conn) (time.Durati
 // Start starts the service, and the socket if it was active before Stop. Without an earlier
 // Stop, as in a guard, it starts the socket if that is enabled.
 func (s *Systemd) Start(ctx context.Context) error {
-	conn, err := s.connect(ctx)
+	conn, err := s.connectToEngine(ctx)
 	if err != nil {
 		return err
 	}
@@ -243,26 +243,6 @@ func property(ctx context.Context, conn *dbus.Conn, unit, name string) (string, 
 	return text, nil
 }
 
-// CommandLine returns the unit's ExecStart without expanding variables, or nil if there is
-// no such unit.
-func (s *Systemd) CommandLine(ctx context.Context) ([]string, error) {
-	conn, err := s.connect(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer conn.Close()
-	p, err := conn.GetUnitTypePropertyContext(ctx, s.service(), "Service", "ExecStart")
-	if err != nil {
-		return nil, fmt.Errorf("read the command of %s: %w", s.service(), err)
-	}
-	commands, _ := p.Value.Value().([][]any) // path, argv and result (org.freedesktop.systemd1(5))
-	if len(commands) == 0 || len(commands[0]) < 2 {
-		return nil, nil
-	}
-	argv, _ := commands[0][1].([]string)
-	return argv, nil
-}
-
 var errJobTimeout = errors.New("systemd's job has not ended within its limit")
 
 // awaitJobs waits for n jobs, which must all succeed.
@@ -291,6 +271,6 @@ func orDefault(limit, standard time.Duration) time.Duration {
 	return limit
 }
 
-func (s *Systemd) service() string { return cmp.Or(s.Service, "docker.service") }
+func (s *Systemd) service() string { return cmp.Or(s.Service, DefaultUnit) }
 
 func (s *Systemd) socket() string { return cmp.Or(s.Socket, "docker.socket") }

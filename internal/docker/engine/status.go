@@ -30,6 +30,8 @@ type Status struct {
 	Version  string // engine version, such as 20.10.24+dfsg1
 	DataRoot string // the swarm directory is its subdirectory swarm
 	Hostname string
+	// LiveRestore can be switched on by a reload, although a swarm node does not start with it.
+	LiveRestore bool
 
 	State            NodeState
 	NodeID           string // empty while locked
@@ -57,6 +59,7 @@ func status(r client.SystemInfoResult) Status {
 		Version:          r.Info.ServerVersion,
 		DataRoot:         r.Info.DockerRootDir,
 		Hostname:         sanitize.Text(r.Info.Name),
+		LiveRestore:      r.Info.LiveRestoreEnabled,
 		State:            NodeState(s.LocalNodeState),
 		NodeID:           s.NodeID,
 		NodeAddr:         s.NodeAddr,

@@ -27,6 +27,13 @@ func (e Engine) Host() string { return "unix://" + e.path("docker.sock") }
 // PIDFile returns the path of dockerd's pid file.
 func (e Engine) PIDFile() string { return e.path("docker.pid") }
 
+// Exists reports whether WriteConfigs has written to Dir.
+func (e Engine) Exists() bool {
+	_, daemonErr := os.Stat(e.path("daemon.json"))
+	_, containerdErr := os.Stat(e.path("containerd.toml"))
+	return daemonErr == nil && containerdErr == nil
+}
+
 func (e Engine) containerdSocket() string { return e.path("containerd.sock") }
 
 // containerdConfig disables the plugins that listen, or keep files, at fixed

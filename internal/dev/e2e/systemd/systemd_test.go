@@ -234,14 +234,14 @@ func TestSystemdWithoutABus(t *testing.T) {
 }
 
 func testCommandLine(t *testing.T, h *host) {
-	h.addUnit(t, "moved.service", "[Service]\nExecStart=/bin/false -H fd:// --data-root \"/data/of docker\" $OPTS\n")
+	h.addUnit(t, "moved.service", "[Service]\nEnvironment=\"OPTS=-D --live-restore\"\nEnvironmentFile=-/etc/nothing\nExecStart=/bin/false -H fd:// --data-root \"/data/of docker\" $OPTS\n")
 	for unit, want := range map[string][]string{
-		"moved.service":   {"/bin/false", "-H", "fd://", "--data-root", "/data/of docker", "$OPTS"},
+		"moved.service":   {"/bin/false", "-H", "fd://", "--data-root", "/data/of docker", "-D", "--live-restore"},
 		"nowhere.service": nil,
 	} {
-		got, err := (&dockerd.Systemd{Address: h.bus(), Service: unit}).CommandLine(t.Context())
-		if err != nil || !slices.Equal(got, want) {
-			t.Errorf("%s: %q, %v", unit, got, err)
+		got, err := (&dockerd.Systemd{Address: h.bus(), Service: unit}).Unit(t.Context())
+		if err != nil || !slices.Equal(got.Argv, want) {
+			t.Errorf("%s: %+v, %v", unit, got, err)
 		}
 	}
 }
