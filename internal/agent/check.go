@@ -14,6 +14,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
@@ -112,6 +113,7 @@ func (l *checker) check(ctx context.Context) (health.Result, error) {
 	o := health.Options{
 		Known: l.knownVoters(ctx), Log: l.refreshVoters, ZoneLabel: l.a.config().ZoneLabel, Shipping: l.a.shippingHealth(),
 		Kit: l.a.kitHealth(), UnitDisabled: unitIsDisabled(os.DirFS("/")),
+		SingleManager: l.a.host().IsSingleManager(), Cluster: host.ReadClusterRecord(l.a.initial.StateDir),
 		Ages: func(context.Context) (backup, drill quorum.Age) {
 			if r := l.a.Newest(); r != nil {
 				return r.Ages()

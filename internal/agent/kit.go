@@ -104,7 +104,7 @@ func (a *Agent) afterJob() {
 
 // noteKitInputs updates the kit if the unlock key or the managers have changed since the last check.
 func (w *watcher) noteKitInputs(r health.Result) {
-	inputs := r.Local.KeyFingerprint
+	inputs := r.Local.KeyFingerprint + r.Local.ReplacedCluster
 	for _, v := range r.Members.Voters {
 		inputs += fmt.Sprintln(v.ID, v.Hostname, v.Addr)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"log/slog"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
@@ -88,6 +89,9 @@ func queryStore(ctx context.Context, h *host.Host) (Observed, error) {
 		r.Local.ClusterID, err = health.ClusterID(dir)
 	}
 	if err == nil {
+		if _, err := h.RememberCluster(ctx, r.Local.ClusterID); err != nil {
+			slog.Info("cannot record the cluster ID", "err", err)
+		}
 		err = r.AddSnapshots(ctx, h, dir)
 	}
 	answer := Observed{Snapshots: r.Snapshots, SnapshotsAt: r.SnapshotsAt, Stores: r.Stores}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/report/metrics"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
@@ -95,10 +96,16 @@ func (w *watcher) check(ctx context.Context) {
 		w.result = health.Result{Local: local, Quorum: unknownQuorum(err)}
 		return
 	}
+	if result.Local.ReplacedCluster != "" && w.result.Local.ReplacedCluster == "" {
+		w.a.log.Error("the swarm was replaced; see `swarmdr status`", "was", result.Local.ReplacedCluster, "is", result.Local.ClusterID)
+	}
 	w.result = result
 	if result.Quorum.Source == "api" {
 		w.a.state.setMembers(result.Members)
 		w.noteKitInputs(result)
+		if err := w.a.host().NoteManagers(result.Quorum.Voters); err != nil {
+			w.a.log.Error("cannot record that the swarm has several managers", "err", err)
+		}
 	}
 }
 
@@ -132,6 +139,7 @@ func (w *watcher) local(ctx context.Context) (health.Local, error) {
 	}
 	local.Drill, local.Shipping = w.a.lastDrill(), w.a.shippingHealth()
 	local.Kit = w.a.kitHealth()
+	local.CompareCluster(host.ReadClusterRecord(w.a.initial.StateDir))
 	if r := w.a.Newest(); r != nil {
 		local.Failing, local.UnitDisabled = r.Failing(), r.Local.UnitDisabled
 		local.Peers, local.PeersAt = r.Local.Peers, r.Local.PeersAt

@@ -46,7 +46,7 @@ var allCommands = []string{
 	"key rotate", "key strip", "key unlock", "kit check", "kit create", "kit revoke", "lab down", "lab exec", "lab heal", "lab kill", "lab ls",
 	"lab partition", "lab start", "lab stop", "lab up", "log diff", "log export config",
 	"log export secret", "log export service", "log export stack", "log rewind", "log show", "log state",
-	"log verify", "metrics", "notify test", "quorum", "recover evidence", "recover plan",
+	"log verify", "metrics", "notify test", "quorum", "recover accept", "recover evidence", "recover plan",
 	"recover rollback", "recover run", "recover status", "recover undelete", "recover unfence",
 	"recover worker", "runbook", "services", "services release", "setup", "ship", "snapshot copy", "snapshot drain", "snapshot expire",
 	"snapshot fetch", "snapshot list", "snapshot protect", "snapshot reseal", "snapshot show",

@@ -108,6 +108,7 @@ func recoveryHints() []hintEntry {
 		{recovery.ErrNoExchange, exitRefused, "while dockerd is stopped, turn it into a plain directory: `cp -a DIR DIR.copy`, `umount DIR` if it is a mount point, `mv DIR DIR.before`, `mv DIR.copy DIR`; take the mount out of /etc/fstab, or mount the data root of dockerd instead. The file system must support renameat2(EXCHANGE), as ext4, xfs, btrfs and ZFS from 2.2 do"},
 		{recovery.ErrNothingToDo, exitRefused, "look at `swarmdr quorum`"},
 		{recovery.ErrNotVoter, exitRefused, "recover on a manager that was not removed"},
+		{recovery.ErrOtherNodes, exitRefused, "they would lose their manager. If you do not need that swarm, run `docker swarm leave --force` on each of them (demote a manager first), and `docker node rm --force NAME` here"},
 		{recovery.ErrOtherSwarm, exitRefused, "let it leave that swarm first, or name another daemon; for a snapshot, --other-swarm sets the directory of another swarm aside"},
 		{recovery.ErrManagersRunning, exitRefused, "name each with --manager NAME=URL, so that swarmdr makes it leave, or stop it and give --fenced NAME"},
 		{recovery.ErrForeign, exitRefused, "--other-swarm lets them in anyway"},
@@ -138,6 +139,7 @@ func kitHints() []hintEntry {
 		{keys.ErrUnknownSigner, exitUsage, "`swarmdr kit check --kit FILE` lists the signers"},
 		{keys.ErrDependents, exitRefused, "name each of them: as another SIGNER to revoke it, or with --keep if you know that it belongs to one of your managers"},
 		{keys.ErrWrongToken, exitRefused, "run it again without --confirm: it shows the plan and its token"},
+		{host.ErrSwarmReplaced, exitRefused, "`swarmdr status` says how to put the old swarm back. To keep the new swarm, run `swarmdr recover accept` first"},
 		{setup.ErrNotSetUp, exitUsage, "run `swarmdr setup`, which also writes a kit"},
 		{setup.ErrHasKit, exitRefused, "`swarmdr setup` connects a manager to that kit, and --kit FILE reissues it; if it is lost, give --new-anchor"},
 	}

@@ -28,8 +28,12 @@ func replaceBars(text string) string { return strings.ReplaceAll(text, "|", "/")
 
 func perfdata(seen health.Result) []string {
 	q, here := seen.Quorum, seen.Local
+	warnBelow := "1:"
+	if q.SingleManager {
+		warnBelow = ""
+	}
 	data := []string{
-		fmt.Sprintf("may_fail=%d;1:;;0;%d", q.MayFail, max(q.Voters-q.Majority, 0)),
+		fmt.Sprintf("may_fail=%d;%s;;0;%d", q.MayFail, warnBelow, max(q.Voters-q.Majority, 0)),
 		fmt.Sprintf("reachable=%d;%d:;%d:;0;%d", q.Reachable, q.Voters, q.Majority, q.Voters),
 		fmt.Sprintf("unreachable=%d;;;0;%d", q.Voters-q.Reachable-q.Unasked, q.Voters),
 		fmt.Sprintf("findings=%d;;;0", len(seen.Verdict.Warnings)),

@@ -47,7 +47,8 @@ With --snapshot, when all managers are lost, this host becomes the manager that 
 was, or else the snapshot's manager. Agents of old managers are asked with the node
 certificate in the snapshot, as long as it is valid. Latest is the newest of a
 cluster that does not lag behind another; what may be newer is named in the plan.
-The directory of another swarm is set aside only with --other-swarm.
+The directory of another swarm is set aside only with --other-swarm. That swarm may be
+running, as after an installer has replaced yours, but it must have no other nodes.
 ` + shippedHelp + furthestHelp + `
 In a working swarm the plan is a repair. Run it on a healthy manager, or on the
 broken one with a working --manager. It removes the remains of dead managers, and

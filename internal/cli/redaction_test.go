@@ -83,6 +83,7 @@ func uses(p *planted) map[string][]use {
 		"recover plan":       {{args: "--dir " + p.dir + " KEY", code: -1}},
 		"recover run":        {{args: "--confirm none --dir " + p.dir + " KEY", code: -1}},
 		"recover status":     {{args: "", code: -1}},
+		"recover accept":     {{args: "", code: -1}},
 		"recover unfence":    {{args: "", code: -1}},
 		"recover evidence":   {{args: "--dir " + p.dir, code: -1}},
 		"recover rollback":   {{args: "--confirm none", code: -1}},

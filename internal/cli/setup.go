@@ -31,7 +31,7 @@ type setupOptions struct {
 }
 
 func newSetupCommand(s *terminal.Streams) *cobra.Command {
-	o, unlockAtStart, separateKey := setupOptions{}, false, false
+	o, unlockAtStart, separateKey, single := setupOptions{}, false, false, false
 	c := &cobra.Command{
 		Use:   "setup",
 		Short: "Set up this manager: configuration, agent, first backup",
@@ -65,11 +65,15 @@ With -o json, "changed" says whether it had anything to do.
 			if c.Flags().Changed("separate-unlock-key") {
 				o.setup.Answers.SeparateUnlockKey = &separateKey
 			}
+			if c.Flags().Changed("single-manager") {
+				o.setup.Answers.SingleManager = &single
+			}
 			return runSetup(c.Context(), s, &o)
 		},
 	}
 	o.AddFlags(c)
 	c.Flags().BoolVar(&unlockAtStart, "unlock-at-start", false, "let the agent unlock this manager after a reboot")
+	c.Flags().BoolVar(&single, "single-manager", false, "record that this swarm is intended to have one manager (default in the first setup of such a swarm)")
 	c.Flags().BoolVar(&separateKey, "separate-unlock-key", false, separateKeyUsage)
 	return c
 }

@@ -62,6 +62,10 @@ type Config struct {
 	// TrustedSigners, unless that is empty. They are files in signers, below the state
 	// directory.
 	TrustManagers bool `yaml:"trust_managers" example:"true"`
+	// SingleManager says that this swarm is intended to have one manager, which is then no
+	// warning. `swarmdr setup` sets it. It ends once the swarm has had more managers, until you
+	// run `swarmdr setup --single-manager`.
+	SingleManager bool `yaml:"single_manager" example:"true"`
 	// Kit keeps a recovery kit current.
 	Kit Kit `yaml:"kit"`
 	// Engine says how to stop and start the daemon. The default is systemd.

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
@@ -40,12 +41,15 @@ func (h *Host) FindSnapshot(ctx context.Context, store snapshot.Store, name stri
 }
 
 func (h *Host) findOptions(ctx context.Context, of Latest) (o snapshot.FindOptions, err error) {
-	o = snapshot.FindOptions{Cluster: of.Cluster, Timeline: of.Timeline, Now: time.Now(), Here: func() string { return h.ClusterID(ctx) }}
+	o = snapshot.FindOptions{Cluster: of.Cluster, Timeline: of.Timeline, Now: time.Now()}
+	o.Here = sync.OnceValue(func() string {
+		if of.Dir != "" {
+			return h.clusterForLatest(ctx, swarmdir.ClusterID(os.DirFS(of.Dir)))
+		}
+		return h.clusterForLatest(ctx, h.ClusterID(ctx))
+	})
 	if k := h.Kit(); k != nil {
 		o.Cluster = cmp.Or(o.Cluster, k.Cluster)
-	}
-	if of.Dir != "" {
-		o.Here = func() string { return swarmdir.ClusterID(os.DirFS(of.Dir)) }
 	}
 	o.Trusted, err = h.TrustedSigners()
 	return o, err

@@ -191,7 +191,7 @@ func (e *Evidence) querySurvivor(ctx context.Context, d Survivor) error {
 	err = poll(ctx, stepDownTimeout, "the leader steps down", func() (bool, error) {
 		nodes, err := d.Nodes(ctx)
 		e.Leads = err == nil && slices.ContainsFunc(nodes, func(n Node) bool { return n.Leader })
-		return !e.Leads || len(e.alive()) >= e.majority(), nil
+		return !e.Leads || len(e.alive()) >= e.majority() || e.isInOtherSwarm(), nil
 	})
 	return ignoreTimeout(err)
 }

@@ -75,6 +75,9 @@ type Fetched struct {
 	Local        *Position `json:"local,omitempty"`
 	LocalError   string    `json:"local_error,omitempty"`
 	LocalCluster string    `json:"local_cluster,omitempty"`
+	// Running is set if this host is a manager of another swarm that has a leader. The token does not
+	// depend on it, because an interrupted run may have stopped the daemon.
+	Running *RunningSwarm `json:"running_swarm,omitempty"`
 }
 
 // gatherSnapshot collects the evidence from a snapshot. Its errors include those of Open,
@@ -99,6 +102,9 @@ func gatherSnapshot(ctx context.Context, e *Evidence, o GatherOptions) (*Evidenc
 	e.probe(ctx, o.Prober)
 	e.Snapshot.Manager.setAnswer(o.Prober.Probe(ctx, []string{e.Contents.Address})[0], e.Contents.ClusterID)
 	if err := e.querySurvivor(ctx, o.Survivor); err != nil {
+		return nil, err
+	}
+	if err := e.queryRunningSwarm(ctx, o.Survivor); err != nil {
 		return nil, err
 	}
 	e.checkOwnDir(ctx, o)
@@ -129,9 +135,7 @@ func (e *Evidence) readSnapshot(m *snapshot.Manifest, opened fs.FS, key unlock.K
 
 // readLocal reads the swarm and the log that are already in the target directory.
 func (f *Fetched) readLocal(dir string) {
-	if leaf, err := nodedir.ReadLeaf(os.DirFS(dir)); err == nil && len(leaf.Subject.Organization) > 0 {
-		f.LocalCluster = leaf.Subject.Organization[0]
-	}
+	f.LocalCluster = clusterOf(dir)
 	if _, err := os.Stat(filepath.Join(dir, "raft")); err != nil {
 		return
 	}
@@ -139,6 +143,14 @@ func (f *Fetched) readLocal(dir string) {
 	if f.Local, err = ReadPosition(dir); err != nil {
 		f.LocalError = err.Error()
 	}
+}
+
+// clusterOf returns the cluster ID in the node certificate of a swarm directory, or "".
+func clusterOf(dir string) string {
+	if leaf, err := nodedir.ReadLeaf(os.DirFS(dir)); err == nil && len(leaf.Subject.Organization) > 0 {
+		return leaf.Subject.Organization[0]
+	}
+	return ""
 }
 
 // isHere reports whether addr is an address of this host. If those are not known, it

@@ -99,7 +99,7 @@ func (p *Plan) setAddresses(o PlanOptions) (err error) {
 }
 
 func refuseAllLost(e *Evidence, o PlanOptions) error {
-	if err := errors.Join(refuseDaemon(e), refuseDir(e, o)); err != nil {
+	if err := errors.Join(refuseDaemon(e, o), refuseDir(e, o)); err != nil {
 		return err
 	}
 	if e.Removed {
@@ -109,7 +109,10 @@ func refuseAllLost(e *Evidence, o PlanOptions) error {
 }
 
 // refuseDaemon refuses a host that is in another swarm, or in this one with a leader.
-func refuseDaemon(e *Evidence) error {
+func refuseDaemon(e *Evidence, o PlanOptions) error {
+	if running := e.Snapshot.Running; running != nil {
+		return running.refuse(o)
+	}
 	if e.Leads {
 		return ErrNothingToDo
 	}
@@ -173,7 +176,9 @@ func refuseNewer(e *Evidence, o PlanOptions) error {
 // warnOtherDir names the swarm whose directory is set aside on request.
 func (p *Plan) warnOtherDir() {
 	e := &p.Evidence
-	if id := e.Snapshot.LocalCluster; id != "" && id != e.Contents.ClusterID {
+	if running := e.Snapshot.Running; running != nil {
+		p.Warnings = append(p.Warnings, running.warning())
+	} else if id := e.Snapshot.LocalCluster; id != "" && id != e.Contents.ClusterID {
 		p.Warnings = append(p.Warnings, fmt.Sprintf("%s, set aside as asked, is of the swarm %s; this host will be in the swarm %s", e.Dir, id, e.Contents.ClusterID))
 	}
 }

@@ -160,9 +160,12 @@ func (j *Journal) supersede(ctx context.Context, token string, o RunOptions) (*J
 }
 
 // isGone reports whether the recovered directory no longer exists: the disk was lost
-// again, or the manager has left its swarm.
+// again, or the manager has left its swarm, perhaps for another one.
 func (j *Journal) isGone() bool {
 	dir := j.Plan.Evidence.Dir
+	if id := clusterOf(dir); j.Plan.Situation == AllLost && id != "" && id != j.Plan.Evidence.Contents.ClusterID {
+		return true
+	}
 	return !j.Plan.serves() && !(pathExists(filepath.Join(dir, nodecert.CertFile)) && pathExists(filepath.Join(dir, "raft")))
 }
 

@@ -239,6 +239,16 @@ groups:
           runbook: split-brain
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/split-brain.md
 
+      - alert: SwarmdrSwarmReplaced
+        expr: max by (cluster, job, subject) (swarmdr_finding{code="swarm-replaced"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The swarm of {{ $labels.subject }} was replaced by another one"
+          description: "Its cluster ID has changed. `swarmdr status` says how to put the old swarm back, or to accept the new one."
+          runbook: only-server
+          runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/only-server.md
+
       - alert: SwarmdrLogBackwards
         expr: max by (cluster, job, severity) (swarmdr_finding{code="log-backwards"}) == 1
         for: 3m
@@ -457,7 +467,7 @@ groups:
         expr: |
           max by (cluster, job, code, subject, severity) (swarmdr_finding{
             severity!="ok",
-            code=~"too-many-voters|ghost|stale-voter|zone-majority|zone-margin|engine-skew|log-lag|log-growth|port-closed|one-way|link-cut|unlock-key-unproven|no-escrow|ca-rotation|autopilot-advice|spare-unfit|replaced|agent-disabled|no-kit|kit-differs|kit-untrusted|kit-outdated|kit-incomplete"
+            code=~"too-many-voters|ghost|stale-voter|zone-majority|zone-margin|engine-skew|log-lag|log-growth|port-closed|one-way|link-cut|unlock-key-unproven|no-escrow|ca-rotation|autopilot-advice|spare-unfit|replaced|agent-disabled|no-kit|kit-differs|kit-untrusted|kit-outdated|kit-incomplete|backups-on-host"
           }) == 1
         for: 30m
         labels: {severity: "{{ $labels.severity }}"}

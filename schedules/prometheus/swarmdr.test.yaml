@@ -421,6 +421,26 @@ tests:
           - {labels: '{alertname="SwarmdrTimelineConflict", severity="critical"}', value: 1}
           - {labels: '{alertname="SwarmdrLogBackwards", severity="critical"}', value: 1}
 
+  - name: the swarm of an only manager is replaced
+    interval: 1m
+    input_series:
+      - series: 'swarmdr_finding{job="swarmdr", instance="m1", code="single-manager", severity="ok"}'
+        values: 1x60
+      - series: 'swarmdr_quorum_margin{job="swarmdr", instance="m1"}'
+        values: 0x60
+      - series: 'swarmdr_quorum_majority{job="swarmdr", instance="m1"}'
+        values: 1x60
+      - series: 'swarmdr_finding{job="swarmdr", instance="m1", code="swarm-replaced", severity="critical", subject="m1"}'
+        values: _x40 1x20
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 35m
+        exp_samples: []
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="SwarmdrSwarmReplaced", severity="critical"}', value: 1}
+
   - name: shipping falls behind
     interval: 1m
     input_series:

@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/probe"
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
@@ -76,11 +77,14 @@ type Options struct {
 	// UnitDisabled is as in Local. Follows says that the agent of this manager follows rotations of the
 	// unlock key, and had the right key at its last check.
 	UnitDisabled, Follows bool
-	Stores                []quorum.Store
-	Autopilot             []quorum.Finding
-	ZoneLabel             string        // the node label that names the zone
-	Rates                 quorum.Rates  // if zero, the monitor measures them
-	Timeout               time.Duration // DefaultTimeout if 0
+	// SingleManager is as in quorum.View. Cluster is the swarm that this host is expected to be in.
+	SingleManager bool
+	Cluster       host.ClusterRecord
+	Stores        []quorum.Store
+	Autopilot     []quorum.Finding
+	ZoneLabel     string        // the node label that names the zone
+	Rates         quorum.Rates  // if zero, the monitor measures them
+	Timeout       time.Duration // DefaultTimeout if 0
 
 	// Monitor.Check sets these.
 	Engine  Engine

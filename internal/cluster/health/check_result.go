@@ -18,12 +18,13 @@ func (f *survey) result(o Options) Result {
 	f.self = cmp.Or(f.self, f.local.NodeID) // a busy engine may not have answered
 	f.local.Peers, f.local.PeersAt, f.local.Shipping = f.peers(), f.probedAt, o.Shipping
 	f.local.Kit, f.local.UnitDisabled = o.Kit, o.UnitDisabled
+	f.local.CompareCluster(o.Cluster)
 	f.local.KeySource.Pending = o.Follows && f.local.KeySource.Kind == quorum.KeyFile
 	for i := range f.view.Voters {
 		f.annotateVoter(i, o.ZoneLabel)
 	}
 	f.view.Rates, f.view.Failing, f.view.Work = o.Rates, o.Failing, f.work()
-	f.view.Autopilot, f.view.Stores = o.Autopilot, o.Stores
+	f.view.Autopilot, f.view.Stores, f.view.SingleManager = o.Autopilot, o.Stores, o.SingleManager
 	if f.source != "api" {
 		f.view.APIFailure, f.view.LeaderKnown = f.explainNoLeader()
 	}
@@ -125,6 +126,7 @@ func facts(l Local, skew time.Duration) *quorum.Facts {
 		CertificateNotAfter: l.CertificateNotAfter, RootNotAfter: l.RootNotAfter, DynamicAddr: l.DynamicAddr, Skew: skew,
 		Sees: map[string]quorum.Reach{}, Closed: map[string][]string{}, Shipping: l.Shipping.Worst(), Conflict: l.Shipping.conflict(),
 		Autolock: l.Autolock, KeySource: l.KeySource, KeyCopied: l.KeyCopied, Kit: l.Kit, Failing: l.Failing, UnitDisabled: l.UnitDisabled,
+		ReplacedCluster: l.ReplacedCluster,
 	}
 	for id, p := range l.Peers {
 		f.Sees[id], f.Closed[id] = quorum.ParseReach(p.Reach), p.Closed
@@ -139,6 +141,7 @@ func (f *survey) report(v quorum.Verdict) Quorum {
 		Majority: v.Majority, MayFail: v.MayFail, HasQuorum: v.HasQuorum, SafeToStop: safe, Why: why, StopImpact: f.stopImpact,
 		Findings: append([]quorum.Finding{}, v.Findings...), Managers: []Member{},
 		At: f.view.At, Unasked: v.Unasked, Zones: append([]quorum.Zone{}, v.Zones()...), Workers: f.view.Workers, Rates: f.view.Rates,
+		SingleManager: f.view.IsSingle(),
 	}
 	for _, m := range f.view.Voters {
 		q.Managers = append(q.Managers, f.member(m))

@@ -62,6 +62,8 @@ type Collector struct {
 	monitor *Monitor
 	known   Members // from the last answer of the API
 	log     MemberReader
+	// expected is the swarm that the stores name, for a host without a record.
+	expected host.ClusterRecord
 }
 
 // NewCollector returns a Collector without contacting anything.
@@ -90,6 +92,7 @@ func (c *Collector) Check(ctx context.Context, records Records) (Result, error) 
 		Reported: report.Quorum.Managers, Rates: report.Quorum.Rates, LastLease: report.Lease, Failing: report.Failing(),
 		Autopilot: report.Autopilot.QuorumFindings(), Stores: report.currentStores(),
 		Kit: KitOf(&c.host.Config, cmp.Or(records.Kit, report.Local.Kit)), UnitDisabled: report.Local.UnitDisabled,
+		SingleManager: c.host.IsSingleManager(), Cluster: cmp.Or(host.ReadClusterRecord(c.host.Config.StateDir), c.expected),
 		Follows: c.host.Config.FollowUnlockKey && report.Local.KeyOpens,
 		Ages:    func(ctx context.Context) (backup, drill quorum.Age) { return c.ages(ctx, records) },
 	})
@@ -216,5 +219,24 @@ func (c *Collector) SaveSamples() {
 	}
 	if err != nil {
 		slog.Info("cannot save the log's position", "err", err)
+	}
+}
+
+// findExpectedCluster asks the stores if this host has no record of its swarm. That takes too long
+// for a check of the quorum alone.
+func (c *Collector) findExpectedCluster(ctx context.Context) {
+	const timeout = 3 * time.Second
+	if host.ReadClusterRecord(c.host.Config.StateDir).ID != "" {
+		return
+	}
+	dir, _ := c.monitor.Dir(ctx) // Check reports the error
+	current, err := ClusterID(dir)
+	if err != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if c.expected, err = c.host.ExpectedCluster(ctx, current); err != nil {
+		slog.Info("cannot tell whether the swarm was replaced", "err", err)
 	}
 }

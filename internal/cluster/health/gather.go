@@ -16,6 +16,7 @@ func Gather(ctx context.Context, h *host.Host, records Records) (*Report, error)
 	if err != nil {
 		return r, err
 	}
+	c.findExpectedCluster(ctx)
 	result, err := c.Check(ctx, records)
 	if err != nil {
 		r.Local, _ = c.monitor.Local(ctx) // this manager may answer although the swarm does not

@@ -51,3 +51,13 @@ func findCredential(dropIns, name string) quorum.KeySource {
 	}
 	return s
 }
+
+// CompareCluster sets what follows if this manager, or its kit, is not of the expected swarm.
+func (l *Local) CompareCluster(expected host.ClusterRecord) {
+	if expected.IsReplacedBy(l.ClusterID) {
+		l.ReplacedCluster = expected.ID
+	}
+	if l.Kit != nil && l.ClusterID != "" && expected.HasOtherKit(l.ClusterID, l.Kit.Anchor) {
+		l.Kit = &quorum.Kit{Anchor: l.Kit.Anchor, StoresKey: l.Kit.StoresKey, OtherSwarm: true}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -30,7 +31,7 @@ type storeCheck struct {
 // check returns what a recovery would find in a store, and the timeline of this manager. That is
 // nil if it is not known, and need not be in the store.
 func (c *storeCheck) check(ctx context.Context, store snapshot.Store) (quorum.Store, *snapshot.Timeline, error) {
-	s := quorum.Store{URL: store.URL()}
+	s := quorum.Store{URL: store.URL(), OnHost: isOnHost(store.URL(), c.dir)}
 	o := delta.HistoryOptions{Trusted: c.trusted, Now: time.Now(), Cache: map[snapshot.Name]*snapshot.Manifest{}}
 	h, err := delta.ReadHistory(ctx, store, c.cluster, o)
 	if s.Empty = err == nil && len(h.Timelines) == 0; err != nil || s.Empty {
@@ -152,4 +153,11 @@ func (c *storeCheck) compareContent(s *quorum.Store, t *delta.Timeline, log *liv
 	if s.Shipping.Unshipped > 2*c.every {
 		s.Shipping.Error = "no shipper seems to run. Start or reload the agent, or run `swarmdr ship`"
 	}
+}
+
+// isOnHost reports whether a store is a directory on the root file system, or on that of the swarm
+// directory. Any other file system is assumed to outlive the host.
+func isOnHost(url, swarmDir string) bool {
+	dir, ok := strings.CutPrefix(url, "file://")
+	return ok && (sameDevice(dir, swarmDir) == nil || sameDevice(dir, "/") == nil)
 }

@@ -67,6 +67,8 @@ type Quorum struct {
 	Zones   []quorum.Zone `json:"zones"`
 	Workers int           `json:"workers"` // nodes that are ready for tasks
 	Rates   quorum.Rates  `json:"rates"`
+	// SingleManager says that the swarm has one manager, and is intended to.
+	SingleManager bool `json:"single_manager,omitempty"`
 }
 
 // Member is a voter as the others see it. Local is its agent's reply; if that is nil,
@@ -107,6 +109,8 @@ type Local struct {
 	StateError string    `json:"state_error,omitempty"`
 	Leader     bool      `json:"leader"`
 	Autolock   bool      `json:"autolock"`
+	// ReplacedCluster is the swarm that this host is expected to be in, if ClusterID is another one.
+	ReplacedCluster string `json:"replaced_cluster_id,omitempty"`
 	// KeyOpens is true if the unlock key opens the node key; KeyError says why not.
 	KeyOpens bool   `json:"key_opens"`
 	KeyError string `json:"key_error,omitempty"`

@@ -65,7 +65,7 @@ type store struct {
 }
 
 // Sync stores the records that a store lacks, and applies the kit's revocations to this host. It
-// does nothing, and returns nil, unless the configuration names a kit. If a store fails, it returns
+// does nothing, and returns nil, unless the configuration names a kit of this swarm. If a store fails, it returns
 // both the state and an error. Several processes may call it at once.
 func Sync(ctx context.Context, h *host.Host, o Options) (*State, error) {
 	m, err := open(ctx, h, o)
@@ -105,7 +105,7 @@ func Sync(ctx context.Context, h *host.Host, o Options) (*State, error) {
 	return m.state(), failed
 }
 
-// open reads the stores. It returns nil without a kit.
+// open reads the stores. It returns nil without a kit for this swarm.
 func open(ctx context.Context, h *host.Host, o Options) (m *manager, err error) {
 	m = &manager{Options: o, host: h, config: h.Config.Kit}
 	if m.config.Anchor == "" {
@@ -119,6 +119,9 @@ func open(ctx context.Context, h *host.Host, o Options) (m *manager, err error) 
 	}
 	if m.Cluster == "" {
 		return nil, errors.New("this host is in no swarm")
+	}
+	if host.ReadClusterRecord(h.Config.StateDir).HasOtherKit(m.Cluster, m.config.Anchor) {
+		return nil, nil
 	}
 	if m.recipients, err = snapshot.ParseRecipients(h.Config.Recipients); err != nil {
 		return nil, err
@@ -259,7 +262,7 @@ func (m *manager) settings(ctx context.Context, author kit.Author) (*kit.Record,
 	if i := slices.IndexFunc(m.all.Records, func(r *kit.Record) bool { return r.Kind == kit.SettingsOf && r.Signer == m.own }); i >= 0 {
 		last = m.all.Records[i]
 	}
-	s := kit.Settings{Managers: m.managers(ctx)}
+	s := kit.Settings{Managers: m.managers(ctx), SingleManager: m.host.IsSingleManager()}
 	if s.Managers == nil && last != nil {
 		return last, nil
 	}

@@ -31,6 +31,7 @@ func runbookTests() map[string]func(*testing.T) {
 		"manager-broken":       runbookManagerBroken,
 		"manager-replaced":     runbookManagerReplaced,
 		"new-addresses":        runbookNewAddresses,
+		"only-server":          runbookOnlyServer,
 		"quorum-lost":          runbookQuorumLost,
 		"ransomware":           runbookRansomware,
 		"rehearsal":            runbookRehearsal,

@@ -37,6 +37,7 @@ type Status struct {
 	NodeID           string // empty while locked
 	NodeAddr         string // advertised IP address
 	ClusterID        string // only from a manager with a leader
+	Managers         int    // 0 without a leader
 	ControlAvailable bool   // an active manager, even if the quorum is lost
 	Error            string // the engine's message, such as about a missing leader
 	// Remotes maps node ids of known managers to host:port. It needs no quorum, but is empty
@@ -63,6 +64,7 @@ func status(r client.SystemInfoResult) Status {
 		State:            NodeState(s.LocalNodeState),
 		NodeID:           s.NodeID,
 		NodeAddr:         s.NodeAddr,
+		Managers:         s.Managers,
 		ControlAvailable: s.ControlAvailable,
 		Error:            s.Error,
 		Remotes:          map[string]string{},

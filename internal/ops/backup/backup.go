@@ -92,6 +92,7 @@ func Run(ctx context.Context, h *host.Host, o Options) (*Result, error) {
 	if !o.NoWriteBarrier {
 		r.Mark = writeBarrier(h, r.outage.Client, st.NodeID)
 	}
+	noteSwarm(ctx, h, r.Dir, st.Managers)
 	updateKit(ctx, h) // first, so that no snapshot is stored without its unlock key
 	result, err := r.makeSnapshot(ctx)
 	if result != nil && result.Contents.Autolock && result.Contents.KeyFingerprint != r.Key.Fingerprint() {

@@ -2,9 +2,13 @@ package backup
 
 import (
 	"context"
+	"errors"
+	"log/slog"
+	"os"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
 	"github.com/swarmdr/swarmdr/internal/cluster/kitsync"
+	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
 	"github.com/swarmdr/swarmdr/internal/host"
 )
 
@@ -30,5 +34,18 @@ func updateKit(ctx context.Context, h *host.Host) {
 		warner(h)("the records of the recovery kit are not up to date: " + err.Error())
 	case state != nil && !state.Trusted:
 		warner(h)("the recovery kit does not trust this manager's backups yet: see `swarmdr status`")
+	}
+}
+
+// noteSwarm records the cluster ID and the number of managers. It only warns: a swarm that has
+// replaced the expected one is backed up too, under its own ID.
+func noteSwarm(ctx context.Context, h *host.Host, dir string, managers int) {
+	current := swarmdir.ClusterID(os.DirFS(dir))
+	expected, err := h.RememberCluster(ctx, current)
+	if err := errors.Join(err, h.NoteManagers(managers)); err != nil {
+		slog.Info("cannot record the swarm of this host", "err", err)
+	}
+	if expected.IsReplacedBy(current) {
+		warner(h)("the swarm was replaced, so this is no backup of the cluster " + expected.ID + ". Run `swarmdr status`")
 	}
 }

@@ -200,8 +200,14 @@ func (t *Target) Run(ctx context.Context, o Options, run RunOptions) (*recovery.
 	if err := t.outage.TakeOver(ctx); err != nil {
 		return nil, err
 	}
-	return recovery.Run(ctx, run.Token, recovery.RunOptions{
+	j, err := recovery.Run(ctx, run.Token, recovery.RunOptions{
 		Gather: t.gather, Plan: o.Plan, Control: t.outage, StateDir: stateDir, Wait: run.Wait,
 		Lease: swarmLease{run, t.host.LeaseSeenFile()}, Overlay: overlay{t}, Progress: run.Progress,
 	})
+	if (err == nil || errors.Is(err, recovery.ErrServicesDown)) && j.Plan.Evidence.Snapshot != nil {
+		if err := t.host.AcceptCluster(host.ReadClusterRecord(stateDir), j.Plan.Evidence.Contents.ClusterID); err != nil {
+			return j, err
+		}
+	}
+	return j, err
 }

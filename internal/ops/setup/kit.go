@@ -312,6 +312,8 @@ func (r *run) updateKit(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("store the records of the recovery kit: %w", err)
+	case state == nil && h.Config.Kit.Anchor != "":
+		r.warnf("the recovery kit belongs to the earlier swarm: run `swarmdr kit create --new-anchor --identity OLDKIT --out NEWKIT`")
 	case state == nil:
 		r.warnf("this manager has no recovery kit: run `swarmdr kit create` on one manager, and then `swarmdr setup` on the others")
 	case !state.Trusted:

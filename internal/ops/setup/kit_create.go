@@ -93,7 +93,7 @@ func (r *kitRun) create(ctx context.Context) (*KitResult, error) {
 			r.agents.Close()
 		}
 	}()
-	for _, step := range []func(context.Context) error{r.findEngine, r.chooseKit, r.checkAnchor, r.planKit, r.writeKit, r.storeRecords, r.reloadAgent} {
+	for _, step := range []func(context.Context) error{r.findEngine, r.checkCluster, r.chooseKit, r.checkAnchor, r.planKit, r.writeKit, r.storeRecords, r.reloadAgent} {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}

@@ -30,6 +30,7 @@ type Answers struct {
 	UnlockKeyFile             string
 	UnlockKeyCommand          string // for sh -c
 	UnlockAtStart             *bool
+	SingleManager             *bool
 	Textfile                  string
 	NotifyURLs                []byte   // the content of a file for notify.urls_file
 	Schedules                 []string // of schedules.Names
@@ -144,6 +145,11 @@ func (e *editor) setAnswers() error {
 	}
 	if e.UnlockAtStart != nil {
 		document.Set(e.root, "unlock_at_start", document.Bool(*e.UnlockAtStart))
+	}
+	if e.SingleManager != nil && *e.SingleManager {
+		document.Set(e.root, "single_manager", document.Bool(true))
+	} else if e.SingleManager != nil {
+		document.Remove(e.root, "single_manager")
 	}
 	return nil
 }

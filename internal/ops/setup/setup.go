@@ -85,14 +85,15 @@ type system struct {
 type run struct {
 	Options
 	system
-	host    *host.Host // under the configuration from before the run
-	manager Manager
-	node    engine.Status
-	agents  remoteAgents // nil if agents do not listen
-	others  []rpc.Peer
-	kit     *newKit // nil unless this run creates one
-	plan    *Plan
-	result  Result
+	host     *host.Host // under the configuration from before the run
+	manager  Manager
+	node     engine.Status
+	expected host.ClusterRecord
+	agents   remoteAgents // nil if agents do not listen
+	others   []rpc.Peer
+	kit      *newKit // nil unless this run creates one
+	plan     *Plan
+	result   Result
 }
 
 // Run sets up the manager that at names. It takes no Host, because the configuration file
@@ -169,12 +170,12 @@ func (r *run) execute(ctx context.Context) (*Result, error) {
 			r.agents.Close()
 		}
 	}()
-	steps := []func(context.Context) error{r.findEngine, r.checkSystemd, r.findSettings, r.makeKit, r.makePlan, r.checkKeySource, r.tryStores}
+	steps := []func(context.Context) error{r.findEngine, r.checkCluster, r.checkSystemd, r.findSettings, r.chooseShape, r.makeKit, r.makePlan, r.checkKeySource, r.tryStores}
 	if r.DryRun {
 		steps = append(steps, r.previewFiles)
 	} else {
 		// The claim and the signers can change the plan.
-		steps = append(steps, r.claimFirst, r.exchangeSigners, r.makePlan, r.writeFiles, r.updateKit, r.startAgent, r.backUp, r.finish)
+		steps = append(steps, r.claimFirst, r.exchangeSigners, r.makePlan, r.acceptCluster, r.writeFiles, r.recordCluster, r.updateKit, r.startAgent, r.backUp, r.finish)
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {

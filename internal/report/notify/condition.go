@@ -37,7 +37,7 @@ func findings(r *health.Report) []finding {
 		all = append(all, scheduleFindings(s)...)
 	}
 	if isQuorumCritical(r) {
-		all = append(all, finding{lostQuorum, Quorum, true, "critical: " + r.Quorum.Sentence, "quorum-lost"})
+		all = append(all, finding{lostQuorum, Quorum, true, "critical: " + r.Quorum.Sentence, quorumRunbook(r)})
 	}
 	for _, f := range r.Quorum.Findings {
 		if f.Status == quorum.StatusCritical && !aboutQuorum(f.Code) {
@@ -51,6 +51,13 @@ func findings(r *health.Report) []finding {
 		}
 	}
 	return all
+}
+
+func quorumRunbook(r *health.Report) string {
+	if r.Quorum.SingleManager {
+		return "only-server"
+	}
+	return "quorum-lost"
 }
 
 // aboutQuorum reports whether the verdict's sentence already covers this finding.
@@ -90,6 +97,9 @@ func failure(s health.Schedule) string {
 // has really ended. gone means that its subject no longer exists, which is no
 // recovery.
 func ended(r *health.Report, key string) (gone, known bool) {
+	if r.Local.ReplacedCluster != "" { // the health of the new swarm says nothing about the old one
+		return false, false
+	}
 	for _, prefix := range []string{failing, missing} {
 		if name, ok := strings.CutPrefix(key, prefix); ok {
 			exists := slices.ContainsFunc(r.Schedules, func(s health.Schedule) bool { return s.Name == name })

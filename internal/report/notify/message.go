@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
@@ -35,6 +36,8 @@ func recoveryMessage(r *health.Report, key string, c Condition) Message {
 		text = afterFailure(r, strings.TrimPrefix(key, failing))
 	case strings.HasPrefix(key, missing):
 		text += "the schedule " + strings.TrimPrefix(key, missing) + " ran"
+	case strings.HasPrefix(key, critical+quorum.CodeSwarmReplaced+" "):
+		text = "resolved: the new swarm was accepted, or the old swarm is back"
 	case key == lostQuorum:
 		text += r.Quorum.Sentence
 	default:

@@ -98,6 +98,8 @@ func mayFail(q health.Quorum) line {
 		return line{Grade: unknown, Text: "not known: too few could be asked"}
 	case !q.HasQuorum:
 		return line{Grade: critical, Text: "none: the quorum is lost"}
+	case q.SingleManager:
+		return line{Text: "none: one manager is intended"}
 	case q.MayFail == 0:
 		return line{Grade: warning, Text: "none"}
 	default:

@@ -73,12 +73,16 @@ func (d Verdict) Sentence() string {
 		return "no manager is known"
 	case d.undecided():
 		return fmt.Sprintf("whether there is a quorum depends on %s that could not be asked %s", managers(d.Unasked), count)
+	case !d.HasQuorum && d.View.IsSingle():
+		return "the only manager is down " + count
 	case !d.HasQuorum:
 		return "the quorum is lost " + count
 	case d.leaderless() && d.View.Work != nil:
 		return "there is no leader at the moment " + count
 	case d.leaderless():
 		return "there is no leader " + count
+	case d.View.IsSingle():
+		return "the only manager is running " + count
 	case d.MayFail == 0:
 		return "you cannot lose another manager " + count
 	default:

@@ -18,6 +18,8 @@ type Facts struct {
 	// KeyCopied says that the operator has confirmed a copy of the current key off the managers.
 	KeyCopied bool
 	Kit       *Kit
+	// ReplacedCluster is the swarm that it is expected to be in, if it is in another one.
+	ReplacedCluster string
 	// Failing are its schedules, unless it is the observer.
 	Failing            []Failing
 	UnitDisabled       bool
@@ -96,6 +98,8 @@ type Kit struct {
 	HasSettings bool `json:"has_settings"`
 	// Outdated says that the kit names no configured store with a current access key.
 	Outdated bool `json:"outdated"`
+	// OtherSwarm says that the kit belongs to a swarm that this manager was in before.
+	OtherSwarm bool `json:"other_swarm,omitempty"`
 	// Error says why the last update of the records failed.
 	Error string `json:"error,omitempty"`
 }

@@ -121,6 +121,9 @@ func findRecords(f *findings, name string, h *Facts) {
 		f.add(StatusWarning, CodeNoKit, name, "%s does not maintain the recovery kit. Upgrade swarmdr if it is older, and run `swarmdr setup` on %[1]s", name)
 	case k.Anchor == "":
 		f.add(StatusWarning, CodeNoKit, name, "%s does not maintain the recovery kit. Run `swarmdr setup` on %[1]s", name)
+	case h.ReplacedCluster != "":
+	case k.OtherSwarm:
+		f.add(StatusWarning, CodeNoKit, name, "the recovery kit of %s belongs to its earlier swarm. Run `swarmdr kit create --new-anchor --identity OLDKIT --out NEWKIT` on %[1]s, or `swarmdr setup --kit FILE` if this swarm has a kit", name)
 	case k.Revoked:
 		f.add(StatusWarning, CodeKitUntrusted, name, "the signer of %s is revoked, so the recovery kit rejects its backups. If you trust the host, run `swarmdr setup --kit FILE` on %[1]s", name)
 	case k.IsComplete(h.Key), k.Read == 0 && k.Error == "":

@@ -20,6 +20,8 @@ type Store struct {
 	Until time.Time `json:"until,omitzero"`
 	// Empty says that the store has no good snapshot of the cluster.
 	Empty bool `json:"empty,omitempty"`
+	// OnHost says that it is a directory on the disk of this manager.
+	OnHost bool `json:"on_host,omitempty"`
 	// Recovered says that it has none since the swarm was recovered.
 	Recovered bool `json:"recovered,omitempty"`
 	// OldKey is the fingerprint of the unlock key of the newest snapshot, if that is not the current key

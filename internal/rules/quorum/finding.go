@@ -79,6 +79,8 @@ const (
 	CodeKitUntrusted  = "kit-untrusted"
 	CodeKitOutdated   = "kit-outdated"
 	CodeKitIncomplete = "kit-incomplete"
+	CodeSwarmReplaced = "swarm-replaced"
+	CodeOnHost        = "backups-on-host"
 )
 
 // Codes returns all codes.
@@ -91,6 +93,7 @@ func Codes() []string {
 		CodeBackup, CodeNoBackup, CodeShipping, CodeDrill, CodeNoDrill, CodeWork, CodeRotation, CodeSchedule,
 		CodeAutopilot, CodeSpare, CodeReplaced, CodeUnverified, CodeConflict, CodeBackwards, CodeOutdated,
 		CodeNotSetUp, CodeDisabled, CodeNoKit, CodeKitDiffers, CodeKitUntrusted, CodeKitOutdated, CodeKitIncomplete,
+		CodeSwarmReplaced, CodeOnHost,
 	}
 }
 
@@ -99,13 +102,13 @@ func (f Finding) isHeadline() bool {
 	return slices.Contains([]string{CodeUnknown, CodeLost, CodeNoLeader, CodeNoMargin}, f.Code)
 }
 
-// Runbook returns the runbook of the worst finding, or "" if there is only advice. A locked
-// manager, a full disk or a changed address comes first: fixing that may be enough.
+// Runbook returns the runbook of the worst finding, or "" if there is only advice. A replaced
+// swarm, a locked manager, a full disk or a changed address comes first: fixing that may be enough.
 func (d Verdict) Runbook() string {
 	worst := Finding{}
 	for _, f := range d.Findings {
 		moved := f.Runbook == "new-addresses" && f.Status > StatusOK
-		if moved || f.Code == CodeLocked || f.Code == CodeDisk && f.Status == StatusCritical {
+		if moved || f.Code == CodeSwarmReplaced || f.Code == CodeLocked || f.Code == CodeDisk && f.Status == StatusCritical {
 			return f.Runbook
 		}
 		if f.Runbook != "" && f.Status > worst.Status {
@@ -135,6 +138,8 @@ func runbook(code string) string {
 		return "ca-certificate"
 	case CodeEven, CodeSingle:
 		return "too-few-managers"
+	case CodeSwarmReplaced, CodeOnHost:
+		return "only-server"
 	case CodeEngines:
 		return "engine-upgrade"
 	case CodeDynamic:

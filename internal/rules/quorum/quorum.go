@@ -97,6 +97,9 @@ type View struct {
 	// Autopilot has what the observer's autopilot found.
 	Autopilot []Finding
 
+	// SingleManager says that the observer is intended to be the only manager.
+	SingleManager bool
+
 	// At is the time of the view. If it is zero, nothing counts as expired.
 	At time.Time
 	// Workers counts the nodes that are ready to take the tasks of managers.

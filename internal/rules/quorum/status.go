@@ -5,7 +5,7 @@ import "fmt"
 // Status grades a verdict. Its number is the exit code that Nagios plugins use.
 //
 //	ok        0  a leader, an odd number of managers, all reachable, one or more
-//	             may fail, and nothing found that is worse than advice
+//	             may fail or one is intended, and nothing worse than advice
 //	warning   1  a quorum, but a finding: a manager unreachable or not asked, an
 //	             even number or a single one, a ghost, the leader not known, …
 //	critical  2  no quorum, a quorum without a leader, or a finding that soon

@@ -22,6 +22,7 @@ import (
 //	failing SCHEDULE RUNS
 //	shipping EVERY UNSHIPPED [unverified]
 //	store URL JSON
+//	single
 //	untold WORDS
 //	work HOSTNAME | -
 //	workers COUNT
@@ -91,6 +92,8 @@ func parseView(t *testing.T, input string) quorum.View {
 			s := quorum.Store{URL: f[1]}
 			require.NoError(t, json.Unmarshal([]byte(f[2]), &s))
 			v.Stores = append(v.Stores, s)
+		case "single":
+			v.SingleManager = true
 		case "untold":
 			v.APIFailure = strings.Join(f[1:], " ")
 		case "work":
@@ -169,6 +172,8 @@ func attribute(t *testing.T, v *quorum.Voter, name, value string) {
 
 func fact(t *testing.T, f *quorum.Facts, name, value string) {
 	switch name {
+	case "replaced":
+		f.ReplacedCluster = value
 	case "locked":
 		f.Locked = true
 	case "held": // TOKEN@HOSTNAME

@@ -81,6 +81,7 @@ func (d Verdict) status() Status {
 
 func (d Verdict) allFindings() []Finding {
 	f := findings{}
+	d.View.findReplacedSwarm(&f)
 	d.findQuorum(&f)
 	d.findVoters(&f)
 	d.findZones(&f)
@@ -99,7 +100,7 @@ func (d Verdict) allFindings() []Finding {
 	d.View.findRates(&f)
 	d.View.findEscrow(&f)
 	d.View.findKit(&f)
-	d.View.findAge(&f, "backup", CodeBackup, CodeNoBackup, d.View.Backup)
+	d.View.findAge(&f, "backup", CodeBackup, CodeNoBackup, d.View.backupAge())
 	d.View.findAge(&f, "drill", CodeDrill, CodeNoDrill, d.View.Drill)
 	d.View.findShipping(&f)
 	d.View.findFork(&f)
@@ -114,12 +115,15 @@ func (d Verdict) findQuorum(f *findings) {
 	switch {
 	case d.undecided():
 		f.add(StatusUnknown, CodeUnknown, "", "%s", d.Sentence())
+	case !d.HasQuorum && d.View.IsSingle():
+		f.addFor("only-server", StatusCritical, CodeLost, "", "%s", d.Sentence())
 	case !d.HasQuorum:
 		f.add(StatusCritical, CodeLost, "", "%s", d.Sentence())
 	case d.leaderless() && d.View.Work != nil:
 		f.addFor("", StatusWarning, CodeNoLeader, "", "%s", d.Sentence()) // an election
 	case d.leaderless():
 		f.add(StatusCritical, CodeNoLeader, "", "%s", d.Sentence())
+	case d.View.IsSingle():
 	case d.MayFail == 0 && d.onlyPlannedOutage():
 		f.add(StatusOK, CodeNoMargin, "", "%s", d.Sentence())
 	case d.MayFail == 0 && d.Reachable == d.Voters:
@@ -169,7 +173,7 @@ func (d Verdict) findVoters(f *findings) {
 	}
 	switch {
 	case d.Voters == 1:
-		f.add(StatusWarning, CodeSingle, "", "a single manager: there is no other to carry on")
+		d.View.findSingle(f)
 	case d.Voters > 0 && d.Voters%2 == 0:
 		f.add(StatusWarning, CodeEven, "", "%d managers survive no more failures than %d", d.Voters, d.Voters-1)
 	}

@@ -57,6 +57,8 @@ type Settings struct {
 	Files        map[string][]byte `json:"files"`
 	KeyProtected bool              `json:"key_protected,omitempty"`
 	Managers     []Manager         `json:"managers"`
+	// SingleManager says that the swarm is intended to have one manager.
+	SingleManager bool `json:"single_manager,omitempty"`
 }
 
 // Manager is a manager of the swarm. Addr is HOST:PORT.

@@ -1,0 +1,57 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/setup"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+)
+
+func newRecoverAcceptCommand(s *terminal.Streams) *cobra.Command {
+	o, out := hostOptions{}, outputOptions{}
+	c := &cobra.Command{
+		Use:   "accept",
+		Short: "Accept that this host is in a new swarm",
+		Long: `Accept that this host is in another swarm than before, as after "docker swarm leave
+--force" and "docker swarm init". This ends the critical finding swarm-replaced, and
+"latest" then means the new swarm. To put the old swarm back instead, use
+"swarmdr recover plan --other-swarm".
+
+The backups of the old swarm stay in the stores. The recovery kit belongs to the old
+swarm, so the new swarm needs another kit.
+
+If the swarm was not replaced, the command does nothing.
+` + exitHelp,
+		Example: "  swarmdr recover accept",
+		Args:    cobra.NoArgs,
+		RunE: o.hostRun(s, out.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
+			a, err := setup.AcceptSwarm(ctx, h)
+			if err != nil {
+				return err
+			}
+			if out.json() {
+				return terminal.WriteJSON(s.Out, a)
+			}
+			printAccepted(s, a)
+			return nil
+		}),
+	}
+	o.AddFlags(c, withEngine)
+	out.AddFlags(c)
+	return c
+}
+
+func printAccepted(s *terminal.Streams, a *setup.Accepted) {
+	if a.Replaced == "" {
+		fmt.Fprintf(s.Out, "This host is in the swarm %s, as expected. Nothing was changed.\n", a.Cluster)
+	} else {
+		fmt.Fprintf(s.Out, "Accepted the swarm %s. The backups of the old swarm stay in the stores; name them with --cluster %s.\n", a.Cluster, a.Replaced)
+	}
+	if a.NeedsKit {
+		fmt.Fprintln(s.Out, "The recovery kit does not recover this swarm. Run `swarmdr kit create --new-anchor --identity OLDKIT --out NEWKIT`, or `swarmdr setup --kit FILE` if this swarm has a kit. Keep the old kit for the old backups.")
+	}
+}

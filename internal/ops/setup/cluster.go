@@ -1,0 +1,96 @@
+package setup
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/host"
+)
+
+// Accepted is the result of AcceptSwarm.
+type Accepted struct {
+	Cluster string `json:"cluster_id"`
+	// Replaced is the swarm that was expected before. It is empty if nothing has changed.
+	Replaced string `json:"replaced_cluster_id,omitempty"`
+	// NeedsKit says that the configured recovery kit belongs to another swarm.
+	NeedsKit bool `json:"needs_kit"`
+}
+
+// AcceptSwarm makes the swarm that this host is in the expected one.
+func AcceptSwarm(ctx context.Context, h *host.Host) (*Accepted, error) {
+	dir, err := h.SwarmDir(ctx)
+	if err != nil {
+		return nil, err
+	}
+	a := &Accepted{Cluster: swarmdir.ClusterID(os.DirFS(dir))}
+	if a.Cluster == "" {
+		return nil, health.ErrNoSwarm
+	}
+	old, err := h.ExpectedCluster(ctx, a.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	if a.NeedsKit = old.HasOtherKit(a.Cluster, h.Config.Kit.Anchor); old.IsReplacedBy(a.Cluster) {
+		a.Replaced = old.ID
+	}
+	return a, h.AcceptCluster(old, a.Cluster)
+}
+
+// checkCluster refuses to set up a swarm that has replaced the expected one. A kit confirms the
+// swarm: useKit refuses one of another swarm.
+func (r *run) checkCluster(ctx context.Context) error {
+	old, err := r.host.ExpectedCluster(ctx, r.node.ClusterID)
+	if err != nil { // this run may be about to repair the store
+		slog.Info("cannot tell whether the swarm was replaced", "err", err)
+	}
+	if r.expected = old; old.IsReplacedBy(r.node.ClusterID) && r.Kit == nil {
+		return fmt.Errorf("%w: %s was in the cluster %s, and is now in the cluster %s", host.ErrSwarmReplaced, r.node.Hostname, old.ID, r.node.ClusterID)
+	}
+	return nil
+}
+
+// chooseShape decides on single_manager. Only the first setup of a swarm takes one manager as
+// intended by itself: later, the others may have been lost.
+func (r *run) chooseShape(ctx context.Context) error {
+	a, alone := &r.Answers, r.node.Managers == 1
+	switch {
+	case a.SingleManager != nil && *a.SingleManager && !alone:
+		return host.Usagef("--single-manager: this swarm has %d managers", r.node.Managers)
+	case a.SingleManager != nil:
+	case !alone:
+		a.SingleManager = new(false)
+	case !r.manager.IsNew():
+		a.SingleManager = new(r.host.IsSingleManager())
+	case r.Kit != nil:
+		a.SingleManager = new(r.Kit.Settings != nil && r.Kit.Settings.SingleManager)
+	default:
+		first, err := readClaim(ctx, r.engine)
+		if err != nil {
+			return err
+		}
+		a.SingleManager = new(r.host.IsSingleManager() || !r.recovered() && (first.NodeID == "" || first.NodeID == r.node.NodeID))
+	}
+	if *a.SingleManager {
+		r.progressf("Managers", "%s is the only manager, and that is recorded as intended", r.node.Hostname)
+	}
+	return nil
+}
+
+// acceptCluster comes before the files are written, while the configuration still names the old kit.
+func (r *run) acceptCluster(context.Context) error {
+	return r.host.AcceptCluster(r.expected, r.node.ClusterID)
+}
+
+// recordCluster comes after the files are written, so that an interrupted run cannot revive an
+// earlier single_manager.
+func (r *run) recordCluster(ctx context.Context) error {
+	h := r.host.WithConfig(r.plan.Config)
+	if _, err := h.RememberCluster(ctx, r.node.ClusterID); err != nil {
+		r.warnf("the cluster ID is not recorded yet: %v", err)
+	}
+	return h.ForgetManagers()
+}

@@ -1,0 +1,50 @@
+package quorum
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// singleBackupInterval applies to an only manager that has no backup schedule.
+const singleBackupInterval = 24 * time.Hour
+
+// IsSingle reports whether the swarm has one manager, and is intended to.
+func (v View) IsSingle() bool { return v.SingleManager && len(v.Voters) == 1 }
+
+func (v View) findSingle(f *findings) {
+	name := v.Voters[0].name()
+	switch {
+	case !v.SingleManager:
+		f.add(StatusWarning, CodeSingle, "", "a single manager: there is no other to carry on. If that is intended, run `swarmdr setup --single-manager`")
+	case len(v.Stores) > 0 && !slices.ContainsFunc(v.Stores, func(s Store) bool { return !s.OnHost }):
+		f.add(StatusWarning, CodeOnHost, name, "all backups are on the disk of %s, the only manager, and would be lost with it. Run `swarmdr setup --store URL` with a bucket or a mounted share", name)
+		fallthrough
+	default:
+		f.addFor("only-server", StatusOK, CodeSingle, "", "%s is the only manager, as intended. If it is lost, you need the backups", name)
+	}
+}
+
+// backupAge makes the backups of an only manager expire even if nothing schedules them.
+func (v View) backupAge() Age {
+	a := v.Backup
+	if v.IsSingle() {
+		a.Every = cmp.Or(a.Every, singleBackupInterval)
+	}
+	return a
+}
+
+func (v View) findReplacedSwarm(f *findings) {
+	for _, m := range v.reporting() {
+		old := m.Facts.ReplacedCluster
+		if old == "" {
+			continue
+		}
+		source := "--snapshot latest --cluster " + old + " --identity FILE"
+		if m.Facts.hasKit() {
+			source = "--kit FILE"
+		}
+		f.add(StatusCritical, CodeSwarmReplaced, m.name(), "the swarm of %s was replaced: it was in the cluster %s, and is now in another one. "+
+			"To put the old swarm back, run `swarmdr recover plan --other-swarm %s` on %[1]s. To keep the new swarm, run `swarmdr recover accept` on %[1]s", m.name(), old, source)
+	}
+}

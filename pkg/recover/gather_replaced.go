@@ -1,0 +1,73 @@
+package recover
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// RunningSwarm is another swarm than the snapshot's, which this host's daemon leads or follows.
+type RunningSwarm struct {
+	ClusterID string `json:"cluster_id"`
+	// Nodes are the host names of its other nodes, and Services the names of its services.
+	Nodes    []string `json:"nodes,omitempty"`
+	Services []string `json:"services,omitempty"`
+}
+
+// isInOtherSwarm reports whether the daemon names another swarm than the one to recover.
+func (e *Evidence) isInOtherSwarm() bool {
+	return e.Engine.ClusterID != "" && e.Engine.ClusterID != e.Contents.ClusterID
+}
+
+// queryRunningSwarm asks what a recovery would displace.
+func (e *Evidence) queryRunningSwarm(ctx context.Context, d Survivor) error {
+	if !e.Leads || !e.isInOtherSwarm() {
+		return nil
+	}
+	running := &RunningSwarm{ClusterID: e.Engine.ClusterID}
+	nodes, err := d.Nodes(ctx)
+	if err != nil {
+		return fmt.Errorf("list the nodes of the swarm %s: %w", running.ClusterID, err)
+	}
+	for _, n := range nodes {
+		if n.ID != e.Engine.NodeID {
+			running.Nodes = append(running.Nodes, cmp.Or(n.Hostname, n.ID))
+		}
+	}
+	services, err := d.Services(ctx)
+	if err != nil {
+		return fmt.Errorf("list the services of the swarm %s: %w", running.ClusterID, err)
+	}
+	for _, s := range services {
+		running.Services = append(running.Services, s.Name)
+	}
+	slices.Sort(running.Nodes)
+	slices.Sort(running.Services)
+	e.Snapshot.Running = running
+	return nil
+}
+
+// refuse allows only the replacement of a swarm that consists of this host.
+func (r *RunningSwarm) refuse(o PlanOptions) error {
+	switch {
+	case len(r.Nodes) > 0:
+		return fmt.Errorf("%w: dockerd is a manager of the swarm %s, which has other nodes: %s", ErrOtherNodes, r.ClusterID, strings.Join(r.Nodes, ", "))
+	case !o.OtherSwarm:
+		return fmt.Errorf("dockerd is in the swarm %s: %w", r.ClusterID, ErrOtherSwarm)
+	}
+	return nil
+}
+
+// ErrOtherNodes is returned by NewPlan if the swarm that a snapshot would replace has other nodes.
+// It wraps ErrOtherSwarm.
+var ErrOtherNodes = fmt.Errorf("%w", ErrOtherSwarm)
+
+func (r *RunningSwarm) warning() string {
+	stops := "It has no services."
+	if len(r.Services) > 0 {
+		stops = "Its services stop: " + strings.Join(r.Services, ", ") + "."
+	}
+	return fmt.Sprintf("the swarm %s, which runs on this host now, is replaced. %s Its directory and all volumes are kept, and `swarmdr recover rollback` brings it back.", r.ClusterID, stops)
+}
