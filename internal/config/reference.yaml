@@ -127,6 +127,11 @@ shipping:
 # the state directory.
 # trust_managers: true
 
+# single_manager says that this swarm is intended to have one manager, which is
+# then no warning. `swarmdr setup` sets it. It ends once the swarm has had more
+# managers, until you run `swarmdr setup --single-manager`.
+# single_manager: true
+
 # kit keeps a recovery kit current.
 kit:
   # anchor is the public key of the kit. If it is set, backups and the agent

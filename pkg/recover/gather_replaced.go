@@ -3,6 +3,7 @@ package recover
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -52,17 +53,16 @@ func (e *Evidence) queryRunningSwarm(ctx context.Context, d Survivor) error {
 // refuse allows only the replacement of a swarm that consists of this host.
 func (r *RunningSwarm) refuse(o PlanOptions) error {
 	switch {
-	case len(r.Nodes) > 0:
-		return fmt.Errorf("%w: dockerd is a manager of the swarm %s, which has other nodes: %s", ErrOtherNodes, r.ClusterID, strings.Join(r.Nodes, ", "))
 	case !o.OtherSwarm:
 		return fmt.Errorf("dockerd is in the swarm %s: %w", r.ClusterID, ErrOtherSwarm)
+	case len(r.Nodes) > 0:
+		return fmt.Errorf("dockerd is in the swarm %s: %w: %s", r.ClusterID, ErrOtherNodes, strings.Join(r.Nodes, ", "))
 	}
 	return nil
 }
 
 // ErrOtherNodes is returned by NewPlan if the swarm that a snapshot would replace has other nodes.
-// It wraps ErrOtherSwarm.
-var ErrOtherNodes = fmt.Errorf("%w", ErrOtherSwarm)
+var ErrOtherNodes = errors.New("that swarm has other nodes")
 
 func (r *RunningSwarm) warning() string {
 	stops := "It has no services."

@@ -89,7 +89,7 @@ type Plan struct {
 }
 
 // NewPlan decides from the evidence. It refuses with ErrQuorumAlive,
-// ErrRevivable, ErrNothingToDo, ErrNotVoter, ErrOtherSwarm, ErrOtherDir, ErrUnknownManager,
+// ErrRevivable, ErrNothingToDo, ErrNotVoter, ErrOtherSwarm, ErrOtherNodes, ErrOtherDir, ErrUnknownManager,
 // ErrAmbiguousName, ErrAddressTaken or ErrNoSpaceForCopy; any other error tells of the options.
 func NewPlan(e *Evidence, o PlanOptions) (*Plan, error) {
 	if err := errors.Join(refuseOtherDir(e.OwnDir, e.Dir), e.refuseAmbiguousNames(o), e.refuseTaken()); err != nil {

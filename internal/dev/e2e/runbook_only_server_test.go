@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
@@ -108,7 +109,15 @@ func (f *fixture) replaceSwarm() {
 // TestReplacedSwarm has no kit and no record, as after an upgrade, and follows only what status prints.
 func TestReplacedSwarm(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	r := newRunbook(t, "only-server", "m1", lab.Options{Managers: 1, Workers: 1})
+	t.Parallel()
+	engines := labtest.Engines(t)
+	for name, dockerd := range map[string]string{"newest": engines[max(0, len(engines)-2)], "installed": engines[len(engines)-1]} {
+		t.Run(name, func(t *testing.T) { testReplacedSwarm(t, dockerd) })
+	}
+}
+
+func testReplacedSwarm(t *testing.T, dockerd string) {
+	r := newRunbook(t, "only-server", "m1", lab.Options{Managers: 1, Workers: 1, Dockerd: dockerd})
 	r.backups()
 	r.succeed("m1", "docker service create -d --no-resolve-image --name web --constraint node.role==manager swarmdr/task:1")
 	r.on("m1", "backup", "--mode", "hot")
@@ -121,7 +130,7 @@ func TestReplacedSwarm(t *testing.T) {
 	a.startAgent("m1")
 	a.reportOf("m1", "the replaced swarm", func(h health.Report) bool { return h.Local.ReplacedCluster != "" && h.Quorum.Status == "critical" })
 	r.on("m1", "backup", "--mode", "hot")
-	r.wantExit(2, "", "m1", "quorum")
+	r.succeed("m1", "swarmdr quorum | grep \"!! the swarm of m1 was replaced\"")
 	r.wantExit(3, "was replaced", "m1", "setup", "--no-agent")
 	r.wantSaid("m1", []string{"snapshot", "show", "latest"}, old)
 	before := r.on("m1", "snapshot", "list", "-o", "json")
@@ -141,7 +150,10 @@ func TestReplacedSwarm(t *testing.T) {
 	r.succeed("m1", "docker node rm --force $(docker node ls -q --filter role=worker)")
 	for range 2 { // the second time, the token is that of the finished recovery
 		r.succeed("m1", regexp.MustCompile(`swarmdr recover run --confirm .*`).FindString(r.succeed("m1", plan)))
-		r.succeed("m1", "docker service inspect web")
+		r.waitFor("only the old service runs", func() bool {
+			out, _ := r.shell("m1", "docker ps --format '{{.Names}}'")
+			return strings.Contains(out, "web.1") && !strings.Contains(out, "fresh")
+		})
 		a.reportOf("m1", "the old swarm", func(h health.Report) bool { return h.Local.ReplacedCluster == "" && h.Quorum.HasQuorum })
 		r.replaceSwarm()
 		r.wantStatus(2, "was replaced")

@@ -18,7 +18,7 @@ import (
 // TestScenarios runs the files in testdata. Each line of a case is a report:
 //
 //	TIME quorum=STATUS fail=NAME:RUNS missed=NAME:SLOTS runs=NAME disk=HOST bad=NAME stale=HOURS churn=ELECTIONS
-//	  warning=CODE many=COUNT elsewhere=NAME fresh=NAME listed=no agents=a,b*,c!
+//	  warning=CODE many=COUNT elsewhere=NAME fresh=NAME listed=no replaced=CLUSTER agents=a,b*,c!
 //	restart
 //	on KIND,…
 //
@@ -119,6 +119,9 @@ func add(t *testing.T, r *health.Report, word, value string) {
 		r.Schedules = append(r.Schedules, health.Schedule{Name: name, Command: "backup", Last: &health.Run{Skipped: "m2 has this slot"}})
 	case "disk":
 		r.Quorum.Findings = append(r.Quorum.Findings, quorum.Finding{Code: quorum.CodeDisk, Status: quorum.StatusCritical, Subject: name, Text: name + " has no room"})
+	case "replaced":
+		r.Local.ReplacedCluster = value
+		r.Quorum.Findings = append(r.Quorum.Findings, quorum.Finding{Code: quorum.CodeSwarmReplaced, Status: quorum.StatusCritical, Subject: "m1", Text: "the swarm was replaced"})
 	case "many":
 		for i := range count(t, value) {
 			add(t, r, "disk", fmt.Sprintf("w%d", i))

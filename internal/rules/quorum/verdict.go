@@ -165,7 +165,7 @@ func (d Verdict) findVoters(f *findings) {
 	if d.onlyPlannedOutage() || d.Reachable == d.Voters && slices.ContainsFunc(d.View.Voters, d.View.restarting) {
 		missing = StatusOK
 	}
-	if gone := d.Voters - d.Reachable - d.Unasked; gone > 0 {
+	if gone := d.Voters - d.Reachable - d.Unasked; gone > 0 && !d.View.IsSingle() {
 		f.add(missing, CodeUnreachable, "", "%s unreachable", managers(gone))
 	}
 	if d.Unasked > 0 {
