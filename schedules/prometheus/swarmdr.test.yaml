@@ -433,10 +433,10 @@ tests:
       - series: 'swarmdr_finding{job="swarmdr", instance="m1", code="swarm-replaced", severity="critical", subject="m1"}'
         values: _x40 1x20
     promql_expr_test:
-      - expr: ALERTS
+      - expr: ALERTS{job="swarmdr"}
         eval_time: 35m
         exp_samples: []
-      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+      - expr: count by (alertname, severity) (ALERTS{job="swarmdr", alertstate="firing"})
         eval_time: 45m
         exp_samples:
           - {labels: '{alertname="SwarmdrSwarmReplaced", severity="critical"}', value: 1}

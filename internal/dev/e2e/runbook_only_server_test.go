@@ -16,7 +16,8 @@ import (
 
 // runbookOnlyServer takes one server through all sections.
 func runbookOnlyServer(t *testing.T) {
-	r := newRunbook(t, "only-server", "m1", lab.Options{Managers: 1})
+	r := newRunbook(t, "only-server", "m1", lab.Options{Managers: 1, Autolock: true})
+	r.beforeSetup()
 	bare := r.bareConfigs()
 	r.mountStore()
 	r.words["KITFILE"] = filepath.Join(r.dir, "kit.txt")
@@ -117,7 +118,7 @@ func TestReplacedSwarm(t *testing.T) {
 }
 
 func testReplacedSwarm(t *testing.T, dockerd string) {
-	r := newRunbook(t, "only-server", "m1", lab.Options{Managers: 1, Workers: 1, Dockerd: dockerd})
+	r := newRunbook(t, "only-server", "m1", lab.Options{Managers: 1, Workers: 1, Autolock: true, Dockerd: dockerd})
 	r.backups()
 	r.succeed("m1", "docker service create -d --no-resolve-image --name web --constraint node.role==manager swarmdr/task:1")
 	r.on("m1", "backup", "--mode", "hot")
