@@ -185,12 +185,14 @@ func storeHints() []hintEntry {
 	}
 }
 
+const wasManager = "if this host was a manager, `swarmdr status` looks for the cause"
+
 // damageHints are for damaged logs and snapshots.
 func damageHints() []hintEntry {
 	return []hintEntry{
-		{raftlog.ErrNotSwarmDir, exitDamaged, "run it on a manager, or name the directory that holds raft/ and certificates/; " + noneLeft},
+		{raftlog.ErrNotSwarmDir, exitDamaged, "run it on a manager, or name the directory that holds raft/ and certificates/; " + wasManager + "; " + noneLeft},
 		{raftlog.ErrWorkerDir, exitDamaged, "workers hold no raft log: run it on a manager; " + noneLeft},
-		{snapshot.ErrNotManager, exitDamaged, "run it on a manager; " + noneLeft},
+		{snapshot.ErrNotManager, exitDamaged, "run it on a manager; " + wasManager + "; " + noneLeft},
 		{raftlog.ErrNotInLog, exitFailed, "`swarmdr log show` shows what the log holds; for anything older: `swarmdr snapshot list`"},
 		{logview.ErrNoObject, exitFailed, removedHint},
 		{raftlog.ErrOldKey, exitFailed, "the log has no state from before its raft snapshot; an older snapshot may: `swarmdr snapshot list`"},
@@ -242,7 +244,7 @@ func engineHints() []hintEntry {
 		{host.ErrNoDir, exitFailed, "is dockerd running? --host or DOCKER_HOST names it; if it is stopped, name the swarm directory: --dir, or swarm_dir in the configuration"},
 		{engine.ErrUnavailable, exitFailed, "is dockerd running? --host or DOCKER_HOST names it"},
 		{engine.ErrNoLeader, exitFailed, "the quorum may be lost: check `swarmdr quorum`; `swarmdr recover plan` shows the way out"},
-		{engine.ErrNotManager, exitFailed, "run it on a manager"},
+		{engine.ErrNotManager, exitFailed, "run it on a manager; " + wasManager},
 		{health.ErrNoSwarm, exitFailed, "run it on a manager"},
 	}
 }

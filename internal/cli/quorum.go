@@ -10,6 +10,8 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/agent"
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/report/status"
+	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
@@ -39,6 +41,9 @@ reports.
 
 This takes less than 2 s however many managers are gone, unless the log is very
 large. If a majority answers but has no leader, swarmdr waits up to 5 s for one.
+
+If this manager does not serve, or will not after a restart, it shows the cause, the
+evidence and the least invasive fix, as status does. That can take 3 s longer.
 
 Without an agent, it warns of a newest backup older than two days, and of a local
 drill older than two of its intervals. If a recovery keeps a manager stopped, it
@@ -120,8 +125,7 @@ func runQuorum(ctx context.Context, s *terminal.Streams, o *quorumOptions) error
 		return err
 	}
 	err := o.checkAndPrint(ctx, s)
-	status := exitStatus{}
-	if err != nil && o.format == "nagios" && !errors.As(err, &status) {
+	if err != nil && o.format == "nagios" && !errors.As(err, new(exitStatus)) {
 		fmt.Fprintln(s.Out, nagiosFailed(err))
 	}
 	return err
@@ -139,7 +143,11 @@ func (o *quorumOptions) checkAndPrint(ctx context.Context, s *terminal.Streams) 
 	}
 	c.LoadSamples()
 	check := func(ctx context.Context) (health.Result, error) {
-		return c.Check(ctx, agent.ReadRecords(ctx, h.Config, agent.ReportTimeout))
+		seen, err := c.Check(ctx, agent.ReadRecords(ctx, h.Config, agent.ReportTimeout))
+		if o.safe {
+			return seen, err
+		}
+		return c.Diagnose(ctx, seen, err)
 	}
 	if o.watch {
 		c.Quiet = true
@@ -147,7 +155,7 @@ func (o *quorumOptions) checkAndPrint(ctx context.Context, s *terminal.Streams) 
 	}
 	seen, err := check(ctx)
 	if err != nil {
-		return err
+		return printCauses(s, o.format, err)
 	}
 	if o.safe {
 		return o.safeToStop(ctx, s, c, seen)
@@ -172,28 +180,52 @@ func (o *quorumOptions) print(s *terminal.Streams, seen health.Result) error {
 		_, err := fmt.Fprintln(s.Out, nagiosLine(seen))
 		return err
 	}
-	_, err := fmt.Fprint(s.Out, s.Screen.Fit(quorumText(seen)))
+	_, err := fmt.Fprint(s.Out, s.Screen.Fit(quorumText(seen))+causesText(s.Screen, seen))
 	return err
 }
 
 func quorumText(seen health.Result) string {
 	text := seen.Verdict.Describe() + stopText(seen.Quorum)
-	if name := seen.Verdict.Runbook(); name != "" {
+	name := seen.Verdict.Runbook()
+	if causes := seen.Quorum.Causes; len(causes) > 0 {
+		name = causes[0].Runbook
+	}
+	if name != "" {
 		text += fmt.Sprintf("what to do: swarmdr runbook %s\n", name)
 	}
 	return text
 }
 
+func causesText(screen terminal.Screen, seen health.Result) string {
+	if len(seen.Quorum.Causes) == 0 {
+		return ""
+	}
+	return "\n" + status.CausesText(screen, seen.Quorum.Causes)
+}
+
+// printCauses prints the causes of a check that failed, if they are known, and returns err.
+func printCauses(s *terminal.Streams, format string, err error) error {
+	d, ok := errors.AsType[health.DiagnosedError](err)
+	switch {
+	case ok && format == "json":
+		return errors.Join(err, terminal.WriteJSON(s.Out, map[string]any{"status": quorum.StatusUnknown, "error": err.Error(), "causes": d.Causes}))
+	case ok && format == "table":
+		fmt.Fprint(s.Out, status.CausesText(s.Screen, d.Causes))
+	}
+	return err
+}
+
 type jsonQuorum struct {
 	health.Quorum
-	Warnings []string     `json:"warnings"`
-	Local    health.Local `json:"local"`
+	Causes   []cause.Cause `json:"causes,omitempty"`
+	Warnings []string      `json:"warnings"`
+	Local    health.Local  `json:"local"`
 	// StopImpactError is why --safe-to-stop has no Quorum.StopImpact.
 	StopImpactError string `json:"stop_impact_error,omitempty"`
 }
 
 func newJSONQuorum(seen health.Result) jsonQuorum {
-	return jsonQuorum{Quorum: seen.Quorum, Warnings: append([]string{}, seen.Verdict.Warnings...), Local: seen.Local}
+	return jsonQuorum{Quorum: seen.Quorum, Causes: seen.Quorum.Causes, Warnings: append([]string{}, seen.Verdict.Warnings...), Local: seen.Local}
 }
 
 func (o *quorumOptions) safeToStop(ctx context.Context, s *terminal.Streams, c *health.Collector, seen health.Result) error {

@@ -16,6 +16,9 @@ import (
 func nagiosLine(seen health.Result) string {
 	v := seen.Verdict
 	text := append([]string{v.Sentence()}, v.Warnings...)
+	for _, c := range seen.Quorum.Causes {
+		text = append(text, c.Text)
+	}
 	return fmt.Sprintf("QUORUM %s - %s | %s", strings.ToUpper(v.Status.String()), replaceBars(strings.Join(text, "; ")), strings.Join(perfdata(seen), " "))
 }
 

@@ -36,12 +36,15 @@ func quorumLine(seen health.Result, err error) string {
 		return "unknown: " + sanitize.Text(err.Error())
 	}
 	parts := append([]string{fmt.Sprintf("%s: %s", seen.Verdict.Status, seen.Verdict.Sentence())}, seen.Verdict.Warnings...)
+	for _, c := range seen.Quorum.Causes {
+		parts = append(parts, c.Text)
+	}
 	return strings.Join(parts, "; ")
 }
 
 func quorumScreen(seen health.Result, err error) string {
 	if err == nil {
-		return quorumText(seen)
+		return quorumText(seen) + causesText(terminal.Screen{}, seen)
 	}
 	text := quorumLine(seen, err) + "\n"
 	if h := hint(err); h != "" {

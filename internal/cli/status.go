@@ -29,6 +29,10 @@ drill, what runs next, and what is wrong. It asks the swarm, the stores and the 
 of this manager, and changes nothing. It also works without a quorum and without an
 agent.
 
+If this manager does not serve, it begins with the cause, the evidence and the least
+invasive fix. It also warns if dockerd would not start again. The runbook engine-down
+lists the causes. With -o json they are in causes, even if the exit code is 3.
+
 The agents report for all managers: failing schedules, a unit that is not enabled, a
 manager that is not set up, and what the recovery kit lacks. It warns until the unlock
 key is known to be off the managers: stored for the kit, or confirmed with
@@ -62,7 +66,7 @@ func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *status
 	agent.InspectKit(ctx, h, &records)
 	r, err := health.Refresh(ctx, h, records)
 	if err != nil {
-		return err
+		return printCauses(s, o.format, err)
 	}
 	summary := status.Summarize(r, records.HasAgent(), len(h.Config.Schedules) > 0)
 	if services, err := health.Services(ctx, h, r.Quorum); err != nil {

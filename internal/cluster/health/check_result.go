@@ -52,7 +52,7 @@ func (f *survey) annotateVoter(i int, zoneLabel string) {
 	switch {
 	case v.ID == f.self && f.localErr == nil && f.local.NodeID != "":
 		v.Facts = facts(f.local, 0)
-		v.Facts.Moved = a.port.Err != nil && v.Reach != quorum.Reachable && !isLocalAddr(v.Addr)
+		v.Facts.Moved = a.port.Err != nil && f.local.lacksAddr(*v)
 	case a.agent.err != nil:
 		v.AgentError, v.NotSetUp = a.agent.err.Error(), errors.As(a.agent.err, new(NotSetUpError))
 	case a.agent.queried:
@@ -60,10 +60,20 @@ func (f *survey) annotateVoter(i int, zoneLabel string) {
 	}
 }
 
-// isLocalAddr reports whether this host has the address. Behind a NAT it does not, and is
-// still reachable.
-func isLocalAddr(addr string) bool {
-	host, _, _ := net.SplitHostPort(addr)
+// lacksAddr reports whether this host has lost the address of its voter. Behind a NAT it never
+// had that address. The only manager leads even without it.
+func (local Local) lacksAddr(self quorum.Voter) bool {
+	host, _, _ := net.SplitHostPort(self.Addr)
+	switch {
+	case isLocalAddr(host):
+		return false
+	case local.interfaceAddr != "":
+		return !isLocalAddr(local.interfaceAddr)
+	}
+	return self.Reach != quorum.Reachable
+}
+
+func isLocalAddr(host string) bool {
 	all, err := net.InterfaceAddrs()
 	return err != nil || slices.ContainsFunc(all, func(a net.Addr) bool {
 		ip, _, err := net.ParseCIDR(a.String())

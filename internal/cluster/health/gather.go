@@ -11,6 +11,10 @@ import (
 // Gather checks the swarm and this manager, and lists the stores. After an error, the report
 // holds what is known.
 func Gather(ctx context.Context, h *host.Host, records Records) (*Report, error) {
+	return gather(ctx, h, records, false)
+}
+
+func gather(ctx context.Context, h *host.Host, records Records, diagnose bool) (*Report, error) {
 	r := &Report{At: time.Now(), Version: h.Options().Version, Quorum: Quorum{Status: "unknown"}}
 	c, err := NewCollector(h)
 	if err != nil {
@@ -18,6 +22,9 @@ func Gather(ctx context.Context, h *host.Host, records Records) (*Report, error)
 	}
 	c.findExpectedCluster(ctx)
 	result, err := c.Check(ctx, records)
+	if diagnose {
+		result, err = c.Diagnose(ctx, result, err)
+	}
 	if err != nil {
 		r.Local, _ = c.monitor.Local(ctx) // this manager may answer although the swarm does not
 		return r, err
@@ -32,7 +39,7 @@ func Gather(ctx context.Context, h *host.Host, records Records) (*Report, error)
 	if backup, _ := r.Ages(); r.SnapshotsError == "" {
 		view.Backup.At = backup.At // the check has counted the snapshots of all timelines
 	}
-	r.Quorum = result.judge(view).Quorum
+	r.Quorum = result.judge(view).withCauses(result.Quorum.Causes).Quorum
 	return r, err
 }
 
@@ -40,11 +47,11 @@ func Gather(ctx context.Context, h *host.Host, records Records) (*Report, error)
 const RefreshTimeout = 10 * time.Second
 
 // Refresh brings the agent's report up to date: its list of snapshots may be minutes old.
-// It works without an agent too, and fails only if the voters are unknown.
+// It adds the causes. It works without an agent too, and fails only if the voters are unknown.
 func Refresh(ctx context.Context, h *host.Host, records Records) (Report, error) {
 	ctx, cancel := context.WithTimeout(ctx, RefreshTimeout)
 	defer cancel()
-	now, err := Gather(ctx, h, records)
+	now, err := gather(ctx, h, records, true)
 	if err != nil && now.Quorum.Voters == 0 {
 		return Report{}, err
 	}

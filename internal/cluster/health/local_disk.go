@@ -61,7 +61,10 @@ func (l *Inspector) readSettings(local *Local) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return
 	}
-	settings := struct{ AdvertiseAddr *string }{}
+	settings := struct {
+		AdvertiseAddr *string
+		LocalAddr     string
+	}{}
 	if err == nil {
 		err = json.Unmarshal(data, &settings)
 	}
@@ -69,6 +72,7 @@ func (l *Inspector) readSettings(local *Local) {
 		local.addError(fmt.Errorf("read docker-state.json: %v", err))
 		return
 	}
+	local.interfaceAddr = settings.LocalAddr
 	local.DynamicAddr = settings.AdvertiseAddr != nil && *settings.AdvertiseAddr == ""
 }
 

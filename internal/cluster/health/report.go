@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -61,6 +62,8 @@ type Quorum struct {
 	// StopImpact is what a stop of this manager would do to the services, nil if that is not
 	// known. SafeToStop is about the quorum alone.
 	StopImpact *workload.Impact `json:"stop_impact,omitempty"`
+	// Causes are set by Collector.Diagnose. The commands print them at the top level of their JSON.
+	Causes []cause.Cause `json:"-"`
 
 	At      time.Time     `json:"at"`
 	Unasked int           `json:"unasked"` // neither reachable nor unreachable
@@ -165,6 +168,10 @@ type Local struct {
 	// OutageSince is when swarmdr stopped the engine, or zero.
 	OutageSince time.Time    `json:"outage_since,omitzero"`
 	Held        *quorum.Hold `json:"held,omitempty"`
+
+	// interfaceAddr is the address that this host had when it founded the swarm. Behind a NAT
+	// it differs from the advertised one. It is empty for a node that joined.
+	interfaceAddr string
 }
 
 // Peer is the result of one manager's probe of another.

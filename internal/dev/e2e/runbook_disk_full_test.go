@@ -37,6 +37,8 @@ func runbookDiskFull(t *testing.T) {
 	r.symptom(r.here, "docker node ls")
 	r.symptom(full, "cat "+r.node(full).LogFile())
 	r.at("Be sure", "swarmdr quorum").code = 1
+	status := r.at("Be sure", "swarmdr status")
+	status.code, status.said = 2, []string{"MB: " + filler}
 	r.at("What to do", "docker image prune").said = []string{"Total reclaimed space: 10"}
 	r.at("What to do", "swarmdr snapshot expire --delete").said = []string{"1 removed"}
 	r.at("What to do", "swarmdr snapshot expire").said = []string{"1 of 2 would go"}

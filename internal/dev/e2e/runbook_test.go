@@ -25,6 +25,7 @@ func runbookTests() map[string]func(*testing.T) {
 		"ca-certificate":       runbookCACertificate,
 		"certificates-expired": runbookCertificatesExpired,
 		"disk-full":            runbookDiskFull,
+		"engine-down":          runbookEngineDown,
 		"engine-upgrade":       runbookEngineUpgrade,
 		"locked-after-reboot":  runbookLockedAfterReboot,
 		"maintenance":          runbookMaintenance,
@@ -120,7 +121,7 @@ func (r *runbook) fakeSystemctl() {
 		"verb=$1; shift\n" +
 		"for unit; do case $unit in docker|docker.service|docker.socket) ;; *) echo no unit $unit >&2; exit 5;; esac; done\n" +
 		"engine() { " + exe + " lab $1 --dir " + r.lab.Dir() + " $(hostname); }\n" +
-		"case $verb in start|stop) engine $verb;; restart) engine stop; engine start;; *) exit 1;; esac\n"
+		"case $verb in start|stop) engine $verb;; restart) engine stop; engine start;; reset-failed) ;; *) exit 1;; esac\n"
 	r.check(os.WriteFile(filepath.Join(r.dir, "systemctl"), []byte(script), 0o700))
 }
 

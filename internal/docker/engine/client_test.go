@@ -65,6 +65,7 @@ func TestEngineMessages(t *testing.T) {
 		{503, locked, engine.ErrLocked},
 		{503, "This node is not a swarm manager. Use x to connect.", engine.ErrNotManager},
 		{503, "This node is not part of a swarm", engine.ErrNotManager},
+		{500, "rpc error: code = DeadlineExceeded desc = received context error while waiting for new LB policy update: context deadline exceeded", engine.ErrNoLeader},
 		{500, "rpc error: code = Unknown desc = The swarm does not have a leader. It's possible", engine.ErrNoLeader},
 		{500, "rpc error: code = DeadlineExceeded desc = context deadline exceeded", engine.ErrNoLeader},
 		{500, "rpc error: code = Unknown desc = context deadline exceeded", engine.ErrNoLeader},

@@ -80,6 +80,7 @@ func classifyMessage(message string) error {
 		{"not part of a swarm", ErrNotManager},
 		{"does not have a leader", ErrNoLeader},
 		{"node lost leader status", ErrNoLeader},
+		{"waiting for new LB policy update", ErrNoLeader}, // gRPC in 27.5.1 to 28.2.0
 		{"desc = context deadline exceeded", ErrNoLeader},
 		{"daemon: context deadline exceeded", ErrNoLeader},
 		{"Timeout was reached before node joined", ErrJoinPending},

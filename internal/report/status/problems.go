@@ -14,7 +14,7 @@ import (
 // Summarize collects the findings of the quorum, and what is wrong with the backups.
 // agent says whether one answers on this manager, scheduled whether it has work to do.
 func Summarize(r health.Report, agent, scheduled bool) Summary {
-	s := Summary{Report: r, Agent: agent, Problems: append([]quorum.Finding{}, r.Quorum.Findings...)}
+	s := Summary{Report: r, Agent: agent, Causes: r.Quorum.Causes, Problems: append([]quorum.Finding{}, r.Quorum.Findings...)}
 	for i, p := range s.Problems {
 		if p.Code == quorum.CodeNoEscrow { // it is no risk to the quorum, but to every backup
 			s.Problems[i].Status = quorum.StatusWarning
@@ -59,6 +59,9 @@ func (s *Summary) rank() {
 	if len(s.Problems) > 0 {
 		s.Status = s.Problems[0].Status
 	}
+	if len(s.Causes) > 0 {
+		s.Status = max(s.Status, quorum.StatusWarning)
+	}
 }
 
 func (s *Summary) warn(code, runbook, text string) {
@@ -94,7 +97,7 @@ func (s Summary) problems() (rows []row) {
 	if more := len(rows) - maxProblems; more > 0 {
 		rows = append(rows[:maxProblems], row{text: fmt.Sprintf("and %d more: -o json has all", more)})
 	}
-	if name := (quorum.Verdict{Findings: s.Problems}).Runbook(); name != "" {
+	if name := (quorum.Verdict{Findings: s.Problems}).Runbook(); name != "" && len(s.Causes) == 0 {
 		rows = append(rows, row{"To do", "swarmdr runbook " + name, terminal.Plain})
 	}
 	return rows

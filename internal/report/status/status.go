@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
@@ -20,6 +21,8 @@ type Summary struct {
 	Status   quorum.Status    `json:"status"`   // of the worst problem
 	Agent    bool             `json:"agent"`    // whether one answers on this manager
 	Problems []quorum.Finding `json:"problems"` // the worst first, advice last
+	// Causes say why this manager does not serve, or will not after a restart.
+	Causes []cause.Cause `json:"causes,omitempty"`
 	// Only held services affect Status. If the services are not known, ServicesError says why.
 	Services      *workload.Summary `json:"services,omitempty"`
 	ServicesError string            `json:"services_error,omitempty"`
@@ -38,6 +41,9 @@ const labelWidth = 10
 // Text returns the summary for a person. Ages count from the time of the report.
 func (s Summary) Text(screen terminal.Screen) string {
 	var blocks []string
+	if len(s.Causes) > 0 {
+		blocks = append(blocks, CausesText(screen, s.Causes))
+	}
 	for _, rows := range [][]row{s.verdict(), s.managers(), s.facts(), s.problems()} {
 		width, block := labelWidth, ""
 		for _, r := range rows {

@@ -108,3 +108,12 @@ func NameOrID(name, id string, count int) string {
 	}
 	return name
 }
+
+// ShellWord quotes a word for a shell if it needs quotes.
+func ShellWord(s string) string {
+	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@%+=:,./_-"
+	if s != "" && strings.Trim(s, plain) == "" {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}

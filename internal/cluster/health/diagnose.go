@@ -1,0 +1,237 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/rules/cause"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/tasksdb"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+// DiagnosedError is a check that failed for known causes. It does not wrap Err, because the
+// causes replace the hint for Err.
+type DiagnosedError struct {
+	Err    error
+	Causes []cause.Cause
+}
+
+func (e DiagnosedError) Error() string { return e.Causes[0].Text + " (" + e.Err.Error() + ")" }
+
+// Diagnose adds to the outcome of Check why this manager does not serve, or will not after a
+// restart. If Check failed, it may return a DiagnosedError.
+func (c *Collector) Diagnose(ctx context.Context, r Result, err error) (Result, error) {
+	if url := c.host.DockerHost(); url != "" && !strings.HasPrefix(url, "unix://") {
+		return r, err // the evidence is on another host
+	}
+	e, ok := c.evidence(ctx, r)
+	if !ok {
+		return r, err
+	}
+	causes := cause.Diagnose(e)
+	if err != nil && len(causes) > 0 {
+		return r, DiagnosedError{err, causes}
+	}
+	return r.withCauses(causes), err
+}
+
+// withCauses raises a status of ok to a warning, and replaces the runbook quorum-lost by that
+// of the first cause.
+func (r Result) withCauses(causes []cause.Cause) Result {
+	if r.Quorum.Causes = causes; len(causes) == 0 {
+		return r
+	}
+	r.Verdict.Status = max(r.Verdict.Status, quorum.StatusWarning)
+	r.Quorum.Status = r.Verdict.Status.String()
+	for i, f := range r.Quorum.Findings {
+		if f.Runbook == "quorum-lost" && causes[0].Status == quorum.StatusCritical {
+			r.Quorum.Findings[i].Runbook = causes[0].Runbook
+		}
+	}
+	return r
+}
+
+// evidence returns false while a recovery keeps dockerd stopped: no fix may start it then.
+func (c *Collector) evidence(ctx context.Context, r Result) (cause.Evidence, bool) {
+	st, stErr := c.monitor.api.Status(ctx)
+	settings := c.host.EngineSettings(ctx)
+	e := cause.Evidence{
+		Now: time.Now(), State: stateOf(r, st, stErr), Error: st.Error, Verdict: r.Verdict, Self: r.Members.Self,
+		Control: c.control(settings), Config: configOf(settings),
+	}
+	if stErr != nil && settings.Argv != nil && settings.ConfigErr == nil {
+		st.DataRoot = settings.DataRoot
+	}
+	e.Dir, e.OtherRoot = c.findManager(e.State, st.DataRoot, settings)
+	local := r.Local
+	if e.Dir != "" && local.NodeID == "" {
+		local = inspectFiles(e.Dir, c.host.Config.StateDir)
+	}
+	e.Planned, e.Autolock = local.plannedOutage(), local.Autolock
+	e.NotBefore, e.NotAfter = local.CertificateNotBefore, local.CertificateNotAfter
+	e.LostAddr, e.Addrs = lostAddr(r), hostAddrs()
+	if e.State == cause.Down || e.State == cause.Hung {
+		lines, show, err := dockerd.ReadLog(ctx, c.host.DockerHost(), settings)
+		if e.Log, e.LogCommand = lines, shellLine(show); err != nil {
+			e.LogError = err.Error()
+		}
+	}
+	if e.Dir != "" {
+		readFiles(ctx, &e)
+	}
+	return e, local.Held == nil
+}
+
+// stateOf relies on the verdict if the API is slow, as it is without a leader.
+func stateOf(r Result, st engine.Status, err error) cause.State {
+	self := slices.IndexFunc(r.Quorum.Managers, func(m Member) bool { return m.Self })
+	switch {
+	case r.Quorum.Source == "api" && r.Verdict.Leader != "":
+		return cause.Serving
+	case errors.Is(err, engine.ErrUnavailable):
+		return cause.Down
+	case err != nil && (self < 0 || r.Quorum.Managers[self].Reach != quorum.Reachable.String()):
+		return cause.Hung
+	case st.State == engine.StateInactive:
+		return cause.Inactive
+	case st.State == engine.StateError:
+		return cause.Failed
+	case st.State == engine.StateLocked:
+		return cause.Locked
+	}
+	return cause.Leaderless
+}
+
+// inspectFiles is the part of an inspection that works on a damaged log.
+func inspectFiles(dir, stateDir string) Local {
+	l, local := NewInspector(LocalOptions{Dir: dir, StateDir: stateDir}), Local{At: time.Now()}
+	l.readCertificates(&local)
+	l.readHold(&local)
+	_, info, _ := swarmdir.ReadNodeKey(os.DirFS(dir))
+	local.Autolock = info.Locked
+	return local
+}
+
+// findManager returns the swarm directory of this host's manager. If that is not below root, the
+// data root of dockerd, it returns root too.
+func (c *Collector) findManager(state cause.State, root string, s dockerd.Settings) (dir, otherRoot string) {
+	configured, own := c.host.Config.SwarmDir, filepath.Join(cmp.Or(root, s.DataRoot, "/"), "swarm")
+	dirs := []string{configured, own}
+	lost := root != "" && !hasRaftDir(own) && (state == cause.Inactive || state == cause.Down)
+	if lost && configured == "" {
+		remapped, _ := filepath.Glob(filepath.Join(root, "[0-9]*.[0-9]*", "swarm"))
+		if dirs = remapped; s.UsernsRemap != "" {
+			dirs = append(dirs, filepath.Join(s.BaseRoot, "swarm"))
+		}
+		if dockerd.IsDefaultHost(c.host.DockerHost()) {
+			dirs = append(dirs, host.DefaultSwarmDir, dockerd.SnapDataRoot+"/swarm")
+		}
+	}
+	i := slices.IndexFunc(dirs, hasRaftDir)
+	if i < 0 {
+		return "", ""
+	}
+	// In a container, the configured directory may be dockerd's own under another path.
+	if _, err := os.Stat(root); !lost || err != nil {
+		root = ""
+	}
+	return dirs[i], root
+}
+
+func hasRaftDir(dir string) bool {
+	entries, _ := os.ReadDir(filepath.Join(dir, "raft"))
+	return dir != "" && len(entries) > 0
+}
+
+func configOf(s dockerd.Settings) cause.Config {
+	config := cause.Config{
+		File: s.ConfigFile, LiveRestore: s.LiveRestore, LiveRestoreFlag: s.LiveRestoreFlag, SnapRoot: dockerd.SnapDataRoot,
+		UsernsRemap: s.UsernsRemap != "" && !slices.ContainsFunc(s.Argv, func(arg string) bool { return strings.HasPrefix(arg, "--userns-remap") }),
+		DataRoot:    !s.DataRootFlag && !slices.Contains([]string{"", dockerd.DefaultDataRoot, dockerd.SnapDataRoot}, s.BaseRoot),
+	}
+	if syntax, ok := errors.AsType[*dockerd.SyntaxError](s.ConfigErr); ok {
+		config.Error = syntax.Error()
+	}
+	return config
+}
+
+// control returns the configured commands, or those of systemd. After a crash loop, systemd
+// refuses to start a unit until its failures are reset.
+func (c *Collector) control(s dockerd.Settings) cause.Control {
+	if e := c.host.Config.Engine; len(e.Stop) > 0 {
+		return cause.Control{Stop: []string{shellLine(e.Stop)}, Start: []string{shellLine(e.Start)}}
+	}
+	if s.Unit.Name == "" {
+		return cause.Control{}
+	}
+	units := s.Unit.Name
+	if !s.Snap() {
+		units = "docker.socket " + units // any client of the socket would start dockerd again
+	}
+	return cause.Control{
+		Stop:  []string{"systemctl stop " + units},
+		Start: []string{"systemctl reset-failed " + units, "systemctl start " + s.Unit.Name},
+	}
+}
+
+func shellLine(argv []string) string {
+	words := make([]string, len(argv))
+	for i, arg := range argv {
+		words[i] = sanitize.ShellWord(arg)
+	}
+	return strings.Join(words, " ")
+}
+
+// readFiles checks the disk and the files in e.Dir. While the manager runs, it reads none of them.
+func readFiles(ctx context.Context, e *cause.Evidence) {
+	e.Disk = statDisk(e.Dir)
+	path := filepath.Join(e.Dir, tasksdb.File)
+	if e.State == cause.Serving || e.State == cause.Leaderless {
+		if info, err := os.Stat(path); err == nil {
+			e.Tasks = cause.TasksDB{Path: path, Size: info.Size(), Oversized: tasksdb.State{Size: info.Size()}.Oversized()}
+		}
+		return
+	}
+	var wg sync.WaitGroup
+	if e.DiskFull() {
+		wg.Go(func() { e.Disk.Largest, e.Disk.Partial = largestFiles(ctx, e.Dir) })
+	}
+	if db, err := tasksdb.Check(path); err == nil {
+		e.Tasks = cause.TasksDB{Path: path, Size: db.Size, Damage: db.Damage, Oversized: db.Oversized()}
+	}
+	e.WAL = checkWAL(e.Dir, e.Now)
+	wg.Wait()
+}
+
+// checkWAL needs no key. A log that cannot be read is not known to be damaged.
+func checkWAL(dir string, now time.Time) (wal cause.WAL) {
+	report, err := snapshot.Inspect(os.DirFS(dir), snapshot.InspectOptions{NoKey: true, Now: now})
+	if err != nil {
+		return wal
+	}
+	for _, f := range report.Findings {
+		switch {
+		case f.Status == snapshot.StatusDamaged && f.File != "":
+			return cause.WAL{Problem: fmt.Sprintf("%s, byte %d: %s", f.File, f.Offset, f.Detail), Damaged: true}
+		case f.Status == snapshot.StatusDamaged && f.Check == "commit-index":
+			wal = cause.WAL{Problem: "commit index: " + f.Detail, Damaged: true}
+		case f.Status == snapshot.StatusRepairable && !wal.Damaged:
+			wal = cause.WAL{Problem: f.Check + ": " + f.Detail, Refused: wal.Refused || f.Check == "commit-index"}
+		}
+	}
+	return wal
+}

@@ -1,0 +1,217 @@
+// Package cause decides why this manager does not serve, or will not after its next restart,
+// and what the least invasive fix is.
+//
+// It is pure: callers collect [Evidence] and pass it to [Diagnose].
+package cause
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+)
+
+// Cause is one reason, with its evidence and its fix. Its text is safe to print.
+type Cause struct {
+	// Code is stable. The runbook engine-down lists all codes.
+	Code string `json:"code"`
+	// Status is StatusWarning while the manager still serves, otherwise StatusCritical.
+	Status   quorum.Status `json:"status"`
+	Text     string        `json:"text"`
+	Evidence []string      `json:"evidence,omitempty"`
+	// Fixes are alternatives, the least invasive first.
+	Fixes   []Fix  `json:"fixes"`
+	Runbook string `json:"runbook"`
+
+	// harmless says that dockerd starts despite this cause, so it does not explain an error.
+	harmless bool
+}
+
+// Fix is an instruction, and the shell commands that carry it out on this host.
+type Fix struct {
+	Text     string   `json:"text"`
+	Commands []string `json:"commands,omitempty"`
+}
+
+// State is how far this manager has come up.
+type State int
+
+// The states.
+const (
+	Serving    State = iota // the swarm has a leader
+	Down                    // dockerd does not run
+	Hung                    // neither dockerd's API nor the manager's port answers
+	Inactive                // dockerd runs, and is in no swarm
+	Failed                  // dockerd runs, and its swarm node has stopped with an error
+	Locked                  // dockerd waits for the unlock key
+	Leaderless              // the manager runs, and knows no leader
+)
+
+// Evidence is what is known of this host. Zero values mean unknown.
+type Evidence struct {
+	Now   time.Time
+	State State
+	// Error is the error of the swarm node that dockerd reports.
+	Error string
+	// Verdict is zero if the voters are unknown. Self is this manager's node ID.
+	Verdict quorum.Verdict
+	Self    string
+	// Planned says that swarmdr has stopped dockerd, and will start it again.
+	Planned bool
+
+	// Log is the end of dockerd's log. LogCommand shows it, and LogError says why it is missing.
+	Log                  []string
+	LogCommand, LogError string
+	Control              Control
+	Config               Config
+
+	// Dir is the swarm directory of the manager. If dockerd uses a data root that does not
+	// contain it, that is OtherRoot.
+	Dir, OtherRoot string
+	Autolock       bool
+	// NotBefore and NotAfter are the validity of the node certificate.
+	NotBefore, NotAfter time.Time
+	Tasks               TasksDB
+	WAL                 WAL
+	Disk                Disk
+
+	// LostAddr is the manager's address, if this host does not have it and nothing answers there.
+	LostAddr netip.Addr
+	// Addrs are the addresses of the interfaces that are up, except loopback and Docker's own.
+	Addrs []Addr
+}
+
+// Control has the shell commands that stop and start dockerd.
+type Control struct{ Stop, Start []string }
+
+// Config is what dockerd will use at its next start.
+type Config struct {
+	File, Error string
+	// LiveRestore is set in File or, with LiveRestoreFlag, on the command line.
+	LiveRestore, LiveRestoreFlag bool
+	// UsernsRemap and DataRoot are set if File has these options.
+	UsernsRemap, DataRoot bool
+	// SnapRoot is the data root of the snap.
+	SnapRoot string
+}
+
+// TasksDB is the state of worker/tasks.db.
+type TasksDB struct {
+	Path, Damage string
+	Size         int64
+	Oversized    bool
+}
+
+// WAL is what a check of the raft log found.
+type WAL struct {
+	// Problem describes a torn or damaged record.
+	Problem string
+	// Damaged says that acknowledged writes may be lost. Refused says that no engine starts on
+	// the log; most engines repair a torn last record.
+	Damaged, Refused bool
+}
+
+// Disk is the file system of the swarm directory.
+type Disk struct {
+	Size, Free int64
+	NoInodes   bool
+	// Largest are its largest files outside the swarm directory, if Evidence.DiskFull.
+	// Partial says that the search ran out of time.
+	Largest []File
+	Partial bool
+}
+
+// File is a file and the bytes that it occupies.
+type File struct {
+	Path string
+	Size int64
+}
+
+// Addr is an address of this host.
+type Addr struct {
+	Interface string
+	Prefix    netip.Prefix
+}
+
+// rule is a row of the table. find returns nil if the cause does not apply.
+type rule struct {
+	code, runbook string
+	find          func(Evidence) *Cause
+}
+
+// table lists the causes in the order in which dockerd meets them during a start, except that
+// a full disk comes before the files that it damages.
+func table() []rule {
+	return []rule{
+		{"config-invalid", "engine-down", Evidence.configInvalid},
+		{"data-root-moved", "engine-down", Evidence.dataRootMoved},
+		{"disk-full", "disk-full", Evidence.diskFull},
+		{"live-restore", "engine-down", Evidence.liveRestore},
+		{"certificate-not-yet-valid", "certificates-expired", Evidence.notYetValid},
+		{"certificate-expired", "certificates-expired", Evidence.expired},
+		{"tasks-db-damaged", "engine-down", Evidence.tasksDamaged},
+		{"tasks-db-oversized", "engine-down", Evidence.tasksOversized},
+		{"wal-damaged", "torn-wal", Evidence.walDamaged},
+		{"wal-torn", "torn-wal", Evidence.walTorn},
+		{"address-gone", "new-addresses", Evidence.addressGone},
+		{"address-late", "engine-down", Evidence.addressLate},
+	}
+}
+
+// fallbacks apply if no cause in table has stopped dockerd. The first match counts.
+func fallbacks() []rule {
+	return []rule{
+		{"engine-error", "engine-down", Evidence.engineError},
+		{"engine-hung", "engine-down", Evidence.engineHung},
+		{"engine-stopped", "engine-down", Evidence.engineStopped},
+	}
+}
+
+// quorumRules come last: the other managers matter once this one runs.
+func quorumRules() []rule {
+	return []rule{
+		{"quorum-lost", "quorum-lost", Evidence.quorumLost},
+		{"no-leader", "split-brain", Evidence.noLeader},
+	}
+}
+
+// Diagnose returns the causes, the most likely first. A manager that is merely locked has none:
+// that is a finding of package quorum.
+func Diagnose(e Evidence) []Cause {
+	causes := e.apply(table())
+	explained := slices.ContainsFunc(causes, func(c Cause) bool { return !c.harmless })
+	switch other := e.apply(fallbacks()); {
+	case explained || len(other) == 0:
+	case e.lastError() != "":
+		causes = append(other[:1], causes...)
+	default:
+		causes = append(causes, other[0])
+	}
+	return append(causes, e.apply(quorumRules())...)
+}
+
+func (e Evidence) apply(rules []rule) (causes []Cause) {
+	for _, r := range rules {
+		c := r.find(e)
+		if c == nil {
+			continue
+		}
+		c.Code, c.Status, c.Text = r.code, quorum.StatusCritical, sanitize.Text(c.Text)
+		if c.Runbook == "" {
+			c.Runbook = r.runbook
+		}
+		if e.State == Serving {
+			c.Status = quorum.StatusWarning
+		}
+		for i, text := range c.Evidence {
+			c.Evidence[i] = clean(text)
+		}
+		for i, f := range c.Fixes {
+			c.Fixes[i].Text = sanitize.Text(f.Text)
+		}
+		causes = append(causes, *c)
+	}
+	return causes
+}

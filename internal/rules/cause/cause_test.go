@@ -1,0 +1,121 @@
+package cause
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/docs/runbooks"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+// stopped returns a manager whose dockerd is down, and the others of its swarm.
+func stopped(others ...quorum.Reach) Evidence {
+	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	view := quorum.View{Voters: []quorum.Voter{{ID: "id", Hostname: "m1", Reach: quorum.Unreachable}}}
+	for _, reach := range others {
+		view.Voters = append(view.Voters, quorum.Voter{ID: "other", Reach: reach})
+	}
+	return Evidence{
+		Now: now, State: Down, Self: "id", Verdict: quorum.Judge(view), Dir: "/var/lib/docker/swarm",
+		Control: Control{Stop: []string{"stop"}, Start: []string{"start"}}, Config: Config{File: "/etc/docker/daemon.json", SnapRoot: "/snap"},
+		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(time.Hour), Disk: Disk{Size: 1e10, Free: 1e9},
+	}
+}
+
+func TestDiagnose(t *testing.T) {
+	const up, down = quorum.Reachable, quorum.Unreachable
+	lost := netip.MustParseAddr("10.0.0.1")
+	for _, c := range []struct {
+		name   string
+		others []quorum.Reach
+		change func(e *Evidence)
+		codes  string
+		fix    string // the commands of the first fix, if they matter
+	}{
+		{"serving", nil, func(e *Evidence) { e.State = Serving }, "", ""},
+		{"locked", []quorum.Reach{down, down}, func(e *Evidence) { e.State = Locked }, "", ""},
+		{"stopped", nil, func(e *Evidence) { e.Autolock = true }, "engine-stopped", "start; swarmdr key unlock"},
+		{"stopped for a backup", nil, func(e *Evidence) { e.Planned = true }, "", ""},
+		{"no manager", nil, func(e *Evidence) { e.Dir, e.Config.LiveRestore = "", true }, "", ""},
+		{"stopped, and needed for the quorum", []quorum.Reach{up, down}, func(*Evidence) {}, "engine-stopped", ""},
+		{"all stopped", []quorum.Reach{down, down}, func(*Evidence) {}, "engine-stopped quorum-lost", ""},
+		{"survivor", []quorum.Reach{down, down}, func(e *Evidence) { e.State = Leaderless }, "quorum-lost", ""},
+		{"slow survivor", []quorum.Reach{down, down}, func(e *Evidence) { e.State = Hung }, "quorum-lost", ""},
+		{"others not asked", []quorum.Reach{quorum.Unknown, down}, func(e *Evidence) { e.State = Leaderless }, "", ""},
+		{"no leader", []quorum.Reach{up, up}, func(e *Evidence) {
+			e.Verdict.View.LeaderKnown = true
+			e.State, e.Verdict = Leaderless, quorum.Judge(e.Verdict.View)
+		}, "no-leader", ""},
+		{"hung", nil, func(e *Evidence) { e.State = Hung }, "engine-hung", "stop; start"},
+		{"crash loop", nil, func(e *Evidence) { e.State, e.Log = Hung, []string{"panic: odd", "main.go:1", "Starting up"} }, "engine-error", ""},
+		{"error of an earlier run", nil, func(e *Evidence) { e.Log = []string{"panic: odd", "API listen on /x"} }, "engine-stopped", ""},
+		{"torn tail that dockerd repairs", nil, func(e *Evidence) { e.WAL.Problem = "torn" }, "engine-stopped", ""},
+		{"torn tail that it refuses", nil, func(e *Evidence) {
+			e.State, e.WAL.Problem, e.Error = Failed, "torn", "irreparable WAL error: wal: max entry size limit exceeded"
+		}, "wal-torn", "swarmdr recover plan"},
+		{"full disk worded as a WAL error", nil, func(e *Evidence) {
+			e.State, e.WAL.Problem, e.Error = Failed, "torn", "irreparable WAL error: no space left on device"
+		}, "disk-full", "stop; start"},
+		{"only container logs are emptied", nil, func(e *Evidence) {
+			id := strings.Repeat("a", 64)
+			e.Disk = Disk{Size: 1e10, Largest: []File{{"/data/db", 5e9}, {"/x;reboot/containers/" + id + "/" + id + "-json.log", 1e9}}}
+		}, "disk-full", "start"},
+		{"no inodes", nil, func(e *Evidence) { e.Disk.NoInodes = true }, "disk-full", ""},
+		{"an error counts more than a large cache", nil, func(e *Evidence) {
+			e.State, e.Error, e.Tasks.Oversized = Failed, "odd", true
+		}, "engine-error tasks-db-oversized", ""},
+		{"damaged cache", nil, func(e *Evidence) { e.Tasks = TasksDB{Path: "/a b", Damage: "x", Oversized: true} }, "tasks-db-damaged", "stop; rm '/a b'; start"},
+		{"data-root", nil, func(e *Evidence) { e.State, e.OtherRoot, e.Config.DataRoot = Inactive, "/new", true }, "data-root-moved",
+			`sed -i.bak -zE 's#("data-root"\s*:\s*)(true|"[^"]*")#\1"/var/lib/docker"#' /etc/docker/daemon.json; stop; start`},
+		{"snap", nil, func(e *Evidence) { e.State, e.OtherRoot = Inactive, "/snap" }, "data-root-moved",
+			"snap stop --disable docker; systemctl restart docker.socket docker.service"},
+		{"address of another network", nil, func(e *Evidence) {
+			e.LostAddr, e.Addrs = lost, []Addr{{"eth0", netip.MustParsePrefix("192.168.0.2/24")}}
+		}, "address-gone engine-stopped", "start"},
+		{"all addresses changed", []quorum.Reach{down, down}, func(e *Evidence) { e.State, e.LostAddr = Hung, lost }, "address-gone quorum-lost", ""},
+		{"clock corrected since", nil, func(e *Evidence) { e.State, e.Error = Failed, "certificate not valid before noon" }, "certificate-not-yet-valid", "stop; start"},
+		{"expired beside a quorum", []quorum.Reach{up, up}, func(e *Evidence) { e.NotAfter = e.Now }, "certificate-expired", ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			e := stopped(c.others...)
+			c.change(&e)
+			causes := Diagnose(e)
+			var codes []string
+			for _, one := range causes {
+				codes = append(codes, one.Code)
+			}
+			if got := strings.Join(codes, " "); got != c.codes {
+				t.Fatalf("causes %q, want %q", got, c.codes)
+			}
+			if c.fix != "" && strings.Join(causes[0].Fixes[0].Commands, "; ") != c.fix {
+				t.Errorf("fix %q, want %q", causes[0].Fixes[0].Commands, c.fix)
+			}
+		})
+	}
+}
+
+func TestLogIsRedacted(t *testing.T) {
+	e := stopped()
+	e.Log = []string{
+		"join SWMTKN-1-hush-hush and SWMKEY-1-hu+sh/hush \x1b[2J", "proxy http://user:hush@proxy:3128 Authorization: Bearer hushhushhush",
+		`form {"password":"hush"} {\"JoinToken\":\"hush\"} api_key=hush secret="hush"`, strings.Repeat("x", 395) + "SWMKEY-1-hush",
+	}
+	got := strings.Join(Diagnose(e)[0].Evidence, "\n")
+	if strings.Contains(got, "hu") || strings.Contains(got, "\x1b") || !strings.Contains(got, "http://[redacted]proxy:3128") {
+		t.Error(got)
+	}
+}
+
+func TestTableIsDocumented(t *testing.T) {
+	page, err := runbooks.Read("engine-down")
+	require.NoError(t, err)
+	for _, r := range slices.Concat(table(), fallbacks(), quorumRules()) {
+		if !strings.Contains(page.Text, "`"+r.code+"`") || !slices.Contains(runbooks.Names(), r.runbook) {
+			t.Errorf("%s is not in the table of the runbook, or there is no runbook %s", r.code, r.runbook)
+		}
+	}
+}

@@ -1,0 +1,165 @@
+package cause
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+)
+
+// start returns the commands that start dockerd and unlock the manager.
+func (e Evidence) start() []string {
+	if e.Autolock && len(e.Control.Start) > 0 {
+		return append(slices.Clone(e.Control.Start), "swarmdr key unlock")
+	}
+	return e.Control.Start
+}
+
+// restart returns the commands that restart dockerd, with others to run while it is stopped.
+func (e Evidence) restart(meanwhile ...string) []string {
+	if len(e.Control.Stop) == 0 {
+		return nil
+	}
+	if e.State == Down && len(meanwhile) == 0 {
+		return e.start()
+	}
+	return slices.Concat(e.Control.Stop, meanwhile, e.start())
+}
+
+// thenRestart returns a fix that restarts dockerd after its commands, unless the manager runs.
+func (e Evidence) thenRestart(text string, commands ...string) Fix {
+	if e.running() {
+		return Fix{text, commands}
+	}
+	return Fix{text + " Then restart dockerd.", append(commands, e.restart()...)}
+}
+
+func (e Evidence) running() bool { return e.State == Serving || e.State == Leaderless }
+
+// setOption returns a command that replaces a value in dockerd's configuration, and keeps the
+// old file. jq is not installed on every host.
+func (e Evidence) setOption(name, value string) string {
+	script := fmt.Sprintf(`s#("%s"\s*:\s*)(true|"[^"]*")#\1%s#`, name, value)
+	return "sed -i.bak -zE " + sanitize.ShellWord(script) + " " + sanitize.ShellWord(e.Config.File)
+}
+
+func (e Evidence) configInvalid() *Cause {
+	evidence := e.quote("unable to configure the Docker daemon")
+	if e.Config.Error != "" && (len(evidence) == 0 || strings.Contains(e.Config.Error, ", line ")) {
+		evidence = []string{e.Config.Error}
+	}
+	if len(evidence) == 0 || e.Config.File == "" {
+		return nil
+	}
+	text := fmt.Sprintf("dockerd cannot start, because %s is invalid.", e.Config.File)
+	if e.State != Down && e.State != Hung {
+		text = fmt.Sprintf("dockerd will not start again, because %s is invalid.", e.Config.File)
+	}
+	return &Cause{Text: text, Evidence: evidence, harmless: e.State == Failed, Fixes: []Fix{
+		e.thenRestart("Correct the file.", "${EDITOR:-vi} "+sanitize.ShellWord(e.Config.File)),
+	}}
+}
+
+func (e Evidence) liveRestore() *Cause {
+	if !e.Config.LiveRestore || e.Dir == "" {
+		return nil
+	}
+	c := &Cause{Text: "dockerd cannot start a swarm node while live-restore is on.", harmless: e.State == Failed}
+	if e.State != Down && e.State != Hung {
+		c.Text = "dockerd will not start again, because live-restore is on and this host is a swarm node."
+	}
+	if e.Config.LiveRestoreFlag {
+		c.Evidence = append(e.quote("live-restore"), "The command line of dockerd has --live-restore.")
+		c.Fixes = []Fix{e.thenRestart("Remove --live-restore from the unit or script that starts dockerd.")}
+		return c
+	}
+	c.Evidence = append(e.quote("live-restore"), e.Config.File+` has "live-restore": true.`)
+	c.Fixes = []Fix{e.thenRestart("Switch live-restore off.", e.setOption("live-restore", "false"))}
+	return c
+}
+
+// plainPath matches the paths that need no escaping in JSON or in a script of sed.
+var plainPath = regexp.MustCompile(`^[\w./-]+$`)
+
+func (e Evidence) dataRootMoved() *Cause {
+	if e.OtherRoot == "" {
+		return nil
+	}
+	old := path.Dir(e.Dir)
+	c := &Cause{
+		Text:     "The data root of dockerd has changed, so dockerd does not find its swarm. Do not run `docker swarm init` or `join`.",
+		Evidence: []string{"dockerd uses " + e.OtherRoot + ", which contains no swarm.", "The manager's files are in " + e.Dir + "."},
+	}
+	var back Fix
+	switch {
+	case e.Config.UsernsRemap && path.Dir(e.OtherRoot) == old:
+		c.Evidence = append(c.Evidence, e.Config.File+" sets userns-remap, which moves the data root into a subdirectory.")
+		back = e.thenRestart("Switch userns-remap off.", e.setOption("userns-remap", `""`))
+	case e.OtherRoot == path.Dir(old):
+		back = e.thenRestart(fmt.Sprintf("Set userns-remap in %s again, to the user with the subordinate IDs %s.", cmp.Or(e.Config.File, "daemon.json"), path.Base(old)))
+	case e.Config.DataRoot && plainPath.MatchString(old):
+		back = e.thenRestart("Set data-root back to "+old+".", e.setOption("data-root", `"`+old+`"`))
+	case e.OtherRoot == e.Config.SnapRoot:
+		back = Fix{"The snap has taken the place of the Docker Engine that ran this swarm. Disable the snap, and start that engine.",
+			[]string{"snap stop --disable docker", "systemctl restart docker.socket docker.service"}}
+	case old == e.Config.SnapRoot:
+		back = Fix{"The snap ran this swarm, and another Docker Engine has taken its place. Disable that engine, and start the snap.",
+			[]string{"systemctl disable --now docker.socket docker.service", "snap start --enable docker", "snap restart docker"}}
+	default:
+		back = e.thenRestart("Set the data root of dockerd back to " + old + ".")
+	}
+	c.Fixes = []Fix{back, {Text: "To keep the new data root, stop dockerd and move all of the old one there. It also contains the volumes and images."}}
+	return c
+}
+
+func (e Evidence) engineError() *Cause {
+	if e.lastError() == "" && e.State != Inactive && e.State != Failed || e.Dir == "" || e.running() || e.State == Locked {
+		return nil
+	}
+	c := &Cause{Text: "dockerd has failed, and swarmdr does not know the cause.", Evidence: e.quote("")}
+	switch e.State {
+	case Failed:
+		c.Text = "dockerd runs, but its swarm node has failed, and swarmdr does not know the cause."
+	case Inactive:
+		c.Text = "dockerd runs, but has not started the manager in " + e.Dir + ". Do not run `docker swarm init` or `join`."
+	}
+	c.Fixes = []Fix{{"Correct what dockerd reports, if anything, and restart it.", e.restart()}}
+	if e.LogCommand != "" {
+		c.Fixes = append(c.Fixes, Fix{"If it fails again, read its log.", []string{e.LogCommand}})
+	}
+	c.Fixes = append(c.Fixes, Fix{"If the error is about the swarm's files, plan a recovery. The plan changes nothing.", []string{plan}})
+	return c
+}
+
+// engineHung does not apply to a manager that is cut off, whose API is slow for that reason.
+func (e Evidence) engineHung() *Cause {
+	if e.State != Hung || e.Dir == "" || e.Planned || e.LostAddr.IsValid() || e.quorumLost() != nil {
+		return nil
+	}
+	return &Cause{Text: "dockerd does not answer. It is starting, overloaded or hung.", Evidence: e.logTail(), Fixes: []Fix{
+		{"Wait a minute. If dockerd still does not answer, restart it.", e.restart()},
+	}}
+}
+
+func (e Evidence) engineStopped() *Cause {
+	if e.State != Down || e.Dir == "" || e.Planned {
+		return nil
+	}
+	c := &Cause{Text: "dockerd is not running.", Evidence: e.logTail(), Fixes: []Fix{{"Start dockerd.", e.start()}}}
+	for _, line := range slices.Backward(e.Log) {
+		if strings.Contains(line, shutdownLine) {
+			c.Evidence = []string{"log: " + line}
+		}
+		if containsAny(line, shutdownLine, "Starting up") {
+			break
+		}
+	}
+	if e.Verdict.Voters > 1 {
+		c.Fixes[0].Text = "Start dockerd, unless the swarm was recovered without this manager."
+	}
+	return c
+}

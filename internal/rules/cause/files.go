@@ -1,0 +1,161 @@
+package cause
+
+import (
+	"fmt"
+	"regexp"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+)
+
+const (
+	noSpace = "no space left on device"
+	plan    = "swarmdr recover plan"
+)
+
+// DiskFull reports whether the manager does not run, and has no space for the segments of its log.
+func (e Evidence) DiskFull() bool {
+	return !e.running() && (e.Disk.NoInodes || e.Disk.Size > 0 && e.Disk.Free < quorum.DiskCritical)
+}
+
+// containerLog matches a file of the json-file logging driver.
+var containerLog = regexp.MustCompile(`^[\w./-]*/containers/[0-9a-f]{64}/[0-9a-f]{64}-json\.log(\.\d+)?$`)
+
+func (e Evidence) diskFull() *Cause {
+	evidence := e.quote(noSpace)
+	if !e.DiskFull() {
+		if len(evidence) == 0 || e.Disk.Size == 0 {
+			return nil
+		}
+		return &Cause{
+			Text: "dockerd failed because a disk was full.", Fixes: []Fix{{"Restart dockerd.", e.restart()}},
+			Evidence: append(evidence, fmt.Sprintf("The disk of %s has %s free now.", e.Dir, megabytes(e.Disk.Free))),
+		}
+	}
+	free := fmt.Sprintf("%s of %s are free. A manager needs %s.", megabytes(e.Disk.Free), megabytes(e.Disk.Size), megabytes(quorum.DiskCritical))
+	if e.Disk.NoInodes {
+		free = "It has no free inodes: look for a directory with very many small files."
+	}
+	c := &Cause{Text: "The disk of " + e.Dir + " is full.", Evidence: append(evidence, free)}
+	var truncate []string
+	freed := e.Disk.Free
+	for _, f := range e.Disk.Largest {
+		c.Evidence = append(c.Evidence, megabytes(f.Size)+": "+f.Path)
+		if containerLog.MatchString(f.Path) {
+			truncate, freed = append(truncate, "truncate -s 0 "+f.Path), freed+f.Size
+		}
+	}
+	if e.Disk.Partial {
+		c.Evidence = append(c.Evidence, "The search for large files timed out, so there may be larger ones.")
+	}
+	if freed >= quorum.DiskCritical && !e.Disk.NoInodes {
+		c.Fixes = []Fix{e.thenRestart("Empty the largest container logs, which loses their contents.", truncate...)}
+	}
+	c.Fixes = append(c.Fixes, e.thenRestart("Enlarge the disk, or remove files that you do not need. Remove nothing in the swarm directory."))
+	return c
+}
+
+func megabytes(bytes int64) string { return fmt.Sprintf("%d MB", bytes/1e6) }
+
+func (e Evidence) removeTasks(text string) []Fix {
+	return []Fix{{text + " dockerd creates it again.", e.restart("rm " + sanitize.ShellWord(e.Tasks.Path))}}
+}
+
+func (e Evidence) tasksDamaged() *Cause {
+	if e.Tasks.Damage == "" || e.running() {
+		return nil
+	}
+	return &Cause{
+		Text:     "tasks.db is damaged, so dockerd cannot start its swarm node. The file is only a cache.",
+		Evidence: append(e.quote("panic", "fatal error", "database", "checksum"), e.Tasks.Path+": "+e.Tasks.Damage),
+		Fixes:    e.removeTasks("Remove the file while dockerd is stopped."),
+	}
+}
+
+func (e Evidence) tasksOversized() *Cause {
+	if !e.Tasks.Oversized || e.tasksDamaged() != nil {
+		return nil
+	}
+	text := "Remove the file while dockerd is stopped."
+	if e.running() {
+		text = "Remove the file at a time when dockerd may stop, which restarts the tasks of this host."
+	}
+	return &Cause{
+		Text: "tasks.db is oversized. The file is only a cache, and never shrinks.", harmless: true,
+		Evidence: []string{megabytes(e.Tasks.Size) + ": " + e.Tasks.Path}, Fixes: e.removeTasks(text),
+	}
+}
+
+// othersServe reports whether a majority is reachable without this manager.
+func (e Evidence) othersServe() bool {
+	return e.Verdict.Voters > 1 && e.others(quorum.Reachable) >= e.Verdict.Majority
+}
+
+// recoverBy sets the fix of a manager whose own files need a recovery.
+func (e Evidence) recoverBy(c *Cause, text string, commands ...string) *Cause {
+	c.Fixes = []Fix{{text, commands}}
+	if e.othersServe() {
+		c.Runbook = "manager-broken"
+		c.Fixes = []Fix{{Text: "Let this manager rejoin, as the runbook describes. The other managers have a quorum and all data."}}
+	}
+	return c
+}
+
+// walError returns dockerd's complaint about the log. It words a full disk as one too.
+func (e Evidence) walError() []string {
+	if len(e.quote(noSpace)) > 0 {
+		return nil
+	}
+	return e.quote("WAL error", "is out of range")
+}
+
+func (e Evidence) walDamaged() *Cause {
+	if !e.WAL.Damaged {
+		return nil
+	}
+	c := &Cause{Text: "The raft log is damaged. Do not remove or edit its files.", Evidence: append(e.walError(), e.WAL.Problem)}
+	return e.recoverBy(c, "See how much of the log is intact. The runbook recovers from that or from a backup, whichever is newer.",
+		"swarmdr log verify --dir "+sanitize.ShellWord(e.Dir))
+}
+
+func (e Evidence) walTorn() *Cause {
+	if e.WAL.Problem == "" || e.WAL.Damaged || !e.WAL.Refused && len(e.walError()) == 0 {
+		return nil
+	}
+	c := &Cause{
+		Text:     "dockerd refuses the raft log, because its last write was interrupted. No acknowledged write is lost.",
+		Evidence: append(e.walError(), e.WAL.Problem),
+	}
+	return e.recoverBy(c, "Plan the repair, and run the command that the plan prints. The old directory is kept.", plan)
+}
+
+func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
+
+func (e Evidence) validity() []string {
+	return []string{fmt.Sprintf("It is valid from %s to %s. The clock of this host shows %s.", formatTime(e.NotBefore), formatTime(e.NotAfter), formatTime(e.Now))}
+}
+
+func (e Evidence) notYetValid() *Cause {
+	switch late := e.quote("not valid before"); {
+	case e.State == Serving || e.NotBefore.IsZero():
+		return nil
+	case e.Now.Before(e.NotBefore):
+		return &Cause{Text: "The node certificate is not valid yet, so the clock is probably wrong.", Evidence: e.validity(), Fixes: []Fix{
+			e.thenRestart("Correct the clock, and wait until `date` is right.", "timedatectl set-ntp true"),
+		}}
+	case len(late) > 0:
+		return &Cause{Text: "The node certificate was not valid yet when dockerd started. It is valid now.", Evidence: late, Fixes: []Fix{
+			{"Restart dockerd.", e.restart()},
+		}}
+	}
+	return nil
+}
+
+func (e Evidence) expired() *Cause {
+	if e.State == Serving || e.NotAfter.IsZero() || e.Now.Before(e.NotAfter) {
+		return nil
+	}
+	c := &Cause{Text: "The node certificate has expired. Do not leave the swarm, even if Docker advises it.", Evidence: e.validity()}
+	return e.recoverBy(c, "If the clock is right, plan the renewal, and run the command that the plan prints.", plan)
+}

@@ -1,0 +1,95 @@
+package cause
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+)
+
+func (e Evidence) addressError() []string {
+	return e.quote("cannot assign requested address", "could not find local IP address")
+}
+
+func (e Evidence) addressGone() *Cause {
+	if !e.LostAddr.IsValid() {
+		return nil
+	}
+	var have, add []string
+	next := "ADDRESS"
+	for _, a := range e.Addrs {
+		have = append(have, fmt.Sprintf("%s (%s)", a.Prefix.Addr(), a.Interface))
+		if a.Prefix.Contains(e.LostAddr) && add == nil {
+			add = []string{fmt.Sprintf("ip address add %s/%d dev %s", e.LostAddr, a.Prefix.Bits(), sanitize.ShellWord(a.Interface))}
+			next = a.Prefix.Addr().String()
+		}
+	}
+	if len(e.Addrs) == 1 {
+		next = e.Addrs[0].Prefix.Addr().String()
+	}
+	c := &Cause{
+		Text:     fmt.Sprintf("This host no longer has the address %s, at which the other nodes look for this manager.", e.LostAddr),
+		Evidence: append(e.addressError(), "Addresses of this host: "+cmp.Or(strings.Join(have, ", "), "none")+"."),
+		harmless: len(e.addressError()) == 0,
+	}
+	back := fmt.Sprintf("If %s still belongs to this host, bring up its interface or VPN, or add the address, also to the network configuration.", e.LostAddr)
+	c.Fixes = []Fix{e.thenRestart(back, add...), {Text: "If the address has changed for good, follow the runbook."}}
+	if e.Verdict.Voters == 1 {
+		c.Fixes[1] = Fix{
+			"If the address has changed for good and no other copy of this host runs, plan the move. Run the command that the plan prints.",
+			[]string{fmt.Sprintf("%s --advertise-addr %s --fenced %s", plan, next, sanitize.NameOrID(e.Verdict.View.Voters[0].Hostname, e.Self, 1))},
+		}
+	}
+	return c
+}
+
+func (e Evidence) addressLate() *Cause {
+	if e.LostAddr.IsValid() || len(e.addressError()) == 0 {
+		return nil
+	}
+	return &Cause{Text: "dockerd started before the manager's address was up.", Evidence: e.addressError(), Fixes: []Fix{
+		{"Restart dockerd once the address is up. To prevent this, make dockerd start after the service that provides the address.", e.restart()},
+	}}
+}
+
+// others counts the voters besides this manager that have this reach.
+func (e Evidence) others(reach quorum.Reach) (n int) {
+	for _, v := range e.Verdict.View.Voters {
+		if v.ID != e.Self && v.Reach == reach {
+			n++
+		}
+	}
+	return n
+}
+
+// quorumLost applies if there would be no majority even with this manager. While it is locked,
+// the others probably are too.
+func (e Evidence) quorumLost() *Cause {
+	if e.State == Serving || e.State == Locked || e.Verdict.Voters-e.others(quorum.Unreachable) >= e.Verdict.Majority {
+		return nil
+	}
+	c := &Cause{
+		Text:  fmt.Sprintf("Too many other managers are unreachable: a quorum needs %d of %d.", e.Verdict.Majority, e.Verdict.Voters),
+		Fixes: []Fix{{Text: "Start, unlock or reconnect the other managers: `swarmdr status` on each shows why it is down. The quorum then returns by itself."}},
+	}
+	for _, v := range e.Verdict.View.Voters {
+		if v.ID != e.Self && v.Reach == quorum.Unreachable {
+			c.Evidence = append(c.Evidence, fmt.Sprintf("%s does not answer at %s.", cmp.Or(v.Hostname, v.ID), v.Addr))
+		}
+	}
+	c.Fixes = append(c.Fixes, Fix{Text: "If they are lost for good, recover the swarm as the runbook describes."})
+	return c
+}
+
+func (e Evidence) noLeader() *Cause {
+	critical := func(f quorum.Finding) bool { return f.Code == quorum.CodeNoLeader && f.Status == quorum.StatusCritical }
+	if e.State != Leaderless || e.LostAddr.IsValid() || !slices.ContainsFunc(e.Verdict.Findings, critical) {
+		return nil
+	}
+	return &Cause{Text: "A majority of the managers answers, but this manager knows no leader.", Evidence: e.quote(""), Fixes: []Fix{
+		{Text: "Wait a minute for an election. If there is still no leader, check that every manager reaches port 2377 of the others, and run `swarmdr status` on each."},
+	}}
+}
