@@ -14,6 +14,7 @@ import (
 	"github.com/moby/moby/client"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
@@ -58,10 +59,8 @@ func TestCauses(t *testing.T) {
 	engines := labtest.Engines(t)
 	for name, dockerd := range map[string]string{"installed": "", "newest": engines[len(engines)-2]} {
 		t.Run(name, func(t *testing.T) {
-			f := newFixture(t, lab.Options{Dockerd: dockerd})
-			f.populate("m1")
-			acked := f.secrets("m1", "acked", 1)
-			f.wantServing(acked)
+			t.Parallel()
+			f, acked := newCausesLab(t, dockerd)
 			for _, c := range faults() {
 				repaired := t.Run(c.name, func(t *testing.T) {
 					g := f.with(t)
@@ -69,12 +68,20 @@ func TestCauses(t *testing.T) {
 					g.wantServing(acked)
 				})
 				if !repaired {
-					return
+					f, acked = newCausesLab(t, dockerd)
 				}
 			}
 			t.Run("torn WAL", func(t *testing.T) { f.with(t).testTornWAL() })
 		})
 	}
+}
+
+func newCausesLab(t *testing.T, dockerd string) (f *fixture, acked []string) {
+	f = newLoneFixture(t, lab.Options{Dockerd: dockerd})
+	f.populate("m1")
+	acked = f.secrets("m1", "acked", 1)
+	f.wantServing(acked)
+	return f, acked
 }
 
 func (f *fixture) testCause(c fault) {
@@ -83,9 +90,11 @@ func (f *fixture) testCause(c fault) {
 	if !c.stopped {
 		f.Logf("start: %v", f.lab.Start(f.Context(), "m1"))
 	}
-	f.waitFor("quorum names the cause "+c.code, func() bool {
-		causes := f.causes("quorum")
-		return len(causes) > 0 && causes[0].Code == c.code
+	require.Eventually(f, "quorum names the cause "+c.code, func() error {
+		if causes := f.causes("quorum"); len(causes) == 0 || causes[0].Code != c.code {
+			return fmt.Errorf("it names %+v", causes)
+		}
+		return nil
 	})
 	out, _ := f.shell("m1", "swarmdr status")
 	if !strings.HasPrefix(out, "Cause ") || !strings.Contains(out, c.says) || strings.Contains(out, "quorum-lost") {
