@@ -95,6 +95,7 @@ func (a *Agent) withOutage(do func(*dockerd.Outage) error) error {
 	if err != nil {
 		return err
 	}
+	o.Dir = a.dir
 	return do(o)
 }
 

@@ -90,6 +90,12 @@ happen, or if the services cannot be checked, a backup without --mode is hot and
 says why, and --mode cold refuses. --allow-data-move accepts the risk. A service
 that is pinned to this manager keeps its data, and is down while the engine is.
 
+Before a stop, swarmdr checks that dockerd can start again: its unit or commands,
+its configuration, and worker/tasks.db. If it cannot, a backup without --mode is
+hot and says what to fix, and --mode cold refuses. If dockerd is down, locked or in
+an error state, a backup in any mode copies the directory as it is, as a hot one.
+It never starts a dockerd that somebody else has stopped.
+
 Two managers are never stopped at once: a lease in the swarm (a config named
 swarmdr-lease) is held from before the count until the manager is reachable again,
 and --lock-wait waits for it. If anything fails, or this command is killed, the

@@ -23,6 +23,7 @@ type drillOptions struct {
 	reports  []string
 	wait     time.Duration
 	inUnit   bool
+	streams  string
 }
 
 func newDrillCommand(s *terminal.Streams) *cobra.Command {
@@ -100,7 +101,8 @@ func (o *drillOptions) AddFlags(c *cobra.Command) {
 	f.StringArrayVar(&o.reports, "report", nil, "write the report to this `FILE`, which ends in .json, .xml or .txt, and its signature to FILE.sig (repeatable)")
 	f.DurationVar(&o.wait, "wait", o.wait, "how long to wait for one manager")
 	f.BoolVar(&o.inUnit, "in-unit", false, "the drill already runs in its own unit")
-	must(f.MarkHidden("in-unit"))
+	f.StringVar(&o.streams, "streams-from", "", "with --in-unit: receive the standard streams from this `SOCKET`")
+	must(errors.Join(f.MarkHidden("in-unit"), f.MarkHidden("streams-from")))
 }
 
 func (o *drillOptions) Validate() error {
@@ -115,6 +117,11 @@ func (o *drillOptions) Validate() error {
 func runDrill(c *cobra.Command, s *terminal.Streams, o *drillOptions) error {
 	if !o.inUnit && drill.Sandboxed() {
 		return drillInUnit(c, s)
+	}
+	if o.streams != "" {
+		if err := dockerd.ReceiveStreams(o.streams); err != nil {
+			return err
+		}
 	}
 	if o.inUnit {
 		if err := dockerd.ImportEnvironment(s.In); err != nil {

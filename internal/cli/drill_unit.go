@@ -41,7 +41,7 @@ func drillInUnit(c *cobra.Command, s *terminal.Streams) error {
 	code, err := (&dockerd.Systemd{}).RunOneShot(c.Context(), dockerd.OneShot{
 		Name: fmt.Sprintf("swarmdr-drill-%d.service", os.Getpid()),
 		Argv: append([]string{self, "drill", "--in-unit"}, changedFlags(c)...),
-		In:   env, Out: out, Err: errs,
+		In:   env, Out: out, Err: errs, StreamsFlag: "--streams-from",
 	})
 	if err != nil {
 		return fmt.Errorf("drill outside of the sandbox: %w", err)

@@ -66,6 +66,7 @@ func backupHints() []hintEntry {
 		{lease.ErrHeld, exitRefused, "wait for it to end, or give --lock-wait; if its holder died, the lease expires within 5 minutes"},
 		{lease.ErrLost, exitRefused, "another swarmdr may be stopping managers now: look at `swarmdr quorum`, then run it again; --newer-than skips the managers that are done"},
 		{backup.ErrIncomplete, exitFailed, "bring them back (see `swarmdr quorum`); then `swarmdr backup --all --newer-than 12h` does the rest"},
+		{dockerd.ErrNoRestart, exitRefused, "fix that first, and run the same command again; `swarmdr backup --mode hot` stops nothing"},
 		{dockerd.ErrOtherHost, exitRefused, "run it on that manager, or give the docker host of this one: --host, DOCKER_HOST or host in the configuration"},
 		{dockerd.ErrUnsafe, exitRefused, "look at `swarmdr quorum`; `swarmdr backup --mode hot` stops nothing"},
 	}

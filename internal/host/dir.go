@@ -77,7 +77,7 @@ func (h *Host) DirOnDisk(cause error) (string, error) {
 }
 
 func dirOnDisk(s dockerd.Settings, cause error) (string, error) {
-	if s.ConfigErr != nil && !s.DataRootFlag {
+	if s.DataRootGuessed {
 		return "", fmt.Errorf("%w: %w; %w", ErrNoDir, cause, s.ConfigErr)
 	}
 	dir := filepath.Join(s.DataRoot, "swarm")

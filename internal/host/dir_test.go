@@ -23,7 +23,7 @@ func TestDirOfAStoppedEngine(t *testing.T) {
 			t.Errorf("%s: %q, %v", in, dir, err)
 		}
 		// A malformed configuration may name another data root.
-		s.ConfigErr = errors.New("malformed")
+		s.ConfigErr, s.DataRootGuessed = errors.New("malformed"), true
 		if dir, err := dirOnDisk(s, engine.ErrUnavailable); !errors.Is(err, s.ConfigErr) {
 			t.Errorf("%s: %q, %v", in, dir, err)
 		}

@@ -95,6 +95,15 @@ func (h *Host) WithConfig(cfg config.Config) *Host {
 	return &other
 }
 
+// WithoutEngine returns the same host with a client that sends no request: see engine.Client.Offline.
+func (h *Host) WithoutEngine(cause error) *Host {
+	other := *h
+	if client, err := h.Engine(); err == nil {
+		other.engine = &sharedEngine{client: client.Offline(cause)}
+	}
+	return &other
+}
+
 // Options returns the options of h, with DockerHost resolved.
 func (h *Host) Options() Options { return h.options }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 )
 
 // Outage returns a new Outage, which stops and starts the dockerd of this host.
@@ -36,6 +37,15 @@ func (h *Host) Outage() (*dockerd.Outage, error) {
 		return o.StartGuard(ctx, argv, env)
 	}
 	return o, nil
+}
+
+// Preflight is dockerd.Outage.PreflightRunning. Unlike Outage, it creates no state directory.
+func (h *Host) Preflight(ctx context.Context, st engine.Status) error {
+	client, err := h.Engine()
+	if err != nil {
+		return err
+	}
+	return (&dockerd.Outage{Client: client, Control: h.control()}).PreflightRunning(ctx, st)
 }
 
 // RunGuard is the work of the guard process: see dockerd.Outage.RunGuard.

@@ -132,7 +132,10 @@ func confirmPlan(ctx context.Context, token string, o RunOptions) (*Plan, error)
 		return nil, ErrEvidenceChanged
 	}
 	p.Token = token
-	return p, p.refuseUnswappable()
+	if err := p.refuseUnswappable(); err != nil {
+		return nil, err
+	}
+	return p, p.Preflight(ctx, o.Control)
 }
 
 // supersede begins another recovery after one that made a swarm, or whose swarm is gone.

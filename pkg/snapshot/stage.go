@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
+	"github.com/swarmdr/swarmdr/internal/sys/tasksdb"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
@@ -56,8 +57,9 @@ func closedFiles(names []string) []string {
 //
 // It skips what no manager needs: preallocated and broken WAL files (*.tmp,
 // *.broken), sockets, and in hot mode worker/, a database that cannot be copied
-// while it is open. It also skips the zeros at the end of a WAL segment, which
-// the engine allocates again.
+// while it is open. A cold copy has that database, which is a cache, only up to
+// 32 MiB. It also skips the zeros at the end of a WAL segment, which the engine
+// allocates again.
 //
 // Errors are ErrChanged, ErrNotManager, and those of the file system, of dst and
 // of ctx.
@@ -109,7 +111,7 @@ func listDir(dir string, mode Mode) ([]string, error) {
 			return err
 		case d.IsDir() && (isExcluded(name) || mode == Hot && name == "worker"):
 			return fs.SkipDir
-		case d.IsDir() || d.Type().IsRegular() && !isExcluded(name):
+		case d.IsDir() || d.Type().IsRegular() && !isExcluded(name) && !tasksdb.IsBulky(name, d):
 			ranks[name] = rank(name, d)
 		}
 		return nil

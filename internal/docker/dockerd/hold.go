@@ -56,8 +56,8 @@ func (o *Outage) lockHold(ctx context.Context) (*os.File, error) {
 
 // Hold stops the daemon and keeps it stopped for the recovery h. It is idempotent. It
 // changes nothing and returns recovery.ErrHeld if another manager holds the daemon, or
-// recovery.ErrQuorumAlive if the daemon follows a leader. It needs a unix socket, to prove
-// the stop.
+// recovery.ErrQuorumAlive if the daemon follows a leader, or ErrNoRestart like CheckStop. It
+// needs a unix socket, to verify the stop.
 func (o *Outage) Hold(ctx context.Context, h recovery.Hold) error {
 	if !o.Client.IsLocal() {
 		return errors.New("hold dockerd: its docker host is no unix socket, so that nothing would prove it stopped: stop it by hand")
@@ -80,6 +80,8 @@ func (o *Outage) Hold(ctx context.Context, h recovery.Hold) error {
 	h.Since = time.Now().UTC()
 	if now != nil {
 		h.Since = now.Since
+	} else if err := o.CheckStop(ctx); err != nil {
+		return err
 	}
 	if err := durable.WriteJSON(o.holdPath(), holdRecord{Hold: h}); err != nil {
 		return err

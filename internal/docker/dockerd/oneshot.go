@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/coreos/go-systemd/v22/dbus"
@@ -18,42 +20,66 @@ type OneShot struct {
 	Name         string
 	Argv         []string
 	In, Out, Err *os.File
+	// StreamsFlag, if set, is the flag with which the command takes a socket for ReceiveStreams.
+	// It is used if the bus refuses to pass files, as it may under SELinux.
+	StreamsFlag string
 }
 
 // RunOneShot runs a command in its own unit, outside this process's sandbox, and returns the
 // exit code. Death by a signal is an error. When ctx ends, it stops the unit and waits for
 // it.
 func (s *Systemd) RunOneShot(ctx context.Context, o OneShot) (code int, err error) {
-	conn, err := s.connect(ctx)
+	conn, result, err := s.startOneShot(ctx, o.Name, o.Argv,
+		fileProperty("StandardInput", o.In), fileProperty("StandardOutput", o.Out), fileProperty("StandardError", o.Err))
+	if refused := err; refused != nil && o.StreamsFlag != "" && ctx.Err() == nil {
+		slog.Debug("the bus does not pass files: using a socket", "err", refused)
+		l, offerErr := offerStreams(o.In, o.Out, o.Err)
+		if offerErr != nil {
+			return 0, errors.Join(refused, offerErr)
+		}
+		defer l.Close() //nolint:errcheck // it may be closed already
+		conn, result, err = s.startOneShot(ctx, o.Name, append(slices.Clone(o.Argv), o.StreamsFlag+"="+l.Addr().String()))
+	}
 	if err != nil {
 		return 0, err
 	}
 	defer conn.Close()
-	dir, err := os.Getwd()
-	if err != nil {
-		return 0, fmt.Errorf("find working directory: %w", err)
-	}
-	result := make(chan string, 1)
-	_, err = conn.StartTransientUnitContext(ctx, o.Name, "fail", []dbus.Property{
-		dbus.PropDescription(strings.Join(o.Argv, " ")),
-		dbus.PropExecStart(escapeDollars(o.Argv), false), // true would ignore a failure, whatever its name says
-		dbus.PropType("oneshot"),
-		noCore(),
-		{Name: "OOMScoreAdjust", Value: godbus.MakeVariant(int32(500))}, // killed before the host's engine and containers
-		{Name: "WorkingDirectory", Value: godbus.MakeVariant(dir)},
-		{Name: "StandardInputFileDescriptor", Value: godbus.MakeVariant(godbus.UnixFD(o.In.Fd()))},
-		{Name: "StandardOutputFileDescriptor", Value: godbus.MakeVariant(godbus.UnixFD(o.Out.Fd()))},
-		{Name: "StandardErrorFileDescriptor", Value: godbus.MakeVariant(godbus.UnixFD(o.Err.Fd()))},
-	}, result)
-	if err != nil {
-		return 0, fmt.Errorf("start %s: %w", o.Name, err)
-	}
 	select {
 	case outcome := <-result:
 		return oneShotEnded(ctx, conn, o.Name, outcome)
 	case <-ctx.Done():
 		return 0, stopOneShot(context.WithoutCancel(ctx), conn, o.Name, ctx.Err())
 	}
+}
+
+// startOneShot uses a new connection each time: the bus drops one whose files it cannot receive.
+func (s *Systemd) startOneShot(ctx context.Context, name string, argv []string, more ...dbus.Property) (*dbus.Conn, chan string, error) {
+	dir, err := os.Getwd()
+	if err != nil {
+		return nil, nil, fmt.Errorf("find working directory: %w", err)
+	}
+	conn, err := s.connect(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	result := make(chan string, 1)
+	_, err = conn.StartTransientUnitContext(ctx, name, "fail", append([]dbus.Property{
+		dbus.PropDescription(strings.Join(argv, " ")),
+		dbus.PropExecStart(escapeDollars(argv), false), // true would ignore a failure, whatever its name says
+		dbus.PropType("oneshot"),
+		noCore(),
+		{Name: "OOMScoreAdjust", Value: godbus.MakeVariant(int32(500))}, // killed before the host's engine and containers
+		{Name: "WorkingDirectory", Value: godbus.MakeVariant(dir)},
+	}, more...), result)
+	if err != nil {
+		conn.Close()
+		return nil, nil, fmt.Errorf("start %s: %w", name, err)
+	}
+	return conn, result, nil
+}
+
+func fileProperty(stream string, f *os.File) dbus.Property {
+	return dbus.Property{Name: stream + "FileDescriptor", Value: godbus.MakeVariant(godbus.UnixFD(f.Fd()))}
 }
 
 // oneShotEnded returns the exit code and resets a failed unit. result is that of the job

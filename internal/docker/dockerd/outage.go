@@ -53,8 +53,13 @@ type Outage struct {
 	AllowOutage bool
 	// SkipQuorumCheck skips the quorum check, for a swarm that has no quorum.
 	SkipQuorumCheck bool
+	// Dir, if set, is the swarm directory that dockerd must use after its next start. ReplacesDir
+	// means that the caller replaces its contents while dockerd is stopped.
+	Dir         string
+	ReplacesDir bool
 
-	gossipHost string // where port 7946 was open before the stop, if it was
+	checked    time.Time // when Preflight last passed
+	gossipHost string    // where port 7946 was open before the stop, if it was
 }
 
 // record identifies the process that stopped the engine.
@@ -68,7 +73,7 @@ type record struct {
 func (o *Outage) path() string { return filepath.Join(o.StateDir, "engine-down.json") }
 
 // Stop stops the daemon if a majority stays reachable without this manager. Otherwise
-// it changes nothing and returns ErrUnsafe.
+// it changes nothing and returns ErrUnsafe. It returns ErrNoRestart like CheckStop.
 func (o *Outage) Stop(ctx context.Context) error {
 	nodeID, err := o.mayStop(ctx)
 	if err != nil {
@@ -85,13 +90,16 @@ func (o *Outage) Stop(ctx context.Context) error {
 
 func (o *Outage) mayStop(ctx context.Context) (nodeID string, err error) {
 	if o.SkipQuorumCheck {
-		return "", nil
+		return "", o.CheckStop(ctx)
 	}
 	st, err := o.Client.Status(ctx)
 	if err != nil {
 		return "", err
 	}
 	if err := checkHost(st); err != nil {
+		return "", err
+	}
+	if err := o.checkStop(ctx, st); err != nil {
 		return "", err
 	}
 	if st.NodeAddr != "" && probe.Gossips(ctx, st.NodeAddr) {

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -46,8 +47,9 @@ type Settings struct {
 	// DataRoot contains the swarm directory. It is BaseRoot, or with UsernsRemap its
 	// subdirectory UID.GID. After a ConfigErr, both ignore the file.
 	DataRoot, BaseRoot string
-	DataRootFlag       bool // BaseRoot is on the command line
 	UsernsRemap        string
+	// DataRootGuessed means that ConfigFile cannot be read and may name another data root.
+	DataRootGuessed bool
 	// LiveRestore is set in ConfigFile or, with LiveRestoreFlag, on the command line.
 	LiveRestore, LiveRestoreFlag bool
 }
@@ -126,13 +128,19 @@ func commandLine(pid int) []string {
 	return nil
 }
 
+var movesDataRoot = regexp.MustCompile(`data-root|graph|userns-remap`)
+
 // complete applies the command line and the configuration file to the default paths in s.
 func (s Settings) complete() Settings {
 	s.ConfigFile = cmp.Or(lastOption(s.Argv, "--config-file"), s.ConfigFile)
 	var file daemonJSON
 	file, s.ConfigErr = readDaemonJSON(s.ConfigFile)
 	flag := lastOption(s.Argv, "--data-root", "--graph", "-g")
-	s.BaseRoot, s.DataRootFlag = cmp.Or(flag, file.DataRoot, file.Graph, s.BaseRoot), flag != ""
+	s.BaseRoot = cmp.Or(flag, file.DataRoot, file.Graph, s.BaseRoot)
+	if s.ConfigErr != nil && flag == "" {
+		data, err := textfile.Read(s.ConfigFile)
+		s.DataRootGuessed = err != nil || movesDataRoot.Match(textfile.Normalize(data))
+	}
 	s.UsernsRemap = cmp.Or(lastOption(s.Argv, "--userns-remap"), file.UsernsRemap)
 	s.DataRoot = remappedRoot(s.BaseRoot, s.UsernsRemap, "/etc")
 	for _, arg := range s.Argv {

@@ -44,7 +44,7 @@ func TestSettings(t *testing.T) {
 		if e, ok := errors.AsType[*SyntaxError](s.ConfigErr); ok {
 			line = e.Line
 		}
-		if s.DataRoot != c.root || s.LiveRestore != c.liveRestore || line != c.errorLine {
+		if s.DataRoot != c.root || s.LiveRestore != c.liveRestore || line != c.errorLine || s.DataRootGuessed != (line == 1) {
 			t.Errorf("%+v: %+v", c, s)
 		}
 	}

@@ -30,7 +30,7 @@ func (s *Systemd) RunTransient(ctx context.Context, name string, argv, env []str
 		{Name: "CollectMode", Value: godbus.MakeVariant("inactive-or-failed")},
 	}
 	if stdin != nil {
-		properties = append(properties, dbus.Property{Name: "StandardInputFileDescriptor", Value: godbus.MakeVariant(godbus.UnixFD(stdin.Fd()))})
+		properties = append(properties, fileProperty("StandardInput", stdin))
 	}
 	result := make(chan string, 1)
 	_, err = conn.StartTransientUnitContext(ctx, name, "fail", properties, result)

@@ -27,16 +27,21 @@ type Unit struct {
 	LoadState, ActiveState string
 	// Argv is ExecStart= with its variables expanded. Incomplete means that a file with
 	// variables could not be read.
-	Argv       []string
-	Incomplete bool
-	MainPID    int
+	Argv         []string
+	Incomplete   bool
+	MainPID      int
+	Requires     []string
+	SocketActive bool // docker.socket listens
 }
 
-// Down reports whether the unit exists and has no dockerd. A request to the API could then
-// start dockerd through docker.socket.
+// Down reports whether the unit exists and has no dockerd.
 func (u Unit) Down() bool {
 	return u.Name != "" && u.LoadState != "not-found" && (isDown(u.ActiveState) || u.ActiveState == "deactivating")
 }
+
+// OnDemand reports whether a request to the API would start dockerd through docker.socket, or
+// wait for a start that may keep failing.
+func (u Unit) OnDemand() bool { return u.SocketActive && (u.Down() || u.ActiveState == "activating") }
 
 // Unit describes the service. It starts nothing.
 func (s *Systemd) Unit(ctx context.Context) (Unit, error) {
@@ -53,6 +58,9 @@ func (s *Systemd) Unit(ctx context.Context) (Unit, error) {
 	u := Unit{Name: s.service(), MainPID: int(pid)}
 	u.LoadState, _ = all["LoadState"].(string)
 	u.ActiveState, _ = all["ActiveState"].(string)
+	u.Requires, _ = all["Requires"].([]string)
+	socket, _ := property(ctx, conn, s.socket(), "ActiveState")
+	u.SocketActive = socket == "active"
 	// Each command is a path, argv and results (org.freedesktop.systemd1(5)).
 	if commands, _ := all["ExecStart"].([][]any); len(commands) > 0 && len(commands[0]) > 1 {
 		argv, _ := commands[0][1].([]string)

@@ -56,6 +56,7 @@ type Client struct {
 	api        *client.Client
 	host       string
 	negotiated atomic.Bool
+	offline    error // see Offline
 }
 
 // Connect makes a client for a docker host URL:
@@ -88,6 +89,11 @@ func Connect(host string, opts Options) (*Client, error) {
 		return nil, fmt.Errorf("connect to %s: %w", u.Redacted(), err)
 	}
 	return &Client{api: api, host: host}, nil
+}
+
+// Offline returns a client that sends no request. Each fails with ErrUnavailable and cause.
+func (c *Client) Offline(cause error) *Client {
+	return &Client{api: c.api, host: c.host, offline: cause}
 }
 
 // Host is the docker host URL of the engine.
@@ -166,6 +172,9 @@ func (c *Client) login(ctx context.Context) error {
 
 // call runs one request within timeout and adds verb to its error.
 func (c *Client) call(ctx context.Context, verb string, timeout time.Duration, request func(context.Context) error) error {
+	if c.offline != nil {
+		return &requestError{verb: verb, kind: ErrUnavailable, cause: c.offline}
+	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	err := c.negotiate(ctx)

@@ -10,6 +10,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"time"
@@ -58,7 +59,8 @@ type Result struct {
 }
 
 // Run backs up this manager. It calls host.SaveMemory, which affects the whole process. If it returns
-// both a result and an error, some store does not have the snapshot yet.
+// both a result and an error, some store does not have the snapshot yet, or dockerd did not start
+// after an earlier run had stopped it. Run starts no dockerd that somebody else has stopped.
 func Run(ctx context.Context, h *host.Host, o Options) (*Result, error) {
 	o.setDefaults()
 	r, err := newRun(ctx, h, o)
@@ -75,21 +77,37 @@ func Run(ctx context.Context, h *host.Host, o Options) (*Result, error) {
 	defer wait.unlock() //nolint:errcheck // closing a lock file loses nothing
 	// A run that was killed may have left files in the spool, and dockerd stopped.
 	r.to.sweep(ctx)
-	if err := r.outage.EnsureStarted(ctx); err != nil {
-		return nil, err
+	notStarted := r.outage.EnsureStarted(ctx)
+	if notStarted != nil && !errors.Is(notStarted, snapshot.ErrEngineDown) {
+		return nil, notStarted
 	}
-	st, err := r.outage.Client.Status(ctx)
+	r.host = withoutActivation(ctx, h)
+	result, err := r.backUp(ctx, o, wait)
+	return result, errors.Join(notStarted, err)
+}
+
+// backUp runs under this manager's lock.
+func (r *run) backUp(ctx context.Context, o Options, wait *leaseWait) (*Result, error) {
+	st, offline, err := r.readStatus(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if o.Mode == snapshot.Cold {
+	h := r.host
+	switch {
+	case offline != "":
+		if _, err := snapshot.RequiredSpace(r.Dir, snapshot.Hot); err != nil {
+			return nil, fmt.Errorf("%s: %w", offline, err)
+		}
+		r.goOffline(offline)
+	case o.Mode == snapshot.Cold:
 		if err := r.leased.acquire(ctx, st, wait); err != nil {
 			return nil, err
 		}
 		defer r.leased.release(ctx)
 	}
 	r.Engine, r.Hostname, r.EngineVer, r.nodeID = r.leased, st.Hostname, st.Version, st.NodeID
-	if !o.NoWriteBarrier {
+	r.preflight = func(ctx context.Context) error { return r.outage.PreflightRunning(ctx, st) }
+	if !o.NoWriteBarrier && offline == "" {
 		r.Mark = writeBarrier(h, r.outage.Client, st.NodeID)
 	}
 	noteSwarm(ctx, h, r.Dir, st.Managers)
@@ -104,16 +122,18 @@ func Run(ctx context.Context, h *host.Host, o Options) (*Result, error) {
 // run is one backup of this manager.
 type run struct {
 	snapshot.BackupOptions
+	host    *host.Host // without its engine while that must get no request
 	to      *destination
 	trusted []string
 	outage  *dockerd.Outage
 	leased  *leasedEngine
 
-	nodeID   string
-	policy   DataPolicy
-	decision Decision
-	warn     func(text string)
-	stopped  bool // dockerd was stopped once
+	nodeID    string
+	preflight func(context.Context) error
+	policy    DataPolicy
+	decision  Decision
+	warn      func(text string)
+	stopped   bool // dockerd was stopped once
 }
 
 // newRun does all checks that need neither the lock nor the swarm.
@@ -124,7 +144,8 @@ func newRun(ctx context.Context, h *host.Host, o Options) (*run, error) {
 	}
 	r := &run{to: &destination{stores: stores, spool: h.Spool(stores), max: int64(h.Config.Spool.Max), progress: o.DeliveryProgress}}
 	r.policy, r.warn = o.DataPolicy, warner(h)
-	if r.BackupOptions, err = snapshotOptions(ctx, h, o); err != nil {
+	r.host = withoutActivation(ctx, h)
+	if r.BackupOptions, err = r.snapshotOptions(ctx, o); err != nil {
 		return nil, err
 	}
 	if r.trusted, err = h.TrustedSigners(); err != nil {
@@ -141,13 +162,14 @@ func newRun(ctx context.Context, h *host.Host, o Options) (*run, error) {
 	return r, r.leased.useToken(o.Lease)
 }
 
-func snapshotOptions(ctx context.Context, h *host.Host, o Options) (b snapshot.BackupOptions, err error) {
+func (r *run) snapshotOptions(ctx context.Context, o Options) (b snapshot.BackupOptions, err error) {
+	h := r.host
 	b = snapshot.BackupOptions{Mode: o.Mode, Tool: "swarmdr " + h.Options().Version, Progress: o.Progress}
 	if b.Recipients, err = o.Recipients.Parse(h.Config, o.PassphraseFile); err != nil {
 		return b, err
 	}
 	b.ReadKey = func(ctx context.Context) (unlock.Key, error) {
-		followKey(ctx, h)
+		followKey(ctx, r.host)
 		return h.UnlockKey(ctx)
 	}
 	if b.Key, err = b.ReadKey(ctx); err != nil {
@@ -176,7 +198,10 @@ func (r *run) makeSnapshot(ctx context.Context) (*Result, error) {
 		return nil, err
 	}
 	host.SaveMemory()
-	r.Identify = history.Identify
+	r.Identify = func(ctx context.Context, dir *snapshot.VerifiedDir, m *snapshot.Manifest) error {
+		describeFromLog(dir, m)
+		return history.Identify(ctx, dir, m)
+	}
 	m, err := snapshot.Backup(ctx, r.BackupOptions)
 	if err != nil {
 		return nil, err
@@ -186,20 +211,28 @@ func (r *run) makeSnapshot(ctx context.Context) (*Result, error) {
 	return &Result{m, delivery, r.decision}, err
 }
 
-// chooseMode checks the services before a cold backup. It runs under the lease, because the
+// chooseMode checks the engine and the services before a cold backup. It runs under the lease, because the
 // previous holder may have moved tasks. If the voters could not be counted, no stop is allowed
 // anyway.
 func (r *run) chooseMode(ctx context.Context) (err error) {
 	if r.Mode != snapshot.Cold || r.leased.countErr != nil {
 		return nil //nolint:nilerr // the check before the stop returns countErr
 	}
-	r.decision, err = r.policy.check(ctx, r.leased.swarm, r.nodeID, r.Hostname)
-	if r.decision.HotReason != "" {
-		r.Mode = snapshot.Hot
+	switch obstacle := r.preflight(ctx); {
+	case obstacle == nil:
+		if r.decision, err = r.policy.check(ctx, r.leased.swarm, r.nodeID, r.Hostname); r.decision.HotReason == "" {
+			return err
+		}
 		r.decision.warn(r.Hostname, r.warn)
-		r.leased.release(ctx)
+	case r.policy.HotFallback:
+		r.decision.HotReason = obstacle.Error()
+		r.warn(fmt.Sprintf("taking a hot backup of %s, because %v", r.Hostname, obstacle))
+	default:
+		return fmt.Errorf("back up %s: %w", r.Hostname, obstacle)
 	}
-	return err
+	r.Mode = snapshot.Hot
+	r.leased.release(ctx)
+	return nil
 }
 
 // checkStop is the last check before each stop. A further stop, which repairs overlay
@@ -230,7 +263,8 @@ func warner(h *host.Host) func(string) {
 func writeBarrier(h *host.Host, c *engine.Client, nodeID string) func(context.Context) (snapshot.WriteBarrier, error) {
 	return func(ctx context.Context) (snapshot.WriteBarrier, error) {
 		id, index, err := c.Mark(ctx, "swarmdr-mark-"+nodeID)
-		if errors.Is(err, engine.ErrNoLeader) || errors.Is(err, engine.ErrLocked) || errors.Is(err, context.DeadlineExceeded) {
+		if errors.Is(err, engine.ErrNoLeader) || errors.Is(err, engine.ErrLocked) || errors.Is(err, engine.ErrUnavailable) ||
+			errors.Is(err, context.DeadlineExceeded) {
 			h.Noticef("warning: this copy may lack the last acknowledged writes: %v", err)
 			return snapshot.WriteBarrier{}, nil
 		}

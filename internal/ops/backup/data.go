@@ -16,7 +16,7 @@ var ErrDataMove = errors.New("a cold backup could separate a service from its da
 // DataPolicy says what a cold backup does if it could separate a service from its data. By
 // default it fails with ErrDataMove.
 type DataPolicy struct {
-	// HotFallback takes a hot backup instead.
+	// HotFallback takes a hot backup instead. It also does if dockerd would not start again.
 	HotFallback bool
 	// AllowDataMove stops the manager anyway. It overrides HotFallback.
 	AllowDataMove bool

@@ -83,6 +83,7 @@ func (w *dataWorld) newRun(t *testing.T, policy DataPolicy) *run {
 	b := newColdBackup(t, w.fakeSwarm, 0)
 	wantError(t, b.begin(t.Context()), nil)
 	return &run{
+		preflight:     func(context.Context) error { return nil },
 		BackupOptions: snapshot.BackupOptions{Mode: snapshot.Cold, Hostname: "m1"},
 		leased:        b.leasedEngine, nodeID: "m1", policy: policy, warn: w.warn,
 	}

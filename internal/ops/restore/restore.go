@@ -61,6 +61,9 @@ func Open(ctx context.Context, h *host.Host, dir string) (*Target, error) {
 	if g.Key, err = h.UnlockKey(ctx); err != nil {
 		return nil, err
 	}
+	if outage.ReplacesDir = true; !g.DirUnverified { // package recover checks any other directory
+		outage.Dir = g.Dir
+	}
 	return &Target{host: h, outage: outage, gather: g}, nil
 }
 
@@ -149,6 +152,9 @@ func (t *Target) Plan(ctx context.Context, o Options) (*recovery.Plan, error) {
 		return nil, err
 	case own != "":
 		p.Warnings = append(p.Warnings, own)
+	}
+	if err := p.Preflight(ctx, t.outage); err != nil {
+		return nil, err
 	}
 	if s := p.Evidence.Snapshot; s != nil {
 		s.Store = t.snapshot.Store.URL()

@@ -28,6 +28,11 @@ func Rollback(ctx context.Context, h *host.Host, token string) (*recovery.Journa
 	if err != nil {
 		return nil, err
 	}
+	if outage.ReplacesDir = true; j.Plan.Token == token && j.Revocable() && j.Undo == nil {
+		if err := outage.CheckStop(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if key, err := journalKey(h, j, o.Key); err == nil { // most rollbacks need none
 		o.Key = key
 	}

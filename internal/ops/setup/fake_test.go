@@ -106,6 +106,7 @@ func (m *fakeManager) setUp(o Options) (*Result, error) {
 	r.system = system{
 		engine: m, systemd: systemd{root: m.root, systemctl: m.systemctl}, findAgents: m.findAgents,
 		syncKit:        m.syncKit,
+		preflight:      func(context.Context, engine.Status) error { return nil },
 		openSocket:     func(string) localAgent { return m },
 		backUpDirectly: func(ctx context.Context) error { return m.putSnapshot(ctx, "backup directly") },
 	}

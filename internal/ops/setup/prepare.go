@@ -12,6 +12,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -191,6 +192,19 @@ func (r *run) checkSystemd(context.Context) error {
 		return nil
 	}
 	return r.systemd.check()
+}
+
+// checkRestart refuses a mistake in swarmdr's own configuration. For an obstacle in dockerd's it
+// only warns: that manager needs its backups most.
+func (r *run) checkRestart(ctx context.Context) error {
+	err := r.preflight(ctx, r.node)
+	if errors.Is(err, dockerd.ErrBadCommand) {
+		return err
+	}
+	if err != nil {
+		r.warnf("%v. Until then, swarmdr does not stop dockerd on %s", err, r.node.Hostname)
+	}
+	return nil
 }
 
 // tryStores does what `store check` does. A dry run only checks the URLs, and so does a

@@ -78,6 +78,7 @@ type system struct {
 	findAgents     func(context.Context, unlock.Key) (remoteAgents, []rpc.Peer, error)
 	openSocket     func(path string) localAgent
 	backUpDirectly func(context.Context) error
+	preflight      func(context.Context, engine.Status) error
 	syncKit        func(context.Context, *host.Host, kitsync.Options) (*kitsync.State, error)
 }
 
@@ -141,9 +142,10 @@ func newRun(at host.Options, o Options) (r *run, err error) {
 func systemOf(h *host.Host) (system, error) {
 	client, err := h.Engine()
 	return system{
-		engine:  client,
-		syncKit: kitsync.Sync,
-		systemd: systemd{root: "/", systemctl: systemctl},
+		engine:    client,
+		syncKit:   kitsync.Sync,
+		preflight: h.Preflight,
+		systemd:   systemd{root: "/", systemctl: systemctl},
 		findAgents: func(ctx context.Context, key unlock.Key) (remoteAgents, []rpc.Peer, error) {
 			a, err := backup.FindAgents(ctx, h, func() (unlock.Key, error) { return key, nil })
 			if err != nil {
@@ -170,7 +172,7 @@ func (r *run) execute(ctx context.Context) (*Result, error) {
 			r.agents.Close()
 		}
 	}()
-	steps := []func(context.Context) error{r.findEngine, r.checkCluster, r.checkSystemd, r.findSettings, r.chooseShape, r.makeKit, r.makePlan, r.checkKeySource, r.tryStores}
+	steps := []func(context.Context) error{r.findEngine, r.checkCluster, r.checkSystemd, r.checkRestart, r.findSettings, r.chooseShape, r.makeKit, r.makePlan, r.checkKeySource, r.tryStores}
 	if r.DryRun {
 		steps = append(steps, r.previewFiles)
 	} else {

@@ -23,6 +23,18 @@ const File = "worker/tasks.db"
 // MaxSize is the size above which the file counts as oversized. It also limits how much Check reads.
 const MaxSize = 256 << 20
 
+// MaxCopySize is the size above which backups and recoveries leave the file out.
+const MaxCopySize = 32 << 20
+
+// IsBulky reports whether a file in a swarm directory is a tasks.db that is not worth a copy.
+func IsBulky(name string, d fs.DirEntry) bool {
+	if name != File {
+		return false
+	}
+	info, err := d.Info()
+	return err == nil && info.Size() > MaxCopySize
+}
+
 // State is the result of Check. It is zero if there is no file.
 type State struct {
 	Size int64

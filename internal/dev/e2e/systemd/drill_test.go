@@ -41,6 +41,7 @@ func TestDrillUnderSystemd(t *testing.T) {
 	}
 	t.Run("drill", func(t *testing.T) { h.testDrill(t) })
 	t.Run("its exit code comes back", func(t *testing.T) { h.testDrillFails(t) })
+	t.Run("the bus passes no files", func(t *testing.T) { h.testDrillWithoutFiles(t) })
 	t.Run("stopped with the agent", func(t *testing.T) { h.testDrillStopped(t) })
 }
 
@@ -65,6 +66,25 @@ func (h agentHost) testDrill(t *testing.T) {
 		t.Errorf("report\n%s", text)
 	}
 	t.Log(text)
+}
+
+// noFiles makes the bus refuse file descriptors, as an SELinux policy can.
+const noFiles = `<busconfig><policy context="mandatory">
+	<deny send_destination="org.freedesktop.systemd1" min_fds="1"/>
+</policy></busconfig>`
+
+func (h agentHost) testDrillWithoutFiles(t *testing.T) {
+	const policy = "/etc/dbus-1/system.d/no-files.conf"
+	h.must(t, "mkdir", "-p", "/etc/dbus-1/system.d")
+	require.WriteFile(t, h.path(policy), noFiles)
+	h.must(t, "systemctl", "reload", "dbus")
+	h.testDrill(t) // it needs the credentials that the agent's environment names
+	h.testDrillFails(t)
+	if journal := h.must(t, "journalctl", "--no-pager", "_PID=1"); !strings.Contains(journal, "--streams-from=@swarmdr-") {
+		t.Errorf("the drill did not use the socket:\n%s", journal)
+	}
+	h.must(t, "rm", policy)
+	h.must(t, "systemctl", "reload", "dbus")
 }
 
 // ofTheMachine is what a drill must not touch: the daemons, their containers and

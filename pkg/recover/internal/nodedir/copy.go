@@ -8,17 +8,19 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/sys/tasksdb"
 )
 
 // copyTree copies directories and regular files with their modes. It leaves out the names
-// in without, preallocated and broken WAL files, and a damaged record of tasks. It does not
-// sync.
+// in without, preallocated and broken WAL files, and a tasks.db that is damaged or large.
+// It does not sync.
 func copyTree(src fs.FS, dst string, without ...string) error {
-	err := fs.WalkDir(src, ".", func(name string, d fs.DirEntry, err error) error {
+	return fs.WalkDir(src, ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || name == "." {
 			return err
 		}
-		if slices.Contains(without, name) || isLeftover(name) {
+		if slices.Contains(without, name) || isLeftover(name) || tasksdb.IsBulky(name, d) {
 			if d.IsDir() {
 				return fs.SkipDir
 			}
@@ -32,11 +34,21 @@ func copyTree(src fs.FS, dst string, without ...string) error {
 		case d.IsDir():
 			return errors.Join(os.Mkdir(to, 0o700), os.Chmod(to, info.Mode().Perm()))
 		case d.Type().IsRegular():
-			return copyFile(src, name, to, info)
+			err := copyFile(src, name, to, info)
+			if name == TasksFile && (err != nil || !isUsable(to)) {
+				return os.RemoveAll(to)
+			}
+			return err
 		}
 		return nil
 	})
-	return errors.Join(err, removeDamagedTasks(dst))
+}
+
+// isUsable reports whether a tasks.db is worth keeping. Without one, dockerd starts the same
+// tasks, but never removes the stopped containers of tasks that it has forgotten.
+func isUsable(path string) bool {
+	state, err := tasksdb.Check(path)
+	return err == nil && state.Size > 0 && state.Damage == ""
 }
 
 // isLeftover reports whether no manager needs the file: preallocated or broken WAL files.
@@ -62,7 +74,7 @@ func copyFile(src fs.FS, name, to string, info fs.FileInfo) error {
 // disappear do not count.
 func CopySize(src fs.FS) (size uint64, err error) {
 	err = fs.WalkDir(src, ".", func(name string, d fs.DirEntry, err error) error {
-		if err == nil && d.Type().IsRegular() && !isLeftover(name) {
+		if err == nil && d.Type().IsRegular() && !isLeftover(name) && !tasksdb.IsBulky(name, d) {
 			var info fs.FileInfo
 			if info, err = d.Info(); err == nil {
 				size += uint64(info.Size())

@@ -2,11 +2,13 @@
 // /var/lib/docker/swarm. It writes only into directories that no engine uses.
 package nodedir
 
+import "github.com/swarmdr/swarmdr/internal/sys/tasksdb"
+
 // Files of a swarm directory.
 const (
 	// SettingsFile holds the addresses of the node, RemotesFile the managers that it knows.
 	SettingsFile = "docker-state.json"
 	RemotesFile  = "state.json"
 	// TasksFile is the engine's record of the tasks on its host.
-	TasksFile = "worker/tasks.db"
+	TasksFile = tasksdb.File
 )

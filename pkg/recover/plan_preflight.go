@@ -1,0 +1,22 @@
+package recover
+
+import (
+	"context"
+	"slices"
+)
+
+// Preflighter is a Control that can check whether the daemon would start after a stop.
+type Preflighter interface {
+	// Preflight changes nothing, and says in its error what to fix.
+	Preflight(ctx context.Context) error
+}
+
+// Preflight asks c, if it is a Preflighter and the plan restarts this host's daemon. Run calls it
+// before it begins a recovery.
+func (p *Plan) Preflight(ctx context.Context, c Control) error {
+	restarts := func(s Step) bool { return s.Kind == StepStop || s.Kind == StepAside || s.Kind == StepFailover }
+	if checker, ok := c.(Preflighter); ok && slices.ContainsFunc(p.Steps, restarts) {
+		return checker.Preflight(ctx)
+	}
+	return nil
+}
