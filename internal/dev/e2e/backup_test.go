@@ -21,6 +21,7 @@ type manifest struct {
 	DownMS   int64  `json:"down_ms"`
 	Unmarked bool   `json:"unmarked"`
 	Hostname string `json:"hostname"`
+	Engine   string `json:"engine"`
 	Contents struct {
 		Index    uint64         `json:"index"`
 		Autolock bool           `json:"autolock"`
