@@ -48,6 +48,7 @@ type Settings struct {
 	// subdirectory UID.GID. After a ConfigErr, both ignore the file.
 	DataRoot, BaseRoot string
 	UsernsRemap        string
+	DataRootFlag       bool // BaseRoot is on the command line
 	// DataRootGuessed means that ConfigFile cannot be read and may name another data root.
 	DataRootGuessed bool
 	// LiveRestore is set in ConfigFile or, with LiveRestoreFlag, on the command line.
@@ -136,7 +137,7 @@ func (s Settings) complete() Settings {
 	var file daemonJSON
 	file, s.ConfigErr = readDaemonJSON(s.ConfigFile)
 	flag := lastOption(s.Argv, "--data-root", "--graph", "-g")
-	s.BaseRoot = cmp.Or(flag, file.DataRoot, file.Graph, s.BaseRoot)
+	s.BaseRoot, s.DataRootFlag = cmp.Or(flag, file.DataRoot, file.Graph, s.BaseRoot), flag != ""
 	if s.ConfigErr != nil && flag == "" {
 		data, err := textfile.Read(s.ConfigFile)
 		s.DataRootGuessed = err != nil || movesDataRoot.Match(textfile.Normalize(data))
