@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -186,11 +187,7 @@ func (o *quorumOptions) print(s *terminal.Streams, seen health.Result) error {
 
 func quorumText(seen health.Result) string {
 	text := seen.Verdict.Describe() + stopText(seen.Quorum)
-	name := seen.Verdict.Runbook()
-	if causes := seen.Quorum.Causes; len(causes) > 0 {
-		name = causes[0].Runbook
-	}
-	if name != "" {
+	if name := cmp.Or(cause.Runbook(seen.Quorum.Causes), seen.Verdict.Runbook()); name != "" {
 		text += fmt.Sprintf("what to do: swarmdr runbook %s\n", name)
 	}
 	return text
@@ -211,6 +208,7 @@ func printCauses(s *terminal.Streams, format string, err error) error {
 		return errors.Join(err, terminal.WriteJSON(s.Out, map[string]any{"status": quorum.StatusUnknown, "error": err.Error(), "causes": d.Causes}))
 	case ok && format == "table":
 		fmt.Fprint(s.Out, status.CausesText(s.Screen, d.Causes))
+		return errors.New(d.Err.Error()) // without its hint
 	}
 	return err
 }

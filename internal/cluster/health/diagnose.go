@@ -58,8 +58,8 @@ func (r Result) withCauses(causes []cause.Cause) Result {
 	r.Verdict.Status = max(r.Verdict.Status, quorum.StatusWarning)
 	r.Quorum.Status = r.Verdict.Status.String()
 	for i, f := range r.Quorum.Findings {
-		if f.Runbook == "quorum-lost" && causes[0].Status == quorum.StatusCritical {
-			r.Quorum.Findings[i].Runbook = causes[0].Runbook
+		if f.Runbook == "quorum-lost" {
+			r.Quorum.Findings[i].Runbook = cmp.Or(cause.Runbook(causes), f.Runbook)
 		}
 	}
 	return r

@@ -41,13 +41,14 @@ func faults() []fault {
 		{name: "userns-remap", code: "data-root-moved", make: (*fixture).remapUsers, says: "data/200000.200000"},
 		{name: "tasks.db with zeros", code: "tasks-db-damaged", make: func(f *fixture) { f.resizeTasksDB(8192, 1<<20) }, says: "panic"},
 		{name: "tasks.db oversized", code: "tasks-db-oversized", make: func(f *fixture) { f.resizeTasksDB(tasksdb.MaxSize + 1) }, says: "268 MB"},
+		{name: "leads without its address", code: "address-gone", make: func(f *fixture) { f.readdress("10.99.0.59") }, says: "m1        leader"},
 		{name: "address late", code: "address-late", make: (*fixture).startBeforeAddress, says: "cannot assign requested address"},
-		{name: "address gone", code: "address-gone", make: func(f *fixture) { f.move("m1", "10.99.0.60") }, says: "10.99.0.60 (eth0)"},
+		{name: "address gone", code: "address-gone", make: func(f *fixture) { f.readdress("10.99.0.60") }, says: "cannot assign requested address"},
 		{name: "clock", code: "certificate-not-yet-valid", make: (*fixture).postdate, says: "The clock of this host"},
 		{name: "expired", code: "certificate-expired", make: func(f *fixture) { f.date("m1", f.clusterOf("m1"), time.Now().Add(-time.Minute)) }, says: "It is valid from"},
 		{name: "unknown", code: "engine-error", make: func(f *fixture) { f.write(f.swarmFile("docker-state.json"), "") }, says: "unexpected end of JSON input", fix: 2},
 		{name: "disk full", code: "disk-full", make: (*fixture).fillWithLog, says: "-json.log"},
-		{name: "moved for good", code: "address-gone", make: (*fixture).moveForGood, says: "10.99.0.61 (eth0)", fix: 1},
+		{name: "moved for good", code: "address-gone", make: func(f *fixture) { f.readdress("10.99.0.61") }, says: "10.99.0.61 (eth0)", fix: 1},
 	}
 }
 
@@ -188,8 +189,8 @@ func (f *fixture) startBeforeAddress() {
 	f.addAddress("m1", addr+"/24")
 }
 
-func (f *fixture) moveForGood() {
-	f.succeed("m1", "ip -4 address flush dev eth0 && ip address add 10.99.0.61/24 dev eth0")
+func (f *fixture) readdress(addr string) {
+	f.succeed("m1", "ip -4 address flush dev eth0 && ip address add "+addr+"/24 dev eth0")
 }
 
 // postdate stands for a clock that is behind, since a test must not set the machine's clock.
@@ -203,7 +204,7 @@ func (f *fixture) postdate() {
 // fillWithLog moves the data root to a small disk, and fills that with the log of a container.
 func (f *fixture) fillWithLog() {
 	root, id := f.node("m1").DataRoot(), strings.Repeat("ab", 32)
-	f.succeed("m1", fmt.Sprintf("rm -f %[1]s/swarm/raft/*/*.tmp && mv %[1]s %[1]s.old && mkdir %[1]s && mount -t tmpfs -o size=400m tmpfs %[1]s && cp -a %[1]s.old/. %[1]s", root))
+	f.succeed("m1", fmt.Sprintf("rm -f %[1]s/swarm/raft/*/*.tmp && cp -a %[1]s %[1]s.old && mount -t tmpfs -o size=400m tmpfs %[1]s && cp -a %[1]s.old/. %[1]s", root))
 	dir := filepath.Join(root, "containers", id)
 	f.check(os.MkdirAll(dir, 0o700))
 	f.fill(filepath.Join(dir, id+"-json.log"))

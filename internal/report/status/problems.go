@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
@@ -97,7 +98,7 @@ func (s Summary) problems() (rows []row) {
 	if more := len(rows) - maxProblems; more > 0 {
 		rows = append(rows[:maxProblems], row{text: fmt.Sprintf("and %d more: -o json has all", more)})
 	}
-	if name := (quorum.Verdict{Findings: s.Problems}).Runbook(); name != "" && len(s.Causes) == 0 {
+	if name := (quorum.Verdict{Findings: s.Problems}).Runbook(); name != "" && cause.Runbook(s.Causes) == "" {
 		rows = append(rows, row{"To do", "swarmdr runbook " + name, terminal.Plain})
 	}
 	return rows

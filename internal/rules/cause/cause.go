@@ -17,7 +17,7 @@ import (
 type Cause struct {
 	// Code is stable. The runbook engine-down lists all codes.
 	Code string `json:"code"`
-	// Status is StatusWarning while the manager still serves, otherwise StatusCritical.
+	// Status is StatusCritical if this cause keeps the manager from serving now, otherwise StatusWarning.
 	Status   quorum.Status `json:"status"`
 	Text     string        `json:"text"`
 	Evidence []string      `json:"evidence,omitempty"`
@@ -27,6 +27,8 @@ type Cause struct {
 
 	// harmless says that dockerd starts despite this cause, so it does not explain an error.
 	harmless bool
+	// later says that this cause matters only at the next start of dockerd.
+	later bool
 }
 
 // Fix is an instruction, and the shell commands that carry it out on this host.
@@ -181,7 +183,7 @@ func quorumRules() []rule {
 // that is a finding of package quorum.
 func Diagnose(e Evidence) []Cause {
 	causes := e.apply(table())
-	explained := slices.ContainsFunc(causes, func(c Cause) bool { return !c.harmless })
+	explained := slices.ContainsFunc(causes, func(c Cause) bool { return !c.harmless && !c.later })
 	switch other := e.apply(fallbacks()); {
 	case explained || len(other) == 0:
 	case e.lastError() != "":
@@ -189,7 +191,17 @@ func Diagnose(e Evidence) []Cause {
 	default:
 		causes = append(causes, other[0])
 	}
-	return append(causes, e.apply(quorumRules())...)
+	causes = append(causes, e.apply(quorumRules())...)
+	slices.SortStableFunc(causes, func(a, b Cause) int { return int(b.Status - a.Status) })
+	return causes
+}
+
+// Runbook returns the runbook for what keeps the manager from serving now, or "".
+func Runbook(causes []Cause) string {
+	if len(causes) == 0 || causes[0].Status != quorum.StatusCritical {
+		return ""
+	}
+	return causes[0].Runbook
 }
 
 func (e Evidence) apply(rules []rule) (causes []Cause) {
@@ -202,7 +214,7 @@ func (e Evidence) apply(rules []rule) (causes []Cause) {
 		if c.Runbook == "" {
 			c.Runbook = r.runbook
 		}
-		if e.State == Serving {
+		if e.State == Serving || c.later {
 			c.Status = quorum.StatusWarning
 		}
 		for i, text := range c.Evidence {

@@ -44,6 +44,9 @@ func TestDiagnose(t *testing.T) {
 		{"stopped, and needed for the quorum", []quorum.Reach{up, down}, func(*Evidence) {}, "engine-stopped", ""},
 		{"all stopped", []quorum.Reach{down, down}, func(*Evidence) {}, "engine-stopped quorum-lost", ""},
 		{"survivor", []quorum.Reach{down, down}, func(e *Evidence) { e.State = Leaderless }, "quorum-lost", ""},
+		{"survivor that would not start again", []quorum.Reach{down, down}, func(e *Evidence) {
+			e.State, e.Config.LiveRestore = Leaderless, true
+		}, "quorum-lost live-restore", ""},
 		{"slow survivor", []quorum.Reach{down, down}, func(e *Evidence) { e.State = Hung }, "quorum-lost", ""},
 		{"others not asked", []quorum.Reach{quorum.Unknown, down}, func(e *Evidence) { e.State = Leaderless }, "", ""},
 		{"no leader", []quorum.Reach{up, up}, func(e *Evidence) {

@@ -30,13 +30,17 @@ func (e Evidence) restart(meanwhile ...string) []string {
 	return slices.Concat(e.Control.Stop, meanwhile, e.start())
 }
 
-// thenRestart returns a fix that restarts dockerd after its commands, unless the manager runs.
+// thenRestart returns a fix that restarts dockerd after its commands, unless the manager runs or
+// only waits for its key.
 func (e Evidence) thenRestart(text string, commands ...string) Fix {
-	if e.running() {
+	if e.running() || e.State == Locked {
 		return Fix{text, commands}
 	}
 	return Fix{text + " Then restart dockerd.", append(commands, e.restart()...)}
 }
+
+// answers reports whether dockerd has started, with or without its manager.
+func (e Evidence) answers() bool { return e.State != Down && e.State != Hung }
 
 func (e Evidence) running() bool { return e.State == Serving || e.State == Leaderless }
 
@@ -56,10 +60,10 @@ func (e Evidence) configInvalid() *Cause {
 		return nil
 	}
 	text := fmt.Sprintf("dockerd cannot start, because %s is invalid.", e.Config.File)
-	if e.State != Down && e.State != Hung {
+	if e.answers() {
 		text = fmt.Sprintf("dockerd will not start again, because %s is invalid.", e.Config.File)
 	}
-	return &Cause{Text: text, Evidence: evidence, harmless: e.State == Failed, Fixes: []Fix{
+	return &Cause{Text: text, Evidence: evidence, later: e.answers(), Fixes: []Fix{
 		e.thenRestart("Correct the file.", "${EDITOR:-vi} "+sanitize.ShellWord(e.Config.File)),
 	}}
 }
@@ -68,8 +72,8 @@ func (e Evidence) liveRestore() *Cause {
 	if !e.Config.LiveRestore || e.Dir == "" {
 		return nil
 	}
-	c := &Cause{Text: "dockerd cannot start a swarm node while live-restore is on.", harmless: e.State == Failed}
-	if e.State != Down && e.State != Hung {
+	c := &Cause{Text: "dockerd cannot start a swarm node while live-restore is on.", later: e.answers()}
+	if e.answers() {
 		c.Text = "dockerd will not start again, because live-restore is on and this host is a swarm node."
 	}
 	if e.Config.LiveRestoreFlag {

@@ -79,10 +79,10 @@ func (e Evidence) tasksOversized() *Cause {
 	}
 	text := "Remove the file while dockerd is stopped."
 	if e.running() {
-		text = "Remove the file at a time when dockerd may stop, which restarts the tasks of this host."
+		text = "Remove the file when dockerd may stop. `swarmdr quorum --safe-to-stop` shows what a stop would do."
 	}
 	return &Cause{
-		Text: "tasks.db is oversized. The file is only a cache, and never shrinks.", harmless: true,
+		Text: "tasks.db is oversized. The file is only a cache, and never shrinks.", harmless: true, later: e.State != Hung,
 		Evidence: []string{megabytes(e.Tasks.Size) + ": " + e.Tasks.Path}, Fixes: e.removeTasks(text),
 	}
 }

@@ -13,7 +13,7 @@ var fatalLine = regexp.MustCompile(`^(panic:|fatal error:|failed to (start|load)
 
 // lastError returns the error of the swarm node, or the one that ended dockerd's last run.
 func (e Evidence) lastError() string {
-	if e.State != Down && e.State != Hung {
+	if e.answers() {
 		return e.Error
 	}
 	for _, line := range slices.Backward(e.Log) {

@@ -35,6 +35,9 @@ func (e Evidence) addressGone() *Cause {
 		Evidence: append(e.addressError(), "Addresses of this host: "+cmp.Or(strings.Join(have, ", "), "none")+"."),
 		harmless: len(e.addressError()) == 0,
 	}
+	if !e.LostAddr.IsPrivate() && e.Verdict.Voters > 1 {
+		c.Evidence = append(c.Evidence, "If a NAT forwards that address to this host, this is not the cause.")
+	}
 	back := fmt.Sprintf("If %s still belongs to this host, bring up its interface or VPN, or add the address, also to the network configuration.", e.LostAddr)
 	c.Fixes = []Fix{e.thenRestart(back, add...), {Text: "If the address has changed for good, follow the runbook."}}
 	if e.Verdict.Voters == 1 {
