@@ -44,7 +44,8 @@ This takes less than 2 s however many managers are gone, unless the log is very
 large. If a majority answers but has no leader, swarmdr waits up to 5 s for one.
 
 If this manager does not serve, or will not after a restart, it shows the cause, the
-evidence and the least invasive fix, as status does. That can take 3 s longer.
+evidence and the least invasive fix, as status does. Collecting the evidence takes
+longer: at most 2 s for the journal, and 1 s for the files on a full disk.
 
 Without an agent, it warns of a newest backup older than two days, and of a local
 drill older than two of its intervals. If a recovery keeps a manager stopped, it

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
@@ -199,22 +198,18 @@ func shellLine(argv []string) string {
 // readFiles checks the disk and the files in e.Dir. While the manager runs, it reads none of them.
 func readFiles(ctx context.Context, e *cause.Evidence) {
 	e.Disk = statDisk(e.Dir)
-	path := filepath.Join(e.Dir, tasksdb.File)
-	if e.State == cause.Serving || e.State == cause.Leaderless {
-		if info, err := os.Stat(path); err == nil {
-			e.Tasks = cause.TasksDB{Path: path, Size: info.Size(), Oversized: tasksdb.State{Size: info.Size()}.Oversized()}
-		}
-		return
-	}
-	var wg sync.WaitGroup
 	if e.DiskFull() {
-		wg.Go(func() { e.Disk.Largest, e.Disk.Partial = largestFiles(ctx, e.Dir) })
+		e.Disk.Largest, e.Disk.Partial = largestFiles(ctx, e.Dir)
 	}
-	if db, err := tasksdb.Check(path); err == nil {
-		e.Tasks = cause.TasksDB{Path: path, Size: db.Size, Damage: db.Damage, Oversized: db.Oversized()}
+	path := filepath.Join(e.Dir, tasksdb.File)
+	var db tasksdb.State
+	if e.State != cause.Serving && e.State != cause.Leaderless {
+		db, _ = tasksdb.Check(path) // a file that cannot be read is not known to be damaged
+		e.WAL = checkWAL(e.Dir, e.Now)
+	} else if info, err := os.Stat(path); err == nil {
+		db.Size = info.Size()
 	}
-	e.WAL = checkWAL(e.Dir, e.Now)
-	wg.Wait()
+	e.Tasks = cause.TasksDB{Path: path, Size: db.Size, Damage: db.Damage, Oversized: db.Oversized()}
 }
 
 // checkWAL needs no key. A log that cannot be read is not known to be damaged.

@@ -202,6 +202,7 @@ func (f *fixture) postdate() {
 }
 
 // fillWithLog moves the data root to a small disk, and fills that with the log of a container.
+// By chance the manager then fails to start, or serves and cannot run its task.
 func (f *fixture) fillWithLog() {
 	root, id := f.node("m1").DataRoot(), strings.Repeat("ab", 32)
 	f.succeed("m1", fmt.Sprintf("rm -f %[1]s/swarm/raft/*/*.tmp && cp -a %[1]s %[1]s.old && mount -t tmpfs -o size=400m tmpfs %[1]s && cp -a %[1]s.old/. %[1]s", root))

@@ -27,7 +27,7 @@ type Cause struct {
 
 	// harmless says that dockerd starts despite this cause, so it does not explain an error.
 	harmless bool
-	// later says that this cause matters only at the next start of dockerd.
+	// later says that this cause has not stopped the manager yet.
 	later bool
 }
 

@@ -67,6 +67,7 @@ func TestDiagnose(t *testing.T) {
 			id := strings.Repeat("a", 64)
 			e.Disk = Disk{Size: 1e10, Largest: []File{{"/data/db", 5e9}, {"/x;reboot/containers/" + id + "/" + id + "-json.log", 1e9}}}
 		}, "disk-full", "start"},
+		{"serves on a full disk", nil, func(e *Evidence) { e.State, e.Disk.Free = Serving, 0 }, "disk-full", ""},
 		{"no inodes", nil, func(e *Evidence) { e.Disk.NoInodes = true }, "disk-full", ""},
 		{"an error counts more than a large cache", nil, func(e *Evidence) {
 			e.State, e.Error, e.Tasks.Oversized = Failed, "odd", true

@@ -14,9 +14,10 @@ const (
 	plan    = "swarmdr recover plan"
 )
 
-// DiskFull reports whether the manager does not run, and has no space for the segments of its log.
+// DiskFull reports whether the manager has no space for the next segments of its log. It may
+// still serve, but its tasks fail.
 func (e Evidence) DiskFull() bool {
-	return !e.running() && (e.Disk.NoInodes || e.Disk.Size > 0 && e.Disk.Free < quorum.DiskCritical)
+	return e.Disk.NoInodes || e.Disk.Size > 0 && e.Disk.Free < quorum.DiskCritical
 }
 
 // containerLog matches a file of the json-file logging driver.
@@ -37,7 +38,7 @@ func (e Evidence) diskFull() *Cause {
 	if e.Disk.NoInodes {
 		free = "It has no free inodes: look for a directory with very many small files."
 	}
-	c := &Cause{Text: "The disk of " + e.Dir + " is full.", Evidence: append(evidence, free)}
+	c := &Cause{Text: "The disk of " + e.Dir + " is full.", Evidence: append(evidence, free), later: e.running()}
 	var truncate []string
 	freed := e.Disk.Free
 	for _, f := range e.Disk.Largest {
