@@ -20,7 +20,7 @@ func (e Evidence) lastError() string {
 		if containsAny(line, "API listen on", shutdownLine) {
 			break // an earlier error is not from the last run
 		}
-		if fatalLine.MatchString(line) {
+		if fatalLine.MatchString(line) && !strings.HasPrefix(line, "panic: (*logrus.Entry)") { // its message precedes it
 			return line
 		}
 	}
