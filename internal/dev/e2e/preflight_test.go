@@ -128,10 +128,6 @@ func TestTasksCache(t *testing.T) {
 			}
 		}
 		f.waitFor("one task runs", func() bool { return f.tasks("m1") == 1 })
-		all, _ := f.client("m1").ContainerList(f.Context(), client.ContainerListOptions{All: true})
-		for _, c := range all.Items {
-			t.Logf("container %s: %s", c.Names, c.Status)
-		}
 		f.check(os.Truncate(path, 2*tasksdb.MaxCopySize))
 		if out := f.on("m1", f.backupArgs("--mode", "cold", "--allow-outage")...); strings.Contains(out, tasksdb.File) || !strings.Contains(out, "swarm-node.key") {
 			t.Errorf("the snapshot has the wrong files:\n%s", out)

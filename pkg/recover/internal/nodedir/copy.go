@@ -44,8 +44,8 @@ func copyTree(src fs.FS, dst string, without ...string) error {
 	})
 }
 
-// isUsable reports whether a tasks.db is worth keeping. Without one, dockerd starts the same
-// tasks, but never removes the stopped containers of tasks that it has forgotten.
+// isUsable reports whether a tasks.db is worth keeping. Without one, dockerd still stops the
+// containers that have survived it, and the swarm replaces their tasks.
 func isUsable(path string) bool {
 	state, err := tasksdb.Check(path)
 	return err == nil && state.Size > 0 && state.Damage == ""
