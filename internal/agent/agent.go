@@ -74,6 +74,9 @@ func New(ctx context.Context, o host.Options, log *slog.Logger) (*Agent, error) 
 	if a.initial, err = a.loadConfig(ctx, o); err != nil {
 		return nil, err
 	}
+	if err := a.idleWhileRetired(ctx); err != nil {
+		return nil, err
+	}
 	h := host.New(a.initial, o)
 	a.current.Store(h)
 	a.program.env = childEnv(h.DockerHost(), a.configCopy)
@@ -118,7 +121,8 @@ func (a *Agent) Serve(ctx context.Context, reload <-chan os.Signal) error {
 	start("run the autopilot", a.pilot.Run)
 	start("join as a worker", a.spare.Run)
 	start("watch", a.watcher.run)
-	return g.Wait()
+	start("watch for a retirement", a.stopWhenRetired)
+	return ignoreRetired(g.Wait())
 }
 
 func (a *Agent) setUp() error {

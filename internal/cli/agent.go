@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"os"
 	"os/signal"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/agent"
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
@@ -55,13 +57,16 @@ func runAgent(ctx context.Context, s *terminal.Streams, o *agentOptions) error {
 	log := agentLogger(s, o.log)
 	slog.SetDefault(log)
 	o.Version, o.Notice = version, notice(s)
-	a, err := agent.New(ctx, o.Options, log)
-	if err != nil {
-		return err
-	}
 	reload := make(chan os.Signal, 1)
 	signal.Notify(reload, syscall.SIGHUP)
 	defer signal.Stop(reload)
+	a, err := agent.New(ctx, o.Options, log)
+	if errors.Is(err, dockerd.ErrRetired) { // it was stopped while idle
+		return nil
+	}
+	if err != nil {
+		return err
+	}
 	return a.Serve(ctx, reload)
 }
 

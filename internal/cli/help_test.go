@@ -47,7 +47,7 @@ var allCommands = []string{
 	"lab partition", "lab start", "lab stop", "lab up", "log diff", "log export config",
 	"log export secret", "log export service", "log export stack", "log rewind", "log show", "log state",
 	"log verify", "metrics", "notify test", "quorum", "recover accept", "recover evidence", "recover plan",
-	"recover rollback", "recover run", "recover status", "recover undelete", "recover unfence",
+	"recover retire", "recover rollback", "recover run", "recover status", "recover undelete", "recover unfence",
 	"recover worker", "runbook", "services", "services release", "setup", "ship", "snapshot copy", "snapshot drain", "snapshot expire",
 	"snapshot fetch", "snapshot list", "snapshot protect", "snapshot reseal", "snapshot show",
 	"snapshot unprotect", "snapshot verify", "status", "store check", "version",

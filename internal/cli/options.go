@@ -15,6 +15,7 @@ import (
 
 // hostOptions are the flags that package host opens. They override the configuration.
 type hostOptions struct {
+	knowsRetirement bool // the command itself reports a retirement
 	host.Options
 	kitOptions
 }
@@ -58,6 +59,9 @@ func (o *hostOptions) openHost(ctx context.Context, s *terminal.Streams) (*host.
 	h, err := host.Open(o.Options)
 	if err != nil {
 		return nil, err
+	}
+	if !o.knowsRetirement {
+		noteRetirement(h)
 	}
 	return h.WithKit(ctx, o.kit(s))
 }

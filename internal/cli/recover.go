@@ -136,7 +136,7 @@ func (o *anySignerOptions) AddFlags(c *cobra.Command) {
 func newRecoverCommand(s *terminal.Streams) *cobra.Command {
 	c := group("recover", "Rebuild the managers of a swarm that lost its quorum",
 		newRecoverEvidenceCommand(s), newRecoverPlanCommand(s), newRecoverRunCommand(s), newRecoverStatusCommand(s), newRecoverRollbackCommand(s), newRecoverUnfenceCommand(s), newRecoverWorkerCommand(s),
-		newRecoverUndeleteCommand(s), newRecoverAcceptCommand(s))
+		newRecoverRetireCommand(s), newRecoverUndeleteCommand(s), newRecoverAcceptCommand(s))
 	c.SuggestFor = []string{"restore"}
 	return c
 }

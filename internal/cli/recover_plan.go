@@ -43,6 +43,12 @@ and implies --snapshot latest. Name each other host with --manager: the plan pri
 these flags. On a host with another address it lists the old managers and stops.
 --advertise-addr moves the swarm to that address, which the workers must then be told.
 
+To move the only manager to a new host, run "recover retire" on the old one first.
+If its host has a new address, or is a disk image, give --advertise-addr without a
+snapshot. In both cases the plan probes the old address, and refuses if the manager
+or its agent answers there. If nothing answers, confirm with --fenced and the
+manager's own name that no other copy can start.
+
 With --snapshot, when all managers are lost, this host becomes the manager that it
 was, or else the snapshot's manager. Agents of old managers are asked with the node
 certificate in the snapshot, as long as it is valid. Latest is the newest of a

@@ -12,6 +12,9 @@ import (
 func printOthers(b *strings.Builder, p *recovery.Plan) {
 	e := &p.Evidence
 	for _, peer := range e.Elsewhere() {
+		if peer == e.OldHost() { // see printOldHost
+			continue
+		}
 		fmt.Fprintf(b, "  voter     %s, %s: %s\n", peer.Hostname, peer.Addr, sanitize.Text(describePeer(*peer)))
 		if peer.Agent != nil || peer.AgentError != "" {
 			fmt.Fprintf(b, "            its agent %s\n", sanitize.Text(describeAgent(*peer)))
@@ -99,6 +102,10 @@ func printFences(b *strings.Builder, p *recovery.Plan) {
 	if len(p.Fences) == 0 {
 		return
 	}
+	if old := p.Evidence.OldHost(); old != nil {
+		printOldHost(b, *old, p.Fences[0])
+		return
+	}
 	fmt.Fprintln(b, "\nSILENT MANAGERS: a silent majority looks the same as a dead one")
 	for _, f := range p.Fences {
 		fmt.Fprintf(b, "  %s, node %s: %s\n", f.Name, f.NodeID, describeFence(f))
@@ -107,6 +114,20 @@ func printFences(b *strings.Builder, p *recovery.Plan) {
 			fmt.Fprintf(b, "      LOST with it: %s\n", f.Lost)
 		}
 	}
+}
+
+// printOldHost reports the probe of the only manager's old address.
+func printOldHost(b *strings.Builder, old recovery.Peer, f recovery.Fence) {
+	fmt.Fprintf(b, "\nOLD ADDRESS  %s: %s\n", old.Addr, describeFence(f))
+	switch {
+	case old.Agent != nil:
+		fmt.Fprintf(b, "  Its agent %s.\n", sanitize.Text(describeAgent(old)))
+	case old.Answer != nil:
+		fmt.Fprintf(b, "  A manager of another swarm answers there, %s.\n", sanitize.Text(old.Answer.ClusterID))
+	default:
+		b.WriteString("  Nothing answers there. A manager that is locked, stopped or behind a firewall does not answer either.\n")
+	}
+	fmt.Fprintf(b, "  This host becomes node %s. Never start another host with the swarm directory of that node.\n", f.NodeID)
 }
 
 // printIdentities writes which hosts keep their node IDs, and what a new ID means for the services.
@@ -153,6 +174,10 @@ func printManagerFlags(b *strings.Builder, p *recovery.Plan) {
 
 func printConfirm(b *strings.Builder, p *recovery.Plan, flags string) {
 	printManagerFlags(b, p)
+	if names := p.Unfenced(); len(names) > 0 && p.Evidence.OldHost() != nil {
+		fmt.Fprintf(b, "\nNo token yet. If the old host still exists, run `swarmdr recover retire --to %s` there.\nThen confirm that no other copy of this manager can start: plan again with --fenced %s\n", p.Address, names[0])
+		return
+	}
 	if names := p.Unfenced(); len(names) > 0 {
 		fmt.Fprintf(b, "\nNo token yet. Make sure that %s cannot come back with the old log: stopped, or cut\noff. Then give your word, to plan and to run: --fenced %s\nOr start the agents there: they fence the managers for you.\n", strings.Join(names, " and "), strings.Join(names, ","))
 		return

@@ -231,4 +231,6 @@ type Agents interface {
 type AgentAnswer struct {
 	Position Position
 	Err      error
+	// Runs says that an agent is there although Err is set.
+	Runs bool
 }

@@ -59,6 +59,9 @@ type Evidence struct {
 	Rewind *Rewind `json:"rewind,omitempty"`
 	// Snapshot is the snapshot that replaces the directory if no manager is left.
 	Snapshot *Fetched `json:"snapshot,omitempty"`
+	// Origin is this manager at its old address. It is set if the only manager gets a new address
+	// without a snapshot, and this host does not have the old one.
+	Origin *Peer `json:"origin,omitempty"`
 
 	// Addrs are the addresses of this host; none if they are not known.
 	Addrs []netip.Addr `json:"addrs,omitempty"`
@@ -82,6 +85,7 @@ type Evidence struct {
 	hangs  bool   // the daemon runs and does not answer
 	listen string // the --listen-addr of this manager
 
+	addressGone        bool // the only manager lost its address, and no new one is given
 	writesCertificates bool // the survivor is a CertificateWriter
 
 	zoneLabel string // of GatherOptions
@@ -114,6 +118,8 @@ type Peer struct {
 	// if the agent was not asked.
 	Agent      *Position `json:"agent,omitempty"`
 	AgentError string    `json:"agent_error,omitempty"`
+
+	agentRuns bool // see AgentAnswer.Runs
 }
 
 // Manager is a daemon that is reached by its docker host URL. NodeID and Addr are those
@@ -209,8 +215,8 @@ func (e *Evidence) hostname(nodeID string) string {
 	return nodeID
 }
 
-// Elsewhere are the managers of the log on other hosts: its other voters, and the one
-// that a snapshot was taken from unless this is its host.
+// Elsewhere are the managers of the log on other hosts: its other voters, the Origin, and
+// the one that a snapshot was taken from unless this is its host.
 func (e *Evidence) Elsewhere() []*Peer {
 	var all []*Peer
 	for i := range e.Peers {
@@ -218,6 +224,9 @@ func (e *Evidence) Elsewhere() []*Peer {
 	}
 	if e.Snapshot != nil && !e.Snapshot.Here {
 		all = append(all, &e.Snapshot.Manager)
+	}
+	if e.Origin != nil {
+		all = append(all, e.Origin)
 	}
 	return all
 }

@@ -112,6 +112,7 @@ func gatherManagers(ctx context.Context, o GatherOptions) (*Evidence, error) {
 	}
 	e.checkOwnDir(ctx, o)
 	e.probeNewAddress(ctx, o.Prober, o.Advertise)
+	e.probeOrigin(ctx, o)
 	verified, err := e.readSettledLog(ctx, o.Key)
 	if err != nil {
 		return nil, err
@@ -136,7 +137,7 @@ func gatherManagers(ctx context.Context, o GatherOptions) (*Evidence, error) {
 		return nil, err
 	}
 	e.queryOthers(ctx, o)
-	if len(e.alive()) >= e.majority() {
+	if len(e.alive()) >= e.majority() && e.Origin == nil {
 		e.findServing(ctx, o)
 	}
 	return e, nil

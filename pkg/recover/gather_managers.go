@@ -89,7 +89,7 @@ func (e *Evidence) addAgentAnswers(answers []AgentAnswer) {
 		p := peers[i]
 		switch {
 		case a.Err != nil:
-			p.AgentError = a.Err.Error()
+			p.AgentError, p.agentRuns = a.Err.Error(), a.Runs
 			continue
 		case a.Position.NodeID != p.NodeID:
 			p.AgentError = fmt.Sprintf("it speaks for node %s", a.Position.NodeID)

@@ -90,14 +90,17 @@ type Plan struct {
 
 // NewPlan decides from the evidence. It refuses with ErrQuorumAlive,
 // ErrRevivable, ErrNothingToDo, ErrNotVoter, ErrOtherSwarm, ErrOtherNodes, ErrOtherDir, ErrUnknownManager,
-// ErrAmbiguousName, ErrAddressTaken or ErrNoSpaceForCopy; any other error tells of the options.
+// ErrAmbiguousName, ErrAddressTaken, ErrStillRunning or ErrNoSpaceForCopy; any other error tells of the options.
 func NewPlan(e *Evidence, o PlanOptions) (*Plan, error) {
 	if err := errors.Join(refuseOtherDir(e.OwnDir, e.Dir), e.refuseAmbiguousNames(o), e.refuseTaken()); err != nil {
 		return nil, err
 	}
 	p := &Plan{Situation: situationOf(e, o), Method: o.Method, Address: e.Contents.Address, DiscardTail: o.DiscardTail, Evidence: *e}
 	if err := planners[p.Situation](p, e, o); err != nil {
-		return nil, err
+		return nil, e.explainAddressGone(err)
+	}
+	if e.addressGone {
+		p.Warnings = append(p.Warnings, e.describeAddressGone())
 	}
 	if err := cmp.Or(p.refuseUnrenamable(), p.refuseUnknownNewID(o)); err != nil {
 		return nil, err
@@ -145,7 +148,7 @@ func refuse(e *Evidence, o PlanOptions) error {
 	if id := e.Engine.NodeID; id != "" && id != e.Contents.NodeID {
 		return fmt.Errorf("dockerd is node %s and %s that of %s: %w", id, e.Dir, e.Contents.NodeID, ErrOtherSwarm)
 	}
-	if e.Leads {
+	if e.Leads && e.Origin == nil {
 		return ErrNothingToDo
 	}
 	if e.Removed {
@@ -155,7 +158,7 @@ func refuse(e *Evidence, o PlanOptions) error {
 		return err
 	}
 	if len(e.Peers) == 0 {
-		return refuseOnly(e, o)
+		return cmp.Or(e.refuseOldHost(o), refuseOnly(e, o))
 	}
 	alive := e.alive()
 	if serving := e.serving(); len(serving) > 0 {

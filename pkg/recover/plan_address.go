@@ -14,7 +14,7 @@ import (
 // look for it. That is no reason to refuse: behind NAT no interface has the advertised
 // address.
 func (p *Plan) warnNotHere(addr string) {
-	if isHere(addr, p.Evidence.Addrs) {
+	if isHere(addr, p.Evidence.Addrs) || p.Evidence.addressGone {
 		return
 	}
 	host, _ := hostport.Split(addr)

@@ -105,7 +105,7 @@ func refuseAllLost(e *Evidence, o PlanOptions) error {
 	if e.Removed {
 		return fmt.Errorf("%s: %w", e.Hostname, ErrNotVoter)
 	}
-	return cmp.Or(refuseTwice(e.Managers), refuseRunning(e), refuseDuplicate(e), refuseNewer(e, o))
+	return cmp.Or(refuseTwice(e.Managers), e.refuseOldHost(o), refuseRunning(e), refuseDuplicate(e), refuseNewer(e, o))
 }
 
 // refuseDaemon refuses a host that is in another swarm, or in this one with a leader.

@@ -69,7 +69,7 @@ func (p *Plan) warnHeld(e *Evidence, peer *Peer) {
 // leaves every manager locked and silent.
 func (p *Plan) warnLocked() {
 	unproven := slices.ContainsFunc(p.Fences, func(f Fence) bool { return f.By == "" || f.By == FencedConfirmed })
-	if p.Evidence.Engine.State == StateLocked && unproven {
+	if p.Evidence.Engine.State == StateLocked && unproven && p.Evidence.Origin == nil {
 		p.Warnings = append(p.Warnings, "dockerd here waits for its unlock key, and the silent managers may only be locked too: `swarmdr key unlock` on each of them first")
 	}
 }

@@ -13,6 +13,9 @@ func token(p *Plan) string {
 		return digest.Token(p.appendNewIDs(p.Evidence.appendHost(rewindFacts(p))))
 	}
 	e := p.Evidence
+	if p.followsLog() {
+		e.Contents.Index, e.Contents.Term = 0, 0
+	}
 	facts := []any{p.Situation, e.Dir, e.Contents.ClusterID, e.Contents.NodeID, e.Contents.Index, e.Contents.Term, p.Method, p.Address, p.DiscardTail}
 	for _, peer := range e.Peers {
 		facts = append(facts, peer.NodeID, peer.Alive)

@@ -24,6 +24,9 @@ func (r *run) prepareDir(src, dst string) error {
 	if p.Situation == Rewound {
 		return r.prepareRewind(src, dst, verified)
 	}
+	if was, c := p.Evidence.Contents, verified.Contents; p.followsLog() && c.NodeID == was.NodeID && c.Index >= was.Index && len(verified.State.Members) == 1 {
+		p.Evidence.Contents = c
+	}
 	c, planned := verified.Contents, p.Evidence.Contents
 	if c.Index != planned.Index || c.Term != planned.Term || c.NodeID != p.Evidence.sourceNodeID() {
 		return ErrEvidenceChanged

@@ -125,10 +125,11 @@ func confirmPlan(ctx context.Context, token string, o RunOptions) (*Plan, error)
 	if err != nil {
 		return nil, err
 	}
-	if names := p.Unfenced(); len(names) > 0 {
+	earlier := isTokenWithoutOrigin(token, *p, o.StateDir)
+	if names := p.Unfenced(); len(names) > 0 && !earlier {
 		return nil, fmt.Errorf("%w: %s", ErrNotFenced, strings.Join(names, ", "))
 	}
-	if p.Token != token && !isOldToken(token, *p, o.StateDir) {
+	if p.Token != token && !earlier && !isOldToken(token, *p, o.StateDir) {
 		return nil, ErrEvidenceChanged
 	}
 	p.Token = token

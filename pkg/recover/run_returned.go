@@ -70,6 +70,9 @@ func (r *run) refuseReturned(ctx context.Context) error {
 	if r.plan().Situation == Rewound {
 		return r.refuseAnswering(ctx)
 	}
+	if err := r.refuseOldHostAgain(ctx); err != nil {
+		return err
+	}
 	needed := e.majority()
 	if r.plan().Situation == QuorumLost {
 		needed-- // this one makes up the majority

@@ -34,6 +34,8 @@ type Options struct {
 	AllowOutage bool
 	// NoWriteBarrier makes a hot backup write nothing to the swarm.
 	NoWriteBarrier bool
+	// Retiring marks the last backup of a manager that is being retired. Any other one is refused there.
+	Retiring bool
 	// Lease is OWNER:NONCE of the lease that a rolling backup holds for this backup.
 	Lease string
 	// LockWait is how long to wait for this manager's lock, a leader and the lease.
@@ -49,6 +51,14 @@ func (o *Options) setDefaults() {
 			*progress = func(step string) { slog.Info(step) }
 		}
 	}
+}
+
+func (o *Options) refuseRetired(h *host.Host) error {
+	r, err := dockerd.ReadRetirement(h.Config.StateDir)
+	if r != nil && !o.Retiring {
+		return dockerd.ErrRetired
+	}
+	return err
 }
 
 // Result is a new snapshot and the places that have it.
@@ -75,6 +85,9 @@ func Run(ctx context.Context, h *host.Host, o Options) (*Result, error) {
 		return nil, err
 	}
 	defer wait.unlock() //nolint:errcheck // closing a lock file loses nothing
+	if err := o.refuseRetired(h); err != nil { // it may have begun during the wait
+		return nil, err
+	}
 	// A run that was killed may have left files in the spool, and dockerd stopped.
 	r.to.sweep(ctx)
 	notStarted := r.outage.EnsureStarted(ctx)
@@ -138,6 +151,9 @@ type run struct {
 
 // newRun does all checks that need neither the lock nor the swarm.
 func newRun(ctx context.Context, h *host.Host, o Options) (*run, error) {
+	if err := o.refuseRetired(h); err != nil {
+		return nil, err
+	}
 	stores, err := h.Stores()
 	if err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -64,10 +65,23 @@ func (a *agents) Ask(ctx context.Context, peers []recovery.Peer) []recovery.Agen
 	answers := make([]recovery.AgentAnswer, len(peers))
 	var wg sync.WaitGroup
 	for i, p := range peers {
-		wg.Go(func() { answers[i].Position, answers[i].Err = a.client.Evidence(ctx, a.peer(p)) })
+		wg.Go(func() {
+			pos, err := a.client.Evidence(ctx, a.peer(p))
+			answers[i] = recovery.AgentAnswer{Position: pos, Err: err, Runs: err != nil && isFromAgent(err)}
+		})
 	}
 	wg.Wait()
 	return answers
+}
+
+// isFromAgent reports whether an agent that may belong to this swarm caused the error. The agent of a
+// locked manager ends the handshake with an internal error if it has no unlock key.
+func isFromAgent(err error) bool {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" {
+		return op.Err.Error() == "tls: internal error"
+	}
+	others := []error{rpc.ErrNoAgent, rpc.ErrUntrusted, rpc.ErrNoIdentity, context.DeadlineExceeded, context.Canceled}
+	return !slices.ContainsFunc(others, func(other error) bool { return errors.Is(err, other) })
 }
 
 func (a *agents) Hold(ctx context.Context, p recovery.Peer, token string) (recovery.Position, error) {

@@ -3,7 +3,6 @@ package hostport
 import (
 	"net"
 	"net/netip"
-	"slices"
 	"strings"
 )
 
@@ -24,9 +23,7 @@ func Listen(old, from, to string, own []netip.Addr) string {
 	if port == "" || toPort != fromPort {
 		port = toPort
 	}
-	has := func(host string) bool {
-		return slices.ContainsFunc(own, func(a netip.Addr) bool { return a.Unmap().String() == host })
-	}
+	has := func(host string) bool { return len(own) > 0 && IsOwn(host, own) }
 	switch fixed := IsFixed(old); {
 	case fixed && (fromHost == toHost || host == toHost):
 	case fixed && has(toHost):

@@ -15,7 +15,7 @@ import (
 
 // Settings are the fields of docker-state.json that a recovery must keep.
 type Settings struct {
-	ListenAddr, AdvertiseAddr, DataPathAddr string
+	ListenAddr, AdvertiseAddr, DataPathAddr, LocalAddr string
 }
 
 // ReadSettings returns zero settings if the file is missing or damaged.
@@ -59,9 +59,12 @@ func copySettings(src fs.FS, dst, from, to string, own ...netip.Addr) error {
 	fields["JoinInProgress"] = false
 	if data == nil || from != to {
 		listen, _ := fields["ListenAddr"].(string)
-		fields["LocalAddr"], _ = hostport.Split(to)
 		fields["AdvertiseAddr"], fields["DataPathAddr"] = to, ""
 		fields["ListenAddr"] = hostport.Listen(listen, from, to, own)
+	}
+	if local, _ := fields["LocalAddr"].(string); data == nil || from != to || local != "" && !hostport.IsOwn(local, own) {
+		listen, _ := fields["ListenAddr"].(string)
+		fields["LocalAddr"] = hostport.Local(local, listen, to, own)
 	}
 	// The manager must not dial the remote that it once joined through. But if it has no
 	// local address it needs the remote: it takes the address with the route to the

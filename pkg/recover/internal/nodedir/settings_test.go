@@ -2,6 +2,7 @@ package nodedir
 
 import (
 	"encoding/json"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -63,13 +64,32 @@ func TestCopySettings(t *testing.T) {
 	}
 }
 
-func copied(t *testing.T, state, old, address string) map[string]any {
+// Behind NAT, LocalAddr is an address of an interface, and not the advertised one.
+func TestCopySettingsBehindNAT(t *testing.T) {
+	const behindNAT = `{"LocalAddr":"10.0.0.9","ListenAddr":"0.0.0.0:2377","AdvertiseAddr":"203.0.113.5:2377"}`
+	for name, c := range map[string]struct{ state, to, own, want string }{
+		"a new public address":       {behindNAT, "203.0.113.6:2377", "10.0.0.9", "10.0.0.9"},
+		"a new host":                 {behindNAT, "203.0.113.6:2377", "10.1.0.9", "10.1.0.9"},
+		"a new host, the same NAT":   {behindNAT, "203.0.113.5:2377", "10.1.0.9", "10.1.0.9"},
+		"no settings":                {"", "203.0.113.5:2377", "10.1.0.9", "10.1.0.9"},
+		"listening on one interface": {`{"LocalAddr":"10.9.0.1","ListenAddr":"10.0.0.9:2377"}`, "203.0.113.6:2377", "10.0.0.9", "10.0.0.9"},
+		"the source of the route":    {behindNAT, "127.0.0.2:2377", "10.1.0.9", "127.0.0.1"},
+		"no NAT on the new host":     {behindNAT, "10.1.0.9:2377", "10.1.0.9", "10.1.0.9"},
+	} {
+		own := []netip.Addr{netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("fd00::1"), netip.MustParseAddr(c.own)}
+		if got := copied(t, c.state, "203.0.113.5:2377", c.to, own...); got["LocalAddr"] != c.want || got["AdvertiseAddr"] != c.to {
+			t.Errorf("%s: got %v, want the local address %s", name, got, c.want)
+		}
+	}
+}
+
+func copied(t *testing.T, state, old, address string, own ...netip.Addr) map[string]any {
 	t.Helper()
 	src, dst := t.TempDir(), t.TempDir()
 	if state != "" {
 		writeState(t, src, state)
 	}
-	if err := copySettings(os.DirFS(src), dst, old, address); err != nil {
+	if err := copySettings(os.DirFS(src), dst, old, address, own...); err != nil {
 		t.Fatal(err)
 	}
 	data, err := os.ReadFile(filepath.Join(dst, SettingsFile))
@@ -110,7 +130,7 @@ func TestReadSettings(t *testing.T) {
 		t.Errorf("no file: %+v, %v", s, err)
 	}
 	writeState(t, dir, recorded)
-	want := Settings{ListenAddr: "0.0.0.0:2377", AdvertiseAddr: "10.0.0.9:2377", DataPathAddr: "10.5.0.9"}
+	want := Settings{ListenAddr: "0.0.0.0:2377", AdvertiseAddr: "10.0.0.9:2377", DataPathAddr: "10.5.0.9", LocalAddr: "10.0.0.9"}
 	if s, err := ReadSettings(dir); err != nil || s != want {
 		t.Errorf("%+v, %v", s, err)
 	}

@@ -1,0 +1,175 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/restore"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+)
+
+type retireOptions struct {
+	hostOptions
+	outputOptions
+	recipientOptions
+	to, token   string
+	undo, force bool
+}
+
+func (o *retireOptions) Validate() error {
+	switch {
+	case o.undo && o.token == "":
+		return usagef("--undo needs --confirm: `swarmdr recover retire` shows the token")
+	case o.force && !o.undo:
+		return usagef("--force needs --undo")
+	}
+	return o.outputOptions.Validate()
+}
+
+func newRecoverRetireCommand(s *terminal.Streams) *cobra.Command {
+	o := retireOptions{}
+	c := &cobra.Command{
+		Use:   "retire --to ADDRESS",
+		Short: "Stop the only manager for good, to move it to a new host",
+		Long: `Stop the only manager of a swarm for good, so that "recover run" can restore it on
+a new host. Without --confirm, the command changes nothing. It lists the volumes,
+paths and images that you must copy, and prints the token.
+
+With --confirm, it stops dockerd and its containers, takes a last backup that has
+every write, and renames the swarm directory. Tasks on workers keep running. If
+dockerd starts again, as after a reboot, it is in no swarm. The agent stays idle,
+and backups refuse. Volumes and images stay where they are.
+
+If a step fails, dockerd is started again. If the command is killed, run it again.
+On a retired host, it prints the next steps again.
+
+--undo puts the directory back, and starts and unlocks dockerd. It refuses if the
+swarm answers at the new address, or if a store has a newer backup. A locked manager
+does not answer, so check the new host first.
+` + exitHelp,
+		Example: `  swarmdr recover retire --to 10.0.9.3
+  swarmdr recover retire --to 10.0.9.3 --confirm k3jx7wq2ma
+  swarmdr recover retire --undo --confirm k3jx7wq2ma`,
+		Args: cobra.NoArgs,
+	}
+	o.knowsRetirement = true
+	c.RunE = o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
+		if o.undo {
+			return runUnretire(ctx, s, h, &o)
+		}
+		return runRetire(ctx, s, h, &o, repeatFlags(c, c))
+	})
+	o.hostOptions.AddFlags(c, withEngine|withKey|withStores)
+	addFlags(c, &o.outputOptions, &o.recipientOptions)
+	f := c.Flags()
+	f.StringVar(&o.to, "to", "", "IP `ADDRESS` that the manager will have on the new host")
+	f.StringVar(&o.token, "confirm", "", "`TOKEN` of the plan")
+	f.BoolVar(&o.undo, "undo", false, "make this host the manager again")
+	f.BoolVar(&o.force, "force", false, "with --undo: continue although a store has a newer backup, whose changes are lost")
+	return c
+}
+
+func runRetire(ctx context.Context, s *terminal.Streams, h *host.Host, o *retireOptions, flags string) (err error) {
+	how := restore.RetireOptions{To: o.to, Recipients: o.Recipients, Progress: notice(s)}
+	var r *dockerd.Retirement
+	if o.token == "" {
+		r, err = restore.PlanRetirement(ctx, h, how)
+	} else {
+		r, err = restore.Retire(ctx, h, o.token, how)
+	}
+	if err != nil {
+		return err
+	}
+	if o.json() {
+		return terminal.WriteJSON(s.Out, r)
+	}
+	var b strings.Builder
+	if r.Finished.IsZero() {
+		printRetirePlan(&b, r, flags)
+	} else {
+		printRetired(&b, r)
+	}
+	_, err = io.WriteString(s.Out, b.String())
+	return err
+}
+
+func runUnretire(ctx context.Context, s *terminal.Streams, h *host.Host, o *retireOptions) error {
+	r, err := restore.Unretire(ctx, h, restore.UnretireOptions{Token: o.token, Force: o.force})
+	switch {
+	case err != nil:
+		return err
+	case o.json():
+		return terminal.WriteJSON(s.Out, map[string]any{"undone": r})
+	case r == nil:
+		fmt.Fprintln(s.Out, "This host is not retired.")
+	default:
+		fmt.Fprintf(s.Out, "%s is the manager again. If systemd does not run its agent, start the agent.\n", sanitize.Text(r.Hostname))
+	}
+	return nil
+}
+
+func printRetirePlan(b *strings.Builder, r *dockerd.Retirement, flags string) {
+	name := sanitize.Text(r.Hostname)
+	fmt.Fprintf(b, "SITUATION\n  %s, node %s, is the only manager of the swarm %s. It moves to %s.\n", name, r.NodeID, r.ClusterID, r.To)
+	printLocalData(b, r.Data)
+	fmt.Fprintf(b, `
+PLAN
+  1. Stop the agent and dockerd. The containers on %s stop, and those on workers keep running.
+  2. Take the last backup. The new host must be able to read its store.
+  3. Rename the swarm directory to %s, so that dockerd stays out of the swarm.
+
+`, name, r.Kept)
+	if !r.Begun.IsZero() {
+		fmt.Fprintf(b, "This retirement is not finished. To undo it: swarmdr recover retire --undo --confirm %s\n", r.Token)
+	}
+	fmt.Fprintf(b, "To do just this: swarmdr recover retire --confirm %s%s\n", r.Token, flags)
+}
+
+func printLocalData(b *strings.Builder, data []dockerd.LocalData) {
+	if len(data) == 0 {
+		b.WriteString("  This host has no volumes, and no service keeps data on it.\n")
+		return
+	}
+	b.WriteString("\nDATA TO COPY: no backup contains it\n")
+	for _, d := range data {
+		user, where := "no known service", cmp.Or(d.Path, "it has driver options, see `docker volume inspect`")
+		if d.Service != "" {
+			user = "service " + d.Service
+		}
+		if d.Kind == workload.Image {
+			where = "unless a registry has it, use `docker save` and `docker load`"
+		}
+		fmt.Fprintf(b, "  %s\n", sanitize.Text(fmt.Sprintf("%s %s (%s): %s", d.Kind, d.Source, user, where)))
+	}
+	b.WriteString("  Copy volumes and paths once dockerd has stopped. Create each volume on the new host first.\n")
+}
+
+func printRetired(b *strings.Builder, r *dockerd.Retirement) {
+	name := sanitize.Text(r.Hostname)
+	fmt.Fprintf(b, "%s was retired at %s. If you start its dockerd, it is in no swarm.\n", name, r.Finished.Format(time.RFC3339))
+	fmt.Fprintf(b, "  last backup      %s\n  swarm directory  %s\n", r.Snapshot, r.Kept)
+	printLocalData(b, r.Data)
+	fmt.Fprintf(b, "\nOn the new host, run this and then the command that it prints:\n  swarmdr recover plan --kit KITFILE --snapshot %s --advertise-addr %s --fenced %s\n", r.Snapshot, r.To, shellQuote(name))
+	b.WriteString("Without a kit, give --store, --identity and, with autolock, --unlock-key-file.\n")
+	if len(r.Workers) > 0 {
+		fmt.Fprintf(b, "Then, on %s:\n  swarmdr recover worker --managers %s\n", sanitize.Text(strings.Join(r.Workers, ", ")), r.To)
+	}
+	fmt.Fprintf(b, "\nTo undo this, until the new host runs the swarm: swarmdr recover retire --undo --confirm %s\n", r.Token)
+}
+
+// noteRetirement explains why commands find no swarm on a retired host.
+func noteRetirement(h *host.Host) {
+	if r, _ := dockerd.ReadRetirement(h.Config.StateDir); r != nil {
+		h.Noticef("note: this host's manager was stopped for a move to %s. `swarmdr recover retire` shows the next steps.", r.To)
+	}
+}

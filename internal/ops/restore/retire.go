@@ -1,0 +1,235 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
+	"github.com/swarmdr/swarmdr/internal/docker/probe"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/backup"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+var (
+	// ErrOtherToken is returned by Retire and Unretire.
+	ErrOtherToken = errors.New("the token does not confirm this retirement")
+	// ErrMoved is returned by Unretire if the swarm runs, or has run, on the new host.
+	ErrMoved = errors.New("the swarm has moved")
+)
+
+const (
+	// retireLockWait is the wait for a backup that is running.
+	retireLockWait = 10 * time.Minute
+	// agentExitTimeout is the wait for this host's agent, which checks for a retirement every second.
+	agentExitTimeout = 30 * time.Second
+)
+
+// retirer retires this host's manager, or undoes that.
+type retirer struct {
+	*dockerd.Retirement
+	host     *host.Host
+	outage   *dockerd.Outage
+	progress func(text string)
+}
+
+// lockRecovery excludes recoveries and other retirements. Close the file to unlock.
+func lockRecovery(ctx context.Context, h *host.Host) (*dockerd.Outage, *os.File, error) {
+	outage, err := h.Outage()
+	if err != nil {
+		return nil, nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	lock, err := durable.LockFile(ctx, filepath.Join(outage.StateDir, "recover.lock"))
+	return outage, lock, err
+}
+
+// Retire stops the only manager for good. It stops dockerd, backs the swarm directory up, and renames
+// it. After an error it starts dockerd again. After a kill the same call continues.
+func Retire(ctx context.Context, h *host.Host, token string, o RetireOptions) (*dockerd.Retirement, error) {
+	outage, lock, err := lockRecovery(ctx, h)
+	if err != nil {
+		return nil, err
+	}
+	defer lock.Close()
+	r := retirer{host: h, outage: outage, progress: o.Progress}
+	if r.Retirement, err = PlanRetirement(ctx, h, o); err != nil {
+		return nil, err
+	}
+	if r.Token != token {
+		return nil, ErrOtherToken
+	}
+	if !r.Finished.IsZero() {
+		return r.Retirement, nil
+	}
+	if !exists(r.Kept) {
+		if err := r.begin(ctx); err != nil {
+			return nil, err
+		}
+		if err := r.stopAndRename(ctx, o.Recipients); err != nil {
+			r.progress("The manager is not retired. Starting dockerd again.")
+			return nil, errors.Join(err, r.undo(context.WithoutCancel(ctx)))
+		}
+	}
+	r.Finished = time.Now().UTC()
+	return r.Retirement, r.Save(outage.StateDir)
+}
+
+// begin writes the journal while no backup runs. From then on other backups refuse.
+func (r retirer) begin(ctx context.Context) error {
+	lock, err := r.host.Lock(ctx, retireLockWait)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	if err := r.outage.EnsureStarted(ctx); err != nil { // ends the work of any guard
+		return err
+	}
+	r.Begun = time.Now().UTC()
+	return r.Save(r.outage.StateDir)
+}
+
+func (r retirer) stopAndRename(ctx context.Context, recipients host.Recipients) error {
+	r.progress("[1/3] stop the agent and dockerd")
+	r.awaitAgentExit(ctx)
+	if err := r.outage.Control.Stop(ctx); err != nil {
+		return err
+	}
+	r.progress("[2/3] take the last backup")
+	cfg := r.host.Config
+	cfg.SwarmDir = r.Dir // dockerd cannot report it now
+	last, err := backup.Run(ctx, r.host.WithConfig(cfg), backup.Options{
+		Mode: snapshot.Hot, Retiring: true, Recipients: recipients, LockWait: retireLockWait,
+	})
+	if err != nil {
+		return fmt.Errorf("take the last backup: %w", err)
+	}
+	r.Snapshot = string(last.Name)
+	if err := r.Save(r.outage.StateDir); err != nil {
+		return err
+	}
+	r.progress("[3/3] rename the swarm directory")
+	if err := r.outage.Control.Stop(ctx); err != nil { // somebody may have started it
+		return err
+	}
+	now, err := recovery.ReadPosition(r.Dir)
+	if err != nil {
+		return err
+	}
+	if now.Term != last.Contents.Term || now.Index != last.Contents.Index {
+		return errors.New("dockerd was started during the last backup, and has written to its log")
+	}
+	if last.Contents.Voters > 1 {
+		return fmt.Errorf("%w, and another one has joined", ErrNotOnlyManager)
+	}
+	return durable.Rename(r.Dir, r.Kept)
+}
+
+// awaitAgentExit keeps the agent from reporting the stop as an outage. An agent of an earlier release
+// does not exit.
+func (r retirer) awaitAgentExit(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, agentExitTimeout)
+	defer cancel()
+	err := await.Until(ctx, 200*time.Millisecond, func() (bool, error) {
+		conn, err := (&net.Dialer{}).DialContext(ctx, "unix", r.host.Config.Agent.Socket)
+		if err == nil {
+			_ = conn.Close()
+		}
+		return err != nil && ctx.Err() == nil, nil
+	})
+	if err != nil {
+		r.host.Noticef("warning: the agent of this host still runs. Stop it with `systemctl disable --now swarmdr`.")
+	}
+}
+
+// UnretireOptions confirm that a retirement is undone.
+type UnretireOptions struct {
+	Token string
+	// Force ignores newer backups in the stores, but not a manager that answers.
+	Force bool
+}
+
+// Unretire puts the swarm directory back and starts dockerd. It returns the retirement that it has
+// undone, or nil if there is none.
+func Unretire(ctx context.Context, h *host.Host, o UnretireOptions) (*dockerd.Retirement, error) {
+	outage, lock, err := lockRecovery(ctx, h)
+	if err != nil {
+		return nil, err
+	}
+	defer lock.Close()
+	r := retirer{host: h, outage: outage}
+	if r.Retirement, err = dockerd.ReadRetirement(outage.StateDir); r.Retirement == nil {
+		return nil, err
+	}
+	if r.Token != o.Token {
+		return nil, ErrOtherToken
+	}
+	if !r.Finished.IsZero() || exists(r.Kept) {
+		if err := r.refuseMoved(ctx, o.Force); err != nil {
+			return nil, err
+		}
+	}
+	return r.Retirement, r.undo(ctx)
+}
+
+// refuseMoved also asks the stores, because a locked or unreachable manager does not answer.
+func (r retirer) refuseMoved(ctx context.Context, force bool) error {
+	if a := probe.Peers(ctx, []string{r.To}, 0)[0].Answer; a.ClusterID == r.ClusterID {
+		return fmt.Errorf("%w: its manager answers at %s", ErrMoved, r.To)
+	}
+	log, err := recovery.ReadPosition(r.Kept)
+	if err != nil {
+		return fmt.Errorf("read the retired swarm directory %s: %w", r.Kept, err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, storesTimeout)
+	defer cancel()
+	for _, c := range r.host.StoreConfigs() {
+		newer, err := newerIn(ctx, r.host, c, snapshot.Contents{ClusterID: r.ClusterID, Term: log.Term, Index: log.Index})
+		if err != nil {
+			r.host.Noticef("warning: cannot check a store for backups from the new host: %v", err)
+		}
+		if newer != "" && !force {
+			return fmt.Errorf("%w: no manager answers at %s, but a store has a backup that is newer than this host's log", ErrMoved, r.To)
+		}
+	}
+	return nil
+}
+
+func (r retirer) undo(ctx context.Context) error {
+	if exists(r.Kept) {
+		if err := r.renameBack(ctx); err != nil {
+			return err
+		}
+	}
+	if err := r.outage.EndRetirement(ctx, r.Retirement); err != nil {
+		return fmt.Errorf("%w: %w", snapshot.ErrEngineDown, err)
+	}
+	return nil
+}
+
+func (r retirer) renameBack(ctx context.Context) error {
+	if exists(filepath.Join(r.Dir, nodecert.CertFile)) {
+		return fmt.Errorf("%s belongs to another node by now: %w", r.Dir, recovery.ErrOtherSwarm)
+	}
+	r.Finished = time.Time{} // or the journal would be void after the rename
+	if err := r.Save(r.outage.StateDir); err != nil {
+		return err
+	}
+	if err := r.outage.Control.Stop(ctx); err != nil {
+		return err
+	}
+	if err := durable.Remove(r.Dir); err != nil { // dockerd creates an empty one
+		return err
+	}
+	return durable.Rename(r.Kept, r.Dir)
+}

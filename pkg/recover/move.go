@@ -1,0 +1,159 @@
+package recover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
+	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
+)
+
+var (
+	// ErrStillRunning is returned by NewPlan and Run if the only manager is to move, and its
+	// dockerd or its agent answers at the old address. ErrQuorumAlive and ErrRevivable are in
+	// the same tree.
+	ErrStillRunning = errors.New("the only manager still runs at its old address")
+	// ErrAddressGone accompanies ErrNothingToDo or ErrRevivable if this host is the only manager
+	// and no longer has its address.
+	ErrAddressGone = errors.New("this host no longer has the manager's address")
+)
+
+// moveError has its own text, and matches several errors.
+type moveError struct {
+	text  string
+	kinds []error
+}
+
+func (e *moveError) Error() string   { return e.text }
+func (e *moveError) Unwrap() []error { return e.kinds }
+
+// OldHost returns the only manager of the swarm at its old address, if this host takes its place
+// and does not have that address. Otherwise it returns nil.
+func (e *Evidence) OldHost() *Peer {
+	if s := e.Snapshot; s != nil && !s.Here && len(e.Peers) == 0 {
+		return &s.Manager
+	}
+	return e.Origin
+}
+
+// probeOrigin handles an only manager whose own directory is on a host without its address. The
+// host may be a disk image of one that still runs.
+func (e *Evidence) probeOrigin(ctx context.Context, o GatherOptions) {
+	old := e.Contents.Address
+	if len(e.Peers) > 0 || o.RewindTo != nil || isHere(old, e.Addrs) {
+		return
+	}
+	if o.Advertise == "" {
+		// Behind NAT the advertised address was never on an interface, but the local one still is.
+		settings, _ := nodedir.ReadSettings(e.Dir)
+		e.addressGone = !isHere(settings.LocalAddr, e.Addrs)
+	}
+	if e.isNewAddress(o.Advertise) {
+		e.Origin = &Peer{NodeID: e.Contents.NodeID, Hostname: e.Hostname, Addr: old}
+		e.Origin.setAnswer(o.Prober.Probe(ctx, []string{old})[0], e.Contents.ClusterID)
+	}
+}
+
+func (e *Evidence) isNewAddress(advertise string) bool {
+	addr, err := hostport.Parse(advertise, e.Contents.Address)
+	return err == nil && addr != e.Contents.Address
+}
+
+func (e *Evidence) describeAddressGone() string {
+	var own []string
+	for _, a := range e.Addrs {
+		if a.IsGlobalUnicast() {
+			own = append(own, a.String())
+		}
+	}
+	if len(own) == 0 {
+		own = []string{"no other address"}
+	}
+	old, _ := hostport.Split(e.Contents.Address)
+	return fmt.Sprintf("%s no longer has the address %s, at which other nodes look for it. It has %s. Unless NAT forwards %[2]s to this host, plan again with --advertise-addr ADDRESS",
+		e.Hostname, old, strings.Join(own, ", "))
+}
+
+// explainAddressGone replaces the text of a refusal that calls the swarm healthy or merely locked.
+func (e *Evidence) explainAddressGone(err error) error {
+	if !e.addressGone || !errors.Is(err, ErrNothingToDo) && !errors.Is(err, ErrRevivable) {
+		return err
+	}
+	return &moveError{e.describeAddressGone(), []error{ErrAddressGone, err}}
+}
+
+// refuseOldHost refuses while the only manager, or its agent, answers at its old address. An agent
+// that keeps dockerd stopped for this node does not count: earlier releases asked for that.
+func (e *Evidence) refuseOldHost(o PlanOptions) error {
+	p := e.OldHost()
+	if p == nil || o.Advertise != "" && !e.isNewAddress(o.Advertise) { // behind NAT the address leads to this host
+		return nil
+	}
+	if a := p.Agent; a != nil && a.Hold != nil && a.Hold.From == p.NodeID && !p.Alive {
+		return nil
+	}
+	return p.refuseRunning()
+}
+
+func (p Peer) refuseRunning() error {
+	host, _ := hostport.Split(p.Addr)
+	var text string
+	switch {
+	case p.Alive:
+		text = fmt.Sprintf("%s still runs at its old address %s", p.Hostname, p.Addr)
+	case p.Agent != nil && p.Agent.Engine.State == StateLocked:
+		text = fmt.Sprintf("%s still runs at its old address %s, and waits for its unlock key", p.Hostname, host)
+	case p.Agent != nil || p.agentRuns:
+		text = fmt.Sprintf("the agent of %s still runs at its old address %s, where dockerd can start again", p.Hostname, host)
+	default:
+		return nil
+	}
+	return &moveError{text + ". Two copies of one manager would run the same services", []error{ErrStillRunning, ErrQuorumAlive, ErrRevivable}}
+}
+
+// refuseOldHostAgain repeats the check right before the directories are exchanged. From then on a
+// guard starts dockerd even if the run is killed.
+func (r *run) refuseOldHostAgain(ctx context.Context) error {
+	p := r.plan()
+	old := p.Evidence.OldHost()
+	if old == nil || !p.moved() {
+		return nil
+	}
+	now := Peer{NodeID: old.NodeID, Hostname: old.Hostname, Addr: old.Addr}
+	if agents := r.o.Gather.Agents; agents != nil && !p.holds(old.NodeID) {
+		limited, cancel := context.WithTimeout(ctx, answerTimeout)
+		defer cancel()
+		a := agents.Ask(limited, []Peer{now})[0]
+		now.agentRuns = a.Err == nil || a.Runs
+	}
+	now.setAnswer(r.o.Gather.Prober.Probe(ctx, []string{now.Addr})[0], p.Evidence.Contents.ClusterID)
+	return now.refuseRunning()
+}
+
+// followsLog reports whether the plan keeps whatever the log has when dockerd stops. An only
+// manager at a new address leads, and so keeps writing between the plan and the run.
+func (p *Plan) followsLog() bool {
+	return p.Evidence.Origin != nil && !p.DiscardTail && p.Evidence.Damage == nil
+}
+
+// isTokenWithoutOrigin reports whether an earlier release, which did not look at the old address,
+// issued the token for this plan.
+func isTokenWithoutOrigin(given string, p Plan, stateDir string) bool {
+	if p.Evidence.Origin == nil {
+		return false
+	}
+	p.Evidence.Origin = nil
+	return token(&p) == given || isOldToken(given, p, stateDir)
+}
+
+// Requirements returns the volumes, paths and images that the services need on this manager's
+// host. It needs GatherOptions.ProtectServices.
+func (e *Evidence) Requirements() ([]workload.Requirement, error) {
+	if e.services == nil {
+		return nil, e.servicesErr
+	}
+	return e.services.Requirements()[e.Contents.NodeID], nil
+}
