@@ -18,6 +18,7 @@ func Words() []Word {
 		{"WORKER", "the host name of a worker"},
 		{"SERVICE", "the name of a service"},
 		{"ADDRESS", "the address at which the others are to reach the manager that runs the command"},
+		{"NEWADDRESS", "the IP address that the only manager is to have"},
 		{"STORE", "the URL of a store with snapshots: `file:///mnt/backup` or `s3://BUCKET/PREFIX`"},
 		{"SNAPSHOT", "the name of a snapshot, as `swarmdr snapshot list` prints it"},
 		{"KITFILE", "the recovery kit, the file that `swarmdr setup` wrote on the first manager"},

@@ -63,6 +63,7 @@ func exampleClaims() [][2]string {
 		{"quorum --watch", "TestExamplesOfWork"},
 		{"recover plan", "TestExamplesOfRecovery"},
 		{"recover plan --rewind-to", "TestExamplesOfWork"},
+		{"recover retire", "TestExamplesOfRetirement"},
 		{"recover rollback", "TestExamplesOfRecovery"},
 		{"recover run", "TestExamplesOfRecovery"},
 		{"recover status", "TestExamplesOfRecovery"},

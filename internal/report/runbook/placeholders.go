@@ -107,7 +107,7 @@ func (p *placeholders) forRunbook(name string) {
 	var wrong []string
 	switch name {
 	case "new-addresses": // the swarm still knows the old addresses
-		wrong = []string{"MANAGERS", "OTHERS", "SERVING"}
+		wrong = []string{"MANAGERS", "OTHERS", "SERVING", "MANAGER", "SNAPSHOT"}
 	case "all-managers-lost": // new hosts may have other addresses
 		wrong = []string{"MANAGERS", "OTHERS", "SERVING", "ADDRESS"}
 	case "ransomware": // it continues on clean hosts, with a copy of the store
