@@ -38,6 +38,9 @@ SIGHUP reads the configuration again. A bad one is refused and logged, and the o
 one stays in use, also for scheduled commands. Changes to addresses and
 directories need a restart. SIGTERM stops the agent; if a backup has stopped the
 engine, it starts the engine first.
+
+The agent exits when "recover retire" begins. Started on a retired host, it stays
+idle until the retirement is undone.
 ` + exitHelp,
 		Example: `  swarmdr agent
   swarmdr agent --config /etc/swarmdr/config.yaml --log json`,

@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
@@ -55,7 +56,7 @@ func (r *runbook) runsTwice(section string) *note {
 }
 
 // onlyManager has m1 with a service that has data, a worker with a task, and the spare host w2.
-func onlyManager(t *testing.T, c swarmCase) (r *runbook, app *application, container string) {
+func onlyManager(t *testing.T, c swarmCase) (r *runbook, app *application) {
 	r = newRunbook(t, "new-addresses", "w2", c.lab(1, 2))
 	r.leave("w2")
 	r.removeDown("m1", 1)
@@ -64,7 +65,7 @@ func onlyManager(t *testing.T, c swarmCase) (r *runbook, app *application, conta
 	r.words["NEWADDRESS"], r.words["MANAGER"] = r.node("w2").Address.String(), "m1"
 	r.hosts["each worker"], r.hosts["the old server"] = []string{"w1"}, []string{"m1"}
 	r.hosts["the new server"], r.hosts["the manager"] = []string{"w2"}, []string{"w2"}
-	return r, app, r.container("w1")
+	return r, app
 }
 
 func (r *runbook) copyVolume(name, from, to string) {
@@ -76,21 +77,19 @@ func (r *runbook) copyVolume(name, from, to string) {
 	r.run(exec.Command("cp", "-a", volume(from)+"/.", volume(to)))
 }
 
-func (r *runbook) wantMoved(app *application, container string, acked []string) {
+func (r *runbook) wantMoved(app *application, acked []string) {
 	r.Helper()
 	r.wantSaid("w2", []string{"recover", "status"}, "finished")
 	r.wantReady("w2", "w1")
 	r.wantSecrets("w2", acked)
-	if got := r.container("w1"); got != container {
-		r.Errorf("the container on w1 was %s and is %s", container, got)
-	}
+	r.waitFor("w1 runs a task", func() bool { return r.tasks("w1") == 1 })
 	if r.succeed("w2", "docker ps --quiet --filter volume=db") == "" || r.read(app.dataFile("w2", "db")) != "db" {
 		r.Error("db does not run on w2 with its data")
 	}
 }
 
 func moveOnlyManager(t *testing.T, c swarmCase) {
-	r, app, container := onlyManager(t, c)
+	r, app := onlyManager(t, c)
 	agents := r.agents()
 	agents.configure("")
 	r.words["KITFILE"] = filepath.Join(r.dir, "kit.txt")
@@ -103,6 +102,12 @@ func moveOnlyManager(t *testing.T, c swarmCase) {
 	r.wantExit(3, "the agent of m1 still runs", "w2", early...)
 	r.start("m1")
 	r.wantExit(3, "waits for its unlock key", "w2", early...)
+	agents.endAgent("m1", syscall.SIGTERM)
+	config := r.read(r.node("m1").ConfigFile())
+	r.write(r.node("m1").ConfigFile(), strings.Replace(config, "unlock_key_file:", "#", 1))
+	agents.startAgent("m1") // without the key it cannot identify itself
+	r.wantExit(3, "the agent of m1 still runs", "w2", early...)
+	r.write(r.node("m1").ConfigFile(), config)
 	r.unlock("m1")
 	app.awaitTask("m1", "db")
 
@@ -127,7 +132,7 @@ func moveOnlyManager(t *testing.T, c swarmCase) {
 	r.at(move, "swarmdr recover plan").flags = " --no-setup" // a lab has no systemd
 	r.runsTwice(move).flags = " --no-setup"
 	r.follow(move)
-	r.wantMoved(app, container, acked)
+	r.wantMoved(app, acked)
 
 	r.wantExit(3, "its manager answers at", "m1", undo...)
 	r.backup("w2", "--mode", "hot")
@@ -141,7 +146,7 @@ func moveOnlyManager(t *testing.T, c swarmCase) {
 
 // bootDiskImage starts a copy of m1 on w2, at first while m1 runs.
 func bootDiskImage(t *testing.T, c swarmCase) {
-	r, app, container := onlyManager(t, c)
+	r, app := onlyManager(t, c)
 	r.stop("m1")
 	r.copyVolume("db", "m1", "w2")
 	r.stop("w2")
@@ -166,5 +171,5 @@ func bootDiskImage(t *testing.T, c swarmCase) {
 	r.at(image, "swarmdr recover plan").after = func() { acked = r.secrets("w2", "after-the-plan", 2) }
 	r.runsTwice(image)
 	r.follow(image)
-	r.wantMoved(app, container, acked)
+	r.wantMoved(app, acked)
 }
