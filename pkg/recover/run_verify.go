@@ -97,7 +97,7 @@ func (r *run) verifyWrite(ctx context.Context) error {
 			return err
 		}
 	}
-	text := fmt.Sprintf("a write was accepted and seen by %d managers", 1+len(r.plan().Evidence.Managers))
+	text := "a write was accepted and seen by " + plural(uint64(1+len(r.plan().Evidence.Managers)), "manager", "managers")
 	if names := r.plan().promoted(); len(names) > 0 {
 		text += "; Reachable, and not asked: " + strings.Join(names, ", ")
 	}
