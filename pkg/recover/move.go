@@ -104,10 +104,8 @@ func (p Peer) refuseRunning() error {
 	switch {
 	case p.Alive:
 		text = fmt.Sprintf("%s still runs at its old address %s", p.Hostname, p.Addr)
-	case p.Agent != nil && p.Agent.Engine.State == StateLocked:
-		text = fmt.Sprintf("%s still runs at its old address %s, and waits for its unlock key", p.Hostname, host)
 	case p.Agent != nil || p.agentRuns:
-		text = fmt.Sprintf("the agent of %s still runs at its old address %s, where dockerd can start again", p.Hostname, host)
+		text = fmt.Sprintf("the agent of %s still runs at its old address %s, where dockerd can be started or unlocked again", p.Hostname, host)
 	default:
 		return nil
 	}

@@ -26,7 +26,7 @@ func TestRetirement(t *testing.T) {
 		f.wantExit(3, "does not confirm", "m1", "recover", "retire", "--to", "10.99.0.77", "--confirm", plan.Token)
 
 		f.write(filepath.Join(f.dir, "file"), "")
-		f.wantExit(1, "Starting dockerd again", "m1", append(retire, "--store", "file://"+f.dir+"/file/store")...)
+		f.wantExit(6, "Starting dockerd again", "m1", append(retire, "--store", "file://"+f.dir+"/file/store")...)
 		f.secrets("m1", "serves-again", 1)
 
 		if said, err := f.hear("m1", retire, func(line string, p *os.Process) {
@@ -50,7 +50,7 @@ func TestRetirement(t *testing.T) {
 
 		acked := f.secrets("m1", "acked", 2)
 		f.on("m1", retire...)
-		f.bringBack("w1", append(f.snapshotFlags(), "--any-signer", "--advertise-addr", to, "--fenced", "m1"), nil)
+		f.bringBack("w1", append(f.snapshotFlags(), "--any-signer", "--no-setup", "--advertise-addr", to, "--fenced", "m1"), nil)
 		f.wantSecrets("w1", acked)
 	})
 }

@@ -101,7 +101,7 @@ func moveOnlyManager(t *testing.T, c swarmCase) {
 	r.stop("m1")
 	r.wantExit(3, "the agent of m1 still runs", "w2", early...)
 	r.start("m1")
-	r.wantExit(3, "waits for its unlock key", "w2", early...)
+	r.wantExit(3, "the agent of m1 still runs", "w2", early...)
 	agents.endAgent("m1", syscall.SIGTERM)
 	config := r.read(r.node("m1").ConfigFile())
 	r.write(r.node("m1").ConfigFile(), strings.Replace(config, "unlock_key_file:", "#", 1))
