@@ -111,7 +111,9 @@ func (r *run) backUp(ctx context.Context, o Options, wait *leaseWait) (*Result, 
 		if _, err := snapshot.RequiredSpace(r.Dir, snapshot.Hot); err != nil {
 			return nil, fmt.Errorf("%s: %w", offline, err)
 		}
-		r.goOffline(offline)
+		if !o.Retiring { // then the stop is intended, and the mode is hot
+			r.goOffline(offline)
+		}
 	case o.Mode == snapshot.Cold:
 		if err := r.leased.acquire(ctx, st, wait); err != nil {
 			return nil, err
