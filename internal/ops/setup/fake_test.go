@@ -131,7 +131,7 @@ func (m *fakeManager) call(name string) error {
 func (m *fakeManager) fail(call string) { m.before[call] = func() error { return errFault } }
 
 func (m *fakeManager) Status(context.Context) (engine.Status, error) {
-	return engine.Status{NodeID: m.name, Hostname: m.name, ClusterID: "c", DataRoot: "/var/lib/docker"}, m.call("status")
+	return engine.Status{NodeID: m.name, Hostname: m.name, ClusterID: "c", DataRoot: "/var/lib/docker", Managers: len(m.managers)}, m.call("status")
 }
 
 func (m *fakeManager) UnlockKey(context.Context) (string, error) {
