@@ -104,12 +104,12 @@ func (r *run) startAgent(ctx context.Context) error {
 	return nil
 }
 
-// backUp makes a backup unless this manager has one and nothing has changed.
+// backUp makes a backup unless this manager has one since the last recovery, and nothing has changed.
 func (r *run) backUp(ctx context.Context) error {
 	if err := r.findSnapshot(ctx); err != nil {
 		return err
 	}
-	if r.result.Snapshot != "" && !r.result.Changed {
+	if r.result.Snapshot != "" && !r.result.Changed && r.result.Snapshot.Time().After(r.recoveredAt()) {
 		r.progressf("Backup", "the last one is %s old", time.Since(r.result.Snapshot.Time()).Round(time.Second))
 		return nil
 	}

@@ -130,9 +130,15 @@ func (r *run) awaitSettings(ctx context.Context, first claim) error {
 
 // recovered reports whether the swarm was recovered on this host from a snapshot. The claim in it is
 // then that of a manager whose settings are lost.
-func (r *run) recovered() bool {
+func (r *run) recovered() bool { return !r.recoveredAt().IsZero() }
+
+// recoveredAt returns when that recovery finished, or the zero time.
+func (r *run) recoveredAt() time.Time {
 	j, err := recovery.OpenJournal(r.host.Config.StateDir)
-	return err == nil && !j.Finished.IsZero() && j.Undo == nil && j.Plan.Evidence.Snapshot != nil && j.Plan.Evidence.Contents.ClusterID == r.node.ClusterID
+	if err != nil || j.Undo != nil || j.Plan.Evidence.Snapshot == nil || j.Plan.Evidence.Contents.ClusterID != r.node.ClusterID {
+		return time.Time{}
+	}
+	return j.Finished
 }
 
 func (r *run) isFirst() bool { return r.manager.IsNew() && r.manager.Shared == nil }
