@@ -29,7 +29,7 @@ func TestCheckCommands(t *testing.T) {
 		"DIR/good start":                   "not an executable program",
 		"DIR/windows":                      "needs the interpreter",
 		"DIR/orphan":                       "needs the interpreter",
-		"DIR/good|strat":                   "misspelling",
+		"DIR/good|strat":                   "misspelling", //nolint:misspell // the typo under test
 		"DIR/good|docker|sart":             "misspelling",
 		"env|DIR/good|startt":              "misspelling",
 		"sh|-c|sytemctl start docker":      "not an executable program",

@@ -84,7 +84,7 @@ func Run(ctx context.Context, h *host.Host, o Options) (*Result, error) {
 	if err := wait.lock(ctx); err != nil {
 		return nil, err
 	}
-	defer wait.unlock() //nolint:errcheck // closing a lock file loses nothing
+	defer wait.unlock()                        //nolint:errcheck // closing a lock file loses nothing
 	if err := o.refuseRetired(h); err != nil { // it may have begun during the wait
 		return nil, err
 	}
