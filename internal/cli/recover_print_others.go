@@ -175,7 +175,7 @@ func printManagerFlags(b *strings.Builder, p *recovery.Plan) {
 func printConfirm(b *strings.Builder, p *recovery.Plan, flags string) {
 	printManagerFlags(b, p)
 	if names := p.Unfenced(); len(names) > 0 && p.Evidence.OldHost() != nil {
-		fmt.Fprintf(b, "\nNo token yet. If the old host still exists, run `swarmdr recover retire --to %s` there.\nThen confirm that no other copy of this manager can start: plan again with --fenced %s\n", p.Address, names[0])
+		fmt.Fprintf(b, "\nNo token yet. If the old host still exists, run `swarmdr recover retire --new-addr %s` there.\nThen confirm that no other copy of this manager can start: plan again with --fenced %s\n", p.Address, names[0])
 		return
 	}
 	if names := p.Unfenced(); len(names) > 0 {

@@ -31,7 +31,7 @@ func (o *retireOptions) Validate() error {
 	case o.undo && o.token == "":
 		return usagef("--undo needs --confirm: `swarmdr recover retire` shows the token")
 	case o.force && !o.undo:
-		return usagef("--force needs --undo")
+		return usagef("--discard-newer needs --undo")
 	}
 	return o.outputOptions.Validate()
 }
@@ -39,7 +39,7 @@ func (o *retireOptions) Validate() error {
 func newRecoverRetireCommand(s *terminal.Streams) *cobra.Command {
 	o := retireOptions{}
 	c := &cobra.Command{
-		Use:   "retire --to ADDRESS",
+		Use:   "retire --new-addr ADDRESS",
 		Short: "Stop the only manager for good, to move it to a new host",
 		Long: `Stop the only manager of a swarm for good, so that "recover run" can restore it on
 a new host. Without --confirm, the command changes nothing. It lists the volumes,
@@ -57,8 +57,8 @@ On a retired host, it prints the next steps again.
 swarm answers at the new address, or if a store has a newer backup. A locked manager
 does not answer, so check the new host first.
 ` + exitHelp,
-		Example: `  swarmdr recover retire --to 10.0.9.3
-  swarmdr recover retire --to 10.0.9.3 --confirm k3jx7wq2ma
+		Example: `  swarmdr recover retire --new-addr 10.0.9.3
+  swarmdr recover retire --new-addr 10.0.9.3 --confirm k3jx7wq2ma
   swarmdr recover retire --undo --confirm k3jx7wq2ma`,
 		Args: cobra.NoArgs,
 	}
@@ -72,10 +72,10 @@ does not answer, so check the new host first.
 	o.hostOptions.AddFlags(c, withEngine|withKey|withStores)
 	addFlags(c, &o.outputOptions, &o.recipientOptions)
 	f := c.Flags()
-	f.StringVar(&o.to, "to", "", "IP `ADDRESS` that the manager will have on the new host")
+	f.StringVar(&o.to, "new-addr", "", "IP `ADDRESS` that the manager will have on the new host")
 	f.StringVar(&o.token, "confirm", "", "`TOKEN` of the plan")
 	f.BoolVar(&o.undo, "undo", false, "make this host the manager again")
-	f.BoolVar(&o.force, "force", false, "with --undo: continue although a store has a newer backup, whose changes are lost")
+	f.BoolVar(&o.force, "discard-newer", false, "with --undo: continue although a store has a newer backup, whose changes are lost")
 	return c
 }
 

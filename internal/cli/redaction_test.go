@@ -82,7 +82,7 @@ func uses(p *planted) map[string][]use {
 		"drill":              {{args: "-i " + p.identity + " KEY --dockerd /none", code: -1}, {args: "-o json -i " + p.identity + " KEY --dockerd /none", code: -1}},
 		"recover plan":       {{args: "--dir " + p.dir + " KEY", code: -1}},
 		"recover run":        {{args: "--confirm none --dir " + p.dir + " KEY", code: -1}},
-		"recover retire":     {{args: "--to 127.0.0.1:1 KEY", code: -1}},
+		"recover retire":     {{args: "--new-addr 127.0.0.1:1 KEY", code: -1}},
 		"recover status":     {{args: "", code: -1}},
 		"recover accept":     {{args: "", code: -1}},
 		"recover unfence":    {{args: "", code: -1}},

@@ -21,9 +21,9 @@ func TestRetirement(t *testing.T) {
 		a.configure("")
 		to := f.node("w1").Address.String()
 		var plan planJSON
-		f.decode(f.on("m1", "recover", "retire", "--to", to, "-o", "json"), &plan)
-		retire := []string{"recover", "retire", "--to", to, "--confirm", plan.Token}
-		f.wantExit(3, "does not confirm", "m1", "recover", "retire", "--to", "10.99.0.77", "--confirm", plan.Token)
+		f.decode(f.on("m1", "recover", "retire", "--new-addr", to, "-o", "json"), &plan)
+		retire := []string{"recover", "retire", "--new-addr", to, "--confirm", plan.Token}
+		f.wantExit(3, "does not confirm", "m1", "recover", "retire", "--new-addr", "10.99.0.77", "--confirm", plan.Token)
 
 		f.write(filepath.Join(f.dir, "file"), "")
 		f.wantExit(6, "Starting dockerd again", "m1", append(retire, "--store", "file://"+f.dir+"/file/store")...)

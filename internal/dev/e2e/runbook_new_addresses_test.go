@@ -96,7 +96,7 @@ func moveOnlyManager(t *testing.T, c swarmCase) {
 	r.on("m1", "kit", "create", "-i", r.identity(), "--out", r.words["KITFILE"])
 	r.on("m1", "backup", "--mode", "hot")
 	early := recoverPlan([]string{"--kit", r.words["KITFILE"], "--advertise-addr", r.words["NEWADDRESS"], "--fenced", "m1"})
-	r.wantExit(3, "swarmdr recover retire --to", "w2", early...)
+	r.wantExit(3, "swarmdr recover retire --new-addr", "w2", early...)
 	agents.startAgent("m1")
 	r.stop("m1")
 	r.wantExit(3, "the agent of m1 still runs", "w2", early...)
@@ -114,7 +114,7 @@ func moveOnlyManager(t *testing.T, c swarmCase) {
 	const move = "What to do/Move the only manager"
 	var acked []string
 	var undo []string
-	retire := r.at(move, "swarmdr recover retire --to NEWADDRESS --confirm")
+	retire := r.at(move, "swarmdr recover retire --new-addr NEWADDRESS --confirm")
 	retire.before = func() { acked = r.secrets("m1", "last", 2) }
 	retire.after = func() {
 		_, after, _ := strings.Cut(retire.out, "--snapshot ")
@@ -139,7 +139,7 @@ func moveOnlyManager(t *testing.T, c swarmCase) {
 	r.stop("w2")
 	r.wantExit(3, "a store has a backup that is newer", "m1", undo...)
 	r.words["TOKEN"] = undo[len(undo)-1]
-	r.at("To go back", "swarmdr recover retire").flags = " --force"
+	r.at("To go back", "swarmdr recover retire").flags = " --discard-newer"
 	r.follow("To go back")
 	r.wantSecrets("m1", acked)
 }

@@ -46,7 +46,7 @@ func PlanRetirement(ctx context.Context, h *host.Host, o RetireOptions) (*docker
 	}
 	if begun != nil {
 		if joinAddress(ip, port, begun.To) != begun.To {
-			return nil, host.Usagef("this manager is already retired for a move to %s: leave out --to, or undo that first", begun.To)
+			return nil, host.Usagef("this manager is already retired for a move to %s: leave out --new-addr, or undo that first", begun.To)
 		}
 		return begun, nil
 	}
@@ -98,12 +98,12 @@ func splitAddress(text string) (ip, port string, err error) {
 		return at.Addr().String(), fmt.Sprint(at.Port()), nil
 	}
 	if text == "" {
-		return "", "", host.Usagef("no --to: give the IP address of the new host")
+		return "", "", host.Usagef("no --new-addr: give the IP address of the new host")
 	}
 	if addr, err := netip.ParseAddr(text); err == nil && !addr.IsUnspecified() {
 		return addr.String(), "", nil
 	}
-	return "", "", host.Usagef("--to %q: want the IP address of the new host, or IP:PORT", text)
+	return "", "", host.Usagef("--new-addr %q: want the IP address of the new host, or IP:PORT", text)
 }
 
 // joinAddress takes a missing port from the address old.
