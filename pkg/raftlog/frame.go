@@ -206,7 +206,12 @@ func (f *frames) decode(body []byte) (frame, error) {
 }
 
 func (f *frames) badRecord(body []byte) error {
-	if bad := checkLength(body, len(body)); bad != nil {
+	written := body
+	// A sector that was never written may begin within the record's own length field.
+	if n := int(-(f.offset + headerBytes) & (sectorBytes - 1)); n < len(body) && hasZeroSector(body[n:min(n+sectorBytes, len(body))], 0) {
+		written = body[:n]
+	}
+	if bad := checkLength(written, len(body)); bad != nil {
 		return bad
 	}
 	err := (&walpb.Record{}).Unmarshal(body)
