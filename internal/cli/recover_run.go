@@ -76,7 +76,7 @@ func runRecoverRun(ctx context.Context, s *terminal.Streams, o *recoverOptions, 
 			return cmp.Or(setUpAfterRecovery(ctx, s, o, t.Kit()), err)
 		}
 		if j.Plan.Evidence.Snapshot != nil && !o.noSetup && !o.json() && len(t.Config().Recipients) == 0 {
-			fmt.Fprintln(s.Out, "\nNo backups run yet. Run `swarmdr setup` on this host, and then on each other manager.")
+			fmt.Fprintln(s.Err, "\nNo backups run yet. Run `swarmdr setup` on this host, and then on each other manager.")
 		}
 		return err
 	})
