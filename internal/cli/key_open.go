@@ -60,7 +60,7 @@ Other commands read it with --unlock-key-command, so that the key is in no file:
 	}
 	o.hostOptions.AddFlags(c, withStores|withKit)
 	addFlags(c, &o.identityOptions, &o.outputOptions)
-	c.Flags().StringVar(&o.fingerprint, "fingerprint", "", "`FINGERPRINT` of the stored key, as snapshot show prints it (default: that of the latest snapshot)")
+	c.Flags().StringVar(&o.fingerprint, "fingerprint", "", "`FINGERPRINT` of the stored key, as snapshot show prints it (default: the latest snapshot's key)")
 	c.Flags().BoolVar(&o.reveal, "reveal", false, "show secrets instead of (redacted)")
 	return c
 }

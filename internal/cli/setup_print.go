@@ -74,6 +74,8 @@ func (p setupPrinter) nextSteps(r *setup.Result) {
 		p.field("Done", "nothing needed to change")
 	case !r.HasKit:
 		p.field("To do", "copy "+filepath.Dir(r.ConfigPath)+" off the swarm: you need it and the identity if all managers are lost")
+	case r.NoAgent:
+		p.field("To do", "start `swarmdr agent` or add cron jobs: until then, no backup is scheduled")
 	case r.Kit == "":
 		p.field("Done", "this manager makes backups")
 	}

@@ -173,7 +173,7 @@ func (r *run) finish(context.Context) error {
 	if !r.manager.UnlockKey.IsZero() && !cfg.UnlockAtStart {
 		r.warnf("after a reboot this manager waits for `swarmdr key unlock`; --unlock-at-start changes that")
 	}
-	r.result.Recipients, r.result.ConfigPath = cfg.Recipients, r.manager.ConfigPath
+	r.result.Recipients, r.result.ConfigPath, r.result.NoAgent = cfg.Recipients, r.manager.ConfigPath, r.NoAgent
 	r.result.Notifies = cfg.Notify.IsSet()
 	if r.result.HasKit = cfg.Kit.Anchor != ""; r.kit != nil {
 		if r.result.Kit = r.kit.path; r.kit.hasIdentity {

@@ -20,10 +20,12 @@ type Result struct {
 	// Kit is the file of the recovery kit, if this run made one.
 	Kit string `json:"kit,omitempty"`
 	// NeedsUnlockKey says that a recovery needs a copy of the unlock key, which the stores lack.
-	NeedsUnlockKey bool   `json:"needs_unlock_key,omitempty"`
-	HasKit         bool   `json:"-"`
-	Notifies       bool   `json:"-"`
-	ConfigPath     string `json:"-"`
+	NeedsUnlockKey bool `json:"needs_unlock_key,omitempty"`
+	// NoAgent says that nothing runs the schedules yet, as far as this run knows.
+	NoAgent    bool   `json:"-"`
+	HasKit     bool   `json:"-"`
+	Notifies   bool   `json:"-"`
+	ConfigPath string `json:"-"`
 }
 
 // FileResult is a file that the setup needs.
