@@ -33,6 +33,10 @@ func (a *Agent) logBytes() int64 {
 func (a *Agent) stopAndStartEngine(ctx context.Context) error {
 	return a.withOutage(func(o *dockerd.Outage) error {
 		o.SkipQuorumCheck = true
-		return errors.Join(o.Stop(ctx), o.Start(context.WithoutCancel(ctx)))
+		err := o.Stop(ctx)
+		if errors.Is(err, dockerd.ErrNoRestart) {
+			return err
+		}
+		return errors.Join(err, o.Start(context.WithoutCancel(ctx)))
 	})
 }

@@ -151,3 +151,23 @@ func TestKeepHeld(t *testing.T) {
 		return strings.Contains(r.log.String(), "the agent stopped it again") && strings.Contains(r.log.String(), "recovery=token")
 	})
 }
+
+// Neither a hold nor the autopilot stops a dockerd that would not start again.
+func TestStopIsRefused(t *testing.T) {
+	r := newRig(t)
+	c := r.withControl()
+	c.listen(http.StatusInternalServerError)
+	r.cfg.Engine.Start = []string{"/no/such/program"}
+	a := r.agent()
+	_, holdErr := a.Hold(t.Context(), rpc.HoldRequest{Token: "token", From: "m3"})
+	for name, err := range map[string]error{"hold": holdErr, "autopilot": a.stopAndStartEngine(t.Context())} {
+		if _, ran := errors.AsType[*dockerd.CommandError](err); ran || !errors.Is(err, dockerd.ErrNoRestart) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	hold, err := dockerd.ReadHold(r.cfg.StateDir)
+	require.NoError(t, err)
+	if since, err := dockerd.OutageSince(r.cfg.StateDir); err != nil || !since.IsZero() || hold != nil || r.calls("stop") != 0 {
+		t.Errorf("stopped since %v, held %+v, %d stops, %v", since, hold, r.calls("stop"), err)
+	}
+}

@@ -20,3 +20,12 @@ func (p *Plan) Preflight(ctx context.Context, c Control) error {
 	}
 	return nil
 }
+
+// checkStop returns the error with which c would refuse to stop the daemon, if c can tell. Call it
+// before the journal records a stop.
+func checkStop(ctx context.Context, c Control) error {
+	if checker, ok := c.(interface{ CheckStop(context.Context) error }); ok {
+		return checker.CheckStop(ctx)
+	}
+	return nil
+}

@@ -97,6 +97,9 @@ func Rollback(ctx context.Context, token string, o RollbackOptions) (*Journal, e
 	if err := j.checkOldDir(); err != nil {
 		return nil, err
 	}
+	if err := checkStop(ctx, o.Control); err != nil {
+		return nil, err
+	}
 	err = j.undo(ctx, o)
 	if j.Undo.Finished.IsZero() {
 		return j, err

@@ -60,6 +60,9 @@ func (r *run) skipFailover(why string) error {
 }
 
 func (r *run) switchLeader(ctx context.Context, self string) error {
+	if err := checkStop(ctx, r.o.Control); err != nil {
+		return err
+	}
 	begin := time.Now()
 	r.journal.LeaderStopped = true
 	if err := r.journal.save(); err != nil {

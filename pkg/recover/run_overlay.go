@@ -103,6 +103,11 @@ func (r *run) repairOverlay(ctx context.Context, manager Daemon, n Node) (reason
 		if err := r.refuseRestart(ctx, n); err != nil {
 			return err
 		}
+		if here {
+			if err := checkStop(ctx, r.o.Control); err != nil {
+				return err
+			}
+		}
 		r.o.Progress(n.Hostname + " has no overlay networks: restarting its dockerd")
 		restarted = true
 		if !here {

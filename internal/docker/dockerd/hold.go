@@ -89,7 +89,8 @@ func (o *Outage) Hold(ctx context.Context, h recovery.Hold) error {
 	return o.Control.Stop(ctx)
 }
 
-// KeepHeld stops a held daemon that runs, as after a reboot, and reports whether it ran.
+// KeepHeld stops a held daemon that runs, as after a reboot, and reports whether it ran. It skips
+// CheckStop: a second swarm is worse than a daemon that does not start.
 func (o *Outage) KeepHeld(ctx context.Context) (bool, error) {
 	if h, err := o.held(); h == nil || err != nil {
 		return false, err

@@ -95,8 +95,17 @@ func (r retirer) begin(ctx context.Context) error {
 	if err := r.outage.EnsureStarted(ctx); err != nil { // ends the work of any guard
 		return err
 	}
+	if err := r.checkStop(ctx); err != nil {
+		return err
+	}
 	r.Begun = time.Now().UTC()
 	return r.Save(r.outage.StateDir)
+}
+
+// checkStop refuses to stop a dockerd that undo could not start.
+func (r retirer) checkStop(ctx context.Context) error {
+	r.outage.Dir = r.Dir
+	return r.outage.CheckStop(ctx)
 }
 
 func (r retirer) stopAndRename(ctx context.Context, recipients host.Recipients) error {
@@ -220,6 +229,9 @@ func (r retirer) undo(ctx context.Context) error {
 func (r retirer) renameBack(ctx context.Context) error {
 	if exists(filepath.Join(r.Dir, nodecert.CertFile)) {
 		return fmt.Errorf("%s belongs to another node by now: %w", r.Dir, recovery.ErrOtherSwarm)
+	}
+	if err := r.checkStop(ctx); err != nil {
+		return err
 	}
 	r.Finished = time.Time{} // or the journal would be void after the rename
 	if err := r.Save(r.outage.StateDir); err != nil {

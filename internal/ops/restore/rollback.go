@@ -28,11 +28,7 @@ func Rollback(ctx context.Context, h *host.Host, token string) (*recovery.Journa
 	if err != nil {
 		return nil, err
 	}
-	if outage.ReplacesDir = true; j.Plan.Token == token && j.Revocable() && j.Undo == nil {
-		if err := outage.CheckStop(ctx); err != nil {
-			return nil, err
-		}
-	}
+	outage.Dir, outage.ReplacesDir = j.Plan.Evidence.Dir, true
 	if key, err := journalKey(h, j, o.Key); err == nil { // most rollbacks need none
 		o.Key = key
 	}

@@ -37,6 +37,9 @@ func RedirectWorker(ctx context.Context, h *host.Host, o WorkerOptions) (*recove
 	if w.Dir, err = h.SourceDir(ctx, o.Dir); err != nil {
 		return nil, err
 	}
+	if o.Dir == "" {
+		outage.Dir = w.Dir
+	}
 	if !o.Restart {
 		w.Relay = portforward.Run
 	}
