@@ -126,3 +126,9 @@ func TestTableIsDocumented(t *testing.T) {
 		}
 	}
 }
+
+func TestGossipKeysAreRedacted(t *testing.T) {
+	if got := clean("BindPort:0 Keys:[[95 77 187] [118 23 75]] PacketBufferSize:1400"); got != "BindPort:0 Keys:[redacted] PacketBufferSize:1400" {
+		t.Errorf("got %q", got)
+	}
+}

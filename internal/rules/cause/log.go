@@ -58,13 +58,14 @@ func (e Evidence) logTail() (lines []string) {
 // secrets matches tokens, keys and passwords. The first group that matches is kept.
 var secrets = regexp.MustCompile(`(SWM(?:TKN|KEY)-|AGE-SECRET-KEY-)[\w+/=-]+` +
 	`|(://)[^/\s]+@` +
+	`|(Keys:)\[\[[\d \[\]]*\]` + // dockerd logs the keys of the gossip protocol
 	`|(?i:\b(bearer |basic )[\w+/=.~-]{8,})` +
 	`|(?i:((?:token|password|passwd|secret|key|auth)\\?"?(?:=|:\\?"|": ?")\\?"?)[^\s",\\]+)`)
 
 // clean makes a line of foreign text safe to print and to paste into a report.
 func clean(text string) string {
 	const maxRunes = 400
-	runes := []rune(secrets.ReplaceAllString(text, "$1$2$3$4[redacted]"))
+	runes := []rune(secrets.ReplaceAllString(text, "$1$2$3$4$5[redacted]"))
 	if len(runes) > maxRunes {
 		runes = append(runes[:maxRunes], '…')
 	}
