@@ -89,8 +89,9 @@ func queryStore(ctx context.Context, h *host.Host) (Observed, error) {
 		r.Local.ClusterID, err = health.ClusterID(dir)
 	}
 	if err == nil {
-		if _, err := h.RememberCluster(ctx, r.Local.ClusterID); err != nil {
-			slog.Info("cannot record the cluster ID", "err", err)
+		_, clusterErr := h.RememberCluster(ctx, r.Local.ClusterID)
+		if err := errors.Join(clusterErr, h.RememberSwarmDir(dir)); err != nil {
+			slog.Info("cannot record the swarm of this host", "err", err)
 		}
 		err = r.AddSnapshots(ctx, h, dir)
 	}

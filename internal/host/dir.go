@@ -7,10 +7,13 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 // ErrNoDir is returned by SwarmDir if neither the daemon nor the disk has the answer.
@@ -87,6 +90,26 @@ func dirOnDisk(s dockerd.Settings, cause error) (string, error) {
 		}
 	}
 	return "", fmt.Errorf("%w: %w", ErrNoDir, cause)
+}
+
+func (h *Host) lastDirFile() string { return filepath.Join(h.Config.StateDir, "swarm-dir") }
+
+// LastSwarmDir returns the directory that RememberSwarmDir has recorded, or "".
+func (h *Host) LastSwarmDir() string {
+	data, _ := textfile.Read(h.lastDirFile())
+	return strings.TrimSuffix(string(data), "\n")
+}
+
+// RememberSwarmDir records dir, so that the manager is found after dockerd's data root has
+// changed. It ignores a directory without a node, such as the one in the new data root.
+func (h *Host) RememberSwarmDir(dir string) error {
+	if _, err := os.Stat(filepath.Join(dir, nodecert.CertFile)); err != nil || dir == h.LastSwarmDir() {
+		return nil //nolint:nilerr // there is nothing to record
+	}
+	if _, err := h.StateDir(); err != nil {
+		return err
+	}
+	return durable.WriteFile(h.lastDirFile(), []byte(dir+"\n"), 0o600)
 }
 
 // DefaultSwarmDir is the swarm directory of an engine with the default data root.

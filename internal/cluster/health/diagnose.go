@@ -133,7 +133,7 @@ func (c *Collector) findManager(state cause.State, root string, s dockerd.Settin
 	lost := root != "" && !hasRaftDir(own) && (state == cause.Inactive || state == cause.Down)
 	if lost && configured == "" {
 		remapped, _ := filepath.Glob(filepath.Join(root, "[0-9]*.[0-9]*", "swarm"))
-		if dirs = remapped; s.UsernsRemap != "" {
+		if dirs = append([]string{c.host.LastSwarmDir()}, remapped...); s.UsernsRemap != "" {
 			dirs = append(dirs, filepath.Join(s.BaseRoot, "swarm"))
 		}
 		if dockerd.IsDefaultHost(c.host.DockerHost()) {

@@ -2,12 +2,14 @@ package e2e
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -30,15 +32,18 @@ type fault struct {
 	stopped bool
 	says    string // part of the evidence
 	fix     int    // the index of the fix to follow
+	newLab  bool   // the next fault needs a new lab
 }
 
 func faults() []fault {
 	return []fault{
+		{name: "data-root", code: "data-root-moved", make: (*fixture).moveDataRoot, says: "Set data-root back", newLab: true},
 		{name: "stopped", code: "engine-stopped", make: func(*fixture) {}, stopped: true, says: "Daemon shutdown complete"},
 		{name: "syntax error", code: "config-invalid", make: func(f *fixture) { f.breakDaemonJSON("{\n,}") }, says: "daemon.json, line 2"},
 		{name: "unknown option", code: "config-invalid", make: func(f *fixture) { f.breakDaemonJSON(`{"nope": 1}`) }, says: "option: nope"},
 		{name: "live-restore", code: "live-restore", make: func(f *fixture) { f.setDaemonOption(`"live-restore": true`) }, says: "incompatible with swarm mode"},
 		{name: "userns-remap", code: "data-root-moved", make: (*fixture).remapUsers, says: "data/200000.200000"},
+		{name: "hung", code: "engine-hung", make: (*fixture).freeze, stopped: true, says: "does not answer"},
 		{name: "tasks.db with zeros", code: "tasks-db-damaged", make: func(f *fixture) { f.resizeTasksDB(8192, 1<<20) }, says: "panic"},
 		{name: "tasks.db oversized", code: "tasks-db-oversized", make: func(f *fixture) { f.resizeTasksDB(tasksdb.MaxSize + 1) }, says: "268 MB"},
 		{name: "leads without its address", code: "address-gone", make: func(f *fixture) { f.readdress("10.99.0.59") }, says: "m1        leader"},
@@ -47,7 +52,7 @@ func faults() []fault {
 		{name: "clock", code: "certificate-not-yet-valid", make: (*fixture).postdate, says: "The clock of this host"},
 		{name: "expired", code: "certificate-expired", make: func(f *fixture) { f.date("m1", f.clusterOf("m1"), time.Now().Add(-time.Minute)) }, says: "It is valid from"},
 		{name: "unknown", code: "engine-error", make: func(f *fixture) { f.write(f.swarmFile("docker-state.json"), "") }, says: "unexpected end of JSON input", fix: 2},
-		{name: "disk full", code: "disk-full", make: (*fixture).fillWithLog, says: "-json.log"},
+		{name: "disk full", code: "disk-full", make: (*fixture).fillWithLog, says: "no space left on device"},
 		{name: "moved for good", code: "address-gone", make: func(f *fixture) { f.readdress("10.99.0.61") }, says: "10.99.0.61 (eth0)", fix: 1},
 	}
 }
@@ -68,13 +73,58 @@ func TestCauses(t *testing.T) {
 					g.testCause(c)
 					g.wantServing(acked)
 				})
-				if !repaired {
+				if !repaired || c.newLab {
 					f, acked = newCausesLab(t, dockerd)
 				}
 			}
 			t.Run("torn WAL", func(t *testing.T) { f.with(t).testTornWAL() })
 		})
 	}
+}
+
+// TestQuorumCauses has the causes that need other managers.
+func TestQuorumCauses(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	t.Parallel()
+	engines := labtest.Engines(t)
+	for name, dockerd := range map[string]string{"installed": "", "newest": engines[len(engines)-2]} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t, lab.Options{Dockerd: dockerd, Managers: 3})
+			f.populate("m1")
+			acked := f.secrets("m1", "acked", 1)
+			f.testQuorumLostCause()
+			f.wantServing(acked)
+			f.testNoLeaderCause()
+			f.wantServing(acked)
+		})
+	}
+}
+
+// testQuorumLostCause follows the text to the other managers, whose own cause is another one.
+func (f *fixture) testQuorumLostCause() {
+	f.stop("m2")
+	f.stop("m3")
+	out := f.wantCause("m1", "quorum-lost", "`swarmdr status` on each")
+	down := regexp.MustCompile(`(m\d) does not answer at`).FindAllStringSubmatch(out, -1)
+	if len(down) != 2 {
+		f.Fatalf("status names these managers: %v", down)
+	}
+	for _, m := range down {
+		f.followFix(m[1], f.wantCause(m[1], "engine-stopped", "Start dockerd"), 0)
+	}
+}
+
+// testNoLeaderCause closes the port of m1, which still reaches the others.
+func (f *fixture) testNoLeaderCause() {
+	f.cutPort("m1")
+	f.wantCause("m1", "no-leader", "port 2377")
+	require.Eventually(f, "status on m2 names the manager that it does not reach", func() error {
+		if out, _ := f.shell("m2", "swarmdr status"); !regexp.MustCompile(`m1 .*unreachable`).MatchString(out) || strings.Contains(out, "quorum-lost") {
+			return errors.New("it does not, or refers to quorum-lost")
+		}
+		return nil
+	})
+	f.filter("m1", "-D", "INPUT", "1")
 }
 
 func newCausesLab(t *testing.T, dockerd string) (f *fixture, acked []string) {
@@ -91,37 +141,43 @@ func (f *fixture) testCause(c fault) {
 	if !c.stopped {
 		f.Logf("start: %v", f.lab.Start(f.Context(), "m1"))
 	}
-	require.Eventually(f, "quorum names the cause "+c.code, func() error {
-		if causes := f.causes("quorum"); len(causes) == 0 || causes[0].Code != c.code {
+	f.followFix("m1", f.wantCause("m1", c.code, c.says), c.fix)
+}
+
+// wantCause returns what status prints. Only the cause quorum-lost may refer to that runbook.
+func (f *fixture) wantCause(node, code, says string) string {
+	f.Helper()
+	require.Eventually(f, "quorum names the cause "+code, func() error {
+		if causes := f.causes(node, "quorum"); len(causes) == 0 || causes[0].Code != code {
 			return fmt.Errorf("it names %+v", causes)
 		}
 		return nil
 	})
-	out, _ := f.shell("m1", "swarmdr status")
-	if !strings.HasPrefix(out, "Cause ") || !strings.Contains(out, c.says) || strings.Contains(out, "quorum-lost") {
-		f.Fatalf("status should begin with the cause, show %q, and not refer to quorum-lost", c.says)
+	out, _ := f.shell(node, "swarmdr status")
+	if !strings.HasPrefix(out, "Cause ") || !strings.Contains(out, says) || strings.Contains(out, "quorum-lost") != (code == "quorum-lost") {
+		f.Fatalf("status should begin with the cause, show %q, and refer to quorum-lost only if that is the cause", says)
 	}
-	f.followFix(out, c.fix)
+	return out
 }
 
-func (f *fixture) causes(command string) []cause.Cause {
+func (f *fixture) causes(node, command string) []cause.Cause {
 	f.Helper()
 	var result struct{ Causes []cause.Cause }
-	if out, _, _ := f.try("m1", command, "-o", "json"); out != "" {
+	if out, _, _ := f.try(node, command, "-o", "json"); out != "" {
 		f.decode(out, &result)
 	}
 	return result.Causes
 }
 
 // followFix runs the commands of a fix of the first cause, and the one that a plan prints.
-func (f *fixture) followFix(status string, fix int) {
+func (f *fixture) followFix(node, status string, fix int) {
 	f.Helper()
 	first, _, _ := strings.Cut(status, "\nRunbook ")
 	fixes := regexp.MustCompile(`\n(Fix|Or) `).Split(first, -1)[1:]
 	for _, command := range regexp.MustCompile(`(?m)^ +\$ (.*)$`).FindAllStringSubmatch(fixes[fix], -1) {
-		if _, run, found := strings.Cut(f.succeed("m1", command[1]), "\nTo do just this: "); found {
+		if _, run, found := strings.Cut(f.succeed(node, command[1]), "\nTo do just this: "); found {
 			run, _, _ = strings.Cut(run, "\n")
-			f.succeed("m1", run)
+			f.succeed(node, run)
 		}
 	}
 }
@@ -130,7 +186,7 @@ func (f *fixture) wantServing(acked []string) {
 	f.Helper()
 	f.waitFor("the swarm runs its service, and no cause is left", func() bool {
 		_, err := f.client("m1").ServiceInspect(f.Context(), "web", client.ServiceInspectOptions{})
-		return err == nil && f.tasks("m1") > 0 && len(f.causes("status")) == 0
+		return err == nil && f.tasks("m1") > 0 && len(f.causes("m1", "status")) == 0
 	})
 	f.wantSecrets("m1", acked)
 }
@@ -165,13 +221,34 @@ func (f *fixture) setDaemonOption(option string) {
 // swarm_dir, swarmdr has to find the old directory.
 func (f *fixture) remapUsers() {
 	f.setDaemonOption(`"userns-remap": "nobody:nogroup"`)
-	config := f.node("m1").ConfigFile()
-	f.write(config, regexp.MustCompile(`(?m)^swarm_dir:.*\n`).ReplaceAllString(f.read(config), ""))
+	f.unsetSwarmDir()
 	f.write(filepath.Join(f.dir, "ids"), "nobody:200000:65536\nnogroup:200000:65536\n")
 	for dir := f.node("m1").Dir(); len(dir) > len(os.TempDir()); dir = filepath.Dir(dir) {
 		f.check(os.Chmod(dir, 0o711)) // for the remapped root
 	}
 	f.succeed("m1", "unshare -m sh -ec 'mount --bind ids /etc/subuid; mount --bind ids /etc/subgid; swarmdr lab start --dir "+f.lab.Dir()+" m1'")
+}
+
+func (f *fixture) unsetSwarmDir() {
+	config := f.node("m1").ConfigFile()
+	f.write(config, regexp.MustCompile(`(?m)^swarm_dir:.*\n`).ReplaceAllString(f.read(config), ""))
+}
+
+// moveDataRoot leaves a data root that only an earlier backup knows. A later backup must not make
+// swarmdr forget it.
+func (f *fixture) moveDataRoot() {
+	f.unsetSwarmDir()
+	backup := "swarmdr backup --mode hot --store file://" + f.dir + "/store --recipient " + f.recipient
+	f.succeed("m1", backup)
+	f.setDaemonOption(fmt.Sprintf(`"data-root": %q`, f.node("m1").DataRoot()+"-new"))
+	f.start("m1")
+	f.shell("m1", backup)
+}
+
+func (f *fixture) freeze() {
+	f.start("m1")
+	f.wantServing(nil)
+	f.signal(syscall.SIGSTOP, "m1")
 }
 
 func (f *fixture) resizeTasksDB(sizes ...int64) {
@@ -202,10 +279,13 @@ func (f *fixture) postdate() {
 }
 
 // fillWithLog moves the data root to a small disk, and fills that with the log of a container.
-// By chance the manager then fails to start, or serves and cannot run its task.
+// The swarm node cannot start, because it has to create tasks.db, and the hard links keep dockerd
+// from freeing any space.
 func (f *fixture) fillWithLog() {
 	root, id := f.node("m1").DataRoot(), strings.Repeat("ab", 32)
 	f.succeed("m1", fmt.Sprintf("rm -f %[1]s/swarm/raft/*/*.tmp && cp -a %[1]s %[1]s.old && mount -t tmpfs -o size=400m tmpfs %[1]s && cp -a %[1]s.old/. %[1]s", root))
+	f.succeed("m1", fmt.Sprintf("cd %s && rm swarm/%s && mkdir .links && cp -al * .links", root, tasksdb.File))
+	f.Cleanup(func() { f.check(os.RemoveAll(filepath.Join(root, ".links"))) })
 	dir := filepath.Join(root, "containers", id)
 	f.check(os.MkdirAll(dir, 0o700))
 	f.fill(filepath.Join(dir, id+"-json.log"))

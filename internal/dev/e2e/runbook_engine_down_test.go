@@ -10,7 +10,7 @@ import (
 func runbookEngineDown(t *testing.T) {
 	r := newRunbook(t, "engine-down", "m1", lab.Options{})
 	r.setDaemonOption(`"live-restore": true`)
-	if causes := r.causes("quorum"); len(causes) != 1 || causes[0].Code != "live-restore" || causes[0].Status.String() != "warning" {
+	if causes := r.causes("m1", "quorum"); len(causes) != 1 || causes[0].Code != "live-restore" || causes[0].Status.String() != "warning" {
 		t.Errorf("while dockerd runs: %+v", causes)
 	}
 	r.stop("m1")
@@ -19,6 +19,6 @@ func runbookEngineDown(t *testing.T) {
 	}
 	r.symptom("m1", "docker info")
 	status := r.at("Be sure", "swarmdr status")
-	status.code, status.after = 2, func() { r.followFix(status.out, 0) }
+	status.code, status.after = 2, func() { r.followFix("m1", status.out, 0) }
 	r.follow()
 }

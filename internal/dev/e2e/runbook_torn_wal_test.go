@@ -64,7 +64,7 @@ func (r *runbook) followTorn(section string, before int) {
 	r.Helper()
 	r.symptom("m1", "docker info; cat "+r.node("m1").LogFile())
 	want := map[int]string{5: "wal-damaged", 8: "wal-torn"}[before]
-	if causes := r.causes("status"); len(causes) == 0 || causes[0].Code != want {
+	if causes := r.causes("m1", "status"); len(causes) == 0 || causes[0].Code != want {
 		r.Errorf("causes %+v, want %s", causes, want)
 	}
 	r.at("Be sure", "swarmdr log verify").code = before

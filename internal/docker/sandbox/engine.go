@@ -3,6 +3,7 @@
 package sandbox
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -86,7 +87,6 @@ func (e Engine) ContainerdArgs() []string { return []string{"--config", e.path("
 func (e Engine) DockerdArgs() []string {
 	args := []string{
 		"--config-file", e.path("daemon.json"),
-		"--data-root", e.DataRoot(),
 		"--exec-root", e.path("exec"),
 		"--pidfile", e.PIDFile(),
 		"--host", e.Host(),
@@ -96,8 +96,21 @@ func (e Engine) DockerdArgs() []string {
 		"--bridge", "none",
 		"--iptables=false",
 	}
+	if !e.configuresDataRoot() {
+		args = append(args, "--data-root", e.DataRoot())
+	}
 	if major(e.Version) >= 20 {
 		args = append(args, "--ip6tables=false")
 	}
 	return args
+}
+
+// configuresDataRoot reports whether somebody has set data-root in daemon.json. dockerd refuses
+// an option that is also on its command line.
+func (e Engine) configuresDataRoot() bool {
+	var file struct {
+		DataRoot string `json:"data-root"`
+	}
+	data, _ := os.ReadFile(e.path("daemon.json"))
+	return json.Unmarshal(data, &file) == nil && file.DataRoot != ""
 }

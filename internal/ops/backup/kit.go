@@ -37,12 +37,12 @@ func updateKit(ctx context.Context, h *host.Host) {
 	}
 }
 
-// noteSwarm records the cluster ID and the number of managers. It only warns: a swarm that has
-// replaced the expected one is backed up too, under its own ID.
+// noteSwarm records the cluster ID, the directory and the number of managers. It only warns: a swarm
+// that has replaced the expected one is backed up too, under its own ID.
 func noteSwarm(ctx context.Context, h *host.Host, dir string, managers int) {
 	current := swarmdir.ClusterID(os.DirFS(dir))
 	expected, err := h.RememberCluster(ctx, current)
-	if err := errors.Join(err, h.NoteManagers(managers)); err != nil {
+	if err := errors.Join(err, h.NoteManagers(managers), h.RememberSwarmDir(dir)); err != nil {
 		slog.Info("cannot record the swarm of this host", "err", err)
 	}
 	if expected.IsReplacedBy(current) {

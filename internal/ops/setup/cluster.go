@@ -92,5 +92,10 @@ func (r *run) recordCluster(ctx context.Context) error {
 	if _, err := h.RememberCluster(ctx, r.node.ClusterID); err != nil {
 		r.warnf("the cluster ID is not recorded yet: %v", err)
 	}
+	if dir, err := h.SwarmDir(ctx); err == nil {
+		if err := h.RememberSwarmDir(dir); err != nil {
+			return err
+		}
+	}
 	return h.ForgetManagers()
 }
