@@ -16,6 +16,7 @@ import (
 	"sync"
 
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -124,7 +125,7 @@ func (h *Host) Engine() (*engine.Client, error) {
 	defer h.engine.Unlock()
 	var err error
 	if h.engine.client == nil {
-		h.engine.client, err = engine.Connect(h.DockerHost(), engine.Options{})
+		h.engine.client, err = dockerd.Connect(h.DockerHost())
 	}
 	return h.engine.client, err
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/dbus"
 
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
@@ -32,6 +33,7 @@ type Unit struct {
 	MainPID      int
 	Requires     []string
 	SocketActive bool // docker.socket listens
+	Started      bool // at least once since the boot
 }
 
 // Down reports whether the unit exists and has no dockerd.
@@ -42,6 +44,20 @@ func (u Unit) Down() bool {
 // OnDemand reports whether a request to the API would start dockerd through docker.socket, or
 // wait for a start that may keep failing.
 func (u Unit) OnDemand() bool { return u.SocketActive && (u.Down() || u.ActiveState == "activating") }
+
+// Connect returns a client of this host's engine that does not start a stopped dockerd through
+// docker.socket. A unit that has not run since the boot is meant to start on demand, and does.
+func Connect(host string) (*engine.Client, error) {
+	if !IsDefaultHost(host) {
+		return engine.Connect(host, engine.Options{})
+	}
+	return engine.ConnectLocal(host, func(ctx context.Context) error {
+		if u := ReadSettings(ctx, host).Unit; u.SocketActive && u.Down() && u.Started {
+			return fmt.Errorf("%s is %s", u.Name, u.ActiveState)
+		}
+		return nil
+	})
+}
 
 // Unit describes the service. It starts nothing.
 func (s *Systemd) Unit(ctx context.Context) (Unit, error) {
@@ -58,6 +74,8 @@ func (s *Systemd) Unit(ctx context.Context) (Unit, error) {
 	u := Unit{Name: s.service(), MainPID: int(pid)}
 	u.LoadState, _ = all["LoadState"].(string)
 	u.ActiveState, _ = all["ActiveState"].(string)
+	started, _ := all["InactiveExitTimestampMonotonic"].(uint64)
+	u.Started = started > 0
 	u.Requires, _ = all["Requires"].([]string)
 	socket, _ := property(ctx, conn, s.socket(), "ActiveState")
 	u.SocketActive = socket == "active"

@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -56,7 +57,8 @@ type Client struct {
 	api        *client.Client
 	host       string
 	negotiated atomic.Bool
-	offline    error // see Offline
+	offline    error                       // see Offline
+	stopped    func(context.Context) error // see ConnectLocal
 }
 
 // Connect makes a client for a docker host URL:
@@ -91,9 +93,42 @@ func Connect(host string, opts Options) (*Client, error) {
 	return &Client{api: api, host: host}, nil
 }
 
+// ConnectLocal is Connect for an engine whose unix socket systemd may hold. Before each new
+// connection it calls stopped. If that returns an error, the request fails with ErrUnavailable,
+// because connecting would start dockerd. Only WaitAPI connects regardless.
+func ConnectLocal(host string, stopped func(context.Context) error) (*Client, error) {
+	c, err := Connect(host, Options{})
+	if err != nil || !c.IsLocal() {
+		return c, err
+	}
+	c.stopped = stopped
+	c.api, err = client.New(client.WithHost(c.host), client.WithDialContext(func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return c.dialLocal(ctx)
+	}))
+	if err != nil {
+		return nil, fmt.Errorf("connect to %s: %w", c.host, err)
+	}
+	return c, nil
+}
+
+// mayStart is the key of a context whose requests may start dockerd.
+type mayStart struct{}
+
+// stoppedError is an error of Client.stopped.
+type stoppedError struct{ error }
+
+func (c *Client) dialLocal(ctx context.Context) (net.Conn, error) {
+	if c.stopped != nil && ctx.Value(mayStart{}) == nil {
+		if err := c.stopped(ctx); err != nil {
+			return nil, stoppedError{err}
+		}
+	}
+	return new(net.Dialer).DialContext(ctx, "unix", strings.TrimPrefix(c.host, "unix://"))
+}
+
 // Offline returns a client that sends no request. Each fails with ErrUnavailable and cause.
 func (c *Client) Offline(cause error) *Client {
-	return &Client{api: c.api, host: c.host, offline: cause}
+	return &Client{api: c.api, host: c.host, offline: cause, stopped: c.stopped}
 }
 
 // Host is the docker host URL of the engine.

@@ -57,6 +57,9 @@ func classify(verb string, err error) error {
 	if err == nil {
 		return nil
 	}
+	if stopped, ok := errors.AsType[stoppedError](err); ok {
+		return &requestError{verb: verb, kind: ErrUnavailable, cause: stopped}
+	}
 	return &requestError{verb: verb, kind: kindOf(err), cause: err}
 }
 

@@ -69,19 +69,18 @@ func (d OwnDaemon) Status(ctx context.Context) (recovery.Status, error) {
 	return st, err
 }
 
-// closed reports whether the local socket is missing or refuses connections. The API
-// client's errors do not show that.
+// closed reports whether the local socket is missing, refuses connections or has no dockerd behind
+// it. The API client's errors do not show that.
 func (c *Client) closed(ctx context.Context) bool {
-	path, here := strings.CutPrefix(c.Host(), "unix://")
-	if !here {
+	if !c.IsLocal() {
 		return false
 	}
-	conn, err := new(net.Dialer).DialContext(ctx, "unix", path)
+	conn, err := c.dialLocal(ctx)
 	if err == nil {
 		_ = conn.Close() // nothing was sent
 		return false
 	}
-	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ENOENT)
+	return errors.As(err, new(stoppedError)) || errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ENOENT)
 }
 
 // IsLocal reports whether the client connects to a unix socket.

@@ -83,8 +83,9 @@ func status(r client.SystemInfoResult) Status {
 const pingTimeout = 5 * time.Second
 
 // WaitAPI polls until the engine answers or ctx is done. It returns at once
-// for an engine that is too old.
+// for an engine that is too old. Call it after a start, which may have started only docker.socket.
 func (c *Client) WaitAPI(ctx context.Context) error {
+	ctx = context.WithValue(ctx, mayStart{}, true)
 	var last error
 	err := await.Done(ctx, func() (bool, error) {
 		seen := c.call(ctx, "ping engine", pingTimeout, func(ctx context.Context) error {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -38,7 +39,7 @@ func (o Managers) connect(h *host.Host) ([]host.Manager, error) {
 	}
 	for i, m := range all {
 		var err error
-		if all[i].Client, err = engine.Connect(m.Target, engine.Options{}); err != nil {
+		if all[i].Client, err = dockerd.Connect(m.Target); err != nil {
 			return all[:i], host.UsageError{Err: err}
 		}
 	}
