@@ -6,6 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/undo"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
@@ -49,7 +51,9 @@ shut out. The node key stays locked if it is.
 			if o.json() {
 				return terminal.WriteJSON(s.Out, r)
 			}
-			return printRewound(s.Out, r)
+			settings := h.EngineSettings(ctx)
+			settings.Unit.Name = cmp.Or(settings.Unit.Name, dockerd.DefaultUnit) // the steps may be for another host
+			return printRewound(s.Out, r, health.Control(h, settings))
 		}),
 	}
 	o.AddFlags(c)

@@ -7,12 +7,13 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/undo"
 	"github.com/swarmdr/swarmdr/internal/report/logview"
+	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-func printRewound(w io.Writer, a *undo.Rewound) error {
+func printRewound(w io.Writer, a *undo.Rewound, control cause.Control) error {
 	fmt.Fprintf(w, "%s: the swarm as of index %d, %s before the end of its log\n", a.Dir, a.Index, terminal.Count(int(a.LastIndex-a.Index), "entry", "entries"))
 	lock := "not locked"
 	if a.Autolock {
@@ -30,7 +31,7 @@ func printRewound(w io.Writer, a *undo.Rewound) error {
 	if err := printChanges(w, a.Changes); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintln(w, strings.Join(rewindSteps(a), "\n"))
+	_, err := fmt.Fprintln(w, strings.Join(rewindSteps(a, control), "\n"))
 	return err
 }
 
@@ -56,7 +57,7 @@ func printChanges(w io.Writer, c recovery.Changes) error {
 }
 
 // rewindSteps lists the manual steps: swarmdr never replaces a log while managers are alive.
-func rewindSteps(a *undo.Rewound) []string {
+func rewindSteps(a *undo.Rewound, control cause.Control) []string {
 	dir := a.SwarmDir
 	lines := []string{"Nothing has changed yet. To put it to use:"}
 	if len(a.OtherManagers) > 0 {
@@ -64,11 +65,11 @@ func rewindSteps(a *undo.Rewound) []string {
 			"    docker swarm leave --force")
 	}
 	lines = append(lines, fmt.Sprintf("  on this manager, whose dockerd has its swarm directory at %s:", dir),
-		"    systemctl stop docker.socket docker.service",
+		"    "+strings.Join(control.Stop, "\n    "),
 		fmt.Sprintf("    mv %s %s.before-rewind", dir, dir),
 		fmt.Sprintf("    mv %s %s", a.Dir, dir),
 		fmt.Sprintf("    cp -a %s.before-rewind/worker %s/", dir, dir),
-		"    systemctl start docker.service")
+		"    "+strings.Join(control.Start, "\n    "))
 	if a.Autolock {
 		lines = append(lines, "    docker swarm unlock")
 	}

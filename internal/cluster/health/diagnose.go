@@ -70,7 +70,7 @@ func (c *Collector) evidence(ctx context.Context, r Result) (cause.Evidence, boo
 	settings := c.host.EngineSettings(ctx)
 	e := cause.Evidence{
 		Now: time.Now(), State: stateOf(r, st, stErr), Error: st.Error, Verdict: r.Verdict, Self: r.Members.Self,
-		Control: c.control(settings), Config: configOf(settings),
+		Control: Control(c.host, settings), Config: configOf(settings),
 	}
 	if stErr != nil && settings.Argv != nil && settings.ConfigErr == nil {
 		st.DataRoot = settings.DataRoot
@@ -168,10 +168,10 @@ func configOf(s dockerd.Settings) cause.Config {
 	return config
 }
 
-// control returns the configured commands, or those of systemd. After a crash loop, systemd
-// refuses to start a unit until its failures are reset.
-func (c *Collector) control(s dockerd.Settings) cause.Control {
-	if e := c.host.Config.Engine; len(e.Stop) > 0 {
+// Control returns the commands that stop and start dockerd: the configured ones, or those of systemd.
+// After a crash loop, systemd refuses to start a unit until its failures are reset.
+func Control(h *host.Host, s dockerd.Settings) cause.Control {
+	if e := h.Config.Engine; len(e.Stop) > 0 {
 		return cause.Control{Stop: []string{shellLine(e.Stop)}, Start: []string{shellLine(e.Start)}}
 	}
 	if s.Unit.Name == "" {

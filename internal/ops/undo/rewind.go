@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
@@ -66,7 +67,8 @@ func Rewind(ctx context.Context, h *host.Host, source host.Source, to delta.Poin
 	if err != nil {
 		return nil, err
 	}
-	result.Dir, result.SwarmDir = out, cmp.Or(h.Config.SwarmDir, host.DefaultSwarmDir)
+	root := cmp.Or(h.EngineSettings(ctx).DataRoot, dockerd.DefaultDataRoot)
+	result.Dir, result.SwarmDir = out, cmp.Or(h.Config.SwarmDir, filepath.Join(root, "swarm"))
 	if dir, err := filepath.Abs(source.Dir); err == nil && source.Dir != "" {
 		result.SwarmDir = dir
 	}
