@@ -27,12 +27,26 @@ func Unlock(ctx context.Context, h *host.Host, managers Managers, timeout time.D
 	if err != nil {
 		return nil, err
 	}
+	if managers.Lab == "" {
+		awaitSnap(ctx, h, all[0].Client, timeout)
+	}
 	var targets []keyring.Target
 	for _, m := range all {
 		targets = append(targets, keyring.Target{Name: m.Name, Host: m.Client.Host(), Engine: m.Client})
 	}
 	outcomes := keyring.UnlockAll(ctx, targets, key, timeout)
 	return outcomes, stillLocked(outcomes)
+}
+
+// awaitSnap waits for the socket of a snap that has just been started. Unlike docker.service, its
+// unit is active before dockerd listens.
+func awaitSnap(ctx context.Context, h *host.Host, c *engine.Client, timeout time.Duration) {
+	if s := h.EngineSettings(ctx); !s.Snap() || s.Unit.Down() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	_ = c.WaitAPI(ctx) // the unlock reports a dockerd that does not answer
 }
 
 // stillLocked returns the most serious error of the outcomes, or nil if all managers are

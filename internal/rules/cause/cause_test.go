@@ -79,7 +79,7 @@ func TestDiagnose(t *testing.T) {
 		{"data-root", nil, func(e *Evidence) { e.State, e.OtherRoot, e.Config.DataRoot = Inactive, "/new", true }, "data-root-moved",
 			`sed -i.bak -zE 's#("data-root"\s*:\s*)(true|"[^"]*")#\1"/var/lib/docker"#' /etc/docker/daemon.json; stop; start`},
 		{"snap", nil, func(e *Evidence) { e.State, e.OtherRoot = Inactive, "/snap" }, "data-root-moved",
-			"snap stop --disable docker; systemctl restart docker.socket docker.service"},
+			"snap stop --disable docker; systemctl enable docker.socket docker.service; systemctl restart docker.socket docker.service"},
 		{"address of another network", nil, func(e *Evidence) {
 			e.LostAddr, e.Addrs = lost, []Addr{{"eth0", netip.MustParsePrefix("192.168.0.2/24")}}
 		}, "address-gone engine-stopped", "start"},

@@ -12,11 +12,13 @@ import (
 )
 
 // start returns the commands that start dockerd and unlock the manager.
-func (e Evidence) start() []string {
-	if e.Autolock && len(e.Control.Start) > 0 {
-		return append(slices.Clone(e.Control.Start), "swarmdr key unlock")
+func (e Evidence) start() []string { return e.thenUnlock(e.Control.Start...) }
+
+func (e Evidence) thenUnlock(start ...string) []string {
+	if e.Autolock && len(start) > 0 {
+		return append(slices.Clone(start), "swarmdr key unlock")
 	}
-	return e.Control.Start
+	return start
 }
 
 // restart returns the commands that restart dockerd, with others to run while it is stopped.
@@ -109,10 +111,10 @@ func (e Evidence) dataRootMoved() *Cause {
 		back = e.thenRestart("Set data-root back to "+old+".", e.setOption("data-root", `"`+old+`"`))
 	case e.OtherRoot == e.Config.SnapRoot:
 		back = Fix{"The snap has taken the place of the Docker Engine that ran this swarm. Disable the snap, and start that engine.",
-			[]string{"snap stop --disable docker", "systemctl restart docker.socket docker.service"}}
+			e.thenUnlock("snap stop --disable docker", "systemctl enable docker.socket docker.service", "systemctl restart docker.socket docker.service")}
 	case old == e.Config.SnapRoot:
 		back = Fix{"The snap ran this swarm, and another Docker Engine has taken its place. Disable that engine, and start the snap.",
-			[]string{"systemctl disable --now docker.socket docker.service", "snap start --enable docker", "snap restart docker"}}
+			e.thenUnlock("systemctl disable --now docker.socket docker.service", "snap start --enable docker", "snap restart docker")}
 	default:
 		back = e.thenRestart("Set the data root of dockerd back to " + old + ".")
 	}

@@ -51,27 +51,44 @@ func TestPreflightUnderSystemd(t *testing.T) {
 	require.NoError(t, h.wantState("docker.service", "inactive"))
 }
 
-// snapWrapper and snapUnit imitate the layout of the snap, without snapd and its confinement.
+// snapWrapper and snapUnit imitate the layout of the snap. The snap command is a fake that calls
+// systemctl, because snapd and its confinement do not run in a container. The unit is active
+// before dockerd listens, and the sleep makes that gap certain.
 const (
+	snapService = "snap.docker.dockerd.service"
+	snapRoot    = "/var/snap/docker/common/var-lib-docker"
+	snapConfig  = "/var/snap/docker/current/config/daemon.json"
 	snapWrapper = `#!/bin/sh
-exec dockerd --data-root=/var/snap/docker/common/var-lib-docker --exec-root=/run/snap.docker \
-	--pidfile=/run/snap.docker.pid --config-file=/var/snap/docker/x1/config/daemon.json
+case "$*" in
+"run docker.dockerd") sleep 1; PATH=/snap/bin:$PATH exec dockerd --data-root=` + snapRoot + ` --exec-root=/run/snap.docker \
+	--pidfile=/run/snap.docker.pid --config-file=/var/snap/docker/x1/config/daemon.json;;
+"start --enable docker") exec systemctl enable --now ` + snapService + `;;
+"stop --disable docker") exec systemctl disable --now ` + snapService + `;;
+"restart docker") exec systemctl restart ` + snapService + `;;
+esac
+exit 64
 `
 	snapUnit = "[Service]\nExecStart=/bin/sh /usr/local/bin/snap run docker.dockerd\nRestart=on-failure\nDelegate=true\n[Install]\nWantedBy=multi-user.target\n"
 )
 
+func (h *host) installSnap(t *testing.T) {
+	t.Helper()
+	require.WriteFile(t, h.path("/usr/local/bin/snap"), snapWrapper)
+	h.must(t, "chmod", "0755", "/usr/local/bin/snap")
+	h.addUnit(t, snapService, snapUnit)
+}
+
 func TestSnapLayout(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
-	const unit, root, config = "snap.docker.dockerd.service", "/var/snap/docker/common/var-lib-docker", "/var/snap/docker/current/config/daemon.json"
+	const unit, root, config = snapService, snapRoot, snapConfig
 	h := agentHost{startHost(t)}
 	copyFile(t, labtest.Build(t, labtest.Command), h.path("/usr/local/bin/swarmdr"))
 	h.must(t, "sh", "-ec", `systemctl disable --now docker.socket docker.service
 		mkdir -p /var/snap/docker/x1/config `+root+`; ln -s x1 /var/snap/docker/current; mv /etc/docker/daemon.json `+config+`
 		mount --bind /var/lib/docker `+root+`; rm -rf /run/docker.sock /etc/init.d/docker /lib/systemd/system/docker.socket /lib/systemd/system/docker.service
 		umount -l /var/lib/docker`)
-	require.WriteFile(t, h.path("/usr/local/bin/snap"), snapWrapper)
-	h.addUnit(t, unit, snapUnit)
+	h.installSnap(t)
 	h.must(t, "systemctl", "enable", "--now", unit)
 	require.Eventually(t, "the swarm", func() error {
 		_, err := h.run("docker", "swarm", "init", "--advertise-addr", "127.0.0.1")
