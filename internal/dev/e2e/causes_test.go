@@ -283,7 +283,8 @@ func (f *fixture) postdate() {
 // from freeing any space.
 func (f *fixture) fillWithLog() {
 	root, id := f.node("m1").DataRoot(), strings.Repeat("ab", 32)
-	f.succeed("m1", fmt.Sprintf("rm -f %[1]s/swarm/raft/*/*.tmp && cp -a %[1]s %[1]s.old && mount -t tmpfs -o size=400m tmpfs %[1]s && cp -a %[1]s.old/. %[1]s", root))
+	// The directories that earlier recoveries have kept would fill the disk without the log.
+	f.succeed("m1", fmt.Sprintf("rm -rf %[1]s/swarm.swarmdr-old-* %[1]s/swarm/raft/*/*.tmp && cp -a %[1]s %[1]s.old && mount -t tmpfs -o size=400m tmpfs %[1]s && cp -a %[1]s.old/. %[1]s", root))
 	f.succeed("m1", fmt.Sprintf("cd %s && rm swarm/%s && mkdir .links && cp -al * .links", root, tasksdb.File))
 	f.Cleanup(func() { f.check(os.RemoveAll(filepath.Join(root, ".links"))) })
 	dir := filepath.Join(root, "containers", id)
