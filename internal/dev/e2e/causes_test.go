@@ -52,7 +52,6 @@ func faults() []fault {
 		{name: "clock", code: "certificate-not-yet-valid", make: (*fixture).postdate, says: "The clock of this host"},
 		{name: "expired", code: "certificate-expired", make: func(f *fixture) { f.date("m1", f.clusterOf("m1"), time.Now().Add(-time.Minute)) }, says: "It is valid from"},
 		{name: "unknown", code: "engine-error", make: func(f *fixture) { f.write(f.swarmFile("docker-state.json"), "") }, says: "unexpected end of JSON input", fix: 2},
-		{name: "disk full", code: "disk-full", make: (*fixture).fillWithLog, says: "no space left on device"},
 		{name: "moved for good", code: "address-gone", make: func(f *fixture) { f.readdress("10.99.0.61") }, says: "10.99.0.61 (eth0)", fix: 1},
 	}
 }
@@ -78,6 +77,11 @@ func TestCauses(t *testing.T) {
 				}
 			}
 			t.Run("torn WAL", func(t *testing.T) { f.with(t).testTornWAL() })
+			t.Run("disk full", func(t *testing.T) { // in a lab of its own, because the disk stays small
+				f, acked := newCausesLab(t, dockerd)
+				f.testCause(fault{code: "disk-full", make: (*fixture).fillWithLog, says: "no space left on device"})
+				f.wantServing(acked)
+			})
 		})
 	}
 }
@@ -283,8 +287,7 @@ func (f *fixture) postdate() {
 // from freeing any space.
 func (f *fixture) fillWithLog() {
 	root, id := f.node("m1").DataRoot(), strings.Repeat("ab", 32)
-	// The directories that earlier recoveries have kept would fill the disk without the log.
-	f.succeed("m1", fmt.Sprintf("rm -rf %[1]s/swarm.swarmdr-old-* %[1]s/swarm/raft/*/*.tmp && cp -a %[1]s %[1]s.old && mount -t tmpfs -o size=400m tmpfs %[1]s && cp -a %[1]s.old/. %[1]s", root))
+	f.succeed("m1", fmt.Sprintf("rm -f %[1]s/swarm/raft/*/*.tmp && cp -a %[1]s %[1]s.old && mount -t tmpfs -o size=400m tmpfs %[1]s && cp -a %[1]s.old/. %[1]s", root))
 	f.succeed("m1", fmt.Sprintf("cd %s && rm swarm/%s && mkdir .links && cp -al * .links", root, tasksdb.File))
 	f.Cleanup(func() { f.check(os.RemoveAll(filepath.Join(root, ".links"))) })
 	dir := filepath.Join(root, "containers", id)
