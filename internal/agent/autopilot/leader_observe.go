@@ -158,8 +158,8 @@ func needsPortCheck(n *membership.Node, leader string, maxAge time.Duration) boo
 	return last.By != leader || last.Age > maxAge || last.Error != "" && last.Age > freshPortCheckAge
 }
 
-// checkPort has the agent of a spare listen on the manager port, and sends a nonce there.
-// The agent reports whether it arrived, to the other managers too.
+// checkPort has the agent of a spare listen on the manager port, and sends a nonce to the
+// address that raft will use. The agent reports whether it arrived, to the other managers too.
 func (p *Pilot) checkPort(ctx context.Context, n *membership.Node, key unlock.Key) {
 	limited, cancel := context.WithTimeout(ctx, agentTimeout)
 	defer cancel()
@@ -168,7 +168,7 @@ func (p *Pilot) checkPort(ctx context.Context, n *membership.Node, key unlock.Ke
 		n.Agent, n.AgentError = nil, err.Error()
 		return
 	}
-	p.o.Network.SendNonce(ctx, net.JoinHostPort(n.IP, n.Agent.Port.Number), nonce)
+	p.o.Network.SendNonce(ctx, n.Agent.RaftAddr(n.IP), nonce)
 	p.queryAgent(ctx, n, false, key)
 }
 

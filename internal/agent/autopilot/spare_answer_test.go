@@ -129,6 +129,22 @@ func TestReportOfAWorker(t *testing.T) {
 	}
 }
 
+func TestRaftAddrOfAWorker(t *testing.T) {
+	for advertised, want := range map[string]string{
+		"":                   "192.0.2.9:2477",
+		"198.51.100.9:2477":  "198.51.100.9:2477",
+		"203.0.113.9:12377":  "203.0.113.9:12377", // a forwarded port
+		"[2001:db8::9]:2477": "[2001:db8::9]:2477",
+		"0.0.0.0:12377":      "192.0.2.9:12377",
+	} {
+		d := newWorker(t)
+		d.write("docker-state.json", `{"ListenAddr":"0.0.0.0:2477","AdvertiseAddr":"`+advertised+`"}`)
+		if got := d.report().RaftAddr("192.0.2.9"); got != want {
+			t.Errorf("advertising %q: %s, want %s", advertised, got, want)
+		}
+	}
+}
+
 func TestReportOfAManager(t *testing.T) {
 	d, _ := newReplacedManager(t)
 	r := d.report()

@@ -64,7 +64,7 @@ func (s *Spare) logIndex() uint64 {
 }
 
 func (s *Spare) addEligibility(ctx context.Context, r *membership.Report, nodeID, nonce string) {
-	r.Knows, r.JoinAddr = s.knownManagers(), s.joinAddr(ctx, nodeID)
+	r.Knows, r.JoinAddr, r.AdvertiseAddr = s.knownManagers(), s.joinAddr(ctx, nodeID), s.settings().AdvertiseAddr
 	var disk unix.Statfs_t
 	if unix.Statfs(s.o.Dir, &disk) == nil {
 		r.DiskFree = int64(disk.Bavail * uint64(disk.Bsize))

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"net" //nolint:depguard // only to parse addresses
+	"net/netip"
+	"strconv"
 	"time"
 )
 
@@ -31,8 +33,25 @@ type Report struct {
 	Knows []string `json:"knows,omitempty"`
 	// JoinAddr is the only address that its dockerd dials when it is promoted: the one
 	// through which it joined (swarmkit node.go, runManager). A restart clears it.
-	JoinAddr string    `json:"join_addr,omitempty"`
-	Port     PortCheck `json:"port,omitzero"`
+	JoinAddr string `json:"join_addr,omitempty"`
+	// AdvertiseAddr is the IP:PORT that dockerd made of --advertise-addr when it joined. It is
+	// empty without that flag, and from agents that predate the field.
+	AdvertiseAddr string    `json:"advertise_addr,omitempty"`
+	Port          PortCheck `json:"port,omitzero"`
+}
+
+// RaftAddr returns the address that the managers will dial once the worker is promoted. source
+// is the IP address from which its connections arrive, which raft uses only if the worker
+// advertises none (swarmkit manager.go, BindRemote, and raft.go, Join).
+func (r Report) RaftAddr(source string) string {
+	advertised, err := netip.ParseAddrPort(r.AdvertiseAddr)
+	switch {
+	case err != nil:
+		return net.JoinHostPort(source, r.Port.Number)
+	case advertised.Addr().IsUnspecified():
+		return net.JoinHostPort(source, strconv.Itoa(int(advertised.Port())))
+	}
+	return advertised.String()
 }
 
 // PortCheck is the last attempt of a leader to reach the manager port of a worker.
