@@ -10,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 )
 
 const (
@@ -19,37 +20,47 @@ const (
 	maxProbeGap = 30 * time.Second
 	// detectionTimeout is how long the leader may take to notice a loss, with an election.
 	detectionTimeout = time.Minute
+	// absenceMemory is how long the last absence of a node is remembered.
+	absenceMemory = 7 * 24 * time.Hour
 )
 
-// absence measures how long the ports of the other voters have been unreachable. It does not
-// need the API, so it goes on counting during an election.
+// absence measures how long the ports of the other voters have been unreachable, and how long
+// the voters have been healthy. Its probes do not need the API, so they go on during an election.
 type absence struct {
-	mu     sync.Mutex
-	addrs  map[string]string // by node id
-	since  timers            // of the unreachable ones
-	probed time.Time
+	mu    sync.Mutex
+	self  string
+	addrs map[string]string // by node id, like the rest
+	since timers            // of the unreachable ones
+	// taken has the voters at whose addresses other nodes answer.
+	taken      []string
+	healthy    timers
+	lastAbsent timers
+	probed     time.Time
 }
 
 func (a *absence) setVoters(self string, voters []membership.Node) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.addrs = map[string]string{}
+	a.self, a.addrs = self, map[string]string{}
 	for _, n := range voters {
 		if n.ID != self {
 			a.addrs[n.ID] = n.Addr
 		}
-		if since, unreachable := a.since[n.ID]; unreachable && n.Reachable && time.Since(since) > detectionTimeout {
+		if since, unreachable := a.since[n.ID]; unreachable && n.Reachable && !slices.Contains(a.taken, n.ID) && time.Since(since) > detectionTimeout {
 			a.since[n.ID] = time.Now() // it takes part: only the probes fail
 		}
 	}
 }
 
-// watch probes until ctx is done. It signals when a voter has gone or come back.
+// watch probes until ctx is done. It signals the first result, and when a voter has gone or come back.
 func (a *absence) watch(ctx context.Context, network Network, changed chan<- struct{}) {
 	for await.Sleep(ctx, probeInterval) == nil {
+		a.mu.Lock()
+		first := time.Since(a.probed) > maxProbeGap
+		a.mu.Unlock()
 		before, began := a.present(), time.Now()
 		a.record(began, a.probe(ctx, network))
-		if !slices.Equal(before, a.present()) {
+		if first || !slices.Equal(before, a.present()) {
 			select {
 			case changed <- struct{}{}:
 			default:
@@ -66,24 +77,86 @@ func (a *absence) probe(ctx context.Context, network Network) (unreachable []str
 		ids, addrs = append(ids, id), append(addrs, addr)
 	}
 	a.mu.Unlock()
+	var taken []string
 	for i, r := range network.ProbeQuietly(ctx, addrs) {
-		if r.Reach(ids[i]) != quorum.Reachable {
-			unreachable = append(unreachable, ids[i])
+		if r.Reach(ids[i]) == quorum.Reachable {
+			continue
+		}
+		if unreachable = append(unreachable, ids[i]); r.Err == nil && r.Answer.Role == nodecert.ManagerRole {
+			taken = append(taken, ids[i])
 		}
 	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.taken = taken
 	return unreachable
 }
 
 // record notes who was unreachable at that time. A manager that reaches no majority may be the
-// one that is away, so its count starts again.
+// one that is away, so its counts start again, and its own side counts as absent.
 func (a *absence) record(at time.Time, unreachable []string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	voters := len(a.addrs) + 1
-	if at.Sub(a.probed) > maxProbeGap || voters-len(unreachable) < quorum.Majority(voters) {
-		a.since = nil
+	voters, absent := len(a.addrs)+1, unreachable
+	cutOff := voters-len(unreachable) < quorum.Majority(voters)
+	if cutOff {
+		absent = slices.DeleteFunc(append(slices.Collect(maps.Keys(a.addrs)), a.self), func(id string) bool { return slices.Contains(unreachable, id) })
+	}
+	if cutOff || at.Sub(a.probed) > maxProbeGap {
+		a.since, a.healthy = nil, timers{}.keep(at, slices.Collect(maps.Keys(a.healthy)))
+	}
+	for _, id := range absent {
+		a.markAbsent(id, at)
 	}
 	a.since, a.probed = a.since.keep(at, unreachable), at
+}
+
+func (a *absence) markAbsent(id string, at time.Time) {
+	if a.lastAbsent == nil {
+		a.lastAbsent = timers{}
+	}
+	a.lastAbsent[id] = at
+	delete(a.healthy, id)
+}
+
+// excuse forgets an absence that the autopilot has caused.
+func (a *absence) excuse(id string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	delete(a.lastAbsent, id)
+}
+
+// assess adds to the nodes what the probes and the earlier views have shown. A view without
+// nodes is a gap in the evidence.
+func (a *absence) assess(v *membership.View) {
+	for i := range v.Nodes {
+		v.Nodes[i].Away = a.away(v.Nodes[i].ID)
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	now := time.Now()
+	var healthy []string
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		if n.Voter && n.Down && slices.Contains(a.taken, n.ID) {
+			n.Displaced, n.Reachable = true, false
+		}
+		switch open := v.Journal.Promotion; {
+		case open != nil && open.ID == n.ID:
+			delete(a.lastAbsent, n.ID)
+		case n.Down || n.Voter && !n.Reachable:
+			a.markAbsent(n.ID, now)
+		}
+		if v.IsHealthy(*n) && now.Sub(a.probed) <= maxProbeGap {
+			healthy = append(healthy, n.ID)
+		}
+	}
+	a.healthy = a.healthy.keep(now, healthy)
+	maps.DeleteFunc(a.lastAbsent, func(_ string, at time.Time) bool { return now.Sub(at) > absenceMemory })
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		n.Healthy, n.LastAbsent = a.healthy.elapsed(n.ID), a.lastAbsent.elapsed(n.ID)
+	}
 }
 
 // away returns 0 for a voter that answers.

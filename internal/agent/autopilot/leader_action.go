@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/moby/moby/api/types/swarm"
@@ -16,8 +17,11 @@ import (
 
 const (
 	stepTimeout = 5 * time.Minute
-	// voteChangeTimeout is how long a step waits for the swarm to add or remove a vote.
-	voteChangeTimeout = 20 * time.Second
+	// voteChangeTimeout is how long a step waits for the swarm to add or remove a vote. After
+	// an election, a promoted node needs up to 25 s for its certificate.
+	voteChangeTimeout = 28 * time.Second
+	// rejoinTimeout is how long an invited host may take to leave, restart dockerd and join.
+	rejoinTimeout = 2 * time.Minute
 )
 
 // action is one step, with the view from which it was decided.
@@ -27,8 +31,6 @@ type action struct {
 	view   membership.View
 	policy membership.Policy
 	step   membership.Step
-	// updated says that the step has changed its node.
-	updated bool
 }
 
 func (a *action) run(ctx context.Context) error {
@@ -39,13 +41,12 @@ func (a *action) run(ctx context.Context) error {
 	case membership.Restart:
 		return a.restart(ctx)
 	case membership.Demote:
+		if n, _ := a.view.Node(id); n.Displaced { // the leader lists it as reachable
+			return members.Demote(ctx, id)
+		}
 		return members.DemoteLost(ctx, id)
 	case membership.Promote:
-		err := members.Promote(ctx, id)
-		if a.updated && errors.Is(err, recovery.ErrTimeout) {
-			return nil // the next decisions confirm or evict it
-		}
-		return err
+		return members.Promote(ctx, id) // after a timeout too, the next decisions confirm or evict it
 	case membership.Confirm, membership.Adopt:
 		return a.updateNode(ctx, id, a.relabel)
 	case membership.Remove:
@@ -68,15 +69,13 @@ func (a *action) updateNode(ctx context.Context, id string, change func(*swarm.N
 	if err := a.held.Renew(ctx); err != nil {
 		return err
 	}
-	err := a.o.Engine.UpdateNode(ctx, id, func(spec *swarm.NodeSpec) {
+	return a.o.Engine.UpdateNode(ctx, id, func(spec *swarm.NodeSpec) {
 		if spec.Labels == nil {
 			spec.Labels = map[string]string{}
 		}
 		change(spec)
 		spec.Labels[membership.Label] = string(a.step.Kind) + " " + time.Now().UTC().Format(time.RFC3339)
 	})
-	a.updated = a.updated || err == nil
-	return err
 }
 
 func (a *action) labelNode(ctx context.Context, id string) error {
@@ -101,20 +100,21 @@ func (a *action) restart(ctx context.Context) error {
 	if _, err := a.send(ctx, spare.Host, spare.ID, membership.Request{Order: membership.OrderRestart}); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, time.Minute, errors.New("it is not ready after its restart"))
+	defer a.absence.excuse(spare.ID)
+	return a.awaitNode(ctx, time.Minute, "it is not ready after its restart", func(n membership.Node) bool { return n.ID == spare.ID && n.Ready })
+}
+
+// awaitNode waits until the swarm lists a node that matches.
+func (a *action) awaitNode(ctx context.Context, timeout time.Duration, failure string, match func(membership.Node) bool) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errors.New(failure))
 	defer cancel()
 	return await.Done(ctx, func() (bool, error) {
-		nodes, err := a.o.Engine.Nodes(ctx)
-		for _, n := range nodes {
-			if n.NodeID == spare.ID && n.State == string(swarm.NodeStateReady) {
-				return true, nil
-			}
-		}
-		return false, err
+		nodes, err := a.o.Manager.Nodes(ctx)
+		return slices.ContainsFunc(nodes, func(n recovery.Node) bool { return match(nodeOf(n)) }), err
 	})
 }
 
-// invite hands the join token for workers to the agent of a replaced host.
+// invite hands the join token for workers to the agent of a replaced host, and waits until it has joined.
 func (a *action) invite(ctx context.Context) error {
 	tokens, err := a.o.Engine.JoinTokens(ctx)
 	if err != nil {
@@ -129,8 +129,10 @@ func (a *action) invite(ctx context.Context) error {
 			invitation.Managers = append(invitation.Managers, n.Addr)
 		}
 	}
-	_, err = a.send(ctx, old.Host, invitation.NodeID, membership.Request{Order: membership.OrderRejoin, Invitation: invitation})
-	return err
+	if _, err := a.send(ctx, old.Host, invitation.NodeID, membership.Request{Order: membership.OrderRejoin, Invitation: invitation}); err != nil {
+		return err
+	}
+	return a.awaitNode(ctx, rejoinTimeout, "it has accepted the invitation, but has not joined: see the log of its agent", old.IsBackAs)
 }
 
 // leasedManager makes the writes of a recovery's steps through action.updateNode.

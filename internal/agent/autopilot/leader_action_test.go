@@ -158,11 +158,12 @@ func TestManagerThatReturnsAfterTheDecisionKeepsItsVote(t *testing.T) {
 
 func TestFailedPromotionIsEvicted(t *testing.T) {
 	for name, c := range map[string]struct {
-		fault func(*fakeHost)
-		want  []string
+		fault   func(*fakeHost)
+		outcome string
+		want    []string
 	}{
-		"no vote": {func(h *fakeHost) { h.promoted = func() {} }, []string{"promote w1", "label w1", "remove w1"}},
-		"no log":  {func(h *fakeHost) { h.logStuck = true }, []string{"promote w1", "demote w1", "label w1", "remove w1"}},
+		"no vote": {func(h *fakeHost) { h.promoted = func() {} }, "failed", []string{"promote w1", "label w1", "remove w1"}},
+		"no log":  {func(h *fakeHost) { h.logStuck = true }, "done", []string{"promote w1", "demote w1", "label w1", "remove w1"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			swarmTest(t, "m1 m2 w1 w2", func(_ *testing.T, s *fakeSwarm) {
@@ -173,8 +174,9 @@ func TestFailedPromotionIsEvicted(t *testing.T) {
 
 				s.wait(2 * time.Minute)
 				s.wantChanges(append(c.want, "promote w2", "label w2", "rejoin w1", "label w1")...)
-				s.wantJournal("promote w1 done", "evict w1 done", "promote w2 done", "confirm w2 done", "rejoin w1 done", "adopt w1' done")
+				s.wantJournal("promote w1 "+c.outcome, "evict w1 done", "promote w2 done", "confirm w2 done", "rejoin w1 done", "adopt w1' done")
 				s.wantVoters("m1", "m2", "w2")
+				s.wantLabels("w1", "role=spare", "swarmdr.autopilot=adopt", "swarmdr.ineligible=true")
 			})
 		})
 	}
@@ -189,8 +191,18 @@ func TestDuplicateNodeIDRemovesBothNodes(t *testing.T) {
 		w1.promoted = func() { m2.raftAddr, m2.agentDown, w1.down = w1.raftAddr, true, true }
 		s.start()
 		s.wait(replacementTime)
-		s.wantJournal("promote w1 done", "separate m2 done", "evict w1 done")
+		s.wantJournal("promote w1 failed", "separate m2 done", "evict w1 done")
 		s.wantChanges("promote w1", "demote m2", "label m2", "remove m2", "label w1", "remove w1")
+	})
+}
+
+func TestSpareLabelThatComesBackIsNotRemovedAgain(t *testing.T) {
+	swarmTest(t, "m1 m2 m3 w1", func(t *testing.T, s *fakeSwarm) {
+		s.replace()
+		s.edit("w1", func(h *fakeHost) { h.spec.Labels = map[string]string{"role": "spare"} })
+		s.wait(time.Hour)
+		s.wantReplacement()
+		wantText(t, s.host("m2").pilot.Status().Findings, "somebody has put the label role=spare back on the manager w1")
 	})
 }
 

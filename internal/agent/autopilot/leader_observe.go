@@ -30,6 +30,7 @@ const (
 func (p *Pilot) observe(ctx context.Context, policy membership.Policy, portAge time.Duration) (membership.View, error) {
 	v, key, err := p.readSwarm(ctx)
 	if err != nil || len(v.Nodes) == 0 {
+		p.absence.assess(&membership.View{})
 		return v, err
 	}
 	p.absence.setVoters(v.Self, v.Voters())
@@ -49,6 +50,7 @@ func (p *Pilot) observe(ctx context.Context, policy membership.Policy, portAge t
 	}
 	v.Returned = p.findReturned(ctx, v.Journal.Replaced)
 	wg.Wait()
+	p.absence.assess(&v)
 	p.addDurations(&v)
 	return v, nil
 }
@@ -106,6 +108,12 @@ func (p *Pilot) addDurations(v *membership.View) {
 		if n.Voter && n.Availability == "drain" {
 			conditions = append(conditions, "drained "+n.ID)
 		}
+		if n.Manager && !n.Voter {
+			conditions = append(conditions, "joining "+n.ID)
+		}
+		if n.Manager && n.Agent == nil && n.Away == 0 {
+			conditions = append(conditions, "no agent "+n.ID)
+		}
 		if open := v.Journal.Promotion; open != nil && open.ID == n.ID && n.Manager {
 			promoting = "promoting " + n.ID
 			conditions = append(conditions, promoting)
@@ -117,7 +125,7 @@ func (p *Pilot) addDurations(v *membership.View) {
 	v.Steady, v.Promoting = p.timers.elapsed(steady), p.timers.elapsed(promoting)
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
-		n.Away, n.Drained = p.absence.away(n.ID), p.timers.elapsed("drained "+n.ID)
+		n.Drained, n.Joining, n.NoAgent = p.timers.elapsed("drained "+n.ID), p.timers.elapsed("joining "+n.ID), p.timers.elapsed("no agent "+n.ID)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"path/filepath"
 	"reflect"
 	"sync"
@@ -64,6 +65,7 @@ type Pilot struct {
 	o       PilotOptions
 	absence absence
 	timers  timers
+	waits   waits
 	// services is nil unless the last decision needed them.
 	services *services
 	wake     chan struct{}
@@ -115,7 +117,8 @@ func (p *Pilot) round(ctx context.Context) time.Duration {
 	if !c.Autopilot.Enabled() || !p.o.Self.IsManager() {
 		p.status.Store(nil)
 		p.absence.setVoters("", nil)
-		p.timers, p.services = nil, nil
+		p.absence.assess(&membership.View{})
+		p.timers, p.waits, p.services = nil, waits{}, nil
 		return min(interval, probeInterval)
 	}
 	v, s := p.decide(ctx, portCheckAge)
@@ -145,7 +148,9 @@ func (p *Pilot) decide(ctx context.Context, portAge time.Duration) (membership.V
 	}
 	p.serving.Store(err == nil)
 	v.Workloads = p.lazyWorkloads(ctx)
+	v.Pending, v.Blocked = p.waits.elapsed(v)
 	s, before := membership.Describe(v, policy, time.Now()), p.Status()
+	p.waits.record(s)
 	if len(v.Nodes) == 0 && before != nil {
 		s.Journal = before.Journal // the history stays on the page
 	}
@@ -155,6 +160,31 @@ func (p *Pilot) decide(ctx context.Context, portAge time.Duration) (membership.V
 	p.status.Store(s)
 	p.o.Changed()
 	return v, s
+}
+
+// waits measures View.Pending and View.Blocked.
+type waits struct {
+	since timers
+	done  map[membership.Kind]int // as in the journal
+}
+
+func (w *waits) elapsed(v membership.View) (pending, blocked time.Duration) {
+	if len(v.Nodes) > 0 && !maps.Equal(w.done, v.Journal.Done) {
+		*w = waits{done: v.Journal.Done}
+	}
+	return w.since.elapsed("pending"), w.since.elapsed("blocked")
+}
+
+func (w *waits) record(s *membership.Status) {
+	var conditions []string
+	switch {
+	case s.Decision.Idle() || s.Journal.Pause.Active(s.At):
+	case s.Decision.Until.IsZero():
+		conditions = []string{"pending", "blocked"}
+	default:
+		conditions = []string{"pending"}
+	}
+	w.since = w.since.keep(s.At, conditions)
 }
 
 func (p *Pilot) actUnderLease(ctx context.Context, v membership.View) error {

@@ -10,15 +10,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
-const (
-	// maintenanceTimeout is how long a drained manager may be away before it counts as lost.
-	maintenanceTimeout = 24 * time.Hour
-	// overdueAfter is how long a replacement may be held up before a person hears of it.
-	overdueAfter = 15 * time.Minute
-	// A failed step is tried again after minRetryDelay, then ever more rarely.
-	minRetryDelay = 10 * time.Second
-	maxRetryDelay = 24 * time.Hour
-)
+// maintenanceTimeout is how long a drained manager may be away before it counts as lost.
+const maintenanceTimeout = 24 * time.Hour
 
 // decider holds the input of one decision.
 type decider struct {
@@ -29,8 +22,9 @@ type decider struct {
 	// model and modelErr are the result of View.Workloads, once it was called.
 	model    *workload.Model
 	modelErr error
-	// refused has the reasons of the chores that wait for a person.
-	refused []string
+	// refused has the reasons of the chores that wait for a person, and failing the steps
+	// that keep failing.
+	refused, failing []string
 }
 
 func newDecider(v View, p Policy, now time.Time) *decider {
@@ -57,9 +51,6 @@ func (d *decider) decide() Decision {
 	}
 	if d.modelErr != nil && next.Due() {
 		next.Wait, next.Stuck = "it is unknown what the step would do to the services: "+d.modelErr.Error(), true
-	}
-	if _, overdue := d.find(func(n Node) bool { return n.Away > d.ReplaceAfter+overdueAfter }); overdue {
-		next.Stuck = next.Wait != "" && next.Until.IsZero()
 	}
 	return next
 }
@@ -94,7 +85,7 @@ func (d *decider) next() Decision {
 		return votes
 	}
 	for _, chore := range d.chores() {
-		if d.backOff(chore).Due() {
+		if chore = d.backOff(chore); chore.Due() {
 			return chore
 		}
 		if chore.Stuck {
@@ -110,9 +101,7 @@ func (d *decider) next() Decision {
 // doubt says where the leader, the ports and the other agents disagree on who is alive.
 func (d *decider) doubt() string {
 	for _, n := range d.voters {
-		witness, reached := d.find(func(o Node) bool {
-			return o.alive() && o.Agent != nil && slices.Contains(o.Agent.Reaches, n.ID)
-		})
+		witness, reached := d.find(func(o Node) bool { return o.alive() && o.reaches(n) })
 		switch {
 		case !n.Manager:
 			return n.Name() + " is being demoted"
@@ -129,11 +118,15 @@ func (d *decider) doubt() string {
 			return n.Name() + " is unreachable, but " + witness.Name() + " reaches it"
 		}
 	}
-	if n, ok := d.find(func(n Node) bool { return n.Manager && !n.Voter && !n.Down }); ok {
+	if n, ok := d.find(func(n Node) bool { return n.Manager && !n.Voter && !n.Down && !n.failedToJoin() }); ok {
 		return n.Name() + " has the role manager, but no vote yet"
 	}
 	return ""
 }
+
+// failedToJoin holds for the node that a failed `docker swarm join` leaves. It never reports
+// its name, and never goes down. Package quorum has the finding.
+func (n Node) failedToJoin() bool { return n.Hostname == "" && !n.Ready && n.Joining >= voteTimeout }
 
 // otherWork says what must end before any step.
 func (d *decider) otherWork() string {
@@ -182,21 +175,4 @@ func (d *decider) notBefore(next Decision, until time.Time, why string) Decision
 		next.Wait, next.Until, next.Stuck = why, until, false
 	}
 	return next
-}
-
-// backOff delays a step that has failed before.
-func (d *decider) backOff(next Decision) Decision {
-	if next.Step == nil {
-		return next
-	}
-	n, e := d.failures(next.Step.Kind, next.Step.NodeID)
-	if n == 0 {
-		return next
-	}
-	delay := min(minRetryDelay<<(2*min(n-1, 8)), maxRetryDelay)
-	return d.notBefore(next, e.At.Add(delay), "the last attempt failed: "+e.Error)
-}
-
-func (d *decider) failures(kind Kind, nodeID string) (int, Event) {
-	return d.Journal.count(func(e Event) bool { return e.Outcome == Failed && e.Kind == kind && e.NodeID == nodeID })
 }

@@ -65,6 +65,8 @@ type Replaced struct {
 	Witnesses []string `json:"witnesses"`
 	// Evicted says that its node must go even if it is alive.
 	Evicted bool `json:"evicted,omitempty"`
+	// Ineligible says that its own promotion failed.
+	Ineligible bool `json:"ineligible,omitempty"`
 	// DuplicateID is the id of the manager whose certificate it got.
 	DuplicateID string `json:"twin,omitempty"`
 }
@@ -88,6 +90,10 @@ type Event struct {
 	By      string    `json:"by"`
 	Outcome Outcome   `json:"outcome"`
 	Error   string    `json:"error,omitempty"`
+	// Voters is their number before the step.
+	Voters int `json:"voters,omitempty"`
+	// Acknowledged says that a person has resumed the autopilot since.
+	Acknowledged bool `json:"acknowledged,omitempty"`
 }
 
 // String returns the outcome and the step.
@@ -99,13 +105,22 @@ func (e Event) String() string {
 	return text
 }
 
+// Resume ends the pause. It also lets the autopilot repeat the steps that have failed or that
+// somebody has reversed.
+func (j *Journal) Resume() {
+	j.Pause = nil
+	for i := range j.Events {
+		j.Events[i].Acknowledged = j.Events[i].Outcome != Begun
+	}
+}
+
 // Begin notes a step before it is taken, with all that another leader needs to continue.
 func (j *Journal) Begin(s Step, v View, p Policy, now time.Time) {
 	self, _ := v.Node(v.Self)
 	j.End(Interrupted, "", self.Name(), now)
-	j.Events = last(append(j.Events, Event{Step: s, At: now, By: self.Name(), Outcome: Begun}), maxEvents)
 	n, _ := v.Node(s.NodeID)
 	voters := len(v.Voters())
+	j.Events = last(append(j.Events, Event{Step: s, At: now, By: self.Name(), Outcome: Begun, Voters: voters}), maxEvents)
 	switch s.Kind {
 	case Demote:
 		j.LastReplacement = now
@@ -146,7 +161,7 @@ func newPromotion(n, leader Node, v View) *Promotion {
 func (j *Journal) beginEviction(s Step, v View, now time.Time) {
 	if r, _ := j.FindReplaced(s.NodeID); !r.Evicted {
 		n, _ := v.Node(s.NodeID)
-		j.addReplaced(Replaced{Host: j.beforePromotion(n), At: now, Evicted: true}, v)
+		j.addReplaced(Replaced{Host: j.beforePromotion(n), At: now, Evicted: true, Ineligible: s.Kind == Evict}, v)
 	}
 	if worker, ok := v.Node(s.Other); ok {
 		j.addReplaced(Replaced{Host: worker.Host, At: now, Evicted: true, DuplicateID: s.NodeID}, v)

@@ -16,7 +16,9 @@ const (
 	ownSpareLabel = "swarmdr.spare"
 	// undrainedLabel marks a manager that only its tasks keep from being drained like the others.
 	undrainedLabel = "swarmdr.undrained"
-	// labelSet is the value of the last two.
+	// ineligibleLabel marks a spare whose promotion has failed. Only a person removes it.
+	ineligibleLabel = "swarmdr.ineligible"
+	// labelSet is the value of the last three.
 	labelSet = "true"
 )
 

@@ -46,6 +46,9 @@ type View struct {
 	// Steady is how long the voters have been the same, Promoting how long the node of
 	// Journal.Promotion has had the role manager.
 	Steady, Promoting time.Duration
+	// Pending is how long the decisions have not been idle, and Blocked how long they have had no
+	// end time either. Both start again when a step is done, and after a pause.
+	Pending, Blocked time.Duration
 	// Workloads returns the model of the services. That is expensive in a large swarm, so a
 	// decision calls it at most once, and only if a step is in view.
 	Workloads func() (*workload.Model, error)
@@ -76,6 +79,15 @@ type Node struct {
 	// Away is how long a voter's port has been silent, 0 if it answers. Drained is how
 	// long the voter has been drained.
 	Away, Drained time.Duration
+	// Healthy is how long View.IsHealthy has held without a gap in the evidence. LastAbsent is
+	// how long ago the node was last absent, 0 if the observer has never seen that.
+	Healthy, LastAbsent time.Duration
+	// Joining is how long the node has had the role manager without a vote. NoAgent is how
+	// long the agent of a manager has not answered.
+	Joining, NoAgent time.Duration
+	// Displaced says that another node answers at Addr, and that this one is down. The leader
+	// lists such a voter as reachable (swarmkit#891), but Reachable is false.
+	Displaced bool
 	// Agent is nil if its agent did not answer, and AgentError says why.
 	Agent      *Report
 	AgentError string

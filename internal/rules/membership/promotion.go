@@ -46,8 +46,10 @@ func (d *decider) awaitPromoted(n Node) Decision {
 	late := d.Promoting >= timeout
 	hasLog := n.Agent != nil && n.Agent.Index >= d.Journal.Promotion.Index
 	switch {
-	case n.alive() && (hasLog || late && n.Agent == nil): // a silent agent is no reason to lose a vote
+	case n.alive() && hasLog:
 		return d.confirm(n)
+	case n.alive() && late && n.Agent == nil:
+		return stuck("it is unknown whether the new manager %s has the log, because its agent does not answer. Start that agent", n.Name())
 	case !late || n.Voter && !n.alive() && n.Away < voteTimeout:
 		return wait("%s is becoming a manager", n.Name())
 	}
@@ -62,6 +64,7 @@ func (d *decider) confirm(n Node) Decision {
 	if s.DropLabels = d.spareLabels(n); !d.impact(n, s.labelChange(n)).IsZero() {
 		clear(s.DropLabels) // a chore says why
 	}
+	s.Unlabel = len(s.DropLabels) > 0
 	s.DropLabels[undrainedLabel] = labelSet
 	if n.drained() || !allDrained(d.voters, d.Journal.promotes) {
 		return next

@@ -30,7 +30,10 @@ func (d *decider) chores() []Decision {
 func (d *decider) unlabel(n Node) Decision {
 	labels := d.spareLabels(n)
 	next := step(Confirm, n.ID, "take %s off %s, which is a manager", formatLabels(labels), n.Name())
-	next.Step.DropLabels = labels
+	next.Step.DropLabels, next.Step.Unlabel = labels, true
+	if d.wasUnlabelled(n) {
+		return stuck("somebody has put %s back on the manager %s. Stop what sets it, then %s", formatLabels(labels), n.Name(), resumeRemedy)
+	}
 	if impact := d.impact(n, next.Step.labelChange(n)); !impact.IsZero() {
 		return d.refuse("the manager "+n.Name()+" loses "+formatLabels(labels), impact, "Use different labels for spares and for constraints")
 	}
@@ -40,9 +43,7 @@ func (d *decider) unlabel(n Node) Decision {
 // followReplaced returns the next step that makes a replaced manager a spare.
 func (d *decider) followReplaced(r Replaced) Decision {
 	old, listed := d.Node(r.ID)
-	back, joined := d.find(func(n Node) bool {
-		return n.Ready && (n.ID == r.ID || n.Hostname == r.Hostname && n.IP == r.IP)
-	})
+	back, joined := d.find(r.IsBackAs)
 	switch {
 	case listed && old.Down && !old.Voter:
 		return d.remove(r, joined)
@@ -101,7 +102,9 @@ func (d *decider) adopt(r Replaced, back Node) Decision {
 	if back.Manager {
 		s.Text, impact = "restore the labels of "+r.Name()+", which is a manager again", impactOf(s.labelChange(back))
 	} else {
-		impact = d.markSpare(s, back, impactOf)
+		if impact = d.markSpare(s, back, impactOf); r.Ineligible {
+			s.AddLabels[ineligibleLabel] = labelSet
+		}
 	}
 	action, remedy := r.Name()+" gets its old labels", "Check that the data is where the task will start, then add "+formatLabels(missing)+" to node "+back.ID+" yourself"
 	if len(impact.Separated) > 0 {
@@ -126,6 +129,11 @@ func (d *decider) keptDisk(r Replaced) bool {
 		return e.Kind == Rejoin && e.NodeID == r.ID && e.Outcome != Failed && d.now.Sub(e.At) < InvitationTTL
 	})
 	return invited > 0
+}
+
+// IsBackAs reports whether n is a ready node of the same host.
+func (r Replaced) IsBackAs(n Node) bool {
+	return n.Ready && (n.ID == r.ID || n.Hostname == r.Hostname && n.IP == r.IP)
 }
 
 // canRejoin is false while dockerd is down there: somebody may have stopped it on purpose.

@@ -118,9 +118,9 @@ func (w *world) node(name string) *membership.Node {
 	}
 	w.Nodes = append(w.Nodes, membership.Node{
 		Host: membership.Host{ID: name, Hostname: name, IP: name, Availability: "active", Labels: labels},
-		Addr: name + ":2377", Manager: manager, Voter: manager, Reachable: manager, Leader: name == "m1", Ready: true, HasKey: true,
+		Addr: name + ":2377", Manager: manager, Voter: manager, Reachable: manager, Leader: name == "m1", Ready: true, HasKey: true, Healthy: time.Hour,
 		Agent: &membership.Report{
-			Worker: !manager, Acts: true, Managers: w.Managers, Engine: "26.1.5", Index: 100, DiskFree: 1 << 30,
+			Reaches: []string{"a peer"}, Worker: !manager, Acts: w.Act, Managers: w.Managers, Engine: "26.1.5", Index: 100, DiskFree: 1 << 30,
 			Port: membership.PortCheck{Number: "2377", By: "m1"},
 		},
 	})
@@ -163,6 +163,9 @@ func (w *world) setSwarm(t *testing.T, word string) {
 		"paused": func() {
 			w.Journal.Pause = &membership.Pause{Until: noon.Add(duration(t, value)), By: "m2", Reason: "upgrade"}
 		},
+		"pending":     func() { w.Pending = duration(t, value) },
+		"blocked":     func() { w.Blocked = duration(t, value) },
+		"resumed":     w.Journal.Resume,
 		"leased":      func() { w.Lease = "held by m2 for a rolling backup" },
 		"rotating":    func() { w.RotatingCA = true },
 		"open":        func() { w.Autolock = false },
@@ -174,25 +177,31 @@ func (w *world) setSwarm(t *testing.T, word string) {
 func (w *world) setNode(t *testing.T, n *membership.Node, word string) {
 	key, value, _ := strings.Cut(word, "=")
 	choose(t, key, map[string]func(){
-		"lost":      func() { lose(n, duration(t, value)) },
-		"down":      func() { n.Ready, n.Down = false, true },
-		"unknown":   func() { n.Ready, n.Down = false, false },
-		"ready":     func() { n.Ready, n.Down = true, false },
-		"reachable": func() { n.Reachable = true },
-		"answers":   func() { n.Away = 0 },
-		"follower":  func() { n.Leader = false },
-		"worker":    func() { n.Manager, n.Voter, n.Reachable = false, false, false },
-		"promoted":  func() { n.Manager = true },
-		"voter":     func() { n.Manager, n.Voter, n.Reachable = true, true, true },
-		"removed":   func() { *n = membership.Node{} },
-		"vote-at":   func() { n.Addr = value + ":2377" },
-		"name":      func() { n.Hostname = value },
-		"ip":        func() { n.IP = value },
-		"zone":      func() { n.Labels[key] = value },
-		"role":      func() { n.Labels[key] = value },
-		"no-labels": func() { clear(n.Labels) },
-		"label":     func() { key, value, _ = strings.Cut(value, "="); n.Labels[key] = value },
-		"drained":   func() { n.Availability, n.Drained = "drain", duration(t, value) },
+		"lost":         func() { lose(n, duration(t, value)) },
+		"healthy":      func() { n.Healthy = duration(t, value) },
+		"returned":     func() { n.Healthy, n.LastAbsent = duration(t, value), duration(t, value) },
+		"displaced":    func() { n.Displaced = true },
+		"joining":      func() { n.Manager, n.Ready, n.Joining = true, false, duration(t, value) },
+		"no-agent-for": func() { n.Agent, n.Healthy, n.NoAgent = nil, 0, duration(t, value) },
+		"leader":       func() { n.Leader = true },
+		"down":         func() { n.Ready, n.Down = false, true },
+		"unknown":      func() { n.Ready, n.Down = false, false },
+		"ready":        func() { n.Ready, n.Down = true, false },
+		"reachable":    func() { n.Reachable = true },
+		"answers":      func() { n.Away = 0 },
+		"follower":     func() { n.Leader = false },
+		"worker":       func() { n.Manager, n.Voter, n.Reachable = false, false, false },
+		"promoted":     func() { n.Manager = true },
+		"voter":        func() { n.Manager, n.Voter, n.Reachable = true, true, true },
+		"removed":      func() { *n = membership.Node{} },
+		"vote-at":      func() { n.Addr = value + ":2377" },
+		"name":         func() { n.Hostname = value },
+		"ip":           func() { n.IP = value },
+		"zone":         func() { n.Labels[key] = value },
+		"role":         func() { n.Labels[key] = value },
+		"no-labels":    func() { clear(n.Labels) },
+		"label":        func() { key, value, _ = strings.Cut(value, "="); n.Labels[key] = value },
+		"drained":      func() { n.Availability, n.Drained = "drain", duration(t, value) },
 		"back": func() {
 			w.Returned[n.ID] = membership.Returned{Agent: &membership.Report{Acts: true, Engine: "26.1.5"}}
 		},
@@ -214,7 +223,7 @@ func (w *world) setNode(t *testing.T, n *membership.Node, word string) {
 }
 
 func lose(n *membership.Node, away time.Duration) {
-	n.Away, n.Reachable, n.Ready, n.Down, n.Agent = away, false, false, true, nil
+	n.Away, n.Healthy, n.Reachable, n.Ready, n.Down, n.Agent = away, 0, false, false, true, nil
 }
 
 func choose(t *testing.T, word string, meanings map[string]func()) {

@@ -28,15 +28,16 @@ func (d *decider) reshape() Decision {
 	away := d.filter(func(n Node) bool { return n.Voter && !n.alive() })
 	switch have := len(d.voters); {
 	case have < d.Managers && safeToAdd(have, len(d.alive)):
-		return d.whenSteady(d.grow(d.eligibleSpares(), fmt.Sprintf("there are %d of %d managers", have, d.Managers)))
+		grow := d.grow(d.eligibleSpares(), fmt.Sprintf("there are %d of %d managers", have, d.Managers))
+		return d.unlessReversed(Promote, d.whenSteady(d.whenStable(grow)))
 	case len(away) > 0:
 		return d.replace(slices.MaxFunc(away, func(a, b Node) int { return cmp.Compare(a.Away, b.Away) }))
 	case have < d.Managers:
 		return d.adviseSecond()
 	case have > d.Managers:
-		return d.whenSteady(d.shrink())
+		return d.unlessReversed(Retire, d.whenSteady(d.shrink()))
 	}
-	return d.balance()
+	return d.unlessReversed(Retire, d.unlessReversed(Promote, d.balance()))
 }
 
 // whenSteady leaves people the time to finish what they do to the managers.
@@ -53,6 +54,9 @@ const cooldownText = "the cooldown after the last replacement lasts"
 // two living managers of three would need the new one for their quorum.
 func (d *decider) replace(lost Node) Decision {
 	next := step(Demote, lost.ID, "demote %s, which is away", lost.Name())
+	if lost.Displaced {
+		next.Step.Text = fmt.Sprintf("demote the old node %s of %s, as another node answers at its address", lost.ID, lost.Name())
+	}
 	roles, lead := []workload.Change{workload.SetRole(lost.ID, false)}, time.Duration(0)
 	if len(d.voters) <= d.Managers { // without a spare it is better to let it come back
 		switch grow := d.grow(d.eligibleSpares(), ""); {
@@ -66,6 +70,9 @@ func (d *decider) replace(lost Node) Decision {
 	}
 	if next.Due() && next.Step.Kind == Demote { // such a service is down already
 		next = d.accept(next, d.services().Unmatched(roles...), "Remove the node.role constraint, as "+lost.Name()+" can return only as a worker")
+	}
+	if next.Due() && !d.hasWitnesses() {
+		next.Wait = "the agents of a majority of the managers must confirm that " + lost.Name() + " is away"
 	}
 	timeout, why := d.ReplaceAfter, lost.Name()+" may still come back"
 	if d.inMaintenance(lost) {
@@ -84,11 +91,11 @@ func (d *decider) replace(lost Node) Decision {
 // It is worth the seconds that a restart takes.
 func (d *decider) grow(spares []Node, why string) Decision {
 	evicted, _ := d.Journal.count(func(e Event) bool {
-		return e.Kind == Evict && e.Outcome == Done && d.now.Sub(e.At) < time.Hour
+		return e.Kind == Evict && e.Outcome == Done && !e.Acknowledged && d.now.Sub(e.At) < time.Hour
 	})
 	switch {
 	case evicted >= maxEvictions:
-		return stuck("%d promotions failed within an hour", evicted)
+		return stuck("%d promotions failed within an hour. Look for the cause in the logs of dockerd, then %s", evicted, resumeRemedy)
 	case len(spares) == 0:
 		return stuck("no worker with the label %s is fit to become a manager", d.Spares)
 	}
@@ -119,16 +126,24 @@ func (d *decider) adviseSecond() Decision {
 	return stuck("a second manager costs the quorum if it does not come up: make a backup, then run `docker node promote %s`%s", name, warning)
 }
 
+// shrink retires one manager at a time, with the cooldown between.
 func (d *decider) shrink() Decision {
 	followers := d.filter(func(n Node) bool { return n.Voter && !n.Leader })
-	return d.retire(followers, fmt.Sprintf("there are %d managers instead of %d", len(d.voters), d.Managers))
+	next := d.whenStable(d.retire(followers, fmt.Sprintf("there are %d managers instead of %d", len(d.voters), d.Managers)))
+	// A step that is not noted as done may have had its effect all the same.
+	_, e := d.Journal.count(func(e Event) bool { return e.Kind == Retire && e.Voters > len(d.voters) })
+	return d.notBefore(next, e.At.Add(d.Cooldown), "the cooldown after the last retirement lasts")
 }
 
 // retire makes one of some followers a spare, if no service suffers from that and from the
-// earlier changes. It prefers the fullest zone, then one that is drained or labelled as a spare.
+// earlier changes. It prefers one that was absent recently, then one that leaves the fewest zones
+// on which the quorum depends, then the fullest zone, then one that is drained or labelled as a spare.
 func (d *decider) retire(followers []Node, why string, earlier ...workload.Change) Decision {
 	slices.SortStableFunc(followers, func(a, b Node) int {
 		return -cmp.Or(
+			compareBool(d.wasAbsent(a), d.wasAbsent(b)),
+			compareBool(d.wasAbsent(a) && !d.isStable(a), d.wasAbsent(b) && !d.isStable(b)),
+			cmp.Compare(d.fatalZones(b), d.fatalZones(a)),
 			cmp.Compare(d.crowding(a), d.crowding(b)),
 			compareBool(a.drained(), b.drained()),
 			compareBool(d.HasSpareLabel(a), d.HasSpareLabel(b)),
@@ -152,7 +167,7 @@ func (d *decider) retire(followers []Node, why string, earlier ...workload.Chang
 
 // balance adds a manager in a zone that has two less than another. shrink does the rest.
 func (d *decider) balance() Decision {
-	spares := d.eligibleSpares()
+	spares := slices.DeleteFunc(d.eligibleSpares(), d.wasAbsent)
 	if len(spares) == 0 || slices.ContainsFunc(d.voters, func(n Node) bool { return d.zone(n) == "" }) {
 		return Decision{}
 	}
@@ -164,7 +179,7 @@ func (d *decider) balance() Decision {
 		return Decision{}
 	}
 	spares = slices.DeleteFunc(spares, func(n Node) bool { return d.zone(n) == "" || d.crowding(n) != d.crowding(spare) })
-	return d.notBefore(d.whenSteady(d.swap(spares, full)), d.Journal.LastReplacement.Add(d.Cooldown), cooldownText)
+	return d.notBefore(d.whenSteady(d.whenStable(d.swap(spares, full))), d.Journal.LastReplacement.Add(d.Cooldown), cooldownText)
 }
 
 // swap begins to put a spare in the place of a manager of a zone as full as that of full. Zones

@@ -60,6 +60,8 @@ func (d *decider) ineligibility(n Node) string {
 	switch {
 	case n.Down:
 		return "it is down"
+	case n.Labels[ineligibleLabel] != "" || slices.ContainsFunc(d.Journal.Replaced, func(r Replaced) bool { return r.Ineligible && r.IsBackAs(n) }):
+		return fmt.Sprintf("its last promotion failed. Fix the cause, then run `docker node update --label-rm %s %s`", ineligibleLabel, n.ID)
 	case n.Availability != "active" && !allDrained(d.voters, d.Journal.promotes):
 		return "its availability is " + n.Availability
 	case a == nil:

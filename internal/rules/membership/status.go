@@ -2,6 +2,7 @@ package membership
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
@@ -67,6 +68,11 @@ func Describe(v View, p Policy, now time.Time) *Status {
 	case len(d.voters) > 0 && len(d.spares()) == 0:
 		s.addFinding(quorum.StatusWarning, quorum.CodeSpare, "", "the autopilot has no spare: no worker has the label %s", p.Spares)
 	}
+	for _, problem := range slices.Concat(d.disagreements(), d.failing, []string{d.overdue(next)}) {
+		if problem != "" {
+			s.addFinding(quorum.StatusWarning, quorum.CodeAutopilot, "", "the autopilot needs help: %s", problem)
+		}
+	}
 	s.addServiceFindings(d)
 	return s
 }
@@ -98,12 +104,7 @@ func (s *Status) SetPause(pause *Pause, now time.Time) {
 }
 
 // Mode returns act or advise.
-func (s *Status) Mode() string {
-	if s.Policy.Act {
-		return "act"
-	}
-	return "advise"
-}
+func (s *Status) Mode() string { return modeName(s.Policy.Act) }
 
 // Spares counts the spares that may be promoted, and the others.
 func (s *Status) Spares() (fit, unfit int) {
@@ -129,6 +130,8 @@ func (s *Status) QuorumFindings() []quorum.Finding {
 
 func (n Node) state() string {
 	switch {
+	case n.Displaced:
+		return "dead: another node answers at its address"
 	case n.Away > 0:
 		return "away for " + n.Away.Round(time.Second).String()
 	case n.Leader:
@@ -172,7 +175,9 @@ func (s *Status) addReplaced(d *decider, r Replaced) {
 		s.addFinding(quorum.StatusWarning, quorum.CodeReplaced, r.Name(), "%s was replaced and is back, but its agent refuses the managers: it has a cluster of its own, or no autopilot configured", r.Name())
 	case back.Agent == nil || !back.Agent.Acts:
 		s.addFinding(quorum.StatusWarning, quorum.CodeReplaced, r.Name(), "%s was replaced and is back without an agent that acts: %s", r.Name(), byHand)
-	case failed > 0 && !back.Agent.Busy:
+	case back.Agent.Engine == "" && !back.Agent.Busy && !r.Evicted:
+		s.addFinding(quorum.StatusWarning, quorum.CodeReplaced, r.Name(), "%s was replaced and is back, but its dockerd does not answer. Start it, so that the host can join as a spare", r.Name())
+	case failed > 0:
 		s.addFinding(quorum.StatusWarning, quorum.CodeReplaced, r.Name(), "%s was replaced and is back, but does not join: %s", r.Name(), e.Error)
 	}
 	s.addMember(r.Host, RoleReplaced, false, state)

@@ -38,6 +38,8 @@ type Step struct {
 	// Drain says that Confirm drains the node, as all other managers are drained.
 	Drain bool   `json:"drain,omitempty"`
 	Text  string `json:"text"`
+	// Unlabel says that Confirm removes a spare label.
+	Unlabel bool `json:"unlabel,omitempty"`
 	// Attention says that Text names services that a person should look after.
 	Attention bool `json:"attention,omitempty"`
 	// AddLabels and DropLabels are for Relabel. The journal does not need them, as an

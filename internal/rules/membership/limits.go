@@ -1,0 +1,129 @@
+package membership
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+const (
+	// A wait without an end time is overdue after replace_after, within these bounds.
+	minDeadline = 3 * time.Minute
+	maxDeadline = 15 * time.Minute
+	// agentTimeout is how long the agent of a manager may take to restart.
+	agentTimeout = time.Minute
+	// A failed step is tried again after minRetryDelay, then ever more rarely.
+	minRetryDelay = 10 * time.Second
+	maxRetryDelay = 24 * time.Hour
+	// maxAttempts is how often a step may fail, or be repeated, before a person hears of it.
+	maxAttempts = 3
+
+	resumeRemedy = "run `swarmdr autopilot resume`"
+)
+
+// overdue returns what to tell a person about a decision that has outlasted its deadline, or "".
+func (d *decider) overdue(next Decision) string {
+	deadline := min(max(d.ReplaceAfter, minDeadline), maxDeadline)
+	leader, _ := d.find(func(n Node) bool { return n.Leader })
+	switch {
+	case next.Idle() || next.Stuck || d.Journal.Pause.Active(d.now):
+	case next.Due() && d.Blocked >= deadline:
+		return fmt.Sprintf("nobody takes the step that is due: %s. Check the agent of the leader %s, and its log", next, leader.Name())
+	case next.Due():
+	case next.Until.IsZero() && d.Blocked >= deadline:
+		return fmt.Sprintf("it has waited too long, because %s. Fix that, or change the managers yourself", next.Wait)
+	case d.Pending >= d.ReplaceAfter+d.Cooldown+deadline && !slices.ContainsFunc(d.voters, d.inMaintenance):
+		return fmt.Sprintf("its wait starts again and again, now because %s. Look for a manager or a link that keeps failing", next.Wait)
+	}
+	return ""
+}
+
+// disagreements returns the managers whose agents would not decide or act like this one.
+func (d *decider) disagreements() (all []string) {
+	for _, n := range d.alive {
+		switch a := n.Agent; {
+		case a == nil && n.NoAgent >= agentTimeout && n.Leader:
+			all = append(all, fmt.Sprintf("the agent of the leader %s does not answer, so nobody takes steps. Start it, with the autopilot configured", n.Name()))
+		case a == nil && n.NoAgent >= agentTimeout:
+			all = append(all, fmt.Sprintf("the agent of the manager %s does not answer. Start it, with the autopilot configured", n.Name()))
+		case a == nil:
+		case a.Managers != d.Managers:
+			all = append(all, fmt.Sprintf("autopilot.managers is %d on %s, and %d here. Set the same number on all hosts", a.Managers, n.Name(), d.Managers))
+		case a.Acts != d.Act:
+			all = append(all, fmt.Sprintf("autopilot.mode is %s on %s, and %s here. Set the same mode on all hosts", modeName(a.Acts), n.Name(), modeName(d.Act)))
+		}
+	}
+	return all
+}
+
+func modeName(acts bool) string {
+	if acts {
+		return "act"
+	}
+	return "advise"
+}
+
+// backOff delays a step that has failed before, and stops one that is done again and again.
+func (d *decider) backOff(next Decision) Decision {
+	s := next.Step
+	if s == nil {
+		return next
+	}
+	repeated, _ := d.Journal.count(func(e Event) bool {
+		return e.Outcome == Done && e.Kind == s.Kind && e.NodeID == s.NodeID && !e.Acknowledged && d.now.Sub(e.At) < time.Hour
+	})
+	if repeated >= maxAttempts {
+		return stuck("a step was done %d times within an hour, and is due again: %s. Find out what undoes it, then %s", repeated, s.Text, resumeRemedy)
+	}
+	n, e := d.failures(s.Kind, s.NodeID)
+	if n == 0 {
+		return next
+	}
+	if n >= maxAttempts {
+		d.failing = append(d.failing, fmt.Sprintf("a step keeps failing: %s: %s. Fix that, then %s to retry at once", s.Text, e.Error, resumeRemedy))
+	}
+	delay := min(minRetryDelay<<(2*min(n-1, 8)), maxRetryDelay)
+	return d.notBefore(next, e.At.Add(delay), "the last attempt failed: "+e.Error)
+}
+
+// failures counts how often a step has failed since it was last done, and returns the last failure.
+func (d *decider) failures(kind Kind, nodeID string) (n int, newest Event) {
+	for _, e := range d.Journal.Events {
+		switch {
+		case e.Kind != kind || e.NodeID != nodeID:
+		case e.Outcome == Done || e.Acknowledged:
+			n = 0
+		case e.Outcome == Failed:
+			n, newest = n+1, e
+		}
+	}
+	return n, newest
+}
+
+// unlessReversed asks a person instead of repeating a change of the voters that somebody has
+// undone. kind is Promote or Retire.
+func (d *decider) unlessReversed(kind Kind, next Decision) Decision {
+	_, e := d.Journal.count(func(e Event) bool {
+		return slices.Contains([]Kind{Demote, Promote, Retire, Evict, Separate}, e.Kind)
+	})
+	if next.Idle() || e.Kind != kind || e.Acknowledged {
+		return next
+	}
+	n, listed := d.Node(e.NodeID)
+	confirmed, _ := d.Journal.count(func(c Event) bool { return c.Kind == Confirm && c.NodeID == e.NodeID && !c.At.Before(e.At) })
+	const remedy = "If that was intended, change autopilot.managers or the labels to match. Otherwise " + resumeRemedy
+	switch {
+	case kind == Promote && (e.Outcome == Done || confirmed > 0) && listed && !n.Manager:
+		return stuck("somebody has demoted %s, which the autopilot had promoted. %s", n.Name(), remedy)
+	case kind == Retire && e.Outcome == Done && (n.Manager || e.Voters > 0 && len(d.voters) >= e.Voters):
+		return stuck("somebody has added a manager after the autopilot had retired one. %s", remedy)
+	}
+	return next
+}
+
+// wasUnlabelled reports whether the autopilot has removed a spare label from n since n last
+// became a manager.
+func (d *decider) wasUnlabelled(n Node) bool {
+	_, e := d.Journal.count(func(e Event) bool { return e.NodeID == n.ID && e.Outcome != Failed })
+	return e.Unlabel && e.Outcome == Done && !e.Acknowledged
+}
