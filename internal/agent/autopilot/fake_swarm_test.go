@@ -17,6 +17,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
@@ -43,9 +44,10 @@ type fakeSwarm struct {
 	hosts    []*fakeHost
 	leader   *fakeHost
 	configs  map[string]lease.Object
-	index    uint64     // of the raft log
-	key      unlock.Key // zero without autolock
-	rotating bool       // the CA
+	index    uint64         // of the raft log
+	key      unlock.Key     // zero without autolock
+	rotating bool           // the CA
+	cluster  engine.Cluster // its ID, version and labels
 	// services has services and tasks, which no scheduler moves.
 	services workload.Swarm
 	hooks    map[string]func() error
@@ -227,7 +229,7 @@ func (s *fakeSwarm) putConfig(name string, labels map[string]string) {
 func (s *fakeSwarm) holder() lease.Holder { return lease.ParseHolder(s.configs[lease.Name].Labels) }
 
 // store returns the swarm as the command line on a host sees it.
-func (s *fakeSwarm) store(name string) lease.Store { return fakeView{s, s.host(name)} }
+func (s *fakeSwarm) store(name string) JournalStore { return fakeView{s, s.host(name)} }
 
 // setPause is `swarmdr autopilot pause`, or resume for 0.
 func (s *fakeSwarm) setPause(d time.Duration) error {
@@ -239,9 +241,11 @@ func (s *fakeSwarm) setPause(d time.Duration) error {
 
 // frozenStore reads the configs without the lock, the hooks and a quorum.
 type frozenStore struct {
-	lease.Store
+	JournalStore
 	configs map[string]lease.Object
 }
+
+func (frozenStore) Cluster(context.Context) (engine.Cluster, error) { return engine.Cluster{}, nil }
 
 func (f frozenStore) ReadLabels(_ context.Context, name string) (lease.Object, error) {
 	if o, ok := f.configs[name]; ok {

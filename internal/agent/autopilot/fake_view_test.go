@@ -109,10 +109,21 @@ func (v fakeView) UpdateLabels(ctx context.Context, o lease.Object) error {
 
 func (v fakeView) Cluster(ctx context.Context) (c engine.Cluster, err error) {
 	err = v.callLeader(ctx, "read cluster", func() error {
+		c = v.s.cluster
 		c.Autolock, c.Rotating = !v.s.key.IsZero(), v.s.rotating
 		return nil
 	})
 	return c, err
+}
+
+func (v fakeView) SetClusterLabels(ctx context.Context, version uint64, labels map[string]string) error {
+	return v.callLeader(ctx, "label cluster", func() error {
+		if v.s.cluster.Version != version {
+			return lease.ErrConflict
+		}
+		v.s.cluster.Version, v.s.cluster.Labels = version+1, labels
+		return nil
+	})
 }
 
 func (v fakeView) JoinTokens(ctx context.Context) (engine.JoinTokens, error) {

@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 )
@@ -13,18 +15,32 @@ import (
 // JournalName is the name of the config whose label holds the journal.
 const JournalName = "swarmdr-autopilot"
 
-const journalLabel = "journal"
+const (
+	journalLabel = "journal"
+	// pauseLabel is the label of the cluster with a copy of the pause, because no service uses
+	// the config and a cleanup removes it. The copy counts only while the config is missing:
+	// older versions pause and resume in the config alone.
+	pauseLabel = "swarmdr.autopilot.pause"
+)
 
-// ReadJournal returns the journal of the swarm, an empty one if there is none.
-func ReadJournal(ctx context.Context, s lease.Store) (membership.Journal, error) {
+// JournalStore is the part of [engine.Client] that stores the journal.
+type JournalStore interface {
+	lease.Store
+	Cluster(ctx context.Context) (engine.Cluster, error)
+	SetClusterLabels(ctx context.Context, version uint64, labels map[string]string) error
+}
+
+// ReadJournal returns the journal of the swarm. If there is none, the result has only the pause.
+func ReadJournal(ctx context.Context, s JournalStore) (membership.Journal, error) {
 	j, _, err := readJournal(ctx, s)
 	return j, err
 }
 
-func readJournal(ctx context.Context, s lease.Store) (j membership.Journal, o lease.Object, err error) {
+func readJournal(ctx context.Context, s JournalStore) (j membership.Journal, o lease.Object, err error) {
 	o, err = s.ReadLabels(ctx, JournalName)
 	if errors.Is(err, lease.ErrNotExist) {
-		return j, lease.Object{}, nil
+		j.Pause, err = readPauseCopy(ctx, s)
+		return j, lease.Object{}, err
 	}
 	if err != nil {
 		return j, o, err
@@ -35,20 +51,43 @@ func readJournal(ctx context.Context, s lease.Store) (j membership.Journal, o le
 	return j, o, nil
 }
 
+func readPauseCopy(ctx context.Context, s JournalStore) (pause *membership.Pause, err error) {
+	cluster, err := s.Cluster(ctx)
+	if err != nil || json.Unmarshal([]byte(cluster.Labels[pauseLabel]), &pause) != nil {
+		return nil, err // a damaged copy is no error, because that would also block pause and resume
+	}
+	return pause, nil
+}
+
 // UpdateJournal changes the journal by compare-and-set. If somebody else writes in between,
 // it calls change again. An error of change leaves the journal as it is.
-func UpdateJournal(ctx context.Context, s lease.Store, change func(*membership.Journal) error) error {
+func UpdateJournal(ctx context.Context, s JournalStore, change func(*membership.Journal) error) error {
+	pauseChanged := false
+	err := retryConflicts(func() error {
+		return updateJournalOnce(ctx, s, func(j *membership.Journal) error {
+			before := encodePause(j.Pause)
+			err := change(j)
+			pauseChanged = encodePause(j.Pause) != before
+			return err
+		})
+	})
+	if err != nil || !pauseChanged {
+		return err
+	}
+	return copyPause(ctx, s)
+}
+
+func retryConflicts(write func() error) (err error) {
 	const tries = 5
-	var err error
 	for range tries {
-		if err = updateJournalOnce(ctx, s, change); !errors.Is(err, lease.ErrConflict) {
+		if err = write(); !errors.Is(err, lease.ErrConflict) && !errors.Is(err, lease.ErrNotExist) {
 			break
 		}
 	}
 	return err
 }
 
-func updateJournalOnce(ctx context.Context, s lease.Store, change func(*membership.Journal) error) error {
+func updateJournalOnce(ctx context.Context, s JournalStore, change func(*membership.Journal) error) error {
 	j, o, err := readJournal(ctx, s)
 	if err != nil {
 		return err
@@ -65,4 +104,33 @@ func updateJournalOnce(ctx context.Context, s lease.Store, change func(*membersh
 		return s.CreateLabels(ctx, JournalName, o.Labels)
 	}
 	return s.UpdateLabels(ctx, o)
+}
+
+// copyPause brings the copy of the pause up to date. It reads the cluster before the journal,
+// so that it cannot overwrite the copy of a newer pause.
+func copyPause(ctx context.Context, s JournalStore) error {
+	return retryConflicts(func() error {
+		cluster, err := s.Cluster(ctx)
+		if err != nil {
+			return err
+		}
+		j, err := ReadJournal(ctx, s)
+		pause := encodePause(j.Pause)
+		if err != nil || pause == cluster.Labels[pauseLabel] {
+			return err
+		}
+		labels := maps.Collect(maps.All(cluster.Labels))
+		if labels[pauseLabel] = pause; pause == "" {
+			delete(labels, pauseLabel)
+		}
+		return s.SetClusterLabels(ctx, cluster.Version, labels)
+	})
+}
+
+func encodePause(p *membership.Pause) string {
+	if p == nil {
+		return ""
+	}
+	data, _ := json.Marshal(p) // the journal with this pause is encoded too
+	return string(data)
 }

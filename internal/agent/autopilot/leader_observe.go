@@ -84,6 +84,9 @@ func (p *Pilot) readSwarm(ctx context.Context) (v membership.View, key unlock.Ke
 	for _, n := range nodes {
 		v.Nodes = append(v.Nodes, nodeOf(n))
 	}
+	if err == nil {
+		p.recallJournal(ctx, &v, cluster)
+	}
 	return v, key, err
 }
 

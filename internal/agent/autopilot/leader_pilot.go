@@ -32,8 +32,7 @@ const (
 
 // SwarmAPI is the part of [engine.Client] that a Pilot uses.
 type SwarmAPI interface {
-	lease.Store
-	Cluster(ctx context.Context) (engine.Cluster, error)
+	JournalStore
 	JoinTokens(ctx context.Context) (engine.JoinTokens, error)
 	Nodes(ctx context.Context) ([]engine.Node, error)
 	UpdateNode(ctx context.Context, nodeID string, change func(*swarm.NodeSpec)) error
@@ -64,6 +63,7 @@ type PilotOptions struct {
 type Pilot struct {
 	o       PilotOptions
 	absence absence
+	memory  journalMemory
 	timers  timers
 	waits   waits
 	// services is nil unless the last decision needed them.
@@ -116,6 +116,7 @@ func (p *Pilot) round(ctx context.Context) time.Duration {
 	interval := time.Duration(c.Agent.Interval)
 	if !c.Autopilot.Enabled() || !p.o.Self.IsManager() {
 		p.status.Store(nil)
+		p.memory = journalMemory{}
 		p.absence.setVoters("", nil)
 		p.absence.assess(&membership.View{})
 		p.timers, p.waits, p.services = nil, waits{}, nil
@@ -221,7 +222,7 @@ func (p *Pilot) act(ctx context.Context, held *lease.Lease) error {
 // runStep returns an error only if the journal cannot be written. That of the step goes
 // into the journal.
 func (p *Pilot) runStep(ctx context.Context, a *action) error {
-	err := UpdateJournal(ctx, p.o.Engine, func(j *membership.Journal) error {
+	err := p.updateJournal(ctx, func(j *membership.Journal) error {
 		if !reflect.DeepEqual(*j, a.view.Journal) { // a pause, for example
 			return errors.New("the journal has changed since the decision")
 		}
@@ -242,7 +243,7 @@ func (p *Pilot) runStep(ctx context.Context, a *action) error {
 
 func (p *Pilot) endStep(ctx context.Context, held *lease.Lease, v membership.View, outcome membership.Outcome, failure string) error {
 	self, _ := v.Node(v.Self)
-	return UpdateJournal(ctx, p.o.Engine, func(j *membership.Journal) error {
+	return p.updateJournal(ctx, func(j *membership.Journal) error {
 		j.End(outcome, failure, self.Name(), time.Now().UTC())
 		return held.Renew(ctx) // without the lease, the open step may be somebody else's
 	})

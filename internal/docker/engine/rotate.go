@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/moby/moby/client"
+
+	"github.com/swarmdr/swarmdr/internal/docker/lease"
 )
 
 // Cluster describes the swarm's cluster object.
@@ -19,6 +21,7 @@ type Cluster struct {
 	// being replaced.
 	Root     string
 	Rotating bool
+	Labels   map[string]string
 }
 
 // Cluster reads the cluster object. It needs a leader.
@@ -30,12 +33,28 @@ func (c *Client) Cluster(ctx context.Context) (Cluster, error) {
 	return Cluster{
 		ID: s.Swarm.ID, Version: s.Swarm.Version.Index,
 		Autolock: s.Swarm.Spec.EncryptionConfig.AutoLockManagers,
-		Root:     s.Swarm.TLSInfo.TrustRoot, Rotating: s.Swarm.RootRotationInProgress,
+		Root:     s.Swarm.TLSInfo.TrustRoot, Rotating: s.Swarm.RootRotationInProgress, Labels: s.Swarm.Spec.Labels,
 	}, nil
 }
 
 func (c *Client) swarm(ctx context.Context, verb string) (client.SwarmInspectResult, error) {
 	return query(ctx, c, verb, c.api.SwarmInspect, client.SwarmInspectOptions{})
+}
+
+// SetClusterLabels replaces the labels of the cluster object if it still has that version.
+// Otherwise it returns lease.ErrConflict. It needs a leader.
+func (c *Client) SetClusterLabels(ctx context.Context, version uint64, labels map[string]string) error {
+	const verb = "label swarm"
+	s, err := c.swarm(ctx, verb)
+	if err != nil {
+		return err
+	}
+	s.Swarm.Version.Index, s.Swarm.Spec.Labels = version, labels
+	_, err = query(ctx, c, verb, c.api.SwarmUpdate, client.SwarmUpdateOptions{Version: s.Swarm.Version, Spec: s.Swarm.Spec})
+	if err != nil && outOfSequence(err) {
+		return fmt.Errorf("%w: %w", lease.ErrConflict, err)
+	}
+	return err
 }
 
 // RotateUnlockKey does what `docker swarm unlock-key --rotate` does. It needs a leader. The

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -33,7 +34,7 @@ func TestRotateUnlockKey(t *testing.T) {
 		t.Errorf("updates %v", *updates)
 	}
 	got, err := c.Cluster(t.Context())
-	if err != nil || got != (engine.Cluster{ID: "c1", Version: 33, Autolock: true}) {
+	if err != nil || !reflect.DeepEqual(got, engine.Cluster{ID: "c1", Version: 33, Autolock: true}) {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
