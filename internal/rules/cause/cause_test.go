@@ -63,6 +63,9 @@ func TestDiagnose(t *testing.T) {
 		{"panic of the logger", nil, func(e *Evidence) {
 			e.WAL.Problem, e.Log = "torn", []string{`level=panic msg="state.commit 1 is out of range [4, 4]"`, "panic: (*logrus.Entry) 0xc0"}
 		}, "wal-torn", ""},
+		{"second panic during that of the logger", nil, func(e *Evidence) {
+			e.WAL.Problem, e.Log = "torn", []string{`level=panic msg="state.commit 1 is out of range [4, 4]"`, "panic: runtime error: invalid memory address"}
+		}, "wal-torn", ""},
 		{"full disk worded as a WAL error", nil, func(e *Evidence) {
 			e.State, e.WAL.Problem, e.Error = Failed, "torn", "irreparable WAL error: no space left on device"
 		}, "disk-full", "stop; start"},

@@ -12,19 +12,22 @@ import (
 var fatalLine = regexp.MustCompile(`^(panic:|fatal error:|failed to (start|load)|unable to configure|Error starting|unknown flag|invalid argument)|level=(fatal|panic)|"level":"(fatal|panic)"`)
 
 // lastError returns the error of the swarm node, or the one that ended dockerd's last run.
-func (e Evidence) lastError() string {
+func (e Evidence) lastError() (last string) {
 	if e.answers() {
 		return e.Error
 	}
 	for _, line := range slices.Backward(e.Log) {
-		if containsAny(line, "API listen on", shutdownLine) {
-			break // an earlier error is not from the last run
-		}
-		if fatalLine.MatchString(line) && !strings.HasPrefix(line, "panic: (*logrus.Entry)") { // its message precedes it
+		switch {
+		case containsAny(line, "API listen on", shutdownLine), last != "" && strings.Contains(line, "Starting up"):
+			return last // an earlier error is not from the last run
+		case !fatalLine.MatchString(line):
+		case !strings.HasPrefix(line, "panic:"):
 			return line
+		case last == "": // it may only follow from a logged panic, also in another goroutine
+			last = line
 		}
 	}
-	return ""
+	return last
 }
 
 const shutdownLine = "Daemon shutdown complete"
