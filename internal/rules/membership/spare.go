@@ -79,7 +79,7 @@ func (d *decider) ineligibility(n Node) string {
 	case a.DiskFree < needed:
 		return fmt.Sprintf("its disk has %d MB free, and a manager needs %d MB", a.DiskFree/1e6, needed/1e6)
 	case d.Autolock && !n.HasKey:
-		return "its agent does not have the unlock key of the swarm"
+		return "its agent does not have the unlock key of the swarm. Save the key that `docker swarm unlock-key` prints on a manager where that host's configuration reads it"
 	case a.Port.Error != "":
 		return "the leader cannot use its port " + a.Port.Number + ": " + a.Port.Error
 	}

@@ -170,7 +170,7 @@ func (s *Status) addReplaced(d *decider, r Replaced) {
 		state = "its node is kept for a service"
 	case !answers: // a locked manager is silent too
 		state = "away"
-		s.addFinding(quorum.StatusOK, quorum.CodeReplaced, r.Name(), "%s was replaced. If it comes back without an agent, %s", r.Name(), byHand)
+		s.addFinding(quorum.StatusOK, quorum.CodeReplaced, r.Name(), "%s was replaced. If it comes back without an agent, or without the unlock key that it had, %s", r.Name(), byHand)
 	case back.Refuses:
 		s.addFinding(quorum.StatusWarning, quorum.CodeReplaced, r.Name(), "%s was replaced and is back, but its agent refuses the managers: it has a cluster of its own, or no autopilot configured", r.Name())
 	case back.Agent == nil || !back.Agent.Acts:
