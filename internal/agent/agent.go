@@ -21,6 +21,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/agent/autopilot"
 	"github.com/swarmdr/swarmdr/internal/agent/schedule"
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
@@ -143,7 +144,8 @@ func (a *Agent) setUp() error {
 		Key: func() (unlock.Key, error) {
 			ctx, cancel := context.WithTimeout(context.Background(), keyTimeout)
 			defer cancel()
-			return a.unlockKey(ctx)
+			key, err := a.unlockKey(ctx)
+			return keyring.ForDir(a.dir, key, a.config().UnlockKeyFile), err
 		},
 	})
 	a.agents = rpc.NewClient(a.identity)

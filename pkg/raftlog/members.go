@@ -25,6 +25,28 @@ type ConfChange struct {
 // those of an extension.
 func (l *Log) ConfChanges() []ConfChange { return slices.Clone(l.confs) }
 
+// MayBeForced reports whether the log may have been forced into a cluster of its own. It needs no
+// decrypter, so it cannot be sure: an election right after a membership change looks the same.
+//
+// force-new-cluster appends the removal of all other voters, and the manager then elects itself in
+// a new term. A rebuilt log has a raft snapshot with one voter. Neither shows any longer once other
+// managers have joined and a raft snapshot has replaced the entries.
+func (l *Log) MayBeForced() bool {
+	snap := l.RaftSnapshot()
+	alone := len(snap.Voters) <= 1
+	for _, conf := range l.scan.confs {
+		if conf.index == 1 { // the founder adds itself, and is then elected
+			continue
+		}
+		term, _ := l.scan.span.term(conf.index)
+		if next, ok := l.scan.span.term(conf.index + 1); !ok || next != term {
+			return true
+		}
+		alone = alone && conf.index <= snap.Index
+	}
+	return alone
+}
+
 // confChange decrypts a membership change.
 func (l *Log) confChange(conf confData) (ConfChange, error) {
 	plain, err := l.decrypt(conf.index, conf.at, conf.data, nil)

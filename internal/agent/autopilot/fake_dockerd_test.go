@@ -46,6 +46,8 @@ type fakeDockerd struct {
 	// calls lists the calls that change something, such as "join 192.0.2.1:2377".
 	calls  []string
 	joined engine.JoinOptions
+	// cleared is the node ID whose task containers were removed.
+	cleared string
 }
 
 func newDockerd(t *testing.T) *fakeDockerd {
@@ -76,14 +78,23 @@ func newWorker(t *testing.T) *fakeDockerd {
 // newReplacedManager returns an autolocked manager with a raft log, and a valid invitation
 // for it. Its log lists id-removed as a removed node. Call it outside of a synctest bubble.
 func newReplacedManager(t *testing.T) (*fakeDockerd, membership.Request) {
+	return newManagerWithLog(t, nil)
+}
+
+// newManagerWithLog is newReplacedManager with the further entries that write makes, unless it is nil.
+func newManagerWithLog(t *testing.T, write func(s *swarmgen.Swarm, m2 api.RaftMember)) (*fakeDockerd, membership.Request) {
 	d := newDockerd(t)
 	s := swarmgen.New(t, d.dir, swarmgen.Options{Autolock: true})
-	m2 := s.Join("m2", "192.0.2.2:2377").NodeID
+	member := s.Join("m2", "192.0.2.2:2377")
+	m2 := member.NodeID
 	s.Update(func(tx store.Tx) error {
 		cluster := store.GetCluster(tx, s.ClusterID())
 		cluster.BlacklistedCertificates = map[string]*api.BlacklistedCertificate{"id-removed": {}}
 		return store.UpdateCluster(tx, cluster)
 	})
+	if write != nil {
+		write(s, member)
+	}
 	s.Close()
 	var err error
 	d.key, err = unlock.ParseKey(s.UnlockKey())
@@ -206,6 +217,14 @@ func (d *fakeDockerd) LeaveForce(ctx context.Context) error {
 	}
 	require.NoError(d.t, os.RemoveAll(d.dir))
 	return os.Mkdir(d.dir, 0o700)
+}
+
+func (d *fakeDockerd) RemoveTaskContainers(ctx context.Context, nodeID string) error {
+	err := d.fault(ctx, "remove")
+	if err == nil {
+		d.cleared = nodeID
+	}
+	return err
 }
 
 func (d *fakeDockerd) Join(ctx context.Context, o engine.JoinOptions) error {

@@ -32,6 +32,7 @@ type NodeAPI interface {
 	Status(ctx context.Context) (engine.Status, error)
 	Managers(ctx context.Context) ([]engine.Node, error)
 	LeaveForce(ctx context.Context) error
+	RemoveTaskContainers(ctx context.Context, nodeID string) error
 	Join(ctx context.Context, o engine.JoinOptions) error
 }
 

@@ -1,6 +1,7 @@
 package autopilot
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,12 +11,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 const (
@@ -26,13 +29,18 @@ const (
 	leaderTimeout = 5 * time.Second
 )
 
-// errKeepsLog means that leaving could destroy writes that exist nowhere else.
-var errKeepsLog = errors.New("its log is left alone")
+var (
+	// errKeepsLog means that leaving could destroy writes that exist nowhere else.
+	errKeepsLog       = errors.New("its log is left alone")
+	errInvitationVoid = errors.New("the invitation no longer counts")
+)
 
 // rejoinNote is on disk from the invitation until the node has joined. After it has left, the
 // node has no certificate, and no manager could invite it again.
 type rejoinNote struct {
 	membership.Invitation
+	// Inviter is Invitation.From, which is no part of a request's JSON.
+	Inviter  string    `json:"inviter,omitempty"`
 	Settings settings  `json:"settings"`
 	At       time.Time `json:"at"`
 }
@@ -53,7 +61,7 @@ func (s *Spare) accept(ctx context.Context, i membership.Invitation) error {
 	if err := s.refuseLoss(ctx, i); err != nil {
 		return err
 	}
-	if err := durable.WriteJSON(notePath(s.o.Config().StateDir), rejoinNote{i, s.settings(), time.Now()}); err != nil {
+	if err := durable.WriteJSON(notePath(s.o.Config().StateDir), rejoinNote{i, i.From, s.settings(), time.Now()}); err != nil {
 		return err
 	}
 	select {
@@ -67,10 +75,15 @@ func (s *Spare) accept(ctx context.Context, i membership.Invitation) error {
 // It reads the log itself, because a locked manager says nothing.
 func (s *Spare) refuseLoss(ctx context.Context, i membership.Invitation) error {
 	state, err := s.loggedState(ctx)
-	if err != nil {
-		return fmt.Errorf("%w, as it cannot be read: %v", errKeepsLog, err)
+	switch {
+	case errors.Is(err, unlock.ErrWrongKey):
+		err = s.refuseWithoutKey(i)
+	case err != nil:
+		err = fmt.Errorf("%w, as it cannot be read: %v", errKeepsLog, err)
+	default:
+		err = refuseByLog(state, i)
 	}
-	if err := refuseByLog(state, i); err != nil {
+	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
@@ -86,9 +99,7 @@ func refuseByLog(state *raftlog.State, i membership.Invitation) error {
 	if state == nil || len(state.Members) == 0 {
 		return nil
 	}
-	if !slices.ContainsFunc(state.Members, func(m raftlog.Member) bool {
-		return m.NodeID != i.NodeID && slices.Contains(i.Witnesses, m.NodeID)
-	}) {
+	if !slices.ContainsFunc(state.Members, func(m raftlog.Member) bool { return isWitness(i, m.NodeID) }) {
 		return fmt.Errorf("%w, as it was forced into a cluster of its own", errKeepsLog)
 	}
 	cluster, err := state.Cluster()
@@ -99,6 +110,32 @@ func refuseByLog(state *raftlog.State, i membership.Invitation) error {
 		return fmt.Errorf("%w, as the node that invites it was removed", errKeepsLog)
 	}
 	return nil
+}
+
+// refuseWithoutKey replaces refuseByLog on a manager that missed a rotation of the unlock key and no
+// longer has the old one. It takes the voters from dockerd's list of managers. That list follows a
+// forced cluster only with a delay, which the unencrypted part of the log covers. It cannot tell a
+// removed inviter from one that was promoted since, so it refuses both.
+func (s *Spare) refuseWithoutKey(i membership.Invitation) error {
+	log, err := raftlog.Open(os.DirFS(s.o.Dir), nil)
+	if err != nil {
+		return fmt.Errorf("%w, as it cannot be read: %v", errKeepsLog, err)
+	}
+	known := s.knownManagers()
+	var doubt string
+	switch {
+	case log.MayBeForced() || !slices.ContainsFunc(known, func(id string) bool { return isWitness(i, id) }):
+		doubt = "it may have been forced into a cluster of its own"
+	case !slices.Contains(known, i.From):
+		doubt = "the node that invites it may have been removed"
+	default:
+		return nil
+	}
+	return fmt.Errorf("%w, as it cannot be read with the host's unlock key, and %s. Give the host its old key until it has joined", errKeepsLog, doubt)
+}
+
+func isWitness(i membership.Invitation, nodeID string) bool {
+	return nodeID != i.NodeID && slices.Contains(i.Witnesses, nodeID)
 }
 
 // loggedState returns nil if there is no log, or an empty one. dockerd deletes it when it
@@ -112,7 +149,7 @@ func (s *Spare) loggedState(ctx context.Context) (*raftlog.State, error) {
 	if err != nil {
 		return nil, err
 	}
-	proof, err := snapshot.VerifyLiveDir(s.o.Dir, key)
+	proof, err := snapshot.VerifyLiveDir(s.o.Dir, keyring.ForDir(s.o.Dir, key, s.o.Config().UnlockKeyFile))
 	if err != nil {
 		return nil, err
 	}
@@ -145,26 +182,37 @@ func (s *Spare) followNote(ctx context.Context, try int) error {
 		return err
 	}
 	var note rejoinNote
-	if json.Unmarshal(data, &note) != nil || note.Validate() != nil || time.Since(note.At) > membership.InvitationTTL || !s.o.Config().Autopilot.Acts() {
-		return errors.Join(errors.New("the invitation no longer counts"), durable.Remove(path))
+	if json.Unmarshal(data, &note) != nil || note.Validate() != nil || !s.o.Config().Autopilot.Acts() {
+		return errors.Join(errInvitationVoid, durable.Remove(path))
 	}
+	note.From = note.Inviter
 	err = s.rejoin(ctx, note, note.Managers[try%len(note.Managers)])
-	if err != nil && !errors.Is(err, errKeepsLog) {
+	if err != nil && !errors.Is(err, errKeepsLog) && !errors.Is(err, errInvitationVoid) {
 		return err
 	}
 	return errors.Join(err, durable.Remove(path))
 }
 
+// rejoin removes the containers of the old node before it joins, or else the new node could start
+// their tasks beside them. Once the host has left, it removes them even if it does not join.
 func (s *Spare) rejoin(ctx context.Context, note rejoinNote, manager string) error {
 	nodeID, _ := s.certificate()
-	if nodeID != "" && nodeID != note.NodeID {
-		return nil // it has joined
+	switch expired := time.Since(note.At) > membership.InvitationTTL; {
+	case nodeID != "" && nodeID != note.NodeID: // it has joined
+		return s.o.Engine.RemoveTaskContainers(ctx, note.NodeID)
+	case expired && nodeID == "":
+		return cmp.Or(s.o.Engine.RemoveTaskContainers(ctx, note.NodeID), errInvitationVoid)
+	case expired:
+		return errInvitationVoid
 	}
 	if err := s.refuseLoss(ctx, note.Invitation); err != nil {
 		return err
 	}
 	s.o.Log.Warn("this manager was replaced: it leaves the swarm")
 	if err := s.leave(ctx); err != nil {
+		return err
+	}
+	if err := s.o.Engine.RemoveTaskContainers(ctx, note.NodeID); err != nil {
 		return err
 	}
 	s.o.Log.Warn("this host joins as a worker", "through", manager)

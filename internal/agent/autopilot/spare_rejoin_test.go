@@ -1,6 +1,7 @@
 package autopilot
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -14,6 +15,7 @@ import (
 	"github.com/moby/swarmkit/v2/api"
 	"github.com/moby/swarmkit/v2/manager/state/store"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
@@ -153,4 +155,91 @@ func TestNextAgentResumesAnInterruptedRejoin(t *testing.T) {
 		d.wantRejoining(false)
 		wantText(t, d.joined.AdvertiseAddr, "192.0.2.3:2477")
 	})
+}
+
+func TestOldContainersAreRemoved(t *testing.T) {
+	for name, c := range map[string]struct {
+		meanwhile func(*fakeDockerd)
+		joins     bool
+	}{
+		"the agent starts again":     {func(*fakeDockerd) {}, true},
+		"the invitation has expired": {func(*fakeDockerd) { time.Sleep(membership.InvitationTTL) }, false},
+		"somebody has joined it":     {func(d *fakeDockerd) { d.writeCertificate("id-new", nodecert.WorkerRole) }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			rejoinTest(t, func(t *testing.T, d *fakeDockerd, invitation membership.Request) {
+				d.inject("remove", refuse, hang)
+				require.NoError(t, d.answer(invitation))
+				d.run()
+				d.wantCalls("leave", "leave") // it does not join beside them
+
+				c.meanwhile(d)
+				d.startAgent()
+				d.run()
+				d.wantRejoining(false)
+				if joined := len(d.joined.Remotes) > 0; d.cleared != invitation.Invitation.NodeID || joined != c.joins {
+					t.Errorf("it removed the containers of %q, and joined is %v", d.cleared, joined)
+				}
+			})
+		})
+	}
+}
+
+// The log can learn of the removal between the invitation and the agent's next start.
+func TestSavedInvitationNamesItsSender(t *testing.T) {
+	rejoinTest(t, func(t *testing.T, d *fakeDockerd, invitation membership.Request) {
+		require.NoError(t, d.answer(invitation))
+		note, err := os.ReadFile(notePath(d.config.StateDir))
+		require.NoError(t, err)
+		d.writeState("rejoin.json", strings.Replace(string(note), invitation.From+`",`, `id-removed",`, 1))
+		d.run()
+		d.wantCalls()
+		d.wantRejoining(false)
+	})
+}
+
+func TestRejoinAfterAMissedRotation(t *testing.T) {
+	const forced = "may have been forced"
+	type swarm = *swarmgen.Swarm
+	force := func(s swarm, m2 api.RaftMember) { s.RemoveMember(m2.RaftID); s.Elect(); s.Secrets("own", 1) }
+	for name, c := range map[string]struct {
+		write               func(swarm, api.RaftMember)
+		from, knows, refuse string
+		keptKey             bool
+	}{
+		"an old copy":               {write: func(s swarm, _ api.RaftMember) { s.Elect() }},
+		"an old copy, compacted":    {write: func(s swarm, _ api.RaftMember) { s.Snapshot(0) }},
+		"forced":                    {write: force, refuse: forced},
+		"forced, not yet elected":   {write: func(s swarm, m2 api.RaftMember) { s.RemoveMember(m2.RaftID) }, refuse: forced},
+		"forced, and joined":        {write: func(s swarm, m2 api.RaftMember) { force(s, m2); s.Join("m9", "192.0.2.9:2377"); s.Secrets("more", 1) }, refuse: forced},
+		"alone in a raft snapshot":  {write: func(s swarm, m2 api.RaftMember) { s.RemoveMember(m2.RaftID); s.Secrets("own", 1); s.Snapshot(0) }, refuse: forced},
+		"dockerd knows no witness":  {knows: "id-m9", from: "id-m9", refuse: forced},
+		"an unknown inviter":        {from: "id-new", refuse: "may have been removed"},
+		"a kept key, a new inviter": {keptKey: true, from: "id-new"},
+		"a kept key, forced":        {keptKey: true, write: force, refuse: "it was forced"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d, invitation := newManagerWithLog(t, c.write)
+			old := d.key
+			d.key, invitation.From = newKey(t), cmp.Or(c.from, invitation.From)
+			d.write("state.json", `[{"node_id":"`+cmp.Or(c.knows, invitation.Invitation.Witnesses[0])+`","addr":"192.0.2.2:2377"}]`)
+			if c.keptKey {
+				d.config.UnlockKeyFile = filepath.Join(t.TempDir(), "unlock.key")
+				require.NoError(t, keyring.Write(d.config.UnlockKeyFile, old))
+				_, err := keyring.Replace(d.config.UnlockKeyFile, d.key)
+				require.NoError(t, err)
+			}
+			d.bubble(func(t *testing.T) {
+				err := d.answer(invitation)
+				d.run()
+				if c.refuse != "" {
+					wantText(t, err, c.refuse)
+					d.wantCalls()
+					return
+				}
+				require.NoError(t, err)
+				d.wantCalls("leave", "join 192.0.2.1:2377")
+			})
+		})
+	}
 }

@@ -50,6 +50,9 @@ func (s *Spare) report(ctx context.Context, nonce string) membership.Report {
 		r.Engine, _ = s.o.Engine.EngineVersion(ctx)
 	}
 	r.Port = s.port.result(s.settings().listenAddr())
+	if r.Port.Error != "" && r.AdvertiseAddr != "" {
+		r.Port.Error += " (the node advertises " + r.AdvertiseAddr + ")"
+	}
 	return r
 }
 

@@ -93,3 +93,19 @@ func Kept(path string) (keys []unlock.Key) {
 	}
 	return keys
 }
+
+// ForDir returns the key that opens the node key in the swarm directory dir: the configured one,
+// or one that was kept beside the key file at path. A manager that was away during a rotation needs
+// the latter. If none does, it returns the configured key.
+func ForDir(dir string, configured unlock.Key, path string) unlock.Key {
+	file, _, err := swarmdir.ReadNodeKey(os.DirFS(dir))
+	if err != nil || opens(file, configured) {
+		return configured
+	}
+	for _, key := range Kept(path) {
+		if opens(file, key) {
+			return key
+		}
+	}
+	return configured
+}
