@@ -15,6 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
@@ -37,7 +38,8 @@ func newAutopilotCommand(s *terminal.Streams) *cobra.Command {
 		Use:   "autopilot",
 		Short: "Show how lost managers are replaced by spares",
 		Long: `Show the managers and spares that the autopilot sees, its next step and when it
-is due, and its last steps. Run it on a manager with an agent. It changes nothing.
+is due, its findings, and its last steps. Run it on a manager with an agent. It
+changes nothing.
 
 The autopilot is part of the agent. autopilot.managers in the configuration turns
 it on. It only advises, unless autopilot.mode is act.
@@ -64,7 +66,18 @@ it on. It only advises, unless autopilot.mode is act.
 func printAutopilot(w io.Writer, s *membership.Status) error {
 	fmt.Fprintf(w, "mode %s: %d managers, replaced after %s by workers with the label %s\n",
 		s.Mode(), s.Policy.Managers, config.Duration(s.Policy.ReplaceAfter), s.Policy.Spares)
-	fmt.Fprintf(w, "next: %s\n\nas seen %s ago:\n", sanitize.Text(s.Next), time.Since(s.At).Round(time.Second))
+	fmt.Fprintf(w, "next: %s\n", sanitize.Text(s.Next))
+	for _, f := range s.Findings {
+		level := "warning"
+		if f.Status == quorum.StatusOK {
+			level = "note"
+		}
+		fmt.Fprintf(w, "%s: %s\n", level, sanitize.Text(f.Text))
+	}
+	if len(s.Findings) > 0 {
+		fmt.Fprintf(w, "runbook: swarmdr runbook %s\n", membership.Runbook)
+	}
+	fmt.Fprintf(w, "\nas seen %s ago:\n", time.Since(s.At).Round(time.Second))
 	t := terminal.NewTable(w, "HOST", "ROLE", "ZONE", "STATE")
 	for _, m := range s.Members {
 		t.Row(sanitize.Text(m.Hostname), m.Role, sanitize.Text(cmp.Or(m.Zone, "-")), sanitize.Text(m.State))
@@ -84,9 +97,10 @@ func newAutopilotPauseCommand(s *terminal.Streams) *cobra.Command {
 	o, reason := autopilotOptions{}, ""
 	c := &cobra.Command{
 		Use:   "pause DURATION",
-		Short: "Hold the autopilot of the whole swarm for some time",
+		Short: "Pause the autopilot of the whole swarm for some time",
 		Long: `Pause the autopilot on all managers for the given time. A step that has
 begun is finished. A new pause replaces the old one. It needs a leader.
+It does no harm where the autopilot is not configured.
 
 A manager's time away keeps counting. If it is still away when the pause
 ends, it may be replaced at once.
@@ -122,9 +136,13 @@ func newAutopilotResumeCommand(s *terminal.Streams) *cobra.Command {
 	o := autopilotOptions{}
 	c := &cobra.Command{
 		Use:   "resume",
-		Short: "End the pause of the autopilot",
+		Short: "End the pause of the autopilot, and let it repeat steps",
 		Long: `End the pause for the whole swarm. It is not an error if there is none. It needs a
 leader.
+
+This also answers the autopilot's question. It stops and asks when somebody has
+reversed one of its steps. After resume it repeats that step, and retries failed
+steps at once. To keep your change, first adapt autopilot.managers or the labels.
 ` + exitHelp,
 		Example: "  swarmdr autopilot resume",
 		Args:    cobra.NoArgs,
@@ -149,7 +167,9 @@ func setPause(ctx context.Context, s *terminal.Streams, o *autopilotOptions, pau
 		return err
 	}
 	err = autopilot.UpdateJournal(ctx, client, func(j *membership.Journal) error {
-		j.Pause = pause
+		if j.Pause = pause; pause == nil {
+			j.Resume()
+		}
 		return nil
 	})
 	switch {
@@ -157,7 +177,7 @@ func setPause(ctx context.Context, s *terminal.Streams, o *autopilotOptions, pau
 	case o.json():
 		err = terminal.WriteJSON(s.Out, map[string]*membership.Pause{"pause": pause})
 	case pause == nil:
-		_, err = fmt.Fprintln(s.Out, "the autopilot is not paused")
+		_, err = fmt.Fprintln(s.Out, "the autopilot is not paused, and may repeat steps that failed or that somebody reversed")
 	default:
 		_, err = fmt.Fprintf(s.Out, "the autopilot is paused until %s UTC\n", pause.Until.Format(time.DateTime))
 	}
