@@ -1,10 +1,15 @@
 package notify
 
 import (
+	"strings"
+
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
+
+// autopilotKey begins the key of an advice; its topic follows.
+const autopilotKey = critical + quorum.CodeAutopilot + " "
 
 // newSteps returns a message for each step of the autopilot that has ended since the last
 // report. The host that noted its end reports it.
@@ -26,13 +31,32 @@ func (s *State) newSteps(r *health.Report) []event {
 	return events
 }
 
-// autopilotFindings returns the step that waits for a person. Unlike other warnings it is
-// reported: in the mode advise that is all the autopilot does.
-func autopilotFindings(r *health.Report) []finding {
+// autopilotFindings returns what waits for a person. Unlike other warnings these are reported:
+// in the mode advise that is all the autopilot does.
+func autopilotFindings(r *health.Report) (all []finding) {
 	for _, f := range r.Autopilot.QuorumFindings() {
-		if f.Code == quorum.CodeAutopilot {
-			return []finding{{critical + f.Code + " ", Quorum, true, f.Text, f.Runbook}}
+		switch {
+		case f.Code == quorum.CodeAutopilot:
+			all = append(all, finding{autopilotKey + topic(f.Text), Quorum, true, f.Text, f.Runbook})
+		case f.Code == quorum.CodeReplaced && f.Status == quorum.StatusWarning:
+			all = append(all, finding{critical + f.Code + " " + f.Subject, Quorum, true, f.Text, f.Runbook})
 		}
 	}
-	return nil
+	return all
+}
+
+// topic returns the part of a finding's text that stays the same while its problem lasts: the
+// first sentence without its cause, the details of an error, and numbers.
+func topic(text string) string {
+	const clauses = 3 // who speaks, the problem, and the step
+	text, _, _ = strings.Cut(text, ". ")
+	text, _, _ = strings.Cut(text, " because ")
+	parts := strings.Split(text, ": ")
+	words := strings.Fields(strings.Join(parts[:min(len(parts), clauses)], ": "))
+	for i, word := range words {
+		if '0' <= word[0] && word[0] <= '9' {
+			words[i] = "N"
+		}
+	}
+	return strings.TrimSuffix(strings.TrimSuffix(strings.Join(words, " "), ", now"), ",")
 }

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -26,5 +27,30 @@ func TestAutopilotIsReportedOnce(t *testing.T) {
 			t.Errorf("%+v, want %q", got, want)
 		}
 		r.At = r.At.Add(time.Minute)
+	}
+}
+
+func TestEachFindingOfTheAutopilotIsReportedOnce(t *testing.T) {
+	r := &health.Report{At: time.Unix(1_800_000_000, 0), Autopilot: &membership.Status{}}
+	s, sent := State{}.clone(), 0
+	for i := range 10 {
+		r.Autopilot.Findings = []quorum.Finding{
+			{Code: quorum.CodeReplaced, Status: quorum.StatusWarning, Subject: "m4", Text: fmt.Sprint("m4 does not join: error ", i)},
+			{Code: quorum.CodeReplaced, Status: quorum.StatusOK, Subject: "m5", Text: "m5 was replaced"},
+		}
+		for _, text := range []string{
+			"the agent of the manager m2 does not answer. Start it",
+			"the agent of the manager m3 does not answer. Start it",
+			fmt.Sprintf("it has waited too long, because m%d is unreachable. Fix that", i),
+			fmt.Sprintf("a step keeps failing: promote w1: dial port:%d: refused", i),
+			fmt.Sprintf("%d promotions failed within an hour", i),
+		} {
+			r.Autopilot.Findings = append(r.Autopilot.Findings, quorum.Finding{Code: quorum.CodeAutopilot, Text: "the autopilot needs help: " + text})
+		}
+		sent += len(s.change(r))
+		r.At = r.At.Add(time.Minute)
+		if want := min(i, 1) * 6; sent != want {
+			t.Fatalf("%d messages after %d minutes, want %d", sent, i, want)
+		}
 	}
 }

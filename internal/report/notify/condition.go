@@ -107,6 +107,9 @@ func ended(r *health.Report, key string) (gone, known bool) {
 		}
 	}
 	decided := r.Quorum.Status != "unknown" && !isQuorumCritical(r)
+	if key == autopilotKey && len(autopilotFindings(r)) > 0 { // older versions had one key for all advice
+		return true, true
+	}
 	if of, ok := strings.CutPrefix(key, critical); ok {
 		code, subject, _ := strings.Cut(of, " ")
 		return false, decided && reportsItself(r, subject) && isEndKnown(r, code)

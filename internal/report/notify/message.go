@@ -38,6 +38,8 @@ func recoveryMessage(r *health.Report, key string, c Condition) Message {
 		text += "the schedule " + strings.TrimPrefix(key, missing) + " ran"
 	case strings.HasPrefix(key, critical+quorum.CodeSwarmReplaced+" "):
 		text = "resolved: the new swarm was accepted, or the old swarm is back"
+	case strings.HasPrefix(key, autopilotKey) && key != autopilotKey:
+		text = "no longer reported: " + strings.TrimPrefix(key, autopilotKey)
 	case key == lostQuorum:
 		text += r.Quorum.Sentence
 	default:
