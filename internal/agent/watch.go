@@ -142,6 +142,7 @@ func (w *watcher) local(ctx context.Context) (health.Local, error) {
 	local.CompareCluster(host.ReadClusterRecord(w.a.initial.StateDir))
 	if r := w.a.Newest(); r != nil {
 		local.Failing, local.UnitDisabled = r.Failing(), r.Local.UnitDisabled
+		local.Autopilot = r.Autopilot.QuorumFindings()
 		local.Peers, local.PeersAt = r.Local.Peers, r.Local.PeersAt
 		local.Leader, local.Tasks, local.Drained = r.Local.Leader, r.Local.Tasks, r.Local.Drained
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -90,7 +91,7 @@ func (o *keyRotateOptions) print(s *terminal.Streams, r *keyring.Result) error {
 	}
 	t := terminal.NewTable(s.Out, "MANAGER", "TOOK THE KEY")
 	for _, m := range r.Managers {
-		t.Row(m.Hostname, describeTaken(m.State))
+		t.Row(cmp.Or(m.Hostname, m.NodeID), describeTaken(m.State))
 	}
 	return t.Flush()
 }

@@ -52,7 +52,7 @@ docs/metrics.md explains each metric.
 // metricsText returns nil if there is nothing to write. If the swarm does not answer, the
 // metrics say that nothing is known.
 func metricsText(ctx context.Context, h *host.Host) ([]byte, error) {
-	records := agent.ReadRecords(ctx, h.Config, agent.ReportTimeout)
+	records := readRecords(ctx, h, agent.ReportTimeout)
 	if records.HasAgent() {
 		return metrics.Text(&records.Agent)
 	}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/agent"
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/backup"
 	"github.com/swarmdr/swarmdr/internal/report/status"
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
@@ -38,7 +40,14 @@ The voters come from the swarm's API or, without a leader, from the raft log on
 disk. If no unlock key opens the log, swarmdr uses the engine's last list of
 managers, which has no names. It probes each manager's port, and checks the local
 log, disk, certificate and unlock key. A running agent adds the other agents'
-reports.
+reports. Without one, swarmdr asks the other agents only for their probes and
+their autopilot's findings.
+
+"You can lose N more" holds for any N managers: one of the others still has two-way
+links to a majority, and can lead. If broken links lower N, the first line says so.
+A manager that cannot connect to the leader counts only for the links that its own
+agent confirms. Other links count as working unless a probe fails. With broken links
+and more than 16 reachable managers, N is a lower bound.
 
 This takes less than 2 s however many managers are gone, unless the log is very
 large. If a majority answers but has no leader, swarmdr waits up to 5 s for one.
@@ -145,7 +154,7 @@ func (o *quorumOptions) checkAndPrint(ctx context.Context, s *terminal.Streams) 
 	}
 	c.LoadSamples()
 	check := func(ctx context.Context) (health.Result, error) {
-		seen, err := c.Check(ctx, agent.ReadRecords(ctx, h.Config, agent.ReportTimeout))
+		seen, err := c.Check(ctx, readRecords(ctx, h, agent.ReportTimeout))
 		if o.safe {
 			return seen, err
 		}
@@ -172,6 +181,15 @@ func (o *quorumOptions) checkAndPrint(ctx context.Context, s *terminal.Streams) 
 		return exitStatus{int(seen.Verdict.Status)}
 	}
 	return nil
+}
+
+// readRecords is agent.ReadRecords. If no agent runs on this host, a check asks the other agents.
+func readRecords(ctx context.Context, h *host.Host, timeout time.Duration) health.Records {
+	records := agent.ReadRecords(ctx, h.Config, timeout)
+	if !records.HasAgent() {
+		records.AskAgents = func(ctx context.Context) map[string]health.Local { return backup.AskAgents(ctx, h) }
+	}
+	return records
 }
 
 func (o *quorumOptions) print(s *terminal.Streams, seen health.Result) error {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -17,7 +18,7 @@ func printServing(w io.Writer, p *recovery.Plan, flags string) error {
 	fmt.Fprintf(&b, "  swarm     %s serves, according to %s\n", e.Serving.ClusterID, e.Serving.Through)
 	for _, n := range e.Serving.Nodes {
 		if n.Manager || n.Voter {
-			fmt.Fprintf(&b, "  manager   %s, node %s: %s\n", n.Hostname, n.ID, describeNode(n))
+			fmt.Fprintf(&b, "  manager   %s, node %s: %s\n", cmp.Or(n.Hostname, "no name"), n.ID, describeNode(n))
 		}
 	}
 	for _, broken := range p.Broken {

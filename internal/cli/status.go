@@ -62,7 +62,7 @@ Exit codes, as those of quorum:
 }
 
 func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *statusOptions) error {
-	records := agent.ReadRecords(ctx, h.Config, health.RefreshTimeout)
+	records := readRecords(ctx, h, health.RefreshTimeout)
 	agent.InspectKit(ctx, h, &records)
 	r, err := health.Refresh(ctx, h, records)
 	if err != nil {

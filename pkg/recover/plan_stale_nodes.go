@@ -1,7 +1,6 @@
 package recover
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -122,17 +121,17 @@ func (c *cleanup) demote(n Node) error {
 	before := c.tally()
 	i := slices.IndexFunc(c.Nodes, func(o Node) bool { return o.ID == n.ID })
 	c.Nodes[i].Voter, c.Nodes[i].Manager = false, false
-	c.steps = append(c.steps, Step{StepDemote, n.ID, fmt.Sprintf("demote %s, node %s (%s): from %s to %s", n.Hostname, n.ID, n.describeRole(), before, c.tally())})
+	c.steps = append(c.steps, Step{StepDemote, n.ID, fmt.Sprintf("demote %s, node %s (%s): from %s to %s", n.label(), n.ID, n.describeRole(), before, c.tally())})
 	return nil
 }
 
 func (c *cleanup) removeNode(n Node) {
-	text := fmt.Sprintf("remove the node object of %s, node %s, which is not a voter", n.Hostname, n.ID)
+	text := fmt.Sprintf("remove the node object of %s, node %s, which is not a voter", n.label(), n.ID)
 	switch to := successor(c.Nodes, n); {
 	case len(n.Labels) > 0 && to.ID != "":
 		text += fmt.Sprintf(", and give its labels (%s) to node %s", n.labelNames(), to.ID)
 	case len(n.Labels) > 0:
-		c.notes = append(c.notes, fmt.Sprintf("the labels of %s are lost with its node object: %s; `docker node inspect %s` has them until then", n.Hostname, n.labelNames(), n.ID))
+		c.notes = append(c.notes, fmt.Sprintf("the labels of %s are lost with its node object: %s; `docker node inspect %s` has them until then", n.label(), n.labelNames(), n.ID))
 	}
 	c.remove(n.ID)
 	c.steps = append(c.steps, Step{StepRemoveNode, n.ID, fmt.Sprintf("%s: %s", text, c.tally())})
@@ -156,10 +155,10 @@ func (c *cleanup) promote(name string) error {
 func (c *cleanup) addNotes() {
 	for _, n := range c.Nodes {
 		if n.Manager && !n.Voter {
-			c.notes = append(c.notes, fmt.Sprintf("%s, node %s, is not a voter and not known to be down: left alone, a promotion may be under way", cmp.Or(n.Hostname, "a manager without a name"), n.ID))
+			c.notes = append(c.notes, fmt.Sprintf("%s, node %s, is not a voter and not known to be down: left alone, a promotion may be under way", n.label(), n.ID))
 		}
 		if n.Voter && !n.Reachable {
-			c.notes = append(c.notes, fmt.Sprintf("%s, node %s, is unreachable: bring it back, or remove it with --remove %s", n.Hostname, n.ID, c.nameOf(n)))
+			c.notes = append(c.notes, fmt.Sprintf("%s, node %s, is unreachable: bring it back, or remove it with --remove %s", n.label(), n.ID, c.nameOf(n)))
 		}
 	}
 	for _, stray := range c.Strays {
@@ -177,7 +176,7 @@ func (c *cleanup) suggestion() string {
 	}
 	for _, n := range slices.Backward(c.Nodes) {
 		if n.Voter && n.Reachable && !n.Leader && c.tally().voters > 2 && c.refuseRemoval(n) == nil {
-			options = append(options, "`docker node demote "+n.ID+"` ("+n.Hostname+") makes one less, and moves the tasks that need a manager, without their local data")
+			options = append(options, "`docker node demote "+n.ID+"` ("+n.label()+") makes one less, and moves the tasks that need a manager, without their local data")
 			break
 		}
 	}

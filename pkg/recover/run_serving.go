@@ -1,6 +1,7 @@
 package recover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -166,11 +167,11 @@ func (r *run) demote(ctx context.Context, id string) error {
 	if err := s.refuseRemoval(n); err != nil {
 		return err
 	}
-	r.o.Progress(fmt.Sprintf("%s; without %s %s", s.tally(), n.Hostname, s.tally().without(n)))
+	r.o.Progress(fmt.Sprintf("%s; without %s %s", s.tally(), cmp.Or(n.Hostname, n.ID), s.tally().without(n)))
 	if err := manager.Demote(ctx, id); err != nil {
 		return err
 	}
-	return poll(ctx, r.o.Wait, n.Hostname+" is no voter any more", func() (bool, error) {
+	return poll(ctx, r.o.Wait, cmp.Or(n.Hostname, n.ID)+" is no voter any more", func() (bool, error) {
 		_, s, err := r.servingManager(ctx) // the removal of a voter may cost the leader its seat for a moment
 		if err != nil {
 			return false, err

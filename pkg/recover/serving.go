@@ -1,6 +1,7 @@
 package recover
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -83,7 +84,7 @@ func boolToInt(yes bool) int {
 // refuseStop returns ErrCostsQuorum if the swarm needs the node for its quorum.
 func (s *Serving) refuseStop(n Node) error {
 	if after := s.tally().stopped(n); !after.hasQuorum() {
-		return fmt.Errorf("stop %s: %w: %s without it", n.Hostname, ErrCostsQuorum, after)
+		return fmt.Errorf("stop %s: %w: %s without it", cmp.Or(n.Hostname, n.ID), ErrCostsQuorum, after)
 	}
 	return nil
 }
@@ -92,10 +93,10 @@ func (s *Serving) refuseStop(n Node) error {
 func (s *Serving) refuseRemoval(n Node) error {
 	now := s.tally()
 	if !now.hasQuorum() {
-		return fmt.Errorf("remove %s: %w: %s", n.Hostname, ErrCostsQuorum, now)
+		return fmt.Errorf("remove %s: %w: %s", cmp.Or(n.Hostname, n.ID), ErrCostsQuorum, now)
 	}
 	if after := now.without(n); after.voters == 0 || !after.hasQuorum() {
-		return fmt.Errorf("remove %s: %w: %s after it", n.Hostname, ErrCostsQuorum, after)
+		return fmt.Errorf("remove %s: %w: %s after it", cmp.Or(n.Hostname, n.ID), ErrCostsQuorum, after)
 	}
 	return nil
 }
@@ -125,6 +126,9 @@ func (s *Serving) nodesNamed(name string) []Node {
 func (s *Serving) remove(id string) {
 	s.Nodes = slices.DeleteFunc(s.Nodes, func(n Node) bool { return n.ID == id })
 }
+
+// label is the name to print beside the node ID. A node whose join failed has no host name.
+func (n Node) label() string { return cmp.Or(n.Hostname, "a manager without a name") }
 
 func (n Node) describeRole() string {
 	switch {

@@ -52,7 +52,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: You cannot lose another manager
-          description: The next manager that fails takes the quorum with it. Repair those that are unreachable now.
+          description: The next manager that fails takes the quorum with it. Repair the unreachable managers or the broken links that `swarmdr quorum` names.
           runbook: manager-broken
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/manager-broken.md
 

@@ -67,6 +67,8 @@ type Options struct {
 	// Reported are recent replies of other agents. Agents queries the rest.
 	Reported []Member
 	Agents   Agents
+	// AskAgents is as in Records.
+	AskAgents func(ctx context.Context) map[string]Local
 	// LastLease counts until it expires, if the API does not answer.
 	LastLease *Lease
 
@@ -139,12 +141,13 @@ type survey struct {
 	self   string
 	view   quorum.View
 
-	probedAt time.Time // when the probes began
-	replies  map[voterKey]voterReplies
-	local    Local
-	localErr error
-	apiErr   error
-	lease    *Lease
+	probedAt    time.Time // when the probes began
+	replies     map[voterKey]voterReplies
+	peerReplies map[string]Local
+	local       Local
+	localErr    error
+	apiErr      error
+	lease       *Lease
 
 	stopImpact *workload.Impact
 }

@@ -34,6 +34,9 @@ func (f *survey) probeAll(ctx context.Context, o *Options) {
 	if o.Lease != nil && f.source == "api" {
 		wg.Go(func() { f.lease = o.Lease(ctx) })
 	}
+	if o.AskAgents != nil {
+		wg.Go(func() { f.peerReplies = o.AskAgents(ctx) })
+	}
 	if o.Ages != nil {
 		wg.Go(func() { f.view.Backup, f.view.Drill = o.Ages(ctx) })
 	}

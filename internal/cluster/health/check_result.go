@@ -23,6 +23,7 @@ func (f *survey) result(o Options) Result {
 	for i := range f.view.Voters {
 		f.annotateVoter(i, o.ZoneLabel)
 	}
+	AddPeerFacts(f.view, f.peerReplies)
 	f.view.Rates, f.view.Failing, f.view.Work = o.Rates, o.Failing, f.work()
 	f.view.Autopilot, f.view.Stores, f.view.SingleManager = o.Autopilot, o.Stores, o.SingleManager
 	if f.source != "api" {
@@ -39,6 +40,15 @@ func (f *survey) result(o Options) Result {
 		s.Local = f.local
 	}
 	return s
+}
+
+// AddPeerFacts sets the PeerFacts of the view's voters from their agents' replies, by node ID.
+func AddPeerFacts(view quorum.View, replies map[string]Local) {
+	for i, v := range view.Voters {
+		if local, ok := replies[v.ID]; ok {
+			view.Voters[i].PeerFacts = facts(local, 0)
+		}
+	}
 }
 
 // annotateVoter adds the replies of a voter's port and agent.
@@ -136,7 +146,7 @@ func facts(l Local, skew time.Duration) *quorum.Facts {
 		CertificateNotAfter: l.CertificateNotAfter, RootNotAfter: l.RootNotAfter, DynamicAddr: l.DynamicAddr, Skew: skew,
 		Sees: map[string]quorum.Reach{}, Closed: map[string][]string{}, Shipping: l.Shipping.Worst(), Conflict: l.Shipping.conflict(),
 		Autolock: l.Autolock, KeySource: l.KeySource, KeyCopied: l.KeyCopied, Kit: l.Kit, Failing: l.Failing, UnitDisabled: l.UnitDisabled,
-		ReplacedCluster: l.ReplacedCluster,
+		ReplacedCluster: l.ReplacedCluster, Autopilot: l.Autopilot,
 	}
 	for id, p := range l.Peers {
 		f.Sees[id], f.Closed[id] = quorum.ParseReach(p.Reach), p.Closed

@@ -39,6 +39,9 @@ type Records struct {
 	Kit *quorum.Kit
 	// DrillAge is used if Agent is zero.
 	DrillAge quorum.Age
+	// AskAgents, if set, returns the replies of the other managers' agents by node ID. It supplies
+	// their links and autopilot findings if Agent is zero.
+	AskAgents func(ctx context.Context) map[string]Local
 }
 
 // HasAgent reports whether an agent runs on this host.
@@ -90,7 +93,7 @@ func (c *Collector) Check(ctx context.Context, records Records) (Result, error) 
 	result, err := c.monitor.Check(ctx, Options{
 		Known: c.known, Log: c.LoggedMembers, ZoneLabel: c.host.Config.ZoneLabel, Shipping: report.Local.Shipping,
 		Reported: report.Quorum.Managers, Rates: report.Quorum.Rates, LastLease: report.Lease, Failing: report.Failing(),
-		Autopilot: report.Autopilot.QuorumFindings(), Stores: report.currentStores(),
+		Autopilot: report.Autopilot.QuorumFindings(), Stores: report.currentStores(), AskAgents: records.AskAgents,
 		Kit: KitOf(&c.host.Config, cmp.Or(records.Kit, report.Local.Kit)), UnitDisabled: report.Local.UnitDisabled,
 		SingleManager: c.host.IsSingleManager(), Cluster: cmp.Or(host.ReadClusterRecord(c.host.Config.StateDir), c.expected),
 		Follows: c.host.Config.FollowUnlockKey && report.Local.KeyOpens,

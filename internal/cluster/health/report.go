@@ -129,6 +129,8 @@ type Local struct {
 	Kit *quorum.Kit `json:"kit,omitempty"`
 	// Failing are the schedules whose last run failed. The agent sets it for its peers.
 	Failing []quorum.Failing `json:"failing,omitempty"`
+	// Autopilot has the findings of this manager's autopilot. The agent sets it for its peers.
+	Autopilot []quorum.Finding `json:"autopilot_findings,omitempty"`
 	// UnitDisabled says that systemd runs the agent, and will not start it after a reboot.
 	UnitDisabled bool `json:"unit_disabled,omitempty"`
 	// Term, Index and Commit come from the log on disk. The engine does not show its applied

@@ -1,6 +1,7 @@
 package keyring
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -156,7 +157,7 @@ func (r *Rotation) checkTaken() error {
 	var names []string
 	for _, t := range r.result.Managers {
 		if t.State == TakenNot || t.State == TakenMissed && !r.AllowMissed {
-			names = append(names, t.Hostname)
+			names = append(names, cmp.Or(t.Hostname, t.NodeID))
 		}
 	}
 	if len(names) > 0 {

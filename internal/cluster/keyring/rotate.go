@@ -1,6 +1,7 @@
 package keyring
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -180,7 +181,7 @@ func unreachable(view quorum.View) []string {
 	var names []string
 	for _, v := range view.Voters {
 		if v.Reach != quorum.Reachable {
-			names = append(names, v.Hostname)
+			names = append(names, cmp.Or(v.Hostname, v.ID))
 		}
 	}
 	return names

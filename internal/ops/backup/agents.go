@@ -33,11 +33,11 @@ func FindAgents(ctx context.Context, h *host.Host, key func() (unlock.Key, error
 	if err != nil {
 		return nil, err
 	}
-	dir, err := h.SwarmDir(ctx)
+	managers, err := client.Managers(ctx)
 	if err != nil {
 		return nil, err
 	}
-	managers, err := client.Managers(ctx)
+	dir, err := h.SwarmDir(ctx)
 	if err != nil {
 		return nil, err
 	}

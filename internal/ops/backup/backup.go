@@ -15,6 +15,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -263,6 +264,10 @@ func (r *run) checkStop(ctx context.Context, nodeID string) (err error) {
 			r.warn("dockerd is not restarted a second time: " + err.Error())
 			return err
 		}
+	}
+	ask := func() map[string]health.Local { return AskAgents(ctx, r.host) }
+	if err := checkLinks(ctx, r.leased.swarm, ask, nodeID, linkTimeout); err != nil {
+		return err
 	}
 	if err := r.leased.checkLease(ctx, nodeID); err != nil {
 		return err

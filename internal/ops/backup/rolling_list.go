@@ -27,8 +27,8 @@ func (r *rollingRun) begin(ctx context.Context) error {
 		}
 		r.result.Managers = append(r.result.Managers, m)
 	}
-	if m, _ := r.next(verdict); m != nil {
-		if err := r.checkSafe(verdict, m); err != nil {
+	for _, m := range r.result.Managers {
+		if err := r.checkSafe(verdict, &m); err != nil && m.State == StateWaiting {
 			return err
 		}
 	}

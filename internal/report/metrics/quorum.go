@@ -26,8 +26,8 @@ func quorumMetrics() []metric {
 		},
 		{
 			name:    "swarmdr_quorum_margin",
-			help:    "Managers that are surely reachable less those needed: how many more may fail. Below 0 there is no quorum, or not enough could be asked.",
-			collect: ofVoters(func(q health.Quorum, emit series) { emit(float64(q.Reachable - q.Majority)) }),
+			help:    "How many more managers may fail, whichever they are, given the links between them. Below 0 there is no quorum, or not enough could be asked.",
+			collect: ofVoters(func(q health.Quorum, emit series) { emit(float64(min(q.MayFail, q.Reachable-q.Majority))) }),
 		},
 		{
 			name:    "swarmdr_quorum_safe_to_stop",

@@ -83,11 +83,14 @@ func (d Verdict) Sentence() string {
 		return "there is no leader " + count
 	case d.View.IsSingle():
 		return "the only manager is running " + count
-	case d.MayFail == 0:
-		return "you cannot lose another manager " + count
-	default:
-		return fmt.Sprintf("you can lose %d more %s %s", d.MayFail, plural(d.MayFail, "manager"), count)
 	}
+	if d.limitedByLinks() {
+		count += ", because " + d.explainLinks()
+	}
+	if d.MayFail == 0 {
+		return "you cannot lose another manager " + count
+	}
+	return fmt.Sprintf("you can lose %d more %s %s", d.MayFail, plural(d.MayFail, "manager"), count)
 }
 
 func (m Voter) name() string { return sanitize.Text(cmp.Or(m.Hostname, m.ID)) }

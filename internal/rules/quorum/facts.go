@@ -39,6 +39,8 @@ type Facts struct {
 	Closed map[string][]string
 	// SeenAt is the time of those probes, UpSince when its engine came up.
 	SeenAt, UpSince time.Time
+	// Autopilot has what its autopilot found.
+	Autopilot []Finding
 }
 
 // Hold records that a daemon is kept stopped for the recovery of another manager. It must

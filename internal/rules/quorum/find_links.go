@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -8,9 +9,9 @@ import (
 )
 
 func (v View) findLinks(f *findings) {
-	for i, a := range v.Voters {
-		for j, b := range v.Voters {
-			if i != j && b.Reach == Reachable && a.sees(b) == Unreachable {
+	for i := range v.Voters {
+		for j := range v.Voters {
+			if a, b := &v.Voters[i], &v.Voters[j]; i != j && b.Reach == Reachable && a.sees(b) == Unreachable {
 				findLink(f, a, b, i < j)
 			}
 		}
@@ -24,7 +25,7 @@ func (v View) findLinks(f *findings) {
 
 // findLink reports a broken link from a to b. One that is broken both ways is reported only
 // if first is true.
-func findLink(f *findings, a, b Voter, first bool) {
+func findLink(f *findings, a, b *Voter, first bool) {
 	switch back := b.sees(a); {
 	case back == Reachable:
 		f.add(StatusWarning, CodeOneWay, a.name(), "%s does not reach %s, though %s reaches %s", a.name(), b.name(), b.name(), a.name())
@@ -37,20 +38,24 @@ func findLink(f *findings, a, b Voter, first bool) {
 	}
 }
 
-func (m Voter) sees(other Voter) Reach {
-	if m.Facts == nil || other.Facts != nil && (other.Facts.Locked || other.Facts.Stopped) {
+// linkFacts returns what the agent of m has reported, or nil.
+func (m *Voter) linkFacts() *Facts { return cmp.Or(m.Facts, m.PeerFacts) }
+
+func (m *Voter) sees(other *Voter) Reach {
+	own, theirs := m.linkFacts(), other.linkFacts()
+	if own == nil || theirs != nil && (theirs.Locked || theirs.Stopped) {
 		return Unknown
 	}
-	if m.Facts.SeenAt.Before(other.returnedAt()) {
+	if own.SeenAt.Before(other.returnedAt()) {
 		return Unknown // the probe is older than the other's return
 	}
-	return m.Facts.Sees[other.ID]
+	return own.Sees[other.ID]
 }
 
 // returnedAt returns the latest time at which m may have come back.
-func (m Voter) returnedAt() time.Time {
-	if m.Facts != nil && m.Facts.UpSince.After(m.Changed) {
-		return m.Facts.UpSince
+func (m *Voter) returnedAt() time.Time {
+	if f := m.linkFacts(); f != nil && f.UpSince.After(m.Changed) {
+		return f.UpSince
 	}
 	return m.Changed
 }
@@ -59,7 +64,7 @@ func (m Voter) returnedAt() time.Time {
 func (v View) findPorts(f *findings, b Voter) {
 	blocked := map[string][]string{}
 	for _, a := range v.Voters {
-		if a.ID == b.ID || a.Facts == nil || a.sees(b) != Reachable {
+		if a.ID == b.ID || a.Facts == nil || a.sees(&b) != Reachable {
 			continue
 		}
 		for _, port := range a.Facts.Closed[b.ID] {

@@ -17,7 +17,7 @@ func (v View) findNode(f *findings, m Voter) {
 	} else if m.UnexpectedNode != "" {
 		f.add(StatusWarning, CodeStale, name, "%s: another node, %s, answers at its address: its vote is lost until it is removed", name, m.UnexpectedNode)
 	}
-	if m.State == "down" && m.Reach == Reachable && !m.Leader && !v.restarting(m) {
+	if m.lostSession() && !v.returning(&m) {
 		f.add(StatusWarning, CodeOneWay, name, "docker calls %s down, though it takes part: it does not reach port 2377 of %s, which leads", name, v.leaderName())
 	}
 	v.findTasks(f, m)

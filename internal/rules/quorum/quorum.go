@@ -72,6 +72,9 @@ type Voter struct {
 	// Facts come from its agent. If they are nil, AgentError may say why.
 	Facts      *Facts
 	AgentError string
+	// PeerFacts replace Facts for an observer that is no agent and has none to ask. Only the links
+	// and the autopilot's findings count.
+	PeerFacts *Facts
 	// NotSetUp says that no agent listens there, and that there is no sign of an earlier one.
 	NotSetUp bool
 }
@@ -94,7 +97,7 @@ type View struct {
 	Rotating bool
 	// Failing are the observer's own schedules.
 	Failing []Failing
-	// Autopilot has what the observer's autopilot found.
+	// Autopilot has what the observer's autopilot found. It is nil if the observer runs none.
 	Autopilot []Finding
 
 	// SingleManager says that the observer is intended to be the only manager.
@@ -114,9 +117,10 @@ type View struct {
 	Stores []Store
 }
 
-// Ghost is what remains of a dead manager, or a promotion under way.
+// Ghost is what remains of a dead manager or a failed join, or a promotion under way.
 type Ghost struct {
-	Name string
+	ID   string
+	Name string // empty if the node has never connected
 	Addr string // of its host, an IP address
 	// Ready is true if its node is ready, Closed if its manager port is closed.
 	Ready, Closed bool

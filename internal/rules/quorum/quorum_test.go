@@ -115,7 +115,11 @@ func TestMarginAgainstCounting(t *testing.T) {
 		if got, want := d.HasQuorum, outvotes(alive, len(v.Voters)) || led && outvotes(alive+silent, len(v.Voters)); got != want {
 			t.Fatalf("quorum %v, want %v", got, want)
 		}
-		if got, want := d.MayFail, countMayFail(alive, len(v.Voters)); got != want {
+		want := countMayFail(alive, len(v.Voters))
+		if v.LeaderKnown && !led {
+			want = 0
+		}
+		if got := d.MayFail; got != want {
 			t.Fatalf("%d may fail, want %d", got, want)
 		}
 		checkStops(t, d, alive)

@@ -25,8 +25,8 @@ func (d Verdict) SafeToStop(id string) (safe bool, reason string) {
 		return false, "it may not be reachable itself"
 	case d.Reachable-1 < d.Majority:
 		return false, fmt.Sprintf("%d of %d would be left, %d needed", d.Reachable-1, d.Voters, d.Majority)
-	case !d.View.canLead(id):
-		return false, "none of the others reaches enough of them to lead"
+	case !d.network.canLead(func(m *Voter) bool { return m.ID == id }):
+		return false, "none of the others reaches enough of them to lead: " + d.explainLinks()
 	case d.View.Work != nil:
 		return false, "managers are being stopped: " + d.View.Work.Text
 	case m.Facts != nil && m.Facts.Key == KeyWrong:
@@ -50,42 +50,6 @@ func (d Verdict) StopOrder() []string {
 		order = append(order, m.ID)
 	}
 	return append(order, leaders...)
-}
-
-// canLead reports whether some manager has two-way links to a majority, itself
-// included. It leaves out the node whose id is without.
-func (v View) canLead(without string) bool {
-	var left []Voter
-	for _, m := range v.Voters {
-		if m.ID != without && m.Reach == Reachable {
-			left = append(left, m)
-		}
-	}
-	for _, leader := range left {
-		followers := 0
-		for _, m := range left {
-			if linked(leader, m) {
-				followers++
-			}
-		}
-		if followers >= Majority(len(v.Voters)) {
-			return true
-		}
-	}
-	return false
-}
-
-// linked assumes a link unless it is known to be broken.
-func linked(a, b Voter) bool {
-	if a.ID == b.ID {
-		return true
-	}
-	return a.sees(b) != Unreachable && b.sees(a) != Unreachable && !a.lostSessionTo(b) && !b.lostSessionTo(a)
-}
-
-// lostSessionTo reports whether m takes part in raft but cannot reach the leader's port.
-func (m Voter) lostSessionTo(leader Voter) bool {
-	return m.State == "down" && m.Reach == Reachable && leader.Leader
 }
 
 func (v View) voter(id string) (Voter, bool) {

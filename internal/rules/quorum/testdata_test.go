@@ -18,6 +18,7 @@ import (
 //	judge [no-leader-info]
 //	HOSTNAME reachable|unreachable|unknown [leader] [NAME=VALUE...]
 //	ghost HOSTNAME [ready and closed [AGE]]
+//	nameless ID AGE
 //	rotation [HOSTNAME...] of nodes that are down
 //	failing SCHEDULE RUNS
 //	shipping EVERY UNSHIPPED [unverified]
@@ -81,6 +82,8 @@ func parseView(t *testing.T, input string) quorum.View {
 				g.Changed = now().Add(-span(t, f[4]))
 			}
 			v.Ghosts = append(v.Ghosts, g)
+		case "nameless":
+			v.Ghosts = append(v.Ghosts, quorum.Ghost{ID: f[1], Changed: now().Add(-span(t, f[2]))})
 		case "rotation":
 			v.Rotating, v.Down = true, f[1:]
 		case "failing":

@@ -48,6 +48,9 @@ const (
 	joinTimeout    = 10 * time.Second
 	overlayTimeout = 3 * time.Minute
 
+	// sessionTimeout is how long Docker may list a manager as down after its restart.
+	sessionTimeout = 20 * time.Second
+
 	// GrowthWarn is in entries a second, over at least growthSpan. It means a full raft snapshot
 	// every 200 s.
 	GrowthWarn = 50

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
 // Verdict is the result of Judge.
@@ -14,8 +16,8 @@ type Verdict struct {
 	Reachable int // voters known to be reachable
 	Unasked   int // voters of unknown reach
 	Majority  int // reachable ones needed, Voters/2+1
-	// MayFail is how many more managers you can lose before the quorum is lost.
-	// Those that could not be asked count as failed already.
+	// MayFail is how many more managers you can lose, whichever they are, and still have a
+	// leader. Those that could not be asked count as failed already.
 	MayFail   int
 	HasQuorum bool   // a majority is surely reachable
 	Leader    string // node id, empty if none was seen
@@ -24,11 +26,13 @@ type Verdict struct {
 	Findings []Finding
 	// Warnings are the texts of the findings, except advice and what Sentence says.
 	Warnings []string
+
+	network network
 }
 
 // Judge evaluates a view. An empty one is StatusUnknown.
 func Judge(v View) Verdict {
-	d := Verdict{View: v, Voters: len(v.Voters)}
+	d := Verdict{View: v, Voters: len(v.Voters), network: v.network()}
 	for _, m := range v.Voters {
 		switch m.Reach {
 		case Reachable:
@@ -41,8 +45,10 @@ func Judge(v View) Verdict {
 		}
 	}
 	d.Majority = Majority(d.Voters)
-	d.MayFail = max(d.Reachable-d.Majority, 0)
 	d.HasQuorum = d.Voters > 0 && d.Reachable >= d.Majority || d.leaderProvesQuorum()
+	if !d.leaderless() {
+		d.MayFail = d.network.margin()
+	}
 	d.Findings = d.allFindings()
 	for _, f := range d.Findings {
 		if !f.isHeadline() && f.Status != StatusOK {
@@ -65,7 +71,7 @@ func (d Verdict) leaderProvesQuorum() bool {
 
 // leaderless reports whether nobody leads or can lead: open ports alone are no quorum.
 func (d Verdict) leaderless() bool {
-	return d.View.LeaderKnown && d.Leader == "" || !d.View.LeaderKnown && d.HasQuorum && !d.View.canLead("")
+	return d.View.LeaderKnown && d.Leader == "" || !d.View.LeaderKnown && d.HasQuorum && !d.network.canLead(func(*Voter) bool { return false })
 }
 
 func (d Verdict) status() Status {
@@ -108,7 +114,27 @@ func (d Verdict) allFindings() []Finding {
 	d.View.findOutdated(&f)
 	d.View.findRotation(&f)
 	d.View.findFailing(&f)
-	return append(f, d.View.Autopilot...)
+	return append(f, d.View.autopilotFindings()...)
+}
+
+// autopilotFindings returns those of the observer's autopilot. If it runs none, they come from
+// one other manager, preferably the leader: all report the same problems, in words that may differ.
+func (v View) autopilotFindings() []Finding {
+	if v.Autopilot != nil {
+		return v.Autopilot
+	}
+	var reported []Finding
+	for i := range v.Voters {
+		m := &v.Voters[i]
+		if facts := m.linkFacts(); facts != nil && len(facts.Autopilot) > 0 && (reported == nil || m.Leader) {
+			reported = facts.Autopilot
+		}
+	}
+	var f findings
+	for _, r := range reported {
+		f.addFor(sanitize.Text(r.Runbook), min(r.Status, StatusCritical), sanitize.Text(r.Code), r.Subject, "%s", r.Text)
+	}
+	return f
 }
 
 func (d Verdict) findQuorum(f *findings) {
@@ -124,8 +150,10 @@ func (d Verdict) findQuorum(f *findings) {
 	case d.leaderless():
 		f.add(StatusCritical, CodeNoLeader, "", "%s", d.Sentence())
 	case d.View.IsSingle():
-	case d.MayFail == 0 && d.onlyPlannedOutage():
+	case d.MayFail == 0 && d.onlyRestarts():
 		f.add(StatusOK, CodeNoMargin, "", "%s", d.Sentence())
+	case d.MayFail == 0 && d.limitedByLinks():
+		f.addFor("split-brain", StatusWarning, CodeNoMargin, "", "%s", d.Sentence())
 	case d.MayFail == 0 && d.Reachable == d.Voters:
 		f.addFor("too-few-managers", StatusWarning, CodeNoMargin, "", "%s", d.Sentence())
 	case d.MayFail == 0:
@@ -184,14 +212,19 @@ func (d Verdict) findVoters(f *findings) {
 		f.add(missing, CodeLeader, "", "the leader is not known: %s, and the voters are those of the log", cmp.Or(d.View.APIFailure, "the API did not answer in time"))
 	}
 	for _, g := range d.View.Ghosts {
-		if g.Ready && d.View.changedWithin(joinTimeout, g.Changed) {
-			f.add(StatusOK, CodeGhost, g.Name, "%s is becoming a manager", g.Name)
-			continue
-		}
-		text := "%s has the role manager but is not a raft member"
-		if g.Ready && g.Closed {
-			text += ": its port 2377 is closed to the managers, so that none can let it in"
-		}
-		f.add(StatusWarning, CodeGhost, g.Name, text, g.Name)
+		d.View.findGhost(f, g)
+	}
+}
+
+func (v View) findGhost(f *findings, g Ghost) {
+	switch name, recent := cmp.Or(g.Name, g.ID), v.changedWithin(joinTimeout, g.Changed); {
+	case recent && (g.Ready || g.Name == ""):
+		f.add(StatusOK, CodeGhost, name, "%s is becoming a manager", name)
+	case g.Name == "":
+		f.addFor("", StatusWarning, CodeGhost, name, "node %s has no host name and no vote: its `docker swarm join` as a manager has not finished. If that join failed, run `docker node rm %[1]s`", g.ID)
+	case g.Ready && g.Closed:
+		f.add(StatusWarning, CodeGhost, name, "%s has the role manager but is not a raft member: its port 2377 is closed to the managers, so that none can let it in", name)
+	default:
+		f.add(StatusWarning, CodeGhost, name, "%s has the role manager but is not a raft member", name)
 	}
 }

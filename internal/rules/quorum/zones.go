@@ -12,7 +12,7 @@ type Zone struct {
 	// Left counts the voters outside the zone, LeftNow the reachable ones among them.
 	Left    int `json:"left"`
 	LeftNow int `json:"left_now"`
-	// Holds is true if Left is a majority, HoldsNow if LeftNow is.
+	// Holds is true if Left is a majority, HoldsNow if one of LeftNow has links to a majority.
 	Holds    bool `json:"holds"`
 	HoldsNow bool `json:"holds_now"`
 }
@@ -42,7 +42,7 @@ func (d Verdict) zone(name string) Zone {
 			z.Left++
 		}
 	}
-	z.Holds, z.HoldsNow = z.Left >= d.Majority, z.LeftNow >= d.Majority
+	z.Holds, z.HoldsNow = z.Left >= d.Majority, d.network.canLead(func(m *Voter) bool { return m.Zone == name })
 	return z
 }
 
@@ -51,12 +51,19 @@ func (d Verdict) findZones(f *findings) {
 	if len(zones) == 0 || d.Voters == 1 {
 		return
 	}
+	now := StatusWarning
+	if d.onlyRestarts() {
+		now = StatusOK
+	}
 	for _, z := range zones {
 		switch {
 		case !z.Holds:
 			f.add(StatusWarning, CodeZone, "", "the loss of zone %s would take the quorum: %d of %s are there", z.Name, len(z.Voters), managers(d.Voters))
-		case !z.HoldsNow && d.HasQuorum:
-			f.add(StatusWarning, CodeZoneNow, "", "the loss of zone %s would take the quorum as it is: %d would be left, %d needed", z.Name, z.LeftNow, d.Majority)
+		case z.HoldsNow || !d.HasQuorum:
+		case z.LeftNow >= d.Majority:
+			f.add(now, CodeZoneNow, "", "losing zone %s would leave no manager that can lead, because %s", z.Name, d.explainLinks())
+		default:
+			f.add(now, CodeZoneNow, "", "the loss of zone %s would take the quorum as it is: %d would be left, %d needed", z.Name, z.LeftNow, d.Majority)
 		}
 	}
 	for _, v := range d.View.Voters {
