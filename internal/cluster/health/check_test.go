@@ -244,7 +244,25 @@ func TestCheckReusesReplies(t *testing.T) {
 	for _, f := range result.Quorum.Findings {
 		codes = append(codes, f.Code)
 	}
-	if !slices.Equal(codes, []string{quorum.CodeClock, quorum.CodeAgent, quorum.CodeCut}) {
+	if !slices.Equal(codes, []string{quorum.CodeNoMargin, quorum.CodeClock, quorum.CodeAgent, quorum.CodeCut}) {
 		t.Errorf("%v", codes)
+	}
+}
+
+// A host without an agent takes the links and the autopilot's findings from the other agents, and
+// nothing else.
+func TestCheckAsksOtherAgents(t *testing.T) {
+	advice := quorum.Finding{Code: quorum.CodeAutopilot, Status: quorum.StatusWarning, Text: "the autopilot needs help"}
+	result := check(t, health.Options{
+		Engine: api{view: quorum.View{Voters: seven(t)[:3], LeaderKnown: true}},
+		AskAgents: func(context.Context) map[string]health.Local {
+			return map[string]health.Local{
+				"n2": {Autopilot: []quorum.Finding{advice}, UnitDisabled: true},
+				"n3": {Autopilot: []quorum.Finding{advice}, Peers: map[string]health.Peer{"n1": {Reach: "unreachable"}}},
+			}
+		},
+	})
+	if v := result.Verdict; v.MayFail != 0 || !slices.Equal(v.Warnings, []string{"m3 does not reach m1, which others reach", advice.Text}) {
+		t.Error(v.Describe())
 	}
 }

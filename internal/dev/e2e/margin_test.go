@@ -45,7 +45,7 @@ func TestMarginIsTrue(t *testing.T) {
 		if out, _, code := f.try(mute, "quorum", "--safe-to-stop"); code != 2 {
 			t.Errorf("%s sees no quorum from its side, and exits with code %d:\n%s", mute, code, out)
 		}
-		f.wantExit(ExitUnsafe, reason, leader, "backup", "--mode", "cold", "--store", f.store(), "--recipient", f.recipient)
+		f.wantExit(3, reason, leader, "backup", "--mode", "cold", "--store", f.store(), "--recipient", f.recipient)
 
 		f.kill(leader)
 		f.waitFor("the swarm has no leader", func() bool {

@@ -146,6 +146,7 @@ type run struct {
 
 	nodeID    string
 	preflight func(context.Context) error
+	askAgents func(context.Context) map[string]health.Local
 	policy    DataPolicy
 	decision  Decision
 	warn      func(text string)
@@ -177,6 +178,7 @@ func newRun(ctx context.Context, h *host.Host, o Options) (*run, error) {
 		systemd.WaitForUnit = true
 	}
 	r.leased = &leasedEngine{Engine: r.outage, swarm: r.outage.Client}
+	r.askAgents = func(ctx context.Context) map[string]health.Local { return AskAgents(ctx, r.host) }
 	r.outage.AllowOutage, r.outage.Fence = o.AllowOutage, r.checkStop
 	return r, r.leased.useToken(o.Lease)
 }
@@ -265,8 +267,7 @@ func (r *run) checkStop(ctx context.Context, nodeID string) (err error) {
 			return err
 		}
 	}
-	ask := func() map[string]health.Local { return AskAgents(ctx, r.host) }
-	if err := checkLinks(ctx, r.leased.swarm, ask, nodeID, linkTimeout); err != nil {
+	if err := checkLinks(ctx, r.leased.swarm, r.askAgents, nodeID); err != nil {
 		return err
 	}
 	if err := r.leased.checkLease(ctx, nodeID); err != nil {

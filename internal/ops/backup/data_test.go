@@ -9,6 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/dev/test/scenario"
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
@@ -86,6 +87,7 @@ func (w *dataWorld) newRun(t *testing.T, policy DataPolicy) *run {
 		preflight:     func(context.Context) error { return nil },
 		BackupOptions: snapshot.BackupOptions{Mode: snapshot.Cold, Hostname: "m1"},
 		leased:        b.leasedEngine, nodeID: "m1", policy: policy, warn: w.warn,
+		askAgents: func(context.Context) map[string]health.Local { return nil },
 	}
 }
 

@@ -50,9 +50,9 @@ func AskAgents(ctx context.Context, h *host.Host) map[string]health.Local {
 
 // checkLinks returns dockerd.ErrUnsafe if the agents' probes show that no manager could lead
 // without this one. The API shows only the links of the current leader.
-func checkLinks(ctx context.Context, swarm Swarm, ask func() map[string]health.Local, nodeID string, timeout time.Duration) error {
-	for deadline := time.Now().Add(timeout); ; {
-		replies := ask()
+func checkLinks(ctx context.Context, swarm Swarm, ask func(context.Context) map[string]health.Local, nodeID string) error {
+	for deadline := time.Now().Add(linkTimeout); ; {
+		replies := ask(ctx)
 		if delete(replies, nodeID); len(replies) == 0 {
 			return nil
 		}
