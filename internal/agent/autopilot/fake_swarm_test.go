@@ -53,6 +53,16 @@ type fakeSwarm struct {
 	hooks    map[string]func() error
 	// changes lists the changes of nodes and hosts in order, such as "demote m3".
 	changes []string
+
+	// The rest is for the simulation. cut has the directed links that are down.
+	cut map[[2]*fakeHost]bool
+	// downDelay is how long a node stays ready after its last heartbeat.
+	electionTime, downDelay time.Duration
+	electAt                 time.Time
+	term                    int
+	// around wraps each call, with the swarm locked. changed replaces the checks of record.
+	around  func(by *fakeHost, call string, do func() error) error
+	changed func(by *fakeHost, verb string, target *fakeHost)
 }
 
 // fakeHost is a host with its dockerd, its agent and its node object.
@@ -79,6 +89,9 @@ type fakeHost struct {
 	logStuck    bool // its log stays empty after a promotion
 	restartTime time.Duration
 	readyAt     time.Time
+	heartbeat   time.Time
+	advertised  string // a closed address that it advertises
+	joinStuck   bool   // it accepts an invitation, but does not join
 	// promoted is what follows its promotion, with the swarm locked. By default it gets a vote.
 	promoted func()
 }
@@ -87,13 +100,17 @@ type fakeHost struct {
 // others are spares. The first host leads. Every agent acts, and wants three managers.
 func swarmTest(t *testing.T, names string, test func(*testing.T, *fakeSwarm)) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &fakeSwarm{t: t, configs: map[string]lease.Object{}, hooks: map[string]func() error{}, index: 100}
+		s := newFakeSwarm(t)
 		for name := range strings.FieldsSeq(names) {
 			s.addHost(name)
 		}
 		s.leader = s.hosts[0]
 		test(t, s)
 	})
+}
+
+func newFakeSwarm(t *testing.T) *fakeSwarm {
+	return &fakeSwarm{t: t, configs: map[string]lease.Object{}, hooks: map[string]func() error{}, cut: map[[2]*fakeHost]bool{}, index: 100}
 }
 
 func testConfig(t *testing.T) config.Config {
@@ -103,20 +120,26 @@ func testConfig(t *testing.T) config.Config {
 	return c
 }
 
-func (s *fakeSwarm) addHost(name string) {
-	h := &fakeHost{name: name, id: "id-" + name, ip: fmt.Sprint("192.0.2.", len(s.hosts)+1), listed: true, config: testConfig(s.t)}
+func (s *fakeSwarm) addHost(name string) { s.addConfigured(name, testConfig(s.t)) }
+
+func (s *fakeSwarm) addConfigured(name string, c config.Config) *fakeHost {
+	h := &fakeHost{name: name, id: "id-" + name, ip: fmt.Sprint("192.0.2.", len(s.hosts)+1), listed: true, config: c}
 	h.raftAddr, h.port.Number = h.ip+":2377", "2377"
 	h.promoted = func() { h.voter = true }
 	h.spec.Role, h.spec.Availability = swarm.NodeRoleManager, swarm.NodeAvailabilityActive
 	if h.voter = name[0] == 'm'; !h.voter {
 		h.spec.Role, h.spec.Labels = swarm.NodeRoleWorker, map[string]string{"role": "spare"}
 	}
+	h.pilot, s.hosts = s.newPilot(h, slog.DiscardHandler), append(s.hosts, h)
+	return h
+}
+
+func (s *fakeSwarm) newPilot(h *fakeHost, log slog.Handler) *Pilot {
 	view := fakeView{s, h}
-	h.pilot = NewPilot(PilotOptions{
+	return NewPilot(PilotOptions{
 		Config: view.config, Engine: view, Manager: fakeManager{view: view}, Network: view, Self: view,
-		LogBytes: func() int64 { return 1 << 20 }, Changed: func() {}, Log: slog.New(slog.DiscardHandler),
+		LogBytes: func() int64 { return 1 << 20 }, Changed: func() {}, Log: slog.New(log),
 	})
-	s.hosts = append(s.hosts, h)
 }
 
 // start runs the pilots until the test ends, and lets them observe the swarm.
@@ -164,13 +187,36 @@ func (s *fakeSwarm) revive(name string) { s.edit(name, func(h *fakeHost) { h.dow
 
 func (h *fakeHost) votes() bool { return h.voter && !h.down }
 
+// dials is the one place that decides which hosts can connect to each other.
+func (s *fakeSwarm) dials(from, to *fakeHost) bool {
+	return from != nil && to != nil && !from.down && !to.down && !s.cut[[2]*fakeHost{from, to}]
+}
+
+// linked reports whether two hosts can dial each other, as raft needs it.
+func (s *fakeSwarm) linked(a, b *fakeHost) bool { return s.dials(a, b) && s.dials(b, a) }
+
+func (s *fakeSwarm) canLead(h *fakeHost) bool {
+	voters, votes := 0, 0
+	for _, o := range s.hosts {
+		if o.voter {
+			voters++
+		}
+		if o.voter && !o.logStuck && s.linked(h, o) {
+			votes++
+		}
+	}
+	return h.voter && !h.logStuck && votes >= quorum.Majority(voters)
+}
+
 func (s *fakeSwarm) elect() {
-	alive := s.names((*fakeHost).votes)
-	switch {
-	case len(alive) < quorum.Majority(len(s.voters())):
-		s.leader = nil
-	case s.leader == nil || !s.leader.votes():
-		s.leader = s.host(alive[0])
+	if s.leader != nil && !s.canLead(s.leader) {
+		s.leader, s.electAt = nil, time.Now().Add(s.electionTime)
+	}
+	if s.leader != nil || time.Now().Before(s.electAt) {
+		return
+	}
+	if candidates := s.names(s.canLead); len(candidates) > 0 {
+		s.leader, s.electAt = s.host(candidates[s.term%len(candidates)]), time.Now()
 	}
 }
 
@@ -207,6 +253,10 @@ func fail() error { return errInjected }
 func (s *fakeSwarm) record(by *fakeHost, verb string, target *fakeHost) {
 	change := verb + " " + target.name
 	s.changes = append(s.changes, change)
+	if s.changed != nil {
+		s.changed(by, verb, target)
+		return
+	}
 	if holder := s.holder(); holder.Owner != by.id || holder.Purpose != leasePurpose {
 		s.t.Errorf("%s by %s, while the lease is %s", change, by.name, holder)
 	}

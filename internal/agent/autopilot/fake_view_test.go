@@ -50,13 +50,16 @@ func (v fakeView) call(ctx context.Context, name string, do func() error) error 
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	if v.s.around != nil {
+		return v.s.around(v.self, name, do)
+	}
 	return do()
 }
 
 // callLeader is a call that needs a leader.
 func (v fakeView) callLeader(ctx context.Context, name string, do func() error) error {
 	return v.call(ctx, name, func() error {
-		if v.s.leader == nil || !v.self.votes() {
+		if !v.self.voter || !v.s.linked(v.self, v.s.leader) {
 			return engine.ErrNoLeader
 		}
 		return do()
@@ -147,7 +150,7 @@ func (v fakeView) Workloads(ctx context.Context) (w workload.Swarm, err error) {
 	err = v.callLeader(ctx, "read services on "+v.self.name, func() error {
 		w = v.s.services
 		for _, h := range v.s.hosts {
-			if n := h.node(false); h.listed {
+			if n := v.s.node(h); h.listed {
 				w.Nodes = append(w.Nodes, workload.Node{
 					ID: n.ID, Hostname: n.Hostname, Manager: n.Manager, Ready: n.Ready, Availability: n.Availability, Labels: n.Labels,
 				})
@@ -198,7 +201,7 @@ func (m fakeManager) Nodes(ctx context.Context) (nodes []recovery.Node, err erro
 	err = m.view.callLeader(ctx, "list nodes", func() error {
 		for _, h := range m.view.s.hosts {
 			if h.listed {
-				nodes = append(nodes, h.node(h == m.view.s.leader))
+				nodes = append(nodes, m.view.s.node(h))
 			}
 		}
 		return nil
@@ -206,14 +209,26 @@ func (m fakeManager) Nodes(ctx context.Context) (nodes []recovery.Node, err erro
 	return nodes, err
 }
 
-func (h *fakeHost) node(leads bool) recovery.Node {
-	ready := !h.down && !time.Now().Before(h.readyAt)
+func (s *fakeSwarm) isReady(h *fakeHost) bool {
+	return (s.dials(h, s.leader) || time.Since(h.heartbeat) < s.downDelay) && !time.Now().Before(h.readyAt)
+}
+
+// managerAt returns the manager that listens on addr, or nil.
+func (s *fakeSwarm) managerAt(addr string) *fakeHost {
+	return s.find(func(h *fakeHost) bool { return h.votes() && h.raftAddr == addr })
+}
+
+// node returns a node as the leader lists it. A voter is reachable if any manager answers at its
+// address. The state is unknown after an election, and for a node that has never joined.
+func (s *fakeSwarm) node(h *fakeHost) recovery.Node {
+	leads, ready := h == s.leader, s.isReady(h)
+	known := h.name != "" && time.Since(s.electAt) >= s.downDelay/3
 	n := recovery.Node{
 		ID: h.id, Hostname: h.name, Host: h.ip, Availability: string(h.spec.Availability), Labels: h.spec.Labels,
-		Manager: h.spec.Role == swarm.NodeRoleManager, Voter: h.voter, Reachable: h.votes(), Leader: leads, Ready: ready, Down: !ready,
+		Manager: h.spec.Role == swarm.NodeRoleManager, Voter: h.voter, Leader: leads, Ready: known && ready, Down: known && !ready,
 	}
 	if h.voter {
-		n.Addr = h.raftAddr
+		n.Addr, n.Reachable = h.raftAddr, s.dials(s.leader, s.managerAt(h.raftAddr))
 	}
 	if leads {
 		n.Host = "0.0.0.0" // as a real leader lists itself
@@ -250,8 +265,7 @@ func (v fakeView) IsManager() bool {
 	return v.self.voter
 }
 
-// reaches is the one place that decides which hosts can connect to each other.
-func (v fakeView) reaches(h *fakeHost) bool { return !v.self.down && !h.down }
+func (v fakeView) reaches(h *fakeHost) bool { return v.s.dials(v.self, h) }
 
 func (v fakeView) hostAt(addr string) *fakeHost {
 	ip, _, _ := net.SplitHostPort(addr)
@@ -264,7 +278,7 @@ func (v fakeView) Probe(_ context.Context, addrs []string) []probe.Result {
 	results := make([]probe.Result, len(addrs))
 	for i, addr := range addrs {
 		results[i].Err = errUnreachable
-		if h := v.s.find(func(h *fakeHost) bool { return h.voter && h.raftAddr == addr }); h != nil && v.reaches(h) {
+		if h := v.s.managerAt(addr); v.reaches(h) {
 			results[i] = probe.Result{Answer: probe.Answer{NodeID: h.id, Role: nodecert.ManagerRole}}
 		}
 	}
@@ -272,6 +286,9 @@ func (v fakeView) Probe(_ context.Context, addrs []string) []probe.Result {
 }
 
 func (v fakeView) ProbeQuietly(ctx context.Context, addrs []string) []probe.Result {
+	if v.s.around != nil { // so that a probe and a round never happen at the same time, in an order that varies
+		time.Sleep(1013 * time.Microsecond)
+	}
 	return v.Probe(ctx, addrs)
 }
 
@@ -292,7 +309,12 @@ func (v fakeView) Answer(_ context.Context, r membership.Request) (membership.Re
 // Call models the agent of another host. The name of the call is the order, or "ask", and the
 // host name.
 func (v fakeView) Call(ctx context.Context, p rpc.Peer, r membership.Request) (report membership.Report, err error) {
+	v.s.mu.Lock()
 	h, verb := v.hostAt(p.Addr), string(r.Order)
+	v.s.mu.Unlock()
+	if h == nil {
+		return report, errUnreachable
+	}
 	if verb == "" {
 		verb = "ask"
 	}
@@ -318,6 +340,9 @@ func (v fakeView) follow(h *fakeHost, r membership.Request) {
 		h.joinAddr, h.readyAt = "", time.Now().Add(h.restartTime)
 		v.s.record(v.self, "restart", h)
 	case membership.OrderRejoin:
+		if h.joinStuck {
+			return
+		}
 		h.invitation, h.id, h.listed = r.Invitation, h.id+"'", true
 		h.spec = swarm.NodeSpec{Role: swarm.NodeRoleWorker, Availability: swarm.NodeAvailability(r.Invitation.Availability)}
 		v.s.record(v.self, "rejoin", h)
@@ -327,7 +352,7 @@ func (v fakeView) follow(h *fakeHost, r membership.Request) {
 func (s *fakeSwarm) report(h *fakeHost, nonce string) membership.Report {
 	r := membership.Report{
 		NodeID: h.id, Worker: !h.voter, Acts: h.config.Autopilot.Acts(), Managers: h.config.Autopilot.Managers, Busy: h.busy,
-		Engine: "28.5.2", DiskFree: 100 << 30, JoinAddr: h.joinAddr, Port: h.port, Reaches: h.pilot.Reaches(),
+		Engine: "28.5.2", DiskFree: 100 << 30, JoinAddr: h.joinAddr, AdvertiseAddr: h.advertised, Port: h.port, Reaches: h.pilot.Reaches(),
 	}
 	if h.voter && !h.logStuck {
 		r.Index = s.index
