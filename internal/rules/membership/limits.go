@@ -3,6 +3,7 @@ package membership
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -100,23 +101,47 @@ func (d *decider) failures(kind Kind, nodeID string) (n int, newest Event) {
 	return n, newest
 }
 
-// unlessReversed asks a person instead of repeating a change of the voters that somebody has
-// undone. kind is Promote or Retire.
-func (d *decider) unlessReversed(kind Kind, next Decision) Decision {
+const reversalRemedy = "If that was intended, change autopilot.managers or the labels to match. Otherwise " + resumeRemedy
+
+// tookEffect also holds for a change of role whose outcome was lost: the same write has set the label.
+func (d *decider) tookEffect(e Event) bool {
+	n, _ := d.Node(e.NodeID)
+	confirmed, _ := d.Journal.count(func(c Event) bool { return c.Kind == Confirm && c.NodeID == e.NodeID && !c.At.Before(e.At) })
+	return e.Outcome == Done || confirmed > 0 || strings.HasPrefix(n.Labels[Label], string(e.Kind))
+}
+
+// unlessDemoted asks a person instead of repeating a promotion that somebody has undone.
+func (d *decider) unlessDemoted(next Decision) Decision {
 	_, e := d.Journal.count(func(e Event) bool {
 		return slices.Contains([]Kind{Demote, Promote, Retire, Evict, Separate}, e.Kind)
 	})
-	if next.Idle() || e.Kind != kind || e.Acknowledged {
+	if n, listed := d.Node(e.NodeID); !next.Idle() && e.Kind == Promote && !e.Acknowledged && listed && !n.Manager && d.tookEffect(e) {
+		return stuck("somebody has demoted %s, which the autopilot had promoted. %s", n.Name(), reversalRemedy)
+	}
+	return next
+}
+
+// unlessAdded asks a person instead of repeating a retirement that somebody has undone, whatever
+// steps have followed.
+func (d *decider) unlessAdded(next Decision) Decision {
+	if next.Idle() {
 		return next
 	}
-	n, listed := d.Node(e.NodeID)
-	confirmed, _ := d.Journal.count(func(c Event) bool { return c.Kind == Confirm && c.NodeID == e.NodeID && !c.At.Before(e.At) })
-	const remedy = "If that was intended, change autopilot.managers or the labels to match. Otherwise " + resumeRemedy
-	switch {
-	case kind == Promote && (e.Outcome == Done || confirmed > 0) && listed && !n.Manager:
-		return stuck("somebody has demoted %s, which the autopilot had promoted. %s", n.Name(), remedy)
-	case kind == Retire && e.Outcome == Done && (n.Manager || e.Voters > 0 && len(d.voters) >= e.Voters):
-		return stuck("somebody has added a manager after the autopilot had retired one. %s", remedy)
+	// before is the number of voters before the last retirement, 0 if the autopilot has promoted since.
+	before, added, retired := 0, false, map[string]bool{}
+	for _, e := range d.Journal.Events {
+		added = added || before > 0 && e.Voters >= before
+		switch {
+		case e.Acknowledged:
+		case e.Kind == Promote:
+			before, retired[e.NodeID] = 0, false
+		case e.Kind == Retire && d.tookEffect(e):
+			before, retired[e.NodeID] = e.Voters, true
+		}
+	}
+	_, back := d.find(func(n Node) bool { return n.Manager && retired[n.ID] })
+	if added || back || before > 0 && len(d.voters) >= before {
+		return stuck("somebody has added a manager after the autopilot had retired one. %s", reversalRemedy)
 	}
 	return next
 }

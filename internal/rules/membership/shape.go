@@ -29,15 +29,15 @@ func (d *decider) reshape() Decision {
 	switch have := len(d.voters); {
 	case have < d.Managers && safeToAdd(have, len(d.alive)):
 		grow := d.grow(d.eligibleSpares(), fmt.Sprintf("there are %d of %d managers", have, d.Managers))
-		return d.unlessReversed(Promote, d.whenSteady(d.whenStable(grow)))
+		return d.unlessDemoted(d.whenSteady(d.whenStable(grow)))
 	case len(away) > 0:
 		return d.replace(slices.MaxFunc(away, func(a, b Node) int { return cmp.Compare(a.Away, b.Away) }))
 	case have < d.Managers:
 		return d.adviseSecond()
 	case have > d.Managers:
-		return d.unlessReversed(Retire, d.whenSteady(d.shrink()))
+		return d.unlessAdded(d.whenSteady(d.shrink()))
 	}
-	return d.unlessReversed(Retire, d.unlessReversed(Promote, d.balance()))
+	return d.unlessAdded(d.unlessDemoted(d.balance()))
 }
 
 // whenSteady leaves people the time to finish what they do to the managers.
