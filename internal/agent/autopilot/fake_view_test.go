@@ -335,7 +335,7 @@ func (v fakeView) Call(ctx context.Context, p rpc.Peer, r membership.Request) (r
 func (v fakeView) follow(h *fakeHost, r membership.Request) {
 	switch r.Order {
 	case membership.OrderListen:
-		h.nonce, h.port.By, h.port.Error = r.Nonce, v.self.id, "no connection arrives"
+		h.nonce, h.port.By, h.port.Error, h.portAt = r.Nonce, v.self.id, "no connection arrives", time.Now()
 	case membership.OrderRestart:
 		h.joinAddr, h.readyAt = "", time.Now().Add(h.restartTime)
 		v.s.record(v.self, "restart", h)
@@ -353,6 +353,9 @@ func (s *fakeSwarm) report(h *fakeHost, nonce string) membership.Report {
 	r := membership.Report{
 		NodeID: h.id, Worker: !h.voter, Acts: h.config.Autopilot.Acts(), Managers: h.config.Autopilot.Managers, Busy: h.busy,
 		Engine: "28.5.2", DiskFree: 100 << 30, JoinAddr: h.joinAddr, AdvertiseAddr: h.advertised, Port: h.port, Reaches: h.pilot.Reaches(),
+	}
+	if h.port.By != "" {
+		r.Port.Age = time.Since(h.portAt)
 	}
 	if h.voter && !h.logStuck {
 		r.Index = s.index
