@@ -61,7 +61,7 @@ RACE := ./internal/agent/... ./internal/ops/... ./internal/cluster/... \
 	./pkg/delta ./pkg/raftlog ./pkg/recover/... ./pkg/snapshot/...
 race:
 	@$(RUN) GO=$(GO) testfixtures/setup.sh test race
-	$(RUN) CGO_ENABLED=1 $(GO) test -race -vet=off -timeout 20m -skip 'Allocates|Passphrase|EncryptedIdentities' $(RACE)
+	$(RUN) CGO_ENABLED=1 $(GO) test -race -vet=off -timeout 20m -skip 'TestSimulation|Allocates|Passphrase|EncryptedIdentities' $(RACE)
 
 # Every story, or those that ONLY and IN name.
 ONLY ?= .
@@ -75,7 +75,7 @@ matrix: build setup $(NFPM)
 	$(RUN) SWARMDR_TIER=matrix $(GO) test -count=1 -parallel 1 -timeout 600m -v ./internal/dev/e2e ./internal/dev/packaging
 
 soak: build setup
-	SWARMDR_TIER=soak $(GO) test -count=1 -timeout 600m ./internal/dev/sim
+	SWARMDR_TIER=soak $(GO) test -count=1 -timeout 600m -run TestSimulation ./internal/dev/sim ./internal/agent/autopilot
 	$(RUN) SWARMDR_TIER=soak $(GO) test -count=1 -timeout 600m -v -run 'TestHot|TestFire|TestRecordedMoments|TestSoakAgents|TestVerdictAmidTrouble|TestAutopilotAmidTrouble|TestDayOfSchedules' ./internal/dev/e2e
 
 # The pairs of docs/performance.md, for benchstat. Takes some minutes and 5 GB

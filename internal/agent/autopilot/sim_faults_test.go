@@ -182,15 +182,18 @@ func (w *world) changeRole(h *fakeHost) {
 func (w *world) setRole(h *fakeHost, manager bool) {
 	switch {
 	case !w.canEdit(h):
+		return
 	case manager && h.spec.Role == swarm.NodeRoleWorker && w.isReady(h):
 		w.say("a person promotes %s", h.name)
 		h.spec.Role = swarm.NodeRoleManager
-		w.noteReversal(membership.Retire, h)
 	case !manager && h.voter:
 		w.say("a person demotes %s", h.name)
 		h.spec.Role, h.voter = swarm.NodeRoleWorker, false
-		w.noteReversal(membership.Promote, h)
+	default:
+		return
 	}
+	w.noteWish(membership.Retire, h, manager)
+	w.noteWish(membership.Promote, h, !manager)
 }
 
 func setLabel(h *fakeHost, key, value string) {
@@ -215,8 +218,8 @@ func (w *world) label(h *fakeHost, key, value string) {
 		return
 	}
 	w.say("a person gives %s the label %s=%s", h.name, key, value)
-	if setLabel(h, key, value); value == "spare" && h.voter {
-		w.noteReversal(membership.Confirm, h)
+	if setLabel(h, key, value); key == "role" {
+		w.noteWish(membership.Confirm, h, value == "spare" && h.voter)
 	}
 }
 

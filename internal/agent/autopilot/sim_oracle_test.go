@@ -184,7 +184,7 @@ func (w *world) checkBeginning(by *fakeHost, s hostStep) {
 		w.t.Errorf("%q begins during a pause", text)
 	case by.config.Autopilot.Mode != "act":
 		w.t.Errorf("%q begins on %s, which only advises", text, by.name)
-	case w.reversed[s] || s.kind == membership.Retire && w.reversed[hostStep{kind: s.kind}]:
+	case w.reversed[s] || s.kind == membership.Retire && w.find(func(h *fakeHost) bool { return w.reversed[hostStep{s.kind, h}] }) != nil:
 		w.t.Errorf("%q fights a person", text)
 	case s.kind == membership.Promote && w.evicted[s.host]:
 		w.t.Errorf("%q, although it was evicted", text)
@@ -236,11 +236,9 @@ func (w *world) checkMargin(before, after hostSet, wanted int, silent hostSet) {
 	}
 }
 
-// noteReversal notes that a person has done the opposite of a step.
-func (w *world) noteReversal(kind membership.Kind, h *fakeHost) {
-	if s := (hostStep{kind, h}); w.taken[s] {
-		w.reversed[s], w.reversed[hostStep{kind: kind}] = true, true
-	}
+// noteWish notes whether the latest change of a person is the opposite of a step.
+func (w *world) noteWish(kind membership.Kind, h *fakeHost, opposite bool) {
+	w.reversed[hostStep{kind, h}] = opposite && w.taken[hostStep{kind, h}]
 }
 
 // forgive is for when a person resumes the autopilot, or removes its memory.
