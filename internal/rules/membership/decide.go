@@ -125,7 +125,7 @@ func (d *decider) doubt() string {
 }
 
 // failedToJoin holds for the node that a failed `docker swarm join` leaves. It never reports
-// its name, and never goes down. Package quorum has the finding.
+// its name, and goes down only after a change of leader. Package quorum has the finding.
 func (n Node) failedToJoin() bool { return n.Hostname == "" && !n.Ready && n.Joining >= voteTimeout }
 
 // otherWork says what must end before any step.
