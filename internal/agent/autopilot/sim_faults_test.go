@@ -223,8 +223,11 @@ func (w *world) label(h *fakeHost, key, value string) {
 	}
 }
 
-// ansible restores the first roles or labels of the hosts, again and again.
-func (w *world) ansible(*fakeHost) {
+// ansible restores the first spare labels of the hosts, and perhaps their roles, again and again.
+func (w *world) ansible(h *fakeHost) {
+	if w.oneIn(2) { // so that there are steps
+		w.crash(h)
+	}
 	roles, interval := !w.oneIn(3), 20+w.IntN(100)
 	var play func()
 	play = func() {
@@ -232,9 +235,10 @@ func (w *world) ansible(*fakeHost) {
 			return
 		}
 		for _, h := range w.machines {
-			if manager := h.name[0] == 'm'; roles {
-				w.setRole(h, manager)
-			} else if !manager && w.canEdit(h) {
+			if roles {
+				w.setRole(h, h.name[0] == 'm')
+			}
+			if h.name[0] == 'w' && h.listed && w.leader != nil {
 				w.label(h, "role", "spare")
 			}
 		}

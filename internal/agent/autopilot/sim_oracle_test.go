@@ -253,9 +253,16 @@ func (w *world) hasShape() bool {
 	return present == w.voterSet() && present.count() == w.wanted
 }
 
-// explained reports whether the swarm has its shape, or each manager that could say why not does.
+// agree reports whether all managers have an agent, with the same configuration.
+func (w *world) agree() bool {
+	return w.find(func(h *fakeHost) bool {
+		return h.voter && (h.agentDown || h.config.Autopilot != w.leader.config.Autopilot)
+	}) == nil
+}
+
+// explained reports whether all is well, or each manager that could say why not does.
 func (w *world) explained() bool {
-	return w.hasShape() || w.find(func(h *fakeHost) bool {
+	return w.hasShape() && w.agree() || w.find(func(h *fakeHost) bool {
 		return h.voter && !h.agentDown && w.linked(h, w.leader) && !slices.ContainsFunc(h.pilot.Status().QuorumFindings(), func(f quorum.Finding) bool {
 			return f.Code == quorum.CodeAutopilot && f.Status != quorum.StatusOK && !strings.Contains(f.Text, "concerns services")
 		})

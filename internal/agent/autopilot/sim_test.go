@@ -132,22 +132,22 @@ func (w *world) run() {
 	}
 	w.pass(w.IntN(120))
 	w.calm()
-	if w.settle(w.explained); w.hasShape() {
+	if w.settle(w.explained, "a manager does not report what is wrong"); w.hasShape() {
 		return
 	}
 	w.repair()
-	w.settle(w.hasShape)
+	w.settle(w.hasShape, "the swarm does not reach its shape after the repair")
 }
 
 // settle lets time pass until a condition has held for quietTime without a step.
-func (w *world) settle(condition func() bool) {
+func (w *world) settle(condition func() bool, failure string) {
 	began := time.Now()
 	for failed := began; min(time.Since(failed), time.Since(w.lastStep)) < quietTime; w.pass(5) {
 		if condition() {
 			continue
 		}
 		if failed = time.Now(); min(time.Since(began), time.Since(w.lastStep)) > patience {
-			w.t.Fatalf("the swarm stays without its %d managers:\n%s", w.wanted, w.describe())
+			w.t.Fatalf("%s:\n%s", failure, w.describe())
 		}
 	}
 }
