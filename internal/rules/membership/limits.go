@@ -110,12 +110,20 @@ func (d *decider) tookEffect(e Event) bool {
 	return e.Outcome == Done || confirmed > 0 || strings.HasPrefix(n.Labels[Label], string(e.Kind))
 }
 
-// unlessDemoted asks a person instead of repeating a promotion that somebody has undone.
+func (e Event) changesRole() bool {
+	return slices.Contains([]Kind{Demote, Promote, Retire, Evict, Separate}, e.Kind)
+}
+
+// wasDemoted reports whether somebody has undone the autopilot's promotion of n.
+func (d *decider) wasDemoted(n Node) bool {
+	_, e := d.Journal.count(func(e Event) bool { return e.NodeID == n.ID && e.changesRole() })
+	return e.Kind == Promote && !e.Acknowledged && !n.Manager && d.tookEffect(e)
+}
+
+// unlessDemoted asks a person instead of promoting any spare, if somebody has undone the last promotion.
 func (d *decider) unlessDemoted(next Decision) Decision {
-	_, e := d.Journal.count(func(e Event) bool {
-		return slices.Contains([]Kind{Demote, Promote, Retire, Evict, Separate}, e.Kind)
-	})
-	if n, listed := d.Node(e.NodeID); !next.Idle() && e.Kind == Promote && !e.Acknowledged && listed && !n.Manager && d.tookEffect(e) {
+	_, e := d.Journal.count(Event.changesRole)
+	if n, listed := d.Node(e.NodeID); !next.Idle() && listed && d.wasDemoted(n) {
 		return stuck("somebody has demoted %s, which the autopilot had promoted. %s", n.Name(), reversalRemedy)
 	}
 	return next

@@ -60,6 +60,8 @@ func (d *decider) ineligibility(n Node) string {
 	switch {
 	case n.Down:
 		return "it is down"
+	case d.wasDemoted(n):
+		return "somebody has demoted it after its promotion. To allow another one, " + resumeRemedy
 	case n.Labels[ineligibleLabel] != "" || slices.ContainsFunc(d.Journal.Replaced, func(r Replaced) bool { return r.Ineligible && r.IsBackAs(n) }):
 		return fmt.Sprintf("its last promotion failed. Fix the cause, then run `docker node update --label-rm %s %s`", ineligibleLabel, n.ID)
 	case n.Availability != "active" && !allDrained(d.voters, d.Journal.promotes):
