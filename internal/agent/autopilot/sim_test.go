@@ -125,7 +125,10 @@ func (w *world) run() {
 		w.running.Wait()
 	}()
 	w.say("%d managers are wanted", w.wanted)
-	w.stormy = true
+	if w.stormy = true; len(w.voters()) > w.wanted && w.oneIn(2) { // before the first retirement
+		w.pass(5 + w.IntN(20))
+		w.flap(pick(w, w.machines...))
+	}
 	for range 1 + w.IntN(6) {
 		w.pass(pick(w, 2, 10, 30, 60, 90) + w.IntN(10))
 		w.fault()
