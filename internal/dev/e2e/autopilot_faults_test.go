@@ -122,7 +122,7 @@ func TestAutopilotTwoLeaders(t *testing.T) {
 }
 
 // TestAutopilotSpareDies loses the spare as it is promoted. The quorum holds, and the next spare
-// is promoted.
+// is promoted. The first one is ineligible until a person clears it.
 func TestAutopilotSpareDies(t *testing.T) {
 	tier.Need(t, tier.Matrix)
 	p := newFixture(t, lab.Options{Managers: 3, Workers: 2, Autolock: true}).withAutopilot(briskPilot)
@@ -134,6 +134,9 @@ func TestAutopilotSpareDies(t *testing.T) {
 	p.awaitVoters()
 	p.bootHost("m2")
 	p.bootHost("w2")
+	p.awaitSpare("w2")
+	p.awaitFinding("m1", "its last promotion failed")
+	p.succeed("m1", "docker node update --label-rm swarmdr.ineligible w2")
 	p.wantSecrets(p.awaitWhole(), acked)
 }
 
