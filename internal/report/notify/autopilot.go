@@ -34,7 +34,11 @@ func (s *State) newSteps(r *health.Report) []event {
 // autopilotFindings returns what waits for a person. Unlike other warnings these are reported:
 // in the mode advise that is all the autopilot does.
 func autopilotFindings(r *health.Report) (all []finding) {
-	for _, f := range r.Autopilot.QuorumFindings() {
+	found := r.Autopilot.QuorumFindings()
+	if r.Autopilot == nil { // it is off here, and the verdict has the findings of the other managers
+		found = r.Quorum.Findings
+	}
+	for _, f := range found {
 		switch {
 		case f.Code == quorum.CodeAutopilot:
 			all = append(all, finding{autopilotKey + topic(f.Text), Quorum, true, f.Text, f.Runbook})

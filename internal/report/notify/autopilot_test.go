@@ -54,3 +54,11 @@ func TestEachFindingOfTheAutopilotIsReportedOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestAgentWithoutAutopilotReportsItsFindings(t *testing.T) {
+	r := &health.Report{}
+	r.Quorum.Findings = []quorum.Finding{{Code: quorum.CodeAutopilot, Text: "advice"}}
+	if got := autopilotFindings(r); len(got) != 1 {
+		t.Errorf("%+v, want the advice", got)
+	}
+}
