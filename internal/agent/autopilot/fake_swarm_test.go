@@ -82,7 +82,7 @@ type fakeHost struct {
 	joinAddr  string
 	port      membership.PortCheck
 	portAt    time.Time // of that check
-	nonce     string // that its open manager port expects
+	nonce     string    // that its open manager port expects
 	// invitation is the last one that its agent received.
 	invitation *membership.Invitation
 
