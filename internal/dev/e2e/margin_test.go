@@ -32,6 +32,9 @@ func TestMarginIsTrue(t *testing.T) {
 		if out, _, _ := f.try(other, "status"); strings.Count(out, "the autopilot has no spare") != 1 {
 			t.Errorf("status on %s does not show the finding of %s once:\n%s", other, leader, out)
 		}
+		cold := []string{"backup", "--mode", "cold", "--store", f.store(), "--recipient", f.recipient}
+		f.on(mute, cold...)
+		f.awaitVerdict(other, "you can lose 1 more manager")
 
 		for _, name := range []string{leader, other} {
 			f.filter(mute, "-A", "OUTPUT", "-p", "tcp", "-d", f.node(name).Address.String(), "--dport", "2377", "-j", "REJECT", "--reject-with", "tcp-reset")
@@ -45,7 +48,7 @@ func TestMarginIsTrue(t *testing.T) {
 		if out, _, code := f.try(mute, "quorum", "--safe-to-stop"); code != 2 {
 			t.Errorf("%s sees no quorum from its side, and exits with code %d:\n%s", mute, code, out)
 		}
-		f.wantExit(3, reason, leader, "backup", "--mode", "cold", "--store", f.store(), "--recipient", f.recipient)
+		f.wantExit(3, reason, leader, cold...)
 
 		f.kill(leader)
 		f.waitFor("the swarm has no leader", func() bool {
@@ -59,16 +62,15 @@ func TestMarginIsTrue(t *testing.T) {
 		f.unlock(leader)
 		f.awaitVerdict(other, "you can lose 1 more manager")
 		f.testFailedJoin(other)
-		f.succeed(mute, "docker swarm leave --force")
-		f.waitFor("the swarm has a leader", func() bool { return f.hasLeader(other) })
-		f.succeed(mute, f.joinCommand(other))
-		f.awaitVerdict(other, "you cannot lose another manager (4 managers, 3 reachable, 3 needed)", "answers at its address")
+		leader = f.leader()
+		f.succeed(f.others(leader)[0], "docker swarm leave --force && sleep 3 && "+f.joinCommand(leader))
+		f.awaitVerdict(leader, "you cannot lose another manager (4 managers, 3 reachable, 3 needed)", "answers at its address")
 	})
 }
 
 func (f *fixture) joinCommand(manager string) string {
-	token := strings.TrimSpace(f.succeed(manager, "docker swarm join-token -q manager"))
-	return "docker swarm join --token " + token + " " + f.node(manager).Address.String() + ":2377"
+	f.succeed(manager, "docker swarm join-token -q manager >token") // the test's log must not have it
+	return "docker swarm join --token $(cat token) " + f.node(manager).Address.String() + ":2377"
 }
 
 // testFailedJoin lets w1 join as a manager that cannot open its port, and follows the finding.

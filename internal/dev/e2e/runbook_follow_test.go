@@ -85,7 +85,7 @@ func (r *runbook) line(section, host, line string) {
 	code := -1
 	run := func() (string, bool) {
 		out, code = r.shell(host, "{ "+filled+"\n} 2>&1")
-		return out, code == n.code
+		return out, code == n.code && !strings.Contains(out, "is still reconnecting after a restart")
 	}
 	if strings.Contains(line, "swarmdr quorum") {
 		r.awaitQuorumLine(fmt.Sprintf("%s on %s: exit code %d", filled, host, n.code), run)
