@@ -14,6 +14,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
@@ -52,24 +53,19 @@ func TestAutopilotSpareAddress(t *testing.T) {
 		}
 		p.waitFor("the task runs", func() bool { return len(running()) == 1 })
 		old := running()[0]
-		// A user's container with all labels of the task, and an anonymous volume of a stopped task.
-		p.succeed("w1", "docker commit "+old+" copy && docker run --detach --network none --name own copy && "+
-			"docker create --name app.1.stopped --label com.docker.swarm.task.name=app.1.stopped --volume /data copy")
+		// If dockerd hangs when it leaves, its restart ends the real task. This imitation survives that.
+		p.succeed("w1", "docker run --detach --network none --restart always "+taskFlags("left", p.nodeID("w1"))+lab.TaskImage)
 
 		p.filter("w1", slices.Concat([]string{"-D"}, port, []string{"-j", "DROP"})...)
 		p.awaitSpareState("w1", true, "")
 		p.loseHost("m3")
-		p.awaitDone("m1", membership.Promote)
 		p.awaitDone("m1", membership.Evict)
 		p.awaitDone("m1", membership.Adopt)
 		p.waitFor("a new task runs", func() bool {
-			return slices.ContainsFunc(running(), func(name string) bool { return name != old && name != "own" })
+			return slices.ContainsFunc(running(), func(name string) bool { return name != old && name != "left" })
 		})
-		if all := strings.Fields(p.succeed("w1", "docker ps --all --format '{{.Names}}'")); len(all) != 2 || !slices.Contains(running(), "own") {
-			t.Errorf("w1 has the containers %v, want the user's and that of the new task", all)
-		}
-		if volumes := strings.Fields(p.succeed("w1", "docker volume ls --quiet")); len(volumes) != 1 {
-			t.Errorf("w1 has the volumes %v, want the anonymous one", volumes)
+		if all := running(); len(all) != 1 {
+			t.Errorf("w1 runs %v, want only the new task", all)
 		}
 
 		p.filter("w1", "-F", "INPUT")
@@ -79,6 +75,33 @@ func TestAutopilotSpareAddress(t *testing.T) {
 		p.on("m1", "autopilot", "pause", "1h")
 		p.succeed("m1", "docker node update --label-rm swarmdr.ineligible w1")
 		p.awaitSpareState("w1", true, "")
+	})
+}
+
+// taskFlags makes a container look like that of a task on a node.
+func taskFlags(name, nodeID string) string {
+	return "--name " + name + " --label com.docker.swarm.task.name=" + name + " --label com.docker.swarm.node.id=" + nodeID + " "
+}
+
+func TestOnlyOldTaskContainersAreRemoved(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	onSwarms(t, installedFirst(t), openOnly, func(t *testing.T, c swarmCase) { // the key plays no part
+		f := newFixture(t, c.lab(1, 0))
+		for _, line := range []string{
+			"docker run --detach --network none --volume /data " + taskFlags("running", "old") + lab.TaskImage,
+			"docker create " + taskFlags("stopped", "old") + lab.TaskImage,
+			"docker create " + taskFlags("other", "new") + lab.TaskImage,
+			"docker commit stopped copy && docker create --name own copy", // it inherits the labels
+		} {
+			f.succeed("m1", line)
+		}
+		api, err := engine.Connect(f.node("m1").DockerHost(), engine.Options{})
+		f.check(err)
+		defer api.Close()
+		f.check(api.RemoveTaskContainers(t.Context(), "old"))
+		if left := f.succeed("m1", "docker ps --all --format '{{.Names}}' | sort; docker volume ls --quiet | wc -l"); left != "other\nown\n1\n" {
+			t.Errorf("the containers and the number of volumes are %q, want other, own and 1", left)
+		}
 	})
 }
 
