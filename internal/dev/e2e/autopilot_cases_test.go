@@ -73,7 +73,10 @@ func TestAutopilotFlappingSite(t *testing.T) {
 		p.awaitStatus("m1", "all managers are alive", func(s *membership.Status) bool {
 			return !slices.ContainsFunc(s.Members, func(m membership.Member) bool { return !m.Fit })
 		})
-		p.on("m1", "autopilot", "resume")
+		p.waitFor("the pause ends after the election that site b has caused", func() bool {
+			_, _, code := p.try("m1", "autopilot", "resume")
+			return code == 0
+		})
 		p.awaitRetired(2)
 		if voters := slices.Sorted(slices.Values(p.awaitVoters())); !slices.Equal(voters, steady) {
 			t.Fatalf("the managers are %v, want %v\n%s", voters, steady, p.on("m1", "autopilot"))
