@@ -48,6 +48,8 @@ func (d *decider) disagreements() (all []string) {
 		case a == nil && n.NoAgent >= agentTimeout:
 			all = append(all, fmt.Sprintf("the agent of the manager %s does not answer. Start it, with the autopilot configured", n.Name()))
 		case a == nil:
+		case a.Index == 0 && d.Steady >= d.ReplaceAfter && !d.Journal.promotes(n.ID):
+			all = append(all, fmt.Sprintf("the manager %s has a vote, but its agent finds no raft log. Look for the cause in the log of its dockerd", n.Name()))
 		case a.Managers != d.Managers:
 			all = append(all, fmt.Sprintf("autopilot.managers is %d on %s, and %d here. Set the same number on all hosts", a.Managers, n.Name(), d.Managers))
 		case a.Acts != d.Act:

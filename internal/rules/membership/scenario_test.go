@@ -180,6 +180,7 @@ func (w *world) setNode(t *testing.T, n *membership.Node, word string) {
 		"lost":         func() { lose(n, duration(t, value)) },
 		"healthy":      func() { n.Healthy = duration(t, value) },
 		"returned":     func() { n.Healthy, n.LastAbsent = duration(t, value), duration(t, value) },
+		"empty-log":    func() { n.Agent.Index = 0 },
 		"displaced":    func() { n.Displaced = true },
 		"joining":      func() { n.Manager, n.Ready, n.Joining = true, false, duration(t, value) },
 		"no-agent-for": func() { n.Agent, n.Healthy, n.NoAgent = nil, 0, duration(t, value) },

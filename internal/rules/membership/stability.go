@@ -7,10 +7,10 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
-// IsHealthy reports whether all evidence says that a voter works, and has a link in both
+// IsHealthy reports whether all evidence says that a voter works, has a log, and has a link in both
 // directions to the other living voters. Without its agent, its links are unknown.
 func (v View) IsHealthy(n Node) bool {
-	if !n.alive() || n.Down || n.Agent == nil {
+	if !n.alive() || n.Down || n.Agent == nil || n.Agent.Index == 0 {
 		return false
 	}
 	_, cut := v.find(func(o Node) bool {
@@ -56,6 +56,8 @@ func (d *decider) whenStable(next Decision) Decision {
 	switch {
 	case weakest.Healthy > 0:
 		return d.notBefore(next, d.now.Add(d.ReplaceAfter-weakest.Healthy), weakest.Name()+" must stay healthy for replace_after")
+	case weakest.Agent != nil && weakest.Agent.Index == 0:
+		return Decision{Step: next.Step, Wait: "the step depends on " + weakest.Name() + ", which has no raft log"}
 	case weakest.Agent == nil:
 		return Decision{Step: next.Step, Wait: "the step depends on " + weakest.Name() + ", whose agent does not answer"}
 	}
