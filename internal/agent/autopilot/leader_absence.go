@@ -31,11 +31,11 @@ type absence struct {
 	self  string
 	addrs map[string]string // by node id, like the rest
 	since timers            // of the unreachable ones
-	// taken has the voters at whose addresses other nodes answer.
-	taken      []string
-	healthy    timers
-	lastAbsent timers
-	probed     time.Time
+	// At the last probe, other nodes answered at the addresses of taken, and missed were absent.
+	taken, missed []string
+	healthy       timers
+	lastAbsent    timers
+	probed        time.Time
 }
 
 func (a *absence) setVoters(self string, voters []membership.Node) {
@@ -106,8 +106,12 @@ func (a *absence) record(at time.Time, unreachable []string) {
 		a.since, a.healthy = nil, timers{}.keep(at, slices.Collect(maps.Keys(a.healthy)))
 	}
 	for _, id := range absent {
-		a.markAbsent(id, at)
+		delete(a.healthy, id)
+		if slices.Contains(a.missed, id) { // a single probe may only have been slow
+			a.markAbsent(id, at)
+		}
 	}
+	a.missed = absent
 	a.since, a.probed = a.since.keep(at, unreachable), at
 }
 
@@ -116,7 +120,6 @@ func (a *absence) markAbsent(id string, at time.Time) {
 		a.lastAbsent = timers{}
 	}
 	a.lastAbsent[id] = at
-	delete(a.healthy, id)
 }
 
 // excuse forgets an absence that the autopilot has caused.
@@ -144,7 +147,7 @@ func (a *absence) assess(v *membership.View) {
 		switch open := v.Journal.Promotion; {
 		case open != nil && open.ID == n.ID:
 			delete(a.lastAbsent, n.ID)
-		case n.Down || n.Voter && !n.Reachable:
+		case n.Down && !n.Voter:
 			a.markAbsent(n.ID, now)
 		}
 		if v.IsHealthy(*n) && now.Sub(a.probed) <= maxProbeGap {

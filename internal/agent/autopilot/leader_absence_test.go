@@ -40,3 +40,15 @@ func TestAbsence(t *testing.T) {
 		})
 	}
 }
+
+func TestOneFailedProbeIsNoAbsence(t *testing.T) {
+	a := &absence{}
+	v := membership.View{Nodes: []membership.Node{{Host: membership.Host{ID: "m2"}}, {Host: membership.Host{ID: "m3"}}}}
+	a.setVoters("m1", v.Nodes)
+	for _, id := range []string{"m2", "m3", "m3"} {
+		a.record(time.Now(), []string{id})
+	}
+	if a.assess(&v); v.Nodes[0].LastAbsent != 0 || v.Nodes[1].LastAbsent == 0 {
+		t.Errorf("want only m3 to count as absent: %+v", v.Nodes)
+	}
+}

@@ -65,7 +65,7 @@ func TestAutopilotFlappingSite(t *testing.T) {
 		cut()
 		p.awaitReachable(5, 3)
 		p.secrets("m1", "first-cut", 1) // so that no manager of site b can win an election
-		time.Sleep(25 * time.Second)    // every agent sees the cut, and forgets probes that failed at its start
+		time.Sleep(25 * time.Second)    // every agent sees the cut
 		p.logNodes("site b is cut off")
 		p.check(p.lab.Heal())
 		p.awaitReachable(5, 5)

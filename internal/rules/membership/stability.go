@@ -3,9 +3,14 @@ package membership
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
+
+// minAbsenceAge is how long an absence is recent at least. The return of a site can leave the
+// swarm without a leader for a minute (Docker 28.5.2).
+const minAbsenceAge = 5 * time.Minute
 
 // IsHealthy reports whether all evidence says that a voter works, has a log, and has a link in both
 // directions to the other living voters. Without its agent, its links are unknown.
@@ -27,7 +32,7 @@ func (d *decider) isStable(n Node) bool { return n.Healthy >= d.ReplaceAfter }
 
 // wasAbsent looks back far enough to span the wait between two retirements.
 func (d *decider) wasAbsent(n Node) bool {
-	return n.LastAbsent > 0 && n.LastAbsent < 2*d.ReplaceAfter+d.Cooldown
+	return n.LastAbsent > 0 && n.LastAbsent < max(2*d.ReplaceAfter+d.Cooldown, minAbsenceAge)
 }
 
 // whenStable makes a step wait until it depends only on voters that have been healthy for
