@@ -177,6 +177,7 @@ linters:
           allow:
             - github.com/swarmdr/swarmdr/internal/rules
             - github.com/swarmdr/swarmdr/internal/sys/sanitize
+            - github.com/swarmdr/swarmdr/internal/sys/units
           deny:
             - pkg: github.com/swarmdr/swarmdr
               desc: rules are pure functions
@@ -216,9 +217,10 @@ linters:
             - github.com/swarmdr/swarmdr/pkg/raftlog/internal
             - github.com/swarmdr/swarmdr/internal/sys/agekey
             - github.com/swarmdr/swarmdr/internal/sys/textfile
+            - github.com/swarmdr/swarmdr/internal/sys/units
           deny:
             - pkg: github.com/swarmdr/swarmdr
-              desc: raftlog and unlock import only the parsers of key files; the caller gives the log a decrypter
+              desc: raftlog and unlock import only the parsers of key files and units; the caller gives the log a decrypter
         snapshot:
           files: ["**/pkg/snapshot/**", "**/pkg/delta/**", "!$test"]
           deny:

@@ -18,6 +18,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 const maxReason = 200
@@ -121,7 +122,7 @@ ends, it may be replaced at once.
 }
 
 func newPause(duration, reason string) (*membership.Pause, error) {
-	d, err := config.ParseDuration(duration)
+	d, err := units.ParseDuration(duration)
 	if err != nil || d <= 0 {
 		return nil, usagef("pause for %q: want a time such as 30m, 2h or 1d", duration)
 	}

@@ -99,7 +99,7 @@ func (o *drillOptions) AddFlags(c *cobra.Command) {
 	f.StringVar(&o.snapshot, "snapshot", "", "read the snapshot of this `NAME`, or latest")
 	f.StringVar(&o.dockerd, "dockerd", "", "engine to drill with: the `PATH` of its dockerd (default: the one in PATH)")
 	f.StringArrayVar(&o.reports, "report", nil, "write the report to this `FILE`, which ends in .json, .xml or .txt, and its signature to FILE.sig (repeatable)")
-	f.DurationVar(&o.wait, "wait", o.wait, "how long to wait for one manager")
+	durationVar(f, &o.wait, "wait", o.wait, "how long to wait for one manager")
 	f.BoolVar(&o.inUnit, "in-unit", false, "the drill already runs in its own unit")
 	f.StringVar(&o.streams, "streams-from", "", "with --in-unit: receive the standard streams from this `SOCKET`")
 	must(errors.Join(f.MarkHidden("in-unit"), f.MarkHidden("streams-from")))

@@ -49,7 +49,7 @@ A manager that was down when the key was rotated is locked with the older key.
 	}
 	o.hostOptions.AddFlags(c, withEngine|withKey)
 	addFlags(c, &o.keyManagerOptions, &o.outputOptions)
-	c.Flags().DurationVar(&o.timeout, "timeout", time.Minute, "how long to wait for the managers")
+	durationVar(c.Flags(), &o.timeout, "timeout", time.Minute, "how long to wait for the managers")
 	return c
 }
 

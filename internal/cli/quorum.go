@@ -114,7 +114,7 @@ With --safe-to-stop:
 	o.outputOptions.AddFlags(c)
 	c.Flags().BoolVarP(&o.watch, "watch", "w", false, "redraw until q or Ctrl-C")
 	c.Flags().BoolVar(&o.safe, "safe-to-stop", false, "end with 0 only if this manager can be stopped now")
-	c.Flags().DurationVar(&o.every, "every", 2*time.Second, "how often --watch looks")
+	durationVar(c.Flags(), &o.every, "every", 2*time.Second, "how often --watch looks")
 	return c
 }
 

@@ -48,7 +48,7 @@ manager.
 	o.AddFlags(c, withEngine)
 	out.AddFlags(c)
 	c.Flags().StringVar(&dir, "dir", "", "swarm `DIRECTORY` (default: that of this manager)")
-	c.Flags().DurationVar(&timeout, "limit", timeout, "how long to wait for the daemon")
+	durationVar(c.Flags(), &timeout, "limit", timeout, "how long to wait for the daemon")
 	must(c.Flags().MarkHidden("limit"))
 	return c
 }

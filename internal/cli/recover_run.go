@@ -47,7 +47,7 @@ the stores.
 	}
 	o.AddFlags(c)
 	c.Flags().StringVar(&run.Token, "confirm", "", "`TOKEN` of the plan")
-	c.Flags().DurationVar(&run.Wait, "wait", 10*time.Minute, "how long to wait for one manager")
+	durationVar(c.Flags(), &run.Wait, "wait", 10*time.Minute, "how long to wait for one manager")
 	return c
 }
 

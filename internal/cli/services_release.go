@@ -43,6 +43,6 @@ stays held.
 	o.AddFlags(c, withEngine)
 	c.Flags().StringArrayVar(&release.On, "on", nil, "the `NODE` that has the data now, a host name or ID (repeatable; default: the host that had it)")
 	c.Flags().BoolVar(&release.Force, "force", false, "release the service even if its data is missing or its tasks do not start; a task may get an empty volume")
-	c.Flags().DurationVar(&release.Wait, "wait", 5*time.Minute, "how long to wait for the tasks")
+	durationVar(c.Flags(), &release.Wait, "wait", 5*time.Minute, "how long to wait for the tasks")
 	return c
 }

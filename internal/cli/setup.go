@@ -93,7 +93,7 @@ func (o *setupOptions) AddFlags(c *cobra.Command) {
 	f.StringVar(&o.notifyFile, "notify-urls-file", "", "`FILE` with the URLs to notify of failures, one per line; it is copied beside the configuration")
 	f.StringVar(&o.setup.Answers.Textfile, "metrics-textfile", "", "`FILE` that the agent writes for node_exporter")
 	f.StringSliceVar(&o.setup.Answers.Schedules, "schedule", nil, "`NAMES` of the schedules to run, of "+strings.Join(schedules.Names(), ", ")+" (default hot,verify,expire)")
-	f.DurationVar(&o.setup.SettingsWait, "settings-wait", 2*time.Minute, "how long to wait for the agent of the first manager")
+	durationVar(f, &o.setup.SettingsWait, "settings-wait", 2*time.Minute, "how long to wait for the agent of the first manager")
 	f.BoolVar(&o.setup.NoAgent, "no-agent", false, "leave systemd alone: you start the agent, or use cron")
 	f.BoolVar(&o.setup.DryRun, "dry-run", false, "show the files, and change nothing")
 	c.MarkFlagsMutuallyExclusive("new-identity", "new-kit", "kit")

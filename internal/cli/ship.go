@@ -47,7 +47,7 @@ shipping.every in the configuration, swarmdr status reports a log that is not sh
 	}
 	o.hostOptions.AddFlags(c, withEngine|withKey|withStores)
 	o.recipientOptions.AddFlags(c)
-	c.Flags().DurationVar(&o.every, "every", 0, "minimum `TIME` between two uploads to a store (default: shipping.every of the configuration, then 1s)")
+	durationVar(c.Flags(), &o.every, "every", 0, "minimum `TIME` between two uploads to a store (default: shipping.every of the configuration, then 1s)")
 	return c
 }
 

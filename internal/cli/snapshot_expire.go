@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/retention"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -45,7 +46,7 @@ func (o *snapshotExpireOptions) parseKeep() error {
 	if o.within == "" {
 		return nil
 	}
-	span, err := config.ParseDuration(o.within)
+	span, err := units.ParseDuration(o.within)
 	if err != nil {
 		return host.UsageError{Err: err}
 	}

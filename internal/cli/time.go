@@ -5,7 +5,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/spf13/pflag"
+
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 )
 
@@ -43,8 +45,31 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 			return t, nil
 		}
 	}
-	if ago, err := config.ParseDuration(text); err == nil {
+	if ago, err := units.ParseDuration(text); err == nil {
 		return now.Add(-ago), nil
 	}
 	return time.Time{}, fmt.Errorf("%q is not a time: want 2026-11-21T14:02:00Z, \"2026-11-21 14:02\", 2026-11-21 or 90m", text)
+}
+
+// durationValue is a flag that units.ParseSignedDuration reads.
+type durationValue time.Duration
+
+func durationVar(f *pflag.FlagSet, p *time.Duration, name string, value time.Duration, usage string) {
+	*p = value
+	f.Var((*durationValue)(p), name, usage)
+}
+
+func (d *durationValue) Type() string { return "duration" }
+
+func (d *durationValue) Set(text string) error {
+	value, err := units.ParseSignedDuration(text)
+	*d = durationValue(value)
+	return err
+}
+
+func (d *durationValue) String() string {
+	if *d == 0 {
+		return "0" // the help omits this default
+	}
+	return time.Duration(*d).String()
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/swarmdr/swarmdr/internal/config"
 )
@@ -27,10 +26,10 @@ func TestLoad(t *testing.T) {
 		{"no store", "stores: []\n", "at least one"},
 		{"a store without a URL", "stores:\n- region: x\n", "c.yaml:2: a store without a url"},
 		{"an unknown field of a store", "stores:\n- url: s3://b\n  regoin: x\n", "c.yaml:3: unknown field regoin"},
-		{"a size", "spool: {max: 5GB}\n", `c.yaml:1: size "5GB"`},
+		{"a size", "spool: {max: 5Gb}\n", `c.yaml:1: size "5Gb"`},
 		{"a negative size", "spool: {max: -1}\n", `c.yaml:1: size "-1"`},
 		{"a huge size", "spool: {max: 9999999999999GiB}\n", "c.yaml:1: size"},
-		{"a time span", "retention: {within: 3w}\n", `c.yaml:1: time span "3w"`},
+		{"a time span", "retention: {within: 3mo}\n", `c.yaml:1: duration "3mo"`},
 		{"a relative spool", "spool: {dir: x}\n", "not an absolute path"},
 		{"wrong type", "recipients: {a: b}\n", "c.yaml:1: want a list, got fields"},
 		{"no YAML", "host: a\n  b: c\n", "c.yaml:2: mapping values are not allowed"},
@@ -70,24 +69,6 @@ func TestLoad(t *testing.T) {
 func TestLoadMissing(t *testing.T) {
 	if _, err := config.Load(filepath.Join(t.TempDir(), "none")); !os.IsNotExist(err) && !strings.Contains(err.Error(), "no such file") {
 		t.Errorf("got %v", err)
-	}
-}
-
-func TestParse(t *testing.T) {
-	for text, want := range map[string]config.Size{"0": 0, "7": 7, "1KiB": 1024, "3 MiB": 3 << 20, "2GiB": 2 << 30} {
-		if got, err := config.ParseSize(text); err != nil || got != want {
-			t.Errorf("%q: %d, %v", text, got, err)
-		}
-	}
-	for text, want := range map[string]time.Duration{"90m": 90 * time.Minute, "30d": 720 * time.Hour, "0d": 0} {
-		if got, err := config.ParseDuration(text); err != nil || got != want {
-			t.Errorf("%q: %s, %v", text, got, err)
-		}
-	}
-	for _, text := range []string{"", "d", "-1d", "99999999d", "1.5d", "-5m"} {
-		if got, err := config.ParseDuration(text); err == nil {
-			t.Errorf("%q: %s", text, got)
-		}
 	}
 }
 

@@ -1,13 +1,13 @@
 package config
 
 import (
-	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // Store is a place for snapshots. In the file it is a URL, or a map with a URL and
@@ -123,76 +123,31 @@ type Retention struct {
 	Within Duration `yaml:"within" example:"36h"`
 }
 
-// Size is a number of bytes. In the file it may end in KiB, MiB or GiB.
+// Size is a number of bytes. See units.ParseSize for its forms in the file.
 type Size int64
 
 // UnmarshalYAML implements yaml.Unmarshaler.
 func (s *Size) UnmarshalYAML(n *yaml.Node) error {
-	size, err := ParseSize(n.Value)
+	size, err := units.ParseSize(n.Value)
 	if err != nil {
 		return atLine(n, "%v", err)
 	}
-	*s = size
+	*s = Size(size)
 	return nil
 }
 
-// ParseSize reads "1048576", "1024KiB" or "1 MiB".
-func ParseSize(text string) (Size, error) {
-	number, unit := text, int64(1)
-	for suffix, bytes := range map[string]int64{"KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30} {
-		if before, ok := strings.CutSuffix(text, suffix); ok {
-			number, unit = strings.TrimSpace(before), bytes
-		}
-	}
-	n, err := strconv.ParseInt(number, 10, 64)
-	if err != nil || n < 0 || n > 1<<62/unit {
-		return 0, fmt.Errorf("size %q: want bytes, or a number with KiB, MiB or GiB", text)
-	}
-	return Size(n * unit), nil
-}
-
-// Duration is a time span. The file uses Go's format, plus d for days.
+// Duration is a time span. See units.ParseDuration for its forms in the file.
 type Duration time.Duration
 
-// String returns the format that ParseDuration reads.
-func (d Duration) String() string {
-	text := time.Duration(d).String()
-	if strings.HasSuffix(text, "m0s") {
-		text = strings.TrimSuffix(text, "0s")
-	}
-	if strings.HasSuffix(text, "h0m") {
-		text = strings.TrimSuffix(text, "0m")
-	}
-	return text
-}
+// String returns a format that every release reads.
+func (d Duration) String() string { return units.Duration(time.Duration(d)) }
 
 // UnmarshalYAML implements yaml.Unmarshaler.
 func (d *Duration) UnmarshalYAML(n *yaml.Node) error {
-	span, err := ParseDuration(n.Value)
+	span, err := units.ParseDuration(n.Value)
 	if err != nil {
 		return atLine(n, "%v", err)
 	}
 	*d = Duration(span)
 	return nil
-}
-
-// ParseDuration reads "90m", "12h" or "30d"; a day is 24 hours.
-func ParseDuration(text string) (time.Duration, error) {
-	days, isDays := strings.CutSuffix(text, "d")
-	var span time.Duration
-	var err error
-	if isDays {
-		n := 0
-		n, err = strconv.Atoi(days)
-		if n > 100*366 {
-			err = errors.New("more than a century")
-		}
-		span = time.Duration(n) * 24 * time.Hour
-	} else {
-		span, err = time.ParseDuration(text)
-	}
-	if err != nil || span < 0 {
-		return 0, fmt.Errorf("time span %q: want as 90m, 12h or 30d", text)
-	}
-	return span, nil
 }

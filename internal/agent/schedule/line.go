@@ -8,6 +8,8 @@ import (
 	_ "time/tzdata" // for hosts without zoneinfo
 
 	"github.com/robfig/cron/v3"
+
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // Line says when slots come. It is a cron line of five fields or a word such as
@@ -80,9 +82,9 @@ func location(zone string) (*time.Location, error) {
 }
 
 func parseEvery(text string) (time.Duration, error) {
-	span, err := time.ParseDuration(text)
+	span, err := units.ParseDuration(text)
 	if err != nil || span < time.Second || span%time.Second != 0 {
-		return 0, fmt.Errorf("cron line \"@every %s\": want whole seconds, as 90s or 1h30m", text)
+		return 0, fmt.Errorf("cron line \"@every %s\": want whole seconds, as 90s, 1h30m or 1d12h", text)
 	}
 	return span, nil
 }
