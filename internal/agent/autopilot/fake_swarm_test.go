@@ -282,10 +282,10 @@ func (s *fakeSwarm) holder() lease.Holder { return lease.ParseHolder(s.configs[l
 // store returns the swarm as the command line on a host sees it.
 func (s *fakeSwarm) store(name string) JournalStore { return fakeView{s, s.host(name)} }
 
-// setPause is `swarmdr autopilot pause`, or resume for 0.
-func (s *fakeSwarm) setPause(d time.Duration) error {
+// setPause is `swarmdr autopilot pause 1h`.
+func (s *fakeSwarm) setPause() error {
 	return UpdateJournal(context.Background(), s.store("m2"), func(j *membership.Journal) error {
-		j.Pause = &membership.Pause{Until: time.Now().Add(d).UTC(), By: "m2"}
+		j.Pause = &membership.Pause{Until: time.Now().Add(time.Hour).UTC(), By: "m2"}
 		return nil
 	})
 }

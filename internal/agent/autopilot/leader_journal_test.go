@@ -38,7 +38,7 @@ func wantPaused(t *testing.T, s *fakeSwarm, want bool) {
 
 func TestPauseSurvivesTheRemovalOfTheConfig(t *testing.T) {
 	swarmTest(t, "m1 m2 m3 w1", func(t *testing.T, s *fakeSwarm) {
-		require.NoError(t, s.setPause(time.Hour))
+		require.NoError(t, s.setPause())
 		removeJournal(s) // before any agent has seen it
 		s.replace()
 		s.wantChanges()

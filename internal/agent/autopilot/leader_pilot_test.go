@@ -26,7 +26,7 @@ func TestLeaderChangesNothing(t *testing.T) {
 		next    string // part of the leader's status
 	}{
 		"the mode is advise": {func(s *fakeSwarm) { s.host("m1").config.Autopilot.Mode = "advise" }, "demote m3"},
-		"it is paused":       {func(s *fakeSwarm) { require.NoError(s.t, s.setPause(time.Hour)) }, "paused on m2"},
+		"it is paused":       {func(s *fakeSwarm) { require.NoError(s.t, s.setPause()) }, "paused on m2"},
 		"the CA rotates":     {func(s *fakeSwarm) { s.rotating = true }, "the CA is being rotated"},
 		"a backup runs":      {func(s *fakeSwarm) { s.host("m2").busy = true }, "a backup or a recovery runs on m2"},
 		"agents disagree":    {func(s *fakeSwarm) { s.host("m2").config.Autopilot.Managers = 5 }, "autopilot.managers is 5 on m2"},
@@ -174,7 +174,7 @@ func TestLateObjectionPreventsTheStep(t *testing.T) {
 		call   string
 		object func(*fakeSwarm) error
 	}{
-		"a pause after the decision": {"write " + JournalName, func(s *fakeSwarm) error { return s.setPause(time.Hour) }},
+		"a pause after the decision": {"write " + JournalName, func(s *fakeSwarm) error { return s.setPause() }},
 		"a reload while it acquires the lease": {"write " + lease.Name, func(s *fakeSwarm) error {
 			s.edit("m1", func(h *fakeHost) { h.config.Autopilot.Mode = "advise" })
 			return nil
@@ -238,7 +238,7 @@ func TestNextLeaderResumesAnInterruptedReplacement(t *testing.T) {
 func TestUpdateJournal(t *testing.T) {
 	swarmTest(t, "m1 m2 m3", func(t *testing.T, s *fakeSwarm) {
 		count := func(j *membership.Journal) error { j.Failed++; return nil }
-		s.once("write "+JournalName, func() error { return s.setPause(time.Hour) })
+		s.once("write "+JournalName, func() error { return s.setPause() })
 		require.NoError(t, UpdateJournal(t.Context(), s.store("m1"), count))
 		if j := s.journal(); j.Pause == nil || j.Failed != 1 {
 			t.Errorf("journal %+v, want both concurrent changes once", j)
