@@ -10,8 +10,8 @@ import (
 // Agent is the daemon that schedules, watches, serves and notifies.
 type Agent struct {
 	// Listen is the HOST:PORT for the agents of other managers, which authenticate with the
-	// swarm's own certificates. Use the same port on all managers. An empty value turns it
-	// off.
+	// swarm's own certificates. Use the same port on all managers. The value "", with the
+	// quotes, turns it off.
 	Listen string `yaml:"listen"`
 	// Socket is a local unix socket with mode 0600. It serves the report, metrics and
 	// status page, and accepts commands for the agent.

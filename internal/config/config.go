@@ -2,14 +2,9 @@
 package config
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
 	"time"
-
-	"go.yaml.in/yaml/v3"
 
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
@@ -130,9 +125,9 @@ func Load(path string, checks ...Check) (Config, error) {
 
 // Parse is Load for a text in memory. path is the file name in errors.
 func Parse(path string, data []byte, checks ...Check) (Config, error) {
-	c, doc, problems := decode(data)
+	c, tree, problems := decode(data)
 	if len(problems) == 0 {
-		problems = c.problems(doc, checks)
+		problems = c.problems(tree.Plain, append([]Check{(*Config).check}, checks...))
 	}
 	if len(problems) > 0 {
 		return Config{}, newError(path, problems)
@@ -141,32 +136,22 @@ func Parse(path string, data []byte, checks ...Check) (Config, error) {
 }
 
 // decode also returns the YAML tree, for its line numbers.
-func decode(data []byte) (Config, *yaml.Node, []Problem) {
-	c, doc := Default(), yaml.Node{}
-	data, problems := normalize(data)
+func decode(data []byte) (Config, Tree, []Problem) {
+	c := Default()
+	tree, problems := parseTree(data)
 	if len(problems) > 0 {
-		return c, nil, problems
+		return c, tree, problems
 	}
-	dec := yaml.NewDecoder(bytes.NewReader(data))
-	dec.KnownFields(true)
-	if err := dec.Decode(&c); err != nil && !errors.Is(err, io.EOF) {
-		return c, nil, syntaxProblems(err)
-	}
-	if err := dec.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
-		return c, nil, []Problem{{Text: "more than one document"}}
-	}
-	if err := yaml.Unmarshal(data, &doc); err != nil {
-		return c, nil, syntaxProblems(err)
-	}
-	for i := range c.Stores {
-		c.Stores[i].PathStyle = onOrOff(c.Stores[i].PathStyle)
+	problems = removeUnknown(tree.Plain)
+	if err := tree.Plain.Decode(&c); err != nil {
+		problems = append(problems, syntaxProblems(err)...)
 	}
 	for i := range c.Schedules {
 		if s := &c.Schedules[i]; s.Timeout == 0 {
 			s.Timeout = defaultTimeout
 		}
 	}
-	return c, &doc, nil
+	return c, tree, problems
 }
 
 // check validates the configuration without contacting anything.

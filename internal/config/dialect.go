@@ -1,62 +1,67 @@
 package config
 
 import (
-	"bytes"
+	"cmp"
+	"reflect"
 	"regexp"
+	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
-
-	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
-// normalize returns the file as UTF-8 and with the key notify.on restored. Each line
-// keeps its number. The problems are those of encoding and syntax.
-func normalize(data []byte) ([]byte, []Problem) {
-	text, err := textfile.Decode(data)
-	if err != nil {
-		return nil, syntaxProblems(err)
+// respell gives a keyword its usual case, and removes the quotes that templates put around
+// numbers and booleans.
+func respell(f field) {
+	n := f.node
+	if n.Kind != yaml.ScalarNode || isNull(n) {
+		return
 	}
-	lines := bytes.Split(text, []byte("\n"))
-	var doc yaml.Node
-	if err := yaml.Unmarshal(text, &doc); err != nil {
-		return nil, append(typingProblems(lines), syntaxProblems(err)...)[:1]
-	}
-	if key := trueKey(&doc); key != nil && key.Line <= len(lines) {
-		line := []rune(string(lines[key.Line-1]))
-		at := min(key.Column-1, len(line))
-		lines[key.Line-1] = []byte(string(line[:at]) + strings.Replace(string(line[at:]), key.Value, "on", 1))
-	}
-	return bytes.Join(lines, []byte("\n")), nil
-}
-
-// trueKey finds notify.true. Tools of YAML 1.1, such as Ansible, read the word on as a
-// boolean and write it back as true.
-func trueKey(doc *yaml.Node) *yaml.Node {
-	if len(doc.Content) == 0 {
-		return nil
-	}
-	_, notify := childNode(doc.Content[0], "notify")
-	if notify == nil {
-		return nil
-	}
-	for _, word := range []string{"true", "True"} {
-		if key, _ := childNode(notify, word); key != nil {
-			return key
+	isText := n.ShortTag() == "!!str"
+	switch f.typ {
+	case reflect.TypeFor[int]():
+		if number, err := strconv.Atoi(n.Value); err == nil && isText {
+			n.Value, n.Tag, n.Style = strconv.Itoa(number), "!!int", 0
+		}
+	case reflect.TypeFor[bool]():
+		if word := onOrOff(n.Value); word != "" && isText {
+			n.Value, n.Tag, n.Style = strconv.FormatBool(word == "on"), "!!bool", 0
+		}
+	default:
+		if word := keyword(f.name, n.Value); word != n.Value {
+			n.Value, n.Tag = word, "!!str"
 		}
 	}
-	return nil
 }
 
-// onOrOff undoes the same change for a value.
-func onOrOff(value string) string {
-	switch value {
-	case "true", "True":
-		return "on"
-	case "false", "False":
-		return "off"
+// keyword returns the usual spelling of a value of the named field.
+func keyword(name, value string) string {
+	switch name {
+	case "stores.lock_mode", "stores.sse", "stores.checksum", "autopilot.mode", "notify.on":
+		return strings.ToLower(value)
+	case "stores.path_style":
+		return cmp.Or(onOrOff(value), strings.ToLower(value))
+	case "schedules.cron":
+		if word, _, _ := strings.Cut(value, " "); strings.HasPrefix(word, "@") {
+			return strings.ToLower(word) + value[len(word):]
+		}
+	case "schedules.zone":
+		if strings.EqualFold(value, "UTC") {
+			return "UTC"
+		}
 	}
 	return value
+}
+
+// onOrOff returns on or off for a boolean of YAML 1.1, and otherwise "".
+func onOrOff(value string) string {
+	switch strings.ToLower(value) {
+	case "true", "yes", "on":
+		return "on"
+	case "false", "no", "off":
+		return "off"
+	}
+	return ""
 }
 
 // typingProblems looks for common typos in invalid YAML. The library describes them

@@ -66,7 +66,6 @@ func (c *Config) problems(doc *yaml.Node, checks []Check) []Problem {
 	addProblem := func(field, text string) {
 		problems = append(problems, Problem{Line: lineOf(doc, field), Field: field, Text: text})
 	}
-	c.check(addProblem)
 	for _, check := range checks {
 		check(c, addProblem)
 	}
@@ -91,9 +90,6 @@ func lineOf(doc *yaml.Node, field string) int {
 
 // childNode returns the map entry or list item that step names.
 func childNode(n *yaml.Node, step string) (key, value *yaml.Node) {
-	if n.Kind == yaml.AliasNode {
-		n = n.Alias
-	}
 	if i, err := strconv.Atoi(step); err == nil && n.Kind == yaml.SequenceNode && i < len(n.Content) {
 		return n.Content[i], n.Content[i]
 	}
@@ -105,17 +101,23 @@ func childNode(n *yaml.Node, step string) (key, value *yaml.Node) {
 	return nil, nil
 }
 
+// The parts of the YAML library's messages.
+var (
+	lineMessage = regexp.MustCompile(`(?s)^line (\d+): (.*)$`)
+	typeMessage = regexp.MustCompile("(?s)^cannot unmarshal !!([a-z]+).* into ([^ `]+)$")
+	quotedValue = regexp.MustCompile("(?s) `.*`")
+)
+
 // syntaxProblems extracts line numbers from the YAML library's messages.
 func syntaxProblems(err error) []Problem {
 	texts := []string{strings.TrimPrefix(err.Error(), "yaml: ")}
 	if many, ok := errors.AsType[*yaml.TypeError](err); ok {
 		texts = many.Errors
 	}
-	at := regexp.MustCompile(`(?s)^line (\d+): (.*)$`)
 	var problems []Problem
 	for _, text := range texts {
 		p := Problem{Text: simplifyMessage(text)}
-		if m := at.FindStringSubmatch(text); m != nil {
+		if m := lineMessage.FindStringSubmatch(text); m != nil {
 			p.Line, _ = strconv.Atoi(m[1]) // digits
 			p.Text = simplifyMessage(m[2])
 		}
@@ -126,12 +128,12 @@ func syntaxProblems(err error) []Problem {
 
 // simplifyMessage removes Go's types from a message, and values, which may be secrets.
 func simplifyMessage(text string) string {
-	if m := regexp.MustCompile(`^field (\S+) not found`).FindStringSubmatch(text); m != nil {
-		return "unknown field " + m[1]
+	if strings.HasPrefix(text, "exceeded max depth") {
+		return tooDeep
 	}
-	m := regexp.MustCompile("(?s)^cannot unmarshal !!([a-z]+).* into ([^ `]+)$").FindStringSubmatch(text)
+	m := typeMessage.FindStringSubmatch(text)
 	if m == nil {
-		return regexp.MustCompile("(?s) `.*`").ReplaceAllString(text, "")
+		return quotedValue.ReplaceAllString(text, "")
 	}
 	return "want " + describeType(m[2]) + ", got " + describeTag(m[1])
 }

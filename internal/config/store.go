@@ -62,32 +62,13 @@ func (s *Store) UnmarshalYAML(n *yaml.Node) error {
 		return n.Decode(&s.URL)
 	}
 	type plain Store
-	if err := decodeStrict(n, (*plain)(s)); err != nil {
+	if err := n.Decode((*plain)(s)); err != nil {
 		return err
 	}
 	if s.URL == "" {
 		return atLine(n, "a store without a url")
 	}
 	return nil
-}
-
-// decodeStrict decodes a map and refuses unknown fields. The library ignores KnownFields
-// inside an UnmarshalYAML.
-func decodeStrict(n *yaml.Node, into any) error {
-	known := map[string]bool{}
-	var fields yaml.Node
-	if err := fields.Encode(into); err != nil {
-		return err
-	}
-	for i := 0; i < len(fields.Content); i += 2 {
-		known[fields.Content[i].Value] = true
-	}
-	for i := 0; n.Kind == yaml.MappingNode && i < len(n.Content); i += 2 {
-		if key := n.Content[i]; !known[key.Value] {
-			return atLine(key, "unknown field %s", key.Value)
-		}
-	}
-	return n.Decode(into)
 }
 
 // atLine returns an error of the type that the decoder collects.

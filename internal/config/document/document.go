@@ -5,6 +5,7 @@ package document
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -12,22 +13,37 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/swarmdr/swarmdr/internal/sys/textfile"
+	"github.com/swarmdr/swarmdr/internal/config"
 )
 
 // Document is a configuration file. Fields are named by their paths: "agent.http".
-type Document struct{ file *yaml.Node }
+// Aliases and merge keys are expanded, so each field can be read and changed by itself.
+type Document struct {
+	file    *yaml.Node
+	written []byte
+}
 
 // Parse reads a file. An empty one has no fields.
 func Parse(text []byte) (Document, error) {
-	file := &yaml.Node{}
-	if err := yaml.Unmarshal(textfile.Normalize(text), file); err != nil {
-		return Document{}, fmt.Errorf("read configuration: %v", err)
+	tree, err := config.ParseTree("file", text)
+	if err != nil {
+		return Document{}, fmt.Errorf("read %v", err)
 	}
-	if len(file.Content) == 0 || file.Content[0].Kind != yaml.MappingNode {
-		file = &yaml.Node{Kind: yaml.DocumentNode, Content: []*yaml.Node{{Kind: yaml.MappingNode}}}
+	if file := tree.Plain; len(file.Content) > 0 && file.Content[0].Kind == yaml.MappingNode {
+		return Document{file, text}, nil
 	}
-	return Document{file}, nil
+	return Document{file: &yaml.Node{Kind: yaml.DocumentNode, Content: []*yaml.Node{{Kind: yaml.MappingNode}}}}, nil
+}
+
+// Flatten returns the document for other readers than its author: its text has no aliases, and
+// no extension fields, which may hold a copy of any value.
+func (d Document) Flatten() Document {
+	for pair := range slices.Chunk(slices.Clone(d.Root().Content), 2) {
+		if key := pair[0].Value; strings.HasPrefix(key, config.ExtensionPrefix) {
+			d.Root().Content = slices.Delete(d.Root().Content, keyIndex(d.Root(), key), keyIndex(d.Root(), key)+2)
+		}
+	}
+	return Document{file: d.file}
 }
 
 // SetComment sets the comment at the top of the file.
@@ -36,22 +52,63 @@ func (d Document) SetComment(text string) { d.file.HeadComment = text }
 // Root returns the mapping at the top, which may be edited.
 func (d Document) Root() *yaml.Node { return d.file.Content[0] }
 
-// Text returns the file.
+// Text returns the file. Sections that were not changed keep their anchors and aliases, unless
+// they refer to a section that was.
 func (d Document) Text() ([]byte, error) {
 	var b bytes.Buffer
 	enc := yaml.NewEncoder(&b)
 	enc.SetIndent(2)
-	if err := enc.Encode(d.file); err != nil {
+	if err := enc.Encode(d.withWrittenSections()); err != nil {
 		return nil, fmt.Errorf("write configuration: %v", err)
 	}
 	err := enc.Close()
 	return b.Bytes(), err
 }
 
+func (d Document) withWrittenSections() *yaml.Node {
+	before, err := config.ParseTree("", d.written)
+	if err != nil || d.written == nil {
+		return d.file
+	}
+	file, root := *d.file, *d.Root()
+	file.Content, root.Content = []*yaml.Node{&root}, slices.Clone(root.Content)
+	anchors := map[string]*yaml.Node{}
+	for i := 0; i < len(root.Content); i += 2 {
+		key := root.Content[i].Value
+		written := Get(before.Written.Content[0], key)
+		if written.IsZero() || !sameValues(Get(before.Plain.Content[0], key), root.Content[i+1]) {
+			continue
+		}
+		if defined := maps.Clone(anchors); resolves(written, defined) {
+			root.Content[i+1], anchors = written, defined
+		}
+	}
+	return &file
+}
+
+// resolves reports whether each alias in n finds its node in anchors, to which it adds those of n.
+func resolves(n *yaml.Node, anchors map[string]*yaml.Node) bool {
+	if n.Kind == yaml.AliasNode {
+		return anchors[n.Value] == n.Alias
+	}
+	if n.Anchor != "" {
+		anchors[n.Anchor] = n
+	}
+	if n.Tag == "!!merge" {
+		n.Tag = "" // the library would write the tag out
+	}
+	return !slices.ContainsFunc(n.Content, func(child *yaml.Node) bool { return !resolves(child, anchors) })
+}
+
+func sameValues(a, b *yaml.Node) bool {
+	var x, y any
+	return a.Decode(&x) == nil && b.Decode(&y) == nil && reflect.DeepEqual(x, y)
+}
+
 // HasValuesOf reports whether text differs in layout and comments at most.
 func (d Document) HasValuesOf(text []byte) bool {
-	var ours, theirs any
-	return d.file.Decode(&ours) == nil && yaml.Unmarshal(textfile.Normalize(text), &theirs) == nil && reflect.DeepEqual(ours, theirs)
+	theirs, err := config.ParseTree("", text)
+	return err == nil && sameValues(d.file, theirs.Plain)
 }
 
 // keyIndex returns the place of a key in a mapping, or -1. Its value follows it.
@@ -129,7 +186,11 @@ func AddMissing(to, from *yaml.Node) {
 
 // Scalar returns a string.
 func Scalar(text string) *yaml.Node {
-	return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text}
+	n := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text}
+	if strings.Contains(text, " - ") { // without quotes it looks like two list items
+		n.Style = yaml.DoubleQuotedStyle
+	}
+	return n
 }
 
 // Bool returns true or false.

@@ -26,6 +26,7 @@ func Share(configuration []byte, signers []string) (Shared, error) {
 	if err != nil {
 		return Shared{}, err
 	}
+	doc = doc.Flatten()
 	root := doc.Root()
 	s := Shared{
 		Files:        map[string][]byte{},

@@ -58,6 +58,7 @@ func (f File) Preview() (string, error) {
 	if err != nil {
 		return "", err
 	}
+	doc = doc.Flatten()
 	for _, url := range document.Get(doc.Root(), "notify.urls").Content {
 		url.Value = "(redacted)"
 	}

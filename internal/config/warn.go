@@ -1,0 +1,182 @@
+package config
+
+import (
+	"fmt"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// Intended is the comment that turns off the warnings for its line.
+const Intended = "# intended"
+
+var intendedComment = regexp.MustCompile(`\s#\s*intended\s*(:.*)?$`)
+
+// Warnings returns the settings of a valid file that have no effect or a doubtful meaning, and
+// what checks report. It returns none for a file that cannot be decoded. No warning quotes a
+// value that may be secret.
+func Warnings(path string, data []byte, checks ...Check) []Problem {
+	c, tree, problems := decode(data)
+	if len(problems) > 0 {
+		return nil
+	}
+	r := reviewer{Config: &c, written: map[string]field{}}
+	walk(tree.Plain, r.reviewField)
+	r.reviewSettings()
+	warnings := r.warnings
+	for _, p := range c.problems(tree.Plain, checks) {
+		if !r.hasWarning(p.Field) {
+			warnings = append(warnings, p)
+		}
+	}
+	warnings = slices.DeleteFunc(warnings, func(p Problem) bool {
+		return p.Line > 0 && p.Line <= len(tree.lines) && intendedComment.Match(tree.lines[p.Line-1])
+	})
+	return newError(path, warnings).Problems
+}
+
+// reviewer collects warnings.
+type reviewer struct {
+	*Config
+	written  map[string]field // the fields that have a value, by path
+	warnings []Problem
+}
+
+func (r *reviewer) has(path string) bool { return r.written[path].node != nil }
+
+func (r *reviewer) hasWarning(path string) bool { return r.written[path].warned }
+
+// warnIf warns of a field if it is in the file, and has no warning yet.
+func (r *reviewer) warnIf(doubtful bool, path, text string) {
+	if f := r.written[path]; doubtful && f.node != nil && !f.warned {
+		r.warnings = append(r.warnings, Problem{Line: f.line, Field: path, Text: text})
+		f.warned = true
+		r.written[path] = f
+	}
+}
+
+// reviewField looks at how one value is written.
+func (r *reviewer) reviewField(f field) {
+	if isNull(f.node) {
+		r.reviewEmpty(f)
+		return
+	}
+	r.written[f.path] = f
+	if f.isList() {
+		r.removeEmptyItems(f)
+	}
+	if tag := f.node.Tag; strings.HasPrefix(tag, "!") && !strings.HasPrefix(tag, "!!") {
+		r.warnIf(len(tag) > 1, f.path, fmt.Sprintf("swarmdr ignores the tag %.30s and uses the text after it. Write the value itself.", tag))
+	}
+	if f.node.Kind == yaml.ScalarNode {
+		text := doubtOf(f)
+		r.warnIf(text != "", f.path, text)
+	}
+}
+
+func (r *reviewer) reviewEmpty(f field) {
+	text := "The field has no value, so it has no effect. Give it a value, or remove it."
+	switch kind := f.typ.Kind(); {
+	case kind == reflect.Struct, kind == reflect.Slice:
+		return // as in the reference
+	case f.name == "agent.listen":
+		text = `The field has no value, so the agent listens on :2378. Write "" to turn the listener off, or ":2378".`
+	}
+	r.warnings = append(r.warnings, Problem{Line: f.line, Field: f.path, Text: text})
+}
+
+// removeEmptyItems does what the decoder does, so that the indexes are those of the Config.
+func (r *reviewer) removeEmptyItems(f field) {
+	f.node.Content = slices.DeleteFunc(f.node.Content, func(item *yaml.Node) bool {
+		if isNull(item) {
+			r.warnings = append(r.warnings, Problem{Line: item.Line, Field: f.path, Text: "An item is empty or null, and is ignored. Remove it, or put it in quotes."})
+		}
+		return isNull(item)
+	})
+}
+
+// doubtOf returns the warning for a scalar, or "".
+func doubtOf(f field) string {
+	switch f.typ {
+	case reflect.TypeFor[int]():
+		return doubtOfCount(f.node)
+	case reflect.TypeFor[Duration]():
+		return doubtOfDuration(f)
+	case reflect.TypeFor[Size]():
+		if n, err := strconv.Atoi(f.node.Value); err == nil && n > 0 && n < 64<<10 {
+			return fmt.Sprintf("%d has no unit, so it counts bytes. Write the unit, such as %[1]dMiB, or %[1]dB for bytes.", n)
+		}
+		return ""
+	}
+	return doubtOfText(f)
+}
+
+func doubtOfCount(n *yaml.Node) string {
+	var value int
+	meant, err := strconv.ParseFloat(strings.ReplaceAll(n.Value, "_", ""), 64)
+	switch {
+	case err != nil || n.Decode(&value) != nil || meant == float64(value):
+		return ""
+	case n.ShortTag() == "!!int":
+		return fmt.Sprintf("%s is an octal number and means %d. Write %.0f or %[2]d.", n.Value, value, meant)
+	}
+	return fmt.Sprintf("%s is rounded down to %d. Write a whole number.", n.Value, value)
+}
+
+// monthsLike matches a number of minutes where restic would read months: 6m, 1y6m and 6m15d.
+var monthsLike = regexp.MustCompile(`^(?:.*y)?\s*(\d+(?:\.\d+)?)\s*m(?:\s*[\d.]+\s*[wdh].*)?$`)
+
+func doubtOfDuration(f field) string {
+	m := monthsLike.FindStringSubmatch(f.node.Value)
+	if m == nil || !slices.Contains([]string{"stores.lock_for", "retention.within", "shipping.keep"}, f.name) {
+		return ""
+	}
+	n, _ := strconv.ParseFloat(m[1], 64) // digits
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%sm means minutes, not months. Write %.0fd for months, or %.0fs for minutes.", m[1], 30*n, 60*n)
+}
+
+var (
+	// restOfPath matches a comment such as the one in /mnt/disk #2/swarm.
+	restOfPath = regexp.MustCompile(`^#(\d\S*|\S*/\S*)$`)
+	variable   = regexp.MustCompile(`\$[A-Za-z_{(]|\{\{`)
+)
+
+func doubtOfText(f field) string {
+	value, isPlain := f.node.Value, f.node.Style == 0
+	switch {
+	case isPlain && strings.Contains(value, " - "):
+		return `The value contains " - ", as if the next list item were indented too far. Align the dashes, or put the value in quotes.`
+	case isCommand(f.name), f.name == "schedules.cron":
+		return ""
+	case isPlain && strings.Contains(value, "/") && restOfPath.MatchString(f.node.LineComment):
+		return "The value ends before the #, which begins a comment. Put the whole value in quotes, or a space after the #."
+	case f.name == "recipients", f.name == "trusted_signers", f.name == "notify.urls":
+		return "" // their parsers decide
+	case value != strings.TrimSpace(value):
+		return "The value begins or ends with a space or a line break. Remove it."
+	case variable.MatchString(value):
+		return "swarmdr does not expand variables. Write the value itself."
+	case isPath(f.name):
+		return doubtOfPath(value)
+	}
+	return ""
+}
+
+func doubtOfPath(path string) string {
+	switch {
+	case path == "", strings.HasPrefix(path, "/"), IsCredential(path):
+		return ""
+	case strings.HasPrefix(path, "~"):
+		return "swarmdr does not expand ~. Write the absolute path."
+	case strings.Contains(path, "://"):
+		return "The value is a URL, but this field names a file. Write the absolute path of a file."
+	}
+	return "The path is relative, so it depends on the working directory of the agent or the command. Write the absolute path."
+}
