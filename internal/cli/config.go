@@ -10,7 +10,7 @@ import (
 )
 
 func newConfigCommand(s *terminal.Streams) *cobra.Command {
-	return group("config", "Check the configuration, and explain it", newConfigCheckCommand(s), newConfigReferenceCommand(s))
+	return group("config", "Check the configuration, and explain it", newConfigCheckCommand(s), newConfigShowCommand(s), newConfigReferenceCommand(s))
 }
 
 func newConfigReferenceCommand(s *terminal.Streams) *cobra.Command {

@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
@@ -11,16 +13,53 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
-type configCheckOptions struct {
+// configOptions are those of `config check` and `config show`.
+type configOptions struct {
 	hostOptions
 	outputOptions
 }
 
+// command completes a command that takes the configuration file as its argument.
+func (o *configOptions) command(c *cobra.Command, s *terminal.Streams, run func(context.Context, *terminal.Streams, *configOptions) error) *cobra.Command {
+	c.Args = cobra.MaximumNArgs(1)
+	c.PreRunE = func(*cobra.Command, []string) error { return o.outputOptions.Validate() }
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if len(args) == 1 {
+			o.ConfigFile = args[0]
+		}
+		return run(c.Context(), s, o)
+	}
+	o.hostOptions.AddFlags(c, configOnly)
+	o.outputOptions.AddFlags(c)
+	return c
+}
+
+// readConfig stops waiting at a signal, because the file may be a pipe or a terminal.
+func readConfig(ctx context.Context, path string) ([]byte, error) {
+	var text []byte
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		text, err = textfile.Read(path)
+		done <- err
+	}()
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case err := <-done:
+		if err != nil {
+			return nil, host.Usagef("read configuration: %w", err)
+		}
+		return text, nil
+	}
+}
+
 func newConfigCheckCommand(s *terminal.Streams) *cobra.Command {
-	o := configCheckOptions{}
-	c := &cobra.Command{
+	o := configOptions{}
+	return o.command(&cobra.Command{
 		Use:   "check [FILE]",
 		Short: "Check a configuration without doing anything",
 		Long: `Check a configuration file, and print each problem with its line: fields that do
@@ -28,39 +67,35 @@ not exist, cron lines and time zones, the commands of schedules, stores, public
 keys, retention, the URLs of notifications. It also reads unlock_key_file,
 drill.identity_file and notify.urls_file, and looks for the age plugins that the keys
 need. It runs no command and asks no host.
+
+If the file is valid, it warns of each setting that has no effect or a doubtful
+meaning, and says what to write instead. Warnings do not change the exit code. To keep
+such a setting without the warning, end its line with the comment "` + config.Intended + `".
 ` + exitHelp,
 		Example: `  swarmdr config check
   swarmdr config check /etc/swarmdr/config.yaml.new -o json`,
-		Args:    cobra.MaximumNArgs(1),
-		PreRunE: func(*cobra.Command, []string) error { return o.outputOptions.Validate() },
-		RunE: func(_ *cobra.Command, args []string) error {
-			if len(args) == 1 {
-				o.ConfigFile = args[0]
-			}
-			return runConfigCheck(s, &o)
-		},
-	}
-	o.hostOptions.AddFlags(c, configOnly)
-	o.outputOptions.AddFlags(c)
-	return c
+	}, s, runConfigCheck)
 }
 
 // checkedConfig is the output of `config check`.
 type checkedConfig struct {
 	File     string           `json:"file"`
-	Good     bool             `json:"good"`
+	Good     bool             `json:"good"` // it may have warnings
 	Problems []config.Problem `json:"problems"`
+	Warnings []config.Problem `json:"warnings"`
 }
 
-func runConfigCheck(s *terminal.Streams, o *configCheckOptions) error {
-	_, err := config.Load(o.ConfigPath(), append(configChecks(), configcheck.Resources(s.Err)...)...)
-	found := (*config.Error)(nil)
-	if err != nil && !errors.As(err, &found) {
-		return host.UsageError{Err: err}
+func runConfigCheck(ctx context.Context, s *terminal.Streams, o *configOptions) error {
+	text, err := readConfig(ctx, o.ConfigPath())
+	if err != nil {
+		return err
 	}
-	answer := checkedConfig{File: o.ConfigPath(), Good: err == nil, Problems: []config.Problem{}}
-	if found != nil {
+	_, err = config.Parse(o.ConfigPath(), text, append(configChecks(), configcheck.Resources(s.Err)...)...)
+	answer := checkedConfig{File: o.ConfigPath(), Good: err == nil, Problems: []config.Problem{}, Warnings: []config.Problem{}}
+	if found, ok := errors.AsType[*config.Error](err); ok {
 		answer.Problems = found.Problems
+	} else {
+		answer.Warnings = append(answer.Warnings, config.Warnings(answer.File, text, configcheck.Doubts)...)
 	}
 	if err := answer.print(s, o.json()); err != nil {
 		return err
@@ -75,13 +110,37 @@ func (a *checkedConfig) print(s *terminal.Streams, asJSON bool) error {
 	if asJSON {
 		return terminal.WriteJSON(s.Out, a)
 	}
-	for _, p := range a.Problems {
-		fmt.Fprintln(s.Out, sanitize.Text(p.String()))
-	}
-	if a.Good {
+	printConfigProblems(s.Out, a.Problems, config.Problem.String)
+	printConfigProblems(s.Out, a.Warnings, config.Problem.Warning)
+	if len(a.Warnings) > 0 {
+		fmt.Fprintf(s.Out, "%s: valid, with %s. To keep a setting as it is, end its line with %q.\n", sanitize.Text(a.File), terminal.Count(len(a.Warnings), "warning", "warnings"), config.Intended)
+	} else if a.Good {
 		fmt.Fprintf(s.Out, "%s: good\n", sanitize.Text(a.File))
 	}
 	return nil
+}
+
+func printConfigProblems(w io.Writer, problems []config.Problem, format func(config.Problem) string) {
+	const maxLines = 100
+	for _, p := range problems[:min(len(problems), maxLines)] {
+		fmt.Fprintln(w, sanitize.Text(format(p)))
+	}
+	if more := len(problems) - maxLines; more > 0 {
+		fmt.Fprintf(w, "and %d more: -o json has all\n", more)
+	}
+}
+
+// configWarnings returns the warnings for the file that a host has loaded. A pipe cannot be read again.
+func configWarnings(h *host.Host) []config.Problem {
+	path := h.Options().ConfigPath()
+	if !textfile.IsRegular(path) {
+		return nil
+	}
+	text, err := textfile.Read(path)
+	if err != nil {
+		return nil
+	}
+	return config.Warnings(path, text, configcheck.Doubts)
 }
 
 // configChecks are the checks of a configuration for an agent.

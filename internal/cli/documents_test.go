@@ -1,6 +1,7 @@
 package cli
 
 import (
+	_ "embed"
 	"flag"
 	"fmt"
 	"os"
@@ -96,7 +97,10 @@ func writeBlock(b *strings.Builder, language, text string) {
 	fmt.Fprintf(b, "\n```%s\n%s\n```\n", language, strings.TrimRight(text, "\n"))
 }
 
-const configPreface = `# The configuration
+//go:embed testdata/config_guide.md
+var configGuide string
+
+var configPreface = `# The configuration
 
 ` + "`/etc/swarmdr/config.yaml`" + `, another file with ` + "`--config`" + ` or ` + "`$SWARMDR_CONFIG`" + `. A field
 that is not known, or not of its kind, is refused with its line; ` + "`swarmdr config check`" + `
@@ -105,6 +109,7 @@ of time are written as 90s, 5m, 36h or 30d, sizes as 512KiB, 16MiB or 1GiB.
 
 This file is written by ` + "`go test ./internal/cli -run TestDocuments -rewrite`" + `.
 
+` + configGuide + `
 ## Every field
 `
 

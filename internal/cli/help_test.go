@@ -42,7 +42,7 @@ func commandName(c *cobra.Command) string { return strings.TrimPrefix(c.CommandP
 // from the tests and the generated reference.
 var allCommands = []string{
 	"agent", "agent run", "autopilot", "autopilot pause", "autopilot resume", "backup", "config check",
-	"config reference", "drill", "drill verify", "key check", "key escrow", "key new", "key open",
+	"config reference", "config show", "drill", "drill verify", "key check", "key escrow", "key new", "key open",
 	"key rotate", "key strip", "key unlock", "kit check", "kit create", "kit revoke", "lab down", "lab exec", "lab heal", "lab kill", "lab ls",
 	"lab partition", "lab start", "lab stop", "lab up", "log diff", "log export config",
 	"log export secret", "log export service", "log export stack", "log rewind", "log show", "log state",

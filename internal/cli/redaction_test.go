@@ -106,7 +106,7 @@ func stateUses() []use {
 // agent and ship, which do not end: TestAgent and TestShipCommand read what they say.
 func readNothing() []string {
 	return []string{
-		"version", "agent", "ship", "agent run", "autopilot", "autopilot pause", "autopilot resume", "drill verify", "services release", "notify test", "config check", "config reference", "lab up", "lab down", "lab ls", "lab exec", "lab kill", "lab stop", "lab start", "lab partition", "lab heal",
+		"version", "agent", "ship", "agent run", "autopilot", "autopilot pause", "autopilot resume", "drill verify", "services release", "notify test", "config check", "config reference", "config show", "lab up", "lab down", "lab ls", "lab exec", "lab kill", "lab stop", "lab start", "lab partition", "lab heal",
 	}
 }
 

@@ -43,6 +43,8 @@ data, or are pinned to a node ID. They do not change the exit code, but a servic
 is held is a warning. If the swarm does not list its tasks within 5 s, the services are
 shown as not known.
 
+It repeats the warnings of "swarmdr config check". They do not change the exit code.
+
 Exit codes, as those of quorum:
   0    nothing is wrong
   1    warning
@@ -69,6 +71,7 @@ func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *status
 		return printCauses(s, o.format, err)
 	}
 	summary := status.Summarize(r, records.HasAgent(), len(h.Config.Schedules) > 0)
+	summary.ConfigWarnings = configWarnings(h)
 	if services, err := health.Services(ctx, h, r.Quorum); err != nil {
 		summary.ServicesError = err.Error()
 	} else {

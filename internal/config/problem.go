@@ -23,15 +23,21 @@ type Problem struct {
 }
 
 // String is FILE:LINE: FIELD: TEXT.
-func (p Problem) String() string {
+func (p Problem) String() string { return p.format("") }
+
+// Warning is FILE:LINE: warning: FIELD: TEXT.
+func (p Problem) Warning() string { return p.format("warning: ") }
+
+func (p Problem) format(severity string) string {
 	at := p.File
 	if p.Line > 0 {
 		at += ":" + strconv.Itoa(p.Line)
 	}
+	at += ": " + severity
 	if p.Field != "" {
-		at += ": " + p.Field
+		at += p.Field + ": "
 	}
-	return at + ": " + p.Text
+	return at + p.Text
 }
 
 // Error is returned by Load for an invalid file. It never quotes a value that may be secret.

@@ -165,7 +165,7 @@ zone_label: zone
 agent:
   # listen is the HOST:PORT for the agents of other managers, which
   # authenticate with the swarm's own certificates. Use the same port on all
-  # managers. An empty value turns it off.
+  # managers. The value "", with the quotes, turns it off.
   listen: :2378
   # socket is a local unix socket with mode 0600. It serves the report, metrics
   # and status page, and accepts commands for the agent.

@@ -127,8 +127,8 @@ func doubtOfCount(n *yaml.Node) string {
 	return fmt.Sprintf("%s is rounded down to %d. Write a whole number.", n.Value, value)
 }
 
-// monthsLike matches a number of minutes where restic would read months: 6m, 1y6m and 6m15d.
-var monthsLike = regexp.MustCompile(`^(?:.*y)?\s*(\d+(?:\.\d+)?)\s*m(?:\s*[\d.]+\s*[wdh].*)?$`)
+// monthsLike matches a number of minutes where restic would read months: 6m and 6m12h.
+var monthsLike = regexp.MustCompile(`^(\d+(?:\.\d+)?)\s*m(?:\d+h)?$`)
 
 func doubtOfDuration(f field) string {
 	m := monthsLike.FindStringSubmatch(f.node.Value)

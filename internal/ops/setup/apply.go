@@ -164,6 +164,22 @@ func purposeOf(kind Kind) string {
 	return ""
 }
 
+// reviewConfig warns of doubtful settings, with their lines in the new configuration. A dry run has
+// neither written the files that the configuration names nor created this manager's signer.
+func (r *run) reviewConfig(context.Context) error {
+	checks := r.Doubts
+	if r.DryRun {
+		checks = nil
+	}
+	file := r.plan.Files[slices.IndexFunc(r.plan.Files, func(f File) bool { return f.Kind == Configuration })]
+	for _, p := range config.Warnings(file.Path, file.data, checks...) {
+		if !r.DryRun || p.Field != "trust_managers" {
+			r.warnf("%s", p)
+		}
+	}
+	return nil
+}
+
 // finish completes the result, and warns of what the setup does not protect against.
 func (r *run) finish(context.Context) error {
 	cfg := r.plan.Config

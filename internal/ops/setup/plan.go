@@ -72,7 +72,7 @@ func NewPlan(m Manager, a Answers, checks ...config.Check) (*Plan, error) {
 		return nil, err
 	}
 	e := &editor{Manager: m, Answers: a, root: doc.Root(), secrets: map[string][]byte{}}
-	for _, edit := range []func() error{e.addShared, e.setAnswers, e.setBuckets, e.setKeySource, e.followKey, e.setKit, e.addDefaults, e.setSchedules} {
+	for _, edit := range []func() error{e.addShared, e.setAnswers, e.setBuckets, e.setKeySource, e.followKey, e.setKit, e.addDefaults, e.noteMissingKey, e.setSchedules} {
 		if err := edit(); err != nil {
 			return nil, err
 		}
@@ -219,6 +219,19 @@ func (e *editor) followKey() error {
 	if document.Get(e.root, "unlock_key_file").Value == e.besideConfig(keyFileName) && !e.Has("follow_unlock_key") {
 		document.Set(e.root, "follow_unlock_key", document.Bool(true))
 	}
+	if e.UnlockKeyCommand != "" || config.IsCredential(e.UnlockKeyFile) {
+		document.Remove(e.root, "follow_unlock_key")
+	}
+	return nil
+}
+
+// noteMissingKey marks --unlock-at-start as intended in a swarm without autolock, where it has no effect yet.
+func (e *editor) noteMissingKey() error {
+	field := document.Get(e.root, "unlock_at_start")
+	isNew := e.UnlockAtStart != nil || !e.Has("unlock_at_start")
+	if isNew && field.Value == "true" && field.LineComment == "" && e.UnlockKey.IsZero() {
+		field.LineComment = config.Intended + ": it applies once the swarm has autolock"
+	}
 	return nil
 }
 
@@ -241,6 +254,9 @@ func (e *editor) addDefaults() error {
 		doc, err := document.Parse(defaults)
 		if err != nil {
 			return err
+		}
+		if document.Get(e.root, "agent.listen").Tag == "!!str" && !e.Has("agent.listen") {
+			document.Remove(doc.Root(), "agent.share_settings") // no other manager can ask for them
 		}
 		document.AddMissing(e.root, doc.Root())
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/config/document"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/textforms"
@@ -122,6 +123,72 @@ func TestProtectedKeyIsNotWrittenInPlain(t *testing.T) {
 		}
 		if _, written := apply(t, m, setup.Answers{UnlockKeyFile: "credential:key"}); written != "config.yaml" {
 			t.Errorf("%s: written: %s", source, written)
+		}
+	}
+}
+
+const withMergeKeys = `x-bucket: &bucket
+  region: eu
+  proxy: http://u:t0ken@p
+  lock_mode: COMPLIANCE
+  lock_for: 30d
+x-job: &job {cron: "@daily", run: [backup]}
+recipients: [age1a]
+trust_managers: "true"
+stores:
+  - {<<: *bucket, url: "s3://b/1"}
+  - &second
+    <<: *bucket
+    url: s3://b/2
+schedules:
+  - <<: *job
+    name: a
+`
+
+func TestEditsMergeKeys(t *testing.T) {
+	m := newManager(t, withMergeKeys)
+	apply(t, m, setup.Answers{})
+	if text := string(m.Config); !strings.Contains(text, "- <<: *job") || strings.Count(text, "<<: *bucket") != 2 || !strings.Contains(text, "- own") {
+		t.Errorf("the aliases are lost, or the signer is missing:\n%s", text)
+	}
+	p, _ := apply(t, m, setup.Answers{Stores: []string{"s3://b/2"}, Region: "us"})
+	if s := p.Config.Stores; len(s) != 1 || s[0].Region != "us" || s[0].LockMode != "compliance" || s[0].LockFor == 0 || p.Config.Schedules[0].Cron != "@daily" {
+		t.Errorf("%+v from\n%s", p.Config, m.Config)
+	}
+	if _, written := apply(t, m, setup.Answers{Region: "us"}); written != "" {
+		t.Errorf("written again: %s", written)
+	}
+	if text, err := p.Files[len(p.Files)-1].Preview(); err != nil || strings.Contains(text, "t0ken") {
+		t.Errorf("preview: %v\n%s", err, text)
+	}
+}
+
+func TestEditsAnchor(t *testing.T) {
+	m := newManager(t, "recipients: [age1a]\nunlock_key_file: &k /old\ndrill: {identity_file: *k}\n")
+	p, _ := apply(t, m, setup.Answers{UnlockKeyCommand: "cat - </k"})
+	if p.Config.Drill.IdentityFile != "/old" {
+		t.Errorf("got\n%s", m.Config)
+	}
+}
+
+// Older releases read the shared settings too.
+func TestSharesPlainYAML(t *testing.T) {
+	shared, err := document.Share([]byte(withMergeKeys), nil)
+	if text := string(shared.Config); err != nil || strings.ContainsAny(text, "&*<") || strings.Contains(text, "x-") ||
+		strings.Count(text, "lock_mode: compliance") != 2 || !strings.Contains(text, "trust_managers: true") {
+		t.Errorf("%v\n%s", err, text)
+	}
+}
+
+func TestWritesNoDoubtfulSetting(t *testing.T) {
+	locked, open := newManager(t, ""), newManager(t, "agent: {listen: ''}\n")
+	open.UnlockKey = unlock.Key{}
+	for _, m := range []*setup.Manager{locked, open} {
+		for _, a := range []setup.Answers{bucket(), {UnlockKeyCommand: "cat - </k"}} {
+			apply(t, m, a)
+			if got := config.Warnings("c", m.Config); len(got) > 0 {
+				t.Errorf("%v in\n%s", got, m.Config)
+			}
 		}
 	}
 }

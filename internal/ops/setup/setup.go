@@ -35,6 +35,8 @@ type Options struct {
 	Ask func(ctx context.Context, m Manager, localStore string, a *Answers) error
 	// Checks validate the new configuration.
 	Checks []config.Check
+	// Doubts add warnings about the new configuration once its files are written.
+	Doubts []config.Check
 	// NewKit applies if this run creates a recovery kit.
 	NewKit NewKit
 	// Kit, if set, supplies the settings of a new manager, and makes its signer trusted.
@@ -174,10 +176,10 @@ func (r *run) execute(ctx context.Context) (*Result, error) {
 	}()
 	steps := []func(context.Context) error{r.findEngine, r.checkCluster, r.checkSystemd, r.checkRestart, r.findSettings, r.chooseShape, r.makeKit, r.makePlan, r.checkKeySource, r.tryStores}
 	if r.DryRun {
-		steps = append(steps, r.previewFiles)
+		steps = append(steps, r.previewFiles, r.reviewConfig)
 	} else {
 		// The claim and the signers can change the plan.
-		steps = append(steps, r.claimFirst, r.exchangeSigners, r.makePlan, r.acceptCluster, r.writeFiles, r.recordCluster, r.updateKit, r.startAgent, r.backUp, r.finish)
+		steps = append(steps, r.claimFirst, r.exchangeSigners, r.makePlan, r.acceptCluster, r.writeFiles, r.reviewConfig, r.recordCluster, r.updateKit, r.startAgent, r.backUp, r.finish)
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {

@@ -316,3 +316,22 @@ func TestRunWithoutEngineWritesNothing(t *testing.T) {
 		t.Errorf("files %v, error %v", files, err)
 	}
 }
+
+func TestWarnsOfDoubtfulSettings(t *testing.T) {
+	m := newFakeSwarm(t, 1)[0]
+	doubts := func(o Options) []string {
+		return slices.DeleteFunc(m.mustSetUp(o).Warnings, func(text string) bool { return !strings.HasPrefix(text, m.path(configFile)) })
+	}
+	o := m.withStore()
+	for _, o.DryRun = range []bool{true, false} {
+		if got := doubts(o); len(got) > 0 {
+			t.Errorf("dry run %t: %q", o.DryRun, got)
+		}
+	}
+	o.Answers.Textfile = m.path("swarmdr.txt")
+	for _, o.DryRun = range []bool{true, false} {
+		if got := doubts(o); len(got) != 1 || !strings.Contains(got[0], "metrics.textfile: ") {
+			t.Errorf("dry run %t: %q", o.DryRun, got)
+		}
+	}
+}

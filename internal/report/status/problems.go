@@ -78,11 +78,24 @@ func severity(s quorum.Status) int {
 // maxProblems keeps the summary on one screen.
 const maxProblems = 5
 
+func (s Summary) configWarnings() (rows []row) {
+	const maxWarnings = 3
+	for _, p := range s.ConfigWarnings[:min(len(s.ConfigWarnings), maxWarnings)] {
+		rows = append(rows, row{"Config", p.String(), terminal.Warning})
+	}
+	if more := len(s.ConfigWarnings) - maxWarnings; more > 0 {
+		rows = append(rows, row{text: fmt.Sprintf("and %d more: `swarmdr config check` lists all", more)})
+	}
+	return rows
+}
+
 func (s Summary) problems() (rows []row) {
 	if s.Status == quorum.StatusOK {
 		text := "nothing is wrong"
 		if s.ServicesError != "" || s.Services != nil && s.Services.Serious() {
 			text += " with the managers or the backups"
+		} else if len(s.ConfigWarnings) > 0 {
+			text = "nothing else is wrong"
 		}
 		rows = append(rows, row{"ok", text, terminal.Good})
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -26,6 +27,8 @@ type Summary struct {
 	// Only held services affect Status. If the services are not known, ServicesError says why.
 	Services      *workload.Summary `json:"services,omitempty"`
 	ServicesError string            `json:"services_error,omitempty"`
+	// ConfigWarnings are those of this manager's configuration file. They do not affect Status.
+	ConfigWarnings []config.Problem `json:"config_warnings,omitempty"`
 	health.Report
 }
 
@@ -44,7 +47,7 @@ func (s Summary) Text(screen terminal.Screen) string {
 	if len(s.Causes) > 0 {
 		blocks = append(blocks, CausesText(screen, s.Causes))
 	}
-	for _, rows := range [][]row{s.verdict(), s.managers(), s.facts(), s.problems()} {
+	for _, rows := range [][]row{s.verdict(), s.managers(), s.facts(), s.configWarnings(), s.problems()} {
 		width, block := labelWidth, ""
 		for _, r := range rows {
 			if need := len(r.label) + 2; screen.Columns == 0 || need <= screen.Columns/3 {

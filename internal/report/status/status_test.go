@@ -1,11 +1,13 @@
 package status_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/report/status"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -130,5 +132,14 @@ func TestUnsavedKeyAndOutsideDrill(t *testing.T) {
 	}
 	if text := s.Text(terminal.Screen{}); !strings.Contains(text, "0 s ago on laptop, recovered in 1.0 s") {
 		t.Error(text)
+	}
+}
+
+func TestConfigWarnings(t *testing.T) {
+	s := status.Summarize(healthy(), true, true)
+	s.ConfigWarnings = slices.Repeat([]config.Problem{{File: "c.yaml", Line: 2, Field: "host", Text: "It is odd."}}, 5)
+	const want = "Config    c.yaml:2: host: It is odd.\n          and 2 more: `swarmdr config check` lists all\n\nok        nothing else is wrong\n"
+	if got := s.Text(terminal.Screen{}); !strings.HasSuffix(got, want) {
+		t.Errorf("got\n%s", got)
 	}
 }

@@ -1,0 +1,75 @@
+package configcheck
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/config"
+)
+
+// Doubts is a check for config.Warnings. It finds the files and programs that this host lacks. They
+// are no errors, because a file may be checked before they are installed, or on another host.
+func Doubts(c *config.Config, warn func(field, text string)) {
+	checkFile := func(field, path string) {
+		if text := doubtOfFile(path); text != "" {
+			warn(field, text)
+		}
+	}
+	checkFile("unlock_key_file", c.UnlockKeyFile)
+	checkFile("drill.identity_file", c.Drill.IdentityFile)
+	checkFile("notify.urls_file", c.Notify.URLsFile)
+	for i, s := range c.Stores {
+		checkFile(fmt.Sprintf("stores[%d].credentials_file", i), s.CredentialsFile)
+	}
+	for i, h := range c.Notify.Heartbeats {
+		checkFile(fmt.Sprintf("notify.heartbeats[%d].url_file", i), h.URLFile)
+	}
+	for field, argv := range c.Commands() {
+		if text := doubtOfProgram(argv[0]); text != "" {
+			warn(field, text)
+		}
+	}
+	if dir := filepath.Join(c.SwarmDir, "swarm"); c.SwarmDir != "" && exists(filepath.Join(dir, "raft")) && !exists(filepath.Join(c.SwarmDir, "raft")) {
+		warn("swarm_dir", "This is dockerd's data root, not the swarm directory. Write "+dir+".")
+	}
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// doubtOfFile leaves relative paths to config.Warnings.
+func doubtOfFile(path string) string {
+	if !filepath.IsAbs(path) {
+		return ""
+	}
+	switch info, err := os.Stat(path); {
+	case errors.Is(err, fs.ErrNotExist):
+		return path + " does not exist on this host. Create the file, or correct the path."
+	case err == nil && info.IsDir():
+		return path + " is a directory. Write the path of a file."
+	case err == nil && info.Mode().IsRegular() && info.Size() == 0:
+		return path + " is empty. Fill the file, or correct the path."
+	}
+	return ""
+}
+
+// doubtOfProgram does not quote the name: if it is a whole command line, it may hold a secret.
+func doubtOfProgram(name string) string {
+	_, err := exec.LookPath(name)
+	switch {
+	case err != nil && strings.ContainsAny(name, " \t"):
+		return "The first item contains a space, and is taken as the name of one program. Separate the words with commas, as in [systemctl, start, docker]."
+	case strings.Contains(name, "/") && !filepath.IsAbs(name):
+		return "The program's path is relative, and ~ is not expanded. Write the absolute path."
+	case errors.Is(err, exec.ErrNotFound), errors.Is(err, fs.ErrNotExist):
+		return "The program was not found on this host. Install it, or write its absolute path."
+	}
+	return ""
+}

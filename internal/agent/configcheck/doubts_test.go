@@ -1,0 +1,36 @@
+package configcheck_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/agent/configcheck"
+	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+)
+
+func TestDoubts(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.MkdirAll(filepath.Join(dir, "swarm/raft"), 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "empty"), nil, 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "my tool"), []byte("#!/bin/sh\n"), 0o700))
+	for text, want := range map[string]string{
+		"stores: [{url: 's3://b', credentials_file: DIR/none}]":    "stores[0].credentials_file: DIR/none does not exist",
+		"stores: [{url: 's3://b', credentials_file: DIR/my tool}]": "",
+		"notify: {heartbeats: [{url_file: DIR/empty}]}":            "notify.heartbeats[0].url_file: DIR/empty is empty",
+		"unlock_key_file: DIR":                                     "DIR is a directory",
+		"engine: {stop: [sh], start: [systemctl start docker]}":    "engine.start: The first item contains a space",
+		"unlock_key_command: [DIR/my tool]":                        "",
+		"unlock_key_command: [./tool]":                             "path is relative",
+		"notify: {urls_command: [no-such-program]}":                "was not found",
+		"swarm_dir: DIR":       "Write DIR/swarm.",
+		"swarm_dir: DIR/swarm": "",
+	} {
+		got := config.Warnings("c", []byte(strings.ReplaceAll(text, "DIR", dir)), configcheck.Doubts)
+		if len(got) != min(len(want), 1) || want != "" && !strings.Contains(got[0].String(), strings.ReplaceAll(want, "DIR", dir)) {
+			t.Errorf("%q: got %v, want %q", text, got, want)
+		}
+	}
+}
