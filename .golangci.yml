@@ -295,6 +295,8 @@ linters:
           deny:
             - pkg: github.com/nicholas-fedor/shoutrrr
               desc: use internal/report/notify
+            - pkg: github.com/wneessen/go-mail
+              desc: use internal/report/notify
         cron:
           files: ["!**/internal/agent/schedule/**", "!$test"]
           deny:

@@ -112,7 +112,7 @@ func (l *checker) check(ctx context.Context) (health.Result, error) {
 	}
 	o := health.Options{
 		Known: l.knownVoters(ctx), Log: l.refreshVoters, ZoneLabel: l.a.config().ZoneLabel, Shipping: l.a.shippingHealth(),
-		Kit: l.a.kitHealth(), UnitDisabled: unitIsDisabled(os.DirFS("/")),
+		Kit: l.a.kitHealth(), UnitDisabled: unitIsDisabled(os.DirFS("/")), Undelivered: l.a.notifier.failing(),
 		SingleManager: l.a.host().IsSingleManager(), Cluster: host.ReadClusterRecord(l.a.initial.StateDir),
 		Ages: func(context.Context) (backup, drill quorum.Age) {
 			if r := l.a.Newest(); r != nil {

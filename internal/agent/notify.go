@@ -23,6 +23,7 @@ type notifier struct {
 	mu      sync.Mutex
 	current *notify.Notifier
 	state   notify.State
+	unread  error // why the URLs could not be read
 }
 
 func newNotifier(a *Agent) *notifier {
@@ -42,6 +43,20 @@ func (t *notifier) update(r *health.Report) {
 	if n != nil {
 		n.Update(r)
 	}
+}
+
+// failing says whom notifications do not reach, and why.
+func (t *notifier) failing() []string {
+	t.mu.Lock()
+	n, unread := t.current, t.unread
+	t.mu.Unlock()
+	switch {
+	case unread != nil:
+		return []string{"nobody can be notified: " + unread.Error()}
+	case n == nil:
+		return nil
+	}
+	return n.Failing()
 }
 
 // run runs one notify.Notifier at a time and passes the state on to the next.
@@ -71,11 +86,11 @@ func (t *notifier) waitForRetry(ctx context.Context) {
 func (t *notifier) open(ctx context.Context) (*notify.Notifier, error) {
 	c := t.a.config()
 	targets, pings, err := notify.ReadTargets(ctx, c.Notify)
-	if err != nil {
-		return nil, err
-	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.unread = err; err != nil {
+		return nil, err
+	}
 	return notify.New(notify.Options{
 		Targets: targets, Pings: pings, On: kinds(c), Deliver: notify.Child(t.a.program.path, "notify", "deliver"),
 		State: t.state, Save: t.save, Log: t.a.log,

@@ -3,6 +3,8 @@ package agent
 import (
 	"context"
 	"errors"
+	"io/fs"
+	"os"
 	"runtime/debug"
 	"time"
 
@@ -25,6 +27,7 @@ type watcher struct {
 	at        time.Time // of the last check
 	failure   error     // of the last check
 	kitInputs string    // see noteKitInputs
+	textfile  string    // the last one written
 }
 
 func newWatcher(a *Agent) *watcher {
@@ -45,6 +48,9 @@ func (w *watcher) run(ctx context.Context) error {
 		w.waitForNextCheck(ctx)
 	}
 	w.sd.stopping()
+	if w.textfile != "" {
+		w.writeMetrics(metrics.TextOfStoppedAgent, w.a.Newest())
+	}
 	return nil
 }
 
@@ -141,7 +147,7 @@ func (w *watcher) local(ctx context.Context) (health.Local, error) {
 	local.Kit = w.a.kitHealth()
 	local.CompareCluster(host.ReadClusterRecord(w.a.initial.StateDir))
 	if r := w.a.Newest(); r != nil {
-		local.Failing, local.UnitDisabled = r.Failing(), r.Local.UnitDisabled
+		local.Failing, local.UnitDisabled, local.Undelivered = r.Failing(), r.Local.UnitDisabled, r.Local.Undelivered
 		local.Autopilot = r.Autopilot.QuorumFindings()
 		local.Peers, local.PeersAt = r.Local.Peers, r.Local.PeersAt
 		local.Leader, local.Tasks, local.Drained = r.Local.Leader, r.Local.Tasks, r.Local.Drained
@@ -156,15 +162,26 @@ func (w *watcher) publish() {
 	r := w.report()
 	w.a.newest.Store(r)
 	w.a.notifier.update(r)
-	if path := w.a.config().Metrics.Textfile; path != "" {
-		w.writeMetrics(path, r)
+	w.moveTextfile(w.a.config().Metrics.Textfile)
+	if w.textfile != "" {
+		w.writeMetrics(metrics.Text, r)
 	}
 }
 
-func (w *watcher) writeMetrics(path string, r *health.Report) {
-	text, err := metrics.Text(r)
+// moveTextfile removes the file of an earlier configuration, which node_exporter would go on serving.
+func (w *watcher) moveTextfile(path string) {
+	if w.textfile != "" && w.textfile != path {
+		if err := os.Remove(w.textfile); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			w.a.log.Error("remove old metrics", "err", err)
+		}
+	}
+	w.textfile = path
+}
+
+func (w *watcher) writeMetrics(encode func(*health.Report) ([]byte, error), r *health.Report) {
+	text, err := encode(r)
 	if err == nil {
-		err = durable.WriteFile(path, text, 0o644) // non-root users read it
+		err = durable.WriteFile(w.textfile, text, 0o644) // non-root users read it
 	}
 	if err != nil {
 		w.a.log.Error("write metrics", "err", err)

@@ -30,7 +30,7 @@ func newNotifyTestCommand(s *terminal.Streams) *cobra.Command {
 		Short: "Send a test message to everybody who is notified",
 		Long: `Send a test message to each target of the configuration, and ping each heartbeat.
 URLs hold passwords: a target is named by its scheme and, where that is a server,
-its host.
+its host. Each recipient of a URL gets its own message and its own line.
 
 Exit codes:
   0    all have taken it

@@ -5,14 +5,32 @@
 #
 # Each agent tells of the whole swarm. An alert about the swarm therefore asks all
 # of them (by cluster, job), and goes by the one that sees most.
+#
+# node_exporter serves a textfile however old it is. These alerts therefore ignore
+# the instances in swarmdr:outdated. Alerts about one manager, and about the age of
+# a backup or drill, do not: the last known state holds until there is a newer one.
 groups:
   - name: swarmdr-quorum
     rules:
+      # Reports that are two minutes older than the newest one of their swarm. If all
+      # are old, the newest still counts. A clock that is ahead outdates no other report.
+      - record: swarmdr:outdated
+        expr: |
+          swarmdr_report_timestamp_seconds + 120
+          < on (cluster, job) group_left clamp_max(max by (cluster, job) (swarmdr_report_timestamp_seconds), time())
+
+      # An agent that cannot tell, such as one on a demoted node, has no say.
+      - record: swarmdr:critical
+        expr: |
+          swarmdr_quorum_status{status="critical"}
+          unless on (cluster, job, instance) swarmdr_quorum_status{status="unknown"} == 1
+          unless on (cluster, job, instance) swarmdr:outdated
+
       # Any critical finding makes the status critical, so a leader rules these two out.
       - alert: SwarmdrQuorumLost
         expr: |
-          min by (cluster, job) (swarmdr_quorum_status{status="critical"}) == 1
-          unless on (cluster, job) swarmdr_manager_leader == 1
+          min by (cluster, job) (swarmdr:critical) == 1
+          unless on (cluster, job) (swarmdr_manager_leader == 1 unless on (cluster, job, instance) swarmdr:outdated)
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -23,8 +41,8 @@ groups:
 
       - alert: SwarmdrManagerCutOff
         expr: |
-          swarmdr_quorum_status{status="critical"} == 1
-          and on (cluster, job) min by (cluster, job) (swarmdr_quorum_status{status="critical"}) == 0
+          swarmdr:critical == 1
+          and on (cluster, job) min by (cluster, job) (swarmdr:critical) == 0
           unless on (cluster, job, instance) swarmdr_manager_leader == 1
         for: 5m
         labels: {severity: warning}
@@ -35,7 +53,7 @@ groups:
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/manager-broken.md
 
       - alert: SwarmdrQuorumUnknown
-        expr: min by (cluster, job) (swarmdr_quorum_status{status="unknown"}) == 1
+        expr: min by (cluster, job) (swarmdr_quorum_status{status="unknown"} unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -46,8 +64,8 @@ groups:
 
       - alert: SwarmdrQuorumMarginZero
         expr: |
-          max by (cluster, job) (swarmdr_quorum_margin) == 0
-          and on (cluster, job) max by (cluster, job) (swarmdr_quorum_majority) > 1
+          max by (cluster, job) (swarmdr_quorum_margin unless on (cluster, job, instance) swarmdr:outdated) == 0
+          and on (cluster, job) max by (cluster, job) (swarmdr_quorum_majority unless on (cluster, job, instance) swarmdr:outdated) > 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -57,7 +75,7 @@ groups:
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/manager-broken.md
 
       - alert: SwarmdrManagerUnreachable
-        expr: max by (cluster, job, node_id, hostname) (swarmdr_manager_reachable) == 0
+        expr: max by (cluster, job, node_id, hostname) (swarmdr_manager_reachable unless on (cluster, job, instance) swarmdr:outdated) == 0
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -67,7 +85,7 @@ groups:
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/manager-broken.md
 
       - alert: SwarmdrEvenVoters
-        expr: max by (cluster, job) (sum by (cluster, job, instance) (swarmdr_quorum_voters)) % 2 == 0
+        expr: max by (cluster, job) (sum by (cluster, job, instance) (swarmdr_quorum_voters unless on (cluster, job, instance) swarmdr:outdated)) % 2 == 0
         for: 6h
         labels: {severity: info}
         annotations:
@@ -136,8 +154,8 @@ groups:
       # Without an agent the store is all that tells.
       - alert: SwarmdrManagerWithoutSnapshot
         expr: |
-          time() - max by (cluster, job, node_id, hostname) (swarmdr_snapshot_timestamp_seconds) > 3 * 86400
-          and on (cluster, job, node_id) swarmdr_manager_info
+          time() - max by (cluster, job, node_id, hostname) (swarmdr_snapshot_timestamp_seconds unless on (cluster, job, instance) swarmdr:outdated) > 3 * 86400
+          and on (cluster, job, node_id) (swarmdr_manager_info unless on (cluster, job, instance) swarmdr:outdated)
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -147,7 +165,7 @@ groups:
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
       - alert: SwarmdrSnapshotBad
-        expr: min by (cluster, job, node_id, hostname, mode) (swarmdr_snapshot_proven) == 0
+        expr: min by (cluster, job, node_id, hostname, mode) (swarmdr_snapshot_proven unless on (cluster, job, instance) swarmdr:outdated) == 0
         labels: {severity: critical}
         annotations:
           summary: "The newest {{ $labels.mode }} snapshot of {{ $labels.hostname }} is bad"
@@ -157,7 +175,7 @@ groups:
 
       # The agent that had the last slot tells 8; those that left it to another, 0.
       - alert: SwarmdrHistoryBroken
-        expr: max by (cluster, job, schedule) (swarmdr_schedule_last_exit_code{command="snapshot verify"}) == 8
+        expr: max by (cluster, job, schedule) (swarmdr_schedule_last_exit_code{command="snapshot verify"} == 8)
         labels: {severity: critical}
         annotations:
           summary: The snapshots do not follow from each other
@@ -166,7 +184,7 @@ groups:
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/snapshot-bad.md
 
       - alert: SwarmdrStoreUnreadable
-        expr: max by (cluster, job) (swarmdr_store_readable) == 0
+        expr: max by (cluster, job) (swarmdr_store_readable unless on (cluster, job, instance) swarmdr:outdated) == 0
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -188,7 +206,8 @@ groups:
       - alert: SwarmdrShippingLate
         expr: |
           max by (cluster, job, store) (swarmdr_shipping_unshipped_seconds
-          > ignoring (store) group_left swarmdr_shipping_interval_seconds + 60)
+          > ignoring (store) group_left swarmdr_shipping_interval_seconds + 60
+          unless on (cluster, job, instance) swarmdr:outdated)
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -199,8 +218,8 @@ groups:
 
       - alert: SwarmdrShipperAbsent
         expr: |
-          max by (cluster, job) (swarmdr_finding{code="shipping-late"}) == 1
-          unless on (cluster, job) swarmdr_shipping_interval_seconds
+          max by (cluster, job) (swarmdr_finding{code="shipping-late"} unless on (cluster, job, instance) swarmdr:outdated) == 1
+          unless on (cluster, job) (swarmdr_shipping_interval_seconds unless on (cluster, job, instance) swarmdr:outdated)
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -210,7 +229,7 @@ groups:
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
       - alert: SwarmdrShippingUnverified
-        expr: max by (cluster, job) (swarmdr_finding{code="shipping-unverified"}) == 1
+        expr: max by (cluster, job) (swarmdr_finding{code="shipping-unverified"} unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 3m
         labels: {severity: warning}
         annotations:
@@ -220,7 +239,7 @@ groups:
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
       - alert: SwarmdrSnapshotOutdated
-        expr: max by (cluster, job) (swarmdr_finding{code="snapshot-outdated"}) == 1
+        expr: max by (cluster, job) (swarmdr_finding{code="snapshot-outdated"} unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -230,7 +249,7 @@ groups:
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
       - alert: SwarmdrTimelineConflict
-        expr: max by (cluster, job, severity) (swarmdr_finding{code="timeline-conflict"}) == 1
+        expr: max by (cluster, job, severity) (swarmdr_finding{code="timeline-conflict"} unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 3m
         labels: {severity: "{{ $labels.severity }}"}
         annotations:
@@ -250,7 +269,7 @@ groups:
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/only-server.md
 
       - alert: SwarmdrLogBackwards
-        expr: max by (cluster, job, severity) (swarmdr_finding{code="log-backwards"}) == 1
+        expr: max by (cluster, job, severity) (swarmdr_finding{code="log-backwards"} unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 3m
         labels: {severity: "{{ $labels.severity }}"}
         annotations:
@@ -281,7 +300,7 @@ groups:
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/rehearsal.md
 
       - alert: SwarmdrLeaseStuck
-        expr: time() - max by (cluster, job) (swarmdr_lease_expiry_timestamp_seconds) > 900
+        expr: time() - max by (cluster, job) (swarmdr_lease_expiry_timestamp_seconds unless on (cluster, job, instance) swarmdr:outdated) > 900
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -291,7 +310,7 @@ groups:
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
       - alert: SwarmdrLeaseLong
-        expr: max by (cluster, job) (swarmdr_lease_held) == 1
+        expr: max by (cluster, job) (swarmdr_lease_held unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 4h
         labels: {severity: warning}
         annotations:
@@ -312,10 +331,12 @@ groups:
           runbook: agent-down
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/agent-down.md
 
+      # absent() cannot notice that one of several swarms has gone. The last line does, for a day.
       - alert: SwarmdrAgentAbsent
         expr: |
-          max by (cluster, job, node_id, hostname) (swarmdr_manager_agent_up) == 0
+          max by (cluster, job, node_id, hostname) (swarmdr_manager_agent_up unless on (cluster, job, instance) swarmdr:outdated) == 0
           or absent(swarmdr_build_info)
+          or max by (cluster, job) (max_over_time(swarmdr_build_info[1d]) unless on (cluster, job) swarmdr_build_info and on () swarmdr_build_info)
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -331,7 +352,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "What {{ $labels.instance }} tells is {{ $value | humanizeDuration }} old"
-          description: The agent answers but looks at nothing any more. All else that it tells is of that time.
+          description: The agent hangs, or it has stopped and left its textfile. Its other metrics are as old.
+          runbook: agent-down
+          runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/agent-down.md
+
+      - alert: SwarmdrNotificationsFailing
+        expr: max by (cluster, job, subject) (swarmdr_finding{code="notify-fails"} unless on (cluster, job, instance) swarmdr:outdated) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Notifications from {{ $labels.subject }} do not reach a recipient"
+          description: "`swarmdr status` names the recipient and the cause."
           runbook: agent-down
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/agent-down.md
 
@@ -369,7 +400,7 @@ groups:
       # The finding knows how long the certificate lives: the engine renews it when
       # 50 to 80 % of that are over.
       - alert: SwarmdrCertificateEnding
-        expr: max by (cluster, job, subject, severity) (swarmdr_finding{code="certificate-ends"}) == 1
+        expr: max by (cluster, job, subject, severity) (swarmdr_finding{code="certificate-ends"} unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 15m
         labels: {severity: "{{ $labels.severity }}"}
         annotations:
@@ -379,7 +410,7 @@ groups:
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/certificates-expired.md
 
       - alert: SwarmdrRootEnding
-        expr: min by (cluster, job) (swarmdr_certificate_expiry_timestamp_seconds{certificate="root"}) - time() < 180 * 86400
+        expr: min by (cluster, job) (swarmdr_certificate_expiry_timestamp_seconds{certificate="root"} unless on (cluster, job, instance) swarmdr:outdated) - time() < 180 * 86400
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -389,7 +420,7 @@ groups:
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/ca-certificate.md
 
       - alert: SwarmdrRootAlmostOver
-        expr: min by (cluster, job) (swarmdr_certificate_expiry_timestamp_seconds{certificate="root"}) - time() < 30 * 86400
+        expr: min by (cluster, job) (swarmdr_certificate_expiry_timestamp_seconds{certificate="root"} unless on (cluster, job, instance) swarmdr:outdated) - time() < 30 * 86400
         for: 1h
         labels: {severity: critical}
         annotations:
@@ -399,7 +430,7 @@ groups:
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/certificates-expired.md
 
       - alert: SwarmdrClockSkew
-        expr: max by (cluster, job, subject, severity) (swarmdr_finding{code="clock-skew"}) == 1
+        expr: max by (cluster, job, subject, severity) (swarmdr_finding{code="clock-skew"} unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 10m
         labels: {severity: "{{ $labels.severity }}"}
         annotations:
@@ -468,7 +499,7 @@ groups:
           max by (cluster, job, code, subject, severity) (swarmdr_finding{
             severity!="ok",
             code=~"too-many-voters|ghost|stale-voter|zone-majority|zone-margin|engine-skew|log-lag|log-growth|port-closed|one-way|link-cut|unlock-key-unproven|no-escrow|ca-rotation|autopilot-advice|spare-unfit|replaced|agent-disabled|no-kit|kit-differs|kit-untrusted|kit-outdated|kit-incomplete|backups-on-host"
-          }) == 1
+          } unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 30m
         labels: {severity: "{{ $labels.severity }}"}
         annotations:

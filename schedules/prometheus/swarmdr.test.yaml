@@ -460,3 +460,73 @@ tests:
       - expr: ALERTS{alertname="SwarmdrShippingLate"}
         eval_time: 25m
         exp_samples: []
+
+  # The agent of m2 is killed at 5m, and the quorum is lost at 6m.
+  - name: a killed agent's textfile does not hide a lost quorum
+    interval: 1m
+    input_series:
+      - series: 'swarmdr_report_timestamp_seconds{job="node", instance="m1"}'
+        values: 0+60x20
+      - series: 'swarmdr_quorum_status{job="node", instance="m1", status="critical"}'
+        values: 0x5 1x14
+      - series: 'swarmdr_report_timestamp_seconds{job="node", instance="m2"}'
+        values: 0+60x5 300x14
+      - series: 'swarmdr_quorum_status{job="node", instance="m2", status="critical"}'
+        values: 0x20
+      - series: 'swarmdr_manager_leader{job="node", instance="m2", hostname="m2"}'
+        values: 1x20
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="SwarmdrQuorumLost"}', value: 1}
+
+  - name: an agent that cannot tell does not hide a lost quorum
+    interval: 1m
+    input_series:
+      - series: 'swarmdr_quorum_status{job="swarmdr", instance="m1", status="critical"}'
+        values: 1x10
+      - series: 'swarmdr_quorum_status{job="swarmdr", instance="m1", status="unknown"}'
+        values: 0x10
+      - series: 'swarmdr_quorum_status{job="swarmdr", instance="m2", status="critical"}'
+        values: 0x10
+      - series: 'swarmdr_quorum_status{job="swarmdr", instance="m2", status="unknown"}'
+        values: 1x10
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="SwarmdrQuorumLost"}', value: 1}
+
+  - name: a manager whose clock is ahead does not outdate the others
+    interval: 1m
+    input_series:
+      - series: 'swarmdr_report_timestamp_seconds{job="swarmdr", instance="m1"}'
+        values: 0+60x10
+      - series: 'swarmdr_quorum_status{job="swarmdr", instance="m1", status="critical"}'
+        values: 0x10
+      - series: 'swarmdr_report_timestamp_seconds{job="swarmdr", instance="m2"}'
+        values: 86400+60x10
+      - series: 'swarmdr_quorum_status{job="swarmdr", instance="m2", status="critical"}'
+        values: 1x10
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="SwarmdrManagerCutOff"}', value: 1}
+
+  - name: the series of one of two swarms disappear, and a recipient fails in the other
+    interval: 1m
+    input_series:
+      - series: 'swarmdr_build_info{cluster="lab", job="node", instance="l1"}'
+        values: 1x30
+      - series: 'swarmdr_finding{cluster="lab", job="node", instance="l1", code="notify-fails", severity="warning", subject="l1"}'
+        values: 1x30
+      - series: 'swarmdr_build_info{cluster="prod", job="node", instance="m1"}'
+        values: 1x5 stale
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="SwarmdrAgentAbsent", cluster="prod"}', value: 1}
+          - {labels: '{alertname="SwarmdrNotificationsFailing", cluster="lab"}', value: 1}

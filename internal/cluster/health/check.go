@@ -79,6 +79,8 @@ type Options struct {
 	// UnitDisabled is as in Local. Follows says that the agent of this manager follows rotations of the
 	// unlock key, and had the right key at its last check.
 	UnitDisabled, Follows bool
+	// Undelivered is as in Local.
+	Undelivered []string
 	// SingleManager is as in quorum.View. Cluster is the swarm that this host is expected to be in.
 	SingleManager bool
 	Cluster       host.ClusterRecord

@@ -17,7 +17,7 @@ func (f *survey) result(o Options) Result {
 	})
 	f.self = cmp.Or(f.self, f.local.NodeID) // a busy engine may not have answered
 	f.local.Peers, f.local.PeersAt, f.local.Shipping = f.peers(), f.probedAt, o.Shipping
-	f.local.Kit, f.local.UnitDisabled = o.Kit, o.UnitDisabled
+	f.local.Kit, f.local.UnitDisabled, f.local.Undelivered = o.Kit, o.UnitDisabled, o.Undelivered
 	f.local.CompareCluster(o.Cluster)
 	f.local.KeySource.Pending = o.Follows && f.local.KeySource.Kind == quorum.KeyFile
 	for i := range f.view.Voters {
@@ -146,7 +146,7 @@ func facts(l Local, skew time.Duration) *quorum.Facts {
 		CertificateNotAfter: l.CertificateNotAfter, RootNotAfter: l.RootNotAfter, DynamicAddr: l.DynamicAddr, Skew: skew,
 		Sees: map[string]quorum.Reach{}, Closed: map[string][]string{}, Shipping: l.Shipping.Worst(), Conflict: l.Shipping.conflict(),
 		Autolock: l.Autolock, KeySource: l.KeySource, KeyCopied: l.KeyCopied, Kit: l.Kit, Failing: l.Failing, UnitDisabled: l.UnitDisabled,
-		ReplacedCluster: l.ReplacedCluster, Autopilot: l.Autopilot,
+		ReplacedCluster: l.ReplacedCluster, Autopilot: l.Autopilot, Undelivered: l.Undelivered,
 	}
 	for id, p := range l.Peers {
 		f.Sees[id], f.Closed[id] = quorum.ParseReach(p.Reach), p.Closed

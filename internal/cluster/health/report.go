@@ -133,6 +133,8 @@ type Local struct {
 	Autopilot []quorum.Finding `json:"autopilot_findings,omitempty"`
 	// UnitDisabled says that systemd runs the agent, and will not start it after a reboot.
 	UnitDisabled bool `json:"unit_disabled,omitempty"`
+	// Undelivered says whom the notifications of its agent do not reach, and why.
+	Undelivered []string `json:"undelivered,omitempty"`
 	// Term, Index and Commit come from the log on disk. The engine does not show its applied
 	// index, but it applies before it writes more (swarmkit raft.go, Run): if applying hangs,
 	// the log falls behind.

@@ -103,6 +103,16 @@ func TextWithoutAgent(r *health.Report) ([]byte, error) {
 	return encode(r, slices.DeleteFunc(metrics(), func(m metric) bool { return m.agent }))
 }
 
+// TextOfStoppedAgent is Text without the metrics that describe the present. It keeps the times
+// by which alerts notice that reports, backups and drills have stopped.
+func TextOfStoppedAgent(r *health.Report) ([]byte, error) {
+	lasting := []string{
+		"swarmdr_build_info", "swarmdr_report_timestamp_seconds", "swarmdr_backup_last_success_timestamp_seconds",
+		"swarmdr_schedule_last_success_timestamp_seconds", "swarmdr_schedule_expected_interval_seconds",
+	}
+	return encode(r, slices.DeleteFunc(metrics(), func(m metric) bool { return !slices.Contains(lasting, m.name) }))
+}
+
 func encode(r *health.Report, emitted []metric) ([]byte, error) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(newCollector(func() *health.Report { return r }, emitted))

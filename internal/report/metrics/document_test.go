@@ -37,6 +37,23 @@ the swarm therefore take the maximum or the minimum over the agents; see
 ` + "`schedules/prometheus/swarmdr.rules.yaml`" + `. No label holds a secret, and each metric
 has at most 128 series.
 
+## Old and missing series
+
+node_exporter serves a textfile however old it is. An agent that stops leaves only its version,
+the time of its last report and the times of its schedules in the file. An agent that is killed
+leaves everything. The shipped rules handle both cases:
+
+| Case | Effect |
+|---|---|
+| A report is two minutes older than the newest one of its swarm. | Alerts about the swarm ignore it. The recording rule ` + "`swarmdr:outdated`" + ` lists such instances, so load the whole rules file. |
+| A report is five minutes old. | ` + "`SwarmdrReportStale`" + ` fires after five more. Alerts about that manager, and about the age of backups and drills, use its last values. |
+| An agent cannot tell whether there is a quorum. | ` + "`SwarmdrQuorumLost`" + ` goes by the other agents. |
+| The series of one manager are missing. | ` + "`SwarmdrAgentAbsent`" + ` fires if another agent asks that one, and ` + "`SwarmdrAgentDown`" + ` if the job's name begins with swarmdr. |
+| The series of a whole swarm are missing. | ` + "`SwarmdrAgentAbsent`" + ` fires. If another swarm is still scraped, it resolves after a day. |
+
+If all agents have stopped, nobody can see a lost quorum, and only the alerts about the agents and
+the age of backups fire. Each manager needs its own ` + "`instance`" + ` label, and a correct clock.
+
 This file is written by ` + "`go test ./internal/report/metrics -rewrite`" + `.
 `
 

@@ -36,7 +36,7 @@ func rules(t *testing.T) []rule {
 	require.NoError(t, yaml.Unmarshal(data, &file))
 	var all []rule
 	for _, g := range file.Groups {
-		all = append(all, g.Rules...)
+		all = append(all, slices.DeleteFunc(g.Rules, func(r rule) bool { return r.Alert == "" })...)
 	}
 	if len(all) < 25 {
 		t.Fatalf("%d rules", len(all))

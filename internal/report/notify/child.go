@@ -2,6 +2,7 @@ package notify
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,6 +21,9 @@ import (
 // ErrNotTaken is wrapped by every error of a Deliver.
 var ErrNotTaken = errors.New("not delivered")
 
+// ErrRefused is wrapped too if the target has refused the message permanently.
+var ErrRefused = errors.New(refusal)
+
 // Deliver sends one message to one target. It returns when the target has
 // accepted it, when that failed, or when ctx ends.
 type Deliver func(ctx context.Context, t Target, m Message) error
@@ -32,9 +36,10 @@ const maxResponse = 1 << 20
 
 // order is the input of the child process.
 type order struct {
-	URL   string `json:"url"`
-	Title string `json:"title"`
-	Text  string `json:"text"`
+	URL string `json:"url"`
+	Message
+
+	status *int // of the last HTTP answer, 0 without one
 }
 
 // Child returns a Deliver that runs argv as a child process for each message,
@@ -43,7 +48,7 @@ type order struct {
 // pipe.
 func Child(argv ...string) Deliver {
 	return func(ctx context.Context, t Target, m Message) error {
-		input, err := json.Marshal(order{t.url(), m.Title, m.Text})
+		input, err := json.Marshal(order{URL: t.url(), Message: m})
 		if err != nil {
 			return fmt.Errorf("%s: %w: %v", t, ErrNotTaken, err)
 		}
@@ -63,7 +68,11 @@ func Child(argv ...string) Deliver {
 		case output.String() == "":
 			return fmt.Errorf("%s: %w: %v", t, ErrNotTaken, err)
 		}
-		return fmt.Errorf("%s: %w: %s", t, ErrNotTaken, sanitize.Text(strings.TrimSpace(output.String())))
+		why, refused := strings.CutSuffix(sanitize.Text(strings.TrimSpace(output.String())), permanently)
+		if refused {
+			return fmt.Errorf("%s: %w: %s (%w)", t, ErrNotTaken, why, ErrRefused)
+		}
+		return fmt.Errorf("%s: %w: %s", t, ErrNotTaken, why)
 	}
 }
 
@@ -89,7 +98,6 @@ func Serve(in io.Reader, out io.Writer) error {
 	if err := json.NewDecoder(io.LimitReader(in, 1<<20)).Decode(&o); err != nil {
 		return fmt.Errorf("read order: %v", err)
 	}
-	http.DefaultTransport = bounded{http.DefaultTransport}
 	http.DefaultClient = &http.Client{Timeout: deliverTimeout}
 	if why := send(o); why != "" {
 		fmt.Fprintln(out, why)
@@ -98,8 +106,32 @@ func Serve(in io.Reader, out io.Writer) error {
 	return nil
 }
 
-// send returns why the message was not delivered, or "".
+// send returns why the message was not delivered, or "". The URL has several recipients only
+// if an agent of an older version, which is still running, has started this process.
 func send(o order) (why string) {
+	urls, _ := splitURL(o.URL)
+	for _, o.URL = range urls {
+		why = cmp.Or(why, sendToRecipient(o))
+	}
+	return why
+}
+
+// sendToRecipient takes the HTTP status from the transport, because the library's errors are
+// only text.
+func sendToRecipient(o order) (why string) {
+	defer func(before http.RoundTripper) { http.DefaultTransport = before }(http.DefaultTransport)
+	o.status = new(int)
+	http.DefaultTransport = o.bound(http.DefaultTransport)
+	switch why = sendByScheme(o); {
+	case why == "" || *o.status < http.StatusBadRequest:
+		return why
+	case isPermanent(*o.status):
+		return answered(*o.status) + permanently
+	}
+	return answered(*o.status)
+}
+
+func sendByScheme(o order) (why string) {
 	defer func() {
 		if recover() != nil { // the library's zulip panics if the request fails
 			why = "it could not be reached"
@@ -109,9 +141,11 @@ func send(o order) (why string) {
 		return err.Error()
 	}
 	if hook := teamsWorkflow(o.URL); hook != "" {
-		return reason(sendTeams(hook, o), o.URL)
+		return reason(sendTeams(hook, o))
 	}
 	switch scheme, _, _ := strings.Cut(o.URL, ":"); strings.ToLower(scheme) {
+	case "smtp":
+		return sendMail(o)
 	case "matrix":
 		return sendMatrix(o)
 	case "telegram":
@@ -128,18 +162,24 @@ func sendWithLibrary(o order) (why string) {
 	services := router.ServiceRouter{}
 	service, err := services.Locate(o.URL)
 	if err != nil {
-		return "its service needs another form of URL, see shoutrrr.nickfedor.com"
+		return wrongForm
 	}
-	return reason(sendBy(service, o), o.URL)
+	return reason(sendBy(service, o))
 }
 
 var errRedirect = errors.New("a redirect drops the message")
 
 // bounded reads at most maxResponse of an answer. It refuses a redirect that drops the
 // message: the login page behind it would answer 200.
-type bounded struct{ http.RoundTripper }
+type bounded struct {
+	http.RoundTripper
+	status *int
+}
+
+func (o order) bound(transport http.RoundTripper) bounded { return bounded{transport, o.status} }
 
 func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
+	*b.status = 0
 	if r.Response != nil && r.Response.Request.Method != r.Method {
 		return nil, errRedirect
 	}
@@ -147,6 +187,7 @@ func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+	*b.status = resp.StatusCode
 	resp.Body = struct {
 		io.Reader
 		io.Closer

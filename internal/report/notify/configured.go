@@ -15,8 +15,8 @@ import (
 // ErrNoTargets is returned by SendTests if there is no URL to send to.
 var ErrNoTargets = errors.New("no notifications are configured")
 
-// ReadTargets reads all configured URLs. They are secret, so errors identify them by
-// position.
+// ReadTargets returns a target for each recipient of the configured URLs. They are secret, so
+// errors identify them by position.
 func ReadTargets(ctx context.Context, cfg config.Notify) ([]Target, []Ping, error) {
 	urls, err := cfg.ReadURLs(ctx)
 	if err != nil {
@@ -28,7 +28,7 @@ func ReadTargets(ctx context.Context, cfg config.Notify) ([]Target, []Ping, erro
 		if err != nil {
 			return nil, nil, fmt.Errorf("notification URL %d: %w", i+1, err)
 		}
-		targets = append(targets, t)
+		targets = append(targets, t.Recipients()...)
 	}
 	var pings []Ping
 	for _, h := range cfg.Heartbeats {

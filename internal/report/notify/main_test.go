@@ -59,10 +59,11 @@ func freePort(t *testing.T) string {
 }
 
 // mailServer starts Debian's aiosmtpd, which stores mails in a directory.
-func mailServer(t *testing.T) (port, maildir string) {
+func mailServer(t *testing.T, options ...string) (port, maildir string) {
 	t.Helper()
 	port, maildir = freePort(t), t.TempDir()+"/mail"
-	cmd := exec.Command("aiosmtpd", "-n", "-l", "127.0.0.1:"+port, "-c", "aiosmtpd.handlers.Mailbox", maildir)
+	cmd := exec.Command("aiosmtpd", append(options, "-n", "-l", "127.0.0.1:"+port, "-c", "mailbox_handler.Handler", maildir)...)
+	cmd.Env = append(os.Environ(), "PYTHONPATH=testdata", "PYTHONDONTWRITEBYTECODE=1")
 	var output strings.Builder
 	cmd.Stdout, cmd.Stderr = &output, &output
 	if err := cmd.Start(); err != nil {

@@ -26,7 +26,9 @@ func (f finding) message(r *health.Report, c Condition) Message {
 		lines = append(lines, "Runbook: "+f.runbook)
 	}
 	lines = append(lines, fmt.Sprintf("Since %s. %s", formatTime(c.Since), origin(r)))
-	return compose("swarmdr "+r.Local.Hostname+": "+reminder+lines[0], lines)
+	m := compose("swarmdr "+r.Local.Hostname+": "+reminder+lines[0], lines)
+	m.Critical = strings.HasPrefix(f.text, "critical: ")
+	return m
 }
 
 func recoveryMessage(r *health.Report, key string, c Condition) Message {
@@ -78,7 +80,7 @@ func compose(title string, lines []string) Message {
 	for i, line := range lines {
 		lines[i] = shorten(sanitize.Text(line), maxLine)
 	}
-	return Message{shorten(sanitize.Text(title), maxTitle), strings.Join(lines, "\n")}
+	return Message{Title: shorten(sanitize.Text(title), maxTitle), Text: strings.Join(lines, "\n")}
 }
 
 // shorten truncates text to a limit in bytes, without splitting a rune.

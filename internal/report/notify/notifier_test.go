@@ -91,19 +91,22 @@ func TestRetries(t *testing.T) {
 	})
 }
 
-// TestQueueIsBounded checks that a full queue keeps the newest messages.
+// TestQueueIsBounded checks that a full queue keeps the lost quorum and the newest messages.
 func TestQueueIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		to := &recorder{err: errors.New("refused")}
 		n, stop := start(t, notify.Options{Targets: []notify.Target{target(t, "ntfy://127.0.0.1/x")}, Deliver: to.deliver})
+		n.Update(report(t, []string{"0s", "quorum=critical"}))
 		for i := range 500 {
-			n.Update(report(t, []string{fmt.Sprint(2*i, "s"), "fail=hot:1"}))
-			n.Update(report(t, []string{fmt.Sprint(2*i+1, "s"), "runs=hot"}))
+			n.Update(report(t, []string{fmt.Sprint(60+2*i, "s"), "quorum=critical", fmt.Sprintf("fail=s%d:1", i)}))
+			n.Update(report(t, []string{fmt.Sprint(61+2*i, "s"), "quorum=critical", fmt.Sprint("runs=s", i)}))
 		}
 		to.fail(nil)
 		time.Sleep(time.Hour)
-		if titles := to.messages(); len(titles) < 60 || len(titles) > 66 || !strings.Contains(titles[len(titles)-1], "well again") {
-			t.Errorf("%d messages", len(titles))
+		titles := to.messages()
+		all := strings.Join(titles, "\n")
+		if len(titles) < 60 || len(titles) > 66 || !strings.Contains(all, "s499 succeeds") || !strings.Contains(all, "critical") {
+			t.Errorf("%d messages: %s", len(titles), all)
 		}
 		stop()
 	})

@@ -6,13 +6,15 @@
 // new report and never waits. There is one message when a problem begins, one
 // when it ends, and a daily reminder in between; condition.go decides.
 //
-// URLs are secrets: errors, logs and messages contain only the scheme and, if
-// there is one, the name of the server.
+// URLs are secrets: errors, logs and messages contain only the scheme, the name
+// of the server if there is one, and the addresses of mail recipients.
 package notify
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -32,7 +34,12 @@ const (
 )
 
 // Message is short and contains no secrets.
-type Message struct{ Title, Text string }
+type Message struct {
+	Title string `json:"title"`
+	Text  string `json:"text"`
+	// Critical raises the priority at the services that have one.
+	Critical bool `json:"critical,omitempty"`
+}
 
 // Options configure a Notifier.
 type Options struct {
@@ -51,15 +58,17 @@ type Options struct {
 	Log   *slog.Logger
 }
 
-// Notifier may be used by one goroutine that calls Update and one that calls
-// Run.
+// Notifier may be used by one goroutine that calls Update, one that calls Run,
+// and any that call Failing.
 type Notifier struct {
-	o     Options
-	mails []*queue
-	pings []*pinger
+	o      Options
+	queues []*queue
+	pings  []*pinger
 
-	mutex sync.Mutex // guards the fields below
-	state State
+	mutex    sync.Mutex // guards the fields below
+	state    State
+	hostname string
+	failing  map[string]string // why, by the name of the recipient or heartbeat
 }
 
 // New returns a notifier. It delivers nothing before Run.
@@ -67,9 +76,15 @@ func New(o Options) *Notifier {
 	if o.Log == nil {
 		o.Log = slog.Default()
 	}
-	n := &Notifier{o: o, state: o.State.clone()}
+	n := &Notifier{o: o, state: o.State.clone(), failing: map[string]string{}}
+	names := map[string]int{}
 	for _, t := range o.Targets {
-		n.mails = append(n.mails, newQueue(t, o.Deliver, o.Log))
+		q := &queue{target: t, name: t.String(), wake: make(chan struct{}, 1)}
+		if names[t.String()]++; names[t.String()] > 1 {
+			q.name = fmt.Sprintf("%s (%d)", t, names[t.String()])
+		}
+		q.waiting = o.State.resume(q.name)
+		n.queues = append(n.queues, q)
 	}
 	for _, p := range o.Pings {
 		n.pings = append(n.pings, newPinger(p, o.Log))
@@ -81,14 +96,15 @@ func New(o Options) *Notifier {
 func (n *Notifier) Update(r *health.Report) {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
+	n.hostname = r.Local.Hostname
 	for _, e := range n.state.change(r) {
 		ofQuorum := e.kind == Recovery && isOfSwarm(e.key) && n.o.wants(Quorum)
 		if !n.o.wants(e.kind) && !ofQuorum {
 			n.state.delivered(e.key)
 			continue
 		}
-		for _, q := range n.mails {
-			q.add(e)
+		for _, q := range n.queues {
+			n.enqueue(q, e.key, e.Message)
 		}
 	}
 	for _, p := range n.pings {
@@ -103,8 +119,8 @@ func (o Options) wants(k Kind) bool { return len(o.On) == 0 || slices.Contains(o
 // progress.
 func (n *Notifier) Run(ctx context.Context) {
 	var all sync.WaitGroup
-	for _, q := range n.mails {
-		all.Go(func() { q.run(ctx, n.accepted) })
+	for _, q := range n.queues {
+		all.Go(func() { n.serve(ctx, q) })
 	}
 	for _, p := range n.pings {
 		all.Go(func() { p.run(ctx, n.pinged) })
@@ -112,19 +128,23 @@ func (n *Notifier) Run(ctx context.Context) {
 	all.Wait()
 }
 
-// accepted records that a target has the message, so that it is not sent again
-// after a restart.
-func (n *Notifier) accepted(e event) {
+// Failing says which recipients and heartbeats get nothing, and why. An entry lasts until a
+// delivery succeeds.
+func (n *Notifier) Failing() []string {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
-	n.state.delivered(e.key)
-	n.save()
+	return slices.Sorted(maps.Values(n.failing))
 }
 
-func (n *Notifier) pinged(schedule string, success time.Time) {
+func (n *Notifier) pinged(p Ping, success time.Time, err error) {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
-	n.state.Pinged[schedule], n.state.changed = success, true
+	if err != nil {
+		n.fails(p.String(), p.String(), err)
+	} else {
+		n.works(p.String())
+		n.state.Pinged[p.schedule], n.state.changed = success, true
+	}
 	n.save()
 }
 
@@ -134,7 +154,14 @@ func (n *Notifier) save() {
 		return
 	}
 	n.state.changed = false
-	if err := n.o.Save(n.state.clone()); err != nil {
+	state := n.state.clone()
+	state.Waiting = map[string][]Waiting{}
+	for _, q := range n.queues {
+		for _, w := range q.waiting {
+			state.Waiting[q.name] = append(state.Waiting[q.name], Waiting{Key: w.Key, Message: w.Message, Queued: w.Queued})
+		}
+	}
+	if err := n.o.Save(state); err != nil {
 		n.o.Log.Error("save what was notified", "err", err)
 	}
 }

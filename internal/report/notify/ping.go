@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
@@ -53,13 +54,16 @@ func (p Ping) Send(ctx context.Context) error {
 	req.Header.Set("User-Agent", "swarmdr")
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
-		return fmt.Errorf("%s: %s", p, reason(err, p.url()))
+		return fmt.Errorf("%s: %s", p, reason(err))
 	}
 	defer resp.Body.Close()
 	// The connection can be reused only if the answer was read completely.
 	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, maxResponse))
+	if isPermanent(resp.StatusCode) {
+		return fmt.Errorf("%s: %s (%w)", p, answered(resp.StatusCode), ErrRefused)
+	}
 	if resp.StatusCode < 200 || resp.StatusCode > 299 {
-		return fmt.Errorf("%s: it answered %d %s", p, resp.StatusCode, http.StatusText(resp.StatusCode))
+		return fmt.Errorf("%s: %s", p, answered(resp.StatusCode))
 	}
 	return nil
 }
@@ -93,30 +97,36 @@ func (p *pinger) update(r *health.Report, pinged map[string]time.Time) {
 	}
 }
 
-func (p *pinger) run(ctx context.Context, pinged func(schedule string, success time.Time)) {
+func (p *pinger) run(ctx context.Context, done func(p Ping, success time.Time, err error)) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case success := <-p.due:
-			p.send(ctx, success, pinged)
+			p.send(ctx, success, done)
 		}
 	}
 }
 
-// send retries until it succeeds, or until the next success replaces this one.
-func (p *pinger) send(ctx context.Context, success time.Time, pinged func(string, time.Time)) {
-	err := retry(ctx, time.Now(), func() error {
-		if len(p.due) > 0 {
-			return nil
-		}
+// send retries until it succeeds or is refused, or until the next success replaces this one.
+func (p *pinger) send(ctx context.Context, success time.Time, done func(Ping, time.Time, error)) {
+	begin := time.Now()
+	for backoff := minBackoff; len(p.due) == 0; backoff = min(2*backoff, maxBackoff) {
 		err := p.ping.Send(ctx)
-		if err == nil {
-			pinged(p.ping.schedule, success)
+		switch {
+		case err == nil:
+			done(p.ping, success, nil)
+			return
+		case ctx.Err() != nil:
+			return
+		case errors.Is(err, ErrRefused) || time.Since(begin) >= retryTimeout:
+			p.log.Error("ping given up", "err", err)
+			done(p.ping, success, err)
+			return
 		}
-		return err
-	}, func(err error) { p.log.Warn("ping will be tried again", "err", err) })
-	if err != nil && ctx.Err() == nil {
-		p.log.Error("ping given up", "err", err)
+		p.log.Warn("ping will be tried again", "err", err)
+		if await.Sleep(ctx, backoff) != nil {
+			return
+		}
 	}
 }

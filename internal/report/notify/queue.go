@@ -2,109 +2,172 @@ package notify
 
 import (
 	"context"
-	"log/slog"
-	"sync"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
 	"time"
-
-	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
 const (
-	// maxWaiting limits a queue. The oldest message is dropped first.
+	// maxWaiting limits a queue.
 	maxWaiting = 64
 	// The pauses between attempts double from minBackoff to maxBackoff. After
 	// retryTimeout a message is dropped.
 	minBackoff   = 5 * time.Second
 	maxBackoff   = 10 * time.Minute
 	retryTimeout = 24 * time.Hour
+	// A message that is older than lateAfter says so. After failingAfter, its recipient is
+	// reported as failing.
+	lateAfter    = time.Minute
+	failingAfter = 15 * time.Minute
 )
 
-// queue holds the messages for one target and delivers them one after another.
+// undelivered begins the key of a message about a failing recipient; its name follows.
+const undelivered = "undelivered "
+
+// Waiting is a message that one recipient has not accepted yet.
+type Waiting struct {
+	Key string `json:"key"`
+	Message
+	Queued time.Time `json:"queued"`
+
+	due     time.Time // zero before the first attempt
+	backoff time.Duration
+}
+
+// queue holds the messages for one recipient, at most one for each key. It sends one at a
+// time, so that no message overtakes a later one with its key. The Notifier's mutex guards it.
 type queue struct {
 	target  Target
-	deliver Deliver
-	log     *slog.Logger
-
-	mutex   sync.Mutex
-	waiting []waiting
+	name    string // unique
+	waiting []*Waiting
 	wake    chan struct{} // holds one; signals a new message
 }
 
-type waiting struct {
-	event
-	since time.Time
-}
-
-func newQueue(t Target, deliver Deliver, log *slog.Logger) *queue {
-	return &queue{target: t, deliver: deliver, log: log, wake: make(chan struct{}, 1)}
-}
-
-// add never waits.
-func (q *queue) add(e event) {
-	q.mutex.Lock()
-	defer q.mutex.Unlock()
-	if len(q.waiting) == maxWaiting {
-		q.log.Error("notification dropped: the queue is full", "target", q.target.String(), "title", q.waiting[0].Title)
-		q.waiting = q.waiting[1:]
+// add replaces a waiting message about the same thing, which would mislead if it came later.
+// If the queue is full, it drops the oldest message that is not about a lost quorum.
+func (q *queue) add(key string, m Message) (dropped *Waiting) {
+	q.drop(key)
+	if len(q.waiting) >= maxWaiting {
+		dropped = q.waiting[slices.IndexFunc(q.waiting, func(w *Waiting) bool { return w.Key != lostQuorum })]
+		q.drop(dropped.Key)
 	}
-	q.waiting = append(q.waiting, waiting{e, time.Now()})
+	q.waiting = append(q.waiting, &Waiting{Key: key, Message: m, Queued: time.Now()})
 	select {
 	case q.wake <- struct{}{}:
 	default:
 	}
+	return dropped
 }
 
-func (q *queue) next() (waiting, bool) {
-	q.mutex.Lock()
-	defer q.mutex.Unlock()
+func (q *queue) drop(key string) {
+	q.waiting = slices.DeleteFunc(q.waiting, func(w *Waiting) bool { return w.Key == key })
+}
+
+// next returns the message that is due first, or nil. New messages come before all retries.
+func (q *queue) next() *Waiting {
 	if len(q.waiting) == 0 {
-		return waiting{}, false
+		return nil
 	}
-	w := q.waiting[0]
-	q.waiting = q.waiting[1:]
-	return w, true
+	return slices.MinFunc(q.waiting, func(a, b *Waiting) int { return a.due.Compare(b.due) })
 }
 
-// run delivers until ctx ends. It calls accepted for each delivered message.
-func (q *queue) run(ctx context.Context, accepted func(event)) {
+func (w *Waiting) isOverdue() bool { return time.Since(w.Queued) >= failingAfter }
+
+// message marks a late message: another manager may have sent a newer one.
+func (w *Waiting) message() Message {
+	m := w.Message
+	if time.Since(w.Queued) > lateAfter {
+		m.Title = "delayed: " + m.Title
+		m.Text += "\nThis message was delayed. It describes the state at " + formatTime(w.Queued) + "."
+	}
+	return m
+}
+
+// serve delivers the messages of q until ctx ends.
+func (n *Notifier) serve(ctx context.Context, q *queue) {
 	for ctx.Err() == nil {
-		w, found := q.next()
-		if found {
-			q.send(ctx, w, accepted)
+		n.mutex.Lock()
+		w := q.next()
+		n.mutex.Unlock()
+		var due <-chan time.Time
+		if w != nil && !w.due.After(time.Now()) {
+			if err := n.o.Deliver(ctx, q.target, w.message()); err == nil || ctx.Err() == nil {
+				n.attempted(q, w, err)
+			}
 			continue
+		} else if w != nil {
+			due = time.After(time.Until(w.due))
 		}
 		select {
 		case <-ctx.Done():
 		case <-q.wake:
+		case <-due:
 		}
 	}
 }
 
-// send retries until the target has the message or it is too old.
-func (q *queue) send(ctx context.Context, w waiting, accepted func(event)) {
-	err := retry(ctx, w.since, func() error { return q.deliver(ctx, q.target, w.Message) }, func(err error) {
-		q.log.Warn("notification will be tried again", "err", err)
-	})
-	if err == nil {
-		accepted(w.event)
+// attempted records the result of one attempt. A newer message may have replaced w meanwhile.
+func (n *Notifier) attempted(q *queue, w *Waiting, err error) {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	defer n.save()
+	final := err == nil || errors.Is(err, ErrRefused) || time.Since(w.Queued) >= retryTimeout
+	if final && slices.Contains(q.waiting, w) {
+		q.drop(w.Key)
+		n.state.changed = true
+		if err == nil {
+			n.state.delivered(w.Key)
+		}
+	}
+	switch {
+	case err == nil && !slices.ContainsFunc(q.waiting, (*Waiting).isOverdue):
+		n.works(q.name)
+	case err == nil:
+	case final:
+		n.o.Log.Error("notification given up", "title", w.Title, "err", err)
+		n.fails(q.name, q.target.String(), err)
+	default:
+		n.o.Log.Warn("notification will be tried again", "err", err)
+		w.backoff = min(max(2*w.backoff, minBackoff), maxBackoff)
+		w.due = time.Now().Add(w.backoff)
+		if w.isOverdue() {
+			n.fails(q.name, q.target.String(), err)
+		}
+	}
+}
+
+// fails records that a recipient or heartbeat gets nothing, and notifies the others once.
+// err begins with prefix. The mutex must be held.
+func (n *Notifier) fails(name, prefix string, err error) {
+	_, known := n.failing[name]
+	n.failing[name] = name + strings.TrimPrefix(err.Error(), prefix)
+	if known {
 		return
 	}
-	if ctx.Err() == nil {
-		q.log.Error("notification given up", "title", w.Title, "err", err)
+	text := "notifications do not reach " + name
+	m := compose("swarmdr "+n.hostname+": "+text, []string{
+		n.failing[name], fmt.Sprintf("Correct the cause and run `swarmdr notify test` on %s.", n.hostname), "Runbook: agent-down",
+	})
+	for _, q := range n.queues {
+		if _, failing := n.failing[q.name]; !failing {
+			n.enqueue(q, undelivered+name, m)
+		}
 	}
 }
 
-// retry repeats try until it succeeds, ctx ends or retryTimeout has passed since
-// begin.
-func retry(ctx context.Context, begin time.Time, try func() error, again func(error)) error {
-	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
-		err := try()
-		if err == nil || ctx.Err() != nil || time.Since(begin) >= retryTimeout {
-			return err
-		}
-		again(err)
-		if await.Sleep(ctx, backoff) != nil {
-			return err
-		}
+// works undoes fails. The mutex must be held.
+func (n *Notifier) works(name string) {
+	delete(n.failing, name)
+	for _, q := range n.queues {
+		q.drop(undelivered + name)
 	}
+}
+
+func (n *Notifier) enqueue(q *queue, key string, m Message) {
+	if dropped := q.add(key, m); dropped != nil {
+		n.o.Log.Error("notification dropped: the queue is full", "target", q.name, "title", dropped.Title)
+	}
+	n.state.changed = true
 }

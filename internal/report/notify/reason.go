@@ -2,15 +2,13 @@ package notify
 
 import (
 	"net/http"
-	"net/url"
-	"regexp"
 	"strconv"
 	"strings"
 )
 
 // reason explains in our own words why a message was not accepted. The library's
 // text may contain the URL with its password. It returns "" for no error.
-func reason(err error, raw string) string {
+func reason(err error) string {
 	if err == nil {
 		return ""
 	}
@@ -27,7 +25,7 @@ func reason(err error, raw string) string {
 		{"deadline exceeded", timedOut},
 		{"Client.Timeout", timedOut},
 		{"i/o timeout", timedOut},
-		{"StartTLS", "it offers no TLS"},
+		{"not support STARTTLS", "it offers no TLS"},
 		{errRedirect.Error(), "it redirects to a page that does not take the message: check the URL"},
 		{"stopped after 10 redirects", "it redirects without end"},
 	} {
@@ -35,38 +33,30 @@ func reason(err error, raw string) string {
 			return known.message
 		}
 	}
-	if code := answerCode(text, raw); code != 0 {
-		return strings.TrimSpace("it answered " + strconv.Itoa(code) + " " + http.StatusText(code))
-	}
 	if strings.Contains(text, "EOF") {
 		return "it closed the connection"
 	}
 	return "the cause is unknown: check the URL and the server's log"
 }
 
-const timedOut = "it did not answer in time"
+const (
+	timedOut  = "it did not answer in time"
+	wrongForm = "its service needs another form of URL, see shoutrrr.nickfedor.com"
+	// permanently ends the reason of a refusal that a retry would not change.
+	permanently = " (" + refusal + ")"
+	refusal     = "a permanent refusal"
+)
 
-// answerCode returns the HTTP or SMTP code with which a server refused, or 0. It
-// ignores numbers in the URL.
-func answerCode(text, raw string) int {
-	for _, piece := range urlParts(raw) {
-		text = strings.ReplaceAll(text, piece, "")
-	}
-	code, err := strconv.Atoi(regexp.MustCompile(`\b[45]\d\d\b`).FindString(text))
-	if err != nil {
-		return 0
-	}
-	return code
+func answered(status int) string {
+	return strings.TrimSpace("it answered " + strconv.Itoa(status) + " " + http.StatusText(status))
 }
 
-// urlParts returns all parts of a URL, encoded and decoded.
-func urlParts(raw string) []string {
-	split := func(text string) []string {
-		return strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(":/?#[]@!$&'()*+,;=", r) })
+// isPermanent reports whether the same request would get this HTTP status again.
+func isPermanent(status int) bool {
+	switch status {
+	case http.StatusRequestTimeout, http.StatusConflict, http.StatusMisdirectedRequest, http.StatusLocked,
+		http.StatusTooEarly, http.StatusTooManyRequests:
+		return false
 	}
-	all := split(raw)
-	if decoded, err := url.QueryUnescape(raw); err == nil {
-		all = append(all, split(decoded)...)
-	}
-	return all
+	return status >= http.StatusBadRequest && status <= http.StatusUnavailableForLegalReasons
 }

@@ -11,20 +11,21 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/mattermost"
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/zulip"
-	"github.com/nicholas-fedor/shoutrrr/pkg/services/email/smtp"
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/incident/pagerduty"
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/push/gotify"
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/push/ntfy"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/push/pushover"
 	"github.com/nicholas-fedor/shoutrrr/pkg/types"
 )
 
-// This file, transport.go, mail.go and teams.go correct shoutrrr 0.13 where it differs from
-// what the services want. Its releases that set a Message-ID need Go 1.27.
+// This file, transport.go, priority.go and teams.go correct shoutrrr 0.13 where it differs from
+// what the services want. Later releases need Go 1.27.
 
 // CheckService returns an error for a URL at which no message can arrive, although it
 // may be well formed. It sends no request, and the error quotes nothing.
@@ -49,24 +50,31 @@ func CheckService(raw string) error {
 // sendBy sends a message with one of the library's services.
 func sendBy(service types.Service, o order) error {
 	params := types.Params{"title": o.Title}
+	if p := priority(service.GetID(), o); p != "" {
+		params["priority"] = p
+	}
 	switch s := service.(type) {
-	case *smtp.Service:
-		params["title"] = mailSubject(o.Title, s.Config.FromAddress)
-		s.Config.FromName = mailName(s.Config.FromName)
+	case *pushover.Service:
+		if s.Config.Priority == 2 {
+			s.Client.Transport = emergencyTransport{http.DefaultTransport}
+		}
 	case *zulip.Service: // Zulip refuses a message without a topic
 		s.Config.Topic = cmp.Or(s.Config.Topic, "swarmdr")
 	case *pagerduty.Service: // the library forgets its own defaults
 		s.Config.Host, s.Config.Port = cmp.Or(s.Config.Host, "events.pagerduty.com"), cmp.Or(s.Config.Port, 443)
 	case *mattermost.Service:
-		s.GetHTTPClient().Transport = bounded{s.GetHTTPClient().Transport}
+		s.GetHTTPClient().Transport = o.bound(s.GetHTTPClient().Transport)
 	case *ntfy.Service:
 		security := &tls.Config{InsecureSkipVerify: s.Config.DisableTLSVerification}
-		s.SetHTTPClient(&http.Client{Timeout: ntfy.HTTPTimeout * time.Second, Transport: bounded{&http.Transport{TLSClientConfig: security}}})
+		s.SetHTTPClient(&http.Client{Timeout: ntfy.HTTPTimeout * time.Second, Transport: o.bound(&http.Transport{TLSClientConfig: security})})
 	case *gotify.Service:
 		if strings.HasPrefix(s.Config.Token, "gtfy") {
+			if p, err := strconv.Atoi(params["priority"]); err == nil {
+				s.Config.Priority = p
+			}
 			return sendGotify3(s.Config, o)
 		}
-		s.GetHTTPClient().Transport = bounded{s.GetHTTPClient().Transport}
+		s.GetHTTPClient().Transport = o.bound(s.GetHTTPClient().Transport)
 	}
 	switch service.GetID() {
 	case "pagerduty", "wecom": // the library refuses a title for them
@@ -86,7 +94,9 @@ func sendGotify3(c *gotify.Config, o order) error {
 		to.Scheme = "http"
 	}
 	clients := gotify.DefaultHTTPClientManager{}
-	return postJSON(clients.CreateClient(clients.CreateTransport(c)), to.String(), http.Header{"X-Gotify-Key": {c.Token}},
+	client := clients.CreateClient(clients.CreateTransport(c))
+	client.Transport = o.bound(client.Transport)
+	return postJSON(client, to.String(), http.Header{"X-Gotify-Key": {c.Token}},
 		object{"title": o.Title, "message": o.Text, "priority": c.Priority, "extras": c.Extras})
 }
 

@@ -43,12 +43,16 @@ func (f *fakeService) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // sendToFake returns the last request, and why the message was not delivered.
 func sendToFake(to string, status int, answer string) (request, why string) {
+	return sendMessageToFake(to, Message{Title: "Zürich", Text: "quorum-lost"}, status, answer)
+}
+
+func sendMessageToFake(to string, m Message, status int, answer string) (request, why string) {
 	f := &fakeService{status, answer, make(chan string, 100)}
 	server := httptest.NewServer(f)
 	defer server.Close()
 	defer func(before http.RoundTripper) { http.DefaultTransport = before }(http.DefaultTransport)
 	http.DefaultTransport = f
-	why = send(order{strings.ReplaceAll(to, "LOOPBACK", server.Listener.Addr().String()), "Zürich", "quorum-lost"})
+	why = send(order{URL: strings.ReplaceAll(to, "LOOPBACK", server.Listener.Addr().String()), Message: m})
 	for len(f.requests) > 0 {
 		request = <-f.requests
 	}
@@ -103,14 +107,17 @@ func TestServices(t *testing.T) {
 		if why != "" || !strings.Contains(request, "quorum-lost") || !regexp.MustCompile("(?s)"+c.request).MatchString(request) {
 			t.Errorf("%s: %q, after %s", c.url, why, request)
 		}
-		if _, why := sendToFake(c.url, http.StatusForbidden, "<html>a proxy refuses</html>"); why == "" {
-			t.Errorf("%s: a refusal counts as delivered", c.url)
+		if _, why := sendToFake(c.url, http.StatusForbidden, "<html>a proxy refuses</html>"); !strings.HasSuffix(why, permanently) {
+			t.Errorf("%s: a refusal gives %q", c.url, why)
+		}
+		if _, why := sendToFake(c.url, http.StatusServiceUnavailable, "error 404"); why != "it answered 503 Service Unavailable" {
+			t.Errorf("%s: an outage gives %q", c.url, why)
 		}
 		if strings.Contains(c.url, "LOOPBACK") {
 			continue
 		}
-		if _, why := sendToFake(c.url, 0, ""); why == "" {
-			t.Errorf("%s: no connection counts as delivered", c.url)
+		if _, why := sendToFake(c.url, 0, ""); why == "" || strings.HasSuffix(why, permanently) {
+			t.Errorf("%s: no connection gives %q", c.url, why)
 		}
 	}
 }

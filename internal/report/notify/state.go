@@ -16,6 +16,8 @@ type State struct {
 	Pinged map[string]time.Time `json:"pinged"`
 	// Step is the time of the autopilot's last step that was reported.
 	Step time.Time `json:"step,omitzero"`
+	// Waiting has the messages that are not delivered yet, by the name of the recipient.
+	Waiting map[string][]Waiting `json:"waiting,omitempty"`
 
 	changed bool
 }
@@ -30,8 +32,8 @@ type Condition struct {
 	Delivered bool `json:"delivered"`
 }
 
-// clone copies s. Messages that no target has yet are lost when the process
-// ends, so the copy does not count them as notified.
+// clone copies s without Waiting. A condition that no target knows of does not count as
+// notified in the copy: the next process reports it if it still lasts.
 func (s State) clone() State {
 	c := State{Conditions: map[string]Condition{}, Pinged: map[string]time.Time{}, Step: s.Step}
 	maps.Copy(c.Pinged, s.Pinged)
@@ -42,6 +44,16 @@ func (s State) clone() State {
 		c.Conditions[key] = condition
 	}
 	return c
+}
+
+// resume returns the saved messages for a recipient, except those that will be written again.
+func (s State) resume(name string) (all []*Waiting) {
+	for _, w := range s.Waiting[name] {
+		if c, open := s.Conditions[w.Key]; !open || c.Delivered {
+			all = append(all, &w)
+		}
+	}
+	return all
 }
 
 func (s *State) delivered(key string) {

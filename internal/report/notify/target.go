@@ -64,7 +64,8 @@ func CheckURL(raw string) (err error) {
 	if _, err := ParseTarget(raw); err != nil {
 		return err
 	}
-	u, err := url.Parse(strings.TrimSpace(raw))
+	urls, _ := splitURL(strings.TrimSpace(raw))
+	u, err := url.Parse(urls[0])
 	if err != nil {
 		return fmt.Errorf("%w: want SCHEME://…", ErrTarget)
 	}

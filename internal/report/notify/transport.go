@@ -55,7 +55,7 @@ func sendTelegram(o order) (why string) {
 	transport := &failureRecorder{RoundTripper: http.DefaultTransport}
 	http.DefaultTransport = transport
 	why = sendWithLibrary(o)
-	return cmp.Or(reason(transport.failure, o.URL), why)
+	return cmp.Or(reason(transport.failure), why)
 }
 
 type failureRecorder struct {
@@ -74,13 +74,18 @@ func (f *failureRecorder) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // discordTransport asks Discord to answer after it has saved the message. Otherwise it
-// reports no failure.
+// reports no failure. It hides a server error from the library, whose own retries would hold
+// up the queue.
 type discordTransport struct{ http.RoundTripper }
 
 func (d discordTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	r.URL.RawQuery = strings.TrimPrefix(r.URL.RawQuery+"&wait=true", "&")
-	return d.RoundTripper.RoundTrip(r)
+	response, err := d.RoundTripper.RoundTrip(r)
+	if err == nil && response.StatusCode >= http.StatusInternalServerError {
+		return nil, errors.Join(errors.New("server error"), response.Body.Close())
+	}
+	return response, err
 }
 
 // joinTransport reads the result from the body of Join's answer, as Join's own client does.

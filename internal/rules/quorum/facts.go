@@ -41,6 +41,8 @@ type Facts struct {
 	SeenAt, UpSince time.Time
 	// Autopilot has what its autopilot found.
 	Autopilot []Finding
+	// Undelivered says whom its notifications do not reach, and why.
+	Undelivered []string
 }
 
 // Hold records that a daemon is kept stopped for the recovery of another manager. It must

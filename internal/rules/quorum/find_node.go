@@ -22,6 +22,9 @@ func (v View) findNode(f *findings, m Voter) {
 	}
 	v.findTasks(f, m)
 	v.findAgent(f, m)
+	if m.Facts != nil && len(m.Facts.Undelivered) > 0 {
+		f.add(StatusWarning, CodeNotify, name, "notifications from %s fail: %s. Correct the cause, then run `swarmdr notify test` and `systemctl reload swarmdr` on %[1]s", name, strings.Join(m.Facts.Undelivered, "; "))
+	}
 }
 
 func (v View) findAgent(f *findings, m Voter) {

@@ -81,6 +81,7 @@ const (
 	CodeKitIncomplete = "kit-incomplete"
 	CodeSwarmReplaced = "swarm-replaced"
 	CodeOnHost        = "backups-on-host"
+	CodeNotify        = "notify-fails"
 )
 
 // Codes returns all codes.
@@ -93,7 +94,7 @@ func Codes() []string {
 		CodeBackup, CodeNoBackup, CodeShipping, CodeDrill, CodeNoDrill, CodeWork, CodeRotation, CodeSchedule,
 		CodeAutopilot, CodeSpare, CodeReplaced, CodeUnverified, CodeConflict, CodeBackwards, CodeOutdated,
 		CodeNotSetUp, CodeDisabled, CodeNoKit, CodeKitDiffers, CodeKitUntrusted, CodeKitOutdated, CodeKitIncomplete,
-		CodeSwarmReplaced, CodeOnHost,
+		CodeSwarmReplaced, CodeOnHost, CodeNotify,
 	}
 }
 
@@ -144,7 +145,7 @@ func runbook(code string) string {
 		return "engine-upgrade"
 	case CodeDynamic:
 		return "new-addresses"
-	case CodeAgent, CodeNotSetUp, CodeDisabled:
+	case CodeAgent, CodeNotSetUp, CodeDisabled, CodeNotify:
 		return "agent-down"
 	case CodeBackup, CodeNoBackup, CodeShipping, CodeUnverified, CodeOutdated,
 		CodeNoKit, CodeKitDiffers, CodeKitUntrusted, CodeKitOutdated, CodeKitIncomplete:

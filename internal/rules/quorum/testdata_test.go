@@ -194,6 +194,8 @@ func fact(t *testing.T, f *quorum.Facts, name, value string) {
 		f.Autolock = true
 	case "copied":
 		f.KeyCopied = true
+	case "undelivered":
+		f.Undelivered = append(f.Undelivered, value)
 	case "disabled":
 		f.UnitDisabled = true
 	case "failing":
