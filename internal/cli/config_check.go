@@ -23,38 +23,38 @@ type configOptions struct {
 }
 
 // command completes a command that takes the configuration file as its argument.
-func (o *configOptions) command(c *cobra.Command, s *terminal.Streams, run func(context.Context, *terminal.Streams, *configOptions) error) *cobra.Command {
+func (o *configOptions) command(c *cobra.Command, s *terminal.Streams, run func(*terminal.Streams, *configOptions) error) *cobra.Command {
 	c.Args = cobra.MaximumNArgs(1)
 	c.PreRunE = func(*cobra.Command, []string) error { return o.outputOptions.Validate() }
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) == 1 {
 			o.ConfigFile = args[0]
 		}
-		return run(c.Context(), s, o)
+		return untilSignal(c.Context(), func() error { return run(s, o) })
 	}
 	o.hostOptions.AddFlags(c, configOnly)
 	o.outputOptions.AddFlags(c)
 	return c
 }
 
-// readConfig stops waiting at a signal, because the file may be a pipe or a terminal.
-func readConfig(ctx context.Context, path string) ([]byte, error) {
-	var text []byte
+// untilSignal abandons work that only reads. The file may be a pipe, or have thousands of items to check.
+func untilSignal(ctx context.Context, work func() error) error {
 	done := make(chan error, 1)
-	go func() {
-		var err error
-		text, err = textfile.Read(path)
-		done <- err
-	}()
+	go func() { done <- work() }()
 	select {
 	case <-ctx.Done():
-		return nil, ctx.Err()
+		return ctx.Err()
 	case err := <-done:
-		if err != nil {
-			return nil, host.Usagef("read configuration: %w", err)
-		}
-		return text, nil
+		return err
 	}
+}
+
+func readConfig(path string) ([]byte, error) {
+	text, err := textfile.Read(path)
+	if err != nil {
+		return nil, host.Usagef("read configuration: %w", err)
+	}
+	return text, nil
 }
 
 func newConfigCheckCommand(s *terminal.Streams) *cobra.Command {
@@ -85,8 +85,8 @@ type checkedConfig struct {
 	Warnings []config.Problem `json:"warnings"`
 }
 
-func runConfigCheck(ctx context.Context, s *terminal.Streams, o *configOptions) error {
-	text, err := readConfig(ctx, o.ConfigPath())
+func runConfigCheck(s *terminal.Streams, o *configOptions) error {
+	text, err := readConfig(o.ConfigPath())
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -39,9 +38,9 @@ type shownConfig struct {
 	Warnings []config.Problem `json:"warnings"`
 }
 
-func runConfigShow(ctx context.Context, s *terminal.Streams, o *configOptions) error {
+func runConfigShow(s *terminal.Streams, o *configOptions) error {
 	shown := shownConfig{File: o.ConfigPath()}
-	text, err := readConfig(ctx, shown.File)
+	text, err := readConfig(shown.File)
 	if o.UsesDefaultConfig() && errors.Is(err, fs.ErrNotExist) {
 		fmt.Fprintf(s.Err, "note: %s does not exist. These are the defaults.\n", shown.File)
 		shown.File, err = "", nil

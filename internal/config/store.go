@@ -104,11 +104,17 @@ type Retention struct {
 	Within Duration `yaml:"within" example:"36h"`
 }
 
+// maxQuantity limits the length of a size or a duration, because the time to parse one grows faster than that.
+const maxQuantity = 200
+
 // Size is a number of bytes. See units.ParseSize for its forms in the file.
 type Size int64
 
 // UnmarshalYAML implements yaml.Unmarshaler.
 func (s *Size) UnmarshalYAML(n *yaml.Node) error {
+	if len(n.Value) > maxQuantity {
+		return atLine(n, "the size has more than %d characters", maxQuantity)
+	}
 	size, err := units.ParseSize(n.Value)
 	if err != nil {
 		return atLine(n, "%v", err)
@@ -125,6 +131,9 @@ func (d Duration) String() string { return units.Duration(time.Duration(d)) }
 
 // UnmarshalYAML implements yaml.Unmarshaler.
 func (d *Duration) UnmarshalYAML(n *yaml.Node) error {
+	if len(n.Value) > maxQuantity {
+		return atLine(n, "the duration has more than %d characters", maxQuantity)
+	}
 	span, err := units.ParseDuration(n.Value)
 	if err != nil {
 		return atLine(n, "%v", err)

@@ -51,6 +51,8 @@ func TestOneRefusal(t *testing.T) {
 		{"x-a: &a " + strings.Repeat("a", 100_000) + "\nrecipients: [" + strings.Repeat("*a,", 100) + "]", "too large"},
 		{"host: " + strings.Repeat("[", 100) + strings.Repeat("]", 100), "c:1: the file is nested too deeply"},
 		{"host: " + strings.Repeat("[", 500_000), "nested too deeply"},
+		{"spool: {max: 1." + strings.Repeat("1", 1000) + "GiB}", "the size has more than"},
+		{"retention: {within: " + strings.Repeat("1s", 1000) + "}", "the duration has more than"},
 		{"stores: &a [*a]", "an alias contains itself"},
 		{"agent: &a {<<: *a}", "an alias contains itself"},
 		{"agent:\n  <<: a", "c:2: the merge key << needs fields"},

@@ -167,6 +167,7 @@ func purposeOf(kind Kind) string {
 // reviewConfig warns of doubtful settings, with their lines in the new configuration. A dry run has
 // neither written the files that the configuration names nor created this manager's signer.
 func (r *run) reviewConfig(context.Context) error {
+	r.reviewed = true
 	checks := r.Doubts
 	if r.DryRun {
 		checks = nil

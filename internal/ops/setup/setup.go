@@ -96,6 +96,7 @@ type run struct {
 	others   []rpc.Peer
 	kit      *newKit // nil unless this run creates one
 	plan     *Plan
+	reviewed bool // the configuration's warnings were reported
 	result   Result
 }
 
@@ -108,10 +109,16 @@ func Run(ctx context.Context, at host.Options, o Options) (*Result, error) {
 		return nil, err
 	}
 	defer r.host.Close()
-	if r.system, err = systemOf(r.host); err != nil {
-		return nil, err
+	var result *Result
+	if r.system, err = systemOf(r.host); err == nil {
+		result, err = r.execute(ctx)
 	}
-	return r.execute(ctx)
+	if err != nil && !r.reviewed { // a doubtful setting may be the cause
+		for _, p := range config.Warnings(r.manager.ConfigPath, r.manager.Config, r.Doubts...) {
+			r.warnf("%s", p)
+		}
+	}
+	return result, err
 }
 
 func newRun(at host.Options, o Options) (r *run, err error) {
