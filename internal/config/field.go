@@ -88,7 +88,7 @@ func removeUnknown(doc *yaml.Node) (problems []Problem) {
 		for pair := range slices.Chunk(f.node.Content, 2) {
 			if key := pair[0].Value; fieldType(f.typ, key) != nil {
 				known = append(known, pair...)
-			} else if f.path != "" || !strings.HasPrefix(key, ExtensionPrefix) {
+			} else if !isNull(pair[0]) && (f.path != "" || !strings.HasPrefix(key, ExtensionPrefix)) {
 				problems = append(problems, Problem{Line: pair[0].Line, Text: fmt.Sprintf("unknown field %.60s", key)})
 			}
 		}

@@ -24,7 +24,8 @@ func TestSpellings(t *testing.T) {
 		"stores: [&a " + bucket + ", {url: 's3://b', <<: *a}]":                                          "stores: [" + bucket + ", {url: 's3://b', region: r, profile: p}]",
 		"x-a: &a {region: r}\nx-b: &b {region: s, profile: p}\nstores: [{<<: [*a, *b], url: 's3://a'}]": "stores: [" + bucket + "]",
 		"x-a: &a {zone_label: a}\nx-b: &b {<<: *a, host: 'tcp://b'}\n<<: *b":                            "zone_label: a\nhost: tcp://b",
-		"zone_label: &a COMPLIANCE\nstores: [{url: 's3://b', lock_mode: *a}]":                           "zone_label: COMPLIANCE\nstores: [{url: 's3://b', lock_mode: compliance}]",
+		"~: a\nzone_label: b": "zone_label: b",
+		"zone_label: &a COMPLIANCE\nstores: [{url: 's3://b', lock_mode: *a}]": "zone_label: COMPLIANCE\nstores: [{url: 's3://b', lock_mode: compliance}]",
 	} {
 		got, err := config.Parse("c", []byte(text))
 		want, plainErr := config.Parse("c", []byte(plain))
