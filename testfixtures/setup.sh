@@ -4,7 +4,7 @@
 #   test     what make test needs besides: a systemd host, an S3 server, promtool, an
 #            SMTP server, readers of archives, man pages and completions
 #   race     a C compiler, for the race detector
-#   e2e      what make e2e needs besides: further engines, sshd, two more servers, a
+#   e2e      what make e2e needs besides: further engines, sshd, three more servers, a
 #            browser, rclone, rpm
 set -euo pipefail
 cd "$(dirname "$0")"
@@ -47,6 +47,15 @@ server() { # NAME PACKAGE VERSION
 	GOBIN=$work GOFLAGS= "${GO:-go}" install "$2@$3"
 	mv "$work/${2##*/}" "$servers/$1"
 	rmdir "$work"
+}
+
+# Debian 12's rclone has no "serve s3". The build of conda-forge saves minutes of compiling.
+rclone_server() { # VERSION
+	if [ ! -x "$servers/rclone" ] && command -v micromamba >/dev/null; then
+		micromamba create -q -y -p "$servers/.rclone" -c conda-forge "rclone=$1" >&2
+		ln -sf .rclone/bin/rclone "$servers/rclone"
+	fi
+	server rclone github.com/rclone/rclone "v$1"
 }
 
 for what in "$@"; do
@@ -95,6 +104,7 @@ for what in "$@"; do
 	e2e)
 		./engines.sh "${SWARMDR_ENGINES:-/var/cache/swarmdr/engines}" >&2
 		server minio github.com/minio/minio v0.0.0-20260212201848-7aac2a2c5b7c
+		rclone_server 1.73.3
 		server toxiproxy-server github.com/Shopify/toxiproxy/v2/cmd/server v2.12.0
 		;;
 	esac

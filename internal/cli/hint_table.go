@@ -177,6 +177,7 @@ func keyHints() []hintEntry {
 // storeHints are for stores and their snapshots.
 func storeHints() []hintEntry {
 	return []hintEntry{
+		{file.ErrStaleMount, exitStore, "mount the disk of the store, then run `systemctl restart swarmdr`"},
 		{file.ErrMissing, exitStore, "mount the disk or share of the store again; if the store is new on purpose, remove the file that remembers it, which the error names"},
 		{backup.ErrDelivery, exitStore, "the snapshot is good where it is; the next backup, or `swarmdr snapshot drain`, delivers what the spool keeps"},
 		{catalog.ErrProtected, exitRefused, "to change the reason, run `swarmdr snapshot unprotect` first"},
@@ -207,6 +208,7 @@ func damageHints() []hintEntry {
 		{snapshot.ErrNewerFormat, exitDamaged, "use a newer swarmdr"},
 		{snapshot.ErrBadVerifier, exitUsage, "trusted_signers takes the contents of signing.pub of a manager"},
 		{delta.ErrMissing, exitDamaged, "try another --store; `swarmdr snapshot list` shows what is kept; a new backup begins a new chain"},
+		{delta.ErrTooLarge, exitDamaged, "this swarmdr did not write that object: try another --store, or an --at before it; a new backup begins a new chain"},
 		{delta.ErrDamaged, exitDamaged, "try another --store, or an --at before it; a new backup begins a new chain"},
 		{delta.ErrNotEndorsed, exitDamaged, "it was planted, or the CA was rotated since the snapshot: list your managers in trusted_signers"},
 		{delta.ErrSeveralTimelines, exitUsage, "choose one with --timeline ID; `swarmdr snapshot list` shows them"},

@@ -20,9 +20,10 @@ func newStoreCheckCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "check",
 		Short: "Try out all that a backup relies on",
-		Long: `Try out on each store all that a backup relies on: that an object is written
-once, listed at once, read back whole and in part, locked if it should be, and
-that clocks agree. What was written for it is removed.
+		Long: `Try out on each store all that a backup and a restore rely on: that an object is
+written once, listed at once, read back whole and in part, and locked if it should
+be, that listings are complete across pages, and that clocks agree. What was
+written for it is removed.
 
 Endpoint, credentials, locks and limits of a bucket come from the configuration;
 otherwise the variables of the AWS tools are used: AWS_ENDPOINT_URL,

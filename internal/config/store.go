@@ -54,7 +54,7 @@ type Store struct {
 }
 
 // IsBucket reports whether the store is not a directory.
-func (s Store) IsBucket() bool { return !strings.HasPrefix(s.URL, "file:") }
+func (s Store) IsBucket() bool { return !strings.HasPrefix(strings.ToLower(s.URL), "file:") }
 
 // UnmarshalYAML accepts a bare URL or a map.
 func (s *Store) UnmarshalYAML(n *yaml.Node) error {

@@ -243,9 +243,7 @@ func (k *Kit) readSettings() {
 }
 
 func without(stores, others []config.Store) []config.Store {
-	return slices.DeleteFunc(slices.Clone(stores), func(c config.Store) bool {
-		return slices.ContainsFunc(others, func(other config.Store) bool { return other.URL == c.URL })
-	})
+	return slices.DeleteFunc(slices.Clone(stores), func(c config.Store) bool { return slices.ContainsFunc(others, c.SameAs) })
 }
 
 // ErrKeyNotStored is returned by Kit.UnlockKey. It wraps unlock.ErrLocked.
@@ -327,10 +325,10 @@ func (h *Host) UpdateKit(ctx context.Context, update func(snapshot.Store, *kit.L
 	for _, c := range h.StoreConfigs() {
 		// The managers' settings also have the locks and the encryption that the bucket may demand.
 		err := try(c)
-		if i := slices.IndexFunc(k.managed, func(m config.Store) bool { return m.URL == c.URL }); err != nil && i >= 0 {
+		if i := slices.IndexFunc(k.managed, c.SameAs); err != nil && i >= 0 {
 			managed := k.managed[i]
 			// A stolen manager may have signed them, and must not divert its own revocation.
-			managed.Endpoint, managed.Proxy, managed.CAFile = c.Endpoint, c.Proxy, c.CAFile
+			managed.URL, managed.Endpoint, managed.Proxy, managed.CAFile = c.URL, c.Endpoint, c.Proxy, c.CAFile
 			if try(managed) == nil {
 				err = nil
 			}

@@ -49,7 +49,34 @@ func StoreDigest(s kit.Store, withKey bool) string {
 // IsInKit reports whether a store has one of the digests in config.Kit.Stores.
 func IsInKit(digests []string, c config.Store) bool {
 	s, err := StoreForKit(c)
-	return err == nil && (slices.Contains(digests, StoreDigest(s, true)) || slices.Contains(digests, StoreDigest(s, false)))
+	return err == nil && slices.ContainsFunc(spellings(s), func(s kit.Store) bool {
+		return slices.Contains(digests, StoreDigest(s, true)) || slices.Contains(digests, StoreDigest(s, false))
+	})
+}
+
+// spellings returns s with the usual spellings of its address. A digest covers the spelling that
+// the configuration had when the kit was made.
+func spellings(s kit.Store) []kit.Store {
+	all := []kit.Store{s}
+	add := func(url string, endpoints ...string) {
+		for _, endpoint := range endpoints {
+			all = append(all, kit.Store{URL: url, Endpoint: endpoint, AccessKey: s.AccessKey}, kit.Store{URL: url + "/", Endpoint: endpoint, AccessKey: s.AccessKey})
+		}
+	}
+	add(config.CleanURL(s.URL), s.Endpoint)
+	location := addressOf(s).Location()
+	if at, err := s3.ParseURL(location); err == nil {
+		add(location, "")
+		add("s3:/"+strings.TrimPrefix(location, at.Endpoint), at.Endpoint, at.Endpoint+"/", strings.TrimPrefix(at.Endpoint, "https://"))
+	}
+	return all
+}
+
+func addressOf(s kit.Store) config.Store { return config.Store{URL: s.URL, Endpoint: s.Endpoint} }
+
+// IndexInKit returns the index of a store among those of a kit, or -1.
+func IndexInKit(stores []kit.Store, c config.Store) int {
+	return slices.IndexFunc(stores, func(s kit.Store) bool { return addressOf(s).SameAs(c) })
 }
 
 func storesOfKit(k *kit.Kit) (stores []config.Store, err error) {

@@ -39,12 +39,7 @@ func (h *Host) Stores() ([]snapshot.Store, error) {
 func (h *Host) StoreConfigs() []config.Store {
 	var chosen []config.Store
 	for _, text := range h.options.Stores {
-		store := config.Store{URL: text}
-		for _, known := range h.Config.Stores {
-			if known.URL == text {
-				store = known
-			}
-		}
+		store, _ := h.configured(text)
 		chosen = append(chosen, store)
 	}
 	if len(chosen) == 0 {
@@ -61,13 +56,52 @@ func (h *Host) StoreConfigs() []config.Store {
 	return chosen
 }
 
+// configured returns the store of the configuration that a URL names, in any spelling. If there
+// is none, it returns a store without settings.
+func (h *Host) configured(text string) (_ config.Store, found bool) {
+	named := config.Store{URL: text, Endpoint: h.options.Bucket.Endpoint}
+	for _, matches := range []func(config.Store) bool{
+		func(c config.Store) bool { return c.URL == text },
+		named.SameAs,
+		func(c config.Store) bool { return !c.IsBucket() && c.SameAs(followLinks(named)) },
+	} {
+		for _, c := range slices.Backward(h.Config.Stores) {
+			if !matches(c) {
+				continue
+			}
+			if named.Endpoint != "" && !namesServer(text) && namesServer(c.URL) {
+				c.URL = text // such a URL cannot have an endpoint
+			}
+			return c, true
+		}
+	}
+	return config.Store{URL: text}, false
+}
+
+func namesServer(url string) bool {
+	at, _ := s3.ParseURL(url)
+	return at.EndpointInURL
+}
+
+// followLinks resolves the path of a directory. It is not for configured stores, which may be
+// shares that hang.
+func followLinks(c config.Store) config.Store {
+	if dir, ok := strings.CutPrefix(c.Location(), "file://"); ok {
+		if resolved, err := filepath.EvalSymlinks(dir); err == nil {
+			c.URL = (&url.URL{Scheme: "file", Path: resolved}).String()
+		}
+	}
+	return c
+}
+
 // WithStores returns the same host with other stores. Without URLs, they are the configured ones.
 // If all URLs are configured, Options.Bucket does not apply to them: it is meant for the source.
 func (h *Host) WithStores(urls ...string) *Host {
 	other := *h
 	other.options.Stores = urls
 	isNew := func(url string) bool {
-		return !slices.ContainsFunc(h.Config.Stores, func(c config.Store) bool { return c.URL == url })
+		_, found := h.configured(url)
+		return !found
 	}
 	if len(urls) > 0 && !slices.ContainsFunc(urls, isNew) {
 		other.options.Bucket = config.Store{}

@@ -81,7 +81,7 @@ func (o CopyOptions) transferOne(ctx context.Context, name Name, accepted []stri
 	if err := check(); !errors.Is(err, snapshot.ErrNotExist) {
 		return err
 	}
-	object, err := readObject(ctx, o.From, name, maxObject)
+	object, err := readObject(ctx, o.From, name, MaxObject+1)
 	if err != nil {
 		return err
 	}

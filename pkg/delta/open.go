@@ -22,6 +22,17 @@ const FormatVersion = 1
 // name.
 var ErrDamaged = errors.New("the delta is damaged")
 
+// ErrTooLarge means that an object is larger than any delta that this release writes. Such an
+// object is as unusable as a damaged one, so the error also matches ErrDamaged.
+var ErrTooLarge error = tooLarge{}
+
+type tooLarge struct{}
+
+func (tooLarge) Error() string {
+	return fmt.Sprintf("too large for a delta: it has more than %d bytes", maxPlain)
+}
+func (tooLarge) Is(target error) bool { return target == ErrDamaged }
+
 // Header is the signed part of a delta. It holds no secrets.
 type Header struct {
 	Format int    `json:"format"`
@@ -48,9 +59,12 @@ type Delta struct {
 }
 
 // Parse checks the object that is stored under name. Without trusted verifiers
-// any signer will do. The result refers to object. Errors are ErrDamaged,
+// any signer will do. The result refers to object. Errors are ErrDamaged, ErrTooLarge,
 // snapshot.ErrUntrusted and snapshot.ErrNewerFormat.
 func Parse(name Name, object []byte, trusted []string) (*Delta, error) {
+	if len(object) > MaxObject {
+		return nil, ErrTooLarge
+	}
 	d, err := parseHeader(name, object, trusted)
 	if err == nil && d.SealedSHA256 != sha256.Sum256(d.sealed) {
 		return nil, fmt.Errorf("%w: the content is not what the header describes", ErrDamaged)
@@ -72,7 +86,9 @@ func parseHeader(name Name, object []byte, trusted []string) (*Delta, error) {
 		return nil, snapshot.ErrUntrusted
 	case d.Format > FormatVersion:
 		return nil, fmt.Errorf("delta format %d: %w", d.Format, snapshot.ErrNewerFormat)
-	case malformed != nil || d.Format < 1 || d.Size < recordHeadBytes || d.Size > maxPlain:
+	case d.Size > maxPlain:
+		return nil, ErrTooLarge
+	case malformed != nil || d.Format < 1 || d.Size < recordHeadBytes:
 		return nil, fmt.Errorf("%w: malformed header", ErrDamaged)
 	case d.Name != name.String() || d.Prev.Index+1 != name.First || !name.EndsAt(d.Last):
 		return nil, fmt.Errorf("%w: the header is that of another delta", ErrDamaged)

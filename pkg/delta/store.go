@@ -13,8 +13,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// maxObject limits what Load reads, in bytes.
-const maxObject = maxPlain + 1<<20
+// MaxObject is the size of the largest delta that Load and Parse accept, in bytes.
+const MaxObject = maxPlain + 1<<20
 
 // Stored is a delta in a listing.
 type Stored struct {
@@ -39,7 +39,7 @@ func Put(ctx context.Context, s snapshot.Store, name Name, object []byte) error 
 // Load reads a delta. Errors are those of Parse, snapshot.ErrNotExist, and
 // snapshot.ErrStore if the store fails.
 func Load(ctx context.Context, s snapshot.Store, name Name, trusted []string) (*Delta, error) {
-	object, err := readObject(ctx, s, name, maxObject)
+	object, err := readObject(ctx, s, name, MaxObject+1)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/fault"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -201,7 +202,7 @@ func (j *Journal) restoreOldDir(key unlock.Key) error {
 // has left the swarm there is no node key.
 func (j *Journal) lockNodeKey(key unlock.Key) error {
 	path := filepath.Join(j.Plan.Evidence.Dir, nodecert.KeyFile)
-	file, err := os.ReadFile(path)
+	file, err := textfile.Read(path)
 	if errors.Is(err, fs.ErrNotExist) || !j.Plan.Evidence.Contents.Autolock {
 		return nil
 	}

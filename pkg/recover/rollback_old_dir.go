@@ -3,10 +3,10 @@ package recover
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -59,7 +59,7 @@ func (j *Journal) verifyOld(dir string) error {
 	if id := leaf.Subject.CommonName; id != want.NodeID {
 		return fmt.Errorf("its certificate is that of node %s", id)
 	}
-	file, err := fs.ReadFile(os.DirFS(dir), nodecert.KeyFile)
+	file, err := textfile.ReadFS(os.DirFS(dir), nodecert.KeyFile)
 	if err != nil {
 		return err
 	}

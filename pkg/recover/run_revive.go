@@ -12,6 +12,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/fault"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
@@ -136,7 +137,7 @@ func (r *run) awaitLocked(ctx context.Context) error {
 // keyLocked reports whether the engine has encrypted the node key again. After a
 // force-new-cluster that takes about two seconds.
 func (r *run) keyLocked() (bool, error) {
-	file, err := os.ReadFile(filepath.Join(r.plan().Evidence.Dir, nodecert.KeyFile))
+	file, err := textfile.Read(filepath.Join(r.plan().Evidence.Dir, nodecert.KeyFile))
 	if err != nil {
 		return false, nil //nolint:nilerr // the engine replaces the file
 	}

@@ -30,6 +30,13 @@ type Marker struct {
 	AcceptsBreaks bool `json:"accepts_breaks,omitempty"`
 }
 
+// IsMarker reports whether an object is a snapshot's keep marker or bad marker. A store that
+// locks new objects must still let markers be deleted.
+func IsMarker(object string) bool {
+	_, suffix, ok := splitObject(object)
+	return ok && (suffix == keepSuffix || suffix == badSuffix)
+}
+
 type markerFile struct {
 	Format int `json:"format"`
 	Marker
@@ -52,13 +59,21 @@ func storeMarker(ctx context.Context, s Store, object string, m Marker) error {
 		_, err := w.Write(append(data, '\n'))
 		return err
 	})
+	if errors.Is(err, ErrExist) { // versitygw also says so of a deleted object in a bucket with locks
+		if _, absent := readObject(ctx, s, object, 1); errors.Is(absent, ErrNotExist) {
+			err = fmt.Errorf("put %s: the marker was deleted, and the server does not let its name be used again", object)
+		}
+	}
 	return storeError(s, err)
 }
 
 func getMarker(ctx context.Context, s Store, name Name, object string) (Marker, error) {
-	data, err := readObject(ctx, s, object, maxMarker)
+	data, err := readObject(ctx, s, object, maxMarker+1)
 	if err != nil {
 		return Marker{Name: name}, err
+	}
+	if len(data) > maxMarker {
+		return Marker{Name: name}, fmt.Errorf("%s: %w: too large: it has more than %d bytes", object, ErrBadMarker, maxMarker)
 	}
 	file := markerFile{}
 	if err := json.Unmarshal(data, &file); err != nil {

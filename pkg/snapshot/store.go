@@ -41,7 +41,7 @@ type Store interface {
 	// names.
 	List(ctx context.Context, prefix string) iter.Seq2[Object, error]
 	// Delete removes an object. A missing one is no error. It returns ErrLocked
-	// for a locked one and keeps it.
+	// for a locked one and keeps it, but see IsMarker.
 	Delete(ctx context.Context, name string) error
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -177,7 +178,7 @@ func (s *Spare) Run(ctx context.Context) error {
 // followNote removes the note unless another attempt could help.
 func (s *Spare) followNote(ctx context.Context, try int) error {
 	path := notePath(s.o.Config().StateDir)
-	data, err := os.ReadFile(path)
+	data, err := textfile.Read(path)
 	if err != nil {
 		return err
 	}

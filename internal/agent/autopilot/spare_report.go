@@ -20,6 +20,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -101,7 +102,7 @@ type settings struct{ RemoteAddr, ListenAddr, AdvertiseAddr, DataPathAddr string
 
 // settings returns none if the file is missing or damaged. Then dockerd chooses.
 func (s *Spare) settings() (saved settings) {
-	if data, err := os.ReadFile(filepath.Join(s.o.Dir, "docker-state.json")); err == nil {
+	if data, err := textfile.Read(filepath.Join(s.o.Dir, "docker-state.json")); err == nil {
 		_ = json.Unmarshal(data, &saved)
 	}
 	return saved

@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"sync"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 // Store keeps the states of all schedules by name.
@@ -221,7 +221,7 @@ type File string
 // Load implements Store.
 func (f File) Load() (map[string]State, error) {
 	states := map[string]State{}
-	data, err := os.ReadFile(string(f))
+	data, err := textfile.Read(string(f))
 	if errors.Is(err, fs.ErrNotExist) {
 		return states, nil
 	}

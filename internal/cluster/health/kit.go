@@ -1,7 +1,6 @@
 package health
 
 import (
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -9,6 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 // KitOf returns what is known of a manager's recovery kit. checked is the result of the last look
@@ -44,7 +44,7 @@ func findCredential(dropIns, name string) quorum.KeySource {
 	setting := regexp.MustCompile(`(?m)^LoadCredential(Encrypted)?=` + regexp.QuoteMeta(name) + `:(?:(/[\w./-]+)|.*)$`)
 	files, _ := filepath.Glob(filepath.Join(dropIns, "*.conf"))
 	for _, file := range files {
-		text, _ := os.ReadFile(file)
+		text, _ := textfile.Read(file)
 		for _, m := range setting.FindAllStringSubmatch(string(text), -1) {
 			s.Encrypted, s.Path = m[1] != "", m[2]
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
@@ -57,7 +58,7 @@ func (l *Inspector) readDisk(local *Local) {
 // readSettings checks for a missing advertise address: the engine then picks one at each
 // start (moby daemon/cluster/swarm.go, Join).
 func (l *Inspector) readSettings(local *Local) {
-	data, err := os.ReadFile(filepath.Join(l.o.Dir, "docker-state.json"))
+	data, err := textfile.Read(filepath.Join(l.o.Dir, "docker-state.json"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -252,7 +252,7 @@ func (r *Rotation) ensureEscrow(path string, key unlock.Key) error {
 }
 
 func checkEscrowFile(path string, key unlock.Key, recipients []string) error {
-	file, err := os.ReadFile(path)
+	file, err := textfile.Read(path)
 	if err == nil {
 		err = unlock.CheckEscrowFor(file, key, recipients)
 	}

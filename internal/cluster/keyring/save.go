@@ -56,7 +56,7 @@ func create(path string, data []byte) error {
 }
 
 func readBack(path string, want []byte, undo func(string) error) error {
-	got, err := os.ReadFile(path)
+	got, err := textfile.Read(path)
 	if err == nil && !bytes.Equal(got, want) {
 		err = errors.New("it holds something other than what was written")
 	}

@@ -10,6 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 // ErrNoContext is returned by Resolve for a name that is neither a docker host
@@ -28,7 +30,7 @@ func Resolve(dir, name string) (host string, tls TLS, err error) {
 	}
 	sum := sha256.Sum256([]byte(name))
 	hash := hex.EncodeToString(sum[:])
-	data, err := os.ReadFile(filepath.Join(dir, "contexts", "meta", hash, "meta.json"))
+	data, err := textfile.Read(filepath.Join(dir, "contexts", "meta", hash, "meta.json"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", TLS{}, fmt.Errorf("%q: %w", name, ErrNoContext)
 	}

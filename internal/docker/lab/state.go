@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"io/fs"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"regexp"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 const stateVersion = 1
@@ -38,7 +38,7 @@ type nodeState struct {
 func statePath(dir string) string { return filepath.Join(dir, "lab.json") }
 
 func readState(dir string) (state, error) {
-	data, err := os.ReadFile(statePath(dir))
+	data, err := textfile.Read(statePath(dir))
 	if errors.Is(err, fs.ErrNotExist) {
 		return state{}, fmt.Errorf("%w in %s", ErrNoLab, dir)
 	}

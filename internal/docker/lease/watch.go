@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 const bootIDFile = "/proc/sys/kernel/random/boot_id"
@@ -31,7 +32,7 @@ func loadWatch(path string) (watch, error) {
 	if path == "" {
 		return watch{}, nil
 	}
-	data, err := os.ReadFile(path)
+	data, err := textfile.Read(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return watch{}, nil
 	}

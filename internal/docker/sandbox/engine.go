@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 // Engine is an engine with all its files and sockets below Dir.
@@ -111,6 +113,6 @@ func (e Engine) configuresDataRoot() bool {
 	var file struct {
 		DataRoot string `json:"data-root"`
 	}
-	data, _ := os.ReadFile(e.path("daemon.json"))
+	data, _ := textfile.Read(e.path("daemon.json"))
 	return json.Unmarshal(data, &file) == nil && file.DataRoot != ""
 }

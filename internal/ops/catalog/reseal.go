@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/store/kit"
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -244,7 +244,7 @@ func (r *resealer) endorser(ctx context.Context, m *snapshot.Manifest, keys host
 	if e.Roots, err = nodecert.ReadFS(opened, nodecert.RootFile); err != nil {
 		return e, err
 	}
-	if e.Certificate, err = fs.ReadFile(opened, nodecert.CertFile); err != nil {
+	if e.Certificate, err = textfile.ReadFS(opened, nodecert.CertFile); err != nil {
 		return e, err
 	}
 	e.Key, err = snapshot.OpenNodeKey(opened, key)

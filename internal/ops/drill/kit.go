@@ -120,7 +120,7 @@ func (r *Report) noteInputs(local *host.Host, k *host.Kit, store string) {
 }
 
 func besidesKit(k *host.Kit, o host.Options, store string) (inputs []string) {
-	i := slices.IndexFunc(k.Stores, func(s kit.Store) bool { return s.URL == store })
+	i := host.IndexInKit(k.Stores, config.Store{URL: store})
 	isBucket := config.Store{URL: store}.IsBucket()
 	if i < 0 && len(o.Stores) > 0 || isBucket && o.Bucket.Endpoint != "" {
 		inputs = append(inputs, "a store address that is not in the kit")

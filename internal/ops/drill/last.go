@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/kit"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 // LastPath returns the file with the last report in a state directory. Its
@@ -58,7 +59,7 @@ func ReadLast(stateDir string) (*Report, error) { return read(LastPath(stateDir)
 
 // read returns nil if there is no such report.
 func read(path string) (*Report, error) {
-	text, err := os.ReadFile(path)
+	text, err := textfile.ReadUpTo(path, maxReportBytes)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, nil
 	}

@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 // addressesOf returns the addresses that an engine expects on a manager's host:
@@ -23,7 +24,7 @@ func addressesOf(swarm fs.FS, advertised string) ([]string, error) {
 		return nil, fmt.Errorf("address of the manager: %w", err)
 	}
 	all := []string{host}
-	data, err := fs.ReadFile(swarm, "docker-state.json")
+	data, err := textfile.ReadFS(swarm, "docker-state.json")
 	if errors.Is(err, fs.ErrNotExist) {
 		return all, nil
 	}
@@ -48,7 +49,7 @@ func addressesOf(swarm fs.FS, advertised string) ([]string, error) {
 // newNodeRunner), but this host has no routes.
 func setLocalAddress(dir, address string) error {
 	path := filepath.Join(dir, "docker-state.json")
-	data, err := os.ReadFile(path)
+	data, err := textfile.Read(path)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}

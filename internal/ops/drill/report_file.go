@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -110,10 +108,10 @@ func readSigners(h *host.Host, named []string) ([]string, error) {
 }
 
 func readReport(file string) (text, signature []byte, err error) {
-	if text, err = readReportFile(file); err != nil {
+	if text, err = textfile.ReadUpTo(file, maxReportBytes); err != nil {
 		return nil, nil, fmt.Errorf("read report: %w", err)
 	}
-	signature, err = readReportFile(file + ".sig")
+	signature, err = textfile.Read(file + ".sig")
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil, fmt.Errorf("%w: there is no %s", ErrUnsigned, file+".sig")
 	}
@@ -125,12 +123,3 @@ func readReport(file string) (text, signature []byte, err error) {
 
 // maxReportBytes limits the size of a report to read, in bytes.
 const maxReportBytes = 64 << 20
-
-func readReportFile(file string) ([]byte, error) {
-	f, err := os.Open(file)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	return io.ReadAll(io.LimitReader(f, maxReportBytes))
-}

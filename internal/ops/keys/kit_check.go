@@ -202,7 +202,7 @@ func loadSnapshots(ctx context.Context, h *host.Host, signers []string) (all map
 		if err == nil {
 			names, err = snapshot.List(ctx, store, k.Cluster+"/")
 		}
-		inKit := slices.ContainsFunc(k.Stores, func(s kit.Store) bool { return s.URL == c.URL })
+		inKit := host.IndexInKit(k.Stores, c) >= 0
 		count := len(names)
 		if names = slices.DeleteFunc(names, func(n snapshot.Name) bool { return all[n].Manifest != nil }); err == nil {
 			for _, one := range snapshot.LoadAll(ctx, store, names, signers) {

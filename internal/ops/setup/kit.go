@@ -109,7 +109,7 @@ func (r *run) adoptKit(ctx context.Context) {
 }
 
 func hasStore(stores []config.Store, c config.Store) bool {
-	return slices.ContainsFunc(stores, func(s config.Store) bool { return s.URL == c.URL && s.Endpoint == c.Endpoint })
+	return slices.ContainsFunc(stores, func(s config.Store) bool { return s.Location() == c.Location() })
 }
 
 // kitOf returns the kit and the stores of another manager, or nothing if it does not share them.

@@ -158,7 +158,8 @@ func (e *editor) setAnswers() error {
 func (e *editor) namedStores() *yaml.Node {
 	named := document.Sequence(e.Stores)
 	for _, old := range document.Get(e.root, "stores").Content {
-		if i := slices.Index(e.Stores, storeURL(old)); i >= 0 {
+		known := config.Store{URL: storeURL(old), Endpoint: document.Get(old, "endpoint").Value}
+		if i := slices.IndexFunc(e.Stores, func(url string) bool { return known.SameAs(config.Store{URL: url}) }); i >= 0 {
 			named.Content[i] = old
 		}
 	}

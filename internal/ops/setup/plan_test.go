@@ -192,3 +192,11 @@ func TestWritesNoDoubtfulSetting(t *testing.T) {
 		}
 	}
 }
+
+func TestStoreInAnotherSpellingKeepsItsSettings(t *testing.T) {
+	m := newManager(t, "recipients: [age1a]\nstores: [{url: 's3://b/p', lock_mode: compliance, lock_for: 30d}]\n")
+	p, _ := apply(t, m, setup.Answers{Stores: []string{"s3://b/p/"}})
+	if stores := p.Config.Stores; len(stores) != 1 || stores[0].LockFor == 0 {
+		t.Errorf("got %+v", stores)
+	}
+}

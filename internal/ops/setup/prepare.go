@@ -169,7 +169,7 @@ func checkShellVariables(cfg config.Config) error {
 		switch {
 		case s.IsBucket() && s.CredentialsFile == "" && os.Getenv("AWS_ACCESS_KEY_ID") != "":
 			return errors.New("the agent will not see AWS_ACCESS_KEY_ID of this shell: give --credentials-file")
-		case strings.HasPrefix(s.URL, "s3:") && s.Endpoint == "" && os.Getenv("AWS_ENDPOINT_URL")+os.Getenv("AWS_ENDPOINT_URL_S3") != "":
+		case strings.HasPrefix(config.CleanURL(s.URL), "s3:") && s.Endpoint == "" && os.Getenv("AWS_ENDPOINT_URL")+os.Getenv("AWS_ENDPOINT_URL_S3") != "":
 			return errors.New("the agent will not see AWS_ENDPOINT_URL of this shell: give --endpoint")
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -99,8 +100,8 @@ func (s *Shipper) readCredentials(ctx context.Context) (c credentials, err error
 	if c.key, err = unlock.OpenNodeKey(file, key); err != nil {
 		return c, err
 	}
-	root, errRoot := fs.ReadFile(dir, delta.RootFile)
-	c.cert, err = fs.ReadFile(dir, nodecert.CertFile)
+	root, errRoot := textfile.ReadFS(dir, delta.RootFile)
+	c.cert, err = textfile.ReadFS(dir, nodecert.CertFile)
 	c.trust = fmt.Sprintf("%x %s\n", sha256.Sum256(root), key.Fingerprint())
 	return c, errors.Join(err, errRoot)
 }

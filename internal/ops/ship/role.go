@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
+	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/store/file"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -39,6 +41,8 @@ type peer struct {
 
 func (s Store) address() string { return s.Endpoint + " " + s.URL() }
 
+func (s Store) config() config.Store { return config.Store{URL: s.URL(), Endpoint: s.Endpoint} }
+
 // id names a store to peers. The path of a directory does not say whether they share
 // it, the mark in it does.
 func (s Store) id() string {
@@ -52,7 +56,8 @@ func (s Store) hasID(id string) bool {
 	if dir, ok := s.Store.(*file.Store); ok {
 		return dir.HasMark(id)
 	}
-	return id == s.address()
+	endpoint, url, _ := strings.Cut(id, " ")
+	return config.Store{URL: url, Endpoint: endpoint}.Location() == s.config().Location()
 }
 
 // leads reads from the log whether this manager is the leader: it voted for itself,
@@ -107,7 +112,7 @@ func matchStores(status rpc.ShippingStatus, uploaders []*uploader) peer {
 	for _, u := range uploaders {
 		for _, theirs := range status.Stores {
 			// A peer that is still connecting knows only the URL.
-			if u.store.hasID(theirs.ID) || theirs.ID == "" && theirs.URL == u.store.URL() {
+			if u.store.hasID(theirs.ID) || theirs.ID == "" && u.store.config().SameAs(config.Store{URL: theirs.URL}) {
 				p.stores[u] = theirs
 			}
 		}

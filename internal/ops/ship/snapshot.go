@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 const (
@@ -46,12 +46,12 @@ func (s *session) trustFile() string { return filepath.Join(s.StateDir, "shippin
 
 // openSnapshots remembers unlock key and CA, which may change while no shipper runs.
 func (s *session) openSnapshots() error {
-	trust, err := os.ReadFile(s.trustFile())
+	trust, err := textfile.Read(s.trustFile())
 	if errors.Is(err, fs.ErrNotExist) {
 		trust = []byte(s.keys.trust)
 		err = durable.WriteFile(s.trustFile(), trust, 0o600)
 	}
-	readers, _ := os.ReadFile(s.readersFile()) // without the file, noteTrust assumes no change
+	readers, _ := textfile.Read(s.readersFile()) // without the file, noteTrust assumes no change
 	s.snapshots = snapshots{at: time.Now(), trust: string(trust), readers: string(readers), wanted: string(readers)}
 	if trusted, err := s.Trusted(); err == nil { // otherwise each request reports the error
 		s.noteTrust(trusted)

@@ -5,11 +5,11 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/store/file"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 )
 
@@ -65,7 +65,7 @@ func (s *spool) readOldest(ctx context.Context) ([]byte, error) {
 		return nil, err
 	}
 	defer r.Close()
-	return io.ReadAll(r)
+	return textfile.ReadAllUpTo(r, s.waiting[0].String(), delta.MaxObject)
 }
 
 func (s *spool) dropOldest(ctx context.Context) error {

@@ -98,7 +98,7 @@ func (j joinTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return response, err
 	}
 	var answer struct{ Success bool }
-	if json.NewDecoder(response.Body).Decode(&answer) != nil || !answer.Success {
+	if json.NewDecoder(io.LimitReader(response.Body, 1<<20)).Decode(&answer) != nil || !answer.Success {
 		return nil, errors.Join(errors.New("no success"), response.Body.Close())
 	}
 	return response, nil

@@ -42,7 +42,7 @@ func configuredValues(cfg config.Config) map[string]string {
 		values["SWARMDIR"] = cfg.SwarmDir
 	}
 	// Without recipients, the default store has no backups: the host has no configuration.
-	if len(cfg.Stores) > 0 && (len(cfg.Recipients) > 0 || cfg.Stores[0].URL != config.Default().Stores[0].URL) {
+	if len(cfg.Stores) > 0 && (len(cfg.Recipients) > 0 || !cfg.Stores[0].SameAs(config.Default().Stores[0])) {
 		values["STORE"] = cfg.Stores[0].URL
 	}
 	if !config.IsCredential(cfg.UnlockKeyFile) {

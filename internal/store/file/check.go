@@ -21,6 +21,10 @@ var _ snapshot.Checker = (*Store)(nil)
 func (s *Store) Check(ctx context.Context) snapshot.Report {
 	var r snapshot.Report
 	err := s.Ready(ctx)
+	if errors.Is(err, ErrStaleMount) {
+		r.Fail("mounted", err.Error(), "mount the disk, then run `systemctl restart swarmdr`")
+		return r
+	}
 	if errors.Is(err, ErrMissing) {
 		r.Fail("mounted", err.Error(), "mount it; if the store is new on purpose: rm "+s.record)
 		return r

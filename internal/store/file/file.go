@@ -99,6 +99,9 @@ func (s *Store) Delete(_ context.Context, name string) error {
 	if err != nil {
 		return err
 	}
+	if err := s.checkHostMount(); err != nil {
+		return fmt.Errorf("delete %s: %w", name, err)
+	}
 	if info, err := os.Lstat(path); err == nil && info.IsDir() {
 		return nil
 	}

@@ -23,7 +23,10 @@ func (s *Store) List(ctx context.Context, prefix string) iter.Seq2[snapshot.Obje
 // can hold such names, and skips objects that are deleted meanwhile.
 func (s *Store) ListAfter(_ context.Context, prefix, after string) iter.Seq2[snapshot.Object, error] {
 	return func(yield func(snapshot.Object, error) bool) {
-		err := listing{s.dir, prefix, after, yield}.walk("")
+		err := s.checkHostMount()
+		if err == nil {
+			err = listing{s.dir, prefix, after, yield}.walk("")
+		}
 		if err != nil && !errors.Is(err, fs.SkipAll) {
 			yield(snapshot.Object{}, fmt.Errorf("list %s: %w", s.URL(), err))
 		}

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 // marks is the prefix of the files by which hosts recognize the directory. They
@@ -34,12 +35,12 @@ func (s *Store) RememberIn(stateDir string) {
 
 // checkMounted returns ErrMissing if the mark is missing. It checks nothing if this
 // user may not read the state directory, for example because another user makes the
-// backups.
+// backups. It also returns the error of checkHostMount.
 func (s *Store) checkMounted() error {
-	if s.record == "" {
-		return nil
+	if err := s.checkHostMount(); err != nil || s.record == "" {
+		return err
 	}
-	mark, err := os.ReadFile(s.record)
+	mark, err := textfile.Read(s.record)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return s.createMark()
@@ -74,7 +75,7 @@ func (s *Store) createMark() error {
 
 // Mark returns the name of this host's mark, "" if it has none yet.
 func (s *Store) Mark() string {
-	mark, err := os.ReadFile(s.record)
+	mark, err := textfile.Read(s.record)
 	if err != nil {
 		return ""
 	}

@@ -24,11 +24,9 @@ const (
 // versioned bucket, it needs the right to delete versions. It always probes the
 // server, and remembers the result.
 func (s *Store) Check(ctx context.Context) snapshot.Report {
-	unlocked := *s
-	unlocked.o.LockFor = 0
-	c := &check{s: s, unlocked: &unlocked, ctx: ctx, name: "check-" + rand.Text(), data: []byte(rand.Text())}
+	c := &check{s: s, unlocked: s.withoutLocks(), ctx: ctx, name: "check-" + rand.Text(), data: []byte(rand.Text())}
 	for _, step := range []func() bool{
-		c.reachable, c.credentials, c.clock, c.versioning, c.features, c.object, c.multipart, c.checksum, c.conditions, c.readRange, c.lock,
+		c.reachable, c.credentials, c.clock, c.versioning, c.features, c.object, c.multipart, c.checksum, c.conditions, c.readRange, c.listings, c.lock,
 	} {
 		if !step() {
 			break

@@ -26,7 +26,7 @@ func TestCheck(t *testing.T) {
 			if r.Failed() || r.Warned() {
 				t.Errorf("%+v", r)
 			}
-			for _, name := range []string{"reach", "clock", "versioning", "put", "write once", "read back", "list after write", "delete", "checksum", "multipart", "conditional put", "conditional upload", "range read"} {
+			for _, name := range []string{"reach", "clock", "versioning", "put", "write once", "read back", "list after write", "delete", "checksum", "multipart", "conditional put", "conditional upload", "range read", "listing"} {
 				if got := verdicts(r)[name]; got != snapshot.CheckOK {
 					t.Errorf("%s: %q", name, got)
 				}
@@ -64,6 +64,7 @@ func TestCheckSaysWhatIsMissing(t *testing.T) {
 		"no bucket":           {with(minIO, func(o *s3.Options) { o.Bucket = "none-of-that-name" }), "reach", snapshot.CheckFail},
 		"nobody there":        {with(minIO, func(o *s3.Options) { o.Endpoint = "http://127.0.0.1:1" }), "reach", snapshot.CheckFail},
 		"no lock":             {with(minIO, func(o *s3.Options) { o.LockMode = "governance" }), "lock", snapshot.CheckFail},
+		"no lock_for":         {with(minIO, func(o *s3.Options) { o.Bucket, o.LockMode = minIO.LockBucket(t), "governance" }), "lock", snapshot.CheckWarn},
 		"checksums off":       {with(minIO, func(o *s3.Options) { o.Checksum = "none" }), "checksum", snapshot.CheckWarn},
 		"versitygw":           {with(versity, func(*s3.Options) {}), "conditional upload", snapshot.CheckOK},
 		"no conditions":       {with(heedless, func(*s3.Options) {}), "conditional put", snapshot.CheckWarn},

@@ -118,6 +118,10 @@ func (c *check) tryLock() {
 		c.r.Fail("lock", err.Error(), "")
 		return
 	}
+	if c.s.o.LockFor == 0 {
+		c.r.Warn("lock", "nothing is locked, because the store has lock_mode but no lock_for", "set lock_for, such as 30d: the bucket's locks work")
+		return
+	}
 	c.r.OK("lock", fmt.Sprintf("%s; delete of a locked version: %v", c.s.o.LockMode, plain(early)))
 }
 

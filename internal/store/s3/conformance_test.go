@@ -2,6 +2,7 @@ package s3_test
 
 import (
 	"crypto/rand"
+	"path"
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
@@ -26,6 +27,25 @@ func TestMinIO(t *testing.T) {
 func TestVersityGW(t *testing.T) {
 	server := s3test.VersityGW(t)
 	conform(t, server.Options(server.Bucket(t)))
+}
+
+func TestRclone(t *testing.T) {
+	for _, protocol := range []string{"local", "sftp", "webdav"} {
+		t.Run(protocol, func(t *testing.T) {
+			server := s3test.Rclone(t, protocol)
+			o := server.Options(server.Bucket(t))
+			if r := s3test.Open(t, o).Check(t.Context()); r.Failed() || verdicts(r)["listing"] != snapshot.CheckWarn {
+				t.Errorf("%+v", r)
+			}
+			o.LockMode = "governance"
+			snapshottest.Run(t, func(t *testing.T) snapshot.Store {
+				if path.Base(t.Name()) == "PutRaceHasOneWin" {
+					t.Skip("rclone ignores If-None-Match, and store check warns about that")
+				}
+				return below(t, o)
+			})
+		})
+	}
 }
 
 func TestGofakes3(t *testing.T) {

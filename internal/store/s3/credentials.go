@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 // source is a place that may have credentials.
@@ -54,6 +56,9 @@ func (c *chain) RetrieveWithCredContext(cc *credentials.CredContext) (credential
 		if err == nil && v.AccessKeyID != "" && v.SecretAccessKey != "" {
 			c.current.Store(&s)
 			return v, nil
+		}
+		if errors.Is(err, textfile.ErrTooLarge) {
+			return credentials.Value{}, fmt.Errorf("%w: %w", ErrNoCredentials, err)
 		}
 		tried = append(tried, s.name+": "+reason(err))
 	}

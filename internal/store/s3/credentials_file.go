@@ -3,9 +3,11 @@ package s3
 import (
 	"cmp"
 	"encoding/csv"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -31,8 +33,15 @@ type credentialsFile struct {
 // RetrieveWithCredContext implements credentials.Provider.
 func (f *credentialsFile) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
 	v, err := readKeys(f.path, cmp.Or(f.Profile, os.Getenv("AWS_PROFILE"), "default"))
-	if err == nil {
-		return v, nil
+	if err == nil || errors.Is(err, textfile.ErrTooLarge) {
+		return v, err
+	}
+	// The embedded provider reads its files whole.
+	awsConfig := cmp.Or(os.Getenv("AWS_CONFIG_FILE"), filepath.Join(os.Getenv("HOME"), ".aws", "config"))
+	if f.Filename == "" {
+		if err := textfile.CheckSize(awsConfig); err != nil {
+			return credentials.Value{}, err
+		}
 	}
 	if other, otherErr := f.FileAWSCredentials.RetrieveWithCredContext(cc); otherErr == nil && other.AccessKeyID != "" {
 		return other, nil

@@ -5,66 +5,182 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
+	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
+// pageSize is the largest number of names that servers return for one request.
+const pageSize = 1000
+
+// order is what a process has learned about a server's listings.
+type order struct {
+	seeks    atomic.Bool // it honors start-after, which only a sorted listing can
+	unsorted atomic.Bool
+}
+
 // List implements snapshot.Store. It requests pages of 1000 names and no bodies.
 // It skips keys that are not names of a store, such as folders that some
-// programs create. If the server returns names out of order, it fails, because
-// callers that rely on the order would miss objects.
+// programs create. It reads the whole listing of a server that does not sort it.
+// If such a server shows that only after the first names were yielded, List fails,
+// because callers that rely on the order would miss objects.
 func (s *Store) List(ctx context.Context, prefix string) iter.Seq2[snapshot.Object, error] {
 	return s.ListAfter(ctx, prefix, "")
 }
 
 // ListAfter implements snapshot.RangeLister.
 func (s *Store) ListAfter(ctx context.Context, prefix, after string) iter.Seq2[snapshot.Object, error] {
-	options := minio.ListObjectsOptions{Prefix: s.root() + prefix, Recursive: true}
-	if after != "" {
-		options.StartAfter = s.root() + after
-	}
+	return listing{s, prefix, after, pageSize}.objects(ctx)
+}
+
+// listing selects the names that begin with prefix and sort after another.
+type listing struct {
+	s             *Store
+	prefix, after string
+	page          int
+}
+
+func (l listing) objects(ctx context.Context) iter.Seq2[snapshot.Object, error] {
 	return func(yield func(snapshot.Object, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		last := ""
-		for info := range s.core.ListObjectsIter(ctx, s.o.Bucket, options) {
-			if name := strings.TrimPrefix(info.Key, s.root()); info.Err == nil && (!validName(name) || strings.HasPrefix(name, probePrefix)) {
+		if err := l.run(ctx, func(o snapshot.Object) bool { return yield(o, nil) }); err != nil {
+			yield(snapshot.Object{}, fmt.Errorf("list %s: %w", l.s.URL(), plain(err)))
+		}
+	}
+}
+
+// run holds the first page back, to decide whether the others can be yielded as they arrive.
+func (l listing) run(ctx context.Context, yield func(snapshot.Object) bool) error {
+	var held []snapshot.Object
+	count, last, streaming := 0, l.after, false
+	for o, err := range l.unchecked(ctx) {
+		if err != nil {
+			return err
+		}
+		if o.Name <= last {
+			l.s.order.unsorted.Store(true)
+			if streaming {
+				return fmt.Errorf("the server listed %s after %s", o.Name, last)
+			}
+		}
+		last, held = o.Name, append(held, o)
+		if count++; count == l.page {
+			streaming = l.s.sorts(ctx, l.prefix)
+		}
+		if streaming {
+			if !yieldAll(held, yield) {
+				return nil
+			}
+			held = held[:0]
+		}
+	}
+	var err error
+	if !streaming && count > l.page {
+		held, err = l.again(ctx, held)
+	}
+	if err == nil {
+		yieldAll(l.sorted(held), yield)
+	}
+	return err
+}
+
+func yieldAll(objects []snapshot.Object, yield func(snapshot.Object) bool) bool {
+	return !slices.ContainsFunc(objects, func(o snapshot.Object) bool { return !yield(o) })
+}
+
+// again adds a second listing whose pages end elsewhere. rclone sorts by time for each page anew,
+// so after a write, an object can change places with one of the same time on the previous page.
+func (l listing) again(ctx context.Context, objects []snapshot.Object) ([]snapshot.Object, error) {
+	l.page -= l.page / 10
+	for o, err := range l.unchecked(ctx) {
+		if err != nil {
+			return nil, err
+		}
+		objects = append(objects, o)
+	}
+	return objects, nil
+}
+
+// sorted also removes duplicates: rclone starts over if the last name of a page was deleted.
+func (l listing) sorted(objects []snapshot.Object) []snapshot.Object {
+	byName := map[string]snapshot.Object{}
+	for _, o := range objects {
+		if o.Name > l.after {
+			byName[o.Name] = o
+		}
+	}
+	return slices.SortedFunc(maps.Values(byName), func(a, b snapshot.Object) int { return strings.Compare(a.Name, b.Name) })
+}
+
+// maxRepeats is how often a listing may have one name before it counts as endless.
+const maxRepeats = 20
+
+// unchecked yields the objects in the server's order.
+func (l listing) unchecked(ctx context.Context) iter.Seq2[snapshot.Object, error] {
+	root := l.s.root()
+	options := minio.ListObjectsOptions{Prefix: root + l.prefix, Recursive: true, MaxKeys: l.page}
+	if l.after != "" {
+		// No name lies between the two. Given the name of an object, rclone would omit all older ones.
+		options.StartAfter = root + l.after + "!"
+	}
+	return func(yield func(snapshot.Object, error) bool) {
+		seen := map[string]int{}
+		for info := range l.s.core.ListObjectsIter(ctx, l.s.o.Bucket, options) {
+			name, ok := strings.CutPrefix(info.Key, root)
+			if l.s.order.unsorted.Load() {
+				seen[name]++
+			}
+			err := info.Err
+			switch {
+			case err != nil:
+			case !validName(name) || strings.HasPrefix(name, probePrefix):
 				continue
+			case !ok:
+				err = errors.New("the server listed a name that was not asked for")
+			case seen[name] > maxRepeats:
+				err = fmt.Errorf("the server's listing does not end: it repeats %s", name)
 			}
-			o, err := s.object(info, last)
-			if err != nil {
-				yield(snapshot.Object{}, fmt.Errorf("list %s: %w", s.URL(), plain(err)))
-				return
-			}
-			last = o.Name
-			if !yield(o, nil) {
+			if !yield(snapshot.Object{Name: name, Size: info.Size, Modified: info.LastModified}, err) || err != nil {
 				return
 			}
 		}
 		if err := ctx.Err(); err != nil {
-			yield(snapshot.Object{}, fmt.Errorf("list %s: %w", s.URL(), err))
+			yield(snapshot.Object{}, err)
 		}
 	}
 }
 
-func (s *Store) object(info minio.ObjectInfo, last string) (snapshot.Object, error) {
-	name, ok := strings.CutPrefix(info.Key, s.root())
-	switch {
-	case info.Err != nil:
-		return snapshot.Object{}, info.Err
-	case !ok:
-		return snapshot.Object{}, errors.New("the server listed a name that was not asked for")
-	case name <= last:
-		return snapshot.Object{}, fmt.Errorf("the server listed %s after %s", name, last)
+// sorts reports whether the server lists names in order. A sorted first page does not show that:
+// rclone sorts by time, which is often the same. So it asks for the names after the last possible
+// one, which needs no right to write. prefix must have objects.
+func (s *Store) sorts(ctx context.Context, prefix string) bool {
+	if s.order.unsorted.Load() || s.order.seeks.Load() {
+		return !s.order.unsorted.Load()
 	}
-	return snapshot.Object{Name: name, Size: info.Size, Modified: info.LastModified}, nil
+	end := s.root() + prefix + "~"
+	for info := range s.core.ListObjectsIter(ctx, s.o.Bucket, minio.ListObjectsOptions{Prefix: s.root() + prefix, StartAfter: end, Recursive: true, MaxKeys: 1}) {
+		if info.Err != nil {
+			return false // the whole listing is right in either case
+		}
+		if info.Key <= end {
+			s.order.unsorted.Store(true)
+			return false
+		}
+		break
+	}
+	s.order.seeks.Store(true)
+	return true
 }
 
 // Delete implements snapshot.Store. In a versioned bucket it creates a delete
 // marker, and the bucket's lifecycle rule removes the version. So a backup host
-// does not need the right to delete versions.
+// does not need the right to delete versions. A snapshot's marker is deleted even
+// if it is locked, as by the bucket's default: the lock keeps only its version.
 func (s *Store) Delete(ctx context.Context, name string) error {
 	key, err := s.key(name)
 	if err != nil {
@@ -74,7 +190,7 @@ func (s *Store) Delete(ctx context.Context, name string) error {
 	if missing(err) {
 		return nil
 	}
-	if err == nil && held != "" {
+	if err == nil && held != "" && (held == legalHold || !snapshot.IsMarker(name)) {
 		return fmt.Errorf("delete %s: %w %s", name, snapshot.ErrLocked, held)
 	}
 	if err == nil {

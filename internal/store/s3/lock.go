@@ -62,6 +62,13 @@ func (s *Store) lock(ctx context.Context, key string, until time.Time) error {
 	return err
 }
 
+// withoutLocks returns the same store, which does not lock new objects.
+func (s *Store) withoutLocks() *Store {
+	unlocked := *s
+	unlocked.o.LockFor = 0
+	return &unlocked
+}
+
 // canLock returns ErrNoLock if the bucket has no object lock. Without permission
 // to read that setting it returns nil; locking itself will then show it.
 func (s *Store) canLock(ctx context.Context) error {
@@ -119,6 +126,8 @@ func (s *Store) LockedUntil(ctx context.Context, name string) (time.Time, error)
 	return until, nil
 }
 
+const legalHold = "by a legal hold"
+
 // locked returns until when an object is locked. held says why it cannot be
 // deleted now, "" if it can.
 func (s *Store) locked(ctx context.Context, key string) (until time.Time, held string, err error) {
@@ -133,10 +142,10 @@ func (s *Store) locked(ctx context.Context, key string) (until time.Time, held s
 		}
 	}
 	switch {
+	case info.Metadata.Get("X-Amz-Object-Lock-Legal-Hold") == "ON":
+		held = legalHold
 	case time.Now().Before(until):
 		held = "until " + until.Format(time.RFC3339)
-	case info.Metadata.Get("X-Amz-Object-Lock-Legal-Hold") == "ON":
-		held = "by a legal hold"
 	}
 	return until, held, nil
 }

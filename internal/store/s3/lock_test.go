@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
 	"github.com/swarmdr/swarmdr/internal/store/s3"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -131,5 +133,48 @@ func TestDeleteLeavesAMarker(t *testing.T) {
 	}
 	if versions != 1 || markers != 1 {
 		t.Errorf("%d versions and %d markers", versions, markers)
+	}
+}
+
+// A snapshot can be protected and unprotected repeatedly while it is locked. That includes a locked
+// marker, as earlier releases wrote them.
+func TestUnprotectUnderLock(t *testing.T) {
+	const snap = snapshot.Name("c/n/20260101T000000.000Z")
+	server := s3test.MinIO(t)
+	for _, mode := range []string{"governance", "compliance"} {
+		o := server.Options(server.LockBucket(t))
+		o.LockMode, o.LockFor = mode, time.Hour
+		s := s3test.Open(t, o)
+		require.NoError(t, s.Put(t.Context(), snap.Archive(), fill(parts[:100])))
+		require.NoError(t, s.Put(t.Context(), snap.Manifest(), fill(parts[:100])))
+		for _, lockMarker := range []bool{false, true, false} {
+			require.NoError(t, snapshot.Protect(t.Context(), s, snap, "test", "me"))
+			if lockMarker {
+				require.NoError(t, s.Lock(t.Context(), string(snap)+".keep", time.Now().Add(time.Hour)))
+			}
+			require.NoError(t, snapshot.Unprotect(t.Context(), s, snap))
+			if left, err := snapshot.Protections(t.Context(), s, ""); err != nil || len(left) > 0 {
+				t.Errorf("%s: markers %v, %v", mode, left, err)
+			}
+		}
+		if err := s.Delete(t.Context(), snap.Manifest()); !errors.Is(err, snapshot.ErrLocked) {
+			t.Errorf("%s: delete the manifest: %v", mode, err)
+		}
+	}
+}
+
+// versitygw cannot reuse a deleted name in a bucket with locks. That must not pass for protection.
+func TestProtectAgainOnVersityGW(t *testing.T) {
+	const snap = snapshot.Name("c/n/20260101T000000.000Z")
+	server := s3test.VersityGW(t)
+	o := server.Options(server.LockBucket(t))
+	o.LockMode, o.LockFor = "compliance", time.Hour
+	s := s3test.Open(t, o)
+	require.NoError(t, s.Put(t.Context(), snap.Archive(), fill(parts[:100])))
+	require.NoError(t, s.Put(t.Context(), snap.Manifest(), fill(parts[:100])))
+	require.NoError(t, snapshot.Protect(t.Context(), s, snap, "test", "me"))
+	require.NoError(t, snapshot.Unprotect(t.Context(), s, snap))
+	if err := snapshot.Protect(t.Context(), s, snap, "test", "me"); errors.Is(err, snapshot.ErrExist) {
+		t.Errorf("a snapshot without a marker counts as protected: %v", err)
 	}
 }

@@ -76,9 +76,7 @@ func maybeUnsupported(err error) bool {
 
 // testUpload returns an upload of one byte that will not be locked.
 func (s *Store) testUpload(ctx context.Context, key string, f features) *upload {
-	unlocked := *s
-	unlocked.o.LockFor = 0
-	u := unlocked.newUpload(ctx, key)
+	u := s.withoutLocks().newUpload(ctx, key)
 	u.features, u.buf, u.size = f, []byte("x"), 1
 	return u
 }

@@ -41,6 +41,9 @@ func (s *Store) Put(ctx context.Context, name string, fill func(io.Writer) error
 	if err != nil {
 		return err
 	}
+	if snapshot.IsMarker(name) { // it must stay removable
+		s = s.withoutLocks()
+	}
 	u := s.newUpload(ctx, key)
 	defer u.release()
 	if d, err := delta.ParseName(name); err == nil && !d.Merged {

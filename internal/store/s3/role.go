@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
 // roleTimeout limits the request for a role. On a machine without one, packets to that
@@ -22,6 +24,9 @@ type role struct{ credentials.IAM }
 // RetrieveWithCredContext implements credentials.Provider. It uses no proxy for a metadata
 // service: a proxy would answer with its own role, or see the keys.
 func (r *role) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
+	if err := textfile.CheckSize(os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE"), os.Getenv("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE")); err != nil {
+		return credentials.Value{}, err
+	}
 	r.Client = &http.Client{Timeout: roleTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
 	switch {
 	case os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "" && cc != nil && cc.Client != nil:

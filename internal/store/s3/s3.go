@@ -75,6 +75,7 @@ type Store struct {
 	core   *minio.Core
 	creds  *chain
 	cache  *featureCache
+	order  *order
 	clock  *clock
 	base   *http.Transport
 	sse    encrypt.ServerSide
@@ -102,7 +103,7 @@ func New(o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{o: o, creds: newChain(o), cache: &featureCache{}, clock: transport.clock, base: transport.base, sse: o.sse(), begin: &sync.Mutex{}, active: &sync.Map{}, locks: &atomic.Bool{}}
+	s := &Store{o: o, creds: newChain(o), cache: &featureCache{}, order: &order{}, clock: transport.clock, base: transport.base, sse: o.sse(), begin: &sync.Mutex{}, active: &sync.Map{}, locks: &atomic.Bool{}}
 	s.core, err = minio.NewCore(host, &minio.Options{
 		Creds: credentials.New(s.creds), Secure: secure, Transport: transport,
 		Region: o.Region, BucketLookup: pathStyles[o.PathStyle], MaxRetries: o.Retries,

@@ -5,13 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
+
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
+
+// MaxState is the size of the largest state file that is read, in bytes. The journal of a recovery
+// grows with the swarm.
+const MaxState = 64 << 20
 
 // ReadJSON reads a state file. It returns nil and no error if the file does not exist. The
 // noun names the file in errors.
 func ReadJSON[T any](path, noun string) (*T, error) {
-	data, err := os.ReadFile(path)
+	data, err := textfile.ReadUpTo(path, MaxState)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

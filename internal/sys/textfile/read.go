@@ -11,17 +11,23 @@ import (
 // MaxSize is the size of the largest file that is read, in bytes.
 const MaxSize = 1 << 20
 
-// ErrTooLarge is in the tree of the error for a file above MaxSize.
+// ErrTooLarge is in the tree of the error for a file above its limit.
 var ErrTooLarge = errors.New("too large")
 
 // Read is os.ReadFile up to MaxSize.
-func Read(path string) ([]byte, error) {
+func Read(path string) ([]byte, error) { return ReadUpTo(path, MaxSize) }
+
+// ReadUpTo is os.ReadFile up to limit bytes.
+func ReadUpTo(path string, limit int64) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	return ReadAll(f, path)
+	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() && info.Size() > limit {
+		return nil, tooLarge(path, limit)
+	}
+	return ReadAllUpTo(f, path, limit)
 }
 
 // ReadFS is fs.ReadFile up to MaxSize.
@@ -35,15 +41,22 @@ func ReadFS(fsys fs.FS, name string) ([]byte, error) {
 }
 
 // ReadAll is io.ReadAll up to MaxSize. The name is for the error.
-func ReadAll(r io.Reader, name string) ([]byte, error) {
-	data, err := io.ReadAll(io.LimitReader(r, MaxSize+1))
+func ReadAll(r io.Reader, name string) ([]byte, error) { return ReadAllUpTo(r, name, MaxSize) }
+
+// ReadAllUpTo is io.ReadAll up to limit bytes. The name is for the error.
+func ReadAllUpTo(r io.Reader, name string, limit int64) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(r, limit+1))
 	if err != nil {
 		return nil, err
 	}
-	if len(data) > MaxSize {
-		return nil, fmt.Errorf("%s: %w: it has more than %d bytes", name, ErrTooLarge, MaxSize)
+	if int64(len(data)) > limit {
+		return nil, tooLarge(name, limit)
 	}
 	return data, nil
+}
+
+func tooLarge(name string, limit int64) error {
+	return fmt.Errorf("%s: %w: it has more than %d bytes", name, ErrTooLarge, limit)
 }
 
 // CheckSize returns ErrTooLarge for files that a library is about to read whole. It leaves

@@ -115,6 +115,32 @@ func VersityGW(t testing.TB) *Server {
 	return s
 }
 
+// Rclone starts `rclone serve s3` with the flags of docs/buckets.md. It reaches Dir through a second
+// rclone that serves the protocol "sftp" or "webdav", or directly with "local".
+func Rclone(t testing.TB, protocol string) *Server {
+	t.Helper()
+	tier.Need(t, tier.E2E)
+	s, home := newServer(t, "http"), "HOME="+t.TempDir()
+	remote, address := s.Dir, freeAddress(t)
+	if protocol != "local" {
+		password, err := exec.Command(Command(t, "rclone"), "obscure", s.SecretKey).Output()
+		require.NoError(t, err)
+		start(t, "rclone", []string{"serve", protocol, "--addr", address, "--user", "u", "--pass", s.SecretKey, s.Dir}, home)
+		require.Eventually(t, "rclone serves "+protocol, func() error {
+			conn, err := net.Dial("tcp", address)
+			if err == nil {
+				conn.Close()
+			}
+			return err
+		})
+		server := map[string]string{"sftp": "host=" + strings.Replace(address, ":", ",port=", 1), "webdav": "url='http://" + address + "'"}[protocol]
+		remote = fmt.Sprintf(":%s,%s,user=u,pass=%s:", protocol, server, strings.TrimSpace(string(password)))
+	}
+	s.start(t, "rclone", []string{"serve", "s3", "--addr", s.address(), "--etag-hash", "", remote},
+		home, fmt.Sprintf(`RCLONE_AUTH_KEY="%s,%s"`, s.AccessKey, s.SecretKey))
+	return s
+}
+
 // Fake runs gofakes3 in this process. It has no locks and ignores credentials.
 func Fake(t testing.TB) *Server {
 	t.Helper()

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 )
 
@@ -31,7 +32,7 @@ func ReadSettings(dir string) (Settings, error) {
 // readSettingsFile returns nil if the file is missing, empty or half written, as after a
 // full disk or a power cut. The engine starts without the file, but not with a damaged one.
 func readSettingsFile(fsys fs.FS) ([]byte, error) {
-	data, err := fs.ReadFile(fsys, SettingsFile)
+	data, err := textfile.ReadFS(fsys, SettingsFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}

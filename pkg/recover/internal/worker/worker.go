@@ -16,6 +16,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
+	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/fault"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
@@ -141,7 +142,7 @@ func knowsAny(known, want []Remote) bool {
 // ReadRemotes reads the managers that the engine knew last. They are not encrypted
 // (swarmkit node/node.go, persistentRemotes).
 func ReadRemotes(dir string) (known []Remote, err error) {
-	data, err := os.ReadFile(filepath.Join(dir, nodedir.RemotesFile))
+	data, err := textfile.Read(filepath.Join(dir, nodedir.RemotesFile))
 	if err != nil {
 		return nil, fmt.Errorf("read the managers that the engine knew: %w", err)
 	}
@@ -202,7 +203,7 @@ func (o Options) restart(ctx context.Context, want []Remote) error {
 // replaceRemotes keeps the old file beside the new one.
 func replaceRemotes(dir string, want []Remote) error {
 	path := filepath.Join(dir, nodedir.RemotesFile)
-	old, err := os.ReadFile(path)
+	old, err := textfile.Read(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
