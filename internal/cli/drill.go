@@ -111,7 +111,7 @@ func (o *drillOptions) Validate() error {
 			return usagef("--report %s: want a name that ends in .json, .xml or .txt", file)
 		}
 	}
-	return errors.Join(o.parseAt(), o.outputOptions.Validate())
+	return o.outputOptions.Validate()
 }
 
 func runDrill(c *cobra.Command, s *terminal.Streams, o *drillOptions) error {
@@ -135,7 +135,7 @@ func runDrill(c *cobra.Command, s *terminal.Streams, o *drillOptions) error {
 		return err
 	}
 	r, failed := drill.FromStore(c.Context(), h, drill.Request{
-		Snapshot: host.SnapshotRef{Name: o.snapshot, Latest: o.Latest, At: o.at}, Keys: o.kit(s),
+		Snapshot: host.SnapshotRef{Name: o.snapshot, Latest: o.Latest, At: o.at.PointInTime}, Keys: o.kit(s),
 		Dockerd: o.dockerd, Wait: o.wait, Reports: o.reports, Progress: s.Progress(),
 	})
 	if r == nil {

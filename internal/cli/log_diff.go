@@ -2,8 +2,10 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -110,6 +112,8 @@ func runLogDiff(ctx context.Context, s *terminal.Streams, args []string, o *logD
 	if err != nil {
 		return err
 	}
+	printPoint(s.Err, "A", points[0].At)
+	printPoint(s.Err, "B", points[1].At)
 	isSnapshot := func(p logview.Point) bool { return p.Source != "" && !isDir(p.Source) }
 	if o.kitFile != "" && o.dir == "" && o.snapshot == "" && points[0].Source == "" {
 		o.snapshot = snapshot.Latest
@@ -139,17 +143,22 @@ func runLogDiff(ctx context.Context, s *terminal.Streams, args []string, o *logD
 	return nil
 }
 
-// parsePoint treats anything but an index or a time as a source.
+// neverDirectory matches what means an index or a time even if a directory has that name.
+var neverDirectory = regexp.MustCompile(`^(\d+d?|(\d+[hms])+|\d{4}-\d\d-\d\d( [\d:.]+|T[\d:.]+Z)?)$`)
+
+// parsePoint treats anything but an index or a time as a source. So is the name of a snapshot.
 func parsePoint(text string, now time.Time) (logview.Point, error) {
-	if m, err := parsePointInTime(text, now); err == nil && text != "" {
-		return logview.Point{At: m}, nil
+	isSource := strings.Contains(text, "/") || isDir(text) && !neverDirectory.MatchString(text)
+	if m, err := parsePointInTime(text, now); !isSource && (err == nil || errors.Is(err, errFuture)) {
+		return logview.Point{At: m}, err
 	}
 	at := strings.LastIndexByte(text, '@')
 	if at < 0 || isDir(text) {
 		return logview.Point{Source: text}, nil
 	}
-	m, err := parsePointInTime(text[at+1:], now)
-	return logview.Point{Source: text[:at], At: m}, err
+	var m pointValue
+	err := m.Set(text[at+1:])
+	return logview.Point{Source: text[:at], At: m.PointInTime}, err
 }
 
 func isDir(path string) bool {

@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -26,12 +25,13 @@ func newLogExportCommand(s *terminal.Streams) *cobra.Command {
 // exportOptions choose a state, and where to write a part of it.
 type exportOptions struct {
 	logOptions
-	at, out string
+	at  pointValue
+	out string
 }
 
 func (o *exportOptions) addFlags(c *cobra.Command, out string) {
 	o.logOptions.AddFlags(c)
-	c.Flags().StringVar(&o.at, "at", "", "export the state at this `INDEX|TIME` (default: the end of the log)")
+	c.Flags().Var(&o.at, "at", "export the state at this `INDEX|TIME` (default: the end of the log)")
 	c.Flags().StringVar(&o.out, "out", "", out)
 }
 
@@ -44,10 +44,7 @@ func (o *exportOptions) Validate() error {
 
 // withState replays the log, calls f, and closes the source.
 func (o *exportOptions) withState(ctx context.Context, s *terminal.Streams, f func(*raftlog.State) error) error {
-	at, err := parsePointInTime(o.at, time.Now())
-	if err != nil {
-		return err
-	}
+	at := o.at.PointInTime
 	h, err := o.openHost(ctx, s)
 	if err != nil {
 		return err

@@ -44,7 +44,7 @@ shut out. The node key stays locked if it is.
   swarmdr log rewind --to 90m --out /root/rewound --snapshot latest -i /root/identity.txt`,
 		Args: cobra.NoArgs,
 		RunE: o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, _ []string) error {
-			r, err := undo.Rewind(ctx, h, o.source(), o.at, o.out)
+			r, err := undo.Rewind(ctx, h, o.source(), o.at.PointInTime, o.out)
 			if err != nil {
 				return err
 			}
@@ -62,14 +62,14 @@ shut out. The node key stays locked if it is.
 
 func (o *logRewindOptions) AddFlags(c *cobra.Command) {
 	addFlags(c, &o.sourceOptions, &o.outputOptions)
-	c.Flags().StringVar(&o.atText, "to", "", "the last entry that counts: `INDEX|TIME`")
+	c.Flags().Var(&o.at, "to", "the last entry that counts: `INDEX|TIME`")
 	c.Flags().StringVar(&o.out, "out", "", "new `DIRECTORY` to write")
 	must(c.MarkFlagRequired("to"))
 	must(c.MarkFlagRequired("out"))
 }
 
 func (o *logRewindOptions) Validate() error {
-	if err := cmp.Or(o.outputOptions.Validate(), o.parseAt()); err != nil {
+	if err := o.outputOptions.Validate(); err != nil {
 		return err
 	}
 	if o.at.IsZero() || o.out == "" {

@@ -6,7 +6,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -37,14 +36,20 @@ asked for. An object's earlier state is unknown if the log begins after a raft
 snapshot that is gone.
 
 The filters combine: an entry is shown if one of its changes passes all of them,
-and its other changes are hidden. Removals, empty entries and membership changes
-get the time of the previous entry. --name takes * and ?; the name of a task
+and its other changes are hidden. --name takes * and ?; the name of a task
 is SERVICE.SLOT. --stack takes the tasks of its services as well. Membership
 changes are of the kind member.
 
+` + timeHelp + `
+
+Removals, empty entries and membership changes have no time of their own: they lie
+between the entries around them. --since and --until show such an entry if any part
+of that interval matches. The table has the time of the previous entry, -o text the
+interval, and -o json its limits as not_before and not_after.
+
 --follow shows new entries until it is interrupted; without
 --from or --since it shows nothing older. An entry that a new leader replaced is
-shown again.
+shown again. --follow cannot be combined with --to or --until.
 
 Where the log is shipped, --snapshot latest goes on to the last shipped entry, and
 --since or --from go back as far as it is kept. There a removal has the time when the
@@ -85,7 +90,7 @@ func (o *logShowOptions) Validate() (err error) {
 
 type filterOptions struct {
 	from, to        uint64
-	since, until    string
+	since, until    timeValue
 	kinds           []string
 	name, id, stack string
 	op              string
@@ -94,8 +99,8 @@ type filterOptions struct {
 func (o *filterOptions) AddFlags(c *cobra.Command) {
 	c.Flags().Uint64Var(&o.from, "from", 0, "begin at this `INDEX`")
 	c.Flags().Uint64Var(&o.to, "to", 0, "end at this `INDEX`")
-	c.Flags().StringVar(&o.since, "since", "", "only what was written at this `TIME` or later: 2026-11-21T14:02:00Z, \"2026-11-21 14:02\", or 90m or 20d ago")
-	c.Flags().StringVar(&o.until, "until", "", "only what was written at this `TIME` or before")
+	c.Flags().Var(&o.since, "since", "only what was written at this `TIME` or later: 2026-11-21T14:02:00Z, \"2026-11-21 14:02\", or 90m or 20d ago")
+	c.Flags().Var(&o.until, "until", "only what was written at this `TIME` or before")
 	c.Flags().StringArrayVar(&o.kinds, "kind", nil, "only objects of this `KIND` (repeatable)")
 	c.Flags().StringVar(&o.name, "name", "", "only objects of this `NAME`")
 	c.Flags().StringVar(&o.id, "id", "", "only objects whose id begins with `ID`")
@@ -110,14 +115,7 @@ func operations() []string {
 }
 
 func (o *filterOptions) filter() (*logview.Filter, error) {
-	f := &logview.Filter{From: o.from, To: o.to, Name: o.name, ID: o.id, Stack: o.stack, Op: raftlog.Op(o.op)}
-	var err error
-	if f.Since, err = timeFlag("since", o.since); err != nil {
-		return nil, err
-	}
-	if f.Until, err = timeFlag("until", o.until); err != nil {
-		return nil, err
-	}
+	f := &logview.Filter{From: o.from, To: o.to, Since: o.since.Time, Until: o.until.Time, Name: o.name, ID: o.id, Stack: o.stack, Op: raftlog.Op(o.op)}
 	for _, kind := range o.kinds {
 		kind = strings.TrimSuffix(kind, "s")
 		if kind != logview.KindMember && !slices.Contains(logview.KindNames(), kind) {
@@ -132,15 +130,4 @@ func (o *filterOptions) filter() (*logview.Filter, error) {
 		return nil, usagef("--name %q: %v", o.name, err)
 	}
 	return f, nil
-}
-
-func timeFlag(name, text string) (time.Time, error) {
-	if text == "" {
-		return time.Time{}, nil
-	}
-	t, err := parseTime(text, time.Now())
-	if err != nil {
-		return t, usagef("--%s: %v", name, err)
-	}
-	return t, nil
 }

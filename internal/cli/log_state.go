@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -51,7 +50,7 @@ redacted unless asked for.
 		},
 		ValidArgsFunction: completeKind,
 		RunE: o.hostRun(s, o.Validate, func(ctx context.Context, h *host.Host, args []string) error {
-			return h.WithLog(ctx, o.sourceAt(o.at), func(log *host.Log) error { return o.print(s, log.Log, args) })
+			return h.WithLog(ctx, o.sourceAt(o.at.PointInTime), func(log *host.Log) error { return o.print(s, log, args) })
 		}),
 	}
 	addFlags(c, &o.logOptions, &o.atOptions)
@@ -59,7 +58,7 @@ redacted unless asked for.
 	return c
 }
 
-func (o *logStateOptions) Validate() error { return cmp.Or(o.parseAt(), o.outputOptions.Validate()) }
+func (o *logStateOptions) Validate() error { return o.outputOptions.Validate() }
 
 // completeKind offers kinds, but no names: those would need a key and a replay.
 func completeKind(_ *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
@@ -69,12 +68,13 @@ func completeKind(_ *cobra.Command, args []string, _ string) ([]cobra.Completion
 	return append(logview.KindNames(), allKinds), cobra.ShellCompDirectiveNoFileComp
 }
 
-func (o *logStateOptions) print(s *terminal.Streams, log *raftlog.Log, args []string) error {
+func (o *logStateOptions) print(s *terminal.Streams, opened *host.Log, args []string) error {
+	log := opened.Log
 	of, err := parseSelection(args)
 	if err != nil {
 		return err
 	}
-	through, err := host.IndexAt(log, o.at)
+	through, err := host.IndexAt(opened.Source, log, o.at.PointInTime)
 	if err != nil {
 		return err
 	}

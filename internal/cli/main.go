@@ -83,8 +83,9 @@ without endangering it, proves each backup by decrypting and replaying it, and
 rebuilds the managers from what is left, autolocked or not.`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
-		PersistentPreRun: func(*cobra.Command, []string) {
+		PersistentPreRun: func(c *cobra.Command, _ []string) {
 			slog.SetDefault(newLogger(s, verbose))
+			printTimes(s.Err, c.Flags())
 		},
 	}
 	root.SetIn(s.In)

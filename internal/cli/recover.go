@@ -5,7 +5,6 @@ import (
 	"context"
 	"io"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -27,10 +26,11 @@ type recoverOptions struct {
 	latestOptions
 	anySignerOptions
 	atOptions
-	plan                            recovery.PlanOptions
-	dir, method, snapshot, rewindTo string
-	survivors, addresses            []string
-	noSetup                         bool
+	plan                  recovery.PlanOptions
+	dir, method, snapshot string
+	rewindTo              pointValue
+	survivors, addresses  []string
+	noSetup               bool
 }
 
 func (o *recoverOptions) AddFlags(c *cobra.Command) {
@@ -54,7 +54,7 @@ func (o *recoverOptions) AddFlags(c *cobra.Command) {
 	f.StringVar(&o.snapshot, "snapshot", "", "read the snapshot of this `NAME`, or latest")
 	f.BoolVar(&o.plan.OtherSwarm, "other-swarm", false, "continue even if the source belongs to a different swarm")
 	f.StringArrayVar(&o.addresses, "manager-addr", nil, "`NAME=ADDRESS` that a --manager is to advertise (default: the one in the log; in a swarm that moves: the engine's choice; repeatable)")
-	f.StringVar(&o.rewindTo, "rewind-to", "", "go back to this `INDEX|TIME`, the last entry that counts, as far back as the log of this manager goes; the other managers leave and join again")
+	f.Var(&o.rewindTo, "rewind-to", "go back to this `INDEX|TIME`, the last entry that counts, as far back as the log of this manager goes; the other managers leave and join again")
 	f.BoolVar(&o.noSetup, "no-setup", false, "with --kit: do not set up backups on this host at the end")
 	must(c.RegisterFlagCompletionFunc("method", cobra.FixedCompletions([]string{"auto", "force-new-cluster", "rebuild"}, cobra.ShellCompDirectiveNoFileComp)))
 }
@@ -108,18 +108,15 @@ func (o *recoverOptions) parse(stdin io.Reader) (how restore.Options, err error)
 	if o.snapshot == "" && o.plan.OtherSwarm {
 		return how, usagef("--other-swarm needs --snapshot")
 	}
-	if o.snapshot == "" && o.atText != "" {
+	if o.snapshot == "" && o.at.text != "" {
 		return how, usagef("--at needs --snapshot; --rewind-to goes back in the log of this manager")
 	}
 	if o.snapshot == "" && o.Timeline != "" {
 		return how, errTimelineWithoutSnapshot
 	}
-	if err := o.parseAt(); err != nil {
-		return how, err
-	}
-	how.Snapshot = host.SnapshotRef{Name: o.snapshot, Identities: o.Identities, Latest: o.Latest, At: o.at, AnySigner: o.anySigner}
-	how.RewindTo, err = parsePointInTime(o.rewindTo, time.Now())
-	if err == nil && o.snapshot != "" && !how.RewindTo.IsZero() {
+	how.Snapshot = host.SnapshotRef{Name: o.snapshot, Identities: o.Identities, Latest: o.Latest, At: o.at.PointInTime, AnySigner: o.anySigner}
+	how.RewindTo = o.rewindTo.PointInTime
+	if o.snapshot != "" && !how.RewindTo.IsZero() {
 		err = usagef("--snapshot and --rewind-to exclude each other: a rewind goes back in the log of this manager")
 	}
 	return how, err

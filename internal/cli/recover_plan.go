@@ -90,7 +90,7 @@ func runRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions) er
 		pinFlag(c, "timeline", t.Source().Latest.Timeline)
 		flags := repeatFlags(c, newRecoverRunCommand(s))
 		if !o.at.IsZero() { // "90m" will mean a later point in time
-			flags = " --at " + o.at.String() + flags
+			flags = " --at " + o.at.PointInTime.String() + flags
 		}
 		if t.Kit() != nil && !o.noSetup {
 			p.Warnings = append(p.Warnings, o.describeSetup(t.Kit(), p))

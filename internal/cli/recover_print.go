@@ -162,6 +162,9 @@ func printRewind(b *strings.Builder, e *recovery.Evidence) error {
 		return nil
 	}
 	fmt.Fprintf(b, "\nREWIND  to index %d, %s before the end of the log\n", r.Index, terminal.Count(int(r.Last-r.Index), "entry", "entries"))
+	if r.Note != "" {
+		fmt.Fprintf(b, "  %s\n", r.Note)
+	}
 	fmt.Fprintf(b, "  lost, made since:       %s\n", countByKind(r.Lost))
 	fmt.Fprintf(b, "  back, removed since:    %s\n", countByKind(r.Back))
 	fmt.Fprintf(b, "  reverted, changed since: %s\n\n", countByKind(r.Reverted))

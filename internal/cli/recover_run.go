@@ -52,12 +52,8 @@ the stores.
 }
 
 func runRecoverRun(ctx context.Context, s *terminal.Streams, o *recoverOptions, run restore.RunOptions, flags string) error {
-	to, err := parsePointInTime(o.rewindTo, time.Now())
-	if err != nil {
-		return err
-	}
-	if !to.Time.IsZero() { // the swarm keeps writing
-		return usagef("--rewind-to %s: a time may mean another entry by now: give the index that `swarmdr recover plan` printed", o.rewindTo)
+	if !o.rewindTo.Time.IsZero() { // the swarm keeps writing
+		return usagef("--rewind-to %s: a time may mean another entry by now: give the index that `swarmdr recover plan` printed", o.rewindTo.text)
 	}
 	return o.withTarget(ctx, s, func(t *restore.Target, how restore.Options, answered func()) error {
 		run.Progress = func(text string) {

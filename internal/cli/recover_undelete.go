@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 
@@ -92,12 +91,12 @@ func (o *undeleteOptions) Validate() error {
 	if len(s.Secrets)+len(s.Configs)+len(s.Networks)+len(s.Services)+len(s.Stacks) == 0 && !s.AllMissing && !s.AllSecrets {
 		return usagef("nothing is selected: give --secret, --config-object, --network, --service, --stack, --all-secrets or --all-missing")
 	}
-	return cmp.Or(o.outputOptions.Validate(), o.parseAt())
+	return o.outputOptions.Validate()
 }
 
 // run prints the flags of c in the command that confirms the plan.
 func (o *undeleteOptions) run(ctx context.Context, s *terminal.Streams, h *host.Host, c *cobra.Command) error {
-	source := o.sourceAt(o.at)
+	source := o.sourceAt(o.at.PointInTime)
 	source.AnySigner = o.anySigner
 	u, err := undo.Undelete(ctx, h, undo.UndeleteOptions{
 		Source: source, Select: o.selection, OtherSwarm: o.otherSwarm, Token: o.token,

@@ -1,12 +1,6 @@
 package cli
 
-import (
-	"time"
-
-	"github.com/spf13/cobra"
-
-	"github.com/swarmdr/swarmdr/pkg/delta"
-)
+import "github.com/spf13/cobra"
 
 // shippedHelp explains what latest means where the log is shipped.
 const shippedHelp = `
@@ -22,16 +16,8 @@ that does not answer is skipped with a warning. A single --store is used as it i
 `
 
 // atOptions choose a moment in a snapshot, or in the shipped log.
-type atOptions struct {
-	atText string
-	at     delta.PointInTime // set by parseAt
-}
+type atOptions struct{ at pointValue }
 
 func (o *atOptions) AddFlags(c *cobra.Command) {
-	c.Flags().StringVar(&o.atText, "at", "", "the state at this `INDEX|TIME` (default: the end of the log)")
-}
-
-func (o *atOptions) parseAt() (err error) {
-	o.at, err = parsePointInTime(o.atText, time.Now())
-	return err
+	c.Flags().Var(&o.at, "at", "the state at this `INDEX|TIME` (default: the end of the log)")
 }

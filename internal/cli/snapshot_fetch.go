@@ -31,9 +31,8 @@ of the swarm. A sealed copy is made by snapshot copy.
 		Example:           "  swarmdr snapshot fetch latest -i /root/identity.txt --out /root/swarm",
 		Args:              oneArg("the name of one snapshot, or latest"),
 		ValidArgsFunction: o.completeName,
-		PreRunE:           func(*cobra.Command, []string) error { return o.parseAt() },
 		RunE: o.catalogRun(s, func(ctx context.Context, cat *catalog.Catalog, args []string) error {
-			f, err := cat.Fetch(ctx, args[0], o.Latest, catalog.FetchOptions{Identities: o.Identities, Keys: o.KeySources, At: o.at, Dir: o.out})
+			f, err := cat.Fetch(ctx, args[0], o.Latest, catalog.FetchOptions{Identities: o.Identities, Keys: o.KeySources, At: o.at.PointInTime, Dir: o.out})
 			if err != nil {
 				return err
 			}

@@ -71,7 +71,7 @@ signatures, digests and indexes of the deltas after the latest snapshot are chec
 				results, err := verify.Stores(ctx, h, how, o.sample)
 				return errors.Join(printVerifiedStores(s.Out, results, o.json()), err)
 			}
-			r, err := verify.Snapshot(ctx, h, how, args[0], o.Latest, o.at)
+			r, err := verify.Snapshot(ctx, h, how, args[0], o.Latest, o.at.PointInTime)
 			if r != nil && o.json() {
 				return errors.Join(terminal.WriteJSON(s.Out, r), err)
 			}
@@ -102,13 +102,13 @@ func (o *snapshotVerifyOptions) validate(args []string) error {
 		}
 		o.sample = &sample
 	}
-	if o.all && o.atText != "" {
+	if o.all && o.at.text != "" {
 		return usagef("--at takes one snapshot, or latest, not --all")
 	}
 	if o.all && o.Timeline != "" {
 		return errTimelineWithAll
 	}
-	return errors.Join(o.parseAt(), o.outputOptions.Validate())
+	return o.outputOptions.Validate()
 }
 
 func printVerified(w io.Writer, d *verify.Result) error {

@@ -1,26 +1,45 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"strconv"
 	"time"
 
 	"github.com/spf13/pflag"
 
+	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 )
 
-const pointInTimeHelp = `INDEX|TIME is an index of the log, or a time: 2026-11-21T14:02:00Z,
-"2026-11-21 14:02:30", "2026-11-21 14:02" or 2026-11-21 (in this host's time zone
-unless you give one), or 90m or 20d for that long ago. A time means the last entry
-written by then, according to its leader's clock.`
+const timeHelp = `TIME is a time as swarmdr or docker prints it, or in ISO 8601: 2026-11-21T14:02:00Z,
+"2026-11-21 14:02:30 UTC", "2026-11-21 14:02" or 2026-11-21 (in this host's time zone
+unless you give one). It can also be the name of a snapshot, or 90m, 1d12h or 2w for
+that long ago. swarmdr prints the time that it understood, and refuses one in the future.`
 
-// parsePointInTime reads INDEX|TIME. The empty text is the end of the log.
-func parsePointInTime(text string, now time.Time) (delta.PointInTime, error) {
-	if text == "" {
-		return delta.PointInTime{}, nil
+const pointInTimeHelp = `INDEX|TIME is an index of the log, or a time.
+` + timeHelp + `
+A time means the last entry written by then, according to its leader's clock. A removal
+has no time of its own, so it counts only if it is known to precede that time.`
+
+// maxAhead is how far the clock that a time was read from may be ahead of this host's.
+const maxAhead = time.Minute
+
+var errFuture = errors.New("is in the future")
+
+// parseTime refuses a time in the future.
+func parseTime(text string, now time.Time) (time.Time, error) {
+	t, err := units.ParseTime(text, now.Truncate(time.Microsecond))
+	if err == nil && t.Sub(now) > maxAhead {
+		return t, fmt.Errorf("%s %w: it is now %s. Check the time zone and this host's clock", describeTime(t), errFuture, units.ZonedTime(now))
 	}
+	return t, err
+}
+
+// parsePointInTime reads INDEX|TIME.
+func parsePointInTime(text string, now time.Time) (delta.PointInTime, error) {
 	if index, err := strconv.ParseUint(text, 10, 64); err == nil {
 		if index == 0 {
 			return delta.PointInTime{}, usagef("index 0: the first is 1")
@@ -28,27 +47,68 @@ func parsePointInTime(text string, now time.Time) (delta.PointInTime, error) {
 		return delta.PointInTime{Index: index}, nil
 	}
 	at, err := parseTime(text, now)
+	if errors.Is(err, units.ErrNotTime) {
+		err = fmt.Errorf("%q is neither an index nor a time: want 17, 2026-11-21T14:02:00Z, \"2026-11-21 14:02\" or 90m", text)
+	}
 	if err != nil {
-		return delta.PointInTime{}, usagef("%q is neither an index nor a time: want 17, 2026-11-21T14:02:00Z, \"2026-11-21 14:02\" or 90m", text)
+		return delta.PointInTime{}, host.UsageError{Err: err}
 	}
 	return delta.PointInTime{Time: at}, nil
 }
 
-// parseTime reads a time in RFC 3339, a time or day in this host's zone, or a duration
-// before now.
-func parseTime(text string, now time.Time) (time.Time, error) {
-	if t, err := time.Parse(time.RFC3339, text); err == nil {
-		return t, nil
+// describeTime uses this host's zone, and adds UTC if that differs.
+func describeTime(t time.Time) string {
+	local, utc := units.ExactTime(t.Local()), units.ExactTime(t.UTC())
+	if local == utc {
+		return utc
 	}
-	for _, layout := range []string{time.DateTime, "2006-01-02 15:04", time.DateOnly} {
-		if t, err := time.ParseInLocation(layout, text, now.Location()); err == nil {
-			return t, nil
+	return local + " (" + utc + ")"
+}
+
+// pointValue is a flag that takes INDEX|TIME. The empty text is the end of the log.
+type pointValue struct {
+	delta.PointInTime
+	text string
+}
+
+func (p *pointValue) Type() string   { return "string" }
+func (p *pointValue) String() string { return p.text }
+
+func (p *pointValue) Set(text string) (err error) {
+	if *p = (pointValue{text: text}); text != "" {
+		p.PointInTime, err = parsePointInTime(text, time.Now())
+	}
+	return err
+}
+
+// timeValue is a flag that takes a TIME.
+type timeValue struct{ pointValue }
+
+func (p *timeValue) Set(text string) (err error) {
+	if p.pointValue = (pointValue{text: text}); text != "" {
+		p.Time, err = parseTime(text, time.Now())
+	}
+	return err
+}
+
+// printTimes says how the times in the flags were understood.
+func printTimes(w io.Writer, flags *pflag.FlagSet) {
+	flags.Visit(func(f *pflag.Flag) {
+		switch v := f.Value.(type) {
+		case *pointValue:
+			printPoint(w, "--"+f.Name, v.PointInTime)
+		case *timeValue:
+			if v.text != "" {
+				fmt.Fprintf(w, "--%s is %s.\n", f.Name, describeTime(v.Time))
+			}
 		}
+	})
+}
+
+func printPoint(w io.Writer, name string, p delta.PointInTime) {
+	if !p.Time.IsZero() {
+		fmt.Fprintf(w, "%s is %s. A removal counts only if it is known to precede that time.\n", name, describeTime(p.Time))
 	}
-	if ago, err := units.ParseDuration(text); err == nil {
-		return now.Add(-ago), nil
-	}
-	return time.Time{}, fmt.Errorf("%q is not a time: want 2026-11-21T14:02:00Z, \"2026-11-21 14:02\", 2026-11-21 or 90m", text)
 }
 
 // durationValue is a flag that units.ParseSignedDuration reads.

@@ -84,17 +84,26 @@ func (h *Host) WithLog(ctx context.Context, s Source, read func(*Log) error) err
 
 // StateAt replays the log up to a point in time.
 func (l *Log) StateAt(at delta.PointInTime) (*raftlog.State, error) {
-	through, err := IndexAt(l.Log, at)
+	through, err := IndexAt(l.Source, l.Log, at)
 	if err != nil {
 		return nil, err
 	}
 	return l.State(raftlog.StateOptions{Through: through})
 }
 
-// IndexAt returns the index of a point in time, or 0 for the end of the log.
-func IndexAt(log *raftlog.Log, at delta.PointInTime) (uint64, error) {
+// IndexAt returns the index of a point in time in the log of src, or 0 for the end of the log.
+// It warns if it leaves out entries that have no time of their own.
+func IndexAt(src *swarmdir.Source, log *raftlog.Log, at delta.PointInTime) (uint64, error) {
 	if at.Time.IsZero() {
 		return at.Index, nil
 	}
-	return log.IndexAt(at.Time)
+	positionAt := (*raftlog.Log).PositionAt
+	if opened, ok := src.FS.(*OpenedSnapshot); ok {
+		positionAt = opened.PositionAt
+	}
+	p, err := positionAt(log, at.Time)
+	if note := p.Note(); note != "" {
+		slog.Warn(note)
+	}
+	return p.Index, err
 }

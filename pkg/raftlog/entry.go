@@ -48,14 +48,19 @@ type Entry struct {
 // Time returns when the newest object of the entry was written, by the clock of
 // the leader at that time. If the entry creates or updates none, it is Seen.
 func (e Entry) Time() time.Time {
+	if own := e.Written(); !own.IsZero() {
+		return own
+	}
+	return e.Seen
+}
+
+// Written is Time without Seen: it is zero for an entry that has no time of its own.
+func (e Entry) Written() time.Time {
 	var newest time.Time
 	for _, a := range e.Actions {
 		if t := a.Object.Updated(); a.Op != Remove && t.After(newest) {
 			newest = t
 		}
-	}
-	if newest.IsZero() {
-		return e.Seen
 	}
 	return newest
 }

@@ -3,6 +3,9 @@ package raftlog_test
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -55,7 +58,7 @@ func wantIndexes(t *testing.T, l *raftlog.Log, want map[float64]uint64) {
 	}
 }
 
-// Entries without a time get that of the entry before.
+// Entries without a time count only once a later entry shows that they were written.
 func TestIndexAt(t *testing.T) {
 	m := newManager(t)
 	m.datedSecrets(1, 2)                                                                           // entries 3 and 4
@@ -65,7 +68,29 @@ func TestIndexAt(t *testing.T) {
 	m.datedSecrets(5, 5)                                                                           // 8
 	m.datedSecrets(3, 3)                                                                           // 9: by another clock
 	m.datedSecrets(8, 8)                                                                           // 10
-	wantIndexes(t, m.open(), map[float64]uint64{0.5: 0, 1: 3, 1.5: 3, 2: 7, 4.5: 7, 5: 9, 7: 9, 8: 10, 1000: 10})
+	wantIndexes(t, m.open(), map[float64]uint64{0.5: 0, 1: 3, 1.5: 3, 2: 4, 4.5: 4, 5: 9, 7: 9, 8: 10, 1000: 10})
+}
+
+// Removals at the end of the log lie before the last change of its file.
+func TestPositionAtTheEnd(t *testing.T) {
+	m := newManager(t)
+	m.datedSecrets(1, 2)
+	m.entry(raftpb.EntryNormal, nil) // 5 changes nothing
+	m.dated(0, api.StoreActionKindRemove, "at1")
+	m.dated(0, api.StoreActionKindRemove, "at2")
+	l := m.open()
+	touch := func(at time.Time) {
+		require.NoError(t, os.Chtimes(filepath.Join(m.dir, l.Segments()[0]), at, at))
+	}
+	touch(minute(4))
+	wantIndexes(t, l, map[float64]uint64{2: 5, 4: 5, 4.5: 7})
+	p, err := l.PositionAt(minute(3))
+	require.NoError(t, err)
+	if !p.After.Equal(minute(2)) || !strings.Contains(p.Note(), "Entries 6 to 7 have no time of their own and were written between") {
+		t.Errorf("%+v: %s", p, p.Note())
+	}
+	touch(minute(0)) // a copy has lost the time
+	wantIndexes(t, l, map[float64]uint64{1000: 5})
 }
 
 // The engine deletes segments before a raft snapshot, but not always all of

@@ -24,6 +24,8 @@ type Moment struct {
 type Rewind struct {
 	Index uint64 `json:"index"`
 	Last  uint64 `json:"last"`
+	// Note names the entries that are left out because they have no time of their own.
+	Note string `json:"note,omitempty"`
 	Changes
 }
 
@@ -75,12 +77,13 @@ func (r Rewinding) Changes(then *raftlog.State) (Changes, error) {
 // raftlog.ErrNotInLog for a moment before the swarm was founded, and the errors of
 // raftlog.Log.State.
 func (e *Evidence) readRewind(p *snapshot.VerifiedDir, key unlock.Key, to Moment) error {
-	index := to.Index
+	index, note := to.Index, ""
 	if index == 0 {
-		var err error
-		if index, err = p.Log.IndexAt(to.Time); err != nil {
+		at, err := p.Log.PositionAt(to.Time)
+		if err != nil {
 			return err
 		}
+		index, note = at.Index, at.Note()
 	}
 	r := Rewinding{Source: os.DirFS(e.Dir), Proof: p, Key: key, Index: index}
 	then, err := r.State()
@@ -91,6 +94,6 @@ func (e *Evidence) readRewind(p *snapshot.VerifiedDir, key unlock.Key, to Moment
 		return err
 	}
 	changes, err := r.Changes(then)
-	e.Rewind, e.rewound = &Rewind{Index: index, Last: p.Log.LastIndex(), Changes: changes}, then
+	e.Rewind, e.rewound = &Rewind{Index: index, Last: p.Log.LastIndex(), Note: note, Changes: changes}, then
 	return err
 }

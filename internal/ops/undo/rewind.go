@@ -60,7 +60,7 @@ func Rewind(ctx context.Context, h *host.Host, source host.Source, to delta.Poin
 	if r.Proof, err = snapshot.VerifyDir(src, src.Key); err != nil {
 		return nil, err
 	}
-	if r.Index, err = host.IndexAt(r.Proof.Log, to); err != nil {
+	if r.Index, err = host.IndexAt(src, r.Proof.Log, to); err != nil {
 		return nil, err
 	}
 	result, err := describe(r)

@@ -90,7 +90,7 @@ func readState(ctx context.Context, h *host.Host, o UndeleteOptions) (state *raf
 				return err
 			}
 		}
-		through, err := host.IndexAt(log.Log, o.Source.At)
+		through, err := host.IndexAt(log.Source, log.Log, o.Source.At)
 		if err != nil {
 			return err
 		}

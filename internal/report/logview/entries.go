@@ -35,6 +35,7 @@ func Show(ctx context.Context, s *terminal.Streams, log *raftlog.Log, f *Filter,
 	if err := errors.Join(err, out.Flush()); err != nil {
 		return err
 	}
+	v.writeNotes(s.Err)
 	if v.tail && form.Format != "json" {
 		fmt.Fprintf(s.Err, "* is beyond the commit index on disk, %d: it may still have been acknowledged\n", log.HardState().Commit)
 	}
@@ -64,14 +65,18 @@ type entry struct {
 
 	// These need the entries before this one.
 
-	time    time.Time // its own, or that of the entry before
-	what    []string  // a sentence for each of passed, or one for an entry without actions
-	refused string    // why the entry had no effect
+	time time.Time // its own, when a shipper saw it, or that of the entry before
+	// undated entries have no time of their own, and lie between after and before. Zero is unknown.
+	undated       bool
+	after, before time.Time
+	styles        []terminal.Style // for each of what
+	what          []string         // a sentence for each of passed, or one for an entry without actions
+	refused       string           // why the entry had no effect
 }
 
 // printer writes entries in one format. header runs once and prepare runs concurrently.
 // The others run in log order: describe with the state before the entry, print after
-// it.
+// it, when its actions may no longer be valid.
 type printer interface {
 	header() error
 	prepare(e *entry) error
@@ -97,6 +102,9 @@ type viewer struct {
 	replay  *replay
 	next    uint64 // the expected index
 	time    time.Time
+	written time.Time // the last time that an entry had of its own
+	pending []*entry  // undated, and described; they wait for the end of their interval
+	notes   []string
 	tail    bool // an entry beyond the commit index was shown
 }
 
@@ -120,19 +128,23 @@ func (v *viewer) walk(ctx context.Context, log *raftlog.Log, from uint64, do fun
 			return err
 		}
 		if v.filter.To != 0 && e.Index > v.filter.To {
-			return nil
-		}
-		if err := do(log, e); err != nil {
+			if len(v.pending) == 0 || !e.time.IsZero() {
+				return v.release(log, e.time)
+			}
+		} else if err := do(log, e); err != nil {
 			return err
 		}
 	}
-	return nil
+	return v.release(log, time.Time{})
 }
 
 func (v *viewer) prepare(read raftlog.Entry) (*entry, error) {
-	e := &entry{Entry: read, time: read.Time()}
+	e := &entry{Entry: read, time: read.Written()}
+	if e.time.IsZero() {
+		e.undated, e.time, e.before = true, read.Seen, read.Seen
+	}
 	e.passed = v.filter.actions(&e.Entry)
-	e.show = v.filter.matches(&e.Entry, e.passed) && (e.time.IsZero() || v.filter.matchesTime(e.time))
+	e.show = v.filter.matches(&e.Entry, e.passed) && (e.undated || v.filter.overlaps(e.time, e.time))
 	if !e.show {
 		return e, nil
 	}
@@ -145,11 +157,9 @@ func (v *viewer) show(log *raftlog.Log, e *entry) error {
 		return err
 	}
 	v.next = e.Index + 1
-	if e.time.IsZero() {
-		e.time = v.time
+	if err := v.date(log, e); err != nil {
+		return err
 	}
-	v.time = e.time
-	e.show = e.show && v.filter.matchesTime(e.time)
 	if err := v.describe(e); err != nil {
 		return err
 	}
@@ -157,6 +167,17 @@ func (v *viewer) show(log *raftlog.Log, e *entry) error {
 	if e.refused, err = v.replay.apply(e.Entry); err != nil || !e.show {
 		return err
 	}
+	for i := range e.what {
+		e.styles = append(e.styles, e.style(i))
+	}
+	if e.undated {
+		v.pending = append(v.pending, e)
+		return nil
+	}
+	return v.print(e)
+}
+
+func (v *viewer) print(e *entry) error {
 	v.tail = v.tail || !e.Committed
 	return v.printer.print(e)
 }

@@ -42,8 +42,14 @@ func (f *Filter) matchesAll() bool {
 	return len(f.Kinds) == 0 && f.Name == "" && f.ID == "" && f.Stack == "" && f.Op == ""
 }
 
-func (f *Filter) matchesTime(t time.Time) bool {
-	return !t.Before(f.Since) && (f.Until.IsZero() || !t.After(f.Until))
+// overlaps reports whether any time in an interval matches. A zero limit is unknown.
+func (f *Filter) overlaps(from, to time.Time) bool {
+	return (to.IsZero() || !to.Before(f.Since)) && (f.Until.IsZero() || !from.After(f.Until))
+}
+
+// contains reports whether every time in an interval matches.
+func (f *Filter) contains(from, to time.Time) bool {
+	return !from.Before(f.Since) && (f.Until.IsZero() || !to.IsZero() && !to.After(f.Until))
 }
 
 // actions returns the positions of the actions that match.

@@ -85,6 +85,7 @@ func (f *follower) run(ctx context.Context) error {
 		if w.changed() {
 			begin := time.Now()
 			err := errors.Join(f.read(ctx), f.out.Flush())
+			f.writeNotes(f.s.Err)
 			if failures++; err == nil {
 				failures = 0
 			} else if ctx.Err() != nil {

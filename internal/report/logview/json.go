@@ -82,10 +82,9 @@ func appendConfChange(b []byte, c *raftlog.ConfChange) []byte {
 func (p *jsonPrinter) describe(*entry, *replay) error { return nil }
 
 func (p *jsonPrinter) print(e *entry) error {
-	b := *e.text
-	if !e.time.IsZero() {
-		b = append(e.time.AppendFormat(append(b, `,"time":"`...), time.RFC3339Nano), '"')
-	}
+	b := appendTime(*e.text, `,"time":"`, e.time)
+	b = appendTime(b, `,"not_before":"`, e.after)
+	b = appendTime(b, `,"not_after":"`, e.before.UTC())
 	b = append(b, `,"what":"`...)
 	for i, what := range e.what {
 		if i > 0 {
@@ -101,6 +100,13 @@ func (p *jsonPrinter) print(e *entry) error {
 	_, err := p.out.Write(*e.text)
 	p.buffers.Put(e.text)
 	return err
+}
+
+func appendTime(b []byte, opening string, t time.Time) []byte {
+	if t.IsZero() {
+		return b
+	}
+	return append(t.AppendFormat(append(b, opening...), time.RFC3339Nano), '"')
 }
 
 // appendMember appends a member after the first one of a JSON object.

@@ -13,16 +13,17 @@ import (
 // tablePrinter writes a row for each action. Its columns have fixed widths, so that
 // rows are printed at once.
 type tablePrinter struct {
-	out         io.Writer
-	index, term int    // widths
-	timeline    string // empty without that column
-	screen      terminal.Screen
+	out               io.Writer
+	index, term, time int    // widths
+	timeline          string // empty without that column
+	screen            terminal.Screen
 }
 
 func newTablePrinter(out io.Writer, log *raftlog.Log, timeline string, screen terminal.Screen) *tablePrinter {
 	return &tablePrinter{
 		out: out, screen: screen, timeline: timeline,
 		index: max(len("INDEX"), digits(log.LastIndex())+1),
+		time:  len(localTime(time.Now())),
 		term:  max(len("TERM"), digits(log.LastTerm())),
 	}
 }
@@ -39,7 +40,7 @@ func (p *tablePrinter) describe(*entry, *replay) error { return nil }
 
 func (p *tablePrinter) print(e *entry) error {
 	for i, what := range e.what {
-		err := p.row(marked(e), p.timeline, strconv.FormatUint(e.Term, 10), localTime(e.time), effect(what, e.refused), e.style(i))
+		err := p.row(marked(e), p.timeline, strconv.FormatUint(e.Term, 10), localTime(e.time), effect(what, e.refused), e.styles[i])
 		if err != nil {
 			return err
 		}
@@ -67,7 +68,7 @@ func (p *tablePrinter) row(index, timeline, term, at, what string, s terminal.St
 	if p.timeline != "" {
 		index = fmt.Sprintf("%-*s  %-*s", p.index, index, len("TIMELINE"), timeline)
 	}
-	line := fmt.Sprintf("%-*s  %-*s  %-*s  %s", p.index, index, p.term, term, len(time.DateTime), at, what)
+	line := fmt.Sprintf("%-*s  %-*s  %-*s  %s", p.index, index, p.term, term, p.time, at, what)
 	if p.screen.Columns == 0 {
 		_, err := fmt.Fprintln(p.out, line)
 		return err

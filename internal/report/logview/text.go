@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
@@ -28,7 +29,7 @@ func localTime(t time.Time) string {
 	if t.IsZero() {
 		return "-"
 	}
-	return t.Local().Format(time.DateTime)
+	return units.ZonedTime(t.Local())
 }
 
 // effect appends the reason why an entry had no effect.
@@ -83,8 +84,18 @@ func (p *textPrinter) print(e *entry) error {
 	if p.timeline != "" {
 		index += " of timeline " + p.timeline
 	}
-	_, err := fmt.Fprintf(p.out, "entry %s, term %d, %s\n%s", index, e.Term, localTime(e.time), *e.text)
+	_, err := fmt.Fprintf(p.out, "entry %s, term %d, %s\n%s", index, e.Term, e.when(), *e.text)
 	return err
+}
+
+func (e *entry) when() string {
+	switch {
+	case !e.undated || e.after.IsZero():
+		return localTime(e.time)
+	case e.before.IsZero():
+		return "after " + localTime(e.after)
+	}
+	return "between " + localTime(e.after) + " and " + localTime(e.before.Add(time.Second-1))
 }
 
 // graphic replaces characters that would move the cursor of a terminal.

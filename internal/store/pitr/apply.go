@@ -33,6 +33,9 @@ func (o *Opened) Apply() error {
 	if err != nil || o.Replayed == nil && state.Index == before.Contents.Index {
 		return err
 	}
+	if note := o.position.Note(); note != "" && o.endState == nil {
+		o.Notes = append(o.Notes, note)
+	}
 	o.Replayed = cmp.Or(o.Replayed, &snapshot.Replayed{Index: state.Index, Time: o.at.Time})
 	if !isManager(state, before.Contents.NodeID) {
 		o.Notes = append(o.Notes, o.demotedNote(state.Index))

@@ -172,7 +172,7 @@ func (r *Reader) openEarlier(ctx context.Context, t Target) (*Opened, error) {
 	}
 	// A log that had less than the chain at that time was taken back by a recovery.
 	var short shortChain
-	if err != nil || errors.As(first, &short) && state.Index < short.last {
+	if err != nil || errors.As(first, &short) && max(state.Index, o.position.Last) < short.last {
 		return nil, errors.Join(cmp.Or(first, err), o.Close())
 	}
 	if first != nil && o.Replayed == nil {
@@ -236,12 +236,25 @@ func (o *Opened) stateAtPoint() (*raftlog.State, error) {
 	if o.endState != nil {
 		return o.endState()
 	}
-	through, err := o.at.Index, o.openOwnLog()
-	if err == nil && !o.at.Time.IsZero() {
-		through, err = o.own.IndexAt(o.at.Time)
-	}
-	if err != nil {
+	if err := o.openOwnLog(); err != nil {
 		return nil, err
 	}
-	return o.own.State(raftlog.StateOptions{Through: through})
+	o.position = raftlog.Position{Index: o.at.Index, Last: o.at.Index}
+	if !o.at.Time.IsZero() {
+		var err error
+		if o.position, err = o.PositionAt(o.own, o.at.Time); err != nil {
+			return nil, err
+		}
+	}
+	return o.own.State(raftlog.StateOptions{Through: o.position.Index})
+}
+
+// PositionAt is log.PositionAt for a log of this snapshot. If the snapshot was complete at t, so
+// were its removals.
+func (o *Opened) PositionAt(log *raftlog.Log, t time.Time) (raftlog.Position, error) {
+	p, err := log.PositionAt(t)
+	if endsBefore(o.Manifest, delta.PointInTime{Time: t}) {
+		p.Index = p.Last
+	}
+	return p, err
 }

@@ -20,6 +20,7 @@ type History struct {
 	From, To delta.PointInTime
 	// Read gets each chain, oldest first. Entries before the index from were in
 	// the chain before, and those after to, unless that is 0, are of another timeline.
+	// The last chain may continue after To.
 	// timeline is empty if the store has only one.
 	Read func(log *raftlog.Log, timeline string, from, to uint64) error
 	// Warn gets the gaps, and at once how long a long read takes.
@@ -144,7 +145,7 @@ func (w *walk) visit(ctx context.Context, m *snapshot.Manifest) error {
 	o, err := w.follow(ctx, m, w.To)
 	if err == nil {
 		w.skipped = false
-		return errors.Join(w.readChain(o), o.Close())
+		return errors.Join(w.readChain(ctx, o), o.Close())
 	}
 	if w.required && m == w.timeline.Newest() || errors.Is(err, snapshot.ErrStore) && !errors.Is(err, snapshot.ErrNotExist) {
 		return err
@@ -156,7 +157,7 @@ func (w *walk) visit(ctx context.Context, m *snapshot.Manifest) error {
 	return nil
 }
 
-func (w *walk) readChain(o *Opened) error {
+func (w *walk) readChain(ctx context.Context, o *Opened) error {
 	if o.chain == nil {
 		return o.openOwnLog() // says that the key is missing
 	}
@@ -164,7 +165,16 @@ func (w *walk) readChain(o *Opened) error {
 	if err != nil {
 		return err
 	}
-	if err := w.Read(o.Log, w.label, max(from, w.first), w.To.Index); err != nil {
+	log := o.Log
+	if o.chain.Complete && !w.To.Time.IsZero() {
+		ahead, err := w.lookAhead(ctx, o)
+		if err != nil {
+			return err
+		}
+		defer ahead.chain.Close()
+		log = ahead.Log
+	}
+	if err := w.Read(log, w.label, max(from, w.first), w.To.Index); err != nil {
 		return err
 	}
 	for _, text := range o.Warnings() {
@@ -173,6 +183,19 @@ func (w *walk) readChain(o *Opened) error {
 	w.last, w.time = o.chain.Last, o.chain.Time
 	w.done = o.chain.Complete || w.To.Precedes(w.last.Index+1, w.time)
 	return nil
+}
+
+// lookAhead continues the log of o beyond the end of the walk: a shipper may have seen a removal long
+// after it was written. Close only the chain of the result.
+func (w *walk) lookAhead(ctx context.Context, o *Opened) (*Opened, error) {
+	const entries = 10_000
+	ahead := *o
+	ahead.Notes, ahead.chain, ahead.at = nil, nil, delta.PointInTime{Index: o.chain.Last.Index + entries}
+	err := w.extend(ctx, &ahead)
+	if err != nil && ahead.chain != nil {
+		err = errors.Join(err, ahead.chain.Close())
+	}
+	return &ahead, err
 }
 
 // firstNew returns the index after the last entry so far if the log continues it,

@@ -55,6 +55,7 @@ type Opened struct {
 	Notes []string
 
 	at         delta.PointInTime
+	position   raftlog.Position // of at in own; set by stateAtPoint
 	scratchDir string
 	fetched    *snapshot.Opened
 	own        *raftlog.Log // of the snapshot alone

@@ -1,6 +1,7 @@
 package units
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -48,6 +49,9 @@ var (
 	dockerAges = map[string]string{"less than a second": "0s", "about a minute": "1m", "about an hour": "1h"}
 )
 
+// ErrNotTime is returned by ParseTime for a text that has none of its forms.
+var ErrNotTime = errors.New("is not a time")
+
 // ParseTime reads a time as swarmdr, Docker, systemd and date(1) print it, the usual forms of ISO 8601,
 // Unix seconds, the name of a snapshot, "now", or a duration before now, with or without "ago".
 // A time without a zone is in the zone of now.
@@ -71,7 +75,7 @@ func ParseTime(text string, now time.Time) (time.Time, error) {
 	} else if t, ok := parseLayouts(plain, append([]string{""}, offsetLayouts...), now.Location()); ok {
 		return t, nil
 	}
-	return time.Time{}, fmt.Errorf("%q is not a time: use 2026-11-21T14:02:00Z, \"2026-11-21 14:02\", a snapshot name, or an age such as 90m", text)
+	return time.Time{}, fmt.Errorf("%q %w: use 2026-11-21T14:02:00Z, \"2026-11-21 14:02\", a snapshot name, or an age such as 90m", text, ErrNotTime)
 }
 
 func parseAge(text string) (time.Duration, bool) {

@@ -1,0 +1,51 @@
+package e2e
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
+)
+
+// TestTimeBeforeARemoval names a time between the creation and the removal of a secret. The removal
+// has no time of its own, neither in the live log nor in a snapshot.
+func TestTimeBeforeARemoval(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	f := newFixture(t, lab.Options{Managers: 1})
+	now := func() string {
+		time.Sleep(time.Second)
+		defer time.Sleep(time.Second)
+		return time.Now().UTC().Round(0).String()
+	}
+	f.succeed("m1", "echo x | docker secret create dbpw -")
+	created := strings.TrimSpace(f.succeed("m1", "docker secret inspect --pretty dbpw | sed -n 's/^Created at:[[:space:]]*//p'"))
+	before := now()
+	f.succeed("m1", "docker secret rm dbpw")
+	after := now()
+	check := func(source ...string) {
+		for _, args := range [][]string{
+			{"log", "state", "secret", "--at", created},
+			{"log", "state", "secret", "--at", before},
+			{"log", "show", "--op", "remove", "--since", before},
+			{"log", "show", "--op", "remove", "--until", before},
+			{"recover", "undelete", "--any-signer", "--all-missing", "--at", before},
+		} {
+			out, stderr, code := f.try("m1", slices.Concat(args, source)...)
+			if code != 0 || !strings.Contains(out, "dbpw") || !strings.Contains(stderr, "no time of") {
+				t.Errorf("%q %q: exit %d\n%s%s", args, source, code, out, stderr)
+			}
+		}
+	}
+	check()
+	f.wantSaid("m1", []string{"recover", "plan", "--rewind-to", before}, "dbpw", "no time of its own")
+	if out := f.on("m1", "log", "state", "secret", "--at", after) + f.on("m1", "log", "show", "--since", after); strings.Contains(out, "dbpw") {
+		t.Errorf("the log has not changed since before %s, but:\n%s", after, out)
+	}
+	f.backupHere()
+	check(f.snapshotFlags()...)
+	f.on("m1", "snapshot", "fetch", "latest", "--identity", f.identity(), "--at", before, "--out", f.dir+"/then")
+	f.wantSaid("m1", []string{"log", "state", "secret", "--dir", f.dir + "/then"}, "dbpw")
+}
