@@ -87,9 +87,9 @@ func printAutopilot(w io.Writer, s *membership.Status) error {
 		return err
 	}
 	fmt.Fprintln(w)
-	t = terminal.NewTable(w, "TIME (UTC)", "BY", "STEP")
+	t = terminal.NewTable(w, "TIME", "BY", "STEP")
 	for _, e := range s.Journal.Events {
-		t.Row(e.At.UTC().Format(time.DateTime), sanitize.Text(e.By), sanitize.Text(e.String()))
+		t.Row(units.Time(e.At), sanitize.Text(e.By), sanitize.Text(e.String()))
 	}
 	return t.Flush()
 }
@@ -180,7 +180,7 @@ func setPause(ctx context.Context, s *terminal.Streams, o *autopilotOptions, pau
 	case pause == nil:
 		_, err = fmt.Fprintln(s.Out, "the autopilot is not paused, and may repeat steps that failed or that somebody reversed")
 	default:
-		_, err = fmt.Fprintf(s.Out, "the autopilot is paused until %s UTC\n", pause.Until.Format(time.DateTime))
+		_, err = fmt.Fprintf(s.Out, "the autopilot is paused until %s\n", units.Time(pause.Until))
 	}
 	return err
 }

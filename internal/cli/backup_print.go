@@ -6,6 +6,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/backup"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -18,12 +19,12 @@ func printBackup(s *terminal.Streams, r *backup.Result, asJSON bool) error {
 	fmt.Fprintf(s.Out, "  %s copy of %s, index %d: %d services, %d secrets, %d configs, %d networks, %d nodes\n", r.Mode, r.Hostname, c.Index,
 		c.Objects["service"], c.Objects["secret"], c.Objects["config"], c.Objects["network"], c.Objects["node"])
 	if r.Mode == snapshot.Cold {
-		fmt.Fprintf(s.Out, "  the engine was down for %.1f s\n", float64(r.DownMS)/1000)
+		fmt.Fprintf(s.Out, "  the engine was down for %s\n", units.Seconds(time.Duration(r.DownMS)*time.Millisecond))
 	}
 	if c.Autolock {
 		fmt.Fprintf(s.Out, "  opens with the unlock key %s\n", c.KeyFingerprint)
 	}
-	fmt.Fprintf(s.Out, "  %d KiB, decrypted, replayed, stored and read back\n", (r.SealedSize+1023)>>10)
+	fmt.Fprintf(s.Out, "  %s, decrypted, replayed, stored and read back\n", units.KiB(r.SealedSize))
 	for _, to := range r.Stores {
 		state := "stored in"
 		if to.Error != "" {
@@ -56,5 +57,5 @@ func formatSeconds(d time.Duration) string {
 	if d == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%.1f s", d.Seconds())
+	return units.Seconds(d)
 }

@@ -2,10 +2,10 @@ package cli
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/swarmdr/swarmdr/internal/ops/keys"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -63,9 +63,9 @@ func describeGivenKey(r *keys.Report) string {
 		text = ", does not open it"
 	}
 	if r.Known != nil {
-		text += ", first seen " + r.Known.FirstSeen.Format(time.DateTime)
+		text += ", first seen " + units.Time(r.Known.FirstSeen)
 		if !r.Known.Rotated.IsZero() {
-			text += ", rotated " + r.Known.Rotated.Format(time.DateTime)
+			text += ", rotated " + units.Time(r.Known.Rotated)
 		}
 	}
 	return text

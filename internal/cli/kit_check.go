@@ -8,7 +8,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -17,6 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/kit"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 func newKitCheckCommand(s *terminal.Streams) *cobra.Command {
@@ -70,7 +70,7 @@ func countSnapshots(n int) string { return terminal.Count(n, "snapshot", "snapsh
 
 func printKitReport(s *terminal.Streams, r *keys.KitReport, alone bool) error {
 	p := kitFields{s}
-	p.printf("Kit", terminal.Plain, "for the swarm %s, written on %s", r.Cluster, r.Created.Format(time.DateOnly))
+	p.printf("Kit", terminal.Plain, "for the swarm %s, written on %s", r.Cluster, units.Time(r.Created))
 	for _, store := range r.Stores {
 		switch {
 		case store.Error != "":

@@ -10,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // watchQuorum redraws the screen until ctx ends. Without a terminal it prints each change.
@@ -17,13 +18,13 @@ func watchQuorum(ctx context.Context, s *terminal.Streams, every time.Duration, 
 	if s.CanWatch() {
 		return s.Watch(ctx, every, func(ctx context.Context) string {
 			text := quorumScreen(check(ctx))
-			return fmt.Sprintf("swarmdr quorum  %s  every %s, q ends\n\n%s", time.Now().Format("15:04:05"), every, text)
+			return fmt.Sprintf("swarmdr quorum  %s  every %s, q ends\n\n%s", units.ZonedTime(time.Now()), every, text)
 		})
 	}
 	for last := ""; ctx.Err() == nil; _ = await.Sleep(ctx, every) {
 		if line := quorumLine(check(ctx)); ctx.Err() == nil && line != last {
 			last = line
-			if _, err := fmt.Fprintf(s.Out, "%s %s\n", time.Now().UTC().Format(time.RFC3339), line); err != nil {
+			if _, err := fmt.Fprintf(s.Out, "%s %s\n", units.Timestamp(time.Now()), line); err != nil {
 				return err
 			}
 		}

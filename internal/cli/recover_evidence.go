@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -73,7 +74,7 @@ func formatPosition(p *recovery.Position) string {
 	}
 	fmt.Fprintf(&b, "engine   %s\n", sanitize.Text(engine))
 	if h := p.Hold; h != nil {
-		fmt.Fprintf(&b, "held     since %s for the recovery %s of node %s; `swarmdr recover unfence` ends it\n", h.Since.UTC().Format(time.RFC3339), h.Token, h.From)
+		fmt.Fprintf(&b, "held     since %s for the recovery %s of node %s; `swarmdr recover unfence` ends it\n", units.Timestamp(h.Since), h.Token, h.From)
 	}
 	return b.String()
 }

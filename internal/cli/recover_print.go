@@ -6,10 +6,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -107,7 +107,7 @@ func printJournal(w io.Writer, j *recovery.Journal, flags string, asJSON bool) e
 	if j.Undo != nil {
 		state = "rolled back"
 	} else if !j.Finished.IsZero() {
-		state = fmt.Sprintf("finished after %.1f s", j.Finished.Sub(j.Begun).Seconds())
+		state = "finished after " + units.Seconds(j.Finished.Sub(j.Begun))
 	}
 	fmt.Fprintf(&b, "recovery %s, %s, %s\n", j.Plan.Token, planLabel(&j.Plan), state)
 	for i, step := range j.Plan.Steps {
@@ -139,7 +139,7 @@ func printRepairs(b *strings.Builder, e *recovery.Evidence) {
 		fmt.Fprintf(b, "  damage    %s at byte %d: %s; at least %d entries behind it are LOST\n", d.File, d.Offset, d.What, d.Lost)
 	}
 	if c := e.Certificate; c.State == recovery.Expired {
-		fmt.Fprintf(b, "  expired   the node certificate, at %s\n", c.NotAfter.Format(time.RFC3339))
+		fmt.Fprintf(b, "  expired   the node certificate, at %s\n", units.Timestamp(c.NotAfter))
 	}
 }
 

@@ -3,10 +3,10 @@ package cli
 import (
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -29,7 +29,7 @@ func printSnapshot(b *strings.Builder, p *recovery.Plan) {
 	if from := f.TakenFrom; from != nil {
 		fmt.Fprintf(b, "  this host has the %s of %s, and keeps that node ID and its labels; the snapshot is from %s\n", f.RecognizedBy, sanitize.Text(e.Hostname), sanitize.Text(from.Hostname))
 	}
-	last := fmt.Sprintf("%d, at %s", e.Contents.Index, f.Created.Format(time.RFC3339))
+	last := fmt.Sprintf("%d, at %s", e.Contents.Index, units.Timestamp(f.Created))
 	if r := f.Replayed; r != nil {
 		fmt.Fprintf(b, "  replayed  %s\n", r)
 		if last = fmt.Sprint(r.Index); !r.Time.IsZero() {
@@ -85,7 +85,7 @@ func printRollback(b *strings.Builder, j *recovery.Journal, flags string) {
 		fmt.Fprintf(b, "it is being rolled back; to go on: swarmdr recover rollback --confirm %s%s\n", j.Plan.Token, flags)
 		printDeparted(b, u.Departed, "after it", flags)
 	case u != nil:
-		fmt.Fprintf(b, "rolled back at %s: %s is as it was\n", u.Finished.Format(time.RFC3339), j.Plan.Evidence.Dir)
+		fmt.Fprintf(b, "rolled back at %s: %s is as it was\n", units.Timestamp(u.Finished), j.Plan.Evidence.Dir)
 		if u.Kept != "" {
 			fmt.Fprintf(b, "the recovered directory is %s\n", u.Kept)
 		}

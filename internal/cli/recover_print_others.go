@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -42,7 +43,7 @@ func describePeer(p recovery.Peer) string {
 	case p.AnswersAs != "":
 		return "answers as another node, " + p.AnswersAs
 	}
-	return "answers, its certificate is valid until " + p.Answer.NotAfter.UTC().Format("2006-01-02")
+	return "answers, its certificate is valid until " + units.Time(p.Answer.NotAfter)
 }
 
 func describeAgent(p recovery.Peer) string {

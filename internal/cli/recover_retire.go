@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 type retireOptions struct {
@@ -156,7 +156,7 @@ func printLocalData(b *strings.Builder, data []dockerd.LocalData) {
 
 func printRetired(b *strings.Builder, r *dockerd.Retirement) {
 	name := sanitize.Text(r.Hostname)
-	fmt.Fprintf(b, "%s was retired at %s. If you start its dockerd, it is in no swarm.\n", name, r.Finished.Format(time.RFC3339))
+	fmt.Fprintf(b, "%s was retired at %s. If you start its dockerd, it is in no swarm.\n", name, units.Timestamp(r.Finished))
 	fmt.Fprintf(b, "  last backup      %s\n  swarm directory  %s\n", r.Snapshot, r.Kept)
 	printLocalData(b, r.Data)
 	fmt.Fprintf(b, "\nOn the new host, run this and then the command that it prints:\n  swarmdr recover plan --kit KITFILE --snapshot %s --advertise-addr %s --fenced %s\n", r.Snapshot, r.To, shellQuote(name))

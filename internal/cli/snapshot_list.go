@@ -15,6 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/catalog"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -74,7 +75,7 @@ func printEntries(w io.Writer, l *catalog.Listing, asJSON bool) error {
 		if m := l.Manifests[e.Name]; m != nil {
 			hostname, timeline = m.Hostname, m.TimelineID()
 		}
-		t.Row(withTimeline(l, cmp.Or(timeline, "-"), e.Name, cmp.Or(hostname, "-"), age(e.Name.Time()), kib(e.Size), notesColumn(e))...)
+		t.Row(withTimeline(l, cmp.Or(timeline, "-"), e.Name, cmp.Or(hostname, "-"), age(e.Name.Time()), units.KiB(e.Size), notesColumn(e))...)
 	}
 	return errors.Join(t.Flush(), printTimelines(w, l), printChains(w, l))
 }
@@ -114,15 +115,13 @@ func printSnapshots(w io.Writer, l *catalog.Listing, asJSON bool) error {
 	t := terminal.NewTable(w, withTimeline(l, "TIMELINE", "NAME", "HOST", "MODE", "AGE", "SIZE", "INDEX", "SERVICES", "SECRETS", "CONFIGS", "UNLOCK KEY")...)
 	for _, m := range listed {
 		c := m.Contents
-		t.Row(withTimeline(l, m.ID, m.Name, m.Hostname, modeColumn(m.Manifest), age(m.Created), kib(m.SealedSize),
+		t.Row(withTimeline(l, m.ID, m.Name, m.Hostname, modeColumn(m.Manifest), age(m.Created), units.KiB(m.SealedSize),
 			c.Index, c.Objects["service"], c.Objects["secret"], c.Objects["config"], keyColumn(c))...)
 	}
 	return errors.Join(t.Flush(), printTimelines(w, l), printChains(w, l))
 }
 
 func age(at time.Time) time.Duration { return time.Since(at).Round(time.Second) }
-
-func kib(bytes int64) string { return fmt.Sprintf("%d KiB", (bytes+1023)>>10) }
 
 func modeColumn(m *snapshot.Manifest) string {
 	if m.Unmarked {
@@ -188,7 +187,7 @@ func timeColumn(at time.Time) string {
 	if at.IsZero() {
 		return "-"
 	}
-	return at.UTC().Format(time.RFC3339)
+	return units.Timestamp(at)
 }
 
 func printChains(w io.Writer, l *catalog.Listing) error {
@@ -199,7 +198,7 @@ func printChains(w io.Writer, l *catalog.Listing) error {
 	table := terminal.NewTable(w, withTimeline(l, "TIMELINE", "SHIPPED LOG OF", "INDEXES", "FROM", "UNTIL", "AGE", "SIZE")...)
 	for _, t := range l.Timelines {
 		for _, s := range t.Chains {
-			table.Row(withTimeline(l, t.ID, t.Cluster, fmt.Sprintf("%d-%d", s.First, s.Last), timeColumn(s.From), timeColumn(s.Until), age(s.Until), kib(s.Size))...)
+			table.Row(withTimeline(l, t.ID, t.Cluster, fmt.Sprintf("%d-%d", s.First, s.Last), timeColumn(s.From), timeColumn(s.Until), age(s.Until), units.KiB(s.Size))...)
 		}
 	}
 	return table.Flush()

@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/catalog"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -54,15 +55,15 @@ func printDetails(w io.Writer, d *catalog.Details) error {
 	if d.Timeline != nil {
 		t.Row("  timeline", describeTimeline(d.Timeline))
 	}
-	t.Row("  taken", fmt.Sprintf("%s, %s ago, %s", d.Created.Format(time.RFC3339), age(d.Created), describeMode(d.Manifest)))
+	t.Row("  taken", fmt.Sprintf("%s, %s ago, %s", units.Timestamp(d.Created), age(d.Created), describeMode(d.Manifest)))
 	if d.DurationMS > 0 {
-		t.Row("  took", fmt.Sprintf("%.1f s until it was stored and read back", float64(d.DurationMS)/1000))
+		t.Row("  took", units.Seconds(time.Duration(d.DurationMS)*time.Millisecond)+" until it was stored and read back")
 	}
 	t.Row("  log", fmt.Sprintf("index %d of term %d, %d voters", c.Index, c.Term, c.Voters))
 	t.Row("  objects", counts(c.Objects))
 	t.Row("  unlock key", keyColumn(c))
-	t.Row("  certificate", "until "+c.CertificateExpires.Format(time.RFC3339))
-	t.Row("  archive", fmt.Sprintf("%s of %d files, SHA-256 %s", kib(d.SealedSize), len(d.Files), d.SealedSHA256))
+	t.Row("  certificate", "until "+units.Timestamp(c.CertificateExpires))
+	t.Row("  archive", fmt.Sprintf("%s of %d files, SHA-256 %s", units.KiB(d.SealedSize), len(d.Files), d.SealedSHA256))
 	t.Row("  sealed to", strings.Join(d.Recipients, ", "))
 	t.Row("  signed by", cmp.Or(d.SignedBy, "not checked: no trusted_signers in the configuration"))
 	if d.Protected != nil {
@@ -72,7 +73,7 @@ func printDetails(w io.Writer, d *catalog.Details) error {
 		t.Row("  bad", formatMarker(d.Bad))
 	}
 	if !d.LockedUntil.IsZero() {
-		t.Row("  locked", "until "+d.LockedUntil.Format(time.RFC3339))
+		t.Row("  locked", "until "+units.Timestamp(d.LockedUntil))
 	}
 	return t.Flush()
 }
@@ -89,9 +90,9 @@ func describeMode(d *snapshot.Manifest) string {
 	if d.Mode == snapshot.Hot {
 		return "hot"
 	}
-	return fmt.Sprintf("cold, the engine was down for %.1f s", float64(d.DownMS)/1000)
+	return "cold, the engine was down for " + units.Seconds(time.Duration(d.DownMS)*time.Millisecond)
 }
 
 func formatMarker(m *snapshot.Marker) string {
-	return fmt.Sprintf("%s (%s, %s)", m.Reason, m.By, m.At.Format(time.RFC3339))
+	return fmt.Sprintf("%s (%s, %s)", m.Reason, m.By, units.Timestamp(m.At))
 }

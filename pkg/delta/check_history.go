@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -168,7 +169,7 @@ func (h *History) Overlaps() (breaks []snapshot.Break) {
 			breaks = append(breaks, snapshot.Break{
 				Kind: snapshot.Fork, Names: slices.SortedFunc(slices.Values([]snapshot.Name{a.Newest().Name, b.Newest().Name}), byNameTime), Until: until,
 				Words: fmt.Sprintf("timelines %s and %s were both live from %s to %s: two swarms have written to this store",
-					a.ID, b.ID, begin(b).UTC().Format(time.RFC3339), until.Format(time.RFC3339)),
+					a.ID, b.ID, units.Timestamp(begin(b)), units.Timestamp(until)),
 			})
 		}
 	}

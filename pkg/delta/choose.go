@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -21,7 +22,7 @@ var (
 
 // String describes the timeline in a line.
 func (t *Timeline) String() string {
-	end := fmt.Sprintf("last write at %s, index %d", t.Until.UTC().Format(time.RFC3339), t.Last)
+	end := fmt.Sprintf("last write at %s, index %d", units.Timestamp(t.Until), t.Last)
 	if host := t.Newest().Hostname; host != "" {
 		end += ", backed up on " + host
 	}
@@ -29,7 +30,7 @@ func (t *Timeline) String() string {
 		return t.ID + " (" + end + ")"
 	}
 	return fmt.Sprintf("%s (left %s after index %d at %s, cause %s; %s)",
-		t.ID, cmp.Or(t.Parent, "its parent"), t.ForkIndex, t.Started.UTC().Format(time.RFC3339), cmp.Or(t.Cause, "unknown"), end)
+		t.ID, cmp.Or(t.Parent, "its parent"), t.ForkIndex, units.Timestamp(t.Started), cmp.Or(t.Cause, "unknown"), end)
 }
 
 // Get returns nil if the history has no timeline with that ID.

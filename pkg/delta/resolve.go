@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -219,7 +220,7 @@ func (r *resolver) findBreak(tip *link) error {
 	if why == nil {
 		return nil
 	}
-	return fmt.Errorf("the shipped log ends at index %d, %s: %w", tip.last.Index, tip.time.UTC().Format(time.RFC3339), why)
+	return fmt.Errorf("the shipped log ends at index %d, %s: %w", tip.last.Index, units.Timestamp(tip.time), why)
 }
 
 // maxRequests is how many requests run at once: enough to hide a store's latency.

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/raftlog/internal/wire"
 )
 
@@ -114,12 +115,7 @@ func size(value string) string {
 	if err != nil {
 		return "none"
 	}
-	units := []string{"B", "KiB", "MiB", "GiB"}
-	i := 0
-	for ; i < len(units)-1 && n != 0 && n%1024 == 0; i++ {
-		n /= 1024
-	}
-	return strconv.FormatInt(n, 10) + units[i]
+	return units.BinarySize(n)
 }
 
 // cpuArrow is for values in billionths of a CPU.

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // logSpace is the space that a manager needs for its log: two files of 64 MB that the
@@ -209,7 +211,7 @@ func (b Broken) steps(left *Serving, e *Evidence, keepsID bool) ([]Step, error) 
 			return nil, fmt.Errorf("%s asked itself, name another manager with --manager: %w", e.Hostname, ErrManagerUnreachable)
 		}
 		if room := e.Serving.Free; room < logSpace {
-			return nil, fmt.Errorf("%s: %w: %d MiB are left, a manager needs %d", e.Dir, ErrDiskFull, room>>20, logSpace>>20)
+			return nil, fmt.Errorf("%s: %w: %s are left, a manager needs %s", e.Dir, ErrDiskFull, units.MiB(room), units.SizeWords(logSpace))
 		}
 		if err := left.refuseStop(n); err != nil {
 			return nil, err

@@ -10,6 +10,7 @@ import (
 	"github.com/moby/swarmkit/v2/api"
 
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 )
@@ -101,7 +102,7 @@ func (s Status) clockError(name string) error {
 
 func (e *Evidence) refuseClock() error {
 	if c := e.Certificate; c.State == NotYetValid {
-		return fmt.Errorf("the certificate of %s begins at %s: %w", e.Hostname, c.NotBefore.Format(time.RFC3339), ErrClock)
+		return fmt.Errorf("the certificate of %s begins at %s: %w", e.Hostname, units.Timestamp(c.NotBefore), ErrClock)
 	}
 	return nil
 }
@@ -116,7 +117,7 @@ func (e *Evidence) refuseCertificate() error {
 		return err
 	}
 	if c := e.Certificate; c.State == Expired && c.ExternalCA {
-		return fmt.Errorf("the certificate of %s, node %s of cluster %s, expired at %s: %w", e.Hostname, e.Contents.NodeID, e.Contents.ClusterID, c.NotAfter.Format(time.RFC3339), ErrExternalCA)
+		return fmt.Errorf("the certificate of %s, node %s of cluster %s, expired at %s: %w", e.Hostname, e.Contents.NodeID, e.Contents.ClusterID, units.Timestamp(c.NotAfter), ErrExternalCA)
 	}
 	return nil
 }

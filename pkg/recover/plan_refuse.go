@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // refuseOtherDir refuses if the daemon has a directory of its own; see Evidence.OwnDir.
@@ -30,7 +31,7 @@ func (e *Evidence) refuseNoSpace() error {
 	if e.Room == nil || e.Room.Free >= e.Room.Needed {
 		return nil
 	}
-	return fmt.Errorf("%s: %w: %d MiB are left, and %d needed", filepath.Dir(e.Dir), ErrNoSpaceForCopy, e.Room.Free>>20, e.Room.Needed>>20)
+	return fmt.Errorf("%s: %w: %s are left, and %s needed", filepath.Dir(e.Dir), ErrNoSpaceForCopy, units.MiB(e.Room.Free), units.MiB(e.Room.Needed))
 }
 
 // refuseUnrenamable refuses a plan that would fail later because the directory cannot be
@@ -74,7 +75,7 @@ func describeRepair(e *Evidence) string {
 		text += fmt.Sprintf(" before the damage (LOST: %s)", d.loss(e.Contents.Index))
 	}
 	if c := e.Certificate; c.State == Expired {
-		text += fmt.Sprintf(", renew the node certificate, expired since %s, with the CA key in the log", c.NotAfter.Format("2006-01-02"))
+		text += fmt.Sprintf(", renew the node certificate, expired since %s, with the CA key in the log", units.Time(c.NotAfter))
 	}
 	return text
 }

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // verifyFailover stops the leader's daemon if the survivor leads, waits until another manager
@@ -77,7 +79,7 @@ func (r *run) switchLeader(ctx context.Context, self string) error {
 		return leader != "", nil
 	})
 	if err == nil {
-		r.o.Progress(fmt.Sprintf("%s led %.1f s after the leader was stopped", leader, time.Since(begin).Seconds()))
+		r.o.Progress(fmt.Sprintf("%s led %s after the leader was stopped", leader, units.Seconds(time.Since(begin))))
 	}
 	return errors.Join(err, startAgain(ctx, r.o.Control))
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
@@ -44,7 +45,7 @@ func (c *capture) cold(ctx context.Context) error {
 		return err
 	}
 	c.m.DownMS = time.Since(begin).Milliseconds()
-	c.Progress(fmt.Sprintf("the engine is up again after %.1f s", time.Since(begin).Seconds()))
+	c.Progress("the engine is up again after " + units.Seconds(time.Since(begin)))
 	return errors.Join(c.publish(ctx, staged), staged.Close())
 }
 

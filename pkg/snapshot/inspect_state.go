@@ -7,8 +7,9 @@ import (
 	"slices"
 
 	"github.com/moby/swarmkit/v2/api"
-	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 
+	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -149,10 +150,10 @@ func (i *inspector) checkDates(leaf *x509.Certificate) {
 	const check = "certificate-dates"
 	switch {
 	case i.o.Now.After(leaf.NotAfter):
-		i.note(check, StatusWarning, "it expired on %s; force-new-cluster accepts it anyway (swarmkit#1919)", leaf.NotAfter.Format("2006-01-02 15:04 MST"))
+		i.note(check, StatusWarning, "it expired on %s; force-new-cluster accepts it anyway (swarmkit#1919)", units.Time(leaf.NotAfter))
 	case i.o.Now.Before(leaf.NotBefore):
-		i.note(check, StatusWarning, "it is not valid before %s: the engine will not start; is the clock right?", leaf.NotBefore.Format("2006-01-02 15:04 MST"))
+		i.note(check, StatusWarning, "it is not valid before %s: the engine will not start; is the clock right?", units.Time(leaf.NotBefore))
 	default:
-		i.note(check, StatusOK, "valid until %s", leaf.NotAfter.Format("2006-01-02 15:04 MST"))
+		i.note(check, StatusOK, "valid until %s", units.Time(leaf.NotAfter))
 	}
 }

@@ -3,6 +3,8 @@ package snapshot
 import (
 	"fmt"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // Replayed says where the log of an opened snapshot ends, if that is not where it
@@ -20,5 +22,5 @@ func (r Replayed) String() string {
 	if r.Deltas == 0 {
 		return fmt.Sprintf("to index %d, before the end of the snapshot", r.Index)
 	}
-	return fmt.Sprintf("to index %d of the shipped log, written at %s", r.Index, r.Time.UTC().Format(time.RFC3339))
+	return fmt.Sprintf("to index %d of the shipped log, written at %s", r.Index, units.Timestamp(r.Time))
 }

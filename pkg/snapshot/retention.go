@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // ErrEmptyPolicy is returned by NewPlan for a policy that keeps nothing: that is
@@ -192,7 +194,7 @@ func addReasons(policy Policy, all []Kept, now, written time.Time) {
 		}
 		if c.LockedUntil.After(now) {
 			c.Leaving = len(c.Reasons) == 0
-			c.reason("locked until " + c.LockedUntil.UTC().Format(time.RFC3339))
+			c.reason("locked until " + units.Timestamp(c.LockedUntil))
 		}
 	}
 }

@@ -8,8 +8,10 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // DiskSpace is the disk space that a backup needs, in bytes. It counts blocks, not
@@ -54,7 +56,7 @@ func checkSpace(dir string, mode Mode, scratchDir string) error {
 		return err
 	}
 	if need.Copy > free {
-		return fmt.Errorf("%s: the copy needs %d KiB and %d are free: %w", scratchDir, need.Copy>>10, free>>10, unix.ENOSPC)
+		return fmt.Errorf("%s: the copy needs %s and %s are free: %w", scratchDir, units.KiB(need.Copy), units.KiB(free&^1023), unix.ENOSPC)
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -74,7 +75,7 @@ func (a *action) updateNode(ctx context.Context, id string, change func(*swarm.N
 			spec.Labels = map[string]string{}
 		}
 		change(spec)
-		spec.Labels[membership.Label] = string(a.step.Kind) + " " + time.Now().UTC().Format(time.RFC3339)
+		spec.Labels[membership.Label] = string(a.step.Kind) + " " + units.Timestamp(time.Now())
 	})
 }
 

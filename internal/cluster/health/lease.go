@@ -11,6 +11,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
@@ -64,7 +65,7 @@ func (l *Lease) work(now time.Time) *quorum.Work {
 	}
 	text := fmt.Sprintf("%s by %s", cmp.Or(l.Purpose, "managers may be stopped"), l.Owner)
 	if !l.Since.IsZero() {
-		text += " since " + l.Since.UTC().Format("15:04 UTC")
+		text += " since " + units.Time(l.Since)
 	}
 	return &quorum.Work{Text: text, Node: l.Node}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -174,7 +175,7 @@ func (r *Rotation) checkBefore() error {
 	if e == nil || !e.Made || r.Again || time.Since(e.FirstSeen) > justRotated {
 		return nil
 	}
-	return fmt.Errorf("%w, at %s, to %s", ErrJustRotated, e.FirstSeen.Format(time.RFC3339), e.Fingerprint)
+	return fmt.Errorf("%w, at %s, to %s", ErrJustRotated, units.Timestamp(e.FirstSeen), e.Fingerprint)
 }
 
 func unreachable(view quorum.View) []string {

@@ -44,7 +44,7 @@ func TestTimeBeforeARemoval(t *testing.T) {
 	if out := f.on("m1", "log", "state", "secret", "--at", after) + f.on("m1", "log", "show", "--since", after); strings.Contains(out, "dbpw") {
 		t.Errorf("the log has not changed since before %s, but:\n%s", after, out)
 	}
-	f.backupHere()
+	f.on("m1", "backup", "--mode", "hot")
 	check(f.snapshotFlags()...)
 	f.on("m1", "snapshot", "fetch", "latest", "--identity", f.identity(), "--at", before, "--out", f.dir+"/then")
 	f.wantSaid("m1", []string{"log", "state", "secret", "--dir", f.dir + "/then"}, "dbpw")

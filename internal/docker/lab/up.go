@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/sandbox"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // Up creates a lab and returns it when its swarm is ready. It first removes an
@@ -119,7 +120,7 @@ func (l *Lab) build(ctx context.Context) error {
 			return err
 		}
 	}
-	l.reportf("ready after %.1f s", time.Since(begin).Seconds())
+	l.reportf("ready after %s", units.Seconds(time.Since(begin)))
 	return nil
 }
 

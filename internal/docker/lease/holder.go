@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // The labels of the config. A lease without a nonce is free.
@@ -48,7 +50,7 @@ func (h Holder) String() string {
 		text += " for " + h.Purpose
 	}
 	if !h.Since.IsZero() {
-		text += " since " + h.Since.UTC().Format(time.RFC3339)
+		text += " since " + units.Timestamp(h.Since)
 	}
 	return text
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/store/file"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -59,7 +60,7 @@ func placeError(s snapshot.Store, err error) error {
 // drops them once the new one is verified.
 func (d *destination) checkSpool(ctx context.Context, need snapshot.DiskSpace) error {
 	if need.Archive > uint64(d.max) {
-		return fmt.Errorf("the snapshot needs %d MiB: %w, %d MiB", mib(need.Archive), ErrSpoolMax, d.max>>20)
+		return fmt.Errorf("the snapshot needs %s: %w, %s", neededMiB(need.Archive), ErrSpoolMax, units.SizeWords(int64(d.max)))
 	}
 	return checkSpace(ctx, d.spool, need)
 }
@@ -76,10 +77,10 @@ func checkSpace(ctx context.Context, s snapshot.Store, need snapshot.DiskSpace) 
 	}
 	free, err := dir.Free()
 	if all := need.Copy + need.Archive + minFreeSpace; err == nil && free < all {
-		err = fmt.Errorf("%w: %d MiB are free, and %d needed, %d of them to stay free: %w", ErrNoSpace, free>>20, mib(all), minFreeSpace>>20, unix.ENOSPC)
+		err = fmt.Errorf("%w: %s are free, and %s needed, %s of them to stay free: %w", ErrNoSpace, units.MiB(free), neededMiB(all), units.SizeWords(minFreeSpace), unix.ENOSPC)
 	}
 	return err
 }
 
-// mib converts bytes to MiB, rounded up.
-func mib(bytes uint64) uint64 { return (bytes + 1<<20 - 1) >> 20 }
+// neededMiB rounds up.
+func neededMiB(bytes uint64) string { return units.MiB(bytes + 1<<20 - 1) }

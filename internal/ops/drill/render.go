@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
@@ -31,7 +32,7 @@ const (
 func (r *Report) Text() []byte {
 	var b strings.Builder
 	if r.OK {
-		fmt.Fprintf(&b, proven+"%s can be recovered%s, in %.1f s\n", r.Snapshot, r.condition(), r.Recovery().Seconds())
+		fmt.Fprintf(&b, proven+"%s can be recovered%s, in %s\n", r.Snapshot, r.condition(), units.Seconds(r.Recovery()))
 	} else {
 		fmt.Fprintf(&b, failed+"%s\n", sanitize.Text(r.Error))
 	}
@@ -43,7 +44,7 @@ func (r *Report) Text() []byte {
 	if c := r.Closed; c != nil {
 		fmt.Fprintf(&b, "host      links %s; routes out: %d; containers: %d\n", strings.Join(c.Links, ", "), len(c.Routes), c.Containers)
 	}
-	fmt.Fprintf(&b, "drilled   on %s at %s, in %.1f s, by %s\n", sanitize.Text(r.Host), r.Begun.Format(time.RFC3339), r.Took().Seconds(), r.Tool)
+	fmt.Fprintf(&b, "drilled   on %s at %s, in %s, by %s\n", sanitize.Text(r.Host), units.Timestamp(r.Begun), units.Seconds(r.Took()), r.Tool)
 	return []byte(b.String())
 }
 
@@ -98,7 +99,7 @@ func (r *Report) phases(b *strings.Builder) {
 		if p.Error != "" {
 			mark = " FAILED: " + sanitize.Text(p.Error)
 		}
-		fmt.Fprintf(b, "%9.3f s  %-8s %s%s\n", float64(p.MS)/1000, p.Name, sanitize.Text(p.Text), mark)
+		fmt.Fprintf(b, "%11s  %-8s %s%s\n", units.Milliseconds(time.Duration(p.MS)*time.Millisecond), p.Name, sanitize.Text(p.Text), mark)
 	}
 }
 

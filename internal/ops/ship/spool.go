@@ -10,6 +10,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/store/file"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 )
 
@@ -50,7 +51,7 @@ func (s *spool) push(ctx context.Context, p sealedDelta) error {
 		return err
 	}
 	if free, err := s.dir.Free(); err == nil && free < uint64(size)+diskReserve {
-		return fmt.Errorf("%w: its disk has %d MiB left", errSpoolFull, free>>20)
+		return fmt.Errorf("%w: its disk has %s left", errSpoolFull, units.MiB(free))
 	}
 	if err := delta.Put(ctx, s.dir, p.name, p.data); err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 	"github.com/moby/swarmkit/v2/api"
 
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
@@ -203,5 +204,5 @@ func clock(t time.Time) string {
 	if t.IsZero() {
 		return ""
 	}
-	return t.UTC().Format(time.RFC3339)
+	return units.Timestamp(t)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 const (
@@ -98,5 +99,5 @@ func formatTime(at time.Time) string {
 	if at.IsZero() {
 		return "never"
 	}
-	return at.UTC().Format("2006-01-02 15:04:05 UTC")
+	return units.Time(at)
 }

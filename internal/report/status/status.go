@@ -15,6 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // Summary is a report with all that is wrong in it.
@@ -162,7 +163,7 @@ func (s Summary) drill() []row {
 	case d == nil:
 		return []row{{"Drill", "none yet on a manager", terminal.Plain}}
 	case d.OK:
-		return []row{{"Drill", fmt.Sprintf("%s%s, recovered in %.1f s", s.ago(d.At), onHost(d), cmp.Or(d.Recovery, d.Took).Seconds()), terminal.Plain}}
+		return []row{{"Drill", fmt.Sprintf("%s%s, recovered in %s", s.ago(d.At), onHost(d), units.Seconds(cmp.Or(d.Recovery, d.Took))), terminal.Plain}}
 	default:
 		return []row{{"Drill", "failed " + s.ago(d.At) + onHost(d), terminal.Bad}}
 	}
@@ -181,7 +182,7 @@ func (s Summary) next() (rows []row) {
 		case one.Running:
 			rows = append(rows, row{text: one.Name + " runs now"})
 		case !one.Next.IsZero():
-			rows = append(rows, row{text: one.Name + " in " + span(one.Next.Sub(s.At))})
+			rows = append(rows, row{text: one.Name + " in " + units.Age(one.Next.Sub(s.At))})
 		}
 	}
 	switch {
@@ -194,17 +195,4 @@ func (s Summary) next() (rows []row) {
 	return rows
 }
 
-func (s Summary) ago(at time.Time) string { return span(s.At.Sub(at)) + " ago" }
-
-func span(d time.Duration) string {
-	const day = 24 * time.Hour
-	switch {
-	case d >= 2*day:
-		return fmt.Sprintf("%d days", d/day)
-	case d >= 2*time.Hour:
-		return fmt.Sprintf("%d h", d/time.Hour)
-	case d >= 2*time.Minute:
-		return fmt.Sprintf("%d min", d/time.Minute)
-	}
-	return fmt.Sprintf("%d s", max(d, 0)/time.Second)
-}
+func (s Summary) ago(at time.Time) string { return units.Age(s.At.Sub(at)) + " ago" }

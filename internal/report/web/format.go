@@ -1,12 +1,12 @@
 package web
 
 import (
-	"fmt"
 	"strings"
 	"time"
 	"unicode"
 
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // The longest texts to show, in characters.
@@ -28,58 +28,19 @@ func (c clock) when(at time.Time) when {
 		return when{}
 	}
 	at = at.UTC()
-	return when{ISO: at.Format(time.RFC3339), Text: at.Format("2006-01-02 15:04:05 UTC"), Ago: c.ago(at)}
+	return when{ISO: units.Timestamp(at), Text: units.Time(at), Ago: c.ago(at)}
 }
 
 func (c clock) ago(at time.Time) string {
 	past := c.now.Sub(at)
 	switch {
 	case past < 0:
-		return "in " + span(-past)
+		return "in " + units.Age(-past)
 	case past < time.Second:
 		return "now"
 	default:
-		return span(past) + " ago"
+		return units.Age(past) + " ago"
 	}
-}
-
-// span formats a duration in one unit.
-func span(d time.Duration) string {
-	switch {
-	case d < 2*time.Minute:
-		return fmt.Sprintf("%d s", d/time.Second)
-	case d < 2*time.Hour:
-		return fmt.Sprintf("%d min", d/time.Minute)
-	case d < 48*time.Hour:
-		return fmt.Sprintf("%d h", d/time.Hour)
-	case d < 2*365*24*time.Hour:
-		return fmt.Sprintf("%d days", d/(24*time.Hour))
-	default:
-		return fmt.Sprintf("%d years", d/(365*24*time.Hour))
-	}
-}
-
-// preciseSpan is span with precision below ten seconds.
-func preciseSpan(d time.Duration) string {
-	if d < time.Second {
-		return fmt.Sprintf("%.3g ms", float64(d)/float64(time.Millisecond))
-	}
-	if d < 10*time.Second {
-		return fmt.Sprintf("%.1f s", d.Seconds())
-	}
-	return span(d)
-}
-
-func size(n int64) string {
-	units := []string{"B", "kB", "MB", "GB", "TB"}
-	f, unit := float64(n), 0
-	for f >= 1000 && unit < len(units)-1 {
-		f, unit = f/1000, unit+1
-	}
-	if unit == 0 || f >= 100 {
-		return fmt.Sprintf("%.0f %s", f, units[unit])
-	}
-	return fmt.Sprintf("%.1f %s", f, units[unit])
 }
 
 // clean truncates untrusted text and blanks line breaks and direction marks.

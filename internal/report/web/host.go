@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 func unknownCell() cell { return cell{{Text: "not known", Quiet: true}} }
@@ -20,7 +21,7 @@ func logOf(l health.Local, newest uint64, found string) cell {
 	}
 	return cell{
 		{Text: fmt.Sprintf("index %d", l.Index)}, lag,
-		{Text: fmt.Sprintf("term %d, %s", l.Term, size(l.LogBytes)), Quiet: true},
+		{Text: fmt.Sprintf("term %d, %s", l.Term, units.Size(l.LogBytes)), Quiet: true},
 	}
 }
 
@@ -29,8 +30,8 @@ func diskOf(l health.Local, found string) cell {
 		return unknownCell()
 	}
 	return cell{
-		{Text: size(l.DiskFree) + " free", Grade: found},
-		{Text: fmt.Sprintf("%.0f %% of %s", 100*float64(l.DiskFree)/float64(l.DiskSize), size(l.DiskSize)), Quiet: true},
+		{Text: units.Size(l.DiskFree) + " free", Grade: found},
+		{Text: fmt.Sprintf("%.0f %% of %s", 100*float64(l.DiskFree)/float64(l.DiskSize), units.Size(l.DiskSize)), Quiet: true},
 	}
 }
 
@@ -38,9 +39,9 @@ func fsyncOf(l health.Local, found string) cell {
 	if l.Fsync <= 0 {
 		return unknownCell()
 	}
-	c := cell{{Text: preciseSpan(l.Fsync), Grade: found}}
+	c := cell{{Text: units.Latency(l.Fsync), Grade: found}}
 	if l.FsyncMin > 0 && l.FsyncMin != l.Fsync {
-		c = append(c, line{Text: "best " + preciseSpan(l.FsyncMin), Quiet: true})
+		c = append(c, line{Text: "best " + units.Latency(l.FsyncMin), Quiet: true})
 	}
 	return c
 }
@@ -96,7 +97,7 @@ func agentOf(m health.Member, l health.Local, found string) cell {
 
 func skew(d time.Duration) string {
 	if d < 0 {
-		return preciseSpan(-d) + " behind"
+		return units.Latency(-d) + " behind"
 	}
-	return preciseSpan(d) + " ahead"
+	return units.Latency(d) + " ahead"
 }

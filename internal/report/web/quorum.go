@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 const (
@@ -67,7 +68,7 @@ func (c clock) facts(r *health.Report) []fact {
 		{"Learned from", []line{source(q.Source), {Text: "seen", When: c.when(q.At), Quiet: true}}},
 	}
 	if q.Rates.Span > 0 {
-		facts = append(facts, fact{"Last " + span(q.Rates.Span), []line{{Text: fmt.Sprintf("%s, %.1f entries/s, %s of log", count(int(q.Rates.Terms), "election"), q.Rates.EntriesPerSecond(), size(q.Rates.Bytes))}}})
+		facts = append(facts, fact{"Last " + units.Age(q.Rates.Span), []line{{Text: fmt.Sprintf("%s, %.1f entries/s, %s of log", count(int(q.Rates.Terms), "election"), q.Rates.EntriesPerSecond(), units.Size(q.Rates.Bytes))}}})
 	}
 	return facts
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 func (c clock) schedules(all []health.Schedule) table {
@@ -42,11 +43,11 @@ func (c clock) lastRun(s health.Schedule) cell {
 	case s.Last.Skipped != "":
 		return cell{{Text: "skipped: " + text(s.Last.Skipped)}, at}
 	case s.Last.Error != "":
-		return cell{{Grade: critical, Text: fmt.Sprintf("failed after %s (exit %d)", preciseSpan(s.Last.Took), s.Last.Exit)}, at, {Text: text(s.Last.Error)}}
+		return cell{{Grade: critical, Text: fmt.Sprintf("failed after %s (exit %d)", units.Latency(s.Last.Took), s.Last.Exit)}, at, {Text: text(s.Last.Error)}}
 	case s.Last.Exit != 0:
-		return cell{{Grade: critical, Text: fmt.Sprintf("failed after %s (exit %d)", preciseSpan(s.Last.Took), s.Last.Exit)}, at}
+		return cell{{Grade: critical, Text: fmt.Sprintf("failed after %s (exit %d)", units.Latency(s.Last.Took), s.Last.Exit)}, at}
 	default:
-		return cell{{Grade: ok, Text: "succeeded in " + preciseSpan(s.Last.Took)}, at}
+		return cell{{Grade: ok, Text: "succeeded in " + units.Latency(s.Last.Took)}, at}
 	}
 }
 

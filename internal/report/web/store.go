@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 func (c clock) store(r *health.Report) []line {
@@ -28,7 +29,7 @@ func (c clock) store(r *health.Report) []line {
 		lines = append(lines, line{Grade: s.Status().String(), Text: sentence(text(s.Sentence()))})
 	}
 	if r.Spool != nil && r.Spool.Snapshots > 0 {
-		lines = append(lines, line{Grade: warning, Text: fmt.Sprintf("%s (%s) on this machine not yet in a store.", count(r.Spool.Snapshots, "snapshot"), size(r.Spool.Bytes))})
+		lines = append(lines, line{Grade: warning, Text: fmt.Sprintf("%s (%s) on this machine not yet in a store.", count(r.Spool.Snapshots, "snapshot"), units.Size(r.Spool.Bytes))})
 	}
 	return lines
 }
@@ -43,7 +44,7 @@ func (c clock) snapshots(all []health.Snapshot) table {
 			{{When: c.when(s.At)}},
 			{proof(s.Proof)},
 			mode(s),
-			{{Text: size(s.Bytes)}, {Text: fmt.Sprintf("index %d", s.Index), Quiet: true}},
+			{{Text: units.Size(s.Bytes)}, {Text: fmt.Sprintf("index %d", s.Index), Quiet: true}},
 			{{Text: name(s.Name), Quiet: true, Code: true}},
 		}
 	})
@@ -66,7 +67,7 @@ func proof(word string) line {
 func mode(s health.Snapshot) cell {
 	c := cell{{Text: firstKnown(s.Mode)}}
 	if s.DownMS > 0 {
-		c = append(c, line{Text: "engine down " + preciseSpan(time.Duration(s.DownMS)*time.Millisecond), Quiet: true})
+		c = append(c, line{Text: "engine down " + units.Latency(time.Duration(s.DownMS)*time.Millisecond), Quiet: true})
 	}
 	return c
 }
@@ -83,13 +84,13 @@ func (c clock) drill(d *health.Drill, q health.Quorum) []line {
 		from.Text = "run on " + text(d.Host) + " with the recovery kit, " + from.Text
 	}
 	if d.OK {
-		lines := []line{{Grade: ok, Text: "Succeeded in " + preciseSpan(d.Took) + " on", When: c.when(d.At)}, from}
+		lines := []line{{Grade: ok, Text: "Succeeded in " + units.Latency(d.Took) + " on", When: c.when(d.At)}, from}
 		if d.Recovery > 0 {
-			lines = append(lines, line{Text: "A recovery takes " + preciseSpan(d.Recovery) + " by that."})
+			lines = append(lines, line{Text: "A recovery takes " + units.Latency(d.Recovery) + " by that."})
 		}
 		return lines
 	}
-	lines := []line{{Grade: critical, Text: "Failed after " + preciseSpan(d.Took) + " on", When: c.when(d.At)}, from}
+	lines := []line{{Grade: critical, Text: "Failed after " + units.Latency(d.Took) + " on", When: c.when(d.At)}, from}
 	if d.Error != "" {
 		lines = append(lines, line{Text: text(d.Error)})
 	}

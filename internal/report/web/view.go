@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 const staleAfter = 2 * time.Minute
@@ -117,11 +118,11 @@ func (c clock) stale(r *health.Report) string {
 	case r.At.IsZero():
 		return "The report does not say when it was made. What follows may be out of date."
 	case age > staleAfter:
-		return fmt.Sprintf("This report is %s old. What follows may be out of date: check whether the agent on this manager hangs.", span(age))
+		return fmt.Sprintf("This report is %s old. What follows may be out of date: check whether the agent on this manager hangs.", units.Age(age))
 	case age < -staleAfter:
-		return fmt.Sprintf("This report is from %s ahead: the clock of this manager went back. Its age is unknown.", span(-age))
+		return fmt.Sprintf("This report is from %s ahead: the clock of this manager went back. Its age is unknown.", units.Age(-age))
 	case !r.Quorum.At.IsZero() && c.now.Sub(r.Quorum.At) > staleAfter:
-		return fmt.Sprintf("The swarm was last checked %s ago. What follows may be out of date.", span(c.now.Sub(r.Quorum.At)))
+		return fmt.Sprintf("The swarm was last checked %s ago. What follows may be out of date.", units.Age(c.now.Sub(r.Quorum.At)))
 	}
 	return ""
 }

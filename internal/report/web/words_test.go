@@ -8,38 +8,39 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 func TestWords(t *testing.T) {
 	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	c := clock{now}
 	for got, want := range map[string]string{
-		c.ago(now):                           "now",
-		c.ago(now.Add(-time.Second)):         "1 s ago",
-		c.ago(now.Add(90 * time.Second)):     "in 90 s",
-		span(3 * time.Minute):                "3 min",
-		span(47 * time.Hour):                 "47 h",
-		span(48 * time.Hour):                 "2 days",
-		span(1000 * 24 * time.Hour):          "2 years",
-		preciseSpan(1500 * time.Microsecond): "1.5 ms",
-		preciseSpan(2140 * time.Millisecond): "2.1 s",
-		preciseSpan(94 * time.Second):        "94 s",
-		size(0):                              "0 B",
-		size(999):                            "999 B",
-		size(14_200_000):                     "14.2 MB",
-		size(math.MaxInt64):                  "9223372 TB",
-		name("a\u202eb\n" + "c\x00"):         "a b c ",
-		clean("äöü", 2):                      "äö…",
-		clean("\xff", 5):                     "\ufffd",
-		shortenName("manager-12", 10):        "manager-12",
-		shortenName("manager-eu-12", 9):      "mana…u-12",
-		count(1, "task"):                     "1 task",
-		count(0, "task"):                     "0 tasks",
-		c.when(time.Time{}).ISO:              "",
-		c.when(now.Local()).Text:             "2026-01-02 03:04:05 UTC",
-		c.until(now.Add(-1)):                 "ended",
-		sentence("no more"):                  "No more.",
-		gradeOf("anything else"):             unknown,
+		c.ago(now):                             "now",
+		c.ago(now.Add(-time.Second)):           "1 s ago",
+		c.ago(now.Add(90 * time.Second)):       "in 90 s",
+		units.Age(3 * time.Minute):             "3 min",
+		units.Age(47 * time.Hour):              "47 h",
+		units.Age(48 * time.Hour):              "2 days",
+		units.Age(1000 * 24 * time.Hour):       "2 years",
+		units.Latency(1500 * time.Microsecond): "1.5 ms",
+		units.Latency(2140 * time.Millisecond): "2.1 s",
+		units.Latency(94 * time.Second):        "94 s",
+		units.Size(0):                          "0 B",
+		units.Size(999):                        "999 B",
+		units.Size(14_200_000):                 "14.2 MB",
+		units.Size(math.MaxInt64):              "9223372 TB",
+		name("a\u202eb\n" + "c\x00"):           "a b c ",
+		clean("äöü", 2):                        "äö…",
+		clean("\xff", 5):                       "\ufffd",
+		shortenName("manager-12", 10):          "manager-12",
+		shortenName("manager-eu-12", 9):        "mana…u-12",
+		count(1, "task"):                       "1 task",
+		count(0, "task"):                       "0 tasks",
+		c.when(time.Time{}).ISO:                "",
+		c.when(now.Local()).Text:               "2026-01-02 03:04:05 UTC",
+		c.until(now.Add(-1)):                   "ended",
+		sentence("no more"):                    "No more.",
+		gradeOf("anything else"):               unknown,
 	} {
 		if got != want {
 			t.Errorf("%q, want %q", got, want)

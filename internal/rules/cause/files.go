@@ -3,10 +3,10 @@ package cause
 import (
 	"fmt"
 	"regexp"
-	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 const (
@@ -31,10 +31,10 @@ func (e Evidence) diskFull() *Cause {
 		}
 		return &Cause{
 			Text: "dockerd failed because a disk was full.", Fixes: []Fix{{"Restart dockerd.", e.restart()}},
-			Evidence: append(evidence, fmt.Sprintf("The disk of %s has %s free now.", e.Dir, megabytes(e.Disk.Free))),
+			Evidence: append(evidence, fmt.Sprintf("The disk of %s has %s free now.", e.Dir, units.Size(e.Disk.Free))),
 		}
 	}
-	free := fmt.Sprintf("%s of %s are free. A manager needs %s.", megabytes(e.Disk.Free), megabytes(e.Disk.Size), megabytes(quorum.DiskCritical))
+	free := fmt.Sprintf("%s of %s are free. A manager needs %s.", units.Size(e.Disk.Free), units.Size(e.Disk.Size), units.Size(quorum.DiskCritical))
 	if e.Disk.NoInodes {
 		free = "It has no free inodes: look for a directory with very many small files."
 	}
@@ -42,7 +42,7 @@ func (e Evidence) diskFull() *Cause {
 	var truncate []string
 	freed := e.Disk.Free
 	for _, f := range e.Disk.Largest {
-		c.Evidence = append(c.Evidence, megabytes(f.Size)+": "+f.Path)
+		c.Evidence = append(c.Evidence, units.Size(f.Size)+": "+f.Path)
 		if containerLog.MatchString(f.Path) {
 			truncate, freed = append(truncate, "truncate -s 0 "+f.Path), freed+f.Size
 		}
@@ -56,8 +56,6 @@ func (e Evidence) diskFull() *Cause {
 	c.Fixes = append(c.Fixes, e.thenRestart("Enlarge the disk, or remove files that you do not need. Remove nothing in the swarm directory."))
 	return c
 }
-
-func megabytes(bytes int64) string { return fmt.Sprintf("%d MB", bytes/1e6) }
 
 func (e Evidence) removeTasks(text string) []Fix {
 	return []Fix{{text + " dockerd creates it again.", e.restart("rm " + sanitize.ShellWord(e.Tasks.Path))}}
@@ -84,7 +82,7 @@ func (e Evidence) tasksOversized() *Cause {
 	}
 	return &Cause{
 		Text: "tasks.db is oversized. The file is only a cache, and never shrinks.", harmless: true, later: e.State != Hung,
-		Evidence: []string{megabytes(e.Tasks.Size) + ": " + e.Tasks.Path}, Fixes: e.removeTasks(text),
+		Evidence: []string{units.Size(e.Tasks.Size) + ": " + e.Tasks.Path}, Fixes: e.removeTasks(text),
 	}
 }
 
@@ -131,10 +129,8 @@ func (e Evidence) walTorn() *Cause {
 	return e.recoverBy(c, "Plan the repair, and run the command that the plan prints. The old directory is kept.", plan)
 }
 
-func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
-
 func (e Evidence) validity() []string {
-	return []string{fmt.Sprintf("It is valid from %s to %s. The clock of this host shows %s.", formatTime(e.NotBefore), formatTime(e.NotAfter), formatTime(e.Now))}
+	return []string{fmt.Sprintf("It is valid from %s to %s. The clock of this host shows %s.", units.Time(e.NotBefore), units.Time(e.NotAfter), units.Time(e.Now))}
 }
 
 func (e Evidence) notYetValid() *Cause {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 func (d *decider) spares() []Node {
@@ -79,7 +80,7 @@ func (d *decider) ineligibility(n Node) string {
 	case d.isOlder(a.Engine):
 		return "its engine " + a.Engine + " is older than those of the managers"
 	case a.DiskFree < needed:
-		return fmt.Sprintf("its disk has %d MB free, and a manager needs %d MB", a.DiskFree/1e6, needed/1e6)
+		return fmt.Sprintf("its disk has %s free, and a manager needs %s", units.Size(a.DiskFree), units.Size(needed))
 	case d.Autolock && !n.HasKey:
 		return "its agent does not have the unlock key of the swarm. Save the key that `docker swarm unlock-key` prints on a manager where that host's configuration reads it"
 	case a.Port.Error != "":

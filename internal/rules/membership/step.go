@@ -3,6 +3,8 @@ package membership
 import (
 	"fmt"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // Kind says what a step does. The names are stable: metrics and labels have them.
@@ -75,7 +77,7 @@ func (d Decision) String() string {
 	}
 	text := "wait"
 	if !d.Until.IsZero() {
-		text += " until " + d.Until.UTC().Format("2006-01-02 15:04:05 UTC")
+		text += " until " + units.Time(d.Until)
 	}
 	text += ": " + d.Wait
 	if d.Step != nil {

@@ -1,8 +1,9 @@
 package quorum
 
 import (
-	"fmt"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // findLocked ignores the report of a manager that takes part: it was unlocked since.
@@ -29,7 +30,7 @@ func findHost(f *findings, name string, h Facts) {
 	}
 	findDisk(f, name, h)
 	if skew := max(h.Skew, -h.Skew); skew >= SkewWarn {
-		f.add(severity(skew >= SkewCritical), CodeClock, name, "the clock of %s is %s %s", name, formatDuration(skew), direction(h.Skew))
+		f.add(severity(skew >= SkewCritical), CodeClock, name, "the clock of %s is %s %s", name, units.AgeWords(skew), direction(h.Skew))
 	}
 }
 
@@ -45,12 +46,12 @@ func (v View) findHold(f *findings, name string, h *Hold) {
 		return
 	}
 	f.add(StatusWarning, CodeHeld, name, "dockerd of %s is kept stopped for a recovery on %s, since %s (token %s): once that is over or given up, `swarmdr recover unfence` on %s starts it",
-		name, v.nameOf(h.From), formatTime(h.Since), h.Token, name)
+		name, v.nameOf(h.From), units.Time(h.Since), h.Token, name)
 }
 
 func findDisk(f *findings, name string, h Facts) {
 	if h.DiskSize > 0 && h.DiskFree < DiskWarn {
-		f.add(severity(h.DiskFree < DiskCritical), CodeDisk, name, "%s has %s of disk left", name, formatBytes(h.DiskFree))
+		f.add(severity(h.DiskFree < DiskCritical), CodeDisk, name, "%s has %s of disk left", name, units.Size(h.DiskFree))
 	}
 	switch {
 	case h.FsyncMin >= FsyncWarn:
@@ -73,11 +74,11 @@ func (v View) findCertificate(f *findings, m Voter) {
 	switch {
 	case ends.IsZero():
 	case left <= 0:
-		f.add(StatusCritical, CodeCertificate, m.name(), "the certificate of %s ended %s ago", m.name(), formatDuration(-left))
+		f.add(StatusCritical, CodeCertificate, m.name(), "the certificate of %s ended %s ago", m.name(), units.AgeWords(-left))
 	case v.At.Before(begins):
-		f.add(StatusCritical, CodeCertificate, m.name(), "the certificate of %s begins in %s: is its clock right?", m.name(), formatDuration(begins.Sub(v.At)))
+		f.add(StatusCritical, CodeCertificate, m.name(), "the certificate of %s begins in %s: is its clock right?", m.name(), units.AgeWords(begins.Sub(v.At)))
 	case lifetimeUsed(begins, ends, v.At) >= overdue:
-		f.add(severity(lifetimeUsed(begins, ends, v.At) >= nearlyExpired), CodeCertificate, m.name(), "the certificate of %s ends in %s, and should have been renewed", m.name(), formatDuration(left))
+		f.add(severity(lifetimeUsed(begins, ends, v.At) >= nearlyExpired), CodeCertificate, m.name(), "the certificate of %s ends in %s, and should have been renewed", m.name(), units.AgeWords(left))
 	}
 	v.findRoot(f, m)
 }
@@ -112,15 +113,15 @@ func (v View) findAge(f *findings, noun, stale, none string, a Age) {
 		f.add(StatusWarning, none, "", "no %s has succeeded yet", noun)
 	case a.Every <= 0 || a.At.IsZero() || v.At.IsZero():
 	case age > staleWarn*a.Every:
-		f.add(severity(age > staleCritical*a.Every), stale, "", "the last good %s is %s old, and one is due every %s", noun, formatDuration(age), formatDuration(a.Every))
+		f.add(severity(age > staleCritical*a.Every), stale, "", "the last good %s is %s old, and one is due every %s", noun, units.AgeWords(age), units.AgeWords(a.Every))
 	}
 }
 
 func describeExpiry(left time.Duration) string {
 	if left <= 0 {
-		return "ended " + formatDuration(-left) + " ago"
+		return "ended " + units.AgeWords(-left) + " ago"
 	}
-	return "ends in " + formatDuration(left)
+	return "ends in " + units.AgeWords(left)
 }
 
 func direction(skew time.Duration) string {
@@ -128,26 +129,4 @@ func direction(skew time.Duration) string {
 		return "behind"
 	}
 	return "ahead"
-}
-
-// formatDuration rounds down to one unit.
-func formatDuration(d time.Duration) string {
-	const day = 24 * time.Hour
-	switch {
-	case d >= 2*day:
-		return count(int(d/day), "day")
-	case d >= 2*time.Hour:
-		return count(int(d/time.Hour), "hour")
-	case d >= 2*time.Minute:
-		return count(int(d/time.Minute), "minute")
-	default:
-		return count(int(d/time.Second), "second")
-	}
-}
-
-func formatBytes(bytes int64) string {
-	if bytes >= 1e9 {
-		return fmt.Sprintf("%.1f GB", float64(bytes)/1e9)
-	}
-	return fmt.Sprintf("%d MB", bytes/1e6)
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // How much longer than the interval a write may wait for a store.
@@ -75,9 +77,9 @@ func (s Shipping) Sentence() string {
 }
 
 func (s Shipping) describeDelay() string {
-	age := formatDuration(s.Unshipped)
+	age := units.AgeWords(s.Unshipped)
 	if s.Unshipped < time.Minute {
-		age = fmt.Sprintf("%.1f s", s.Unshipped.Seconds())
+		age = units.Seconds(s.Unshipped)
 	}
 	return "the oldest unshipped write is " + age + " old" + reasonSuffix(s.Error)
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // forkWarning is how long a fork is reported once its timeline is the latest.
@@ -85,7 +87,7 @@ func (v View) findConflict(f *findings) {
 	if c == nil {
 		return
 	}
-	other := fmt.Sprintf("timeline %s (last write at %s", c.Timeline, formatTime(c.Until))
+	other := fmt.Sprintf("timeline %s (last write at %s", c.Timeline, units.Time(c.Until))
 	if c.Hostname != "" {
 		other += ", backed up on " + c.Hostname
 	}
@@ -133,5 +135,3 @@ func (v View) findOutdated(f *findings) {
 		return
 	}
 }
-
-func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }

@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/swarmdr/swarmdr/internal/sys/durable"
-	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // lowSpace is the free space below which Check warns, in bytes.
@@ -43,7 +45,7 @@ func (s *Store) Check(ctx context.Context) snapshot.Report {
 
 func (s *Store) checkSpace(r *snapshot.Report) {
 	free, err := durable.Free(s.dir)
-	seen := fmt.Sprintf("%d MiB are free", free>>20)
+	seen := units.MiB(free) + " are free"
 	switch {
 	case err != nil:
 		r.Warn("free space", err.Error(), "look with df")

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -143,7 +144,7 @@ func (r *Reader) openAt(ctx context.Context, base *snapshot.Manifest, t Target) 
 	if c.Complete || c.Break == nil && t.At.Index == 0 && nothingSince {
 		return o, nil
 	}
-	why := cmp.Or(c.Break, fmt.Errorf("the shipped log ends at index %d, %s", c.Last.Index, c.Time.Format(time.RFC3339)))
+	why := cmp.Or(c.Break, fmt.Errorf("the shipped log ends at index %d, %s", c.Last.Index, units.Timestamp(c.Time)))
 	return nil, errors.Join(shortChain{fmt.Errorf("%s: %w: %w", t.At, ErrNotRetained, why), c.Last.Index}, o.Close())
 }
 

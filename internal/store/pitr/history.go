@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -232,7 +233,7 @@ func estimate(spans []delta.Span, from, to delta.PointInTime) string {
 	if took < 3*time.Second {
 		return ""
 	}
-	return fmt.Sprintf("reading about %.0f shipped entries takes about %s, after fetching %.0f MiB; --since and --until shorten it", entries, took, size/(1<<20))
+	return fmt.Sprintf("reading about %.0f shipped entries takes about %s, after fetching %s; --since and --until shorten it", entries, took, units.MiB(int64(size)))
 }
 
 // shareBefore returns how much of a span lies before a moment, from 0 to 1, if

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -43,7 +45,7 @@ func (s *Store) lock(ctx context.Context, key string, until time.Time) error {
 	case until.Equal(now):
 		return nil
 	case until.Before(now):
-		return fmt.Errorf("%w until %s", snapshot.ErrLocked, now.Format(time.RFC3339))
+		return fmt.Errorf("%w until %s", snapshot.ErrLocked, units.Timestamp(now))
 	}
 	if err := s.canLock(ctx); err != nil {
 		return err
@@ -145,7 +147,7 @@ func (s *Store) locked(ctx context.Context, key string) (until time.Time, held s
 	case info.Metadata.Get("X-Amz-Object-Lock-Legal-Hold") == "ON":
 		held = legalHold
 	case time.Now().Before(until):
-		held = "until " + until.Format(time.RFC3339)
+		held = "until " + units.Timestamp(until)
 	}
 	return until, held, nil
 }

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
 // Streams are the three streams of a run. The answer goes to Out, everything
@@ -69,7 +70,7 @@ func (s *Streams) Progress() func(step string) {
 	}
 	begin := time.Now()
 	return func(step string) {
-		fmt.Fprintf(s.Err, "%6.1f s  %s\n", time.Since(begin).Seconds(), step)
+		fmt.Fprintf(s.Err, "%8s  %s\n", units.Seconds(time.Since(begin)), step)
 	}
 }
 

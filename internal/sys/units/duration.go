@@ -178,6 +178,9 @@ func Age(d time.Duration) string {
 // Seconds rounds to a tenth of a second: "3.8 s".
 func Seconds(d time.Duration) string { return fmt.Sprintf("%.1f s", d.Seconds()) }
 
+// Milliseconds is Seconds with three decimals: "3.812 s".
+func Milliseconds(d time.Duration) string { return fmt.Sprintf("%.3f s", d.Seconds()) }
+
 // Latency is Age with more precision below ten seconds: "0.25 ms", "33.1 ms", "3.8 s".
 func Latency(d time.Duration) string {
 	switch {

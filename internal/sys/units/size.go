@@ -51,7 +51,7 @@ func BinarySize(n int64) string {
 }
 
 // Size rounds to a decimal unit: "512 B", "1.5 GB", "250 MB".
-func Size[N int64 | uint64](n N) string {
+func Size[N int | int64 | uint64](n N) string {
 	f, names := float64(n), []string{"B", "kB", "MB", "GB", "TB"}
 	for len(names) > 1 && f >= 1000 {
 		f, names = f/1000, names[1:]
@@ -63,7 +63,7 @@ func Size[N int64 | uint64](n N) string {
 }
 
 // KiB rounds up, so that a small object does not look empty.
-func KiB[N int64 | uint64](n N) string { return fmt.Sprintf("%d KiB", (n+1023)>>10) }
+func KiB[N int | int64 | uint64](n N) string { return fmt.Sprintf("%d KiB", (n+1023)>>10) }
 
 // MiB rounds down, so that free space does not look larger than it is.
-func MiB[N int64 | uint64](n N) string { return fmt.Sprintf("%d MiB", n>>20) }
+func MiB[N int | int64 | uint64](n N) string { return fmt.Sprintf("%d MiB", n>>20) }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -123,7 +124,7 @@ func (a authority) reissue(old *x509.Certificate, roots *x509.CertPool, now time
 		return nil, err
 	}
 	if ValidityOf(now, issuer) != Valid {
-		return nil, fmt.Errorf("the swarm's CA is valid from %s to %s", issuer.NotBefore.Format(time.RFC3339), issuer.NotAfter.Format(time.RFC3339))
+		return nil, fmt.Errorf("the swarm's CA is valid from %s to %s", units.Timestamp(issuer.NotBefore), units.Timestamp(issuer.NotAfter))
 	}
 	der, err := sign(old, issuer, key, now.Add(-backdate), now.Add(expiry))
 	if err != nil {
