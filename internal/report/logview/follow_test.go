@@ -100,7 +100,7 @@ func (f *following) shown() []string {
 		f.t.Fatal(err)
 	}
 	var words []string
-	columns := regexp.MustCompile(`^\d+(\*?) +\d+ +(?:-|\S+ \S+) +(.*)$`)
+	columns := regexp.MustCompile(`^\d+(\*?) +\d+ +(?:-|\S+ \S+ \S+) +(.*)$`)
 	for line := range strings.Lines(f.out.String()) {
 		if m := columns.FindStringSubmatch(strings.TrimSuffix(line, "\n")); m != nil {
 			words = append(words, m[1]+m[2])
