@@ -105,7 +105,8 @@ var configPreface = `# The configuration
 ` + "`/etc/swarmdr/config.yaml`" + `, another file with ` + "`--config`" + ` or ` + "`$SWARMDR_CONFIG`" + `. A field
 that is not known, or not of its kind, is refused with its line; ` + "`swarmdr config check`" + `
 tells all that is wrong, and ` + "`swarmdr config reference`" + ` prints what is here. Lengths
-of time are written as 90s, 5m, 36h or 30d, sizes as 512KiB, 16MiB or 1GiB.
+of time are written as 90s, 5m, 1d12h, 2w or 1y, sizes as 512KiB, 10MB or 1.5GiB: see
+[times, durations and sizes](times.md).
 
 This file is written by ` + "`go test ./internal/cli -run TestDocuments -rewrite`" + `.
 

@@ -58,7 +58,7 @@ func TestCheckFindsHolds(t *testing.T) {
 	for _, f := range result.Quorum.Findings {
 		if f.Code == quorum.CodeHeld {
 			held = append(held, f.Subject)
-			if !strings.Contains(f.Text, "recovery on m4, since 2026-01-02 03:04 UTC (token 7c1e)") || f.Status != quorum.StatusWarning {
+			if !strings.Contains(f.Text, "recovery on m4, since 2026-01-02 03:04:05 UTC (token 7c1e)") || f.Status != quorum.StatusWarning {
 				t.Errorf("%+v", f)
 			}
 		}

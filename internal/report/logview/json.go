@@ -83,8 +83,6 @@ func (p *jsonPrinter) describe(*entry, *replay) error { return nil }
 
 func (p *jsonPrinter) print(e *entry) error {
 	b := appendTime(*e.text, `,"time":"`, e.time)
-	b = appendTime(b, `,"not_before":"`, e.after)
-	b = appendTime(b, `,"not_after":"`, e.before.UTC())
 	b = append(b, `,"what":"`...)
 	for i, what := range e.what {
 		if i > 0 {
@@ -96,6 +94,8 @@ func (p *jsonPrinter) print(e *entry) error {
 	if e.refused != "" {
 		b = appendMember(b, "refused", e.refused)
 	}
+	b = appendTime(b, `,"not_before":"`, e.after)
+	b = appendTime(b, `,"not_after":"`, e.before.UTC())
 	*e.text = append(b, "}\n"...)
 	_, err := p.out.Write(*e.text)
 	p.buffers.Put(e.text)
