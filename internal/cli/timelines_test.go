@@ -273,7 +273,7 @@ func TestResealCarriesTheShippedLog(t *testing.T) {
 	r.want(0, "snapshot reseal --all $KEY $TO $UNLOCK", "with 3 deltas", "with 1 delta ")
 	r.want(0, "snapshot verify --all $TARGET $UNLOCK", "4 deltas read")
 	r.want(0, "snapshot verify latest $TARGET $UNLOCK", "replayed to index $BOTH")
-	show := "log show --snapshot latest --since 1h -o json $UNLOCK "
+	show := "log show --snapshot latest --since 2020-01-01 -o json $UNLOCK "
 	if before, after := r.want(0, show+"$KEY", "removed"), r.want(0, show+"$TARGET"); before != after {
 		t.Error("the resealed log differs")
 	}

@@ -137,10 +137,10 @@ func TestRoundTripCoversAllPrinters(t *testing.T) {
 	exported := regexp.MustCompile(`(?m)^func ([A-Z]\w*).*\) string \{`)
 	private := regexp.MustCompile(`(?m)^[^/\n]*(\.(Append)?Format\([^)]|time\.Parse\w*\(|\.DurationVar|` +
 		`%[\d.]*[dfg] ?(ms|s|min|h|seconds|minutes|hours|days|years|[kKMGT]i?B)\b).*`)
-	// These read or write stored data, names of files, or the formats of other programs.
+	// These read or write stored data, names of files or the formats of other programs, or suggest a setting.
 	exempt := []string{
 		"internal/agent/schedule/entry.go", "internal/cli/quorum_nagios.go", "internal/docker/lease/claim.go", "internal/docker/lease/holder.go",
-		"internal/ops/restore/retire_plan.go", "internal/store/kit/file.go", "internal/store/s3/lock.go", "pkg/delta/name.go",
+		"internal/config/warn.go", "internal/ops/restore/retire_plan.go", "internal/store/kit/file.go", "internal/store/s3/lock.go", "pkg/delta/name.go",
 		"pkg/raftlog/internal/wire/known.go", "pkg/recover/journal.go", "pkg/recover/rollback.go", "pkg/recover/run_swap.go",
 		"pkg/snapshot/name.go", "pkg/snapshot/retention.go", "pkg/snapshot/retention_policy.go",
 	}
