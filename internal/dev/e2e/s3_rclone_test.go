@@ -18,7 +18,6 @@ import (
 // `rclone serve s3`, which does not sort its listings.
 func TestThroughRclone(t *testing.T) {
 	server := s3test.Rclone(t, "sftp")
-	t.Parallel()
 	f := newFixture(t, lab.Options{Managers: 1, Autolock: true})
 	to, err := url.Parse(server.Endpoint)
 	f.check(err)
