@@ -51,10 +51,10 @@ func (p *postOffice) deliver(_ context.Context, to notify.Target, m notify.Messa
 	return nil
 }
 
-func (p *postOffice) fail(errs map[string]error) {
+func (p *postOffice) repair() {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	p.errs = errs
+	p.errs = nil
 }
 
 // want expects exactly these messages since the last call, in any order, each by a part of it.
@@ -83,7 +83,7 @@ func TestOldMessageDoesNotBlockANewOne(t *testing.T) {
 		time.Sleep(5 * time.Minute)
 		n.Update(report(t, []string{"5m", "fail=hot:1", "quorum=critical"}))
 		p.want(t, "a: swarmdr m1: critical: the sentence of critical !", "b: swarmdr m1: critical")
-		p.fail(nil)
+		p.repair()
 		time.Sleep(time.Hour)
 		p.want(t, "a: delayed: swarmdr m1: the schedule hot fails", "b: delayed: ")
 	})
@@ -96,7 +96,7 @@ func TestAlarmNeverFollowsItsAllClear(t *testing.T) {
 		defer stop()
 		n.Update(report(t, []string{"0s", "fail=hot:1"}))
 		p.want(t, "a: swarmdr m1: the schedule hot fails")
-		p.fail(nil)
+		p.repair()
 		n.Update(report(t, []string{"1s", "runs=hot"}))
 		time.Sleep(time.Hour)
 		p.want(t, "a: swarmdr m1: well again", "b: swarmdr m1: well again")
@@ -114,7 +114,7 @@ func TestRefusalIsReportedAndNotRetried(t *testing.T) {
 		if got := fmt.Sprint(p.attempts, n.Failing()); got != "5 [ntfy b: a permanent refusal]" {
 			t.Errorf("attempts and failures: %s", got)
 		}
-		p.fail(nil)
+		p.repair()
 		n.Update(report(t, []string{"1s", "runs=hot", "fail=cold:1"}))
 		p.want(t, "a: swarmdr m1: well again", "b: swarmdr m1: well again")
 		if got := n.Failing(); len(got) != 0 {
@@ -143,7 +143,7 @@ func TestRestartKeepsWhatARecipientLacks(t *testing.T) {
 		n.Update(report(t, []string{"0s", "fail=hot:1", "fail=cold:1"}))
 		p.want(t, "a: swarmdr m1: the schedule hot fails")
 		stop()
-		p.fail(nil)
+		p.repair()
 		n, stop = start(t, p.options(t))
 		defer stop()
 		p.want(t, "b: swarmdr m1: the schedule hot fails")

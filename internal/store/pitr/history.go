@@ -172,7 +172,7 @@ func (w *walk) readChain(ctx context.Context, o *Opened) error {
 		if err != nil {
 			return err
 		}
-		defer ahead.chain.Close()
+		defer func() { _ = ahead.chain.Close() }() // it was only read
 		log = ahead.Log
 	}
 	if err := w.Read(log, w.label, max(from, w.first), w.To.Index); err != nil {

@@ -129,7 +129,7 @@ func Rclone(t testing.TB, protocol string) *Server {
 		require.Eventually(t, "rclone serves "+protocol, func() error {
 			conn, err := net.Dial("tcp", address)
 			if err == nil {
-				conn.Close()
+				_ = conn.Close()
 			}
 			return err
 		})
