@@ -59,7 +59,7 @@ func placeError(s snapshot.Store, err error) error {
 // checkSpool checks the space in the spool. It does not count older snapshots: Trim
 // drops them once the new one is verified.
 func (d *destination) checkSpool(ctx context.Context, need snapshot.DiskSpace) error {
-	if need.Archive > ud.max {
+	if need.Archive > uint64(d.max) {
 		return fmt.Errorf("the snapshot needs %s: %w, %s", neededMiB(need.Archive), ErrSpoolMax, units.SizeWords(d.max))
 	}
 	return checkSpace(ctx, d.spool, need)
