@@ -82,7 +82,7 @@ func TestRetries(t *testing.T) {
 			t.Errorf("looks took %s", took)
 		}
 		time.Sleep(3 * time.Hour)
-		to.repair()
+		to.fail(nil)
 		time.Sleep(11 * time.Minute)
 		if titles := to.messages(); len(titles) != 1 {
 			t.Errorf("told %q", titles)
@@ -101,7 +101,7 @@ func TestQueueIsBounded(t *testing.T) {
 			n.Update(report(t, []string{fmt.Sprint(60+2*i, "s"), "quorum=critical", fmt.Sprintf("fail=s%d:1", i)}))
 			n.Update(report(t, []string{fmt.Sprint(61+2*i, "s"), "quorum=critical", fmt.Sprint("runs=s", i)}))
 		}
-		to.repair()
+		to.fail(nil)
 		time.Sleep(time.Hour)
 		titles := to.messages()
 		all := strings.Join(titles, "\n")
@@ -123,7 +123,7 @@ func TestGivesUp(t *testing.T) {
 		})
 		n.Update(report(t, []string{"0s", "fail=hot:1"}))
 		time.Sleep(25 * time.Hour)
-		to.repair()
+		to.fail(nil)
 		n.Update(report(t, []string{"1s", "runs=hot"}))
 		synctest.Wait()
 		if titles := to.messages(); len(titles) != 1 || !strings.Contains(titles[0], "well again") {
