@@ -69,6 +69,7 @@ for what in "$@"; do
 		need systemd-nspawn systemd-container
 		need dbus-daemon dbus
 		need age age
+		need restic restic
 		need strace strace
 		need zstd zstd
 		need promtool prometheus

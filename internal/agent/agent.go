@@ -115,6 +115,7 @@ func (a *Agent) Serve(ctx context.Context, reload <-chan os.Signal) error {
 	start("update the kit", a.kit.run)
 	start("read the log", a.changes.run)
 	start("restart the engine", a.restartEngine)
+	start("resume paused tasks", a.resumeTasks)
 	start("keep the engine stopped", a.keepHeld)
 	start("unlock at start", a.unlockAtStart)
 	start("exchange signers", a.syncSigners)

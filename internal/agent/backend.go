@@ -35,7 +35,7 @@ func (a *Agent) serverOptions() rpc.ServerOptions {
 	}
 	return rpc.ServerOptions{
 		Identity: a.identity, Backend: a, Listen: c.Listen, Socket: c.Socket, Plain: c.HTTP, Local: local, Log: a.log,
-		Standby: a.spare,
+		Standby: a.spare, Volumes: a,
 	}
 }
 

@@ -27,10 +27,13 @@ const (
 )
 
 // concurrencyGroup returns the group of a command. Two commands of one group never run at the
-// same time. One group stops the engine or locks this manager, the other reads a store for hours.
+// same time. One group stops the engine or locks this manager, and the others may take hours.
 func concurrencyGroup(run []string) string {
 	if slices.Contains([]string{"backup", "drill"}, run[0]) {
 		return "manager"
+	}
+	if run[0] == "volume" {
+		return "volumes"
 	}
 	return "store"
 }

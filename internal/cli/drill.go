@@ -22,6 +22,8 @@ type drillOptions struct {
 	dockerd  string
 	reports  []string
 	wait     time.Duration
+	volumes  bool
+	scratch  string
 	inUnit   bool
 	streams  string
 }
@@ -39,9 +41,10 @@ The drill runs its own dockerd in a network namespace with only a loopback, and
 keeps all files in private memory. It has no contact with the swarm and starts no
 task. It leaves nothing behind, even if it is killed.
 
-A snapshot contains no volumes and no files of the hosts. The report summarizes the
-snapshot's services, and lists the local volumes and bind paths that a recovery does
-not restore, with their nodes. They do not make the drill fail.
+With --volumes, the drill also restores the data of each service that has the label
+swarmdr.backup, and verifies every file. It fails if such a service has no backup. It
+does not load a dump into a database. The report lists the local data of the other
+services, which a recovery does not restore. That does not make the drill fail.
 
 It needs memory for twice the opened snapshot, plus what the engine needs: 200 MiB
 for a small swarm, ten to forty times the snapshot for a large one, more with many
@@ -100,6 +103,8 @@ func (o *drillOptions) AddFlags(c *cobra.Command) {
 	f.StringVar(&o.dockerd, "dockerd", "", "engine to drill with: the `PATH` of its dockerd (default: the one in PATH)")
 	f.StringArrayVar(&o.reports, "report", nil, "write the report to this `FILE`, which ends in .json, .xml or .txt, and its signature to FILE.sig (repeatable)")
 	durationVar(f, &o.wait, "wait", o.wait, "how long to wait for one manager")
+	f.BoolVar(&o.volumes, "volumes", false, "also restore the newest backup of each service's data, and verify it")
+	f.StringVar(&o.scratch, "scratch", "", "`DIRECTORY` for the files that --volumes restores (default: private memory)")
 	f.BoolVar(&o.inUnit, "in-unit", false, "the drill already runs in its own unit")
 	f.StringVar(&o.streams, "streams-from", "", "with --in-unit: receive the standard streams from this `SOCKET`")
 	must(errors.Join(f.MarkHidden("in-unit"), f.MarkHidden("streams-from")))
@@ -110,6 +115,9 @@ func (o *drillOptions) Validate() error {
 		if !drill.IsReportFile(file) {
 			return usagef("--report %s: want a name that ends in .json, .xml or .txt", file)
 		}
+	}
+	if o.scratch != "" && !o.volumes {
+		return usagef("--scratch needs --volumes")
 	}
 	return o.outputOptions.Validate()
 }
@@ -136,7 +144,7 @@ func runDrill(c *cobra.Command, s *terminal.Streams, o *drillOptions) error {
 	}
 	r, failed := drill.FromStore(c.Context(), h, drill.Request{
 		Snapshot: host.SnapshotRef{Name: o.snapshot, Latest: o.Latest, At: o.at.PointInTime}, Keys: o.kit(s),
-		Dockerd: o.dockerd, Wait: o.wait, Reports: o.reports, Progress: s.Progress(),
+		Dockerd: o.dockerd, Wait: o.wait, Reports: o.reports, Volumes: o.volumes, Scratch: o.scratch, Progress: s.Progress(),
 	})
 	if r == nil {
 		return failed

@@ -26,6 +26,7 @@ func hints() []hintEntry {
 		criticalHints(),
 		backupHints(),
 		recoveryHints(),
+		volumeHints(),
 		busyHints(),
 		kitHints(),
 		keyHints(),

@@ -24,13 +24,18 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
 	"github.com/swarmdr/swarmdr/internal/ops/verify"
+	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/report/compose"
 	"github.com/swarmdr/swarmdr/internal/report/logview"
 	"github.com/swarmdr/swarmdr/internal/report/notify"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/file"
 	"github.com/swarmdr/swarmdr/internal/store/kit"
 	"github.com/swarmdr/swarmdr/internal/store/pitr"
+	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/s3"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
@@ -276,6 +281,26 @@ func notifyHints() []hintEntry {
 		{notify.ErrNoTargets, exitUsage, "set notify.urls_file in the configuration, or try URLs with --urls-file"},
 		{notify.ErrTarget, exitUsage, "shoutrrr.nickfedor.com lists the services and how their URLs are written"},
 		{notify.ErrPing, exitUsage, ""},
+	}
+}
+
+func volumeHints() []hintEntry {
+	return []hintEntry{
+		{volume.ErrUnconfirmed, exitRefused, ""},
+		{restic.ErrUnusable, exitFailed, "install restic on that host, for example with `apt-get install restic`, or set volumes.restic"},
+		{volume.ErrNoAgent, exitFailed, "run `swarmdr setup` on that host, and open its port 2378/tcp to the managers"},
+		{node.ErrHasData, exitRefused, "`swarmdr volume restore SERVICE --keep-old` renames the existing data first"},
+		{node.ErrNotAllowed, exitRefused, "run `swarmdr setup --bind-path DIRECTORY` on that host, or leave the mount out with the label " + workload.MountsLabel},
+		{volume.ErrIncomplete, exitRefused, "copy that data to the node, or leave the mount out with the label " + workload.MountsLabel},
+		{volume.ErrNoNode, exitRefused, "name another node with --on NODE, or a new host with --worker NAME=ssh://root@ADDRESS"},
+		{volume.ErrNoBackup, exitFailed, "`swarmdr volume list` shows the backups; `swarmdr volume restore --from NODE` uses those of another node"},
+		{volume.ErrNoIdentity, exitKey, "give the recovery kit with --kit FILE, or an identity with --identity FILE"},
+		{volume.ErrUnknownSigner, exitDamaged, "use --kit, or set trusted_signers; --any-signer accepts the risk"},
+		{volume.ErrShrink, exitRefused, "check the retention in the configuration; `swarmdr volume backup --allow-shrink` applies it"},
+		{volume.ErrTooLarge, exitFailed, "name a directory on a disk with --scratch"},
+		{volume.ErrNotRestorable, exitDamaged, "run `swarmdr volume backup`, and drill again"},
+		{volumes.ErrNotStored, exitStore, "the node and this manager must use the same store; a directory must be mounted on both"},
+		{recovery.ErrRestoreUnfinished, exitRefused, "run `swarmdr volume restore` again; --force starts the service on incomplete data"},
 	}
 }
 

@@ -30,6 +30,7 @@ type recoverOptions struct {
 	dir, method, snapshot string
 	rewindTo              pointValue
 	survivors, addresses  []string
+	workers               []string
 	noSetup               bool
 }
 
@@ -55,6 +56,7 @@ func (o *recoverOptions) AddFlags(c *cobra.Command) {
 	f.BoolVar(&o.plan.OtherSwarm, "other-swarm", false, "continue even if the source belongs to a different swarm")
 	f.StringArrayVar(&o.addresses, "manager-addr", nil, "`NAME=ADDRESS` that a --manager is to advertise (default: the one in the log; in a swarm that moves: the engine's choice; repeatable)")
 	f.Var(&o.rewindTo, "rewind-to", "go back to this `INDEX|TIME`, the last entry that counts, as far back as the log of this manager goes; the other managers leave and join again")
+	f.StringArrayVar(&o.workers, "worker", nil, workerUsage)
 	f.BoolVar(&o.noSetup, "no-setup", false, "with --kit: do not set up backups on this host at the end")
 	must(c.RegisterFlagCompletionFunc("method", cobra.FixedCompletions([]string{"auto", "force-new-cluster", "rebuild"}, cobra.ShellCompDirectiveNoFileComp)))
 }
@@ -93,7 +95,7 @@ func (o *recoverOptions) withTarget(ctx context.Context, s *terminal.Streams, wo
 }
 
 func (o *recoverOptions) parse(stdin io.Reader) (how restore.Options, err error) {
-	how = restore.Options{Plan: o.plan, Managers: o.OtherManagers, Survivors: o.survivors, Stdin: stdin}
+	how = restore.Options{Plan: o.plan, Managers: o.OtherManagers, Workers: o.workers, Survivors: o.survivors, Stdin: stdin}
 	how.Plan.Method, how.Plan.Addresses = recovery.Method(strings.TrimPrefix(o.method, "auto")), map[string]string{}
 	for _, text := range o.addresses {
 		name, addr, ok := strings.Cut(text, "=")

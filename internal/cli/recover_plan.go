@@ -7,7 +7,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/ops/restore"
+	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
 func newRecoverPlanCommand(s *terminal.Streams) *cobra.Command {
@@ -42,6 +44,10 @@ old manager. The kit supplies the stores, the identity, the signers and the unlo
 and implies --snapshot latest. Name each other host with --manager: the plan prints
 these flags. On a host with another address it lists the old managers and stops.
 --advertise-addr moves the swarm to that address, which the workers must then be told.
+
+The run restores the missing data of each service that has a backup of its volumes.
+With --at, it uses the newest backup that had finished by then. If a worker with such
+data is lost too, name its new host with --worker.
 
 To move the only manager to a new host, run "recover retire" on the old one first.
 If its host has a new address, or is a disk image, give --advertise-addr without a
@@ -83,8 +89,12 @@ func runRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions) er
 		if err != nil {
 			return err
 		}
+		data := dataPlan{t.Forecasts(ctx, p, how), t.DataPoint(p, how), o.workers}
 		if o.json() {
-			return terminal.WriteJSON(s.Out, p)
+			return terminal.WriteJSON(s.Out, struct {
+				*recovery.Plan
+				Volumes []volume.Forecast `json:"volumes,omitempty"`
+			}{p, data.forecasts})
 		}
 		pinFlag(c, "store", t.Source().URL)
 		pinFlag(c, "timeline", t.Source().Latest.Timeline)
@@ -95,7 +105,7 @@ func runRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions) er
 		if t.Kit() != nil && !o.noSetup {
 			p.Warnings = append(p.Warnings, o.describeSetup(t.Kit(), p))
 		}
-		return printPlan(s.Out, p, flags)
+		return printPlan(s.Out, p, data, flags)
 	})
 }
 

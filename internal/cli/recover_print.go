@@ -14,9 +14,9 @@ import (
 )
 
 // printPlan writes a plan for the operator to confirm. flags are those that the run needs.
-func printPlan(w io.Writer, p *recovery.Plan, flags string) error {
+func printPlan(w io.Writer, p *recovery.Plan, data dataPlan, flags string) error {
 	if p.Situation == recovery.ManagerBroken || p.Situation == recovery.StaleNodes {
-		return printServing(w, p, flags)
+		return printServing(w, p, data, flags)
 	}
 	var b strings.Builder
 	e := p.Evidence
@@ -37,7 +37,7 @@ func printPlan(w io.Writer, p *recovery.Plan, flags string) error {
 		return err
 	}
 	printIdentities(&b, p)
-	printServicePlan(&b, p)
+	printServicePlan(&b, p, data)
 	fmt.Fprintf(&b, "\nPLAN  %s: %s\n", p.Method, p.Why)
 	for i, step := range p.Steps {
 		fmt.Fprintf(&b, "  %d. %s\n", i+1, sanitize.Text(step.Text))

@@ -2,14 +2,50 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
+	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
+// dataPlan is what a recovery does with the backups of volumes.
+type dataPlan struct {
+	forecasts []volume.Forecast
+	at        time.Time // zero for the newest backups
+	workers   []string  // NAME=URL
+}
+
+func (d dataPlan) restores(service, nodeID string) bool {
+	return slices.ContainsFunc(d.forecasts, func(f volume.Forecast) bool { return f.Restores && f.Service == service && f.NodeID == nodeID })
+}
+
+func (d dataPlan) print(line func(key, format string, args ...any)) {
+	for _, text := range d.workers {
+		name, url, _ := strings.Cut(text, "=")
+		line("worker", "%s", describeReplacement(name, url))
+	}
+	for _, f := range d.forecasts {
+		switch {
+		case f.Restores:
+			line("restore", "service %s on %s gets %s", f.Service, f.Hostname, f.Backup)
+		case f.Problem != "":
+			line("backup", "service %s on %s cannot get %s: %s", f.Service, f.Hostname, f.Backup, f.Problem)
+		default:
+			line("backup", "service %s has %s. If %s is lost, add --worker %[3]s=ssh://root@ADDRESS, or restore it later with `swarmdr volume restore`.", f.Service, f.Backup, f.Hostname)
+		}
+	}
+	if len(d.forecasts) > 0 && !d.at.IsZero() {
+		line("backup", "These are the newest backups that had finished by %s.", units.Time(d.at))
+	}
+}
+
 // printServicePlan lists what to copy to each host, and what happens to each service.
-func printServicePlan(b *strings.Builder, p *recovery.Plan) {
+func printServicePlan(b *strings.Builder, p *recovery.Plan, data dataPlan) {
 	if p.Services == nil {
 		return
 	}
@@ -19,7 +55,9 @@ func printServicePlan(b *strings.Builder, p *recovery.Plan) {
 	}
 	for _, h := range p.Evidence.Hosts {
 		for _, r := range h.Missing {
-			line("missing", "on %s: %s", h.Name, r)
+			if r.Kind == workload.Image || !data.restores(r.Service, h.NodeID) {
+				line("missing", "on %s: %s", h.Name, r)
+			}
 		}
 		for _, r := range h.Unchecked {
 			line("unchecked", "on %s: %s", h.Name, r)
@@ -30,6 +68,9 @@ func printServicePlan(b *strings.Builder, p *recovery.Plan) {
 			line("waits", "service %s may start only where its data is", g.Service)
 		}
 		for _, home := range g.Missing {
+			if data.restores(g.Service, home.NodeID) {
+				continue
+			}
 			if p.ChecksOnReturn(home) {
 				line("waits", "service %s starts when the run has found %s", g.Service, home)
 			} else {
@@ -37,6 +78,7 @@ func printServicePlan(b *strings.Builder, p *recovery.Plan) {
 			}
 		}
 	}
+	data.print(line)
 	for _, a := range p.Services.Stranded {
 		line("STRANDED", "the constraints of service %s match only %s, and will match no node", a.Service, strings.Join(a.Nodes, ", "))
 	}

@@ -49,7 +49,7 @@ SERVICES
 		},
 	} {
 		var b strings.Builder
-		if printServicePlan(&b, &c.plan); b.String() != c.want {
+		if printServicePlan(&b, &c.plan, dataPlan{}); b.String() != c.want {
 			t.Errorf("%s: printed\n%s\nwant\n%s", name, &b, c.want)
 		}
 	}

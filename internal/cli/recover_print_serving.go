@@ -11,7 +11,7 @@ import (
 )
 
 // printServing writes a plan for a swarm that still has a leader.
-func printServing(w io.Writer, p *recovery.Plan, flags string) error {
+func printServing(w io.Writer, p *recovery.Plan, data dataPlan, flags string) error {
 	var b strings.Builder
 	e := p.Evidence
 	fmt.Fprintln(&b, "SITUATION")
@@ -28,7 +28,7 @@ func printServing(w io.Writer, p *recovery.Plan, flags string) error {
 		fmt.Fprintf(&b, "  daemon    %s, %s: %s\n", m.Name, m.Host, sanitize.Text(describeManager(m)))
 	}
 	printIdentities(&b, p)
-	printServicePlan(&b, p)
+	printServicePlan(&b, p, data)
 	fmt.Fprintf(&b, "\nPLAN  %s: %s\n", p.Situation, p.Why)
 	for i, step := range p.Steps {
 		fmt.Fprintf(&b, "  %d. %s\n", i+1, step.Text)

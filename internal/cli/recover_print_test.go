@@ -21,7 +21,7 @@ func TestPlanEscapesForeignText(t *testing.T) {
 				Managers: []recovery.Manager{{Error: forged, LogError: forged}},
 				Others:   []recovery.Position{{Hostname: forged}},
 			},
-		}, ""))
+		}, dataPlan{}, ""))
 		if out := b.String(); strings.Count(out, "\nTo do just this") != 1 || strings.Contains(out, "\x1b") {
 			t.Errorf("%s: %q", situation, out)
 		}

@@ -16,7 +16,7 @@ import (
 // scheduled lists the commands that a schedule may run. They run unattended, and none
 // recovers or removes a manager.
 func scheduled() []string {
-	return []string{"backup", "snapshot verify", "snapshot expire", "log verify", "store check", "drill"}
+	return []string{"backup", "volume backup", "snapshot verify", "snapshot expire", "log verify", "store check", "drill"}
 }
 
 // checkRun parses a command line as Main would, and runs nothing.

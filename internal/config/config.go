@@ -48,6 +48,8 @@ type Config struct {
 	Retention Retention `yaml:"retention"`
 	// Shipping makes the agents send the raft log to the stores as it grows.
 	Shipping Shipping `yaml:"shipping"`
+	// Volumes configures the backups of the services' data.
+	Volumes Volumes `yaml:"volumes"`
 	// Recipients are the age public keys that snapshots are sealed to.
 	Recipients []string `yaml:"recipients" example:"[age1qqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqq]"`
 	// TrustedSigners are note verifier keys: signing.pub of each manager, from its
@@ -187,6 +189,7 @@ func (c *Config) check(addProblem func(field, text string)) {
 	}
 	c.Agent.check(addProblem)
 	c.Shipping.check(addProblem)
+	c.Volumes.check(addProblem)
 	c.checkAutopilot(addProblem)
 	c.checkSchedules(addProblem)
 	c.checkNotify(addProblem)

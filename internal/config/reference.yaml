@@ -115,6 +115,33 @@ shipping:
   # keep is how far back `snapshot expire` keeps each moment; default: 30d.
   # keep: 30d
 
+# volumes configures the backups of the services' data.
+volumes:
+  # bind_paths are the directories of this host below which bind mounts may be
+  # backed up and restored. Without any, only named volumes are.
+  # bind_paths: [/srv]
+  # restic is the path of the restic program; default: restic in PATH.
+  # restic: /usr/local/bin/restic
+  # retention counts the backups that `volume backup` keeps for each service
+  # and node; default: the retention of snapshots.
+  retention:
+    # last keeps this many of the newest snapshots.
+    # last: 12
+    # hourly keeps the newest snapshot of each hour, for this many hours that
+    # have one.
+    # hourly: 48
+    # daily is the same for days.
+    # daily: 30
+    # weekly is the same for ISO weeks.
+    # weekly: 12
+    # monthly is the same for months.
+    # monthly: 12
+    # yearly is the same for years.
+    # yearly: 3
+    # within keeps every snapshot that is at most this much older than the
+    # newest verified one.
+    # within: 36h
+
 # recipients are the age public keys that snapshots are sealed to.
 # recipients: [age1qqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqq]
 
@@ -220,8 +247,9 @@ schedules:
   #   catch_up: 10m
   #   # once runs each slot on only one agent of the swarm instead of on all.
   #   once: false
-  #   # run is a command line without the word swarmdr: backup, snapshot verify,
-  #   # snapshot expire, log verify, store check or drill. It holds no secret.
+  #   # run is a command line without the word swarmdr: backup, volume backup,
+  #   # snapshot verify, snapshot expire, log verify, store check or drill. It
+  #   # holds no secret.
   #   run: [backup, --mode, hot]
   #   # timeout is how long a run may take; default: 6h.
   #   timeout: 10m

@@ -24,7 +24,7 @@ type Schedule struct {
 	CatchUp Duration `yaml:"catch_up" example:"10m"`
 	// Once runs each slot on only one agent of the swarm instead of on all.
 	Once bool `yaml:"once" example:"false"`
-	// Run is a command line without the word swarmdr: backup, snapshot verify,
+	// Run is a command line without the word swarmdr: backup, volume backup, snapshot verify,
 	// snapshot expire, log verify, store check or drill. It holds no secret.
 	Run []string `yaml:"run" example:"[backup, --mode, hot]"`
 	// Timeout is how long a run may take; default: 6h.

@@ -25,10 +25,17 @@ type Manager struct {
 
 // Connect creates a client for each manager, but sends no request. Its errors are
 // UsageErrors. Call CloseManagers when done.
-func (o OtherManagers) Connect() ([]Manager, error) {
+func (o OtherManagers) Connect() ([]Manager, error) { return o.connectAll("--manager", o.Named) }
+
+// ConnectWorkers is Connect for other hosts, each NAME=TARGET, with the same TLS settings.
+func (o OtherManagers) ConnectWorkers(named []string) ([]Manager, error) {
+	return o.connectAll("--worker", named)
+}
+
+func (o OtherManagers) connectAll(flag string, texts []string) ([]Manager, error) {
 	var all []Manager
-	for _, text := range o.Named {
-		m, err := o.connect(text)
+	for _, text := range texts {
+		m, err := o.connect(flag, text)
 		if err != nil {
 			CloseManagers(all)
 			return nil, UsageError{err}
@@ -38,10 +45,10 @@ func (o OtherManagers) Connect() ([]Manager, error) {
 	return all, nil
 }
 
-func (o OtherManagers) connect(text string) (Manager, error) {
+func (o OtherManagers) connect(flag, text string) (Manager, error) {
 	name, target, ok := strings.Cut(text, "=")
 	if !ok || name == "" || target == "" {
-		return Manager{}, fmt.Errorf("--manager %q: want NAME=URL", text)
+		return Manager{}, fmt.Errorf("%s %q: want NAME=URL", flag, text)
 	}
 	url, tls, err := engine.Resolve(engine.ConfigDir(), target)
 	if err != nil {

@@ -42,6 +42,12 @@ func (h *Host) TrustedSigners() ([]string, error) {
 	return trusted, nil
 }
 
+// IsOwnSigner reports whether a verifier is this host's. Unlike OwnSigner, it creates no key.
+func (h *Host) IsOwnSigner(verifier string) bool {
+	own, _ := readSigners(h.VerifierFile())
+	return slices.Contains(own, verifier)
+}
+
 // readSigners returns none for a missing file.
 func readSigners(path string) ([]string, error) {
 	text, err := textfile.Read(path)

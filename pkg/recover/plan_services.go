@@ -21,6 +21,9 @@ type ServicePlan struct {
 	Running map[string]int `json:"running"`
 	// GlobalNodes are the sorted IDs of the nodes that must run their global tasks again.
 	GlobalNodes []string `json:"global_nodes,omitempty"`
+	// Homes are the nodes that have the data of each service with labels for backups, by its name. A
+	// journal omits them.
+	Homes map[string][]workload.Home `json:"-"`
 }
 
 // planServices adds the protection of the services to a plan that is otherwise complete.
@@ -39,6 +42,12 @@ func (p *Plan) planServices() {
 	p.Services = &ServicePlan{
 		Guards: guards, Stranded: model.Unmatched(append(promotions, p.departures()...)...).Stranded, Running: model.Running(),
 		GlobalNodes: slices.DeleteFunc(model.GlobalNodes(), func(id string) bool { return !p.disturbs(id) || p.removes(id) }),
+	}
+	p.Services.Homes = map[string][]workload.Home{}
+	for _, s := range model.DataServices() {
+		if workload.HasBackupLabel(s.Labels) {
+			p.Services.Homes[s.Name] = s.Homes
+		}
 	}
 	if len(guards) > 0 {
 		if p.serves() { // otherwise the holds are written into the copy of the log

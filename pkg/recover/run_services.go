@@ -102,7 +102,7 @@ func (r *run) findDataOn(ctx context.Context, d ServiceEditor, host inspector, d
 			for _, data := range home.Data {
 				needs = append(needs, workload.Requirement{Service: g.Service, Data: data})
 			}
-			if renamed || !host.inspect(ctx, needs).hasData(home.Data) {
+			if renamed || g.IsRestoring(home.NodeID) || !host.inspect(ctx, needs).hasData(home.Data) {
 				continue
 			}
 			if err := markPresent(ctx, d, st.NodeID, g.NodeLabel); err != nil {

@@ -23,6 +23,8 @@ var (
 	// ErrDataMissing is returned by Release if the data of the service is not where its tasks
 	// would start, or if it does not know where they should start.
 	ErrDataMissing = errors.New("the data of the service is missing")
+	// ErrRestoreUnfinished is returned by Release while the data of the service is half restored.
+	ErrRestoreUnfinished = errors.New("a restore of its data has not finished")
 )
 
 // ServiceEditor is an optional interface of a Daemon, for GatherOptions.ProtectServices. Its
@@ -55,7 +57,8 @@ type ReleaseOptions struct {
 // that have the data, because afterwards the scheduler could choose any node. Then it restores
 // the service's spec. After an error the service stays held, and Release can be repeated.
 //
-// It returns ErrServiceNotHeld, ErrDataMissing, ErrServicesDown, and the errors of the daemon.
+// It returns ErrServiceNotHeld, ErrDataMissing, ErrRestoreUnfinished, ErrServicesDown, and the errors
+// of the daemon.
 func Release(ctx context.Context, d ServiceEditor, service string, o ReleaseOptions) error {
 	swarm, err := d.Workloads(ctx)
 	if err != nil {
@@ -64,6 +67,9 @@ func Release(ctx context.Context, d ServiceEditor, service string, o ReleaseOpti
 	held, ok := find(workload.New(swarm).Held(), func(h workload.Held) bool { return h.Name == service || h.ID == service })
 	if !ok {
 		return errors.Join(fmt.Errorf("%s: %w", service, ErrServiceNotHeld), removeUnusedLabels(ctx, d))
+	}
+	if len(held.Restoring) > 0 && !o.Force {
+		return fmt.Errorf("service %s: %w", held.Name, ErrRestoreUnfinished)
 	}
 	moves, err := o.newHomes(held, swarm.Nodes)
 	if err = errors.Join(err, o.checkHere(ctx, d, held, moves, workload.New(swarm))); err != nil && !o.Force {

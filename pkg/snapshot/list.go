@@ -10,8 +10,8 @@ import (
 // has a hyphen, so no snapshot lies below it.
 const DeltaPrefix = "shipped-log/"
 
-// afterDeltas sorts right after all names with DeltaPrefix.
-const afterDeltas = "shipped-log0"
+// volumePrefix begins the names of the backups of volumes.
+const volumePrefix = "volume-"
 
 // RangeLister is a Store that can begin a listing in the middle.
 type RangeLister interface {
@@ -37,13 +37,19 @@ func ListAfter(ctx context.Context, s Store, prefix, after string) iter.Seq2[Obj
 	}
 }
 
-// listWithoutDeltas jumps over the deltas: there may be millions.
+// listWithoutDeltas jumps over the deltas and the backups of volumes: there may be millions of objects.
 func listWithoutDeltas(ctx context.Context, s Store, prefix string) iter.Seq2[Object, error] {
+	return skip(ctx, s, prefix, s.List(ctx, prefix))
+}
+
+func skip(ctx context.Context, s Store, prefix string, objects iter.Seq2[Object, error]) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
-		for o, err := range s.List(ctx, prefix) {
-			if err == nil && strings.HasPrefix(o.Name, DeltaPrefix) {
-				ListAfter(ctx, s, prefix, afterDeltas)(yield)
-				return
+		for o, err := range objects {
+			for _, other := range []string{DeltaPrefix, volumePrefix} {
+				if last := len(other) - 1; err == nil && strings.HasPrefix(o.Name, other) {
+					skip(ctx, s, prefix, ListAfter(ctx, s, prefix, other[:last]+string(other[last]+1)))(yield)
+					return
+				}
 			}
 			if !yield(o, err) {
 				return

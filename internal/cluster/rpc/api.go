@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
@@ -100,4 +101,5 @@ type answer struct {
 	UnlockVote UnlockVote `json:"unlock_vote,omitempty"`
 
 	Standby *membership.Report `json:"standby,omitempty"`
+	Volumes json.RawMessage    `json:"volumes,omitempty"`
 }

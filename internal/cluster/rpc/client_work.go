@@ -54,7 +54,7 @@ func (c caller) work(ctx context.Context, base url.URL, path string, body any, o
 		}
 		alive()
 		line, err := parseAnswer(lines.Bytes())
-		if err != nil || line.Backup != nil || line.Run != nil || line.Evidence != nil || line.Standby != nil {
+		if err != nil || line.Backup != nil || line.Run != nil || line.Evidence != nil || line.Standby != nil || line.Volumes != nil {
 			return line, err
 		}
 		if line.Step != nil && onStep != nil {

@@ -25,6 +25,8 @@ type ServerOptions struct {
 	Log   *slog.Logger // nil: nothing is logged
 	// Standby answers the autopilot on Listen. nil: nobody does.
 	Standby Standby
+	// Volumes answers the calls about volumes on Listen. nil: nobody does.
+	Volumes Volumes
 }
 
 // Server answers other agents and this machine.
@@ -66,7 +68,7 @@ func (s *Server) listenPeers(o ServerOptions) error {
 	a := &api{backend: o.Backend, limits: s.limits}
 	refusals := &refusals{log: o.Log}
 	conf := o.Identity.serverConfig()
-	handler := a.withStandby(o, conf, o.Identity.admit(a.peers()))
+	handler := a.withNodeCalls(o, conf, o.Identity.admit(a.peers()))
 	s.add(newTLSListener(l, conf, s.limits, refusals.add), handler, o.Log)
 	return nil
 }

@@ -31,24 +31,31 @@ type Standby interface {
 	Answer(ctx context.Context, r membership.Request) (membership.Report, error)
 }
 
-// withStandby adds the autopilot's calls to the listener for other agents.
-func (a *api) withStandby(o ServerOptions, conf *tls.Config, others http.Handler) http.Handler {
-	if o.Standby == nil {
-		return others
+// withNodeCalls adds the calls that any node answers to the listener for other agents. Each kind
+// has a TLS server name of its own.
+func (a *api) withNodeCalls(o ServerOptions, conf *tls.Config, others http.Handler) http.Handler {
+	identities, handlers := map[string]*Identity{}, map[string]http.Handler{}
+	add := func(name string, trusts func(string) bool, r route) {
+		options := o.Identity.o
+		options.Manager, options.orWorker = trusts, true
+		identities[name] = NewIdentity(options)
+		handlers[name] = identities[name].admit(a.router([]route{r}, nil))
 	}
-	options := o.Identity.o
-	options.Manager, options.orWorker = o.Standby.Trusts, true
-	identity := NewIdentity(options)
+	if o.Standby != nil {
+		add(standbyName, o.Standby.Trusts, route{http.MethodPost, standbyPath, a.standby(o.Standby)})
+	}
+	if o.Volumes != nil {
+		add(volumesName, o.Volumes.TrustsWithVolumes, route{http.MethodPost, volumesPath, a.volumes(o.Volumes)})
+	}
 	conf.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		if hello.ServerName == standbyName {
+		if identity := identities[hello.ServerName]; identity != nil {
 			return identity.serverConfig(), nil
 		}
 		return nil, nil
 	}
-	standby := identity.admit(a.router([]route{{http.MethodPost, standbyPath, a.standby(o.Standby)}}, nil))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.TLS != nil && r.TLS.ServerName == standbyName {
-			standby.ServeHTTP(w, r)
+		if r.TLS != nil && handlers[r.TLS.ServerName] != nil {
+			handlers[r.TLS.ServerName].ServeHTTP(w, r)
 			return
 		}
 		others.ServeHTTP(w, r)
@@ -74,28 +81,43 @@ func (a *api) standby(backend Standby) http.HandlerFunc {
 // worker or a removed manager. If p.NodeID is empty, any such node may answer; the report
 // says which one did. Errors are those of a Client.
 func CallStandby(ctx context.Context, id *Identity, p Peer, r membership.Request) (membership.Report, error) {
+	last, leaf, err := callNode(ctx, id, p, standbyName, standbyPath, r, nil)
+	if err != nil {
+		return membership.Report{}, err
+	}
+	report, err := required(last.Standby, nil, errDisconnected)
+	if err != nil {
+		return membership.Report{}, wrapError(p, err)
+	}
+	report.NodeID, report.Worker = leaf.Subject.CommonName, leaf.Subject.OrganizationalUnit[0] == nodecert.WorkerRole
+	return report, nil
+}
+
+// callNode also returns the certificate of the node that has answered.
+func callNode(ctx context.Context, id *Identity, p Peer, serverName, path string, body any, onStep func(Step)) (answer, *x509.Certificate, error) {
 	if p.Addr == "" {
-		return membership.Report{}, fmt.Errorf("ask the agent of %s: its address is not known", p.name())
+		return answer{}, nil, fmt.Errorf("ask the agent of %s: its address is not known", p.name())
 	}
 	var leaf atomic.Pointer[x509.Certificate]
 	conf := id.clientConfig(p.NodeID)
-	conf.ServerName = standbyName
+	conf.ServerName = serverName
 	conf.VerifyConnection = func(s tls.ConnectionState) error {
 		leaf.Store(s.PeerCertificates[0])
 		return id.verifyNode(s.PeerCertificates, p.NodeID)
 	}
+	dialer := &net.Dialer{Timeout: defaultLimits().handshake}
+	if serverName == standbyName {
+		dialer.Timeout = standbyDialTimeout
+	}
 	c := caller{limits: defaultLimits(), http: &http.Client{CheckRedirect: noRedirect, Transport: &http.Transport{
-		DialContext: (&net.Dialer{Timeout: standbyDialTimeout}).DialContext, DisableKeepAlives: true, DisableCompression: true,
+		DialContext: dialer.DialContext, DisableKeepAlives: true, DisableCompression: true,
 		TLSClientConfig: conf, TLSHandshakeTimeout: defaultLimits().handshake, MaxResponseHeaderBytes: maxHeader,
 	}}}
-	last, err := c.work(ctx, url.URL{Scheme: "https", Host: p.Addr}, standbyPath, r, nil)
-	report, err := required(last.Standby, err, errDisconnected)
+	last, err := c.work(ctx, url.URL{Scheme: "https", Host: p.Addr}, path, body, onStep)
 	if err != nil {
-		return membership.Report{}, wrapError(p, err)
+		return answer{}, nil, wrapError(p, err)
 	}
-	subject := leaf.Load().Subject
-	report.NodeID, report.Worker = subject.CommonName, subject.OrganizationalUnit[0] == nodecert.WorkerRole
-	return report, nil
+	return last, leaf.Load(), nil
 }
 
 // verifyNode accepts a server of this cluster in any role. It must be the node want, unless

@@ -42,6 +42,16 @@ func (d Daemon) Has(ctx context.Context, what workload.Data) (bool, error) {
 	return err == nil, err
 }
 
+// Hold returns the current hold of a service.
+func (c *Client) Hold(ctx context.Context, serviceID string) (h workload.Hold, held bool, err error) {
+	err = c.call(ctx, "inspect service "+serviceID, callTimeout, func(ctx context.Context) error {
+		found, err := c.api.ServiceInspect(ctx, serviceID, client.ServiceInspectOptions{})
+		h, held = workloadService(found.Service).Hold()
+		return err
+	})
+	return h, held, err
+}
+
 // EditNodeLabels implements recovery.ServiceEditor.
 func (d Daemon) EditNodeLabels(ctx context.Context, id string, edit func(map[string]string)) error {
 	err := d.Client.UpdateNode(ctx, id, func(spec *swarm.NodeSpec) {

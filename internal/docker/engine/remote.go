@@ -66,19 +66,23 @@ func RemoteIsEmptyDir(ctx context.Context, host, path string) (bool, error) {
 	return len(out) > 0, nil
 }
 
-// runRemote quotes the command for the remote shell.
-func runRemote(ctx context.Context, host string, command ...string) (stdout []byte, stderr string, err error) {
+// RemoteCommand returns a command for the host of an ssh:// URL, quoted for the remote shell.
+func RemoteCommand(ctx context.Context, host string, command ...string) (*exec.Cmd, error) {
 	spec, err := ssh.ParseURL(host)
 	if err != nil {
-		return nil, "", err
+		return nil, err
 	}
 	spec.Path = ""
-	args, err := spec.Command([]string{"-o", "ConnectTimeout=10", "-o", "BatchMode=yes", "-T"}, command...)
+	args, err := spec.Command([]string{"-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=30", "-o", "BatchMode=yes", "-T"}, command...)
+	return exec.CommandContext(ctx, "ssh", args...), err
+}
+
+func runRemote(ctx context.Context, host string, command ...string) (stdout []byte, stderr string, err error) {
+	cmd, err := RemoteCommand(ctx, host, command...)
 	if err != nil {
 		return nil, "", err
 	}
 	out, errs := capped{maxBytes: maxRemoteOutput}, capped{maxBytes: maxRemoteOutput}
-	cmd := exec.CommandContext(ctx, "ssh", args...)
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &out, &errs, time.Second
 	err = cmd.Run()
 	return out.text, string(errs.text), err

@@ -110,9 +110,9 @@ func workloadService(s swarm.Service) workload.Service {
 		w.Reserved = workload.Resources{NanoCPUs: r.Reservations.NanoCPUs, MemoryBytes: r.Reservations.MemoryBytes}
 	}
 	if c := task.ContainerSpec; c != nil {
-		w.Image = c.Image
+		w.Image, w.MisplacedLabels = c.Image, workload.HasBackupLabel(c.Labels)
 		for _, m := range c.Mounts {
-			mount := workload.Mount{Type: string(m.Type), Source: m.Source}
+			mount := workload.Mount{Type: string(m.Type), Source: m.Source, Target: m.Target, ReadOnly: m.ReadOnly}
 			if v := m.VolumeOptions; v != nil && v.DriverConfig != nil {
 				mount.Driver, mount.Options = v.DriverConfig.Name, v.DriverConfig.Options
 			}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/sandbox"
+	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/pitr"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -23,6 +25,8 @@ type Options struct {
 	Store string
 	// CheckKit is set in a kit drill, and runs first.
 	CheckKit func(ctx context.Context) error
+	// RestoreVolumes, if set, runs last.
+	RestoreVolumes func(ctx context.Context, cluster string, services []workload.DataService) ([]volume.Verified, error)
 	// Inside is the command line of a process that calls the function Inside.
 	Inside []string
 	// Dockerd is the engine's executable; the one in PATH if it is empty.
@@ -57,6 +61,8 @@ type driller struct {
 	manifest *snapshot.Manifest
 	opened   *pitr.Opened
 	host     *isolatedHost
+	// dataServices are those of the snapshot. The comparison sets them.
+	dataServices []workload.DataService
 }
 
 func (d *driller) run(ctx context.Context) error {
@@ -90,7 +96,13 @@ func (d *driller) run(ctx context.Context) error {
 	begin := time.Now()
 	d.host.close()
 	d.report.phase("teardown", "remove the host and everything on it", true, time.Since(begin), nil)
-	return err
+	if err != nil || d.RestoreVolumes == nil {
+		return err
+	}
+	return d.phase("volumes", "restore the data of the services into scratch space, and verify it", true, func() (err error) {
+		d.report.Volumes, err = d.RestoreVolumes(ctx, d.manifest.Contents.ClusterID, d.dataServices)
+		return err
+	})
 }
 
 // phase runs a part of the drill, measures its time and adds it to the report.

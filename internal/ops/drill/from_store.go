@@ -11,6 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/pitr"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -29,6 +31,9 @@ type Request struct {
 	Keys host.KitOptions
 	// Reports are further files for the report: see IsReportFile.
 	Reports []string
+	// Volumes also restores the backups of the services' data, in memory or below Scratch.
+	Volumes bool
+	Scratch string
 	// See Options for the rest.
 	Dockerd  string
 	Wait     time.Duration
@@ -60,6 +65,13 @@ func FromStore(ctx context.Context, local *host.Host, req Request) (*Report, err
 		o.Find = func(context.Context) (*snapshot.Manifest, string, error) { return nil, "", err }
 	} else if err != nil {
 		return nil, err
+	}
+	if req.Volumes {
+		o.RestoreVolumes = func(ctx context.Context, cluster string, services []workload.DataService) ([]volume.Verified, error) {
+			// As for the snapshot, a host without trusted signers checks no signature.
+			source := volume.Source{Identities: keys.Identities, At: req.Snapshot.At.Time, AnySigner: true}
+			return volume.Verify(ctx, h, services, volume.VerifyOptions{Source: source, Cluster: cluster, Scratch: req.Scratch, Progress: req.Progress})
+		}
 	}
 	r, failed := Run(ctx, o)
 	if errors.Is(failed, ErrNotAllowed) {

@@ -111,8 +111,13 @@ func (m *recovered) compare() error {
 	if err != nil {
 		return fmt.Errorf("read the services of the snapshot: %w", err)
 	}
-	services := workload.New(swarm).Summary()
-	m.report.Services = &services
+	model := workload.New(swarm)
+	m.report.Services, m.dataServices, m.report.BackedUp = new(model.Summary()), model.DataServices(), nil
+	for _, s := range m.dataServices {
+		if s.Policy != nil {
+			m.report.BackedUp = append(m.report.BackedUp, s.Name)
+		}
+	}
 	have, err := snapshot.VerifyLiveDir(m.host.path(swarmDir), m.opened.Key)
 	if err != nil {
 		return fmt.Errorf("read the log of the recovered manager: %w", err)

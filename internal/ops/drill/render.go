@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"encoding/json"
 	"encoding/xml"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
@@ -124,7 +126,17 @@ func (r *Report) services(b *strings.Builder) {
 		return
 	}
 	fmt.Fprintf(b, "services  in the snapshot: %s\n", sanitize.Text(r.Services.String()))
-	data := r.Services.LocalData
+	for _, v := range r.Volumes {
+		text := fmt.Sprintf("service %s on %s: restored and verified %s from %s (%s)", v.Service, v.Hostname, units.Size(v.Bytes), units.Time(v.Started), v.Method)
+		if v.Error != "" {
+			text = fmt.Sprintf("service %s on %s: FAILED: %s", v.Service, cmp.Or(v.Hostname, "no node"), v.Error)
+		}
+		fmt.Fprintf(b, "volumes   %s\n", sanitize.Text(text))
+	}
+	if len(r.Volumes) == 0 && len(r.BackedUp) > 0 {
+		fmt.Fprintf(b, "volumes   The data of %s was not restored. Add --volumes to test it.\n", sanitize.Text(strings.Join(r.BackedUp, ", ")))
+	}
+	data := slices.DeleteFunc(slices.Clone(r.Services.LocalData), func(d workload.ServiceData) bool { return slices.Contains(r.BackedUp, d.Service) })
 	if len(data) > 0 {
 		b.WriteString("data      A recovery does not restore the following data. Back it up separately.\n")
 	}

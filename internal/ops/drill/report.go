@@ -3,6 +3,7 @@ package drill
 import (
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -66,6 +67,10 @@ type Report struct {
 	// Services describes those of the snapshot. It is nil if the drill failed before the
 	// comparison, and in the reports of older versions.
 	Services *workload.Summary `json:"services,omitempty"`
+	// Volumes are the backups of the services' data that the drill has restored, if it was asked to.
+	Volumes []volume.Verified `json:"volumes,omitempty"`
+	// BackedUp names the services that request a backup of their data.
+	BackedUp []string `json:"backed_up,omitempty"`
 }
 
 // Phase is a part of a drill.

@@ -4,6 +4,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,8 @@ import (
 type Options struct {
 	Plan     recovery.PlanOptions
 	Managers host.OtherManagers
+	// Workers are new hosts that replace lost workers, each NAME=TARGET.
+	Workers []string
 	// Survivors say how far the logs of other managers go. Each is a file with the JSON of a
 	// recovery.Position, "-" for Stdin, or NAME=DIRECTORY.
 	Survivors []string
@@ -39,6 +42,7 @@ type Target struct {
 	outage   *dockerd.Outage
 	gather   recovery.GatherOptions
 	managers []host.Manager
+	workers  []host.Manager
 	agents   *agents
 	snapshot *host.OpenedSnapshot // nil until the recovery needs it
 }
@@ -80,6 +84,7 @@ func uncheckedOutage(h *host.Host) (*dockerd.Outage, error) {
 // Close closes the connections to other hosts, and deletes the plaintext of a snapshot.
 func (t *Target) Close() {
 	host.CloseManagers(t.managers)
+	host.CloseManagers(t.workers)
 	t.agents.close()
 	if t.snapshot != nil {
 		t.snapshot.Close()
@@ -108,6 +113,9 @@ func (t *Target) configure(ctx context.Context, o Options, token string) (err er
 	g.Others = sync.OnceValues(func() ([]recovery.Position, error) { return readSurvivors(o.Survivors, o.Stdin) })
 	if t.agents = newAgents(t.host.Config, g.Dir, t.snapshotFiles, g.Key); t.agents != nil {
 		g.Agents = t.agents
+	}
+	if t.workers, err = o.Managers.ConnectWorkers(o.Workers); err != nil {
+		return err
 	}
 	t.managers, err = o.Managers.Connect()
 	for _, m := range t.managers {
@@ -206,14 +214,25 @@ func (t *Target) Run(ctx context.Context, o Options, run RunOptions) (*recovery.
 	if err := t.outage.TakeOver(ctx); err != nil {
 		return nil, err
 	}
-	j, err := recovery.Run(ctx, run.Token, recovery.RunOptions{
+	options := recovery.RunOptions{
 		Gather: t.gather, Plan: o.Plan, Control: t.outage, StateDir: stateDir, Wait: run.Wait,
 		Lease: swarmLease{run, t.host.LeaseSeenFile()}, Overlay: overlay{t}, Progress: run.Progress,
-	})
-	if (err == nil || errors.Is(err, recovery.ErrServicesDown)) && j.Plan.Evidence.Snapshot != nil {
+	}
+	j, err := recovery.Run(ctx, run.Token, options)
+	if err != nil && !errors.Is(err, recovery.ErrServicesDown) {
+		return j, err
+	}
+	if j.Plan.Evidence.Snapshot != nil {
 		if err := t.host.AcceptCluster(host.ReadClusterRecord(stateDir), j.Plan.Evidence.Contents.ClusterID); err != nil {
 			return j, err
 		}
 	}
-	return j, err
+	if err == nil && len(t.workers) == 0 {
+		return j, nil
+	}
+	changed, failed := t.restoreVolumes(ctx, j, o, run)
+	if changed && ctx.Err() == nil {
+		j, err = recovery.Run(ctx, run.Token, options) // it checks the services again
+	}
+	return j, cmp.Or(failed, err)
 }

@@ -83,10 +83,16 @@ type expirer struct {
 }
 
 func (x *expirer) policy() snapshot.Policy {
-	keep := cmp.Or(x.Keep, x.cfg.Retention)
+	policy := PolicyOf(cmp.Or(x.Keep, x.cfg.Retention))
+	policy.AllowShrink = x.AllowShrink
+	return policy
+}
+
+// PolicyOf converts the retention of a configuration.
+func PolicyOf(keep config.Retention) snapshot.Policy {
 	return snapshot.Policy{
 		Last: keep.Last, Hourly: keep.Hourly, Daily: keep.Daily, Weekly: keep.Weekly, Monthly: keep.Monthly, Yearly: keep.Yearly,
-		Within: time.Duration(keep.Within), AllowShrink: x.AllowShrink,
+		Within: time.Duration(keep.Within),
 	}
 }
 

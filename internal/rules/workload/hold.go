@@ -31,6 +31,8 @@ type Hold struct {
 	Limit int `json:"limit,omitempty"`
 	// MaxPerNode is the service's own limit, which Limit replaces. [Guard.Apply] sets it.
 	MaxPerNode int `json:"max_replicas_per_node,omitempty"`
+	// Restoring are the restores of missing data that have not finished.
+	Restoring []Restoring `json:"restoring,omitempty"`
 }
 
 // Home is a node on which a service has kept data. The node may have left the swarm.
@@ -142,10 +144,10 @@ func (m *Model) Guards(hasData func(Home) bool, grows bool) []Guard {
 		if s.Job || len(homes) == 0 {
 			continue
 		}
-		g := s.guard(homes, hasData)
 		old, held := s.Hold()
+		g := s.guard(homes, func(h Home) bool { return !old.IsRestoring(h.NodeID) && hasData(h) })
 		if held {
-			g.NodeLabel = old.NodeLabel
+			g.NodeLabel, g.Restoring = old.NodeLabel, old.Restoring
 		}
 		if held || len(g.Missing) > 0 || !s.Global && (grows || m.countMatching(s) > 1) {
 			all = append(all, g)
@@ -212,6 +214,9 @@ func (m *Model) countMatching(s *service) (n int) {
 // describeHold returns the text and the remedy of the risk IsHeld.
 func (m *Model) describeHold(s *service) (text, remedy string) {
 	awaited := m.awaited(s)
+	if hold, _ := s.Hold(); len(hold.Restoring) > 0 {
+		return "A restore of its data has not finished.", "Unless the restore is still running, run `swarmdr volume restore " + s.Name + "` again."
+	}
 	if len(awaited) == 0 {
 		return "It may run only on the nodes that have its data.", "When its tasks run, release it with `swarmdr services release " + s.Name + "`."
 	}
@@ -231,8 +236,11 @@ func (m *Model) describeHold(s *service) (text, remedy string) {
 	if len(missing) > maxHomes {
 		missing = append(missing[:maxHomes-1], fmt.Sprintf("and on %d more nodes", len(missing)-maxHomes+1))
 	}
-	return "It waits for its data: " + strings.Join(missing, "; ") + ".",
-		fmt.Sprintf("Copy the data to the node, then run `swarmdr services release %s%s`.", s.Name, on)
+	remedy = fmt.Sprintf("Copy the data to the node, then run `swarmdr services release %s%s`.", s.Name, on)
+	if HasBackupLabel(s.Labels) {
+		remedy += fmt.Sprintf(" To restore it from a backup instead, run `swarmdr volume restore %s%s --kit FILE`.", s.Name, on)
+	}
+	return "It waits for its data: " + strings.Join(missing, "; ") + ".", remedy
 }
 
 // Held describes a service that is held.

@@ -10,6 +10,9 @@ import (
 type Mount struct {
 	Type   string // volume, bind, tmpfs, cluster, ...
 	Source string
+	// Target is the path in the container.
+	Target   string
+	ReadOnly bool
 	// Driver and Options describe a volume. An empty driver is "local". The options may hold a
 	// password, so no result of the model includes them.
 	Driver  string

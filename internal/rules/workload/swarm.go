@@ -65,6 +65,8 @@ type Service struct {
 	ID, Name string
 	// Labels may hold secrets, so no result of the model includes them.
 	Labels map[string]string
+	// MisplacedLabels says that the containers have labels for backups, where they have no effect.
+	MisplacedLabels bool
 	// Global services have a task on each matching node, and their tasks never move.
 	Global bool
 	// Job says that the tasks are meant to complete.

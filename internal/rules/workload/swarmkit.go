@@ -71,9 +71,9 @@ func decodeService(s *api.Service) Service {
 		w.Reserved = Resources{NanoCPUs: r.Reservations.NanoCPUs, MemoryBytes: r.Reservations.MemoryBytes}
 	}
 	if c := spec.Task.GetContainer(); c != nil {
-		w.Image = c.Image
+		w.Image, w.MisplacedLabels = c.Image, HasBackupLabel(c.Labels)
 		for _, m := range c.Mounts {
-			mount := Mount{Type: dockerName(m.Type), Source: m.Source}
+			mount := Mount{Type: dockerName(m.Type), Source: m.Source, Target: m.Target, ReadOnly: m.ReadOnly}
 			if v := m.VolumeOptions; v != nil && v.DriverConfig != nil {
 				mount.Driver, mount.Options = v.DriverConfig.Name, v.DriverConfig.Options
 			}

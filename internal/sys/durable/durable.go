@@ -76,6 +76,30 @@ func Rename(from, to string) error {
 	return SyncDir(filepath.Dir(to))
 }
 
+// MoveEntries moves entries of the directory from into the directory to, and replaces none.
+func MoveEntries(from, to string, names []string) error {
+	for _, name := range names {
+		if err := renameNoReplace(filepath.Join(from, name), filepath.Join(to, name)); err != nil {
+			return fmt.Errorf("move %s to %s: %w", filepath.Join(from, name), to, err)
+		}
+	}
+	return errors.Join(SyncDir(to), SyncDir(from))
+}
+
+// SyncFileSystem makes everything on the file system of dir durable. Unlike SyncTree, it opens no
+// file below dir, where there may be millions, and pipes.
+func SyncFileSystem(dir string) error {
+	f, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if err := unix.Syncfs(int(f.Fd())); err != nil {
+		return &fs.PathError{Op: "sync", Path: dir, Err: err}
+	}
+	return nil
+}
+
 // RemoveFile removes a file, never a directory. A missing one is no error.
 func RemoveFile(path string) error {
 	if err := unix.Unlink(path); err != nil {

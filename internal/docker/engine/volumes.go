@@ -1,0 +1,169 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/containerd/errdefs"
+	"github.com/moby/moby/api/pkg/stdcopy"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/client"
+
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+)
+
+// Volume is a volume on the engine's host.
+type Volume struct {
+	Driver, Mountpoint string
+	// Options may contain a password.
+	Options map[string]string
+}
+
+// Volume returns nil if the host has no volume with that name.
+func (c *Client) Volume(ctx context.Context, name string) (v *Volume, err error) {
+	err = c.call(ctx, "inspect volume "+name, callTimeout, func(ctx context.Context) error {
+		r, err := c.api.VolumeInspect(ctx, name, client.VolumeInspectOptions{})
+		if err == nil {
+			v = &Volume{r.Volume.Driver, r.Volume.Mountpoint, r.Volume.Options}
+		} else if errdefs.IsNotFound(err) {
+			return nil
+		}
+		return err
+	})
+	return v, err
+}
+
+// CreateVolume creates a volume of the local driver, unless one with that name exists.
+func (c *Client) CreateVolume(ctx context.Context, name string, options map[string]string) (*Volume, error) {
+	r, err := query(ctx, c, "create volume "+name, c.api.VolumeCreate, client.VolumeCreateOptions{Name: name, Driver: "local", DriverOpts: options})
+	return &Volume{r.Volume.Driver, r.Volume.Mountpoint, r.Volume.Options}, err
+}
+
+// Container is a container that is running or paused.
+type Container struct {
+	ID, Name string
+	// ServiceID is empty unless the container belongs to a task.
+	ServiceID string
+	Paused    bool
+	// Starting says that it has a health check that has not passed yet.
+	Starting bool
+	// Sources are the names of its volumes, and the host paths of all its mounts.
+	Sources []string
+}
+
+// Containers lists the containers on the engine's host. It needs no manager.
+func (c *Client) Containers(ctx context.Context) (all []Container, err error) {
+	list, err := query(ctx, c, "list containers", c.api.ContainerList, client.ContainerListOptions{})
+	for _, item := range list.Items {
+		one := Container{ID: item.ID, Name: item.ID, Paused: item.State == container.StatePaused, Starting: strings.Contains(item.Status, "health: starting")}
+		if len(item.Names) > 0 {
+			one.Name = strings.TrimPrefix(item.Names[0], "/")
+		}
+		// An image that was committed from a task passes the labels on.
+		if slices.Contains(item.Names, "/"+item.Labels["com.docker.swarm.task.name"]) {
+			one.ServiceID = item.Labels["com.docker.swarm.service.id"]
+		}
+		for _, m := range item.Mounts {
+			one.Sources = append(one.Sources, m.Name, m.Source)
+		}
+		all = append(all, one)
+	}
+	return all, err
+}
+
+// Pause freezes the processes of a container.
+func (c *Client) Pause(ctx context.Context, id string) error {
+	return c.call(ctx, "pause container "+id, callTimeout, func(ctx context.Context) error {
+		_, err := c.api.ContainerPause(ctx, id, client.ContainerPauseOptions{})
+		return err
+	})
+}
+
+// Unpause resumes a container. A container that is gone or not paused is no error.
+func (c *Client) Unpause(ctx context.Context, id string) error {
+	return c.call(ctx, "unpause container "+id, callTimeout, func(ctx context.Context) error {
+		// The request waits for a pause that is under way.
+		found, err := c.api.ContainerInspect(ctx, id, client.ContainerInspectOptions{})
+		if err == nil && found.Container.State != nil && found.Container.State.Paused {
+			_, err = c.api.ContainerUnpause(ctx, id, client.ContainerUnpauseOptions{})
+		}
+		if errdefs.IsNotFound(err) {
+			return nil
+		}
+		return err
+	})
+}
+
+// Exec runs a command in a container, as the container's user, and returns an error unless it has
+// exited with code 0. in may be nil; otherwise the command must read all of it. Docker cannot stop
+// the command, so it may outlive ctx. Errors quote its last message, but not its arguments.
+func (c *Client) Exec(ctx context.Context, id string, argv []string, in io.Reader, out io.Writer) error {
+	var exec client.ExecCreateResult
+	err := c.call(ctx, "create the command", callTimeout, func(ctx context.Context) (err error) {
+		exec, err = c.api.ExecCreate(ctx, id, client.ExecCreateOptions{Cmd: argv, AttachStdin: in != nil, AttachStdout: true, AttachStderr: true})
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	stream, err := c.api.ExecAttach(ctx, exec.ID, client.ExecAttachOptions{})
+	if err != nil {
+		return classify("start the command", err)
+	}
+	defer stream.Close()
+	defer context.AfterFunc(ctx, stream.Close)()
+	sent := make(chan error, 1)
+	go func() {
+		var err error
+		if in != nil {
+			_, err = io.Copy(stream.Conn, in)
+			_ = stream.CloseWrite() // the command may have exited after its last line
+		}
+		sent <- err
+	}()
+	var message lastBytes
+	if _, err := stdcopy.StdCopy(out, &message, stream.Reader); err != nil {
+		return errors.Join(ctx.Err(), fmt.Errorf("read the output of the command: %w", err))
+	}
+	if code, err := c.exitCode(ctx, exec.ID); err != nil {
+		return err
+	} else if code != 0 {
+		return errors.New(strings.TrimSuffix(fmt.Sprintf("the command exited with code %d: %s", code, strings.Join(strings.Fields(string(message)), " ")), ": "))
+	}
+	select {
+	case err = <-sent:
+	case <-time.After(callTimeout):
+		err = context.DeadlineExceeded
+	}
+	if err != nil {
+		return fmt.Errorf("the command has not read all of its input: %v", err)
+	}
+	return nil
+}
+
+// exitCode waits, because the engine closes the streams before it records the exit.
+func (c *Client) exitCode(ctx context.Context, execID string) (code int, err error) {
+	err = c.call(ctx, "wait for the command", callTimeout, func(ctx context.Context) error {
+		return await.Until(ctx, 20*time.Millisecond, func() (bool, error) {
+			r, err := c.api.ExecInspect(ctx, execID, client.ExecInspectOptions{})
+			code = r.ExitCode
+			return !r.Running, err
+		})
+	})
+	return code, err
+}
+
+// lastBytes keeps the end of a stream.
+type lastBytes []byte
+
+func (b *lastBytes) Write(p []byte) (int, error) {
+	const keep = 300
+	*b = append(*b, p...)
+	*b = (*b)[max(0, len(*b)-keep):]
+	return len(p), nil
+}

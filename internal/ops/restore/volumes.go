@@ -1,0 +1,58 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
+)
+
+// DataPoint returns the time that the restored data must precede, or the zero time. For a recovery to an
+// index, it is the time of that entry, or else of the snapshot.
+func (t *Target) DataPoint(p *recovery.Plan, o Options) time.Time {
+	switch s := p.Evidence.Snapshot; {
+	case o.Snapshot.At.Index == 0 || s == nil:
+		return o.Snapshot.At.Time
+	case s.Replayed != nil && !s.Replayed.Time.IsZero():
+		return s.Replayed.Time
+	default:
+		return s.Created
+	}
+}
+
+func (t *Target) volumeOptions(p *recovery.Plan, o Options) volume.RestoreOptions {
+	return volume.RestoreOptions{
+		Source: volume.Source{Identities: o.Snapshot.Identities, AnySigner: o.Snapshot.AnySigner, At: t.DataPoint(p, o)},
+		Hosts:  t.managers, Workers: t.workers,
+	}
+}
+
+// Forecasts returns which backups of volumes Run will restore. If the stores cannot be read, it adds
+// a warning to the plan.
+func (t *Target) Forecasts(ctx context.Context, p *recovery.Plan, o Options) []volume.Forecast {
+	all, err := volume.Forecasts(ctx, t.host, p, t.volumeOptions(p, o))
+	if err != nil {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("the backups of the volumes cannot be read, so their services may stay held: %v", err))
+	}
+	return all
+}
+
+// restoreVolumes follows a finished recovery. A service whose restore fails stays held, so the next
+// check of the services reports it.
+func (t *Target) restoreVolumes(ctx context.Context, j *recovery.Journal, o Options, run RunOptions) (changed bool, err error) {
+	options := t.volumeOptions(&j.Plan, o)
+	options.Wait, options.Progress = run.Wait, run.Progress
+	steps, err := volume.AfterRecovery(ctx, t.host, options)
+	for _, s := range steps {
+		if s.Done {
+			run.Progress(s.String())
+		}
+	}
+	if err != nil && ctx.Err() == nil {
+		err = errors.Join(recovery.ErrServicesDown, err)
+	}
+	return len(steps)+len(t.workers) > 0, err
+}

@@ -1,0 +1,159 @@
+package node
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+)
+
+// A directory is staged inside its target and not beside it, because the target may be a mount point.
+const stagingName = ".swarmdr-restore"
+
+func (t target) parentOfStaging() string {
+	if t.File {
+		return filepath.Dir(t.path)
+	}
+	return t.path
+}
+
+func (t target) stagingDir() string {
+	if t.File {
+		return t.path + stagingName
+	}
+	return filepath.Join(t.path, stagingName)
+}
+
+func pathExists(paths ...string) bool {
+	return slices.ContainsFunc(paths, func(path string) bool {
+		_, err := os.Lstat(path)
+		return err == nil
+	})
+}
+
+// isData is false for the entries that a new file system or an interrupted restore has.
+func isData(name string) bool { return name != stagingName && name != "lost+found" }
+
+func hasData(path string) (bool, error) {
+	info, err := os.Lstat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	} else if err != nil || !info.IsDir() {
+		return err == nil, err
+	}
+	names, err := dataEntries(path, 3)
+	return len(names) > 0, err
+}
+
+// dataEntries reads at most limit entries, or all if limit is 0.
+func dataEntries(path string, limit int) ([]string, error) {
+	dir, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer dir.Close()
+	names, err := dir.Readdirnames(limit)
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return !isData(name) }), err
+}
+
+// moveAside keeps a directory itself in place, because Docker or a mount may refer to it.
+func moveAside(path, old string) error {
+	info, err := os.Lstat(path)
+	if err != nil {
+		return err
+	}
+	if !info.IsDir() {
+		return durable.Rename(path, old)
+	}
+	names, err := dataEntries(path, 0)
+	if err == nil {
+		err = errors.Join(durable.MkdirAll(old), copyAttributes(path, old))
+	}
+	if err == nil {
+		err = durable.MoveEntries(path, old, names)
+	}
+	if errors.Is(err, syscall.EXDEV) {
+		return errors.Join(fmt.Errorf("%s is a mount point, so its old data cannot be kept beside it: move the data elsewhere", path), os.Remove(old))
+	}
+	return err
+}
+
+// staged returns where restic has put the data. It refuses a symbolic link on the way, with which
+// the snapshot of a compromised node could lead to any directory of this host.
+func (t target) staged() (string, error) {
+	path := filepath.Join(t.stagingDir(), filepath.Clean("/"+t.Path))
+	resolved, err := filepath.EvalSymlinks(path)
+	if err == nil && resolved != path {
+		err = fmt.Errorf("%s in the backup is a symbolic link", t.Path)
+	}
+	return path, err
+}
+
+// moveIntoPlace can be repeated after an interruption, and after it has finished.
+func (t target) moveIntoPlace() error {
+	from, err := t.staged()
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return durable.Remove(t.stagingDir())
+	case err != nil:
+		return err
+	case t.File:
+		if err := durable.Rename(from, t.path); err != nil {
+			return err
+		}
+		return durable.Remove(t.stagingDir())
+	}
+	info, statErr := os.Stat(from)
+	names, err := dataEntries(from, 0)
+	if err = errors.Join(err, statErr); err == nil {
+		err = copyAttributes(from, t.path)
+	}
+	if err == nil {
+		err = durable.MoveEntries(from, t.path, names)
+	}
+	if err == nil {
+		err = durable.Remove(t.stagingDir())
+	}
+	if err != nil {
+		return err
+	}
+	return os.Chtimes(t.path, time.Time{}, info.ModTime())
+}
+
+// copyAttributes copies the owner, the extended attributes and the mode of a directory.
+func copyAttributes(from, to string) error {
+	var st unix.Stat_t
+	if err := unix.Stat(from, &st); err != nil {
+		return &fs.PathError{Op: "stat", Path: from, Err: err}
+	}
+	const maxAttribute = 64 << 10 // xattr(7)
+	names, value := make([]byte, maxAttribute), make([]byte, maxAttribute)
+	n, err := unix.Listxattr(from, names)
+	if errors.Is(err, unix.ENOTSUP) {
+		err = nil
+	}
+	for name := range bytes.FieldsFuncSeq(names[:max(n, 0)], func(r rune) bool { return r == 0 }) {
+		size, getErr := unix.Getxattr(from, string(name), value)
+		if getErr == nil {
+			getErr = unix.Setxattr(to, string(name), value[:size], 0)
+		}
+		err = errors.Join(err, getErr)
+	}
+	if err = errors.Join(err, unix.Chown(to, int(st.Uid), int(st.Gid)), unix.Chmod(to, st.Mode&0o7777)); err != nil {
+		return fmt.Errorf("set the owner, mode and attributes of %s: %w", to, err)
+	}
+	return nil
+}

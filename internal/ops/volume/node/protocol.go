@@ -1,0 +1,197 @@
+// Package node backs up and restores the data on this host, at the request of a manager. It needs
+// no manager itself, no unlock key and no identity.
+//
+// The work runs in a process of its own, `swarmdr volume node`, which the manager starts directly,
+// through ssh or through this host's agent. That process reads one [Request] from its standard input,
+// and stops when the input ends. So the work never outlives its caller.
+package node
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os/exec"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+// Op is what a request asks for.
+type Op string
+
+// The operations. All can be repeated.
+const (
+	// Check changes nothing. It verifies that restic works, and reports which mounts have data.
+	Check Op = "check"
+	// Backup copies the mounts, or a dump, into each store of this host.
+	Backup Op = "backup"
+	// Forget removes restic snapshots from this host's repositories.
+	Forget Op = "forget"
+	// Restore fills the mounts that are empty. For a dump, it leaves them empty.
+	Restore Op = "restore"
+	// Load waits for the task, and feeds the dump to its restore command.
+	Load Op = "load"
+)
+
+// Request is one operation. It contains secrets. A node refuses fields that it does not know.
+type Request struct {
+	Op        Op              `json:"op"`
+	ServiceID string          `json:"service_id,omitempty"`
+	Method    workload.Method `json:"method,omitempty"`
+	Mounts    []Mount         `json:"mounts,omitempty"`
+	// Command is the dump command or the restore command, for the task's container.
+	Command []string `json:"command,omitempty"`
+	// Timeout limits a pause, or the wait for a task.
+	Timeout time.Duration `json:"timeout_ns,omitempty"`
+
+	// Cluster and Hostname lead to this host's repository. Its password is encrypted to Recipients.
+	Cluster    string   `json:"cluster,omitempty"`
+	Hostname   string   `json:"hostname,omitempty"`
+	Recipients []string `json:"recipients,omitempty"`
+	// Snapshots are those to forget, or those that a restore reads.
+	Snapshots []string `json:"snapshots,omitempty"`
+
+	// Repository and Password name the source of a restore. It is in Backend, or else in a store of
+	// this host.
+	Repository string          `json:"repository,omitempty"`
+	Password   string          `json:"password,omitempty"`
+	Backend    *restic.Backend `json:"backend,omitempty"`
+	// RestoreID is the same when an interrupted restore is repeated.
+	RestoreID string `json:"restore_id,omitempty"`
+	// KeepOld renames existing data, so that it can be replaced.
+	KeepOld bool `json:"keep_old,omitempty"`
+}
+
+// Mount is a volume or a bind mount. A backup needs only its Data.
+type Mount struct {
+	volumes.Part
+	// Options are those with which a missing volume is created.
+	Options map[string]string `json:"options,omitempty"`
+	// Uncovered says that the backup does not have this mount. Only Check looks at it.
+	Uncovered bool `json:"uncovered,omitempty"`
+}
+
+// Result is the answer to a request. It contains no secrets.
+type Result struct {
+	// Repository and Key are as in volumes.Backup. Copies has one entry for each store that works.
+	Repository string             `json:"repository,omitempty"`
+	Key        string             `json:"key,omitempty"`
+	Copies     []volumes.Contents `json:"copies,omitempty"`
+	// Problems say which mounts and stores a backup has left out, and why.
+	Problems []string `json:"problems,omitempty"`
+	// Present are the mounts that have data, apart from what this restore has written.
+	Present []workload.Data `json:"present,omitempty"`
+	// OldPaths are where the earlier data is kept.
+	OldPaths []string `json:"old_paths,omitempty"`
+
+	Error string `json:"error,omitempty"`
+	// Code names the sentinel error of Error, if it has one.
+	Code string `json:"code,omitempty"`
+}
+
+var (
+	// ErrHasData means that a restore would overwrite data.
+	ErrHasData = errors.New("a restore does not overwrite existing data")
+	// ErrNotAllowed means that the configuration of the node does not allow a bind mount.
+	ErrNotAllowed = errors.New("it is not below a directory in volumes.bind_paths of that host")
+)
+
+var codes = map[string]error{"restic": restic.ErrUnusable, "has-data": ErrHasData, "not-allowed": ErrNotAllowed, "not-stored": volumes.ErrNotStored}
+
+type remoteError struct {
+	text string
+	kind error
+}
+
+func (e remoteError) Error() string { return e.text }
+func (e remoteError) Unwrap() error { return e.kind }
+
+// ParseResult returns a result and its error.
+func ParseResult(data []byte) (r Result, err error) {
+	if err := json.Unmarshal(data, &r); err != nil {
+		return r, fmt.Errorf("read the result: %w", err)
+	}
+	if r.Error != "" {
+		err = remoteError{r.Error, codes[r.Code]}
+	}
+	return r, err
+}
+
+// line is one line of the process's output.
+type line struct {
+	Step   string          `json:"step,omitempty"`
+	Result json.RawMessage `json:"result,omitempty"`
+}
+
+// exitTimeout is how long the process may take to resume its tasks after its input has ended.
+const exitTimeout = time.Minute
+
+// Call starts a command that runs [Serve], sends it a Request in JSON, and returns the JSON of its
+// Result. cmd must have been created with the context of the call.
+func Call(ctx context.Context, cmd *exec.Cmd, request []byte, onStep func(string)) (result []byte, err error) {
+	in, inErr := cmd.StdinPipe()
+	out, outErr := cmd.StdoutPipe()
+	var stderr strings.Builder
+	cmd.Stderr, cmd.WaitDelay = &stderr, exitTimeout
+	cmd.Cancel = func() error { return in.Close() }
+	if err := errors.Join(inErr, outErr); err != nil {
+		return nil, err
+	}
+	if err := cmd.Start(); err != nil {
+		return nil, err
+	}
+	_, _ = fmt.Fprintf(in, "%s\n", request) // the exit status says more
+	for lines := json.NewDecoder(out); result == nil; {
+		var l line
+		if lines.Decode(&l) != nil {
+			break
+		}
+		if result = l.Result; l.Step != "" {
+			onStep(l.Step)
+		}
+	}
+	in.Close()
+	switch err := cmd.Wait(); {
+	case ctx.Err() != nil:
+		return nil, context.Cause(ctx)
+	case result != nil:
+		return result, nil
+	default:
+		message, _, _ := strings.Cut(strings.TrimSpace(stderr.String()), "\n")
+		return nil, errors.New(strings.TrimSuffix(fmt.Sprintf("`swarmdr volume node` has returned no result (%v): %s", err, message), ": "))
+	}
+}
+
+// Serve reads a request, carries it out, and writes the progress and the result. It returns an error
+// only if it cannot write the result.
+func Serve(ctx context.Context, o Options, in *bufio.Reader, out io.Writer) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	lines, w := json.NewEncoder(out), &worker{Options: o}
+	w.step = func(format string, args ...any) { _ = lines.Encode(line{Step: fmt.Sprintf(format, args...)}) }
+	requests := json.NewDecoder(in)
+	requests.DisallowUnknownFields()
+	err := requests.Decode(&w.Request)
+	if err != nil { // the error may quote a secret
+		err = errors.New("the request is not understood: install the same version of swarmdr on both hosts")
+	} else {
+		go func() { _, _ = io.Copy(io.Discard, in); cancel() }()
+		err = w.run(ctx)
+	}
+	if err != nil {
+		w.result.Error = err.Error()
+		for code, kind := range codes {
+			if errors.Is(err, kind) {
+				w.result.Code = code
+			}
+		}
+	}
+	result, _ := json.Marshal(w.result) // it has only strings and numbers
+	return lines.Encode(line{Result: result})
+}

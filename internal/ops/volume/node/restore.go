@@ -1,0 +1,273 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
+)
+
+// journal maps each path to the last restore that has taken it over. From then on, the path
+// contains nothing but the data of that restore, which may be incomplete.
+type journal map[string]string
+
+const journalFile = "volume-restores.json"
+
+func (w *worker) readJournal() (journal, error) {
+	all := journal{}
+	stored, err := durable.ReadJSON[journal](statePath(w.Host, journalFile), "restored paths")
+	if stored != nil {
+		maps.Copy(all, *stored)
+	}
+	return all, err
+}
+
+// target is a mount that a restore may write to.
+type target struct {
+	Mount
+	location
+	// present says that it has other data, and resumed that this restore has taken it over.
+	present, resumed bool
+}
+
+func (w *worker) findTargets(ctx context.Context, j journal) (all []target, err error) {
+	for _, m := range w.Mounts {
+		t, err := w.findTarget(ctx, m, j)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", m.Data, err)
+		}
+		if all = append(all, t); t.present {
+			w.result.Present = append(w.result.Present, m.Data)
+		}
+	}
+	return all, nil
+}
+
+func (w *worker) findTarget(ctx context.Context, m Mount, j journal) (t target, err error) {
+	t.Mount = m
+	if t.location, err = w.locate(ctx, m); err != nil {
+		return t, err
+	}
+	if !m.Uncovered && t.onDevice {
+		return t, errors.New("Docker mounts its device only for a container, so it must be restored by hand") //nolint:staticcheck // a name
+	}
+	if err := w.checkAllowed(t.location); err != nil && w.Restricted && !m.Uncovered {
+		return t, err
+	}
+	if t.resumed = w.RestoreID != "" && j[t.path] == w.RestoreID && pathExists(t.path, t.stagingDir()); t.resumed || t.path == "" {
+		return t, nil
+	}
+	if t.present, err = hasData(t.path); t.present && !w.KeepOld && pathExists(t.stagingDir()) {
+		err = fmt.Errorf("an interrupted restore has left data in %s: %w", t.path, ErrHasData)
+	}
+	return t, err
+}
+
+func (w *worker) check(ctx context.Context) error {
+	j, err := w.readJournal()
+	if err == nil {
+		_, err = w.findTargets(ctx, j)
+	}
+	if err == nil && len(w.Snapshots) > 0 {
+		_, err = w.source(ctx)
+	}
+	return err
+}
+
+// source returns the repository that has the snapshots of a restore.
+func (w *worker) source(ctx context.Context) (*restic.Repository, error) {
+	r := &restic.Repository{Program: w.program, Path: w.Repository, Password: w.Password}
+	if !fs.ValidPath(w.Repository) || len(w.Snapshots) == 0 {
+		return nil, errors.New("the request names no backup")
+	}
+	if w.Backend != nil {
+		r.Backend = *w.Backend
+		return r, nil
+	}
+	stores, failed := w.Host.Stores()
+	for _, store := range stores {
+		_, err := volumes.FindSnapshot(ctx, store, w.Repository, w.Snapshots[0])
+		if err == nil {
+			r.Backend, err = host.ResticBackend(store)
+			return r, err
+		}
+		failed = errors.Join(failed, err)
+	}
+	return nil, failed
+}
+
+func (w *worker) restore(ctx context.Context) error {
+	j, err := w.readJournal()
+	if err != nil {
+		return err
+	}
+	targets, err := w.findTargets(ctx, j)
+	if err != nil {
+		return err
+	}
+	if w.Method == workload.Dump && len(w.result.Present) > 0 && !w.KeepOld {
+		return fmt.Errorf("%s is not empty: %w", w.result.Present[0], ErrHasData)
+	}
+	targets = slices.DeleteFunc(targets, func(t target) bool { return t.Uncovered || t.present && !w.KeepOld })
+	if err := w.awaitUnused(ctx, targets); err != nil {
+		return err
+	}
+	for _, t := range targets {
+		if err := w.restoreTo(ctx, t, j); err != nil {
+			return fmt.Errorf("restore %s: %w", t.Data, err)
+		}
+	}
+	return nil
+}
+
+// awaitUnused waits for the tasks that the manager has stopped.
+func (w *worker) awaitUnused(ctx context.Context, targets []target) error {
+	return w.awaitContainers(ctx, func(all []engine.Container) error {
+		for _, c := range all {
+			for _, t := range targets {
+				if slices.Contains(c.Sources, t.Source) || t.path != "" && slices.Contains(c.Sources, t.path) {
+					return fmt.Errorf("container %s still uses %s", c.Name, t.Data)
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// awaitContainers waits until obstacle returns nil for the running containers.
+func (w *worker) awaitContainers(ctx context.Context, obstacle func([]engine.Container) error) error {
+	deadline, reported := time.Now().Add(w.Timeout), ""
+	return await.Until(ctx, 200*time.Millisecond, func() (bool, error) {
+		all, err := w.engine.Containers(ctx)
+		if err != nil {
+			return false, err
+		}
+		switch err = obstacle(all); {
+		case err == nil:
+			return true, nil
+		case time.Now().After(deadline):
+			return false, fmt.Errorf("%w after %s", err, units.DurationWords(w.Timeout))
+		case err.Error() != reported:
+			reported = err.Error()
+			w.step("waiting: %v", err)
+		}
+		return false, nil
+	})
+}
+
+// restoreTo changes the existing data only after the new data is complete and durable.
+func (w *worker) restoreTo(ctx context.Context, t target, j journal) error {
+	if t.path == "" {
+		v, err := w.engine.CreateVolume(ctx, t.Source, t.Options)
+		if err != nil {
+			return err
+		}
+		if t.path, err = resolve(v.Mountpoint); err != nil {
+			return err
+		}
+	}
+	isDump := w.Method == workload.Dump
+	if t.resumed && !isDump {
+		return t.moveIntoPlace()
+	}
+	if err := os.MkdirAll(t.parentOfStaging(), 0o755); err != nil {
+		return err
+	}
+	if !isDump {
+		if err := w.stage(ctx, t); err != nil {
+			return errors.Join(err, durable.Remove(t.stagingDir()))
+		}
+	}
+	// After an interrupted load, the directory has part of the dump, and whatever clients have written.
+	if has, err := hasData(t.path); err != nil {
+		return err
+	} else if has && !w.KeepOld && !t.resumed {
+		return errors.Join(fmt.Errorf("it was written to during the restore: %w", ErrHasData), durable.Remove(t.stagingDir()))
+	} else if has {
+		old := t.path + ".swarmdr-old-" + time.Now().UTC().Format("20060102T150405.000Z")
+		w.step("moving the old data to %s", old)
+		if err := moveAside(t.path, old); err != nil {
+			return err
+		}
+		w.result.OldPaths = append(w.result.OldPaths, old)
+	}
+	j[t.path] = w.RestoreID
+	if err := durable.WriteJSON(statePath(w.Host, journalFile), j); err != nil {
+		return err
+	}
+	if isDump {
+		return durable.Remove(t.stagingDir())
+	}
+	w.step("moving %s into place", t.Data)
+	return t.moveIntoPlace()
+}
+
+func (w *worker) stage(ctx context.Context, t target) error {
+	r, err := w.source(ctx)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(durable.Remove(t.stagingDir()), durable.MkdirAll(t.stagingDir())); err != nil {
+		return err
+	}
+	w.reportProgress(r, "restoring "+t.Data.String())
+	if err := r.Restore(ctx, t.Snapshot, t.stagingDir(), false); err != nil {
+		return err
+	}
+	if _, err := t.staged(); err != nil {
+		return err
+	}
+	return durable.SyncFileSystem(t.stagingDir())
+}
+
+// load succeeds only if restic has delivered the whole dump, and the command has accepted it.
+func (w *worker) load(ctx context.Context) error {
+	r, err := w.source(ctx)
+	if err != nil {
+		return err
+	}
+	var task engine.Container
+	err = w.awaitContainers(ctx, func(all []engine.Container) error {
+		i := slices.IndexFunc(all, func(c engine.Container) bool { return c.ServiceID == w.ServiceID && !c.Starting })
+		if i < 0 {
+			return errors.New("no task of the service is running and healthy")
+		}
+		task = all[i]
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	w.reportProgress(r, "loading the dump into "+task.Name)
+	ctx, cancel := context.WithCancelCause(ctx)
+	in, out := io.Pipe()
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		if err := r.Dump(ctx, w.Snapshots[0], out); err != nil {
+			cancel(err)
+		}
+		out.Close()
+	}()
+	if err := w.engine.Exec(ctx, task.ID, w.Command, in, io.Discard); err != nil {
+		cancel(fmt.Errorf("load the dump into %s: %w", task.Name, err))
+	}
+	in.Close()
+	<-done
+	defer cancel(nil)
+	return context.Cause(ctx)
+}

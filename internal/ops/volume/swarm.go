@@ -1,0 +1,159 @@
+// Package volume backs up and restores the local data of services. It runs on a manager, which reads
+// the labels, asks each node to do the file work (see package node), and keeps the signed index.
+package volume
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
+)
+
+// swarm is a running swarm, and the ways to its nodes. Only call is safe for concurrent use.
+type swarm struct {
+	host   *host.Host
+	daemon engine.Daemon
+	self   engine.Status
+	nodes  []workload.Node
+	// services are those with local data.
+	services []workload.DataService
+	// logins are the docker hosts of the nodes that this process reaches as root, by node ID. The
+	// other nodes are reached through their agents.
+	logins   map[string]string
+	identity func() (*rpc.Identity, error)
+}
+
+func openSwarm(ctx context.Context, h *host.Host) (*swarm, error) {
+	client, err := h.Engine()
+	if err != nil {
+		return nil, err
+	}
+	s := &swarm{host: h, daemon: engine.Daemon{Client: client}, logins: map[string]string{}}
+	if err := s.refresh(ctx); err != nil {
+		return nil, err
+	}
+	if s.self, err = client.Status(ctx); err != nil {
+		return nil, err
+	}
+	s.addLogin(s.self.NodeID, client)
+	s.identity = sync.OnceValues(func() (*rpc.Identity, error) { return s.loadIdentity(ctx) })
+	return s, nil
+}
+
+func (s *swarm) refresh(ctx context.Context) error {
+	w, err := s.daemon.Workloads(ctx)
+	s.nodes, s.services = w.Nodes, workload.New(w).DataServices()
+	return err
+}
+
+func (s *swarm) addLogin(nodeID string, c *engine.Client) {
+	if c.IsLocal() || strings.HasPrefix(c.Host(), "ssh://") {
+		s.logins[nodeID] = c.Host()
+	}
+}
+
+func (s *swarm) loadIdentity(ctx context.Context) (*rpc.Identity, error) {
+	dir, err := s.host.SwarmDir(ctx)
+	if err != nil {
+		return nil, err
+	}
+	key := sync.OnceValues(func() (unlock.Key, error) {
+		text, err := s.daemon.Client.UnlockKey(ctx)
+		if text == "" || err != nil {
+			return unlock.Key{}, err
+		}
+		return unlock.ParseKey(text)
+	})
+	roots, err := health.SwarmRoots(ctx, s.daemon.Client, dir, key)
+	return rpc.NewIdentity(rpc.IdentityOptions{
+		Dir: dir, Key: key, Roots: func() []*x509.Certificate { return roots }, Manager: func(string) bool { return false },
+	}), err
+}
+
+func (s *swarm) node(id string) (workload.Node, bool) {
+	return find(s.nodes, func(n workload.Node) bool { return n.ID == id })
+}
+
+func (s *swarm) service(name string) (workload.DataService, error) {
+	found, ok := find(s.services, func(d workload.DataService) bool { return d.Name == name || d.ID == name })
+	if !ok {
+		return found, host.Usagef("the swarm has no service %q with a local volume or a bind mount", name)
+	}
+	return found, nil
+}
+
+func find[T any](all []T, fits func(T) bool) (found T, ok bool) {
+	if i := slices.IndexFunc(all, fits); i >= 0 {
+		return all[i], true
+	}
+	return found, false
+}
+
+// ErrNoAgent means that a node was asked through its agent, which did not answer.
+var ErrNoAgent = errors.New("its agent is unreachable")
+
+// call carries out a request on a node.
+func (s *swarm) call(ctx context.Context, n workload.Node, r node.Request, onStep func(string)) (node.Result, error) {
+	request, err := json.Marshal(r)
+	if err != nil {
+		return node.Result{}, err
+	}
+	var result []byte
+	if url, ok := s.logins[n.ID]; ok {
+		var cmd *exec.Cmd
+		if cmd, err = s.command(ctx, url); err == nil {
+			result, err = node.Call(ctx, cmd, request, onStep)
+		}
+	} else {
+		result, err = s.callAgent(ctx, n, request, onStep)
+	}
+	if err != nil {
+		return node.Result{}, err
+	}
+	return node.ParseResult(result)
+}
+
+func (s *swarm) command(ctx context.Context, dockerHost string) (*exec.Cmd, error) {
+	if strings.HasPrefix(dockerHost, "ssh://") {
+		return engine.RemoteCommand(ctx, dockerHost, "swarmdr", "volume", "node")
+	}
+	self, err := os.Executable()
+	return exec.CommandContext(ctx, self, node.Arguments(s.host, "--host", dockerHost)...), err
+}
+
+func (s *swarm) callAgent(ctx context.Context, n workload.Node, request []byte, onStep func(string)) ([]byte, error) {
+	identity, err := s.identity()
+	if err != nil {
+		return nil, err
+	}
+	// A manager may connect to itself through loopback, which the swarm then shows as its address.
+	addr, _, _ := net.SplitHostPort(s.self.Remotes[n.ID])
+	_, port, _ := net.SplitHostPort(s.host.Config.Agent.Listen)
+	peer := rpc.Peer{NodeID: n.ID, Hostname: n.Hostname, Addr: net.JoinHostPort(cmp.Or(addr, n.Addr), cmp.Or(port, rpc.DefaultPort))}
+	result, err := rpc.CallVolumes(ctx, identity, peer, request, onStep)
+	if errors.Is(err, rpc.ErrNoAgent) {
+		return nil, fmt.Errorf("%w at %s", ErrNoAgent, peer.Addr)
+	}
+	return result, err
+}
+
+// stepsOf returns a function that reports the steps for one service on one node.
+func stepsOf(progress func(string), service, hostname string) func(string) {
+	return func(text string) { progress(fmt.Sprintf("%s on %s: %s", service, hostname, text)) }
+}

@@ -1,0 +1,162 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
+)
+
+// Verified is the result of a trial restore of one service's data on one node.
+type Verified struct {
+	Service  string `json:"service"`
+	Hostname string `json:"hostname,omitempty"`
+	// Backup is the name of the backup, and is empty if there is none.
+	Backup  string          `json:"backup,omitempty"`
+	Started time.Time       `json:"started,omitzero"`
+	Method  workload.Method `json:"method,omitempty"`
+	Bytes   int64           `json:"bytes,omitempty"`
+	MS      int64           `json:"ms"`
+	Error   string          `json:"error,omitempty"`
+}
+
+// VerifyOptions define a run of Verify.
+type VerifyOptions struct {
+	Source
+	Cluster string
+	// Scratch is a directory for the restored files. If it is empty, they are kept in private memory.
+	Scratch string
+	// Progress is required.
+	Progress func(string)
+}
+
+// ErrNotRestorable is returned by Verify if a service would not get all the data that its labels request.
+var ErrNotRestorable = errors.New("the data of a service cannot be restored")
+
+// Verify restores the newest backup of each service that requests one into scratch space, has restic
+// compare the files with their hashes, and removes them. It runs no restore command.
+func Verify(ctx context.Context, h *host.Host, services []workload.DataService, o VerifyOptions) (all []Verified, failed error) {
+	index, err := ReadIndex(ctx, h, o.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	newest, err := index.Newest(ctx, "", o.At)
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range services {
+		for _, c := range volumes.Assess([]workload.DataService{s}, newest) {
+			if !c.Requested {
+				continue
+			}
+			v, begin := Verified{Service: s.Name, Hostname: c.Hostname}, time.Now()
+			b := volumes.ForHome(newest, s.Name, workload.Home{NodeID: c.NodeID, Hostname: c.Hostname}, s.Homes)
+			switch err = s.Err; {
+			case err != nil:
+			case len(c.Missing) > 0:
+				err = fmt.Errorf("%s has no backup", c.Missing[0])
+			case b != nil:
+				v.Backup, v.Started, v.Method, v.Bytes = b.Name(), b.Started, b.Method, b.Bytes
+				err = o.verify(ctx, h, index, b)
+			}
+			if ctx.Err() != nil {
+				return all, context.Cause(ctx)
+			}
+			if v.MS = time.Since(begin).Milliseconds(); err != nil {
+				v.Error, failed = err.Error(), errors.Join(failed, fmt.Errorf("%w: %s: %w", ErrNotRestorable, describe(s.Name, c.Hostname), err))
+			}
+			all = append(all, v)
+		}
+	}
+	return all, failed
+}
+
+func (o VerifyOptions) verify(ctx context.Context, h *host.Host, index *volumes.Index, b *volumes.Backup) (err error) {
+	report := stepsOf(o.Progress, b.Service, b.Hostname)
+	r := &restic.Repository{Path: b.Repository, Progress: func(done, _ int64) { report("restored " + units.Size(done)) }}
+	if r.Program, err = restic.Find(ctx, h.Config.Volumes.Restic); err != nil {
+		return err
+	}
+	if r.Password, err = o.password(ctx, h, index, b); err != nil {
+		return err
+	}
+	if r.Backend, err = host.ResticBackend(b.Store); err != nil {
+		return err
+	}
+	report("restoring " + units.Size(b.Bytes))
+	for _, id := range b.SnapshotIDs() {
+		restore := func(dir string) error { return r.Restore(ctx, id, dir, true) }
+		if o.Scratch == "" {
+			err = inMemory(b.Bytes, restore)
+		} else {
+			err = onDisk(ctx, o.Scratch, restore)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ErrTooLarge means that a backup needs more than half of the available memory.
+var ErrTooLarge = errors.New("it is too large to restore in memory")
+
+// inMemory runs work in a thread that has a private tmpfs, which its children inherit. The kernel frees
+// the files when the thread and the children have exited, even after a SIGKILL.
+func inMemory(size int64, work func(dir string) error) error {
+	var total, free, available int64
+	text, _ := os.ReadFile("/proc/meminfo")
+	if _, err := fmt.Sscanf(string(text), "MemTotal: %d kB\nMemFree: %d kB\nMemAvailable: %d kB", &total, &free, &available); err != nil {
+		return fmt.Errorf("read the available memory: %w", err)
+	}
+	limit := available * 1024 / 2
+	if size > limit {
+		return fmt.Errorf("%w: %s", ErrTooLarge, units.Size(size))
+	}
+	done := make(chan error)
+	go func() {
+		runtime.LockOSThread() // without an unlock, the thread exits with the goroutine
+		err := unix.Unshare(unix.CLONE_NEWNS)
+		if err == nil {
+			err = unix.Mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, "")
+		}
+		if err == nil {
+			err = unix.Mount("swarmdr", scratchMount, "tmpfs", unix.MS_NOSUID|unix.MS_NODEV|unix.MS_NOEXEC, fmt.Sprintf("mode=0700,size=%d", limit))
+		}
+		if err != nil {
+			done <- fmt.Errorf("create private memory: %w", err)
+			return
+		}
+		done <- errors.Join(work(scratchMount), unix.Unmount(scratchMount, unix.MNT_DETACH))
+	}()
+	return <-done
+}
+
+// scratchMount is a directory that every host has, and that restic does not need.
+const scratchMount = "/sys/fs"
+
+// onDisk also removes what a killed run has left.
+func onDisk(ctx context.Context, scratch string, work func(dir string) error) error {
+	lock, err := durable.LockFile(ctx, filepath.Join(scratch, "swarmdr-drill.lock"))
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	dir := filepath.Join(scratch, "swarmdr-drill")
+	if err := errors.Join(durable.Remove(dir), durable.MkdirAll(dir)); err != nil {
+		return err
+	}
+	return errors.Join(work(dir), durable.Remove(dir))
+}

@@ -1,0 +1,55 @@
+package workload
+
+import "slices"
+
+// Restoring records in a Hold that a restore of a home's data has begun. Until it has finished,
+// the data counts as missing, whatever the node has.
+type Restoring struct {
+	// ID lets the node recognize the same restore after an interruption.
+	ID string `json:"id"`
+	// From is the ID of the home's node, and To is the ID of the node that gets the data.
+	From string `json:"from"`
+	To   string `json:"to"`
+	// Backup is the name of the backup.
+	Backup string `json:"backup"`
+}
+
+// IsRestoring reports whether a restore from or to a node has not finished.
+func (h Hold) IsRestoring(nodeID string) bool {
+	return slices.ContainsFunc(h.Restoring, func(r Restoring) bool { return r.From == nodeID || r.To == nodeID })
+}
+
+// IsMissing reports whether a node is among the Missing homes.
+func (h Hold) IsMissing(nodeID string) bool {
+	return slices.ContainsFunc(h.Missing, func(m Home) bool { return m.NodeID == nodeID })
+}
+
+// NewGuard returns a guard that allows a service on all nodes that have its data.
+func (s DataService) NewGuard() Guard {
+	return (&service{Service: s.Service}).guard(s.Homes, func(Home) bool { return true })
+}
+
+// AwaitData records in a held service that a home lacks its data.
+func (s *Service) AwaitData(home Home) {
+	if h, held := s.Hold(); held && !h.IsMissing(home.NodeID) {
+		h.Missing = append(h.Missing, home)
+		s.setHold(h)
+	}
+}
+
+// BeginRestore records a restore in a held service. It replaces an earlier one for the same home.
+func (s *Service) BeginRestore(r Restoring) {
+	if h, held := s.Hold(); held {
+		h.Restoring = append(slices.DeleteFunc(h.Restoring, func(old Restoring) bool { return old.From == r.From }), r)
+		s.setHold(h)
+	}
+}
+
+// FinishRestore records that the node r.To has the data of the home r.From.
+func (s *Service) FinishRestore(r Restoring) {
+	if h, held := s.Hold(); held {
+		h.Restoring = slices.DeleteFunc(h.Restoring, func(old Restoring) bool { return old.ID == r.ID })
+		s.setHold(h)
+		s.MoveHome(r.From, r.To)
+	}
+}

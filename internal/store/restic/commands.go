@@ -1,0 +1,141 @@
+package restic
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"time"
+)
+
+// DumpFile is the only file in the restic snapshot of a stream.
+const DumpFile = "/dump"
+
+// Snapshot is a restic snapshot. restic 0.14 reports only the first eight digits of its ID.
+type Snapshot struct {
+	ID    string `json:"snapshot_id"`
+	Bytes int64  `json:"total_bytes_processed"`
+}
+
+// Init creates the repository.
+func (r *Repository) Init(ctx context.Context) error { return r.run(ctx, call{args: []string{"init"}}) }
+
+// Backup stores a file or a directory, given by its absolute path. Files may be removed meanwhile,
+// but every other file must be readable.
+func (r *Repository) Backup(ctx context.Context, path, tag string) (s Snapshot, err error) {
+	begin, unread := time.Now().Add(-time.Second), ""
+	err = r.runUnlocked(ctx, call{
+		args: []string{"backup", "--json", "--tag", tag, "--", path}, out: r.summary(&s),
+		errs: &jsonLines{handle: func(line []byte) {
+			var e struct{ Item string }
+			if json.Unmarshal(line, &e) == nil && e.Item != "" && !wasRemoved(e.Item, begin) {
+				unread = e.Item
+			}
+		}},
+	})
+	const incomplete = 3
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == incomplete {
+		if unread != "" {
+			return s, fmt.Errorf("restic cannot read %s", unread)
+		}
+		err = nil
+	}
+	if err == nil && s.ID == "" {
+		err = errors.New("restic has not reported a snapshot")
+	}
+	return s, err
+}
+
+// wasRemoved reports whether a file is gone, or was written again after begin. restic 0.14 does
+// not report why it could not read a file.
+func wasRemoved(path string, begin time.Time) bool {
+	info, err := os.Lstat(path)
+	return errors.Is(err, os.ErrNotExist) || err == nil && info.ModTime().After(begin)
+}
+
+// BackupStream stores what write writes, as DumpFile. If write fails, restic never sees the end
+// of its input, and so creates no snapshot.
+func (r *Repository) BackupStream(ctx context.Context, tag string, write func(context.Context, io.Writer) error) (s Snapshot, err error) {
+	in, pipe, err := os.Pipe()
+	if err != nil {
+		return s, err
+	}
+	defer pipe.Close()
+	ctx, cancel := context.WithCancelCause(ctx)
+	written := make(chan error, 1)
+	go func() {
+		err := write(ctx, pipe)
+		if err != nil {
+			cancel(err)
+		} else {
+			pipe.Close()
+		}
+		written <- err
+	}()
+	err = r.runUnlocked(ctx, call{args: []string{"backup", "--json", "--tag", tag, "--stdin", "--stdin-filename", DumpFile[1:]}, in: in, out: r.summary(&s)})
+	cancel(err)
+	in.Close()
+	if writeErr := <-written; err == nil {
+		err = writeErr
+	}
+	return s, err
+}
+
+func (r *Repository) summary(s *Snapshot) io.Writer {
+	return &jsonLines{handle: func(line []byte) {
+		var m struct {
+			Type  string `json:"message_type"`
+			Done  int64  `json:"bytes_done"`
+			Total int64  `json:"total_bytes"`
+			Snapshot
+		}
+		switch err := json.Unmarshal(line, &m); {
+		case err == nil && m.Type == "summary":
+			*s = m.Snapshot
+		case err == nil && m.Type == "status" && m.Done > 0 && r.Progress != nil:
+			r.Progress(m.Done, m.Total)
+		}
+	}}
+}
+
+// jsonLines calls handle for each line that is written to it.
+type jsonLines struct {
+	handle func([]byte)
+	rest   []byte
+}
+
+func (j *jsonLines) Write(p []byte) (int, error) {
+	j.rest = append(j.rest, p...)
+	for {
+		line, rest, found := bytes.Cut(j.rest, []byte("\n"))
+		if !found {
+			return len(p), nil
+		}
+		j.handle(line)
+		j.rest = rest
+	}
+}
+
+// Restore writes a snapshot below dir, with the absolute paths that it was taken from. With
+// verify, restic reads the files back. Like Dump, it needs only read access to the store.
+func (r *Repository) Restore(ctx context.Context, id, dir string, verify bool) error {
+	args := []string{"restore", "--no-lock", "--quiet", "--target", dir, fmt.Sprint("--verify=", verify)}
+	if r.Program.atLeast("0.15") {
+		args = append(args, "--sparse")
+	}
+	return r.run(ctx, call{args: append(args, "--", id), reportsWritten: true})
+}
+
+// Dump writes the stream in a snapshot.
+func (r *Repository) Dump(ctx context.Context, id string, w io.Writer) error {
+	return r.run(ctx, call{args: []string{"dump", "--no-lock", "--quiet", "--", id, DumpFile}, out: w, reportsWritten: true})
+}
+
+// Forget removes snapshots and, with prune, the data that no other snapshot needs.
+func (r *Repository) Forget(ctx context.Context, ids []string, prune bool) error {
+	return r.runUnlocked(ctx, call{args: append([]string{"forget", "--quiet", fmt.Sprint("--prune=", prune), "--"}, ids...)})
+}

@@ -1,0 +1,205 @@
+// Package restic runs the restic program, version 0.14 or newer. Passwords and certificates reach
+// it through files in memory, and the credentials of a bucket through its environment.
+package restic
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/mod/semver"
+	"golang.org/x/sys/unix"
+)
+
+// ErrUnusable means that restic is missing or too old.
+var ErrUnusable = errors.New("backups of volumes need restic 0.14 or newer")
+
+// Program is an installed restic.
+type Program struct{ Path, Version string }
+
+// Find checks the program at path, or else restic in PATH. Errors wrap ErrUnusable.
+func Find(ctx context.Context, path string) (p Program, err error) {
+	if p.Path, err = exec.LookPath(cmp.Or(path, "restic")); err != nil {
+		return p, fmt.Errorf("%w, but %s is not installed", ErrUnusable, cmp.Or(path, "restic"))
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	out, err := exec.CommandContext(ctx, p.Path, "version").Output()
+	if err == nil {
+		_, err = fmt.Sscanf(string(out), "restic %s", &p.Version)
+	}
+	switch {
+	case err != nil:
+		return p, fmt.Errorf("%w, but %s does not print its version: %v", ErrUnusable, p.Path, err)
+	case !p.atLeast("0.14"):
+		return p, fmt.Errorf("%w, but %s is version %s", ErrUnusable, p.Path, p.Version)
+	}
+	return p, nil
+}
+
+func (p Program) atLeast(version string) bool { return semver.Compare("v"+p.Version, "v"+version) >= 0 }
+
+// Backend says how restic reaches a store. It contains secrets, and prints as its URL.
+type Backend struct {
+	// URL is a directory, or s3:ENDPOINT/BUCKET/PREFIX.
+	URL   string   `json:"url"`
+	Flags []string `json:"flags,omitempty"`
+	Env   []string `json:"env,omitempty"`
+	CA    []byte   `json:"ca,omitempty"` // PEM
+}
+
+func (b Backend) String() string { return b.URL }
+
+// Repository is a restic repository. Its methods stop restic when their context ends, and the
+// kernel kills restic if this process is killed.
+type Repository struct {
+	Program Program
+	Backend Backend
+	// Path is the repository's place in the store.
+	Path     string
+	Password string
+	// CacheDir keeps encrypted metadata. If it is empty, there is no cache.
+	CacheDir string
+	// Progress, if set, is called every few seconds during a long transfer. total is 0 if unknown.
+	Progress func(bytes, total int64)
+}
+
+func (r *Repository) String() string { return r.Backend.URL + "/" + r.Path }
+
+const (
+	progressInterval = 5 * time.Second
+	// stopTimeout is the time that restic gets to remove its lock.
+	stopTimeout = 10 * time.Second
+)
+
+// call is one run of restic. All fields but args are optional.
+type call struct {
+	args           []string
+	in             *os.File
+	out, errs      io.Writer
+	reportsWritten bool
+}
+
+// runUnlocked repeats a call that the lock of a killed restic has blocked.
+func (r *Repository) runUnlocked(ctx context.Context, c call) error {
+	err := r.run(ctx, c)
+	if err != nil && strings.Contains(err.Error(), "already locked") && r.run(ctx, call{args: []string{"unlock"}}) == nil {
+		return r.run(ctx, c)
+	}
+	return err
+}
+
+func (r *Repository) run(ctx context.Context, c call) error {
+	cmd := exec.CommandContext(ctx, r.Program.Path, slices.Concat([]string{"--repo", r.String()}, r.Backend.Flags)...)
+	defer func() {
+		for _, f := range cmd.ExtraFiles {
+			f.Close()
+		}
+	}()
+	if err := errors.Join(passFile(cmd, "--password-file", []byte(r.Password)), passFile(cmd, "--cacert", r.Backend.CA)); err != nil {
+		return err
+	}
+	if r.CacheDir == "" {
+		cmd.Args = append(cmd.Args, "--no-cache")
+	} else {
+		cmd.Args = append(cmd.Args, "--cache-dir", r.CacheDir)
+	}
+	var message bytes.Buffer
+	cmd.Args, cmd.Env = append(cmd.Args, c.args...), r.environment()
+	cmd.Stdout, cmd.Stderr = c.out, io.MultiWriter(limited{&message}, cmp.Or(c.errs, io.Discard))
+	if c.in != nil {
+		cmd.Stdin = c.in
+	}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, stopTimeout
+	runtime.LockOSThread() // Pdeathsig refers to the thread that starts the child
+	defer runtime.UnlockOSThread()
+	err := cmd.Start()
+	if err == nil {
+		if c.reportsWritten && r.Progress != nil {
+			defer r.reportWritten(cmd.Process.Pid)()
+		}
+		err = cmd.Wait()
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("restic %s: %w: %s", c.args[0], err, summarize(message.String()))
+	}
+	return nil
+}
+
+// environment drops the operator's own restic settings, which would name another repository or password.
+func (r *Repository) environment() []string {
+	hasKeys := slices.ContainsFunc(r.Backend.Env, func(v string) bool { return strings.HasPrefix(v, "AWS_") })
+	env := slices.DeleteFunc(os.Environ(), func(v string) bool {
+		return strings.HasPrefix(v, "RESTIC_") || hasKeys && strings.HasPrefix(v, "AWS_")
+	})
+	return slices.Concat(env, r.Backend.Env, []string{fmt.Sprint("RESTIC_PROGRESS_FPS=", 1/progressInterval.Seconds())})
+}
+
+// passFile adds a flag that names a file in memory, unless data is empty.
+func passFile(cmd *exec.Cmd, flag string, data []byte) error {
+	if len(data) == 0 {
+		return nil
+	}
+	fd, err := unix.MemfdCreate("restic", unix.MFD_CLOEXEC)
+	if err != nil {
+		return fmt.Errorf("create a file in memory: %w", err)
+	}
+	f := os.NewFile(uintptr(fd), flag)
+	cmd.ExtraFiles = append(cmd.ExtraFiles, f)
+	cmd.Args = append(cmd.Args, flag, "/proc/self/fd/"+strconv.Itoa(syscall.Stderr+len(cmd.ExtraFiles)))
+	_, err = f.Write(data)
+	return err
+}
+
+// reportWritten reports how much a process has written, because restic 0.14 restores without progress.
+func (r *Repository) reportWritten(pid int) (stop func()) {
+	ticker, done := time.NewTicker(progressInterval), make(chan struct{})
+	go func() {
+		for {
+			select {
+			case <-done:
+				return
+			case <-ticker.C:
+				var read, written int64
+				text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
+				_, _ = fmt.Sscanf(string(text), "rchar: %d\nwchar: %d", &read, &written) // progress is optional
+				r.Progress(written, 0)
+			}
+		}
+	}()
+	return func() { ticker.Stop(); done <- struct{}{} }
+}
+
+// limited keeps the start of a stream.
+type limited struct{ kept *bytes.Buffer }
+
+func (l limited) Write(p []byte) (int, error) {
+	const limit = 64 << 10
+	l.kept.Write(p[:min(len(p), max(0, limit-l.kept.Len()))])
+	return len(p), nil
+}
+
+// summarize returns restic's first lines. It prints the cause first, and advice after it.
+func summarize(stderr string) string {
+	const maxBytes = 500
+	if _, fatal, found := strings.Cut(stderr, "Fatal: "); found && !strings.HasPrefix(fatal, "There were") {
+		stderr = fatal
+	}
+	text := strings.Join(strings.Fields(stderr), " ")
+	return strings.ToValidUTF8(text[:min(len(text), maxBytes)], "")
+}
