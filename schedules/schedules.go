@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-//go:embed hot.yaml cold.yaml verify.yaml drill.yaml expire.yaml
+//go:embed hot.yaml cold.yaml verify.yaml drill.yaml expire.yaml volumes.yaml
 var files embed.FS
 
 // AgentUnit is the unit of systemd that runs the agent.
@@ -15,7 +15,7 @@ var files embed.FS
 var AgentUnit string
 
 // Names returns the names of the schedules.
-func Names() []string { return []string{"hot", "cold", "verify", "drill", "expire"} }
+func Names() []string { return []string{"hot", "cold", "verify", "drill", "expire", "volumes"} }
 
 // File returns a configuration with only that schedule, or "" for an unknown name.
 func File(name string) string {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
+	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
@@ -100,6 +101,18 @@ func (l *checker) neverRan(nodeID string) bool {
 
 // errDemoted means that the engine has discarded its log.
 var errDemoted = errors.New("this node is no manager any more")
+
+var errWorker = errors.New("this node is a worker")
+
+// isPlainWorker reports whether this node is a worker that has neither been a manager nor is
+// configured to become one. Its agent has nothing to watch, and may have no access to the snapshots.
+func (a *Agent) isPlainWorker() bool {
+	if len(a.config().Recipients) > 0 || len(a.state.members().Voters) > 0 {
+		return false
+	}
+	_, _, err := swarmdir.ReadNodeKey(os.DirFS(a.dir))
+	return errors.Is(err, raftlog.ErrWorkerDir)
+}
 
 func (l *checker) demoted(ctx context.Context) bool {
 	_, err := l.local(ctx)

@@ -43,6 +43,9 @@ func (r *roots) run(ctx context.Context) error {
 }
 
 func (r *roots) refresh(ctx context.Context) {
+	if r.a.isPlainWorker() {
+		return
+	}
 	limited, cancel := context.WithTimeout(ctx, rootsTimeout)
 	defer cancel()
 	cluster, err := r.a.client.Cluster(limited)

@@ -96,7 +96,11 @@ func (w *watcher) check(ctx context.Context) {
 		return
 	}
 	w.at = time.Now()
-	w.logFailure(err)
+	if errors.Is(err, errDemoted) && w.a.isPlainWorker() {
+		w.failure, err = err, errWorker
+	} else {
+		w.logFailure(err)
+	}
 	if err != nil {
 		local, _ := w.checker.local(ctx) // empty after an error
 		w.result = health.Result{Local: local, Quorum: unknownQuorum(err)}
@@ -128,7 +132,7 @@ func (w *watcher) logFailure(err error) {
 
 func unknownQuorum(err error) health.Quorum {
 	sentence := "it is not known: " + err.Error()
-	if errors.Is(err, errDemoted) {
+	if errors.Is(err, errDemoted) || errors.Is(err, errWorker) {
 		sentence = err.Error()
 	}
 	return health.Quorum{

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/swarmdr/swarmdr/internal/agent/configcheck"
 	"github.com/swarmdr/swarmdr/internal/config"
@@ -34,7 +35,7 @@ func newSetupCommand(s *terminal.Streams) *cobra.Command {
 	o, unlockAtStart, separateKey, single := setupOptions{}, false, false, false
 	c := &cobra.Command{
 		Use:   "setup",
-		Short: "Set up this manager: configuration, agent, first backup",
+		Short: "Set up this node: configuration, agent, first backup",
 		Long: `Set up this manager. It finds the engine, tries the store, takes the unlock key from
 the swarm, writes the configuration, starts the agent, and makes a hot backup. It
 stops no container.
@@ -48,6 +49,10 @@ On the other managers it needs no flag. It takes the settings, the credentials o
 bucket and the signers from an agent that runs, on port 2378. If all managers are set
 up at once, only one makes a kit, and the others wait for its agent. If no manager has
 the settings any more, --kit restores them from the store.
+
+If a service has the label swarmdr.backup, it adds the schedule volumes. Run it also on
+each worker that has such data, with --store and that worker's own credentials. A worker
+needs restic, and gets an agent but no unlock key, kit or schedule.
 
 You can run it again. It keeps the configuration and changes only what a flag names.
 It also saves a new unlock key, and lists the signers that the agent has learned.
@@ -68,6 +73,11 @@ With -o json, "changed" says whether it had anything to do.
 			if c.Flags().Changed("single-manager") {
 				o.setup.Answers.SingleManager = &single
 			}
+			c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+				if f.Changed && isManagerFlag(f.Name) {
+					o.setup.ManagerFlags = append(o.setup.ManagerFlags, f.Name)
+				}
+			})
 			return runSetup(c.Context(), s, &o)
 		},
 	}
@@ -76,6 +86,10 @@ With -o json, "changed" says whether it had anything to do.
 	c.Flags().BoolVar(&single, "single-manager", false, "record that this swarm is intended to have one manager (default in the first setup of such a swarm)")
 	c.Flags().BoolVar(&separateKey, "separate-unlock-key", false, separateKeyUsage)
 	return c
+}
+
+func isManagerFlag(name string) bool {
+	return slices.ContainsFunc([]string{"kit", "unlock", "identity", "recipient", "schedule", "single-manager"}, func(word string) bool { return strings.Contains(name, word) })
 }
 
 func (o *setupOptions) AddFlags(c *cobra.Command) {
@@ -92,7 +106,8 @@ func (o *setupOptions) AddFlags(c *cobra.Command) {
 	o.identityOptions.AddFlags(c)
 	f.StringVar(&o.notifyFile, "notify-urls-file", "", "`FILE` with the URLs to notify of failures, one per line; it is copied beside the configuration")
 	f.StringVar(&o.setup.Answers.Textfile, "metrics-textfile", "", "`FILE` that the agent writes for node_exporter")
-	f.StringSliceVar(&o.setup.Answers.Schedules, "schedule", nil, "`NAMES` of the schedules to run, of "+strings.Join(schedules.Names(), ", ")+" (default hot,verify,expire)")
+	f.StringSliceVar(&o.setup.Answers.Schedules, "schedule", nil, "`NAMES` of the schedules to run, of "+strings.Join(schedules.Names(), ", ")+" (default hot,verify,expire, and volumes if a service has backup labels)")
+	f.StringArrayVar(&o.setup.Answers.BindPaths, "bind-path", nil, "`DIR` of this host below which bind mounts may be backed up and restored; repeat it for several")
 	durationVar(f, &o.setup.SettingsWait, "settings-wait", 2*time.Minute, "how long to wait for the agent of the first manager")
 	f.BoolVar(&o.setup.NoAgent, "no-agent", false, "leave systemd alone: you start the agent, or use cron")
 	f.BoolVar(&o.setup.DryRun, "dry-run", false, "show the files, and change nothing")

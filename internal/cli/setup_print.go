@@ -33,6 +33,8 @@ func (p setupPrinter) result(r *setup.Result, dryRun bool) error {
 		return terminal.WriteJSON(p.s.Out, r)
 	case dryRun:
 		p.files(r.Files)
+	case r.Prefix != "":
+		p.workerSteps(r)
 	default:
 		p.nextSteps(r)
 	}
@@ -48,7 +50,19 @@ func (p setupPrinter) files(files []setup.FileResult) {
 		fmt.Fprintf(p.s.Out, "\n--- %s, mode %04o, %s\n%s", f.Path, f.Kind.Mode(), state, cmp.Or(f.Text, "("+string(f.Kind)+", not shown)\n"))
 	}
 	fmt.Fprintln(p.s.Out)
-	p.field("Dry run", "nothing was changed. A real run also tries the store, and lists the signers.")
+	p.field("Dry run", "nothing was changed. A real run also tries the store and, on a manager, lists the signers.")
+}
+
+func (p setupPrinter) workerSteps(r *setup.Result) {
+	fmt.Fprintln(p.s.Out)
+	if !r.Changed {
+		p.field("Done", "nothing needed to change")
+		return
+	}
+	if r.NoAgent {
+		p.field("To do", "start `swarmdr agent` here: the managers call it to back up this worker's data")
+	}
+	p.field("To do", "give your services the label swarmdr.backup=true. Then, on each manager, run `swarmdr setup` to add the schedule, and on one of them `swarmdr volume backup`")
 }
 
 func (p setupPrinter) nextSteps(r *setup.Result) {

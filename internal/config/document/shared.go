@@ -46,7 +46,7 @@ func Share(configuration []byte, signers []string) (Shared, error) {
 // removeHostFields removes what holds for one host alone. So do drills: they need the
 // identity.
 func removeHostFields(root *yaml.Node) {
-	for _, path := range []string{"host", "swarm_dir", "state_dir", "engine", "unlock_key_file", "unlock_key_command", "follow_unlock_key", "single_manager", "drill", "agent.socket", "spool.dir"} {
+	for _, path := range []string{"host", "swarm_dir", "state_dir", "engine", "unlock_key_file", "unlock_key_command", "follow_unlock_key", "single_manager", "drill", "agent.socket", "spool.dir", "volumes.restic"} {
 		Remove(root, path)
 	}
 	schedules, heartbeats := Get(root, "schedules"), Get(root, "notify.heartbeats")

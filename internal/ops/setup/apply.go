@@ -2,6 +2,7 @@ package setup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"log/slog"
 	"path/filepath"
@@ -78,6 +79,9 @@ func (r *run) writeFiles(context.Context) error {
 }
 
 func (r *run) startAgent(ctx context.Context) error {
+	if r.NoAgent && r.manager.IsWorker {
+		return nil
+	}
 	if r.NoAgent {
 		r.progressf("Agent", "left to you: the schedules run once `swarmdr agent` does")
 		return nil
@@ -97,7 +101,7 @@ func (r *run) startAgent(ctx context.Context) error {
 	for _, s := range cfg.Schedules {
 		names = append(names, s.Name)
 	}
-	r.progressf("Agent", "runs, also after a reboot; schedules: %s", strings.Join(names, ", "))
+	r.progressf("Agent", "runs, also after a reboot; schedules: %s", cmp.Or(strings.Join(names, ", "), "none"))
 	if cfg.Agent.HTTP != "" {
 		r.progressf("Page", "http://%s/", cfg.Agent.HTTP)
 	}

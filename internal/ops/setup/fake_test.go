@@ -20,6 +20,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/kit"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -35,6 +36,7 @@ type fakeSwarm struct {
 	unlockKey string // empty without autolock
 	claim     map[string]string
 	managers  []*fakeManager
+	services  []workload.DataService
 }
 
 // fakeManager is the engine, systemd and agent of one manager, and its connection to the
@@ -106,6 +108,7 @@ func (m *fakeManager) setUp(o Options) (*Result, error) {
 	r.system = system{
 		engine: m, systemd: systemd{root: m.root, systemctl: m.systemctl}, findAgents: m.findAgents,
 		syncKit:        m.syncKit,
+		dataServices:   func(context.Context) ([]workload.DataService, error) { return m.services, nil },
 		preflight:      func(context.Context, engine.Status) error { return nil },
 		openSocket:     func(string) localAgent { return m },
 		backUpDirectly: func(ctx context.Context) error { return m.putSnapshot(ctx, "backup directly") },

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"bytes"
 	"cmp"
 	_ "embed"
 	"fmt"
@@ -34,6 +35,7 @@ type Answers struct {
 	Textfile                  string
 	NotifyURLs                []byte   // the content of a file for notify.urls_file
 	Schedules                 []string // of schedules.Names
+	BindPaths                 []string
 	// Kit replaces the configured one if it has an anchor. SeparateUnlockKey overrides its StoreUnlockKey.
 	Kit               config.Kit
 	SeparateUnlockKey *bool
@@ -46,6 +48,8 @@ type Manager struct {
 	Shared     *rpc.Settings // of another manager; nil for the first one
 	UnlockKey  unlock.Key    // zero without autolock
 	Signers    []string      // its own, and those that it has learned
+	IsWorker   bool
+	HasVolumes bool // a service of the swarm has backup labels
 }
 
 // Has reports whether the configuration sets a field already.
@@ -72,7 +76,11 @@ func NewPlan(m Manager, a Answers, checks ...config.Check) (*Plan, error) {
 		return nil, err
 	}
 	e := &editor{Manager: m, Answers: a, root: doc.Root(), secrets: map[string][]byte{}}
-	for _, edit := range []func() error{e.addShared, e.setAnswers, e.setBuckets, e.setKeySource, e.followKey, e.setKit, e.addDefaults, e.noteMissingKey, e.setSchedules} {
+	edits := []func() error{e.addShared, e.setAnswers, e.setBuckets, e.setKeySource, e.followKey, e.setKit, e.addDefaults, e.noteMissingKey, e.setSchedules, e.addVolumeSchedule}
+	if m.IsWorker {
+		edits = []func() error{e.setAnswers, e.setBuckets, e.markWorkerStores}
+	}
+	for _, edit := range edits {
 		if err := edit(); err != nil {
 			return nil, err
 		}
@@ -106,6 +114,18 @@ func (e *editor) besideConfig(name string) string {
 	return filepath.Join(filepath.Dir(e.ConfigPath), name)
 }
 
+// workerStores is the comment on stores whose credentials may be too limited for a manager.
+const workerStores = "# For this worker. After a promotion, `swarmdr setup` takes the managers' stores instead."
+
+// markWorkerStores leaves a spare's configuration alone that is ready for a manager.
+func (e *editor) markWorkerStores() error {
+	if e.IsNew() && !e.Has("stores") {
+		key := slices.Index(e.root.Content, document.Get(e.root, "stores")) - 1
+		e.root.Content[key].HeadComment = workerStores
+	}
+	return nil
+}
+
 // addShared chooses the paths of the files itself: another manager cannot name them.
 func (e *editor) addShared() error {
 	if e.Shared == nil {
@@ -114,6 +134,9 @@ func (e *editor) addShared() error {
 	doc, err := document.Parse(e.Shared.Config)
 	if err != nil {
 		return err
+	}
+	if bytes.Contains(e.Config, []byte(workerStores)) {
+		document.Remove(e.root, "stores")
 	}
 	theirs := document.FileFields(doc.Root())
 	document.AddMissing(e.root, doc.Root())
@@ -136,6 +159,9 @@ func (e *editor) setAnswers() error {
 	}
 	if len(e.Stores) > 0 {
 		document.Set(e.root, "stores", e.namedStores())
+	}
+	if len(e.BindPaths) > 0 {
+		document.Set(e.root, "volumes.bind_paths", document.Sequence(e.BindPaths))
 	}
 	document.SetIfGiven(e.root, "metrics.textfile", e.Textfile)
 	if e.NotifyURLs != nil {
@@ -286,12 +312,27 @@ func (e *editor) setSchedules() error {
 	onlyBuckets := len(e.buckets()) > 0 && len(e.buckets()) == len(document.Get(e.root, "stores").Content)
 	for i, s := range list.Content {
 		// A directory may be on this disk alone, and so is the identity of a drill.
-		if names[i] == "drill" || !onlyBuckets && names[i] != "cold" {
+		if names[i] == "drill" || !onlyBuckets && names[i] != "cold" && names[i] != "volumes" {
 			document.Remove(s, "once")
 		}
 	}
 	document.Set(e.root, "schedules", list)
 	return nil
+}
+
+// addVolumeSchedule does nothing if the operator has named the schedules.
+func (e *editor) addVolumeSchedule() error {
+	list := document.Get(e.root, "schedules")
+	if !e.HasVolumes || len(e.Schedules) > 0 || slices.ContainsFunc(list.Content, func(s *yaml.Node) bool {
+		return document.Get(s, "name").Value == "volumes" || slices.Index(document.Values(document.Get(s, "run")), "volume") == 0
+	}) {
+		return nil
+	}
+	doc, err := document.Parse([]byte(schedules.Of("volumes")))
+	if err == nil {
+		list.Style, list.Content = 0, append(list.Content, document.Get(doc.Root(), "schedules").Content...)
+	}
+	return err
 }
 
 // secretFiles returns the files that the configuration names and this host lacks.

@@ -234,6 +234,9 @@ func (r *run) tryStores(ctx context.Context) error {
 }
 
 func (r *run) tryStore(ctx context.Context, store snapshot.Store) error {
+	if r.manager.IsWorker {
+		return r.tryPrefix(ctx, store)
+	}
 	report := store.(snapshot.Checker).Check(ctx)
 	if ctx.Err() != nil {
 		return ctx.Err()

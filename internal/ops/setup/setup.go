@@ -1,5 +1,5 @@
 // Package setup sets up a manager: it writes the configuration and the files that it names,
-// starts the agent, and makes the first backup.
+// starts the agent, and makes the first backup. A worker gets only what the backups of its volumes need.
 //
 // The first manager records a claim in the swarm, and only that manager creates a recovery kit.
 // The others fetch their settings from an agent that runs, so that all encrypt to the same
@@ -22,6 +22,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/backup"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
@@ -41,6 +42,8 @@ type Options struct {
 	NewKit NewKit
 	// Kit, if set, supplies the settings of a new manager, and makes its signer trusted.
 	Kit *host.Kit
+	// ManagerFlags are the given flags that a worker refuses.
+	ManagerFlags []string
 	// SettingsWait is how long to wait for the agent of the first manager.
 	SettingsWait time.Duration
 	// NoAgent leaves systemd alone. DryRun changes nothing, and lists the files.
@@ -81,6 +84,7 @@ type system struct {
 	openSocket     func(path string) localAgent
 	backUpDirectly func(context.Context) error
 	preflight      func(context.Context, engine.Status) error
+	dataServices   func(context.Context) ([]workload.DataService, error)
 	syncKit        func(context.Context, *host.Host, kitsync.Options) (*kitsync.State, error)
 }
 
@@ -100,7 +104,7 @@ type run struct {
 	result   Result
 }
 
-// Run sets up the manager that at names. It takes no Host, because the configuration file
+// Run sets up the node that at names. It takes no Host, because the configuration file
 // may not exist yet. The stores and the source of the unlock key come from o.Answers, and not
 // from at.
 func Run(ctx context.Context, at host.Options, o Options) (*Result, error) {
@@ -162,6 +166,10 @@ func systemOf(h *host.Host) (system, error) {
 			}
 			return a.Client, a.Peers, nil
 		},
+		dataServices: func(ctx context.Context) ([]workload.DataService, error) {
+			swarm, err := engine.Daemon{Client: client}.Workloads(ctx)
+			return workload.New(swarm).DataServices(), err
+		},
 		openSocket: func(path string) localAgent { return rpc.OpenSocket(path) },
 		backUpDirectly: func(ctx context.Context) error {
 			configured, err := host.Open(h.Options())
@@ -181,8 +189,11 @@ func (r *run) execute(ctx context.Context) (*Result, error) {
 			r.agents.Close()
 		}
 	}()
-	steps := []func(context.Context) error{r.findEngine, r.checkCluster, r.checkSystemd, r.checkRestart, r.findSettings, r.chooseShape, r.makeKit, r.makePlan, r.checkKeySource, r.tryStores}
-	if r.DryRun {
+	steps := []func(context.Context) error{r.findEngine, r.checkCluster, r.checkSystemd, r.checkRestart, r.findSettings, r.findData, r.chooseShape, r.makeKit, r.makePlan, r.checkKeySource, r.tryStores}
+	// findEngine reports why there is no status.
+	if node, err := r.engine.Status(ctx); err == nil && node.State == engine.StateActive && !node.ControlAvailable {
+		r.node, r.manager.IsWorker, steps = node, true, r.workerSteps()
+	} else if r.DryRun {
 		steps = append(steps, r.previewFiles, r.reviewConfig)
 	} else {
 		// The claim and the signers can change the plan.

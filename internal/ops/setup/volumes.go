@@ -1,0 +1,125 @@
+package setup
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/config"
+	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+// findData looks for services that request backups of their data. With a kit, a missing restic is
+// only a warning: a recovered manager needs its own backups first.
+func (r *run) findData(ctx context.Context) error {
+	services, err := r.dataServices(ctx)
+	if err != nil {
+		r.warnf("cannot tell whether a service requests backups of its data: %v", err)
+	}
+	var local string
+	for _, s := range services {
+		r.manager.HasVolumes = r.manager.HasVolumes || s.Policy != nil || s.Err != nil
+		if s.Policy != nil && slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == r.node.NodeID }) {
+			local = s.Name
+		}
+	}
+	if local == "" {
+		return nil
+	}
+	if err = r.findRestic(ctx); err == nil {
+		return nil
+	}
+	if err = fmt.Errorf("%s has data of the service %s: %w", r.node.Hostname, local, err); r.Kit == nil {
+		return err
+	}
+	r.warnf("%v. Until restic is installed, that data is not backed up", err)
+	return nil
+}
+
+func (r *run) findRestic(ctx context.Context) error {
+	p, err := restic.Find(ctx, r.host.Config.Volumes.Restic)
+	if err == nil {
+		r.progressf("restic", "%s, version %s", p.Path, p.Version)
+	}
+	return err
+}
+
+// workerSteps prepare a worker to back up and restore its data when a manager calls its agent.
+func (r *run) workerSteps() []func(context.Context) error {
+	steps := []func(context.Context) error{r.checkWorker, r.findRestic, r.checkSystemd, r.makePlan, r.tryStores}
+	if r.DryRun {
+		return append(steps, r.previewFiles, r.reviewConfig)
+	}
+	return append(steps, r.writeFiles, r.reviewConfig, r.startAgent)
+}
+
+func (r *run) checkWorker(ctx context.Context) error {
+	switch {
+	case len(r.ManagerFlags) > 0:
+		return host.Usagef("%s is a worker, and --%s is for managers. A worker gets no unlock key, kit, recipients or schedules, so that it can open only its own data", r.node.Hostname, r.ManagerFlags[0])
+	case len(r.Answers.Stores) == 0 && !r.manager.Has("stores"):
+		return host.Usagef("%s is a worker, and needs a setup only to back up volumes. For that, name the store of the managers with --store", r.node.Hostname)
+	}
+	dir, err := r.host.SwarmDir(ctx)
+	if err != nil {
+		return err
+	}
+	cluster := swarmdir.ClusterID(os.DirFS(dir))
+	if cluster == "" {
+		return fmt.Errorf("cannot read the cluster ID from the node certificate in %s", dir)
+	}
+	r.result.Prefix, r.result.NoAgent = volumes.HostPrefix(cluster, r.node.Hostname), r.NoAgent
+	r.progressf("Engine", "%s is a worker, Docker %s", r.node.Hostname, r.node.Version)
+	r.progressf("Prefix", "%s is the only part of a store that this worker needs", r.result.Prefix)
+	return nil
+}
+
+// tryPrefix stays below the worker's prefix, because its credentials may allow nothing else.
+func (r *run) tryPrefix(ctx context.Context, store snapshot.Store) error {
+	name := r.result.Prefix + "check-" + rand.Text()
+	err := store.Put(ctx, name, func(w io.Writer) error {
+		_, err := io.WriteString(w, "swarmdr setup\n")
+		return err
+	})
+	if err == nil {
+		err = readBack(ctx, store, name)
+		if removal := store.Delete(ctx, name); err == nil && !errors.Is(removal, snapshot.ErrLocked) {
+			err = removal
+		}
+	}
+	if err != nil && ctx.Err() == nil {
+		return &StoreError{store.URL(), snapshot.Answer{
+			Name: "access to " + r.result.Prefix, Verdict: snapshot.CheckFail, Seen: err.Error(),
+			Do: "check the store's address, and allow this worker to list, read, write and delete below that prefix",
+		}}
+	}
+	if err == nil {
+		r.progressf("Store", "%s works", store.URL())
+	}
+	if err == nil && !(config.Store{URL: store.URL()}).IsBucket() {
+		r.warnf("%s must be the same shared directory as on the managers, or they refuse this worker's backups", store.URL())
+	}
+	return err
+}
+
+func readBack(ctx context.Context, store snapshot.Store, name string) error {
+	for _, err := range store.List(ctx, name) {
+		if err != nil {
+			return err
+		}
+	}
+	object, err := store.Get(ctx, name)
+	if err != nil {
+		return err
+	}
+	return object.Close()
+}
