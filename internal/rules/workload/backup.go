@@ -41,7 +41,8 @@ type BackupPolicy struct {
 	// Dump and Restore are commands for the task's container. They may contain passwords.
 	Dump, Restore []string
 	MaxPause      time.Duration
-	mounts        []Mount
+	// mounts are the chosen ones among all.
+	mounts, all []Mount
 }
 
 // BackupPolicy returns nil if the service requests no backup. Errors never quote a command.
@@ -55,7 +56,7 @@ func (s Service) BackupPolicy() (*BackupPolicy, error) {
 	case !ok && slices.Contains(keys, BackupLabel):
 		return nil, fmt.Errorf("label %s must be true or false", BackupLabel)
 	}
-	p := &BackupPolicy{Method: Live}
+	p := &BackupPolicy{Method: Live, all: s.Mounts}
 	for _, key := range keys {
 		if err := p.set(key, strings.TrimSpace(s.Labels[key])); err != nil {
 			return nil, fmt.Errorf("label %s: %w", key, err)
@@ -95,7 +96,9 @@ func (p *BackupPolicy) set(key, value string) (err error) {
 		p.Restore, err = parseCommand(value)
 	case PauseLabel:
 		if on, ok := parseBool(value); !ok {
-			p.MaxPause, err = units.ParseDuration(value)
+			if p.MaxPause, err = units.ParseDuration(value); p.MaxPause == 0 {
+				err = errors.New("it must be true, false or the longest pause, such as 30s")
+			}
 		} else if on {
 			p.MaxPause = defaultMaxPause
 		}
@@ -158,28 +161,33 @@ func (p *BackupPolicy) chooseMounts(s Service) error {
 
 // Choose returns the part of a home's data that the policy covers.
 func (p *BackupPolicy) Choose(data []Data) []Data {
-	return slices.DeleteFunc(slices.Clone(data), func(d Data) bool { return !slices.ContainsFunc(p.mounts, d.comesFrom) })
+	return slices.DeleteFunc(slices.Clone(data), func(d Data) bool {
+		from := Service{Mounts: p.all}.MountOf(d)
+		return !slices.ContainsFunc(p.mounts, func(m Mount) bool { return m.Type == from.Type && m.Source == from.Source })
+	})
 }
 
-// MountOf returns the mount from which d was expanded, or the zero Mount.
-func (s Service) MountOf(d Data) Mount {
-	if i := slices.IndexFunc(s.Mounts, d.comesFrom); i >= 0 {
-		return s.Mounts[i]
+// MountOf returns the mount from which d was expanded, or the zero Mount. If several templates
+// match, it returns the one with the most literal text.
+func (s Service) MountOf(d Data) (found Mount) {
+	longest := -1
+	for _, m := range s.Mounts {
+		if m.Type != d.Kind || !m.isLocalData() {
+			continue
+		}
+		if m.Source == d.Source {
+			return m
+		}
+		pattern := placeholder.ReplaceAllLiteralString(m.Source, `\E.*\Q`)
+		matches, _ := regexp.MatchString(`^\Q`+pattern+`\E$`, d.Source) // an invalid pattern matches nothing
+		if n := len(placeholder.ReplaceAllString(m.Source, "")); matches && n > longest {
+			found, longest = m, n
+		}
 	}
-	return Mount{}
+	return found
 }
 
-func (d Data) comesFrom(m Mount) bool {
-	if d.Kind != m.Type || !strings.Contains(m.Source, "{{") {
-		return d == Data{m.Type, m.Source}
-	}
-	literals := regexp.MustCompile(`\{\{.*?\}\}`).Split(m.Source, -1)
-	for i := range literals {
-		literals[i] = regexp.QuoteMeta(literals[i])
-	}
-	matches, _ := regexp.MatchString("^"+strings.Join(literals, ".*")+"$", d.Source) // the pattern is quoted
-	return matches
-}
+var placeholder = regexp.MustCompile(`\{\{.*?\}\}`)
 
 // DataService is a service that has local data or requests a backup. It contains secrets.
 type DataService struct {
