@@ -37,6 +37,9 @@ func heldForM2(hosts ...string) *fakeScheduler {
 
 func TestReleaseService(t *testing.T) {
 	lose := func(f *fakeScheduler) { f.Nodes = slices.Delete(f.Nodes, 1, 2) }
+	restoring := func(f *fakeScheduler) {
+		f.service("db").BeginRestore(workload.Restoring{ID: "1", From: "id-m2", To: "id-m2"})
+	}
 	for name, c := range map[string]struct {
 		data    string // the host that has the volume
 		self    string
@@ -63,8 +66,11 @@ func TestReleaseService(t *testing.T) {
 		"no leader": {
 			data: "m2", self: "m2", prepare: func(f *fakeScheduler) { f.refresh = func() error { return errDown } }, err: errDown, want: "down, held",
 		},
-		"forced without data":     {self: "m2", o: ReleaseOptions{Force: true}, want: "on m2, db started empty on m2"},
-		"forced without its node": {self: "m1", prepare: lose, o: ReleaseOptions{Force: true}, want: "on m1, db started empty on m1"},
+		"half restored":                 {data: "m2", self: "m2", prepare: restoring, err: ErrRestoreUnfinished, want: "down, held"},
+		"half restored on another host": {data: "m2", self: "m1", prepare: restoring, o: ReleaseOptions{On: []string{"id-m2"}}, err: ErrRestoreUnfinished, want: "down, held"},
+		"forced half restored":          {data: "m2", self: "m2", prepare: restoring, o: ReleaseOptions{Force: true}, want: "on m2"},
+		"forced without data":           {self: "m2", o: ReleaseOptions{Force: true}, want: "on m2, db started empty on m2"},
+		"forced without its node":       {self: "m1", prepare: lose, o: ReleaseOptions{Force: true}, want: "on m1, db started empty on m1"},
 	} {
 		bubble(t, name, func(t *testing.T) {
 			f := heldForM2(c.data)

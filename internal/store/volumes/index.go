@@ -57,7 +57,7 @@ func Read(ctx context.Context, stores []snapshot.Store, cluster string, trusted 
 			}
 		}
 	}
-	if len(failed) == len(stores) {
+	if len(failed) > 0 && len(failed) == len(stores) {
 		return nil, errors.Join(failed...)
 	}
 	for _, entries := range x.series {
@@ -89,9 +89,13 @@ func (x *Index) load(ctx context.Context, service string, onlyFirst bool, fits f
 	g.SetLimit(maxRequests)
 	for i, key := range keys {
 		g.Go(func() error {
-			for _, e := range x.series[key] {
+			entries := x.series[key]
+			for j, e := range entries {
 				data, err := get(ctx, e.store, e.object)
 				if errors.Is(err, snapshot.ErrNotExist) { // it has just expired
+					continue
+				} else if err != nil && j+1 < len(entries) && entries[j+1].object == e.object { // another store has a copy
+					ignored[i] = append(ignored[i], storeError(e.store, err).Error())
 					continue
 				} else if err != nil {
 					return storeError(e.store, err)

@@ -1,0 +1,131 @@
+package restic_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/store/restic"
+)
+
+const password = "the-password"
+
+func script(t *testing.T, text string) string {
+	path := filepath.Join(t.TempDir(), "restic")
+	require.NoError(t, os.WriteFile(path, []byte("#!/bin/sh\n"+text+"\n"), 0o700))
+	return path
+}
+
+// Scripts stand in for the versions that are not installed.
+func TestFind(t *testing.T) {
+	for text, want := range map[string]string{
+		"echo restic 0.14.0 compiled with go1.19": "",
+		"echo restic 0.18.1-dev compiled":         "",
+		"echo restic 1.0.0":                       "",
+		"echo restic 0.9.6 compiled with go1.12":  "is version 0.9.6",
+		"echo restic 0.13.1":                      "is version 0.13.1",
+		"echo rustic 0.20.0":                      "does not print its version",
+		"exit 1":                                  "does not print its version",
+	} {
+		_, err := restic.Find(t.Context(), script(t, text))
+		if errors.Is(err, restic.ErrUnusable) != (want != "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", text, err, want)
+		}
+	}
+	t.Setenv("PATH", t.TempDir())
+	if _, err := restic.Find(t.Context(), ""); !errors.Is(err, restic.ErrUnusable) || !strings.Contains(err.Error(), "not installed") {
+		t.Errorf("without restic: %v", err)
+	}
+}
+
+// repository runs the real restic through a script that records its process ID, arguments and environment.
+type repository struct{ restic.Repository }
+
+func newRepository(t *testing.T) *repository {
+	p, err := restic.Find(t.Context(), "")
+	if err != nil {
+		tier.Missing(t, "apt-get install restic")
+	}
+	p.Path = script(t, `echo $$ > "$0.pid"; { echo "$@"; env; } >> "$0.log"; exec `+p.Path+` "$@"`)
+	r := &repository{restic.Repository{Program: p, Backend: restic.Backend{URL: t.TempDir()}, Path: "repo", Password: password}}
+	require.NoError(t, r.Init(t.Context()))
+	return r
+}
+
+func (r *repository) want(t *testing.T, dir string, count int) {
+	t.Helper()
+	if all, _ := os.ReadDir(filepath.Join(r.String(), dir)); len(all) != count {
+		t.Fatalf("the repository has %d %s, want %d", len(all), dir, count)
+	}
+}
+
+// writeMuch returns once restic is reading, because a pipe holds less.
+func writeMuch(_ context.Context, w io.Writer) error {
+	_, err := w.Write(make([]byte, 1<<20))
+	return err
+}
+
+func TestFilesWithTheOperatorsVariables(t *testing.T) {
+	for _, name := range []string{"RESTIC_REPOSITORY_FILE", "RESTIC_PASSWORD_COMMAND", "RESTIC_COMPRESSION"} {
+		t.Setenv(name, "false")
+	}
+	r, from, to := newRepository(t), t.TempDir(), t.TempDir()
+	require.WriteFile(t, filepath.Join(from, "file"), "content")
+	s, err := r.Backup(t.Context(), from, "test")
+	require.NoError(t, err)
+	require.NoError(t, r.Restore(t.Context(), s.ID, to, true))
+	if got, _ := os.ReadFile(filepath.Join(to, from, "file")); string(got) != "content" || s.Bytes != 7 {
+		t.Errorf("restored %q from %+v", got, s)
+	}
+	r.Password += "-wrong"
+	if err := r.Restore(t.Context(), s.ID, to, false); err == nil || !strings.Contains(err.Error(), "wrong password") || strings.Contains(err.Error(), password) {
+		t.Errorf("with a wrong password: %v", err)
+	}
+	if log, err := os.ReadFile(r.Program.Path + ".log"); err != nil || bytes.Contains(log, []byte(password)) {
+		t.Errorf("the password is in the arguments or the environment: %v", err)
+	}
+}
+
+func TestStreams(t *testing.T) {
+	r, errDump := newRepository(t), errors.New("the dump has failed")
+	_, err := r.BackupStream(t.Context(), "test", func(ctx context.Context, w io.Writer) error { return errors.Join(writeMuch(ctx, w), errDump) })
+	if !errors.Is(err, errDump) {
+		t.Errorf("a failed stream: %v", err)
+	}
+	r.want(t, "snapshots", 0)
+	r.want(t, "locks", 0)
+
+	s, err := r.BackupStream(t.Context(), "test", writeMuch)
+	require.NoError(t, err)
+	var got bytes.Buffer
+	require.NoError(t, r.Dump(t.Context(), s.ID, &got))
+	if got.Len() != 1<<20 || s.Bytes != 1<<20 {
+		t.Errorf("got %d bytes from %+v", got.Len(), s)
+	}
+
+	_, err = r.BackupStream(t.Context(), "test", func(ctx context.Context, w io.Writer) error {
+		err := writeMuch(ctx, w)
+		text, _ := os.ReadFile(r.Program.Path + ".pid")
+		if pid, _ := strconv.Atoi(strings.TrimSpace(string(text))); err == nil && pid > 0 {
+			err = syscall.Kill(pid, syscall.SIGKILL)
+		}
+		return err
+	})
+	if err == nil {
+		t.Error("a killed restic has made a backup")
+	}
+	r.want(t, "snapshots", 1)
+	r.want(t, "locks", 1)
+	require.NoError(t, r.Forget(t.Context(), []string{s.ID}, true))
+	r.want(t, "snapshots", 0)
+	r.want(t, "locks", 0)
+}

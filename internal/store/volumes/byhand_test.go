@@ -1,0 +1,63 @@
+package volumes
+
+import (
+	"context"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/file"
+	"github.com/swarmdr/swarmdr/internal/store/restic"
+)
+
+// byHand runs the commands of docs/restore-by-hand.md, and returns the directory that they have filled.
+func (m *manager) byHand(b *Backup, verifier string) (dir, out string, err error) {
+	text, err := os.ReadFile("../../../docs/restore-by-hand.md")
+	require.NoError(m, err)
+	_, section, _ := strings.Cut(string(text), "\n## The data of a service\n")
+	script, root := "", m.TempDir()
+	for _, block := range regexp.MustCompile("(?s)\n```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
+		script += block[1]
+	}
+	require.WriteFile(m.T, filepath.Join(root, "identity.txt"), m.identity+"\n")
+	require.WriteFile(m.T, filepath.Join(root, "signing.pub"), verifier+"\n")
+	own := strings.NewReplacer("/mnt/backup", m.dir, "CLUSTER/SERVICE/NODE/TIME", "c/"+b.Name(), "/root", root)
+	output, err := exec.Command("bash", "-c", own.Replace(script)).CombinedOutput()
+	return filepath.Join(root, "restore"), string(output), err
+}
+
+func TestRestoreVolumeByHand(t *testing.T) {
+	program, err := restic.Find(t.Context(), "")
+	if err != nil {
+		tier.Missing(t, "apt-get install restic")
+	}
+	m, volume := newManager(t, t.TempDir()), t.TempDir()
+	r := restic.Repository{Program: program, Backend: restic.Backend{URL: m.dir}, Path: RepositoryPath("c", "w1", password), Password: password}
+	require.NoError(t, r.Init(t.Context()))
+	require.WriteFile(t, filepath.Join(volume, "file"), "rows")
+	files, err := r.Backup(t.Context(), volume, "test")
+	require.NoError(t, err)
+	dump, err := r.BackupStream(t.Context(), "test", func(_ context.Context, w io.Writer) error { _, err := io.WriteString(w, "rows"); return err })
+	require.NoError(t, err)
+	for restored, b := range map[string]*Backup{
+		"files" + volume + "/file": m.backup(day, workload.Live, Contents{Parts: []Part{{Data: pg, Snapshot: files.ID, Path: volume}}}),
+		"dump":                     m.backup(day.Add(time.Hour), workload.Dump, Contents{Parts: []Part{{Data: pg}}, Dump: dump.ID}),
+	} {
+		require.NoError(t, Put(t.Context(), file.New(m.dir), b, m.signer))
+		dir, out, err := m.byHand(b, m.verifier)
+		if got, _ := os.ReadFile(filepath.Join(dir, restored)); err != nil || string(got) != "rows" || !strings.HasSuffix(strings.TrimSpace(out), b.Parts[0].Path) {
+			t.Errorf("%s has %q: %v\n%s", restored, got, err, out)
+		}
+		if _, out, err := m.byHand(b, newManager(t, m.dir).verifier); err == nil {
+			t.Errorf("the record of another signer was accepted:\n%s", out)
+		}
+	}
+}
