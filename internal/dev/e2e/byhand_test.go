@@ -48,8 +48,8 @@ func (f *fixture) followByHand(own *strings.Replacer) {
 		f.succeed("m1", setup+script)
 		script = ""
 	}
-	for _, line := range shellLines(f.T, "docs/restore-by-hand.md") {
-		line = own.Replace(line)
+	for _, l := range claimedBy(f.T, "TestRestoreByHand") {
+		line := own.Replace(l.line)
 		switch {
 		case setup == "":
 			script += line + "\n"

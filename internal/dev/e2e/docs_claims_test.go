@@ -29,6 +29,7 @@ func claims() []claim {
 		{"docs/threat-model.md", "Unlocking at start", "", "TestFirstHalfHour"},
 		{"docs/format.md", "", "", "TestOpenDeltaByHand"},
 		{"docs/restore-by-hand.md", "", "", "TestRestoreByHand"},
+		{"docs/restore-by-hand.md", "The data of a service", "", "TestRestoreVolumeByHand"},
 	}
 	for _, begins := range exampleClaims() {
 		all = append(all, claim{"docs/cli.md", "", "swarmdr " + begins[0], begins[1]})

@@ -8,16 +8,6 @@ import (
 	"testing"
 )
 
-// shellLines are the commands of a document: the lines of its sh blocks.
-func shellLines(t *testing.T, path string) []string {
-	t.Helper()
-	lines := commands(document(t, path))
-	if len(lines) == 0 {
-		t.Fatalf("no commands in %s", path)
-	}
-	return lines
-}
-
 func document(t *testing.T, path string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("../../..", path))
@@ -34,17 +24,6 @@ func blocks(text, language string) []string {
 		all = append(all, block[1])
 	}
 	return all
-}
-
-func commands(text string) []string {
-	var lines []string
-	for _, block := range blocks(text, "sh") {
-		for line := range strings.Lines(block) {
-			line, _, _ = strings.Cut(line, " # ")
-			lines = append(lines, strings.TrimSpace(line))
-		}
-	}
-	return lines
 }
 
 // shell runs a line as on that host, in the directory of the fixture, and
