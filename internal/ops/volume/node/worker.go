@@ -84,8 +84,10 @@ func statePath(h *host.Host, name string) string { return filepath.Join(h.Config
 // ownPassword returns the password of this host's repositories, and creates it on the first call.
 func (w *worker) ownPassword() (string, error) {
 	path := statePath(w.Host, "volume.key")
-	if err := durable.CreateSecret(path, []byte(rand.Text()+rand.Text()+"\n")); err != nil && !errors.Is(err, fs.ErrExist) {
-		return "", err
+	if !pathExists(path) { // the caller holds the lock
+		if err := durable.CreateSecret(path, []byte(rand.Text()+rand.Text()+"\n")); err != nil {
+			return "", err
+		}
 	}
 	text, err := textfile.Read(path)
 	if password := strings.TrimSpace(string(text)); password != "" || err != nil {
