@@ -21,9 +21,10 @@ import (
 // rack is an autolocked swarm of systemd hosts: m1 at 10.0.0.1 and so on, at a switch in a
 // network namespace of its own.
 type rack struct {
-	hosts  []agentHost
-	netns  string
-	sshKey string // lets root in on each host whose ssh.service runs
+	hosts    []agentHost
+	managers int // the hosts after them are the workers w1 and so on
+	netns    string
+	sshKey   string // lets root in on each host whose ssh.service runs
 }
 
 const switchAddr = "10.0.0.254"
@@ -40,7 +41,7 @@ func startRack(t *testing.T, managers int) *rack {
 		input.Close()
 		holder.Wait()
 	})
-	r := &rack{netns: fmt.Sprintf("/proc/%d/ns/net", holder.Process.Pid)}
+	r := &rack{managers: managers, netns: fmt.Sprintf("/proc/%d/ns/net", holder.Process.Pid)}
 	r.onSwitch(t, "ip link add br0 address 02:00:00:00:00:fe up type bridge && ip addr add "+switchAddr+"/24 dev br0")
 	r.sshKey = filepath.Join(t.TempDir(), "id_ed25519")
 	here(t, "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", r.sshKey)
@@ -65,7 +66,7 @@ func (r *rack) onSwitch(t *testing.T, script string) {
 func (r *rack) newHost(t *testing.T, i int) agentHost {
 	t.Helper()
 	h := newHost(t)
-	require.WriteFile(t, filepath.Join(h.dir, "root/etc/hostname"), fmt.Sprintf("m%d\n", i+1))
+	require.WriteFile(t, filepath.Join(h.dir, "root/etc/hostname"), r.name(i)+"\n")
 	ssh := filepath.Join(h.dir, "root/root/.ssh")
 	require.WriteFile(t, filepath.Join(ssh, "config"), "StrictHostKeyChecking accept-new\n")
 	here(t, "cp", "-p", r.sshKey, ssh)
@@ -78,6 +79,23 @@ func (r *rack) join(t *testing.T, i, via int) {
 	t.Helper()
 	token := r.hosts[via].must(t, "docker", "swarm", "join-token", "-q", "manager")
 	r.hosts[i].must(t, "docker", "swarm", "join", "--token", token, "--advertise-addr", address(i), address(via))
+}
+
+// addWorker boots another host, and joins it as a worker.
+func (r *rack) addWorker(t *testing.T) {
+	t.Helper()
+	i := len(r.hosts)
+	r.hosts = append(r.hosts, r.newHost(t, i))
+	r.switchOn(t, i)
+	r.hosts[i].awaitDocker(t)
+	r.hosts[i].must(t, "docker", "swarm", "join", "--token", r.hosts[0].must(t, "docker", "swarm", "join-token", "-q", "worker"), address(0))
+}
+
+func (r *rack) name(i int) string {
+	if i >= r.managers {
+		return fmt.Sprintf("w%d", i-r.managers+1)
+	}
+	return fmt.Sprintf("m%d", i+1)
 }
 
 func address(i int) string { return fmt.Sprintf("10.0.0.%d", i+1) }
@@ -134,9 +152,9 @@ func (r *rack) destroy(t *testing.T, slots ...int) {
 
 func (r *rack) awaitManagers(t *testing.T) {
 	t.Helper()
-	for _, h := range r.hosts {
+	for _, h := range r.hosts[:r.managers] {
 		require.Eventually(t, "all managers are reachable", func() error {
-			if out, _ := h.run("docker", "node", "ls"); strings.Count(out, "Reachable")+strings.Count(out, "Leader") != len(r.hosts) {
+			if out, _ := h.run("docker", "node", "ls"); strings.Count(out, "Reachable")+strings.Count(out, "Leader") != r.managers {
 				time.Sleep(time.Second) // each try starts a docker
 				return fmt.Errorf("docker node ls: %s", out)
 			}

@@ -1,0 +1,267 @@
+package systemd_test
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+)
+
+// TestVolumesAllHostsLost has PostgreSQL on a worker, and files on the manager that does not run the recovery.
+func TestVolumesAllHostsLost(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	t.Parallel()
+	r := startRack(t, 2)
+	r.addWorker(t)
+	s := startDataStory(t, r, 2, 1)
+	s.loseAllAndRecover(t, "--manager m2=ssh://root@10.0.0.2 --worker w1=ssh://root@10.0.0.3")
+}
+
+func TestVolumesOnlyServerLost(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	t.Parallel()
+	startDataStory(t, startRack(t, 1), 0, 0).loseAllAndRecover(t, "")
+}
+
+// TestVolumesKilledInPause kills each systemd unit of a scheduled backup while the task is paused.
+func TestVolumesKilledInPause(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	t.Parallel()
+	s := startDataStory(t, startRack(t, 1), 0, 0)
+	h := s.hosts[0]
+	// This wrapper makes the pause last until the kill.
+	require.WriteFile(t, h.path("/usr/local/bin/restic"),
+		"#!/bin/sh\n[ -e /var/lib/swarmdr/state/volume-paused.json ] && exec /bin/sleep 600\nexec /usr/bin/restic \"$@\"\n")
+	h.must(t, "chmod", "+x", "/usr/local/bin/restic")
+	const state = "docker ps --filter name=shop_files --format '{{.ID}} {{.State}}'"
+	task := strings.Fields(h.must(t, "sh", "-c", state))[0]
+	for _, victim := range []string{"--kill-who=main 'swarmdr-volume-*'", "swarmdr", "'swarmdr-volume-*'", "swarmdr 'swarmdr-volume-*'"} {
+		failed := make(chan error, 1)
+		go func() {
+			_, err := h.run("swarmdr", "agent", "run", "volumes")
+			failed <- err
+		}()
+		h.await(t, "the task is paused", state+" | grep paused")
+		h.follow(t, "systemctl kill --signal KILL "+victim)
+		begin := time.Now()
+		h.await(t, "the task resumes", state+" | grep -x '"+task+" running'")
+		t.Logf("the task resumed %.1f s after the kill of %s", time.Since(begin).Seconds(), victim)
+		if <-failed == nil {
+			t.Errorf("the backup has succeeded despite the kill of %s", victim)
+		}
+		h.await(t, "only the agent is left", "! systemctl list-units --no-legend --state activating,deactivating 'swarmdr-volume-*' | grep . && systemctl is-active swarmdr")
+	}
+	if list := h.follow(t, "swarmdr volume list"); strings.Contains(list, "shop_files") {
+		t.Error("a killed backup is listed")
+	}
+	h.follow(t, "rm /usr/local/bin/restic", "swarmdr agent run volumes", "swarmdr volume list | grep shop_files")
+}
+
+const shopStack = `version: "3.8"
+services:
+  db:
+    image: 127.0.0.1/postgres
+    command: /entrypoint
+    environment: {POSTGRES_DB: app}
+    networks: [host]
+    volumes: [pgdata:/var/lib/postgresql/data]
+    deploy:
+      placement: {constraints: [node.hostname == %s]}
+      labels:
+        swarmdr.backup: "true"
+        swarmdr.backup.dump: pg_dump -U postgres --format=custom --compress=0 app
+        swarmdr.backup.restore: >-
+          until pg_isready -q -h 127.0.0.1; do sleep 1; done;
+          pg_restore -U postgres --dbname=app --clean --if-exists --single-transaction
+  files:
+    image: 127.0.0.1/postgres
+    command: sleep infinity
+    stop_signal: SIGKILL
+    networks: [host]
+    volumes: [uploads:/data]
+    deploy:
+      placement: {constraints: [node.hostname == %s]}
+      labels:
+        swarmdr.backup: "true"
+        swarmdr.backup.pause: "true"
+networks:
+  host: {external: true}
+volumes:
+  pgdata:
+  uploads:
+`
+
+const (
+	uploads = "/var/lib/docker/volumes/shop_uploads/_data"
+	inDB    = "docker exec $(docker ps -q --filter name=shop_db) "
+	allRows = inDB + "psql -U postgres -Atc 'SELECT * FROM orders ORDER BY id' app"
+)
+
+// dataStory is a swarm that is set up with a bucket and runs shopStack under writes.
+type dataStory struct {
+	*rack
+	db, files  int // slots
+	image, kit string
+	endpoint   string
+	server     *s3test.Server
+	bucket     string
+}
+
+func startDataStory(t *testing.T, r *rack, db, files int) *dataStory {
+	tier.NeedCommands(t, "restic", "mmdebstrap")
+	script := exec.Command("../../../../testfixtures/postgres-image.sh")
+	script.Stderr = os.Stderr
+	image, err := script.Output()
+	require.NoError(t, err)
+	s := &dataStory{rack: r, db: db, files: files, image: strings.TrimSpace(string(image)), server: s3test.VersityGW(t)}
+	s.bucket, s.endpoint = s.server.Bucket(t), r.forward(t, s.server.Endpoint)
+	s.install(t)
+	first := r.hosts[0]
+	require.WriteFile(t, first.path("/root/shop.yaml"), fmt.Sprintf(shopStack, r.name(db), r.name(files)))
+	first.follow(t, "docker stack deploy --resolve-image never --compose-file shop.yaml shop")
+	s.setUp(t, first, " --unlock-at-start --new-kit "+kitPath)
+	kit, err := os.ReadFile(first.path(kitPath))
+	require.NoError(t, err)
+	s.kit = string(kit)
+	first.must(t, "rm", kitPath)
+	s.setUpOthers(t)
+	s.startWrites(t)
+	return s
+}
+
+// install gives each host the programs and the image.
+func (s *dataStory) install(t *testing.T) {
+	restic, err := exec.LookPath("restic")
+	require.NoError(t, err)
+	program := labtest.Build(t, labtest.Command)
+	for i, h := range s.hosts {
+		copyFile(t, program, h.path("/usr/local/bin/swarmdr"))
+		copyFile(t, restic, h.path("/usr/bin/restic"))
+		h.must(t, "systemctl", "start", "ssh")
+		if i == s.db || i == s.files {
+			copyFile(t, s.image, h.path("/root/postgres.tar"))
+			h.must(t, "docker", "import", "/root/postgres.tar", "127.0.0.1/postgres")
+		}
+	}
+}
+
+func (s *dataStory) setUp(t *testing.T, h agentHost, flags string) {
+	require.WriteFile(t, h.path("/root/s3-credentials"),
+		fmt.Sprintf("[default]\naws_access_key_id = %s\naws_secret_access_key = %s\n", s.server.AccessKey, s.server.SecretKey))
+	h.follow(t, "swarmdr setup --store s3://"+s.bucket+"/prod --endpoint "+s.endpoint+" --credentials-file s3-credentials"+flags)
+}
+
+func (s *dataStory) setUpOthers(t *testing.T) {
+	for _, h := range s.hosts[1:s.managers] {
+		h.follow(t, "swarmdr setup")
+	}
+	for _, h := range s.hosts[s.managers:] {
+		s.setUp(t, h, "")
+	}
+}
+
+// startWrites fills both volumes, and starts writers that a new task does not have.
+func (s *dataStory) startWrites(t *testing.T) {
+	db, files := s.hosts[s.db], s.hosts[s.files]
+	db.await(t, "PostgreSQL is ready", inDB+"pg_isready -h 127.0.0.1")
+	db.follow(t, inDB+`psql -U postgres app -c 'CREATE TABLE orders (id serial PRIMARY KEY, item text DEFAULT md5(random()::text))' `+
+		`-c 'INSERT INTO orders SELECT FROM generate_series(1, 20000)'`,
+		`docker exec -d $(docker ps -q --filter name=shop_db) sh -c "echo 'INSERT INTO orders DEFAULT VALUES \\watch 0.05' | psql -U postgres app"`)
+	files.await(t, "the task runs", "docker ps -q --filter name=shop_files | grep .")
+	files.follow(t, "cd "+uploads+` && mkdir -p static/private static/empty && head -c 5M /dev/urandom >static/private/photo && `+
+		`echo text >'static/ä b' && ln static/private/photo static/hard && ln -s /missing static/soft && mkfifo static/pipe && `+
+		`chown -R 1001:1002 static/private && chown -h 33:33 . static/soft && chmod 2750 . static/private && chmod 4700 static/hard`,
+		`docker exec -d $(docker ps -q --filter name=shop_files) bash -c 'while sleep 0.1; do echo $((++n)) >>/data/log; done'`)
+	for _, name := range []string{"user.origin", "trusted.origin"} {
+		require.NoError(t, syscall.Setxattr(files.path(uploads+"/static/hard"), name, []byte("camera"), 0))
+	}
+}
+
+// shopData has two texts that only grow, and a description of the files that never change.
+type shopData struct{ rows, log, static string }
+
+func (s *dataStory) read(t *testing.T) shopData {
+	t.Helper()
+	const archive = "tar --sort=name --xattrs --xattrs-include='*' --numeric-owner --pax-option=delete=atime,delete=ctime -c static"
+	return shopData{
+		rows: s.hosts[s.db].must(t, "sh", "-c", allRows),
+		log:  s.hosts[s.files].must(t, "cat", uploads+"/log"),
+		static: s.hosts[s.files].must(t, "sh", "-c", "cd "+uploads+" && stat -c '%A %u:%g' . && "+
+			archive+" | tar --xattrs --xattrs-include='*' --full-time -tvv && "+archive+" | sha256sum"),
+	}
+}
+
+// wantBetween checks that a text that only grows was copied between two readings.
+func wantBetween(t *testing.T, what, before, got, after string) {
+	t.Helper()
+	count := func(text string) int { return strings.Count(text, "\n") + 1 }
+	t.Logf("%s: %d before the backup, %d restored, %d at the loss", what, count(before), count(got), count(after))
+	if before == after {
+		t.Errorf("%s: nothing was written during the backup", what)
+	}
+	if !strings.HasPrefix(got+"\n", before+"\n") || !strings.HasPrefix(after+"\n", got+"\n") {
+		t.Errorf("%s: the restored data is not that of the last backup", what)
+	}
+}
+
+func (s *dataStory) loseAllAndRecover(t *testing.T, others string) {
+	s.hosts[0].follow(t, "swarmdr agent run hot", "swarmdr agent run volumes")
+	before := s.read(t)
+	s.hosts[0].follow(t, "swarmdr agent run volumes")
+	after := s.read(t)
+	wantContains(t, after.static, "user.origin", "trusted.origin")
+
+	s.destroy(t, []int{0, 1, 2}[:len(s.hosts)]...)
+	s.install(t)
+	first, flags := s.hosts[0], " --kit "+kitPath+" "+others
+	require.WriteFile(t, first.path(kitPath), s.kit)
+	begin := time.Now()
+	output := first.follow(t, "swarmdr recover plan"+flags)
+	wantContains(t, output, "shop_db", "shop_files")
+	token := regexp.MustCompile(`--confirm \w+`).FindString(output)
+	output += first.follow(t, "swarmdr recover run "+token+flags)
+	t.Logf("recovered the swarm and its data in %.1f s", time.Since(begin).Seconds())
+
+	got := s.read(t)
+	wantBetween(t, "rows", before.rows, got.rows, after.rows)
+	wantBetween(t, "lines of the log", before.log, got.log, after.log)
+	if got.static != after.static {
+		t.Errorf("the files are\n%s\nwant\n%s", got.static, after.static)
+	}
+	if specs := first.must(t, "docker", "service", "inspect", "--format", "{{json .Spec}}", "shop_db", "shop_files"); regexp.MustCompile(`swarmdr\.(held|data)`).MatchString(specs) {
+		t.Errorf("a service is still held:\n%s", specs)
+	}
+
+	const tasks = "docker stack ps --quiet --filter desired-state=running shop | sort"
+	s.hosts[s.db].follow(t, inDB+"psql -U postgres -c 'INSERT INTO orders DEFAULT VALUES' app")
+	s.hosts[s.files].follow(t, "echo new >>"+uploads+"/log")
+	got, running := s.read(t), first.follow(t, tasks)
+	output += first.follow(t, "swarmdr recover run "+token+flags)
+	if s.read(t) != got || first.follow(t, tasks) != running {
+		t.Error("a second run has changed the data or replaced a task")
+	}
+
+	s.setUpOthers(t)
+	first.follow(t, "rm "+kitPath, "swarmdr agent run volumes")
+	list := first.follow(t, "swarmdr volume list")
+	for _, service := range []string{"shop_db", "shop_files"} {
+		if n := len(regexp.MustCompile("(?m)^.*"+service).FindAllString(list, -1)); n != 3 {
+			t.Errorf("%s has %d backups, want two from before the loss and a new one", service, n)
+		}
+	}
+	for _, h := range s.hosts {
+		output += h.must(t, "journalctl", "--no-pager", "--unit", "swarmdr*")
+	}
+	if regexp.MustCompile("SWMKEY|SWMTKN|AGE-SECRET|" + s.server.SecretKey).MatchString(output) {
+		t.Error("a secret was printed or logged")
+	}
+}

@@ -1,0 +1,63 @@
+#!/usr/bin/env bash
+# Makes the root directory of a PostgreSQL image from Debian's packages, as an archive for
+# `docker import`, and prints its path. Made once, then taken from the cache.
+#
+# Its /entrypoint behaves like that of the official image: it initializes an empty volume with a
+# temporary server that listens only on the Unix socket, and then starts the real server.
+# Needs root and the Debian package mmdebstrap; mirror and suite are those of this machine.
+set -euo pipefail
+
+archive=${XDG_CACHE_HOME:-/var/cache}/swarmdr/postgres-image-$(cksum <"$0" | cut -d' ' -f1).tar
+mkdir -p "$(dirname "$archive")"
+exec 9>"$archive.lock"
+flock 9
+if [[ -f $archive ]]; then
+	echo "$archive"
+	exit
+fi
+
+suite=$(. /etc/os-release && echo "$VERSION_CODENAME")
+mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI) $(RELEASE)' 'Created-By: Packages' |
+	awk -v s="$suite" '$2 == s && !found++ {print $1}')
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+mmdebstrap --variant=extract --include=postgresql,bash,dash,coreutils,util-linux "$suite" "$work/all" "$mirror" >&2
+
+# The storage driver vfs copies the image for each container, so it gets only these programs and their libraries.
+cd "$work/all"
+pg=$(echo usr/lib/postgresql/*)
+programs=("$pg"/bin/{postgres,initdb,pg_ctl,pg_isready,psql,pg_dump,pg_dumpall,pg_restore} "$pg"/lib/{plpgsql,dict_snowball}.so
+	bin/{bash,sh,dash,chown,date,mv,sleep} usr/bin/setpriv)
+libraries=$(for p in "${programs[@]}"; do chroot . /lib64/ld-linux-*.so.* --list "/$p"; done | grep -o '/[^ ]*' | sort -u)
+mkdir -p "$work"/image/{etc,tmp,var/run/postgresql,var/lib/postgresql/data}
+cp -a --parents "${programs[@]}" usr/share/postgresql usr/share/zoneinfo/{UTC,Etc} "$work/image"
+for l in $libraries; do
+	mkdir -p "$work/image$(dirname "$l")"
+	chroot . cat "$l" | install /dev/stdin "$work/image$l" # some links are absolute
+done
+
+cd "$work/image"
+find "$pg/bin" -type f -exec ln -s /{} usr/bin/ \;
+printf '%s\n' root:x:0:0::/:/bin/sh postgres:x:999:999::/var/lib/postgresql:/bin/sh >etc/passwd
+chown -R 999:999 var/run/postgresql var/lib/postgresql
+chmod 1777 tmp
+cat >entrypoint <<'END'
+#!/bin/bash
+set -e
+export PGDATA=/var/lib/postgresql/data
+if [[ $UID == 0 ]]; then
+	chown 999:999 $PGDATA
+	exec setpriv --reuid 999 --regid 999 --clear-groups "$0"
+fi
+if [[ ! -s $PGDATA/PG_VERSION ]]; then
+	initdb --auth trust --encoding UTF8
+	pg_ctl --wait --options "-c listen_addresses=''" start
+	psql -c "CREATE DATABASE $POSTGRES_DB"
+	pg_ctl --wait --mode fast stop
+fi
+exec postgres -h 127.0.0.1
+END
+chmod +x entrypoint
+tar -cf "$archive.part" .
+mv "$archive.part" "$archive"
+echo "$archive"
