@@ -140,6 +140,7 @@ func (o *observer) refresh(ctx context.Context) time.Duration {
 	if err != nil {
 		result = result.mergeOlder(o.last().Observed)
 	}
+	result.Data = cmp.Or(result.Data, o.last().Data)
 	o.latest.Store(&observation{result, err})
 	o.a.watcher.wake()
 	return cpu

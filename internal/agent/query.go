@@ -13,12 +13,13 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/report/logview"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 // The topics of `swarmdr agent query`. The agent leaves them to a child, because a listing may
 // be slow and the state of a swarm may take hundreds of MB.
 const (
-	topicStore   = "store"   // the newest snapshots in the stores, and the spool
+	topicStore   = "store"   // the newest snapshots in the stores, the spool, and the backups of data
 	topicChanges = "changes" // the latest changes in the log
 	topicRoots   = "roots"   // the CA certificates in the log
 	topicVoters  = "voters"  // the voters in the log
@@ -32,13 +33,14 @@ const (
 // Observed is the output of `swarmdr agent query`. Each topic fills in its own fields. An
 // agent may run a newer program after an upgrade, so fields can only be added.
 type Observed struct {
-	Snapshots      []health.Snapshot `json:"snapshots,omitempty"`
-	SnapshotsAt    time.Time         `json:"snapshots_at,omitzero"`
-	SnapshotsError string            `json:"snapshots_error,omitempty"`
-	Stores         []quorum.Store    `json:"stores,omitempty"`
-	Spool          *health.Spool     `json:"spool,omitempty"`
-	Changes        []health.Change   `json:"changes,omitempty"`
-	ChangesAt      time.Time         `json:"changes_at,omitzero"`
+	Snapshots      []health.Snapshot   `json:"snapshots,omitempty"`
+	SnapshotsAt    time.Time           `json:"snapshots_at,omitzero"`
+	SnapshotsError string              `json:"snapshots_error,omitempty"`
+	Stores         []quorum.Store      `json:"stores,omitempty"`
+	Spool          *health.Spool       `json:"spool,omitempty"`
+	Data           *health.DataBackups `json:"data_backups,omitempty"`
+	Changes        []health.Change     `json:"changes,omitempty"`
+	ChangesAt      time.Time           `json:"changes_at,omitzero"`
 	// Roots are the CA certificates of the swarm, in PEM.
 	Roots    string           `json:"roots,omitempty"`
 	Members  savedMembers     `json:"members,omitzero"`
@@ -95,12 +97,35 @@ func queryStore(ctx context.Context, h *host.Host) (Observed, error) {
 		}
 		err = r.AddSnapshots(ctx, h, dir)
 	}
-	answer := Observed{Snapshots: r.Snapshots, SnapshotsAt: r.SnapshotsAt, Stores: r.Stores}
+	answer := Observed{Snapshots: r.Snapshots, SnapshotsAt: r.SnapshotsAt, Stores: r.Stores, Data: queryData(ctx, h, r.Local.ClusterID)}
 	if err != nil {
 		answer.SnapshotsError = err.Error()
 	}
 	answer.Spool, err = health.ReadSpool(ctx, h)
 	return answer, err
+}
+
+// queryData returns nil if the swarm does not list its services, as without a quorum.
+func queryData(ctx context.Context, h *host.Host, cluster string) *health.DataBackups {
+	const (
+		timeout    = 10 * time.Second
+		maxEntries = 1000 // they must fit into maxAnswer
+	)
+	client, err := h.Engine()
+	if err != nil {
+		return nil
+	}
+	listing, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	swarm, err := client.Workloads(listing)
+	if err != nil {
+		return nil
+	}
+	reading, cancel := context.WithTimeout(ctx, 3*timeout)
+	defer cancel()
+	d := health.ReadDataBackups(reading, h, cluster, workload.New(swarm).DataServices())
+	d.Services = d.Services[:min(len(d.Services), maxEntries)]
+	return d
 }
 
 func queryChanges(ctx context.Context, h *host.Host) (Observed, error) {

@@ -14,7 +14,7 @@ func (w *watcher) report() *health.Report {
 	store, changes := w.a.store.last(), w.a.changes.last()
 	r := &health.Report{
 		At: w.at, Version: w.a.host().Options().Version, Local: w.result.Local, Quorum: w.result.Quorum, Lease: w.result.Lease,
-		Schedules: w.a.schedules(),
+		Schedules: w.a.schedules(), Data: store.Data,
 		Snapshots: store.Snapshots, SnapshotsAt: store.SnapshotsAt, SnapshotsError: store.errorText(), Stores: store.Stores, Spool: store.Spool,
 		Drill: w.drill(), Changes: changes.Changes, ChangesAt: changes.ChangesAt, ChangesError: changes.errorText(),
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/services"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
@@ -35,6 +36,10 @@ func newServicesCommand(s *terminal.Streams) *cobra.Command {
 		Long: `Show where each service runs, which nodes its constraints allow, and which data it
 has on them. For each risk, print the remedy. It reads the running swarm, or with
 --snapshot or --dir a raft log, and changes nothing.
+
+DATA BACKUP is the age of the newest backup of a service's local data, on the node
+where that is oldest. It is "none" if the label swarmdr.backup requests no backup, and
+"unknown" if the stores do not answer within 5 s. It does not change the exit code.
 
 Swarm moves a task when its node stops or is drained, but not the task's local
 volumes and bound paths. --if-stopped and --if-drained show beforehand which
@@ -82,7 +87,7 @@ func (o *servicesOptions) print(s *terminal.Streams, r *services.Report) error {
 		printImpact(&b, s.Screen, *r.Impact)
 	}
 	if r.Impact == nil || o.describe.CheckImages {
-		if err := printNeeds(&b, s.Screen, r.Services); err != nil {
+		if err := printNeeds(&b, s.Screen, r); err != nil {
 			return err
 		}
 	}
@@ -107,12 +112,20 @@ func printImpact(b *strings.Builder, screen terminal.Screen, impact workload.Imp
 	}
 }
 
-func printNeeds(b *strings.Builder, screen terminal.Screen, needs []workload.Need) error {
+func printNeeds(b *strings.Builder, screen terminal.Screen, r *services.Report) error {
+	needs := r.Services
 	if len(needs) == 0 {
 		b.WriteString("The swarm has no services.\n")
 		return nil
 	}
-	t := terminal.NewTable(b, "SERVICE", "TASKS", "RUNS ON", "NEEDS", "RISKS")
+	backups, columns := map[string][]health.DataBackup{}, []any{"SERVICE", "TASKS", "RUNS ON", "NEEDS", "RISKS"}
+	for _, one := range r.DataBackups {
+		backups[one.Service] = append(backups[one.Service], one)
+	}
+	if len(backups) > 0 {
+		columns = append(columns, "DATA BACKUP")
+	}
+	t := terminal.NewTable(b, columns...)
 	for _, n := range needs {
 		var codes []string
 		for _, r := range n.Risks {
@@ -122,18 +135,26 @@ func printNeeds(b *strings.Builder, screen terminal.Screen, needs []workload.Nee
 		if len(n.Nodes) > 3 {
 			nodes = fmt.Sprintf("%d nodes", len(n.Nodes))
 		}
-		t.Row(n.Name, fmt.Sprintf("%d/%d", n.Running, n.Desired), cmp.Or(nodes, "-"), cmp.Or(formatNeeds(n), "-"), cmp.Or(strings.Join(codes, ", "), "-"))
+		row := []any{n.Name, fmt.Sprintf("%d/%d", n.Running, n.Desired), cmp.Or(nodes, "-"), cmp.Or(formatNeeds(n), "-"), cmp.Or(strings.Join(codes, ", "), "-"), formatDataBackup(backups[n.Name])}
+		t.Row(row[:len(columns)]...)
 	}
 	if err := t.Flush(); err != nil {
 		return err
 	}
+	if r.DataBackupsError != "" {
+		b.WriteString("\n" + screen.Field("warning", 9, terminal.Warning, "The backups of volumes cannot be read: "+r.DataBackupsError))
+	}
 	for _, n := range needs {
-		if len(n.Risks) > 0 {
+		notes := dataBackupNotes(backups[n.Name])
+		if len(n.Risks)+len(notes) > 0 {
 			fmt.Fprintf(b, "\n%s\n", sanitize.Text(n.Name))
 		}
 		for _, r := range n.Risks {
 			b.WriteString(screen.Field("  "+r.Code, 22, terminal.Plain, r.Text))
 			b.WriteString(screen.Field("", 22, terminal.Plain, r.Remedy))
+		}
+		for _, text := range notes {
+			b.WriteString(screen.Field("  data backup", 22, terminal.Plain, text))
 		}
 	}
 	return nil

@@ -43,6 +43,13 @@ data, or are pinned to a node ID. They do not change the exit code, but a servic
 is held is a warning. If the swarm does not list its tasks within 5 s, the services are
 shown as not known.
 
+It shows the age of each service's data backup. For services with the label
+swarmdr.backup, it warns of a backup that is missing or too old, of wrong labels, of a
+missing schedule, and of a node that is unreachable or lacks restic 0.14 or newer.
+
+On a worker, it only checks restic. The exit code is 3 unless the host is set up as a
+worker, with a store and without recipients or schedules.
+
 It repeats the warnings of "swarmdr config check". They do not change the exit code.
 
 Exit codes, as those of quorum:
@@ -67,16 +74,19 @@ func runStatus(ctx context.Context, s *terminal.Streams, h *host.Host, o *status
 	records := readRecords(ctx, h, health.RefreshTimeout)
 	agent.InspectKit(ctx, h, &records)
 	r, err := health.Refresh(ctx, h, records)
-	if err != nil {
+	if err != nil && isWorker(ctx, h) {
+		return o.printWorker(ctx, s, h)
+	} else if err != nil {
 		return printCauses(s, o.format, err)
 	}
 	summary := status.Summarize(r, records.HasAgent(), len(h.Config.Schedules) > 0)
 	summary.ConfigWarnings = configWarnings(h)
-	if services, err := health.Services(ctx, h, r.Quorum); err != nil {
+	if services, err := r.Services(); err != nil {
 		summary.ServicesError = err.Error()
 	} else {
 		summary.SetServices(services)
 	}
+	checkDataNodes(ctx, h, &summary)
 	if o.json() {
 		err = terminal.WriteJSON(s.Out, summary)
 	} else {

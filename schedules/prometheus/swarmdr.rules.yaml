@@ -248,6 +248,19 @@ groups:
           runbook: backup-failing
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
+      # Data for which no label requests a backup never alerts.
+      - alert: SwarmdrDataNotBackedUp
+        expr: |
+          max by (cluster, job, code, subject) (swarmdr_finding{code=~"no-data-backup|data-backup-stale|data-backup-labels|data-backup-unscheduled"}
+          unless on (cluster, job, instance) swarmdr:outdated) == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The data of {{ or $labels.subject \"a service\" }} is not backed up as its labels request"
+          description: "The finding is {{ $labels.code }}. `swarmdr status` names the node and the remedy."
+          runbook: backup-failing
+          runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
+
       - alert: SwarmdrTimelineConflict
         expr: max by (cluster, job, severity) (swarmdr_finding{code="timeline-conflict"} unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 3m

@@ -530,3 +530,25 @@ tests:
         exp_samples:
           - {labels: '{alertname="SwarmdrAgentAbsent", cluster="prod"}', value: 1}
           - {labels: '{alertname="SwarmdrNotificationsFailing", cluster="lab"}', value: 1}
+
+  - name: the data backup of one service is old, one catches up, and one is not requested
+    interval: 1m
+    input_series:
+      - series: 'swarmdr_build_info{job="swarmdr", instance="m1"}'
+        values: 1x70
+      - series: 'swarmdr_finding{job="swarmdr", instance="m1", code="data-backup-stale", severity="warning", subject="db"}'
+        values: 1x70
+      - series: 'swarmdr_finding{job="swarmdr", instance="m2", code="data-backup-stale", severity="warning", subject="db"}'
+        values: 1x70
+      - series: 'swarmdr_finding{job="swarmdr", instance="m1", code="no-data-backup", severity="warning", subject="files"}'
+        values: 1x30 stale
+      - series: 'swarmdr_data_backup_excluded_mounts{job="swarmdr", instance="m1", service="cache"}'
+        values: 1x70
+    promql_expr_test:
+      - expr: count by (alertname, subject) (ALERTS{alertstate="firing"})
+        eval_time: 29m
+        exp_samples: []
+      - expr: count by (alertname, subject) (ALERTS{alertstate="firing"})
+        eval_time: 65m
+        exp_samples:
+          - {labels: '{alertname="SwarmdrDataNotBackedUp", subject="db"}', value: 1}

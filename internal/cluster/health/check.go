@@ -85,6 +85,7 @@ type Options struct {
 	SingleManager bool
 	Cluster       host.ClusterRecord
 	Stores        []quorum.Store
+	Data          []quorum.DataBackup
 	Autopilot     []quorum.Finding
 	ZoneLabel     string        // the node label that names the zone
 	Rates         quorum.Rates  // if zero, the monitor measures them

@@ -25,7 +25,7 @@ func (f *survey) result(o Options) Result {
 	}
 	AddPeerFacts(f.view, f.peerReplies)
 	f.view.Rates, f.view.Failing, f.view.Work = o.Rates, o.Failing, f.work()
-	f.view.Autopilot, f.view.Stores, f.view.SingleManager = o.Autopilot, o.Stores, o.SingleManager
+	f.view.Autopilot, f.view.Stores, f.view.Data, f.view.SingleManager = o.Autopilot, o.Stores, o.Data, o.SingleManager
 	if f.source != "api" {
 		f.view.APIFailure, f.view.LeaderKnown = f.explainNoLeader()
 	}

@@ -1,8 +1,10 @@
 package health
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -15,7 +17,7 @@ func Gather(ctx context.Context, h *host.Host, records Records) (*Report, error)
 }
 
 func gather(ctx context.Context, h *host.Host, records Records, diagnose bool) (*Report, error) {
-	r := &Report{At: time.Now(), Version: h.Options().Version, Quorum: Quorum{Status: "unknown"}}
+	r := &Report{At: time.Now(), Version: h.Options().Version, Quorum: Quorum{Status: "unknown"}, servicesErr: errNoAPI}
 	c, err := NewCollector(h)
 	if err != nil {
 		return r, err
@@ -31,13 +33,25 @@ func gather(ctx context.Context, h *host.Host, records Records, diagnose bool) (
 	}
 	r.At, r.Quorum, r.Local = time.Now(), result.Quorum, result.Local
 	dir, _ := c.monitor.Dir(ctx) // without it, r has no cluster ID either
-	if err = r.AddSnapshots(ctx, h, dir); r.SnapshotsAt.IsZero() {
-		return r, err
-	}
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		if r.services, r.servicesErr = Services(ctx, h, result.Quorum); r.servicesErr == nil {
+			ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+			defer cancel()
+			r.Data = ReadDataBackups(ctx, h, result.Local.ClusterID, r.services.DataServices())
+		}
+	})
+	err = r.AddSnapshots(ctx, h, dir)
+	wg.Wait()
 	view := result.Verdict.View
-	view.Stores = r.currentStores()
-	if backup, _ := r.Ages(); r.SnapshotsError == "" {
-		view.Backup.At = backup.At // the check has counted the snapshots of all timelines
+	if r.Data != nil {
+		view.Data = r.Data.requested(records.Agent.Schedules)
+	}
+	if !r.SnapshotsAt.IsZero() {
+		view.Stores = r.currentStores()
+		if backup, _ := r.Ages(); r.SnapshotsError == "" {
+			view.Backup.At = backup.At // the check has counted the snapshots of all timelines
+		}
 	}
 	r.Quorum = result.judge(view).withCauses(result.Quorum.Causes).Quorum
 	return r, err
@@ -64,6 +78,7 @@ func Refresh(ctx context.Context, h *host.Host, records Records) (Report, error)
 		r.Snapshots, r.SnapshotsAt = now.Snapshots, now.SnapshotsAt
 		r.Stores, r.storesAreFresh = now.Stores, true
 	}
+	r.Data, r.services, r.servicesErr = cmp.Or(now.Data, r.Data), now.services, now.servicesErr
 	if records.DrillErr != nil {
 		slog.Warn("the report of the last drill cannot be read", "err", records.DrillErr)
 	}

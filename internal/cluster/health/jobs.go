@@ -80,7 +80,7 @@ func (s Result) Rejudge(r *Report) Result {
 	view := s.Verdict.View
 	view.Backup, view.Drill = r.Ages()
 	view.Failing, view.Autopilot = r.Failing(), r.Autopilot.QuorumFindings()
-	view.Stores = r.currentStores()
+	view.Stores, view.Data = r.currentStores(), r.Data.requested(r.Schedules)
 	return s.judge(view)
 }
 

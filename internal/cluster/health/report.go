@@ -29,6 +29,8 @@ type Report struct {
 	SnapshotsError string     `json:"snapshots_error,omitempty"`
 	// Stores say what a recovery would find in each store that could be read.
 	Stores []quorum.Store `json:"stores,omitempty"`
+	// Data is nil if the services are not known.
+	Data *DataBackups `json:"data_backups,omitempty"`
 	// Spool is nil if none is configured.
 	Spool *Spool `json:"spool,omitempty"`
 	// Drill is the last one, nil if there was none.
@@ -43,7 +45,12 @@ type Report struct {
 
 	// storesAreFresh says that Stores were read after Local.Shipping.
 	storesAreFresh bool
+	services       *workload.Model
+	servicesErr    error
 }
+
+// Services returns the model that Gather or Refresh has read, or why there is none.
+func (r *Report) Services() (*workload.Model, error) { return r.services, r.servicesErr }
 
 // Quorum is a verdict and its evidence.
 type Quorum struct {

@@ -8,9 +8,11 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/moby/swarmkit/v2/api"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -34,6 +36,10 @@ type Options struct {
 // Report describes the services of a swarm.
 type Report struct {
 	Services []workload.Need `json:"services"`
+	// DataBackups has an entry for each service and node with local data. DataBackupsError says
+	// why a store could not be read.
+	DataBackups      []health.DataBackup `json:"data_backups,omitempty"`
+	DataBackupsError string              `json:"data_backups_error,omitempty"`
 	// Impact is nil unless the options name a change.
 	Impact *workload.Impact `json:"impact,omitempty"`
 }
@@ -53,10 +59,44 @@ func Describe(ctx context.Context, h *host.Host, o Options) (*Report, error) {
 	if len(changes) > 0 {
 		r.Impact = new(model.If(changes...))
 	}
-	if err := r.restrict(o.Names); err != nil || !o.CheckImages {
+	if err := r.restrict(o.Names); err != nil {
 		return r, err
 	}
+	if r.Impact == nil || o.CheckImages {
+		r.addDataBackups(ctx, h, model, state)
+	}
+	if !o.CheckImages {
+		return r, nil
+	}
 	return r, r.checkImages(ctx, h, state)
+}
+
+const dataTimeout = 5 * time.Second
+
+func (r *Report) addDataBackups(ctx context.Context, h *host.Host, model *workload.Model, state *raftlog.State) {
+	data := slices.DeleteFunc(model.DataServices(), func(d workload.DataService) bool {
+		return !slices.ContainsFunc(r.Services, func(n workload.Need) bool { return n.ID == d.ID })
+	})
+	if len(data) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, dataTimeout)
+	defer cancel()
+	d := health.ReadDataBackups(ctx, h, clusterID(ctx, h, state), data)
+	r.DataBackups, r.DataBackupsError = d.Services, d.Error
+}
+
+// clusterID returns "" if it is not known.
+func clusterID(ctx context.Context, h *host.Host, state *raftlog.State) string {
+	if state != nil {
+		if cluster, err := state.Cluster(); err == nil {
+			return cluster.ID
+		}
+	} else if client, err := h.Engine(); err == nil {
+		st, _ := client.Status(ctx)
+		return st.ClusterID
+	}
+	return ""
 }
 
 // read returns a state if the source is a log, or if credentials are needed.

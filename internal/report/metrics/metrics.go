@@ -53,6 +53,7 @@ func groups() []group {
 		{"The log and the disk of this manager", diskMetrics()},
 		{"Schedules", scheduleMetrics()},
 		{"Snapshots", snapshotMetrics()},
+		{"Data of services", dataMetrics()},
 		{"Shipping of the log", shippingMetrics()},
 		{"Drill and lease", drillMetrics()},
 		{"Autopilot", autopilotMetrics()},
@@ -68,7 +69,7 @@ func reportMetrics() []metric {
 		},
 		{
 			name: "swarmdr_finding", labels: []string{"code", "severity", "subject"},
-			help: "1 for each finding. The subject is a host name, or empty. At most " + strconv.Itoa(maxSeries) + ".",
+			help: "1 for each finding. The subject is a host name, a service name, or empty. At most " + strconv.Itoa(maxSeries) + ".",
 			collect: func(r *health.Report, emit series) {
 				for _, f := range r.Quorum.Findings {
 					emit(1, f.Code, f.Status.String(), f.Subject)

@@ -19,6 +19,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/report/metrics"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
 var rewrite = flag.Bool("rewrite", false, "rewrite docs/metrics.md from the code")
@@ -65,6 +67,10 @@ func full() *health.Report {
 		SnapshotsAt: at, SnapshotsError: noted, Spool: &health.Spool{Snapshots: 2, Bytes: 80},
 		Drill:   &health.Drill{At: at, Host: "laptop", Snapshot: noted, Took: time.Minute, OK: true, Error: noted, Recovery: 9 * time.Second, Phases: []health.DrillPhase{{Name: "revive", Took: 2 * time.Second}}},
 		Changes: []health.Change{{Text: noted}},
+		Data: &health.DataBackups{Error: noted, Services: []health.DataBackup{
+			{Coverage: volumes.Coverage{Service: "db", NodeID: "id1", Hostname: "m1", Requested: true, At: at, Problem: noted, Missing: []workload.Data{{Source: noted}}}},
+			{Coverage: volumes.Coverage{Service: "cache", NodeID: "id1", Hostname: "m1", Excluded: []workload.Data{{Source: noted}}}},
+		}},
 	}
 }
 
@@ -107,6 +113,9 @@ func TestAReportInFull(t *testing.T) {
 		`swarmdr_snapshot_bytes{hostname="m1",mode="cold",node_id="id1"} 50`,
 		`swarmdr_snapshot_proven{hostname="m1",mode="hot",node_id="id1"} 0`, `swarmdr_store_readable 0`, `swarmdr_spool_snapshots 2`,
 		`swarmdr_shipping_unshipped_seconds{store="0"} 0`, `swarmdr_shipping_unshipped_seconds{store="1"} 60`, `swarmdr_shipping_active{store="0"} 1`,
+		`swarmdr_data_backup_timestamp_seconds{hostname="m1",node_id="id1",service="db"} 1.8e+09`,
+		`swarmdr_data_backup_missing_mounts{hostname="m1",node_id="id1",service="db"} 1`,
+		`swarmdr_data_backup_excluded_mounts{hostname="m1",node_id="id1",service="cache"} 1`,
 		`swarmdr_drill_succeeded 1`, `swarmdr_drill_recovery_seconds 9`, `swarmdr_drill_phase_seconds{phase="revive"} 2`, `swarmdr_lease_held 1`, `swarmdr_lease_expiry_timestamp_seconds 1.80000006e+09`,
 	)
 	if strings.Contains(text, noted) {

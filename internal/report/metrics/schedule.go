@@ -89,7 +89,7 @@ func eachRun(collect func(health.Run, series)) func(*health.Report, series) {
 
 // command returns a schedule's command without arguments.
 func command(s health.Schedule) string {
-	for _, known := range []string{"backup", "drill", "snapshot verify", "snapshot expire", "snapshot drain", "log verify", "store check"} {
+	for _, known := range []string{"backup", "volume backup", "drill", "snapshot verify", "snapshot expire", "snapshot drain", "log verify", "store check"} {
 		if s.Command == known || strings.HasPrefix(s.Command, known+" ") {
 			return known
 		}

@@ -54,6 +54,7 @@ func staleCases() []staleCase {
 		{"ShipperAbsent", finding("shipping-late"), "shipping_interval_seconds{} 1", false},
 		{"ShippingUnverified", finding("shipping-unverified"), "", false},
 		{"SnapshotOutdated", finding("snapshot-outdated"), "", false},
+		{"DataNotBackedUp", finding("data-backup-stale"), "", false},
 		{"TimelineConflict", finding("timeline-conflict"), "", false},
 		{"SwarmReplaced", finding("swarm-replaced"), "", true},
 		{"LogBackwards", finding("log-backwards"), "", false},

@@ -28,7 +28,7 @@ const (
 	lostQuorum = "quorum"
 )
 
-// findings returns the problems to report. Warnings are not among them: they
+// findings returns the problems to report. Most warnings are not among them: they
 // belong on the status page and in Prometheus. People who get messages for every
 // warning stop reading them.
 func findings(r *health.Report) []finding {
@@ -40,6 +40,9 @@ func findings(r *health.Report) []finding {
 		all = append(all, finding{lostQuorum, Quorum, true, "critical: " + r.Quorum.Sentence, quorumRunbook(r)})
 	}
 	for _, f := range r.Quorum.Findings {
+		if f.Code == quorum.CodeDataStale || f.Code == quorum.CodeDataUnscheduled { // no failing schedule need report these
+			all = append(all, finding{critical + f.Code + " " + f.Subject, Missed, true, "warning: " + f.Text, f.Runbook})
+		}
 		if f.Status == quorum.StatusCritical && !aboutQuorum(f.Code) {
 			all = append(all, finding{critical + f.Code + " " + f.Subject, Quorum, true, "critical: " + f.Text, f.Runbook})
 		}
@@ -131,6 +134,8 @@ func isEndKnown(r *health.Report, code string) bool {
 	switch code {
 	case quorum.CodeBackup:
 		return !backup.At.IsZero()
+	case quorum.CodeDataStale, quorum.CodeDataUnscheduled:
+		return r.Data != nil && r.Data.Error == ""
 	case quorum.CodeDrill:
 		return !drill.At.IsZero()
 	case quorum.CodeConflict, quorum.CodeBackwards:

@@ -108,7 +108,7 @@ func add(t *testing.T, r *health.Report, word, value string) {
 		}
 		r.Quorum.Findings = append(r.Quorum.Findings, quorum.Finding{Code: quorum.CodeLost, Status: quorum.StatusCritical, Text: "not told twice"})
 	case "warning":
-		r.Quorum.Findings = append(r.Quorum.Findings, quorum.Finding{Code: value, Status: quorum.StatusWarning})
+		r.Quorum.Findings = append(r.Quorum.Findings, quorum.Finding{Code: value, Status: quorum.StatusWarning, Text: value})
 	case "fail":
 		r.Schedules = append(r.Schedules, health.Schedule{Name: name, Command: "backup", Failures: n, Last: &health.Run{Exit: 6, Error: "store: no room"}})
 	case "missed":

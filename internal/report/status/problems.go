@@ -29,6 +29,9 @@ func Summarize(r health.Report, agent, scheduled bool) Summary {
 	} else if len(r.Snapshots) == 0 && !r.SnapshotsAt.IsZero() && !r.HasOtherTimeline() {
 		s.warn(quorum.CodeNoBackup, "backup-failing", "no backup has succeeded yet")
 	}
+	if r.SnapshotsError == "" && r.Data != nil && r.Data.Error != "" {
+		s.warn("store-error", "backup-failing", "the backups of volumes cannot be read: "+r.Data.Error)
+	}
 	if r.Spool != nil && r.Spool.Snapshots > 0 {
 		s.warn("spooled", "backup-failing", terminal.Count(r.Spool.Snapshots, "snapshot waits", "snapshots wait")+" here for a store")
 	}
@@ -52,6 +55,12 @@ func (s *Summary) SetServices(m *workload.Model) {
 		text := "service " + h.Name + " is held. " + h.Text + " " + h.Remedy
 		s.Problems = slices.Insert(s.Problems, i, quorum.Finding{Code: "service-held", Status: quorum.StatusWarning, Text: text})
 	}
+	s.rank()
+}
+
+// WarnOfNode adds why a node cannot back up its data. That comes before the warnings that it causes.
+func (s *Summary) WarnOfNode(code, hostname, text string) {
+	s.Problems = slices.Insert(s.Problems, 0, quorum.Finding{Code: code, Status: quorum.StatusWarning, Subject: hostname, Text: text, Runbook: "backup-failing"})
 	s.rank()
 }
 

@@ -110,7 +110,7 @@ func stateOf(m health.Member) (string, terminal.Style) {
 }
 
 func (s Summary) facts() []row {
-	return slices.Concat(s.services(), s.backup(), s.shipping(), s.drill(), s.next(), s.autopilot())
+	return slices.Concat(s.services(), s.backup(), s.data(), s.shipping(), s.drill(), s.next(), s.autopilot())
 }
 
 func (s Summary) services() []row {
@@ -148,6 +148,22 @@ func (s Summary) backup() []row {
 		proof = row{"Proof", "bad: do not recover from it", terminal.Bad}
 	}
 	return []row{{"Backup", fmt.Sprintf("%s, %s, of %s", s.ago(last.At), last.Mode, cmp.Or(last.Hostname, last.NodeID)), terminal.Plain}, proof}
+}
+
+// data names the services with local data, each with its oldest backup.
+func (s Summary) data() []row {
+	const maxServices = 6
+	var parts []string
+	for _, b := range health.Oldest(s.Data.All()) {
+		parts = append(parts, b.Service+": "+b.Describe(s.At))
+	}
+	if len(parts) == 0 {
+		return nil
+	}
+	if more := len(parts) - maxServices; more > 0 {
+		parts = append(parts[:maxServices], fmt.Sprintf("%d more in `swarmdr services`", more))
+	}
+	return []row{{"Volumes", "last backup of " + strings.Join(parts, ", "), terminal.Plain}}
 }
 
 func (s Summary) shipping() []row {

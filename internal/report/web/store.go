@@ -51,6 +51,31 @@ func (c clock) snapshots(all []health.Snapshot) table {
 	return t
 }
 
+func (c clock) data(d *health.DataBackups) (t table, notes []line) {
+	t.Columns = []string{"Service", "Node", "Newest backup", "Not backed up"}
+	t.fill(len(d.Services), func(i int) []cell {
+		b := d.Services[i]
+		backup, lacks := cell{{Text: text(b.Describe(c.now))}}, cell{}
+		if b.Problem != "" {
+			backup = append(backup, line{Grade: warning, Text: text(b.Problem)})
+		}
+		for _, w := range b.Warnings {
+			backup = append(backup, line{Grade: warning, Text: text(w)})
+		}
+		if len(b.Missing) > 0 {
+			lacks = append(lacks, line{Grade: warning, Text: text(health.ListData(b.Missing))})
+		}
+		if len(b.Excluded) > 0 {
+			lacks = append(lacks, line{Text: text(health.ListData(b.Excluded)) + " (not requested)", Quiet: true})
+		}
+		return []cell{{{Text: name(b.Service)}}, {{Text: firstKnown(b.Hostname, b.NodeID)}}, backup, lacks}
+	})
+	if d.Error != "" {
+		notes = append(notes, line{Grade: warning, Text: "A store could not be read: " + text(d.Error)})
+	}
+	return t, append(notes, line{Text: "Last checked", When: c.when(d.At), Quiet: true})
+}
+
 func proof(word string) line {
 	switch word {
 	case "proven":

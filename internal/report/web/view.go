@@ -43,6 +43,8 @@ type view struct {
 	Schedules table
 	Store     []line
 	Snapshots table
+	Data      table
+	DataNotes []line
 	Drill     []line
 	Changes   table
 	Old       []line // why the changes are old
@@ -85,6 +87,9 @@ func (v *view) sections(r *health.Report, c clock) {
 	v.Schedules = c.schedules(r.Schedules)
 	v.Store = c.store(r)
 	v.Snapshots = c.snapshots(r.Snapshots)
+	if r.Data != nil {
+		v.Data, v.DataNotes = c.data(r.Data)
+	}
 	v.Drill = c.drill(r.Drill, r.Quorum)
 	v.Changes = c.changes(r.Changes, r.Quorum)
 	if r.ChangesError != "" {

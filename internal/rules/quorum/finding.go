@@ -13,7 +13,7 @@ type Finding struct {
 	Code string `json:"code"`
 	// Status is the severity. StatusOK marks advice.
 	Status Status `json:"status"`
-	// Subject is the host name of the affected manager, or empty. Text names it too.
+	// Subject is the host name of the affected manager, the name of a service, or empty. Text names it too.
 	Subject string `json:"subject,omitempty"`
 	Text    string `json:"text"`
 	// Runbook is the name of the runbook that helps, without .md, or empty.
@@ -82,6 +82,11 @@ const (
 	CodeSwarmReplaced = "swarm-replaced"
 	CodeOnHost        = "backups-on-host"
 	CodeNotify        = "notify-fails"
+
+	CodeNoDataBackup    = "no-data-backup"
+	CodeDataStale       = "data-backup-stale"
+	CodeDataLabels      = "data-backup-labels"
+	CodeDataUnscheduled = "data-backup-unscheduled"
 )
 
 // Codes returns all codes.
@@ -94,7 +99,7 @@ func Codes() []string {
 		CodeBackup, CodeNoBackup, CodeShipping, CodeDrill, CodeNoDrill, CodeWork, CodeRotation, CodeSchedule,
 		CodeAutopilot, CodeSpare, CodeReplaced, CodeUnverified, CodeConflict, CodeBackwards, CodeOutdated,
 		CodeNotSetUp, CodeDisabled, CodeNoKit, CodeKitDiffers, CodeKitUntrusted, CodeKitOutdated, CodeKitIncomplete,
-		CodeSwarmReplaced, CodeOnHost, CodeNotify,
+		CodeSwarmReplaced, CodeOnHost, CodeNotify, CodeNoDataBackup, CodeDataStale, CodeDataLabels, CodeDataUnscheduled,
 	}
 }
 
@@ -148,6 +153,7 @@ func runbook(code string) string {
 	case CodeAgent, CodeNotSetUp, CodeDisabled, CodeNotify:
 		return "agent-down"
 	case CodeBackup, CodeNoBackup, CodeShipping, CodeUnverified, CodeOutdated,
+		CodeNoDataBackup, CodeDataStale, CodeDataLabels, CodeDataUnscheduled,
 		CodeNoKit, CodeKitDiffers, CodeKitUntrusted, CodeKitOutdated, CodeKitIncomplete:
 		return "backup-failing"
 	case CodeDrill, CodeNoDrill:

@@ -115,6 +115,7 @@ type View struct {
 	Backup, Drill Age
 	// Stores are those that the observer could read.
 	Stores []Store
+	Data   []DataBackup
 }
 
 // Ghost is what remains of a dead manager or a failed join, or a promotion under way.

@@ -23,6 +23,7 @@ import (
 //	failing SCHEDULE RUNS
 //	shipping EVERY UNSHIPPED [unverified]
 //	store URL JSON
+//	data JSON [AGE]
 //	single
 //	untold WORDS
 //	work HOSTNAME | -
@@ -95,6 +96,13 @@ func parseView(t *testing.T, input string) quorum.View {
 			s := quorum.Store{URL: f[1]}
 			require.NoError(t, json.Unmarshal([]byte(f[2]), &s))
 			v.Stores = append(v.Stores, s)
+		case "data":
+			b := quorum.DataBackup{Hostname: "w1", Every: time.Hour}
+			require.NoError(t, json.Unmarshal([]byte(f[1]), &b))
+			if len(f) > 2 {
+				b.Age = span(t, f[2])
+			}
+			v.Data = append(v.Data, b)
 		case "single":
 			v.SingleManager = true
 		case "untold":

@@ -112,6 +112,7 @@ func (d Verdict) allFindings() []Finding {
 	d.View.findFork(&f)
 	d.View.findConflict(&f)
 	d.View.findOutdated(&f)
+	d.View.findData(&f)
 	d.View.findRotation(&f)
 	d.View.findFailing(&f)
 	return append(f, d.View.autopilotFindings()...)

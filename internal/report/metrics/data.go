@@ -1,0 +1,36 @@
+package metrics
+
+import "github.com/swarmdr/swarmdr/internal/cluster/health"
+
+func dataMetrics() []metric {
+	labels := []string{"service", "node_id", "hostname"}
+	return []metric{
+		{
+			name: "swarmdr_data_backup_timestamp_seconds", labels: labels,
+			help:    "When the newest backup of a service's data on a node started. Nothing if none is known.",
+			collect: eachDataBackup(func(b health.DataBackup, emit series) { emitTime(emit, b.At) }),
+		},
+		{
+			name: "swarmdr_data_backup_missing_mounts", labels: labels,
+			help: "Mounts for which the labels request a backup, and which the newest backup lacks. Nothing for a service without such labels.",
+			collect: eachDataBackup(func(b health.DataBackup, emit series) {
+				if b.Requested && !b.Unknown {
+					emit(float64(len(b.Missing)))
+				}
+			}),
+		},
+		{
+			name: "swarmdr_data_backup_excluded_mounts", labels: labels,
+			help:    "Local volumes and bind mounts for which no backup is requested.",
+			collect: eachDataBackup(func(b health.DataBackup, emit series) { emit(float64(len(b.Excluded))) }),
+		},
+	}
+}
+
+func eachDataBackup(collect func(health.DataBackup, series)) func(*health.Report, series) {
+	return func(r *health.Report, emit series) {
+		for _, b := range r.Data.All() {
+			collect(b, emit.with(b.Service, b.NodeID, b.Hostname))
+		}
+	}
+}
