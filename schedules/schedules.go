@@ -26,11 +26,11 @@ func File(name string) string {
 	return string(data)
 }
 
-// Ready returns the schedules that stop nothing, as one part of a configuration. The cold
-// one follows as a comment.
+// Ready returns the schedules that stop nothing, as one part of a configuration. Those that
+// may stop or pause containers follow as comments.
 func Ready() string {
 	text := Of("hot", "verify", "drill", "expire")
-	for line := range strings.Lines(strings.TrimPrefix(Of("cold"), "schedules:\n")) {
+	for line := range strings.Lines(strings.TrimPrefix(Of("cold", "volumes"), "schedules:\n")) {
 		text += "  # " + strings.TrimPrefix(line[2:], "# ")
 	}
 	return text

@@ -50,7 +50,7 @@ var allCommands = []string{
 	"recover retire", "recover rollback", "recover run", "recover status", "recover undelete", "recover unfence",
 	"recover worker", "runbook", "services", "services release", "setup", "ship", "snapshot copy", "snapshot drain", "snapshot expire",
 	"snapshot fetch", "snapshot list", "snapshot protect", "snapshot reseal", "snapshot show",
-	"snapshot unprotect", "snapshot verify", "status", "store check", "version",
+	"snapshot unprotect", "snapshot verify", "status", "store check", "version", "volume backup", "volume list", "volume restore",
 }
 
 // TestHelpIsComplete: the help of every command ends in its exit codes and shows
@@ -135,19 +135,25 @@ func shellWords(line string) []string {
 // stands for its subcommands.
 var flagVariants = map[string][][]string{
 	"all":                 {{"backup"}, {"log diff"}, {"snapshot copy"}, {"snapshot reseal"}},
-	"at":                  {{"log export"}},
+	"allow-shrink":        {{"volume backup"}},
+	"any-signer":          {{"volume restore"}},
+	"at":                  {{"log export"}, {"volume restore"}},
+	"cluster":             {{"volume list"}},
+	"confirm":             {{"volume restore"}},
 	"credentials-file":    {{"setup"}},
 	"dir":                 {{"key escrow"}, {"lab"}, {"recover evidence"}, {"recover plan", "recover run"}, {"recover worker"}},
 	"dockerd":             {{"lab up"}},
 	"every":               {{"quorum"}},
+	"from":                {{"volume restore"}},
 	"kit":                 {{"setup"}},
 	"kit-passphrase-file": {{"setup"}},
 	"managers":            {{"lab up"}},
+	"on":                  {{"volume restore"}},
 	"out":                 {{"log export config", "log export secret"}, {"log export service", "log export stack"}, {"log rewind"}, {"snapshot fetch"}},
 	"timeout":             {{"lab stop"}},
 	"to":                  {{"log rewind"}, {"log show"}, {"snapshot copy"}},
 	"unlock-key-file":     {{"setup"}, {"snapshot fetch", "snapshot reseal", "snapshot verify"}},
-	"wait":                {{"services release"}},
+	"wait":                {{"services release"}, {"volume restore"}},
 }
 
 // extraFormat matches a format of --output that only one command has.

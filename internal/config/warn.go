@@ -132,7 +132,7 @@ var monthsLike = regexp.MustCompile(`^(\d+(?:\.\d+)?)\s*m(?:\d+h)?$`)
 
 func doubtOfDuration(f field) string {
 	m := monthsLike.FindStringSubmatch(f.node.Value)
-	if m == nil || !slices.Contains([]string{"stores.lock_for", "retention.within", "shipping.keep"}, f.name) {
+	if m == nil || !slices.Contains([]string{"stores.lock_for", "retention.within", "volumes.retention.within", "shipping.keep"}, f.name) {
 		return ""
 	}
 	n, _ := strconv.ParseFloat(m[1], 64) // digits

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"net"
@@ -22,6 +23,7 @@ func (r *reviewer) reviewSettings() {
 	r.reviewAgent()
 	r.reviewLabels()
 	r.reviewNotify()
+	r.reviewVolumes()
 	for i, s := range r.Schedules {
 		at := fmt.Sprintf("schedules[%d].", i)
 		r.reviewTimes(at, s)
@@ -179,6 +181,18 @@ func (r *reviewer) reviewNotify() {
 	hasURLs := n.URLsFile != "" || len(n.URLs)+len(n.URLsCommand) > 0
 	r.warnIf(!hasURLs && !slices.Equal(n.On, Default().Notify.On), "notify.on", "No notifications are sent, because no URL is set. Add notify.urls, notify.urls_file or notify.urls_command.")
 	r.reviewRepeats("notify.urls", n.URLs)
+}
+
+func (r *reviewer) reviewVolumes() {
+	for i, dir := range r.Volumes.BindPaths {
+		r.warnIf(filepath.Clean(dir) == "/", fmt.Sprintf("volumes.bind_paths[%d]", i), "It allows backups of every file of this host, including its keys. Name only the directories with the data of services.")
+	}
+	r.reviewRepeats("volumes.bind_paths", r.Volumes.BindPaths)
+	for i, s := range r.Schedules {
+		at, backsUp := fmt.Sprintf("schedules[%d].", i), slices.Index(s.Run, "volume") == 0
+		r.warnIf(backsUp && !s.Once && !r.SingleManager && !r.has(at+"once"), at+"run", "Every manager with this schedule backs up the volumes of all nodes. Add once: true, or once: false if only this manager has it.")
+		r.warnIf(backsUp && len(r.Recipients) > 0 && cmp.Or(r.Volumes.Retention, r.Retention) == Retention{}, at+"run", "No backup of a volume expires without a retention policy. Add one, such as volumes: {retention: {daily: 30}}.")
+	}
 }
 
 func (r *reviewer) reviewTimes(at string, s Schedule) {

@@ -38,6 +38,11 @@ const (
 // Each doubtful file has one warning, and the file that says what was meant has none.
 var doubts = []struct{ file, warning, meant string }{
 	{"retention: {within: 6m}", "1: retention.within: 6m means minutes, not months. Write 180d for months, or 360s", "retention: {within: 360s}"},
+	{"volumes: {retention: {within: 6m}}", "1: volumes.retention.within: 6m means", "volumes: {retention: {within: 180d}}"},
+	{"volumes: {bind_paths: [/srv/..]}", "1: volumes.bind_paths[0]: It allows backups of every file", "volumes: {bind_paths: [/srv]}"},
+	{"volumes: {bind_paths: [/srv, /srv]}", "1: volumes.bind_paths[1]: It repeats", ""},
+	{scheduleWith(daily + ", run: [volume, backup]"), "1: schedules[0].run: Every manager with this schedule", scheduleWith(daily + ", once: false, run: [volume, backup]")},
+	{sealed + scheduleWith(daily+", once: true, run: [volume, backup]"), "2: schedules[0].run: No backup of a volume expires", sealed + policy + scheduleWith(daily+", once: true, run: [volume, backup]")},
 	{"retention: {within: 6m12h}", "1: retention.within: 6m means", "retention: {within: 1h6m}"},
 	{policy + "shipping: {every: 1m, keep: 3m}", "2: shipping.keep: 3m means", policy + "shipping: {every: 1m, keep: 3min}"},
 	{"stores:\n- url: s3://b\n  lock_mode: compliance\n  lock_for: 6m", "4: stores[0].lock_for: 6m means", "stores: [{url: 's3://b', lock_mode: compliance, lock_for: 180d}]"},

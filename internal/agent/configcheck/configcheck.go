@@ -58,11 +58,15 @@ func checkStores(c *config.Config, wrong func(field, text string)) {
 }
 
 func checkRetention(c *config.Config, wrong func(field, text string)) {
-	r := c.Retention
+	checkCounts("retention.", c.Retention, wrong)
+	checkCounts("volumes.retention.", c.Volumes.Retention, wrong)
+}
+
+func checkCounts(at string, r config.Retention, wrong func(field, text string)) {
 	counts := map[string]int{"last": r.Last, "hourly": r.Hourly, "daily": r.Daily, "weekly": r.Weekly, "monthly": r.Monthly, "yearly": r.Yearly}
 	for _, name := range slices.Sorted(maps.Keys(counts)) {
 		if counts[name] < 0 {
-			wrong("retention."+name, fmt.Sprintf("%d: want 0 or more; to keep all, give a large number", counts[name]))
+			wrong(at+name, fmt.Sprintf("%d: want 0 or more; to keep all, give a large number", counts[name]))
 		}
 	}
 }

@@ -34,6 +34,14 @@ func Doubts(c *config.Config, warn func(field, text string)) {
 			warn(field, text)
 		}
 	}
+	if _, err := exec.LookPath(c.Volumes.Restic); c.Volumes.Restic != "" && err != nil {
+		warn("volumes.restic", c.Volumes.Restic+" is not a program on this host. Install restic, or correct the path.")
+	}
+	for i, dir := range c.Volumes.BindPaths {
+		if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+			warn(fmt.Sprintf("volumes.bind_paths[%d]", i), dir+" does not exist on this host. Create the directory, or correct the path.")
+		}
+	}
 	if dir := filepath.Join(c.SwarmDir, "swarm"); c.SwarmDir != "" && exists(filepath.Join(dir, "raft")) && !exists(filepath.Join(c.SwarmDir, "raft")) {
 		warn("swarm_dir", "This is dockerd's data root, not the swarm directory. Write "+dir+".")
 	}

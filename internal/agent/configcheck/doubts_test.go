@@ -17,14 +17,16 @@ func TestDoubts(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "empty"), nil, 0o600))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "my tool"), []byte("#!/bin/sh\n"), 0o700))
 	for text, want := range map[string]string{
-		"stores: [{url: 's3://b', credentials_file: DIR/none}]":    "stores[0].credentials_file: DIR/none does not exist",
-		"stores: [{url: 's3://b', credentials_file: DIR/my tool}]": "",
-		"notify: {heartbeats: [{url_file: DIR/empty}]}":            "notify.heartbeats[0].url_file: DIR/empty is empty",
-		"unlock_key_file: DIR":                                     "DIR is a directory",
-		"engine: {stop: [sh], start: [systemctl start docker]}":    "engine.start: The first item contains a space",
-		"unlock_key_command: [DIR/my tool]":                        "",
-		"unlock_key_command: [./tool]":                             "path is relative",
-		"notify: {urls_command: [no-such-program]}":                "was not found",
+		"stores: [{url: 's3://b', credentials_file: DIR/none}]":       "stores[0].credentials_file: DIR/none does not exist",
+		"stores: [{url: 's3://b', credentials_file: DIR/my tool}]":    "",
+		"notify: {heartbeats: [{url_file: DIR/empty}]}":               "notify.heartbeats[0].url_file: DIR/empty is empty",
+		"unlock_key_file: DIR":                                        "DIR is a directory",
+		"engine: {stop: [sh], start: [systemctl start docker]}":       "engine.start: The first item contains a space",
+		"unlock_key_command: [DIR/my tool]":                           "",
+		"unlock_key_command: [./tool]":                                "path is relative",
+		"notify: {urls_command: [no-such-program]}":                   "was not found",
+		"volumes: {restic: DIR/empty}":                                "volumes.restic: DIR/empty is not a program",
+		"volumes: {restic: DIR/my tool, bind_paths: [DIR, DIR/none]}": "volumes.bind_paths[1]: DIR/none does not exist",
 		"swarm_dir: DIR":       "Write DIR/swarm.",
 		"swarm_dir: DIR/swarm": "",
 	} {

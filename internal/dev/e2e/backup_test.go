@@ -98,7 +98,8 @@ func (f *fixture) wantNothingLeft(node string) {
 	f.Helper()
 	state := filepath.Join(f.node(node).Dir(), "swarmdr")
 	want := map[string]bool{"guard.log": true, "cluster.json": true, "lock": true, "engine.lock": true, "outage.lock": true, "hold.lock": true, "lease-seen.json": true, "signing.key": true, "signing.pub": true,
-		"agent.json": true, "agent.yaml": true, "notify.json": true, "schedules.json": true, "last-manifest.json": true, "swarm-dir": true}
+		"agent.json": true, "agent.yaml": true, "notify.json": true, "schedules.json": true, "last-manifest.json": true, "swarm-dir": true,
+		"volume.key": true, "volume.lock": true, "volume-paused.json": true, "volume-paused.lock": true, "volume-restores.json": true, "restic-cache": true}
 	entries, err := os.ReadDir(state)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // nothing was done there
 		f.Fatal(err)

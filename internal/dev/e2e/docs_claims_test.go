@@ -73,6 +73,7 @@ func exampleClaims() [][2]string {
 		{"setup", "TestSetupWithoutPackage"},
 		{"recover worker", "TestExamplesOfRecovery"},
 		{"ship", "TestExamplesOfWork"},
+		{"volume ", "TestVolumeExamples"},
 	}
 }
 

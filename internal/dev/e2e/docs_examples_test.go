@@ -77,6 +77,22 @@ func TestLabExamples(t *testing.T) {
 	))
 }
 
+// TestVolumeExamples runs the examples of the volume commands.
+func TestVolumeExamples(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	tier.NeedCommands(t, "restic")
+	r := newReader(t, lab.Options{Managers: 1}, "m1")
+	v, kit := &volumeRig{fixture: r.fixture}, filepath.Join(r.dir, "kit.txt")
+	v.createService("db", lab.TaskImage)
+	v.fill(v.volumeDir("m1", "db"))
+	r.setUp("m1", "--store", r.store(), "--new-kit", kit)
+	r.wayTo("m1")
+	r.words["/root/swarmdr-kit.txt"] = kit
+	r.befores["swarmdr volume restore"] = func() { v.empty(v.volumeDir("m1", "db")) }
+	r.codes["swarmdr volume restore"] = 3 // it asks for a confirmation before it stops the task
+	r.follow(inOrder(t, claimedBy(t, "TestVolumeExamples"), "volume backup", "volume list", "volume restore"))
+}
+
 // inOrder sorts examples by the verbs that they begin with.
 func inOrder(t *testing.T, lines []docLine, verbs ...string) []docLine {
 	t.Helper()

@@ -124,7 +124,7 @@ func (f *fixture) testSetupWritesNothing() {
 			f.Errorf("no %q in\n%s", want, out)
 		}
 	}
-	f.wantExit(1, "run it on a manager", "w1", "setup", "--no-agent")
+	f.wantExit(2, "w1 is a worker", "w1", "setup", "--no-agent")
 	f.wantExit(2, "say where the backups go", "m1", "setup", "--no-agent")
 	f.wantExit(2, "s3://BUCKET", "m1", "setup", "--no-agent", "--store", "backups")
 	f.wantExit(6, "not a directory", "m1", "setup", "--no-agent", "--store", "file://"+credentials+"/below")

@@ -17,7 +17,7 @@ description: |-
   not enabled.
 
 recommends: [ca-certificates]
-suggests: [docker.io, openssh-client]
+suggests: [docker.io, openssh-client, restic]
 
 contents:
   - src: ${STAGE}/bin/swarmdr

@@ -17,6 +17,7 @@ func TestPurge(t *testing.T) {
 		"state/drill-good.json.sig", "state/recover.json", "state/signing.key", "state/signing.pub", "state/lock",
 		"etc/swarmdr/config.yaml.old", "etc/systemd/system/swarmdr.service.d/setup.conf", "etc/my metrics/dr.prom",
 		"state/store-ab12", "snapshots/.swarmdr-store-AB12", "state/kit/recovery-kit/c1/record",
+		"state/volume.lock", "state/volume-paused.lock", "state/volume-paused.json", "state/volume-restores.json", "state/restic-cache/ab/index",
 	}
 	if left, output := purge(t, append(made, "state/signers/m2+1d8a3c2f.pub", "state/revoked-signers")); len(left) > 0 || strings.Contains(output, "only one") || !strings.Contains(output, "docker config ls") {
 		t.Errorf("left: %q\n%s", left, output)
@@ -24,6 +25,7 @@ func TestPurge(t *testing.T) {
 	for _, c := range []struct{ more, kept []string }{
 		{[]string{"snapshots/m1.age"}, []string{"state/signing.pub", "snapshots/.swarmdr-store-AB12", "snapshots/m1.age"}},
 		{[]string{"state/spool/m1.age", "state/revoked-signers"}, []string{"state/signing.pub", "state/spool/m1.age", "state/revoked-signers"}},
+		{[]string{"state/volume.key"}, []string{"state/volume.key"}},
 		{[]string{"state/unlock-key-ab12.age"}, []string{"state/unlock-key-ab12.age"}},
 	} {
 		left, output := purge(t, slices.Concat(made, c.more))

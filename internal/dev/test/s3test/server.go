@@ -177,6 +177,21 @@ func (s *Server) ReadOnlyCredentials(t testing.TB, bucket string) string {
 	t.Helper()
 	policy := fmt.Sprintf(`{"Version": "2012-10-17", "Statement": [{"Effect": "Allow",
 		"Action": ["s3:ListBucket", "s3:GetBucketLocation", "s3:GetObject"], "Resource": ["arn:aws:s3:::%[1]s", "arn:aws:s3:::%[1]s/*"]}]}`, bucket)
+	return s.limitedCredentials(t, policy)
+}
+
+// PrefixCredentials returns a file with temporary keys of a MinIO that have the policy for a worker:
+// they reach only the objects below a prefix, which ends with a slash.
+func (s *Server) PrefixCredentials(t testing.TB, bucket, prefix string) string {
+	t.Helper()
+	return s.limitedCredentials(t, fmt.Sprintf(`{"Version": "2012-10-17", "Statement": [
+		{"Effect": "Allow", "Action": ["s3:GetBucketLocation"], "Resource": ["arn:aws:s3:::%[1]s"]},
+		{"Effect": "Allow", "Action": ["s3:ListBucket"], "Resource": ["arn:aws:s3:::%[1]s"], "Condition": {"StringLike": {"s3:prefix": ["%[2]s*"]}}},
+		{"Effect": "Allow", "Action": ["s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload"], "Resource": ["arn:aws:s3:::%[1]s/%[2]s*"]}]}`, bucket, prefix))
+}
+
+func (s *Server) limitedCredentials(t testing.TB, policy string) string {
+	t.Helper()
 	session, err := credentials.NewSTSAssumeRole(s.Endpoint, credentials.STSAssumeRoleOptions{AccessKey: s.AccessKey, SecretKey: s.SecretKey, Policy: policy})
 	require.NoError(t, err)
 	v, err := session.GetWithContext(s.Client(t).CredContext())
