@@ -7,6 +7,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -23,7 +24,9 @@ import (
 func TestWorkerWithLimitedCredentials(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	v := newVolumeRig(t, lab.Options{Managers: 1, Workers: 1, Autolock: true})
-	v.bareConfigs()
+	configFile := v.node("w1").ConfigFile()
+	v.beforeSetup()
+	v.write(configFile, regexp.MustCompile(`(?m)^unlock_key_file: .*\n`).ReplaceAllString(v.read(configFile), ""))
 	server, kit, bind := s3test.MinIO(t), filepath.Join(v.dir, "kit.txt"), v.hostDir()
 	bucket := server.Bucket(t)
 	v.forwardTo(server.Endpoint)
@@ -41,7 +44,6 @@ func TestWorkerWithLimitedCredentials(t *testing.T) {
 		Changed bool
 		Prefix  string
 	}
-	configFile := v.node("w1").ConfigFile()
 	before := v.read(configFile)
 	v.decode(v.on("w1", setup("--dry-run", "-o", "json")...), &r)
 	limited := server.PrefixCredentials(t, bucket, "prod/"+r.Prefix)
@@ -55,7 +57,6 @@ func TestWorkerWithLimitedCredentials(t *testing.T) {
 	if v.decode(v.on("w1", setup("--credentials-file", limited, "--bind-path", bind, "-o", "json")...), &r); r.Changed {
 		t.Error("the second setup has changed something")
 	}
-	t.Log(v.read(configFile))
 	if cfg := v.loadConfig(configFile); cfg.UnlockKeyFile != "" || len(cfg.Recipients)+len(cfg.Schedules) > 0 {
 		t.Error("the worker has settings of a manager")
 	}

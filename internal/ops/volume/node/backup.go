@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -131,7 +132,45 @@ func (w *worker) initOnce(ctx context.Context, store snapshot.Store, r *restic.R
 		return err
 	}
 	w.step("creating the repository in %s", store.URL())
-	return r.Init(ctx)
+	err := r.Init(ctx)
+	if err != nil && strings.Contains(err.Error(), "BucketExists") {
+		return initByUpload(ctx, store, *r)
+	}
+	return err
+}
+
+// initByUpload creates the repository on disk and uploads it. restic 0.14 cannot create one with
+// credentials that are limited to a prefix, because it first asks whether the bucket exists.
+func initByUpload(ctx context.Context, store snapshot.Store, r restic.Repository) error {
+	dir, err := os.MkdirTemp(filepath.Dir(r.CacheDir), "restic-init-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	r.Backend = restic.Backend{URL: dir}
+	if err := r.Init(ctx); err != nil {
+		return err
+	}
+	// The key of an interrupted upload would not match the new config.
+	for old, err := range store.List(ctx, r.Path+"/keys/") {
+		if err == nil {
+			err = store.Delete(ctx, old.Name)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	keys, _ := fs.Glob(os.DirFS(dir), r.Path+"/keys/*") // the pattern is valid
+	for _, name := range append(keys, r.Path+"/config") {
+		data, err := fs.ReadFile(os.DirFS(dir), name)
+		if err == nil {
+			err = store.Put(ctx, name, func(w io.Writer) error { _, err := w.Write(data); return err })
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func exists(ctx context.Context, store snapshot.Store, prefix string) (bool, error) {
