@@ -40,7 +40,7 @@ func TestSchedules(t *testing.T) {
 			t.Errorf("swarmdr %s: %v", m[2], err)
 		}
 		// All managers begin in the same minute.
-		if c.Name() == "backup" && !c.Flags().Changed("lock-wait") {
+		if commandName(c) == "backup" && !c.Flags().Changed("lock-wait") {
 			t.Errorf("swarmdr %s: waits for no other manager", m[2])
 		}
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 func dataOn(nodeID string) []workload.DataService {
-	return []workload.DataService{{Policy: &workload.BackupPolicy{}, Homes: []workload.Home{{NodeID: nodeID}}}}
+	return []workload.DataService{{Service: workload.Service{Name: "db"}, Policy: &workload.BackupPolicy{}, Homes: []workload.Home{{NodeID: nodeID}}}}
 }
 
 func (m *fakeManager) volumeSchedules() []config.Schedule {
