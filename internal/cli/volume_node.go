@@ -4,9 +4,9 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"os/signal"
@@ -78,7 +78,11 @@ func (o *volumeNodeOptions) run(ctx context.Context, s *terminal.Streams) error 
 	if o.guard {
 		return node.Guard(ctx, h, s.Out)
 	}
-	return node.Serve(ctx, node.Options{Host: h, Restricted: o.restricted}, in, s.Out)
+	err = node.Serve(ctx, node.Options{Host: h, Restricted: o.restricted}, in, s.Out)
+	if o.inUnit && errors.Is(err, syscall.EPIPE) {
+		return nil // the caller is gone, so nobody would reset the failed unit
+	}
+	return err
 }
 
 // volumeNodeInUnit leaves the agent's sandbox, in which the files of other users can be neither read nor
@@ -103,7 +107,7 @@ func volumeNodeInUnit(c *cobra.Command, s *terminal.Streams) error {
 		}
 	}()
 	code, err := (&dockerd.Systemd{}).RunOneShot(c.Context(), dockerd.OneShot{
-		Name: fmt.Sprintf("swarmdr-volume-%d.service", os.Getpid()),
+		Name: "swarmdr-volume-" + rand.Text()[:8] + ".service", // a killed unit keeps its name
 		Argv: append([]string{self, "volume", "node", "--in-unit"}, changedFlags(c)...),
 		In:   in, Out: os.Stdout, Err: os.Stderr, StreamsFlag: "--streams-from",
 	})
