@@ -64,23 +64,21 @@ func Forecasts(ctx context.Context, h *host.Host, p *recovery.Plan, o RestoreOpt
 }
 
 // AfterRecovery replaces the lost workers, and restores and releases each held service that has labels
-// for backups, a backup and a ready node. It continues after the failure of a service, and returns the steps that it has begun.
+// for backups, a backup and a ready node. It continues after the failure of a worker or a service, and returns the steps that it has begun.
 func AfterRecovery(ctx context.Context, h *host.Host, o RestoreOptions) (steps []*Step, failed error) {
 	r, err := newRestorer(ctx, h, o)
 	if err != nil {
 		return nil, err
 	}
 	defer r.reportWarnings()
-	if err := r.replaceWorkers(ctx); err != nil {
-		return nil, err
-	}
+	failed = r.replaceWorkers(ctx)
 	for _, s := range r.services {
 		if hold, _ := s.Hold(); len(hold.Missing) == 0 || !workload.HasBackupLabel(s.Labels) {
 			continue
 		}
 		if r.index == nil {
 			if r.index, err = ReadIndex(ctx, h, r.self.ClusterID); err != nil {
-				return nil, err
+				return nil, errors.Join(failed, err)
 			}
 		}
 		newest, err := r.backupsOf(ctx, s.Name)

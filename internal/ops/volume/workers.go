@@ -42,13 +42,13 @@ func (r *restorer) previewWorkers(ctx context.Context, s workload.DataService) (
 }
 
 // replaceWorkers joins the new hosts, and removes the nodes that they replace. It can be repeated.
-func (r *restorer) replaceWorkers(ctx context.Context) error {
+func (r *restorer) replaceWorkers(ctx context.Context) (failed error) {
 	for _, w := range r.Workers {
 		if err := r.replaceWorker(ctx, w); err != nil {
-			return fmt.Errorf("replace worker %s: %w", w.Name, err)
+			failed = errors.Join(failed, fmt.Errorf("replace worker %s: %w", w.Name, err))
 		}
 	}
-	return nil
+	return failed
 }
 
 func (r *restorer) replaceWorker(ctx context.Context, w host.Manager) error {
