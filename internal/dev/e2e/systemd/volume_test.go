@@ -36,34 +36,41 @@ func TestVolumesOnlyServerLost(t *testing.T) {
 func TestVolumesKilledInPause(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
-	s := startDataStory(t, startRack(t, 1), 0, 0)
-	h := s.hosts[0]
+	r := startRack(t, 1)
+	r.addWorker(t)
+	startDataStory(t, r, 0, 1)
+	manager, worker := r.hosts[0], r.hosts[1]
 	// This wrapper makes the pause last until the kill.
-	require.WriteFile(t, h.path("/usr/local/bin/restic"),
+	require.WriteFile(t, worker.path("/usr/local/bin/restic"),
 		"#!/bin/sh\n[ -e /var/lib/swarmdr/state/volume-paused.json ] && exec /bin/sleep 600\nexec /usr/bin/restic \"$@\"\n")
-	h.must(t, "chmod", "+x", "/usr/local/bin/restic")
-	const state = "docker ps --filter name=shop_files --format '{{.ID}} {{.State}}'"
-	task := strings.Fields(h.must(t, "sh", "-c", state))[0]
-	for _, victim := range []string{"--kill-who=main 'swarmdr-volume-*'", "swarmdr", "'swarmdr-volume-*'", "swarmdr 'swarmdr-volume-*'"} {
-		failed := make(chan error, 1)
+	worker.must(t, "chmod", "+x", "/usr/local/bin/restic")
+	const state, unit = "docker ps --filter name=shop_files --format '{{.ID}} {{.State}}'", "'swarmdr-volume-*'"
+	task := strings.Fields(worker.must(t, "sh", "-c", state))[0]
+	for _, kill := range []struct {
+		slot  int
+		units string
+	}{{1, "--kill-who=main " + unit}, {1, "swarmdr"}, {0, "swarmdr"}, {1, unit}, {1, "swarmdr " + unit}} {
+		worker.await(t, "no unit is left over, not even a failed one", "! systemctl list-units --no-legend "+unit+" | grep .")
+		result := make(chan error, 1)
 		go func() {
-			_, err := h.run("swarmdr", "agent", "run", "volumes")
-			failed <- err
+			_, err := manager.run("swarmdr", "agent", "run", "volumes")
+			result <- err
 		}()
-		h.await(t, "the task is paused", state+" | grep paused")
-		h.follow(t, "systemctl kill --signal KILL "+victim)
+		worker.await(t, "the task is paused", state+" | grep paused")
+		r.hosts[kill.slot].follow(t, "systemctl kill --signal KILL "+kill.units)
 		begin := time.Now()
-		h.await(t, "the task resumes", state+" | grep -x '"+task+" running'")
-		t.Logf("the task resumed %.1f s after the kill of %s", time.Since(begin).Seconds(), victim)
-		if <-failed == nil {
-			t.Errorf("the backup has succeeded despite the kill of %s", victim)
+		worker.await(t, "the task resumes", state+" | grep -x '"+task+" running'")
+		t.Logf("the task on w1 resumed %.1f s after the kill on %s", time.Since(begin).Seconds(), r.name(kill.slot))
+		if <-result == nil {
+			t.Error("the killed backup has succeeded")
 		}
-		h.await(t, "only the agent is left", "! systemctl list-units --no-legend --state activating,deactivating 'swarmdr-volume-*' | grep . && systemctl is-active swarmdr")
+		r.hosts[kill.slot].await(t, "the agent runs", "systemctl is-active swarmdr")
 	}
-	if list := h.follow(t, "swarmdr volume list"); strings.Contains(list, "shop_files") {
+	if strings.Contains(manager.follow(t, "swarmdr volume list"), "shop_files") {
 		t.Error("a killed backup is listed")
 	}
-	h.follow(t, "rm /usr/local/bin/restic", "swarmdr agent run volumes", "swarmdr volume list | grep shop_files")
+	worker.follow(t, "rm /usr/local/bin/restic")
+	manager.follow(t, "swarmdr agent run volumes", "swarmdr volume list | grep shop_files")
 }
 
 const shopStack = `version: "3.8"
@@ -224,12 +231,20 @@ func (s *dataStory) loseAllAndRecover(t *testing.T, others string) {
 	s.install(t)
 	first, flags := s.hosts[0], " --kit "+kitPath+" "+others
 	require.WriteFile(t, first.path(kitPath), s.kit)
+	if len(s.hosts) > s.managers {
+		wantContains(t, first.follow(t, "swarmdr recover plan"+strings.Replace(flags, "w1=", "w2=", 1)), "--worker w2: the swarm has no worker")
+		wantContains(t, first.follow(t, "swarmdr recover plan"+strings.Replace(flags, "10.0.0.3", "10.0.0.2", 1)), "--worker w1: the new host is named m2")
+	}
 	begin := time.Now()
 	output := first.follow(t, "swarmdr recover plan"+flags)
-	wantContains(t, output, "shop_db", "shop_files")
+	wantContains(t, output, "service shop_db on "+s.name(s.db), "service shop_files on "+s.name(s.files))
+	if strings.Contains(output, "! --worker") {
+		t.Error("the plan warns about a suitable worker")
+	}
 	token := regexp.MustCompile(`--confirm \w+`).FindString(output)
 	output += first.follow(t, "swarmdr recover run "+token+flags)
 	t.Logf("recovered the swarm and its data in %.1f s", time.Since(begin).Seconds())
+	wantContains(t, output, "Restoring the data took")
 
 	got := s.read(t)
 	wantBetween(t, "rows", before.rows, got.rows, after.rows)
