@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
@@ -66,9 +67,7 @@ func TestWorkerWithLimitedCredentials(t *testing.T) {
 	v.on("m1", "agent", "run", "volumes")
 	v.wantBackups("own", 1)
 	v.wantBackups("files", 1)
-	worker := *server
-	worker.CredentialsFile = limited
-	v.wantOnlyPrefix(server, &worker, bucket, "prod/"+r.Prefix)
+	v.wantOnlyPrefix(server, limited, bucket, "prod/"+r.Prefix)
 
 	v.empty(dir)
 	v.empty(bind)
@@ -103,8 +102,8 @@ func (f *fixture) forwardTo(endpoint string) {
 }
 
 // wantOnlyPrefix tries the worker's credentials on every object of the bucket.
-func (f *fixture) wantOnlyPrefix(owner, worker *s3test.Server, bucket, prefix string) {
-	c, err := minio.New(strings.TrimPrefix(worker.Endpoint, "http://"), &minio.Options{Creds: worker.Credentials()})
+func (f *fixture) wantOnlyPrefix(owner *s3test.Server, credentialsFile, bucket, prefix string) {
+	c, err := minio.New(strings.TrimPrefix(owner.Endpoint, "http://"), &minio.Options{Creds: credentials.NewFileAWSCredentials(credentialsFile, "default")})
 	f.check(err)
 	ctx, denied := f.Context(), ""
 	isDenied := func(err error) bool { return minio.ToErrorResponse(err).Code == "AccessDenied" }
