@@ -285,7 +285,7 @@ func (s *Server) wait(t testing.TB, ready func(error) bool) {
 	}
 }
 
-// Credentials returns the credentials from the file.
+// Credentials returns AccessKey and SecretKey. It does not read CredentialsFile.
 func (s *Server) Credentials() *credentials.Credentials {
 	return credentials.NewStaticV4(s.AccessKey, s.SecretKey, "")
 }
