@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -225,13 +226,27 @@ func (w *worker) stage(ctx context.Context, t target) error {
 		return err
 	}
 	w.reportProgress(r, "restoring "+t.Data.String())
-	if err := r.Restore(ctx, t.Snapshot, t.stagingDir(), false); err != nil {
-		return err
+	err = syncDuring(t.stagingDir(), func() error { return r.Restore(ctx, t.Snapshot, t.stagingDir(), false) })
+	if err == nil {
+		_, err = t.staged()
 	}
-	if _, err := t.staged(); err != nil {
-		return err
+	return err
+}
+
+// syncDuring makes what write creates below dir durable. It also syncs while write runs, so that the disk
+// works while restic decrypts.
+func syncDuring(dir string, write func() error) error {
+	done := make(chan error, 1)
+	go func() { done <- write() }()
+	var syncErr error // the kernel reports a failed write only once
+	for {
+		select {
+		case err := <-done:
+			return cmp.Or(err, syncErr, durable.SyncFileSystem(dir))
+		case <-time.After(250 * time.Millisecond):
+			syncErr = cmp.Or(syncErr, durable.SyncFileSystem(dir))
+		}
 	}
-	return durable.SyncFileSystem(t.stagingDir())
 }
 
 // load succeeds only if restic has delivered the whole dump, and the command has accepted it.
