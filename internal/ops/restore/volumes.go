@@ -69,7 +69,7 @@ func (t *Target) restoreVolumes(ctx context.Context, j *recovery.Journal, o Opti
 	options := t.volumeOptions(&j.Plan, o)
 	options.Wait, options.Progress = run.Wait, run.Progress
 	begun := time.Now()
-	steps, err := volume.AfterRecovery(ctx, t.host, options)
+	steps, changed, err := volume.AfterRecovery(ctx, t.host, options)
 	for _, s := range steps {
 		if s.Done {
 			run.Progress(s.String())
@@ -81,5 +81,5 @@ func (t *Target) restoreVolumes(ctx context.Context, j *recovery.Journal, o Opti
 	if err != nil && ctx.Err() == nil {
 		err = errors.Join(recovery.ErrServicesDown, err)
 	}
-	return len(steps)+len(t.workers) > 0, err
+	return changed || len(t.workers) > 0, err
 }

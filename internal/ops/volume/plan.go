@@ -51,9 +51,20 @@ func (s *Step) String() string {
 	return fmt.Sprintf("Service %s on %s gets %s.", s.Service, s.Hostname, s.Backup)
 }
 
-// homesToRestore returns the homes that the service waits for, or else all.
+// finishedStep returns the step that an interrupted restore has completed for a home, or nil.
+func (r *restorer) finishedStep(s workload.DataService, home workload.Home, newest []*volumes.Backup) *Step {
+	hold, _ := s.Hold()
+	b, found := find(newest, func(b *volumes.Backup) bool { return b.Name() == hold.Restored[home.NodeID] })
+	if !found || home.Awaited {
+		return nil
+	}
+	n, _ := r.node(home.NodeID)
+	return &Step{Service: s.Name, Hostname: n.Name(), Backup: b, Done: true, home: home, node: n}
+}
+
+// homesToRestore returns the homes that the service waits for or has just got, or else all.
 func (r *restorer) homesToRestore(s workload.DataService, newest []*volumes.Backup) ([]workload.Home, error) {
-	homes := slices.DeleteFunc(slices.Clone(s.Homes), func(h workload.Home) bool { return !h.Awaited })
+	homes := slices.DeleteFunc(slices.Clone(s.Homes), func(h workload.Home) bool { return !h.Awaited && r.finishedStep(s, h, newest) == nil })
 	if len(homes) == 0 {
 		homes = slices.Clone(s.Homes)
 	}
@@ -106,6 +117,9 @@ func (r *restorer) backupsOf(ctx context.Context, service string) ([]*volumes.Ba
 
 // planStep checks everything that a restore needs, and changes nothing.
 func (r *restorer) planStep(ctx context.Context, s workload.DataService, home workload.Home, newest []*volumes.Backup) (_ *Step, err error) {
+	if step := r.finishedStep(s, home, newest); step != nil {
+		return step, nil
+	}
 	step := &Step{Service: s.Name, Backup: volumes.ForHome(newest, s.Name, home, s.Homes), Stops: !home.Awaited && home.Tasks > 0, home: home}
 	if r.From != "" && len(newest) > 0 {
 		step.Backup = slices.MaxFunc(newest, func(a, b *volumes.Backup) int { return a.Started.Compare(b.Started) })

@@ -65,25 +65,28 @@ func Forecasts(ctx context.Context, h *host.Host, p *recovery.Plan, o RestoreOpt
 
 // AfterRecovery replaces the lost workers, and restores and releases each held service that has labels
 // for backups, a backup and a ready node. It continues after the failure of a worker or a service, and returns the steps that it has begun.
-func AfterRecovery(ctx context.Context, h *host.Host, o RestoreOptions) (steps []*Step, failed error) {
+func AfterRecovery(ctx context.Context, h *host.Host, o RestoreOptions) (steps []*Step, changed bool, failed error) {
 	r, err := newRestorer(ctx, h, o)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	defer r.reportWarnings()
 	failed = r.replaceWorkers(ctx)
 	for _, s := range r.services {
+		if now, err := r.service(s.ID); err == nil { // the restore of a shared volume changes its hold
+			s = now
+		}
 		if hold, _ := s.Hold(); len(hold.Missing) == 0 || !workload.HasBackupLabel(s.Labels) {
 			continue
 		}
 		if r.index == nil {
 			if r.index, err = ReadIndex(ctx, h, r.self.ClusterID); err != nil {
-				return nil, errors.Join(failed, err)
+				return nil, false, errors.Join(failed, err)
 			}
 		}
 		newest, err := r.backupsOf(ctx, s.Name)
 		if err != nil {
-			return steps, errors.Join(failed, err)
+			return steps, len(steps) > 0, errors.Join(failed, err)
 		}
 		var planned []*Step
 		for _, home := range s.Homes {
@@ -101,5 +104,24 @@ func AfterRecovery(ctx context.Context, h *host.Host, o RestoreOptions) (steps [
 			failed = errors.Join(failed, r.carryOut(ctx, s, planned))
 		}
 	}
-	return steps, failed
+	changed, err = r.releaseRestored(ctx)
+	return steps, changed || len(steps) > 0, errors.Join(failed, err)
+}
+
+// releaseRestored releases the services that have all their data from a shared volume, or from a run
+// that was interrupted.
+func (r *restorer) releaseRestored(ctx context.Context) (changed bool, failed error) {
+	if r.index == nil {
+		return false, nil
+	}
+	if err := r.refresh(ctx); err != nil {
+		return false, err
+	}
+	for _, s := range r.services {
+		hold, _ := s.Hold()
+		if len(hold.Restored) > 0 && !r.released[s.ID] && !slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.Awaited }) {
+			changed, failed = true, errors.Join(failed, r.release(ctx, s))
+		}
+	}
+	return changed, failed
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -61,6 +62,8 @@ type restorer struct {
 	// replacements are the node IDs of Workers, by their names.
 	replacements map[string]string
 	restored     map[place]bool
+	// released has the IDs of the services whose release was tried.
+	released map[string]bool
 }
 
 type place struct {
@@ -69,7 +72,7 @@ type place struct {
 }
 
 func newRestorer(ctx context.Context, h *host.Host, o RestoreOptions) (_ *restorer, err error) {
-	r := &restorer{RestoreOptions: o, replacements: map[string]string{}, restored: map[place]bool{}}
+	r := &restorer{RestoreOptions: o, replacements: map[string]string{}, restored: map[place]bool{}, released: map[string]bool{}}
 	if r.swarm, err = openSwarm(ctx, h); err != nil {
 		return nil, err
 	}
@@ -126,7 +129,10 @@ func Restore(ctx context.Context, h *host.Host, service string, o RestoreOptions
 			return steps, err
 		}
 	}
-	return steps, r.carryOut(ctx, s, steps)
+	if err = r.carryOut(ctx, s, steps); err == nil {
+		_, err = r.releaseRestored(ctx)
+	}
+	return steps, err
 }
 
 func (r *restorer) plan(ctx context.Context, s workload.DataService) (steps []*Step, err error) {
@@ -139,7 +145,9 @@ func (r *restorer) plan(ctx context.Context, s workload.DataService) (steps []*S
 		return nil, err
 	}
 	if len(r.Workers) > 0 { // the confirmation covers only these hosts
-		homes = slices.DeleteFunc(homes, func(h workload.Home) bool { return !h.Awaited || r.replacements[h.Hostname] == "" })
+		homes = slices.DeleteFunc(homes, func(h workload.Home) bool {
+			return r.replacements[h.Hostname] == "" || !h.Awaited && r.finishedStep(s, h, newest) == nil
+		})
 		if len(homes) == 0 {
 			return nil, errors.New("it is not waiting for data on the new host")
 		}
@@ -159,8 +167,13 @@ func (r *restorer) plan(ctx context.Context, s workload.DataService) (steps []*S
 
 // carryOut releases the service unless it still waits for other data.
 func (r *restorer) carryOut(ctx context.Context, s workload.DataService, steps []*Step) error {
+	steps = slices.DeleteFunc(slices.Clone(steps), func(step *Step) bool { return step.Done })
+	label, err := r.begin(ctx, s, steps)
+	if err != nil {
+		return fmt.Errorf("hold service %s: %w", s.Name, err)
+	}
 	for _, step := range steps {
-		if err := r.restoreOn(ctx, s, step); err != nil {
+		if err := r.restoreFromAnyStore(ctx, s, step, label); err != nil {
 			return fmt.Errorf("restore %s: %w", describe(s.Name, step.Hostname), err)
 		}
 	}
@@ -175,6 +188,11 @@ func (r *restorer) carryOut(ctx context.Context, s workload.DataService, steps [
 	if home, waits := find(now.Homes, func(h workload.Home) bool { return h.Awaited && hold.IsMissing(h.NodeID) }); waits {
 		return fmt.Errorf("%w: service %s stays held, because it still waits for %s", recovery.ErrServicesDown, s.Name, home)
 	}
+	return r.release(ctx, s)
+}
+
+func (r *restorer) release(ctx context.Context, s workload.DataService) error {
+	r.released[s.ID] = true
 	r.Progress(fmt.Sprintf("%s: starting and releasing the service", s.Name))
 	return recovery.Release(ctx, r.daemon, s.ID, recovery.ReleaseOptions{Wait: r.Wait})
 }
@@ -217,14 +235,93 @@ func (r *restorer) allow(ctx context.Context, nodeID, label string, allowed bool
 	})
 }
 
-func (r *restorer) restoreOn(ctx context.Context, s workload.DataService, step *Step) error {
-	report := stepsOf(r.Progress, s.Name, step.Hostname)
-	report("holding the service")
-	label, err := r.hold(ctx, s, step.home, func(s *workload.Service) { s.BeginRestore(step.restoring) })
-	if err == nil {
-		err = r.allow(ctx, step.node.ID, label, false)
+// begin records all steps in one update, so that an interrupted restore leaves out none of their nodes.
+func (r *restorer) begin(ctx context.Context, s workload.DataService, steps []*Step) (label string, err error) {
+	for _, step := range steps {
+		stepsOf(r.Progress, s.Name, step.Hostname)("holding the service")
+		label, err = r.hold(ctx, s, step.home, func(s *workload.Service) {
+			for _, step := range steps {
+				s.AwaitData(step.home)
+				s.BeginRestore(step.restoring)
+			}
+		})
+		if err == nil {
+			err = r.allow(ctx, step.node.ID, label, false)
+		}
+		if err != nil {
+			return "", err
+		}
 	}
-	if err != nil {
+	return label, nil
+}
+
+// sharersOf returns the other held services that wait for data of a step.
+func (r *restorer) sharersOf(step *Step) []workload.DataService {
+	return slices.DeleteFunc(slices.Clone(r.services), func(s workload.DataService) bool {
+		return s.Name == step.Service || !slices.ContainsFunc(s.Homes, func(h workload.Home) bool {
+			return h.Awaited && h.NodeID == step.home.NodeID && slices.ContainsFunc(h.Data, step.Backup.Covers)
+		})
+	})
+}
+
+// editSharers records a restore in them too, because a half-restored volume must not release them. It
+// skips those that have an unfinished restore of their own.
+func (r *restorer) editSharers(ctx context.Context, step *Step, edit func(*workload.Service, workload.Restoring)) (err error) {
+	for _, s := range r.sharersOf(step) {
+		err = errors.Join(err, r.daemon.EditService(ctx, s.ID, func(s *workload.Service) {
+			isOwn := func(old workload.Restoring) bool {
+				return old.From == step.home.NodeID && strings.HasPrefix(old.Backup, s.Name+"/")
+			}
+			if hold, _ := s.Hold(); !slices.ContainsFunc(hold.Restoring, isOwn) {
+				edit(s, step.restoring)
+			}
+		}))
+	}
+	return err
+}
+
+// allowSharers allows those on the node that need no other data there.
+func (r *restorer) allowSharers(ctx context.Context, step *Step) error {
+	for _, s := range r.sharersOf(step) {
+		home, _ := find(s.Homes, func(h workload.Home) bool { return h.NodeID == step.home.NodeID })
+		if slices.ContainsFunc(home.Data, func(d workload.Data) bool { return !r.restored[place{step.node.ID, d}] }) {
+			continue
+		}
+		hold, held, err := r.daemon.Client.Hold(ctx, s.ID)
+		if err == nil && held && !hold.IsRestoring(step.node.ID) {
+			err = errors.Join(r.allow(ctx, step.node.ID, hold.NodeLabel, true), r.daemon.EditService(ctx, s.ID, (*workload.Service).Reschedule))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// restoreFromAnyStore tries the backup's copies in the other stores if restic cannot read the first.
+func (r *restorer) restoreFromAnyStore(ctx context.Context, s workload.DataService, step *Step, label string) error {
+	err := r.restoreOn(ctx, s, step, label)
+	if !errors.Is(err, node.ErrUnreadable) {
+		return err
+	}
+	first := step.Backup
+	all, _ := r.index.All(ctx, s.Name) // the first error says more
+	for _, b := range all {
+		if b.Name() != first.Name() || b.Store.URL() == first.Store.URL() || !errors.Is(err, node.ErrUnreadable) {
+			continue
+		}
+		stepsOf(r.Progress, s.Name, step.Hostname)(fmt.Sprintf("trying the copy in %s after this error: %v", b.Store.URL(), err))
+		step.Backup = b
+		if step.request, err = r.newRequest(ctx, s, step); err == nil {
+			err = r.restoreOn(ctx, s, step, label)
+		}
+	}
+	return err
+}
+
+func (r *restorer) restoreOn(ctx context.Context, s workload.DataService, step *Step, label string) error {
+	report := stepsOf(r.Progress, s.Name, step.Hostname)
+	if err := r.editSharers(ctx, step, (*workload.Service).BeginRestore); err != nil {
 		return err
 	}
 	step.request.Op = node.Restore
@@ -240,14 +337,17 @@ func (r *restorer) restoreOn(ctx context.Context, s workload.DataService, step *
 			return errors.Join(err, r.allow(context.WithoutCancel(ctx), step.node.ID, label, false))
 		}
 	}
-	if err := r.daemon.EditService(ctx, s.ID, func(s *workload.Service) { s.FinishRestore(step.restoring) }); err != nil {
+	if err := r.editSharers(ctx, step, (*workload.Service).FinishRestore); err != nil {
+		return err
+	}
+	if err := r.daemon.EditService(ctx, s.ID, func(s *workload.Service) { s.FinishRestore(step.restoring); s.Reschedule() }); err != nil {
 		return err
 	}
 	for _, p := range step.Backup.Parts {
 		r.restored[place{step.node.ID, p.Data}] = true
 	}
 	step.Done = true
-	return nil
+	return r.allowSharers(ctx, step)
 }
 
 func (r *restorer) load(ctx context.Context, s workload.DataService, step *Step, report func(string)) error {

@@ -33,6 +33,8 @@ type Hold struct {
 	MaxPerNode int `json:"max_replicas_per_node,omitempty"`
 	// Restoring are the restores of missing data that have not finished.
 	Restoring []Restoring `json:"restoring,omitempty"`
+	// Restored names the backup that a finished restore has put on each node, by node ID.
+	Restored map[string]string `json:"restored,omitempty"`
 }
 
 // Home is a node on which a service has kept data. The node may have left the swarm.

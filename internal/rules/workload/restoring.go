@@ -49,6 +49,10 @@ func (s *Service) BeginRestore(r Restoring) {
 func (s *Service) FinishRestore(r Restoring) {
 	if h, held := s.Hold(); held {
 		h.Restoring = slices.DeleteFunc(h.Restoring, func(old Restoring) bool { return old.ID == r.ID })
+		if h.Restored == nil {
+			h.Restored = map[string]string{}
+		}
+		h.Restored[r.To] = r.Backup
 		s.setHold(h)
 		s.MoveHome(r.From, r.To)
 	}

@@ -86,9 +86,19 @@ func moveAside(path, old string) error {
 		err = durable.MoveEntries(path, old, names)
 	}
 	if errors.Is(err, syscall.EXDEV) {
-		return errors.Join(fmt.Errorf("%s is a mount point, so its old data cannot be kept beside it: move the data elsewhere", path), os.Remove(old))
+		return errors.Join(mountPointError(path), os.Remove(old))
 	}
 	return err
+}
+
+// isMountPoint is false before Linux 5.8, where only moveAside notices it.
+func isMountPoint(path string) bool {
+	var st unix.Statx_t
+	return unix.Statx(unix.AT_FDCWD, path, 0, 0, &st) == nil && st.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0
+}
+
+func mountPointError(path string) error {
+	return fmt.Errorf("%s is a mount point, so its old data cannot be kept beside it: move the data elsewhere", path)
 }
 
 // staged returns where restic has put the data. It refuses a symbolic link on the way, with which

@@ -100,9 +100,13 @@ var (
 	ErrHasData = errors.New("a restore does not overwrite existing data")
 	// ErrNotAllowed means that the configuration of the node does not allow a bind mount.
 	ErrNotAllowed = errors.New("it is not below a directory in volumes.bind_paths of that host")
+	// ErrUnreadable means that restic has failed during a restore, which may work from another store.
+	ErrUnreadable = errors.New("restic cannot restore the backup")
 )
 
-var codes = map[string]error{"restic": restic.ErrUnusable, "has-data": ErrHasData, "not-allowed": ErrNotAllowed, "not-stored": volumes.ErrNotStored}
+var codes = map[string]error{
+	"restic": restic.ErrUnusable, "has-data": ErrHasData, "not-allowed": ErrNotAllowed, "not-stored": volumes.ErrNotStored, "unreadable": ErrUnreadable,
+}
 
 type remoteError struct {
 	text string

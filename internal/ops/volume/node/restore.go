@@ -23,10 +23,13 @@ import (
 )
 
 // journal maps each path to the last restore that has taken it over. From then on, the path
-// contains nothing but the data of that restore, which may be incomplete.
+// contains nothing but the data of that restore, which may be incomplete. It also maps each oldKey
+// to where that restore keeps the earlier data.
 type journal map[string]string
 
 const journalFile = "volume-restores.json"
+
+func (w *worker) oldKey(t target) string { return w.RestoreID + " " + t.path }
 
 func (w *worker) readJournal() (journal, error) {
 	all := journal{}
@@ -74,20 +77,34 @@ func (w *worker) findTarget(ctx context.Context, m Mount, j journal) (t target, 
 	}
 	if t.present, err = hasData(t.path); t.present && !w.KeepOld && pathExists(t.stagingDir()) {
 		err = fmt.Errorf("an interrupted restore has left data in %s: %w", t.path, ErrHasData)
+	} else if t.present && w.KeepOld && !m.Uncovered && isMountPoint(t.path) {
+		err = mountPointError(t.path)
 	}
 	return t, err
 }
 
 func (w *worker) check(ctx context.Context) error {
 	j, err := w.readJournal()
-	if err == nil {
-		_, err = w.findTargets(ctx, j)
+	if err != nil {
+		return err
 	}
-	if err == nil && len(w.Snapshots) > 0 {
-		_, err = w.source(ctx)
+	targets, err := w.findTargets(ctx, j)
+	if err != nil || len(w.Snapshots) == 0 {
+		return err
 	}
+	others, err := w.engine.Containers(ctx)
+	if err != nil {
+		return err
+	}
+	others = slices.DeleteFunc(others, func(c engine.Container) bool { return c.ServiceID == w.ServiceID })
+	if err := checkUnused(others, slices.DeleteFunc(targets, w.skips)); err != nil {
+		return fmt.Errorf("%w: stop that container, or scale its service to 0", err)
+	}
+	_, err = w.source(ctx)
 	return err
 }
+
+func (w *worker) skips(t target) bool { return t.Uncovered || t.present && !w.KeepOld }
 
 // source returns the repository that has the snapshots of a restore.
 func (w *worker) source(ctx context.Context) (*restic.Repository, error) {
@@ -123,8 +140,9 @@ func (w *worker) restore(ctx context.Context) error {
 	if w.Method == workload.Dump && len(w.result.Present) > 0 && !w.KeepOld {
 		return fmt.Errorf("%s is not empty: %w", w.result.Present[0], ErrHasData)
 	}
-	targets = slices.DeleteFunc(targets, func(t target) bool { return t.Uncovered || t.present && !w.KeepOld })
-	if err := w.awaitUnused(ctx, targets); err != nil {
+	targets = slices.DeleteFunc(targets, w.skips)
+	// The manager has stopped the tasks, but they may take a while.
+	if err := w.awaitContainers(ctx, func(all []engine.Container) error { return checkUnused(all, targets) }); err != nil {
 		return err
 	}
 	for _, t := range targets {
@@ -135,18 +153,15 @@ func (w *worker) restore(ctx context.Context) error {
 	return nil
 }
 
-// awaitUnused waits for the tasks that the manager has stopped.
-func (w *worker) awaitUnused(ctx context.Context, targets []target) error {
-	return w.awaitContainers(ctx, func(all []engine.Container) error {
-		for _, c := range all {
-			for _, t := range targets {
-				if slices.Contains(c.Sources, t.Source) || t.path != "" && slices.Contains(c.Sources, t.path) {
-					return fmt.Errorf("container %s still uses %s", c.Name, t.Data)
-				}
+func checkUnused(containers []engine.Container, targets []target) error {
+	for _, c := range containers {
+		for _, t := range targets {
+			if slices.Contains(c.Sources, t.Source) || t.path != "" && slices.Contains(c.Sources, t.path) {
+				return fmt.Errorf("container %s still uses %s", c.Name, t.Data)
 			}
 		}
-		return nil
-	})
+	}
+	return nil
 }
 
 // awaitContainers waits until obstacle returns nil for the running containers.
@@ -181,6 +196,9 @@ func (w *worker) restoreTo(ctx context.Context, t target, j journal) error {
 			return err
 		}
 	}
+	if old := j[w.oldKey(t)]; old != "" {
+		w.result.OldPaths = append(w.result.OldPaths, old)
+	}
 	isDump := w.Method == workload.Dump
 	if t.resumed && !isDump {
 		return t.moveIntoPlace()
@@ -199,12 +217,9 @@ func (w *worker) restoreTo(ctx context.Context, t target, j journal) error {
 	} else if has && !w.KeepOld && !t.resumed {
 		return errors.Join(fmt.Errorf("it was written to during the restore: %w", ErrHasData), durable.Remove(t.stagingDir()))
 	} else if has {
-		old := t.path + ".swarmdr-old-" + time.Now().UTC().Format("20060102T150405.000Z")
-		w.step("moving the old data to %s", old)
-		if err := moveAside(t.path, old); err != nil {
+		if err := w.keepOld(t, j); err != nil {
 			return err
 		}
-		w.result.OldPaths = append(w.result.OldPaths, old)
 	}
 	j[t.path] = w.RestoreID
 	if err := durable.WriteJSON(statePath(w.Host, journalFile), j); err != nil {
@@ -217,6 +232,23 @@ func (w *worker) restoreTo(ctx context.Context, t target, j journal) error {
 	return t.moveIntoPlace()
 }
 
+// keepOld continues an interrupted move, so that the old data stays together.
+func (w *worker) keepOld(t target, j journal) error {
+	old := j[w.oldKey(t)]
+	if old == "" || t.resumed {
+		old = t.path + ".swarmdr-old-" + time.Now().UTC().Format("20060102T150405.000Z")
+		w.result.OldPaths = append(w.result.OldPaths, old)
+	}
+	if !t.resumed {
+		j[w.oldKey(t)] = old
+		if err := durable.WriteJSON(statePath(w.Host, journalFile), j); err != nil {
+			return err
+		}
+	}
+	w.step("moving the old data to %s", old)
+	return moveAside(t.path, old)
+}
+
 func (w *worker) stage(ctx context.Context, t target) error {
 	r, err := w.source(ctx)
 	if err != nil {
@@ -227,9 +259,10 @@ func (w *worker) stage(ctx context.Context, t target) error {
 	}
 	w.reportProgress(r, "restoring "+t.Data.String())
 	err = syncDuring(t.stagingDir(), func() error { return r.Restore(ctx, t.Snapshot, t.stagingDir(), false) })
-	if err == nil {
-		_, err = t.staged()
+	if err != nil {
+		return remoteError{err.Error(), ErrUnreadable}
 	}
+	_, err = t.staged()
 	return err
 }
 
@@ -274,7 +307,7 @@ func (w *worker) load(ctx context.Context) error {
 	go func() {
 		defer close(done)
 		if err := r.Dump(ctx, w.Snapshots[0], out); err != nil {
-			cancel(err)
+			cancel(remoteError{err.Error(), ErrUnreadable})
 		}
 		out.Close()
 	}()
