@@ -190,7 +190,7 @@ func (v *volumeRig) must(args ...string) string {
 	if v.wantNoPassword(out + stderr); code != 0 {
 		v.Fatalf("swarmdr %s: exit %d\n%s%s", strings.Join(args, " "), code, out, stderr)
 	}
-	v.Logf("swarmdr %s\n%s%s", strings.Join(args, " "), stderr, out)
+	v.Logf("swarmdr %s\n%s%.600s", strings.Join(args, " "), stderr, out)
 	return out
 }
 
