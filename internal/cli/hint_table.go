@@ -298,7 +298,7 @@ func volumeHints() []hintEntry {
 		{volume.ErrUnknownSigner, exitDamaged, "use --kit, or set trusted_signers; --any-signer accepts the risk"},
 		{volume.ErrShrink, exitRefused, "check the retention in the configuration; `swarmdr volume backup --allow-shrink` applies it"},
 		{volume.ErrTooLarge, exitFailed, "name a directory on a disk with --scratch"},
-		{volume.ErrNotRestorable, exitDamaged, "run `swarmdr volume backup`, and drill again"},
+		{volume.ErrNotRestorable, exitDamaged, "if a backup is missing, run `swarmdr volume backup`; a new backup reuses damaged data, so for damage see docs/volumes.md"},
 		{volumes.ErrNotStored, exitStore, "the node and this manager must use the same store; a directory must be mounted on both"},
 		{recovery.ErrRestoreUnfinished, exitRefused, "run `swarmdr volume restore` again; --force starts the service on incomplete data"},
 	}
