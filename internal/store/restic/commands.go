@@ -10,6 +10,8 @@ import (
 	"os"
 	"os/exec"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // DumpFile is the only file in the restic snapshot of a stream.
@@ -27,12 +29,16 @@ func (r *Repository) Init(ctx context.Context) error { return r.run(ctx, call{ar
 // Backup stores a file or a directory, given by its absolute path. Files may be removed meanwhile,
 // but every other file must be readable.
 func (r *Repository) Backup(ctx context.Context, path, tag string) (s Snapshot, err error) {
-	begin, unread := time.Now().Add(-time.Second), ""
+	begin, unread, removed := time.Now().Add(-time.Second), "", false
 	err = r.runUnlocked(ctx, call{
 		args: []string{"backup", "--json", "--tag", tag, "--", path}, out: r.summary(&s),
 		errs: &jsonLines{handle: func(line []byte) {
 			var e struct{ Item string }
-			if json.Unmarshal(line, &e) == nil && e.Item != "" && !wasRemoved(e.Item, begin) {
+			switch {
+			case json.Unmarshal(line, &e) != nil || e.Item == "":
+			case wasRemoved(e.Item, begin):
+				removed = true
+			default:
 				unread = e.Item
 			}
 		}},
@@ -42,7 +48,9 @@ func (r *Repository) Backup(ctx context.Context, path, tag string) (s Snapshot, 
 		if unread != "" {
 			return s, fmt.Errorf("restic cannot read %s", unread)
 		}
-		err = nil
+		if removed {
+			err = nil
+		}
 	}
 	if err == nil && s.ID == "" {
 		err = errors.New("restic has not reported a snapshot")
@@ -50,11 +58,17 @@ func (r *Repository) Backup(ctx context.Context, path, tag string) (s Snapshot, 
 	return s, err
 }
 
-// wasRemoved reports whether a file is gone, or was written again after begin. restic 0.14 does
+// wasRemoved reports whether a file is gone, or was created again after begin. restic 0.14 does
 // not report why it could not read a file.
 func wasRemoved(path string, begin time.Time) bool {
-	info, err := os.Lstat(path)
-	return errors.Is(err, os.ErrNotExist) || err == nil && info.ModTime().After(begin)
+	var st unix.Statx_t
+	if err := unix.Statx(unix.AT_FDCWD, path, unix.AT_SYMLINK_NOFOLLOW, unix.STATX_BTIME|unix.STATX_MTIME, &st); err != nil {
+		return errors.Is(err, os.ErrNotExist)
+	}
+	if st.Mask&unix.STATX_BTIME == 0 { // the file system does not record it
+		st.Btime = st.Mtime
+	}
+	return time.Unix(st.Btime.Sec, int64(st.Btime.Nsec)).After(begin)
 }
 
 // BackupStream stores what write writes, as DumpFile. If write fails, restic never sees the end

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
@@ -128,4 +129,25 @@ func TestStreams(t *testing.T) {
 	require.NoError(t, r.Forget(t.Context(), []string{s.ID}, true))
 	r.want(t, "snapshots", 0)
 	r.want(t, "locks", 0)
+}
+
+// The real restic runs without root's right to read every file. Its messages are delayed, so that the
+// file can be removed after restic has failed to read it.
+func TestUnreadableFile(t *testing.T) {
+	tier.NeedRoot(t)
+	r, dir := newRepository(t), t.TempDir()
+	file, program := filepath.Join(dir, "file"), r.Program.Path
+	require.NoError(t, os.WriteFile(file, []byte("content"), 0))
+	time.Sleep(1100 * time.Millisecond) // a newer file counts as created again
+	backUp := func(then string) error {
+		r.Program.Path = script(t, `setpriv --bounding-set -dac_override,-dac_read_search `+program+` "$@" 2> "$0.err"; code=$?; `+then+`; cat "$0.err" >&2; exit $code`)
+		_, err := r.Backup(t.Context(), dir, "test")
+		return err
+	}
+	if err := backUp("touch " + file); err == nil || !strings.Contains(err.Error(), file) {
+		t.Errorf("a file that is being written to and cannot be read: %v", err)
+	}
+	if err := backUp("rm " + file); err != nil {
+		t.Errorf("a file that was removed: %v", err)
+	}
 }

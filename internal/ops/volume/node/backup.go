@@ -16,6 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/file"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -131,6 +132,12 @@ func (w *worker) initOnce(ctx context.Context, store snapshot.Store, r *restic.R
 	if found, err := exists(ctx, store, r.Path+"/config"); found || err != nil {
 		return err
 	}
+	// A new key would make the data that is there unreadable.
+	if found, err := exists(ctx, store, r.Path+"/data/"); err != nil {
+		return err
+	} else if found {
+		return fmt.Errorf("repository %s has lost its file config: put that back, or remove %s to begin a new repository", r.Path, statePath(w.Host, "volume.key"))
+	}
 	w.step("creating the repository in %s", store.URL())
 	err := r.Init(ctx)
 	if err != nil && strings.Contains(err.Error(), "BucketExists") {
@@ -142,11 +149,11 @@ func (w *worker) initOnce(ctx context.Context, store snapshot.Store, r *restic.R
 // initByUpload creates the repository on disk and uploads it. restic 0.14 cannot create one with
 // credentials that are limited to a prefix, because it first asks whether the bucket exists.
 func initByUpload(ctx context.Context, store snapshot.Store, r restic.Repository) error {
-	dir, err := os.MkdirTemp(filepath.Dir(r.CacheDir), "restic-init-")
-	if err != nil {
+	dir := filepath.Join(r.CacheDir, "init")
+	if err := durable.Remove(dir); err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir)
+	defer durable.Remove(dir) //nolint:errcheck // it has only an encrypted key, and the next call removes it
 	r.Backend = restic.Backend{URL: dir}
 	if err := r.Init(ctx); err != nil {
 		return err

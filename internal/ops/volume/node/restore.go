@@ -309,12 +309,12 @@ func (w *worker) load(ctx context.Context) error {
 		if err := r.Dump(ctx, w.Snapshots[0], out); err != nil {
 			cancel(remoteError{err.Error(), ErrUnreadable})
 		}
-		out.Close()
+		_ = out.Close() // closing a pipe cannot fail
 	}()
 	if err := w.engine.Exec(ctx, task.ID, w.Command, in, io.Discard); err != nil {
 		cancel(fmt.Errorf("load the dump into %s: %w", task.Name, err))
 	}
-	in.Close()
+	_ = in.Close()
 	<-done
 	defer cancel(nil)
 	return context.Cause(ctx)
