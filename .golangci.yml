@@ -179,6 +179,7 @@ linters:
             - github.com/swarmdr/swarmdr/internal/rules
             - github.com/swarmdr/swarmdr/internal/sys/sanitize
             - github.com/swarmdr/swarmdr/internal/sys/units
+            - github.com/swarmdr/swarmdr/internal/sys/words
           deny:
             - pkg: github.com/swarmdr/swarmdr
               desc: rules are pure functions
@@ -219,6 +220,7 @@ linters:
             - github.com/swarmdr/swarmdr/internal/sys/agekey
             - github.com/swarmdr/swarmdr/internal/sys/textfile
             - github.com/swarmdr/swarmdr/internal/sys/units
+            - github.com/swarmdr/swarmdr/internal/sys/words
           deny:
             - pkg: github.com/swarmdr/swarmdr
               desc: raftlog and unlock import only the parsers of key files and units; the caller gives the log a decrypter

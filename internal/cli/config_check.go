@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // configOptions are those of `config check` and `config show`.
@@ -113,7 +114,7 @@ func (a *checkedConfig) print(s *terminal.Streams, asJSON bool) error {
 	printConfigProblems(s.Out, a.Problems, config.Problem.String)
 	printConfigProblems(s.Out, a.Warnings, config.Problem.Warning)
 	if len(a.Warnings) > 0 {
-		fmt.Fprintf(s.Out, "%s: valid, with %s. To keep a setting as it is, end its line with %q.\n", sanitize.Text(a.File), terminal.Count(len(a.Warnings), "warning", "warnings"), config.Intended)
+		fmt.Fprintf(s.Out, "%s: valid, with %s. To keep a setting as it is, end its line with %q.\n", sanitize.Text(a.File), words.Count(len(a.Warnings), "warning", "warnings"), config.Intended)
 	} else if a.Good {
 		fmt.Fprintf(s.Out, "%s: good\n", sanitize.Text(a.File))
 	}

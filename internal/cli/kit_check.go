@@ -17,6 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 func newKitCheckCommand(s *terminal.Streams) *cobra.Command {
@@ -66,7 +67,7 @@ func (p kitFields) printf(label string, style terminal.Style, format string, arg
 	fmt.Fprint(p.s.Out, p.s.Screen.Field(label, setupIndent, style, sanitize.Text(fmt.Sprintf(format, args...))))
 }
 
-func countSnapshots(n int) string { return terminal.Count(n, "snapshot", "snapshots") }
+func countSnapshots(n int) string { return words.Count(n, "snapshot", "snapshots") }
 
 func printKitReport(s *terminal.Streams, r *keys.KitReport, alone bool) error {
 	p := kitFields{s}
@@ -128,10 +129,10 @@ func (p kitFields) snapshots(r *keys.KitReport) {
 		p.printf("Note", terminal.Warning, "the unlock key %s of %s is not stored; the newest is %s", fingerprint, countSnapshots(len(names)), names[len(names)-1])
 	}
 	if n := len(r.NewerUntrusted); n > 0 {
-		p.printf("Note", terminal.Warning, "an unknown signer has signed %s; the newest is %s", terminal.Count(n, "newer snapshot", "newer snapshots"), r.NewerUntrusted[n-1])
+		p.printf("Note", terminal.Warning, "an unknown signer has signed %s; the newest is %s", words.Count(n, "newer snapshot", "newer snapshots"), r.NewerUntrusted[n-1])
 	}
 	if r.OlderUntrusted > 0 {
-		p.printf("Note", terminal.Warning, "an unknown signer has signed %s", terminal.Count(r.OlderUntrusted, "older snapshot", "older snapshots"))
+		p.printf("Note", terminal.Warning, "an unknown signer has signed %s", words.Count(r.OlderUntrusted, "older snapshot", "older snapshots"))
 	}
 	if r.Revoked > 0 {
 		p.printf("Note", terminal.Plain, "a revoked signer has signed %s", countSnapshots(r.Revoked))

@@ -11,6 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/keys"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 func newKitRevokeCommand(s *terminal.Streams) *cobra.Command {
@@ -73,7 +74,7 @@ func printRevocation(s *terminal.Streams, r *keys.Revocation) {
 		p.printf("Keep", terminal.Plain, "%s", signerLabels(r.Keep))
 	}
 	if n := len(r.Untrusted); n > 0 {
-		p.printf("Snapshots", terminal.Warning, "%s trust:", terminal.Count(n, "snapshot loses", "snapshots lose"))
+		p.printf("Snapshots", terminal.Warning, "%s trust:", words.Count(n, "snapshot loses", "snapshots lose"))
 		for _, name := range r.Untrusted {
 			fmt.Fprintf(s.Out, "%*s%s\n", setupIndent, "", name)
 		}

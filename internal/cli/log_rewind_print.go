@@ -9,12 +9,13 @@ import (
 	"github.com/swarmdr/swarmdr/internal/report/logview"
 	"github.com/swarmdr/swarmdr/internal/rules/cause"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
 func printRewound(w io.Writer, a *undo.Rewound, control cause.Control) error {
-	fmt.Fprintf(w, "%s: the swarm as of index %d, %s before the end of its log\n", a.Dir, a.Index, terminal.Count(int(a.LastIndex-a.Index), "entry", "entries"))
+	fmt.Fprintf(w, "%s: the swarm as of index %d, %s before the end of its log\n", a.Dir, a.Index, words.Count(int(a.LastIndex-a.Index), "entry", "entries"))
 	lock := "not locked"
 	if a.Autolock {
 		lock = "locked with the current unlock key"

@@ -10,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -80,7 +81,7 @@ func printTail(b *strings.Builder, p *recovery.Plan) {
 	if p.DiscardTail {
 		fate = "LOST as asked with --discard-tail"
 	}
-	fmt.Fprintf(b, "  tail      %s beyond the commit index %d on disk: %s\n", terminal.Count(len(tail), "entry", "entries"), p.Evidence.Contents.Commit, fate)
+	fmt.Fprintf(b, "  tail      %s beyond the commit index %d on disk: %s\n", words.Count(len(tail), "entry", "entries"), p.Evidence.Contents.Commit, fate)
 	for _, t := range tail {
 		fmt.Fprintf(b, "            %d  %s\n", t.Index, sanitize.Text(t.What))
 	}
@@ -161,7 +162,7 @@ func printRewind(b *strings.Builder, e *recovery.Evidence) error {
 	if r == nil {
 		return nil
 	}
-	fmt.Fprintf(b, "\nREWIND  to index %d, %s before the end of the log\n", r.Index, terminal.Count(int(r.Last-r.Index), "entry", "entries"))
+	fmt.Fprintf(b, "\nREWIND  to index %d, %s before the end of the log\n", r.Index, words.Count(int(r.Last-r.Index), "entry", "entries"))
 	if r.Note != "" {
 		fmt.Fprintf(b, "  %s\n", r.Note)
 	}
@@ -178,7 +179,7 @@ func countByKind(objects []recovery.ObjectRef) string {
 	}
 	var parts []string
 	for _, kind := range slices.Sorted(maps.Keys(counts)) {
-		parts = append(parts, terminal.Count(counts[kind], kind, kind+"s"))
+		parts = append(parts, words.Count(counts[kind], kind, kind+"s"))
 	}
 	if len(parts) == 0 {
 		return "nothing"

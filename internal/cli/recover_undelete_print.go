@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -25,7 +26,7 @@ func printUndelete(w io.Writer, u *recovery.Undelete, done bool, flags string) e
 	var err error
 	switch missing := u.Missing(); {
 	case done:
-		_, err = fmt.Fprintf(w, "%s to be created\n", terminal.Count(missing, "object is left", "objects are left"))
+		_, err = fmt.Fprintf(w, "%s to be created\n", words.Count(missing, "object is left", "objects are left"))
 	case missing == 0 && slices.ContainsFunc(u.Objects, func(o recovery.UndeleteItem) bool { return o.Held }):
 		_, err = fmt.Fprintf(w, "There is nothing to create. To release the held services that run with their data: swarmdr recover undelete --confirm %s --at %d%s\n", u.Token, u.Index, flags)
 	case missing == 0:

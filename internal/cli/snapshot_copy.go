@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/ops/catalog"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 func newSnapshotCopyCommand(s *terminal.Streams) *cobra.Command {
@@ -63,7 +64,7 @@ func printCopied(s *terminal.Streams, results []catalog.Copied, asJSON bool) err
 			printCopiedDeltas(s, r)
 		}
 		if r.KitRecords > 0 {
-			fmt.Fprintf(s.Out, "  with %s of the recovery kit\n", terminal.Count(r.KitRecords, "record", "records"))
+			fmt.Fprintf(s.Out, "  with %s of the recovery kit\n", words.Count(r.KitRecords, "record", "records"))
 		}
 	}
 	return nil
@@ -71,7 +72,7 @@ func printCopied(s *terminal.Streams, results []catalog.Copied, asJSON bool) err
 
 func printCopiedDeltas(s *terminal.Streams, r catalog.Copied) {
 	if r.Deltas > 0 {
-		fmt.Fprintf(s.Out, "  with %s of its timeline\n", terminal.Count(r.Deltas, "delta", "deltas"))
+		fmt.Fprintf(s.Out, "  with %s of its timeline\n", words.Count(r.Deltas, "delta", "deltas"))
 	}
 }
 

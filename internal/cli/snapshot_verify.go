@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/verify"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -125,7 +126,7 @@ func printVerified(w io.Writer, d *verify.Result) error {
 		fmt.Fprintf(w, "  replayed %s\n", d.ReplayedTo)
 	}
 	if d.Deltas > 0 {
-		fmt.Fprintf(w, "  %s after it: digests as signed, no index missing\n", terminal.Count(d.Deltas, "delta", "deltas"))
+		fmt.Fprintf(w, "  %s after it: digests as signed, no index missing\n", words.Count(d.Deltas, "delta", "deltas"))
 	}
 	c := d.Contents
 	if !d.Replayed {
@@ -176,7 +177,7 @@ func printVerifiedStore(w io.Writer, r *verify.StoreResult) error {
 		}
 	}
 	if r.Deltas+r.DeltasSkipped > 0 {
-		fmt.Fprintf(w, "shipped log: %s read, %d left out\n", terminal.Count(r.Deltas, "delta", "deltas"), r.DeltasSkipped)
+		fmt.Fprintf(w, "shipped log: %s read, %d left out\n", words.Count(r.Deltas, "delta", "deltas"), r.DeltasSkipped)
 	}
 	if r.NeedKey > 0 {
 		fmt.Fprintf(w, "%d not opened: the unlock key was not given\n", r.NeedKey)

@@ -18,6 +18,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 func newVolumeCommand(s *terminal.Streams) *cobra.Command {
@@ -89,7 +90,7 @@ func printOutcomes(s *terminal.Streams, outcomes []*volume.Outcome) {
 		}
 		text := fmt.Sprintf("Backed up service %s on %s: %s, %s, method %s, in %s.", o.Service, o.Hostname, b.Mounts(), units.Size(b.Bytes), b.Method, units.Seconds(b.Finished.Sub(b.Started)))
 		if o.Expired > 0 {
-			text += " Removed " + terminal.Count(o.Expired, "expired backup", "expired backups") + "."
+			text += " Removed " + words.Count(o.Expired, "expired backup", "expired backups") + "."
 		}
 		fmt.Fprintln(s.Out, sanitize.Text(text))
 		for _, warning := range b.Warnings {

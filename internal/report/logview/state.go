@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
@@ -31,7 +32,7 @@ func WriteSummary(s *terminal.Streams, log *raftlog.Log, state *raftlog.State, f
 	}
 	fmt.Fprintf(s.Out, "node %s, index %d, term %d, commit index on disk %d\n", a.NodeID, a.Index, a.Term, a.Commit)
 	if a.Tail > 0 {
-		fmt.Fprintf(s.Out, "tail: %s beyond the commit index, which may have been acknowledged\n", terminal.Count(int(a.Tail), "entry", "entries"))
+		fmt.Fprintf(s.Out, "tail: %s beyond the commit index, which may have been acknowledged\n", words.Count(int(a.Tail), "entry", "entries"))
 	}
 	fmt.Fprintln(s.Out)
 	t := terminal.NewTable(s.Out, "KIND", "OBJECTS")

@@ -7,7 +7,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
-	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // finding is a problem in a report.
@@ -82,14 +82,14 @@ func scheduleFindings(s health.Schedule) []finding {
 		all = append(all, finding{failing + s.Name, Failure, false, failure(s), s.Runbook()})
 	}
 	if s.Missed > 0 {
-		text := fmt.Sprintf("the schedule %s was missed: %s without a run, last success %s", s.Name, terminal.Count(s.Missed, "slot", "slots"), formatTime(s.LastSuccess))
+		text := fmt.Sprintf("the schedule %s was missed: %s without a run, last success %s", s.Name, words.Count(s.Missed, "slot", "slots"), formatTime(s.LastSuccess))
 		all = append(all, finding{missing + s.Name, Missed, false, text, s.Runbook()})
 	}
 	return all
 }
 
 func failure(s health.Schedule) string {
-	text := fmt.Sprintf("the schedule %s fails: %s in a row, last success %s", s.Name, terminal.Count(s.Failures, "run", "runs"), formatTime(s.LastSuccess))
+	text := fmt.Sprintf("the schedule %s fails: %s in a row, last success %s", s.Name, words.Count(s.Failures, "run", "runs"), formatTime(s.LastSuccess))
 	if s.Last != nil && s.Last.Error != "" {
 		text += fmt.Sprintf("\nswarmdr %s: exit code %d: %s", s.Command, s.Last.Exit, s.Last.Error)
 	}

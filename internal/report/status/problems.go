@@ -10,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // Summarize collects the findings of the quorum, and what is wrong with the backups.
@@ -33,7 +34,7 @@ func Summarize(r health.Report, agent, scheduled bool) Summary {
 		s.warn("store-error", "backup-failing", "the backups of volumes cannot be read: "+r.Data.Error)
 	}
 	if r.Spool != nil && r.Spool.Snapshots > 0 {
-		s.warn("spooled", "backup-failing", terminal.Count(r.Spool.Snapshots, "snapshot waits", "snapshots wait")+" here for a store")
+		s.warn("spooled", "backup-failing", words.Count(r.Spool.Snapshots, "snapshot waits", "snapshots wait")+" here for a store")
 	}
 	for _, one := range r.Snapshots {
 		if one.IsBad() {

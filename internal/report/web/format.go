@@ -5,8 +5,8 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // The longest texts to show, in characters.
@@ -74,4 +74,4 @@ func shortenName(s string, maxRunes int) string {
 	return string(all[:head]) + "…" + string(all[len(all)-(maxRunes-1-head):])
 }
 
-func count(n int, noun string) string { return terminal.Count(n, noun, noun+"s") }
+func count(n int, noun string) string { return words.Count(n, noun, noun+"s") }

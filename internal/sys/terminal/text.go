@@ -8,14 +8,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
-// Count returns a number with its noun: "1 entry", "2 entries".
-func Count(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
-}
-
 // Wrap breaks a line between words, at 16 columns or more. It indents the lines
 // after the first by four.
 func Wrap(line string, width int) []string { return WrapIndented(line, max(width, 16), 4) }
