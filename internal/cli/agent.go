@@ -48,14 +48,14 @@ idle until the retirement is undone.
 		RunE: func(c *cobra.Command, _ []string) error { return runAgent(c.Context(), s, &o) },
 	}
 	o.AddFlags(c, withEngine)
-	c.Flags().StringVar(&o.log, "log", "text", "how to log to stderr: text or json")
+	c.Flags().StringVar(&o.log, "log", "text", "log format on stderr: text or json")
 	c.AddCommand(newAgentRunCommand(s), newAgentQueryCommand(s))
 	return c
 }
 
 func runAgent(ctx context.Context, s *terminal.Streams, o *agentOptions) error {
 	if o.log != "text" && o.log != "json" {
-		return usagef("unknown --log %q: text or json", o.log)
+		return usagef("unknown --log %q: expected text or json", o.log)
 	}
 	log := agentLogger(s, o.log)
 	slog.SetDefault(log)

@@ -40,7 +40,7 @@ func newAgentQueryCommand(s *terminal.Streams) *cobra.Command {
 		},
 	}
 	o.AddFlags(c, withEngine)
-	c.Flags().StringVar(&o.dir, "dir", "", "swarm `DIRECTORY` (default: that of this manager)")
+	c.Flags().StringVar(&o.dir, "dir", "", "swarm `DIRECTORY` (default: this manager's)")
 	c.Flags().StringVar(&o.runs, "runs", "[]", "the command lines of the schedules, in `JSON`")
 	return c
 }

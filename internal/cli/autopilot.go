@@ -19,6 +19,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 const maxReason = 200
@@ -65,8 +66,8 @@ it on. It only advises, unless autopilot.mode is act.
 }
 
 func printAutopilot(w io.Writer, s *membership.Status) error {
-	fmt.Fprintf(w, "mode %s: %d managers, replaced after %s by workers with the label %s\n",
-		s.Mode(), s.Policy.Managers, config.Duration(s.Policy.ReplaceAfter), s.Policy.Spares)
+	fmt.Fprintf(w, "mode %s: %s, replaced after %s by workers with the label %s\n",
+		s.Mode(), words.Count(s.Policy.Managers, "manager", "managers"), config.Duration(s.Policy.ReplaceAfter), s.Policy.Spares)
 	fmt.Fprintf(w, "next: %s\n", sanitize.Text(s.Next))
 	for _, f := range s.Findings {
 		level := "warning"
@@ -78,7 +79,7 @@ func printAutopilot(w io.Writer, s *membership.Status) error {
 	if len(s.Findings) > 0 {
 		fmt.Fprintf(w, "runbook: swarmdr runbook %s\n", membership.Runbook)
 	}
-	fmt.Fprintf(w, "\nas seen %s ago:\n", time.Since(s.At).Round(time.Second))
+	fmt.Fprintf(w, "\nlast checked %s ago:\n", time.Since(s.At).Round(time.Second))
 	t := terminal.NewTable(w, "HOST", "ROLE", "ZONE", "STATE")
 	for _, m := range s.Members {
 		t.Row(sanitize.Text(m.Hostname), m.Role, sanitize.Text(cmp.Or(m.Zone, "-")), sanitize.Text(m.State))
@@ -117,17 +118,17 @@ ends, it may be replaced at once.
 		},
 	}
 	o.AddFlags(c)
-	c.Flags().StringVar(&reason, "reason", "", "`TEXT` that tells your colleagues why")
+	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record as the reason")
 	return c
 }
 
 func newPause(duration, reason string) (*membership.Pause, error) {
 	d, err := units.ParseDuration(duration)
 	if err != nil || d <= 0 {
-		return nil, usagef("pause for %q: want a time such as 30m, 2h or 1d", duration)
+		return nil, usagef("pause for %q: expected a duration such as 30m, 2h or 1d", duration)
 	}
 	if len(reason) > maxReason {
-		return nil, usagef("--reason has %d bytes: at most %d", len(reason), maxReason)
+		return nil, usagef("--reason has %d bytes, but the maximum is %d", len(reason), maxReason)
 	}
 	hostname, err := os.Hostname()
 	return &membership.Pause{Until: time.Now().Add(d).UTC(), Reason: reason, By: hostname}, err
@@ -178,7 +179,7 @@ func setPause(ctx context.Context, s *terminal.Streams, o *autopilotOptions, pau
 	case o.json():
 		err = terminal.WriteJSON(s.Out, map[string]*membership.Pause{"pause": pause})
 	case pause == nil:
-		_, err = fmt.Fprintln(s.Out, "the autopilot is not paused, and may repeat steps that failed or that somebody reversed")
+		_, err = fmt.Fprintln(s.Out, "the autopilot is not paused, and may repeat steps that failed or that were reverted manually")
 	default:
 		_, err = fmt.Fprintf(s.Out, "the autopilot is paused until %s\n", units.Time(pause.Until))
 	}

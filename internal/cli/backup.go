@@ -26,16 +26,16 @@ func (o *backupOptions) AddFlags(c *cobra.Command) {
 	o.hostOptions.AddFlags(c, withEngine|withKey|withStores)
 	addFlags(c, &o.sealOptions, &o.outputOptions)
 	f := c.Flags()
-	f.BoolVar(&o.all, "all", false, "back up all managers, one after another, by their agents")
-	durationVar(f, &o.newerThan, "newer-than", 0, "with --all: leave out managers whose newest snapshot is younger than this")
-	durationVar(f, &o.backup.LockWait, "lock-wait", 0, "how long to wait for another swarmdr that works on this manager or holds the swarm's lease")
+	f.BoolVar(&o.all, "all", false, "back up all managers, one at a time, through their agents")
+	durationVar(f, &o.newerThan, "newer-than", 0, "with --all, skip managers whose newest snapshot is younger than this")
+	durationVar(f, &o.backup.LockWait, "lock-wait", 0, "how long to wait for another swarmdr process that is working on this manager or holds the swarm's lease")
 	f.BoolVarP(&o.quiet, "quiet", "q", false, "print only warnings and errors")
 	f.StringVar(&o.backup.Lease, "lease", "", "`OWNER:NONCE` of the lease to confirm before stopping this manager")
-	f.BoolVar(&o.backup.NoWriteBarrier, "unmarked", false, "write nothing to the swarm for a hot copy: the shipped log continues it")
+	f.BoolVar(&o.backup.NoWriteBarrier, "unmarked", false, "skip the write barrier of a hot backup, because the shipped log continues it")
 	f.IntVar(&o.progressFD, "progress-fd", 0, "report each step to the pipe with this file descriptor")
-	f.StringVar((*string)(&o.backup.Mode), "mode", string(snapshot.Cold), "cold stops the engine for the copy, hot does not; without this flag, a backup that could separate a service from its data is hot")
+	f.StringVar((*string)(&o.backup.Mode), "mode", string(snapshot.Cold), "cold stops dockerd during the copy, hot does not; without this flag, a backup that could separate a service from its data is hot")
 	f.BoolVar(&o.backup.AllowDataMove, "allow-data-move", false, "take a cold backup even if a task could then start on another node, without its local data")
-	f.BoolVar(&o.backup.AllowOutage, "allow-outage", false, "stop the only manager of a swarm, which stands still meanwhile")
+	f.BoolVar(&o.backup.AllowOutage, "allow-outage", false, "allow stopping the swarm's only manager, which interrupts the control plane")
 	c.MarkFlagsMutuallyExclusive("quiet", "output")
 	must(errors.Join(f.MarkHidden("lease"), f.MarkHidden("unmarked"), f.MarkHidden("progress-fd")))
 	must(c.RegisterFlagCompletionFunc("mode", cobra.FixedCompletions([]string{"cold", "hot"}, cobra.ShellCompDirectiveNoFileComp)))
@@ -43,7 +43,7 @@ func (o *backupOptions) AddFlags(c *cobra.Command) {
 
 func (o *backupOptions) Validate() error {
 	if m := o.backup.Mode; m != snapshot.Cold && m != snapshot.Hot {
-		return usagef("unknown mode %q: cold or hot", m)
+		return usagef("unknown mode %q: expected cold or hot", m)
 	}
 	var errs []error
 	if !o.all && o.newerThan != 0 {

@@ -16,13 +16,12 @@ func printBackup(s *terminal.Streams, r *backup.Result, asJSON bool) error {
 	}
 	c := r.Contents
 	fmt.Fprintln(s.Out, r.Name)
-	fmt.Fprintf(s.Out, "  %s copy of %s, index %d: %d services, %d secrets, %d configs, %d networks, %d nodes\n", r.Mode, r.Hostname, c.Index,
-		c.Objects["service"], c.Objects["secret"], c.Objects["config"], c.Objects["network"], c.Objects["node"])
+	fmt.Fprintf(s.Out, "  %s copy of %s, index %d: %s\n", r.Mode, r.Hostname, c.Index, countObjects(c.Objects))
 	if r.Mode == snapshot.Cold {
-		fmt.Fprintf(s.Out, "  the engine was down for %s\n", units.Seconds(time.Duration(r.DownMS)*time.Millisecond))
+		fmt.Fprintf(s.Out, "  dockerd was down for %s\n", units.Seconds(time.Duration(r.DownMS)*time.Millisecond))
 	}
 	if c.Autolock {
-		fmt.Fprintf(s.Out, "  opens with the unlock key %s\n", c.KeyFingerprint)
+		fmt.Fprintf(s.Out, "  needs the unlock key %s\n", c.KeyFingerprint)
 	}
 	fmt.Fprintf(s.Out, "  %s, decrypted, replayed, stored and read back\n", units.KiB(r.SealedSize))
 	for _, to := range r.Stores {
@@ -33,7 +32,7 @@ func printBackup(s *terminal.Streams, r *backup.Result, asJSON bool) error {
 		fmt.Fprintf(s.Out, "  %s %s\n", state, to.URL)
 	}
 	if r.Spooled {
-		fmt.Fprintln(s.Out, "  kept in the spool: the next backup delivers it")
+		fmt.Fprintln(s.Out, "  kept in the spool until the next backup uploads it")
 	}
 	return nil
 }

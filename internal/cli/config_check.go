@@ -127,7 +127,7 @@ func printConfigProblems(w io.Writer, problems []config.Problem, format func(con
 		fmt.Fprintln(w, sanitize.Text(format(p)))
 	}
 	if more := len(problems) - maxLines; more > 0 {
-		fmt.Fprintf(w, "and %d more: -o json has all\n", more)
+		fmt.Fprintf(w, "and %d more: use -o json to list all\n", more)
 	}
 }
 

@@ -35,21 +35,20 @@ func TestDocuments(t *testing.T) {
 
 const cliPreface = `# The command line
 
-Every command, as ` + "`--help`" + ` explains it. stdout is the answer, stderr everything
-else; ` + "`-o json`" + ` only ever grows. Every command takes ` + "`--verbose`" + `, which logs what is
-done to stderr, and ` + "`--help`" + `. Completions come from ` + "`swarmdr completion`" + `, for bash, zsh,
-fish and powershell.
+<!-- This file is written by: go test ./internal/cli -run TestDocuments -rewrite -->
 
-This file is written by ` + "`go test ./internal/cli -run TestDocuments -rewrite`" + `.
+This page has the ` + "`--help`" + ` text of every command. Results go to stdout, and everything else
+to stderr. The output of ` + "`-o json`" + ` only gains fields. Every command takes ` + "`--verbose`" + `, which logs
+each step to stderr. ` + "`swarmdr completion`" + ` prints completions for bash, zsh, fish and PowerShell.
 
-| Command | What it does |
+| Command | Description |
 |---|---|
 `
 
 const cliCodes = `
 ## Exit codes
 
-Unless its own are named, a command ends with one of these:
+A command exits with one of these codes, unless its section lists others:
 `
 
 func cliDocument(root *cobra.Command) string {
@@ -102,13 +101,13 @@ var configGuide string
 
 var configPreface = `# The configuration
 
-` + "`/etc/swarmdr/config.yaml`" + `, another file with ` + "`--config`" + ` or ` + "`$SWARMDR_CONFIG`" + `. A field
-that is not known, or not of its kind, is refused with its line; ` + "`swarmdr config check`" + `
-tells all that is wrong, and ` + "`swarmdr config reference`" + ` prints what is here. Lengths
-of time are written as 90s, 5m, 1d12h, 2w or 1y, sizes as 512KiB, 10MB or 1.5GiB: see
-[times, durations and sizes](times.md).
+<!-- This file is written by: go test ./internal/cli -run TestDocuments -rewrite -->
 
-This file is written by ` + "`go test ./internal/cli -run TestDocuments -rewrite`" + `.
+swarmdr reads ` + "`/etc/swarmdr/config.yaml`" + `, or the file in ` + "`--config`" + ` or ` + "`$SWARMDR_CONFIG`" + `. An unknown
+field or a value of the wrong type is an error, reported with its line number. ` + "`swarmdr config check`" + `
+lists all problems, and ` + "`swarmdr config reference`" + ` prints the reference below. Durations are written
+as 90s, 5m, 1d12h, 2w or 1y, and sizes as 512KiB, 10MB or 1.5GiB. See
+[times, durations and sizes](times.md).
 
 ` + configGuide + `
 ## Every field
@@ -117,8 +116,8 @@ This file is written by ` + "`go test ./internal/cli -run TestDocuments -rewrite
 const readyPreface = `
 ## Schedules that are ready to use
 
-As ` + "`swarmdr config reference --schedules`" + ` prints them. schedules/README.md tells when
-a slot comes.
+` + "`swarmdr config reference --schedules`" + ` prints these schedules. schedules/README.md explains when
+each one runs.
 `
 
 func configDocument() string {

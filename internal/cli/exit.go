@@ -32,14 +32,14 @@ const (
 // exitHelp ends the help of each command that has no codes of its own.
 const exitHelp = `
 Exit codes:
-  0    done
+  0    success
   1    failed
-  2    bad usage or bad configuration
-  3    refused: it would not be safe
+  2    invalid usage or configuration
+  3    refused because it would be unsafe
   4    unlock key or identity missing or wrong
-  5    damaged, or not what it should be
+  5    data is damaged or fails verification
   6    the store cannot be read or written
-  7    the engine did not come back: a person is needed
+  7    dockerd did not restart and needs manual intervention
   130  interrupted
 `
 
@@ -62,7 +62,7 @@ func exitCodeOf(c *cobra.Command, err error) int {
 // usagef returns an error about a command line that cannot be carried out as written.
 func usagef(format string, args ...any) error { return host.Usagef(format, args...) }
 
-// exitStatus ends the process with Code and prints nothing: the command has printed its
+// exitStatus makes the process exit with Code and prints nothing: the command has printed its
 // answer, or passes on the code of a child.
 type exitStatus struct{ Code int }
 
@@ -83,7 +83,7 @@ func report(s *terminal.Streams, err error) {
 
 var errInterrupted = errors.New("interrupted")
 
-// interruptedError says that a command was interrupted, and that something else failed
+// interruptedError reports that a command was interrupted, and that something else failed
 // too.
 type interruptedError struct{ err error }
 
@@ -91,7 +91,7 @@ func (e interruptedError) Error() string { return e.err.Error() }
 func (e interruptedError) Unwrap() error { return errInterrupted }
 
 // interrupted returns the error of a command that was interrupted and ended with err.
-// An engine that is left down outweighs the interruption.
+// A dockerd that is left stopped takes precedence over the interruption.
 func interrupted(err error) error {
 	others := otherErrors(err)
 	if len(others) == 0 {

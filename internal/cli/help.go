@@ -8,19 +8,17 @@ import (
 )
 
 // printHelp writes what a command does and how to call it. Exit codes and examples come
-// last, where a person in a hurry looks.
+// last, where a reader in a hurry looks.
 func printHelp(c *cobra.Command, _ []string) {
 	what, codes := splitHelp(c)
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n\nUsage:\n  %s\n", what, synopsis(c))
-	if c.HasAvailableSubCommands() {
-		fmt.Fprintf(&b, "\nCommands:\n")
+	rest := "Commands"
+	for _, g := range c.Groups() {
+		printCommands(&b, c, g)
+		rest = "Other commands"
 	}
-	for _, sub := range c.Commands() {
-		if sub.IsAvailableCommand() {
-			fmt.Fprintf(&b, "  %-12s %s\n", sub.Name(), sub.Short)
-		}
-	}
+	printCommands(&b, c, &cobra.Group{Title: rest})
 	if c.HasAvailableLocalFlags() {
 		fmt.Fprintf(&b, "\nFlags:\n%s", c.LocalFlags().FlagUsages())
 	}
@@ -34,6 +32,17 @@ func printHelp(c *cobra.Command, _ []string) {
 		fmt.Fprintf(&b, "\nExamples:\n%s\n", c.Example)
 	}
 	fmt.Fprint(c.OutOrStdout(), b.String())
+}
+
+// printCommands lists the subcommands of c in a group. It prints nothing for an empty group.
+func printCommands(b *strings.Builder, c *cobra.Command, g *cobra.Group) {
+	title := "\n" + g.Title + ":\n"
+	for _, sub := range c.Commands() {
+		if sub.IsAvailableCommand() && sub.GroupID == g.ID {
+			fmt.Fprintf(b, "%s  %-12s %s\n", title, sub.Name(), sub.Short)
+			title = ""
+		}
+	}
 }
 
 func synopsis(c *cobra.Command) string {

@@ -49,10 +49,10 @@ func findHint(err error) (hintEntry, bool) {
 	}
 	damage, shrink := (*raftlog.DamageError)(nil), (*snapshot.ShrinkError)(nil)
 	if errors.As(err, &shrink) {
-		return hintEntry{code: exitRefused, hint: "look at the plan; --allow-shrink carries it out"}, true
+		return hintEntry{code: exitRefused, hint: "review the plan, and apply it with --allow-shrink"}, true
 	}
 	if errors.As(err, &damage) {
-		return hintEntry{code: exitDamaged, hint: "use another copy; a torn tail would have been tolerated, this is damage"}, true
+		return hintEntry{code: exitDamaged, hint: "use another copy. The log is damaged, and not merely cut off by an interrupted write"}, true
 	}
 	return hintEntry{}, false
 }
@@ -69,7 +69,7 @@ func hint(err error) string {
 		return own.hint
 	}
 	if problems := (*config.Error)(nil); errors.As(err, &problems) {
-		return "`swarmdr config check` lists all, `swarmdr config reference` explains each field"
+		return "`swarmdr config check` lists all problems, and `swarmdr config reference` explains each field"
 	}
 	if usage := (host.UsageError{}); errors.As(err, &usage) && !errors.Is(err, engine.ErrNoContext) {
 		return "see --help"
@@ -78,10 +78,10 @@ func hint(err error) string {
 		return a.hint
 	}
 	if key := (*unlock.KeyFormatError)(nil); errors.As(err, &key) {
-		return "a manager that is unlocked prints the key: docker swarm unlock-key -q"
+		return "run docker swarm unlock-key -q on an unlocked manager to print the key"
 	}
 	if key := (host.KeyError{}); errors.As(err, &key) {
-		return "give a file that holds the key, or a command that prints it"
+		return "use a file that contains the key, or a command that prints it"
 	}
 	return ""
 }

@@ -44,36 +44,36 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-const quorumMayBeLost = "the quorum may be lost: check `swarmdr quorum`; the engine waits until the others are unlocked too, or until it is killed"
+const quorumMayBeLost = "the quorum may be lost. Check `swarmdr quorum`. dockerd waits until the other managers are unlocked too, or until it is killed"
 
-const keyLost = "if it is lost: `swarmdr runbook unlock-key-lost`"
+const keyLost = "If the key is lost, see `swarmdr runbook unlock-key-lost`"
 
-const noneLeft = "if no manager is left: `swarmdr runbook all-managers-lost`"
+const noneLeft = "If no manager is left, see `swarmdr runbook all-managers-lost`"
 
 // criticalHints take precedence over all others.
 func criticalHints() []hintEntry {
 	return []hintEntry{
 		{errInterrupted, exitInterrupted, ""},
-		{snapshot.ErrEngineDown, exitEngine, "start dockerd by hand and unlock it: systemctl start docker && docker swarm unlock"},
-		{recovery.ErrLeftDown, exitEngine, "start it there: `swarmdr recover unfence` if a recovery holds it, otherwise systemctl start docker"},
-		{verify.ErrBreaks, exitBroken, "look at `swarmdr quorum` on every manager, and at `swarmdr runbook snapshot-bad`; once you know the cause: `swarmdr snapshot protect latest --accept-breaks --reason WHY`"},
-		{keyring.ErrNotSaved, exitFailed, "the swarm has the new key: run the same command again; docker swarm unlock-key -q prints the key"},
+		{snapshot.ErrEngineDown, exitEngine, "start and unlock dockerd manually: systemctl start docker && docker swarm unlock"},
+		{recovery.ErrLeftDown, exitEngine, "start dockerd on that host. Use `swarmdr recover unfence` if a recovery keeps it stopped, otherwise systemctl start docker"},
+		{verify.ErrBreaks, exitBroken, "check `swarmdr quorum` on every manager, and see `swarmdr runbook snapshot-bad`. Once you know the cause, run `swarmdr snapshot protect latest --accept-breaks --reason WHY`"},
+		{keyring.ErrNotSaved, exitFailed, "the swarm already uses the new key. Run the same command again to save it, or print it with docker swarm unlock-key -q"},
 	}
 }
 
 // backupHints are for managers that are stopped for a backup.
 func backupHints() []hintEntry {
 	return []hintEntry{
-		{backup.ErrNotUp, exitEngine, "look at `swarmdr quorum`, and at dockerd and the agent on that manager; then `swarmdr backup --all --newer-than 12h` goes on"},
-		{backup.ErrUnsafe, exitRefused, "look at `swarmdr quorum`; `swarmdr backup --all --mode hot` stops nothing"},
-		{backup.ErrDataMove, exitRefused, "leave out --mode to take a hot backup instead, or pin each service to the node that has its data; --allow-data-move accepts the risk"},
-		{backup.ErrNoAgent, exitRefused, "each manager needs an agent for --all: systemctl start swarmdr there; `swarmdr backup` backs up this manager without an agent"},
-		{lease.ErrHeld, exitRefused, "wait for it to end, or give --lock-wait; if its holder died, the lease expires within 5 minutes"},
-		{lease.ErrLost, exitRefused, "another swarmdr may be stopping managers now: look at `swarmdr quorum`, then run it again; --newer-than skips the managers that are done"},
-		{backup.ErrIncomplete, exitFailed, "bring them back (see `swarmdr quorum`); then `swarmdr backup --all --newer-than 12h` does the rest"},
-		{dockerd.ErrNoRestart, exitRefused, "fix that first, and run the same command again; `swarmdr backup --mode hot` stops nothing"},
-		{dockerd.ErrOtherHost, exitRefused, "run it on that manager, or give the docker host of this one: --host, DOCKER_HOST or host in the configuration"},
-		{dockerd.ErrUnsafe, exitRefused, "look at `swarmdr quorum`; `swarmdr backup --mode hot` stops nothing"},
+		{backup.ErrNotUp, exitEngine, "check `swarmdr quorum`, and dockerd and the agent on that manager. Then resume with `swarmdr backup --all --newer-than 12h`"},
+		{backup.ErrUnsafe, exitRefused, "check `swarmdr quorum`. `swarmdr backup --all --mode hot` stops nothing"},
+		{backup.ErrDataMove, exitRefused, "omit --mode to take a hot backup instead, or pin each service to the node that has its data. --allow-data-move accepts the risk"},
+		{backup.ErrNoAgent, exitRefused, "--all needs an agent on each manager. Start it with systemctl start swarmdr, or run `swarmdr backup` to back up only this manager"},
+		{lease.ErrHeld, exitRefused, "wait for the other operation to finish, or use --lock-wait. If the holder has crashed, the lease expires within 5 minutes"},
+		{lease.ErrLost, exitRefused, "another swarmdr process may be stopping managers. Check `swarmdr quorum`, then run the command again. --newer-than skips the managers that are already backed up"},
+		{backup.ErrIncomplete, exitFailed, "make those managers reachable again (see `swarmdr quorum`). Then back them up with `swarmdr backup --all --newer-than 12h`"},
+		{dockerd.ErrNoRestart, exitRefused, "fix that first, and run the same command again. `swarmdr backup --mode hot` stops nothing"},
+		{dockerd.ErrOtherHost, exitRefused, "run the command on that manager, or select the local Docker host with --host, DOCKER_HOST or host in the configuration"},
+		{dockerd.ErrUnsafe, exitRefused, "check `swarmdr quorum`. `swarmdr backup --mode hot` stops nothing"},
 	}
 }
 
@@ -84,7 +84,7 @@ func recoveryHints() []hintEntry {
 		{recovery.ErrServiceNotHeld, exitUsage, "`swarmdr services` shows which services are held"},
 		{recovery.ErrDamaged, exitDamaged, "take the log of another manager, or a snapshot: `recover plan --snapshot latest`; --accept-loss keeps only the entries before the damage"},
 		{recovery.ErrClock, exitRefused, "set the clock of that host and plan again"},
-		{recovery.ErrExternalCA, exitRefused, "run it on a manager whose certificate is valid; or let your CA sign one for the same key, with CN=NODE, OU=swarm-manager and O=CLUSTER. Replace certificates/swarm-node.crt with it and plan again. To make the request: `swarmdr key strip --out FILE`, then sed /:/d FILE | openssl req -new -key /dev/stdin -subj /O=CLUSTER/OU=swarm-manager/CN=NODE"},
+		{recovery.ErrExternalCA, exitRefused, "run the command on a manager whose certificate is valid; or let your CA sign one for the same key, with CN=NODE, OU=swarm-manager and O=CLUSTER. Replace certificates/swarm-node.crt with it and plan again. To make the request: `swarmdr key strip --out FILE`, then sed /:/d FILE | openssl req -new -key /dev/stdin -subj /O=CLUSTER/OU=swarm-manager/CN=NODE"},
 		{recovery.ErrHeld, exitRefused, "once that recovery is over or abandoned, run `swarmdr recover unfence` on the held manager to start it"},
 		{recovery.ErrCAUnavailable, exitFailed, "make sure that the CA answers the managers, and run the same command again: it continues where it stopped"},
 		{recovery.ErrStuck, exitFailed, "run the same command again: it takes the manager's vote away and joins it once more"},
@@ -129,51 +129,51 @@ func recoveryHints() []hintEntry {
 	}
 }
 
-// busyHints are for work that is going on elsewhere.
+// busyHints are for operations that another process is running.
 func busyHints() []hintEntry {
 	return []hintEntry{
-		{dockerd.ErrBusy, exitRefused, "wait for it to end"},
-		{durable.ErrLocked, exitRefused, "another swarmdr works on this manager: wait for it to end"},
+		{dockerd.ErrBusy, exitRefused, "wait for the other operation to finish"},
+		{durable.ErrLocked, exitRefused, "another swarmdr process is working on this manager. Wait for it to finish"},
 	}
 }
 
 // kitHints are for the recovery kit and its records.
 func kitHints() []hintEntry {
 	return []hintEntry{
-		{kit.ErrNotKit, exitKey, "give the file that `swarmdr setup` or `swarmdr kit create` wrote; a plain identity belongs in --identity"},
+		{kit.ErrNotKit, exitKey, "use the file that `swarmdr setup` or `swarmdr kit create` wrote. Pass a plain identity with --identity"},
 		{kit.ErrDamaged, exitKey, "use another copy, or compare the lines from BEGIN SWARMDR KIT to END SWARMDR KIT with the original"},
-		{kit.ErrNeedPassphrase, exitKey, "give it with --kit-passphrase-file, or with --identity-passphrase-file if the kit is the --identity"},
-		{kit.ErrBadPassphrase, exitKey, "the kit is intact: check the passphrase"},
+		{kit.ErrNeedPassphrase, exitKey, "pass the passphrase with --kit-passphrase-file, or with --identity-passphrase-file if the kit is used as --identity"},
+		{kit.ErrBadPassphrase, exitKey, "the kit is intact. Check the passphrase"},
 		{host.ErrNotRecipient, exitKey, "use --identity to name the identity of one of the recipients in the configuration"},
-		{host.ErrKeyNotStored, exitKey, "give the unlock key with --unlock-key-file; on a running manager, `swarmdr setup --separate-unlock-key=false` stores the current one"},
-		{keys.ErrNewerUntrusted, exitDamaged, "if one of your managers made them, run `swarmdr setup --kit FILE` there; otherwise somebody with write access to the store has forged them"},
-		{host.ErrNoRecords, exitDamaged, "run `swarmdr setup --kit FILE` on a running manager; if the managers use another store now, name it with --store"},
+		{host.ErrKeyNotStored, exitKey, "pass the unlock key with --unlock-key-file. On a running manager, `swarmdr setup --separate-unlock-key=false` stores the current key"},
+		{keys.ErrNewerUntrusted, exitDamaged, "if one of your managers made these snapshots, run `swarmdr setup --kit FILE` on that manager. Otherwise someone with write access to the store has forged them"},
+		{host.ErrNoRecords, exitDamaged, "run `swarmdr setup --kit FILE` on a running manager. If the managers now use another store, name it with --store"},
 		{keys.ErrUnknownSigner, exitUsage, "`swarmdr kit check --kit FILE` lists the signers"},
-		{keys.ErrDependents, exitRefused, "name each of them: as another SIGNER to revoke it, or with --keep if you know that it belongs to one of your managers"},
-		{keys.ErrWrongToken, exitRefused, "run it again without --confirm: it shows the plan and its token"},
-		{host.ErrSwarmReplaced, exitRefused, "`swarmdr status` says how to put the old swarm back. To keep the new swarm, run `swarmdr recover accept` first"},
+		{keys.ErrDependents, exitRefused, "list each of these signers, either as another SIGNER to revoke, or with --keep if you know that it belongs to one of your managers"},
+		{keys.ErrWrongToken, exitRefused, "run the command without --confirm to see the plan and its token"},
+		{host.ErrSwarmReplaced, exitRefused, "`swarmdr status` shows how to restore the old swarm. To keep the new swarm, run `swarmdr recover accept` first"},
 		{setup.ErrNotSetUp, exitUsage, "run `swarmdr setup`, which also writes a kit"},
-		{setup.ErrHasKit, exitRefused, "`swarmdr setup` connects a manager to that kit, and --kit FILE reissues it; if it is lost, give --new-anchor"},
+		{setup.ErrHasKit, exitRefused, "run `swarmdr setup` to connect a manager to that kit, or use --kit FILE to reissue it. If the kit is lost, use --new-anchor"},
 	}
 }
 
 // keyHints are for unlock keys and identities.
 func keyHints() []hintEntry {
 	return []hintEntry{
-		{keyring.ErrMissed, exitRefused, "start them and unlock them with `swarmdr key unlock`; with --allow-missed they keep the old key"},
-		{keyring.ErrJustRotated, exitRefused, "it is done; --again rotates once more"},
-		{swarmdir.ErrInside, exitRefused, "name another place with --out"},
-		{errOnTerminal, exitRefused, "pipe it to where it is needed, or give --reveal"},
-		{unlock.ErrLocked, exitKey, "give the unlock key with --unlock-key-file, --unlock-key-command or the configuration; " + keyLost},
-		{unlock.ErrWrongKey, exitKey, "the key may have been rotated: try the key from before or after that; " + keyLost},
-		{config.ErrNoCredential, exitFailed, "the credential exists only while the agent runs, and only if LoadCredential= names it: systemctl status swarmdr; or name a file that holds the secret, as with --unlock-key-file"},
-		{snapshot.ErrPlugin, exitKey, "install the plugin in /usr/local/bin or /usr/bin; connect its hardware key, and run the command on a terminal if it needs a PIN"},
-		{host.ErrNoIdentity, exitKey, "give the identity with --identity FILE, or the recovery kit with --kit FILE"},
-		{snapshot.ErrNeedPassphrase, exitKey, "give it with --identity-passphrase-file"},
+		{keyring.ErrMissed, exitRefused, "start those managers and unlock them with `swarmdr key unlock`. With --allow-missed they keep the old key"},
+		{keyring.ErrJustRotated, exitRefused, "the rotation is complete. Use --again to rotate once more"},
+		{swarmdir.ErrInside, exitRefused, "choose another path with --out"},
+		{errOnTerminal, exitRefused, "pipe the output to the program that needs the key, or use --reveal"},
+		{unlock.ErrLocked, exitKey, "pass the unlock key with --unlock-key-file or --unlock-key-command, or set it in the configuration. " + keyLost},
+		{unlock.ErrWrongKey, exitKey, "the key may have been rotated. Try the key from before or after the rotation. " + keyLost},
+		{config.ErrNoCredential, exitFailed, "the credential exists only while the agent runs, and only if LoadCredential= names it. Check systemctl status swarmdr, or pass the secret in a file, for example with --unlock-key-file"},
+		{snapshot.ErrPlugin, exitKey, "install the plugin in /usr/local/bin or /usr/bin, and connect its hardware key. If it needs a PIN, run the command on a terminal"},
+		{host.ErrNoIdentity, exitKey, "pass the identity with --identity FILE, or the recovery kit with --kit FILE"},
+		{snapshot.ErrNeedPassphrase, exitKey, "pass the passphrase with --identity-passphrase-file"},
 		{snapshot.ErrBadPassphrase, exitKey, ""},
-		{snapshot.ErrNoIdentity, exitKey, "`swarmdr snapshot show NAME` names the recipients: one of their identities is needed"},
-		{unlock.ErrNoIdentity, exitKey, "give the identity of one of its recipients"},
-		{keys.ErrUnverified, exitKey, "use --dir to name a locked directory that this key opens"},
+		{snapshot.ErrNoIdentity, exitKey, "use the identity of one of the recipients. `swarmdr snapshot show NAME` lists them"},
+		{unlock.ErrNoIdentity, exitKey, "use the identity of one of the escrow's recipients"},
+		{keys.ErrUnverified, exitKey, "use --dir to name a locked directory that this key unlocks"},
 		{engine.ErrLocked, exitKey, "`swarmdr key unlock` unlocks managers"},
 		{engine.ErrUnlockRefused, exitKey, "the key may have been rotated"},
 	}
@@ -183,103 +183,103 @@ func keyHints() []hintEntry {
 func storeHints() []hintEntry {
 	return []hintEntry{
 		{file.ErrStaleMount, exitStore, "mount the disk of the store, then run `systemctl restart swarmdr`"},
-		{file.ErrMissing, exitStore, "mount the disk or share of the store again; if the store is new on purpose, remove the file that remembers it, which the error names"},
-		{backup.ErrDelivery, exitStore, "the snapshot is good where it is; the next backup, or `swarmdr snapshot drain`, delivers what the spool keeps"},
+		{file.ErrMissing, exitStore, "mount the disk or share of the store again. If you intend to start a new store, remove the file that the error names"},
+		{backup.ErrDelivery, exitStore, "the copies that were stored are valid. The next backup, or `swarmdr snapshot drain`, uploads the snapshots in the spool"},
 		{catalog.ErrProtected, exitRefused, "to change the reason, run `swarmdr snapshot unprotect` first"},
-		{backup.ErrNoSpace, exitStore, "make room there, or name a place on a larger disk: spool.dir, or another store"},
+		{backup.ErrNoSpace, exitStore, "free disk space, or move spool.dir or the store to a larger disk"},
 		{backup.ErrSpoolMax, exitStore, "raise spool.max in the configuration, or make sure that a store is reachable: `swarmdr store check`"},
-		{s3.ErrNoCredentials, exitStore, "put the keys into a file, and name it in the store's credentials_file: the units of swarmdr see neither root's ~/.aws nor the variables of a shell"},
+		{s3.ErrNoCredentials, exitStore, "put the keys in a file, and set the store's credentials_file. swarmdr's systemd units cannot read root's ~/.aws or the variables of your shell"},
 		{snapshot.ErrStore, exitStore, "`swarmdr store check` shows what fails"},
 		{snapshot.ErrNotExist, exitStore, "`swarmdr snapshot list` lists the snapshots"},
-		{snapshot.ErrEmptyPolicy, exitUsage, "give --keep flags, or retention in the configuration"},
-		{snapshot.ErrStalePlan, exitRefused, "run it again: it makes a new plan"},
+		{snapshot.ErrEmptyPolicy, exitUsage, "use the --keep flags, or set retention in the configuration"},
+		{snapshot.ErrStalePlan, exitRefused, "run the command again to make a new plan"},
 		{snapshot.ErrSeveralClusters, exitUsage, "choose one with --cluster ID"},
-		{snapshot.ErrAmbiguous, exitUsage, "give more of the name: `swarmdr snapshot list`"},
+		{snapshot.ErrAmbiguous, exitUsage, "use a longer part of the name. `swarmdr snapshot list` shows the names"},
 	}
 }
 
-const wasManager = "if this host was a manager, `swarmdr status` looks for the cause"
+const wasManager = "If this host was a manager, run `swarmdr status` to find the cause"
 
 // damageHints are for damaged logs and snapshots.
 func damageHints() []hintEntry {
 	return []hintEntry{
-		{raftlog.ErrNotSwarmDir, exitDamaged, "run it on a manager, or name the directory that holds raft/ and certificates/; " + wasManager + "; " + noneLeft},
-		{raftlog.ErrWorkerDir, exitDamaged, "workers hold no raft log: run it on a manager; " + noneLeft},
-		{snapshot.ErrNotManager, exitDamaged, "run it on a manager; " + wasManager + "; " + noneLeft},
-		{raftlog.ErrNotInLog, exitFailed, "`swarmdr log show` shows what the log holds; for anything older: `swarmdr snapshot list`"},
+		{raftlog.ErrNotSwarmDir, exitDamaged, "run the command on a manager, or name the directory that contains raft/ and certificates/. " + wasManager + ". " + noneLeft},
+		{raftlog.ErrWorkerDir, exitDamaged, "workers have no raft log. Run the command on a manager. " + noneLeft},
+		{snapshot.ErrNotManager, exitDamaged, "run the command on a manager. " + wasManager + ". " + noneLeft},
+		{raftlog.ErrNotInLog, exitFailed, "`swarmdr log show` shows what the log contains. For anything older, see `swarmdr snapshot list`"},
 		{logview.ErrNoObject, exitFailed, removedHint},
-		{raftlog.ErrOldKey, exitFailed, "the log has no state from before its raft snapshot; an older snapshot may: `swarmdr snapshot list`"},
+		{raftlog.ErrOldKey, exitFailed, "the log has no state from before its raft snapshot. Look for an older backup with `swarmdr snapshot list`"},
 		{raftlog.ErrNewerFormat, exitDamaged, "use a newer swarmdr"},
 		{snapshot.ErrNewerFormat, exitDamaged, "use a newer swarmdr"},
 		{snapshot.ErrBadVerifier, exitUsage, "trusted_signers takes the contents of signing.pub of a manager"},
-		{delta.ErrMissing, exitDamaged, "try another --store; `swarmdr snapshot list` shows what is kept; a new backup begins a new chain"},
-		{delta.ErrTooLarge, exitDamaged, "this swarmdr did not write that object: try another --store, or an --at before it; a new backup begins a new chain"},
-		{delta.ErrDamaged, exitDamaged, "try another --store, or an --at before it; a new backup begins a new chain"},
-		{delta.ErrNotEndorsed, exitDamaged, "it was planted, or the CA was rotated since the snapshot: list your managers in trusted_signers"},
-		{delta.ErrSeveralTimelines, exitUsage, "choose one with --timeline ID; `swarmdr snapshot list` shows them"},
+		{delta.ErrMissing, exitDamaged, "try another --store. `swarmdr snapshot list` shows what is retained. A new backup starts a new chain"},
+		{delta.ErrTooLarge, exitDamaged, "this swarmdr did not write that object. Try another --store, or an earlier point in time with --at. A new backup starts a new chain"},
+		{delta.ErrDamaged, exitDamaged, "try another --store, or an earlier point in time with --at. A new backup starts a new chain"},
+		{delta.ErrNotEndorsed, exitDamaged, "the delta is forged, or the CA was rotated after the snapshot. List your managers in trusted_signers"},
+		{delta.ErrSeveralTimelines, exitUsage, "choose one with --timeline ID. `swarmdr snapshot list` shows the timelines"},
 		{delta.ErrNoTimeline, exitUsage, "`swarmdr snapshot list` shows the timelines"},
 		{pitr.ErrNotRetained, exitFailed, "`swarmdr snapshot list` shows how far each chain reaches"},
-		{snapshot.ErrDamaged, exitDamaged, "the archive was already damaged when it was sealed: use another snapshot"},
-		{snapshot.ErrUntrusted, exitDamaged, "whoever can write the store may have planted it; add its signer to trusted_signers only if you know it"},
-		{host.ErrUnauthenticated, exitRefused, "whoever can write the store may have planted it: put signing.pub of the manager that made it into trusted_signers, or give --any-signer if you know that nobody else wrote there"},
-		{snapshot.ErrDigest, exitDamaged, "the object was changed or cut after it was stored: use another snapshot"},
-		{snapshot.ErrNotSealed, exitDamaged, "the object was replaced after it was stored: use another snapshot"},
-		{snapshot.ErrMismatch, exitDamaged, "directories of different managers were mixed: use another copy"},
-		{snapshot.ErrNotArchive, exitDamaged, "it was not made by swarmdr"},
-		{snapshot.ErrContents, exitDamaged, "do not restore from it: use another snapshot"},
-		{snapshot.ErrMalformed, exitDamaged, "the manifest was changed or cut after it was stored: use another snapshot"},
+		{snapshot.ErrDamaged, exitDamaged, "the archive was damaged before it was encrypted. Use another snapshot"},
+		{snapshot.ErrUntrusted, exitDamaged, "someone with write access to the store may have forged the snapshot. Add its signer to trusted_signers only if you recognize the signer"},
+		{host.ErrUnauthenticated, exitRefused, "someone with write access to the store may have forged the snapshot. Add signing.pub of the manager that made it to trusted_signers, or use --any-signer if you know that nobody else has written to the store"},
+		{snapshot.ErrDigest, exitDamaged, "the object was modified or truncated after it was stored. Use another snapshot"},
+		{snapshot.ErrNotSealed, exitDamaged, "the object was replaced after it was stored. Use another snapshot"},
+		{snapshot.ErrMismatch, exitDamaged, "directories of different managers were mixed. Use another copy"},
+		{snapshot.ErrNotArchive, exitDamaged, "the archive was not made by swarmdr"},
+		{snapshot.ErrContents, exitDamaged, "do not restore from this snapshot. Use another snapshot"},
+		{snapshot.ErrMalformed, exitDamaged, "the manifest was modified or truncated after it was stored. Use another snapshot"},
 		{snapshot.ErrIncomplete, exitDamaged, "use another copy"},
-		{raftlog.ErrNoCluster, exitDamaged, "if this manager has just joined, it has not received the log yet: use another manager or another copy"},
-		{unlock.ErrCannotDecrypt, exitDamaged, "the node key and the log are of different times or managers: use another copy"},
+		{raftlog.ErrNoCluster, exitDamaged, "if this manager has just joined, it has not received the log yet. Use another manager or another copy"},
+		{unlock.ErrCannotDecrypt, exitDamaged, "the node key and the log come from different times or managers. Use another copy"},
 		{unlock.ErrNotEscrow, exitDamaged, "name a file that `swarmdr key escrow` made"},
-		{snapshot.ErrBehind, exitFailed, "look at the connection of this manager to the leader, or back up the leader"},
-		{snapshot.ErrChanged, exitFailed, "the log is being compacted or its key rotated: try again"},
+		{snapshot.ErrBehind, exitFailed, "check this manager's connection to the leader, or back up the leader"},
+		{snapshot.ErrChanged, exitFailed, "the log is being compacted or its key is being rotated. Try again"},
 	}
 }
 
 // engineHints are for engines and swarms that refuse or do not answer.
 func engineHints() []hintEntry {
 	return []hintEntry{
-		{keyring.ErrNotTaken, exitFailed, "keep the old key: `swarmdr key check` on each manager shows which one it needs"},
-		{engine.ErrNoAutolock, exitFailed, "docker swarm update --autolock=true switches it on"},
+		{keyring.ErrNotTaken, exitFailed, "keep the old key. Run `swarmdr key check` on each manager to see which key it needs"},
+		{engine.ErrNoAutolock, exitFailed, "enable autolock with docker swarm update --autolock=true"},
 		{engine.ErrUnlockHangs, exitFailed, quorumMayBeLost},
 		{keyring.ErrNoAnswer, exitFailed, quorumMayBeLost},
-		{recovery.ErrObjectsMissing, exitFailed, "the old directory is kept beside the new one: `swarmdr recover status` names it"},
-		{recovery.ErrNoJournal, exitFailed, "`swarmdr recover plan` begins one"},
-		{recovery.ErrPortHeld, exitFailed, "usually dockerd itself holds it: restart dockerd on that host, and run the same command again; `swarmdr services --if-stopped NODE` shows first what a restart does to its tasks"},
-		{recovery.ErrTimeout, exitFailed, "run the same command again: it continues where it stopped"},
-		{recovery.ErrUnknownWorker, exitUsage, "name workers by their host names: `swarmdr log state node`"},
-		{recovery.ErrClonedManager, exitRefused, "the original stays as it is: have this host forget its copy with `docker swarm leave --force`, and join it as a node of its own"},
-		{recovery.ErrOtherDir, exitUsage, "leave --dir out, or use --host to name the docker host that owns the directory"},
-		{recovery.ErrAddressTaken, exitRefused, "the swarm may have been recovered there: check `docker node ls` on that host; otherwise give this host an address of its own with --advertise-addr"},
-		{recovery.ErrAmbiguousName, exitUsage, "`swarmdr log state node` shows which node has which address; every option that takes a host name takes a node id"},
-		{recovery.ErrUnknownManager, exitUsage, "name managers by their host names in the log: `swarmdr log state node`; for a new machine, use the name of the lost manager whose place it takes"},
-		{compose.ErrNotFound, exitFailed, "`swarmdr log state service` lists the services; " + removedHint},
-		{host.ErrNoDir, exitFailed, "is dockerd running? --host or DOCKER_HOST names it; if it is stopped, name the swarm directory: --dir, or swarm_dir in the configuration"},
-		{engine.ErrUnavailable, exitFailed, "is dockerd running? --host or DOCKER_HOST names it"},
-		{engine.ErrNoLeader, exitFailed, "the quorum may be lost: check `swarmdr quorum`; `swarmdr recover plan` shows the way out"},
-		{engine.ErrNotManager, exitFailed, "run it on a manager; " + wasManager},
-		{health.ErrNoSwarm, exitFailed, "run it on a manager"},
+		{recovery.ErrObjectsMissing, exitFailed, "the old directory is kept next to the new one. `swarmdr recover status` shows its path"},
+		{recovery.ErrNoJournal, exitFailed, "start a recovery with `swarmdr recover plan`"},
+		{recovery.ErrPortHeld, exitFailed, "the port is usually in use by dockerd itself. Restart dockerd on that host, and run the same command again. `swarmdr services --if-stopped NODE` shows how a restart would affect its tasks"},
+		{recovery.ErrTimeout, exitFailed, "run the same command again to continue where it stopped"},
+		{recovery.ErrUnknownWorker, exitUsage, "use the workers' host names, as `swarmdr log state node` shows them"},
+		{recovery.ErrClonedManager, exitRefused, "run `docker swarm leave --force` on this host to discard its copy, and join it as a new node. The original manager is not affected"},
+		{recovery.ErrOtherDir, exitUsage, "omit --dir, or use --host to select the Docker host that owns the directory"},
+		{recovery.ErrAddressTaken, exitRefused, "the swarm may have been recovered on that host. Check `docker node ls` there. Otherwise give this host its own address with --advertise-addr"},
+		{recovery.ErrAmbiguousName, exitUsage, "`swarmdr log state node` shows the address of each node. Every flag that takes a host name also takes a node ID"},
+		{recovery.ErrUnknownManager, exitUsage, "use the managers' host names, as `swarmdr log state node` shows them. For a new machine, use the name of the lost manager that it replaces"},
+		{compose.ErrNotFound, exitFailed, "list the services with `swarmdr log state service` or, " + removedHint},
+		{host.ErrNoDir, exitFailed, "check that dockerd is running, or select it with --host or DOCKER_HOST. If dockerd is stopped, name the swarm directory with --dir, or with swarm_dir in the configuration"},
+		{engine.ErrUnavailable, exitFailed, "check that dockerd is running, or select it with --host or DOCKER_HOST"},
+		{engine.ErrNoLeader, exitFailed, "the quorum may be lost. Check `swarmdr quorum`. `swarmdr recover plan` shows how to recover"},
+		{engine.ErrNotManager, exitFailed, "run the command on a manager. " + wasManager},
+		{health.ErrNoSwarm, exitFailed, "run the command on a manager"},
 	}
 }
 
 func labHints() []hintEntry {
 	return []hintEntry{
-		{lab.ErrInside, exitRefused, "leave the lab first: this command would kill its own process"},
-		{lab.ErrGone, exitFailed, "a lab does not outlive a reboot: `swarmdr lab up` makes it anew"},
+		{lab.ErrInside, exitRefused, "run the command outside the lab, where it cannot kill its own process"},
+		{lab.ErrGone, exitFailed, "a lab does not survive a reboot. Create it again with `swarmdr lab up`"},
 		{lab.ErrNotOurs, exitRefused, "name an empty or a new directory with --dir"},
 		{lab.ErrNoNode, exitUsage, "`swarmdr lab ls` lists the hosts"},
-		{lab.ErrNoLab, exitFailed, "`swarmdr lab up` makes one; --dir names another"},
-		{sandbox.ErrNoEngine, exitFailed, "apt-get install docker.io, or name another engine with --dockerd"},
-		{lab.ErrNotStatic, exitFailed, "build it with CGO_ENABLED=0"},
-		{lab.ErrNotRoot, exitFailed, "run it with sudo"},
+		{lab.ErrNoLab, exitFailed, "create a lab with `swarmdr lab up`, or select another with --dir"},
+		{sandbox.ErrNoEngine, exitFailed, "run apt-get install docker.io, or pass the path of dockerd with --dockerd"},
+		{lab.ErrNotStatic, exitFailed, "build swarmdr with CGO_ENABLED=0"},
+		{lab.ErrNotRoot, exitFailed, "run the command with sudo"},
 	}
 }
 
 func notifyHints() []hintEntry {
 	return []hintEntry{
 		{notify.ErrNoTargets, exitUsage, "set notify.urls_file in the configuration, or try URLs with --urls-file"},
-		{notify.ErrTarget, exitUsage, "shoutrrr.nickfedor.com lists the services and how their URLs are written"},
+		{notify.ErrTarget, exitUsage, "shoutrrr.nickfedor.com lists the services and their URL formats"},
 		{notify.ErrPing, exitUsage, ""},
 	}
 }
@@ -290,65 +290,65 @@ func volumeHints() []hintEntry {
 		{restic.ErrUnusable, exitFailed, "install restic on that host, for example with `apt-get install restic`, or set volumes.restic"},
 		{volume.ErrNoAgent, exitFailed, "run `swarmdr setup` on that host, and open its port 2378/tcp to the managers"},
 		{node.ErrHasData, exitRefused, "`swarmdr volume restore SERVICE --keep-old` renames the existing data first"},
-		{node.ErrNotAllowed, exitRefused, "run `swarmdr setup --bind-path DIRECTORY` on that host, or leave the mount out with the label " + workload.MountsLabel},
-		{volume.ErrIncomplete, exitRefused, "copy that data to the node, or leave the mount out with the label " + workload.MountsLabel},
+		{node.ErrNotAllowed, exitRefused, "run `swarmdr setup --bind-path DIRECTORY` on that host, or exclude the mount with the label " + workload.MountsLabel},
+		{volume.ErrIncomplete, exitRefused, "copy that data to the node, or exclude the mount with the label " + workload.MountsLabel},
 		{volume.ErrNoNode, exitRefused, "name another node with --on NODE, or a new host with --worker NAME=ssh://root@ADDRESS"},
-		{volume.ErrNoBackup, exitFailed, "`swarmdr volume list` shows the backups; `swarmdr volume restore --from NODE` uses those of another node"},
-		{volume.ErrNoIdentity, exitKey, "give the recovery kit with --kit FILE, or an identity with --identity FILE"},
-		{volume.ErrUnknownSigner, exitDamaged, "use --kit, or set trusted_signers; --any-signer accepts the risk"},
-		{volume.ErrShrink, exitRefused, "check the retention in the configuration; `swarmdr volume backup --allow-shrink` applies it"},
+		{volume.ErrNoBackup, exitFailed, "`swarmdr volume list` shows the backups. `swarmdr volume restore --from NODE` uses the backups of another node"},
+		{volume.ErrNoIdentity, exitKey, "pass the recovery kit with --kit FILE, or an identity with --identity FILE"},
+		{volume.ErrUnknownSigner, exitDamaged, "use --kit, or set trusted_signers. --any-signer accepts the risk"},
+		{volume.ErrShrink, exitRefused, "check the retention in the configuration. `swarmdr volume backup --allow-shrink` applies it"},
 		{volume.ErrTooLarge, exitFailed, "name a directory on a disk with --scratch"},
-		{volume.ErrNotRestorable, exitDamaged, "if a backup is missing, run `swarmdr volume backup`; a new backup reuses damaged data, so for damage see docs/volumes.md"},
-		{volumes.ErrNotStored, exitStore, "the node and this manager must use the same store; a directory must be mounted on both"},
-		{recovery.ErrRestoreUnfinished, exitRefused, "run `swarmdr volume restore` again; --force starts the service on incomplete data"},
+		{volume.ErrNotRestorable, exitDamaged, "if a backup is missing, run `swarmdr volume backup`. A new backup reuses damaged data, so if the repository is damaged, see docs/volumes.md"},
+		{volumes.ErrNotStored, exitStore, "the node and this manager must use the same store. A directory must be mounted on both"},
+		{recovery.ErrRestoreUnfinished, exitRefused, "run `swarmdr volume restore` again. --force starts the service on incomplete data"},
 	}
 }
 
 func drillHints() []hintEntry {
 	return []hintEntry{
-		{drill.ErrDiffers, exitDamaged, "the report names what differs; drill with an older snapshot: `swarmdr snapshot list`"},
-		{drill.ErrUntrustedBackups, exitDamaged, "run `swarmdr setup --kit FILE` on the manager that made them; if none of your managers did, see `swarmdr runbook ransomware`"},
-		{drill.ErrNotClosed, exitRefused, "do not trust this drill: the report shows what it found on its host"},
-		{drill.ErrNotAllowed, exitFailed, "run it as root; in a container or a sandbox it needs CAP_SYS_ADMIN"},
-		{drill.ErrEngine, exitFailed, "its output says why; if it was killed, it ran out of memory. A real recovery may fail the same way: drill with more memory and processors, or while the host is idle; --dockerd PATH names another engine"},
-		{drill.ErrSlow, exitFailed, "a recovery on such a host would be as slow: drill with more processors and memory, or while the host is idle"},
+		{drill.ErrDiffers, exitDamaged, "the report lists the differences. Run the drill with an older snapshot from `swarmdr snapshot list`"},
+		{drill.ErrUntrustedBackups, exitDamaged, "run `swarmdr setup --kit FILE` on the manager that made the backups. If none of your managers did, see `swarmdr runbook ransomware`"},
+		{drill.ErrNotClosed, exitRefused, "do not trust this drill, because its sandbox was not isolated. The report shows what was found"},
+		{drill.ErrNotAllowed, exitFailed, "run the drill as root. In a container or sandbox it needs CAP_SYS_ADMIN"},
+		{drill.ErrEngine, exitFailed, "see dockerd's output for the cause. If dockerd was killed, it ran out of memory. A real recovery may fail the same way. Run the drill with more memory and CPUs, or while the host is idle. --dockerd PATH selects another dockerd"},
+		{drill.ErrSlow, exitFailed, "a recovery on this host would be just as slow. Run the drill with more CPUs and memory, or while the host is idle"},
 		{drill.ErrHost, exitFailed, ""},
-		{drill.ErrUnsigned, exitDamaged, "it was changed, or its signer is not trusted: give --signer FILE with signing.pub of the host that ran the drill"},
+		{drill.ErrUnsigned, exitDamaged, "the report was modified, or its signer is not trusted. Use --signer FILE with signing.pub of the host that ran the drill"},
 		{drill.ErrMalformed, exitDamaged, "name a file that `swarmdr drill --report` wrote"},
 		{drill.ErrNewerFormat, exitDamaged, "use a newer swarmdr"},
-		{drill.ErrNotProven, exitFailed, "the report says why; drill again, or with an older snapshot: `swarmdr snapshot list`"},
+		{drill.ErrNotProven, exitFailed, "see the report for the cause. Run the drill again, or with an older snapshot from `swarmdr snapshot list`"},
 	}
 }
 
 func agentHints() []hintEntry {
 	return []hintEntry{
-		{setup.ErrNoSettings, exitRefused, "start the agent there, with agent.share_settings, and open port 2378; or give the recovery kit with --kit FILE; or give --store and the --recipient of the other managers. To begin anew with another identity: docker config rm " + setup.ClaimName},
-		{setup.ErrNoSystemd, exitFailed, "give --no-agent, and have your init system run `swarmdr agent`"},
-		{setup.ErrNotInstalled, exitFailed, "copy it to /usr/local/bin, or install the package"},
-		{setup.ErrAgent, exitFailed, "journalctl -u swarmdr says why; then run `swarmdr setup` again"},
-		{rpc.ErrImpostor, exitFailed, "the address belongs to another manager now: `swarmdr quorum` shows who is where"},
-		{rpc.ErrUntrusted, exitFailed, "whatever listens there is not a manager of this swarm: is the address right, and its certificate valid?"},
-		{rpc.ErrRefused, exitFailed, "is this node still a manager? Check `docker node ls`; the others learn of a new manager within seconds"},
-		{rpc.ErrUnresponsive, exitFailed, "the backup may still be running: `swarmdr snapshot list` on that manager shows the result"},
-		{rpc.ErrNewer, exitFailed, "use the same swarmdr on all managers"},
-		{rpc.ErrBusy, exitRefused, "wait for it to end"},
+		{setup.ErrNoSettings, exitRefused, "start the agent on that manager with agent.share_settings, and open port 2378. Alternatively, use --kit FILE, or --store with the other managers' --recipient. To start over with another identity, run docker config rm " + setup.ClaimName},
+		{setup.ErrNoSystemd, exitFailed, "use --no-agent, and have your init system run `swarmdr agent`"},
+		{setup.ErrNotInstalled, exitFailed, "copy swarmdr to /usr/local/bin, or install the package"},
+		{setup.ErrAgent, exitFailed, "find the cause with journalctl -u swarmdr, then run `swarmdr setup` again"},
+		{rpc.ErrImpostor, exitFailed, "the address now belongs to another manager. `swarmdr quorum` shows each manager's address"},
+		{rpc.ErrUntrusted, exitFailed, "the server is not a manager of this swarm. Check the address, and that its certificate is valid"},
+		{rpc.ErrRefused, exitFailed, "check with `docker node ls` that this node is still a manager. The other agents recognize a new manager within seconds"},
+		{rpc.ErrUnresponsive, exitFailed, "the backup may still be running. `swarmdr snapshot list` on that manager shows the result"},
+		{rpc.ErrNewer, exitFailed, "use the same swarmdr version on all managers"},
+		{rpc.ErrBusy, exitRefused, "wait for the other operation to finish"},
 		{rpc.ErrUnknownSchedule, exitUsage, "name one of the schedules in the configuration"},
-		{rpc.ErrInUse, exitRefused, "only one agent can run on a machine: systemctl status swarmdr"},
-		{rpc.ErrNotLoopback, exitUsage, "name 127.0.0.1:PORT or [::1]:PORT; use your own proxy for remote access"},
-		{rpc.ErrNoIdentity, exitFailed, "run it on a manager, as root"},
-		{agent.ErrAutopilotOff, exitFailed, "set autopilot.managers on all managers and spares, and reload their agents: `swarmdr config reference` shows the settings"},
-		{agent.ErrAutopilotIdle, exitFailed, "run it on a manager; if you have just changed the configuration: systemctl reload swarmdr"},
-		{rpc.ErrNoAgent, exitFailed, "is `swarmdr agent` running there, and its port, 2378, open between the managers? systemctl status swarmdr"},
+		{rpc.ErrInUse, exitRefused, "only one agent can run on a host. Check systemctl status swarmdr"},
+		{rpc.ErrNotLoopback, exitUsage, "use 127.0.0.1:PORT or [::1]:PORT. Use your own proxy for remote access"},
+		{rpc.ErrNoIdentity, exitFailed, "run the command on a manager, as root"},
+		{agent.ErrAutopilotOff, exitFailed, "set autopilot.managers on all managers and spares, and reload their agents. `swarmdr config reference` shows the settings"},
+		{agent.ErrAutopilotIdle, exitFailed, "run the command on a manager. If you have just changed the configuration, run systemctl reload swarmdr"},
+		{rpc.ErrNoAgent, exitFailed, "check that `swarmdr agent` is running on that host (systemctl status swarmdr), and that port 2378 is open between the managers"},
 	}
 }
 
 // generalHints are for any command.
 func generalHints() []hintEntry {
 	return []hintEntry{
-		{syscall.ENOSPC, exitFailed, "make room, or set state_dir to a larger file system"},
+		{syscall.ENOSPC, exitFailed, "free disk space, or set state_dir to a larger file system"},
 		{context.DeadlineExceeded, exitFailed, ""},
-		{fs.ErrPermission, exitFailed, "run it as root"},
+		{fs.ErrPermission, exitFailed, "run the command as root"},
 	}
 }
 
-const removedHint = "if it was removed, give a moment before that with --at INDEX|TIME: `swarmdr log show --op remove` shows when"
+const removedHint = "if the object was removed, choose an earlier point in time with --at INDEX|TIME. `swarmdr log show --op remove` shows when it was removed"

@@ -7,6 +7,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -47,7 +48,7 @@ copies of the identity, away from the managers: without it no snapshot opens.
 		},
 	}
 	out.AddFlags(c)
-	c.Flags().BoolVar(&hybrid, "post-quantum", false, "make a quantum-resistant identity; age 1.3 or later opens its files")
+	c.Flags().BoolVar(&hybrid, "post-quantum", false, "generate a quantum-resistant identity (decrypting with age needs version 1.3 or later)")
 	return c
 }
 
@@ -70,7 +71,7 @@ func runKeyNew(s *terminal.Streams, path string, generate func() (identity, reci
 func oneArg(what string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		if len(args) != 1 {
-			return usagef("want %s, got %d arguments", what, len(args))
+			return usagef("expected %s, got %s", what, words.Count(len(args), "argument", "arguments"))
 		}
 		return nil
 	}

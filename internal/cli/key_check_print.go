@@ -27,12 +27,12 @@ func printKeyReport(s *terminal.Streams, r *keys.Report, asJSON bool) error {
 		}
 	}
 	if r.SwarmError != "" {
-		t.Row("  swarm", "not asked: "+r.SwarmError)
+		t.Row("  swarm", "not queried: "+r.SwarmError)
 	}
 	if r.Needs != nil {
 		t.Row("  needs", formatNeededKey(r.Needs))
 	}
-	t.Row("  so", explainKeyVerdict(r))
+	t.Row("  result", explainKeyVerdict(r))
 	return t.Flush()
 }
 
@@ -42,7 +42,7 @@ func describeNodeKey(r *keys.Report) string {
 		text = "locked"
 	}
 	if r.NodeKey == nil {
-		return text + ", the manifest says"
+		return text + ", according to the manifest"
 	}
 	text += fmt.Sprintf(", kek-version %d", r.NodeKey.KEKVersion)
 	if r.NodeKey.PendingDEK {
@@ -58,9 +58,9 @@ func describeGivenKey(r *keys.Report) string {
 	text := ""
 	switch {
 	case r.Locked && r.Opens:
-		text = ", opens it"
+		text = ", matches"
 	case r.Locked:
-		text = ", does not open it"
+		text = ", does not match"
 	}
 	if r.Known != nil {
 		text += ", first seen " + units.Time(r.Known.FirstSeen)
@@ -91,7 +91,7 @@ func explainKeyVerdict(r *keys.Report) string {
 	case unlock.VerdictCurrent:
 		return "this is the swarm's current unlock key"
 	case unlock.VerdictOlder:
-		return "the swarm now has a newer key: keep both, this one opens nothing newer"
+		return "the swarm now has a newer key. Keep both, because this key does not decrypt newer data"
 	case unlock.VerdictOpens:
 		return "it is unknown whether the swarm has a newer key"
 	case unlock.VerdictNotLocked:
@@ -105,9 +105,9 @@ func explainKeyVerdict(r *keys.Report) string {
 func explainWrongKey(r *keys.Report) string {
 	switch {
 	case r.SwarmHas:
-		return "this is the swarm's current key, but another key locks this: the manager was down during the rotation, or this copy is older"
+		return "this is the swarm's current key, but the source is locked with another key. The manager was down during the rotation, or this copy is older"
 	case r.Known != nil:
-		return "the swarm had this key once, but this is locked with another"
+		return "this is a former key of the swarm, but the source is locked with another key"
 	}
-	return "this key is not known here"
+	return "this key is not known on this host"
 }

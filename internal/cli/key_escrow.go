@@ -9,6 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/keys"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 type keyEscrowOptions struct {
@@ -58,13 +59,13 @@ your copy checked.
 			if o.json() {
 				return terminal.WriteJSON(s.Out, e)
 			}
-			_, err = fmt.Fprintf(s.Out, "%s: the unlock key %s, sealed to %d recipients and read back\n  %s\n", e.File, e.Fingerprint, len(e.Recipients), e.VerifiedBy)
+			_, err = fmt.Fprintf(s.Out, "%s: the unlock key %s, encrypted to %s and read back\n  %s\n", e.File, e.Fingerprint, words.Count(len(e.Recipients), "recipient", "recipients"), e.VerifiedBy)
 			return err
 		}),
 	}
 	o.hostOptions.AddFlags(c, withEngine|withKey)
 	addFlags(c, &o.recipientOptions, &o.outOption, &o.outputOptions)
-	c.Flags().StringVar(&o.dir, "dir", "", "swarm `DIRECTORY` that a given key must open (default: that of this manager)")
+	c.Flags().StringVar(&o.dir, "dir", "", "swarm `DIRECTORY` that the given key must unlock (default: this manager's)")
 	c.Flags().BoolVar(&o.confirm, "confirm-copy", false, "record that you keep a copy of the current key off the managers")
 	for _, other := range []string{"out", "dir", "recipient", "recipients-file"} {
 		c.MarkFlagsMutuallyExclusive("confirm-copy", other)
@@ -86,7 +87,7 @@ func (o *keyEscrowOptions) confirmCopy(ctx context.Context, s *terminal.Streams,
 
 func (o *keyEscrowOptions) Validate() error {
 	if o.out == "" && !o.confirm {
-		return usagef("no --out: where to write the escrow to")
+		return usagef("--out is required: name the file for the escrow")
 	}
 	return o.outputOptions.Validate()
 }

@@ -68,9 +68,9 @@ without --again.
 	o.hostOptions.AddFlags(c, withEngine|withKey)
 	addFlags(c, &o.keyManagerOptions, &o.recipientOptions, &o.outOption, &o.outputOptions)
 	f := c.Flags()
-	f.BoolVar(&o.rotate.ReplaceKeyFile, "replace-key-file", false, "put the new key into the file of --unlock-key-file or of the configuration, and keep the old one beside it")
-	f.BoolVar(&o.rotate.AllowMissed, "allow-missed", false, "rotate although managers cannot be reached, which then need the old key")
-	f.BoolVar(&o.rotate.Again, "again", false, "rotate although the key was rotated just now")
+	f.BoolVar(&o.rotate.ReplaceKeyFile, "replace-key-file", false, "write the new key to --unlock-key-file or the configured key file, and keep the old key next to it")
+	f.BoolVar(&o.rotate.AllowMissed, "allow-missed", false, "rotate even if managers are unreachable; they then need the old key")
+	f.BoolVar(&o.rotate.Again, "again", false, "rotate even if the key was just rotated")
 	return c
 }
 
@@ -89,7 +89,7 @@ func (o *keyRotateOptions) print(s *terminal.Streams, r *keyring.Result) error {
 	if r.Kept != "" {
 		fmt.Fprintf(s.Out, "  the previous key is kept in %s\n", r.Kept)
 	}
-	t := terminal.NewTable(s.Out, "MANAGER", "TOOK THE KEY")
+	t := terminal.NewTable(s.Out, "MANAGER", "HAS THE NEW KEY")
 	for _, m := range r.Managers {
 		t.Row(cmp.Or(m.Hostname, m.NodeID), describeTaken(m.State))
 	}
@@ -99,13 +99,13 @@ func (o *keyRotateOptions) print(s *terminal.Streams, r *keyring.Result) error {
 func describeTaken(state string) string {
 	switch state {
 	case keyring.TakenProven:
-		return "yes: the new key opens its node key"
+		return "yes: the new key decrypts its node key"
 	case keyring.TakenAssumed:
 		return "assumed: it stayed reachable; its node key is not available"
 	case keyring.TakenMissed:
-		return "no: it cannot be reached, and needs the old key"
+		return "no: it is unreachable and needs the old key"
 	}
-	return "no: its node key does not open with it"
+	return "no: the new key does not decrypt its node key"
 }
 
 // warnOfOldKey warns of places that still hold the old key. The managers of a lab share one
@@ -113,15 +113,15 @@ func describeTaken(state string) string {
 func (o *keyRotateOptions) warnOfOldKey(h *host.Host, done *keyring.Result) {
 	file, replace := h.UnlockKeyFile(), o.rotate.ReplaceKeyFile
 	if replace && slices.Contains(done.Saved, file) && len(done.Managers) > 1 && o.lab == "" {
-		h.Noticef("note: %s was replaced on this host alone: put the new file on each manager", file)
+		h.Noticef("note: %s was replaced only on this host. Copy the new file to each manager", file)
 	}
 	if file != "" && !replace && !config.IsCredential(file) {
-		h.Noticef("note: %s still holds the old key; --replace-key-file would have replaced it", file)
+		h.Noticef("note: %s still contains the old key, because --replace-key-file was not given", file)
 	}
 	if config.IsCredential(h.Config.UnlockKeyFile) && o.lab == "" {
-		h.Noticef("note: the agent keeps the old key until it restarts: put the new one where its unit loads the credential from, then `systemctl restart swarmdr`, on each manager")
+		h.Noticef("note: the agent keeps the old key until it restarts. On each manager, update the file that its unit loads the credential from, then run `systemctl restart swarmdr`")
 	}
 	if o.KeyCommand != "" || len(h.Config.UnlockKeyCommand) > 0 {
-		h.Noticef("note: make sure that the unlock key command prints the new key: `swarmdr key check`")
+		h.Noticef("note: run `swarmdr key check` to verify that the unlock key command prints the new key")
 	}
 }

@@ -52,19 +52,19 @@ the manager. Remove it when it is no longer needed.
 
 func (o *keyStripOptions) Validate() error {
 	if o.out == "" {
-		return usagef("no --out: where to write the node key to")
+		return usagef("--out is required: name the file for the node key")
 	}
 	return o.outputOptions.Validate()
 }
 
 func (o *keyStripOptions) print(s *terminal.Streams, answer *keys.Stripped) error {
-	fmt.Fprintf(s.Err, "warning: %s is a secret: anyone who has it can open the raft log and act as this manager\n", answer.File)
+	fmt.Fprintf(s.Err, "warning: %s is a secret. Anyone who has it can decrypt the raft log and act as this manager\n", answer.File)
 	if o.json() {
 		return terminal.WriteJSON(s.Out, answer)
 	}
 	was := "which was not locked"
 	if answer.WasLocked {
-		was = fmt.Sprintf("without its lock of kek-version %d", answer.KEKVersion)
+		was = fmt.Sprintf("decrypted (it had kek-version %d)", answer.KEKVersion)
 	}
 	_, err := fmt.Fprintf(s.Out, "%s: the node key, %s\n", answer.File, was)
 	return err

@@ -55,7 +55,7 @@ A manager that was down when the key was rotated is locked with the older key.
 
 func (o *keyUnlockOptions) Validate() error {
 	if o.timeout <= 0 {
-		return usagef("--timeout %s: want more than 0", o.timeout)
+		return usagef("--timeout %s: must be greater than 0", o.timeout)
 	}
 	return o.outputOptions.Validate()
 }
@@ -83,7 +83,7 @@ func (o *keyUnlockOptions) print(s *terminal.Streams, outcomes []keyring.Outcome
 	for _, row := range rows {
 		name := row.Name
 		if name == "" {
-			name = "this one"
+			name = "this manager"
 		}
 		t.Row(name, row.State, row.Host, row.Error)
 	}

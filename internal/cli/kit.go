@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 func newKitCommand(s *terminal.Streams) *cobra.Command {
@@ -64,13 +64,13 @@ If the command is interrupted, run it again with the same flags.
 	addFlags(c, &o.identityOptions, &o.outOption, &o.outputOptions)
 	c.Flags().StringVar(&o.create.CredentialsFile, "kit-credentials-file", "", kitCredentialsUsage)
 	c.Flags().BoolVar(&separateKey, "separate-unlock-key", false, separateKeyUsage)
-	c.Flags().BoolVar(&o.create.Replace, "new-anchor", false, "replace the kit that the managers have; the old one still opens the backups")
+	c.Flags().BoolVar(&o.create.Replace, "new-anchor", false, "replace the managers' current kit; the old kit still decrypts the backups")
 	return c
 }
 
 func (o *kitCreateOptions) Validate() error {
 	if len(o.Files) > 1 {
-		return usagef("a kit holds one identity file: give --identity once")
+		return usagef("a kit contains one identity file: use --identity only once")
 	}
 	return o.outputOptions.Validate()
 }
@@ -94,10 +94,10 @@ func (o *kitCreateOptions) run(ctx context.Context, s *terminal.Streams) (err er
 	}
 	fmt.Fprintln(s.Out)
 	if plain := slices.DeleteFunc(slices.Clone(r.Others), func(name string) bool { return slices.Contains(r.NeedKit, name) }); len(plain) > 0 {
-		p.field("To do", "run `swarmdr setup` on "+strings.Join(plain, ", "))
+		p.field("To do", "run `swarmdr setup` on "+words.List(plain))
 	}
 	if len(r.NeedKit) > 0 {
-		p.field("To do", "run `swarmdr setup --kit FILE` on "+strings.Join(r.NeedKit, ", "))
+		p.field("To do", "run `swarmdr setup --kit FILE` on "+words.List(r.NeedKit))
 	}
 	check := "test it: swarmdr kit check --kit " + shellQuote(r.Kit)
 	if !r.HasIdentity {

@@ -90,7 +90,7 @@ func printKitReport(s *terminal.Streams, r *keys.KitReport, alone bool) error {
 	}
 	p.snapshots(r)
 	fmt.Fprintln(s.Out)
-	t := terminal.NewTable(s.Out, "SIGNER", "STATE", "ENDORSED BY")
+	t := terminal.NewTable(s.Out, "SIGNER", "STATE", "SIGNED BY")
 	for _, signer := range r.Signers {
 		state := "trusted"
 		if signer.Revoked {
@@ -104,9 +104,9 @@ func printKitReport(s *terminal.Streams, r *keys.KitReport, alone bool) error {
 	case !r.OK:
 		p.printf("Result", terminal.Warning, "the kit does not recover the newest state of the swarm")
 	case alone:
-		p.printf("Result", terminal.Plain, "the kit alone opens the newest state of the swarm")
+		p.printf("Result", terminal.Plain, "the kit alone decrypts the newest state of the swarm")
 	default:
-		p.printf("Result", terminal.Plain, "the kit and the given keys open the newest state of the swarm")
+		p.printf("Result", terminal.Plain, "the kit and the given keys decrypt the newest state of the swarm")
 	}
 	return err
 }

@@ -25,7 +25,7 @@ type kitOptions struct {
 func (o *kitOptions) addKitFlags(c *cobra.Command) {
 	o.flags = c.Flags()
 	o.flags.StringVar(&o.kitFile, "kit", "", "recovery kit `FILE`; it supplies the stores, the identity, the trusted signers and the unlock keys")
-	o.flags.StringVar(&o.kitPassphraseFile, "kit-passphrase-file", "", "`FILE` that holds the passphrase of the kit (default: ask on the terminal)")
+	o.flags.StringVar(&o.kitPassphraseFile, "kit-passphrase-file", "", "`FILE` that contains the passphrase of the kit (default: ask on the terminal)")
 }
 
 // kit includes the command's --identity, if it has that flag.

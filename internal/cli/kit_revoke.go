@@ -52,17 +52,17 @@ can announce another signer.
 		}
 		printRevocation(s, r)
 		if !r.Done {
-			var words []string
+			var quoted []string
 			for _, arg := range args {
-				words = append(words, shellQuote(arg))
+				quoted = append(quoted, shellQuote(arg))
 			}
-			_, err = fmt.Fprintf(s.Out, "\nNothing was revoked yet. To do this: swarmdr kit revoke %s --confirm %s%s\n", strings.Join(words, " "), r.Token, repeatFlags(c, c))
+			_, err = fmt.Fprintf(s.Out, "\nNothing was revoked yet. To confirm, run: swarmdr kit revoke %s --confirm %s%s\n", strings.Join(quoted, " "), r.Token, repeatFlags(c, c))
 		}
 		return err
 	})
 	o.AddFlags(c, withStores|withKit)
 	addFlags(c, &identityOptions{}, &out)
-	c.Flags().StringArrayVar(&revoke.Keep, "keep", nil, "`SIGNER` that stays trusted, although only a revoked one has endorsed it (repeatable)")
+	c.Flags().StringArrayVar(&revoke.Keep, "keep", nil, "`SIGNER` that stays trusted, although only a revoked signer has signed it (repeatable)")
 	c.Flags().StringVar(&revoke.Token, "confirm", "", "`TOKEN` of the plan")
 	return c
 }
@@ -84,10 +84,10 @@ func printRevocation(s *terminal.Streams, r *keys.Revocation) {
 	if r.Newest != "" {
 		p.printf("Newest", terminal.Plain, "%s stays trusted, and is %s old", r.Newest, age(r.Newest.Time()))
 	} else {
-		p.printf("Note", terminal.Warning, "no snapshot stays trusted: the kit cannot recover the swarm until a trusted manager has made a backup")
+		p.printf("Note", terminal.Warning, "no snapshot stays trusted. The kit cannot recover the swarm until a trusted manager has made a backup")
 	}
 	if r.LosesSettings {
-		p.printf("Note", terminal.Warning, "no settings stay trusted: run `swarmdr setup --kit FILE` on a manager afterwards")
+		p.printf("Note", terminal.Warning, "no settings stay trusted. Run `swarmdr setup --kit FILE` on a manager afterwards")
 	}
 	if r.Done {
 		p.printf("Done", terminal.Plain, "each store has the revocation")

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 func newLabCommand(s *terminal.Streams) *cobra.Command {
@@ -117,7 +118,7 @@ func runLabExec(o *labOptions, name string, argv []string) error {
 		argv = argv[1:]
 	}
 	if len(argv) == 0 {
-		return usagef("want NODE -- COMMAND, got no command")
+		return usagef("expected NODE -- COMMAND, got no command")
 	}
 	l, err := lab.Load(o.dir)
 	if err != nil {
@@ -171,7 +172,7 @@ func newLabTaskCommand(s *terminal.Streams) *cobra.Command {
 func minArgs(n int, names string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		if len(args) < n {
-			return usagef("want %s, got %d arguments", names, len(args))
+			return usagef("expected %s, got %s", names, words.Count(len(args), "argument", "arguments"))
 		}
 		return nil
 	}

@@ -48,7 +48,7 @@ or leaderless manager ignores the stop. An engine that is down is not an error.
 		Example: "  swarmdr lab stop m1",
 		Args:    minArgs(1, "NODE..."),
 	}
-	durationVar(c.Flags(), &limit, "timeout", lab.StopTimeout, "how long to wait before it is killed")
+	durationVar(c.Flags(), &limit, "timeout", lab.StopTimeout, "how long to wait before killing dockerd")
 	return newLabVerb(s, c, func(ctx context.Context, l *lab.Lab, names []string) error {
 		return l.Stop(ctx, limit, names...)
 	})

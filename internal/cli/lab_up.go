@@ -48,9 +48,9 @@ func (o *labUpOptions) AddFlags(c *cobra.Command) {
 	f.IntVar(&o.lab.Managers, "managers", 3, "`COUNT` of managers")
 	f.IntVar(&o.lab.Workers, "workers", 0, "`COUNT` of workers")
 	f.BoolVar(&o.lab.Autolock, "autolock", false, "lock the managers' keys")
-	f.StringVar(&o.lab.Dockerd, "dockerd", "", "`PATH` of the engine (default: dockerd on PATH, then /usr/sbin/dockerd)")
+	f.StringVar(&o.lab.Dockerd, "dockerd", "", "`PATH` of the dockerd binary (default: dockerd on PATH, then /usr/sbin/dockerd)")
 	f.StringVar(&o.lab.Subnet, "subnet", lab.DefaultSubnet, "IPv4 `NETWORK` of the hosts")
-	f.BoolVar(&o.lab.KeepOnError, "keep-on-error", false, "leave what was made when something fails")
+	f.BoolVar(&o.lab.KeepOnError, "keep-on-error", false, "keep the partial lab if a step fails")
 }
 
 func (o *labUpOptions) Validate() error {
@@ -58,7 +58,7 @@ func (o *labUpOptions) Validate() error {
 		return err
 	}
 	if o.lab.Managers == 0 {
-		return usagef("0 managers: want at least 1")
+		return usagef("--managers must be at least 1")
 	}
 	if err := o.lab.Validate(); err != nil {
 		return host.UsageError{Err: err}

@@ -65,7 +65,7 @@ Secrets are redacted unless asked for; the diff still shows that one changed.
   swarmdr log diff /mnt/old/swarm@90m -o json`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 || len(args) > 2 {
-				return usagef("want two states, or one and the end of the log, got %d arguments", len(args))
+				return usagef("expected one or two states, got %d arguments", len(args))
 			}
 			return nil
 		},
@@ -78,10 +78,10 @@ Secrets are redacted unless asked for; the diff still shows that one changed.
 func (o *logDiffOptions) AddFlags(c *cobra.Command) {
 	o.logOptions.AddFlags(c)
 	c.PreRunE = nil // an argument can name the snapshot for --timeline
-	c.Flags().BoolVar(&o.all, "all", false, "also show what a swarm changes by itself")
-	c.Flags().BoolVar(&o.exitCode, "exit-code", false, "exit with 8 if there are differences")
+	c.Flags().BoolVar(&o.all, "all", false, "also show the changes that the swarm makes automatically")
+	c.Flags().BoolVar(&o.exitCode, "exit-code", false, "exit with code 8 if there are differences")
 	c.Flags().StringArrayVar(&o.kinds, "kind", nil, "only objects of this `KIND` (repeatable)")
-	c.Flags().StringVar(&o.stack, "stack", "", "only objects of the stack of this `NAME`")
+	c.Flags().StringVar(&o.stack, "stack", "", "only objects in the stack with this `NAME`")
 	must(c.RegisterFlagCompletionFunc("kind", cobra.FixedCompletions(logview.KindNames(), cobra.ShellCompDirectiveNoFileComp)))
 }
 
@@ -90,7 +90,7 @@ func (o *logDiffOptions) compared() ([]raftlog.Kind, error) {
 	for _, name := range o.kinds {
 		kind := raftlog.Kind(strings.TrimSuffix(name, "s"))
 		if !slices.Contains(raftlog.Kinds(), kind) {
-			return nil, usagef("unknown kind %q: one of %s", name, strings.Join(logview.KindNames(), ", "))
+			return nil, usagef("unknown kind %q: expected one of %s", name, strings.Join(logview.KindNames(), ", "))
 		}
 		kinds = append(kinds, kind)
 	}
@@ -131,7 +131,7 @@ func runLogDiff(ctx context.Context, s *terminal.Streams, args []string, o *logD
 		return err
 	}
 	if one, other := d.Before.ClusterID(), d.After.ClusterID(); one != "" && other != "" && one != other {
-		fmt.Fprintf(s.Err, "warning: these are two swarms, %s and %s\n", one, other)
+		fmt.Fprintf(s.Err, "warning: the states belong to different swarms, %s and %s\n", one, other)
 	}
 	found, err := d.Write(s.Out)
 	if err != nil {
@@ -171,7 +171,7 @@ func parsePoints(args []string) ([2]logview.Point, error) {
 	var points [2]logview.Point
 	for i, arg := range args {
 		if arg == "" {
-			return points, usagef("a state without a name: want an index, a time, a directory or a snapshot")
+			return points, usagef("empty state: expected an index, a time, a directory or a snapshot")
 		}
 		var err error
 		if points[i], err = parsePoint(arg, now); err != nil {

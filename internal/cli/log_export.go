@@ -37,7 +37,7 @@ func (o *exportOptions) addFlags(c *cobra.Command, out string) {
 
 func (o *exportOptions) Validate() error {
 	if o.out == "" {
-		return usagef("no --out: where to write to")
+		return usagef("--out is required: name the destination")
 	}
 	return o.outputOptions.Validate()
 }
@@ -69,7 +69,7 @@ func (o *exportOptions) refuseInside(src *swarmdir.Source) error {
 	}
 	err := src.RefuseInside(o.out)
 	if errors.Is(err, swarmdir.ErrInside) {
-		return usagef("%s is inside the swarm directory that is read: nothing is written there", o.out)
+		return usagef("%s is inside the swarm directory being read: choose another path", o.out)
 	}
 	return err
 }

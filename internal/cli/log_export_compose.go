@@ -45,7 +45,7 @@ file.
 			return runLogExportCompose(c.Context(), s, &o, compose.Stack, args[0])
 		},
 	}
-	o.addFlags(c, "new `DIRECTORY` for compose.yaml and what goes with it")
+	o.addFlags(c, "new `DIRECTORY` for compose.yaml and related files")
 	return c
 }
 
@@ -65,7 +65,7 @@ stack's name as a prefix.
 			return runLogExportCompose(c.Context(), s, &o, compose.Service, args[0])
 		},
 	}
-	o.addFlags(c, "new `DIRECTORY` for compose.yaml and what goes with it")
+	o.addFlags(c, "new `DIRECTORY` for compose.yaml and related files")
 	return c
 }
 
@@ -108,7 +108,7 @@ func reportProject(s *terminal.Streams, o *exportOptions, p *compose.Project) er
 		}
 	}
 	each("not exported", p.NotExported)
-	each("to know before", p.Notes)
+	each("note", p.Notes)
 	each("needed in the environment", p.Variables)
 	if o.json() {
 		return terminal.WriteJSON(s.Out, exportedProject{

@@ -10,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/report/logview"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
@@ -39,7 +40,7 @@ func runLogExportObject(ctx context.Context, s *terminal.Streams, o *exportOptio
 		return err
 	}
 	if !o.reveal {
-		return usagef("a %s is written unencrypted: give --reveal", kind)
+		return usagef("a %s is written unencrypted: confirm with --reveal", kind)
 	}
 	if o.out == "-" && s.OutIsTerminal() {
 		return usagef("stdout is a terminal: a %s may be binary", kind)
@@ -77,6 +78,6 @@ func (o *exportOptions) writeContent(s *terminal.Streams, object raftlog.Object,
 	if o.json() {
 		return terminal.WriteJSON(s.Out, exportedObject{o.out, string(object.Kind), object.ID, object.Name, len(data)})
 	}
-	_, err := fmt.Fprintf(s.Out, "%s: %s, %d bytes\n", o.out, object, len(data))
+	_, err := fmt.Fprintf(s.Out, "%s: %s, %s\n", o.out, object, words.Count(len(data), "byte", "bytes"))
 	return err
 }

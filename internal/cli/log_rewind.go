@@ -62,7 +62,7 @@ shut out. The node key stays locked if it is.
 
 func (o *logRewindOptions) AddFlags(c *cobra.Command) {
 	addFlags(c, &o.sourceOptions, &o.outputOptions)
-	c.Flags().Var(&o.at, "to", "the last entry that counts: `INDEX|TIME`")
+	c.Flags().Var(&o.at, "to", "`INDEX|TIME` of the last entry to keep")
 	c.Flags().StringVar(&o.out, "out", "", "new `DIRECTORY` to write")
 	must(c.MarkFlagRequired("to"))
 	must(c.MarkFlagRequired("out"))
@@ -73,7 +73,7 @@ func (o *logRewindOptions) Validate() error {
 		return err
 	}
 	if o.at.IsZero() || o.out == "" {
-		return usagef("--to and --out are needed")
+		return usagef("--to and --out are required")
 	}
 	return nil
 }

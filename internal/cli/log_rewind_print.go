@@ -38,14 +38,14 @@ func printRewound(w io.Writer, a *undo.Rewound, control cause.Control) error {
 
 func printChanges(w io.Writer, c recovery.Changes) error {
 	if len(c.Back)+len(c.Lost)+len(c.Reverted) == 0 {
-		_, err := fmt.Fprintf(w, "except for tasks, nothing comes back and nothing is lost\n\n")
+		_, err := fmt.Fprintf(w, "except for tasks, nothing is restored and nothing is lost\n\n")
 		return err
 	}
 	t := terminal.NewTable(w, "WHAT", "KIND", "NAME", "ID")
 	for _, group := range []struct {
 		what    string
 		objects []recovery.ObjectRef
-	}{{"comes back", c.Back}, {"is lost", c.Lost}, {"reverts", c.Reverted}} {
+	}{{"is restored", c.Back}, {"is lost", c.Lost}, {"reverts", c.Reverted}} {
 		for _, o := range group.objects {
 			t.Row(group.what, o.Kind, o.Name, o.ID)
 		}
@@ -57,12 +57,12 @@ func printChanges(w io.Writer, c recovery.Changes) error {
 	return nil
 }
 
-// rewindSteps lists the manual steps: swarmdr never replaces a log while managers are alive.
+// rewindSteps lists the manual steps: swarmdr never replaces a log while managers are running.
 func rewindSteps(a *undo.Rewound, control cause.Control) []string {
 	dir := a.SwarmDir
-	lines := []string{"Nothing has changed yet. To put it to use:"}
+	lines := []string{"Nothing has changed yet. To use the new directory:"}
 	if len(a.OtherManagers) > 0 {
-		lines = append(lines, "  on "+strings.Join(a.OtherManagers, ", ")+", before this manager starts again:",
+		lines = append(lines, "  on "+words.List(a.OtherManagers)+", before this manager starts again:",
 			"    docker swarm leave --force")
 	}
 	lines = append(lines, fmt.Sprintf("  on this manager, whose dockerd has its swarm directory at %s:", dir),
@@ -76,10 +76,10 @@ func rewindSteps(a *undo.Rewound, control cause.Control) []string {
 	}
 	if len(a.OtherManagers) > 0 {
 		lines = append(lines, "    docker node rm --force "+strings.Join(a.OtherManagers, " "),
-			"    docker swarm join-token manager", "  and on each of the others, the command that it prints")
+			"    docker swarm join-token manager", "  on each other manager, run the join command that this prints")
 	}
 	if lost := lostNodes(a); len(lost) > 0 {
-		lines = append(lines, "  nodes that joined since must leave and join again: "+strings.Join(lost, ", "))
+		lines = append(lines, "  nodes that joined later must leave and rejoin: "+words.List(lost))
 	}
 	return append(lines, "These steps can start a service on a node without its data. Check `swarmdr services` first, or use",
 		"`swarmdr recover plan --rewind-to`, which holds such services.")

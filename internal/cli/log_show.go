@@ -99,12 +99,12 @@ type filterOptions struct {
 func (o *filterOptions) AddFlags(c *cobra.Command) {
 	c.Flags().Uint64Var(&o.from, "from", 0, "begin at this `INDEX`")
 	c.Flags().Uint64Var(&o.to, "to", 0, "end at this `INDEX`")
-	c.Flags().Var(&o.since, "since", "only what was written at this `TIME` or later: 2026-11-21T14:02:00Z, \"2026-11-21 14:02\", or 90m or 20d ago")
-	c.Flags().Var(&o.until, "until", "only what was written at this `TIME` or before")
+	c.Flags().Var(&o.since, "since", "only entries written at this `TIME` or later: 2026-11-21T14:02:00Z, \"2026-11-21 14:02\", or 90m or 20d ago")
+	c.Flags().Var(&o.until, "until", "only entries written at this `TIME` or before")
 	c.Flags().StringArrayVar(&o.kinds, "kind", nil, "only objects of this `KIND` (repeatable)")
-	c.Flags().StringVar(&o.name, "name", "", "only objects of this `NAME`")
-	c.Flags().StringVar(&o.id, "id", "", "only objects whose id begins with `ID`")
-	c.Flags().StringVar(&o.stack, "stack", "", "only objects of the stack of this `NAME`")
+	c.Flags().StringVar(&o.name, "name", "", "only objects with this `NAME`")
+	c.Flags().StringVar(&o.id, "id", "", "only objects whose ID begins with `ID`")
+	c.Flags().StringVar(&o.stack, "stack", "", "only objects in the stack with this `NAME`")
 	c.Flags().StringVar(&o.op, "op", "", "only one `OPERATION`: create, update or remove")
 	must(c.RegisterFlagCompletionFunc("kind", cobra.FixedCompletions(append(logview.KindNames(), logview.KindMember), cobra.ShellCompDirectiveNoFileComp)))
 	must(c.RegisterFlagCompletionFunc("op", cobra.FixedCompletions(operations(), cobra.ShellCompDirectiveNoFileComp)))
@@ -119,12 +119,12 @@ func (o *filterOptions) filter() (*logview.Filter, error) {
 	for _, kind := range o.kinds {
 		kind = strings.TrimSuffix(kind, "s")
 		if kind != logview.KindMember && !slices.Contains(logview.KindNames(), kind) {
-			return nil, usagef("unknown kind %q: one of %s, %s", kind, strings.Join(logview.KindNames(), ", "), logview.KindMember)
+			return nil, usagef("unknown kind %q: expected one of %s, %s", kind, strings.Join(logview.KindNames(), ", "), logview.KindMember)
 		}
 		f.Kinds = append(f.Kinds, kind)
 	}
 	if o.op != "" && !slices.Contains(operations(), o.op) {
-		return nil, usagef("unknown operation %q: %s", o.op, strings.Join(operations(), ", "))
+		return nil, usagef("unknown operation %q: expected one of %s", o.op, strings.Join(operations(), ", "))
 	}
 	if _, err := path.Match(o.name, ""); err != nil {
 		return nil, usagef("--name %q: %v", o.name, err)

@@ -44,7 +44,7 @@ redacted unless asked for.
   swarmdr log state secret db-pass -o json --snapshot latest -i /root/identity.txt`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 2 {
-				return usagef("want KIND and NAME at most, got %d arguments", len(args))
+				return usagef("expected at most KIND and NAME, got %d arguments", len(args))
 			}
 			return nil
 		},
@@ -54,7 +54,7 @@ redacted unless asked for.
 		}),
 	}
 	addFlags(c, &o.logOptions, &o.atOptions)
-	c.Flags().BoolVar(&o.committed, "committed", false, "leave out the tail beyond the commit index on disk")
+	c.Flags().BoolVar(&o.committed, "committed", false, "ignore the entries beyond the commit index on disk")
 	return c
 }
 
@@ -103,7 +103,7 @@ func parseSelection(args []string) (logview.Selection, error) {
 	}
 	kind := raftlog.Kind(strings.TrimSuffix(args[0], "s"))
 	if !slices.Contains(of.Kinds, kind) {
-		return of, usagef("unknown kind %q: one of %s or %s", args[0], strings.Join(logview.KindNames(), ", "), allKinds)
+		return of, usagef("unknown kind %q: expected one of %s or %s", args[0], strings.Join(logview.KindNames(), ", "), allKinds)
 	}
 	of.Kinds = []raftlog.Kind{kind}
 	return of, nil

@@ -11,6 +11,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -51,7 +52,7 @@ Exit codes:
 		}),
 	}
 	addFlags(c, &o.sourceOptions, &o.outputOptions)
-	c.Flags().BoolVar(&o.noKey, "no-key", false, "check only what needs no key")
+	c.Flags().BoolVar(&o.noKey, "no-key", false, "skip the checks that need the unlock key")
 	return c
 }
 
@@ -92,7 +93,7 @@ func (o *logVerifyOptions) print(s *terminal.Streams, r *snapshot.Inspection) er
 	if o.json() {
 		return terminal.WriteJSON(s.Out, r)
 	}
-	t := terminal.NewTable(s.Out, "CHECK", "STATUS", "WHAT")
+	t := terminal.NewTable(s.Out, "CHECK", "STATUS", "DETAIL")
 	for _, f := range r.Findings {
 		t.Row(f.Check, f.Status, f.Detail)
 		if f.File != "" {
@@ -117,22 +118,27 @@ func summary(r *snapshot.Inspection) []string {
 	}
 	switch r.Verdict {
 	case snapshot.StatusRepairable:
-		lines = append(lines, "`swarmdr recover plan` makes a manager startable from it; nothing acknowledged is lost")
+		lines = append(lines, "No acknowledged write is lost. Run `swarmdr recover plan` to start a manager from this log.")
 	case snapshot.StatusLocked:
-		lines = append(lines, "give the unlock key with --unlock-key-file or --unlock-key-command")
+		lines = append(lines, "Pass the unlock key with --unlock-key-file or --unlock-key-command.")
 	case snapshot.StatusDamaged:
-		lines = append(lines, "entries behind the damage may be on another manager or in a snapshot: look there first")
+		lines = append(lines, "Another manager or a snapshot may have the entries after the damage. Check those first.")
 	}
 	return lines
 }
 
-// counts lists the number of objects, for the kinds that matter to a person.
-func counts(objects map[string]int) string {
-	var words []string
-	for _, kind := range []raftlog.Kind{raftlog.KindService, raftlog.KindSecret, raftlog.KindConfig, raftlog.KindNetwork, raftlog.KindNode, raftlog.KindTask} {
-		words = append(words, fmt.Sprintf("%d %ss", objects[string(kind)], kind))
+// countObjects lists how many objects of the main kinds there are.
+func countObjects(objects map[string]int) string {
+	var parts []string
+	for _, kind := range []raftlog.Kind{raftlog.KindService, raftlog.KindSecret, raftlog.KindConfig, raftlog.KindNetwork, raftlog.KindNode} {
+		parts = append(parts, words.Count(objects[string(kind)], string(kind), string(kind)+"s"))
 	}
-	return strings.Join(words, ", ")
+	return strings.Join(parts, ", ")
+}
+
+// counts is countObjects with the tasks.
+func counts(objects map[string]int) string {
+	return countObjects(objects) + ", " + words.Count(objects[string(raftlog.KindTask)], "task", "tasks")
 }
 
 func formatLogVerdict(verdict snapshot.Status) string {

@@ -43,7 +43,7 @@ func Main(args []string, streams *terminal.Streams) int {
 	return exitCodeOf(c, err)
 }
 
-// exitSignals returns the signals that end a command. They include SIGHUP, except under
+// exitSignals returns the signals that stop a command. They include SIGHUP, except under
 // nohup and in the agent, which reloads its configuration instead.
 func exitSignals(root *cobra.Command, args []string) []os.Signal {
 	all := []os.Signal{syscall.SIGINT, syscall.SIGTERM}
@@ -93,34 +93,23 @@ rebuilds the managers from what is left, autolocked or not.`,
 	root.SetErr(s.Err)
 	root.SetHelpFunc(printHelp)
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return host.UsageError{Err: err} })
-	root.PersistentFlags().BoolVarP(&verbose, "verbose", "v", false, "log what is done to stderr")
-	root.AddCommand(
-		newSetupCommand(s),
-		newStatusCommand(s),
-		newQuorumCommand(s),
-		newServicesCommand(s),
-		newAutopilotCommand(s),
-		newBackupCommand(s),
-		newVolumeCommand(s),
-		newShipCommand(s),
-		newSnapshotCommand(s),
-		newStoreCommand(s),
-		newLogCommand(s),
-		newKeyCommand(s),
-		newKitCommand(s),
-		newRecoverCommand(s),
-		newDrillCommand(s),
-		newRunbookCommand(s),
-		newLabCommand(s),
-		newMetricsCommand(s),
-		newNotifyCommand(s),
-		newConfigCommand(s),
-		newVersionCommand(s),
-		newAgentCommand(s),
-		newGuardCommand(s),
-		newDrillHostCommand(s),
-	)
+	root.PersistentFlags().BoolVarP(&verbose, "verbose", "v", false, "show more detail, and log each step to stderr")
+	addGroup(root, "Everyday commands", newStatusCommand(s), newQuorumCommand(s), newServicesCommand(s), newBackupCommand(s), newSnapshotCommand(s), newVolumeCommand(s))
+	addGroup(root, "Recovery", newRunbookCommand(s), newRecoverCommand(s), newLogCommand(s))
+	addGroup(root, "Rehearsal", newDrillCommand(s), newLabCommand(s))
+	addGroup(root, "Setup and keys", newSetupCommand(s), newConfigCommand(s), newStoreCommand(s), newKitCommand(s), newKeyCommand(s))
+	addGroup(root, "Automation and monitoring", newAgentCommand(s), newAutopilotCommand(s), newShipCommand(s), newMetricsCommand(s), newNotifyCommand(s))
+	root.AddCommand(newVersionCommand(s), newGuardCommand(s), newDrillHostCommand(s))
 	return root
+}
+
+// addGroup adds commands that the help lists under one title.
+func addGroup(parent *cobra.Command, title string, commands ...*cobra.Command) {
+	parent.AddGroup(&cobra.Group{ID: title, Title: title})
+	for _, c := range commands {
+		c.GroupID = title
+	}
+	parent.AddCommand(commands...)
 }
 
 func newLogger(s *terminal.Streams, verbose bool) *slog.Logger {
@@ -131,7 +120,7 @@ func newLogger(s *terminal.Streams, verbose bool) *slog.Logger {
 	return slog.New(slog.NewTextHandler(s.Err, &slog.HandlerOptions{Level: level}))
 }
 
-// group is a command that only holds others. It shows its help, and refuses an unknown
+// group is a command that only contains subcommands. It shows its help, and refuses an unknown
 // name below it.
 func group(use, short string, commands ...*cobra.Command) *cobra.Command {
 	c := &cobra.Command{

@@ -47,7 +47,7 @@ Exit codes:
 	}
 	o.hostOptions.AddFlags(c, configOnly)
 	o.outputOptions.AddFlags(c)
-	c.Flags().StringVar(&o.urlsFile, "urls-file", "", "`FILE` with other URLs, one a line, to try before they are configured")
+	c.Flags().StringVar(&o.urlsFile, "urls-file", "", "`FILE` with other URLs, one per line, to test before they are configured")
 	return c
 }
 
@@ -72,7 +72,7 @@ func printNotifyTests(s *terminal.Streams, all []notify.TestResult, asJSON bool)
 	}
 	t := terminal.NewTable(s.Out, "TARGET", "RESULT")
 	for _, one := range all {
-		result := "taken"
+		result := "delivered"
 		if !one.Taken {
 			result = one.Error
 		}

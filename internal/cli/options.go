@@ -34,17 +34,17 @@ const (
 func (o *hostOptions) AddFlags(c *cobra.Command, with hostFlags) {
 	c.Flags().StringVar(&o.ConfigFile, "config", "", "configuration `FILE` (default $SWARMDR_CONFIG, then "+config.DefaultPath+")")
 	if with&withEngine != 0 {
-		c.Flags().StringVarP(&o.DockerHost, "host", "H", "", "docker host `URL` of this manager (default $DOCKER_HOST, then the configuration)")
+		c.Flags().StringVarP(&o.DockerHost, "host", "H", "", "Docker host `URL` of this manager (default $DOCKER_HOST, then the configuration)")
 	}
 	if with&withKey != 0 {
-		c.Flags().StringVar(&o.KeyFile, "unlock-key-file", "", "`FILE` that holds the unlock key, or credential:NAME of systemd")
+		c.Flags().StringVar(&o.KeyFile, "unlock-key-file", "", "`FILE` that contains the unlock key, or credential:NAME of systemd")
 		c.Flags().StringVar(&o.KeyCommand, "unlock-key-command", "", "shell `COMMAND` that prints the unlock key")
 		c.MarkFlagsMutuallyExclusive("unlock-key-file", "unlock-key-command")
 	}
 	if with&withStores != 0 {
-		c.Flags().StringArrayVar(&o.Stores, "store", nil, "`URL` of a store, file:///DIR or s3://BUCKET/PREFIX (repeatable; default: those of the configuration)")
+		c.Flags().StringArrayVar(&o.Stores, "store", nil, "`URL` of a store, file:///DIR or s3://BUCKET/PREFIX (repeatable; default: the configured stores)")
 		c.Flags().StringVar(&o.Bucket.Endpoint, "endpoint", "", "`URL` of the bucket's server (default: as configured, or AWS)")
-		c.Flags().StringVar(&o.Bucket.Region, "region", "", "`REGION` of the bucket (default: as configured, or the server is asked)")
+		c.Flags().StringVar(&o.Bucket.Region, "region", "", "`REGION` of the bucket (default: as configured, or as the server reports)")
 		c.Flags().StringVar(&o.Bucket.CredentialsFile, "credentials-file", "", "`FILE` with the credentials of the bucket")
 		c.Flags().StringVar(&o.Bucket.Profile, "profile", "", "`NAME` of the section in the credentials file")
 	}
@@ -100,7 +100,7 @@ func (o *hostOptions) hostRun(s *terminal.Streams, validate func() error, run fu
 type latestOptions struct{ host.Latest }
 
 func (o *latestOptions) AddFlags(c *cobra.Command) {
-	c.Flags().StringVar(&o.Cluster, "cluster", "", "`ID` of the cluster to use (default: the only one in the store, or that of this host)")
+	c.Flags().StringVar(&o.Cluster, "cluster", "", "`ID` of the cluster to use (default: the only one in the store, or this host's)")
 	c.Flags().StringVar(&o.Timeline, "timeline", "", "`ID` of the timeline to read from the store, as snapshot list shows it (default: the one that was live at the chosen point)")
 }
 
@@ -112,18 +112,18 @@ var (
 type identityOptions struct{ host.Identities }
 
 func (o *identityOptions) AddFlags(c *cobra.Command) {
-	c.Flags().StringArrayVarP(&o.Files, "identity", "i", nil, "`FILE` of age identities, or an ssh key, that opens the snapshot (repeatable)")
-	c.Flags().StringVar(&o.Passphrase, "identity-passphrase-file", "", "`FILE` that holds the passphrase of the identity, or of the snapshot if there is no identity")
+	c.Flags().StringArrayVarP(&o.Files, "identity", "i", nil, "`FILE` of age identities, or an ssh key, that decrypts the snapshot (repeatable)")
+	c.Flags().StringVar(&o.Passphrase, "identity-passphrase-file", "", "`FILE` that contains the passphrase of the identity, or of the snapshot if there is no identity")
 }
 
 type recipientOptions struct{ host.Recipients }
 
 func (o *recipientOptions) AddFlags(c *cobra.Command) {
-	c.Flags().StringArrayVarP(&o.Names, "recipient", "r", nil, "age or ssh public `KEY` to seal to (repeatable)")
-	c.Flags().StringVarP(&o.File, "recipients-file", "R", "", "`FILE` of public keys to seal to, one a line")
+	c.Flags().StringArrayVarP(&o.Names, "recipient", "r", nil, "age or ssh public `KEY` to encrypt to (repeatable)")
+	c.Flags().StringVarP(&o.File, "recipients-file", "R", "", "`FILE` of public keys to encrypt to, one per line")
 }
 
-// sealOptions choose public keys, or a passphrase, to seal a snapshot with.
+// sealOptions choose public keys, or a passphrase, to encrypt a snapshot with.
 type sealOptions struct {
 	recipientOptions
 	passphrase string
@@ -131,7 +131,7 @@ type sealOptions struct {
 
 func (o *sealOptions) AddFlags(c *cobra.Command) {
 	o.recipientOptions.AddFlags(c)
-	c.Flags().StringVar(&o.passphrase, "recipient-passphrase-file", "", "`FILE` that holds a passphrase to seal with, instead of keys")
+	c.Flags().StringVar(&o.passphrase, "recipient-passphrase-file", "", "`FILE` that contains a passphrase to encrypt with, instead of keys")
 	c.MarkFlagsMutuallyExclusive("recipient-passphrase-file", "recipient")
 	c.MarkFlagsMutuallyExclusive("recipient-passphrase-file", "recipients-file")
 }
@@ -142,7 +142,7 @@ func (o *outOption) AddFlags(c *cobra.Command) {
 	c.Flags().StringVar(&o.out, "out", "", "new `FILE` to write to")
 }
 
-// outputOptions choose the form of the answer on stdout: a table, JSON, or another form
+// outputOptions choose the output format on stdout: a table, JSON, or another form
 // of the command.
 type outputOptions struct {
 	format string
@@ -158,13 +158,13 @@ func (o *outputOptions) describeForms() string {
 }
 
 func (o *outputOptions) AddFlags(c *cobra.Command) {
-	c.Flags().StringVarP(&o.format, "output", "o", "table", "form of the answer: "+o.describeForms())
+	c.Flags().StringVarP(&o.format, "output", "o", "table", "output format: "+o.describeForms())
 	must(c.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(o.forms(), cobra.ShellCompDirectiveNoFileComp)))
 }
 
 func (o *outputOptions) Validate() error {
 	if !slices.Contains(o.forms(), o.format) {
-		return usagef("unknown output format %q: %s", o.format, o.describeForms())
+		return usagef("unknown output format %q: expected %s", o.format, o.describeForms())
 	}
 	return nil
 }

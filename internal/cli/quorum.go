@@ -113,8 +113,8 @@ With --safe-to-stop:
 	o.hostOptions.AddFlags(c, withEngine|withKey)
 	o.outputOptions.AddFlags(c)
 	c.Flags().BoolVarP(&o.watch, "watch", "w", false, "redraw until q or Ctrl-C")
-	c.Flags().BoolVar(&o.safe, "safe-to-stop", false, "end with 0 only if this manager can be stopped now")
-	durationVar(c.Flags(), &o.every, "every", 2*time.Second, "how often --watch looks")
+	c.Flags().BoolVar(&o.safe, "safe-to-stop", false, "exit with code 0 only if this manager can be stopped now")
+	durationVar(c.Flags(), &o.every, "every", 2*time.Second, "refresh interval of --watch")
 	return c
 }
 
@@ -126,7 +126,7 @@ func (o *quorumOptions) Validate() error {
 		return usagef("--safe-to-stop has its own exit codes: it does not work with --watch or -o nagios")
 	}
 	if o.every < 100*time.Millisecond {
-		return usagef("--every %s is too often", o.every)
+		return usagef("--every %s is too short: the minimum is 100ms", o.every)
 	}
 	return o.outputOptions.Validate()
 }

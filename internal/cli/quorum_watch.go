@@ -18,7 +18,7 @@ func watchQuorum(ctx context.Context, s *terminal.Streams, every time.Duration, 
 	if s.CanWatch() {
 		return s.Watch(ctx, every, func(ctx context.Context) string {
 			text := quorumScreen(check(ctx))
-			return fmt.Sprintf("swarmdr quorum  %s  every %s, q ends\n\n%s", units.ZonedTime(time.Now()), every, text)
+			return fmt.Sprintf("swarmdr quorum  %s  every %s, q to quit\n\n%s", units.ZonedTime(time.Now()), every, text)
 		})
 	}
 	for last := ""; ctx.Err() == nil; _ = await.Sleep(ctx, every) {

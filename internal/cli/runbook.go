@@ -77,7 +77,7 @@ func listRunbooks(s *terminal.Streams, json bool) error {
 	if json {
 		return terminal.WriteJSON(s.Out, all)
 	}
-	t := terminal.NewTable(s.Out, "NAME", "WHAT HAS HAPPENED")
+	t := terminal.NewTable(s.Out, "NAME", "SITUATION")
 	for _, r := range all {
 		t.Row(r.Name, r.Title)
 	}
@@ -86,7 +86,7 @@ func listRunbooks(s *terminal.Streams, json bool) error {
 
 func printRunbook(ctx context.Context, s *terminal.Streams, o *runbookOptions, name string) error {
 	if _, err := runbooks.Read(name); errors.Is(err, runbooks.ErrUnknown) {
-		return usagef("no runbook %q: want one of %s", name, strings.Join(runbooks.Names(), ", "))
+		return usagef("no runbook %q: expected one of %s", name, strings.Join(runbooks.Names(), ", "))
 	}
 	h, err := o.openHost(ctx, s)
 	if err != nil {

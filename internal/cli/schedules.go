@@ -22,13 +22,13 @@ func scheduled() []string {
 // checkRun parses a command line as Main would, and runs nothing.
 func checkRun(args []string) error {
 	if args[0] == "swarmdr" {
-		return errors.New("leave out the word swarmdr")
+		return errors.New("omit the word swarmdr")
 	}
 	root := newRootCommand(&terminal.Streams{In: strings.NewReader(""), Out: &bytes.Buffer{}, Err: &bytes.Buffer{}})
 	c, rest, err := root.Find(args)
 	name := strings.TrimPrefix(c.CommandPath(), "swarmdr ")
 	if err != nil || !slices.Contains(scheduled(), name) {
-		return fmt.Errorf("%q cannot be scheduled: want one of %s", strings.Join(args, " "), strings.Join(scheduled(), ", "))
+		return fmt.Errorf("%q cannot be scheduled: expected one of %s", strings.Join(args, " "), strings.Join(scheduled(), ", "))
 	}
 	if err := parseRun(c, rest); err != nil {
 		return fmt.Errorf("swarmdr %s: %w", name, err)
@@ -38,7 +38,7 @@ func checkRun(args []string) error {
 
 func parseRun(c *cobra.Command, rest []string) error {
 	if err := c.ParseFlags(rest); errors.Is(err, pflag.ErrHelp) {
-		return errors.New("help is for persons")
+		return errors.New("--help cannot be used in a schedule")
 	} else if err != nil {
 		return err
 	}

@@ -99,17 +99,17 @@ func (o *setupOptions) AddFlags(c *cobra.Command) {
 	f.Lookup("unlock-key-file").Usage = "`FILE` to keep the unlock key in, or credential:NAME of systemd (default: unlock-key beside the configuration)"
 	f.Lookup("credentials-file").Usage += "; it is copied beside the configuration"
 	f.Lookup("kit").Usage = "recovery kit `FILE` of this swarm, to restore the settings from and to make this manager's backups trusted"
-	f.Lookup("kit-passphrase-file").Usage = "`FILE` that holds the passphrase of the given kit, or for the new one"
+	f.Lookup("kit-passphrase-file").Usage = "`FILE` that contains the passphrase of the given kit or the new kit"
 	f.StringVar(&o.setup.NewKit.Path, "new-kit", "", "`FILE` for the recovery kit, if this manager makes one (default ~/"+setup.DefaultIdentityName+", or ~/"+setup.DefaultKitName+" with a recipient)")
 	f.StringVar(&o.setup.NewKit.Path, "new-identity", "", "`FILE` for the recovery kit with a new identity; like --new-kit")
 	f.StringVar(&o.setup.NewKit.CredentialsFile, "kit-credentials-file", "", kitCredentialsUsage)
 	o.identityOptions.AddFlags(c)
 	f.StringVar(&o.notifyFile, "notify-urls-file", "", "`FILE` with the URLs to notify of failures, one per line; it is copied beside the configuration")
 	f.StringVar(&o.setup.Answers.Textfile, "metrics-textfile", "", "`FILE` that the agent writes for node_exporter")
-	f.StringSliceVar(&o.setup.Answers.Schedules, "schedule", nil, "`NAMES` of the schedules to run, of "+strings.Join(schedules.Names(), ", ")+" (default hot,verify,expire, and volumes if a service has backup labels)")
+	f.StringSliceVar(&o.setup.Answers.Schedules, "schedule", nil, "`NAMES` of the schedules to run, from "+strings.Join(schedules.Names(), ", ")+" (default hot,verify,expire, and volumes if a service has backup labels)")
 	f.StringArrayVar(&o.setup.Answers.BindPaths, "bind-path", nil, "`DIR` of this host below which bind mounts may be backed up and restored; repeat it for several")
 	durationVar(f, &o.setup.SettingsWait, "settings-wait", 2*time.Minute, "how long to wait for the agent of the first manager")
-	f.BoolVar(&o.setup.NoAgent, "no-agent", false, "leave systemd alone: you start the agent, or use cron")
+	f.BoolVar(&o.setup.NoAgent, "no-agent", false, "do not configure systemd; start the agent yourself, or use cron")
 	f.BoolVar(&o.setup.DryRun, "dry-run", false, "show the files, and change nothing")
 	c.MarkFlagsMutuallyExclusive("new-identity", "new-kit", "kit")
 	c.MarkFlagsMutuallyExclusive("new-identity", "recipient")
@@ -119,7 +119,7 @@ func (o *setupOptions) AddFlags(c *cobra.Command) {
 func (o *setupOptions) Validate() error {
 	for _, name := range o.setup.Answers.Schedules {
 		if !slices.Contains(schedules.Names(), name) {
-			return usagef("no schedule %q: want %s", name, strings.Join(schedules.Names(), ", "))
+			return usagef("no schedule %q: expected one of %s", name, strings.Join(schedules.Names(), ", "))
 		}
 	}
 	return o.outputOptions.Validate()
@@ -149,10 +149,10 @@ func runSetup(ctx context.Context, s *terminal.Streams, o *setupOptions) error {
 		return hinted{err, failed.Check.Do}
 	}
 	if errors.Is(err, setup.ErrRecovered) {
-		return hinted{host.UsageError{Err: err}, "run `swarmdr setup --kit FILE`; without a kit, give --store and --recipient"}
+		return hinted{host.UsageError{Err: err}, "run `swarmdr setup --kit FILE`. Without a kit, use --store and --recipient"}
 	}
 	if _, ok := errors.AsType[*setup.AgentBackupError](err); ok {
-		return hinted{err, "the agent runs, and sees neither /root nor the variables of this shell: correct the cause, and run `swarmdr setup` again"}
+		return hinted{err, "the agent is running, but cannot read /root or the variables of this shell. Fix the cause, and run `swarmdr setup` again"}
 	}
 	if err != nil {
 		return err

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"path/filepath"
-	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/ops/setup"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 const setupIndent = 10
@@ -43,14 +43,14 @@ func (p setupPrinter) result(r *setup.Result, dryRun bool) error {
 
 func (p setupPrinter) files(files []setup.FileResult) {
 	for _, f := range files {
-		state := "stays as it is"
+		state := "unchanged"
 		if f.Changed {
 			state = "would be written"
 		}
 		fmt.Fprintf(p.s.Out, "\n--- %s, mode %04o, %s\n%s", f.Path, f.Kind.Mode(), state, cmp.Or(f.Text, "("+string(f.Kind)+", not shown)\n"))
 	}
 	fmt.Fprintln(p.s.Out)
-	p.field("Dry run", "nothing was changed. A real run also tries the store and, on a manager, lists the signers.")
+	p.field("Dry run", "nothing was changed. A real run also tests the store and, on a manager, lists the signers.")
 }
 
 func (p setupPrinter) workerSteps(r *setup.Result) {
@@ -60,7 +60,7 @@ func (p setupPrinter) workerSteps(r *setup.Result) {
 		return
 	}
 	if r.NoAgent {
-		p.field("To do", "start `swarmdr agent` here: the managers call it to back up this worker's data")
+		p.field("To do", "start `swarmdr agent` here. The managers call it to back up this worker's data")
 	}
 	p.field("To do", "give your services the label swarmdr.backup=true. Then, on each manager, run `swarmdr setup` to add the schedule, and on one of them `swarmdr volume backup`")
 }
@@ -83,13 +83,13 @@ func (p setupPrinter) nextSteps(r *setup.Result) {
 	}
 	switch {
 	case len(r.WithoutAgent) > 0:
-		p.field("To do", "run `swarmdr setup` on "+strings.Join(r.WithoutAgent, ", "))
+		p.field("To do", "run `swarmdr setup` on "+words.List(r.WithoutAgent))
 	case !r.Changed:
 		p.field("Done", "nothing needed to change")
 	case !r.HasKit:
-		p.field("To do", "copy "+filepath.Dir(r.ConfigPath)+" off the swarm: you need it and the identity if all managers are lost")
+		p.field("To do", "copy "+filepath.Dir(r.ConfigPath)+" off the swarm. You need it and the identity if all managers are lost")
 	case r.NoAgent:
-		p.field("To do", "start `swarmdr agent` or add cron jobs: until then, no backup is scheduled")
+		p.field("To do", "start `swarmdr agent` or add cron jobs. Until then, no backup is scheduled")
 	case r.Kit == "":
 		p.field("Done", "this manager makes backups")
 	}

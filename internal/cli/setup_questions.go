@@ -29,12 +29,12 @@ func (p *prompter) ask(ctx context.Context, m setup.Manager, localStore string, 
 		}
 	}
 	if len(a.Recipients) == 0 && !p.newIdentity {
-		if key := p.prompt(ctx, "Backups are sealed to a public key, of age or ssh. Do you have one?", "Public key [make one]"); key != "" {
+		if key := p.prompt(ctx, "Backups are encrypted to an age or ssh public key. Do you have one?", "Public key [make one]"); key != "" {
 			a.Recipients = []string{key}
 		}
 	}
 	if a.UnlockAtStart == nil && !m.UnlockKey.IsZero() && !m.Has("unlock_at_start") {
-		answer := p.prompt(ctx, "Should the agent unlock this manager after a reboot? Then whoever can boot the managers has the swarm.", "yes or no [no]")
+		answer := p.prompt(ctx, "Should the agent unlock this manager after a reboot? Anyone who can boot the managers then controls the swarm.", "yes or no [no]")
 		a.UnlockAtStart = new(strings.EqualFold(answer, "yes") || strings.EqualFold(answer, "y"))
 	}
 	if a.NotifyURLs == nil && !m.Has("notify") {

@@ -55,7 +55,7 @@ func runShip(ctx context.Context, s *terminal.Streams, h *host.Host, o *shipOpti
 	cfg := h.Config
 	cfg.Shipping.Every = cmp.Or(config.Duration(o.every), cfg.Shipping.Every, config.Duration(time.Second))
 	if !cfg.Shipping.ValidEvery() {
-		return usagef("--every %v: want %s", o.every, config.ShippingRange)
+		return usagef("--every %v: expected %s", o.every, config.ShippingRange)
 	}
 	options, err := ship.HostOptions(h.WithConfig(cfg), o.Recipients)
 	if err != nil {

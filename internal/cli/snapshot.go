@@ -86,7 +86,7 @@ func (o *namedOptions) AddFlags(c *cobra.Command) { addFlags(c, &o.snapshotOptio
 type keysOptions struct{ host.KeySources }
 
 func (o *keysOptions) AddFlags(c *cobra.Command) {
-	c.Flags().StringArrayVar(&o.Files, "unlock-key-file", nil, "`FILE` that holds an unlock key, or credential:NAME of systemd (repeatable; the manifest says which is needed)")
+	c.Flags().StringArrayVar(&o.Files, "unlock-key-file", nil, "`FILE` that contains an unlock key, or credential:NAME of systemd (repeatable; the manifest selects the key)")
 	c.Flags().StringVar(&o.Command, "unlock-key-command", "", "shell `COMMAND` that prints the unlock key")
 	c.MarkFlagsMutuallyExclusive("unlock-key-file", "unlock-key-command")
 }

@@ -45,7 +45,7 @@ if you name it with --store.
 
 func (o *namedOptions) checkOneOrAll(args []string, all bool) error {
 	if all == (len(args) == 1) {
-		return usagef("want the name of one snapshot, or latest, or --all")
+		return usagef("expected the name of one snapshot, or latest, or --all")
 	}
 	if all && o.Timeline != "" {
 		return errTimelineWithAll

@@ -15,6 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/retention"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -27,14 +28,14 @@ type snapshotExpireOptions struct {
 func (o *snapshotExpireOptions) AddFlags(c *cobra.Command) {
 	o.namedOptions.AddFlags(c)
 	f, keep := c.Flags(), &o.expiry.Keep
-	f.IntVar(&keep.Last, "keep-last", 0, "keep the last `N` of each manager")
-	f.IntVar(&keep.Hourly, "keep-hourly", 0, "keep the newest of each of the last `N` hours that have one")
-	f.IntVar(&keep.Daily, "keep-daily", 0, "the same for `N` days")
-	f.IntVar(&keep.Weekly, "keep-weekly", 0, "the same for `N` ISO weeks")
-	f.IntVar(&keep.Monthly, "keep-monthly", 0, "the same for `N` months")
-	f.IntVar(&keep.Yearly, "keep-yearly", 0, "the same for `N` years")
-	f.StringVar(&o.within, "keep-within", "", "keep all of the `SPAN` before the newest verified one, as 36h or 30d")
-	f.BoolVar(&o.expiry.Delete, "delete", false, "remove what the plan names; without this it is only shown")
+	f.IntVar(&keep.Last, "keep-last", 0, "keep the last `N` snapshots of each manager")
+	f.IntVar(&keep.Hourly, "keep-hourly", 0, "keep the newest snapshot in each of the last `N` hours that have one")
+	f.IntVar(&keep.Daily, "keep-daily", 0, "keep the newest snapshot in each of the last `N` days that have one")
+	f.IntVar(&keep.Weekly, "keep-weekly", 0, "keep the newest snapshot in each of the last `N` ISO weeks that have one")
+	f.IntVar(&keep.Monthly, "keep-monthly", 0, "keep the newest snapshot in each of the last `N` months that have one")
+	f.IntVar(&keep.Yearly, "keep-yearly", 0, "keep the newest snapshot in each of the last `N` years that have one")
+	f.StringVar(&o.within, "keep-within", "", "keep all snapshots within this `SPAN` of the newest verified one, such as 36h or 30d")
+	f.BoolVar(&o.expiry.Delete, "delete", false, "remove the snapshots (default: only show the plan)")
 	f.BoolVar(&o.expiry.AllowShrink, "allow-shrink", false, "let the policy remove more than half of a manager's snapshots")
 }
 
@@ -113,7 +114,7 @@ func printExpiries(w io.Writer, all []*retention.Result, asJSON bool) error {
 }
 
 func printExpiry(w io.Writer, e *retention.Result) error {
-	t := terminal.NewTable(w, "NAME", "SIZE", "STAYS", "WHY")
+	t := terminal.NewTable(w, "NAME", "SIZE", "KEEP", "REASON")
 	for _, k := range e.Keep {
 		t.Row(k.Name, units.KiB(k.Size), "yes", strings.Join(append(k.Reasons, describeUnverified(k.Candidate)...), ", "))
 	}
@@ -121,15 +122,15 @@ func printExpiry(w io.Writer, e *retention.Result) error {
 		t.Row(c.Name, units.KiB(c.Size), "no", strings.Join(describeUnverified(c), ", "))
 	}
 	for _, name := range e.Orphans {
-		t.Row(name, "", "no", "left by a run that was killed")
+		t.Row(name, "", "no", "orphaned by an interrupted run")
 	}
 	if err := t.Flush(); err != nil {
 		return err
 	}
 	if d := e.Deltas; d != nil {
-		fmt.Fprintf(w, "deltas: %d stay, %d are too old, %d are merged into others", d.Stay, d.Old, d.Merged)
+		fmt.Fprintf(w, "deltas: %d kept, %d expired, %d merged into others", d.Stay, d.Old, d.Merged)
 		if d.Done != nil {
-			fmt.Fprintf(w, "; %d removed, %d locked, %d spared", d.Done.Removed, d.Done.Locked, d.Done.Spared)
+			fmt.Fprintf(w, "; %d removed, %d locked, %d skipped", d.Done.Removed, d.Done.Locked, d.Done.Spared)
 			if d.Done.Deferred > 0 {
 				fmt.Fprintf(w, ", %d not tried because an earlier upload is still locked", d.Done.Deferred)
 			}
@@ -146,25 +147,27 @@ func describeUnverified(c snapshot.Candidate) []string {
 	return []string{"not verified: " + c.Problem}
 }
 
+func countOrphans(n int) string { return words.Count(n, "orphaned object", "orphaned objects") }
+
 func printExpiryTotals(w io.Writer, e *retention.Result) error {
 	if len(e.Extended) > 0 {
-		fmt.Fprintf(w, "the locks of %d were extended\n", len(e.Extended))
+		fmt.Fprintf(w, "Extended the locks of %s.\n", countSnapshots(len(e.Extended)))
 	}
 	if e.Done == nil {
-		why := "nothing was removed without --delete"
+		why := "Nothing was removed. Use --delete to apply this plan."
 		if e.Error != "" {
-			why = "nothing was removed, because the plan is refused"
+			why = "Nothing was removed, because the plan was refused."
 		}
-		_, err := fmt.Fprintf(w, "%d of %d would go, and %d remains: %s\n", len(e.Remove), len(e.Keep)+len(e.Remove), len(e.Orphans), why)
+		_, err := fmt.Fprintf(w, "Would remove %s and %s, and keep %s. %s\n", countSnapshots(len(e.Remove)), countOrphans(len(e.Orphans)), countSnapshots(len(e.Keep)), why)
 		return err
 	}
 	d := e.Done
 	for _, name := range d.Locked {
-		fmt.Fprintf(w, "%s is locked by the store: it stays\n", name)
+		fmt.Fprintf(w, "Kept %s, because the store has locked it.\n", name)
 	}
 	for _, name := range d.Spared {
-		fmt.Fprintf(w, "%s changed since the plan was made: it stays\n", name)
+		fmt.Fprintf(w, "Kept %s, because it changed after the plan was made.\n", name)
 	}
-	_, err := fmt.Fprintf(w, "%d removed, and %d remains\n", len(d.Removed), len(d.Orphans))
+	_, err := fmt.Fprintf(w, "Removed %s and %s; kept %s.\n", countSnapshots(len(d.Removed)), countOrphans(len(d.Orphans)), countSnapshots(len(e.Keep)+len(e.Remove)-len(d.Removed)))
 	return err
 }

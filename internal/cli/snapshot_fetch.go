@@ -54,8 +54,8 @@ func printFetched(s *terminal.Streams, f *catalog.Fetched, asJSON bool) error {
 		state += " " + f.ReplayedTo.String()
 	}
 	if !f.Verified {
-		state = "every file as in the manifest; not decrypted without the unlock key"
+		state = "all files match the manifest; the raft log was not decrypted without the unlock key"
 	}
-	_, err := fmt.Fprintf(s.Out, "%s: opened into %s, %s\n", f.Name, f.Dir, state)
+	_, err := fmt.Fprintf(s.Out, "%s: extracted to %s, %s\n", f.Name, f.Dir, state)
 	return err
 }

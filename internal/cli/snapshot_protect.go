@@ -34,7 +34,7 @@ latest, unless the other one is written again. Name it with --timeline.
 		ValidArgsFunction: o.completeName,
 		PreRunE: func(*cobra.Command, []string) error {
 			if p.AcceptBreaks && p.Reason == "" {
-				return usagef("--accept-breaks needs --reason: how they came about")
+				return usagef("--accept-breaks needs --reason to record the cause of the gaps or forks")
 			}
 			return nil
 		},
@@ -48,7 +48,7 @@ latest, unless the other one is written again. Name it with --timeline.
 		}),
 	}
 	o.AddFlags(c)
-	c.Flags().StringVar(&p.Reason, "reason", "", "`TEXT` that tells your colleagues why")
+	c.Flags().StringVar(&p.Reason, "reason", "", "`TEXT` to record as the reason")
 	c.Flags().BoolVar(&p.AcceptBreaks, "accept-breaks", false, "accept all forks, backward steps and gaps in the shipped log so far")
 	return c
 }

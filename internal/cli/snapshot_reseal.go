@@ -54,8 +54,8 @@ keys of the resealed snapshots are encrypted to the new recipients.
 		}),
 	}
 	addFlags(c, &o.namedOptions, &o.identityOptions, &o.sealOptions, &o.keysOptions)
-	c.Flags().BoolVar(&o.all, "all", false, "reseal every snapshot")
-	c.Flags().StringArrayVar(&o.to, "to", nil, "`URL` of the store for the new one")
+	c.Flags().BoolVar(&o.all, "all", false, "re-encrypt every snapshot")
+	c.Flags().StringArrayVar(&o.to, "to", nil, "`URL` of the store for the re-encrypted snapshots")
 	must(c.MarkFlagRequired("to"))
 	return c
 }
@@ -75,7 +75,7 @@ func (o *snapshotResealOptions) print(s *terminal.Streams, results []catalog.Res
 				Deltas int `json:"deltas,omitempty"`
 			}{r.Manifest, r.Deltas})
 		}
-		fmt.Fprintf(s.Out, "%s: sealed again and stored in %s, read back\n", r.Name, r.To)
+		fmt.Fprintf(s.Out, "%s: re-encrypted, stored in %s and read back\n", r.Name, r.To)
 		printCopiedDeltas(s, r.Copied)
 	}
 	return nil

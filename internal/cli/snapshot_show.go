@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -59,12 +60,12 @@ func printDetails(w io.Writer, d *catalog.Details) error {
 	if d.DurationMS > 0 {
 		t.Row("  took", units.Seconds(time.Duration(d.DurationMS)*time.Millisecond)+" until it was stored and read back")
 	}
-	t.Row("  log", fmt.Sprintf("index %d of term %d, %d voters", c.Index, c.Term, c.Voters))
+	t.Row("  log", fmt.Sprintf("index %d of term %d, %s", c.Index, c.Term, words.Count(c.Voters, "voter", "voters")))
 	t.Row("  objects", counts(c.Objects))
 	t.Row("  unlock key", keyColumn(c))
-	t.Row("  certificate", "until "+units.Timestamp(c.CertificateExpires))
+	t.Row("  certificate", "expires "+units.Timestamp(c.CertificateExpires))
 	t.Row("  archive", fmt.Sprintf("%s of %d files, SHA-256 %s", units.KiB(d.SealedSize), len(d.Files), d.SealedSHA256))
-	t.Row("  sealed to", strings.Join(d.Recipients, ", "))
+	t.Row("  encrypted to", strings.Join(d.Recipients, ", "))
 	t.Row("  signed by", cmp.Or(d.SignedBy, "not checked: no trusted_signers in the configuration"))
 	if d.Protected != nil {
 		t.Row("  protected", formatMarker(d.Protected))
@@ -79,18 +80,18 @@ func printDetails(w io.Writer, d *catalog.Details) error {
 }
 
 func describeTimeline(t *snapshot.Timeline) string {
-	return sanitize.Text(fmt.Sprintf("%s, which left %s after index %d at %s, cause %s",
+	return sanitize.Text(fmt.Sprintf("%s, forked from %s after index %d at %s, cause %s",
 		t.ID, cmp.Or(t.Parent, "its parent"), t.ForkIndex, timeColumn(t.Started), cmp.Or(t.Cause, "unknown")))
 }
 
 func describeMode(d *snapshot.Manifest) string {
 	if d.Mode == snapshot.Hot && d.Unmarked {
-		return "hot, without a mark: it may lack the last acknowledged writes"
+		return "hot, without a write barrier, so it may lack the last acknowledged writes"
 	}
 	if d.Mode == snapshot.Hot {
 		return "hot"
 	}
-	return "cold, the engine was down for " + units.Seconds(time.Duration(d.DownMS)*time.Millisecond)
+	return "cold, dockerd was down for " + units.Seconds(time.Duration(d.DownMS)*time.Millisecond)
 }
 
 func formatMarker(m *snapshot.Marker) string {

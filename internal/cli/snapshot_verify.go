@@ -84,14 +84,14 @@ signatures, digests and indexes of the deltas after the latest snapshot are chec
 	}
 	addFlags(c, &o.namedOptions, &o.identityOptions, &o.keysOptions, &o.atOptions)
 	c.Flags().BoolVar(&o.all, "all", false, "check every snapshot")
-	c.Flags().StringVar(&o.sampleText, "sample", "", "with --all: read this `PART` of the archives and deltas, as 10% or 2/7")
-	c.Flags().BoolVar(&o.mark, "mark", false, "note the outcome in the store")
+	c.Flags().StringVar(&o.sampleText, "sample", "", "with --all, read only this `PART` of the archives and deltas, such as 10% or 2/7")
+	c.Flags().BoolVar(&o.mark, "mark", false, "set or clear the snapshot's bad marker in the store")
 	return c
 }
 
 func (o *snapshotVerifyOptions) validate(args []string) error {
 	if len(args) == 0 && !o.all {
-		return usagef("want the name of one snapshot, or latest, got 0 arguments")
+		return usagef("expected the name of one snapshot, or latest, got 0 arguments")
 	}
 	if len(args) == 1 && o.all || o.sampleText != "" && !o.all {
 		return usagef("--all takes no name, and --sample needs --all")
@@ -126,15 +126,14 @@ func printVerified(w io.Writer, d *verify.Result) error {
 		fmt.Fprintf(w, "  replayed %s\n", d.ReplayedTo)
 	}
 	if d.Deltas > 0 {
-		fmt.Fprintf(w, "  %s after it: digests as signed, no index missing\n", words.Count(d.Deltas, "delta", "deltas"))
+		fmt.Fprintf(w, "  %s after it: digests match the signatures, no index missing\n", words.Count(d.Deltas, "delta", "deltas"))
 	}
 	c := d.Contents
 	if !d.Replayed {
-		_, err := fmt.Fprintln(w, "  digest as in the manifest; not opened: no --identity given")
+		_, err := fmt.Fprintln(w, "  digest matches the manifest; not decrypted without --identity")
 		return err
 	}
-	_, err := fmt.Fprintf(w, "  opened, decrypted and replayed to index %d: %d services, %d secrets, %d configs, %d networks, %d nodes\n",
-		c.Index, c.Objects["service"], c.Objects["secret"], c.Objects["config"], c.Objects["network"], c.Objects["node"])
+	_, err := fmt.Fprintf(w, "  decrypted and replayed to index %d: %s\n", c.Index, countObjects(c.Objects))
 	return err
 }
 
@@ -177,12 +176,12 @@ func printVerifiedStore(w io.Writer, r *verify.StoreResult) error {
 		}
 	}
 	if r.Deltas+r.DeltasSkipped > 0 {
-		fmt.Fprintf(w, "shipped log: %s read, %d left out\n", words.Count(r.Deltas, "delta", "deltas"), r.DeltasSkipped)
+		fmt.Fprintf(w, "shipped log: %s read, %d skipped\n", words.Count(r.Deltas, "delta", "deltas"), r.DeltasSkipped)
 	}
 	if r.NeedKey > 0 {
-		fmt.Fprintf(w, "%d not opened: the unlock key was not given\n", r.NeedKey)
+		fmt.Fprintf(w, "%s not decrypted: the unlock key was not given\n", countSnapshots(r.NeedKey))
 	}
-	_, err := fmt.Fprintf(w, "%d verified, %d left out, %d breaks\n", len(r.Snapshots), r.Skipped, len(r.Breaks))
+	_, err := fmt.Fprintf(w, "Checked %s and skipped %d; found %s.\n", countSnapshots(len(r.Snapshots)), r.Skipped, words.Count(len(r.Breaks), "gap or fork", "gaps or forks"))
 	return err
 }
 
@@ -193,7 +192,7 @@ func describeVerified(d verify.Result) string {
 	case d.Replayed:
 		return "good"
 	case d.NeedsKey != "":
-		return "digest good, not opened: needs the unlock key " + d.NeedsKey
+		return "digest good, not decrypted: needs the unlock key " + d.NeedsKey
 	}
-	return "digest good, not opened"
+	return "digest good, not decrypted"
 }

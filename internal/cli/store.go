@@ -82,7 +82,7 @@ func printStoreReports(s *terminal.Streams, reports []storeReport, asJSON bool) 
 	}
 	for _, r := range reports {
 		fmt.Fprintln(s.Out, r.URL)
-		t := terminal.NewTable(s.Out, "CHECK", "RESULT", "SEEN", "TO DO")
+		t := terminal.NewTable(s.Out, "CHECK", "RESULT", "DETAIL", "TO DO")
 		for _, a := range r.Answers {
 			t.Row(a.Name, a.Verdict, a.Seen, a.Do)
 		}

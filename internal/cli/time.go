@@ -42,13 +42,13 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 func parsePointInTime(text string, now time.Time) (delta.PointInTime, error) {
 	if index, err := strconv.ParseUint(text, 10, 64); err == nil {
 		if index == 0 {
-			return delta.PointInTime{}, usagef("index 0: the first is 1")
+			return delta.PointInTime{}, usagef("index 0 is invalid: indexes start at 1")
 		}
 		return delta.PointInTime{Index: index}, nil
 	}
 	at, err := parseTime(text, now)
 	if errors.Is(err, units.ErrNotTime) {
-		err = fmt.Errorf("%q is neither an index nor a time: want 17, 2026-11-21T14:02:00Z, \"2026-11-21 14:02\" or 90m", text)
+		err = fmt.Errorf("%q is neither an index nor a time: expected 17, 2026-11-21T14:02:00Z, \"2026-11-21 14:02\" or 90m", text)
 	}
 	if err != nil {
 		return delta.PointInTime{}, host.UsageError{Err: err}
@@ -91,7 +91,7 @@ func (p *timeValue) Set(text string) (err error) {
 	return err
 }
 
-// printTimes says how the times in the flags were understood.
+// printTimes prints how the times in the flags were understood.
 func printTimes(w io.Writer, flags *pflag.FlagSet) {
 	flags.Visit(func(f *pflag.Flag) {
 		switch v := f.Value.(type) {

@@ -60,7 +60,7 @@ services, joins the host, gives it the old node's labels, and removes the old no
 			if o.at.text != "" { // "90m" will mean a later time
 				flags += " --at " + o.at.Time.UTC().Format(time.RFC3339Nano)
 			}
-			err = hinted{err, "to carry it out, run `swarmdr volume restore " + shellQuote(args[0]) + " --confirm " + unconfirmed.Token + flags + "`"}
+			err = hinted{err, "to confirm, run `swarmdr volume restore " + shellQuote(args[0]) + " --confirm " + unconfirmed.Token + flags + "`"}
 			if o.json() {
 				return cmp.Or(terminal.WriteJSON(s.Out, map[string]any{"steps": steps, "token": unconfirmed.Token}), err)
 			}
@@ -81,7 +81,7 @@ services, joins the host, gives it the old node's labels, and removes the old no
 	f.StringVar(&o.restore.On, "on", "", "restore on this `NODE`, a host name or ID (default: the node that had the data)")
 	f.StringArrayVar(&o.workers, "worker", nil, workerUsage)
 	f.BoolVar(&o.restore.KeepOld, "keep-old", false, "rename existing data to PATH.swarmdr-old-TIME, and restore in its place")
-	f.BoolVar(&o.restore.AnySigner, "any-signer", false, "use a backup although this host has no trusted signers")
+	f.BoolVar(&o.restore.AnySigner, "any-signer", false, "use a backup even if this host has no trusted signers")
 	f.StringVar(&o.restore.Token, "confirm", "", "`TOKEN` that the command has printed")
 	durationVar(f, &o.restore.Wait, "wait", 5*time.Minute, "how long to wait for a task to stop or to start")
 	return c
