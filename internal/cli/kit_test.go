@@ -105,10 +105,10 @@ func (r *kitRig) confirm(line string, words ...string) {
 
 func TestKitAloneOpensEverything(t *testing.T) {
 	r := newKitRig(t)
-	r.want(0, "kit check", "m1 at 192.0.2.1:2377", "trusted the kit", "the kit alone opens")
+	r.want(0, "kit check", "m1 at 192.0.2.1:2377", "trusted the kit", "the kit alone decrypts")
 	r.want(0, "key open", r.swarm.Key.Reveal())
 	r.want(0, "key open --fingerprint "+r.swarm.Key.Fingerprint(), r.swarm.Key.Reveal())
-	r.want(exitKey, "key open --fingerprint 000000000000", "do not have that unlock key", "hint: give the unlock key")
+	r.want(exitKey, "key open --fingerprint 000000000000", "do not have that unlock key", "hint: pass the unlock key")
 	if _, err := os.Stat(r.dir + "/state"); err == nil {
 		t.Error("reading has created the state directory")
 	}
@@ -241,7 +241,7 @@ func TestKitWithReadOnlyCredentials(t *testing.T) {
 	}
 	reader := " --credentials-file " + server.ReadOnlyCredentials(t, bucket)
 	r.want(exitStore, "store check"+reader)
-	r.want(0, "kit check"+reader, "the kit alone opens")
+	r.want(0, "kit check"+reader, "the kit alone decrypts")
 	r.confirm("kit revoke m1"+reader, "no snapshot stays trusted", "no settings stay trusted")
 	r.want(exitDamaged, "kit check"+reader, "revoked")
 }

@@ -41,11 +41,11 @@ func printChanges(w io.Writer, c recovery.Changes) error {
 		_, err := fmt.Fprintf(w, "except for tasks, nothing is restored and nothing is lost\n\n")
 		return err
 	}
-	t := terminal.NewTable(w, "WHAT", "KIND", "NAME", "ID")
+	t := terminal.NewTable(w, "CHANGE", "KIND", "NAME", "ID")
 	for _, group := range []struct {
 		what    string
 		objects []recovery.ObjectRef
-	}{{"is restored", c.Back}, {"is lost", c.Lost}, {"reverts", c.Reverted}} {
+	}{{"restored", c.Back}, {"lost", c.Lost}, {"reverted", c.Reverted}} {
 		for _, o := range group.objects {
 			t.Row(group.what, o.Kind, o.Name, o.ID)
 		}

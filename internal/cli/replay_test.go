@@ -57,11 +57,11 @@ func TestCommandsReadDeltas(t *testing.T) {
 	}
 	want(0, "snapshot list", "SHIPPED LOG OF", "CREATED-LAST")
 	want(0, "snapshot list -l -o json", `"last_index": LAST`, `"sealed_sha256"`)
-	want(0, "snapshot expire --keep-last 1", "base of the shipped log", "2 stay, 0 are too old, 2 are merged into others\n")
+	want(0, "snapshot expire --keep-last 1", "base of the shipped log", "2 kept, 0 expired, 2 merged into others\n")
 	want(0, "snapshot expire --keep-last 1 --delete", "; 2 removed", "\n0 removed")
 	want(0, "snapshot verify latest", "1 delta after it")
 	want(0, "snapshot verify latest KEY", "replayed to index LAST of the shipped log")
-	want(0, "snapshot verify latest KEY --at THEN", "FIRST: good", "1 secrets")
+	want(0, "snapshot verify latest KEY --at THEN", "FIRST: good", "1 secret,")
 	want(0, "snapshot verify FIRST KEY", "0 secrets")
 	want(0, "snapshot fetch latest KEY --at THEN --out DIR/then", "to index CREATED")
 	want(0, "log state secrets --dir DIR/then", "db-pass")

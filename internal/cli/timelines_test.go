@@ -114,7 +114,7 @@ func TestCommandsShowTimelines(t *testing.T) {
 			`initial +\d+-$BOTH `, `recovery +$BOTH-$BOTH `)
 		r.want(0, list+" -o json", `"timeline_id": "initial"`, `"latest": true`, `"ended": true`, `"first_index": $BOTH,`)
 	}
-	r.want(0, "snapshot show latest", "timeline +recovery, which left initial after index $FORK at .*, cause all-lost")
+	r.want(0, "snapshot show latest", "timeline +recovery, forked from initial after index $FORK at .*, cause all-lost")
 	r.want(0, "snapshot show latest --timeline initial", "^$FIRST", "!timeline")
 	r.want(0, "snapshot verify latest $KEY", "^  timeline recovery")
 	r.want(0, "snapshot verify latest -o json", `"timeline": "recovery"`)
@@ -169,7 +169,7 @@ func TestVerifyAllChecksTheShippedLog(t *testing.T) {
 	r.write("b")
 	r.beginChain()
 	r.recoverOnce()
-	r.want(0, "snapshot verify --all $KEY", "^shipped log: 5 deltas read, 0 left out$", " 0 breaks$", "of timeline recovery")
+	r.want(0, "snapshot verify --all $KEY", "^shipped log: 5 deltas read, 0 skipped$", "found 0 gaps or forks.$", "of timeline recovery")
 
 	r.swarm.Secrets("unshipped", 2)
 	r.beginChain()
@@ -182,7 +182,7 @@ func TestVerifyAllChecksTheShippedLog(t *testing.T) {
 	r.want(5, "snapshot verify --all $KEY", forged.String()+": no manager of this swarm")
 	r.Damage(old)
 	r.want(5, "snapshot verify --all", old.String()+": the delta is damaged")
-	r.want(0, "snapshot verify --all --sample 1/2000000000", "^shipped log: 5 deltas read, 2 left out$")
+	r.want(0, "snapshot verify --all --sample 1/2000000000", "^shipped log: 5 deltas read, 2 skipped$")
 }
 
 // forge ships a secret under a signer that no manager has endorsed.
@@ -210,7 +210,7 @@ func TestAcceptingBreaksNamesTheRealTimeline(t *testing.T) {
 	r.Timeline, r.shipped = &snapshot.Timeline{ID: "rehearse"}, r.shipped-1
 	r.write("rehearsal")
 	r.want(0, "snapshot list", "^warning: .*several timelines match the latest", `rehearse .* rival$`)
-	r.want(8, "snapshot verify --all", "^fork: timelines initial and rehearse were both live", " 1 breaks$")
+	r.want(8, "snapshot verify --all", "^fork: timelines initial and rehearse were both live", "found 1 gap or fork.$")
 	r.want(2, "snapshot protect latest --accept-breaks --reason rehearsal", "--timeline ID")
 
 	time.Sleep(2 * time.Millisecond)
@@ -238,7 +238,7 @@ func TestCopyCarriesTheShippedLog(t *testing.T) {
 	r.beginChain()
 	r.write("d")
 	r.want(0, "snapshot copy latest --to file://$DIR/latest -o json", `"deltas": 3`)
-	r.want(0, "snapshot verify --all $KEY --store file://$DIR/latest", "4 deltas read", " 0 breaks")
+	r.want(0, "snapshot verify --all $KEY --store file://$DIR/latest", "4 deltas read", "found 0 gaps or forks")
 
 	r.recoverOnce()
 	for range 2 {

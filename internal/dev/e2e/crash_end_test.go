@@ -10,7 +10,7 @@ import (
 
 // restartHint is what an operator is told whose run cannot free a port by
 // itself.
-const restartHint = "hint: usually dockerd itself holds it: restart dockerd on that host, and run the same command again"
+const restartHint = "hint: the port is usually in use by dockerd itself. Restart dockerd on that host, and run the same command again"
 
 // maxHints bounds how often the operator is believed to follow a hint.
 const maxHints = 3

@@ -198,7 +198,7 @@ func (k keyStory) testRotate(first unlock.Key) {
 	out := filepath.Join(k.dir, "second.key")
 	k.awaitReachable(3)
 	said := k.key(0, "rotate", "-r", k.recipient, "--out", out)
-	k.wantSaid(said, "m1 yes", "m2 assumed", "m3 assumed", "still holds the old key")
+	k.wantSaid(said, "m1 yes", "m2 assumed", "m3 assumed", "still contains the old key")
 	second := k.readKey(out)
 	k.wantOpens("m1", second, first)
 	for _, name := range []string{"m2", "m3"} {
@@ -208,7 +208,7 @@ func (k keyStory) testRotate(first unlock.Key) {
 	k.wantSaid(k.key(4, "check"), "m1/data/swarm: wrong", "rotated", "needs "+second.Fingerprint())
 	k.wantSaid(k.key(0, "check", "--unlock-key-file", out), "m1/data/swarm: current")
 
-	k.wantSaid(k.key(3, "rotate", "-r", k.recipient), "rotated just now", "hint: it is done; --again")
+	k.wantSaid(k.key(3, "rotate", "-r", k.recipient), "rotated just now", "hint: the rotation is complete. Use --again")
 	k.wantOpens("m1", second, first)
 	k.write(k.lab.UnlockKeyFile(), second.Reveal()+"\n")
 }
@@ -240,12 +240,12 @@ func (k keyStory) testRotateMissed(unlock.Key) {
 	k.check(k.lab.Stop(k.Context(), 10*time.Second, "m3"))
 	k.awaitReachable(2) // m3 is missed, and another one leads if it did
 	rotate := append([]string{"rotate", "--again", "--replace-key-file"}, k.managerFlags([]string{"m2", "m3"})...)
-	k.wantSaid(k.key(3, rotate...), "not all managers are reachable: m3", "hint: start them")
+	k.wantSaid(k.key(3, rotate...), "not all managers are reachable: m3", "hint: start those managers")
 	if !k.opens("m1", second) {
 		k.Fatal("a rotation that was refused was done")
 	}
 	said := k.key(0, append(rotate, "--allow-missed")...)
-	k.wantSaid(said, "m1 yes", "m2 yes", "m3 no: it cannot be reached, and needs the old key", "put the new file on each manager")
+	k.wantSaid(said, "m1 yes", "m2 yes", "m3 no: it is unreachable and needs the old key", "Copy the new file to each manager")
 	third := k.readKey(k.lab.UnlockKeyFile())
 	kept := k.lab.UnlockKeyFile() + "." + second.Fingerprint()[7:19]
 	if !k.readKey(kept).Equal(second) {
@@ -256,7 +256,7 @@ func (k keyStory) testRotateMissed(unlock.Key) {
 
 	dir := k.node("m3").SwarmDir()
 	k.wantSaid(k.key(3, "check", "--dir", dir, "--unlock-key-file", kept), "m3/data/swarm: older", "swarm "+third.Fingerprint())
-	k.wantSaid(k.key(4, "check", "--dir", dir), "m3/data/swarm: wrong", "so this is the swarm's current key, but another key locks this", "needs "+second.Fingerprint())
+	k.wantSaid(k.key(4, "check", "--dir", dir), "m3/data/swarm: wrong", "result this is the swarm's current key, but the source is locked with another key", "needs "+second.Fingerprint())
 
 	k.start("m3")
 	k.wantStates("active active locked")
@@ -337,8 +337,8 @@ func (k keyStory) testUnlockHangs(unlock.Key) {
 	if took := time.Since(begin); took < 3*time.Second || took >= time.Minute { // the limit without the flag
 		k.Errorf("it took %s with a limit of 3 s", took)
 	}
-	k.wantSaid(said, "m1 timed out", "1 of 1 managers are not unlocked", "hint: the quorum may be lost: check `swarmdr quorum`")
+	k.wantSaid(said, "m1 timed out", "1 of 1 managers are not unlocked", "hint: the quorum may be lost. Check `swarmdr quorum`")
 	// From now on the engine needs 20 s to tell its own state.
 	said = k.key(1, append([]string{"unlock", "--timeout", "2s"}, k.managerFlags([]string{"m2"})...)...)
-	k.wantSaid(said, "this one timed out", "m2 failed", "2 of 2 managers are not unlocked", "hint: the quorum may be lost")
+	k.wantSaid(said, "this manager timed out", "m2 failed", "2 of 2 managers are not unlocked", "hint: the quorum may be lost")
 }

@@ -201,7 +201,7 @@ func (f *fixture) testQuorumWatched() {
 		cmd.Stdin, cmd.Stdout, cmd.Stderr = t.tty, t.tty, t.tty
 		f.check(cmd.Start())
 		f.waitFor("some looks are drawn", func() bool { return strings.Count(t.written(), "\x1b[H") > 3 })
-		for _, words := range []string{"q ends", "ok: you can lose 3 more managers", "m7", "zone c", "this manager can be stopped safely"} {
+		for _, words := range []string{"q to quit", "ok: you can lose 3 more managers", "m7", "zone c", "this manager can be stopped safely"} {
 			f.waitFor(words+" is on the screen", func() bool { return strings.Contains(t.text(), words) })
 		}
 		f.Logf("\n%s", t.text())

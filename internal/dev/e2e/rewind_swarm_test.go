@@ -26,7 +26,7 @@ func rewindSwarm(t *testing.T, c swarmCase) {
 	then, flags := f.mistake()
 	f.wantExit(3, "managers would go on", "m1", "recover", "plan", "--rewind-to", fmt.Sprint(then.index), "--manager", "m2="+f.node("m2").DockerHost())
 	text := f.on("m1", append([]string{"recover", "plan"}, flags...)...)
-	for _, words := range []string{"comes back  service  web ", "comes back  secret   secret-1 ", "is lost     secret   too-late ", "1 service"} {
+	for _, words := range []string{"restored  service  web ", "restored  secret   secret-1 ", "lost      secret   too-late ", "1 service"} {
 		if !strings.Contains(text, words) {
 			t.Errorf("%q is not in\n%s", words, text)
 		}

@@ -109,7 +109,7 @@ func removeAndRewind(t *testing.T, c swarmCase) {
 
 	rewound := filepath.Join(f.node("m1").DataRoot(), "rewound")
 	printed := f.on("m1", append([]string{"log", "rewind", "--to", fmt.Sprint(then.index), "--out", rewound}, flags...)...)
-	for _, words := range []string{"comes back  service  web ", "comes back  secret   secret-1 ", "is lost     secret   too-late ", "docker swarm unlock"} {
+	for _, words := range []string{"restored  service  web ", "restored  secret   secret-1 ", "lost      secret   too-late ", "docker swarm unlock"} {
 		if !strings.Contains(printed, words) {
 			t.Errorf("%q is not in\n%s", words, printed)
 		}

@@ -45,7 +45,7 @@ func runbookAccidentalRemoval(t *testing.T) {
 		r.wantRunning(1)
 		r.secrets("m1", "late", 1)
 	}
-	r.at("What to do", "swarmdr recover plan").said = []string{"comes back  service  web", "is lost     secret   late-0"}
+	r.at("What to do", "swarmdr recover plan").said = []string{"restored  service  web", "lost      secret   late-0"}
 	r.follow()
 	r.wantManagers("m1")
 	now := r.toldByEngine("m1")

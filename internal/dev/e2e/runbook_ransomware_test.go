@@ -46,7 +46,7 @@ func runbookRansomware(t *testing.T) {
 
 	r.at("Be sure", "swarmdr snapshot verify").code = 5
 	r.at("What to do", "rclone lsf").said = []string{good + ".json"}
-	r.at("What to do", "swarmdr snapshot verify --all").said = []string{"2 verified, 0 left out, 0 breaks"}
+	r.at("What to do", "swarmdr snapshot verify --all").said = []string{"Checked 2 snapshots and skipped 0; found 0 gaps or forks"}
 	r.at("What to do", "swarmdr log state secret").said = []string{"acked-2"}
 	withKit := fmt.Sprintf("swarmdr snapshot verify %s --store %s --kit %s", good, r.words["STORE"], r.words["KITFILE"])
 	wantKitAccepts := func(want bool) {

@@ -34,7 +34,7 @@ func runbookSnapshotBad(t *testing.T) {
 	r.replace(manifest, whole)
 
 	sure := r.at("Be sure", "swarmdr snapshot verify --all --mark")
-	sure.code, sure.said = 8, []string{"backwards: ", " 1 breaks", bad}
+	sure.code, sure.said = 8, []string{"backwards: ", "found 1 gap or fork", bad}
 	r.at("What to do", "swarmdr snapshot verify --all").code = 8
 	r.at("What to do", "swarmdr quorum").code = 1         // a single manager
 	r.at("What to do", "swarmdr recover status").code = 1 // no recovery explains the break

@@ -105,7 +105,7 @@ func (l trapLab) startCold() *exec.Cmd {
 func (l trapLab) testTwoAtOnce() {
 	first := l.startCold()
 	l.check(first.Process.Signal(syscall.SIGSTOP)) // it may be done within a second
-	if said := l.say(3, "backup", "--mode", "hot"); !strings.Contains(said, "another swarmdr works on this manager") {
+	if said := l.say(3, "backup", "--mode", "hot"); !strings.Contains(said, "another swarmdr process is working on this manager") {
 		l.Errorf("the second said\n%s", said)
 	}
 	l.check(first.Process.Signal(syscall.SIGCONT))

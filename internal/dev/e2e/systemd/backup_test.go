@@ -35,7 +35,7 @@ func TestBackupUnderSystemd(t *testing.T) {
 	h.addUnit(t, "exporter.service", "[Unit]\nRequires=docker.service\nAfter=docker.service\n[Service]\nExecStart=sleep 1002\n")
 	h.must(t, "systemctl", "start", "exporter.service")
 
-	if out := h.must(t, backup...); !strings.Contains(out, "the engine was down for") {
+	if out := h.must(t, backup...); !strings.Contains(out, "dockerd was down for") {
 		t.Errorf("backup said\n%s", out)
 	}
 	wantUp(t, h)

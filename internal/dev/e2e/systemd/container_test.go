@@ -40,7 +40,7 @@ func (h packageHost) testContainer(t *testing.T, dist string) {
 	h.contain(t, offline, "manager", "log", "state", "node", dir)
 	h.contain(t, offline, " KiB", "snapshot", "list")
 	h.contain(t, offline, "", "snapshot", "verify", "latest", "--identity", "/identity.txt")
-	h.contain(t, offline, "0 of 1 would go", "snapshot", "expire", "--keep-last", "1")
+	h.contain(t, offline, "Would remove 0 snapshots and 0 orphaned objects, and keep 1 snapshot", "snapshot", "expire", "--keep-last", "1")
 	engine := []string{
 		"--network", "host", "--volume", "/var/run/docker.sock:/var/run/docker.sock",
 		"--volume", "/var/lib/docker/swarm:/var/lib/docker/swarm:ro",

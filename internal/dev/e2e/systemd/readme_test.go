@@ -99,7 +99,7 @@ func TestSetupWithoutPackage(t *testing.T) {
 	copyFile(t, labtest.Build(t, labtest.Command), h.path("/root/bin/swarmdr"))
 	h.must(t, "docker", "swarm", "init", "--advertise-addr", "127.0.0.1", "--autolock")
 	out, _ := h.run("/root/bin/swarmdr", "setup")
-	wantContains(t, out, "copy it to /usr/local/bin")
+	wantContains(t, out, "copy swarmdr to /usr/local/bin")
 	h.follow(t, commandLines(codeBlocks(documentSection(t, "docs/install.md", "Without a package"), "sh")[0])...)
 	out, _ = h.run("swarmdr", "setup", "--store", "file:///tmp/backup")
 	wantContains(t, out, "sandbox hides /tmp")
