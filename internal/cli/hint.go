@@ -33,6 +33,7 @@ func hints() []hintEntry {
 		storeHints(),
 		damageHints(),
 		drillHints(),
+		runHints(),
 		engineHints(),
 		labHints(),
 		notifyHints(),

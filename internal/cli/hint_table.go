@@ -263,6 +263,16 @@ func engineHints() []hintEntry {
 	}
 }
 
+// runHints are for a recovery that has started and cannot continue.
+func runHints() []hintEntry {
+	return []hintEntry{
+		{recovery.ErrNotSpecified, exitFailed, "use the same --manager and --snapshot options as for the plan. Every manager that has a vote needs a --manager NAME=URL"},
+		{recovery.ErrDuplicateNodeID, exitFailed, "run `swarmdr recover plan` on that manager. Then run this command again"},
+		{recovery.ErrStillLeaderless, exitFailed, "run the same command again to resume. If there is still no leader, run `swarmdr recover plan` on the other managers"},
+		{recovery.ErrNeedsRestart, exitFailed, "use --restart, which replaces the worker's list of managers"},
+	}
+}
+
 func labHints() []hintEntry {
 	return []hintEntry{
 		{lab.ErrInside, exitRefused, "run the command outside the lab, where it cannot kill its own process"},

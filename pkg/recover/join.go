@@ -45,7 +45,7 @@ func (r *run) rejoin(ctx context.Context, name string) error {
 // awaitNodeID returns the status of a daemon that takes part, once it reports its node
 // id. During an election that can take a while.
 func awaitNodeID(ctx context.Context, name string, d Daemon) (st Status, err error) {
-	err = poll(ctx, leaderTimeout, name+" reports its node id", func() (bool, error) {
+	err = poll(ctx, leaderTimeout, name+" reports its node ID", func() (bool, error) {
 		var statusErr error
 		st, statusErr = statusOf(ctx, d)
 		return statusErr == nil && st.NodeID != "", nil
@@ -159,7 +159,7 @@ func (r *run) awaitReachable(ctx context.Context, m Manager, d Daemon) error {
 			lastLeader = time.Now()
 		}
 		if time.Since(lastLeader) > timeout {
-			return false, fmt.Errorf("%s joins: %w: %w", m.Name, errLeaderless, nodesErr)
+			return false, fmt.Errorf("join %s: %w: %w", m.Name, errLeaderless, nodesErr)
 		}
 		var err error
 		st, err = statusOf(ctx, d)
@@ -170,7 +170,7 @@ func (r *run) awaitReachable(ctx context.Context, m Manager, d Daemon) error {
 			return false, unlockDaemon(ctx, d, r.o.Gather.Key)
 		}
 		if st.PortHeld {
-			return false, fmt.Errorf("join %s: its daemon: %w", m.Name, st.failure())
+			return false, fmt.Errorf("join %s: dockerd failed: %w", m.Name, st.failure())
 		}
 		member := slices.ContainsFunc(nodes, func(n Node) bool { return isNode(n, m, st) })
 		if failed.exceeds(st.State == StateError && !member, joinErrorTimeout) {
@@ -203,7 +203,7 @@ func (r *run) namedManager(name string) (Manager, Daemon, error) {
 			}
 		}
 	}
-	return Manager{}, nil, fmt.Errorf("the plan joins %s again: name it with the same --manager as in the plan", name)
+	return Manager{}, nil, fmt.Errorf("the plan rejoins %s, but its Docker host is %w", name, ErrNotSpecified)
 }
 
 // retryInterval is the pause between two tries to reach a silent daemon. Over ssh each try
@@ -224,7 +224,7 @@ func (r *run) awaitDaemon(ctx context.Context, m Manager, d Daemon) (st Status, 
 			asked = time.Now()
 		}
 		if !warned {
-			r.o.Progress(fmt.Sprintf("waiting for dockerd on %s: start it now, and no other manager (%v)", m.Name, statusErr))
+			r.o.Progress(fmt.Sprintf("waiting for dockerd on %s. Start it now, but do not start any other manager (%v)", m.Name, statusErr))
 		}
 		_ = await.Sleep(ctx, retryInterval) // the next call tells that ctx has ended
 		return false, nil

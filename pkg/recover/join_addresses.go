@@ -39,7 +39,7 @@ func (p *Plan) warnListen(name, nodeID, addr string) {
 	e := &p.Evidence
 	was := cmp.Or(e.reported(nodeID, func(p Position) string { return p.Listen }), e.listen)
 	if hostport.IsFixed(was) && e.listenAddr(nodeID, addr) == "" {
-		p.Warnings = append(p.Warnings, name+" will listen on all interfaces: if it needs a --listen-addr of its own, join it by hand")
+		p.Warnings = append(p.Warnings, name+" will listen on all interfaces. If it needs a specific --listen-addr, join it manually")
 	}
 }
 

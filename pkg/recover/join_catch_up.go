@@ -12,7 +12,7 @@ import (
 
 // ErrCatchingUp is in the tree of the error of Daemon.Witness if the daemon's copy of the
 // swarm changes but does not hold the write yet. The daemon is slow, not stuck.
-var ErrCatchingUp = errors.New("it is behind, and catching up")
+var ErrCatchingUp = errors.New("the manager is still catching up")
 
 // minSendRate is the rate in bytes a second below which a leader gives up sending its
 // raft snapshot: 4 MB in 2 s (swarmkit peer.go, GRPCMaxMsgSize; raft.go, SendTimeout).
@@ -38,7 +38,7 @@ func (r *run) catchUp(ctx context.Context, name string, d Daemon, takesPart func
 		began := time.Now()
 		witnessErr = awaitWriteWithin(ctx, witnessTimeout, name, d, counted)
 		if witnessErr != nil && stall.ends(counted.taken > 0, witnessErr, r.logEnd(ctx, name), time.Since(began)) {
-			return false, fmt.Errorf("%s: %w: its own log holds no write of the last %s", name, ErrStuck, stall.elapsed.Round(time.Second))
+			return false, fmt.Errorf("%s: %w: its log has received no write in the last %s", name, ErrStuck, stall.elapsed.Round(time.Second))
 		}
 		return witnessErr == nil, nil
 	})

@@ -54,7 +54,7 @@ func (r *run) resolveDuplicates(ctx context.Context, nodes []Node) error {
 			}
 			return errReopened
 		case m != "":
-			return fmt.Errorf("%s was given the certificate of %s: run `swarmdr recover plan` on %s, and then this command again", worker, m, m)
+			return fmt.Errorf("%w: worker %s received the certificate of manager %s", ErrDuplicateNodeID, worker, m)
 		}
 	}
 	return nil
@@ -71,7 +71,7 @@ func (r *run) managerOf(ctx context.Context, id string) string {
 }
 
 func (r *run) reopen(manager, nodeID, worker string) error {
-	r.o.Progress(fmt.Sprintf("%s was given the certificate of %s when the leader was lost: %s leaves, and joins as a new node", worker, manager, manager))
+	r.o.Progress(fmt.Sprintf("%s received the certificate of %s when the leader was lost. Rejoining %s as a new node", worker, manager, manager))
 	if r.keepsID(nodeID) {
 		r.journal.LostIDs = append(r.journal.LostIDs, nodeID)
 	}

@@ -191,7 +191,7 @@ func (r *run) awaitRenewal(ctx context.Context, name, nodeID string) error {
 		return a.NodeID != "" && !nodedir.IsBootstrap(a.NotBefore, a.NotAfter, time.Now()), nil
 	})
 	if errors.Is(err, ErrTimeout) {
-		r.o.Progress(name + " was not seen to renew its temporary certificate, which expires in 24 hours: check it with `swarmdr status`")
+		r.o.Progress(name + " has not yet renewed its temporary certificate, which expires in 24 hours. Check it with `swarmdr status`")
 	}
 	return ignoreTimeout(err)
 }
@@ -211,7 +211,7 @@ func (r *run) rewriteConstraints(ctx context.Context, from, to string) error {
 	}
 	for _, s := range workload.New(swarm).NamingNode(from) {
 		if !r.plan().mayRewrite(s) {
-			r.o.Progress(fmt.Sprintf("service %s was not updated: change node ID %s to %s in its constraints", s.Name, from, to))
+			r.o.Progress(fmt.Sprintf("service %s was not updated. Change node ID %s to %s in its constraints", s.Name, from, to))
 			continue
 		}
 		if err := d.EditService(ctx, s.ID, func(s *workload.Service) { s.ReplaceNodeID(from, to) }); err != nil {

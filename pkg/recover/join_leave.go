@@ -14,7 +14,7 @@ func (r *run) leaveLost(ctx context.Context, m Manager, d Daemon, st Status) err
 		return nil
 	}
 	if other := st.ClusterID; other != "" && other != r.plan().Evidence.Contents.ClusterID {
-		return fmt.Errorf("%s is in the swarm %s: %w", m.Name, other, ErrOtherSwarm)
+		return fmt.Errorf("%s is in swarm %s: %w", m.Name, other, ErrOtherSwarm)
 	}
 	if err := m.refuseUnexpected(st); err != nil {
 		return err
@@ -25,13 +25,13 @@ func (r *run) leaveLost(ctx context.Context, m Manager, d Daemon, st Status) err
 	if st.Control && r.followsAnother(ctx, d) {
 		return fmt.Errorf("%s follows another leader: %w", m.Name, ErrQuorumAlive)
 	}
-	r.o.Progress(m.Name + " leaves the lost swarm")
+	r.o.Progress(m.Name + " is leaving the lost swarm")
 	err := leaveSwarm(ctx, d, st)
 	if errors.Is(err, context.DeadlineExceeded) { // the engine holds a lock while it is unlocked without a leader
-		err = fmt.Errorf("restart dockerd there, which hangs, and run the same command again: %w", err)
+		err = fmt.Errorf("dockerd is not responding (restart it on that host, then retry): %w", err)
 	}
 	if err != nil {
-		return fmt.Errorf("%s leaves the lost swarm: %w", m.Name, err)
+		return fmt.Errorf("make %s leave the lost swarm: %w", m.Name, err)
 	}
 	return nil
 }
@@ -60,7 +60,7 @@ func (r *run) refuseUnknown(ctx context.Context, m Manager, st Status) error {
 	}
 	old, err := r.oldNode(st.NodeID)
 	if err == nil && old == nil {
-		err = fmt.Errorf("%s is node %s, which this swarm did not have: %w", m.Name, st.NodeID, ErrOtherSwarm)
+		err = fmt.Errorf("%s is node %s, which was not in this swarm: %w", m.Name, st.NodeID, ErrOtherSwarm)
 	}
 	return err
 }

@@ -14,7 +14,7 @@ import (
 // new voter.
 func (r *run) promote(ctx context.Context, name string) error {
 	if addrs := r.plan().NewAddresses(); len(addrs) > 0 {
-		r.o.Progress(fmt.Sprintf("%s knows the old addresses: run this on it now: swarmdr recover worker --managers %s", name, strings.Join(addrs, ",")))
+		r.o.Progress(fmt.Sprintf("%s has the old manager addresses. Run this on %s now: swarmdr recover worker --managers %s", name, name, strings.Join(addrs, ",")))
 	}
 	survivor := r.o.Gather.Survivor
 	return r.catchUp(ctx, name, survivor, func() (Survivor, error) { return survivor, r.awaitPromoted(ctx, name) })
@@ -121,9 +121,9 @@ func (r *run) repairPromotion(ctx context.Context, p *promotion, nodes []Node) e
 	switch {
 	case !n.Ready && elapsed > downTimeout && !p.warned:
 		p.warned = true
-		r.o.Progress(p.name + " is down: start dockerd there, and if it is locked, run swarmdr key unlock; if neither helps: restart it, docker swarm leave --force, and join it as a worker")
+		r.o.Progress(p.name + " is down. Start dockerd on that host, and run `swarmdr key unlock` if it is locked. If the node stays down, restart dockerd, run `docker swarm leave --force`, and join it as a worker")
 	case n.Ready && elapsed > stuckTimeout && removable:
-		r.o.Progress(p.name + " was promoted, and its manager does not take part: demoting it, to promote it anew")
+		r.o.Progress(p.name + " was promoted but does not participate in raft. Demoting it and promoting it again")
 		return r.demoteAbsent(ctx, p, n)
 	}
 	return nil
@@ -138,7 +138,7 @@ func (r *run) demoteAbsent(ctx context.Context, p *promotion, n Node) error {
 		return r.removeVote(ctx, n.ID)
 	}
 	if err := r.o.Gather.Survivor.Demote(ctx, n.ID); err != nil {
-		return fmt.Errorf("%w: have %s leave (docker swarm leave --force) and join as a worker, and run the same command again", err, p.name)
+		return fmt.Errorf("%w. Run `docker swarm leave --force` on %s, join it as a worker, and retry", err, p.name)
 	}
 	return nil
 }
@@ -168,7 +168,7 @@ func liveNode(nodes []Node, name string) (Node, error) {
 	case 1:
 		return all[0], nil
 	}
-	return Node{}, fmt.Errorf("%d nodes of that name are alive: name one by its id, as %s", len(all), all[0].ID)
+	return Node{}, fmt.Errorf("%d running nodes have that name. Use a node ID, such as %s", len(all), all[0].ID)
 }
 
 func (p *Plan) promoted() []string {
@@ -186,16 +186,16 @@ func (p *Plan) promoted() []string {
 // endanger the quorum when it returns.
 func (r *run) demoteAgain(ctx context.Context, id string) error {
 	name, began, warned := r.plan().Evidence.demoted(id), time.Now(), false
-	err := r.pollNodes(ctx, name+" comes back", func(nodes []Node) (bool, error) {
+	err := r.pollNodes(ctx, name+" reconnects", func(nodes []Node) (bool, error) {
 		if time.Since(began) > downTimeout && !warned {
 			warned = true
-			r.o.Progress(name + " is down: start dockerd there, and if it is locked, run swarmdr key unlock. If that fails, restart dockerd, and unlock it again")
+			r.o.Progress(name + " is down. Start dockerd on that host, and run `swarmdr key unlock` if it is locked. If that fails, restart dockerd and unlock it again")
 		}
 		n, ok := nodeByID(nodes, id)
 		return !ok || !n.Manager || n.Voter && n.Reachable, nil
 	})
 	if errors.Is(err, ErrTimeout) && !errors.Is(err, errLeaderless) {
-		r.o.Progress(fmt.Sprintf("%s has not come back, and stays a manager until it does: then run `docker node demote %s`; if it never will, `docker node rm --force %s`", name, id, id))
+		r.o.Progress(fmt.Sprintf("%s has not reconnected and is still a manager. When it reconnects, run `docker node demote %s`. If the host is lost, run `docker node rm --force %s`", name, id, id))
 		return nil
 	}
 	if err != nil {

@@ -23,7 +23,7 @@ func (r *run) daemonOf(b Broken) (Daemon, error) {
 			return d.Daemon, nil
 		}
 	}
-	return nil, fmt.Errorf("the plan joins %s again: name it with the same --manager as in the plan", b.Hostname)
+	return nil, fmt.Errorf("the plan rejoins %s, but its Docker host is %w", b.Hostname, ErrNotSpecified)
 }
 
 // leaveBroken makes a daemon on another host leave the swarm, unless it has already
@@ -34,14 +34,14 @@ func (r *run) leaveBroken(ctx context.Context, hostname string) error {
 		return err
 	}
 	if other := st.ClusterID; other != "" && other != r.plan().Evidence.Serving.ClusterID {
-		return fmt.Errorf("%s is in the swarm %s: %w", hostname, other, ErrOtherSwarm)
+		return fmt.Errorf("%s is in swarm %s: %w", hostname, other, ErrOtherSwarm)
 	}
 	joined, err := r.isMember(ctx, b, st)
 	if err != nil || joined {
 		return err
 	}
 	if err := leaveSwarm(ctx, d, st); err != nil {
-		return fmt.Errorf("%s leaves the swarm: %w", hostname, err)
+		return fmt.Errorf("make %s leave the swarm: %w", hostname, err)
 	}
 	return nil
 }
@@ -114,7 +114,7 @@ func (r *run) joinServing(ctx context.Context, b Broken, d Daemon, st Status) er
 	}
 	if st.State == StateError || st.NodeID == b.NodeID && r.isCertified(b.NodeID) { // left by a join that failed
 		if err := leaveSwarm(ctx, d, st); err != nil {
-			return fmt.Errorf("%s leaves what it could not join: %w", b.Hostname, err)
+			return fmt.Errorf("make %s leave the swarm after a failed join: %w", b.Hostname, err)
 		}
 	}
 	token, err := manager.ManagerToken(ctx)
@@ -165,7 +165,7 @@ func (r *run) awaitVoter(ctx context.Context, hostname string, d Daemon) error {
 			lastHealthy = time.Now()
 		}
 		if time.Since(lastHealthy) > errorTimeout {
-			return false, fmt.Errorf("join %s: its daemon: %w", hostname, st.failure())
+			return false, fmt.Errorf("join %s: dockerd failed: %w", hostname, st.failure())
 		}
 		n, _ := s.node(st.NodeID)
 		if pending.exceeds(n.Voter && st.State == StatePending, stuckTimeout) {

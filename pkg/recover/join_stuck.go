@@ -17,7 +17,7 @@ import (
 // within 20 minutes; a restart of the daemon was not tried. If its answer to the snapshot
 // is lost, the manager is stuck too, but active and reachable (Docker 26.1.5): the swarm
 // accepts writes, and the manager's own log shows none.
-var ErrStuck = errors.New("it has a vote and does not take part")
+var ErrStuck = errors.New("the manager has a vote but does not participate in raft")
 
 // stuckTimeout is how long a voter may be pending while the swarm has a leader, and how
 // long an active one may show no progress while writes are accepted. It may be catching
@@ -26,12 +26,12 @@ const stuckTimeout = 90 * time.Second
 
 // errLeaderless means that the swarm has had no leader for longer than elections take.
 // The manager that was joining has a vote but ended without its log.
-var errLeaderless = errors.New("the swarm has no leader any more")
+var errLeaderless = errors.New("the swarm has lost its leader")
 
 // errJoinFailed means that an engine gave up a join. Without a leader it had continued
 // the join in the background (Docker 20.10.24). It tries again by itself only if it was a
 // member before (moby daemon/cluster/noderunner.go).
-var errJoinFailed = errors.New("its engine has given up")
+var errJoinFailed = errors.New("dockerd has abandoned the join")
 
 // joinErrorTimeout is how long a joining daemon may report an error without being a member.
 const joinErrorTimeout = 15 * time.Second
@@ -64,7 +64,7 @@ func (r *run) hasCrashed(ctx context.Context, name string, d Daemon) bool {
 	if err == nil || errors.Is(err, ErrTimeout) || ctx.Err() != nil {
 		return false
 	}
-	r.o.Progress(fmt.Sprintf("dockerd on %s has ended while it joined: %v", name, err))
+	r.o.Progress(fmt.Sprintf("dockerd on %s exited during the join: %v", name, err))
 	return true
 }
 
@@ -87,9 +87,9 @@ func (r *run) evict(ctx context.Context, name string, d Daemon) error {
 	if err != nil {
 		return err
 	}
-	r.o.Progress(fmt.Sprintf("%s has joined while the leader was lost, and cannot take part: taking its vote away and joining it again", name))
+	r.o.Progress(fmt.Sprintf("%s joined while the leader was lost and cannot participate in raft. Removing its vote and rejoining it", name))
 	if err := r.expel(ctx, d, st.NodeID); err != nil {
-		return fmt.Errorf("take the vote of %s away: %w", name, err)
+		return fmt.Errorf("remove the vote of %s: %w", name, err)
 	}
 	return nil
 }
@@ -128,7 +128,7 @@ func (r *run) removeVote(ctx context.Context, id string) error {
 			return err
 		}
 	}
-	return poll(ctx, r.o.Wait, "node "+id+" is no voter any more", func() (bool, error) {
+	return poll(ctx, r.o.Wait, "node "+id+" is no longer a voter", func() (bool, error) {
 		_, nodes, err := r.listNodes(ctx)
 		n, _ := nodeByID(nodes, id)
 		return err == nil && !n.Voter, err

@@ -20,11 +20,11 @@ import (
 var (
 	// ErrJoined is returned by Rollback if managers have joined the recovered one. With
 	// the old directory it would be in another swarm than they are.
-	ErrJoined = errors.New("there is no way back: managers have joined")
+	ErrJoined = errors.New("cannot roll back after managers have joined")
 	// ErrSwarmContinued is returned by Rollback if the swarm served all the time.
-	ErrSwarmContinued = errors.New("the swarm went on without the old directory, which has no way back into it")
+	ErrSwarmContinued = errors.New("the swarm has continued without the old directory, which can no longer rejoin it")
 	// ErrUndoing is returned by Run while a rollback is not finished.
-	ErrUndoing = errors.New("a rollback is under way")
+	ErrUndoing = errors.New("a rollback is in progress")
 )
 
 // Undoing is the progress of a rollback.
@@ -87,7 +87,7 @@ func Rollback(ctx context.Context, token string, o RollbackOptions) (*Journal, e
 		return nil, err
 	}
 	if j.Plan.Token != token {
-		return nil, fmt.Errorf("the newest recovery has the token %s: %w", j.Plan.Token, ErrEvidenceChanged)
+		return nil, fmt.Errorf("the latest recovery has the token %s: %w", j.Plan.Token, ErrEvidenceChanged)
 	}
 	if j.Undo != nil && !j.Undo.Finished.IsZero() {
 		return j, errors.Join(startIfDown(ctx, o.Survivor, o.Control), j.release(ctx, o.Agents))
@@ -126,7 +126,7 @@ func (j *Journal) refuseRollback(ctx context.Context, s Survivor, key unlock.Key
 		return j.refuseRollbackByLog(key, err)
 	}
 	if voters := tallyOf(nodes).voters; voters > 1 {
-		return fmt.Errorf("%w: there are %d voters", ErrJoined, voters)
+		return fmt.Errorf("%w: the swarm has %d voters", ErrJoined, voters)
 	}
 	return nil
 }
@@ -145,9 +145,9 @@ func (j *Journal) refuseRollbackByLog(key unlock.Key, cause error) error {
 	verified, err := snapshot.VerifyDir(os.DirFS(j.Plan.Evidence.Dir), key)
 	switch {
 	case j.Joining && j.Undo == nil, err == nil && j.Plan.hasUnexpectedVoters(verified):
-		return fmt.Errorf("%w, as far as is known: %w", ErrJoined, cause)
+		return fmt.Errorf("%w (last known state): %w", ErrJoined, cause)
 	case errors.Is(err, unlock.ErrLocked) || errors.Is(err, unlock.ErrWrongKey):
-		return fmt.Errorf("read who has joined: %w", err)
+		return fmt.Errorf("check which managers have joined: %w", err)
 	}
 	return nil // no manager can have joined a log that does not open
 }
@@ -222,11 +222,11 @@ func (j *Journal) lockNodeKey(key unlock.Key) error {
 		}
 	}
 	if key.IsZero() {
-		return fmt.Errorf("lock the node key in %s, which is unencrypted: %w", j.Plan.Evidence.Dir, unlock.ErrLocked)
+		return fmt.Errorf("encrypt the unencrypted node key in %s: %w", j.Plan.Evidence.Dir, unlock.ErrLocked)
 	}
 	open, err := unlock.OpenNodeKey(file, unlock.Key{})
 	if err != nil {
-		return fmt.Errorf("lock the node key in %s: %w", j.Plan.Evidence.Dir, err)
+		return fmt.Errorf("encrypt the node key in %s: %w", j.Plan.Evidence.Dir, err)
 	}
 	locked, err := open.Lock(key, 0)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // Departed describes what an interrupted rewind has already done: managers have left the
@@ -87,11 +88,11 @@ func (d Departed) String() string {
 	left := fmt.Sprintf("%d of %d managers", d.Remain, d.Voters)
 	switch {
 	case d.Remain < d.Needed:
-		return fmt.Sprintf("%s: with its old directory %s has no quorum, %s at most and %d needed", d.describeLeft(), d.Survivor, left, d.Needed)
+		return fmt.Sprintf("%s. With its old directory, %s has no quorum: at most %s remain, and the quorum is %d", d.describeLeft(), d.Survivor, left, d.Needed)
 	case d.Remain == d.Needed && d.Leaving != "":
-		return fmt.Sprintf("%s: if it has, %s has no quorum with its old directory, %d needed of %d", d.describeLeft(), d.Survivor, d.Needed, d.Voters)
+		return fmt.Sprintf("%s. If it has left, %s has no quorum with its old directory: the quorum is %d of %d", d.describeLeft(), d.Survivor, d.Needed, d.Voters)
 	}
-	return fmt.Sprintf("%s: %s at most are left, and %d needed", d.describeLeft(), left, d.Needed)
+	return fmt.Sprintf("%s. At most %s remain, and the quorum is %d", d.describeLeft(), left, d.Needed)
 }
 
 func (d Departed) describeLeft() string {
@@ -99,10 +100,10 @@ func (d Departed) describeLeft() string {
 	if len(d.Left) == 1 {
 		parts = append(parts, d.Left[0]+" has left the swarm")
 	} else if len(d.Left) > 1 {
-		parts = append(parts, strings.Join(d.Left, " and ")+" have left the swarm")
+		parts = append(parts, words.List(d.Left)+" have left the swarm")
 	}
 	if d.Leaving != "" {
 		parts = append(parts, d.Leaving+" was about to leave the swarm")
 	}
-	return strings.Join(parts, ", ")
+	return strings.Join(parts, ", and ")
 }

@@ -13,7 +13,7 @@ import (
 
 // ErrOldLost is returned by Rollback if the old directory is gone or incomplete. Nothing
 // was changed then.
-var ErrOldLost = errors.New("the old directory is not what was set aside")
+var ErrOldLost = errors.New("the old swarm directory is missing or has changed")
 
 // oldDir returns where the old directory is while the new one is in its place.
 func (j *Journal) oldDir() string {
@@ -32,7 +32,7 @@ func (j *Journal) checkOldDir() error {
 	}
 	old := j.oldDir()
 	if !pathExists(old) {
-		return fmt.Errorf("%w: there is no %s", ErrOldLost, j.Aside)
+		return fmt.Errorf("%w: %s does not exist", ErrOldLost, j.Aside)
 	}
 	if err := j.verifyOld(old); err != nil {
 		return fmt.Errorf("%w: %s: %v", ErrOldLost, old, err)
@@ -57,7 +57,7 @@ func (j *Journal) verifyOld(dir string) error {
 		return err
 	}
 	if id := leaf.Subject.CommonName; id != want.NodeID {
-		return fmt.Errorf("its certificate is that of node %s", id)
+		return fmt.Errorf("its certificate belongs to node %s", id)
 	}
 	file, err := textfile.ReadFS(os.DirFS(dir), nodecert.KeyFile)
 	if err != nil {
@@ -83,13 +83,13 @@ func (p Position) verifyIn(dir string) error {
 		return err
 	}
 	if now.NodeID != p.NodeID {
-		return fmt.Errorf("it is that of node %s", now.NodeID)
+		return fmt.Errorf("it belongs to node %s", now.NodeID)
 	}
 	if now.Damage != "" && p.Damage == "" {
 		return errors.New(now.Damage)
 	}
 	if now.Term < p.Term || now.Term == p.Term && now.Index < p.Index {
-		return fmt.Errorf("its log ends at index %d of term %d, and ended at %d of %d", now.Index, now.Term, p.Index, p.Term)
+		return fmt.Errorf("its log ends at index %d (term %d), but ended at index %d (term %d) before the recovery", now.Index, now.Term, p.Index, p.Term)
 	}
 	return nil
 }

@@ -69,7 +69,7 @@ func Run(ctx context.Context, token string, o RunOptions) (*Journal, error) {
 	}
 	r := &run{o: o, journal: j}
 	if err := r.restartSurvivor(ctx); err != nil {
-		return j, fmt.Errorf("wake the survivor: %w", err)
+		return j, fmt.Errorf("start the survivor: %w", err)
 	}
 	return j, r.finish(ctx)
 }
@@ -106,7 +106,7 @@ func (r *run) runStep(ctx context.Context, s Step) error {
 	if err == nil || ctx.Err() != nil || !r.journal.isDone(StepRevive) || !r.survivorFailed(ctx, err) {
 		return err
 	}
-	r.o.Progress(fmt.Sprintf("starting dockerd here, then continuing (%v)", err))
+	r.o.Progress(fmt.Sprintf("starting dockerd on this host before continuing (%v)", err))
 	if restartErr := r.restartSurvivor(ctx); restartErr != nil {
 		return errors.Join(err, restartErr)
 	}

@@ -29,7 +29,7 @@ func Abandon(ctx context.Context, stateDir string) error {
 		return err
 	}
 	if err := j.unprepare(); err != nil {
-		return fmt.Errorf("remove what the recovery %s has prepared: %w", j.Plan.Token, err)
+		return fmt.Errorf("remove the files prepared by recovery %s: %w", j.Plan.Token, err)
 	}
 	return nil
 }
@@ -40,9 +40,9 @@ func (r *run) failStep(ctx context.Context, s Step, err error) error {
 	if !r.untouched(s) {
 		return err
 	}
-	r.o.Progress("rolling back: nothing was changed here, starting dockerd again")
+	r.o.Progress("rolling back: nothing was changed on this host, starting dockerd again")
 	if d := r.journal.Departed(); d != nil {
-		r.o.Progress(fmt.Sprintf("%s; next: %s", d, d.Next))
+		r.o.Progress(fmt.Sprintf("%s. Next, run: %s", d, d.Next))
 	}
 	return errors.Join(err, r.journal.abort(ctx, r.o))
 }
@@ -78,7 +78,7 @@ func (j *Journal) unlockAgain(ctx context.Context, o RunOptions) error {
 		return nil
 	}
 	if len(e.answering(ctx, o.Gather.Prober))+1 < e.majority() {
-		o.Progress("dockerd here is locked: once a majority of the managers is back, `swarmdr key unlock` unlocks it")
+		o.Progress("dockerd on this host is locked. When a majority of the managers is running again, run `swarmdr key unlock`")
 		return nil
 	}
 	return d.Unlock(ctx, o.Gather.Key)

@@ -48,7 +48,7 @@ func missingObjects(want, have map[string]Versions) []string {
 			case !ok:
 				lost = append(lost, name+" "+id)
 			case now != 0 && now < version:
-				lost = append(lost, fmt.Sprintf("%s %s as of entry %d (it is that of %d)", name, id, version, now))
+				lost = append(lost, fmt.Sprintf("%s %s (version %d in the log, but %d in the swarm)", name, id, version, now))
 			}
 		}
 	}

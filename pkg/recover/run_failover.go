@@ -34,7 +34,7 @@ func (r *run) stopLeaderIfSafe(ctx context.Context) error {
 		return err
 	}
 	if t := tallyOf(nodes); t.reachable < 3 || !t.stopped(Node{Voter: true, Reachable: true}).hasQuorum() {
-		return r.skipFailover(fmt.Sprintf("%s: the swarm cannot lose another", t))
+		return r.skipFailover(fmt.Sprintf("the swarm cannot lose another manager (%s)", t))
 	}
 	leader := Node{Hostname: "another manager"}
 	if i := slices.IndexFunc(nodes, func(n Node) bool { return n.Leader }); i >= 0 {
@@ -45,9 +45,9 @@ func (r *run) stopLeaderIfSafe(ctx context.Context) error {
 	case leader.ID == self:
 		err = r.switchLeader(ctx, self)
 	case r.journal.LeaderStopped:
-		r.o.Progress(leader.Hostname + " leads since the leader was stopped")
+		r.o.Progress(leader.Hostname + " has been the leader since the old leader was stopped")
 	default:
-		err = r.skipFailover(leader.Hostname + " leads, and only the dockerd of this host can be stopped from here")
+		err = r.skipFailover(leader.Hostname + " is the leader, and only this host's dockerd can be stopped")
 	}
 	if err != nil && !r.journal.LeaderStopped {
 		return err
@@ -56,7 +56,7 @@ func (r *run) stopLeaderIfSafe(ctx context.Context) error {
 }
 
 func (r *run) skipFailover(why string) error {
-	r.o.Progress("the leader was not stopped, and no failover proven: " + why)
+	r.o.Progress("failover was not tested: " + why)
 	r.journal.Unproven = why
 	return r.journal.save()
 }
@@ -74,12 +74,12 @@ func (r *run) switchLeader(ctx context.Context, self string) error {
 		return err
 	}
 	leader := ""
-	err := poll(ctx, leaderTimeout, "another manager leads", func() (bool, error) {
+	err := poll(ctx, leaderTimeout, "another manager is the leader", func() (bool, error) {
 		leader = r.otherLeader(ctx, self)
 		return leader != "", nil
 	})
 	if err == nil {
-		r.o.Progress(fmt.Sprintf("%s led %s after the leader was stopped", leader, units.Seconds(time.Since(begin))))
+		r.o.Progress(fmt.Sprintf("%s took over %s after the leader was stopped", leader, units.Seconds(time.Since(begin))))
 	}
 	return errors.Join(err, startAgain(ctx, r.o.Control))
 }

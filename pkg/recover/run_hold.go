@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-var errNoAgents = errors.New("no agents can be asked from here")
+var errNoAgents = errors.New("no agents are reachable from this host")
 
 // hold tells a manager's agent to stop its daemon. The agent's report that the daemon has
 // ended is the proof. hold also checks that the log has not grown meanwhile.
@@ -25,7 +25,7 @@ func (r *run) hold(ctx context.Context, nodeID string) error {
 		return fmt.Errorf("%s: %w", p.Hostname, err)
 	}
 	if !report.Stopped || report.NodeID != nodeID {
-		return fmt.Errorf("%w: %s: its agent does not say that its dockerd has ended", ErrNotFenced, p.Hostname)
+		return fmt.Errorf("%w: the agent on %s has not confirmed that dockerd is stopped", ErrNotFenced, p.Hostname)
 	}
 	newer, err := r.plan().Evidence.ahead([]Position{report}, r.o.Plan.Behind)
 	if err == nil && len(newer) > 0 && !newer[0].Given {
@@ -40,7 +40,7 @@ func (r *run) peer(nodeID string) (Peer, error) {
 			return *p, nil
 		}
 	}
-	return Peer{}, fmt.Errorf("the plan knows no manager %s", nodeID)
+	return Peer{}, fmt.Errorf("manager %s is not in the plan", nodeID)
 }
 
 // releaseInterval is the pause before an agent is asked again to release a daemon.
@@ -52,9 +52,9 @@ func (r *run) releaseHeld(ctx context.Context, m Manager) bool {
 	if !r.journal.Plan.holds(m.NodeID) || slices.Contains(r.released, m.NodeID) {
 		return false
 	}
-	r.o.Progress(fmt.Sprintf("the agent of %s starts its dockerd", m.Name))
+	r.o.Progress(fmt.Sprintf("asking the agent on %s to start dockerd", m.Name))
 	if err := r.journal.release(ctx, r.o.Gather.Agents, m.NodeID); err != nil {
-		r.o.Progress(fmt.Sprintf("it does not, `swarmdr recover unfence` there does: %v", err))
+		r.o.Progress(fmt.Sprintf("the agent on %s could not start dockerd (%v). Run `swarmdr recover unfence` on %[1]s", m.Name, err))
 		return false
 	}
 	r.released = append(r.released, m.NodeID)
@@ -83,7 +83,7 @@ func (j *Journal) release(ctx context.Context, agents Agents, nodes ...string) e
 			err = agents.Release(ctx, *p, j.Plan.Token)
 		}
 		if err != nil {
-			errs = append(errs, fmt.Errorf("%w: start dockerd on %s, which is held: %w", ErrLeftDown, p.Hostname, err))
+			errs = append(errs, fmt.Errorf("%w: start dockerd on %s, which the recovery keeps stopped: %w", ErrLeftDown, p.Hostname, err))
 		}
 	}
 	return errors.Join(errs...)

@@ -30,7 +30,7 @@ type OverlayReporter interface {
 }
 
 const (
-	noOverlay = "Overlay networks do not work there: port 7946/tcp refuses connections."
+	noOverlay = "Overlay networks do not work on this node: port 7946/tcp refuses connections."
 	// overlayRestarts allows for the unlock after each restart, which can cause the fault again.
 	overlayRestarts = 5
 	// taskReportDelay is the time for a restarted daemon to report that its tasks have ended.
@@ -69,7 +69,7 @@ func (r *run) verifyOverlays(ctx context.Context) error {
 		}
 		if name := nodes[i].Hostname; reason != "" {
 			problems = append(problems, Problem{Node: name, Reason: reason, Remedy: fmt.Sprintf(
-				"Check that no firewall or other program blocks port 7946 on %s. Then restart and unlock dockerd there when `swarmdr quorum --safe-to-stop` and `swarmdr services --if-stopped %[1]s` agree.", name)})
+				"Check that no firewall or other program blocks port 7946 on %s. Then restart and unlock dockerd on %[1]s, once `swarmdr quorum --safe-to-stop` and `swarmdr services --if-stopped %[1]s` show that this is safe.", name)})
 		}
 	}
 	if err := ctx.Err(); err != nil || slices.Equal(problems, r.journal.Problems) {

@@ -78,7 +78,7 @@ func (r *run) fetch(ctx context.Context) error {
 		return nil // CreateDir leaves a complete directory or none
 	}
 	if r.o.Gather.Snapshot == nil {
-		return fmt.Errorf("the plan is one for the snapshot %s: name it with the same --snapshot as in the plan", r.plan().Evidence.Snapshot.Name)
+		return fmt.Errorf("the plan restores snapshot %s, but the snapshot is %w", r.plan().Evidence.Snapshot.Name, ErrNotSpecified)
 	}
 	m, opened, err := r.o.Gather.Snapshot.Open(ctx)
 	if err != nil {

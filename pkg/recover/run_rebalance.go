@@ -123,7 +123,7 @@ func (r *run) rebalance(ctx context.Context) error {
 // the others are spread all the same.
 func (r *run) awaitSettledTasks(ctx context.Context) error {
 	var settled stopwatch
-	err := poll(ctx, settleTimeout, "all tasks run", func() (bool, error) {
+	err := poll(ctx, settleTimeout, "all tasks are running", func() (bool, error) {
 		services, err := r.o.Gather.Survivor.Services(ctx) // fails during an election
 		running := err == nil && !slices.ContainsFunc(services, func(s Service) bool { return s.Updating || s.Running() < s.Desired })
 		return settled.exceeds(running, settlePeriod), nil
@@ -145,7 +145,7 @@ func (r *run) awaitUpdate(ctx context.Context, p Pile) error {
 			return true, nil
 		}
 		if s.Ended != "" && s.Ended != updateCompleted {
-			r.o.Progress(fmt.Sprintf("the update of service %s ended as %s: `docker service ps %s` shows why", p.Name, s.Ended, p.Name))
+			r.o.Progress(fmt.Sprintf("the update of service %s ended in state %s. Run `docker service ps %s` to see why", p.Name, s.Ended, p.Name))
 			return true, nil
 		}
 		over := s.Ended != "" || !s.Updating && time.Since(asked) > updateStartTimeout
@@ -160,7 +160,7 @@ func (r *run) reportPiles(ctx context.Context) error {
 	}
 	piles, err := r.piles(ctx)
 	for _, p := range piles {
-		r.o.Progress(p.String() + ": `docker service update --force " + p.Name + "` spreads them")
+		r.o.Progress(p.String() + ". To spread them, run `docker service update --force " + p.Name + "`")
 	}
 	return err
 }

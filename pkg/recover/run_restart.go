@@ -34,7 +34,7 @@ func (r *run) restartSurvivor(ctx context.Context) error {
 		return err
 	}
 	if err := r.awaitLeader(ctx, leaderTimeout+r.loadTimeout()); err != nil {
-		return fmt.Errorf("%w: if that stays so, see what `swarmdr recover plan` says on the other managers", err)
+		return fmt.Errorf("%w: %w", ErrStillLeaderless, err)
 	}
 	return nil
 }
@@ -64,7 +64,7 @@ func (r *run) nodes(ctx context.Context) ([]Node, error) {
 		return nodes, nil
 	}
 	if err == nil {
-		err = errors.New("it lists no nodes")
+		err = errors.New("the survivor lists no nodes")
 	}
 	if st, statusErr := d.Status(ctx); statusErr == nil && st.State == StateLocked {
 		return nil, errors.Join(err, d.Unlock(ctx, r.o.Gather.Key))
@@ -91,7 +91,7 @@ func (r *run) unlockJoined(ctx context.Context) {
 		if st, err := m.Daemon.Status(ctx); err != nil || st.State != StateLocked {
 			continue
 		}
-		r.o.Progress(m.Name + " was started again, and is unlocked")
+		r.o.Progress(m.Name + " has restarted and is unlocked")
 		if err := m.Daemon.Unlock(ctx, r.o.Gather.Key); err != nil {
 			r.o.Progress(fmt.Sprintf("unlock %s: %v", m.Name, err))
 		}

@@ -32,7 +32,7 @@ func resume(ctx context.Context, token string, o RunOptions) (*Journal, error) {
 	same := j.Plan.Token == token
 	if j.Undo != nil {
 		if j.Undo.Finished.IsZero() {
-			return nil, fmt.Errorf("%w: of %s", ErrUndoing, j.Plan.Token)
+			return nil, fmt.Errorf("%w (recovery %s)", ErrUndoing, j.Plan.Token)
 		}
 		return beginNew(ctx, token, o)
 	}
@@ -84,13 +84,13 @@ func (j *Journal) beginAgain(ctx context.Context, token string, o RunOptions) (a
 // replaceRevived begins another recovery after one that got as far as a leader. The swarm
 // may have changed since so that the first can never finish.
 func (j *Journal) replaceRevived(ctx context.Context, token string, o RunOptions) (*Journal, error) {
-	unfinished := fmt.Errorf("%w: of %s", ErrUnfinished, j.Plan.Token)
+	unfinished := fmt.Errorf("%w (recovery %s)", ErrUnfinished, j.Plan.Token)
 	if !j.isDone(StepRevive) {
 		return nil, unfinished
 	}
 	next, err := j.supersede(ctx, token, o)
 	if err != nil {
-		return nil, fmt.Errorf("%w; another one does not begin: %w", unfinished, err)
+		return nil, fmt.Errorf("%w, and a new one cannot start: %w", unfinished, err)
 	}
 	return next, nil
 }
@@ -148,14 +148,14 @@ func (j *Journal) supersede(ctx context.Context, token string, o RunOptions) (*J
 	}
 	for _, p := range j.Plan.Evidence.Elsewhere() {
 		if j.Plan.holds(p.NodeID) && !next.holds(p.NodeID) { // by now its old log belongs to another swarm
-			o.Progress(fmt.Sprintf("dockerd of %s stays stopped, as the recovery %s wants it: `swarmdr recover unfence` there ends that", p.Hostname, j.Plan.Token))
+			o.Progress(fmt.Sprintf("dockerd on %s is still kept stopped for recovery %s. To start it, run `swarmdr recover unfence` on %[1]s", p.Hostname, j.Plan.Token))
 		}
 	}
 	if _, err := j.finishSwap(); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
 	if j.Revocable() {
-		o.Progress(fmt.Sprintf("the recovery %s cannot be rolled back from now on; its old directory stays: %s", j.Plan.Token, j.Aside))
+		o.Progress(fmt.Sprintf("recovery %s can no longer be rolled back. Its old directory is kept at %s", j.Plan.Token, j.Aside))
 	}
 	if err := j.removePrepared(); err != nil { // the new journal does not know of it
 		return nil, err

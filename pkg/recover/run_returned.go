@@ -5,8 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // answering returns the other voters of the log that answer on their ports now.
@@ -40,7 +41,7 @@ func (r *run) refuseNewlyUnreachable(ctx context.Context) error {
 	if r.plan().Situation == Rewound || !slices.ContainsFunc(e.Elsewhere(), wasAlive) {
 		return nil
 	}
-	err := poll(ctx, answerTimeout, "the others that were alive answer", func() (bool, error) {
+	err := poll(ctx, answerTimeout, "the managers that were running respond", func() (bool, error) {
 		names = nil
 		now := e.answering(ctx, r.o.Gather.Prober)
 		for _, p := range e.Elsewhere() {
@@ -51,7 +52,7 @@ func (r *run) refuseNewlyUnreachable(ctx context.Context) error {
 		return len(names) == 0, nil
 	})
 	if errors.Is(err, ErrTimeout) {
-		return fmt.Errorf("%w: silent now: %s; make sure that nobody recovers the swarm there", ErrEvidenceChanged, strings.Join(names, ", "))
+		return fmt.Errorf("%w: can no longer reach %s. Make sure that no other recovery is running there", ErrEvidenceChanged, words.List(names))
 	}
 	return err
 }
@@ -80,7 +81,7 @@ func (r *run) refuseReturned(ctx context.Context) error {
 	var names []string
 	for _, p := range e.probeAgain(ctx, r.o.Gather.Prober) {
 		if self := e.Contents.NodeID; e.Snapshot != nil && (p.Alive && p.NodeID == self || p.AnswersAs == self) {
-			return fmt.Errorf("%w: %s answers again, and two nodes cannot be one: stop it at %s", ErrRevivable, e.Hostname, p.Addr)
+			return fmt.Errorf("%w: %s is running again, and two hosts cannot share a node ID. Stop the manager at %s", ErrRevivable, e.Hostname, p.Addr)
 		}
 		if p.Alive {
 			names = append(names, p.Hostname)
@@ -89,5 +90,5 @@ func (r *run) refuseReturned(ctx context.Context) error {
 	if len(names) == 0 || len(names) < needed {
 		return nil
 	}
-	return fmt.Errorf("%w: %s answer again", ErrQuorumAlive, strings.Join(names, ", "))
+	return fmt.Errorf("%w: %s %s reachable again", ErrQuorumAlive, words.List(names), words.Plural(len(names), "is", "are"))
 }

@@ -47,12 +47,12 @@ func (r *run) revive(ctx context.Context) error {
 		return err
 	}
 	v := &revival{run: r, timeout: leaderTimeout + r.loadTimeout()}
-	err := poll(ctx, v.timeout, "the survivor leads", func() (bool, error) { return v.advance(ctx) })
+	err := poll(ctx, v.timeout, "the survivor is the leader", func() (bool, error) { return v.advance(ctx) })
 	switch {
 	case errors.Is(err, ErrTimeout):
 		return fmt.Errorf("%w after %v: dockerd is %s", err, v.timeout, strings.TrimSpace(v.last.State+" "+v.last.Error))
 	case errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil: // that of a call
-		return fmt.Errorf("wait until the survivor leads: %w after %v: %w", ErrTimeout, v.timeout, err)
+		return fmt.Errorf("wait until the survivor is the leader: %w after %v: %w", ErrTimeout, v.timeout, err)
 	}
 	return err
 }
@@ -82,7 +82,7 @@ func (v *revival) advance(ctx context.Context) (bool, error) {
 		return false, unlockDaemon(ctx, v.o.Gather.Survivor, v.o.Gather.Key)
 	case StateInactive:
 		if v.plan().Method != ForceNewCluster || v.forced {
-			return false, errors.New("dockerd came up outside of any swarm")
+			return false, errors.New("dockerd started without a swarm")
 		}
 		v.forced = true
 		return false, v.force(ctx)
@@ -168,7 +168,7 @@ func (v *revival) prepareAgain(ctx context.Context) error {
 	if alone, err := v.standsAlone(dir); alone || err != nil {
 		return err
 	}
-	v.o.Progress("the engine died while it forced a new cluster: starting over with a new copy")
+	v.o.Progress("dockerd crashed while forcing a new cluster. Starting over with a new copy")
 	if err := durable.Remove(beside); err != nil {
 		return err
 	}
@@ -186,7 +186,7 @@ func (v *revival) standsAlone(dir string) (bool, error) {
 		return false, err
 	}
 	if v.plan().hasUnexpectedVoters(verified) {
-		return false, fmt.Errorf("%w since: what is in place has gone on, and needs a plan of its own", ErrJoined)
+		return false, fmt.Errorf("%w. The swarm has changed since then and needs a new plan", ErrJoined)
 	}
 	state, err := verified.Log.State(raftlog.StateOptions{CommittedOnly: true})
 	if err != nil {

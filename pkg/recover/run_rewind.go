@@ -54,7 +54,7 @@ func (r *run) leaveRewound(ctx context.Context, name string) error {
 			return false, nil //nolint:nilerr // it answers once there is a leader
 		}
 		if other := st.ClusterID; other != "" && other != r.plan().Evidence.Contents.ClusterID {
-			return false, fmt.Errorf("%s is in the swarm %s: %w", name, other, ErrOtherSwarm)
+			return false, fmt.Errorf("%s is in swarm %s: %w", name, other, ErrOtherSwarm)
 		}
 		if st.ClusterID == "" && st.NodeID != "" && !r.plan().Evidence.wasVoter(st.NodeID) {
 			return false, fmt.Errorf("%s is node %s, which is not a manager of this swarm: %w", name, st.NodeID, ErrOtherSwarm)
@@ -66,7 +66,7 @@ func (r *run) leaveRewound(ctx context.Context, name string) error {
 			return r.isUnreachable(ctx, m.NodeID), nil
 		}
 		if err := d.Leave(ctx); err != nil {
-			return false, fmt.Errorf("%s leaves the swarm: %w", name, err)
+			return false, fmt.Errorf("make %s leave the swarm: %w", name, err)
 		}
 		return false, nil
 	})

@@ -120,7 +120,7 @@ func (r *run) findDataOn(ctx context.Context, d ServiceEditor, host inspector, d
 }
 
 // oldAddresses is the Problem.Reason of a worker that has not found the moved managers.
-const oldAddresses = "It has not connected to the managers at their new addresses, so its tasks are not known to run."
+const oldAddresses = "The node has not connected to the managers at their new addresses, so the state of its tasks is unknown."
 
 // excuseWorkers marks as ready the workers that cannot know the new addresses yet, and returns
 // their IDs. The operator redirects them after the run. If the run waited for them, the swarm would
@@ -231,7 +231,7 @@ func (r *run) finish(ctx context.Context) (err error) {
 		}
 	}
 	if err == nil && len(r.journal.Problems) > 0 {
-		err = fmt.Errorf("the managers are back, but %w", ErrServicesDown)
+		err = fmt.Errorf("the managers are recovered, but %w", ErrServicesDown)
 	}
 	return err
 }

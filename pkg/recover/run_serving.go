@@ -57,7 +57,7 @@ func (r *run) servingManager(ctx context.Context) (Survivor, *Serving, error) {
 	var found Survivor
 	var seen *Serving
 	var unlockErr error
-	err := poll(ctx, leaderTimeout, "a manager of the swarm answers with a leader", func() (bool, error) {
+	err := poll(ctx, leaderTimeout, "a manager reports a leader", func() (bool, error) {
 		for _, d := range r.servingManagers() {
 			if s := readStableServing(ctx, d, r.plan().Evidence.Serving.ClusterID); s != nil {
 				seen, found = s, d.Daemon.(Survivor)
@@ -126,7 +126,7 @@ func (r *run) setAside(ctx context.Context, hostname string) error {
 	}
 	if n, ok := s.node(b.NodeID); ok {
 		if was, _ := r.plan().Evidence.Serving.node(b.NodeID); n.Reachable && !was.Reachable {
-			return fmt.Errorf("%s has come back: %w", hostname, ErrEvidenceChanged)
+			return fmt.Errorf("%s is reachable again: %w", hostname, ErrEvidenceChanged)
 		}
 		if err := s.refuseStop(n); err != nil {
 			return err
@@ -171,7 +171,7 @@ func (r *run) demote(ctx context.Context, id string) error {
 	if err := manager.Demote(ctx, id); err != nil {
 		return err
 	}
-	return poll(ctx, r.o.Wait, cmp.Or(n.Hostname, n.ID)+" is no voter any more", func() (bool, error) {
+	return poll(ctx, r.o.Wait, cmp.Or(n.Hostname, n.ID)+" is no longer a voter", func() (bool, error) {
 		_, s, err := r.servingManager(ctx) // the removal of a voter may cost the leader its seat for a moment
 		if err != nil {
 			return false, err
@@ -183,7 +183,7 @@ func (r *run) demote(ctx context.Context, id string) error {
 
 // awaitUnreachable gives the leader the time to notice that a manager is down.
 func (r *run) awaitUnreachable(ctx context.Context, id string) (manager Survivor, s *Serving, err error) {
-	err = poll(ctx, goneTimeout, "the managers have lost sight of node "+id, func() (bool, error) {
+	err = poll(ctx, goneTimeout, "node "+id+" is unreachable", func() (bool, error) {
 		if manager, s, err = r.servingManager(ctx); err != nil {
 			return false, err
 		}

@@ -53,7 +53,7 @@ func (r *run) verifyDir(ctx context.Context, b Broken, manager Survivor) error {
 		return err
 	}
 	why := error(nil)
-	err = poll(ctx, r.o.Wait, "the new directory proves", func() (bool, error) {
+	err = poll(ctx, r.o.Wait, "the new directory passes verification", func() (bool, error) {
 		why = verifyAs(r.plan().Evidence.Dir, key)
 		return why == nil, nil
 	})
@@ -71,7 +71,7 @@ func verifyAs(dir string, key unlock.Key) error {
 		return err
 	}
 	if p.NodeKey.Locked() == key.IsZero() {
-		return fmt.Errorf("%s is not locked as autolock says", filepath.Join(dir, nodecert.KeyFile))
+		return fmt.Errorf("the encryption of %s does not match the autolock setting", filepath.Join(dir, nodecert.KeyFile))
 	}
 	return nil
 }

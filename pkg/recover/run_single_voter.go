@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/fault"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
@@ -27,7 +28,7 @@ func (r *run) restoreLeader(ctx context.Context, cause error) error {
 		return errors.Join(cause, err)
 	}
 	if n := len(verified.State.Members) - 1; n > 1 { // the others may have acknowledged a write that the survivor does not have
-		r.o.Progress(fmt.Sprintf("waiting for a leader: %d other managers have a vote; start and unlock their dockerd", n))
+		r.o.Progress(fmt.Sprintf("waiting for a leader: %s a vote. Start and unlock dockerd on %s", words.Count(n, "other manager has", "other managers have"), words.Plural(n, "that host", "those hosts")))
 		return nil
 	}
 	voter, err := otherVoter(verified)
@@ -50,7 +51,7 @@ func (r *run) restoreLeader(ctx context.Context, cause error) error {
 	st, err := statusOf(ctx, d)
 	switch {
 	case err != nil:
-		return errors.Join(cause, fmt.Errorf("%s has a vote, and its daemon does not answer: %w", m.Name, err))
+		return errors.Join(cause, fmt.Errorf("%s has a vote, but its dockerd is unreachable: %w", m.Name, err))
 	case r.hasRejoined(m.Name) && st.State == StateLocked:
 		return unlockDaemon(ctx, d, r.o.Gather.Key)
 	case r.hasRejoined(m.Name): // two may need more than one election
@@ -62,7 +63,7 @@ func (r *run) restoreLeader(ctx context.Context, cause error) error {
 func otherVoter(p *snapshot.VerifiedDir) (raftlog.Member, error) {
 	others := slices.DeleteFunc(slices.Clone(p.State.Members), func(m raftlog.Member) bool { return m.NodeID == p.Contents.NodeID })
 	if len(others) != 1 {
-		return raftlog.Member{}, fmt.Errorf("%d managers beside the survivor have a vote", len(others))
+		return raftlog.Member{}, fmt.Errorf("%d managers besides the survivor have a vote", len(others))
 	}
 	return others[0], nil
 }
@@ -77,7 +78,7 @@ func (r *run) managerOfVoter(voter raftlog.Member) (Manager, Daemon, error) {
 		i = slices.IndexFunc(all, func(m Manager) bool { return m.Addr == "" && first.Kind == StepRejoin && m.Name == first.Target })
 	}
 	if i < 0 {
-		return Manager{}, nil, fmt.Errorf("a manager at %s has a vote, and no --manager is there", voter.Addr)
+		return Manager{}, nil, fmt.Errorf("the manager at %s has a vote, but its Docker host is %w", voter.Addr, ErrNotSpecified)
 	}
 	return r.namedManager(all[i].Name)
 }
@@ -98,7 +99,7 @@ func isWorker(s *raftlog.State, voter raftlog.Member, name string) bool {
 func (r *run) dropPromotedWorker(ctx context.Context, s Step, voter raftlog.Member) error {
 	answers := r.o.Gather.Prober.Probe(ctx, []string{voter.Addr})
 	if r.journal.IsDone(slices.Index(r.plan().Steps, s)) || answers[0].NodeID != "" {
-		r.o.Progress(s.Target + " has a vote, and is out of reach from here: start and unlock its dockerd")
+		r.o.Progress(s.Target + " has a vote but is unreachable from this host. Start and unlock its dockerd")
 		return nil
 	}
 	return errors.Join(r.becomeOnlyVoter(ctx, s.Target), fault.LeftDown(r.start(context.WithoutCancel(ctx))))
@@ -128,7 +129,7 @@ func (r *run) becomeOnlyVoter(ctx context.Context, without string) error {
 	if err := r.stop(ctx); err != nil {
 		return err
 	}
-	r.o.Progress("the survivor was cut off while " + without + " joined: making it the only member again, with all that it holds")
+	r.o.Progress("the survivor lost the quorum while " + without + " was joining. Making the survivor the only member again, with all its data")
 	dir, beside := r.plan().Evidence.Dir, r.newDir()
 	verified, err := snapshot.VerifyDir(os.DirFS(dir), r.o.Gather.Key)
 	if err != nil {

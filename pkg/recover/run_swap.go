@@ -79,7 +79,7 @@ func (r *run) stopAgain(ctx context.Context) error {
 		return err
 	}
 	if was := r.plan().Evidence.Contents; now.Term != was.Term || now.Index != was.Index {
-		return fmt.Errorf("%w: dockerd was started while the copy was made, and has written to its log", ErrEvidenceChanged)
+		return fmt.Errorf("%w: dockerd was started during the copy and has written to its log", ErrEvidenceChanged)
 	}
 	return nil
 }

@@ -6,8 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // convergeTimeout bounds how long verify waits for tasks, convergeStallTimeout how long their
@@ -63,7 +64,7 @@ func (r *run) awaitManagers(ctx context.Context) error {
 		return false, nil
 	})
 	if unreachable := r.absentManagers(nodes); errors.Is(err, ErrTimeout) && len(unreachable) > 0 {
-		return fmt.Errorf("%w: %s: start and unlock dockerd there, or restart it", err, strings.Join(unreachable, ", "))
+		return fmt.Errorf("%w. Start and unlock dockerd on %s, or restart it", err, words.List(unreachable))
 	}
 	return err
 }
@@ -97,9 +98,9 @@ func (r *run) verifyWrite(ctx context.Context) error {
 			return err
 		}
 	}
-	text := "a write was accepted and seen by " + plural(uint64(1+len(r.plan().Evidence.Managers)), "manager", "managers")
+	text := "a write was accepted and seen by " + words.Count(1+len(r.plan().Evidence.Managers), "manager", "managers")
 	if names := r.plan().promoted(); len(names) > 0 {
-		text += "; Reachable, and not asked: " + strings.Join(names, ", ")
+		text += ". Reachable, but not checked: " + words.List(names)
 	}
 	r.o.Progress(text)
 	return nil
@@ -114,7 +115,7 @@ func awaitWriteWithin(ctx context.Context, timeout time.Duration, name string, d
 		err = fmt.Errorf("%w: %w", cause, err)
 	}
 	if err != nil {
-		err = fmt.Errorf("wait until %s holds a new write: %w", name, err)
+		err = fmt.Errorf("wait until %s has replicated a new write: %w", name, err)
 	}
 	return errors.Join(err, writer.RemoveProofs(ctx))
 }
@@ -123,7 +124,7 @@ func awaitWriteWithin(ctx context.Context, timeout time.Duration, name string, d
 func (r *run) awaitTasks(ctx context.Context) error {
 	var short []string
 	last, since := -1, time.Now()
-	err := poll(ctx, convergeTimeout, "tasks run", func() (bool, error) {
+	err := poll(ctx, convergeTimeout, "the tasks are running", func() (bool, error) {
 		services, err := r.o.Gather.Survivor.Services(ctx)
 		if err != nil {
 			return false, nil //nolint:nilerr // an election may be under way
@@ -165,7 +166,7 @@ func (r *run) verifyKey(ctx context.Context) error {
 		return err
 	}
 	if !key.Equal(was.key) {
-		return fmt.Errorf("the unlock key is not the one from before: %w", ErrObjectsMissing)
+		return fmt.Errorf("the unlock key has changed: %w", ErrObjectsMissing)
 	}
 	if key.IsZero() {
 		return nil

@@ -22,7 +22,7 @@ var (
 	ErrServiceNotHeld = errors.New("the service is not held")
 	// ErrDataMissing is returned by Release if the data of the service is not where its tasks
 	// would start, or if it does not know where they should start.
-	ErrDataMissing = errors.New("the data of the service is missing")
+	ErrDataMissing = errors.New("the service's data is missing")
 	// ErrRestoreUnfinished is returned by Release while the data of the service is half restored.
 	ErrRestoreUnfinished = errors.New("a restore of its data has not finished")
 )
@@ -118,7 +118,7 @@ func (o ReleaseOptions) newHomes(held workload.Held, nodes []workload.Node) (map
 		if i < len(spare) {
 			moves[home.NodeID] = spare[i]
 		} else {
-			errs = append(errs, fmt.Errorf("%w: service %s had %s, and no ready node replaces that one", ErrDataMissing, held.Name, home))
+			errs = append(errs, fmt.Errorf("%w: service %s had %s, and no ready node replaces that node", ErrDataMissing, held.Name, home))
 		}
 	}
 	return moves, errors.Join(errs...)
@@ -167,7 +167,7 @@ func markPresent(ctx context.Context, d ServiceEditor, nodeID, label string) err
 // while the service is still held. It also replaces the tasks that the scheduler has forgotten.
 func resubmit(ctx context.Context, d ServiceEditor, ids ...string) error {
 	var held []workload.Held
-	err := poll(ctx, steadyPeriod, "the tasks have nodes", func() (bool, error) {
+	err := poll(ctx, steadyPeriod, "the tasks are assigned to nodes", func() (bool, error) {
 		swarm, err := d.Workloads(ctx)
 		held = slices.DeleteFunc(workload.New(swarm).Held(), func(h workload.Held) bool {
 			return !slices.Contains(ids, h.ID) || h.Pending && len(h.Awaited) > 0
@@ -255,7 +255,7 @@ func awaitServices(ctx context.Context, timeout time.Duration, expected map[stri
 	var steady stopwatch
 	var readErr error
 	fewest, progress := 0, time.Now()
-	err = poll(ctx, timeout, "the services run", func() (bool, error) {
+	err = poll(ctx, timeout, "the services are running", func() (bool, error) {
 		if model != nil {
 			_ = await.Sleep(ctx, servicesInterval) // poll notices that ctx has ended
 		}

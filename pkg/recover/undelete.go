@@ -142,7 +142,7 @@ func RunUndelete(ctx context.Context, token string, o UndeleteOptions, progress 
 		}
 	}
 	if len(held) > 0 && err == nil {
-		err = fmt.Errorf("the objects are back, but %w: %s", ErrServicesDown, strings.Join(held, ", "))
+		err = fmt.Errorf("the objects are restored, but %w: %s", ErrServicesDown, strings.Join(held, ", "))
 	}
 	return u, err
 }

@@ -12,6 +12,9 @@ var (
 	// ErrNoManagerReachable is returned by RedirectWorker when no manager of the worker's swarm answers at
 	// any of the addresses.
 	ErrNoManagerReachable = worker.ErrNoManagerReachable
+	// ErrNeedsRestart is returned by RedirectWorker if the worker's list of managers is
+	// unreadable. A restart replaces the list.
+	ErrNeedsRestart = worker.ErrNeedsRestart
 )
 
 // Remote is a manager as a worker knows it, in the format of state.json. Its fields are:

@@ -289,7 +289,7 @@ func writeBarrier(h *host.Host, c *engine.Client, nodeID string) func(context.Co
 		id, index, err := c.Mark(ctx, "swarmdr-mark-"+nodeID)
 		if errors.Is(err, engine.ErrNoLeader) || errors.Is(err, engine.ErrLocked) || errors.Is(err, engine.ErrUnavailable) ||
 			errors.Is(err, context.DeadlineExceeded) {
-			h.Noticef("warning: this copy may lack the last acknowledged writes: %v", err)
+			h.Noticef("warning: this copy may be missing the latest acknowledged writes: %v", err)
 			return snapshot.WriteBarrier{}, nil
 		}
 		return snapshot.WriteBarrier{ID: id, Index: index}, err

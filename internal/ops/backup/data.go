@@ -92,10 +92,10 @@ func (d Decision) warn(hostname string, warn func(string)) {
 		warn(fmt.Sprintf("stopping dockerd on %s, although %s", hostname, d.acceptedRisk))
 	}
 	for _, a := range d.Impact.Stranded {
-		tasks := "1 task of service " + a.Service + " fits on no other node, and is"
+		tasks := "1 task of service " + a.Service + " cannot run on any other node and is"
 		if a.Tasks > 1 {
-			tasks = fmt.Sprintf("%d tasks of service %s fit on no other node, and are", a.Tasks, a.Service)
+			tasks = fmt.Sprintf("%d tasks of service %s cannot run on any other node and are", a.Tasks, a.Service)
 		}
-		warn(fmt.Sprintf("%s down until dockerd on %s is back", tasks, hostname))
+		warn(fmt.Sprintf("%s down until dockerd on %s has restarted", tasks, hostname))
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/store/file"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -30,7 +31,7 @@ func (d *destination) sweep(ctx context.Context) {
 		return
 	}
 	if err := snapshot.Sweep(ctx, d.spool); err != nil {
-		slog.Warn("the spool cannot be cleaned up", "error", err)
+		slog.Warn("cannot clean up the spool", "error", err)
 	}
 }
 
@@ -57,7 +58,7 @@ func (d *destination) deliver(ctx context.Context, name snapshot.Name, trusted [
 		result, err := d.copy(ctx, name, trusted)
 		return result, errors.Join(err, d.emptySpool(ctx, trusted))
 	}
-	d.progress("deliver what the spool holds")
+	d.progress("deliver the snapshots in the spool")
 	deliveries, failed := snapshot.Drain(ctx, d.spool, d.stores, trusted)
 	result := Delivery{Stores: []StoreResult{}}
 	for _, one := range deliveries {
@@ -70,7 +71,7 @@ func (d *destination) deliver(ctx context.Context, name snapshot.Name, trusted [
 		failed = fmt.Errorf("%w: %w", ErrDelivery, failed)
 	}
 	if len(dropped) > 0 {
-		err = errors.Join(err, fmt.Errorf("%w: the spool is full: %d older snapshots were dropped before every store had them", ErrDelivery, len(dropped)))
+		err = errors.Join(err, fmt.Errorf("%w: the spool is full: dropped %s that had not reached every store", ErrDelivery, words.Count(len(dropped), "older snapshot", "older snapshots")))
 	}
 	return result, errors.Join(failed, err)
 }

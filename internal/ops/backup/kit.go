@@ -33,7 +33,7 @@ func updateKit(ctx context.Context, h *host.Host) {
 	case err != nil:
 		warner(h)("the records of the recovery kit are not up to date: " + err.Error())
 	case state != nil && !state.Trusted:
-		warner(h)("the recovery kit does not trust this manager's backups yet: see `swarmdr status`")
+		warner(h)("the recovery kit does not trust this manager's backups yet. See `swarmdr status`")
 	}
 }
 
@@ -46,6 +46,6 @@ func noteSwarm(ctx context.Context, h *host.Host, dir string, managers int) {
 		slog.Info("cannot record the swarm of this host", "err", err)
 	}
 	if expected.IsReplacedBy(current) {
-		warner(h)("the swarm was replaced, so this is no backup of the cluster " + expected.ID + ". Run `swarmdr status`")
+		warner(h)("the swarm was replaced, so this is not a backup of cluster " + expected.ID + ". Run `swarmdr status`")
 	}
 }

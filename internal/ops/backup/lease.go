@@ -127,7 +127,7 @@ func (e *leasedEngine) release(ctx context.Context) {
 	}
 	e.finished = true
 	if err := e.lease.Close(ctx); err != nil {
-		slog.Warn("cannot release the lease of the swarm: it will expire", "err", err)
+		slog.Warn("cannot release the swarm's lease, which will expire by itself", "err", err)
 	}
 }
 

@@ -32,7 +32,7 @@ func (r *run) readStatus(ctx context.Context) (st engine.Status, offline string,
 	case ctx.Err() != nil:
 		return st, "", context.Cause(ctx)
 	case err != nil:
-		offline = fmt.Sprintf("dockerd does not answer (%v)", err)
+		offline = fmt.Sprintf("dockerd is unreachable (%v)", err)
 	case !st.ControlAvailable:
 		offline = fmt.Sprintf("dockerd is not running as a manager (its swarm state is %s)", st.State)
 	default:

@@ -17,7 +17,7 @@ import (
 
 var (
 	// ErrNoSpace means that the snapshot does not fit into the directory.
-	ErrNoSpace = errors.New("not enough room")
+	ErrNoSpace = errors.New("not enough disk space")
 	// ErrSpoolMax means that the snapshot exceeds the spool's size limit.
 	ErrSpoolMax = errors.New("larger than spool.max")
 )
@@ -46,7 +46,7 @@ func (d *destination) chooseFirst(ctx context.Context, need snapshot.DiskSpace) 
 			d.stores = slices.Concat(d.stores[i:i+1], d.stores[:i], d.stores[i+1:])
 			return s, nil
 		}
-		slog.Warn("store cannot be written", "store", s.URL(), "error", err)
+		slog.Warn("cannot write to the store", "store", s.URL(), "error", err)
 		errs = errors.Join(errs, placeError(s, err))
 	}
 	return nil, errs
@@ -60,7 +60,7 @@ func placeError(s snapshot.Store, err error) error {
 // drops them once the new one is verified.
 func (d *destination) checkSpool(ctx context.Context, need snapshot.DiskSpace) error {
 	if need.Archive > uint64(d.max) {
-		return fmt.Errorf("the snapshot needs %s: %w, %s", neededMiB(need.Archive), ErrSpoolMax, units.SizeWords(d.max))
+		return fmt.Errorf("the snapshot needs %s: %w (%s)", neededMiB(need.Archive), ErrSpoolMax, units.SizeWords(d.max))
 	}
 	return checkSpace(ctx, d.spool, need)
 }
@@ -77,7 +77,7 @@ func checkSpace(ctx context.Context, s snapshot.Store, need snapshot.DiskSpace) 
 	}
 	free, err := dir.Free()
 	if all := need.Copy + need.Archive + minFreeSpace; err == nil && free < all {
-		err = fmt.Errorf("%w: %s are free, and %s needed, %s of them to stay free: %w", ErrNoSpace, units.MiB(free), neededMiB(all), units.SizeWords(minFreeSpace), unix.ENOSPC)
+		err = fmt.Errorf("%w: %s free, %s needed (including a reserve of %s): %w", ErrNoSpace, units.MiB(free), neededMiB(all), units.SizeWords(minFreeSpace), unix.ENOSPC)
 	}
 	return err
 }

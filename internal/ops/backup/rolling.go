@@ -20,10 +20,10 @@ var (
 	ErrUnsafe = errors.New("not safe to stop")
 	// ErrNoAgent is returned by Roll, before it begins, if the agent of a manager
 	// to be backed up does not answer.
-	ErrNoAgent = errors.New("no agent answers")
+	ErrNoAgent = errors.New("the agent is unreachable")
 	// ErrNotUp is in the tree of Roll's error if a manager was not seen reachable
 	// and caught up after its backup.
-	ErrNotUp = errors.New("it is not known to be up again")
+	ErrNotUp = errors.New("the manager was not seen to recover")
 	// ErrIncomplete is returned by Roll if some managers were not reachable from
 	// the beginning. All others were backed up.
 	ErrIncomplete = errors.New("not all managers were backed up")
@@ -90,7 +90,7 @@ func Roll(ctx context.Context, o RollOptions) (RollResult, error) {
 		return r.backUpAll(ctx)
 	})
 	if r.lease == nil {
-		err = fmt.Errorf("roll over the managers: %w", err)
+		err = fmt.Errorf("rolling backup: %w", err)
 	}
 	return r.result, err
 }

@@ -22,7 +22,7 @@ const (
 )
 
 // errRemoved ends the wait for a removed manager, which never returns by itself.
-var errRemoved = errors.New("it is no manager any more")
+var errRemoved = errors.New("the node is no longer a manager")
 
 // awaitAfter waits until the manager is up again and records that.
 func (r *rollingRun) awaitAfter(ctx context.Context, m *ManagerResult, failed error) error {
@@ -57,10 +57,10 @@ func (r *rollingRun) awaitReachable(ctx context.Context, nodeID string) error {
 		}
 		for _, voter := range v.Voters {
 			if voter.ID == nodeID && voter.Reach != quorum.Reachable {
-				return fmt.Errorf("it is %s", voter.Reach)
+				return fmt.Errorf("the manager is %s", voter.Reach)
 			}
 			if voter.ID == nodeID && voter.State == "down" {
-				return errors.New("docker still calls it down: does it reach port 2377 of the leader?")
+				return errors.New("Docker still reports the node as down. Check that it can reach port 2377 on the leader")
 			}
 			if voter.ID == nodeID {
 				return nil
@@ -89,7 +89,7 @@ func (r *rollingRun) awaitCommit(ctx context.Context, nodeID string) error {
 		if err := r.lease.Renew(ctx); err != nil {
 			return err
 		}
-		return fmt.Errorf("its log is committed up to %d of %d", local.Commit, mark)
+		return fmt.Errorf("the manager has committed its log up to index %d of %d", local.Commit, mark)
 	})
 }
 

@@ -68,7 +68,7 @@ func (r *rollingRun) newManager(ctx context.Context, view quorum.View, id string
 	case recent:
 		m.State = StateRecent
 	case v.Reach != quorum.Reachable:
-		m.State, m.Error = StateUnreachable, "it is "+v.Reach.String()
+		m.State, m.Error = StateUnreachable, "the manager is "+v.Reach.String()
 	}
 	return m, nil
 }

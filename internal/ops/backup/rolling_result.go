@@ -55,7 +55,7 @@ type StoppedError struct {
 func (e *StoppedError) Error() string {
 	text := fmt.Sprintf("stopped at %s: %v", e.Hostname, e.Err)
 	if len(e.NotBegun) > 0 {
-		text += "; not begun: " + strings.Join(e.NotBegun, ", ")
+		text += "; not started: " + strings.Join(e.NotBegun, ", ")
 	}
 	return text
 }

@@ -111,7 +111,7 @@ func (r *rollingRun) awaitFormer(ctx context.Context) error {
 	if former.Node == "" {
 		return nil
 	}
-	r.Progress(fmt.Sprintf("the lease has expired: %s; waiting for the manager that was being backed up, %s", former, former.Node))
+	r.Progress(fmt.Sprintf("the lease has expired (%s). Waiting for manager %s, which was being backed up", former, former.Node))
 	if err := r.awaitUp(ctx, former.Node); err != nil && !errors.Is(err, errRemoved) {
 		return fmt.Errorf("manager %s was being backed up when the lease of %s expired: %w", former.Node, cmp.Or(former.Host, former.Owner), err)
 	}
@@ -191,7 +191,7 @@ func (r *rollingRun) complete() error {
 	var missing []string
 	for _, s := range []State{StateUnreachable, StateWaiting} {
 		for _, name := range r.result.in(s) {
-			missing = append(missing, name+" "+map[State]string{StateUnreachable: "was not reachable", StateWaiting: "is no manager any more"}[s])
+			missing = append(missing, name+" "+map[State]string{StateUnreachable: "was unreachable", StateWaiting: "is no longer a manager"}[s])
 		}
 	}
 	if len(missing) == 0 {

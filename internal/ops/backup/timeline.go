@@ -45,7 +45,7 @@ func (r *run) readHistory(ctx context.Context) *delta.History {
 // noteTimeline remembers a new snapshot, and warns if it has begun a timeline without a recovery.
 func (r *run) noteTimeline(before *delta.History, m *snapshot.Manifest) {
 	if t := m.Timeline; t != nil && t.ID != t.Recovery && t.Cause != delta.CauseForced && before.Get(t.ID) == nil {
-		text := "the log of this manager does not continue the stored one, so this snapshot begins timeline " + t.ID
+		text := "this manager's log does not continue the stored log, so this snapshot starts timeline " + t.ID
 		if parent := before.Get(t.Parent); parent != nil {
 			text += ". The last snapshot of the other history is " + string(parent.Newest().Name)
 		}
@@ -56,6 +56,6 @@ func (r *run) noteTimeline(before *delta.History, m *snapshot.Manifest) {
 		err = durable.WriteFile(r.lastManifestFile(), data, 0o600)
 	}
 	if err != nil {
-		slog.Warn("cannot remember the timeline of the snapshot", "error", err)
+		slog.Warn("cannot record the snapshot's timeline", "error", err)
 	}
 }

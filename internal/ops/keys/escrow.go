@@ -62,7 +62,7 @@ func Escrow(ctx context.Context, h *host.Host, o EscrowOptions) (*Escrowed, erro
 		return nil, durable.ExplainExists(path, err)
 	}
 	if err := noteEscrow(h.Config.StateDir, p, path); err != nil {
-		return nil, fmt.Errorf("%s is written; note it: %w", path, err)
+		return nil, fmt.Errorf("%s was written, but could not be recorded: %w", path, err)
 	}
 	return &Escrowed{p.clusterID, path, p.key.Fingerprint(), p.by, recipients}, nil
 }
@@ -99,13 +99,13 @@ func verifyKey(ctx context.Context, h *host.Host, dir string) (*verifiedKey, err
 	}
 	p, err := verifyByDir(dir, key)
 	if err == nil && swarmErr == nil && current.clusterID == p.clusterID && !current.key.Equal(key) {
-		h.Noticef("note: this is an older key: the swarm has %s", current.known.Fingerprint)
+		h.Noticef("note: this is an older key. The swarm's current key is %s", current.known.Fingerprint)
 	}
 	return p, err
 }
 
 func (k *swarmKey) verified() *verifiedKey {
-	return &verifiedKey{k.key, k.clusterID, k.known.Version, true, "it is what the swarm has as its unlock key now"}
+	return &verifiedKey{k.key, k.clusterID, k.known.Version, true, "it is the swarm's current unlock key"}
 }
 
 func verifyByDir(dir string, key unlock.Key) (*verifiedKey, error) {
@@ -120,7 +120,7 @@ func verifyByDir(dir string, key unlock.Key) (*verifiedKey, error) {
 	if _, err := unlock.OpenNodeKey(file, key); err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
-	return &verifiedKey{key, swarmdir.ClusterID(src), info.KEKVersion, false, "it opens " + filepath.Join(dir, nodecert.KeyFile)}, nil
+	return &verifiedKey{key, swarmdir.ClusterID(src), info.KEKVersion, false, "it decrypts " + filepath.Join(dir, nodecert.KeyFile)}, nil
 }
 
 func noteEscrow(stateDir string, p *verifiedKey, path string) error {

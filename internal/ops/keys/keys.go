@@ -16,7 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-var errOtherSwarm = errors.New("the daemon that was asked is in another swarm")
+var errOtherSwarm = errors.New("the Docker host is in another swarm")
 
 // swarmKey is the unlock key of a running swarm. Without autolock, the fingerprint in
 // known is empty.

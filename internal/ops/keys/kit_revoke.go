@@ -16,9 +16,9 @@ import (
 
 // Errors of Revoke.
 var (
-	ErrUnknownSigner = errors.New("the name does not identify one signer of the recovery kit")
+	ErrUnknownSigner = errors.New("the name does not match exactly one signer of the recovery kit")
 	ErrDependents    = errors.New("other signers are trusted only through a signer that would be revoked")
-	ErrWrongToken    = errors.New("the token does not confirm this revocation")
+	ErrWrongToken    = errors.New("the token does not match this revocation")
 )
 
 // RevokeOptions name signers by their verifier, by NAME+HASH, or by their host name.
@@ -135,7 +135,7 @@ func findSigners(names, known []string) (signers []string, err error) {
 		}
 		switch {
 		case len(labels) == 0: // only the label is shown, in case the name is a private key
-			return nil, fmt.Errorf("%w: none is called %s", ErrUnknownSigner, kit.Label(name))
+			return nil, fmt.Errorf("%w: no signer is named %s", ErrUnknownSigner, kit.Label(name))
 		case len(labels) > 1:
 			return nil, fmt.Errorf("%w: %s can mean %s", ErrUnknownSigner, name, strings.Join(labels, " or "))
 		}

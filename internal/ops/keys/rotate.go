@@ -71,7 +71,7 @@ func newRotation(h *host.Host, o RotateOptions) (*keyring.Rotation, error) {
 		}
 	}
 	if len(r.Recipients) == 0 && r.Out == "" && r.KeyFile == "" {
-		return nil, host.Usagef("nowhere to save the new key: name recipients, --out or --replace-key-file")
+		return nil, host.Usagef("the new key would not be saved anywhere. Configure recipients, or use --out or --replace-key-file")
 	}
 	return r, nil
 }
@@ -122,7 +122,7 @@ func (a *correctedSwarm) Quorum(ctx context.Context) (quorum.View, error) {
 	}
 	for i := range view.Voters {
 		if v := &view.Voters[i]; a.inactive[v.Hostname] || a.inactive[v.ID] {
-			slog.Info("its engine is not an active manager", "manager", v.Hostname)
+			slog.Info("the node is not an active manager", "manager", v.Hostname)
 			v.Reach = quorum.Unreachable
 		}
 	}

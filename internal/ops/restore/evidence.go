@@ -106,7 +106,7 @@ func readSurvivor(arg string, stdin io.Reader) (*recovery.Position, error) {
 	}
 	pos := &recovery.Position{}
 	if err := json.Unmarshal(data, pos); err != nil || pos.NodeID == "" {
-		return nil, host.Usagef("--survivor %s: want what `swarmdr recover evidence -o json` prints on that manager", arg)
+		return nil, host.Usagef("--survivor %s: expected the output of `swarmdr recover evidence -o json` from that manager", arg)
 	}
 	return pos, nil
 }

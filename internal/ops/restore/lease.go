@@ -22,25 +22,27 @@ type swarmLease struct {
 func (l swarmLease) Hold(ctx context.Context, through recovery.Daemon, host string, work func(context.Context) error) error {
 	keeper, ok := through.(interface{ LeaseStore() lease.Store })
 	if !ok {
-		return fmt.Errorf("take the lease of the swarm: %T keeps none", through)
+		return fmt.Errorf("acquire the swarm's lease: %T does not support leases", through)
 	}
 	st, err := through.Status(ctx)
 	if err != nil {
-		return fmt.Errorf("take the lease of the swarm: %w", err)
+		return fmt.Errorf("acquire the swarm's lease: %w", err)
 	}
 	acquired := false
 	err = lease.With(ctx, keeper.LeaseStore(), lease.Options{
 		Owner: st.NodeID, Host: host, Purpose: leasePurpose, TTL: lease.TTLRaised, Wait: l.Wait, Seen: l.seenFile,
 		Waiting: func(err error) { l.Progress("waiting: " + err.Error()) },
 		// A state directory runs one recovery at a time, so such a lease is stale.
-		Gone:          func(h lease.Holder) bool { return host != "" && h.Host == host && h.Purpose == leasePurpose },
-		ReleaseFailed: func(err error) { slog.Warn("cannot release the lease of the swarm: it will expire", "err", err) },
+		Gone: func(h lease.Holder) bool { return host != "" && h.Host == host && h.Purpose == leasePurpose },
+		ReleaseFailed: func(err error) {
+			slog.Warn("cannot release the swarm's lease, which will expire by itself", "err", err)
+		},
 	}, func(ctx context.Context, _ *lease.Lease) error {
 		acquired = true
 		return work(ctx)
 	})
 	if err != nil && !acquired {
-		return fmt.Errorf("take the lease of the swarm: %w", err)
+		return fmt.Errorf("acquire the swarm's lease: %w", err)
 	}
 	return err
 }

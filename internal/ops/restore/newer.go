@@ -28,7 +28,7 @@ func warnOfNewer(ctx context.Context, h *host.Host, p *recovery.Plan) {
 	for _, c := range h.StoreConfigs() {
 		text, err := newerIn(ctx, h, c, p.Evidence.Contents)
 		if err != nil && !errors.Is(err, snapshot.ErrNotExist) {
-			text = fmt.Sprintf("cannot check whether a store has a snapshot that goes further than this log: %v", err)
+			text = fmt.Sprintf("cannot check whether a store has a snapshot that is newer than this log: %v", err)
 		}
 		if text != "" {
 			p.Warnings = append(p.Warnings, text)
@@ -58,7 +58,7 @@ func newerIn(ctx context.Context, h *host.Host, c config.Store, log snapshot.Con
 	if last.Term < log.Term || last.Term == log.Term && last.Index <= log.Index {
 		return newerDeltas(ctx, store, log, m)
 	}
-	return fmt.Sprintf("the snapshot %s in %s goes to index %d of term %d, further than this log: unless the swarm was rolled back since, --snapshot %s with --identity FILE loses less",
+	return fmt.Sprintf("snapshot %s in %s reaches index %d (term %d) and is newer than this log. Unless the swarm was rolled back since, you lose less with --snapshot %s --identity FILE",
 		found.Name, store.URL(), last.Index, last.Term, found.Name), nil
 }
 
@@ -78,5 +78,5 @@ func newerDeltas(ctx context.Context, store snapshot.Store, log snapshot.Content
 	if last == log.Index {
 		return "", nil
 	}
-	return fmt.Sprintf("the shipped log in %s goes to index %d, further than this log: unless the swarm was rolled back since, --snapshot latest with --identity FILE loses less", store.URL(), last), nil
+	return fmt.Sprintf("the shipped log in %s reaches index %d and is newer than this log. Unless the swarm was rolled back since, you lose less with --snapshot latest --identity FILE", store.URL(), last), nil
 }

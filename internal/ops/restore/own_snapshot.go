@@ -34,11 +34,11 @@ func (t *Target) suggestOwnSnapshot(ctx context.Context, e *recovery.Evidence, r
 	m := newest[0].Manifest
 	switch {
 	case m.Contents.Index == end:
-		return fmt.Sprintf("%s has a snapshot of its own with the same entries. To recover as %[1]s, give --snapshot %s.", was.Hostname, m.Name)
+		return fmt.Sprintf("%s has its own snapshot with the same entries. To recover as %[1]s, use --snapshot %s.", was.Hostname, m.Name)
 	case t.reaches(ctx, ref, m.Name, end):
-		return fmt.Sprintf("%s has a snapshot of its own, and the shipped log leads from it to the same entry. To recover as %[1]s, give --snapshot %s --at %d.", was.Hostname, m.Name, end)
+		return fmt.Sprintf("%s has its own snapshot, and the shipped log continues from it to the same entry. To recover as %[1]s, use --snapshot %s --at %d.", was.Hostname, m.Name, end)
 	}
-	return fmt.Sprintf("The newest snapshot of %s ends earlier, at index %d instead of %d. To recover as %[1]s and lose the later entries, give --snapshot %[4]s.", was.Hostname, m.Contents.Index, end, m.Name)
+	return fmt.Sprintf("The newest snapshot of %s ends earlier, at index %d instead of %d. To recover as %[1]s and lose the later entries, use --snapshot %[4]s.", was.Hostname, m.Contents.Index, end, m.Name)
 }
 
 // reaches reports whether the shipped log leads from a snapshot to an index.

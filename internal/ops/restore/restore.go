@@ -126,7 +126,7 @@ func (t *Target) configure(ctx context.Context, o Options, token string) (err er
 
 // ErrManagerAlive accompanies recovery.ErrRevivable if the manager that the snapshot was
 // taken from still runs.
-var ErrManagerAlive = errors.New("the manager of the snapshot still runs")
+var ErrManagerAlive = errors.New("the manager that made the snapshot is still running")
 
 // managerAliveError adds ErrManagerAlive to an error, and keeps its message.
 type managerAliveError struct{ error }

@@ -22,7 +22,7 @@ import (
 
 var (
 	// ErrOtherToken is returned by Retire and Unretire.
-	ErrOtherToken = errors.New("the token does not confirm this retirement")
+	ErrOtherToken = errors.New("the token does not match this retirement")
 	// ErrMoved is returned by Unretire if the swarm runs, or has run, on the new host.
 	ErrMoved = errors.New("the swarm has moved")
 )
@@ -136,10 +136,10 @@ func (r retirer) stopAndRename(ctx context.Context, recipients host.Recipients) 
 		return err
 	}
 	if now.Term != last.Contents.Term || now.Index != last.Contents.Index {
-		return errors.New("dockerd was started during the last backup, and has written to its log")
+		return errors.New("dockerd was started during the last backup and has written to its log")
 	}
 	if last.Contents.Voters > 1 {
-		return fmt.Errorf("%w, and another one has joined", ErrNotOnlyManager)
+		return fmt.Errorf("%w, and another manager has joined", ErrNotOnlyManager)
 	}
 	return durable.Rename(r.Dir, r.Kept)
 }
@@ -157,7 +157,7 @@ func (r retirer) awaitAgentExit(ctx context.Context) {
 		return err != nil && ctx.Err() == nil, nil
 	})
 	if err != nil {
-		r.host.Noticef("warning: the agent of this host still runs. Stop it with `systemctl disable --now swarmdr`.")
+		r.host.Noticef("warning: the agent on this host is still running. Stop it with `systemctl disable --now swarmdr`.")
 	}
 }
 
@@ -228,7 +228,7 @@ func (r retirer) undo(ctx context.Context) error {
 
 func (r retirer) renameBack(ctx context.Context) error {
 	if exists(filepath.Join(r.Dir, nodecert.CertFile)) {
-		return fmt.Errorf("%s belongs to another node by now: %w", r.Dir, recovery.ErrOtherSwarm)
+		return fmt.Errorf("%s now belongs to another node: %w", r.Dir, recovery.ErrOtherSwarm)
 	}
 	if err := r.checkStop(ctx); err != nil {
 		return err

@@ -46,7 +46,7 @@ func PlanRetirement(ctx context.Context, h *host.Host, o RetireOptions) (*docker
 	}
 	if begun != nil {
 		if joinAddress(ip, port, begun.To) != begun.To {
-			return nil, host.Usagef("this manager is already retired for a move to %s: leave out --new-addr, or undo that first", begun.To)
+			return nil, host.Usagef("this manager is already retired for a move to %s. Omit --new-addr, or undo the retirement first", begun.To)
 		}
 		return begun, nil
 	}
@@ -69,7 +69,7 @@ func PlanRetirement(ctx context.Context, h *host.Host, o RetireOptions) (*docker
 	case len(e.Peers) > 0:
 		return nil, fmt.Errorf("%w, and this swarm has %d", ErrNotOnlyManager, len(e.Peers)+1)
 	case e.OwnDir != "":
-		return nil, fmt.Errorf("%w: %s, and not %s", recovery.ErrOtherDir, e.OwnDir, e.Dir)
+		return nil, fmt.Errorf("%w: %s instead of %s", recovery.ErrOtherDir, e.OwnDir, e.Dir)
 	case e.Fixed != "":
 		return nil, fmt.Errorf("%w: %s", recovery.ErrNoExchange, e.Fixed)
 	}
@@ -98,12 +98,12 @@ func splitAddress(text string) (ip, port string, err error) {
 		return at.Addr().String(), fmt.Sprint(at.Port()), nil
 	}
 	if text == "" {
-		return "", "", host.Usagef("no --new-addr: give the IP address of the new host")
+		return "", "", host.Usagef("--new-addr is required: specify the IP address of the new host")
 	}
 	if addr, err := netip.ParseAddr(text); err == nil && !addr.IsUnspecified() {
 		return addr.String(), "", nil
 	}
-	return "", "", host.Usagef("--new-addr %q: want the IP address of the new host, or IP:PORT", text)
+	return "", "", host.Usagef("--new-addr %q: expected the IP address of the new host, or IP:PORT", text)
 }
 
 // joinAddress takes a missing port from the address old.

@@ -149,7 +149,7 @@ func findNode(nodes []workload.Node, name string) (id string, err error) {
 	case 1:
 		return found[0].ID, nil
 	}
-	return "", host.Usagef("%d nodes have the host name %q: give the ID of one", len(found), name)
+	return "", host.Usagef("%d nodes have the host name %q. Use a node ID", len(found), name)
 }
 
 func (r *Report) restrict(names []string) error {

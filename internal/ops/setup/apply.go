@@ -72,7 +72,7 @@ func (r *run) writeFiles(context.Context) error {
 		}
 		r.progressf("Wrote", "%s%s", f.Path, purposeOf(f.Kind))
 		if kept != "" {
-			r.progressf("", "the old one is now %s", kept)
+			r.progressf("", "the previous file is kept as %s", kept)
 		}
 	}
 	return nil
@@ -83,7 +83,7 @@ func (r *run) startAgent(ctx context.Context) error {
 		return nil
 	}
 	if r.NoAgent {
-		r.progressf("Agent", "left to you: the schedules run once `swarmdr agent` does")
+		r.progressf("Agent", "not installed. Schedules run only while `swarmdr agent` is running")
 		return nil
 	}
 	cfg := r.plan.Config
@@ -101,7 +101,7 @@ func (r *run) startAgent(ctx context.Context) error {
 	for _, s := range cfg.Schedules {
 		names = append(names, s.Name)
 	}
-	r.progressf("Agent", "runs, also after a reboot; schedules: %s", cmp.Or(strings.Join(names, ", "), "none"))
+	r.progressf("Agent", "running and enabled at boot; schedules: %s", cmp.Or(strings.Join(names, ", "), "none"))
 	if cfg.Agent.HTTP != "" {
 		r.progressf("Page", "http://%s/", cfg.Agent.HTTP)
 	}
@@ -114,7 +114,7 @@ func (r *run) backUp(ctx context.Context) error {
 		return err
 	}
 	if r.result.Snapshot != "" && !r.result.Changed && r.result.Snapshot.Time().After(r.recoveredAt()) {
-		r.progressf("Backup", "the last one is %s old", time.Since(r.result.Snapshot.Time()).Round(time.Second))
+		r.progressf("Backup", "the latest backup is %s old", time.Since(r.result.Snapshot.Time()).Round(time.Second))
 		return nil
 	}
 	backUp := r.backUpByAgent
@@ -125,7 +125,7 @@ func (r *run) backUp(ctx context.Context) error {
 		return err
 	}
 	r.result.Changed = true
-	r.progressf("Backup", "made, verified and read back")
+	r.progressf("Backup", "created, verified and read back")
 	return r.findSnapshot(ctx)
 }
 
@@ -163,7 +163,7 @@ func purposeOf(kind Kind) string {
 	case Identity:
 		return ": the recovery kit"
 	case UnlockKey:
-		return ": whoever has this disk has the key"
+		return ": anyone with access to this disk can read the key"
 	}
 	return ""
 }
@@ -189,10 +189,10 @@ func (r *run) reviewConfig(context.Context) error {
 func (r *run) finish(context.Context) error {
 	cfg := r.plan.Config
 	if !slices.ContainsFunc(cfg.Stores, config.Store.IsBucket) {
-		r.warnf("unless the store is mounted from elsewhere, the backups are lost with this host")
+		r.warnf("the backups are lost with this host, unless the store is a remote mount")
 	}
 	if !r.manager.UnlockKey.IsZero() && !cfg.UnlockAtStart {
-		r.warnf("after a reboot this manager waits for `swarmdr key unlock`; --unlock-at-start changes that")
+		r.warnf("after a reboot, this manager stays locked until you run `swarmdr key unlock`. Use --unlock-at-start to unlock it automatically")
 	}
 	r.result.Recipients, r.result.ConfigPath, r.result.NoAgent = cfg.Recipients, r.manager.ConfigPath, r.NoAgent
 	r.result.Notifies = cfg.Notify.IsSet()
@@ -202,7 +202,7 @@ func (r *run) finish(context.Context) error {
 		}
 	}
 	if r.Kit != nil && !cfg.TrustManagers {
-		r.warnf("trust_managers is not set, so each other manager needs `swarmdr setup --kit FILE`")
+		r.warnf("trust_managers is not set, so run `swarmdr setup --kit FILE` on each of the other managers")
 	}
 	return nil
 }

@@ -45,10 +45,10 @@ func AcceptSwarm(ctx context.Context, h *host.Host) (*Accepted, error) {
 func (r *run) checkCluster(ctx context.Context) error {
 	old, err := r.host.ExpectedCluster(ctx, r.node.ClusterID)
 	if err != nil { // this run may be about to repair the store
-		slog.Info("cannot tell whether the swarm was replaced", "err", err)
+		slog.Info("cannot determine whether the swarm was replaced", "err", err)
 	}
 	if r.expected = old; old.IsReplacedBy(r.node.ClusterID) && r.Kit == nil {
-		return fmt.Errorf("%w: %s was in the cluster %s, and is now in the cluster %s", host.ErrSwarmReplaced, r.node.Hostname, old.ID, r.node.ClusterID)
+		return fmt.Errorf("%w: %s was in cluster %s and is now in cluster %s", host.ErrSwarmReplaced, r.node.Hostname, old.ID, r.node.ClusterID)
 	}
 	return nil
 }
@@ -75,7 +75,7 @@ func (r *run) chooseShape(ctx context.Context) error {
 		a.SingleManager = new(r.host.IsSingleManager() || !r.recovered() && (first.NodeID == "" || first.NodeID == r.node.NodeID))
 	}
 	if *a.SingleManager {
-		r.progressf("Managers", "%s is the only manager, and that is recorded as intended", r.node.Hostname)
+		r.progressf("Managers", "recorded that %s is intended to be the only manager", r.node.Hostname)
 	}
 	return nil
 }

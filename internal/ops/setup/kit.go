@@ -68,7 +68,7 @@ func (r *run) useKit() error {
 	if r.manager.IsNew() {
 		r.manager.Shared = &document.Shared{Config: k.Settings.Config, Files: k.Settings.Files, KeyProtected: k.Settings.KeyProtected}
 		r.result.SettingsFrom = k.Settings.Hostname
-		r.progressf("Settings", "restored from the store, as %s had them", k.Settings.Hostname)
+		r.progressf("Settings", "restored from the store, as saved by %s", k.Settings.Hostname)
 	}
 	return nil
 }
@@ -148,20 +148,20 @@ func (r *run) updateKit(ctx context.Context) error {
 	case err != nil:
 		return fmt.Errorf("store the records of the recovery kit: %w", err)
 	case state == nil && h.Config.Kit.Anchor != "":
-		r.warnf("the recovery kit belongs to the earlier swarm: run `swarmdr kit create --new-anchor --identity OLDKIT --out NEWKIT`")
+		r.warnf("the recovery kit belongs to the previous swarm. Run `swarmdr kit create --new-anchor --identity OLDKIT --out NEWKIT`")
 	case state == nil:
-		r.warnf("this manager has no recovery kit: run `swarmdr kit create` on one manager, and then `swarmdr setup` on the others")
+		r.warnf("this manager has no recovery kit. Run `swarmdr kit create` on one manager, and then `swarmdr setup` on the others")
 	case !state.Trusted:
-		r.warnf("the recovery kit does not trust this manager's backups: run `swarmdr setup --kit FILE` here")
+		r.warnf("the recovery kit does not trust this manager's backups. Run `swarmdr setup --kit FILE` on this manager")
 	case r.manager.UnlockKey.IsZero():
-		r.progressf("Kit", "the store has the signers and the settings: the kit alone recovers the swarm")
+		r.progressf("Kit", "signers and settings are in the store. The kit alone can recover the swarm")
 	case state.HasKey:
-		r.progressf("Kit", "the store has the unlock key, encrypted: the kit alone recovers the swarm, and opens all its secrets")
+		r.progressf("Kit", "the encrypted unlock key is in the store. The kit alone can recover the swarm and decrypt all its secrets")
 	default:
-		r.warnf("the unlock key is not stored: a recovery needs the kit and a copy of the current unlock key")
+		r.warnf("the unlock key is not stored, so a recovery needs both the kit and the current unlock key")
 	}
 	if state != nil && state.Outdated {
-		r.warnf("the recovery kit has none of the configured stores, or an old access key: run `swarmdr kit create --kit OLD-KIT`")
+		r.warnf("the recovery kit lists none of the configured stores, or has an old access key. Run `swarmdr kit create --kit OLD-KIT`")
 	}
 	r.result.NeedsUnlockKey = !r.manager.UnlockKey.IsZero() && (state == nil || !state.HasKey)
 	return nil
@@ -171,9 +171,9 @@ func (r *run) updateKit(ctx context.Context) error {
 func (r *run) replaceSigner(ctx context.Context) error {
 	replaced, err := r.host.WithConfig(r.plan.Config).ReplaceRevokedSigner()
 	if err != nil || !replaced {
-		return cmp.Or(err, errors.New("this manager's signing key is revoked, and was not replaced"))
+		return cmp.Or(err, errors.New("this manager's signing key is revoked and was not replaced"))
 	}
-	r.progressf("Kit", "this manager's signing key is revoked, so it has a new one now")
+	r.progressf("Kit", "this manager's signing key was revoked and has been replaced")
 	r.result.Changed, r.result.WithoutAgent = true, nil
 	return r.exchangeSigners(ctx)
 }

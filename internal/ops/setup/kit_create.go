@@ -27,7 +27,7 @@ const reloadTimeout = 10 * time.Second
 // Errors of CreateKit.
 var (
 	ErrNotSetUp = errors.New("this manager has no recipients in its configuration")
-	ErrHasKit   = errors.New("the swarm has a recovery kit already")
+	ErrHasKit   = errors.New("the swarm already has a recovery kit")
 )
 
 // KitOptions define a kit for a manager that is set up. Progress and Warn are as in Options.
@@ -135,7 +135,7 @@ func (r *kitRun) chooseKit(context.Context) (err error) {
 }
 
 func errKitExists(path string) error {
-	return fmt.Errorf("%s exists and is not overwritten: name another file with --out", path)
+	return fmt.Errorf("%s already exists. Choose another file with --out", path)
 }
 
 // checkAnchor refuses to split the managers between two kits by accident.
@@ -242,7 +242,7 @@ func (r *kitRun) writeKit(ctx context.Context) error {
 		case s.AccessKey == "":
 			r.warnf("the kit has no credentials for %s, so a recovery also needs --credentials-file or a role", s.URL)
 		case r.o.CredentialsFile == "":
-			r.progressf("Kit", "it has the managers' credentials for %s, which can also write", s.URL)
+			r.progressf("Kit", "contains the managers' credentials for %s, which also allow writing", s.URL)
 		}
 	}
 	return nil
@@ -259,13 +259,13 @@ func (r *kitRun) storeRecords(ctx context.Context) error {
 		signer, err := r.agents.ExchangeSigners(ctx, p, own)
 		if err != nil {
 			r.needsKit(p.Hostname)
-			r.warnf("the agent of %s did not name its signer, so the kit may not trust its backups: %v", p.Hostname, err)
+			r.warnf("the agent on %s did not report its signer, so the kit may not trust that manager's backups: %v", p.Hostname, err)
 			continue
 		}
 		o.Signers = append(o.Signers, signer)
 	}
 	if r.agents == nil {
-		r.warnf("agent.listen is empty, so the other managers were not asked: run `swarmdr setup --kit FILE` on each")
+		r.warnf("agent.listen is empty, so the other managers were not contacted. Run `swarmdr setup --kit FILE` on each of them")
 	}
 	state, err := r.syncKit(ctx, h, o)
 	if err != nil {
@@ -274,13 +274,13 @@ func (r *kitRun) storeRecords(ctx context.Context) error {
 	r.created.NeedsUnlockKey = !r.manager.UnlockKey.IsZero() && !state.HasKey
 	switch {
 	case !state.Trusted:
-		r.warnf("the kit does not trust this manager's backups: run `swarmdr setup --kit FILE` here")
+		r.warnf("the kit does not trust this manager's backups. Run `swarmdr setup --kit FILE` on this manager")
 	case r.created.NeedsUnlockKey:
-		r.warnf("the unlock key is not stored: a recovery needs the kit and a copy of the current unlock key")
+		r.warnf("the unlock key is not stored, so a recovery needs both the kit and the current unlock key")
 	case r.created.HasIdentity:
-		r.progressf("Kit", "the store has its records: the kit alone now recovers the swarm, and opens all its secrets")
+		r.progressf("Kit", "its records are in the store. The kit alone can now recover the swarm and decrypt all its secrets")
 	default:
-		r.progressf("Kit", "the store has its records: the identity alone now opens all secrets of the swarm")
+		r.progressf("Kit", "its records are in the store. The identity alone can now decrypt all secrets of the swarm")
 	}
 	return nil
 }
@@ -303,11 +303,11 @@ func (r *kitRun) reloadAgent(ctx context.Context) error {
 		waiting, cancel := context.WithTimeout(ctx, reloadTimeout)
 		defer cancel()
 		if await.Done(waiting, accepted) == nil {
-			r.progressf("Agent", "has reloaded the configuration")
+			r.progressf("Agent", "reloaded the configuration")
 			return nil
 		}
 	}
-	r.warnf("the agent has not loaded the new configuration: restart it (systemctl restart swarmdr) before you set up the other managers")
+	r.warnf("the agent has not loaded the new configuration. Run `systemctl restart swarmdr` before you set up the other managers")
 	return ctx.Err()
 }
 

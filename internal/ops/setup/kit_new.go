@@ -117,7 +117,7 @@ func (k *newKit) open(o NewKit, cluster string) (identity []byte, err error) {
 		}
 		identity = append([]byte{}, data...)
 	}
-	return nil, fmt.Errorf("%s exists and is not overwritten: name another file with --new-kit", k.path)
+	return nil, fmt.Errorf("%s already exists. Choose another file with --new-kit", k.path)
 }
 
 // setIdentity generates an identity unless there is one.
@@ -133,7 +133,7 @@ func (k *newKit) setIdentity(identity []byte) (recipients []string, err error) {
 			return []string{id.Recipient().String()}, nil
 		}
 	}
-	return nil, errors.New("the file for the recovery kit exists and is not overwritten: name another file with --new-kit, or give a --recipient")
+	return nil, errors.New("the file for the recovery kit already exists. Choose another file with --new-kit, or use --recipient")
 }
 
 // file returns the kit with these stores, and their digests for the configuration.
@@ -151,7 +151,7 @@ func (k *newKit) file(o NewKit, stores []config.Store) (f File, digests []string
 		if o.CredentialsFile == NoCredentials {
 			s.AccessKey, s.SecretKey = "", ""
 		} else if o.CredentialsFile != "" && c.IsBucket() && s.AccessKey == "" {
-			return f, nil, fmt.Errorf("%s has no permanent keys for the kit in the profile default", o.CredentialsFile)
+			return f, nil, fmt.Errorf("%s has no long-term access key for the kit in its default profile", o.CredentialsFile)
 		}
 		next.Stores, digests = append(next.Stores, s), append(digests, host.StoreDigest(s, o.CredentialsFile == ""))
 	}

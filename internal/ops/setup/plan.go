@@ -206,7 +206,7 @@ func (e *editor) setBuckets() error {
 		return nil
 	}
 	if len(e.buckets()) == 0 {
-		return fmt.Errorf("endpoint, region and credentials are for a bucket, and no store is one")
+		return fmt.Errorf("endpoint, region and credentials apply only to S3 stores, and none is configured")
 	}
 	for _, bucket := range e.buckets() {
 		document.Set(bucket, "url", document.Scalar(storeURL(bucket)))
@@ -232,7 +232,7 @@ func (e *editor) setKeySource() error {
 		document.Set(e.root, "unlock_key_file", document.Scalar(e.UnlockKeyFile))
 	case e.UnlockKey.IsZero(), e.Has("unlock_key_file"), e.Has("unlock_key_command"):
 	case e.Shared != nil && e.Shared.KeyProtected:
-		return fmt.Errorf("the other manager keeps the unlock key out of plain files: say where this one gets it, with --unlock-key-file or --unlock-key-command")
+		return fmt.Errorf("the other manager does not keep the unlock key in a plain file. Specify the key's source with --unlock-key-file or --unlock-key-command")
 	default:
 		document.Set(e.root, "unlock_key_file", document.Scalar(e.besideConfig(keyFileName)))
 	}

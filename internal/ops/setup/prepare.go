@@ -51,7 +51,7 @@ func (r *run) findEngine(ctx context.Context) error {
 	}
 	r.others = slices.DeleteFunc(managers, func(p rpc.Peer) bool { return p.NodeID == r.node.NodeID })
 	r.agents = &retryingAgents{agents, time.Now().Add(min(r.SettingsWait, refusalTimeout)), func(p rpc.Peer) {
-		r.progressf("Waiting", "the agent of %s does not accept this manager yet", p.Hostname)
+		r.progressf("Waiting", "the agent on %s does not accept this manager yet", p.Hostname)
 	}}
 	return nil
 }
@@ -83,7 +83,7 @@ func (r *run) findSettings(ctx context.Context) error {
 	case r.recovered() && len(r.Answers.Stores) == 0 && !r.manager.Has("stores"):
 		return ErrRecovered
 	case r.recovered():
-		r.warnf("the signers of the lost managers are not known, so their snapshots are not trusted: add them to trusted_signers, or use --kit")
+		r.warnf("the signers of the lost managers are unknown, so their snapshots are not trusted. Add the signers to trusted_signers, or use --kit")
 	case len(r.Answers.Recipients) > 0:
 	case first.NodeID != "" && first.NodeID != r.node.NodeID:
 		return r.awaitSettings(ctx, first)
@@ -103,7 +103,7 @@ func (r *run) fetchSettings(ctx context.Context) (failed []error) {
 		settings, err := r.agents.Settings(ctx, p)
 		if err == nil {
 			r.manager.Shared, r.result.SettingsFrom = settings, p.Hostname
-			r.progressf("Settings", "taken from the agent of %s", p.Hostname)
+			r.progressf("Settings", "copied from the agent on %s", p.Hostname)
 			break
 		}
 		failed = append(failed, err)
@@ -120,7 +120,7 @@ func (r *run) awaitSettings(ctx context.Context, first claim) error {
 		case r.manager.Shared != nil:
 			return true, nil
 		case !slices.ContainsFunc(r.others, func(p rpc.Peer) bool { return p.NodeID == first.NodeID }):
-			return false, fmt.Errorf("%w: %s is no manager now", ErrNoSettings, first.Hostname)
+			return false, fmt.Errorf("%w: %s is no longer a manager", ErrNoSettings, first.Hostname)
 		case time.Now().After(deadline):
 			return false, fmt.Errorf("%w:\n%v", ErrNoSettings, errors.Join(failed...))
 		}
@@ -145,7 +145,7 @@ func (r *run) isFirst() bool { return r.manager.IsNew() && r.manager.Shared == n
 
 func (r *run) makePlan(context.Context) (err error) {
 	if r.isFirst() && len(r.Answers.Stores) == 0 && !r.manager.Has("stores") {
-		return host.Usagef("this is the first manager: say where the backups go, with --store s3://BUCKET/PREFIX or --store file:///DIRECTORY")
+		return host.Usagef("the first manager needs a store for the backups. Use --store s3://BUCKET/PREFIX or --store file:///DIRECTORY")
 	}
 	r.plan, err = NewPlan(r.manager, r.Answers, r.Checks...)
 	if err == nil && r.kit != nil {
@@ -158,7 +158,7 @@ func (r *run) makePlan(context.Context) (err error) {
 		return host.UsageError{Err: err}
 	}
 	if slices.Contains(r.Answers.Schedules, "drill") && r.plan.Config.Drill.IdentityFile == "" {
-		return host.Usagef("the schedule drill needs an identity on this manager: set drill.identity_file in %s first", r.manager.ConfigPath)
+		return host.Usagef("the drill schedule needs an identity on this manager. Set drill.identity_file in %s first", r.manager.ConfigPath)
 	}
 	return nil
 }
@@ -168,9 +168,9 @@ func checkShellVariables(cfg config.Config) error {
 	for _, s := range cfg.Stores {
 		switch {
 		case s.IsBucket() && s.CredentialsFile == "" && os.Getenv("AWS_ACCESS_KEY_ID") != "":
-			return errors.New("the agent will not see AWS_ACCESS_KEY_ID of this shell: give --credentials-file")
+			return errors.New("the agent does not inherit AWS_ACCESS_KEY_ID from this shell. Use --credentials-file")
 		case strings.HasPrefix(config.CleanURL(s.URL), "s3:") && s.Endpoint == "" && os.Getenv("AWS_ENDPOINT_URL")+os.Getenv("AWS_ENDPOINT_URL_S3") != "":
-			return errors.New("the agent will not see AWS_ENDPOINT_URL of this shell: give --endpoint")
+			return errors.New("the agent does not inherit AWS_ENDPOINT_URL from this shell. Use --endpoint")
 		}
 	}
 	return nil
@@ -188,7 +188,7 @@ func (r *run) checkKeySource(ctx context.Context) error {
 	case cfg.UnlockKeyFile != "" && errors.Is(err, fs.ErrNotExist) && !want.IsZero():
 		return nil
 	case err == nil && len(cfg.UnlockKeyCommand) > 0 && !want.IsZero() && !key.Equal(want):
-		return fmt.Errorf("the unlock key command prints another key than the swarm has: %w", unlock.ErrWrongKey)
+		return fmt.Errorf("the unlock key command does not print the swarm's current key: %w", unlock.ErrWrongKey)
 	}
 	return err
 }

@@ -46,7 +46,7 @@ func (r *Result) add(f File, preview string) bool {
 }
 
 // ErrNoSettings keeps a second manager from creating a second identity.
-var ErrNoSettings = errors.New("another manager is set up already, and its settings cannot be fetched")
+var ErrNoSettings = errors.New("another manager is already set up, but its settings cannot be fetched")
 
 // ErrRecovered means that no manager has settings, because all were lost.
 var ErrRecovered = errors.New("the swarm was recovered on this host, and no manager has the settings any more")

@@ -27,11 +27,11 @@ const (
 
 var (
 	// ErrNoSystemd means that the agent cannot be installed as a service.
-	ErrNoSystemd = errors.New("systemd does not run this host")
+	ErrNoSystemd = errors.New("this host does not run systemd")
 	// ErrNotInstalled means that the agent's unit would not find the program.
-	ErrNotInstalled = errors.New("swarmdr is in no directory where systemd looks for programs")
+	ErrNotInstalled = errors.New("swarmdr is not in systemd's search path")
 	// ErrAgent means that a systemctl command failed.
-	ErrAgent = errors.New("the agent does not start")
+	ErrAgent = errors.New("the agent failed to start")
 )
 
 // systemd installs and starts the agent's unit.
@@ -85,7 +85,7 @@ func (s systemd) checkVisible(cfg config.Config, configPath string) error {
 	for _, path := range paths {
 		for _, hidden := range []string{"/root", "/home", "/tmp", "/var/tmp"} {
 			if isBelow(path, filepath.Join(s.root, hidden)) {
-				return fmt.Errorf("%s: the agent's sandbox hides %s: choose another place", path, hidden)
+				return fmt.Errorf("%s: the agent's sandbox hides %s. Choose another path", path, hidden)
 			}
 		}
 	}

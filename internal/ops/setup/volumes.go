@@ -23,7 +23,7 @@ import (
 func (r *run) findData(ctx context.Context) error {
 	services, err := r.dataServices(ctx)
 	if err != nil {
-		r.warnf("cannot tell whether a service requests backups of its data: %v", err)
+		r.warnf("cannot determine whether a service requests backups of its data: %v", err)
 	}
 	var local string
 	for _, s := range services {
@@ -65,9 +65,9 @@ func (r *run) workerSteps() []func(context.Context) error {
 func (r *run) checkWorker(ctx context.Context) error {
 	switch {
 	case len(r.ManagerFlags) > 0:
-		return host.Usagef("%s is a worker, and --%s is for managers. A worker gets no unlock key, kit, recipients or schedules, so that it can open only its own data", r.node.Hostname, r.ManagerFlags[0])
+		return host.Usagef("%s is a worker, and --%s is for managers. A worker gets no unlock key, kit, recipients or schedules, so that it can decrypt only its own data", r.node.Hostname, r.ManagerFlags[0])
 	case len(r.Answers.Stores) == 0 && !r.manager.Has("stores"):
-		return host.Usagef("%s is a worker, and needs a setup only to back up volumes. For that, name the store of the managers with --store", r.node.Hostname)
+		return host.Usagef("%s is a worker, which needs setup only for volume backups. To enable them, specify the managers' store with --store", r.node.Hostname)
 	}
 	dir, err := r.host.SwarmDir(ctx)
 	if err != nil {

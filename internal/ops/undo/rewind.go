@@ -50,7 +50,7 @@ func Rewind(ctx context.Context, h *host.Host, source host.Source, to delta.Poin
 	}
 	err = src.RefuseInside(out)
 	if errors.Is(err, swarmdir.ErrInside) {
-		return nil, host.Usagef("--out %s lies in the swarm directory that is read: name another place", out)
+		return nil, host.Usagef("--out %s is inside the swarm directory that is being read. Choose another path", out)
 	}
 	if err != nil {
 		return nil, err
@@ -78,7 +78,7 @@ func Rewind(ctx context.Context, h *host.Host, source host.Source, to delta.Poin
 func describe(r recovery.Rewinding) (*Rewound, error) {
 	then, err := r.State()
 	if errors.Is(err, raftlog.ErrNoCluster) {
-		return nil, fmt.Errorf("%w: at %d the swarm had not been founded", raftlog.ErrNotInLog, r.Index)
+		return nil, fmt.Errorf("%w: the swarm did not exist yet at index %d", raftlog.ErrNotInLog, r.Index)
 	}
 	if err != nil {
 		return nil, err

@@ -9,9 +9,9 @@ import (
 
 var (
 	ErrTimeout         = errors.New("timed out")
-	ErrOtherSwarm      = errors.New("the daemon is in another swarm")
-	ErrEvidenceChanged = errors.New("the evidence changed since the plan was made")
-	ErrLeftDown        = errors.New("a daemon is left stopped")
+	ErrOtherSwarm      = errors.New("the Docker host is in another swarm")
+	ErrEvidenceChanged = errors.New("the swarm has changed since the plan was made")
+	ErrLeftDown        = errors.New("dockerd is still stopped")
 )
 
 // LeftDown adds ErrLeftDown to the error of a start. It returns nil for nil.
@@ -19,5 +19,5 @@ func LeftDown(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%w: start dockerd here: %w", ErrLeftDown, err)
+	return fmt.Errorf("%w: start dockerd on this host: %w", ErrLeftDown, err)
 }

@@ -41,7 +41,7 @@ func Parse(text, old string) (string, error) {
 	}
 	ip, err := netip.ParseAddr(host)
 	if err != nil || ip.IsUnspecified() {
-		return "", fmt.Errorf("advertise address %q: want the IP address of an interface, or IP:PORT", text)
+		return "", fmt.Errorf("advertise address %q: expected the IP address of an interface, or IP:PORT", text)
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
 		return "", fmt.Errorf("advertise address %q: malformed port", text)

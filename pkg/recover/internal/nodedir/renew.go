@@ -24,7 +24,7 @@ import (
 )
 
 // ErrExternalCA is returned for an expired certificate of a swarm whose log holds no CA key.
-var ErrExternalCA = errors.New("the swarm's CA is external and has to sign another")
+var ErrExternalCA = errors.New("the swarm's external CA must sign a new certificate")
 
 // HasCAKey reports whether the log holds a CA key to sign certificates with.
 func HasCAKey(ca *api.RootCA) bool { return len(authorities(ca)) > 0 }
@@ -148,7 +148,7 @@ func checkTrusted(der []byte, issuer *x509.Certificate, roots *x509.CertPool, no
 		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
 	})
 	if err != nil {
-		return fmt.Errorf("the CA in the log is not one that %s trusts: %v", nodecert.RootFile, err)
+		return fmt.Errorf("the CA in the log is not trusted by %s: %v", nodecert.RootFile, err)
 	}
 	return nil
 }
@@ -157,7 +157,7 @@ func checkTrusted(der []byte, issuer *x509.Certificate, roots *x509.CertPool, no
 func sign(old, issuer *x509.Certificate, key crypto.Signer, from, until time.Time) ([]byte, error) {
 	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 159))
 	if err != nil {
-		return nil, fmt.Errorf("draw serial number: %w", err)
+		return nil, fmt.Errorf("generate serial number: %w", err)
 	}
 	return x509.CreateCertificate(rand.Reader, &x509.Certificate{
 		SerialNumber: serial, RawSubject: old.RawSubject, DNSNames: old.DNSNames, SubjectKeyId: old.SubjectKeyId,
@@ -188,7 +188,7 @@ func (a authority) signer() (*x509.Certificate, crypto.Signer, error) {
 	public, ok := key.Public().(interface{ Equal(crypto.PublicKey) bool })
 	i := slices.IndexFunc(certs, func(c *x509.Certificate) bool { return ok && public.Equal(c.PublicKey) })
 	if i < 0 {
-		return nil, nil, errors.New("the CA key in the log is not that of the CA certificate")
+		return nil, nil, errors.New("the CA key in the log does not match the CA certificate")
 	}
 	return certs[i], key, nil
 }
@@ -210,5 +210,5 @@ func parseCAKey(file []byte) (crypto.Signer, error) {
 			return key, nil
 		}
 	}
-	return nil, errors.New("the CA key in the log is encrypted, or of an unknown kind")
+	return nil, errors.New("the CA key in the log is encrypted or has an unknown type")
 }

@@ -26,14 +26,14 @@ func (d *decision) judge(ctx context.Context, o *Item) {
 		o.Fate = FateRecreated
 		d.ids[key] = o.ID
 	case o.unnamed:
-		o.Fate, o.Why = FateOmitted, "a job: it would run again; --service "+o.Name+" creates it"
+		o.Fate, o.Why = FateOmitted, "a job would run again; to create it, use --service "+o.Name
 	case why != "":
 		o.Fate, o.Why = FateRefused, why
 		d.gone[key] = o.Name
 	default:
 		o.Fate = FateCreate
 		if isJob(o.value) {
-			o.Why = "a job: it runs again"
+			o.Why = "the job will run again"
 		}
 		if r, ok := d.revivals[o.OldID]; ok && o.Kind == raftlog.KindService {
 			o.Placement, o.Held = &r, r.Guard != nil
@@ -74,10 +74,10 @@ func (d *decision) refusal(ctx context.Context, o *Item) string {
 	}
 	differs, err := d.o.Living.Differs(ctx, o.value, id)
 	if err != nil {
-		return fmt.Sprintf("another of that name exists, %s, and cannot be compared: %v", id, err)
+		return fmt.Sprintf("an object with that name exists (%s) and cannot be compared: %v", id, err)
 	}
 	if len(differs) > 0 {
-		return fmt.Sprintf("another of that name exists, %s, and differs in %s", id, strings.Join(differs, ", "))
+		return fmt.Sprintf("an object with that name exists (%s) and differs in %s", id, strings.Join(differs, ", "))
 	}
 	o.ID, o.Held = id, held
 	return ""
@@ -123,7 +123,7 @@ func (d *decision) remap(spec *api.ServiceSpec) string {
 			continue
 		}
 		if name, ok := d.gone[key]; ok {
-			return fmt.Sprintf("it needs the %s %s, which cannot come back", r.kind, name)
+			return fmt.Sprintf("it needs the %s %s, which cannot be restored", r.kind, name)
 		}
 		if d.existsInTarget(r.kind, *r.id) {
 			continue

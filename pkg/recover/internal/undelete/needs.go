@@ -26,7 +26,7 @@ func (d *decision) subnetTaken(v api.StoreObject) string {
 		for _, existing := range d.existing[raftlog.KindNetwork] {
 			for _, taken := range existing.Subnets {
 				if taken.Overlaps(subnet) {
-					return fmt.Sprintf("its subnet %s is taken by the network %s, %s", subnet, existing.Name, taken)
+					return fmt.Sprintf("its subnet %s overlaps the network %s (%s)", subnet, existing.Name, taken)
 				}
 			}
 		}
@@ -44,7 +44,7 @@ func (d *decision) volumeMissing(spec *api.ServiceSpec) string {
 	for _, m := range c.Mounts {
 		inGroup := strings.HasPrefix(m.Source, "group:")
 		if m.Type == api.MountTypeCluster && !inGroup && !d.existsInTarget(raftlog.KindVolume, m.Source) && d.targetID(raftlog.KindVolume, m.Source) == "" {
-			return fmt.Sprintf("it needs the cluster volume %s: create that first, with `docker volume create --type`", m.Source)
+			return fmt.Sprintf("it needs the cluster volume %s. Create the volume first with `docker volume create --type`", m.Source)
 		}
 	}
 	return ""
@@ -59,7 +59,7 @@ func (d *decision) omittedVolumes() []Item {
 		if selected && d.targetID(o.Kind, o.Name) == "" {
 			all = append(all, Item{
 				Kind: o.Kind, Name: o.Name, OldID: o.ID, Fate: FateOmitted,
-				Why: "the log does not hold its data: create it with `docker volume create --type`",
+				Why: "the log does not contain its data. Create the volume with `docker volume create --type`",
 			})
 		}
 	}

@@ -111,7 +111,7 @@ func (d *decision) chooseNamed() error {
 		for _, name := range named[kind] {
 			found := d.stateObjects(kind, func(o raftlog.Object) bool { return o.Name == name })
 			if len(found) == 0 {
-				return fmt.Errorf("%s %s: %w, index %d", kind, name, ErrNotInState, d.u.Index)
+				return fmt.Errorf("%s %s: %w (index %d)", kind, name, ErrNotInState, d.u.Index)
 			}
 			if err := d.add(found, ""); err != nil {
 				return err
@@ -132,7 +132,7 @@ func (d *decision) chooseOthers() error {
 			}
 		}
 		if n == 0 {
-			return fmt.Errorf("stack %s: %w, index %d", stack, ErrNotInState, d.u.Index)
+			return fmt.Errorf("stack %s: %w (index %d)", stack, ErrNotInState, d.u.Index)
 		}
 	}
 	if d.o.Select.AllSecrets {

@@ -20,9 +20,9 @@ var (
 	// ErrForeign is returned by NewPlan and Run for the state of another swarm.
 	ErrForeign = errors.New("the source belongs to another swarm")
 	// ErrNotInState is returned by NewPlan and Run for a name that is not in the state.
-	ErrNotInState = errors.New("not in the log at that moment")
+	ErrNotInState = errors.New("not in the log at that point in time")
 	// ErrRefused is returned by Plan.Refused: some objects cannot be restored.
-	ErrRefused = errors.New("not all can come back")
+	ErrRefused = errors.New("some objects cannot be restored")
 )
 
 // Swarm is the living swarm that objects are restored into. Each call needs a leader.
@@ -135,7 +135,7 @@ func newDecision(ctx context.Context, o Options) (*decision, error) {
 		return nil, err
 	}
 	if u.Into != u.Of && !o.OtherSwarm {
-		return nil, fmt.Errorf("%w: of %s, and this is %s", ErrForeign, u.Of, u.Into)
+		return nil, fmt.Errorf("%w: it is from swarm %s, and this is swarm %s", ErrForeign, u.Of, u.Into)
 	}
 	d := &decision{o: o, u: u}
 	if err := d.listTarget(ctx); err != nil {

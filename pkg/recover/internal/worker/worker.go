@@ -24,9 +24,11 @@ import (
 
 var (
 	// ErrNotWorker is returned by Redirect for the directory of a manager.
-	ErrNotWorker = errors.New("not the directory of a worker")
+	ErrNotWorker = errors.New("not a worker's swarm directory")
 	// ErrNoManagerReachable is returned by Redirect when no manager of the worker's swarm answers.
-	ErrNoManagerReachable = errors.New("no manager of the swarm answers")
+	ErrNoManagerReachable = errors.New("no manager of the swarm is reachable")
+	// ErrNeedsRestart means that the worker's list of managers is unreadable. A restart replaces it.
+	ErrNeedsRestart = errors.New("cannot redirect the worker without a restart")
 )
 
 // findTimeout bounds how long a worker may take to find a manager: it waits up to 8 s
@@ -83,7 +85,7 @@ func Redirect(ctx context.Context, o Options) (*Result, error) {
 	}
 	known, err := ReadRemotes(o.Dir)
 	if err != nil && o.Relay != nil { // a restart replaces the file, which a full disk may have emptied
-		return nil, fmt.Errorf("%w; --restart works without it", err)
+		return nil, fmt.Errorf("%w: %w", ErrNeedsRestart, err)
 	}
 	want, err := o.findManagers(ctx, leaf.Subject.Organization)
 	if err != nil {
@@ -120,15 +122,15 @@ func (o Options) findManagers(ctx context.Context, cluster []string) ([]Remote, 
 	for i, a := range o.Probe(ctx, addrs) {
 		switch {
 		case a.NodeID == "":
-			o.Progress(addrs[i] + " does not answer")
+			o.Progress(addrs[i] + " is unreachable")
 		case !slices.Contains(cluster, a.ClusterID):
-			return nil, fmt.Errorf("at %s: node %s of the swarm %s: %w", addrs[i], a.NodeID, a.ClusterID, fault.ErrOtherSwarm)
+			return nil, fmt.Errorf("%s is node %s of swarm %s: %w", addrs[i], a.NodeID, a.ClusterID, fault.ErrOtherSwarm)
 		default:
 			found = append(found, Remote{a.NodeID, addrs[i]})
 		}
 	}
 	if len(found) == 0 {
-		return nil, fmt.Errorf("%w: at %v", ErrNoManagerReachable, addrs)
+		return nil, fmt.Errorf("%w: tried %v", ErrNoManagerReachable, addrs)
 	}
 	return found, nil
 }
@@ -144,7 +146,7 @@ func knowsAny(known, want []Remote) bool {
 func ReadRemotes(dir string) (known []Remote, err error) {
 	data, err := textfile.Read(filepath.Join(dir, nodedir.RemotesFile))
 	if err != nil {
-		return nil, fmt.Errorf("read the managers that the engine knew: %w", err)
+		return nil, fmt.Errorf("read the worker's list of managers: %w", err)
 	}
 	if err := json.Unmarshal(data, &known); err != nil {
 		return nil, fmt.Errorf("read %s: %v", nodedir.RemotesFile, err)
@@ -158,7 +160,7 @@ func (o Options) relay(ctx context.Context, known, want []Remote) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, findTimeout, fault.ErrTimeout)
 	defer cancel()
 	from, to := o.unreachableAddrs(ctx, addrsOf(known)), addrsOf(want)
-	o.Progress(fmt.Sprintf("leading the worker from %v to %v", from, to))
+	o.Progress(fmt.Sprintf("redirecting the worker from %v to %v", from, to))
 	err := o.Relay(ctx, from, to, func() (bool, error) {
 		now, err := ReadRemotes(o.Dir)
 		if err != nil {
@@ -167,7 +169,7 @@ func (o Options) relay(ctx context.Context, known, want []Remote) error {
 		return knowsAny(now, want), nil
 	})
 	if err != nil && context.Cause(ctx) != nil {
-		return fmt.Errorf("wait until the worker knows %v: %w", to, context.Cause(ctx))
+		return fmt.Errorf("wait until the worker has the manager addresses %v: %w", to, context.Cause(ctx))
 	}
 	return err
 }
@@ -192,7 +194,7 @@ func addrsOf(remotes []Remote) []string {
 
 // restart replaces the list of managers while the daemon is stopped.
 func (o Options) restart(ctx context.Context, want []Remote) error {
-	o.Progress("restarting dockerd: the containers of this worker start anew")
+	o.Progress("restarting dockerd, which restarts the containers on this worker")
 	if err := o.Control.Stop(ctx); err != nil {
 		return err
 	}
