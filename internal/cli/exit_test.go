@@ -32,8 +32,8 @@ func TestInterrupted(t *testing.T) {
 		"and a failure":        {fmt.Errorf("copy: %w", errors.Join(stop, errors.New("close scratch: no room"))), exitInterrupted, "swarmdr: copy: stop the engine: context canceled\n  close scratch: no room\n"},
 		"a backup, still down": {errors.Join(stop, fmt.Errorf("%w: %w", snapshot.ErrEngineDown, errors.New("no room"))), exitEngine, "the engine did not come up again: no room"},
 		"a recovery, still down": {
-			fmt.Errorf("run: %w", errors.Join(stop, errors.Join(fmt.Errorf("%w: start dockerd on m2, which is held: %w", recovery.ErrLeftDown, engine.ErrUnavailable)))),
-			exitEngine, "start dockerd on m2, which is held",
+			fmt.Errorf("run: %w", errors.Join(stop, errors.Join(fmt.Errorf("%w: start dockerd on m2, which the recovery keeps stopped: %w", recovery.ErrLeftDown, engine.ErrUnavailable)))),
+			exitEngine, "start dockerd on m2, which the recovery keeps stopped",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

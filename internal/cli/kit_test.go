@@ -170,7 +170,7 @@ func TestKitRevoke(t *testing.T) {
 	r.endorse(m2, m3)
 	r.endorse(m3, m4)
 	r.backUp(m2)
-	r.want(exitUsage, "kit revoke m", "none is called m")
+	r.want(exitUsage, "kit revoke m", "no signer is named m")
 	r.want(exitUsage, "kit revoke swarmdr-kit")
 	r.want(exitUsage, "kit revoke m2 --keep m2")
 	r.want(exitRefused, "kit revoke m2", "swarmdr/m3+", "swarmdr/m4+", "--keep")

@@ -76,7 +76,7 @@ func TestDuplicateOfAnother(t *testing.T) {
 		r.journal.Plan.Steps = []Step{{Kind: StepPromote, Target: "w1"}}
 		m1.id, m1.state = "id-m1", StateActive
 		s.joined = []Node{{ID: "id-w", Hostname: "w1", Host: "10.0.0.101"}, {ID: "id-m1", Hostname: "m1", Addr: "10.0.0.101:2377", Manager: true, Voter: true, Reachable: true}}
-		if err := r.promote(t.Context(), "w1"); err == nil || errors.Is(err, errReopened) || !strings.Contains(err.Error(), "`swarmdr recover plan` on m1") {
+		if err := r.promote(t.Context(), "w1"); !errors.Is(err, ErrDuplicateNodeID) || errors.Is(err, errReopened) || !strings.Contains(err.Error(), "manager m1") {
 			t.Errorf("got %v", err)
 		}
 	})

@@ -187,7 +187,7 @@ func TestPromotedTakesPart(t *testing.T) {
 		r, s := wholeCase(t, "")
 		r.journal.Plan.Steps = append(r.journal.Plan.Steps, Step{Kind: StepPromote, Target: "w1"})
 		s.joined = append(s.joined, Node{ID: "id-w", Hostname: "w1", Manager: true, Ready: true})
-		if err := r.verify(t.Context()); !errors.Is(err, ErrTimeout) || !strings.Contains(err.Error(), "timed out: w1: start and unlock dockerd there") {
+		if err := r.verify(t.Context()); !errors.Is(err, ErrTimeout) || !strings.Contains(err.Error(), "Start and unlock dockerd on w1") {
 			t.Errorf("without w1: %v", err)
 		}
 		w1 := &s.joined[len(s.joined)-1]

@@ -63,7 +63,7 @@ func TestRollbackOfRewindTellsWhoHasLeft(t *testing.T) {
 		if fingerprint(t, s.swarm.Dir) != before {
 			t.Error("the old directory is not as it was")
 		}
-		if got := want.String(); got != "m1 and m2 have left the swarm: with its old directory m3 has no quorum, 1 of 3 managers at most and 2 needed" {
+		if got := want.String(); got != "m1 and m2 have left the swarm. With its old directory, m3 has no quorum: at most 1 of 3 managers remain, and the quorum is 2" {
 			t.Errorf("%q", got)
 		}
 		wantNextPlan(t, o)
@@ -98,7 +98,7 @@ func TestRollbackOfRewindKilledWhileTheyLeave(t *testing.T) {
 		if j, err = rollback(t, s, j, o); err != nil || !reflect.DeepEqual(j.Undo.Departed, want) {
 			t.Errorf("%+v, %v", j, err)
 		}
-		if got := want.String(); got != "m1 has left the swarm, m2 was about to leave the swarm: if it has, m3 has no quorum with its old directory, 2 needed of 3" {
+		if got := want.String(); got != "m1 has left the swarm, and m2 was about to leave the swarm. If it has left, m3 has no quorum with its old directory: the quorum is 2 of 3" {
 			t.Errorf("%q", got)
 		}
 	})
@@ -152,11 +152,11 @@ func TestDeparted(t *testing.T) {
 		text   string
 	}{
 		"nobody yet":        {done: 0},
-		"about to":          {1, nil, "m2 was about to leave the swarm: 5 of 5 managers at most are left, and 3 needed"},
-		"a quorum is left":  {3, nil, "m2 and m3 have left the swarm: 3 of 5 managers at most are left, and 3 needed"},
-		"one is given up":   {3, []Fence{{Name: "m5", NodeID: "id-m5", By: FencedConfirmed}}, "m2 and m3 have left the swarm: with its old directory m1 has no quorum, 2 of 5 managers at most and 3 needed"},
-		"one is held":       {3, []Fence{{Name: "m5", NodeID: "id-m5", By: FencedAgent}}, "m2 and m3 have left the swarm: 3 of 5 managers at most are left, and 3 needed"},
-		"it was silent too": {3, []Fence{{Name: "m3", NodeID: "id-m3", By: FencedLeft}}, "m2 and m3 have left the swarm: 3 of 5 managers at most are left, and 3 needed"},
+		"about to":          {1, nil, "m2 was about to leave the swarm. At most 5 of 5 managers remain, and the quorum is 3"},
+		"a quorum is left":  {3, nil, "m2 and m3 have left the swarm. At most 3 of 5 managers remain, and the quorum is 3"},
+		"one is given up":   {3, []Fence{{Name: "m5", NodeID: "id-m5", By: FencedConfirmed}}, "m2 and m3 have left the swarm. With its old directory, m1 has no quorum: at most 2 of 5 managers remain, and the quorum is 3"},
+		"one is held":       {3, []Fence{{Name: "m5", NodeID: "id-m5", By: FencedAgent}}, "m2 and m3 have left the swarm. At most 3 of 5 managers remain, and the quorum is 3"},
+		"it was silent too": {3, []Fence{{Name: "m3", NodeID: "id-m3", By: FencedLeft}}, "m2 and m3 have left the swarm. At most 3 of 5 managers remain, and the quorum is 3"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			j := &Journal{Plan: Plan{Evidence: Evidence{Hostname: "m1", Peers: five}, Fences: c.fences, Steps: steps}}

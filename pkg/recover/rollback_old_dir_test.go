@@ -19,7 +19,7 @@ var corruptions = []struct {
 	do   func(t *testing.T, dir string)
 	want string
 }{
-	{"gone", func(t *testing.T, dir string) { require.NoError(t, os.RemoveAll(dir)) }, "there is no "},
+	{"gone", func(t *testing.T, dir string) { require.NoError(t, os.RemoveAll(dir)) }, " does not exist"},
 	{"empty", func(t *testing.T, dir string) {
 		require.NoError(t, os.RemoveAll(dir))
 		require.NoError(t, os.Mkdir(dir, 0o700))
@@ -41,7 +41,7 @@ var corruptions = []struct {
 	{"of another manager", func(t *testing.T, dir string) {
 		require.NoError(t, os.RemoveAll(dir))
 		require.NoError(t, os.CopyFS(dir, os.DirFS(fixture.Copy(t, fixture.Plain).Dir)))
-	}, "it is that of node "},
+	}, "it belongs to node "},
 }
 
 // lastWAL returns the newest file of a log and where its records end.

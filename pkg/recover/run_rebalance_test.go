@@ -122,7 +122,7 @@ func TestMissing(t *testing.T) {
 		"the same":     {want, ""},
 		"newer":        {map[string]Versions{"secrets": {"a": 9, "b": 8, "c": 1}, "networks": {"n": 0}}, ""},
 		"one is gone":  {map[string]Versions{"secrets": {"a": 7}, "networks": {"n": 0}}, "secret b"},
-		"one is older": {map[string]Versions{"secrets": {"a": 6, "b": 8}, "networks": {"n": 0}}, "secret a as of entry 7 (it is that of 6)"},
+		"one is older": {map[string]Versions{"secrets": {"a": 6, "b": 8}, "networks": {"n": 0}}, "secret a (version 7 in the log, but 6 in the swarm)"},
 		"nothing":      {nil, "network n, secret a, secret b"},
 	} {
 		if got := strings.Join(missingObjects(want, c.have), ", "); got != c.lost {

@@ -50,7 +50,7 @@ func TestRunTakenBackStaysLocked(t *testing.T) {
 		if _, err := Run(t.Context(), token, o); !errors.Is(err, errFault) {
 			t.Errorf("got %v", err)
 		}
-		if slices.Contains(s.calls, "unlock") || !strings.Contains(messages, "`swarmdr key unlock` unlocks it") {
+		if slices.Contains(s.calls, "unlock") || !strings.Contains(messages, "run `swarmdr key unlock`") {
 			t.Errorf("calls %v, told %s", s.calls, messages)
 		}
 	})

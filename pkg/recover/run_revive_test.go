@@ -95,7 +95,7 @@ func TestReviveLargeLog(t *testing.T) {
 			switch {
 			case !c.failed && err != nil:
 				t.Error(err)
-			case c.failed && (!errors.Is(err, ErrTimeout) || !strings.Contains(err.Error(), "the survivor leads") || !strings.Contains(err.Error(), "after 1m30s")):
+			case c.failed && (!errors.Is(err, ErrTimeout) || !strings.Contains(err.Error(), "the survivor is the leader") || !strings.Contains(err.Error(), "after 1m30s")):
 				t.Errorf("got %v", err)
 			case c.failed && time.Since(begin) > 2*leaderTimeout:
 				t.Errorf("after %v", time.Since(begin))
@@ -146,7 +146,7 @@ func TestReviveFails(t *testing.T) {
 			}
 		}, nil, "outside"},
 		{"refused", PlanOptions{Method: ForceNewCluster}, func(_ *run, s *fakeSwarm) { s.lockKey() }, nil, "encrypted"},
-		{"never up", PlanOptions{Method: Rebuild}, func(_ *run, s *fakeSwarm) { s.down = true }, ErrTimeout, "the survivor leads"},
+		{"never up", PlanOptions{Method: Rebuild}, func(_ *run, s *fakeSwarm) { s.down = true }, ErrTimeout, "the survivor is the leader"},
 		{"an error that stays", PlanOptions{Method: Rebuild}, func(_ *run, s *fakeSwarm) { s.state = StateError }, ErrTimeout, "dockerd is error"},
 		{"the key stays open", PlanOptions{Method: ForceNewCluster}, func(_ *run, s *fakeSwarm) { s.state = StateActive }, ErrTimeout, "locked again"},
 	} {

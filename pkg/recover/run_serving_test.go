@@ -48,7 +48,7 @@ func TestJoinAnewAfterAFailedOne(t *testing.T) {
 		f := newFakeManagers(t)
 		f.rejoined("m2", StateError)
 		f.nodes[3].Hostname = ""
-		if err := f.run("m1", broken).joinAsNew(t.Context(), "m2"); err == nil || !strings.Contains(err.Error(), "its daemon") {
+		if err := f.run("m1", broken).joinAsNew(t.Context(), "m2"); err == nil || !strings.Contains(err.Error(), "dockerd failed") {
 			t.Errorf("%v", err)
 		}
 		f.wantCalls(t, "")

@@ -202,10 +202,10 @@ func TestWakeLeavesTheOther(t *testing.T) {
 		state func(r *run, m1 *fakeDaemon)
 		want  string
 	}{
-		"it does not answer":   {nil, func(_ *run, m1 *fakeDaemon) { m1.down = true }, "its daemon does not answer"},
+		"it does not answer":   {nil, func(_ *run, m1 *fakeDaemon) { m1.down = true }, "its dockerd is unreachable"},
 		"it was joined before": {nil, func(r *run, _ *fakeDaemon) { r.journal.Done = append(r.journal.Done, Done{Step: 2}) }, "timed out"},
-		"there are two":        {[]string{"m2"}, func(*run, *fakeDaemon) {}, "timed out: if that stays so"},
-		"it is a stranger":     {nil, func(r *run, _ *fakeDaemon) { r.journal.Plan.Evidence.Managers = nil }, "no --manager is there"},
+		"there are two":        {[]string{"m2"}, func(*run, *fakeDaemon) {}, "the swarm still has no leader"},
+		"it is a stranger":     {nil, func(r *run, _ *fakeDaemon) { r.journal.Plan.Evidence.Managers = nil }, "its Docker host is not specified"},
 	} {
 		bubble(t, name, func(t *testing.T) {
 			r, s := aloneCase(t, c.more...)

@@ -133,8 +133,8 @@ func (f *fixture) leads(node string) bool {
 func (f *fixture) bringWorker(manager, addr string, l lost) {
 	f.Helper()
 	lead := []string{"recover", "worker", "--managers", addr}
-	f.wantExit(3, "not the directory of a worker", manager, lead...)
-	f.wantExit(1, "no manager of the swarm answers", "w1", "recover", "worker", "--managers", f.node("m1").Address.String())
+	f.wantExit(3, "not a worker's swarm directory", manager, lead...)
+	f.wantExit(1, "no manager of the swarm is reachable", "w1", "recover", "worker", "--managers", f.node("m1").Address.String())
 	f.wantSaid("w1", lead, "now knows its managers", addr)
 	f.wantReady(manager, "w1")
 	f.wantContainer(l.container)

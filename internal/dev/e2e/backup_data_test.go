@@ -96,7 +96,7 @@ func (a *application) testUnpinnedBackups(leader string) {
 // testPinnedBackups takes two cold backups in a row: the second meets tasks that are restarting.
 func (a *application) testPinnedBackups() {
 	out, warnings, code := a.try(a.home, "backup", "--mode", "cold", "-o", "json")
-	if code != 0 || !strings.Contains(warnings, "1 task of service db fits on no other node") {
+	if code != 0 || !strings.Contains(warnings, "1 task of service db cannot run on any other node") {
 		a.Fatalf("exit %d\n%s", code, warnings)
 	}
 	var first backup.Result

@@ -39,7 +39,7 @@ func TestColdSnapshotRestored(t *testing.T) {
 			return err == nil && len(r.Network.IPAM.Config) > 0
 		})
 		out, _, code := f.try(leader, append([]string{"recover", "undelete", "--all-missing"}, f.snapshotFlags()...)...)
-		if code != 3 || !strings.Contains(out, "is taken by the network squatter") || strings.Contains(out, "swarmdr-lease") {
+		if code != 3 || !strings.Contains(out, "overlaps the network squatter") || strings.Contains(out, "swarmdr-lease") {
 			t.Errorf("exit %d\n%s", code, out)
 		}
 		if modern {
@@ -97,7 +97,7 @@ func (f *fixture) testModernObjects(leader string) {
 	f.check(err)
 	undelete := append([]string{"recover", "undelete", "--unlock-key-file", f.lab.UnlockKeyFile()}, f.snapshotFlags()...)
 	out, _, _ := f.try(leader, slices.Concat(undelete, []string{"--all-missing"})...)
-	if !strings.Contains(out, "needs the cluster volume data") || !strings.Contains(out, "the log does not hold its data") {
+	if !strings.Contains(out, "needs the cluster volume data") || !strings.Contains(out, "the log does not contain its data") {
 		f.Errorf("the cluster volume is not named:\n%s", out)
 	}
 

@@ -38,7 +38,7 @@ func (c *crash) killAmidJoins() {
 			killed++
 		}
 	})
-	if _, hangs, told := strings.Cut(said, "swarmdr: rejoin: "); err != nil && told && strings.Contains(hangs, "restart dockerd there") {
+	if _, hangs, told := strings.Cut(said, "swarmdr: rejoin: "); err != nil && told && strings.Contains(hangs, "dockerd is not responding") {
 		name, _, _ := strings.Cut(hangs, " ")
 		c.kill(name)
 		c.start(name)

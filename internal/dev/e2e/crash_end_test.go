@@ -59,7 +59,7 @@ func (c *crash) heard(stderr io.Reader) <-chan string {
 // unlockAsTold unlocks a promoted worker, which the run cannot reach.
 func (c *crash) unlockAsTold(progress string) {
 	c.Helper()
-	if name, _, down := strings.Cut(progress, " is down: start dockerd there"); down {
+	if name, _, down := strings.Cut(progress, " is down. Start dockerd on that host"); down {
 		c.Log(progress)
 		c.unlock(name)
 	}

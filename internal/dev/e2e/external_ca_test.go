@@ -39,7 +39,7 @@ func expireOutside(t *testing.T, c swarmCase) {
 	f.start("m1", "m2", "m3")
 
 	flags := f.recoverFlags(c, others)
-	f.wantExit(3, "CA is external", "m1", append([]string{"recover", "plan"}, flags...)...)
+	f.wantExit(3, "external CA must sign", "m1", append([]string{"recover", "plan"}, flags...)...)
 
 	f.kill("m1")
 	outside.sign("m1", time.Now().Add(24*time.Hour)) // as the hint says
@@ -200,7 +200,7 @@ func TestExternalCANamesOwnSnapshot(t *testing.T) {
 	f.renew(f.managers()...)
 	plan := append([]string{"recover", "plan", "--any-signer"}, f.snapshotFlags()...)
 	_, stderr, code := f.try("m2", plan...)
-	own := regexp.MustCompile(`give --snapshot (\S+)\.\n`).FindStringSubmatch(stderr)
+	own := regexp.MustCompile(`use --snapshot (\S+)\.\n`).FindStringSubmatch(stderr)
 	if code != 2 || own == nil || !strings.Contains(stderr, "this host was m2") {
 		t.Fatalf("exit %d\n%s", code, stderr)
 	}

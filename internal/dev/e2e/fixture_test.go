@@ -110,7 +110,7 @@ func (f *fixture) try(node string, args ...string) (stdout, stderr string, code 
 	f.story.Ran(node, "swarmdr "+strings.Join(args, " "), code, errs.String())
 	report := out.String()
 	if f.awayWorker != "" && len(args) > 1 && args[0] == "recover" && args[1] == "run" && (code == 0 || code == 8) {
-		problem := regexp.MustCompile(`(?m)^  node ` + f.awayWorker + `: It has not connected to the managers.*\n.*recover worker --managers.*\n`)
+		problem := regexp.MustCompile(`(?m)^  node ` + f.awayWorker + `: The node has not connected to the managers.*\n.*recover worker --managers.*\n`)
 		if code != 8 || !problem.MatchString(report) {
 			f.Errorf("exit %d, want 8 and a report of %s\n%s", code, f.awayWorker, report)
 		}
@@ -130,7 +130,7 @@ func (f *fixture) try(node string, args ...string) (stdout, stderr string, code 
 // same reason. TestRecoveryRestoresOverlay tests the repair.
 func (f *fixture) isEngineFault(code int, stdout string) bool {
 	_, problems, _ := strings.Cut(stdout, "\nNEEDS ATTENTION\n")
-	nodes := strings.Count(problems, ": Overlay networks do not work there")
+	nodes := strings.Count(problems, ": Overlay networks do not work on this node")
 	if code != 8 || nodes == 0 || strings.Count(problems, "\n") != 2*nodes || !f.lab.Autolock() {
 		return false
 	}

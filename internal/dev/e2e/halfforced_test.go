@@ -28,7 +28,7 @@ func halfForce(t *testing.T, c swarmCase) {
 	f.dieForcing(survivor, run)
 	f.start(survivor)
 	_, said, code := f.try(survivor, run...)
-	if code != 0 || !strings.Contains(said, "starting over with a new copy") {
+	if code != 0 || !strings.Contains(said, "Starting over with a new copy") {
 		t.Fatalf("exit %d, want 0 after starting over\n%s", code, said)
 	}
 	f.wantRecovered(survivor, acked)

@@ -91,7 +91,7 @@ func (h *hotRun) capture(node string) {
 	if leads = leads && h.leader() == node; leads {
 		h.seen.leader++
 	}
-	warned := strings.Contains(stderr, "may lack the last acknowledged writes")
+	warned := strings.Contains(stderr, "may be missing the latest acknowledged writes")
 	if m.Unmarked != warned {
 		h.Errorf("capture %d, of %s: the manifest says unmarked: %v, stderr %q", h.seen.captures, node, m.Unmarked, stderr)
 	}

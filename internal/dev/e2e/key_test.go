@@ -279,7 +279,7 @@ func (k keyStory) testRotateLab(unlock.Key) {
 		k.wantOpens(name, fourth, third)
 	}
 	sealed := filepath.Join(k.dir, "fourth.age")
-	k.wantSaid(k.key(0, "escrow", "-r", k.recipient, "--out", sealed), fourth.Fingerprint(), "what the swarm has")
+	k.wantSaid(k.key(0, "escrow", "-r", k.recipient, "--out", sealed), fourth.Fingerprint(), "the swarm's current unlock key")
 	if got := k.run(exec.Command("age", "-d", "-i", k.identity(), sealed)); got != fourth.Reveal()+"\n" {
 		k.Error("the escrow holds another key")
 	}

@@ -48,7 +48,7 @@ func TestKitOfExistingInstallation(t *testing.T) {
 	r.waitFor("the agent of m1 has the kit", func() bool {
 		return strings.Contains(r.read(filepath.Join(r.node("m1").Dir(), "swarmdr", "agent.yaml")), "anchor:")
 	})
-	r.wantExit(3, "has a recovery kit already", "m2", "kit", "create", "--out", filepath.Join(r.dir, "second.txt"))
+	r.wantExit(3, "already has a recovery kit", "m2", "kit", "create", "--out", filepath.Join(r.dir, "second.txt"))
 	r.setUp("m2")
 	report := check()
 	trusted := slices.DeleteFunc(report.Signers, func(s keys.KitSigner) bool { return s.Revoked })

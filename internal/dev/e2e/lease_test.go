@@ -33,7 +33,7 @@ func TestLeaseFence(t *testing.T) {
 	w.end(1, "m2")
 	f.check(l.Release(t.Context()))
 	f.wantExit(3, "the lease is lost: nobody holds it", "m2", f.backupArgs("--lease", l.Token().String())...)
-	f.wantExit(3, "no agent answers", "m2", "backup", "--all")
+	f.wantExit(3, "the agent is unreachable", "m2", "backup", "--all")
 }
 
 func (f *fixture) nodeID(node string) string {

@@ -156,7 +156,7 @@ func TestBackupWithoutEngine(t *testing.T) {
 			}
 		}
 		f.stop("m1")
-		backUp("dockerd does not answer")
+		backUp("dockerd is unreachable")
 		if f.tasks("m1") >= 0 {
 			t.Error("dockerd was started")
 		}

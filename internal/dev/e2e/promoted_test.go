@@ -24,7 +24,7 @@ func TestPromotedAway(t *testing.T) {
 		f.waitFor("w1 is away", func() bool { return slices.Contains(f.managersOf(s.host), "w1 unreachable") })
 
 		b = f.begin(s.host, run...)
-		f.waitFor("w1 is demoted", func() bool { return strings.Contains(b.said.String(), "demoting it") })
+		f.waitFor("w1 is demoted", func() bool { return strings.Contains(b.said.String(), "Demoting it") })
 		f.filter("w1", "-F", "INPUT")
 		b.wantFinished()
 		s.end()

@@ -23,7 +23,7 @@ func TestRetirement(t *testing.T) {
 		var plan planJSON
 		f.decode(f.on("m1", "recover", "retire", "--new-addr", to, "-o", "json"), &plan)
 		retire := []string{"recover", "retire", "--new-addr", to, "--confirm", plan.Token}
-		f.wantExit(3, "does not confirm", "m1", "recover", "retire", "--new-addr", "10.99.0.77", "--confirm", plan.Token)
+		f.wantExit(3, "does not match", "m1", "recover", "retire", "--new-addr", "10.99.0.77", "--confirm", plan.Token)
 
 		f.write(filepath.Join(f.dir, "file"), "")
 		f.wantExit(6, "Starting dockerd again", "m1", append(retire, "--store", "file://"+f.dir+"/file/store")...)

@@ -24,7 +24,7 @@ func takeRewindBack(t *testing.T, c swarmCase) {
 	r := rollbackCut{f, "m1", flags}
 	token := r.cutAt("start", "")
 
-	const told = "m2 and m3 have left the swarm: with its old directory m1 has no quorum, 1 of 3 managers at most and 2 needed"
+	const told = "m2 and m3 have left the swarm. With its old directory, m1 has no quorum: at most 1 of 3 managers remain, and the quorum is 2"
 	if status := f.on("m1", "recover", "status"); !strings.Contains(status, told) {
 		t.Errorf("not told before it:\n%s", status)
 	}

@@ -149,7 +149,7 @@ func (f *fixture) testOneOfManyDown() {
 	f.wantOneDown()
 	w := f.watch()
 	r, stderr, code := f.roll(f.roller("m1")).wait()
-	if code != 1 || !strings.Contains(stderr, "m3 was not reachable") {
+	if code != 1 || !strings.Contains(stderr, "m3 was unreachable") {
 		f.Errorf("exit %d, %+v\n%s", code, r, stderr)
 	}
 	for _, m := range r.Managers {

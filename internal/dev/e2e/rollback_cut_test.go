@@ -147,10 +147,10 @@ func (r rollbackCut) refuseWithoutOld(token string) {
 	aside, saved := found[0], filepath.Join(r.node(r.host).DataRoot(), "saved")
 	pid := r.node(r.host).PID()
 	r.check(os.Rename(aside, saved))
-	r.wantExit(5, "there is no "+aside, r.host, "recover", "rollback", "--confirm", token)
+	r.wantExit(5, aside+" does not exist", r.host, "recover", "rollback", "--confirm", token)
 	r.check(os.CopyFS(aside, os.DirFS(saved)))
 	r.check(os.RemoveAll(filepath.Join(aside, "raft")))
-	r.wantExit(5, "the old directory is not what was set aside: "+aside, r.host, "recover", "rollback", "--confirm", token)
+	r.wantExit(5, "the old swarm directory is missing or has changed: "+aside, r.host, "recover", "rollback", "--confirm", token)
 	if now := r.node(r.host).PID(); now != pid || pid == 0 {
 		r.Errorf("dockerd was %d and is %d", pid, now)
 	}
@@ -164,7 +164,7 @@ func (r rollbackCut) refuseAfter(second string) {
 	r.Helper()
 	token := r.cutAt("rejoin", second)
 	pid := r.node(r.host).PID()
-	r.wantExit(3, "there is no way back: managers have joined", r.host, "recover", "rollback", "--confirm", token)
+	r.wantExit(3, "cannot roll back after managers have joined", r.host, "recover", "rollback", "--confirm", token)
 	if status := r.on(r.host, "recover", "status"); strings.Contains(status, "recover rollback") {
 		r.Errorf("it promises a way back:\n%s", status)
 	}
@@ -173,7 +173,7 @@ func (r rollbackCut) refuseAfter(second string) {
 	}
 	r.start(second)
 	r.on(r.host, append([]string{"recover", "run", "--confirm", token}, r.flags...)...)
-	r.wantExit(3, "there is no way back", r.host, "recover", "rollback", "--confirm", token)
+	r.wantExit(3, "cannot roll back", r.host, "recover", "rollback", "--confirm", token)
 }
 
 // swarmState is what dockerd says of itself.

@@ -49,7 +49,7 @@ func takeBack(t *testing.T, c swarmCase) {
 	flags = f.recoverFlags(c, others)
 	p := f.plan(survivor, flags)
 	f.runRecovery(survivor, p.Token, flags, others)
-	f.wantExit(3, "there is no way back", survivor, "recover", "rollback", "--confirm", p.Token)
+	f.wantExit(3, "cannot roll back", survivor, "recover", "rollback", "--confirm", p.Token)
 	f.wantManagers(survivor)
 	kept, err := filepath.Glob(f.node(survivor).SwarmDir() + ".swarmdr-*")
 	if err != nil || len(kept) != 2 {

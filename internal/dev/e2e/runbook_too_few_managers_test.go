@@ -22,7 +22,7 @@ func runbookTooFewManagers(t *testing.T) {
 		a.startAgent("m1")
 		a.reportOf("m1", "the new manager", func(r health.Report) bool { return r.Quorum.Voters == 3 })
 	}
-	setup.after, setup.said = func() { a.endAgent("m1", syscall.SIGTERM) }, []string{"taken from the agent of m1"}
+	setup.after, setup.said = func() { a.endAgent("m1", syscall.SIGTERM) }, []string{"copied from the agent on m1"}
 	r.follow()
 	r.notes = nil
 	r.follow("To go back")

@@ -66,7 +66,7 @@ func TestSetupInParallel(t *testing.T) {
 		return first != ""
 	})
 	others := f.others(first)
-	f.wantExit(3, "another manager is set up already", others[0], flags(others[0], "0s")...)
+	f.wantExit(3, "another manager is already set up", others[0], flags(others[0], "0s")...)
 	for _, name := range append([]string{first}, others...) {
 		runs[name].wantDone()
 		f.wantNo(runs[name].said.String())
@@ -125,15 +125,15 @@ func (f *fixture) testSetupWritesNothing() {
 		}
 	}
 	f.wantExit(2, "w1 is a worker", "w1", "setup", "--no-agent")
-	f.wantExit(2, "say where the backups go", "m1", "setup", "--no-agent")
+	f.wantExit(2, "needs a store for the backups", "m1", "setup", "--no-agent")
 	f.wantExit(2, "s3://BUCKET", "m1", "setup", "--no-agent", "--store", "backups")
 	f.wantExit(6, "not a directory", "m1", "setup", "--no-agent", "--store", "file://"+credentials+"/below")
 	good := []string{"setup", "--no-agent", "--store", f.store()}
-	f.wantExit(2, "no store is one", "m1", append(good, "--region", "north-1")...)
+	f.wantExit(2, "apply only to S3 stores", "m1", append(good, "--region", "north-1")...)
 	f.wantExit(2, "credentials", "m1", append(good, "--notify-urls-file", credentials)...)
 	f.wantExit(2, "drill.identity_file", "m1", append(good, "--schedule", "drill")...)
 	f.wantExit(4, credentials, "m1", append(good, "--unlock-key-file", credentials)...)
-	f.wantExit(4, "another key", "m1", append(good, "--unlock-key-command", "echo SWMKEY-1-"+strings.Repeat("A", 43))...)
+	f.wantExit(4, "does not print the swarm's current key", "m1", append(good, "--unlock-key-command", "echo SWMKEY-1-"+strings.Repeat("A", 43))...)
 	if after := state(); after != before {
 		f.Errorf("before:\n%s\nafter:\n%s", before, after)
 	}

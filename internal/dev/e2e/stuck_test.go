@@ -45,7 +45,7 @@ func TestStuckVoter(t *testing.T) {
 	ids := f.nodeIDs(others[1])
 
 	out, said, code := f.try(survivor, run...)
-	if code != 0 || !strings.Contains(out, "finished") || !strings.Contains(said, others[1]+" has joined while the leader was lost") {
+	if code != 0 || !strings.Contains(out, "finished") || !strings.Contains(said, others[1]+" joined while the leader was lost") {
 		f.Fatalf("exit %d\n%s%s", code, out, said)
 	}
 	f.wantSame(survivor, acked)

@@ -106,7 +106,7 @@ func TestItStopsWhereABackupFails(t *testing.T) {
 		if m := r.Managers[1]; !m.Up || m.Error == "" || m.Down != time.Second {
 			t.Errorf("%+v", m)
 		}
-		if want := "stopped at m2: the store cannot be written (exit code 6); not begun: m3, m4, m5"; err.Error() != want {
+		if want := "stopped at m2: the store cannot be written (exit code 6); not started: m3, m4, m5"; err.Error() != want {
 			t.Errorf("it says %q, want %q", err, want)
 		}
 	})

@@ -58,7 +58,7 @@ func TestPlanWarnsOfNewerSnapshot(t *testing.T) {
 	p.Evidence.Contents.Index--
 	cfg := config.Config{Stores: []config.Store{{URL: "file://" + dir}, {URL: "file:///dev/null"}, {URL: "file://" + t.TempDir()}}}
 	warnOfNewer(t.Context(), host.New(cfg, host.Options{}), p)
-	if len(p.Warnings) != 2 || !strings.Contains(p.Warnings[0], "--snapshot "+string(m.Name)+" with --identity FILE") || !strings.Contains(p.Warnings[1], "/dev/null") {
+	if len(p.Warnings) != 2 || !strings.Contains(p.Warnings[0], "--snapshot "+string(m.Name)+" --identity FILE") || !strings.Contains(p.Warnings[1], "/dev/null") {
 		t.Errorf("%q", p.Warnings)
 	}
 }

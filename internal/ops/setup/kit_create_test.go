@@ -116,7 +116,7 @@ func TestCreateKitRefuses(t *testing.T) {
 	m, before := all[0], all[0].read(configFile)
 	onIdentity := o
 	onIdentity.Path = m.path(identityFile)
-	if _, err := m.createKit(onIdentity); err == nil || !strings.Contains(err.Error(), "not overwritten") {
+	if _, err := m.createKit(onIdentity); err == nil || !strings.Contains(err.Error(), "already exists") {
 		t.Errorf("error %v", err)
 	}
 	other, _, err := snapshot.GenerateIdentity()

@@ -112,11 +112,11 @@ func TestRenewRefuses(t *testing.T) {
 		"garbage":     {func(c *api.Cluster) { c.RootCA.CAKey = []byte("x") }, time.Now(), "not a PEM block"},
 		"an encrypted key": {func(c *api.Cluster) {
 			c.RootCA.CAKey = pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: []byte("xxx")})
-		}, time.Now(), "encrypted, or of an unknown kind"},
-		"another CA":        {func(c *api.Cluster) { c.RootCA.CACert = pemOf(old) }, time.Now(), "not that of the CA certificate"},
+		}, time.Now(), "encrypted or has an unknown type"},
+		"another CA":        {func(c *api.Cluster) { c.RootCA.CACert = pemOf(old) }, time.Now(), "does not match the CA certificate"},
 		"no certificate":    {func(c *api.Cluster) { c.RootCA.CACert = nil }, time.Now(), "no certificate"},
 		"CA expired":        {func(*api.Cluster) {}, time.Now().Add(30 * 365 * day), "the swarm's CA is valid from"},
-		"another root here": {func(c *api.Cluster) { c.RootCA = *other }, time.Now(), "not one that certificates/swarm-root-ca.crt trusts"},
+		"another root here": {func(c *api.Cluster) { c.RootCA = *other }, time.Now(), "not trusted by certificates/swarm-root-ca.crt"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			changed := cluster.Copy()
