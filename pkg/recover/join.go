@@ -42,7 +42,7 @@ func (r *run) rejoin(ctx context.Context, name string) error {
 	return r.removeStaleNodes(ctx, Node{ID: st.NodeID, Hostname: name})
 }
 
-// awaitNodeID returns the status of a daemon that takes part, once it reports its node
+// awaitNodeID returns the status of a daemon that participates, once it reports its node
 // id. During an election that can take a while.
 func awaitNodeID(ctx context.Context, name string, d Daemon) (st Status, err error) {
 	err = poll(ctx, leaderTimeout, name+" reports its node ID", func() (bool, error) {
@@ -110,7 +110,7 @@ func (r *run) join(ctx context.Context, m Manager, d Daemon, st Status) error {
 }
 
 // managerToken returns errLeaderless if the daemon that has just left took the quorum with it: it
-// may have rejoined by itself at that moment.
+// may have rejoined by itself at that time.
 func (r *run) managerToken(ctx context.Context) (string, error) {
 	if err := r.pollNodes(ctx, "the survivor lists its nodes", func([]Node) (bool, error) { return true, nil }); err != nil {
 		return "", err
@@ -125,7 +125,7 @@ func (r *run) hasJoined(ctx context.Context, m Manager, st Status) (joined bool,
 	err = poll(ctx, leaderTimeout, "the survivor lists its nodes", func() (bool, error) {
 		nodes, err := r.nodes(ctx)
 		if err != nil {
-			return false, nil //nolint:nilerr // a joining voter may cost the leader its seat for a moment
+			return false, nil //nolint:nilerr // a joining voter may briefly cost the leader its seat
 		}
 		joined = slices.ContainsFunc(nodes, func(n Node) bool {
 			return (isNode(n, m, st) || r.joinsAs(n, m, st)) && r.plan().duplicateOf(nodes, n) == ""
@@ -206,7 +206,7 @@ func (r *run) namedManager(name string) (Manager, Daemon, error) {
 	return Manager{}, nil, fmt.Errorf("the plan rejoins %s, but its Docker host is %w", name, ErrNotSpecified)
 }
 
-// retryInterval is the pause between two tries to reach a silent daemon. Over ssh each try
+// retryInterval is the pause between two tries to reach an unreachable dockerd. Over ssh each try
 // is a login.
 const retryInterval = time.Second
 
@@ -226,7 +226,7 @@ func (r *run) awaitDaemon(ctx context.Context, m Manager, d Daemon) (st Status, 
 		if !warned {
 			r.o.Progress(fmt.Sprintf("waiting for dockerd on %s. Start it now, but do not start any other manager (%v)", m.Name, statusErr))
 		}
-		_ = await.Sleep(ctx, retryInterval) // the next call tells that ctx has ended
+		_ = await.Sleep(ctx, retryInterval) // the next call reports that ctx is done
 		return false, nil
 	})
 	if err != nil && statusErr != nil {
@@ -266,7 +266,7 @@ func (r *run) inherit(ctx context.Context, oldID, newID string) error {
 
 func availability(n *api.Node) string { return strings.ToLower(n.Spec.Availability.String()) }
 
-// removeUnreachablePeers removes the node objects of old voters that were silent. It keeps those
+// removeUnreachablePeers removes the node objects of old voters that were unreachable. It keeps those
 // that are voters again: a manager that was only cut off finds its way back by itself and
 // needs its node object for that. So does a manager that keeps its node ID.
 func (r *run) removeUnreachablePeers(ctx context.Context) error {

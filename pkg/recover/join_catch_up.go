@@ -14,7 +14,7 @@ import (
 // swarm changes but does not hold the write yet. The daemon is slow, not stuck.
 var ErrCatchingUp = errors.New("the manager is still catching up")
 
-// minSendRate is the rate in bytes a second below which a leader gives up sending its
+// minSendRate is the rate in bytes a second below which a leader stops sending its
 // raft snapshot: 4 MB in 2 s (swarmkit peer.go, GRPCMaxMsgSize; raft.go, SendTimeout).
 // The receiver shows nothing until it has the whole snapshot.
 const minSendRate = 2 << 20

@@ -130,7 +130,7 @@ func (r *run) replacePromotedNodes(ctx context.Context) error {
 	return nil
 }
 
-// awaitListed returns the worker's node as soon as exactly one living node is listed.
+// awaitListed returns the worker's node as soon as exactly one running node is listed.
 func (r *run) awaitListed(ctx context.Context, name string) (n Node, err error) {
 	err = poll(ctx, leaderTimeout, name+" is listed once", func() (bool, error) {
 		nodes, err := r.nodes(ctx)

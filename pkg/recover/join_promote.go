@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// promote makes a worker a manager and waits until it takes part. The worker's own daemon
+// promote makes a worker a manager and waits until it participates. The worker's own daemon
 // cannot be reached from here. The only proof is that the swarm accepts a write with the
 // new voter.
 func (r *run) promote(ctx context.Context, name string) error {
@@ -76,7 +76,7 @@ func (p *promotion) notFound(err error) error {
 	return fmt.Errorf("promote %s: %w", p.name, err)
 }
 
-// continuePromotion reports whether the worker takes part as a manager. If it is a
+// continuePromotion reports whether the worker participates as a manager. If it is a
 // worker, it promotes it.
 func (r *run) continuePromotion(ctx context.Context, p *promotion, nodes []Node) (bool, error) {
 	if err := r.resolveDuplicates(ctx, nodes); err != nil {
@@ -102,7 +102,7 @@ func (r *run) continuePromotion(ctx context.Context, p *promotion, nodes []Node)
 
 // repairPromotion handles a worker that is down, or whose manager is away because the
 // leader died during the promotion. If the daemon is locked, only its host can tell, so a
-// message says what to check there. If the node is ready as a worker (seen on Docker
+// message explains what to check there. If the node is ready as a worker (seen on Docker
 // 28.5.2), it is demoted and promoted again.
 func (r *run) repairPromotion(ctx context.Context, p *promotion, nodes []Node) error {
 	s := &Serving{Nodes: nodes}
@@ -145,7 +145,7 @@ func (r *run) demoteAbsent(ctx context.Context, p *promotion, n Node) error {
 
 // worker returns the worker's node: the one that the plan knew if it is alive, otherwise
 // the one with that name. For some seconds after a leader died, the swarm may list two:
-// it took the worker's report for that of another manager (seen on Docker 28.5.2).
+// it took the worker's report for another manager's (seen on Docker 28.5.2).
 func (r *run) worker(nodes []Node, name string) (Node, error) {
 	known := r.plan().Evidence.worker(name).NodeID
 	if n, ok := nodeByID(nodes, known); ok && n.alive() {
@@ -154,7 +154,7 @@ func (r *run) worker(nodes []Node, name string) (Node, error) {
 	return liveNode(nodes, name)
 }
 
-// liveNode returns the living node with that name or id, zero if there is none. A
+// liveNode returns the running node with that name or id, zero if there is none. A
 // reinstalled host leaves its old node object behind.
 func liveNode(nodes []Node, name string) (Node, error) {
 	all := (&Serving{Nodes: nodes}).nodesNamed(name)
@@ -181,8 +181,8 @@ func (p *Plan) promoted() []string {
 	return names
 }
 
-// demoteAgain waits until a node comes back as a manager, as its certificate says, and
-// then demotes it. A node that does not come back stays a manager. As a worker it would
+// demoteAgain waits until a node reconnects as a manager, according to its certificate, and
+// then demotes it. A node that does not reconnect stays a manager. As a worker it would
 // endanger the quorum when it returns.
 func (r *run) demoteAgain(ctx context.Context, id string) error {
 	name, began, warned := r.plan().Evidence.demoted(id), time.Now(), false

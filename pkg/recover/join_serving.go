@@ -72,7 +72,7 @@ func (r *run) isMember(ctx context.Context, b Broken, st Status) (bool, error) {
 	}), nil
 }
 
-// joinAsNew joins a daemon as a new manager, and waits until it takes part and its own log
+// joinAsNew joins a daemon as a new manager, and waits until it participates and its own log
 // holds a new write.
 func (r *run) joinAsNew(ctx context.Context, hostname string) error {
 	_, d, _, err := r.awaitBroken(ctx, hostname)
@@ -140,13 +140,13 @@ func (r *run) joinServing(ctx context.Context, b Broken, d Daemon, st Status) er
 	return nil
 }
 
-// awaitVoter waits until the daemon takes part, and unlocks it if necessary. Each round
+// awaitVoter waits until the daemon participates, and unlocks it if necessary. Each round
 // asks for a serving manager again, because that may change.
 func (r *run) awaitVoter(ctx context.Context, hostname string, d Daemon) error {
 	lastHealthy := time.Now()
 	var pending stopwatch
 	return poll(ctx, r.o.Wait, hostname+" is Reachable", func() (bool, error) {
-		manager, s, err := r.servingManager(ctx) // a joining voter may cost the leader its seat for a moment
+		manager, s, err := r.servingManager(ctx) // a joining voter may briefly cost the leader its seat
 		if err != nil {
 			return false, err
 		}

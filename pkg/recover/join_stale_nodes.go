@@ -23,7 +23,7 @@ func (n Node) isNameless() bool {
 // isFailedJoin reports whether the node is left from an earlier join of the daemon that
 // is now the node self. A join can fail after the node has reported its name, for example
 // because the port is held (Docker 26.1.5). The leader takes that node for ready until
-// its heartbeat expires, after 15 s. If the leader died at that moment, the node may even
+// its heartbeat expires, after 15 s. If the leader died at that time, the node may even
 // have a vote (Docker 28.5.2) and no name yet; then its address decides (Docker
 // 20.10.24).
 func (n Node) isFailedJoin(self Node) bool {

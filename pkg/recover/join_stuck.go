@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// ErrStuck is returned by Run for a voter that does not take part, even after it joined a
+// ErrStuck is returned by Run for a voter that does not participate, even after it joined a
 // second time.
 //
 // It happens when the leader dies right after it has let a manager in. The next leader

@@ -21,18 +21,18 @@ type Journal struct {
 	Aside    string    `json:"aside,omitempty"`    // where the old directory is
 	Placed   []uint64  `json:"placed,omitempty"`   // inodes of later replacements (dropOtherVoter, forceAgain)
 	Finished time.Time `json:"finished,omitzero"`
-	// Joining says that managers may have joined the recovered one.
+	// Joining means that managers may have joined the recovered one.
 	Joining bool     `json:"joining,omitempty"`
 	Undo    *Undoing `json:"undo,omitempty"`
 	// Certified are the old node IDs for which a host may have received a new certificate.
 	// LostIDs are those that the plan kept and the run could not.
 	Certified []string `json:"certified,omitempty"`
 	LostIDs   []string `json:"lost_ids,omitempty"`
-	// LeaderStopped says that the leader was stopped to prove a failover, or is about to
-	// be. Unproven is why the planned failover was not proven.
+	// LeaderStopped means that the leader was stopped to test a failover, or is about to
+	// be. Unproven is why the planned failover was not tested.
 	LeaderStopped bool   `json:"leader_stopped,omitempty"`
 	Unproven      string `json:"unproven,omitempty"`
-	// Relabeled says that the host of the snapshot's manager has its labels and constraints again.
+	// Relabeled means that the host of the snapshot's manager has its labels and constraints again.
 	Relabeled bool `json:"relabeled,omitempty"`
 	// Problems are left to a person. Run looks at them again when it is repeated.
 	Problems []Problem `json:"problems,omitempty"`
@@ -98,7 +98,7 @@ func (j *Journal) save() error {
 	return durable.WriteFile(j.path, data, 0o600)
 }
 
-// IsDone says whether step i of the plan is finished.
+// IsDone reports whether step i of the plan is finished.
 func (j *Journal) IsDone(i int) bool {
 	return slices.ContainsFunc(j.Done, func(d Done) bool { return d.Step == i })
 }

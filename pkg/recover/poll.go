@@ -34,7 +34,7 @@ func ignoreTimeout(err error) error {
 
 type stopwatch struct{ since time.Time }
 
-// exceeds reports whether the condition has lasted longer than timeout. now says whether it
+// exceeds reports whether the condition has lasted longer than timeout. now reports whether it
 // holds at the moment.
 func (s *stopwatch) exceeds(now bool, timeout time.Duration) bool {
 	if !now {

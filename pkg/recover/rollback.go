@@ -33,7 +33,7 @@ type Undoing struct {
 	Finished time.Time `json:"finished,omitzero"`
 	// Kept is where the recovered directory is now, empty if there was none.
 	Kept string `json:"kept,omitempty"`
-	// Departed describes managers that do not come back with the old directory.
+	// Departed describes managers that do not return with the old directory.
 	Departed *Departed `json:"departed,omitempty"`
 }
 
@@ -42,7 +42,7 @@ type RollbackOptions struct {
 	Survivor Survivor
 	Control  Control
 	StateDir string
-	// Key opens the log of an autolocked manager. The log tells who has joined if the
+	// Key decrypts the log of an autolocked manager. The log shows who has joined if the
 	// daemon does not answer.
 	Key unlock.Key
 	// Agents start the daemons that the recovery keeps stopped. Nil if there are none.
@@ -66,7 +66,7 @@ func (j *Journal) hasJoined() bool {
 
 func (s Step) joins() bool { return s.Kind == StepRejoin || s.Kind == StepPromote }
 
-// Rollback restores the directory that the recovery with that token set aside, and keeps
+// Rollback restores the directory that the recovery with that token renamed, and keeps
 // the recovered one beside it. After an interruption, call it again and it continues.
 // After it has finished, another call only releases daemons whose agents did not answer
 // before.

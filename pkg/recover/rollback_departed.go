@@ -10,7 +10,7 @@ import (
 )
 
 // Departed describes what an interrupted rewind has already done: managers have left the
-// swarm, and have no log to come back with.
+// swarm, and have no log to return with.
 type Departed struct {
 	// Left have left. Leaving was about to leave when the rewind was interrupted, and may
 	// have left.
@@ -47,7 +47,7 @@ func (j *Journal) Departed() *Departed {
 	return d
 }
 
-// hadLeft reports whether the manager was in no swarm when the plan was made, mostly
+// hadLeft reports whether the manager was in no swarm when the plan was made, usually
 // because an earlier rewind made it leave.
 func (p *Plan) hadLeft(name string) bool {
 	return slices.ContainsFunc(p.Evidence.Managers, func(m Manager) bool {
@@ -55,7 +55,7 @@ func (p *Plan) hadLeft(name string) bool {
 	})
 }
 
-// countAbsent counts the voters that have left, and those that are silent and that nobody
+// countAbsent counts the voters that have left, and those that are unreachable and that nobody
 // will start.
 func (p *Plan) countAbsent(left []string) int {
 	n := 0

@@ -67,7 +67,7 @@ func (j *Journal) verifyOld(dir string) error {
 	return err
 }
 
-// verifyLocal checks what was on a new host before the recovery, mostly nothing.
+// verifyLocal checks what was on a new host before the recovery, usually nothing.
 func (f *Fetched) verifyLocal(dir string) error {
 	if f.Local != nil {
 		return f.Local.verifyIn(dir)

@@ -10,8 +10,8 @@ import (
 
 var errNoAgents = errors.New("no agents are reachable from this host")
 
-// hold tells a manager's agent to stop its daemon. The agent's report that the daemon has
-// ended is the proof. hold also checks that the log has not grown meanwhile.
+// hold asks a manager's agent to stop its daemon. The agent's report that the daemon has
+// exited confirms it. hold also checks that the log has not grown meanwhile.
 func (r *run) hold(ctx context.Context, nodeID string) error {
 	p, err := r.peer(nodeID)
 	if err != nil {
@@ -46,7 +46,7 @@ func (r *run) peer(nodeID string) (Peer, error) {
 // releaseInterval is the pause before an agent is asked again to release a daemon.
 const releaseInterval = 5 * time.Second
 
-// releaseHeld tells the agent to start a daemon that this recovery holds, and reports
+// releaseHeld asks the agent to start a daemon that this recovery holds, and reports
 // whether it did. If the agent does not answer, the operator has to start the daemon.
 func (r *run) releaseHeld(ctx context.Context, m Manager) bool {
 	if !r.journal.Plan.holds(m.NodeID) || slices.Contains(r.released, m.NodeID) {
@@ -61,7 +61,7 @@ func (r *run) releaseHeld(ctx context.Context, m Manager) bool {
 	return true
 }
 
-// releaseForgotten starts a daemon that an interrupted run held, if its agent was silent
+// releaseForgotten starts a daemon that an interrupted run held, if its agent was unreachable
 // when this plan was made.
 func (r *run) releaseForgotten(ctx context.Context, m Manager) {
 	p, err := r.peer(m.NodeID)

@@ -86,7 +86,7 @@ func (p *Plan) recovers(n Node) bool {
 }
 
 // repairOverlay returns the reason of a Problem if the node still has no overlay networks. It
-// returns an error only if ctx has ended, or this host's manager has not come back.
+// returns an error only if ctx has ended, or this host's manager has not returned.
 func (r *run) repairOverlay(ctx context.Context, manager Daemon, n Node) (reason string, fatal error) {
 	own, here := r.daemonOfNode(ctx, n.ID)
 	works := func(ctx context.Context) bool {

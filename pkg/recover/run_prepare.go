@@ -54,7 +54,7 @@ func (r *run) prepareDir(src, dst string) error {
 	return dir.WriteForced(dst)
 }
 
-// verifyFrom proves a directory. Damage in the log is accepted if the plan knows of it.
+// verifyFrom verifies a directory. Damage in the log is accepted if the plan knows of it.
 func (r *run) verifyFrom(dir string) (*snapshot.VerifiedDir, error) {
 	if r.plan().Evidence.Damage == nil {
 		return snapshot.VerifyDir(os.DirFS(dir), r.o.Gather.Key)

@@ -21,8 +21,8 @@ const updateStartTimeout = 30 * time.Second
 const updateCompleted = "completed"
 
 // Service is a service with its tasks. Tasks counts, by node id, the tasks that run and
-// should run. Bound says that they must not be spread: placement rules decide where they
-// run, or they have data on their nodes. Updating says that an update is under way. Ended
+// should run. Bound means that they must not be spread: placement rules decide where they
+// run, or they have data on their nodes. Updating means that an update is under way. Ended
 // is the result of the last update in the engine's words. It is empty as soon as another
 // update is requested.
 type Service struct {

@@ -19,7 +19,7 @@ import (
 
 // resume returns the journal of the recovery with that token, or begins the recovery. If
 // an earlier run was interrupted before the new directory was in place, it begins again
-// with new evidence. The other managers may have come back meanwhile and need the engine
+// with new evidence. The other managers may have returned meanwhile and need the engine
 // that was stopped.
 func resume(ctx context.Context, token string, o RunOptions) (*Journal, error) {
 	j, err := OpenJournal(o.StateDir)
@@ -95,7 +95,7 @@ func (j *Journal) replaceRevived(ctx context.Context, token string, o RunOptions
 	return next, nil
 }
 
-// repeatIfNeeded returns a finished recovery. It begins it again if its swarm serves and needs
+// repeatIfNeeded returns a finished recovery. It begins it again if its swarm has a quorum and needs
 // the same plan again, for example because a promoted worker was demoted since.
 func (j *Journal) repeatIfNeeded(ctx context.Context, token string, o RunOptions) (*Journal, error) {
 	if !j.Plan.serves() {

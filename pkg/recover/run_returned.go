@@ -32,9 +32,9 @@ func (e *Evidence) probeAgain(ctx context.Context, p Prober) []Peer {
 // answerTimeout bounds how long to wait for a manager that answered when the plan was made.
 const answerTimeout = 5 * time.Second
 
-// refuseNewlyUnreachable refuses if a manager that answered for the plan is silent now. Somebody
-// may be recovering the swarm there at this moment, and there would be two. During a
-// rewind the managers are silent because they have left.
+// refuseNewlyUnreachable refuses if a manager that answered for the plan is unreachable now. Somebody
+// may be recovering the swarm there right now, and there would be two. During a
+// rewind the managers are unreachable because they have left.
 func (r *run) refuseNewlyUnreachable(ctx context.Context) error {
 	e, names := &r.plan().Evidence, []string{}
 	wasAlive := func(p *Peer) bool { return p.Alive && !e.isSelf(p.NodeID) }
@@ -64,8 +64,8 @@ func (e *Evidence) isSelf(nodeID string) bool {
 	return nodeID == e.Engine.NodeID || s != nil && s.Local != nil && nodeID == s.Local.NodeID
 }
 
-// refuseReturned checks, right before the directories are exchanged, that the silent
-// managers have not come back. Until now everything can be undone.
+// refuseReturned checks, right before the directories are exchanged, that the unreachable
+// managers have not returned. Until now everything can be undone.
 func (r *run) refuseReturned(ctx context.Context) error {
 	e := &r.plan().Evidence
 	if r.plan().Situation == Rewound {

@@ -51,7 +51,7 @@ func (r *run) revive(ctx context.Context) error {
 	switch {
 	case errors.Is(err, ErrTimeout):
 		return fmt.Errorf("%w after %v: dockerd is %s", err, v.timeout, strings.TrimSpace(v.last.State+" "+v.last.Error))
-	case errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil: // that of a call
+	case errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil: // a single call timed out
 		return fmt.Errorf("wait until the survivor is the leader: %w after %v: %w", ErrTimeout, v.timeout, err)
 	}
 	return err

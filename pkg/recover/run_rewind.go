@@ -13,7 +13,7 @@ func (r *run) rewinding(p *snapshot.VerifiedDir, dir string) Rewinding {
 	return Rewinding{Source: os.DirFS(dir), Proof: p, Key: r.o.Gather.Key, Index: r.plan().Evidence.Rewind.Index}
 }
 
-// prepareRewind writes the directory of the earlier moment. The swarm has changed since
+// prepareRewind writes the directory of the earlier point in time. The swarm has changed since
 // the plan. Changes that it makes by itself do not matter. But if the rewind would now
 // change other objects than the plan showed, prepareRewind refuses while that is still
 // possible.

@@ -32,7 +32,7 @@ func (r *run) editor(ctx context.Context) (ServiceEditor, error) {
 	return editor, nil
 }
 
-// holdServices holds services in a swarm that serves. It labels the nodes first, or the swarm
+// holdServices holds services in a swarm with a quorum. It labels the nodes first, or the swarm
 // would stop the tasks on them.
 func (r *run) holdServices(ctx context.Context) error {
 	d, err := r.editor(ctx)

@@ -18,8 +18,8 @@ import (
 // after an election later.
 const goneTimeout = time.Minute
 
-// serves reports whether the plan is for a swarm that serves. Its steps always ask the
-// living swarm what is left to do, so an interrupted plan is always continued and never
+// serves reports whether the plan is for a swarm with a quorum. Its steps always ask the
+// running swarm what is left to do, so an interrupted plan is always continued and never
 // begun again.
 func (p *Plan) serves() bool { return p.Situation == ManagerBroken || p.Situation == StaleNodes }
 
@@ -148,7 +148,7 @@ func (r *run) setAside(ctx context.Context, hostname string) error {
 	return durable.Rename(r.plan().Evidence.Dir, r.asideDir())
 }
 
-// isAside reports whether this recovery has set the directory aside. The name alone is no
+// isAside reports whether this recovery has renamed the directory. The name alone is no
 // proof, as an earlier recovery with the same token may have used it. The journal is
 // written before the rename.
 func (r *run) isAside() bool { return r.journal.Aside != "" && pathExists(r.asideDir()) }
@@ -172,7 +172,7 @@ func (r *run) demote(ctx context.Context, id string) error {
 		return err
 	}
 	return poll(ctx, r.o.Wait, cmp.Or(n.Hostname, n.ID)+" is no longer a voter", func() (bool, error) {
-		_, s, err := r.servingManager(ctx) // the removal of a voter may cost the leader its seat for a moment
+		_, s, err := r.servingManager(ctx) // the removal of a voter may briefly cost the leader its seat
 		if err != nil {
 			return false, err
 		}

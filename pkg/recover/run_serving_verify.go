@@ -10,7 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// verifyRepair checks that the managers which joined again take part, and that the swarm
+// verifyRepair checks that the managers which joined again participate, and that the swarm
 // accepts a write. If this host's manager was broken, it also checks that its new
 // directory is good for a recovery.
 func (r *run) verifyRepair(ctx context.Context) error {

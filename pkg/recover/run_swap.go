@@ -32,7 +32,7 @@ func (r *run) prepare(ctx context.Context) error {
 	return r.journal.save()
 }
 
-// renameOldAside renames what an earlier recovery with the same token has set aside. That
+// renameOldAside renames what an earlier recovery with the same token has kept. That
 // happens if the same host needs the same snapshot again.
 func (r *run) renameOldAside() error {
 	dir := r.asideDir()

@@ -41,7 +41,7 @@ func (r *run) verify(ctx context.Context) error {
 	return r.awaitTasks(ctx)
 }
 
-// awaitManagers waits until all managers of the plan take part, and otherwise names the
+// awaitManagers waits until all managers of the plan participate, and otherwise names the
 // missing ones.
 func (r *run) awaitManagers(ctx context.Context) error {
 	want := 1 + len(r.plan().Evidence.Managers) + len(r.plan().promoted())
@@ -69,7 +69,7 @@ func (r *run) awaitManagers(ctx context.Context) error {
 	return err
 }
 
-// absentManagers returns the names of the managers that do not take part.
+// absentManagers returns the names of the managers that do not participate.
 func (r *run) absentManagers(nodes []Node) []string {
 	var names []string
 	promoted := r.plan().promoted()

@@ -40,7 +40,7 @@ type ServiceEditor interface {
 	EditNodeLabels(ctx context.Context, id string, edit func(map[string]string)) error
 }
 
-// ReleaseOptions say where the data of a held service is.
+// ReleaseOptions specify where the data of a held service is.
 type ReleaseOptions struct {
 	// On are the IDs of the nodes that have the data now. If it is empty, they are the hosts
 	// that had the data before.

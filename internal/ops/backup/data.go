@@ -13,7 +13,7 @@ import (
 // node without its data, or because the services could not be checked.
 var ErrDataMove = errors.New("a cold backup could separate a service from its data")
 
-// DataPolicy says what a cold backup does if it could separate a service from its data. By
+// DataPolicy specifies what a cold backup does if it could separate a service from its data. By
 // default it fails with ErrDataMove.
 type DataPolicy struct {
 	// HotFallback takes a hot backup instead. It also does if dockerd would not start again.
@@ -24,7 +24,7 @@ type DataPolicy struct {
 
 // Decision is the result of checking the services before a cold backup.
 type Decision struct {
-	// HotReason says why a hot backup is taken instead. It is empty for a cold one.
+	// HotReason explains why a hot backup is taken instead. It is empty for a cold one.
 	HotReason string `json:"hot_reason,omitempty"`
 	// Impact is what a stop of the manager does, or would have done, to the services.
 	Impact workload.Impact `json:"impact,omitzero"`
@@ -57,7 +57,7 @@ func (s services) ifStopped(nodeID string) (impact workload.Impact, risk string)
 	return impact, workload.Impact{Separated: impact.Separated}.String()
 }
 
-// decide says whether a manager is stopped. Services that only wait for it are no obstacle.
+// decide reports whether a manager is stopped. Services that only wait for it are no obstacle.
 func (p DataPolicy) decide(s services, nodeID, hostname string) (Decision, error) {
 	impact, risk := s.ifStopped(nodeID)
 	d := Decision{Impact: impact}
@@ -82,7 +82,7 @@ func (p DataPolicy) check(ctx context.Context, swarm Swarm, nodeID, hostname str
 	return p.decide(s, nodeID, hostname)
 }
 
-// warn tells the operator what the decision means.
+// warn reports the consequences of the decision.
 func (d Decision) warn(hostname string, warn func(string)) {
 	if d.HotReason != "" {
 		warn(fmt.Sprintf("taking a hot backup of %s, because %v: %s", hostname, ErrDataMove, d.HotReason))

@@ -24,7 +24,7 @@ type destination struct {
 	progress func(step string)
 }
 
-// sweep removes what a killed run left in the spool. If that fails, the backup goes on:
+// sweep removes what a killed run left in the spool. If that fails, the backup continues:
 // the stores matter more.
 func (d *destination) sweep(ctx context.Context) {
 	if d.spool == nil {

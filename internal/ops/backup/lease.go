@@ -74,7 +74,7 @@ func (e *leasedEngine) acquire(ctx context.Context, st engine.Status, w *leaseWa
 }
 
 // countVoters waits for a leader, since the leader may be in its own backup. If the voters
-// cannot be counted, it sets countErr and returns 0. Its error is that of the wait.
+// cannot be counted, it sets countErr and returns 0. It returns an error only if the wait fails.
 func (e *leasedEngine) countVoters(ctx context.Context, w *leaseWait) (int, error) {
 	for first := true; ; first = false {
 		view, err := e.swarm.Quorum(ctx)

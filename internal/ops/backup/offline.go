@@ -20,7 +20,7 @@ func withoutActivation(ctx context.Context, h *host.Host) *host.Host {
 	return h
 }
 
-// readStatus also says why dockerd is not running as a manager, if it is not. The rest of the
+// readStatus also explains why dockerd is not running as a manager, if it is not. The rest of the
 // backup then sends it no request, each of which might wait for its timeout.
 func (r *run) readStatus(ctx context.Context) (st engine.Status, offline string, err error) {
 	client, err := r.host.Engine()

@@ -11,7 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// Report says whether an unlock key opens a source, and whether it is the current key.
+// Report reports whether an unlock key decrypts a source, and whether it is the current key.
 type Report struct {
 	Source      string         `json:"source"`
 	Verdict     unlock.Verdict `json:"verdict"`
@@ -36,7 +36,7 @@ type Report struct {
 	newest *unlock.Known
 }
 
-// NodeKey is what the headers of a node key say.
+// NodeKey holds the headers of a node key.
 type NodeKey struct {
 	KEKVersion    uint64 `json:"kek_version"`
 	PendingDEK    bool   `json:"pending_dek"`

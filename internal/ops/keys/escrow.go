@@ -20,7 +20,7 @@ import (
 // ErrUnverified is returned by Escrow for a key that neither the swarm nor a directory confirms.
 var ErrUnverified = errors.New("cannot determine whose unlock key this is")
 
-// EscrowOptions say who can open an escrow, and where it goes.
+// EscrowOptions specify who can decrypt an escrow, and where it goes.
 type EscrowOptions struct {
 	Recipients host.Recipients
 	// Out is a new file, or the directory for one.

@@ -19,9 +19,9 @@ import (
 // ErrNewerUntrusted is among the errors of CheckKit.
 var ErrNewerUntrusted = errors.New("the recovery kit does not trust the newest snapshots")
 
-// KitReport says what a recovery kit finds in the stores.
+// KitReport describes what a recovery kit finds in the stores.
 type KitReport struct {
-	// OK says that the kit recovers the newest state. Otherwise Problems says why not.
+	// OK means that the kit recovers the newest state. Otherwise Problems explains why not.
 	OK       bool      `json:"ok"`
 	Problems []string  `json:"problems,omitempty"`
 	Cluster  string    `json:"cluster"`
@@ -78,7 +78,7 @@ type KitSnapshot struct {
 var latestRef = host.SnapshotRef{Name: snapshot.Latest, Shipped: true}
 
 // Stored returns an unlock key from the records of the host's kit: the one with a fingerprint, or
-// else that of the latest snapshot.
+// else the latest snapshot's.
 func Stored(ctx context.Context, h *host.Host, fingerprint string) (unlock.Key, error) {
 	if fingerprint == "" {
 		m, err := loadManifest(ctx, h, latestRef)

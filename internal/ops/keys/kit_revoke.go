@@ -37,7 +37,7 @@ type Revocation struct {
 	Untrusted []snapshot.Name `json:"untrusted"`
 	// Newest is the newest snapshot that stays trusted.
 	Newest snapshot.Name `json:"newest,omitempty"`
-	// LosesSettings says that no trusted signer has stored settings afterwards.
+	// LosesSettings means that no trusted signer has stored settings afterwards.
 	LosesSettings bool   `json:"loses_settings,omitempty"`
 	Token         string `json:"token"`
 	Done          bool   `json:"done"`

@@ -14,7 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// RotateOptions say where the new key is saved. One of Recipients (or those of the
+// RotateOptions specify where the new key is saved. One of Recipients (or those of the
 // configuration), Out and ReplaceKeyFile is needed. See keyring.Rotation for the rest.
 type RotateOptions struct {
 	Managers   Managers

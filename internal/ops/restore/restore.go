@@ -26,7 +26,7 @@ type Options struct {
 	Managers host.OtherManagers
 	// Workers are new hosts that replace lost workers, each NAME=TARGET.
 	Workers []string
-	// Survivors say how far the logs of other managers go. Each is a file with the JSON of a
+	// Survivors specify how far the logs of other managers go. Each is a file with the JSON of a
 	// recovery.Position, "-" for Stdin, or NAME=DIRECTORY.
 	Survivors []string
 	Stdin     io.Reader

@@ -10,7 +10,7 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// Rollback puts back the directory that the recovery with this token set aside, and asks the
+// Rollback puts back the directory that the recovery with this token renamed, and asks the
 // agents to start the daemons that they stopped for it.
 func Rollback(ctx context.Context, h *host.Host, token string) (*recovery.Journal, error) {
 	outage, err := uncheckedOutage(h)
@@ -39,7 +39,7 @@ func Rollback(ctx context.Context, h *host.Host, token string) (*recovery.Journa
 	return recovery.Rollback(ctx, token, o)
 }
 
-// setAside returns the recovered directory once the rollback has set it aside, and nil
+// setAside returns the recovered directory once the rollback has renamed it, and nil
 // before. The directory that replaces it may belong to no swarm.
 func setAside(stateDir string) fs.FS {
 	j, err := recovery.OpenJournal(stateDir)

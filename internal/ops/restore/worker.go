@@ -9,9 +9,9 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// WorkerOptions say where the managers of a worker are now.
+// WorkerOptions specify where the managers of a worker are now.
 type WorkerOptions struct {
-	// Dir is the swarm directory of the worker. The default is that of its dockerd.
+	// Dir is the swarm directory of the worker. The default is the one its dockerd uses.
 	Dir string
 	// Managers are addresses, IP or IP:PORT.
 	Managers []string

@@ -20,7 +20,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-// Options say what to read, and what to find out.
+// Options specify what to read, and what to find out.
 type Options struct {
 	// Source is a snapshot or a swarm directory. If it names neither, the running swarm is asked.
 	Source host.Source
@@ -36,7 +36,7 @@ type Options struct {
 // Report describes the services of a swarm.
 type Report struct {
 	Services []workload.Need `json:"services"`
-	// DataBackups has an entry for each service and node with local data. DataBackupsError says
+	// DataBackups has an entry for each service and node with local data. DataBackupsError explains
 	// why a store could not be read.
 	DataBackups      []health.DataBackup `json:"data_backups,omitempty"`
 	DataBackupsError string              `json:"data_backups_error,omitempty"`

@@ -8,7 +8,7 @@ import (
 )
 
 // ClaimName is the config of the swarm that names the manager which was set up first.
-// Only that one may make an identity, even if all are set up at the same moment.
+// Only that one may make an identity, even if all are set up at the same time.
 const ClaimName = "swarmdr-setup"
 
 // claim names the manager that was set up first. It is zero if none was.

@@ -16,7 +16,7 @@ type Accepted struct {
 	Cluster string `json:"cluster_id"`
 	// Replaced is the swarm that was expected before. It is empty if nothing has changed.
 	Replaced string `json:"replaced_cluster_id,omitempty"`
-	// NeedsKit says that the configured recovery kit belongs to another swarm.
+	// NeedsKit means that the configured recovery kit belongs to another swarm.
 	NeedsKit bool `json:"needs_kit"`
 }
 

@@ -220,7 +220,7 @@ func (r *kitRun) writtenKit(want File) ([]byte, error) {
 	return there, nil
 }
 
-// writeKit reads the kit back, and says what it lacks.
+// writeKit reads the kit back, and reports what it lacks.
 func (r *kitRun) writeKit(ctx context.Context) error {
 	if err := r.writeFiles(ctx); err != nil {
 		return err
@@ -311,7 +311,7 @@ func (r *kitRun) reloadAgent(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// reload reports whether the agent runs, and was told to read its configuration.
+// reload reports whether the agent runs, and was asked to reload its configuration.
 func (s systemd) reload(ctx context.Context) bool {
 	state, err := s.systemctl(ctx, "show", "--property=ActiveState", unitName)
 	if err != nil || !slices.Contains(strings.Fields(state), "ActiveState=active") {

@@ -31,7 +31,7 @@ const (
 	NoCredentials = "none"
 )
 
-// NewKit says how to write a recovery kit. All fields are optional.
+// NewKit specifies how to write a recovery kit. All fields are optional.
 type NewKit struct {
 	Path string
 	// Passphrase encrypts it.
@@ -46,7 +46,7 @@ type newKit struct {
 	*kit.Kit
 	path   string
 	exists bool
-	// hasIdentity says that the recipient is that of the identity in the kit.
+	// hasIdentity means that the recipient belongs to the identity in the kit.
 	hasIdentity bool
 }
 

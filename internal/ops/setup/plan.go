@@ -194,7 +194,7 @@ func (e *editor) namedStores() *yaml.Node {
 
 func storeURL(store *yaml.Node) string { return cmp.Or(document.Get(store, "url").Value, store.Value) }
 
-// IsBucket reports whether the URL of a store is not that of a directory.
+// IsBucket reports whether the URL of a store names a bucket rather than a directory.
 func IsBucket(url string) bool { return config.Store{URL: url}.IsBucket() }
 
 func (e *editor) buckets() []*yaml.Node {

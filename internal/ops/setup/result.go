@@ -19,11 +19,11 @@ type Result struct {
 	Warnings     []string      `json:"warnings,omitempty"`
 	// Kit is the file of the recovery kit, if this run made one.
 	Kit string `json:"kit,omitempty"`
-	// NeedsUnlockKey says that a recovery needs a copy of the unlock key, which the stores lack.
+	// NeedsUnlockKey means that a recovery needs a copy of the unlock key, which the stores lack.
 	NeedsUnlockKey bool `json:"needs_unlock_key,omitempty"`
 	// Prefix is set on a worker. It is the only part of a store that the worker uses.
 	Prefix string `json:"prefix,omitempty"`
-	// NoAgent says that nothing runs the schedules yet, as far as this run knows.
+	// NoAgent means that nothing runs the schedules yet, as far as this run knows.
 	NoAgent    bool   `json:"-"`
 	HasKit     bool   `json:"-"`
 	Notifies   bool   `json:"-"`

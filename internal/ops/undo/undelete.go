@@ -14,7 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// UndeleteOptions say which objects to recreate, and from where.
+// UndeleteOptions specify which objects to recreate, and from where.
 type UndeleteOptions struct {
 	// Source.At is the point in time. Unless Source.AnySigner is set, a snapshot must pass
 	// host.Host.CheckOrigin.

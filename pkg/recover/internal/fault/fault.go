@@ -1,5 +1,5 @@
 // Package fault holds the errors that the parts of a recovery share. Package recover
-// exports them and says which of its functions return them.
+// exports them and documents which of its functions return them.
 package fault
 
 import (

@@ -26,7 +26,7 @@ func Split(addr string) (host, port string) {
 }
 
 // Parse reads an address to advertise, IP or IP:PORT, with or without the brackets of
-// IPv6. Without a port it takes that of the old address. The engine accepts no host names
+// IPv6. Without a port it uses the old address's port. The engine accepts no host names
 // here.
 func Parse(text, old string) (string, error) {
 	host, port := Split(text)

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// IsFixed reports whether a listen address is that of a single interface.
+// IsFixed reports whether a listen address names a single interface.
 func IsFixed(listen string) bool {
 	host, _ := Split(listen)
 	return host != "" && host != AllIPv4 && host != AllIPv6

@@ -97,7 +97,7 @@ func (r Recovered) repairLog(dst string) error {
 	return raftlog.KeepTail(dst)
 }
 
-// keptState returns the state that the swarm goes on with.
+// keptState returns the state that the swarm continues with.
 func (r Recovered) keptState() (*raftlog.State, error) {
 	if r.DiscardTail {
 		return r.Proof.Log.State(raftlog.StateOptions{CommittedOnly: true})

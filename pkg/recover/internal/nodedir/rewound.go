@@ -57,7 +57,7 @@ func (r Rewound) WriteStopped(dst string) error {
 	return durable.SyncTree(dst)
 }
 
-// fill gives the new log a last index beyond that of the old one, so that nothing in it is
+// fill gives the new log a last index beyond the old log's, so that nothing in it is
 // older than what any manager or key file has seen.
 func (r Rewound) fill(dir string, without ...string) error {
 	if err := copyTree(r.Source, dir, append(without, SettingsFile, RemotesFile, "raft")...); err != nil {

@@ -27,7 +27,7 @@ type Repairs struct {
 	// failed. A node that keeps its ID would otherwise adopt them, and after a crash Docker 28.5.2
 	// can list a dead container as running for ever.
 	Restarted []string
-	// Rekey is the ID of a node that is told to get a new key and certificate, as in a rotation
+	// Rekey is the ID of a node that must get a new key and certificate, as in a rotation
 	// of the CA. A certificate that is due for renewal would do that too, but the engine then
 	// retries without a pause until it has loaded its log (swarmkit ca/renewer.go).
 	Rekey   string

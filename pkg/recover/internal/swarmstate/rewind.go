@@ -10,7 +10,7 @@ import (
 )
 
 // Rewind returns the state of a log at an earlier index, changed so that the manager self
-// can lead from it. Keys and certificates stay those of now, the last state of the log:
+// can lead from it. Keys and certificates stay as in the last state of the log:
 // the files on disk and the workers hold them. Swarmdr's own objects are removed.
 func Rewind(log *raftlog.Log, index uint64, now *raftlog.State) (*raftlog.State, error) {
 	st, err := log.State(raftlog.StateOptions{Through: index})

@@ -49,7 +49,7 @@ func isJob(v api.StoreObject) bool {
 }
 
 // refusal returns the reason why an object cannot be restored, or an empty string. If the
-// living swarm has the same object under that name, refusal sets its ID.
+// running swarm has the same object under that name, refusal sets its ID.
 func (d *decision) refusal(ctx context.Context, o *Item) string {
 	unsupported, err := d.o.Living.Unsaid(o.value)
 	if err != nil {
@@ -113,7 +113,7 @@ func references(spec *api.ServiceSpec) []reference {
 	return all
 }
 
-// remap replaces the old ids in a spec by the living ones that are known. It returns the
+// remap replaces the old ids in a spec by the existing ones that are known. It returns the
 // reason if an object is missing for good.
 func (d *decision) remap(spec *api.ServiceSpec) string {
 	for _, r := range references(spec) {

@@ -11,7 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-// subnetTaken returns a reason if a living network uses one of the requested subnets. The
+// subnetTaken returns a reason if an existing network uses one of the requested subnets. The
 // engine would create the network but never give a task an address in it.
 func (d *decision) subnetTaken(v api.StoreObject) string {
 	n, ok := v.(*api.Network)

@@ -14,7 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/swarmstate"
 )
 
-// Selection says what to restore. A service brings the objects that it refers to. A job
+// Selection specifies what to restore. A service brings the objects that it refers to. A job
 // is restored only if it is named, because it runs again.
 type Selection struct {
 	Secrets, Configs, Networks, Services []string
@@ -38,8 +38,8 @@ func undeletable() []raftlog.Kind {
 type decision struct {
 	o Options
 	u *Plan
-	// existing holds the objects of the living swarm. ids maps objects of the state to
-	// living ids.
+	// existing holds the objects of the running swarm. ids maps objects of the state to
+	// existing ids.
 	existing map[raftlog.Kind][]Object
 	ids      map[objectKey]string
 	// gone holds the names of objects that cannot be restored.
@@ -152,7 +152,7 @@ func (d *decision) chooseOthers() error {
 	return nil
 }
 
-// missing returns the objects of the state that the living swarm lacks.
+// missing returns the objects of the state that the running swarm lacks.
 func (d *decision) missing(kind raftlog.Kind) []raftlog.Object {
 	return d.stateObjects(kind, func(o raftlog.Object) bool { return !d.existsInTarget(kind, o.ID) })
 }

@@ -1,4 +1,4 @@
-// Package undelete restores objects of a raft log that were deleted since, into the living
+// Package undelete restores objects of a raft log that were deleted since, into the running
 // swarm. [NewPlan] decides, [Run] creates.
 package undelete
 
@@ -25,7 +25,7 @@ var (
 	ErrRefused = errors.New("some objects cannot be restored")
 )
 
-// Swarm is the living swarm that objects are restored into. Each call needs a leader.
+// Swarm is the running swarm that objects are restored into. Each call needs a leader.
 type Swarm interface {
 	ClusterID(ctx context.Context) (string, error)
 	// List returns the swarm's objects of a kind: secrets, configs, services, networks of
@@ -34,7 +34,7 @@ type Swarm interface {
 	// Unsaid names the fields of an object that Create cannot set. It returns an error if
 	// Create cannot make the object at all.
 	Unsaid(v api.StoreObject) ([]string, error)
-	// Differs names the fields in which the living object with that id differs from what
+	// Differs names the fields in which the existing object with that id differs from what
 	// Create would make of v. It shows no values. It returns an error if the two cannot
 	// be compared.
 	Differs(ctx context.Context, v api.StoreObject, id string) ([]string, error)
@@ -43,15 +43,15 @@ type Swarm interface {
 	Create(ctx context.Context, v api.StoreObject) (id string, err error)
 }
 
-// Object is an object of the living swarm. Only networks have Subnets.
+// Object is an object of the running swarm. Only networks have Subnets.
 type Object struct {
 	ID, Name string
 	Subnets  []netip.Prefix
 }
 
-// Options say what is restored, and where.
+// Options specify what is restored, and where.
 type Options struct {
-	// State is the swarm at the earlier moment.
+	// State is the swarm at the earlier point in time.
 	State  *raftlog.State
 	Living Swarm
 	Select Selection
@@ -61,12 +61,12 @@ type Options struct {
 	Self string
 }
 
-// Plan lists the objects to restore into a living swarm, in the order of their creation.
+// Plan lists the objects to restore into a running swarm, in the order of their creation.
 // Its Token stands for the wanted result, so it stays the same while a run creates the
 // objects.
 type Plan struct {
 	// Of is the cluster id of the state, Index its position in the log. Into is the
-	// cluster id of the living swarm.
+	// cluster id of the running swarm.
 	Of      string `json:"of"`
 	Index   uint64 `json:"index"`
 	Into    string `json:"into"`
@@ -79,10 +79,10 @@ type Item struct {
 	Kind raftlog.Kind `json:"kind"`
 	Name string       `json:"name"`
 	Fate Fate         `json:"fate"`
-	// OldID is the id in the state, ID the id in the living swarm.
+	// OldID is the id in the state, ID the id in the running swarm.
 	OldID string `json:"old_id,omitempty"`
 	ID    string `json:"id,omitempty"`
-	// Why gives the reason if the object is refused or omitted. For a job it says that
+	// Why gives the reason if the object is refused or omitted. For a job it notes that
 	// the job runs again.
 	Why string `json:"why,omitempty"`
 	// NeededBy is the service that needs the object, if the caller did not ask for it.
@@ -91,7 +91,7 @@ type Item struct {
 	Unsaid []string `json:"unsaid,omitempty"`
 	// Placement is set for a service that the plan creates, if Living is a Placer.
 	Placement *workload.Revival `json:"placement,omitempty"`
-	// Held says that the service is held, or will be created held. After a run, Problem says
+	// Held means that the service is held, or will be created held. After a run, Problem explains
 	// why it stays held, and what to do.
 	Held    bool   `json:"held,omitempty"`
 	Problem string `json:"problem,omitempty"`
@@ -109,11 +109,11 @@ const (
 	FateCreated   Fate = "created" // it was missing
 	FateExists    Fate = "lives"   // it still exists and is not touched
 	FateRecreated Fate = "back"    // another object with the same name and content exists
-	FateRefused   Fate = "refused" // it cannot come back
+	FateRefused   Fate = "refused" // it cannot be restored
 	FateOmitted   Fate = "omitted" // it is a cluster volume, or a job that the caller did not name
 )
 
-// NewPlan compares the state with the living swarm and changes nothing. Objects that
+// NewPlan compares the state with the running swarm and changes nothing. Objects that
 // cannot be restored are part of the plan, not an error. It returns ErrForeign for the
 // state of another swarm, ErrNotInState for a name that is not in the state, and the errors
 // of Swarm.

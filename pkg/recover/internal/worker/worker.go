@@ -41,7 +41,7 @@ type Remote struct {
 	Addr   string `json:"addr"`
 }
 
-// Identity is what a manager's certificate says; zero if nobody answers.
+// Identity is read from a manager's certificate; zero if nobody answers.
 type Identity struct{ NodeID, ClusterID string }
 
 // Control stops and starts the worker's daemon.
@@ -50,7 +50,7 @@ type Control interface {
 	Start(ctx context.Context) error
 }
 
-// Options are the new addresses, and the means to tell them to the worker.
+// Options are the new addresses, and the means to pass them to the worker.
 type Options struct {
 	Dir      string   // the swarm directory of the worker
 	Managers []string // HOST:PORT, or HOST
