@@ -12,7 +12,6 @@ type claim struct{ document, section, begins, test string }
 
 func claims() []claim {
 	all := []claim{
-		{"README.md", "", "swarmdr ", "TestReadme"},
 		{"README.md", "", "make ", "TestMakeTargets"},
 		{"README.md", "", "make demo", "TestDemo"},
 		{"README.md", "Set up", "", "TestFirstHalfHour"},
@@ -22,6 +21,7 @@ func claims() []claim {
 		{"docs/autopilot.md", "", "", "TestAutopilotDocument"},
 		{"docs/backups.md", "", "", "TestBackupsDocument"},
 		{"docs/everyday.md", "", "", "TestEverydayDocument"},
+		{"docs/lab.md", "", "", "TestLabDocument"},
 		{"docs/kit.md", "", "", "TestKitOfExistingInstallation"},
 		{"docs/install.md", "Without a package", "", "TestSetupWithoutPackage"},
 		{"docs/install.md", "", "make ", "TestMakeTargets"},

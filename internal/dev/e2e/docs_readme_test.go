@@ -12,9 +12,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// TestReadme follows the rehearsal of the README, which must end in a recovered swarm.
-// TestFirstHalfHour has Set up.
-func TestReadme(t *testing.T) {
+// TestLabDocument follows docs/lab.md, which must end in a recovered swarm.
+func TestLabDocument(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	r := newReader(t, lab.Options{Managers: 1}, "m1")
 	r.words["/var/lib/swarmdr/lab"] = r.rehearsal
@@ -23,7 +22,7 @@ func TestReadme(t *testing.T) {
 		out, _ := r.shell("m1", r.fill("swarmdr lab exec m1 -- docker node ls"))
 		recovered = strings.Count(out, "Reachable") == 2 && strings.Count(out, "Leader") == 1
 	}
-	r.follow(claimedBy(t, "TestReadme"))
+	r.follow(claimedBy(t, "TestLabDocument"))
 	if !recovered {
 		t.Error("the rehearsal does not end with three managers")
 	}

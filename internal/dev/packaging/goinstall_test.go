@@ -15,8 +15,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestGoInstall runs the README's go install against a proxy in a directory that has this
-// checkout as a release. The program must know that version.
+// TestGoInstall runs the README's go install in this checkout, and again against a proxy in a
+// directory that has this checkout as a release. That build must report the release's version.
 func TestGoInstall(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	release := module.Version{Path: "github.com/swarmdr/swarmdr", Version: "v0.0.1-test"}
@@ -33,7 +33,15 @@ func TestGoInstall(t *testing.T) {
 	t.Cleanup(forget)
 
 	line := regexp.MustCompile(`(?m)^.* go install .*$`).FindString(read(t, "../../../README.md"))
-	cmd := exec.Command("sh", "-c", strings.NewReplacer("/usr/local/bin", bin, "@latest", "@"+release.Version).Replace(line))
+	local := t.TempDir()
+	cmd := exec.Command("sh", "-c", strings.Replace(line, "/usr/local/bin", local, 1))
+	cmd.Dir, cmd.Env = "../../..", append(os.Environ(), "GOFLAGS=-pgo=off")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", line, err, out)
+	}
+	list(t, filepath.Join(local, "swarmdr"), "version")
+
+	cmd = exec.Command("sh", "-c", strings.NewReplacer("/usr/local/bin", bin, "./cmd/swarmdr", release.Path+"/cmd/swarmdr@"+release.Version).Replace(line))
 	cmd.Dir = bin
 	cmd.Env = append(os.Environ(), "GOPROXY=file://"+proxy+",file://"+cache+"/cache/download", "GONOPROXY=none", "GOSUMDB=off", "GOFLAGS=-pgo=off -modcacherw")
 	cmd.Env = append(cmd.Env, "GODEBUG=goindex=0") // the index remembers the imports of an earlier checkout
