@@ -57,7 +57,7 @@ func (s Status) withPort(other string) string {
 	return net.JoinHostPort(s.Addr, port)
 }
 
-// Node is a node object of the living swarm. Voter says that it is also a raft member,
+// Node is a node object of the running swarm. Voter says that it is also a raft member,
 // Free that it is ready and accepts tasks.
 type Node struct {
 	ID       string `json:"id"`
@@ -78,8 +78,8 @@ type Node struct {
 	Labels       map[string]string `json:"-"`
 }
 
-// Daemon is a docker daemon that becomes a manager. Every call has a time limit of its
-// own, even where the engine would hang.
+// Daemon is a docker daemon that becomes a manager. Every call has its own
+// timeout, even where the engine would hang.
 type Daemon interface {
 	// Status returns ErrTimeout in the tree of its error if the daemon runs but does not
 	// answer.
@@ -159,12 +159,12 @@ type Control interface {
 }
 
 // Prober checks on the managers' own ports whether they are alive, without the API. The
-// answers are in the order of addrs. A zero answer means silence.
+// answers are in the order of addrs. A zero answer means unreachable.
 type Prober interface {
 	Probe(ctx context.Context, addrs []string) []Answer
 }
 
-// Answer is what the certificate at a manager's port says. Nobody has verified the
+// Answer is the content of the certificate at a manager's port. Nobody has verified the
 // certificate.
 type Answer struct {
 	NodeID    string    `json:"node_id"`
@@ -201,12 +201,12 @@ func statusOf(ctx context.Context, d Daemon) (Status, error) {
 // ErrHeld is returned by Agents.Hold, Agents.Release and Run for a daemon that is kept
 // stopped for the recovery of another manager. Whoever tries to start that daemon gets it
 // too.
-var ErrHeld = errors.New("the daemon is kept stopped for a recovery")
+var ErrHeld = errors.New("dockerd is kept stopped for a recovery")
 
 // Hold records that a manager's daemon is kept stopped for a recovery.
 type Hold struct {
 	Token string `json:"token"`
-	// From is the node id of the manager that is being recovered.
+	// From is the node ID of the manager that is being recovered.
 	From  string    `json:"from"`
 	Since time.Time `json:"since"`
 }
@@ -219,11 +219,11 @@ type Agents interface {
 	Ask(ctx context.Context, peers []Peer) []AgentAnswer
 	// Hold tells a manager's agent to stop its daemon and to keep it stopped, and returns
 	// what the agent reports afterwards. It can be repeated. With ErrQuorumAlive the
-	// daemon follows a leader and nothing was done. With ErrHeld another recovery holds
-	// it.
+	// daemon follows a leader and nothing was done. With ErrHeld another recovery keeps
+	// it stopped.
 	Hold(ctx context.Context, p Peer, token string) (Position, error)
-	// Release tells the agent to start a daemon that it holds. It can be repeated, and
-	// does nothing if the daemon is not held.
+	// Release tells the agent to start a daemon that it keeps stopped. It can be repeated,
+	// and does nothing for any other daemon.
 	Release(ctx context.Context, p Peer, token string) error
 }
 

@@ -31,7 +31,7 @@ type Evidence struct {
 	// CommitLags says that the commit index on disk is before the raft snapshot, as after
 	// a power cut. dockerd panics on that.
 	CommitLags bool `json:"commit_lags,omitempty"`
-	// Damage is where a damaged log ends, nil if it is whole.
+	// Damage is where a damaged log ends, nil if it is intact.
 	Damage *Damage `json:"damage,omitempty"`
 	// Certificate is the node certificate of the survivor. ExpiredNodes are the other
 	// nodes whose certificates have expired, as far as the log knows them.
@@ -43,7 +43,7 @@ type Evidence struct {
 	Managers []Manager `json:"managers"`
 	// DataPath is the --data-path-addr of this manager, empty if it has none.
 	DataPath string `json:"data_path,omitempty"`
-	// Others tell how far the logs of other managers go.
+	// Others report how far the logs of other managers go.
 	Others []Position `json:"others,omitempty"`
 	// Zone is the survivor's zone, from its node labels.
 	Zone string `json:"zone,omitempty"`
@@ -52,7 +52,7 @@ type Evidence struct {
 	// Demoted are workers of the log that still hold the certificates of managers.
 	Demoted []Worker `json:"demoted,omitempty"`
 	// DirError is why the directory holds no usable log. Evidence can do without a log
-	// only if the swarm serves, and then Serving describes that swarm.
+	// only if the swarm has a quorum, and then Serving describes that swarm.
 	DirError string   `json:"dir_error,omitempty"`
 	Serving  *Serving `json:"serving,omitempty"`
 	// Rewind is what a rewind would change, nil if none is requested.
@@ -99,10 +99,10 @@ type TailEntry struct {
 	What  string `json:"what"`
 }
 
-// Peer is another voter. Alive says that a manager answered on its port, if
-// need be under another node id, AnswersAs: then the swarm may live on beyond
-// this log, which knows that host by its old id. Where the log knows the other id
-// too, that one is alive, and this one is not.
+// Peer is another voter. Alive says that a manager answered on its port, possibly
+// under another node ID (AnswersAs). In that case the swarm may have continued beyond
+// this log, which knows the host by its old ID. If the log also has the other ID, the
+// voter with that ID is alive and this peer is not.
 type Peer struct {
 	NodeID    string `json:"node_id"`
 	Hostname  string `json:"hostname"`
@@ -122,8 +122,8 @@ type Peer struct {
 	agentRuns bool // see AgentAnswer.Runs
 }
 
-// Manager is a daemon that is reached by its docker host URL. NodeID and Addr are those
-// of the manager with that host name in the log.
+// Manager is a daemon that is reached by its docker host URL. NodeID and Addr come
+// from the manager with that host name in the log.
 type Manager struct {
 	Name   string `json:"name"`
 	Host   string `json:"host"`
@@ -131,7 +131,7 @@ type Manager struct {
 	Addr   string `json:"addr"`
 	Status Status `json:"status"`
 	Error  string `json:"error,omitempty"`
-	// Hostname is its host name in the swarm; Name may be its node id.
+	// Hostname is its host name in the swarm; Name may be its node ID.
 	Hostname string `json:"hostname,omitempty"`
 	// Leads says that its API names a leader, Stopped that the daemon is known not to
 	// run. LogError is why its host did not report on its log.
@@ -151,7 +151,7 @@ func (m Manager) revivable() bool {
 	return m.Error == "" && m.Status.State != StateInactive && !m.expired()
 }
 
-// refuseUnexpected refuses a daemon that is locked, and so tells neither its swarm nor its
+// refuseUnexpected refuses a daemon that is locked, and so reports neither its swarm nor its
 // node, if it has neither the host name nor the address of the manager it is named as.
 func (m Manager) refuseUnexpected(st Status) error {
 	host, _ := hostport.Split(m.Addr)
@@ -163,7 +163,7 @@ func (m Manager) refuseUnexpected(st Status) error {
 	return fmt.Errorf("%s at %s is the host %s, which is locked and does not report its swarm: %w", m.Name, m.Host, st.Hostname, ErrOtherSwarm)
 }
 
-// setAnswer records who answered on the peer's port. A certificate without a cluster id
+// setAnswer records who answered on the peer's port. A certificate without a cluster ID
 // counts as ours, to be on the safe side.
 func (p *Peer) setAnswer(a Answer, clusterID string) {
 	if a.NodeID == "" {
@@ -180,11 +180,11 @@ func (p *Peer) setAnswer(a Answer, clusterID string) {
 }
 
 // foreign reports whether a manager of another swarm answers on the peer's port. That
-// shows neither that our manager lives nor that it is dead.
+// shows neither that our manager is running nor that it is dead.
 func (p Peer) foreign() bool { return p.Answer != nil && !p.Alive && p.AnswersAs == "" }
 
 // Replaced says that another voter of the log answers on the peer's port: its host
-// was reinstalled and joined again, and its old self still has a vote.
+// was reinstalled and joined again, and its old node still has a vote.
 func (p Peer) Replaced() bool { return !p.Alive && p.AnswersAs != "" }
 
 // resolveReplaced handles addresses that now belong to another voter: it marks the old
@@ -245,7 +245,7 @@ func (e *Evidence) alive() []string {
 	return names
 }
 
-// revivable names the silent peers whose daemons run with their old log.
+// revivable names the unreachable peers whose daemons run with their old log.
 func (e *Evidence) revivable(abandoned []string) []string {
 	var names []string
 	for _, m := range e.Managers {

@@ -57,7 +57,7 @@ type GatherOptions struct {
 	Others func() ([]Position, error)
 	// Snapshot replaces Dir if it is not nil.
 	Snapshot *SnapshotSource
-	// RewindTo is the moment to which the log is rewound, nil for no rewind.
+	// RewindTo is the point in time to which the log is rewound, nil for no rewind.
 	RewindTo *Moment
 	// ProtectServices holds the services that have local data until they run on the right
 	// nodes, and ends the run with a check of all services. It needs a Survivor that is a
@@ -161,7 +161,7 @@ func (e *Evidence) setContents(p *snapshot.VerifiedDir) {
 }
 
 // readSettledLog reads the log again once nobody writes to it any more. A node that has
-// given up its leader stands for election, in a higher term than that of its last entry.
+// lost its leader stands for election, in a higher term than that of its last entry.
 func (e *Evidence) readSettledLog(ctx context.Context, key unlock.Key) (verified *snapshot.VerifiedDir, err error) {
 	lost := !e.Leads && len(e.alive()) < e.majority()
 	running := e.hangs || e.Engine.State == StateActive || e.Engine.State == StatePending
@@ -178,7 +178,7 @@ func (e *Evidence) readSettledLog(ctx context.Context, key unlock.Key) (verified
 const stepDownTimeout = 30 * time.Second
 
 // querySurvivor asks the daemon for its state and for a leader. It gives a leader whose
-// peers are silent the time to notice.
+// peers are unreachable the time to notice.
 func (e *Evidence) querySurvivor(ctx context.Context, d Survivor) error {
 	status, err := d.Status(ctx)
 	if err != nil {

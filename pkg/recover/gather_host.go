@@ -58,7 +58,7 @@ func (e *Evidence) checkOwnDir(ctx context.Context, o GatherOptions) {
 	}
 	st := e.Engine
 	if slow, ok := o.Survivor.(SlowStatuser); ok && e.hangs && o.DirUnverified { // as every daemon without a leader does
-		st, _ = slow.PatientStatus(ctx) // if it stays silent, the run checks after the restart
+		st, _ = slow.PatientStatus(ctx) // if it stays unreachable, the run checks after the restart
 	}
 	e.OwnDir = st.dirOtherThan(e.Dir)
 }
@@ -80,7 +80,7 @@ func isSameFile(a, b string) bool {
 }
 
 // pathInRoot returns the path of a directory as a process inside /proc/PID/root sees it. A
-// drill sees its closed host that way.
+// drill sees its sandbox that way.
 func pathInRoot(dir string) string {
 	if _, path, found := strings.Cut(dir, "/root/"); found && strings.HasPrefix(dir, "/proc/") {
 		return "/" + path

@@ -106,7 +106,7 @@ func namesManager(named []NamedDaemon, p Peer) bool {
 	return slices.ContainsFunc(named, func(d NamedDaemon) bool { return p.hasName(d.Name) })
 }
 
-// relabel records that this host is another one than the snapshot's. It also changes the labels
+// relabel records that this host is not the snapshot's host. It also changes the labels
 // in the state, so that the plan judges the services by the labels that they will find.
 func (e *Evidence) relabel(h *OtherHost) error {
 	self := e.Contents.NodeID

@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -104,19 +105,19 @@ func HasQuorum(ctx context.Context, d Daemon) bool {
 	return err == nil && st.Control && hasLeader(ctx, d)
 }
 
-// Damage is where the readable part of a log ends. All entries before it are whole.
+// Damage is where the readable part of a log ends. All entries before it are intact.
 type Damage struct {
 	File   string `json:"file"`
 	Offset int64  `json:"offset"`
 	What   string `json:"what"`
-	// Index and Term are the highest that anything behind the damage names. Lost counts
-	// the entries from the last whole one to Index; there may have been more.
+	// Index and Term are the highest that any record after the damage names. Lost counts
+	// the entries from the last intact one to Index; there may have been more.
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`
 	Lost  uint64 `json:"lost"`
 }
 
-// verifySurvivor proves a directory, or the part of its log before the damage.
+// verifySurvivor verifies a directory, or the part of its log before the damage.
 func verifySurvivor(dir string, key unlock.Key) (*snapshot.VerifiedDir, *Damage, error) {
 	verified, err := snapshot.VerifyLiveDir(dir, key)
 	if errors.Is(err, unlock.ErrWrongKey) {
@@ -145,7 +146,7 @@ func verifySurvivor(dir string, key unlock.Key) (*snapshot.VerifiedDir, *Damage,
 
 func (d *Damage) loss(last uint64) string {
 	if d.Lost == 0 {
-		return fmt.Sprintf("whatever followed entry %d", last)
+		return fmt.Sprintf("everything after entry %d", last)
 	}
-	return fmt.Sprintf("the entries from %d on, at least %d", last+1, d.Lost)
+	return fmt.Sprintf("at least %s, starting at index %d", words.Count(d.Lost, "entry", "entries"), last+1)
 }

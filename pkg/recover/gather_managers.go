@@ -81,8 +81,8 @@ func (e *Evidence) queryOthers(ctx context.Context, o GatherOptions) {
 	e.addAgentAnswers(answers)
 }
 
-// addAgentAnswers records what the agents of the other managers reported. A silent agent
-// says nothing about its manager.
+// addAgentAnswers records what the agents of the other managers reported. An unreachable
+// agent is no evidence about its manager.
 func (e *Evidence) addAgentAnswers(answers []AgentAnswer) {
 	peers := e.Elsewhere()
 	for i, a := range answers {
@@ -92,7 +92,7 @@ func (e *Evidence) addAgentAnswers(answers []AgentAnswer) {
 			p.AgentError, p.agentRuns = a.Err.Error(), a.Runs
 			continue
 		case a.Position.NodeID != p.NodeID:
-			p.AgentError = fmt.Sprintf("it speaks for node %s", a.Position.NodeID)
+			p.AgentError = fmt.Sprintf("the agent belongs to node %s", a.Position.NodeID)
 			continue
 		}
 		p.Agent = &a.Position

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// RunningSwarm is another swarm than the snapshot's, which this host's daemon leads or follows.
+// RunningSwarm is a swarm other than the snapshot's, which this host's daemon leads or follows.
 type RunningSwarm struct {
 	ClusterID string `json:"cluster_id"`
 	// Nodes are the host names of its other nodes, and Services the names of its services.

@@ -30,8 +30,8 @@ type Rewind struct {
 }
 
 // Changes are the objects that a rewind changes. Tasks do not count, because services
-// create them again, nor does what a swarm changes by itself. Back were removed since the
-// moment, Lost were created since, Reverted were changed since.
+// create them again, nor does what a swarm changes by itself. Back were removed since that
+// point, Lost were created since, Reverted were changed since.
 type Changes struct {
 	Back     []ObjectRef `json:"back"`
 	Lost     []ObjectRef `json:"lost"`
@@ -73,8 +73,8 @@ func (r Rewinding) Changes(then *raftlog.State) (Changes, error) {
 	return all, nil
 }
 
-// readRewind finds the entry of the moment and what a rewind changes. It returns
-// raftlog.ErrNotInLog for a moment before the swarm was founded, and the errors of
+// readRewind finds the entry for the point in time and what a rewind changes. It returns
+// raftlog.ErrNotInLog for a point before the swarm was created, and the errors of
 // raftlog.Log.State.
 func (e *Evidence) readRewind(p *snapshot.VerifiedDir, key unlock.Key, to Moment) error {
 	index, note := to.Index, ""
@@ -88,7 +88,7 @@ func (e *Evidence) readRewind(p *snapshot.VerifiedDir, key unlock.Key, to Moment
 	r := Rewinding{Source: os.DirFS(e.Dir), Proof: p, Key: key, Index: index}
 	then, err := r.State()
 	if errors.Is(err, raftlog.ErrNoCluster) {
-		return fmt.Errorf("%w: at %d the swarm had not been founded", raftlog.ErrNotInLog, index)
+		return fmt.Errorf("%w: the swarm did not exist yet at index %d", raftlog.ErrNotInLog, index)
 	}
 	if err != nil {
 		return err

@@ -34,7 +34,7 @@ func (h HostNeeds) hasData(data []workload.Data) bool {
 	return !slices.ContainsFunc(h.Missing, missing) && !slices.ContainsFunc(h.Unchecked, unchecked)
 }
 
-// gatherServices reads the services from state, or from a swarm that serves, and looks for what
+// gatherServices reads the services from state, or from a swarm with a quorum, and looks for what
 // they need on this host and on the named ones.
 func (e *Evidence) gatherServices(ctx context.Context, o GatherOptions) error {
 	swarm, err := e.readWorkloads(ctx, o)

@@ -16,7 +16,7 @@ import (
 )
 
 // gatherWithoutLog collects the evidence that there is without a log. That is enough if
-// another manager says that the swarm serves. Otherwise it returns cause.
+// another manager reports a quorum. Otherwise it returns cause.
 func (e *Evidence) gatherWithoutLog(ctx context.Context, o GatherOptions, cause error) (*Evidence, error) {
 	if errors.Is(cause, unlock.ErrLocked) || errors.Is(cause, unlock.ErrWrongKey) || errors.Is(cause, context.Canceled) {
 		return nil, cause
@@ -36,8 +36,8 @@ func (e *Evidence) gatherWithoutLog(ctx context.Context, o GatherOptions, cause 
 	return e, nil
 }
 
-// findServing looks for a manager of this swarm that serves: first this host's own, if
-// its directory is whole, then the named ones.
+// findServing looks for a manager of this swarm that has a quorum: first this host's own, if
+// its directory is intact, then the named ones.
 func (e *Evidence) findServing(ctx context.Context, o GatherOptions) {
 	clusterID, self := e.identity()
 	candidates := append([]NamedDaemon{{Name: e.Hostname, Daemon: o.Survivor}}, o.Managers...)
@@ -94,7 +94,7 @@ func readServing(ctx context.Context, d NamedDaemon, clusterID string) *Serving 
 }
 
 // correctReachable marks a dead voter as unreachable if another voter has its address.
-// The leader hears the other one there and takes the dead one for reachable (seen on
+// The leader reaches the other voter there and lists the dead one as reachable (seen on
 // Docker 20.10.24, after a host was reinstalled and joined again).
 func (s *Serving) correctReachable() {
 	for i, n := range s.Nodes {
@@ -121,8 +121,8 @@ func (s *Serving) isAmbiguous() bool {
 	return false
 }
 
-// identity returns the cluster id and the node id of this host, from the log, its
-// certificate or its daemon. What none of them tells is empty.
+// identity returns the cluster ID and the node ID of this host, from the log, its
+// certificate or its daemon. An unknown ID is empty.
 func (e *Evidence) identity() (clusterID, nodeID string) {
 	if e.Contents.NodeID != "" {
 		return e.Contents.ClusterID, e.Contents.NodeID
@@ -134,8 +134,8 @@ func (e *Evidence) identity() (clusterID, nodeID string) {
 	return leaf.Subject.Organization[0], leaf.Subject.CommonName
 }
 
-// identifySelf finds this host among the managers. If the directory does not tell its
-// node id, the host name decides, but only if exactly one unreachable manager has it.
+// identifySelf finds this host among the managers. If the directory does not contain its
+// node ID, the host name decides, but only if exactly one unreachable manager has it.
 func (e *Evidence) identifySelf() {
 	s := e.Serving
 	if n, ok := s.node(s.Self); ok {
@@ -151,7 +151,7 @@ func (e *Evidence) identifySelf() {
 	}
 }
 
-// strays returns the voters of a whole log that have no node object in the swarm.
+// strays returns the voters of an intact log that have no node object in the swarm.
 func (e *Evidence) strays(s *Serving) []string {
 	if e.state == nil || !e.Leads {
 		return nil

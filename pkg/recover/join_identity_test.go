@@ -228,7 +228,7 @@ func TestNewID(t *testing.T) {
 	bubble(t, "removes a manager that rejoined by itself", func(t *testing.T) {
 		s, o := newCertSwarm(t, PlanOptions{NewID: []string{"m1"}})
 		o.Progress = func(text string) {
-			if strings.Contains(text, "] remove the node objects") {
+			if strings.Contains(text, "] remove the unreachable managers") {
 				s.others["m1"].state, s.others["m1"].id = StateActive, s.old["m1"]
 				s.set(Node{ID: s.old["m1"], Hostname: "m1", Manager: true, Voter: true, Reachable: true})
 			}

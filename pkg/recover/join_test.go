@@ -423,7 +423,7 @@ func TestPlanWarnsOfDataPaths(t *testing.T) {
 	p := &Plan{Evidence: Evidence{DataPath: "10.1.0.3", Managers: []Manager{{Name: "m1", NodeID: "id-1"}, {Name: "m2", NodeID: "id-2"}}}}
 	p.Evidence.Others = []Position{{NodeID: "id-2", DataPath: "10.1.0.2"}}
 	p.warnManagers(zoneCounts{}, PlanOptions{})
-	if got := strings.Join(p.Warnings, "\n"); !strings.Contains(got, "m1 will have its overlay networks") || strings.Contains(got, "m2 will have") {
+	if got := strings.Join(p.Warnings, "\n"); !strings.Contains(got, "m1 will use its advertised address for overlay networks") || strings.Contains(got, "m2 will use") {
 		t.Errorf("warned %s", got)
 	}
 }

@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// Membership runs single steps of a recovery on a swarm that serves, for a caller that
+// Membership runs single steps of a recovery on a swarm with a quorum, for a caller that
 // decides by itself, holds the lease and keeps its own journal.
 //
-// Each method takes a node id, counts the quorum anew, and can be repeated. Errors are
+// Each method takes a node ID, counts the quorum anew, and can be repeated. Errors are
 // ErrCostsQuorum, ErrEvidenceChanged, ErrTimeout, and those of the manager.
 type Membership struct {
 	// Manager is one that stays a manager.
@@ -18,7 +18,7 @@ type Membership struct {
 	Wait time.Duration
 }
 
-// run returns a recovery of a serving swarm with an empty plan and a journal that is never
+// run returns a recovery of a swarm with a quorum with an empty plan and a journal that is never
 // saved, so that Membership shares the quorum checks of the steps.
 func (m Membership) run() *run {
 	return &run{
@@ -65,7 +65,7 @@ func (m Membership) Promote(ctx context.Context, id string) error {
 	after := s.tally()
 	after.voters++
 	if n, _ := s.node(id); !n.Voter && !after.hasQuorum() {
-		return fmt.Errorf("promote %s: %w: %s if it does not come up", n.Hostname, ErrCostsQuorum, after)
+		return fmt.Errorf("promote %s: %w if the new manager fails to start (%s)", n.Hostname, ErrCostsQuorum, after)
 	}
 	return r.awaitPromoted(ctx, id)
 }

@@ -21,14 +21,14 @@ var (
 	ErrAddressGone = errors.New("this host no longer has the manager's address")
 )
 
-// moveError has its own text, and matches several errors.
-type moveError struct {
+// multiError has its own text, and matches several errors.
+type multiError struct {
 	text  string
 	kinds []error
 }
 
-func (e *moveError) Error() string   { return e.text }
-func (e *moveError) Unwrap() []error { return e.kinds }
+func (e *multiError) Error() string   { return e.text }
+func (e *multiError) Unwrap() []error { return e.kinds }
 
 // OldHost returns the only manager of the swarm at its old address, if this host takes its place
 // and does not have that address. Otherwise it returns nil.
@@ -73,7 +73,7 @@ func (e *Evidence) describeAddressGone() string {
 		own = []string{"no other address"}
 	}
 	old, _ := hostport.Split(e.Contents.Address)
-	return fmt.Sprintf("%s no longer has the address %s, at which other nodes look for it. It has %s. Unless NAT forwards %[2]s to this host, plan again with --advertise-addr ADDRESS",
+	return fmt.Sprintf("%s no longer has the address %s, at which other nodes look for it. It has %s",
 		e.Hostname, old, strings.Join(own, ", "))
 }
 
@@ -82,7 +82,7 @@ func (e *Evidence) explainAddressGone(err error) error {
 	if !e.addressGone || !errors.Is(err, ErrNothingToDo) && !errors.Is(err, ErrRevivable) {
 		return err
 	}
-	return &moveError{e.describeAddressGone(), []error{ErrAddressGone, err}}
+	return &multiError{e.describeAddressGone(), []error{ErrAddressGone, err}}
 }
 
 // refuseOldHost refuses while the only manager, or its agent, answers at its old address. An agent
@@ -109,7 +109,7 @@ func (p Peer) refuseRunning() error {
 	default:
 		return nil
 	}
-	return &moveError{text + ". Two copies of one manager would run the same services", []error{ErrStillRunning, ErrQuorumAlive, ErrRevivable}}
+	return &multiError{text + ". Two copies of one manager would run the same services", []error{ErrStillRunning, ErrQuorumAlive, ErrRevivable}}
 }
 
 // refuseOldHostAgain repeats the check right before the directories are exchanged. From then on a

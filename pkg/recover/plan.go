@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // Method is how the survivor becomes the only voter.
@@ -25,33 +27,33 @@ type PlanOptions struct {
 	Advertise string
 	// DiscardTail drops the entries beyond the commit index on disk.
 	DiscardTail bool
-	// AcceptLoss gives up what is behind a damage in the log.
+	// AcceptLoss discards the entries after a damaged record in the log.
 	AcceptLoss bool
-	// Fenced names silent managers that will not act on their logs any more:
-	// stopped, cut off, or given up although their daemons run. It is the
-	// operator's word.
+	// Fenced names unreachable managers that will not act on their logs any more.
+	// The operator confirms that they are stopped or isolated, or discards their logs
+	// although their daemons run.
 	Fenced []string
-	// Behind names managers whose logs are newer, or not known, and are given up.
+	// Behind names managers whose logs are newer, or not known, and are discarded.
 	Behind []string
 	// OtherSwarm lets a snapshot take the place of another swarm's directory.
 	OtherSwarm bool
 	// Promote names workers to become managers, after the others have joined.
 	Promote []string
-	// Replace names managers, by host name or node id, that are joined anew to a
-	// swarm that serves although their logs may be whole.
+	// Replace names managers, by host name or node ID, that rejoin a swarm with a
+	// quorum although their logs may be intact.
 	Replace []string
-	// NewID names managers, by host name or node id, that rejoin as new nodes. Their old nodes
+	// NewID names managers, by host name or node ID, that rejoin as new nodes. Their old nodes
 	// are removed, which revokes their certificates.
 	NewID []string
-	// Remove names nodes, by host name or node id, that are dead and will not
-	// return to a swarm that serves.
+	// Remove names nodes, by host name or node ID, that are dead and will not
+	// return to a swarm with a quorum.
 	Remove []string
 	// Rebalance spreads the tasks of services that pile up on few nodes.
 	Rebalance bool
-	// ProveFailover stops the leader once, in the end, and wants another to lead.
+	// ProveFailover stops the leader once, at the end, and verifies that another one is elected.
 	ProveFailover bool
-	// Addresses are those that managers will advertise, by name; without one it
-	// is that in the log, if the swarm does not move, and else the engine's choice.
+	// Addresses are those that managers will advertise, by name; the default is
+	// the address in the log, or the engine's choice if the swarm moves.
 	Addresses map[string]string
 }
 
@@ -63,20 +65,20 @@ type Plan struct {
 	Why         string    `json:"why"`
 	Address     string    `json:"address"`
 	DiscardTail bool      `json:"discard_tail"`
-	// Fences tell of the silent managers. A plan in which one is not fenced has
+	// Fences describe the unreachable managers. A plan in which one is not fenced has
 	// no token.
 	Fences []Fence `json:"fences"`
-	// Fenced are the node ids for which it is the operator's word.
+	// Fenced are the node IDs that the operator confirms as fenced.
 	Fenced []string `json:"fenced,omitempty"`
-	// Ahead are newer logs that are given up.
+	// Ahead are newer logs that are discarded.
 	Ahead []Ahead `json:"ahead,omitempty"`
-	// Broken are the managers that are joined anew to a swarm that serves.
+	// Broken are the managers that rejoin a swarm with a quorum.
 	Broken []Broken `json:"broken,omitempty"`
 	// Identities say which of the hosts that rejoin keep their node IDs. NewIDs are the old IDs
 	// of those in PlanOptions.NewID.
 	Identities []Identity `json:"identities,omitempty"`
 	NewIDs     []string   `json:"new_ids,omitempty"`
-	// Warnings are what a person should think about.
+	// Warnings are for the operator to consider.
 	Warnings []string `json:"warnings,omitempty"`
 	// Services is nil if the swarm has none, or without GatherOptions.ProtectServices.
 	Services *ServicePlan `json:"services,omitempty"`
@@ -90,7 +92,7 @@ type Plan struct {
 
 // NewPlan decides from the evidence. It refuses with ErrQuorumAlive,
 // ErrRevivable, ErrNothingToDo, ErrNotVoter, ErrOtherSwarm, ErrOtherNodes, ErrOtherDir, ErrUnknownManager,
-// ErrAmbiguousName, ErrAddressTaken, ErrStillRunning or ErrNoSpaceForCopy; any other error tells of the options.
+// ErrAmbiguousName, ErrAddressTaken, ErrStillRunning or ErrNoSpaceForCopy; any other error is about the options.
 func NewPlan(e *Evidence, o PlanOptions) (*Plan, error) {
 	if err := errors.Join(refuseOtherDir(e.OwnDir, e.Dir), e.refuseAmbiguousNames(o), e.refuseTaken()); err != nil {
 		return nil, err
@@ -100,7 +102,7 @@ func NewPlan(e *Evidence, o PlanOptions) (*Plan, error) {
 		return nil, e.explainAddressGone(err)
 	}
 	if e.addressGone {
-		p.Warnings = append(p.Warnings, e.describeAddressGone())
+		p.Warnings = append(p.Warnings, e.describeAddressGone()+". Unless NAT forwards the old address to this host, plan again with --advertise-addr ADDRESS.")
 	}
 	if err := cmp.Or(p.refuseUnrenamable(), p.refuseUnknownNewID(o)); err != nil {
 		return nil, err
@@ -146,7 +148,7 @@ func planQuorumLost(p *Plan, e *Evidence, o PlanOptions) error {
 
 func refuse(e *Evidence, o PlanOptions) error {
 	if id := e.Engine.NodeID; id != "" && id != e.Contents.NodeID {
-		return fmt.Errorf("dockerd is node %s and %s that of %s: %w", id, e.Dir, e.Contents.NodeID, ErrOtherSwarm)
+		return fmt.Errorf("dockerd runs as node %s, but %s belongs to node %s: %w", id, e.Dir, e.Contents.NodeID, ErrOtherSwarm)
 	}
 	if e.Leads && e.Origin == nil {
 		return ErrNothingToDo
@@ -162,17 +164,17 @@ func refuse(e *Evidence, o PlanOptions) error {
 	}
 	alive := e.alive()
 	if serving := e.serving(); len(serving) > 0 {
-		return fmt.Errorf("%w: %s has a leader, behind a partition", ErrQuorumAlive, strings.Join(serving, ", "))
+		return fmt.Errorf("%w: %s a leader on the other side of a network partition", ErrQuorumAlive, withVerb(serving, "has", "have"))
 	}
 	if len(alive) >= e.majority() {
-		if e.Engine.Control || e.hangs { // without a leader dockerd may not even tell its state
-			return fmt.Errorf("%w: %s", ErrNoLeader, strings.Join(alive, ", "))
+		if e.Engine.Control || e.hangs { // without a leader dockerd may not even report its state
+			return fmt.Errorf("%w: %s", ErrNoLeader, words.List(alive))
 		}
-		return fmt.Errorf("%w: %s; needed are %d of %d", ErrQuorumAlive, strings.Join(alive, ", "), e.majority(), len(e.Peers)+1)
+		return fmt.Errorf("%w: %s (the quorum is %d of %d)", ErrQuorumAlive, words.List(alive), e.majority(), len(e.Peers)+1)
 	}
 	revivable := e.revivable(o.Fenced)
 	if len(alive)+len(revivable) >= e.majority() {
-		return fmt.Errorf("%w: %s", ErrRevivable, strings.Join(revivable, ", "))
+		return fmt.Errorf("%w: %s", ErrRevivable, words.List(revivable))
 	}
 	return nil
 }
@@ -183,7 +185,7 @@ func refuseOnly(e *Evidence, o PlanOptions) error {
 	waits := e.Engine.State == StateLocked || e.Engine.State == StatePending
 	ineligible := e.Damage != nil || e.Torn || e.CommitLags || e.Certificate.State == Expired
 	if waits && !ineligible && o.Method == Auto && o.Advertise == "" {
-		return fmt.Errorf("%w: %s, which is %s", ErrRevivable, e.Hostname, e.Engine.State)
+		return fmt.Errorf("%w: %s is %s", ErrRevivable, e.Hostname, e.Engine.State)
 	}
 	return nil
 }
@@ -191,7 +193,7 @@ func refuseOnly(e *Evidence, o PlanOptions) error {
 func refuseManagers(e *Evidence) error {
 	for _, m := range e.Managers {
 		if m.NodeID == "" {
-			return fmt.Errorf("%s: %w: beside this one it has %s", m.Name, ErrUnknownManager, e.peerNames())
+			return fmt.Errorf("%s: %w (other managers: %s)", m.Name, ErrUnknownManager, e.peerNames())
 		}
 		if err := m.refuseUnexpected(m.Status); err != nil {
 			return err
@@ -200,7 +202,7 @@ func refuseManagers(e *Evidence) error {
 	return refuseTwice(e.Managers)
 }
 
-// peerNames are those that a --manager can be called.
+// peerNames lists the names that are valid for a NamedDaemon.
 func (e *Evidence) peerNames() string {
 	names := e.namesOf(e.Peers)
 	for i, p := range e.Peers {
@@ -212,6 +214,11 @@ func (e *Evidence) peerNames() string {
 		return "none"
 	}
 	return strings.Join(names, ", ")
+}
+
+// withVerb lists names and adds the verb in the form that fits: "m1 has", "m1 and m2 have".
+func withVerb(names []string, one, many string) string {
+	return words.List(names) + " " + words.Plural(len(names), one, many)
 }
 
 func refuseTwice(managers []Manager) error {
@@ -228,21 +235,21 @@ func refuseTwice(managers []Manager) error {
 func (p *Plan) choose(moved bool) error {
 	switch {
 	case p.Method == ForceNewCluster && moved:
-		return fmt.Errorf("the engine's force-new-cluster always keeps the address %s; use the method %s", p.Evidence.Contents.Address, Rebuild)
+		return fmt.Errorf("force-new-cluster always keeps the address %s. Use the method %s", p.Evidence.Contents.Address, Rebuild)
 	case p.Method == ForceNewCluster && p.Evidence.Damage != nil:
-		return fmt.Errorf("no engine starts from a damaged log; use the method %s", Rebuild)
+		return fmt.Errorf("dockerd cannot start from a damaged log. Use the method %s", Rebuild)
 	case p.Method == ForceNewCluster || p.Method == Rebuild:
-		p.Why = "as asked"
+		p.Why = "as requested"
 	case p.Method != Auto:
 		return fmt.Errorf("unknown method %q", p.Method)
 	case p.Evidence.Damage != nil:
-		p.Method, p.Why = Rebuild, "no engine starts from a damaged log"
+		p.Method, p.Why = Rebuild, "dockerd cannot start from a damaged log"
 	case moved:
 		p.Method, p.Why = Rebuild, "the address changes, and force-new-cluster keeps the old one"
 	case p.Evidence.Certificate.ExternalCA:
-		p.Method, p.Why = Rebuild, "the CA is external, and force-new-cluster fails while it does not answer"
+		p.Method, p.Why = Rebuild, "the CA is external, and force-new-cluster fails while the CA is unreachable"
 	case p.DiscardTail && p.Evidence.Torn:
-		p.Method, p.Why = Rebuild, "the last record is half written, and some engines do not start on it"
+		p.Method, p.Why = Rebuild, "the last log record is incomplete, which keeps some Docker versions from starting"
 	default:
 		p.Method, p.Why = ForceNewCluster, "the address stays, so force-new-cluster is enough"
 	}
@@ -258,12 +265,12 @@ const (
 	QuorumLost Situation = "quorum-lost"
 	// AllLost: no manager is left, and the swarm is recovered from a snapshot.
 	AllLost Situation = "all-lost"
-	// ManagerBroken: the swarm serves, but a manager does not take part.
+	// ManagerBroken: the swarm has a quorum, but a manager does not participate in raft.
 	ManagerBroken Situation = "manager-broken"
-	// StaleNodes: the swarm serves, but has remnants of managers that are gone, or an even
+	// StaleNodes: the swarm has a quorum, but has remnants of managers that are gone, or an even
 	// number of voters.
 	StaleNodes Situation = "ghosts"
-	// Rewound: the swarm goes back to an earlier moment.
+	// Rewound: the swarm goes back to an earlier point in time.
 	Rewound Situation = "rewind"
 )
 

@@ -10,6 +10,10 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 )
 
+// ErrUnusedAddress is returned by NewPlan for a swarm with a quorum if an address is given for
+// a manager that does not rejoin.
+var ErrUnusedAddress = errors.New("an address is given for a manager that this plan does not rejoin")
+
 // warnNotHere warns if no interface of this host has the address at which the others will
 // look for it. That is no reason to refuse: behind NAT no interface has the advertised
 // address.
@@ -18,7 +22,7 @@ func (p *Plan) warnNotHere(addr string) {
 		return
 	}
 	host, _ := hostport.Split(addr)
-	p.Warnings = append(p.Warnings, fmt.Sprintf("NOT HERE: no interface of this host has %s, where the others will look for it: unless a NAT leads here no manager can join, and workers are told a wrong address; --advertise-addr gives another one", host))
+	p.Warnings = append(p.Warnings, fmt.Sprintf("NOT HERE: this host does not have the address %s. Unless NAT forwards that address to this host, no manager can join and workers get a wrong address. Set another address with --advertise-addr.", host))
 }
 
 // warnOldAddresses names the managers that join at their addresses in the log although
@@ -36,12 +40,12 @@ func (p *Plan) warnOldAddress(m Manager) {
 		return
 	}
 	if why := p.doubtAddress(m); why != "" {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("%s will join at %s, its address in the log, because no other is given, and %s; if it has moved, --manager-addr %s=ADDRESS gives it the new one", m.Name, m.Addr, why, m.Name))
+		p.Warnings = append(p.Warnings, fmt.Sprintf("%s will join at its old address %s, but %s. If %[1]s has moved, add --manager-addr %[1]s=ADDRESS.", m.Name, m.Addr, why))
 	}
 }
 
 // doubtAddress returns the reason why a manager may not be at its address in the log, or
-// an empty string. Its interfaces alone are no proof: behind NAT none has the advertised
+// an empty string. Its interfaces alone are not conclusive: behind NAT none has the advertised
 // address.
 func (p *Plan) doubtAddress(m Manager) string {
 	peer, _ := find(p.Evidence.Peers, func(v Peer) bool { return v.NodeID == m.NodeID && v.NodeID != "" })
@@ -54,9 +58,9 @@ func (p *Plan) doubtAddress(m Manager) string {
 	case peer.Alive && peer.AnswersAs == "", known && isHere(m.Addr, own):
 		return ""
 	case isElsewhere(m.Addr, m.Status.Addr):
-		return "its daemon has the address " + m.Status.Addr
+		return "its dockerd reports the address " + m.Status.Addr
 	case p.moved() && known:
-		return "no interface of its host has that"
+		return "its host does not have that address"
 	case m.Status.Addr == "" && isElsewhere(m.Addr, m.reachedAt()):
 		return "its host is reached at " + m.reachedAt()
 	case p.moved():
@@ -74,7 +78,7 @@ func (m Manager) reachedAt() string {
 	return u.Hostname()
 }
 
-// isElsewhere reports whether the daemon has another address than in the log. The address
+// isElsewhere reports whether the daemon reports an address other than the one in the log. The address
 // of a tunnel proves nothing.
 func isElsewhere(logged, reported string) bool {
 	host, _ := hostport.Split(logged)
@@ -103,13 +107,13 @@ func (p *Plan) placeBroken(o PlanOptions) error {
 		}
 	}
 	if left > 0 {
-		return errors.New("an address is given for a manager that is not joined anew: --advertise-addr is for the one of this host, --manager-addr for others")
+		return ErrUnusedAddress
 	}
 	return nil
 }
 
-// move sets a new address. It refuses that of another voter: a daemon that does not
-// report its node id is identified by its address.
+// move sets a new address. It refuses the address of another voter: a daemon that does not
+// report its node ID is identified by its address.
 func (b *Broken) move(addr string, s *Serving) (err error) {
 	if b.Addr, err = hostport.Parse(addr, b.Addr); err != nil {
 		return fmt.Errorf("manager %s: %w", b.Hostname, err)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 )
 
@@ -46,9 +47,9 @@ func planAllLost(p *Plan, e *Evidence, o PlanOptions) error {
 // refuseNotHere lists the hosts on which the recovery would keep the swarm's addresses.
 func (e *Evidence) refuseNotHere() error {
 	self := e.Snapshot.Manager
-	err := fmt.Errorf("%w %s, %s", ErrNotHere, self.Hostname, self.Addr)
+	err := fmt.Errorf("%w %s (%s)", ErrNotHere, self.Hostname, self.Addr)
 	if e.isOtherVoter() {
-		err = fmt.Errorf("%w, nor the address that it had as %s: %s", ErrNotHere, self.Hostname, self.Addr)
+		err = fmt.Errorf("%w, nor its own old address as %s (%s)", ErrNotHere, self.Hostname, self.Addr)
 	}
 	if h := e.Snapshot.OtherHost; h != nil && h.NodeID != "" {
 		return fmt.Errorf("%w\nthis host was %s, but cannot keep that node ID with a snapshot of %s: %s", err, h.Hostname, self.Hostname, h.Reason)
@@ -130,7 +131,7 @@ func refuseDir(e *Evidence, o PlanOptions) error {
 	if id == "" || id == e.Contents.ClusterID || o.OtherSwarm {
 		return nil
 	}
-	return fmt.Errorf("%s is of the swarm %s, the snapshot of the swarm %s: %w", e.Dir, id, e.Contents.ClusterID, ErrOtherSwarm)
+	return fmt.Errorf("%s belongs to swarm %s, but the snapshot is from swarm %s: %w", e.Dir, id, e.Contents.ClusterID, ErrOtherSwarm)
 }
 
 // refuseRunning refuses if a majority of the old managers answers.
@@ -143,7 +144,7 @@ func refuseRunning(e *Evidence) error {
 		}
 	}
 	if len(alive) >= e.majority() {
-		return fmt.Errorf("%w: %s; needed are %d of %d", ErrQuorumAlive, strings.Join(alive, ", "), e.majority(), len(peers))
+		return fmt.Errorf("%w: %s (the quorum is %d of %d)", ErrQuorumAlive, words.List(alive), e.majority(), len(peers))
 	}
 	return nil
 }
@@ -155,11 +156,11 @@ func refuseNewer(e *Evidence, o PlanOptions) error {
 	given := slices.Contains(o.Behind, e.thisHost()) || own != nil && slices.Contains(o.Behind, own.NodeID)
 	given = given || e.isOtherVoter() && slices.Contains(o.Behind, e.Hostname) // a stopped daemon reports no host name
 	if ours && !given && (own.Term > c.Term || own.Term == c.Term && own.Index > c.Index) {
-		return fmt.Errorf("%w: %s on %s, node %s, ends at index %d of term %d, the snapshot at index %d of term %d: recover from that, without a snapshot",
+		return fmt.Errorf("%w: %s on %s (node %s) ends at index %d of term %d, and the snapshot at index %d of term %d. Recover from that directory, without a snapshot",
 			ErrBehind, e.Dir, e.thisHost(), own.NodeID, own.Index, own.Term, c.Index, c.Term)
 	}
 	if serving := e.serving(); len(serving) > 0 {
-		return fmt.Errorf("%w: %s has a leader", ErrQuorumAlive, strings.Join(serving, ", "))
+		return fmt.Errorf("%w: %s a leader", ErrQuorumAlive, withVerb(serving, "has", "have"))
 	}
 	var kept []string
 	for _, m := range e.Managers {
@@ -168,18 +169,18 @@ func refuseNewer(e *Evidence, o PlanOptions) error {
 		}
 	}
 	if len(kept) > 0 {
-		return fmt.Errorf("%w: the daemon of %s runs with its log", ErrRevivable, strings.Join(kept, ", "))
+		return fmt.Errorf("%w: dockerd on %s is running and still has its log", ErrRevivable, words.List(kept))
 	}
 	return nil
 }
 
-// warnOtherDir names the swarm whose directory is set aside on request.
+// warnOtherDir names the swarm whose directory is renamed and kept on request.
 func (p *Plan) warnOtherDir() {
 	e := &p.Evidence
 	if running := e.Snapshot.Running; running != nil {
 		p.Warnings = append(p.Warnings, running.warning())
 	} else if id := e.Snapshot.LocalCluster; id != "" && id != e.Contents.ClusterID {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("%s, set aside as asked, is of the swarm %s; this host will be in the swarm %s", e.Dir, id, e.Contents.ClusterID))
+		p.Warnings = append(p.Warnings, fmt.Sprintf("%s belongs to swarm %s. As requested, it is renamed and kept, and this host will be in swarm %s.", e.Dir, id, e.Contents.ClusterID))
 	}
 }
 
@@ -192,19 +193,19 @@ func allLostSteps(p *Plan, o PlanOptions) []Step {
 	e := &p.Evidence
 	all := append(p.holdSteps(), []Step{
 		{Kind: StepStop, Text: "stop dockerd on " + e.thisHost()},
-		{Kind: StepFetch, Text: fmt.Sprintf("open %s beside the swarm directory", e.Snapshot.Name)},
+		{Kind: StepFetch, Text: fmt.Sprintf("unpack snapshot %s next to the swarm directory", e.Snapshot.Name)},
 		{Kind: StepPrepare, Text: describePrepare(p, e)},
-		{Kind: StepSwap, Text: "set whatever directory is there aside, complete, and put the copy in its place by one rename"},
+		{Kind: StepSwap, Text: "swap in the restored directory and keep the old one, if any"},
 		{Kind: StepStart, Text: "start dockerd on " + e.thisHost()},
 		{Kind: StepRevive, Text: describeRevive(p, e)},
 		{Kind: StepCompare, Text: "compare every object with the snapshot"},
 	}...)
 	all = append(all, finalSteps(p, o)...)
-	return append(all, Step{Kind: StepClean, Text: "remove the opened snapshot"})
+	return append(all, Step{Kind: StepClean, Text: "remove the unpacked snapshot"})
 }
 
 // KnownLost counts the entries after the snapshot that are known from logs which are
-// given up.
+// discarded.
 func (p *Plan) KnownLost() uint64 {
 	s, last := p.Evidence.Snapshot, p.Evidence.Contents.Index
 	if s != nil && s.Local != nil && (s.LocalCluster == "" || s.LocalCluster == p.Evidence.Contents.ClusterID) {

@@ -91,7 +91,7 @@ func TestPlanAllLostHearsAgents(t *testing.T) {
 			}
 			report.Leads, report.Term, report.Index = false, before.Contents.Term, before.Contents.Index+2
 			e := gather(t, o.Gather)
-			if _, err := NewPlan(e, o.Plan); !errors.Is(err, ErrBehind) || !strings.Contains(err.Error(), "2 entries ahead: run it on "+name+", without a snapshot") {
+			if _, err := NewPlan(e, o.Plan); !errors.Is(err, ErrBehind) || !strings.Contains(err.Error(), "2 entries ahead. Run the recovery on "+name+", without a snapshot") {
 				t.Errorf("a newer log: %v", err)
 			}
 			o.Plan.Behind = []string{name}

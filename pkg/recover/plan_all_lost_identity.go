@@ -24,7 +24,7 @@ func (e *Evidence) runsHere() bool {
 // refuseDuplicate refuses if another host runs with the node ID that this host gets.
 func refuseDuplicate(e *Evidence) error {
 	refuse := func(where string) error {
-		return fmt.Errorf("%w: %s at %s runs; two nodes cannot be one: stop it", ErrRevivable, e.Hostname, where)
+		return fmt.Errorf("%w: %s is still running at %s. Stop it, because two hosts cannot share a node ID", ErrRevivable, e.Hostname, where)
 	}
 	self := e.Snapshot.Manager
 	if self.Alive && !e.runsHere() {
@@ -49,7 +49,7 @@ func (p *Plan) chooseForSnapshot() error {
 	switch {
 	case !e.isOtherVoter():
 	case p.Method == ForceNewCluster:
-		return fmt.Errorf("this host is %s, and the engine's force-new-cluster keeps the node ID of %s; use the method %s", e.Hostname, e.Snapshot.TakenFrom.Hostname, Rebuild)
+		return fmt.Errorf("this host is %s, but force-new-cluster keeps the node ID of %s. Use the method %s", e.Hostname, e.Snapshot.TakenFrom.Hostname, Rebuild)
 	case p.Method == Auto:
 		p.Method, p.Why = Rebuild, fmt.Sprintf("this host is %s, and force-new-cluster keeps the node ID of %s", e.Hostname, e.Snapshot.TakenFrom.Hostname)
 		return nil

@@ -205,16 +205,16 @@ func TestAllLostAsOtherVoterRefuses(t *testing.T) {
 		change func(*hostCase)
 		want   string
 	}{
-		{"it answers at a peer's address", func(c *hostCase) { c.answerAt(addrOfM3, "m2") }, "m2 at 10.99.0.13:2377 runs"},
+		{"it answers at a peer's address", func(c *hostCase) { c.answerAt(addrOfM3, "m2") }, "m2 is still running at 10.99.0.13:2377"},
 		{"it answers at its old address", func(c *hostCase) {
 			c.leaveCertificateOf("m2")
 			c.at(addrOfNew)
 			c.answerAt(addrOfM2, "m2")
-		}, "m2 at 10.99.0.12:2377 runs"},
+		}, "m2 is still running at 10.99.0.12:2377"},
 		{"a named daemon is that node", func(c *hostCase) {
 			d := c.name("m1")
 			d.state, d.id = StatePending, c.ids["m2"]
-		}, "m2 at ssh://m1 runs"},
+		}, "m2 is still running at ssh://m1"},
 		{"force-new-cluster", func(c *hostCase) { c.o.Plan.Method = ForceNewCluster }, "keeps the node ID of m3"},
 	} {
 		bubble(t, test.name, func(t *testing.T) {

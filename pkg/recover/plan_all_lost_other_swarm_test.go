@@ -29,7 +29,7 @@ func TestPlanAllLostOverAnotherSwarm(t *testing.T) {
 				t.Errorf("got %v", err)
 			}
 			p, err := NewPlan(e, PlanOptions{OtherSwarm: true})
-			if err != nil || !strings.Contains(strings.Join(p.Warnings, "\n"), "set aside as asked, is of the swarm "+other) {
+			if err != nil || !strings.Contains(strings.Join(p.Warnings, "\n"), "belongs to swarm "+other+". As requested") {
 				t.Errorf("%+v, %v", p, err)
 			}
 		})

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // Ahead is another manager's log that is newer than the survivor's.
@@ -14,7 +16,7 @@ type Ahead struct {
 	// Entries counts the entries that the survivor lacks at least. If the terms differ,
 	// it may lack more.
 	Entries uint64 `json:"entries"`
-	// Given says that the operator gives this log up.
+	// Given says that the operator discards this log.
 	Given bool `json:"given_up"`
 }
 
@@ -30,7 +32,7 @@ func (e *Evidence) ahead(others []Position, given []string) ([]Ahead, error) {
 	c := e.Contents
 	for _, o := range others {
 		if o.ClusterID != "" && o.ClusterID != c.ClusterID {
-			return nil, fmt.Errorf("%s, node %s, is of the swarm %s: %w", o.Hostname, o.NodeID, o.ClusterID, ErrOtherSwarm)
+			return nil, fmt.Errorf("%s (node %s) belongs to swarm %s: %w", o.Hostname, o.NodeID, o.ClusterID, ErrOtherSwarm)
 		}
 		own := o.NodeID == c.NodeID && e.Snapshot == nil
 		if own || o.Term < c.Term || o.Term == c.Term && o.Index <= c.Index {
@@ -46,8 +48,8 @@ func (e *Evidence) ahead(others []Position, given []string) ([]Ahead, error) {
 	return all, nil
 }
 
-// refuseBehind refuses if another manager has a newer log, or a living one may have one,
-// unless the operator gives that log up.
+// refuseBehind refuses if another manager has a newer log, or a running one may have one,
+// unless the operator discards that log.
 func (p *Plan) refuseBehind(e *Evidence, o PlanOptions) (err error) {
 	if p.Ahead, err = e.ahead(e.Others, o.Behind); err != nil {
 		return err
@@ -65,35 +67,28 @@ func (p *Plan) refuseBehind(e *Evidence, o PlanOptions) (err error) {
 	if e.Snapshot != nil {
 		what, how = "the snapshot", ", without a snapshot"
 	}
-	return fmt.Errorf("%w: %s ends at index %d of term %d; %s: run it on %s%s", ErrBehind,
-		what, e.Contents.Index, e.Contents.Term, strings.Join(parts, "; "), p.Ahead[0].Hostname, how)
+	return fmt.Errorf("%w: %s ends at index %d of term %d, but %s. Run the recovery on %s%s", ErrBehind,
+		what, e.Contents.Index, e.Contents.Term, strings.Join(parts, ", and "), p.Ahead[0].Hostname, how)
 }
 
 // describeLead describes how far the log is ahead of one that ends in term.
 func (a Ahead) describeLead(term uint64) string {
 	if a.Term == term {
-		return plural(a.Entries, "entry", "entries") + " ahead"
+		return words.Count(a.Entries, "entry", "entries") + " ahead"
 	}
-	terms := plural(a.Term-term, "term", "terms")
+	terms := words.Count(a.Term-term, "term", "terms")
 	if a.Entries == 0 {
-		return terms + " ahead, though no longer"
+		return terms + " ahead, though not longer"
 	}
-	return terms + " and " + plural(a.Entries, "entry", "entries") + " ahead"
+	return terms + " and " + words.Count(a.Entries, "entry", "entries") + " ahead"
 }
 
-func plural(n uint64, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
-}
-
-// ErrLogPositionUnknown is returned by NewPlan if nobody reported how far the log of a living manager
+// ErrLogPositionUnknown is returned by NewPlan if nobody reported how far the log of a running manager
 // goes. It may be newer than the survivor's, and the recovery would delete it.
-var ErrLogPositionUnknown = errors.New("how far the log of a living manager goes is not known")
+var ErrLogPositionUnknown = errors.New("the log position of a running manager is unknown")
 
-// unknownPositions returns the living managers whose logs were not compared with the survivor's,
-// except those that are given up.
+// unknownPositions returns the running managers whose logs were not compared with the survivor's,
+// except those that are discarded.
 func (e *Evidence) unknownPositions(given []string) []string {
 	var names []string
 	called := e.namesOf(e.Peers)
@@ -163,7 +158,7 @@ func (e *Evidence) describeUnknownPosition(name string) string {
 	return strings.Join(why, "; ")
 }
 
-// describeLostLog describes what is lost with the log of a silent manager that comes back
+// describeLostLog describes what is lost with the log of an unreachable manager that comes back
 // without it. It is empty if nothing is lost.
 func (e *Evidence) describeLostLog(p Peer, by FencedBy) string {
 	if by == FencedLeft || by == FencedReplaced {
@@ -171,7 +166,7 @@ func (e *Evidence) describeLostLog(p Peer, by FencedBy) string {
 	}
 	log, known := e.logOf(p)
 	if !known {
-		return "what was written to its log and not to the survivor's; how far it goes is not known"
+		return "any writes that only this manager has (its log position is unknown)"
 	}
 	newer, err := e.ahead([]Position{log}, nil)
 	if err != nil || len(newer) == 0 {

@@ -22,7 +22,7 @@ log m4 4 100`)
 	p, err := NewPlan(e, o)
 	require.NoError(t, err)
 	want := map[string]string{
-		"m1": "what was written to its log and not to the survivor's; how far it goes is not known",
+		"m1": "any writes that only this manager has (its log position is unknown)",
 		"m2": "its log, 3 entries ahead",
 	}
 	for _, f := range p.Fences {

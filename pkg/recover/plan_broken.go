@@ -8,17 +8,22 @@ import (
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // logSpace is the space that a manager needs for its log: two files of 64 MB that the
 // engine allocates in advance, and as much again for everything else.
 const logSpace = 256 << 20
 
-// Broken is a manager that does not take part in a swarm that serves.
+// ErrNodeIDInUse accompanies ErrAlive if another host participates in raft with this host's
+// node ID.
+var ErrNodeIDInUse = errors.New("another host has this node ID")
+
+// Broken is a manager that does not participate in raft, in a swarm with a quorum.
 type Broken struct {
 	Hostname string `json:"hostname"`
-	// NodeID is the id of its node object. Addr is the address at which it joins: that of
-	// its raft member, unless the operator gives another.
+	// NodeID is the id of its node object. Addr is the address at which it joins: the
+	// address of its raft member, unless the operator gives another.
 	NodeID string `json:"node_id"`
 	Addr   string `json:"addr,omitempty"`
 	// Here says that it is the manager of this host.
@@ -26,7 +31,7 @@ type Broken struct {
 	Why  string `json:"why"`
 }
 
-// isBroken reports whether a swarm that serves lacks this host's manager or a named one.
+// isBroken reports whether a swarm with a quorum lacks this host's manager or a named one.
 // For some seconds the swarm still lists a dead manager as reachable, so this host's
 // manager must also see a leader.
 func isBroken(e *Evidence, o PlanOptions) bool {
@@ -67,11 +72,11 @@ func (e *Evidence) brokenManagers(o PlanOptions) ([]Broken, error) {
 	return all, nil
 }
 
-// brokenHere returns nothing if this host's manager takes part in the swarm.
+// brokenHere returns nothing if this host's manager participates in raft.
 func (e *Evidence) brokenHere(o PlanOptions) ([]Broken, error) {
 	n, ok := e.Serving.node(e.Serving.Self)
 	if !ok && e.DirError != "" {
-		return nil, fmt.Errorf("%s, whose directory names no node (%s): %w", cmp.Or(e.Hostname, "this host"), e.DirError, ErrUnknownManager)
+		return nil, fmt.Errorf("the swarm directory of %s has no node ID (%s): %w", cmp.Or(e.Hostname, "this host"), e.DirError, ErrUnknownManager)
 	}
 	if ok && n.Ready && !n.Manager && !n.Voter {
 		return nil, fmt.Errorf("%s is a healthy worker: %w", cmp.Or(e.Hostname, "this host"), ErrNotVoter)
@@ -93,29 +98,29 @@ func (e *Evidence) brokenHere(o PlanOptions) ([]Broken, error) {
 	case e.Damage != nil:
 		b.Why = fmt.Sprintf("its log is damaged: %s at byte %d: %s", e.Damage.File, e.Damage.Offset, e.Damage.What)
 	case !n.Voter:
-		b.Why = "the swarm does not count it among its voters any more"
+		b.Why = "it is no longer a voter in the swarm"
 	case duplicate != "" && n.Reachable:
-		return nil, fmt.Errorf("%s takes part with the node id of %s, whose certificate it may have been given by mistake: first have %s leave (docker swarm leave --force): %w", duplicate, e.Hostname, duplicate, ErrAlive)
+		return nil, &multiError{fmt.Sprintf("%s is running with the node ID of %s, and may have been given that certificate by mistake. Make %[1]s leave the swarm first", duplicate, e.Hostname), []error{ErrNodeIDInUse, ErrAlive}}
 	case duplicate != "":
 		b.Addr = e.Engine.withPort(n.Addr)
-		b.Why = fmt.Sprintf("its vote is at the address of %s, which may have been given its certificate by mistake: have %s leave (docker swarm leave --force), and join it again", duplicate, duplicate)
+		b.Why = fmt.Sprintf("its raft member has the address of %s, which may have been given its certificate by mistake. Run `docker swarm leave --force` on %[1]s, and join %[1]s again", duplicate)
 	case e.Engine.State == StateError && !n.Reachable:
-		b.Why = "its daemon: " + e.Engine.Error
+		b.Why = "dockerd reports: " + e.Engine.Error
 	case requested:
-		b.Why = "as asked with --replace"
+		b.Why = "requested with --replace"
 	default:
-		return nil, fmt.Errorf("%w: %s, whose log is whole as of entry %d; its daemon: %s", ErrMayReturn, e.Hostname, e.Contents.Index, e.daemonState())
+		return nil, fmt.Errorf("%w: the log of %s is intact up to entry %d (dockerd: %s)", ErrMayReturn, e.Hostname, e.Contents.Index, e.daemonState())
 	}
 	return []Broken{b}, nil
 }
 
-// refuseClone refuses if the manager lives on another host and this host only has a copy
+// refuseClone refuses if the manager runs on another host and this host only has a copy
 // of it, for example a cloned virtual machine.
 func (e *Evidence) refuseClone(n Node, duplicate string) error {
 	if !n.Reachable || duplicate != "" || isHere(n.Addr, e.Addrs) || isHere(n.Host, e.Addrs) {
 		return nil
 	}
-	return fmt.Errorf("%w: node %s is %s at %s, and serves", ErrClonedManager, n.ID, n.Hostname, n.Addr)
+	return fmt.Errorf("%w: node %s is running as %s at %s", ErrClonedManager, n.ID, n.Hostname, n.Addr)
 }
 
 // duplicateOf returns the node at whose address the swarm has this host's vote. It returns an
@@ -138,7 +143,7 @@ func (e *Evidence) daemonState() string {
 func (e *Evidence) brokenThere(m Manager, o PlanOptions) (Broken, error) {
 	lost := slices.DeleteFunc(e.Serving.nodesNamed(m.Name), func(n Node) bool { return n.Reachable || !n.Manager && !n.Voter })
 	if len(lost) != 1 {
-		return Broken{}, fmt.Errorf("%s, which %d unreachable managers are called: %w", m.Name, len(lost), ErrUnknownManager)
+		return Broken{}, fmt.Errorf("%s matches %s: %w", m.Name, words.Count(len(lost), "unreachable manager", "unreachable managers"), ErrUnknownManager)
 	}
 	n := lost[0]
 	b := Broken{Hostname: m.Name, NodeID: n.ID, Addr: n.Addr}
@@ -149,21 +154,21 @@ func (e *Evidence) brokenThere(m Manager, o PlanOptions) (Broken, error) {
 	requested := slices.Contains(o.Replace, m.Name) || slices.Contains(o.Replace, n.ID)
 	switch {
 	case m.Error != "":
-		return b, fmt.Errorf("%s, whose daemon does not answer (%s): %w", m.Name, m.Error, ErrManagerUnreachable)
+		return b, fmt.Errorf("dockerd on %s does not answer (%s): %w", m.Name, m.Error, ErrManagerUnreachable)
 	case m.Status.ClusterID != "" && m.Status.ClusterID != e.Serving.ClusterID:
 		return b, fmt.Errorf("%s is in the swarm %s: %w", m.Name, m.Status.ClusterID, ErrOtherSwarm)
 	case m.Status.ClusterID == "" && m.Status.NodeID != "" && !e.Serving.hasNode(m.Status.NodeID): // as of a worker
-		return b, fmt.Errorf("%s is node %s, which this swarm does not have: %w", m.Name, m.Status.NodeID, ErrOtherSwarm)
+		return b, fmt.Errorf("%s is node %s, which is not in this swarm: %w", m.Name, m.Status.NodeID, ErrOtherSwarm)
 	case m.Status.tooEarly():
 		return b, m.Status.clockError(m.Name)
 	case m.Status.State == StateInactive:
-		b.Why = "its daemon is in no swarm"
+		b.Why = "its dockerd is not in a swarm"
 	case m.Status.State == StateError:
-		b.Why = "its daemon: " + m.Status.Error
+		b.Why = "dockerd reports: " + m.Status.Error
 	case requested:
-		b.Why = "as asked with --replace"
+		b.Why = "requested with --replace"
 	default:
-		return b, fmt.Errorf("%w: %s, which is %s", ErrMayReturn, m.Name, strings.TrimSpace(m.Status.State+" "+m.Status.Error))
+		return b, fmt.Errorf("%w: %s is %s", ErrMayReturn, m.Name, strings.TrimSpace(m.Status.State+" "+m.Status.Error))
 	}
 	return b, nil
 }
@@ -177,7 +182,7 @@ func planBroken(p *Plan, e *Evidence, o PlanOptions) error {
 		return err
 	}
 	if len(o.Promote) > 0 || len(o.Remove) > 0 {
-		return fmt.Errorf("--promote and --remove need a separate plan: %s must join again first", all[0].Hostname)
+		return fmt.Errorf("promoting or removing nodes needs a separate plan, because %s must rejoin first", all[0].Hostname)
 	}
 	p.Broken = all
 	if err := p.placeBroken(o); err != nil {
@@ -196,8 +201,8 @@ func planBroken(p *Plan, e *Evidence, o PlanOptions) error {
 			p.warnListen(b.Hostname, b.NodeID, b.Addr)
 		}
 	}
-	p.Why = "the swarm serves: the broken manager is removed and joined anew, and no directory is copied"
-	p.Steps = append(p.Steps, Step{Kind: StepVerifyRepair, Text: fmt.Sprintf("prove: %s, a write is accepted", left.tally())})
+	p.Why = "the swarm has a quorum, so the broken manager is removed and rejoins; no directory is copied"
+	p.Steps = append(p.Steps, verifyRepairStep(left.tally()))
 	return nil
 }
 
@@ -208,34 +213,34 @@ func (b Broken) steps(left *Serving, e *Evidence, keepsID bool) ([]Step, error) 
 	var all []Step
 	if b.Here {
 		if e.Serving.Through == e.Hostname && !slices.ContainsFunc(e.Managers, func(m Manager) bool { return m.Leads }) {
-			return nil, fmt.Errorf("%s asked itself, name another manager with --manager: %w", e.Hostname, ErrManagerUnreachable)
+			return nil, fmt.Errorf("no working manager other than %s is named: %w", e.Hostname, ErrManagerUnreachable)
 		}
-		if room := e.Serving.Free; room < logSpace {
-			return nil, fmt.Errorf("%s: %w: %s are left, a manager needs %s", e.Dir, ErrDiskFull, units.MiB(room), units.SizeWords(logSpace))
+		if free := e.Serving.Free; free < logSpace {
+			return nil, fmt.Errorf("%s: %w: %s free, but a manager needs %s", e.Dir, ErrDiskFull, units.MiB(free), units.SizeWords(logSpace))
 		}
 		if err := left.refuseStop(n); err != nil {
 			return nil, err
 		}
-		all = append(all, Step{StepAside, b.Hostname, fmt.Sprintf("stop dockerd on %s and set %s aside, complete: %s meanwhile", b.Hostname, e.Dir, left.tally().stopped(n))})
+		all = append(all, Step{StepAside, b.Hostname, fmt.Sprintf("stop dockerd on %s, then rename and keep %s (meanwhile %s)", b.Hostname, e.Dir, left.tally().stopped(n).describe())})
 	}
 	if n.Voter {
 		if err := left.refuseRemoval(n); err != nil {
 			return nil, err
 		}
-		all = append(all, Step{StepDemote, b.NodeID, fmt.Sprintf("demote %s, node %s (%s): from %s to %s", b.Hostname, b.NodeID, n.describeRole(), left.tally(), left.tally().without(n))})
+		all = append(all, demoteStep(b.Hostname, n, left.tally().without(n)))
 	}
 	if b.Here {
-		all = append(all, Step{StepStart, b.Hostname, "start dockerd on " + b.Hostname + ", in no swarm"})
+		all = append(all, Step{StepStart, b.Hostname, "start dockerd on " + b.Hostname + ", outside the swarm"})
 	} else {
-		all = append(all, Step{StepLeave, b.Hostname, fmt.Sprintf("let %s leave the swarm; its engine wipes its directory (to keep that, run the plan there)", b.Hostname)})
+		all = append(all, Step{StepLeave, b.Hostname, fmt.Sprintf("make %s leave the swarm, which deletes its swarm directory (to keep the directory, run the plan on %[1]s)", b.Hostname)})
 	}
 	left.remove(b.NodeID)
 	left.Nodes = append(left.Nodes, Node{Hostname: b.Hostname, Manager: true, Voter: true, Reachable: true})
-	finish := "give it the labels and the availability of its old node object, and remove that"
+	finish := "restore the labels and availability of " + b.Hostname + ", and remove its old node"
 	if keepsID {
 		finish = "wait until " + b.Hostname + " has renewed the certificate for its old node ID"
 	}
 	return append(all,
-		Step{StepJoin, b.Hostname, fmt.Sprintf("join %s at %s, wait until it is Reachable and has caught up: %s", b.Hostname, cmp.Or(b.Addr, "an address of the engine's choice"), left.tally())},
+		Step{StepJoin, b.Hostname, fmt.Sprintf("join %s at %s and wait until it has caught up (then %s)", b.Hostname, cmp.Or(b.Addr, "an address that dockerd chooses"), left.tally().describe())},
 		Step{StepRestoreLabels, b.Hostname, finish}), nil
 }

@@ -20,7 +20,7 @@ import (
 type Validity = nodedir.Validity
 
 // What a certificate can be. An engine that forces a new cluster accepts an expired one,
-// but none that begins in the future.
+// but not one that is not valid yet.
 const (
 	Valid       Validity = nodedir.Valid       // "valid"
 	Expired     Validity = nodedir.Expired     // "expired"
@@ -81,7 +81,7 @@ func expiredNodes(st *raftlog.State, self string, now time.Time) ([]ExpiredNode,
 	return all, nil
 }
 
-// expired reports whether the daemon runs but does not serve because its certificate has
+// expired reports whether the daemon runs but its manager does not, because its certificate has
 // expired. A locked daemon does not report that.
 func (m Manager) expired() bool {
 	text := m.Status.Error
@@ -97,12 +97,12 @@ func (s Status) tooEarly() bool {
 }
 
 func (s Status) clockError(name string) error {
-	return fmt.Errorf("%s, whose daemon says: %s: %w", name, s.Error, ErrClock)
+	return fmt.Errorf("dockerd on %s reports: %s: %w", name, s.Error, ErrClock)
 }
 
 func (e *Evidence) refuseClock() error {
 	if c := e.Certificate; c.State == NotYetValid {
-		return fmt.Errorf("the certificate of %s begins at %s: %w", e.Hostname, units.Timestamp(c.NotBefore), ErrClock)
+		return fmt.Errorf("the certificate of %s is not valid until %s: %w", e.Hostname, units.Timestamp(c.NotBefore), ErrClock)
 	}
 	return nil
 }
@@ -117,7 +117,7 @@ func (e *Evidence) refuseCertificate() error {
 		return err
 	}
 	if c := e.Certificate; c.State == Expired && c.ExternalCA {
-		return fmt.Errorf("the certificate of %s, node %s of cluster %s, expired at %s: %w", e.Hostname, e.Contents.NodeID, e.Contents.ClusterID, units.Timestamp(c.NotAfter), ErrExternalCA)
+		return fmt.Errorf("the certificate of %s (node %s of cluster %s) expired at %s: %w", e.Hostname, e.Contents.NodeID, e.Contents.ClusterID, units.Timestamp(c.NotAfter), ErrExternalCA)
 	}
 	return nil
 }
@@ -131,9 +131,9 @@ func (p *Plan) warnOutside() {
 	if !c.AsksOutside && !c.ExternalCA {
 		return
 	}
-	p.Warnings = append(p.Warnings, "the swarm's CA is external: no manager or worker joins unless it answers")
+	p.Warnings = append(p.Warnings, "the swarm uses an external CA. No manager or worker can join while the CA is unreachable.")
 	if c.ExternalCA && p.Method == ForceNewCluster {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("a force-new-cluster fails unless the external CA answers; the method %s needs it for the joins alone", Rebuild))
+		p.Warnings = append(p.Warnings, fmt.Sprintf("force-new-cluster fails if the external CA is unreachable. The method %s needs the CA only to join nodes.", Rebuild))
 	}
 }
 

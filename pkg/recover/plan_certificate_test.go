@@ -87,7 +87,7 @@ func TestExpiredCertificate(t *testing.T) {
 			if c := p.Evidence.Certificate; c.State != Expired || c.ExternalCA {
 				t.Errorf("%+v", c)
 			}
-			if !strings.Contains(p.Steps[1].Text, "renew the node certificate, expired since ") {
+			if !strings.Contains(p.Steps[1].Text, "renew the node certificate (expired ") {
 				t.Errorf("the plan says %s", p.Steps[1].Text)
 			}
 			dst := prepared(t, s.swarm, PlanOptions{Method: method})

@@ -5,11 +5,11 @@ import (
 	"slices"
 )
 
-// Fence says why a silent manager will not act on its old log any more. By is empty if
-// nothing proves that. Return describes what happens if the manager comes back with its
+// Fence says why an unreachable manager will not act on its old log any more. By is empty if
+// there is no evidence of that. Return describes what happens if the manager comes back with its
 // old log anyway.
 type Fence struct {
-	// Name is the host name, or the node id if other nodes have the same name.
+	// Name is the host name, or the node ID if other nodes have the same name.
 	Name   string   `json:"name"`
 	NodeID string   `json:"node_id"`
 	By     FencedBy `json:"by,omitempty"`
@@ -29,7 +29,7 @@ const (
 	// was reinstalled and joined again.
 	FencedReplaced FencedBy = "replaced"
 	// FencedAgent: its agent answers, and stops the daemon before anything is changed.
-	// The agent's report afterwards is the proof.
+	// The agent's report afterwards verifies that.
 	FencedAgent FencedBy = "agent"
 	// FencedReached: its daemon answers and has no leader. The recovery makes
 	// it leave.
@@ -104,18 +104,18 @@ func (e *Evidence) fencedBy(p Peer, o PlanOptions) FencedBy {
 // on Docker 20.10.24 with a majority of two behind a partition that healed, and with one
 // of them alone.
 const (
-	returnsToNothing = "it has no log to come back with"
-	returnsAsJoiner  = "it leaves the lost swarm and joins as a new member"
-	returnsNamed     = "this swarm does not let it in until the recovery asks for it; then it leaves the lost swarm and joins"
-	returnsHeld      = "its agent keeps it stopped until the recovery asks for it; then it leaves the lost swarm and joins"
-	returnsReleased  = "its agent keeps it stopped until `swarmdr recover unfence` there; then "
-	returnsRejected  = "this swarm does not let it in: alone it finds no leader; old managers that make a majority" +
-		" go on as a swarm of their own beside this one, and none of its writes come over; a worker that looks for" +
-		" a manager anew may end up in either, which replaces its containers;" +
-		" `docker swarm leave --force` on it ends that"
-	returnsDuplicate     = "it is the same node as the recovered one: never start it with its old directory"
-	returnsDuplicateHeld = "its agent keeps it stopped; it is the same node as the recovered one:" +
-		" set its old directory aside before `swarmdr recover unfence` there"
+	returnsToNothing = "it has no log, so it cannot affect the swarm"
+	returnsAsJoiner  = "it leaves the old swarm and joins as a new member"
+	returnsNamed     = "the recovered swarm rejects it until the recovery makes it leave the old swarm and rejoin"
+	returnsHeld      = "its agent keeps it stopped until the recovery makes it leave the old swarm and rejoin"
+	returnsReleased  = "its agent keeps it stopped until you run `swarmdr recover unfence` on that host. After that, "
+	returnsRejected  = "the recovered swarm rejects it, and alone it finds no leader. If a majority of the old managers returns," +
+		" they form a second swarm (split brain) whose writes never reach this one. A worker that reconnects" +
+		" may end up in either swarm, which replaces its containers." +
+		" Keep the old manager switched off, or run `docker swarm leave --force` on it."
+	returnsDuplicate     = "it has the same node ID as the recovered manager. Never start it with its old swarm directory."
+	returnsDuplicateHeld = "its agent keeps it stopped, because it has the same node ID as the recovered manager." +
+		" Rename its old swarm directory before you run `swarmdr recover unfence` on that host."
 )
 
 func describeReturn(by FencedBy, named bool) string {
@@ -137,9 +137,9 @@ func describeReturn(by FencedBy, named bool) string {
 // describeKeptReturn describes the same for a manager whose node object stays.
 func describeKeptReturn(by FencedBy) string {
 	if by == FencedAgent {
-		return "its agent keeps it stopped until the recovery asks for it; then it discards its log and rejoins under its old node ID"
+		return "its agent keeps it stopped until the recovery starts it. It then discards its log and rejoins under its old node ID."
 	}
-	return "once it reaches the recovered swarm, it discards its log and rejoins under its old node ID, even before the recovery asks for it"
+	return "once it reaches the recovered swarm, it discards its log and rejoins under its old node ID, even before its step in this plan"
 }
 
 // describeDuplicateReturn describes the same for the manager that a snapshot was taken from, if
@@ -151,7 +151,7 @@ func describeDuplicateReturn(by FencedBy) string {
 	return returnsDuplicate
 }
 
-// Unfenced returns the silent managers that nothing proves to be fenced.
+// Unfenced returns the unreachable managers that are not known to be fenced.
 func (p *Plan) Unfenced() []string {
 	var names []string
 	for _, f := range p.Fences {
@@ -163,7 +163,7 @@ func (p *Plan) Unfenced() []string {
 }
 
 // serving returns the managers whose daemons or agents report a leader. The swarm then
-// lives on where this host does not see it.
+// is still running where this host does not see it.
 func (e *Evidence) serving() []string {
 	var names []string
 	for _, m := range e.Managers {

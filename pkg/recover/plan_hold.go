@@ -13,7 +13,7 @@ func (p Peer) holdable(self string) bool {
 
 // isCutOff reports whether the manager's daemon runs, is unlocked and has no leader, but
 // nobody can reach it. Only a repaired network brings such a manager back. Its agent can
-// hold it.
+// keep it stopped.
 func (e *Evidence) isCutOff(m Manager) bool {
 	i := slices.IndexFunc(e.Peers, func(p Peer) bool { return p.NodeID == m.NodeID })
 	runs := m.Status.State == StateActive || m.Status.State == StatePending
@@ -31,7 +31,7 @@ func (p *Plan) holdSteps() []Step {
 	var all []Step
 	for _, f := range p.Fences {
 		if f.By == FencedAgent {
-			all = append(all, Step{StepHold, f.NodeID, fmt.Sprintf("have the agent of %s stop its dockerd and keep it stopped", f.Name)})
+			all = append(all, Step{StepHold, f.NodeID, fmt.Sprintf("stop dockerd on %s through its agent, and keep it stopped", f.Name)})
 		}
 	}
 	return all
@@ -58,29 +58,29 @@ func (p *Plan) warnHeld(e *Evidence, peer *Peer) {
 	if peer.Agent.Hold != nil || e.hasExpired(peer.NodeID) {
 		return
 	}
-	text := "%s runs and has no leader, as its agent says, though nobody answers at %s: once the network is repaired, the old managers may come back without a recovery"
+	text := "%s is running without a leader, according to its agent, but %s is unreachable. If you repair the network, the old managers may come back without a recovery."
 	if peer.Agent.Stopped {
-		text = "%s is stopped, as its agent says, and its log is there, at %s: started, it may come back without a recovery"
+		text = "%s (%s) is stopped but still has its log, according to its agent. If you start it, it may come back without a recovery."
 	}
-	p.Warnings = append(p.Warnings, fmt.Sprintf("dockerd of "+text, peer.Hostname, peer.Addr))
+	p.Warnings = append(p.Warnings, fmt.Sprintf("dockerd on "+text, peer.Hostname, peer.Addr))
 }
 
 // warnLocked names a cause that needs no recovery: with autolock, a reboot of all hosts
-// leaves every manager locked and silent.
+// leaves every manager locked and unreachable.
 func (p *Plan) warnLocked() {
-	unproven := slices.ContainsFunc(p.Fences, func(f Fence) bool { return f.By == "" || f.By == FencedConfirmed })
-	if p.Evidence.Engine.State == StateLocked && unproven && p.Evidence.Origin == nil {
-		p.Warnings = append(p.Warnings, "dockerd here waits for its unlock key, and the silent managers may only be locked too: `swarmdr key unlock` on each of them first")
+	unverified := slices.ContainsFunc(p.Fences, func(f Fence) bool { return f.By == "" || f.By == FencedConfirmed })
+	if p.Evidence.Engine.State == StateLocked && unverified && p.Evidence.Origin == nil {
+		p.Warnings = append(p.Warnings, "dockerd on this host is locked, and the unreachable managers may only be locked too. Run `swarmdr key unlock` on each of them first.")
 	}
 }
 
-// warnOthersHold names silent managers that another recovery keeps stopped.
+// warnOthersHold names unreachable managers that another recovery keeps stopped.
 func (p *Plan) warnOthersHold(e *Evidence) {
 	for _, peer := range e.Elsewhere() {
 		a := peer.Agent
 		if peer.Alive || a == nil || a.Hold == nil || a.Hold.From == e.Contents.NodeID {
 			continue
 		}
-		p.Warnings = append(p.Warnings, fmt.Sprintf("another recovery, %s of node %s, keeps dockerd of %s stopped: make sure that it is over", a.Hold.Token, a.Hold.From, peer.Hostname))
+		p.Warnings = append(p.Warnings, fmt.Sprintf("another recovery (%s, from node %s) keeps dockerd on %s stopped. Make sure that it has finished or was abandoned.", a.Hold.Token, a.Hold.From, peer.Hostname))
 	}
 }

@@ -49,7 +49,7 @@ func (p *Plan) planIdentities(o PlanOptions) {
 	}
 }
 
-// planBrokenIdentity decides for a manager that rejoins a swarm that serves.
+// planBrokenIdentity decides for a manager that rejoins a swarm with a quorum.
 func (p *Plan) planBrokenIdentity(b Broken, o PlanOptions) {
 	e := &p.Evidence
 	n, listed := e.Serving.node(b.NodeID)

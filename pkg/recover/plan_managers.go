@@ -1,10 +1,13 @@
 package recover
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // planManagers checks the promotions, puts the joining managers in order, and adds
@@ -32,12 +35,12 @@ func (e *Evidence) refusePromotion(name string) error {
 		return fmt.Errorf("promote %s: %w", name, ErrUnknownWorker)
 	}
 	if e.Rewind != nil && slices.ContainsFunc(e.Rewind.Lost, func(o ObjectRef) bool { return o.ID == id }) {
-		return fmt.Errorf("promote %s: it joined after index %d, and has to join again first: %w", name, e.Rewind.Index, ErrUnknownWorker)
+		return fmt.Errorf("promote %s: the node joined after index %d and must rejoin first: %w", name, e.Rewind.Index, ErrUnknownWorker)
 	}
 	return nil
 }
 
-// worker returns the worker with that host name or node id, zero if there is none.
+// worker returns the worker with that host name or node ID, zero if there is none.
 func (e *Evidence) worker(name string) Worker {
 	w, _ := find(e.Workers, func(w Worker) bool { return w.Hostname == name || w.NodeID == name })
 	return w
@@ -48,7 +51,7 @@ func (e *Evidence) worker(name string) Worker {
 func (e *Evidence) refuseFailover(o PlanOptions) error {
 	others := len(o.Promote) > 0 || slices.ContainsFunc(e.Peers, func(p Peer) bool { return p.Alive })
 	if o.ProveFailover && others && len(e.Managers) == 0 {
-		return fmt.Errorf("prove a failover: while the leader is stopped another manager has to be asked who leads, and none is named")
+		return errors.New("verify a failover: no other manager is named, but one must report the new leader")
 	}
 	return nil
 }
@@ -56,24 +59,24 @@ func (e *Evidence) refuseFailover(o PlanOptions) error {
 func (p *Plan) warnManagers(zoneCounts zoneCounts, o PlanOptions) {
 	managers := zoneCounts.total()
 	if managers%2 == 0 {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("there will be %d managers: an even number survives no more failures than %d would", managers, managers-1))
+		p.Warnings = append(p.Warnings, fmt.Sprintf("there will be %d managers, an even number, which tolerates no more failures than %d", managers, managers-1))
 	}
 	if o.ProveFailover && managers < 3 {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("no leader will be stopped: %d managers cannot lose one", managers))
+		p.Warnings = append(p.Warnings, fmt.Sprintf("the failover test is skipped, because a swarm with %s cannot lose one", words.Count(managers, "manager", "managers")))
 	}
 	p.Warnings = append(p.Warnings, zoneCounts.majorities()...)
 	for _, name := range o.Promote {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("%s must have had its dockerd restarted since it joined the swarm: until then it would dial the manager that it joined through, which may be gone", name))
+		p.Warnings = append(p.Warnings, fmt.Sprintf("dockerd on %s must have been restarted since it joined the swarm. Otherwise it connects to the manager that it joined through, which may be gone.", name))
 	}
 	for _, m := range p.Evidence.Managers {
 		p.warnListen(m.Name, m.NodeID, m.Addr)
 		if p.Evidence.DataPath != "" && p.Evidence.dataPath(m.NodeID) == "" {
-			p.Warnings = append(p.Warnings, fmt.Sprintf("%s will have its overlay networks at the address that it advertises; this manager has them at %s: if %s had a --data-path-addr of its own, join it by hand", m.Name, p.Evidence.DataPath, m.Name))
+			p.Warnings = append(p.Warnings, fmt.Sprintf("%s will use its advertised address for overlay networks, but this manager uses a separate address, %s. If %[1]s had its own --data-path-addr, join it manually.", m.Name, p.Evidence.DataPath))
 		}
 	}
 	for _, peer := range p.Evidence.Peers {
 		if peer.foreign() {
-			p.Warnings = append(p.Warnings, fmt.Sprintf("at %s of %s a manager of another swarm answers, node %s of cluster %s: that does not show that this one is alive", peer.Addr, peer.Hostname, peer.Answer.NodeID, peer.Answer.ClusterID))
+			p.Warnings = append(p.Warnings, fmt.Sprintf("a manager of another swarm answers at %s, the address of %s (node %[3]s of cluster %[4]s). That does not show that %[2]s is running.", peer.Addr, peer.Hostname, peer.Answer.NodeID, peer.Answer.ClusterID))
 		}
 	}
 }
@@ -83,19 +86,19 @@ func (p *Plan) warnManagers(zoneCounts zoneCounts, o PlanOptions) {
 func (p *Plan) warnLabels() {
 	for _, peer := range p.Evidence.Peers {
 		if !peer.Alive && !p.Evidence.isNamed(peer.NodeID) && len(peer.Labels) > 0 {
-			p.Warnings = append(p.Warnings, fmt.Sprintf("the labels of %s are lost with its node object: %s; --manager %s=URL joins it again and keeps them, and `swarmdr log state --reveal` shows them now",
+			p.Warnings = append(p.Warnings, fmt.Sprintf("the labels of %s are lost when its node is removed: %s. To rejoin it and keep them, add --manager %s=URL. To see their values, run `swarmdr log state --reveal`.",
 				peer.Hostname, strings.Join(peer.Labels, ", "), p.Evidence.nameOf(peer)))
 		}
 	}
 }
 
-// warnLost names what only other managers have and this recovery gives up.
+// warnLost names what only other managers have and this recovery discards.
 func (p *Plan) warnLost(o PlanOptions) {
 	for _, a := range p.Ahead {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("LOST as asked: %s, %s", a, a.describeLead(p.Evidence.Contents.Term)))
+		p.Warnings = append(p.Warnings, fmt.Sprintf("LOST as requested: %s, %s", a, a.describeLead(p.Evidence.Contents.Term)))
 	}
 	for _, name := range p.Evidence.unknownPositions(o.Fenced) {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("LOST as asked: what %s alone has in its log; how far that goes is not known", name))
+		p.Warnings = append(p.Warnings, fmt.Sprintf("LOST as requested: any writes that only %s has (its log position is unknown)", name))
 	}
 }
 
@@ -146,7 +149,7 @@ func (s zoneCounts) majorities() []string {
 	managers := s.total()
 	for _, zone := range slices.Sorted(maps.Keys(s)) {
 		if zone != "" && managers > 1 && managers-s[zone] <= managers/2 {
-			all = append(all, fmt.Sprintf("the loss of zone %s would take the quorum: %d of %d managers will be there", zone, s[zone], managers))
+			all = append(all, fmt.Sprintf("losing zone %s would lose the quorum, because it will have %d of the %d managers", zone, s[zone], managers))
 		}
 	}
 	return all

@@ -11,7 +11,7 @@ import (
 
 // ErrAmbiguousName is returned by NewPlan for a host name that several nodes have. The operator
 // can name the node by its id.
-var ErrAmbiguousName = errors.New("several nodes have that host name, name one by its id")
+var ErrAmbiguousName = errors.New("several nodes have that host name, so use a node ID")
 
 // refuseAmbiguousNames refuses host names in the options that fit several managers or workers.
 func (e *Evidence) refuseAmbiguousNames(o PlanOptions) error {
@@ -59,7 +59,7 @@ func refuseAmbiguous(name string, ids []string) error {
 	return fmt.Errorf("%s: %w: %s", name, ErrAmbiguousName, strings.Join(ids, ", "))
 }
 
-// managersNamed returns the node ids of the voters with that host name. The old node of
+// managersNamed returns the node IDs of the voters with that host name. The old node of
 // a reinstalled host does not count.
 func (e *Evidence) managersNamed(name string) []string {
 	var ids []string
@@ -76,7 +76,7 @@ func (e *Evidence) managersNamed(name string) []string {
 
 func (p Peer) hasName(name string) bool { return p.Hostname == name || p.NodeID == name }
 
-// nameOf returns the word by which options name the peer: its host name or its node id.
+// nameOf returns the word by which options name the peer: its host name or its node ID.
 func (e *Evidence) nameOf(p Peer) string {
 	count := boolToInt(p.Hostname == e.Hostname)
 	for _, other := range e.Peers {

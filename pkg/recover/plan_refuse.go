@@ -16,7 +16,7 @@ func refuseOtherDir(own, dir string) error {
 	if own == "" {
 		return nil
 	}
-	return fmt.Errorf("%w: %s, and not %s", ErrOtherDir, own, dir)
+	return fmt.Errorf("%w: %s, not %s", ErrOtherDir, own, dir)
 }
 
 func (e *Evidence) refuseTaken() error {
@@ -31,7 +31,7 @@ func (e *Evidence) refuseNoSpace() error {
 	if e.Room == nil || e.Room.Free >= e.Room.Needed {
 		return nil
 	}
-	return fmt.Errorf("%s: %w: %s are left, and %s needed", filepath.Dir(e.Dir), ErrNoSpaceForCopy, units.MiB(e.Room.Free), units.MiB(e.Room.Needed))
+	return fmt.Errorf("%s: %w: %s free, %s needed", filepath.Dir(e.Dir), ErrNoSpaceForCopy, units.MiB(e.Room.Free), units.MiB(e.Room.Needed))
 }
 
 // refuseUnrenamable refuses a plan that would fail later because the directory cannot be
@@ -44,7 +44,7 @@ func (p *Plan) refuseUnrenamable() error {
 	return fmt.Errorf("%w: %s", ErrNoExchange, p.Evidence.Fixed)
 }
 
-// refuseUnswappable tries whether the directories can be exchanged, before anything is
+// refuseUnswappable tests whether the directories can be exchanged, before anything is
 // stopped.
 func (p *Plan) refuseUnswappable() error {
 	if p.serves() {
@@ -57,7 +57,7 @@ func (p *Plan) refuseUnswappable() error {
 	return fmt.Errorf("%w: %w", ErrNoExchange, err)
 }
 
-// refuseDamage refuses to lose entries behind a damage, unless the operator accepts that.
+// refuseDamage refuses to lose the entries after a damaged record, unless the operator accepts that.
 func (e *Evidence) refuseDamage(o PlanOptions) error {
 	d := e.Damage
 	if d == nil || o.AcceptLoss {
@@ -69,13 +69,13 @@ func (e *Evidence) refuseDamage(o PlanOptions) error {
 func describeRepair(e *Evidence) string {
 	text := ""
 	if e.Torn {
-		text += ", cut off the last record, which is half written and was never acknowledged"
+		text += ", drop the incomplete last record (never acknowledged)"
 	}
 	if d := e.Damage; d != nil {
 		text += fmt.Sprintf(" before the damage (LOST: %s)", d.loss(e.Contents.Index))
 	}
 	if c := e.Certificate; c.State == Expired {
-		text += fmt.Sprintf(", renew the node certificate, expired since %s, with the CA key in the log", units.Time(c.NotAfter))
+		text += fmt.Sprintf(", renew the node certificate (expired %s) with the CA key in the log", units.Time(c.NotAfter))
 	}
 	return text
 }

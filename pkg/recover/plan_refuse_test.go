@@ -63,7 +63,7 @@ func TestDamagedLog(t *testing.T) {
 		t.Error("force-new-cluster on a damaged log is not refused")
 	}
 	p, err := NewPlan(e, PlanOptions{AcceptLoss: true})
-	if err != nil || p.Method != Rebuild || !strings.Contains(p.Steps[1].Text, "LOST: the entries from ") {
+	if err != nil || p.Method != Rebuild || !strings.Contains(p.Steps[1].Text, "LOST: at least ") {
 		t.Fatalf("%+v, %v", p, err)
 	}
 	r := &run{o: RunOptions{Gather: o.Gather}, journal: &Journal{Plan: *p}}

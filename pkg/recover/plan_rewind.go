@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"strings"
 
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-// planRewind resets this manager to an earlier moment and joins the others to it again.
-// The swarm may still serve. The others would continue with what is rewound, so each of
-// them leaves first, or the operator says that it will not come back.
+// planRewind resets this manager to an earlier point in time and joins the others to it again.
+// The swarm may still have a quorum. The others would continue with what is rewound, so each of
+// them leaves first, or the operator confirms that it will not come back.
 func planRewind(p *Plan, e *Evidence, o PlanOptions) error {
 	if err := errors.Join(refuseRewind(e, o), e.refuseNoSpace()); err != nil {
 		return err
@@ -31,27 +31,27 @@ func planRewind(p *Plan, e *Evidence, o PlanOptions) error {
 
 func refuseRewind(e *Evidence, o PlanOptions) error {
 	if id := e.Engine.NodeID; id != "" && id != e.Contents.NodeID {
-		return fmt.Errorf("dockerd is node %s and %s that of %s: %w", id, e.Dir, e.Contents.NodeID, ErrOtherSwarm)
+		return fmt.Errorf("dockerd runs as node %s, but %s belongs to node %s: %w", id, e.Dir, e.Contents.NodeID, ErrOtherSwarm)
 	}
 	if e.Removed {
 		return fmt.Errorf("%s: %w", e.Hostname, ErrNotVoter)
 	}
 	switch {
 	case o.Method == ForceNewCluster:
-		return fmt.Errorf("a rewind writes the log anew: use the method %s", Rebuild)
+		return fmt.Errorf("a rewind writes a new log. Use the method %s", Rebuild)
 	case o.Advertise != "":
 		return fmt.Errorf("a rewind keeps the address %s", e.Contents.Address)
 	case o.DiscardTail:
-		return fmt.Errorf("a rewind goes to index %d, and not to the commit index", e.Rewind.Index)
+		return fmt.Errorf("a rewind goes to index %d, so it cannot also discard the tail", e.Rewind.Index)
 	case e.Damage != nil:
 		return fmt.Errorf("rewind %s: %w", e.Dir, ErrDamaged)
 	}
-	return cmp.Or(e.refuseCertificate(), refuseManagers(e), e.refuseUnheld())
+	return cmp.Or(e.refuseCertificate(), refuseManagers(e), e.refuseUnreached())
 }
 
-// refuseUnheld refuses while a manager answers that cannot be made to leave. It has to be
+// refuseUnreached refuses while a manager answers that cannot be made to leave. It has to be
 // named, and its daemon has to answer.
-func (e *Evidence) refuseUnheld() error {
+func (e *Evidence) refuseUnreached() error {
 	var names []string
 	for _, p := range e.Peers {
 		if p.Alive && !e.isReached(p.NodeID) {
@@ -59,7 +59,7 @@ func (e *Evidence) refuseUnheld() error {
 		}
 	}
 	if len(names) > 0 {
-		return fmt.Errorf("%w: %s", ErrManagersRunning, strings.Join(names, ", "))
+		return fmt.Errorf("%w: %s", ErrManagersRunning, words.List(names))
 	}
 	return nil
 }
@@ -75,11 +75,11 @@ func (e *Evidence) isReached(nodeID string) bool {
 func rewindWarnings(e *Evidence) []string {
 	var texts []string
 	if !e.Leads {
-		texts = append(texts, "this manager does not follow a leader: its log may end before what the swarm did last")
+		texts = append(texts, "this manager has no leader, so its log may lack the swarm's latest changes")
 	}
 	for _, o := range e.Rewind.Lost {
 		if o.Kind == raftlog.KindNode {
-			texts = append(texts, fmt.Sprintf("node %s joined since: it must leave and join again", o.Name))
+			texts = append(texts, fmt.Sprintf("node %s joined after that point, so it must leave and rejoin", o.Name))
 		}
 	}
 	return texts
@@ -90,25 +90,25 @@ func rewindWarnings(e *Evidence) []string {
 func rewindSteps(p *Plan, o PlanOptions) []Step {
 	e := &p.Evidence
 	all := append(p.holdSteps(), []Step{
-		{Kind: StepStop, Text: "stop dockerd on " + e.Hostname + "; whatever is written from now on is lost too"},
-		{Kind: StepPrepare, Text: fmt.Sprintf("in a copy: write a fresh raft log with the state of index %d and %s as the only member", e.Rewind.Index, e.Hostname)},
+		{Kind: StepStop, Text: "stop dockerd on " + e.Hostname + " (later writes to the swarm are lost too)"},
+		{Kind: StepPrepare, Text: fmt.Sprintf("in a copy: write a new raft log with the state at index %d and %s as the only member", e.Rewind.Index, e.Hostname)},
 	}...)
 	for _, m := range e.Managers {
 		if m.Error == "" || m.hangs {
-			all = append(all, Step{StepLeaveForRewind, m.Name, fmt.Sprintf("let %s leave the swarm, and check that it has left", m.Name)})
+			all = append(all, Step{StepLeaveForRewind, m.Name, fmt.Sprintf("make %s leave the swarm", m.Name)})
 		}
 	}
 	all = append(all,
-		Step{Kind: StepSwap, Text: "set the old directory aside, complete, and put the copy in its place by one rename"},
+		Step{Kind: StepSwap, Text: swapText},
 		Step{Kind: StepStart, Text: "start dockerd on " + e.Hostname},
 		Step{Kind: StepRevive, Text: describeRevive(p, e)},
-		Step{Kind: StepCompare, Text: fmt.Sprintf("compare every object with the state of index %d", e.Rewind.Index)},
+		Step{Kind: StepCompare, Text: fmt.Sprintf("compare every object with the state at index %d", e.Rewind.Index)},
 	)
 	return append(all, finalSteps(p, o)...)
 }
 
-// rewindFacts returns what the token of a rewind stands for: the moment, the changes, and
-// who takes part. Reports of daemons, managers that have already left, and changes that
+// rewindFacts returns what the token of a rewind covers: the point in time, the changes, and
+// the managers involved. Reports of daemons, managers that have already left, and changes that
 // the swarm makes by itself do not count.
 func rewindFacts(p *Plan) []any {
 	e := &p.Evidence

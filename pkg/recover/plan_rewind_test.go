@@ -15,11 +15,11 @@ func TestRewindReachesManagersThatHang(t *testing.T) {
 		Peers:    []Peer{{NodeID: "n2", Hostname: "m2", Alive: true}},
 		Managers: []Manager{{Name: "m2", NodeID: "n2", Error: "no answer", hangs: true}},
 	}
-	if err := e.refuseUnheld(); err != nil {
+	if err := e.refuseUnreached(); err != nil {
 		t.Errorf("it hangs: %v", err)
 	}
 	e.Managers[0].hangs = false
-	if err := e.refuseUnheld(); !errors.Is(err, ErrManagersRunning) {
+	if err := e.refuseUnreached(); !errors.Is(err, ErrManagersRunning) {
 		t.Errorf("it is not reached: %v", err)
 	}
 }

@@ -30,7 +30,7 @@ type ServicePlan struct {
 func (p *Plan) planServices() {
 	model := p.Evidence.services
 	if why := p.Evidence.servicesErr; why != nil {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("the run neither holds nor checks the services, so a task may start on an empty volume: %v", why))
+		p.Warnings = append(p.Warnings, fmt.Sprintf("the run cannot hold or check the services, so a task may start on an empty volume: %v", why))
 	}
 	if model == nil {
 		return
@@ -51,12 +51,12 @@ func (p *Plan) planServices() {
 	}
 	if len(guards) > 0 {
 		if p.serves() { // otherwise the holds are written into the copy of the log
-			p.Steps = slices.Insert(p.Steps, 0, Step{Kind: StepHoldServices, Text: "hold the services that have local data, so that they wait for their nodes"})
+			p.Steps = slices.Insert(p.Steps, 0, Step{Kind: StepHoldServices, Text: "hold the services with local data until their nodes are back"})
 		}
 		verify := slices.IndexFunc(p.Steps, func(s Step) bool { return s.Kind == StepVerify || s.Kind == StepVerifyRepair })
 		p.Steps = slices.Insert(p.Steps, verify, Step{Kind: StepFindData, Text: "let the held services start on the hosts that have their data"})
 	}
-	p.Steps = append(p.Steps, Step{Kind: StepServices, Text: "compare the services with what ran before, and release those that run with their data"})
+	p.Steps = append(p.Steps, Step{Kind: StepServices, Text: "check that the services run as before, and release those that have their data"})
 	p.Warnings = append(p.Warnings, model.Unguarded(disturbed)...)
 }
 

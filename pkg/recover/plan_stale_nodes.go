@@ -7,10 +7,30 @@ import (
 	"strings"
 )
 
+var (
+	// ErrVotersNeedAttention accompanies ErrNothingToDo if a voter is unreachable or the number
+	// of voters is even. Only the operator can decide what to do about either.
+	ErrVotersNeedAttention = errors.New("a voter is unreachable, or the number of voters is even")
+	// ErrRebalanceWithQuorum is returned by NewPlan for PlanOptions.Rebalance in a swarm that has a
+	// quorum.
+	ErrRebalanceWithQuorum = errors.New("tasks are rebalanced only after a recovery, and this swarm has a quorum")
+)
+
 type cleanup struct {
 	Serving // the swarm after the steps so far
 	steps   []Step
-	notes   []string
+	notes   []note
+}
+
+// note is a remark on a cleanup. A plan shows both parts. An error has only the text, because the
+// advice names flags and commands.
+type note struct{ text, advice string }
+
+func (n note) String() string {
+	if n.advice == "" {
+		return n.text
+	}
+	return n.text + ". " + n.advice
 }
 
 // planStaleNodes removes what is left of managers that are gone, and promotes the named
@@ -23,9 +43,11 @@ func planStaleNodes(p *Plan, e *Evidence, o PlanOptions) error {
 	if err := errors.Join(refuseFinal(o), p.placeBroken(o)); err != nil {
 		return err
 	}
-	p.Warnings = append(p.Warnings, c.notes...)
-	p.Why = "the swarm serves: only what is gone is removed"
-	p.Steps = append(c.steps, Step{Kind: StepVerifyRepair, Text: fmt.Sprintf("prove: %s, a write is accepted", c.tally())})
+	for _, n := range c.notes {
+		p.Warnings = append(p.Warnings, n.String())
+	}
+	p.Why = "the swarm has a quorum, so only dead nodes are removed"
+	p.Steps = append(c.steps, verifyRepairStep(c.tally()))
 	p.planSuccessors()
 	return nil
 }
@@ -34,9 +56,9 @@ func planStaleNodes(p *Plan, e *Evidence, o PlanOptions) error {
 func refuseFinal(o PlanOptions) error {
 	switch {
 	case o.ProveFailover:
-		return errors.New("--prove-failover is for a swarm that is recovered: this one serves")
+		return errors.New("a failover is verified only after a recovery, and this swarm has a quorum")
 	case o.Rebalance:
-		return errors.New("--rebalance is for a swarm that is recovered: this one serves; `docker service update --force` spreads the tasks of a service, but not their local data")
+		return ErrRebalanceWithQuorum
 	}
 	return nil
 }
@@ -66,12 +88,24 @@ func planCleanup(s Serving, o PlanOptions) (*cleanup, error) {
 	}
 	c.addNotes()
 	if len(c.steps) == 0 {
-		return nil, fmt.Errorf("%w: %s", ErrNothingToDo, strings.Join(append([]string{c.tally().String()}, c.notes...), "; "))
+		return nil, c.nothingToDo()
 	}
 	return c, nil
 }
 
-// goneNodes returns the nodes to remove: ghosts, old nodes of reinstalled hosts, and
+// nothingToDo returns ErrNothingToDo with the notes.
+func (c *cleanup) nothingToDo() error {
+	err := &multiError{fmt.Sprintf("%v: %s", ErrNothingToDo, c.tally()), []error{ErrNothingToDo}}
+	for _, n := range c.notes {
+		err.text += "; " + n.text
+	}
+	if slices.ContainsFunc(c.notes, func(n note) bool { return n.advice != "" }) {
+		err.kinds = append(err.kinds, ErrVotersNeedAttention)
+	}
+	return err
+}
+
+// goneNodes returns the nodes to remove: stale nodes, old nodes of reinstalled hosts, and
 // those that the operator names.
 func (c *cleanup) goneNodes(names []string) ([]Node, error) {
 	var gone []Node
@@ -118,23 +152,25 @@ func (c *cleanup) demote(n Node) error {
 	if err := c.refuseRemoval(n); err != nil {
 		return err
 	}
-	before := c.tally()
 	i := slices.IndexFunc(c.Nodes, func(o Node) bool { return o.ID == n.ID })
 	c.Nodes[i].Voter, c.Nodes[i].Manager = false, false
-	c.steps = append(c.steps, Step{StepDemote, n.ID, fmt.Sprintf("demote %s, node %s (%s): from %s to %s", n.label(), n.ID, n.describeRole(), before, c.tally())})
+	c.steps = append(c.steps, demoteStep(n.label(), n, c.tally()))
 	return nil
 }
 
 func (c *cleanup) removeNode(n Node) {
-	text := fmt.Sprintf("remove the node object of %s, node %s, which is not a voter", n.label(), n.ID)
+	text := fmt.Sprintf("remove %s (node %s, not a voter)", n.label(), n.ID)
 	switch to := successor(c.Nodes, n); {
 	case len(n.Labels) > 0 && to.ID != "":
 		text += fmt.Sprintf(", and give its labels (%s) to node %s", n.labelNames(), to.ID)
 	case len(n.Labels) > 0:
-		c.notes = append(c.notes, fmt.Sprintf("the labels of %s are lost with its node object: %s; `docker node inspect %s` has them until then", n.label(), n.labelNames(), n.ID))
+		c.notes = append(c.notes, note{
+			fmt.Sprintf("the labels of %s are lost when its node is removed: %s", n.label(), n.labelNames()),
+			fmt.Sprintf("To see their values, run `docker node inspect %s` first.", n.ID),
+		})
 	}
 	c.remove(n.ID)
-	c.steps = append(c.steps, Step{StepRemoveNode, n.ID, fmt.Sprintf("%s: %s", text, c.tally())})
+	c.steps = append(c.steps, Step{StepRemoveNode, n.ID, text})
 }
 
 func (c *cleanup) promote(name string) error {
@@ -147,7 +183,7 @@ func (c *cleanup) promote(name string) error {
 	}
 	i := slices.IndexFunc(c.Nodes, func(o Node) bool { return o.ID == all[0].ID })
 	c.Nodes[i].Voter, c.Nodes[i].Manager, c.Nodes[i].Reachable = true, true, true
-	c.steps = append(c.steps, Step{StepPromote, name, fmt.Sprintf("promote %s, wait until Reachable: %s", name, c.tally())})
+	c.steps = append(c.steps, Step{StepPromote, name, fmt.Sprintf("promote %s and wait until it is reachable (then %s)", name, c.tally().describe())})
 	return nil
 }
 
@@ -155,33 +191,36 @@ func (c *cleanup) promote(name string) error {
 func (c *cleanup) addNotes() {
 	for _, n := range c.Nodes {
 		if n.Manager && !n.Voter {
-			c.notes = append(c.notes, fmt.Sprintf("%s, node %s, is not a voter and not known to be down: left alone, a promotion may be under way", n.label(), n.ID))
+			c.notes = append(c.notes, note{text: fmt.Sprintf("%s (node %s) is not a voter but is left alone, because it is not down and its promotion may be in progress", n.label(), n.ID)})
 		}
 		if n.Voter && !n.Reachable {
-			c.notes = append(c.notes, fmt.Sprintf("%s, node %s, is unreachable: bring it back, or remove it with --remove %s", n.label(), n.ID, c.nameOf(n)))
+			c.notes = append(c.notes, note{
+				fmt.Sprintf("%s (node %s) is unreachable", n.label(), n.ID),
+				fmt.Sprintf("Bring it back, or remove it with --remove %s.", c.nameOf(n)),
+			})
 		}
 	}
 	for _, stray := range c.Strays {
-		c.notes = append(c.notes, fmt.Sprintf("the voter %s has no node object and no API removes it; it counts as unreachable", stray))
+		c.notes = append(c.notes, note{text: fmt.Sprintf("the voter %s has no node object, so Docker cannot remove it, and it counts as unreachable", stray)})
 	}
 	if t := c.tally(); t.voters%2 == 0 {
-		c.notes = append(c.notes, fmt.Sprintf("%d voters are an even number and survive no more failures than %d would: %s", t.voters, t.voters-1, c.suggestion()))
+		c.notes = append(c.notes, note{fmt.Sprintf("%d voters are an even number and tolerate no more failures than %d", t.voters, t.voters-1), c.suggestion()})
 	}
 }
 
 func (c *cleanup) suggestion() string {
 	var options []string
 	if i := slices.IndexFunc(c.Nodes, func(n Node) bool { return !n.Manager && n.Free }); i >= 0 {
-		options = append(options, "--promote "+c.nameOf(c.Nodes[i])+" makes one more")
+		options = append(options, "To add one, use --promote "+c.nameOf(c.Nodes[i])+".")
 	}
 	for _, n := range slices.Backward(c.Nodes) {
 		if n.Voter && n.Reachable && !n.Leader && c.tally().voters > 2 && c.refuseRemoval(n) == nil {
-			options = append(options, "`docker node demote "+n.ID+"` ("+n.label()+") makes one less, and moves the tasks that need a manager, without their local data")
+			options = append(options, "To remove one, run `docker node demote "+n.ID+"` ("+n.label()+"). Tasks that need a manager then move without their local data.")
 			break
 		}
 	}
 	if len(options) == 0 {
-		return "add a manager"
+		return "Add a manager."
 	}
-	return strings.Join(options, ", ")
+	return strings.Join(options, " ")
 }

@@ -4,13 +4,17 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
+
+const swapText = "swap in the copy and keep the old directory"
 
 func steps(p *Plan, e *Evidence, o PlanOptions) []Step {
 	all := append(p.holdSteps(), []Step{
 		{Kind: StepStop, Text: "stop dockerd on " + e.Hostname},
 		{Kind: StepPrepare, Text: describePrepare(p, e)},
-		{Kind: StepSwap, Text: "set the old directory aside, complete, and put the copy in its place by one rename"},
+		{Kind: StepSwap, Text: swapText},
 		{Kind: StepStart, Text: "start dockerd on " + e.Hostname},
 		{Kind: StepRevive, Text: describeRevive(p, e)},
 		{Kind: StepCompare, Text: "compare every object with the log"},
@@ -18,9 +22,18 @@ func steps(p *Plan, e *Evidence, o PlanOptions) []Step {
 	return append(all, finalSteps(p, o)...)
 }
 
+// demoteStep takes the vote of n. after is the tally without that vote.
+func demoteStep(name string, n Node, after tally) Step {
+	return Step{StepDemote, n.ID, fmt.Sprintf("demote %s (node %s, %s), which leaves %s", name, n.ID, n.describeRole(), after.describe())}
+}
+
+func verifyRepairStep(t tally) Step {
+	return Step{Kind: StepVerifyRepair, Text: "verify that the swarm accepts a write and has " + t.describe()}
+}
+
 // finalSteps returns the steps that complete a swarm after its first manager runs.
 //
-// The node objects of silent managers are removed first. Then a manager that comes back
+// The node objects of unreachable managers are removed first. Then a manager that comes back
 // with its old log is not let in. It also cannot tell other old managers that they were
 // removed, which would make them delete their logs. The exceptions are the managers that
 // keep their node IDs, whose logs the recovery deletes anyway.
@@ -36,17 +49,17 @@ func finalSteps(p *Plan, o PlanOptions) []Step {
 		all = append(all, Step{StepRejoin, m.Name, describeRejoin(m)})
 	}
 	for _, name := range p.promote {
-		all = append(all, Step{StepPromote, name, fmt.Sprintf("promote %s once it has found the new managers, wait until Reachable", name)})
+		all = append(all, Step{StepPromote, name, fmt.Sprintf("promote %s once it has reconnected, and wait until it is reachable", name)})
 	}
 	for _, w := range e.Demoted {
-		all = append(all, Step{StepSettle, w.NodeID, fmt.Sprintf("%s was demoted just before and still holds a manager's certificate: let it come back as one, and demote it then", w.Hostname)})
+		all = append(all, Step{StepSettle, w.NodeID, fmt.Sprintf("wait for %s and demote it again (it was just demoted, but still has a manager certificate)", w.Hostname)})
 	}
-	all = append(all, Step{Kind: StepVerify, Text: "prove: every manager Reachable, unlock key and autolock as before, a write accepted"})
+	all = append(all, Step{Kind: StepVerify, Text: "verify that all managers are reachable, the unlock key and autolock are unchanged, and writes work"})
 	if o.ProveFailover {
-		all = append(all, Step{Kind: StepFailover, Text: "stop the leader, wait until another one leads, start it again"})
+		all = append(all, Step{Kind: StepFailover, Text: "test a failover: stop the leader, wait for a new one, and start the old one again"})
 	}
 	if o.Rebalance {
-		all = append(all, Step{Kind: StepRebalance, Text: "update the services whose tasks pile up on few nodes, one at a time"})
+		all = append(all, Step{Kind: StepRebalance, Text: "rebalance the services whose tasks are on too few nodes, one at a time"})
 	}
 	return all
 }
@@ -54,29 +67,29 @@ func finalSteps(p *Plan, o PlanOptions) []Step {
 func (p *Plan) describeRemoval(dead []Peer) string {
 	removed := slices.DeleteFunc(slices.Clone(dead), func(peer Peer) bool { return p.keeps(peer.NodeID) })
 	if len(removed) == 0 {
-		return "keep the node objects of the managers that rejoin: " + strings.Join(p.Evidence.namesOf(dead), ", ")
+		return "keep the nodes of the managers that rejoin: " + strings.Join(p.Evidence.namesOf(dead), ", ")
 	}
-	return "remove the node objects of the managers that are silent: " + strings.Join(p.Evidence.namesOf(removed), ", ")
+	return "remove the unreachable managers: " + strings.Join(p.Evidence.namesOf(removed), ", ")
 }
 
 func describeRejoin(m Manager) string {
 	if m.NodeID == "" {
-		return fmt.Sprintf("join %s as a new manager: wait for its dockerd at %s, join, wait until Reachable and caught up", m.Name, m.Host)
+		return fmt.Sprintf("join %s (%s) as a new manager and wait until it has caught up", m.Name, m.Host)
 	}
-	return fmt.Sprintf("join %s again: wait for its dockerd at %s, let it leave the lost swarm, join, wait until Reachable and caught up", m.Name, m.Host)
+	return fmt.Sprintf("join %s again (%s): leave the old swarm, join, catch up", m.Name, m.Host)
 }
 
 func describePrepare(p *Plan, e *Evidence) string {
 	keep := "keep the whole log"
 	if p.DiscardTail {
-		keep = fmt.Sprintf("drop the %d entries of the tail", len(e.Tail))
+		keep = "discard the tail (" + words.Count(len(e.Tail), "entry", "entries") + ")"
 	}
 	keep += describeRepair(e)
 	if p.Method == Rebuild {
-		return fmt.Sprintf("in a copy: %s, write a fresh raft log with %s at %s as the only member", keep, e.Hostname, p.Address)
+		return fmt.Sprintf("in a copy: %s, write a new raft log with %s at %s as the only member", keep, e.Hostname, p.Address)
 	}
 	if e.Contents.Autolock {
-		return "in a copy: " + keep + ", write the node key without the unlock key (the engine locks it again)"
+		return "in a copy: " + keep + ", decrypt the node key (dockerd encrypts it again)"
 	}
 	return "in a copy: " + keep
 }
@@ -88,9 +101,9 @@ func describeRevive(p *Plan, e *Evidence) string {
 	case p.Method == ForceNewCluster:
 		return "force a new cluster"
 	case e.Contents.Autolock:
-		return "unlock it, and wait until it leads"
+		return "unlock " + e.Hostname + " and wait until it is the leader"
 	}
-	return "wait until it leads"
+	return "wait until " + e.Hostname + " is the leader"
 }
 
 func (e *Evidence) isNamed(nodeID string) bool {

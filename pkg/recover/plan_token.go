@@ -55,7 +55,7 @@ func (p *Plan) appendNewIDs(facts []any) []any {
 }
 
 // appendHost binds a token to this host. Otherwise it would also confirm the recovery of a
-// copy of the directory elsewhere, and two managers would have one node id.
+// copy of the directory elsewhere, and two managers would have one node ID.
 func (e *Evidence) appendHost(facts []any) []any {
 	if e.host == "" {
 		return facts

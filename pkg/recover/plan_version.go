@@ -8,7 +8,7 @@ import (
 )
 
 // warnDowngrade names the engines that are older than the one that wrote the snapshot.
-// That is no reason to refuse, because it mostly works.
+// That is no reason to refuse, because it usually works.
 func (p *Plan) warnDowngrade() {
 	e := &p.Evidence
 	p.Warnings = append(p.Warnings, describeDowngrade(e.thisHost(), e.Snapshot.Engine, e.Engine.Engine)...)
@@ -25,7 +25,7 @@ func (p *Plan) warnOlder() {
 }
 
 func describeDowngrade(host, snapshot, there string) []string {
-	return describeOlder(host, "the snapshot is of", snapshot, there)
+	return describeOlder(host, "the snapshot is from", snapshot, there)
 }
 
 // describeOlder returns a warning if both versions are known and the host has the older one.
@@ -34,7 +34,7 @@ func describeOlder(host, whose, version, there string) []string {
 	if from == nil || to == nil || slices.Compare(to, from) >= 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s runs Docker %s, and %s %s: Docker does not support a downgrade, and an older engine may not read what a newer one wrote; preferably run %s or a newer one there", host, there, whose, version, version)}
+	return []string{fmt.Sprintf("%s runs Docker %s, but %s %s. Docker does not support a downgrade, and an older version may fail to read newer data. If you can, install %[4]s or later on %[1]s.", host, there, whose, version)}
 }
 
 // parseVersion parses an engine's version, such as 20.10.24+dfsg1, 18.09.1-ce or 29.0. It

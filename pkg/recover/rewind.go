@@ -11,9 +11,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// Rewinding writes a swarm directory as it was at an earlier moment.
+// Rewinding writes a swarm directory as it was at an earlier point in time.
 type Rewinding struct {
-	// Source is the old directory. Proof holds its log and keys, Key opens it.
+	// Source is the old directory. Proof holds its log and keys, Key decrypts it.
 	Source fs.FS
 	Proof  *snapshot.VerifiedDir
 	Key    unlock.Key
@@ -21,21 +21,21 @@ type Rewinding struct {
 	Index uint64
 }
 
-// State returns the swarm as of Index, changed so that it can go on: the manager itself is
-// a manager, and all keys and certificates are those of today, because the other files of
+// State returns the swarm as of Index, changed so that it can run again: the manager itself is
+// a manager, and all keys and certificates are the current ones, because the other files of
 // the directory and the workers hold them. That is the CA, the join tokens, the unlock key
-// and autolock, the network keys, and the list of nodes that were shut out. Swarmdr's own
+// and autolock, the network keys, and the list of nodes whose certificates were revoked. Swarmdr's own
 // objects are left out.
 //
-// The errors are those of raftlog.Log.State, and raftlog.ErrNoCluster for a moment before
-// the swarm was founded.
+// The errors are those of raftlog.Log.State, and raftlog.ErrNoCluster for a point before
+// the swarm was created.
 func (r Rewinding) State() (*raftlog.State, error) {
 	return swarmstate.Rewind(r.Proof.Log, r.Index, r.Proof.State)
 }
 
 // Write writes the directory to dst, which must not exist: certificates and node key as
 // they are, locked if they are locked, docker-state.json, and a log that holds State with
-// the manager as its only member. The last entry lies beyond that of the old log, so that
+// the manager as its only member. The last entry lies beyond the end of the old log, so that
 // nothing in it is older than what any manager or key file has seen. It leaves out worker/,
 // a database of the engine that cannot be copied while the engine runs.
 //
@@ -55,5 +55,5 @@ func (r Rewinding) dir(st *raftlog.State) nodedir.Rewound {
 }
 
 // IsOwn reports whether swarmdr made the object for itself: its lease, the slots of
-// schedules, and test writes. They hold for a moment only and are never restored.
+// schedules, and test writes. They are short-lived and are never restored.
 func IsOwn(o raftlog.Object) bool { return swarmstate.IsOwn(o) }

@@ -319,7 +319,7 @@ func TestGatherAsksAgents(t *testing.T) {
 		s, a, o := agentsCase(t)
 		a.report["m2"].Term = 1000
 		e := gather(t, o.Gather)
-		if _, err := NewPlan(e, o.Plan); !errors.Is(err, ErrBehind) || !strings.Contains(err.Error(), "run it on m2") {
+		if _, err := NewPlan(e, o.Plan); !errors.Is(err, ErrBehind) || !strings.Contains(err.Error(), "Run the recovery on m2") {
 			t.Errorf("%v", err)
 		}
 		a.report["m2"].Term = 1
@@ -327,7 +327,7 @@ func TestGatherAsksAgents(t *testing.T) {
 		a.report["m2"].NodeID = "id-other"
 		e = gather(t, o.Gather)
 		for _, p := range e.Peers {
-			want := map[string]string{"m1": "no agent answers", "m2": "it speaks for node id-other"}[p.Hostname]
+			want := map[string]string{"m1": "no agent answers", "m2": "the agent belongs to node id-other"}[p.Hostname]
 			if p.Agent != nil || p.AgentError != want {
 				t.Errorf("%s: %+v, %q", p.Hostname, p.Agent, p.AgentError)
 			}

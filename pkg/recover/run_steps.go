@@ -31,7 +31,7 @@ const (
 	StepRejoin      StepKind = "rejoin"
 	StepRemoveStale StepKind = "ghosts"
 	StepVerify      StepKind = "prove"
-	// StepFetch opens a snapshot beside the swarm directory, StepClean removes
+	// StepFetch unpacks a snapshot beside the swarm directory, StepClean removes
 	// it again.
 	StepFetch StepKind = "fetch"
 	StepClean StepKind = "clean"
@@ -40,8 +40,8 @@ const (
 	StepRebalance StepKind = "rebalance"
 	StepFailover  StepKind = "failover"
 
-	// These are for a swarm that serves. The target of StepDemote and StepRemoveNode is a
-	// node id. StepAside renames and keeps the swarm directory. StepRestoreLabels copies
+	// These are for a swarm with a quorum. The target of StepDemote and StepRemoveNode is a
+	// node ID. StepAside renames and keeps the swarm directory. StepRestoreLabels copies
 	// the labels and the availability of the old node to the one that has joined.
 	StepAside         StepKind = "aside"
 	StepDemote        StepKind = "demote"
@@ -52,11 +52,11 @@ const (
 	StepVerifyRepair  StepKind = "serves"
 
 	// StepSettle waits for a node that was demoted just before the quorum was lost, and
-	// demotes it again. Its target is a node id.
+	// demotes it again. Its target is a node ID.
 	StepSettle StepKind = "settle"
 
-	// StepHold tells the agent of a silent manager to stop its daemon. Its target is a
-	// node id.
+	// StepHold tells the agent of an unreachable manager to stop its daemon. Its target is a
+	// node ID.
 	StepHold StepKind = "hold"
 
 	// StepLeaveForRewind makes a manager leave a swarm that is rewound.

@@ -11,13 +11,12 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 )
 
-// Serving is a swarm that has a leader and a quorum, as one of its managers lists it. This
-// package says that such a swarm serves.
+// Serving is a swarm that has a leader and a quorum, as one of its managers lists it.
 type Serving struct {
 	// Through is the host name of the manager that was asked.
 	Through   string `json:"through"`
 	ClusterID string `json:"cluster_id"`
-	// Self is the node id of this host's manager, empty if it is not known.
+	// Self is the node ID of this host's manager, empty if it is not known.
 	Self string `json:"self,omitempty"`
 	// Free is the free space in bytes on the file system of this host's directory.
 	Free  uint64 `json:"free"`
@@ -52,6 +51,17 @@ func (t tally) hasQuorum() bool { return t.reachable >= quorum.Majority(t.voters
 
 func (t tally) String() string {
 	return fmt.Sprintf("%d of %d voters reachable, %d needed", t.reachable, t.voters, quorum.Majority(t.voters))
+}
+
+// describe words the tally for the text of a step.
+func (t tally) describe() string {
+	switch {
+	case t.reachable < t.voters:
+		return fmt.Sprintf("%d of %d managers reachable, %d needed", t.reachable, t.voters, quorum.Majority(t.voters))
+	case t.voters == 1:
+		return "1 reachable manager"
+	}
+	return fmt.Sprintf("%d managers, all reachable", t.voters)
 }
 
 func (t tally) without(n Node) tally {
@@ -93,10 +103,10 @@ func (s *Serving) refuseStop(n Node) error {
 func (s *Serving) refuseRemoval(n Node) error {
 	now := s.tally()
 	if !now.hasQuorum() {
-		return fmt.Errorf("remove %s: %w: %s", cmp.Or(n.Hostname, n.ID), ErrCostsQuorum, now)
+		return fmt.Errorf("remove %s: %w: only %s", cmp.Or(n.Hostname, n.ID), ErrCostsQuorum, now)
 	}
 	if after := now.without(n); after.voters == 0 || !after.hasQuorum() {
-		return fmt.Errorf("remove %s: %w: %s after it", cmp.Or(n.Hostname, n.ID), ErrCostsQuorum, after)
+		return fmt.Errorf("remove %s: %w: %s without it", cmp.Or(n.Hostname, n.ID), ErrCostsQuorum, after)
 	}
 	return nil
 }
@@ -137,12 +147,12 @@ func (n Node) describeRole() string {
 	case n.Voter:
 		return "voter, unreachable"
 	case n.Manager:
-		return "ghost: role manager and no voter"
+		return "stale: manager role but no vote"
 	}
 	return "worker"
 }
 
-// alive reports whether the managers hear from the node. An unreachable voter stays
+// alive reports whether the managers get heartbeats from the node. An unreachable voter stays
 // listed as ready for a while after its death.
 func (n Node) alive() bool { return n.Reachable || n.Ready && !n.Voter }
 
@@ -159,7 +169,7 @@ func successor(nodes []Node, n Node) Node {
 	return to
 }
 
-// oneNodePerHost returns one node id for each host. A reinstalled host can have left several
+// oneNodePerHost returns one node ID for each host. A reinstalled host can have left several
 // nodes, and they are removed together.
 func oneNodePerHost(nodes []Node) []string {
 	var ids, hosts []string

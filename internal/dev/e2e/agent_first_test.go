@@ -56,7 +56,7 @@ func (a *agents) recoverByFirst(survivor string) {
 	a.Helper()
 	plan := a.on(survivor, "recover", "plan")
 	for _, name := range a.others(survivor) {
-		for _, words := range []string{"log of    " + name, "dockerd of " + name + " is stopped, as its agent says", "have the agent of " + name} {
+		for _, words := range []string{"log of    " + name, "! dockerd on " + name + " (", "is stopped but still has its log", "stop dockerd on " + name + " through its agent"} {
 			if !strings.Contains(plan, words) {
 				a.Errorf("no %q in\n%s", words, plan)
 			}

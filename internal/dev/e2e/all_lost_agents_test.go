@@ -38,7 +38,7 @@ func allLostByAgents(t *testing.T, c swarmCase) {
 	for _, name := range f.managers() { // now the agents alone tell w1 of the leader
 		f.filter(name, "-I", "INPUT", "-s", addr, "-p", "tcp", "--dport", "2377", "-j", "DROP")
 	}
-	f.wantExit(3, "has a leader", "w1", append([]string{"recover", "plan"}, flags...)...)
+	f.wantExit(3, " a leader", "w1", append([]string{"recover", "plan"}, flags...)...)
 	f.cutPort(f.managers()...)
 	for _, name := range f.managers() {
 		f.waitFor(name+" has no leader", func() bool { return !f.hasLeader(name) })

@@ -39,7 +39,7 @@ func expireAndRecover(t *testing.T, c swarmCase) {
 	cluster := f.clusterOf(survivor)
 	flags := f.recoverFlags(c, others)
 	f.date(survivor, cluster, time.Now().Add(91*24*time.Hour)) // so it begins tomorrow
-	f.wantExit(3, "the clock of its host is behind", survivor, append([]string{"recover", "plan"}, flags...)...)
+	f.wantExit(3, "the host's clock is behind", survivor, append([]string{"recover", "plan"}, flags...)...)
 
 	until := time.Now().Add(-time.Minute) // the CA is younger than an hour
 	for _, name := range []string{"m1", "m2", "m3", "w1"} {
@@ -49,7 +49,7 @@ func expireAndRecover(t *testing.T, c swarmCase) {
 	f.wantOff(survivor, c.autolock)
 
 	text := f.on(survivor, append([]string{"recover", "plan"}, flags...)...)
-	if !strings.Contains(text, "renew the node certificate, expired since") {
+	if !strings.Contains(text, "renew the node certificate (expired") {
 		t.Errorf("the plan says\n%s", text)
 	}
 	run := recoverRun(f.plan(survivor, flags).Token, flags)

@@ -27,11 +27,11 @@ func TestClonedManager(t *testing.T) {
 
 		flags := append(f.managerFlags([]string{leader}), "--replace", original)
 		plan := append([]string{"recover", "plan"}, flags...)
-		f.wantExit(3, "copy of another host's manager: node "+f.nodeID(original)+" is "+original+" at "+addr, clone, plan...)
+		f.wantExit(3, "clone of another manager: node "+f.nodeID(original)+" is running as "+original+" at "+addr, clone, plan...)
 		f.kill(clone)
 		noLog := f.copySwarmDir(original)
 		f.check(os.RemoveAll(filepath.Join(noLog, "raft")))
-		f.wantExit(2, "has another swarm directory", original, append(plan, "--dir", noLog)...)
+		f.wantExit(2, "uses another swarm directory", original, append(plan, "--dir", noLog)...)
 
 		f.joinAnew(original, flags)
 		f.wantDrainedAndLabeled(leader, original, drained)
@@ -56,7 +56,7 @@ func TestStoppedManager(t *testing.T) {
 
 		wrong := []string{"--dir", f.copySwarmDir("m1")}
 		token := f.plan("m1", wrong).Token
-		f.wantExit(2, "has another swarm directory", "m1", append([]string{"recover", "run", "--confirm", token}, wrong...)...)
+		f.wantExit(2, "uses another swarm directory", "m1", append([]string{"recover", "run", "--confirm", token}, wrong...)...)
 		f.on("m1", "recover", "rollback", "--confirm", token)
 
 		flags := []string{"--advertise-addr", "10.99.0.200"}

@@ -34,10 +34,10 @@ func TestPortClosedToOneManager(t *testing.T) {
 		})
 		f.waitFor("the plan says that nobody leads", func() bool {
 			_, stderr, _ := f.try(leader, "recover", "plan")
-			if strings.Contains(stderr, "majority of the managers is alive") {
+			if strings.Contains(stderr, "majority of the managers is still running") {
 				f.Fatal(stderr)
 			}
-			return strings.Contains(stderr, "none is known to lead")
+			return strings.Contains(stderr, "reachable but have no leader")
 		})
 	})
 }

@@ -53,7 +53,7 @@ func TestColdSnapshotRestored(t *testing.T) {
 			t.Errorf("the lease came back:\n%s", configs)
 		}
 		again := append([]string{"recover", "plan", "--advertise-addr", f.node(saved).Address.String()}, flags...)
-		f.wantExit(3, "a manager answers at the new address", leader, again...)
+		f.wantExit(3, "another manager already uses the new address", leader, again...)
 	})
 }
 

@@ -78,7 +78,7 @@ func (a *agents) mendsOnStop() {
 func (f *fixture) electable() string {
 	f.Helper()
 	_, stderr, _ := f.try("m1", "recover", "plan")
-	if _, name, ahead := strings.Cut(stderr, "run it on "); ahead {
+	if _, name, ahead := strings.Cut(stderr, "Run the recovery on "); ahead {
 		return strings.Fields(name)[0]
 	}
 	return "m1"

@@ -28,7 +28,7 @@ func TestDemotedJustBefore(t *testing.T) {
 				f.waitFor(name+" is unlocked", func() bool { return f.unlocks(name) })
 			}
 		})
-		if err != nil || !strings.Contains(said, "was demoted just before") {
+		if err != nil || !strings.Contains(said, "it was just demoted") {
 			t.Errorf("%v\n%s", err, said)
 		}
 		s.end()

@@ -43,7 +43,7 @@ func loseOneOfTwo(t *testing.T, c swarmCase) {
 	f.renew(others...)
 
 	flags := f.managerFlags(others)
-	f.wantSaid(survivor, append([]string{"recover", "plan"}, flags...), "there will be 2 managers: an even number survives no more failures than 1 would")
+	f.wantSaid(survivor, append([]string{"recover", "plan"}, flags...), "there will be 2 managers, an even number, which tolerates no more failures than 1")
 	flags = append(flags, "--promote", "w1")
 	f.runRecovery(survivor, f.plan(survivor, flags).Token, flags, nil)
 	f.wantWhole(survivor, 3, acked)

@@ -45,7 +45,7 @@ func expireOutside(t *testing.T, c swarmCase) {
 	outside.sign("m1", time.Now().Add(24*time.Hour)) // as the hint says
 	f.start("m1")
 	plan := f.plan("m1", flags)
-	f.wantSaid("m1", append([]string{"recover", "plan"}, flags...), "the swarm's CA is external: no manager or worker joins unless it answers")
+	f.wantSaid("m1", append([]string{"recover", "plan"}, flags...), "the swarm uses an external CA. No manager or worker can join")
 	if c.method == "rebuild" {
 		outside.silent(func() { f.cutOff("m1", plan.Token, flags) })
 		f.wantSecrets("m1", acked)
@@ -87,7 +87,7 @@ func expireSetAtInit(t *testing.T, c swarmCase) {
 	f.wantOff("m1", false)
 
 	flags := []string{"--method", "force-new-cluster"}
-	f.wantSaid("m1", append([]string{"recover", "plan"}, flags...), "renew the node certificate, expired since", "no manager or worker joins unless it answers")
+	f.wantSaid("m1", append([]string{"recover", "plan"}, flags...), "renew the node certificate (expired", "No manager or worker can join while the CA is unreachable")
 	plan := f.plan("m1", flags)
 	f.runRecovery("m1", plan.Token, flags, nil)
 	f.wantSecrets("m1", acked)
@@ -100,7 +100,7 @@ func expireSetAtInit(t *testing.T, c swarmCase) {
 func (f *fixture) cutOff(node, token string, flags []string) {
 	f.Helper()
 	_, stderr, code := f.try(node, append([]string{"recover", "run", "--wait", "15s", "--confirm", token}, flags...)...)
-	if code == 0 || !strings.Contains(stderr, "rejoin: it waits for a certificate, which the swarm's external CA has to sign") {
+	if code == 0 || !strings.Contains(stderr, "rejoin: the node is waiting for the swarm's external CA to sign its certificate") {
 		f.Errorf("without the CA: exit %d\n%s", code, stderr)
 	}
 	f.Logf("without the CA: exit %d\n%s", code, stderr)

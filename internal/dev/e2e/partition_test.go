@@ -44,7 +44,7 @@ func testPartition(t *testing.T, c swarmCase) {
 	f.check(f.lab.Heal())
 	f.wantSplit(theirs, ours, splitFor)
 	for _, fence := range p.Fences {
-		if !strings.Contains(fence.Return, "go on as a swarm of their own") || !strings.Contains(fence.Return, "may end up in either") || fence.By != "word" {
+		if !strings.Contains(fence.Return, "they form a second swarm") || !strings.Contains(fence.Return, "may end up in either") || fence.By != "word" {
 			t.Errorf("the plan said %+v", fence)
 		}
 	}
@@ -63,10 +63,10 @@ func (f *fixture) wantNotFenced() {
 			f.Errorf("no %q in the plan:\n%s", words, text)
 		}
 	}
-	f.wantExit(3, "silent managers are not fenced: m3", "m1", "recover", "run", "--confirm", "x", "--fenced", "m2")
+	f.wantExit(3, "unreachable managers are not fenced: m3", "m1", "recover", "run", "--confirm", "x", "--fenced", "m2")
 	f.wantExit(2, "no manager of that name", "m1", "recover", "plan", "--fenced", "m9")
 	reached := []string{"recover", "plan", "--fenced", "m2,m3", "--manager", "m2=" + f.node("m2").DockerHost()}
-	f.wantExit(3, "m2 has a leader, behind a partition", "m1", reached...)
+	f.wantExit(3, "m2 has a leader on the other side of a network partition", "m1", reached...)
 }
 
 type fencesJSON struct {

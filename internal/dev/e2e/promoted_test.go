@@ -18,7 +18,7 @@ func TestPromotedAway(t *testing.T) {
 		s := promotingOne(f)
 		run := append([]string{"recover", "run", "--confirm", f.plan(s.host, s.flags).Token}, s.flags...)
 		b := f.begin(s.host, run...)
-		f.soon("w1 has a vote", func() bool { return strings.Contains(b.said.String(), "] prove") })
+		f.soon("w1 has a vote", func() bool { return strings.Contains(b.said.String(), "] verify") })
 		b.killed()
 		f.filter("w1", "-I", "INPUT", "-p", "tcp", "--dport", "2377", "-j", "DROP")
 		f.waitFor("w1 is away", func() bool { return slices.Contains(f.managersOf(s.host), "w1 unreachable") })

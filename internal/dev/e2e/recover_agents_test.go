@@ -105,7 +105,7 @@ func (h *heldSwarm) testMajority() {
 		return err == nil
 	})
 	h.acked = h.secrets("m1", "majority", 3)
-	h.wantExit(3, "has a leader, behind a partition", h.survivor, "recover", "plan")
+	h.wantExit(3, "a leader on the other side of a network partition", h.survivor, "recover", "plan")
 
 	ask := filepath.Join(h.dir, "fleetagent")
 	build := exec.Command("go", "build", "-o", ask, "./testdata/fleetagent")
@@ -160,7 +160,7 @@ func (h *heldSwarm) testNoMajority() {
 		h.waitFor(name+" has no leader", func() bool { return !h.hasLeader(name) })
 	}
 	_, stderr, code := h.try(h.survivor, "recover", "plan")
-	_, newest, _ := strings.Cut(stderr, "run it on ")
+	_, newest, _ := strings.Cut(stderr, "Run the recovery on ")
 	if code != 3 || !strings.Contains(stderr, "another manager has a newer log") || len(newest) < 2 {
 		h.Fatalf("exit %d\n%s", code, stderr)
 	}
@@ -190,7 +190,7 @@ func (h *heldSwarm) planHolds(others, flags []string) (token string) {
 	h.Helper()
 	out := h.on(h.survivor, append([]string{"recover", "plan"}, flags...)...)
 	for _, name := range others {
-		for _, words := range []string{"have the agent of " + name + " stop its dockerd", "log of    " + name, "dockerd of " + name + " runs and has no leader"} {
+		for _, words := range []string{"stop dockerd on " + name + " through its agent", "log of    " + name, "dockerd on " + name + " is running without a leader"} {
 			if !strings.Contains(out, words) {
 				h.Errorf("no %q in\n%s", words, out)
 			}

@@ -52,7 +52,7 @@ func TestKitRecoveryKilled(t *testing.T) {
 	var p planJSON
 	f.decode(f.on("m2", append([]string{"recover", "plan", "-o", "json"}, flags...)...), &p)
 	run := append([]string{"recover", "run", "--confirm", p.Token}, flags...)
-	for _, step := range []string{"beside the swarm directory", "start dockerd"} {
+	for _, step := range []string{"next to the swarm directory", "start dockerd"} {
 		r := f.begin("m2", run...)
 		r.says(step)
 		r.killed()

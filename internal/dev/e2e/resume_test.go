@@ -104,7 +104,7 @@ func refuseAll(t *testing.T, c swarmCase) {
 	f.wantExit(2, "want NAME=URL", leader, append(plan, "--manager", "m9")...)
 	f.wantExit(2, "shows the token", leader, "recover", "run")
 	f.wantExit(3, "the swarm has changed", leader, append([]string{"recover", "run", "--confirm", "nonsense", "--fenced", others[0] + "," + others[1]}, flags...)...)
-	f.wantExit(1, "no recovery was begun", leader, "recover", "status")
+	f.wantExit(1, "no recovery has been started", leader, "recover", "status")
 
 	t.Run("logs that are given up", func(t *testing.T) {
 		g := f.with(t)

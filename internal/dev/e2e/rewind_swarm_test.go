@@ -24,7 +24,7 @@ func TestRewindSwarm(t *testing.T) {
 func rewindSwarm(t *testing.T, c swarmCase) {
 	f := newFixture(t, c.lab(3, 1))
 	then, flags := f.mistake()
-	f.wantExit(3, "managers would go on", "m1", "recover", "plan", "--rewind-to", fmt.Sprint(then.index), "--manager", "m2="+f.node("m2").DockerHost())
+	f.wantExit(3, "would keep the changes that the rewind discards", "m1", "recover", "plan", "--rewind-to", fmt.Sprint(then.index), "--manager", "m2="+f.node("m2").DockerHost())
 	text := f.on("m1", append([]string{"recover", "plan"}, flags...)...)
 	for _, words := range []string{"restored  service  web ", "restored  secret   secret-1 ", "lost      secret   too-late ", "1 service"} {
 		if !strings.Contains(text, words) {

@@ -33,7 +33,7 @@ func runbookCertificatesExpired(t *testing.T) {
 
 	ended := r.at("Be sure", "swarmdr quorum")
 	ended.code, ended.said = 2, []string{"the certificate of " + r.here + " ended"}
-	r.at("What to do", "swarmdr recover plan").said = []string{"renew the node certificate, expired since"}
+	r.at("What to do", "swarmdr recover plan").said = []string{"renew the node certificate (expired"}
 	token := r.at("What to do", "docker swarm join-token worker")
 	r.at("What to do", "docker swarm leave").after = func() { r.join("w1", token.out) }
 	r.at("What to do", "docker node rm").before = func() {

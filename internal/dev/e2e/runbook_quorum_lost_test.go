@@ -54,7 +54,7 @@ func recoverSeveralLeft(t *testing.T) {
 	plan.said = []string{"the survivor's is ahead by "}
 	plan.before = func() {
 		out, code := r.shell("m4", "swarmdr recover plan --fenced m1,m2 --survivor evidence-m3.json 2>&1")
-		if code != 3 || !strings.Contains(out, "run it on m3") {
+		if code != 3 || !strings.Contains(out, "Run the recovery on m3") {
 			t.Errorf("m4 has the older log: exit %d", code)
 		}
 	}

@@ -27,7 +27,7 @@ func cleanGhosts(t *testing.T, c swarmCase) {
 		t.Errorf("%d node objects", n)
 	}
 
-	f.wantExit(3, "the node is alive", leader, "recover", "plan", "--remove", others[1])
+	f.wantExit(3, "the node is still running", leader, "recover", "plan", "--remove", others[1])
 	f.kill(others[1])
 	f.awaitUnreachable(leader)
 	w := f.writeOn(leader)
@@ -121,7 +121,7 @@ func mendFromElsewhere(t *testing.T, c swarmCase) {
 
 	f.kill(broken)
 	f.awaitUnreachable(leader)
-	f.wantExit(3, "cannot be repaired from here", leader, append([]string{"recover", "plan"}, there...)...)
+	f.wantExit(3, "cannot be repaired from this host", leader, append([]string{"recover", "plan"}, there...)...)
 }
 
 // TestKillManagerBroken kills the recovery of a manager that lost its whole

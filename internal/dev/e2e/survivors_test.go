@@ -25,9 +25,9 @@ func TestSurvivors(t *testing.T) {
 func recoverSurvivor(t *testing.T, c swarmCase) {
 	f := newFixture(t, c.lab(5, 1))
 	gone, acked := f.loseThreeOfFive()
-	f.wantExit(3, "the log of a living manager goes is not known: m3", "m2", append([]string{"recover", "plan", "--manager", "m3=" + f.node("m3").DockerHost()}, gone...)...)
+	f.wantExit(3, "the log position of a running manager is unknown: m3", "m2", append([]string{"recover", "plan", "--manager", "m3=" + f.node("m3").DockerHost()}, gone...)...)
 	behind := append(gone, "--manager", "m3="+f.node("m3").DockerHost(), "--survivor", "m3="+f.node("m3").SwarmDir())
-	f.wantExit(3, "run it on m3", "m2", append([]string{"recover", "plan"}, behind...)...)
+	f.wantExit(3, "Run the recovery on m3", "m2", append([]string{"recover", "plan"}, behind...)...)
 	flags := f.fromNewest(gone)
 	text := f.on("m3", append([]string{"recover", "plan"}, flags...)...)
 	if !strings.Contains(text, "the survivor's is ahead by ") {

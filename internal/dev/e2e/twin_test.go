@@ -57,11 +57,11 @@ func testTwinServing(t *testing.T, m swarmCase) {
 	flags, joined := f.managerFlags([]string{leader}), false
 	f.waitFor("the vote is at the address of w1", func() bool {
 		stdout, stderr, _ := f.try(manager, append([]string{"recover", "plan"}, flags...)...)
-		if !joined && strings.Contains(stderr, "first have w1 leave") {
+		if !joined && strings.Contains(stderr, "Make w1 leave the swarm first") {
 			joined = true
 			f.workerAgain(leader, "w1")
 		}
-		return strings.Contains(stdout, "its vote is at the address of w1")
+		return strings.Contains(stdout, "its raft member has the address of w1")
 	})
 	f.on(manager, append([]string{"recover", "run", "--confirm", f.plan(manager, flags).Token}, flags...)...)
 	if !joined {
