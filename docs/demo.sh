@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The main job, end to end, on a real swarm, as a story. `make demo` runs it:
-# swarmdr is on PATH, and dockerd is installed. It ends non-zero unless every
+# The main job, end to end, on a real swarm. `make demo` runs it:
+# swarmdr is on PATH, and dockerd is installed. It exits non-zero unless every
 # sentence that begins with "ok" was checked.
 set -euo pipefail
 
@@ -21,7 +21,7 @@ pretty() { # "on m1 docker ..." is shown as "[m1] docker ..."
 	[ "$1" != on ] || words="[$2] ${*:3}"
 	printf '%s' "${words//$LAB\//}"
 }
-fails() { # NODE COMMAND...: must fail; a leader takes some seconds to notice that it is one no more
+fails() { # NODE COMMAND...: must fail; a leader takes some seconds to notice that it has lost the quorum
 	printf '%s\n' "\$ [$1] ${*:2}"
 	local code=0
 	for _ in $(seq 60); do
@@ -34,19 +34,19 @@ fails() { # NODE COMMAND...: must fail; a leader takes some seconds to notice th
 	[ $code != 0 ] || die "this should have failed"
 	[ $code != 124 ] || say "(no answer within 40 s)"
 }
-well() { # one more manager may fail
+healthy() { # one more manager may fail
 	for _ in $(seq 180); do
 		! on "$1" swarmdr quorum --safe-to-stop >/dev/null || return 0
 		sleep 1
 	done
-	on "$1" swarmdr quorum || die "the quorum is not well"
+	on "$1" swarmdr quorum || die "the quorum is not healthy"
 }
 quorum() { # a slow disk is worth a warning: exit code 1
 	show on "$1" swarmdr quorum || [ $? = 1 ]
 }
 running() { [ "$(on "$1" docker service ls --format '{{.Replicas}}' | sort -u | tr '\n' ' ')" = "1/1 3/3 " ]; }
 table() { printf '%s/orders' "$(on "$1" docker volume inspect --format '{{.Mountpoint}}' dbdata)"; }
-objects() { # ids and names of all that the swarm holds
+objects() { # IDs of all objects in the swarm
 	on "$1" docker service ls -q | sort
 	on "$1" docker secret ls -q | sort
 	on "$1" docker config ls --format '{{.ID}} {{.Name}}' | grep -v ' swarmdr-' | cut -d ' ' -f 1 | sort # not its lease
@@ -56,7 +56,7 @@ objects() { # ids and names of all that the swarm holds
 bold "1. A swarm: three managers with autolock, and a worker, each a real dockerd"
 lab up --managers 3 --workers 1 --autolock 2>&1 | indent
 
-bold "2. It has work to do: networks, configs, secrets, services, and a volume with data"
+bold "2. A workload: networks, configs, secrets, services, and a volume with data"
 {
 	on m1 docker network create -d overlay front
 	on m1 docker network create -d overlay back
@@ -75,20 +75,20 @@ echo "42 orders" >"$(table m3)"
 show on m1 docker service ls --format 'table {{.Name}}\t{{.Mode}}\t{{.Replicas}}'
 running m1 || die "the services do not run"
 say "db has written \"42 orders\" to its volume on m3; nothing pins it to that node"
-well m1
+healthy m1
 quorum m1
 
-bold "3. A backup of a follower. The recipient's key stays away from the managers"
+bold "3. A backup of a follower. The decryption key is not on the managers"
 recipient=$(swarmdr key new "$LAB/identity.txt")
 store=file://$LAB/snapshots
 follower=m2
 show on $follower swarmdr backup --store "$store" --recipient "$recipient"
 show swarmdr snapshot verify latest --store "$store" --identity "$LAB/identity.txt" --unlock-key-file "$LAB/lab/unlock.key"
 down_ms=$(swarmdr snapshot list --long --store "$store" -o json | sed -n 's/.*"down_ms": \([0-9]*\).*/\1/p')
-ok "the manager was down for $down_ms ms; its snapshot opens, decrypts and replays"
+ok "the manager was down for $down_ms ms; its snapshot was decrypted and replayed"
 now=$(on m1 swarmdr quorum) || true
 [[ $now == *" 3 reachable"* ]] || die "the backup cost a manager: $now"
-ok "three of three managers are well after it"
+ok "three of three managers are healthy after the backup"
 
 bold "4. One more write is acknowledged, then two of three managers fail and lose their swarm directories"
 survivor=$(on m1 docker node ls --format '{{.Hostname}} {{.ManagerStatus}}' | awk '$2 == "Leader" { print $1 }')
@@ -101,25 +101,25 @@ lab kill $lost 2>&1 | indent
 for m in $lost; do rm -rf "$LAB/lab/$m/data/swarm"; done
 say "$survivor survives; $(echo $lost | sed 's/ / and /') are gone"
 
-bold "5. What docker has to say to that"
+bold "5. Docker alone cannot recover the swarm"
 fails "$survivor" docker service ls
 fails "$survivor" docker swarm init --force-new-cluster --advertise-addr "$(lab ls -o json | grep -A2 "\"name\": \"$survivor\"" | sed -n 's/.*"address": "\(.*\)".*/\1/p')"
-say "the documented way out fails on every engine: moby#36852, open since 2018"
+say "the documented recovery fails on every engine: moby#36852, open since 2018"
 fails "$survivor" docker service ls
 
-bold "6. swarmdr: first a plan. Nothing is touched"
+bold "6. swarmdr: first a plan, which changes nothing"
 flags=(--fenced "$(echo $lost | tr ' ' ',')")
 for m in $lost; do flags+=(--manager "$m=unix://$LAB/lab/$m/docker.sock"); done
 show on "$survivor" swarmdr recover plan "${flags[@]}"
 token=$(on "$survivor" swarmdr recover plan "${flags[@]}" -o json | sed -n 's/.*"token": "\(.*\)".*/\1/p')
 [ -n "$token" ] || die "no token"
 
-bold "7. The two hosts are started; then the plan is carried out"
+bold "7. The two hosts are started; then the plan runs"
 lab start $lost 2>&1 | indent
 show on "$survivor" swarmdr recover run --confirm "$token" "${flags[@]}"
 
-bold "8. What is there now"
-well "$survivor"
+bold "8. The result"
+healthy "$survivor"
 quorum "$survivor"
 ok "three of three managers are reachable"
 [ "$(objects "$survivor" | sort)" = "$before" ] || die "objects are missing"
@@ -136,4 +136,4 @@ node=$(on "$survivor" docker service ps --filter desired-state=running --format 
 [ "$(cat "$(table "$node")")" = "42 orders" ] || die "db runs on $node without its data"
 ok "db runs on $node, and its volume has the 42 orders"
 
-bold "The swarm is whole again. ($SECONDS s)"
+bold "The swarm is recovered. ($SECONDS s)"

@@ -32,10 +32,11 @@ func newDrillCommand(s *terminal.Streams) *cobra.Command {
 	o := drillOptions{outputOptions: outputOptions{more: []string{"junit"}}, wait: 10 * time.Minute}
 	c := &cobra.Command{
 		Use:   "drill",
-		Short: "Prove that a snapshot can be recovered, in a temporary engine",
+		Short: "Verify that a snapshot can be recovered, in an isolated sandbox",
 		Long: `Recover the latest or the named snapshot, as "recover run --snapshot" does when
-all managers are lost. Compare every object with the snapshot, report how long
-each part took, and discard the result.
+all managers are lost. Compare every object with the snapshot, and discard the
+result. The command prints its verdict and a summary. Add --verbose for the duration
+of each phase and the counts for each kind of object. Report files contain everything.
 
 The drill runs its own dockerd in a network namespace with only a loopback, and
 keeps all files in private memory. It has no contact with the swarm and starts no
@@ -46,24 +47,24 @@ swarmdr.backup, and verifies every file. It fails if such a service has no backu
 does not load a dump into a database. The report lists the local data of the other
 services, which a recovery does not restore. That does not make the drill fail.
 
-It needs memory for twice the opened snapshot, plus what the engine needs: 200 MiB
+It needs memory for twice the decrypted snapshot, plus what dockerd needs: 200 MiB
 for a small swarm, ten to forty times the snapshot for a large one, more with many
-tasks. A real recovery needs the same. The time limit grows with the log.
+tasks. A real recovery needs the same. The timeout grows with the log.
 
 With --kit, the drill takes the stores, the credentials, the signers and the unlock
 key from the recovery kit, and none of them from this host. So it also runs on a
 machine outside the swarm. It fails if the kit cannot read the stored settings, or
 does not trust the newest backups. It writes its report to the stores, where
-"swarmdr status" on the managers finds it. If the unlock key is not stored, give
+"swarmdr status" on the managers finds it. If the unlock key is not stored, pass
 your own copy with --unlock-key-file.
 
 Without --kit, it uses --identity, or else drill.identity_file of the configuration.
 If that file is a kit, the drill is a kit drill too. Otherwise it uses this host's
-configuration and unlock key, and the report says so: they may be lost with the
+configuration and unlock key, and the report warns that they may be lost with the
 managers.
 
 With several stores the drill reads the one that "recover run" would try first, and
-the report names it; --store picks another.
+the report names it. --store selects another.
 
 The report is signed with this host's signing key and kept in the state directory,
 where quorum, metrics and the agent's status page find it. --report writes it to a
@@ -85,12 +86,12 @@ Joined by an empty line, the two form a signed note, like a manifest.
 
 const drillExitHelp = `
 Exit codes:
-  0    proven: the snapshot was recovered, and every object is there
+  0    verified: the snapshot was recovered with every object
   1    failed
   2    bad usage or bad configuration
-  3    refused: no manager could be recovered from this, or the host was not closed
+  3    refused: no manager could be recovered from this snapshot, or the sandbox was not isolated
   4    unlock key or identity missing or wrong
-  5    the snapshot is damaged or not trusted, or not all came back
+  5    the snapshot is damaged or not trusted, or some objects were not restored
   6    the store cannot be read
   130  interrupted
 `
@@ -100,7 +101,7 @@ func (o *drillOptions) AddFlags(c *cobra.Command) {
 	addFlags(c, &o.latestOptions, &o.identityOptions, &o.outputOptions, &o.atOptions)
 	f := c.Flags()
 	f.StringVar(&o.snapshot, "snapshot", "", "read the snapshot of this `NAME`, or latest")
-	f.StringVar(&o.dockerd, "dockerd", "", "engine to drill with: the `PATH` of its dockerd (default: the one in PATH)")
+	f.StringVar(&o.dockerd, "dockerd", "", "`PATH` of the dockerd to use (default: the one in PATH)")
 	f.StringArrayVar(&o.reports, "report", nil, "write the report to this `FILE`, which ends in .json, .xml or .txt, and its signature to FILE.sig (repeatable)")
 	durationVar(f, &o.wait, "wait", o.wait, "how long to wait for one manager")
 	f.BoolVar(&o.volumes, "volumes", false, "also restore the newest backup of each service's data, and verify it")
@@ -113,7 +114,7 @@ func (o *drillOptions) AddFlags(c *cobra.Command) {
 func (o *drillOptions) Validate() error {
 	for _, file := range o.reports {
 		if !drill.IsReportFile(file) {
-			return usagef("--report %s: want a name that ends in .json, .xml or .txt", file)
+			return usagef("--report %s: the name must end in .json, .xml or .txt", file)
 		}
 	}
 	if o.scratch != "" && !o.volumes {
@@ -150,6 +151,9 @@ func runDrill(c *cobra.Command, s *terminal.Streams, o *drillOptions) error {
 		return failed
 	}
 	text, err := r.Encode(map[string]string{"table": ".txt", "json": ".json", "junit": ".xml"}[o.format])
+	if o.format == "table" && !isVerbose(c) {
+		text = r.Summary()
+	}
 	if err == nil {
 		_, err = s.Out.Write(text)
 	}

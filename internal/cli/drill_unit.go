@@ -15,14 +15,14 @@ import (
 func newDrillHostCommand(s *terminal.Streams) *cobra.Command {
 	return &cobra.Command{
 		Use:    drill.HostCommand,
-		Short:  "Be the host of a drill",
+		Short:  "Run the sandbox of a drill",
 		Hidden: true,
 		Args:   cobra.NoArgs,
 		RunE:   func(*cobra.Command, []string) error { return drill.Inside(s.In, s.Out) },
 	}
 }
 
-// drillInUnit runs the same command as a unit of its own, outside the sandbox, with the
+// drillInUnit runs the same command in its own unit, without the restrictions of the agent's, with the
 // same variables and streams. It returns that command's exit code.
 func drillInUnit(c *cobra.Command, s *terminal.Streams) error {
 	self, err := os.Executable()
@@ -44,7 +44,7 @@ func drillInUnit(c *cobra.Command, s *terminal.Streams) error {
 		In:   env, Out: out, Err: errs, StreamsFlag: "--streams-from",
 	})
 	if err != nil {
-		return fmt.Errorf("drill outside of the sandbox: %w", err)
+		return fmt.Errorf("run the drill in its own systemd unit: %w", err)
 	}
 	if code != exitOK {
 		return exitStatus{code}

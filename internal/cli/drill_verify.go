@@ -21,10 +21,10 @@ func newDrillVerifyCommand(s *terminal.Streams) *cobra.Command {
 	o := drillVerifyOptions{}
 	c := &cobra.Command{
 		Use:   "verify [REPORT]",
-		Short: "Check who signed the report of a drill, and show what it proved",
-		Long: `Check a report that drill --report wrote, in any of its forms, against the
-signature beside it, REPORT.sig, and show who signed it, when the drill ran and
-what it proved. Without REPORT it checks this host's last drill.
+		Short: "Verify the signature of a drill report, and show its result",
+		Long: `Verify a report from drill --report, in any format, against its signature in
+REPORT.sig. Show who signed it, when the drill ran, and the result. Without REPORT,
+the command checks this host's last drill.
 
 It trusts the signers given with --signer. The default is trusted_signers in the
 configuration, plus this host's own. At least one signer is required.
@@ -42,13 +42,13 @@ configuration, plus this host's own. At least one signer is required.
 	}
 	o.hostOptions.AddFlags(c, configOnly)
 	o.outputOptions.AddFlags(c)
-	c.Flags().StringArrayVar(&o.signers, "signer", nil, "trust the signer whose verifier is in this `FILE`, as signing.pub of a manager (repeatable; default: trusted_signers of the configuration, and this host)")
+	c.Flags().StringArrayVar(&o.signers, "signer", nil, "trust the signer whose public key is in this `FILE`, such as a manager's signing.pub (repeatable; default: trusted_signers of the configuration, and this host)")
 	return c
 }
 
 const drillVerifyExitHelp = `
 Exit codes:
-  0    a trusted signer wrote it, and it says that the snapshot was recovered
+  0    a trusted signer wrote it, and it reports a successful drill
   1    failed; or a trusted signer wrote it, and it reports a failed drill
   2    bad usage or bad configuration
   5    changed, not signed, signed by an untrusted signer, or not a report
@@ -87,6 +87,6 @@ func (v *verifiedReport) print(s *terminal.Streams, text []byte, asJSON bool) er
 	if asJSON {
 		return terminal.WriteJSON(s.Out, v)
 	}
-	_, err := fmt.Fprintf(s.Out, "%s: as %s signed it\n%s", v.File, v.SignedBy, text)
+	_, err := fmt.Fprintf(s.Out, "%s: valid signature by %s\n%s", v.File, v.SignedBy, text)
 	return err
 }

@@ -38,24 +38,25 @@ func (o *recoverOptions) AddFlags(c *cobra.Command) {
 	o.hostOptions.AddFlags(c, withEngine|withKey|withStores|withKit)
 	addFlags(c, &o.outputOptions, &o.managerOptions, &o.identityOptions, &o.latestOptions, &o.anySignerOptions, &o.atOptions)
 	f := c.Flags()
-	f.StringVar(&o.dir, "dir", "", "swarm `DIRECTORY` of the survivor (default: that of this manager)")
+	f.StringVar(&o.dir, "dir", "", "swarm `DIRECTORY` of the survivor (default: this manager's)")
 	f.StringVar(&o.method, "method", "auto", "auto, force-new-cluster or rebuild")
 	f.StringVar(&o.plan.Advertise, "advertise-addr", "", "new `ADDRESS` of the survivor (default: the one in the log)")
-	f.BoolVar(&o.plan.DiscardTail, "discard-tail", false, "drop the entries beyond the commit index on disk")
-	f.BoolVar(&o.plan.AcceptLoss, "accept-loss", false, "give up the entries after a damaged part of the log")
-	f.StringArrayVar(&o.survivors, "survivor", nil, "`FILE` with what `swarmdr recover evidence -o json` says on another manager, - for stdin, or NAME=DIRECTORY (repeatable)")
-	f.StringSliceVar(&o.plan.Behind, "behind", nil, "`NAMES` of managers whose logs are newer, or not known, and are given up")
-	f.StringSliceVar(&o.plan.Fenced, "fenced", nil, "`NAMES` of silent managers: your word that they are stopped or cut off and do not come back with their logs, which are given up")
-	f.StringSliceVar(&o.plan.Promote, "promote", nil, "`NAMES` of workers to make managers of, after the others have joined")
+	f.BoolVar(&o.plan.DiscardTail, "discard-tail", false, "discard the entries beyond the commit index on disk")
+	f.BoolVar(&o.plan.AcceptLoss, "accept-loss", false, "discard the entries after a damaged part of the log")
+	f.StringArrayVar(&o.survivors, "survivor", nil, "`FILE` with the output of `swarmdr recover evidence -o json` on another manager, - for stdin, or NAME=DIRECTORY (repeatable)")
+	f.StringSliceVar(&o.plan.Behind, "behind", nil, "`NAMES` of managers whose newer or unknown logs are discarded")
+	f.StringSliceVar(&o.plan.Fenced, "fenced", nil, "`NAMES` of unreachable managers that you confirm are stopped or isolated; their logs are discarded")
+	f.StringSliceVar(&o.plan.Promote, "promote", nil, "`NAMES` of workers to promote after the other managers have joined")
 	f.BoolVar(&o.plan.Rebalance, "rebalance", false, "at the end, update the services whose tasks pile up on few nodes, one at a time; services with local data or placement rules are left alone")
-	f.BoolVar(&o.plan.ProveFailover, "prove-failover", false, "at the end, stop the leader once and check that another takes over")
+	f.BoolVar(&o.plan.ProveFailover, "verify-failover", false, "at the end, stop the leader once and check that another manager takes over")
+	f.BoolVar(&o.plan.ProveFailover, "prove-failover", false, "alias of --verify-failover")
 	f.StringSliceVar(&o.plan.Replace, "replace", nil, "`NAME` of a manager to rejoin while the others keep working, even if its log is intact (repeatable)")
 	f.StringSliceVar(&o.plan.NewID, "new-id", nil, "`NAME` of a manager that rejoins with a new node ID, which revokes its old certificate; use it if its disk was stolen (repeatable)")
-	f.StringSliceVar(&o.plan.Remove, "remove", nil, "`NAME` or id of a dead node that will not return to a working swarm (repeatable)")
+	f.StringSliceVar(&o.plan.Remove, "remove", nil, "`NAME` or ID of a dead node to remove from a working swarm (repeatable)")
 	f.StringVar(&o.snapshot, "snapshot", "", "read the snapshot of this `NAME`, or latest")
 	f.BoolVar(&o.plan.OtherSwarm, "other-swarm", false, "continue even if the source belongs to a different swarm")
-	f.StringArrayVar(&o.addresses, "manager-addr", nil, "`NAME=ADDRESS` that a --manager is to advertise (default: the one in the log; in a swarm that moves: the engine's choice; repeatable)")
-	f.Var(&o.rewindTo, "rewind-to", "go back to this `INDEX|TIME`, the last entry that counts, as far back as the log of this manager goes; the other managers leave and join again")
+	f.StringArrayVar(&o.addresses, "manager-addr", nil, "`NAME=ADDRESS` for a --manager to advertise (repeatable; default: its address in the log, or dockerd's choice if the swarm moves)")
+	f.Var(&o.rewindTo, "rewind-to", "discard the entries after this `INDEX|TIME` in this manager's log; the other managers leave and rejoin")
 	f.StringArrayVar(&o.workers, "worker", nil, workerUsage)
 	f.BoolVar(&o.noSetup, "no-setup", false, "with --kit: do not set up backups on this host at the end")
 	must(c.RegisterFlagCompletionFunc("method", cobra.FixedCompletions([]string{"auto", "force-new-cluster", "rebuild"}, cobra.ShellCompDirectiveNoFileComp)))
@@ -66,7 +67,7 @@ func (o *recoverOptions) Validate() error {
 	case "auto", string(recovery.ForceNewCluster), string(recovery.Rebuild):
 		return o.outputOptions.Validate()
 	}
-	return usagef("unknown method %q: auto, force-new-cluster or rebuild", o.method)
+	return usagef("unknown method %q: use auto, force-new-cluster or rebuild", o.method)
 }
 
 // withTarget opens this host for the duration of work. The waiting notice appears unless
@@ -111,7 +112,7 @@ func (o *recoverOptions) parse(stdin io.Reader) (how restore.Options, err error)
 		return how, usagef("--other-swarm needs --snapshot")
 	}
 	if o.snapshot == "" && o.at.text != "" {
-		return how, usagef("--at needs --snapshot; --rewind-to goes back in the log of this manager")
+		return how, usagef("--at needs --snapshot; to go back in this manager's log, use --rewind-to")
 	}
 	if o.snapshot == "" && o.Timeline != "" {
 		return how, errTimelineWithoutSnapshot
@@ -119,7 +120,7 @@ func (o *recoverOptions) parse(stdin io.Reader) (how restore.Options, err error)
 	how.Snapshot = host.SnapshotRef{Name: o.snapshot, Identities: o.Identities, Latest: o.Latest, At: o.at.PointInTime, AnySigner: o.anySigner}
 	how.RewindTo = o.rewindTo.PointInTime
 	if o.snapshot != "" && !how.RewindTo.IsZero() {
-		err = usagef("--snapshot and --rewind-to exclude each other: a rewind goes back in the log of this manager")
+		err = usagef("--snapshot and --rewind-to cannot be combined: a rewind uses this manager's own log")
 	}
 	return how, err
 }
@@ -129,7 +130,7 @@ func (o *recoverOptions) parse(stdin io.Reader) (how restore.Options, err error)
 type anySignerOptions struct{ anySigner bool }
 
 func (o *anySignerOptions) AddFlags(c *cobra.Command) {
-	c.Flags().BoolVar(&o.anySigner, "any-signer", false, "use a snapshot although neither a trusted signer nor the unlock key vouches for it")
+	c.Flags().BoolVar(&o.anySigner, "any-signer", false, "use a snapshot even if neither a trusted signer nor the unlock key authenticates it")
 }
 
 func newRecoverCommand(s *terminal.Streams) *cobra.Command {

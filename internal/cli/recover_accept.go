@@ -16,8 +16,8 @@ func newRecoverAcceptCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "accept",
 		Short: "Accept that this host is in a new swarm",
-		Long: `Accept that this host is in another swarm than before, as after "docker swarm leave
---force" and "docker swarm init". This ends the critical finding swarm-replaced, and
+		Long: `Accept that this host is now in a different swarm, for example after "docker swarm leave
+--force" and "docker swarm init". This resolves the critical finding swarm-replaced, and
 "latest" then means the new swarm. To put the old swarm back instead, use
 "swarmdr recover plan --other-swarm".
 
@@ -49,7 +49,7 @@ func printAccepted(s *terminal.Streams, a *setup.Accepted) {
 	if a.Replaced == "" {
 		fmt.Fprintf(s.Out, "This host is in the swarm %s, as expected. Nothing was changed.\n", a.Cluster)
 	} else {
-		fmt.Fprintf(s.Out, "Accepted the swarm %s. The backups of the old swarm stay in the stores; name them with --cluster %s.\n", a.Cluster, a.Replaced)
+		fmt.Fprintf(s.Out, "Accepted the swarm %s. The backups of the old swarm stay in the stores. Select them with --cluster %s.\n", a.Cluster, a.Replaced)
 	}
 	if a.NeedsKit {
 		fmt.Fprintln(s.Out, "The recovery kit does not recover this swarm. Run `swarmdr kit create --new-anchor --identity OLDKIT --out NEWKIT`, or `swarmdr setup --kit FILE` if this swarm has a kit. Keep the old kit for the old backups.")

@@ -22,12 +22,12 @@ func newRecoverEvidenceCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "evidence",
 		Short: "Show how far this manager's log goes; needs no key and changes nothing",
-		Long: `Show who this manager is, how far its log goes, and what its daemon says. All of
-it is unencrypted on disk: no unlock key is needed, and no secret is shown.
+		Long: `Show this manager's identity, the last index of its log, and the state of dockerd.
+This data is unencrypted on disk, so no unlock key is needed. No secret is shown.
 
-Where several managers are left, the one with the newest log is recovered:
-"recover plan --survivor FILE" takes what this prints with -o json on another
-manager.
+If several managers are left, recover the one with the newest log. To compare the
+logs, run this command with -o json on the other managers, and pass the output to
+"recover plan --survivor FILE".
 ` + exitHelp,
 		Example: `  swarmdr recover evidence
   swarmdr recover evidence -o json`,
@@ -48,8 +48,8 @@ manager.
 	}
 	o.AddFlags(c, withEngine)
 	out.AddFlags(c)
-	c.Flags().StringVar(&dir, "dir", "", "swarm `DIRECTORY` (default: that of this manager)")
-	durationVar(c.Flags(), &timeout, "limit", timeout, "how long to wait for the daemon")
+	c.Flags().StringVar(&dir, "dir", "", "swarm `DIRECTORY` (default: this manager's)")
+	durationVar(c.Flags(), &timeout, "limit", timeout, "how long to wait for dockerd")
 	must(c.Flags().MarkHidden("limit"))
 	return c
 }
@@ -60,21 +60,21 @@ func formatPosition(p *recovery.Position) string {
 	fmt.Fprintf(&b, "cluster  %s\n", p.ClusterID)
 	fmt.Fprintf(&b, "log      term %d, index %d, commit %d on disk\n", p.Term, p.Index, p.Commit)
 	if p.Torn {
-		fmt.Fprintln(&b, "         the last record is half written, and not counted")
+		fmt.Fprintln(&b, "         the last record is incomplete and is not counted")
 	}
 	if p.Damage != "" {
-		fmt.Fprintf(&b, "         DAMAGED: it ends before %s\n", p.Damage)
+		fmt.Fprintf(&b, "         DAMAGED: the log ends before %s\n", p.Damage)
 	}
 	engine := strings.TrimSpace(p.Engine.Engine + ", " + p.Engine.State + " " + p.Engine.Error)
 	if p.EngineError != "" {
-		engine = "does not answer: " + p.EngineError
+		engine = "unreachable: " + p.EngineError
 	}
 	if p.Stopped {
 		engine = "stopped"
 	}
 	fmt.Fprintf(&b, "engine   %s\n", sanitize.Text(engine))
 	if h := p.Hold; h != nil {
-		fmt.Fprintf(&b, "held     since %s for the recovery %s of node %s; `swarmdr recover unfence` ends it\n", units.Timestamp(h.Since), h.Token, h.From)
+		fmt.Fprintf(&b, "stopped  since %s for the recovery %s of node %s. To start dockerd, run `swarmdr recover unfence`.\n", units.Timestamp(h.Since), h.Token, h.From)
 	}
 	return b.String()
 }

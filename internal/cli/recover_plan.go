@@ -17,57 +17,57 @@ func newRecoverPlanCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "plan",
 		Short: "Show what is wrong and what a recovery would do; change nothing",
-		Long: `Examine this surviving manager's log and daemon, the ports of the other voters,
-and the daemons named with --manager. Show the situation, the steps of a recovery,
-what is kept and lost, and the token that confirms this plan. Nothing is changed.
+		Long: `Examine this manager's log and dockerd, the ports of the other voters, and the
+hosts named with --manager. Nothing is changed. The plan begins with a summary:
+what is wrong, what the recovery does, what is lost, and the command that runs it.
+The details and steps follow. Add --verbose to see connection errors.
 
-The other managers' agents report on port 2378 how far their logs go and whether
-they have a leader. A silent manager whose agent answers needs no --fenced: the
-agent stops its dockerd first, and starts it when the manager joins again. To
-start it earlier, run "recover unfence" there.
+The agents of the other managers report on port 2378 how far their logs go and
+whether they have a leader. An unreachable manager needs no --fenced if its agent
+answers. The agent stops dockerd first, and starts it when the manager rejoins. To
+start dockerd earlier, run "recover unfence" on that manager.
 
-With --rewind-to the swarm goes back to an earlier moment even though it works:
-this manager is rewritten as it was then, and all others leave and join again.
-Each must be named with --manager, or be stopped and named with --fenced. It
-reaches as far back as the log of this manager, to its last raft snapshot; you
-cannot combine it with --snapshot.
+--rewind-to returns a working swarm to an earlier point in time. This manager's log
+is rewritten, and all other managers leave and rejoin. Name each of them with
+--manager, or stop it and name it with --fenced. A rewind reaches back to this
+manager's last raft snapshot. You cannot combine it with --snapshot.
 
 A manager that rejoins keeps its node ID, so node.id constraints keep working.
-Its old certificate stays valid too: if its disk was stolen, name it with
---new-id. Where an ID changes, the run rewrites the constraints.
+Its old certificate stays valid too. If its disk was stolen, name it with
+--new-id. If an ID changes, the run rewrites the constraints.
 
-If a store has a snapshot that goes further than the log of the survivor, the plan warns
-of it.
+The plan warns if a store has a snapshot that is newer than the survivor's log.
 
-If all managers are lost, run it with --kit on a new host that has the address of any
-old manager. The kit supplies the stores, the identity, the signers and the unlock key,
-and implies --snapshot latest. Name each other host with --manager: the plan prints
-these flags. On a host with another address it lists the old managers and stops.
---advertise-addr moves the swarm to that address, which the workers must then be told.
+If all managers are lost, run the command with --kit on a new host that has the address
+of any old manager. The kit supplies the stores, the identity, the signers and the unlock
+key, and implies --snapshot latest. Name each other host with --manager. The plan prints
+these flags. On a host with another address, it lists the old managers and stops.
+--advertise-addr moves the swarm to that address. You must then redirect the workers.
 
 The run restores the missing data of each service that has a backup of its volumes.
 With --at, it uses the newest backup that had finished by then. If a worker with such
 data is lost too, name its new host with --worker.
 
 To move the only manager to a new host, run "recover retire" on the old one first.
-If its host has a new address, or is a disk image, give --advertise-addr without a
+If its host has a new address, or is a disk image, use --advertise-addr without a
 snapshot. In both cases the plan probes the old address, and refuses if the manager
 or its agent answers there. If nothing answers, confirm with --fenced and the
 manager's own name that no other copy can start.
 
-With --snapshot, when all managers are lost, this host becomes the manager that it
-was, or else the snapshot's manager. Agents of old managers are asked with the node
-certificate in the snapshot, as long as it is valid. Latest is the newest of a
-cluster that does not lag behind another; what may be newer is named in the plan.
-The directory of another swarm is set aside only with --other-swarm. That swarm may be
-running, as after an installer has replaced yours, but it must have no other nodes.
+With --snapshot, this host becomes the manager that it was before, or else the manager
+that took the snapshot. The plan queries the agents of the old managers with the node
+certificate in the snapshot, if that is still valid. "latest" is the cluster's newest
+snapshot that does not lag behind another one. The plan names anything that may be newer.
+If this host has the directory of another swarm, add --other-swarm to rename and keep
+it. That swarm may be running, for example after an installer has replaced yours, but
+it must have no other nodes.
 ` + shippedHelp + furthestHelp + `
 In a working swarm the plan is a repair. Run it on a healthy manager, or on the
-broken one with a working --manager. It removes the remains of dead managers, and
-counts the quorum before each step.
+broken one with a working --manager. The repair removes stale nodes and stale voters,
+and checks the quorum before each step.
 
-Run it on the manager with the newest log. To rebuild a swarm it refuses while a majority of the
-managers is alive.
+To rebuild a swarm, run the command on the manager with the newest log. It refuses
+while a majority of the managers is running.
 ` + exitHelp,
 		Example: `  swarmdr recover plan --manager m1=ssh://root@10.0.0.1 --manager m2=ssh://root@10.0.0.2
   swarmdr recover plan --advertise-addr 10.0.9.3 --fenced m1,m2
@@ -105,11 +105,17 @@ func runRecoverPlan(c *cobra.Command, s *terminal.Streams, o *recoverOptions) er
 		if t.Kit() != nil && !o.noSetup {
 			p.Warnings = append(p.Warnings, o.describeSetup(t.Kit(), p))
 		}
-		return printPlan(s.Out, p, data, flags)
+		return printPlan(s.Out, p, data, flags, isVerbose(c))
 	})
 }
 
-// waitNoticeDelay is how long a command is silent before the waiting notice appears.
+// isVerbose reports whether the global flag --verbose is set.
+func isVerbose(c *cobra.Command) bool {
+	verbose, _ := c.Flags().GetBool("verbose") // false without the root command
+	return verbose
+}
+
+// waitNoticeDelay is the time without output before the waiting notice appears.
 const waitNoticeDelay = 2 * time.Second
 
 // startWaitNotice prints a waiting notice on a terminal, unless answered is called first.
@@ -118,7 +124,7 @@ func startWaitNotice(s *terminal.Streams) (answered func()) {
 		return func() {}
 	}
 	t := time.AfterFunc(waitNoticeDelay, func() {
-		fmt.Fprintln(s.Err, "asking dockerd, the other managers and the stores ...")
+		fmt.Fprintln(s.Err, "querying dockerd, the other managers and the stores ...")
 	})
 	return func() { t.Stop() }
 }

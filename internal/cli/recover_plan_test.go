@@ -22,7 +22,7 @@ func TestWaitNotice(t *testing.T) {
 			time.Sleep(c.takes)
 			answered()
 			time.Sleep(time.Hour)
-			if (stderr.String() == "asking dockerd, the other managers and the stores ...\n") != c.want {
+			if (stderr.String() == "querying dockerd, the other managers and the stores ...\n") != c.want {
 				t.Errorf("%+v: %q", c, stderr.String())
 			}
 		})

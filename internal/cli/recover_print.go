@@ -15,25 +15,31 @@ import (
 )
 
 // printPlan writes a plan for the operator to confirm. flags are those that the run needs.
-func printPlan(w io.Writer, p *recovery.Plan, data dataPlan, flags string) error {
+func printPlan(w io.Writer, p *recovery.Plan, data dataPlan, flags string, verbose bool) error {
+	d := &details{verbose: verbose}
 	if p.Situation == recovery.ManagerBroken || p.Situation == recovery.StaleNodes {
-		return printServing(w, p, data, flags)
+		return printRepairPlan(w, p, data, flags, d)
 	}
 	var b strings.Builder
 	e := p.Evidence
+	printPlanSummary(&b, p, flags)
 	fmt.Fprintln(&b, "SITUATION")
 	fmt.Fprintf(&b, "  survivor  %s, node %s, %s\n", e.Hostname, e.Contents.NodeID, e.Contents.Address)
 	fmt.Fprintf(&b, "  cluster   %s\n", e.Contents.ClusterID)
-	fmt.Fprintf(&b, "  engine    %s\n", sanitize.Text(describeEngine(&e)))
+	fmt.Fprintf(&b, "  engine    %s\n", sanitize.Text(describeEngine(&e, d)))
 	fmt.Fprintf(&b, "  log       term %d, index %d, %s\n", e.Contents.Term, e.Contents.Index, describeAutolock(&e))
-	o := e.Contents.Objects
-	fmt.Fprintf(&b, "  objects   %d services, %d secrets, %d configs, %d networks, %d nodes\n", o["service"], o["secret"], o["config"], o["network"], o["node"])
+	var counts []string
+	for _, kind := range []string{"service", "secret", "config", "network", "node"} {
+		counts = append(counts, words.Count(e.Contents.Objects[kind], kind, kind+"s"))
+	}
+	fmt.Fprintf(&b, "  objects   %s\n", strings.Join(counts, ", "))
 	printSnapshot(&b, p)
-	printOthers(&b, p)
+	printOthers(&b, p, d)
 	printRepairs(&b, &e)
 	if e.Rewind == nil {
 		printTail(&b, p)
 	}
+	d.printHint(&b)
 	if err := printRewind(&b, &e); err != nil {
 		return err
 	}
@@ -50,23 +56,23 @@ func printPlan(w io.Writer, p *recovery.Plan, data dataPlan, flags string) error
 	return err
 }
 
-func describeEngine(e *recovery.Evidence) string {
+func describeEngine(e *recovery.Evidence, d *details) string {
 	if e.EngineError != "" {
-		return "does not answer: " + e.EngineError
+		return d.with("unreachable", e.EngineError)
 	}
 	return strings.TrimSpace(fmt.Sprintf("%s, %s %s", e.Engine.Engine, e.Engine.State, e.Engine.Error))
 }
 
 func describeAutolock(e *recovery.Evidence) string {
 	if e.Contents.Autolock {
-		return "autolocked, the given key opens it (" + e.Contents.KeyFingerprint + ")"
+		return "autolocked, the unlock key is correct (" + e.Contents.KeyFingerprint + ")"
 	}
 	return "not autolocked"
 }
 
-func describeManager(m recovery.Manager) string {
+func describeManager(m recovery.Manager, d *details) string {
 	if m.Error != "" {
-		return "does not answer: " + m.Error
+		return d.with("unreachable", m.Error)
 	}
 	return m.Status.State
 }
@@ -77,9 +83,9 @@ func printTail(b *strings.Builder, p *recovery.Plan) {
 		fmt.Fprintln(b, "  tail      none: every entry is committed on disk")
 		return
 	}
-	fate := "kept, acknowledged writes are among them"
+	fate := "kept, because acknowledged writes may be among them"
 	if p.DiscardTail {
-		fate = "LOST as asked with --discard-tail"
+		fate = "LOST because of --discard-tail"
 	}
 	fmt.Fprintf(b, "  tail      %s beyond the commit index %d on disk: %s\n", words.Count(len(tail), "entry", "entries"), p.Evidence.Contents.Commit, fate)
 	for _, t := range tail {
@@ -98,9 +104,16 @@ func printWarnings(b *strings.Builder, p *recovery.Plan) {
 	printWorkers(b, p)
 }
 
+// journalFormat says how printJournal writes a journal.
+type journalFormat struct {
+	json bool
+	// omitDone leaves out the finished steps, which a run has printed as its progress.
+	omitDone bool
+}
+
 // printJournal writes how far a recovery got. flags are those that a rollback needs.
-func printJournal(w io.Writer, j *recovery.Journal, flags string, asJSON bool) error {
-	if asJSON {
+func printJournal(w io.Writer, j *recovery.Journal, flags string, format journalFormat) error {
+	if format.json {
 		return terminal.WriteJSON(w, j)
 	}
 	var b strings.Builder
@@ -112,14 +125,14 @@ func printJournal(w io.Writer, j *recovery.Journal, flags string, asJSON bool) e
 	}
 	fmt.Fprintf(&b, "recovery %s, %s, %s\n", j.Plan.Token, planLabel(&j.Plan), state)
 	for i, step := range j.Plan.Steps {
-		mark := " "
-		if j.IsDone(i) {
-			mark = "x"
+		if !j.IsDone(i) {
+			fmt.Fprintf(&b, "  [ ] %s\n", step.Text)
+		} else if !format.omitDone {
+			fmt.Fprintf(&b, "  [x] %s\n", step.Text)
 		}
-		fmt.Fprintf(&b, "  [%s] %s\n", mark, step.Text)
 	}
 	if j.Aside != "" && j.Undo == nil {
-		fmt.Fprintf(&b, "the old directory is %s\n", j.Aside)
+		fmt.Fprintf(&b, "The old directory is kept as %s\n", j.Aside)
 	}
 	printNextSteps(&b, j)
 	printRollback(&b, j, flags)
@@ -134,10 +147,10 @@ func printJournal(w io.Writer, j *recovery.Journal, flags string, asJSON bool) e
 // printRepairs reports an old snapshot's key, a damaged log and an expired certificate.
 func printRepairs(b *strings.Builder, e *recovery.Evidence) {
 	if e.Snapshot != nil && e.Contents.Autolock {
-		fmt.Fprintf(b, "  key       the swarm will have the unlock key of the snapshot, %s; later keys will not open it\n", e.Contents.KeyFingerprint)
+		fmt.Fprintf(b, "  key       the swarm will use the snapshot's unlock key, %s, and not any later key\n", e.Contents.KeyFingerprint)
 	}
 	if d := e.Damage; d != nil {
-		fmt.Fprintf(b, "  damage    %s at byte %d: %s; at least %d entries behind it are LOST\n", d.File, d.Offset, d.What, d.Lost)
+		fmt.Fprintf(b, "  damage    %s at byte %d: %s; LOST after it: at least %s\n", d.File, d.Offset, d.What, words.Count(d.Lost, "entry", "entries"))
 	}
 	if c := e.Certificate; c.State == recovery.Expired {
 		fmt.Fprintf(b, "  expired   the node certificate, at %s\n", units.Timestamp(c.NotAfter))
@@ -153,7 +166,7 @@ func printExpired(b *strings.Builder, e *recovery.Evidence) {
 		}
 	}
 	if len(names) > 0 {
-		fmt.Fprintf(b, "\nThe certificates of %s have expired as well, as far as the log knows:\neach of these workers must leave the swarm and join it again.\n", strings.Join(names, ", "))
+		fmt.Fprintf(b, "\nAccording to the log, these workers have expired certificates too: %s.\nEach of them must leave the swarm and rejoin.\n", words.List(names))
 	}
 }
 
@@ -166,9 +179,9 @@ func printRewind(b *strings.Builder, e *recovery.Evidence) error {
 	if r.Note != "" {
 		fmt.Fprintf(b, "  %s\n", r.Note)
 	}
-	fmt.Fprintf(b, "  lost, made since:       %s\n", countByKind(r.Lost))
-	fmt.Fprintf(b, "  back, removed since:    %s\n", countByKind(r.Back))
-	fmt.Fprintf(b, "  reverted, changed since: %s\n\n", countByKind(r.Reverted))
+	fmt.Fprintf(b, "  lost (created since):     %s\n", countByKind(r.Lost))
+	fmt.Fprintf(b, "  restored (removed since): %s\n", countByKind(r.Back))
+	fmt.Fprintf(b, "  reverted (changed since): %s\n\n", countByKind(r.Reverted))
 	return printChanges(b, r.Changes)
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -33,30 +34,27 @@ func printSnapshot(b *strings.Builder, p *recovery.Plan) {
 	if r := f.Replayed; r != nil {
 		fmt.Fprintf(b, "  replayed  %s\n", r)
 		if last = fmt.Sprint(r.Index); !r.Time.IsZero() {
-			last += fmt.Sprintf(", which is %s old", age(r.Time))
+			last += fmt.Sprintf(", at %s (%s ago)", units.Timestamp(r.Time), age(r.Time))
 		}
 	}
 	fmt.Fprintf(b, "  LOST      everything written after index %s%s\n", last, describeKnownLoss(p))
 	if id := f.LocalCluster; id != "" && id != e.Contents.ClusterID {
-		fmt.Fprintf(b, "  directory %s is of ANOTHER SWARM, %s\n", e.Dir, id)
+		fmt.Fprintf(b, "  directory %s belongs to ANOTHER SWARM, %s\n", e.Dir, id)
 	}
 	if f.LocalError != "" {
-		fmt.Fprintf(b, "  directory %s holds a log that cannot be read: %s\n", e.Dir, f.LocalError)
+		fmt.Fprintf(b, "  directory %s has an unreadable log: %s\n", e.Dir, f.LocalError)
 	} else if f.Local != nil {
-		fmt.Fprintf(b, "  directory %s ends at index %d, term %d, and is set aside\n", e.Dir, f.Local.Index, f.Local.Term)
+		fmt.Fprintf(b, "  directory %s ends at index %d, term %d, and will be renamed and kept\n", e.Dir, f.Local.Index, f.Local.Term)
 	}
 }
 
 // describeKnownLoss describes how many entries are lost, if a known log has them.
 func describeKnownLoss(p *recovery.Plan) string {
 	n := p.KnownLost()
-	switch {
-	case n == 0:
+	if n == 0 {
 		return ""
-	case n == 1:
-		return ": 1 entry at least"
 	}
-	return fmt.Sprintf(": %d entries at least", n)
+	return ": at least " + words.Count(n, "entry", "entries")
 }
 
 // printWorkers explains how workers find managers that have moved. If the addresses are
@@ -66,38 +64,38 @@ func printWorkers(b *strings.Builder, p *recovery.Plan) {
 	if len(addrs) == 0 {
 		return
 	}
-	fmt.Fprintf(b, "\nThe address changes from %s to %s. Workers know the old\naddresses only. ", p.Evidence.Contents.Address, p.Address)
+	fmt.Fprintf(b, "\nThe address changes from %s to %s. Workers know only the old addresses.\n", p.Evidence.Contents.Address, p.Address)
 	if len(p.Evidence.Workers) == 0 {
-		fmt.Fprintln(b, "The log has none.")
+		fmt.Fprintln(b, "The log lists no workers.")
 		return
 	}
 	var names []string
 	for _, w := range p.Evidence.Workers {
 		names = append(names, w.Hostname)
 	}
-	fmt.Fprintf(b, "Once this is done, copy the swarmdr binary to each of\nthem, %s, and run this there:\n  swarmdr recover worker --managers %s\n", strings.Join(names, ", "), strings.Join(addrs, ","))
+	fmt.Fprintf(b, "After the recovery, copy the swarmdr binary to %s, and run this there:\n  swarmdr recover worker --managers %s\n", words.List(names), strings.Join(addrs, ","))
 }
 
 // printRollback explains how to roll back while that is still possible.
 func printRollback(b *strings.Builder, j *recovery.Journal, flags string) {
 	switch u := j.Undo; {
 	case u != nil && u.Finished.IsZero():
-		fmt.Fprintf(b, "it is being rolled back; to go on: swarmdr recover rollback --confirm %s%s\n", j.Plan.Token, flags)
-		printDeparted(b, u.Departed, "after it", flags)
+		fmt.Fprintf(b, "The rollback is unfinished. To resume it: swarmdr recover rollback --confirm %s%s\n", j.Plan.Token, flags)
+		printDeparted(b, u.Departed, "After the rollback", flags)
 	case u != nil:
-		fmt.Fprintf(b, "rolled back at %s: %s is as it was\n", units.Timestamp(u.Finished), j.Plan.Evidence.Dir)
+		fmt.Fprintf(b, "The recovery was rolled back at %s. %s is restored.\n", units.Timestamp(u.Finished), j.Plan.Evidence.Dir)
 		if u.Kept != "" {
-			fmt.Fprintf(b, "the recovered directory is %s\n", u.Kept)
+			fmt.Fprintf(b, "The recovered directory is kept as %s\n", u.Kept)
 		}
 		if j.Plan.Evidence.Contents.Autolock && j.Plan.Situation == recovery.QuorumLost {
-			b.WriteString("dockerd came up locked: `swarmdr key unlock`, once a majority of the managers is back\n")
+			b.WriteString("dockerd is locked. Run `swarmdr key unlock` once a majority of the managers is running.\n")
 		}
-		printDeparted(b, u.Departed, "now", flags)
+		printDeparted(b, u.Departed, "Now", flags)
 	case j.Revocable():
-		fmt.Fprintf(b, "to roll it back, until the first manager has joined: swarmdr recover rollback --confirm %s%s\n", j.Plan.Token, flags)
-		printDeparted(b, j.Departed(), "after it", flags)
+		fmt.Fprintf(b, "To roll back (possible until another manager joins): swarmdr recover rollback --confirm %s%s\n", j.Plan.Token, flags)
+		printDeparted(b, j.Departed(), "After the rollback", flags)
 	case j.Finished.IsZero() && !j.Joining:
-		printDeparted(b, j.Departed(), "instead of going on", flags)
+		printDeparted(b, j.Departed(), "Instead of resuming", flags)
 	}
 }
 
@@ -107,7 +105,7 @@ func printDeparted(b *strings.Builder, d *recovery.Departed, when, flags string)
 	if d == nil {
 		return
 	}
-	fmt.Fprintf(b, "%s\n%s, to bring them back with all that the swarm had: %s%s\nadd --rewind-to to rewind it after all\n", d, when, d.Next, flags)
+	fmt.Fprintf(b, "%s\n%s, to rejoin them with the swarm's full state: %s%s\nAdd --rewind-to if you still want to rewind.\n", d, when, d.Next, flags)
 }
 
 func printRollbackHint(s *terminal.Streams, j *recovery.Journal, flags string) {

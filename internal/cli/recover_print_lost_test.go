@@ -15,9 +15,8 @@ func TestPrintWorkers(t *testing.T) {
 	var b strings.Builder
 	printWorkers(&b, p)
 	const want = `
-The address changes from 10.0.0.3:2377 to 10.0.9.3:2377. Workers know the old
-addresses only. Once this is done, copy the swarmdr binary to each of
-them, w1, w2, and run this there:
+The address changes from 10.0.0.3:2377 to 10.0.9.3:2377. Workers know only the old addresses.
+After the recovery, copy the swarmdr binary to w1 and w2, and run this there:
   swarmdr recover worker --managers 10.0.9.3:2377
 `
 	if b.String() != want {

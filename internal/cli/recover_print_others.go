@@ -7,24 +7,27 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-func printOthers(b *strings.Builder, p *recovery.Plan) {
+func printOthers(b *strings.Builder, p *recovery.Plan, d *details) {
 	e := &p.Evidence
 	for _, peer := range e.Elsewhere() {
 		if peer == e.OldHost() { // see printOldHost
 			continue
 		}
 		fmt.Fprintf(b, "  voter     %s, %s: %s\n", peer.Hostname, peer.Addr, sanitize.Text(describePeer(*peer)))
-		if peer.Agent != nil || peer.AgentError != "" {
-			fmt.Fprintf(b, "            its agent %s\n", sanitize.Text(describeAgent(*peer)))
+		if peer.Agent != nil {
+			fmt.Fprintf(b, "            its agent %s\n", sanitize.Text(describeAgent(peer.Agent)))
+		} else if peer.AgentError != "" {
+			fmt.Fprintf(b, "            its agent %s\n", sanitize.Text(d.with("is unavailable", peer.AgentError)))
 		}
 	}
 	for _, m := range e.Managers {
-		fmt.Fprintf(b, "  daemon    %s, %s: %s\n", m.Name, m.Host, sanitize.Text(describeManager(m)))
+		fmt.Fprintf(b, "  dockerd   %s, %s: %s\n", m.Name, m.Host, sanitize.Text(describeManager(m, d)))
 		if m.LogError != "" {
-			fmt.Fprintf(b, "            how far its log goes is not known: %s\n", sanitize.Text(m.LogError))
+			fmt.Fprintf(b, "            cannot read its log: %s\n", sanitize.Text(m.LogError))
 		}
 	}
 	for _, o := range e.Others {
@@ -35,32 +38,29 @@ func printOthers(b *strings.Builder, p *recovery.Plan) {
 func describePeer(p recovery.Peer) string {
 	switch {
 	case p.Answer == nil:
-		return "silent"
+		return "unreachable"
 	case p.Replaced():
 		return "gone; another voter answers at its address, node " + p.AnswersAs
 	case !p.Alive:
-		return "silent; the answer comes from a manager of another swarm, " + p.Answer.ClusterID
+		return "unreachable; its address is used by a manager of another swarm, " + p.Answer.ClusterID
 	case p.AnswersAs != "":
 		return "answers as another node, " + p.AnswersAs
 	}
-	return "answers, its certificate is valid until " + units.Time(p.Answer.NotAfter)
+	return "reachable; its certificate expires at " + units.Time(p.Answer.NotAfter)
 }
 
-func describeAgent(p recovery.Peer) string {
-	a := p.Agent
+func describeAgent(a *recovery.Position) string {
 	switch {
-	case a == nil:
-		return "does not help: " + p.AgentError
 	case a.Hold != nil:
-		return "keeps dockerd stopped, for the recovery " + a.Hold.Token
+		return "keeps dockerd stopped for the recovery " + a.Hold.Token
 	case a.Stopped:
-		return "says that dockerd is stopped"
+		return "reports that dockerd is stopped"
 	case a.EngineError != "":
-		return "says that dockerd does not answer"
+		return "reports that dockerd is unreachable"
 	case a.Leads:
-		return "says that dockerd has a leader"
+		return "reports that dockerd has a leader"
 	}
-	return strings.TrimSpace(fmt.Sprintf("says that dockerd is %s, without a leader %s", a.Engine.State, a.Engine.Error))
+	return strings.TrimSpace(fmt.Sprintf("reports that dockerd is %s, without a leader %s", a.Engine.State, a.Engine.Error))
 }
 
 // compareLogs compares a log with the survivor's, as an election does.
@@ -68,37 +68,37 @@ func compareLogs(e *recovery.Evidence, o recovery.Position) string {
 	c := e.Contents
 	switch {
 	case o.Term == c.Term && o.Index == c.Index:
-		return "as far as the survivor's"
+		return "level with the survivor's"
 	case o.Term > c.Term:
-		return fmt.Sprintf("AHEAD by %d terms", o.Term-c.Term)
+		return "AHEAD by " + words.Count(o.Term-c.Term, "term", "terms")
 	case o.Term == c.Term && o.Index > c.Index:
-		return fmt.Sprintf("AHEAD by %d entries", o.Index-c.Index)
+		return "AHEAD by " + words.Count(o.Index-c.Index, "entry", "entries")
 	case o.Term == c.Term:
-		return fmt.Sprintf("the survivor's is ahead by %d entries", c.Index-o.Index)
+		return "behind the survivor by " + words.Count(c.Index-o.Index, "entry", "entries")
 	}
-	return fmt.Sprintf("the survivor's is ahead by %d terms", c.Term-o.Term)
+	return "behind the survivor by " + words.Count(c.Term-o.Term, "term", "terms")
 }
 
 func describeFence(f recovery.Fence) string {
 	switch f.By {
 	case recovery.FencedLeft:
-		return "fenced: its daemon answers and is in no swarm"
+		return "fenced: its dockerd is in no swarm"
 	case recovery.FencedReplaced:
 		return "fenced: another voter has its address"
 	case recovery.FencedReached:
-		return "fenced: its daemon answers and has no leader"
+		return "fenced: its dockerd is reachable and has no leader"
 	case recovery.FencedStopped:
-		return "fenced: its host reports that its daemon does not run"
+		return "fenced: its host reports that dockerd is stopped"
 	case recovery.FencedAgent:
 		return "fenced by its agent, which stops dockerd first"
 	case recovery.FencedConfirmed:
-		return "fenced, by your word"
+		return "fenced, as you confirmed with --fenced"
 	}
 	return "NOT FENCED"
 }
 
-// printFences writes what keeps the silent managers away, and what happens if they come
-// back.
+// printFences writes how each unreachable manager is fenced, and what happens if it
+// returns.
 func printFences(b *strings.Builder, p *recovery.Plan) {
 	if len(p.Fences) == 0 {
 		return
@@ -107,12 +107,12 @@ func printFences(b *strings.Builder, p *recovery.Plan) {
 		printOldHost(b, *old, p.Fences[0])
 		return
 	}
-	fmt.Fprintln(b, "\nSILENT MANAGERS: a silent majority looks the same as a dead one")
+	fmt.Fprintln(b, "\nUNREACHABLE MANAGERS: they may still be running behind a network partition")
 	for _, f := range p.Fences {
 		fmt.Fprintf(b, "  %s, node %s: %s\n", f.Name, f.NodeID, describeFence(f))
-		fmt.Fprintf(b, "      should it come back: %s\n", f.Return)
+		fmt.Fprintf(b, "      if it returns: %s\n", f.Return)
 		if f.Lost != "" {
-			fmt.Fprintf(b, "      LOST with it: %s\n", f.Lost)
+			fmt.Fprintf(b, "      LOST: %s\n", f.Lost)
 		}
 	}
 }
@@ -122,7 +122,7 @@ func printOldHost(b *strings.Builder, old recovery.Peer, f recovery.Fence) {
 	fmt.Fprintf(b, "\nOLD ADDRESS  %s: %s\n", old.Addr, describeFence(f))
 	switch {
 	case old.Agent != nil:
-		fmt.Fprintf(b, "  Its agent %s.\n", sanitize.Text(describeAgent(old)))
+		fmt.Fprintf(b, "  Its agent %s.\n", sanitize.Text(describeAgent(old.Agent)))
 	case old.Answer != nil:
 		fmt.Fprintf(b, "  A manager of another swarm answers there, %s.\n", sanitize.Text(old.Answer.ClusterID))
 	default:
@@ -145,10 +145,10 @@ func printIdentities(b *strings.Builder, p *recovery.Plan) {
 		}
 		fmt.Fprintf(b, "  %s does not keep its node ID %s: %s\n", sanitize.Text(id.Name), id.NodeID, sanitize.Text(id.Why))
 		if len(id.Rewritten) > 0 {
-			fmt.Fprintf(b, "      The run rewrites the node.id constraints of %s. Update your stack files too.\n", sanitize.Text(strings.Join(id.Rewritten, ", ")))
+			fmt.Fprintf(b, "      The run rewrites the node.id constraints of %s. Update your stack files too.\n", sanitize.Text(words.List(id.Rewritten)))
 		}
 		if len(id.Manual) > 0 {
-			fmt.Fprintf(b, "      Change the node.id constraints of %s yourself: an update reruns a job, and may start a service without its data.\n", sanitize.Text(strings.Join(id.Manual, ", ")))
+			fmt.Fprintf(b, "      Change the node.id constraints of %s yourself. An update reruns a job, and may start a service without its data.\n", sanitize.Text(words.List(id.Manual)))
 		}
 	}
 	if kept {
@@ -169,7 +169,7 @@ func printManagerFlags(b *strings.Builder, p *recovery.Plan) {
 	if e.Snapshot == nil || flags == "" || len(e.Managers) >= len(e.Peers) && len(p.Unfenced()) == 0 {
 		return
 	}
-	fmt.Fprintf(b, "\nTo bring the other managers back too, install Docker on their hosts and plan again with:\n %s\n", sanitize.Text(flags))
+	fmt.Fprintf(b, "\nTo restore the other managers too, install Docker on their hosts and plan again with:\n %s\n", sanitize.Text(flags))
 	fmt.Fprintln(b, "These are the old names and addresses. Keep a name even if the new host has another one.\nA manager needs no --fenced if the host that you name for it is in no swarm.")
 }
 
@@ -180,14 +180,10 @@ func printConfirm(b *strings.Builder, p *recovery.Plan, flags string) {
 		return
 	}
 	if names := p.Unfenced(); len(names) > 0 {
-		fmt.Fprintf(b, "\nNo token yet. Make sure that %s cannot come back with the old log: stopped, or cut\noff. Then give your word, to plan and to run: --fenced %s\nOr start the agents there: they fence the managers for you.\n", strings.Join(names, " and "), strings.Join(names, ","))
+		fmt.Fprintf(b, "\nNo token yet. Stop or isolate %s, so that no manager can return with its old log.\nThen confirm this by planning again with --fenced %s\nAlternatively, start the swarmdr agent on each of these hosts. The agent fences its manager for you.\n", words.List(names), fencedNames(p))
 		return
 	}
-	if r := p.Evidence.Rewind; r != nil {
-		fmt.Fprintf(b, "\nTo do just this: swarmdr recover run --confirm %s --rewind-to %d%s\n", p.Token, r.Index, flags)
-		return
-	}
-	fmt.Fprintf(b, "\nTo do just this: swarmdr recover run --confirm %s%s\n", p.Token, flags)
+	fmt.Fprintf(b, "\nTo run this plan: %s\n", runCommand(p, flags))
 }
 
 // printNextSteps lists what is left to do.
@@ -198,23 +194,23 @@ func printNextSteps(b *strings.Builder, j *recovery.Journal) {
 	for _, f := range j.Plan.Held() {
 		first := ""
 		if f.NodeID == j.Plan.Evidence.Contents.NodeID {
-			first = "set its old swarm directory aside, because this host is that node now; then "
+			first = "This host is that node now, so rename the old swarm directory there first. "
 		}
-		fmt.Fprintf(b, "the agent of %s keeps its dockerd stopped: %s`swarmdr recover unfence` there ends that\n", f.Name, first)
+		fmt.Fprintf(b, "The agent of %s keeps its dockerd stopped. %sTo start dockerd, run `swarmdr recover unfence` on %[1]s.\n", f.Name, first)
 	}
 	for _, id := range j.Plan.Identities {
 		if slices.Contains(j.LostIDs, id.NodeID) {
-			fmt.Fprintf(b, "%s could not keep its node ID %s: update that ID in your stack files\n", sanitize.Text(id.Name), id.NodeID)
+			fmt.Fprintf(b, "%s could not keep its node ID %s. Update that ID in your stack files.\n", sanitize.Text(id.Name), id.NodeID)
 		}
 	}
 	if j.Unproven != "" {
-		fmt.Fprintf(b, "no failover was proven: %s\n", j.Unproven)
+		fmt.Fprintf(b, "Failover was not verified: %s\n", j.Unproven)
 	}
 	if !j.Plan.Evidence.Contents.Autolock {
 		return
 	}
 	if j.Plan.Evidence.Snapshot != nil {
-		fmt.Fprintf(b, "the unlock key is that of the snapshot, %s: a later key opens nothing here\n", j.Plan.Evidence.Contents.KeyFingerprint)
+		fmt.Fprintf(b, "The swarm uses the snapshot's unlock key, %s. Later keys do not unlock it.\n", j.Plan.Evidence.Contents.KeyFingerprint)
 	}
-	fmt.Fprintln(b, "anyone who had the old managers' disks may have the unlock key: `swarmdr key rotate` changes it")
+	fmt.Fprintln(b, "Anyone with the old managers' disks may have the unlock key. To change it, run `swarmdr key rotate`.")
 }

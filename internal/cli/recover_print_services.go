@@ -10,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -80,7 +81,7 @@ func printServicePlan(b *strings.Builder, p *recovery.Plan, data dataPlan) {
 	}
 	data.print(line)
 	for _, a := range p.Services.Stranded {
-		line("STRANDED", "the constraints of service %s match only %s, and will match no node", a.Service, strings.Join(a.Nodes, ", "))
+		line("STRANDED", "the constraints of service %s match only %s, and will match no node", a.Service, words.List(a.Nodes))
 	}
 	if lines.Len() > 0 {
 		fmt.Fprintf(b, "\nSERVICES\n%s", lines.String())

@@ -10,12 +10,13 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// printServing writes a plan for a swarm that still has a leader.
-func printServing(w io.Writer, p *recovery.Plan, data dataPlan, flags string) error {
+// printRepairPlan writes a plan for a swarm that still has a leader.
+func printRepairPlan(w io.Writer, p *recovery.Plan, data dataPlan, flags string, d *details) error {
 	var b strings.Builder
 	e := p.Evidence
+	printPlanSummary(&b, p, flags)
 	fmt.Fprintln(&b, "SITUATION")
-	fmt.Fprintf(&b, "  swarm     %s serves, according to %s\n", e.Serving.ClusterID, e.Serving.Through)
+	fmt.Fprintf(&b, "  swarm     %s has a quorum, according to %s\n", e.Serving.ClusterID, e.Serving.Through)
 	for _, n := range e.Serving.Nodes {
 		if n.Manager || n.Voter {
 			fmt.Fprintf(&b, "  manager   %s, node %s: %s\n", cmp.Or(n.Hostname, "no name"), n.ID, describeNode(n))
@@ -25,8 +26,9 @@ func printServing(w io.Writer, p *recovery.Plan, data dataPlan, flags string) er
 		fmt.Fprintf(&b, "  broken    %s: %s\n", broken.Hostname, sanitize.Text(broken.Why))
 	}
 	for _, m := range e.Managers {
-		fmt.Fprintf(&b, "  daemon    %s, %s: %s\n", m.Name, m.Host, sanitize.Text(describeManager(m)))
+		fmt.Fprintf(&b, "  dockerd   %s, %s: %s\n", m.Name, m.Host, sanitize.Text(describeManager(m, d)))
 	}
+	d.printHint(&b)
 	printIdentities(&b, p)
 	printServicePlan(&b, p, data)
 	fmt.Fprintf(&b, "\nPLAN  %s: %s\n", p.Situation, p.Why)
@@ -34,7 +36,7 @@ func printServing(w io.Writer, p *recovery.Plan, data dataPlan, flags string) er
 		fmt.Fprintf(&b, "  %d. %s\n", i+1, step.Text)
 	}
 	printWarnings(&b, p)
-	fmt.Fprintf(&b, "\nThe run counts the voters again before each step, and stops if in doubt.\n")
+	fmt.Fprintf(&b, "\nThe run counts the voters again before each step, and stops if the quorum is at risk.\n")
 	printConfirm(&b, p, flags)
 	_, err := io.WriteString(w, b.String())
 	return err
@@ -48,7 +50,7 @@ func describeNode(n recovery.Node) string {
 	case n.Voter:
 		states = append(states, "UNREACHABLE")
 	default:
-		states = append(states, "no voter")
+		states = append(states, "not a voter")
 	}
 	if n.Leader {
 		states = append(states, "leader")

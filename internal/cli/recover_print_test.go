@@ -10,7 +10,7 @@ import (
 
 // No error of a server begins a line of its own in a plan, not even in a pipe.
 func TestPlanEscapesForeignText(t *testing.T) {
-	const forged = "x\nTo do just this: reboot\x1b[2K"
+	const forged = "x\nTo run this plan: reboot\x1b[2K"
 	for _, situation := range []recovery.Situation{recovery.QuorumLost, recovery.ManagerBroken} {
 		var b strings.Builder
 		require.NoError(t, printPlan(&b, &recovery.Plan{
@@ -21,8 +21,8 @@ func TestPlanEscapesForeignText(t *testing.T) {
 				Managers: []recovery.Manager{{Error: forged, LogError: forged}},
 				Others:   []recovery.Position{{Hostname: forged}},
 			},
-		}, dataPlan{}, ""))
-		if out := b.String(); strings.Count(out, "\nTo do just this") != 1 || strings.Contains(out, "\x1b") {
+		}, dataPlan{}, "", true))
+		if out := b.String(); strings.Count(out, "\nTo run this plan") != 1 || strings.Contains(out, "\x1b") {
 			t.Errorf("%s: %q", situation, out)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 type retireOptions struct {
@@ -40,15 +41,15 @@ func newRecoverRetireCommand(s *terminal.Streams) *cobra.Command {
 	o := retireOptions{}
 	c := &cobra.Command{
 		Use:   "retire --new-addr ADDRESS",
-		Short: "Stop the only manager for good, to move it to a new host",
-		Long: `Stop the only manager of a swarm for good, so that "recover run" can restore it on
+		Short: "Stop the only manager permanently, to move it to a new host",
+		Long: `Stop the only manager of a swarm permanently, so that "recover run" can restore it on
 a new host. Without --confirm, the command changes nothing. It lists the volumes,
 paths and images that you must copy, and prints the token.
 
 With --confirm, it stops dockerd and its containers, takes a last backup that has
 every write, and renames the swarm directory. Tasks on workers keep running. If
 dockerd starts again, as after a reboot, it is in no swarm. The agent stays idle,
-and backups refuse. Volumes and images stay where they are.
+and backups are refused. Volumes and images stay where they are.
 
 If a step fails, dockerd is started again. If the command is killed, run it again.
 On a retired host, it prints the next steps again.
@@ -75,7 +76,7 @@ does not answer, so check the new host first.
 	f.StringVar(&o.to, "new-addr", "", "IP `ADDRESS` that the manager will have on the new host")
 	f.StringVar(&o.token, "confirm", "", "`TOKEN` of the plan")
 	f.BoolVar(&o.undo, "undo", false, "make this host the manager again")
-	f.BoolVar(&o.force, "discard-newer", false, "with --undo: continue although a store has a newer backup, whose changes are lost")
+	f.BoolVar(&o.force, "discard-newer", false, "with --undo: continue even if a store has a newer backup, whose changes are lost")
 	return c
 }
 
@@ -132,7 +133,7 @@ PLAN
 	if !r.Begun.IsZero() {
 		fmt.Fprintf(b, "This retirement is not finished. To undo it: swarmdr recover retire --undo --confirm %s\n", r.Token)
 	}
-	fmt.Fprintf(b, "To do just this: swarmdr recover retire --confirm %s%s\n", r.Token, flags)
+	fmt.Fprintf(b, "To run this plan: swarmdr recover retire --confirm %s%s\n", r.Token, flags)
 }
 
 func printLocalData(b *strings.Builder, data []dockerd.LocalData) {
@@ -142,7 +143,7 @@ func printLocalData(b *strings.Builder, data []dockerd.LocalData) {
 	}
 	b.WriteString("\nDATA TO COPY: no backup contains it\n")
 	for _, d := range data {
-		user, where := "no known service", cmp.Or(d.Path, "it has driver options, see `docker volume inspect`")
+		user, where := "no known service", cmp.Or(d.Path, "has driver options; see `docker volume inspect`")
 		if d.Service != "" {
 			user = "service " + d.Service
 		}
@@ -160,9 +161,9 @@ func printRetired(b *strings.Builder, r *dockerd.Retirement) {
 	fmt.Fprintf(b, "  last backup      %s\n  swarm directory  %s\n", r.Snapshot, r.Kept)
 	printLocalData(b, r.Data)
 	fmt.Fprintf(b, "\nOn the new host, run this and then the command that it prints:\n  swarmdr recover plan --kit KITFILE --snapshot %s --advertise-addr %s --fenced %s\n", r.Snapshot, r.To, shellQuote(name))
-	b.WriteString("Without a kit, give --store, --identity and, with autolock, --unlock-key-file.\n")
+	b.WriteString("Without a kit, use --store, --identity and, with autolock, --unlock-key-file.\n")
 	if len(r.Workers) > 0 {
-		fmt.Fprintf(b, "Then, on %s:\n  swarmdr recover worker --managers %s\n", sanitize.Text(strings.Join(r.Workers, ", ")), r.To)
+		fmt.Fprintf(b, "Then, on %s:\n  swarmdr recover worker --managers %s\n", sanitize.Text(words.List(r.Workers)), r.To)
 	}
 	fmt.Fprintf(b, "\nTo undo this, until the new host runs the swarm: swarmdr recover retire --undo --confirm %s\n", r.Token)
 }

@@ -16,10 +16,10 @@ func newRecoverRollbackCommand(s *terminal.Streams) *cobra.Command {
 	o, out, token := hostOptions{}, outputOptions{}, ""
 	c := &cobra.Command{
 		Use:   "rollback --confirm TOKEN",
-		Short: "Put the directory back that a recovery set aside",
-		Long: `Stop dockerd, restore the directory that this token's recovery set aside, and
-start dockerd again. The recovered directory is kept beside it. Agents start the
-daemons that they stopped for the recovery.
+		Short: "Undo a recovery by restoring the old swarm directory",
+		Long: `Stop dockerd, restore the swarm directory from before this token's recovery, and
+start dockerd again. The recovered directory is renamed and kept. Agents that stopped
+dockerd for the recovery start it again.
 
 The rollback refuses once another manager has joined, or if the old directory is
 damaged. After an interruption, run the same command again.
@@ -29,19 +29,19 @@ damaged. After an interruption, run the same command again.
 	}
 	validate := func() error {
 		if token == "" {
-			return usagef("no --confirm: `swarmdr recover status` shows the token")
+			return usagef("--confirm is required: `swarmdr recover status` shows the token")
 		}
 		return out.Validate()
 	}
 	c.RunE = o.hostRun(s, validate, func(ctx context.Context, h *host.Host, _ []string) error {
 		j, err := restore.Rollback(ctx, h, token)
 		if errors.Is(err, recovery.ErrEvidenceChanged) {
-			return hinted{err, "`swarmdr recover status` shows that recovery, and the way back"}
+			return hinted{err, "`swarmdr recover status` shows the latest recovery and how to roll it back"}
 		}
 		if err != nil {
 			return err
 		}
-		return printJournal(s.Out, j, repeatFlags(c, c), out.json())
+		return printJournal(s.Out, j, repeatFlags(c, c), journalFormat{json: out.json()})
 	})
 	o.AddFlags(c, withEngine|withKey|withKit)
 	out.AddFlags(c)

@@ -19,16 +19,18 @@ func newRecoverRunCommand(s *terminal.Streams) *cobra.Command {
 	run := restore.RunOptions{}
 	c := &cobra.Command{
 		Use:   "run --confirm TOKEN",
-		Short: "Carry out the plan that the token confirms",
-		Long: `Carry out the plan that "recover plan" showed, with the same flags and its token.
-A rewind takes the index that the plan printed, even if you gave plan a time.
-It refuses if the evidence has changed since. Each finished step is noted on
-disk: after an interruption the same command goes on where it stopped. Before it
-stops or removes a manager of a working swarm, it waits for the lease of the
-swarm, as backups do, so that no backup stops another one meanwhile.
+		Short: "Run the plan that the token confirms",
+		Long: `Run the plan that "recover plan" showed, with the same flags and its token. For a
+rewind, use the index that the plan printed, even if you planned with a time. The
+command refuses if the swarm has changed since the plan.
 
-The last step compares the services with what ran before. If some do not run, it
-prints the reason and the remedy for each. The same command then checks them again.
+Each finished step is recorded on disk, and "recover status" lists them. After an
+interruption, the same command resumes. Before it stops or removes a manager of a
+working swarm, it waits for the swarm's lease, so that no backup stops another
+manager at the same time.
+
+The last step compares the services with those that ran before. For each service that
+does not run, it prints the reason and the remedy. Run the command again to recheck.
 
 With --kit, the run ends with "swarmdr setup --kit": it restores this host's
 configuration, starts the agent and makes a backup. Then run "swarmdr setup" on each
@@ -40,7 +42,7 @@ the stores.
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if run.Token == "" {
-				return usagef("no --confirm: `swarmdr recover plan` shows the token")
+				return usagef("--confirm is required: `swarmdr recover plan` shows the token")
 			}
 			return runRecoverRun(c.Context(), s, &o, run, repeatFlags(c, newRecoverRollbackCommand(s)))
 		},
@@ -53,7 +55,7 @@ the stores.
 
 func runRecoverRun(ctx context.Context, s *terminal.Streams, o *recoverOptions, run restore.RunOptions, flags string) error {
 	if !o.rewindTo.Time.IsZero() { // the swarm keeps writing
-		return usagef("--rewind-to %s: a time may mean another entry by now: give the index that `swarmdr recover plan` printed", o.rewindTo.text)
+		return usagef("--rewind-to %s: a time may select a different entry by now; use the index that `swarmdr recover plan` printed", o.rewindTo.text)
 	}
 	return o.withTarget(ctx, s, func(t *restore.Target, how restore.Options, answered func()) error {
 		run.Progress = func(text string) {
@@ -65,7 +67,7 @@ func runRecoverRun(ctx context.Context, s *terminal.Streams, o *recoverOptions, 
 			printRollbackHint(s, j, flags)
 			return err
 		}
-		if err := printJournal(s.Out, j, flags, o.json()); err != nil {
+		if err := printJournal(s.Out, j, flags, journalFormat{json: o.json(), omitDone: true}); err != nil {
 			return err
 		}
 		if t.Kit() != nil && !o.noSetup {

@@ -22,7 +22,7 @@ func (o *recoverOptions) describeSetup(k *host.Kit, p *recovery.Plan) string {
 	return "at the end, the run restores this host's configuration, starts the agent and makes a backup; for a rehearsal, add --no-setup"
 }
 
-// lacksKeySource reports whether setup has to be told where this host gets the unlock key.
+// lacksKeySource reports whether setup needs a source for the unlock key on this host.
 func (o *recoverOptions) lacksKeySource(k *host.Kit) bool {
 	return k.Settings != nil && k.Settings.KeyProtected && o.KeyFile == "" && o.KeyCommand == ""
 }

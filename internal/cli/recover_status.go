@@ -14,8 +14,8 @@ func newRecoverStatusCommand(s *terminal.Streams) *cobra.Command {
 	o, out := hostOptions{}, outputOptions{}
 	c := &cobra.Command{
 		Use:     "status",
-		Short:   "Show how far the newest recovery on this manager got",
-		Long:    "Show the steps of the newest recovery on this manager, which of them are done,\nand where the old directory is.\n" + exitHelp,
+		Short:   "Show the progress of the latest recovery on this manager",
+		Long:    "Show the steps of the latest recovery on this manager, which of them are done,\nand where the old directory is.\n" + exitHelp,
 		Example: "  swarmdr recover status",
 		Args:    cobra.NoArgs,
 	}
@@ -24,7 +24,7 @@ func newRecoverStatusCommand(s *terminal.Streams) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return printJournal(s.Out, j, repeatFlags(c, newRecoverRollbackCommand(s)), out.json())
+		return printJournal(s.Out, j, repeatFlags(c, newRecoverRollbackCommand(s)), journalFormat{json: out.json()})
 	})
 	o.AddFlags(c, configOnly)
 	out.AddFlags(c)

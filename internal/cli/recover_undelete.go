@@ -29,17 +29,17 @@ func newRecoverUndeleteCommand(s *terminal.Streams) *cobra.Command {
 	o := undeleteOptions{}
 	c := &cobra.Command{
 		Use:   "undelete",
-		Short: "Put removed secrets, configs, networks and services back into the running swarm",
-		Long: `Use the API of the running swarm to recreate removed objects from a snapshot or an
-earlier moment of a log: networks, secrets, configs, then the services that refer
-to them, using their new ids. Services bring with them what they refer to. Nothing
-else is touched: existing objects are left alone, and another object of the same
-name is never overwritten. Jobs would run again: they come back only if --service
-names them.
+		Short: "Restore removed secrets, configs, networks and services to the running swarm",
+		Long: `Recreate removed objects through the API of the running swarm, from a snapshot or an
+earlier point in a log. Networks, secrets and configs are created first, then the
+services that refer to them, using their new IDs. Selecting a service also selects
+the objects that it refers to. Existing objects are not changed, and an object of the
+same name is never overwritten. A recreated job runs again, so jobs are recreated only
+if --service names them.
 
-Without --confirm nothing is done: it prints what it would create, in order, what
-is left alone, what cannot come back and why, and a token. Objects are matched by
-name: a second run creates nothing, and the same command resumes an interrupted
+Without --confirm, nothing is changed. The command prints what it would create, in
+order, what it skips, what it cannot restore and why, and a token. Objects are matched
+by name, so a second run creates nothing, and the same command resumes an interrupted
 run.
 
 The plan names the nodes that had each service's local data, and the constraints that
@@ -89,7 +89,7 @@ func (o *undeleteOptions) Validate() error {
 	}
 	s := o.selection
 	if len(s.Secrets)+len(s.Configs)+len(s.Networks)+len(s.Services)+len(s.Stacks) == 0 && !s.AllMissing && !s.AllSecrets {
-		return usagef("nothing is selected: give --secret, --config-object, --network, --service, --stack, --all-secrets or --all-missing")
+		return usagef("nothing is selected: use --secret, --config-object, --network, --service, --stack, --all-secrets or --all-missing")
 	}
 	return o.outputOptions.Validate()
 }
@@ -116,7 +116,7 @@ func (o *undeleteOptions) run(ctx context.Context, s *terminal.Streams, h *host.
 // withUndeleteHint replaces the hint of a recovery, which names `recover plan`.
 func withUndeleteHint(err error) error {
 	if errors.Is(err, recovery.ErrEvidenceChanged) {
-		return hinted{err, "run it again without --confirm: it shows what would come back now, and the token"}
+		return hinted{err, "run the command again without --confirm to see the current plan and its token"}
 	}
 	return err
 }

@@ -32,7 +32,7 @@ func printUndelete(w io.Writer, u *recovery.Undelete, done bool, flags string) e
 	case missing == 0:
 		_, err = fmt.Fprintln(w, "there is nothing to create")
 	default:
-		_, err = fmt.Fprintf(w, "Nothing was created yet. To do just this: swarmdr recover undelete --confirm %s --at %d%s\n", u.Token, u.Index, flags)
+		_, err = fmt.Fprintf(w, "Nothing was created yet. To run this plan: swarmdr recover undelete --confirm %s --at %d%s\n", u.Token, u.Index, flags)
 	}
 	return err
 }
@@ -74,7 +74,7 @@ func describePlacement(o recovery.UndeleteItem) (lines []string) {
 		lines = append(lines, fmt.Sprintf("It had %s. That node has left the swarm, or does not have the data.", home))
 	}
 	if len(p.Unmatched) > 0 {
-		lines = append(lines, "No node matches "+strings.Join(p.Unmatched, " and ")+". Its tasks stay pending until you change that.")
+		lines = append(lines, "No node matches "+words.List(p.Unmatched)+". Its tasks stay pending until you change that.")
 	}
 	return append(lines, p.Warnings...)
 }
@@ -84,9 +84,9 @@ func describeFate(f recovery.Fate) string {
 	case recovery.FateExists:
 		return "left alone"
 	case recovery.FateRecreated:
-		return "there again"
+		return "recreated"
 	case recovery.FateRefused:
-		return "cannot come back"
+		return "cannot restore"
 	case recovery.FateOmitted:
 		return "left out"
 	}

@@ -14,16 +14,18 @@ import (
 func newRecoverUnfenceCommand(s *terminal.Streams) *cobra.Command {
 	o, out := hostOptions{}, outputOptions{}
 	c := &cobra.Command{
-		Use:   "unfence",
-		Short: "Start this manager's dockerd that a recovery on another one keeps stopped",
+		Use:     "unfence",
+		Aliases: []string{"release"},
+		Short:   "Start dockerd after a recovery on another manager has stopped it",
 		Long: `Start this manager's dockerd, which its agent keeps stopped for another manager's
-recovery. The recovery does that itself for each manager that it joins. Use this
-command for one that it does not join, or after giving a recovery up.
+recovery. The recovery does that itself for each manager that it rejoins. Use this
+command for any other manager, or after you abandon a recovery. "recover release" is
+an alias. The command does not undo --fenced.
 
-If the recovery went on without this manager, the swarm does not let it in. Alone,
-it finds no leader, and "docker swarm leave --force" and a join make it a new
-manager. Together with other old managers it would make a swarm of its own beside
-the recovered one. A manager that is autolocked comes up locked.
+If the recovery continued without this manager, the swarm rejects it. Alone, it finds
+no leader. To make it a manager again, run "docker swarm leave --force" and join the
+swarm. Together with other old managers, it could form a second swarm (split brain).
+With autolock, dockerd starts locked.
 
 If dockerd is not kept stopped, the command does nothing.
 ` + exitHelp,
@@ -39,7 +41,7 @@ If dockerd is not kept stopped, the command does nothing.
 			case held == nil:
 				fmt.Fprintln(s.Out, "dockerd is not kept stopped for a recovery")
 			default:
-				fmt.Fprintf(s.Out, "dockerd runs again; it was stopped for the recovery %s of node %s\n", held.Token, held.From)
+				fmt.Fprintf(s.Out, "dockerd is running again; it was stopped for the recovery %s of node %s\n", held.Token, held.From)
 			}
 			return nil
 		}),

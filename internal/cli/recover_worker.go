@@ -16,8 +16,8 @@ func newRecoverWorkerCommand(s *terminal.Streams) *cobra.Command {
 	o, out, worker := hostOptions{}, outputOptions{}, restore.WorkerOptions{}
 	c := &cobra.Command{
 		Use:   "worker --managers ADDRESS[,ADDRESS...]",
-		Short: "Lead this worker to managers that have moved",
-		Long: `Run this on a worker whose managers came back at new addresses. For some seconds
+		Short: "Redirect this worker to managers that have moved",
+		Long: `Run this on a worker whose managers were recovered at new addresses. For a few seconds,
 this host takes the old addresses and forwards them to the new ones, so the worker
 learns where the managers are. It keeps its identity and its containers. Nothing
 changes on a manager, or on a worker that already knows one of the managers.
@@ -42,8 +42,8 @@ Afterwards, check on a manager that the worker is Ready: docker node ls.
 	out.AddFlags(c)
 	f := c.Flags()
 	f.StringSliceVar(&worker.Managers, "managers", nil, "`ADDRESSES` of managers, IP or IP:PORT")
-	f.StringVar(&worker.Dir, "dir", "", "swarm `DIRECTORY` of this worker (default: that of its daemon)")
-	f.BoolVar(&worker.Restart, "restart", false, "restart dockerd instead, and with it the containers of this worker")
+	f.StringVar(&worker.Dir, "dir", "", "swarm `DIRECTORY` of this worker (default: dockerd's)")
+	f.BoolVar(&worker.Restart, "restart", false, "restart dockerd instead, which restarts this worker's containers")
 	must(c.MarkFlagRequired("managers"))
 	return c
 }
@@ -52,7 +52,7 @@ func printRedirect(s *terminal.Streams, r *recovery.RedirectResult, asJSON bool)
 	if asJSON {
 		return terminal.WriteJSON(s.Out, r)
 	}
-	verb := "knows its managers already"
+	verb := "already knows its managers"
 	if r.Changed {
 		verb = "now knows its managers"
 	}

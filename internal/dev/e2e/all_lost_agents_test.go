@@ -55,7 +55,7 @@ func allLostByAgents(t *testing.T, c swarmCase) {
 
 	f.waitFor("m2 has joined", func() bool { return slices.Equal(f.managersOf("w1"), []string{"m2", "w1"}) })
 	f.wantSecrets("m2", acked)
-	if !f.isHeld("m1") || f.isHeld("m2") || !f.isHeld("m3") || !strings.Contains(run.said.String(), "the agent of m1 keeps its dockerd stopped: set its old swarm directory aside") {
+	if !f.isHeld("m1") || f.isHeld("m2") || !f.isHeld("m3") || !strings.Contains(run.said.String(), "The agent of m1 keeps its dockerd stopped. This host is that node now, so rename the old swarm directory") {
 		f.Errorf("m1 and m3 are to be held:\n%s", &run.said)
 	}
 }

@@ -57,7 +57,7 @@ func loseAndMove(t *testing.T, c swarmCase) {
 	f.runRecovery(first, plan.Token, flags, others)
 	f.wantSaid(first, []string{"recover", "status"}, command)
 	if c.autolock {
-		f.wantSaid(first, []string{"recover", "status"}, "the unlock key is that of the snapshot")
+		f.wantSaid(first, []string{"recover", "status"}, "The swarm uses the snapshot's unlock key")
 	}
 	f.wantManagers(first)
 	f.wantRestored(first, l, c.autolock)
@@ -141,7 +141,7 @@ func (f *fixture) bringWorker(manager, addr string, l lost) {
 	if id := f.w1(manager); id != l.worker {
 		f.Errorf("w1 was node %s and is %s", l.worker, id)
 	}
-	f.wantSaid("w1", lead, "knows its managers already")
+	f.wantSaid("w1", lead, "already knows its managers")
 	if out, err := f.node("w1").Command(f.Context(), "ip", "addr", "show", "lo").Output(); err != nil || strings.Contains(string(out), "10.99.") {
 		f.Errorf("an old address is left: %s, %v", out, err)
 	}
@@ -160,7 +160,7 @@ func (f *fixture) bringRestarted(manager, addr string, l lost) {
 	if f.container("w1") == l.container {
 		f.Error("the container ran on: say so in the help of the command")
 	}
-	f.wantSaid("w1", lead, "knows its managers already")
+	f.wantSaid("w1", lead, "already knows its managers")
 	if _, err := os.Stat(f.node("w1").SwarmDir() + "/state.json.swarmdr-old"); err != nil {
 		f.Error(err)
 	}

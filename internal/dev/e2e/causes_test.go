@@ -179,7 +179,7 @@ func (f *fixture) followFix(node, status string, fix int) {
 	first, _, _ := strings.Cut(status, "\nRunbook ")
 	fixes := regexp.MustCompile(`\n(Fix|Or) `).Split(first, -1)[1:]
 	for _, command := range regexp.MustCompile(`(?m)^ +\$ (.*)$`).FindAllStringSubmatch(fixes[fix], -1) {
-		if _, run, found := strings.Cut(f.succeed(node, command[1]), "\nTo do just this: "); found {
+		if _, run, found := strings.Cut(f.succeed(node, command[1]), "\nTo run this plan: "); found {
 			run, _, _ = strings.Cut(run, "\n")
 			f.succeed(node, run)
 		}

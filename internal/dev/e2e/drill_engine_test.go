@@ -37,7 +37,7 @@ func TestDrillEngineEnds(t *testing.T) {
 	f.check(syscall.Kill(f.dockerdOf(host), syscall.SIGKILL))
 	f.check(b.cmd.Process.Signal(syscall.SIGCONT))
 	out, stderr, code := b.end()
-	if code != 1 || !strings.Contains(stderr, "the engine of the drill has ended: signal: killed: ") || !strings.Contains(stderr, "hint: see dockerd's output for the cause") {
+	if code != 1 || !strings.Contains(stderr, "the drill's dockerd exited: signal: killed: ") || !strings.Contains(stderr, "hint: see dockerd's output for the cause") {
 		f.Errorf("exit %d\n%s%s", code, out, stderr)
 	}
 	last, err := drill.ReadLast(filepath.Join(f.node("m1").Dir(), "swarmdr"))

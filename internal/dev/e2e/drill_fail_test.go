@@ -64,7 +64,7 @@ func (f *fixture) testDrillRefused(node, engine string, autolock bool) {
 	f.wantExit(6, "is empty", node, "drill", "--store", empty, "--identity", f.identity())
 	f.wantExit(1, "engine not found", node, append(args, "--dockerd", "/nowhere/dockerd")...)
 	f.wantExit(4, "identity", node, "drill", "--store", f.store())
-	f.wantExit(2, "want a name that ends in", node, append(args, "--report", "r.pdf")...)
+	f.wantExit(2, "the name must end in", node, append(args, "--report", "r.pdf")...)
 	if autolock {
 		f.wantExit(4, "unlock key", node, "drill", "--store", f.store(), "--identity", f.identity(), "--config", f.keylessConfig(node))
 	}

@@ -32,7 +32,7 @@ func (f *fixture) testDrillMeddled(node, engine string) {
 	if err == nil || !strings.Contains(err.Error(), "exec format error") {
 		f.Errorf("a container was started on the host of a drill: %v, want that its program cannot be executed", err)
 	}
-	if code != 3 || !strings.Contains(stderr, "the host of the drill was not closed: 0 routes out, 1 containers") {
+	if code != 3 || !strings.Contains(stderr, "the drill's sandbox was not isolated: 0 routes out, 1 container") {
 		f.Errorf("exit %d\n%s%s", code, out, stderr)
 	}
 	f.wantNoDrill(host)

@@ -16,11 +16,11 @@ func (f *fixture) wantVerified(node, reports string, r drill.Report) {
 	f.Helper()
 	other := f.others(node)[0]
 	public := filepath.Join(f.node(node).Dir(), "swarmdr/signing.pub")
-	f.verifyDrill(0, "PROVEN: "+string(r.Snapshot), node)     // the last one
+	f.verifyDrill(0, "VERIFIED: "+string(r.Snapshot), node)   // the last one
 	f.verifyDrill(1, "drill.json", other, "--signer", public) // which has none
 	for _, form := range []string{".json", ".xml", ".txt"} {
-		f.verifyDrill(0, "PROVEN: "+string(r.Snapshot), node, reports+form)
-		f.verifyDrill(0, "PROVEN: "+string(r.Snapshot), other, reports+form, "--signer", public)
+		f.verifyDrill(0, "VERIFIED: "+string(r.Snapshot), node, reports+form)
+		f.verifyDrill(0, "VERIFIED: "+string(r.Snapshot), other, reports+form, "--signer", public)
 		f.verifyDrill(2, "no signer is trusted", other, reports+form)
 	}
 	verified := struct {
@@ -36,7 +36,7 @@ func (f *fixture) wantVerified(node, reports string, r drill.Report) {
 	text, err := os.ReadFile(reports + ".json")
 	f.check(err)
 	f.check(os.WriteFile(reports+".json", bytes.Replace(text, []byte(`"ok": true`), []byte(`"ok": null`), 1), 0o600))
-	f.verifyDrill(5, "the text is not what swarmdr/"+node+" signed", node, reports+".json")
+	f.verifyDrill(5, "the text was changed after swarmdr/"+node+" signed it", node, reports+".json")
 	f.check(os.WriteFile(reports+".json", text, 0o600))
 	f.check(os.Remove(reports + ".json.sig"))
 	f.verifyDrill(5, "not signed by a trusted signer", node, reports+".json")

@@ -178,7 +178,7 @@ func (h *heldSwarm) testNoMajority() {
 		return slices.Equal(h.managersOf(h.survivor), slices.Sorted(slices.Values([]string{h.survivor, others[0]})))
 	})
 	h.wantSecrets(others[0], h.acked)
-	if h.isHeld(others[0]) || !h.isHeld(others[1]) || !strings.Contains(run.said.String(), "the agent of "+others[1]+" keeps its dockerd stopped") {
+	if h.isHeld(others[0]) || !h.isHeld(others[1]) || !strings.Contains(run.said.String(), "The agent of "+others[1]+" keeps its dockerd stopped") {
 		h.Errorf("%s is held and %s is not:\n%s", others[0], others[1], &run.said)
 	}
 	h.held, h.token = others[1], token
@@ -270,7 +270,7 @@ func (h *heldSwarm) followUnfence(name string) {
 	h.Helper()
 	const section = "To go back/A manager that its agent keeps stopped"
 	r := &runbook{fixture: h.fixture, name: "quorum-lost", words: map[string]string{"MANAGER": name}}
-	r.at(section, "swarmdr recover unfence").said = []string{"dockerd runs again", h.token}
+	r.at(section, "swarmdr recover unfence").said = []string{"dockerd is running again", h.token}
 	r.follow(section)
 }
 

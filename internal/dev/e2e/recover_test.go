@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -117,7 +118,8 @@ func (f *fixture) runRecovery(node, token string, flags, others []string) {
 	if strings.Contains(out, "[ ]") || !strings.Contains(out, "finished") {
 		f.Errorf("unfinished:\n%s", out)
 	}
-	if status := f.on(node, "recover", "status"); status != out {
+	// Only status lists the finished steps.
+	if status := f.on(node, "recover", "status"); status == out || regexp.MustCompile(`(?m)^  \[x\] .*\n`).ReplaceAllString(status, "") != out {
 		f.Errorf("status says\n%s\nand run said\n%s", status, out)
 	}
 	if again := f.on(node, append([]string{"recover", "run", "--confirm", token}, flags...)...); again != out {

@@ -62,13 +62,13 @@ func TestRecoverToMoment(t *testing.T) {
 	bad := f.shippedSecret("bad")
 	f.secrets("m1", "more", 30)
 	f.awaitReplay()
-	f.wantSaid("m1", append([]string{"drill"}, f.snapshotFlags()...), "of the shipped log", "secret: 32 of 32 the same")
+	f.wantSaid("m1", append([]string{"drill", "--verbose"}, f.snapshotFlags()...), "of the shipped log", "32 of 32 secrets restored\n")
 	shipper.killed()
 	f.loseManagers()
 	f.start("m1")
 
 	flags := append(f.snapshotFlags(), "--at", good, "--method", "force-new-cluster")
-	f.wantSaid("m1", append([]string{"recover", "plan"}, flags...), "of the shipped log", ", which is ", " --at "+good)
+	f.wantSaid("m1", append([]string{"recover", "plan"}, flags...), "of the shipped log", "s ago)", " --at "+good)
 	f.runRecovery("m1", f.plan("m1", flags).Token, flags, nil)
 	if f.count("m1", "good-0") != 1 || len(f.secretIDs("m1")) != 1 {
 		t.Errorf("%d secrets, want good-0 alone", len(f.secretIDs("m1")))

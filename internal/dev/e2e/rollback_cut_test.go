@@ -100,7 +100,7 @@ func (r rollbackCut) takeBackAt(kind, target string, then func(token string)) {
 	}
 	back := []string{"recover", "rollback", "--confirm", token}
 	out := r.on(r.host, back...)
-	if !strings.Contains(out, "rolled back at ") || !strings.Contains(out, "the recovered directory is ") {
+	if !strings.Contains(out, "rolled back at ") || !strings.Contains(out, "The recovered directory is kept as ") {
 		r.Errorf("cut off at %s: no way back in\n%s", kind, out)
 	}
 	pid := r.node(r.host).PID()

@@ -29,7 +29,7 @@ func takeBack(t *testing.T, c swarmCase) {
 	back := []string{"recover", "rollback", "--confirm", token}
 	f.wantSaid(survivor, run, "swarmdr recover rollback --confirm "+token)
 	forked := f.secrets(survivor, "forked", 1)
-	f.wantSaid(survivor, back, "rolled back at ", "the recovered directory is ")
+	f.wantSaid(survivor, back, "rolled back at ", "The recovered directory is kept as ")
 	f.wantSaid(survivor, back, "rolled back at ")
 	f.wantNoPlainKey(survivor, c.autolock)
 

@@ -51,7 +51,7 @@ func recoverSeveralLeft(t *testing.T) {
 	r.symptom("m3", "docker node ls")
 	r.at("Be sure", "swarmdr quorum").code = 2
 	plan := r.at("What to do", "swarmdr recover plan")
-	plan.said = []string{"the survivor's is ahead by "}
+	plan.said = []string{"behind the survivor by "}
 	plan.before = func() {
 		out, code := r.shell("m4", "swarmdr recover plan --fenced m1,m2 --survivor evidence-m3.json 2>&1")
 		if code != 3 || !strings.Contains(out, "Run the recovery on m3") {

@@ -30,7 +30,7 @@ func recoverSurvivor(t *testing.T, c swarmCase) {
 	f.wantExit(3, "Run the recovery on m3", "m2", append([]string{"recover", "plan"}, behind...)...)
 	flags := f.fromNewest(gone)
 	text := f.on("m3", append([]string{"recover", "plan"}, flags...)...)
-	if !strings.Contains(text, "the survivor's is ahead by ") {
+	if !strings.Contains(text, "behind the survivor by ") {
 		t.Errorf("the plan says\n%s", text)
 	}
 	p := f.plan("m3", flags)
@@ -140,7 +140,7 @@ func TestEvidenceOverSSH(t *testing.T) {
 	plan := fmt.Sprintf("swarmdr recover plan --fenced m1,m2 --manager m2=ssh://root@%s", f.node("m2").Address)
 	stop := f.sshd("m2")
 	out, code := f.shell("m3", plan)
-	if code != 0 || !strings.Contains(out, "how far its log goes is not known") || !strings.Contains(out, "swarmdr is not installed there") {
+	if code != 0 || !strings.Contains(out, "cannot read its log") || !strings.Contains(out, "swarmdr is not installed there") {
 		t.Errorf("exit %d", code)
 	}
 	stop()

@@ -49,7 +49,7 @@ func TestUndeleteKeepsData(t *testing.T) {
 		f.succeed("m1", "docker node update --availability active w1")
 		f.on("m1", confirm...)
 		wantReleased()
-		f.wantSaid("m1", confirm, "there again")
+		f.wantSaid("m1", confirm, "recreated")
 
 		old := f.nodeID("w1")
 		f.succeed("m1", "docker service rm db")

@@ -38,7 +38,7 @@ func (c *Compared) add(want raftlog.Object, st *raftlog.State, drained bool) err
 		c.addLost(want, "is missing")
 		return nil
 	case have.Version() < want.Version():
-		c.addLost(want, fmt.Sprintf("is that of entry %d, not %d", have.Version(), want.Version()))
+		c.addLost(want, fmt.Sprintf("has version %d instead of %d", have.Version(), want.Version()))
 		return nil
 	}
 	fields, err := differing(want, have, drained)

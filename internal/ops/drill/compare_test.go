@@ -54,7 +54,7 @@ func TestCompared(t *testing.T) {
 	}{
 		{"the same", secret(5, "a"), []api.StoreObject{secret(5, "a")}, "", ""},
 		{"missing", secret(5, "a"), nil, "", "is missing"},
-		{"older", secret(5, "a"), []api.StoreObject{secret(4, "a")}, "", "is that of entry 4, not 5"},
+		{"older", secret(5, "a"), []api.StoreObject{secret(4, "a")}, "", "has version 4 instead of 5"},
 		{"other bytes of the same version", secret(5, "a"), []api.StoreObject{secret(5, "b")}, "", "differs in spec.data"},
 		{"another secret since", secret(5, "a"), []api.StoreObject{secret(6, "b")}, "", "differs in spec.data"},
 		{"a node that went down", node(5, ready, active), []api.StoreObject{node(9, down, active)}, "", ""},

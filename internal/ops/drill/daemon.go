@@ -44,7 +44,7 @@ func startDaemon(log, path string, env []string, args ...string) (*daemon, error
 	return d, nil
 }
 
-// stop returns when the process has ended, if necessary after SIGKILL.
+// stop returns when the process has exited, if necessary after SIGKILL.
 func (d *daemon) stop() error {
 	if d == nil {
 		return nil
@@ -64,9 +64,9 @@ func (d *daemon) stop() error {
 	return nil
 }
 
-// endTimeout is how long an unresponsive daemon may take to exit. Freeing gigabytes of
+// exitTimeout is how long an unresponsive daemon may take to exit. Freeing gigabytes of
 // memory takes seconds.
-const endTimeout = 30 * time.Second
+const exitTimeout = 30 * time.Second
 
 // exitReason waits for an unresponsive daemon to exit. It returns "" if the daemon
 // keeps running or was stopped on purpose.
@@ -77,7 +77,7 @@ func (d *daemon) exitReason() string {
 	select {
 	case <-d.ended:
 		return fmt.Sprintf("%v: %s", d.how, sandbox.LogTail(d.log))
-	case <-time.After(endTimeout):
+	case <-time.After(exitTimeout):
 		return ""
 	}
 }
@@ -109,7 +109,7 @@ func (h *hostProcess) start() error {
 
 const startTimeout = 2 * time.Minute
 
-// await returns when the daemon listens. If the daemon has ended, the error
+// await returns when the daemon listens. If the daemon has exited, the error
 // contains its last log line.
 func (d *daemon) await(socket string) error {
 	late, tick := time.After(startTimeout), time.NewTicker(20*time.Millisecond)
@@ -120,9 +120,9 @@ func (d *daemon) await(socket string) error {
 		}
 		select {
 		case <-d.ended:
-			return fmt.Errorf("%s has ended: %s", filepath.Base(d.cmd.Path), sandbox.LogTail(d.log))
+			return fmt.Errorf("%s exited: %s", filepath.Base(d.cmd.Path), sandbox.LogTail(d.log))
 		case <-late:
-			return fmt.Errorf("%s does not listen after %v: %s", filepath.Base(d.cmd.Path), startTimeout, sandbox.LogTail(d.log))
+			return fmt.Errorf("%s is not listening after %v: %s", filepath.Base(d.cmd.Path), startTimeout, sandbox.LogTail(d.log))
 		case <-tick.C:
 		}
 	}

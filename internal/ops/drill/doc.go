@@ -1,8 +1,8 @@
 // Package drill rehearses a recovery: it recovers a snapshot into a temporary
 // engine ([Run]), with the code that recovers a lost swarm, and reports how long
-// that took and whether all objects came back ([Report]).
+// that took and whether all objects were restored ([Report]).
 //
-// The engine runs on its own host: a process of this program ([Inside]) with its
+// The engine runs in an isolated sandbox, here called its host: a process of this program ([Inside]) with its
 // own process, mount, network and UTS namespaces. Its network has only a
 // loopback interface. So it cannot reach anything, and nothing can reach it,
 // although it has the address of the snapshot's manager. Its files are in

@@ -18,7 +18,7 @@ import (
 // Options configure a drill. Find, Fetch, Inside and Wait are required.
 type Options struct {
 	// Find reads the manifest of the snapshot, and Fetch opens it as a directory.
-	// For an earlier moment, Fetch may open another snapshot.
+	// For an earlier point in time, Fetch may open another snapshot.
 	Find  func(ctx context.Context) (m *snapshot.Manifest, signedBy string, err error)
 	Fetch func(ctx context.Context, m *snapshot.Manifest) (*pitr.Opened, error)
 	// Store is the name of the store, without credentials.
@@ -74,7 +74,7 @@ func (d *driller) run(ctx context.Context) error {
 	if err := d.phase("find", "find the snapshot and check its signature", false, func() error { return d.find(ctx) }); err != nil {
 		return err
 	}
-	if err := d.phase("open", "fetch it, open it and compare each file with the manifest", false, func() (err error) {
+	if err := d.phase("open", "download and decrypt the snapshot, and compare each file with the manifest", false, func() (err error) {
 		d.opened, err = d.Fetch(ctx, d.manifest)
 		return err
 	}); err != nil {
@@ -83,7 +83,7 @@ func (d *driller) run(ctx context.Context) error {
 	defer d.opened.Close()
 	d.setManifest(d.opened.Manifest)
 	d.report.Replayed = d.opened.Replayed
-	err := d.phase("host", "make a closed host and start its engine", true, func() error { return d.makeHost(ctx) })
+	err := d.phase("host", "create an isolated sandbox and start dockerd in it", true, func() error { return d.makeHost(ctx) })
 	if d.host == nil {
 		return err
 	}
@@ -91,11 +91,11 @@ func (d *driller) run(ctx context.Context) error {
 		err = d.recover(ctx)
 	}
 	if err == nil && d.opened.Break != nil { // the recovery works, but loses writes
-		err = d.phase("deltas", "check that the shipped log is whole", true, func() error { return d.opened.Break })
+		err = d.phase("deltas", "check that the shipped log has no gaps", true, func() error { return d.opened.Break })
 	}
 	begin := time.Now()
 	d.host.close()
-	d.report.phase("teardown", "remove the host and everything on it", true, time.Since(begin), nil)
+	d.report.phase("teardown", "remove the sandbox and its contents", true, time.Since(begin), nil)
 	if err != nil || d.RestoreVolumes == nil {
 		return err
 	}
@@ -159,26 +159,26 @@ var (
 	ErrNotAllowed = errors.New("a drill needs root with all its capabilities")
 	// ErrNotClosed is returned by Run if the drill's host had a connection to the
 	// outside, or if a container was started on it.
-	ErrNotClosed = errors.New("the host of the drill was not closed")
+	ErrNotClosed = errors.New("the drill's sandbox was not isolated")
 	// ErrDiffers is returned by Run if objects of the snapshot are missing or
 	// different in the recovered swarm.
 	ErrDiffers = errors.New("the recovered swarm differs from the snapshot")
 	// ErrHost is in the tree of Run's error if the drill's host cannot be created,
 	// or its engine does not run.
-	ErrHost = errors.New("the host of the drill")
-	// ErrEngine is in the tree of Run's error if the engine ended during the
+	ErrHost = errors.New("the drill's sandbox")
+	// ErrEngine is in the tree of Run's error if dockerd exited during the
 	// recovery.
-	ErrEngine = errors.New("the engine of the drill has ended")
+	ErrEngine = errors.New("the drill's dockerd exited")
 	// ErrSlow is in the tree of Run's error if the engine took too long.
-	ErrSlow = errors.New("the engine of the drill is too slow")
+	ErrSlow = errors.New("the drill's dockerd is too slow")
 	// ErrNewerFormat is returned by Parse and Open for a report from a newer
 	// swarmdr.
 	ErrNewerFormat = errors.New("written by a newer swarmdr")
 	// ErrMalformed is returned by Parse and Open for data that is not a drill's
 	// report.
-	ErrMalformed = errors.New("not the report of a drill")
+	ErrMalformed = errors.New("not a drill report")
 	// ErrNotProven means that a report is genuine, but its drill has failed.
-	ErrNotProven = errors.New("it reports a failed drill")
+	ErrNotProven = errors.New("the report records a failed drill")
 	// ErrUnsigned is returned by Verify and Open if none of the verifiers has
 	// signed this text.
 	ErrUnsigned = errors.New("not signed by a trusted signer")

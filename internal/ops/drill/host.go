@@ -20,7 +20,7 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// host controls the drill's host from outside. It implements recovery.Control
+// isolatedHost controls the drill's host from outside. It implements recovery.Control
 // without draining, which recovered adds.
 type isolatedHost struct {
 	cmd    *exec.Cmd
@@ -83,7 +83,7 @@ func (h *isolatedHost) launch(argv []string) error {
 		}
 	}()
 	if err := <-started; err != nil {
-		return fmt.Errorf("%w: start it: %w", ErrHost, err)
+		return fmt.Errorf("%w: start: %w", ErrHost, err)
 	}
 	return nil
 }
@@ -116,7 +116,7 @@ func (h *isolatedHost) send(ctx context.Context, o order, into *answer) error {
 	}
 	if err != nil {
 		h.close()
-		return fmt.Errorf("%w ended: %s: %w: %s", ErrHost, o.Do, err, strings.TrimSpace(h.stderr.String()))
+		return fmt.Errorf("%w exited: %s: %w: %s", ErrHost, o.Do, err, strings.TrimSpace(h.stderr.String()))
 	}
 	if into.Error != "" {
 		return fmt.Errorf("%w: %s", ErrHost, into.Error)
@@ -131,7 +131,7 @@ func (h *isolatedHost) Start(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	if err := h.client.WaitAPI(ctx); err != nil {
-		return fmt.Errorf("%w: its engine does not answer: %w: %s", ErrHost, err, sandbox.LogTail(h.path(dockerLog)))
+		return fmt.Errorf("%w: dockerd is unreachable: %w: %s", ErrHost, err, sandbox.LogTail(h.path(dockerLog)))
 	}
 	return nil
 }

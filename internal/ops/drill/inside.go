@@ -15,7 +15,7 @@ import (
 // network and UTS namespaces, because it changes all of them.
 func Inside(in io.Reader, out io.Writer) error {
 	if os.Getpid() != 1 {
-		return errors.New("run the host of a drill: this command is internal")
+		return errors.New("run the drill's sandbox: this command is internal")
 	}
 	h := &hostProcess{}
 	orders, answers := json.NewDecoder(bufio.NewReader(in)), json.NewEncoder(out)

@@ -39,7 +39,7 @@ func SaveLast(stateDir string, r *Report, signer string) error {
 
 func save(path string, text []byte, signer string) error {
 	if err := errors.Join(durable.Remove(path+".sig"), durable.WriteFile(path, text, 0o600)); err != nil {
-		return fmt.Errorf("save the report of the drill: %w", err)
+		return fmt.Errorf("save the drill report: %w", err)
 	}
 	if signer == "" {
 		return nil
@@ -49,7 +49,7 @@ func save(path string, text []byte, signer string) error {
 		return err
 	}
 	if err := durable.WriteFile(path+".sig", signature, 0o600); err != nil {
-		return fmt.Errorf("save the signature of the drill's report: %w", err)
+		return fmt.Errorf("save the signature of the drill report: %w", err)
 	}
 	return nil
 }
@@ -64,7 +64,7 @@ func read(path string) (*Report, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the report of the last drill: %w", err)
+		return nil, fmt.Errorf("read the last drill report: %w", err)
 	}
 	return Parse(text)
 }

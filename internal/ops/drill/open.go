@@ -11,8 +11,7 @@ import (
 // Opened is a report with a valid signature.
 type Opened struct {
 	SignedBy string
-	// OK means that the drill recovered the snapshot and that all objects came
-	// back.
+	// OK means that the drill recovered the snapshot and restored all objects.
 	OK bool
 	// Text describes the result for people.
 	Text []byte
@@ -36,7 +35,7 @@ func Open(form string, text, signature []byte, trusted []string) (*Opened, error
 	case ".txt":
 		err = o.readText(text)
 	default:
-		err = fmt.Errorf("%w: it is not in the form of JSON, JUnit or text", ErrMalformed)
+		err = fmt.Errorf("%w: the format is not JSON, JUnit or text", ErrMalformed)
 	}
 	if err != nil {
 		return nil, err
@@ -54,23 +53,23 @@ func (o *Opened) readJSON(text []byte) error {
 }
 
 func (o *Opened) readText(text []byte) error {
-	o.OK, o.Text = bytes.HasPrefix(text, []byte(proven)), text
+	o.OK, o.Text = bytes.HasPrefix(text, []byte(verified)) || bytes.HasPrefix(text, []byte(proven)), text
 	if !o.OK && !bytes.HasPrefix(text, []byte(failed)) {
-		return fmt.Errorf("%w: it does not begin with %s or %s", ErrMalformed, proven, failed)
+		return fmt.Errorf("%w: it does not begin with %s or %s", ErrMalformed, verified, failed)
 	}
 	return nil
 }
 
 func (o *Opened) readJUnit(text []byte) error {
 	if !bytes.HasPrefix(text, []byte(xml.Header)) { // Unmarshal skips anything before the first element
-		return fmt.Errorf("%w: it does not begin as XML", ErrMalformed)
+		return fmt.Errorf("%w: the XML header is missing", ErrMalformed)
 	}
 	s := junitSuite{}
 	if err := xml.Unmarshal(text, &s); err != nil {
 		return fmt.Errorf("%w: %v", ErrMalformed, err)
 	}
 	if s.Name != suiteName || s.Tests == 0 {
-		return fmt.Errorf("%w: it is another test suite", ErrMalformed)
+		return fmt.Errorf("%w: it is a different test suite", ErrMalformed)
 	}
 	o.OK = s.Failures == 0
 	o.Text = s.text()
@@ -89,7 +88,7 @@ func (s *junitSuite) text() []byte {
 		}
 	}
 	if s.Failures == 0 {
-		fmt.Fprintf(&b, "%s%s can be recovered\n%s", proven, snapshot, caution)
+		fmt.Fprintf(&b, "%s%s can be recovered\n%s", verified, snapshot, caution)
 	} else {
 		fmt.Fprintf(&b, "%s%d of %d parts of the drill of %s\n", failed, s.Failures, s.Tests, snapshot)
 	}

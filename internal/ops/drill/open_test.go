@@ -47,7 +47,7 @@ func TestOpen(t *testing.T) {
 		report *Report
 		ok     bool
 		words  string
-	}{{provenReport(), true, "PROVEN: c/n/20270115T080000.000Z can be recovered"}, {reported(), false, "FAILED: "}} {
+	}{{provenReport(), true, "VERIFIED: c/n/20270115T080000.000Z can be recovered"}, {reported(), false, "FAILED: "}} {
 		for _, s := range signedForms(t, c.report) {
 			t.Run(fmt.Sprint(s.form, c.ok), func(t *testing.T) {
 				o, err := Open(s.form, s.text, s.signature, []string{s.public})
@@ -141,5 +141,17 @@ func TestOpenWithAKeyTwice(t *testing.T) {
 	}
 	if _, err := Open(s.form, s.text, s.signature, []string{s.public, "x"}); !errors.Is(err, snapshot.ErrBadVerifier) {
 		t.Errorf("a malformed key: %v", err)
+	}
+}
+
+// Older versions began the text report of a successful drill with another word.
+func TestOpenOlderText(t *testing.T) {
+	private, public, err := snapshot.GenerateSigner("swarmdr/m1")
+	require.NoError(t, err)
+	text := []byte("PROVEN: c/n/20270115T080000.000Z can be recovered, in 1.5 s\n")
+	signature, err := Sign(text, private)
+	require.NoError(t, err)
+	if o, err := Open(".txt", text, signature, []string{public}); err != nil || !o.OK {
+		t.Errorf("%+v, %v", o, err)
 	}
 }

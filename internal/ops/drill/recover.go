@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -31,7 +32,7 @@ func (d *driller) recover(ctx context.Context) error {
 	d.report.Method = string(plan.Method)
 	j, err := recovery.Run(ctx, plan.Token, recovery.RunOptions{
 		Gather: gather, Plan: options, Control: manager, StateDir: d.host.path(stateDir), Wait: d.Wait,
-		Progress: func(text string) { d.Progress(inClosedHost(text)) },
+		Progress: func(text string) { d.Progress(inSandbox(text)) },
 	})
 	if err != nil {
 		err = d.host.explain(ctx, err)
@@ -40,13 +41,13 @@ func (d *driller) recover(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return d.phase("closed", "check that the host had no way out and that nothing was started", true, func() error { return d.checkClosed(ctx) })
+	return d.phase("closed", "check that the sandbox had no route out and started no container", true, func() error { return d.checkClosed(ctx) })
 }
 
-// inClosedHost rewords a step of the recovery. The closed host has the name of the real
+// inSandbox rewords a step of the recovery. The sandbox has the name of the real
 // manager, whose engine a drill never touches.
-func inClosedHost(step string) string {
-	return regexp.MustCompile(`\b(stop|start) dockerd( on (this host|[\w.-]+))?`).ReplaceAllString(step, "$1 dockerd in the closed host")
+func inSandbox(step string) string {
+	return regexp.MustCompile(`\b(stop|start) dockerd( on (this host|[\w.-]+))?`).ReplaceAllString(step, "$1 dockerd in the sandbox")
 }
 
 // planFor declares the other managers as fenced, because the host cannot reach
@@ -85,11 +86,11 @@ func (d *driller) addSteps(j *recovery.Journal, failed error) {
 	last := j.Begun
 	for _, done := range j.Done {
 		s := j.Plan.Steps[done.Step]
-		d.report.phase(string(s.Kind), inClosedHost(s.Text), false, done.At.Sub(last), nil)
+		d.report.phase(string(s.Kind), inSandbox(s.Text), false, done.At.Sub(last), nil)
 		last = done.At
 	}
 	if next := len(j.Done); failed != nil && next < len(j.Plan.Steps) {
-		d.report.phase(string(j.Plan.Steps[next].Kind), inClosedHost(j.Plan.Steps[next].Text), false, time.Since(last), failed)
+		d.report.phase(string(j.Plan.Steps[next].Kind), inSandbox(j.Plan.Steps[next].Text), false, time.Since(last), failed)
 	}
 }
 
@@ -100,7 +101,7 @@ func (d *driller) checkClosed(ctx context.Context) error {
 		return err
 	}
 	if len(c.Routes) > 0 || c.Containers > 0 {
-		return fmt.Errorf("%w: %d routes out, %d containers", ErrNotClosed, len(c.Routes), c.Containers)
+		return fmt.Errorf("%w: %s out, %s", ErrNotClosed, words.Count(len(c.Routes), "route", "routes"), words.Count(c.Containers, "container", "containers"))
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
@@ -26,28 +27,65 @@ func (r *Report) JSON() ([]byte, error) {
 
 // The text report begins with one of these.
 const (
+	verified = "VERIFIED: "
+	failed   = "FAILED: "
+	// proven is what older versions wrote for verified. Their reports stay valid.
 	proven = "PROVEN: "
-	failed = "FAILED: "
 )
 
-// Text returns the report for people.
+// Text returns the complete report as text.
 func (r *Report) Text() []byte {
 	var b strings.Builder
-	if r.OK {
-		fmt.Fprintf(&b, proven+"%s can be recovered%s, in %s\n", r.Snapshot, r.condition(), units.Seconds(r.Recovery()))
-	} else {
-		fmt.Fprintf(&b, failed+"%s\n", sanitize.Text(r.Error))
-	}
+	r.verdict(&b)
 	r.inputs(&b)
 	r.source(&b)
+	if r.Engine != "" {
+		fmt.Fprintf(&b, "engine    %s; the manager ran %s; method %s\n", sanitize.Text(r.Engine), sanitize.Text(r.SnapshotEngine), r.Method)
+	}
 	r.phases(&b)
 	r.objects(&b)
 	r.services(&b)
 	if c := r.Closed; c != nil {
-		fmt.Fprintf(&b, "host      links %s; routes out: %d; containers: %d\n", strings.Join(c.Links, ", "), len(c.Routes), c.Containers)
+		fmt.Fprintf(&b, "sandbox   links %s; routes out: %d; containers: %d\n", strings.Join(c.Links, ", "), len(c.Routes), c.Containers)
 	}
-	fmt.Fprintf(&b, "drilled   on %s at %s, in %s, by %s\n", sanitize.Text(r.Host), units.Timestamp(r.Begun), units.Seconds(r.Took()), r.Tool)
+	r.footer(&b)
 	return []byte(b.String())
+}
+
+// Summary returns the verdict and what an operator must know. Unlike Text, it omits the
+// engine, the phases, the counts for each kind of object and the sandbox.
+func (r *Report) Summary() []byte {
+	var b strings.Builder
+	r.verdict(&b)
+	r.inputs(&b)
+	r.source(&b)
+	for _, p := range r.Phases {
+		if p.Error != "" {
+			fmt.Fprintf(&b, "failed    in the phase %q: %s\n", p.Name, sanitize.Text(p.Text))
+		}
+	}
+	var total Compared
+	for _, c := range r.Compared {
+		total.Snapshot, total.Same, total.Newer = total.Snapshot+c.Snapshot, total.Same+c.Same, total.Newer+c.Newer
+	}
+	if total.Snapshot > 0 {
+		fmt.Fprintf(&b, "objects   %d of %d restored\n", total.Same+total.Newer, total.Snapshot)
+	}
+	r.services(&b)
+	r.footer(&b)
+	return []byte(b.String())
+}
+
+func (r *Report) verdict(b *strings.Builder) {
+	if r.OK {
+		fmt.Fprintf(b, verified+"%s can be recovered%s. The recovery took %s.\n", r.Snapshot, r.condition(), units.Seconds(r.Recovery()))
+	} else {
+		fmt.Fprintf(b, failed+"%s\n", sanitize.Text(r.Error))
+	}
+}
+
+func (r *Report) footer(b *strings.Builder) {
+	fmt.Fprintf(b, "drilled   on %s at %s, in %s, by %s\n", sanitize.Text(r.Host), units.Timestamp(r.Begun), units.Seconds(r.Took()), r.Tool)
 }
 
 func (r *Report) condition() string {
@@ -80,15 +118,12 @@ func (r *Report) source(b *strings.Builder) {
 	if r.SignedBy != "" {
 		signed = "signed by " + sanitize.Text(r.SignedBy)
 	}
-	fmt.Fprintf(b, "snapshot  %s, of %s, index %d; %s\n", r.Snapshot, sanitize.Text(r.Hostname), r.Contents.Index, signed)
+	fmt.Fprintf(b, "snapshot  %s, from %s, index %d; %s\n", r.Snapshot, sanitize.Text(r.Hostname), r.Contents.Index, signed)
 	if r.Timeline != "" {
 		fmt.Fprintf(b, "timeline  %s\n", sanitize.Text(r.Timeline))
 	}
 	if r.Replayed != nil {
 		fmt.Fprintf(b, "replayed  %s\n", r.Replayed)
-	}
-	if r.Engine != "" {
-		fmt.Fprintf(b, "engine    %s; that of the manager was %s; method %s\n", sanitize.Text(r.Engine), sanitize.Text(r.SnapshotEngine), r.Method)
 	}
 }
 
@@ -111,7 +146,11 @@ func (r *Report) objects(b *strings.Builder) {
 		if !ok {
 			continue
 		}
-		fmt.Fprintf(b, "objects   %s: %d of %d the same, %d newer\n", kind, c.Same, c.Snapshot, c.Newer)
+		updated := ""
+		if c.Newer > 0 {
+			updated = fmt.Sprintf(", %d since updated by the swarm", c.Newer)
+		}
+		fmt.Fprintf(b, "objects   %d of %s restored%s\n", c.Same+c.Newer, words.Count(c.Snapshot, string(kind), string(kind)+"s"), updated)
 		for _, l := range c.Lost {
 			fmt.Fprintf(b, "          %s\n", sanitize.Text(l))
 		}
@@ -134,7 +173,7 @@ func (r *Report) services(b *strings.Builder) {
 		fmt.Fprintf(b, "volumes   %s\n", sanitize.Text(text))
 	}
 	if len(r.Volumes) == 0 && len(r.BackedUp) > 0 {
-		fmt.Fprintf(b, "volumes   The data of %s was not restored. Add --volumes to test it.\n", sanitize.Text(strings.Join(r.BackedUp, ", ")))
+		fmt.Fprintf(b, "volumes   The data of %s was not restored. Add --volumes to test it.\n", sanitize.Text(words.List(r.BackedUp)))
 	}
 	data := slices.DeleteFunc(slices.Clone(r.Services.LocalData), func(d workload.ServiceData) bool { return slices.Contains(r.BackedUp, d.Service) })
 	if len(data) > 0 {
@@ -144,7 +183,7 @@ func (r *Report) services(b *strings.Builder) {
 		fmt.Fprintf(b, "          %s\n", sanitize.Text(d.String()))
 	}
 	if more := len(data) - maxDataLines; more > 0 {
-		fmt.Fprintf(b, "          and %d more: the JSON report lists all\n", more)
+		fmt.Fprintf(b, "          and %d more, listed in the JSON report\n", more)
 	}
 }
 

@@ -26,7 +26,7 @@ type Report struct {
 	Begun time.Time `json:"begun"`
 	Ended time.Time `json:"ended"`
 
-	// OK means that the snapshot was recovered and that all objects came back.
+	// OK means that the snapshot was recovered with all its objects.
 	// Otherwise Error says why not.
 	OK    bool   `json:"ok"`
 	Error string `json:"error,omitempty"`
@@ -51,8 +51,8 @@ type Report struct {
 	// Replayed is nil if the snapshot was recovered as it was taken.
 	Replayed *snapshot.Replayed `json:"replayed,omitempty"`
 
-	// Engine is the version of the drill's engine, SnapshotEngine that of the
-	// manager.
+	// Engine is the version of the drill's engine, SnapshotEngine the
+	// manager's version.
 	Engine         string `json:"engine,omitempty"`
 	SnapshotEngine string `json:"snapshot_engine,omitempty"`
 	Method         string `json:"method,omitempty"`

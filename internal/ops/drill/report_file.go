@@ -102,7 +102,7 @@ func readSigners(h *host.Host, named []string) ([]string, error) {
 		trusted = append(trusted, string(bytes.TrimSpace(textfile.Normalize(key))))
 	}
 	if len(trusted) == 0 {
-		return nil, host.Usagef("no signer is trusted: give --signer FILE, or trusted_signers in the configuration")
+		return nil, host.Usagef("no signer is trusted: use --signer FILE, or set trusted_signers in the configuration")
 	}
 	return trusted, nil
 }

@@ -62,13 +62,25 @@ func TestReportForms(t *testing.T) {
 		t.Errorf("%+v, %v", suite, err)
 	}
 	text := string(all["text"])
-	for _, words := range []string{"FAILED: revive: no leader", "secret: 1 of 2 the same", "secret s1 is missing", "1.500 s  open", "store     s3://backups/"} {
+	for _, words := range []string{"FAILED: revive: no leader", "1 of 2 secrets restored\n", "3 of 3 nodes restored, 3 since updated", "secret s1 is missing", "1.500 s  open", "store     s3://backups/"} {
 		if !strings.Contains(text, words) {
 			t.Errorf("no %q in\n%s", words, text)
 		}
 	}
 	if strings.Contains(text, "\x1b") || strings.Contains(text, "\n— forged") {
 		t.Errorf("it prints what a terminal obeys, or a line that looks like a signature:\n%q", text)
+	}
+}
+
+func TestReportSummary(t *testing.T) {
+	text := string(reported().Summary())
+	for words, want := range map[string]bool{
+		"FAILED: revive: no leader": true, `phase "revive"`: true, "objects   4 of 5 restored\n": true,
+		"1.500 s": false, "secrets restored": false, "\x1b": false, "\n— forged": false,
+	} {
+		if strings.Contains(text, words) != want {
+			t.Errorf("contains %q: want %t:\n%s", words, want, text)
+		}
 	}
 }
 

@@ -30,14 +30,14 @@ func (h *hostProcess) setUp() error {
 		return fmt.Errorf("mount /proc: %w", err)
 	}
 	if err := os.WriteFile("/proc/self/oom_score_adj", []byte(expendable), 0); err != nil {
-		return fmt.Errorf("let the kernel end this host first: %w", err)
+		return fmt.Errorf("set the OOM score: %w", err)
 	}
 	if err := mountMemory(memoryDir); err != nil {
 		return err
 	}
 	for _, dir := range []string{dataRoot, stateDir, temporaryDir} {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
-			return fmt.Errorf("make directory: %w", err)
+			return fmt.Errorf("create directory: %w", err)
 		}
 	}
 	if err := hidePrograms(programs(h.spec.Dockerd)); err != nil {
@@ -97,7 +97,7 @@ func hidePrograms(files []string) error {
 			err = unix.Mount(noProgram, target, "", unix.MS_BIND, "")
 		}
 		if err != nil {
-			return fmt.Errorf("cover %s: %w", file, err)
+			return fmt.Errorf("mask %s: %w", file, err)
 		}
 	}
 	return nil

@@ -45,7 +45,7 @@ func Verify(text, signature []byte, trusted []string) (signedBy string, err erro
 	}
 	n, err := note.Open(slices.Concat(text, []byte("\n"), signature), note.VerifierList(verifiers...))
 	if invalid := (*note.InvalidSignatureError)(nil); errors.As(err, &invalid) {
-		return "", fmt.Errorf("%w: the text is not what %s signed", ErrUnsigned, invalid.Name)
+		return "", fmt.Errorf("%w: the text was changed after %s signed it", ErrUnsigned, invalid.Name)
 	}
 	if err != nil || n.Text != string(text) || !bytes.Equal(signature, rendered(n.Sigs)) {
 		return "", ErrUnsigned

@@ -62,7 +62,7 @@ func (h agentHost) testDrill(t *testing.T) {
 	})
 	text := h.must(t, "cat", "/var/lib/swarmdr/drill.txt", "/var/lib/swarmdr/drill.txt.sig")
 	// A slow engine has made its own bridge by then, which leads nowhere.
-	if !strings.HasPrefix(text, "PROVEN: ") || !strings.Contains(text, "; routes out: 0; containers: 0") || !strings.Contains(text, "\n— swarmdr/") {
+	if !strings.HasPrefix(text, "VERIFIED: ") || !strings.Contains(text, "stop dockerd in the sandbox") || !strings.Contains(text, "; routes out: 0; containers: 0") || !strings.Contains(text, "\n— swarmdr/") {
 		t.Errorf("report\n%s", text)
 	}
 	t.Log(text)

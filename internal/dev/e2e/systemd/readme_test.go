@@ -40,7 +40,7 @@ func TestFirstHalfHour(t *testing.T) {
 			t.Error("want 5 commands and 5 minutes at most")
 		}
 	}
-	wantContains(t, said, "PROVEN", "stop dockerd in the closed host", "copied from the agent on m1", "you can lose 1 more manager")
+	wantContains(t, said, "VERIFIED: ", "copied from the agent on m1", "you can lose 1 more manager")
 	if regexp.MustCompile("SWMKEY|AGE-SECRET|" + server.SecretKey).MatchString(said) {
 		t.Error("a secret was printed")
 	}

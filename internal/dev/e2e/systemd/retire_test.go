@@ -22,7 +22,7 @@ func TestRetire(t *testing.T) {
 	recipient := h.must(t, "swarmdr", "key", "new", "/root/identity.txt")
 	h.must(t, "swarmdr", "setup", "--store", "file:///var/lib/swarmdr/snapshots", "--recipient", recipient)
 	plan := h.must(t, "swarmdr", "recover", "retire", "--new-addr", "10.0.9.3")
-	_, command, _ := strings.Cut(plan, "To do just this: ")
+	_, command, _ := strings.Cut(plan, "To run this plan: ")
 	out := h.must(t, "sh", "-c", command)
 	t.Log(out)
 	wantNoManager := func(when string) {
