@@ -129,7 +129,7 @@ func (t *notifier) save(s notify.State) error {
 
 func kinds(c *config.Config) []notify.Kind {
 	var all []notify.Kind
-	for _, on := range c.Notify.On {
+	for _, on := range c.Notify.Events() {
 		all = append(all, notify.Kind(on))
 	}
 	return all

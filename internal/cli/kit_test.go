@@ -160,7 +160,7 @@ func TestKitCheckFindsWhatIsMissing(t *testing.T) {
 	r.writeKit()
 	r.want(exitKey, "kit check", "--identity")
 	require.WriteFile(t, r.path, "# BEGIN SWARMDR KIT")
-	r.want(exitKey, "kit check", "cut off", "hint: use another copy")
+	r.want(exitKey, "kit check", "truncated", "hint: use another copy")
 }
 
 func TestKitRevoke(t *testing.T) {

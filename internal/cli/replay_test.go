@@ -71,12 +71,12 @@ func TestCommandsReadDeltas(t *testing.T) {
 	want(0, "log show --snapshot latest KEY -o json", `"late"`)
 	// The shipper saw the removal after THEN, but it may have been written before.
 	for _, limit := range []string{"--since", "--until"} {
-		want(0, "log show --snapshot latest KEY --op remove "+limit+" THEN", "db-pass: removed", "has no time of its own and was written between")
+		want(0, "log show --snapshot latest KEY --op remove "+limit+" THEN", "db-pass: removed", "has no timestamp and was written between")
 	}
 	want(0, "log show --snapshot latest KEY --op remove --until THEN -o json", `"not_before":`, `"not_after":`)
 	want(0, "log diff latest@THEN KEY", "db-pass", "late")
 	want(0, "log export secret db-pass --snapshot latest KEY --at THEN --reveal --out -", "hunter2")
-	want(1, "log state --snapshot latest KEY --at 9999", "that moment is not kept", "ends at index LAST")
+	want(1, "log state --snapshot latest KEY --at 9999", "that point in time is not retained", "ends at index LAST")
 	want(2, "recover plan --dir DIR/swarm --at 5", "--at needs --snapshot")
 
 	w.Damage(late)

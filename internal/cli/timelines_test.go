@@ -140,7 +140,7 @@ func TestTimelineFlag(t *testing.T) {
 	}
 	r.want(0, "snapshot verify latest $KEY --at $BOTH --timeline initial", "^$FIRST: good", "2 secrets")
 	r.want(0, "snapshot fetch latest $KEY --at $BOTH --timeline initial --out $DIR/then", "^$FIRST: ", "to index $BOTH")
-	r.want(2, "log state --snapshot $FIRST $KEY --timeline recovery", "is of timeline initial")
+	r.want(2, "log state --snapshot $FIRST $KEY --timeline recovery", "belongs to timeline initial")
 
 	for _, line := range []string{
 		"log state", "log show", "log verify", "log diff 1 2", "log diff $DIR/swarm@1", "log export secret new --out -", "services",
@@ -179,7 +179,7 @@ func TestVerifyAllChecksTheShippedLog(t *testing.T) {
 	r.want(0, "snapshot verify --all", "^log-gap: ", "accepted: stopped")
 
 	forged := r.forge("forged")
-	r.want(5, "snapshot verify --all $KEY", forged.String()+": no manager of this swarm")
+	r.want(5, "snapshot verify --all $KEY", forged.String()+": its signer is not authenticated by a manager of this swarm")
 	r.Damage(old)
 	r.want(5, "snapshot verify --all", old.String()+": the delta is damaged")
 	r.want(0, "snapshot verify --all --sample 1/2000000000", "^shipped log: 5 deltas read, 2 skipped$")
@@ -266,7 +266,7 @@ func TestResealCarriesTheShippedLog(t *testing.T) {
 	r.write("kept")
 	r.recoverOnce()
 
-	r.want(0, "snapshot reseal latest $KEY $TO", "the shipped log is left out, because signing it needs the unlock key", "!with 1 delta")
+	r.want(0, "snapshot reseal latest $KEY $TO", "the shipped log is skipped, because signing it needs the unlock key", "!with 1 delta")
 	r.want(0, "snapshot reseal latest $KEY $TO $UNLOCK -o json", `"deltas": 1`, `"resealed"`)
 	orphan := snapshot.Name(r.words["FIRST"]).Archive()
 	require.NoError(t, other.Store.Put(t.Context(), orphan, func(io.Writer) error { return nil }))
@@ -280,7 +280,7 @@ func TestResealCarriesTheShippedLog(t *testing.T) {
 	r.want(6, "snapshot reseal latest $KEY $UNLOCK -r "+r.Recipients.Names()[0]+" --to "+other.Store.URL(), "object exists")
 
 	forged := r.forge("forged")
-	r.want(5, "snapshot reseal latest $KEY $TO $UNLOCK", forged.String()+": no manager of this swarm")
+	r.want(5, "snapshot reseal latest $KEY $TO $UNLOCK", forged.String()+": its signer is not authenticated by a manager of this swarm")
 	r.want(0, "log state secrets --snapshot latest $TARGET $UNLOCK", "new", "!forged")
 }
 
@@ -295,7 +295,7 @@ func TestLatestIsReadFromTheFurthestStore(t *testing.T) {
 
 	state := "log state secrets --snapshot latest $KEY"
 	for _, at := range []string{"", " --at $LATE", " --at $THEN"} {
-		r.want(0, state+at, " late ", "$STORE is used", "a store is skipped: .*config.yaml")
+		r.want(0, state+at, " late ", "$STORE is used", "skipped a store: .*config.yaml")
 	}
 	r.want(0, state+" --at $EARLY", "$DIR/stale is used")
 	r.want(0, state+" --store file://$DIR/stale", " early ", "! late ", "!is used")

@@ -21,9 +21,9 @@ type Agent struct {
 	HTTP string `yaml:"http" example:"127.0.0.1:2379"`
 	// Interval is how often the agent checks this manager and the swarm.
 	Interval Duration `yaml:"interval"`
-	// PeersTimeout is how long the other agents have to answer.
+	// PeersTimeout is the timeout for requests to the other agents.
 	PeersTimeout Duration `yaml:"peers_limit"`
-	// ShareSettings gives this configuration, with the credentials of stores and
+	// ShareSettings provides this configuration, with the credentials of stores and
 	// notifications, to `swarmdr setup` on other managers of this swarm.
 	ShareSettings bool `yaml:"share_settings" example:"true"`
 	// Debug serves profiles of the agent itself below /debug on the socket.
@@ -38,10 +38,10 @@ func (a *Agent) check(addProblem func(field, text string)) {
 		checkAddr("agent.listen", a.Listen, addProblem)
 	}
 	if a.HTTP != "" && checkAddr("agent.http", a.HTTP, addProblem) && !isLoopback(a.HTTP) {
-		addProblem("agent.http", "want an address of this machine alone, as 127.0.0.1:2379: it has no authentication")
+		addProblem("agent.http", "want a loopback address, such as 127.0.0.1:2379, because this listener has no authentication")
 	}
 	if len(a.Socket) > maxSocketPath {
-		addProblem("agent.socket", fmt.Sprintf("a path of %d bytes: a socket has at most %d", len(a.Socket), maxSocketPath))
+		addProblem("agent.socket", fmt.Sprintf("the path has %d bytes, but a socket path can have at most %d", len(a.Socket), maxSocketPath))
 	}
 	if i := time.Duration(a.Interval); i < time.Second || i > time.Hour {
 		addProblem("agent.interval", "want 1s to 1h")
@@ -74,7 +74,7 @@ type Metrics struct {
 
 // Drill says how recoveries are rehearsed.
 type Drill struct {
-	// IdentityFile holds the age identity that opens the snapshots. Use credential:NAME for
-	// a systemd credential.
+	// IdentityFile holds the age identity that decrypts the snapshots. Use credential:NAME
+	// for a systemd credential.
 	IdentityFile string `yaml:"identity_file" example:"credential:drill-identity"`
 }

@@ -8,18 +8,20 @@ import (
 
 // Autopilot replaces lost managers by spare workers.
 type Autopilot struct {
-	// Mode is advise, which only says what it would do, or act. With act it may restart
-	// dockerd, and so the containers, on a spare that it is about to promote.
+	// Mode is advise, which only reports what the autopilot would do, or act. With act, the
+	// autopilot may restart dockerd, and therefore the containers, on a spare that it is
+	// about to promote.
 	Mode string `yaml:"mode"`
-	// Managers is how many there should be: 3, 5 or 7. Without it the autopilot is off.
+	// Managers is the desired number of managers: 3, 5 or 7. If it is not set, the autopilot
+	// is off.
 	Managers int `yaml:"managers" example:"3"`
-	// ReplaceAfter is how long a manager must be away without a break before it is
+	// ReplaceAfter is how long a manager must be continuously unreachable before it is
 	// replaced. Make it longer than a reboot.
 	ReplaceAfter Duration `yaml:"replace_after"`
-	// Cooldown is the least time between two replacements.
+	// Cooldown is the minimum time between two replacements.
 	Cooldown Duration `yaml:"cooldown"`
-	// Spares is the node label, KEY=VALUE, of the workers that may be promoted. Each of
-	// them runs an agent. The label swarmdr.spare=true always counts too.
+	// Spares is the node label, KEY=VALUE, of the workers that may be promoted. Each spare
+	// must run an agent. The label swarmdr.spare=true always counts too.
 	Spares string `yaml:"spares"`
 }
 
@@ -50,11 +52,11 @@ func (c *Config) checkAutopilot(addProblem func(field, text string)) {
 		addProblem("autopilot.managers", "want 3, 5 or 7")
 	}
 	if time.Duration(a.ReplaceAfter) < 10*time.Second {
-		addProblem("autopilot.replace_after", "want at least 10s, and better more than a reboot takes")
+		addProblem("autopilot.replace_after", "want at least 10s, and preferably longer than a reboot takes")
 	}
 	key, _, found := strings.Cut(a.Spares, "=")
 	if !found || key == "" || key == c.ZoneLabel || strings.ContainsAny(a.Spares, " \t") || strings.Contains(a.Spares, "==") {
-		addProblem("autopilot.spares", fmt.Sprintf("%q: want a node label of its own, such as role=spare", a.Spares))
+		addProblem("autopilot.spares", fmt.Sprintf("%q: want a dedicated node label, such as role=spare", a.Spares))
 	}
 	if c.Agent.Listen == "" {
 		addProblem("agent.listen", "the autopilot needs it to reach the other agents")

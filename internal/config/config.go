@@ -16,13 +16,13 @@ const DefaultPath = "/etc/swarmdr/config.yaml"
 // Config is the whole file. Flags and the environment override it. Each field's comment
 // and example generate reference.yaml, its only documentation.
 type Config struct {
-	// Host is the docker host URL of this manager.
+	// Host is the Docker host URL of this manager.
 	Host string `yaml:"host"`
 	// SwarmDir is the manager's swarm directory; default: the data root that
-	// the daemon at Host reports, or /etc/docker/daemon.json if it does not run,
-	// plus /swarm.
+	// dockerd at Host reports (or the one in /etc/docker/daemon.json if dockerd is not
+	// running), plus /swarm.
 	SwarmDir string `yaml:"swarm_dir" example:"/var/lib/docker/swarm"`
-	// StateDir holds swarmdr's own state, such as journals, the record of a stopped engine,
+	// StateDir holds swarmdr's own state, such as journals, the record of a stopped dockerd,
 	// the signing key and the state of the schedules. Do not lose it. Mode 0700.
 	StateDir string `yaml:"state_dir"`
 	// UnlockKeyFile holds the unlock key. Use credential:NAME for a systemd credential
@@ -34,7 +34,7 @@ type Config struct {
 	// old key stays in a file beside it. It has no effect on a credential or a command. `swarmdr
 	// setup` sets it for the file that it writes.
 	FollowUnlockKey bool `yaml:"follow_unlock_key" example:"true"`
-	// UnlockAtStart lets the agent unlock this manager after its engine starts locked, once
+	// UnlockAtStart lets the agent unlock this manager after its dockerd starts locked, once
 	// a majority is available. Every manager needs an agent for this. Anyone who can boot
 	// these hosts then controls the swarm; see the threat model.
 	UnlockAtStart bool `yaml:"unlock_at_start" example:"true"`
@@ -44,57 +44,58 @@ type Config struct {
 	// Spool keeps snapshots on this machine until every store has them. It is used
 	// if a store is not a local directory.
 	Spool Spool `yaml:"spool"`
-	// Retention counts the snapshots of each manager that `snapshot expire` keeps.
+	// Retention sets how many snapshots of each manager `snapshot expire` keeps.
 	Retention Retention `yaml:"retention"`
 	// Shipping makes the agents send the raft log to the stores as it grows.
 	Shipping Shipping `yaml:"shipping"`
 	// Volumes configures the backups of the services' data.
 	Volumes Volumes `yaml:"volumes"`
-	// Recipients are the age public keys that snapshots are sealed to.
+	// Recipients are the age public keys that snapshots are encrypted to.
 	Recipients []string `yaml:"recipients" example:"[age1qqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqq]"`
 	// TrustedSigners are note verifier keys: signing.pub of each manager, from its
 	// state directory. Without any, signatures are not checked.
 	TrustedSigners []string `yaml:"trusted_signers" example:"[swarmdr/m1+1d8a3c2f+AaVdJ5FqfVmRR3vNjCwXZsTUZ7qvhCqgV0vJbZkM5m5A]"`
 	// TrustManagers adds the signers that the agent learns from the other managers to
-	// TrustedSigners, unless that is empty. They are files in signers, below the state
-	// directory.
+	// TrustedSigners, unless that is empty. They are stored as files in the signers
+	// subdirectory of the state directory.
 	TrustManagers bool `yaml:"trust_managers" example:"true"`
-	// SingleManager says that this swarm is intended to have one manager, which is then no
-	// warning. `swarmdr setup` sets it. It ends once the swarm has had more managers, until you
-	// run `swarmdr setup --single-manager`.
+	// SingleManager declares that this swarm is intended to have one manager, and suppresses
+	// the warning about it. `swarmdr setup` sets it. Once the swarm has had more managers,
+	// it has no effect until you run `swarmdr setup --single-manager`.
 	SingleManager bool `yaml:"single_manager" example:"true"`
 	// Kit keeps a recovery kit current.
 	Kit Kit `yaml:"kit"`
-	// Engine says how to stop and start the daemon. The default is systemd.
+	// Engine configures how to stop and start dockerd. The default is systemd.
 	Engine Engine `yaml:"engine"`
 	// ZoneLabel is the node label that names a manager's zone. swarmdr uses it to check
 	// whether the quorum survives the loss of a zone.
 	ZoneLabel string `yaml:"zone_label"`
-	// Agent is the daemon `swarmdr agent`.
+	// Agent configures the daemon `swarmdr agent`.
 	Agent Agent `yaml:"agent"`
-	// Autopilot replaces lost managers by spare workers. Give all managers and spares
-	// the same settings.
+	// Autopilot replaces lost managers with spare workers. Give all managers and spares the
+	// same settings.
 	Autopilot Autopilot `yaml:"autopilot"`
 	// Schedules are the commands that the agent runs regularly. `config reference
 	// --schedules` prints ready-made ones.
 	Schedules []Schedule `yaml:"schedules"`
-	// Notify says which notifications the agent sends, and where.
+	// Notify configures which notifications the agent sends, and where.
 	Notify Notify `yaml:"notify"`
 	// Metrics adds outputs for the metrics, which the agent always serves.
 	Metrics Metrics `yaml:"metrics"`
-	// Drill rehearses a recovery in a throwaway engine.
+	// Drill rehearses a recovery in a throwaway dockerd.
 	Drill Drill `yaml:"drill"`
 }
 
 // Engine holds the commands that stop and start the daemon; both empty means
 // systemd.
 type Engine struct {
-	// Stop stops the daemon and returns once it has exited. It requires Start.
+	// Stop stops dockerd and returns once it has exited. It requires Start.
 	Stop []string `yaml:"stop" example:"[service, docker, stop]"`
-	// Start starts the daemon. It requires Stop.
+	// Start starts dockerd. It requires Stop.
 	Start []string `yaml:"start" example:"[service, docker, start]"`
-	// StopTimeout limits Stop; default: 2m, at most 10m. Set it above the longest
-	// stop timeout of a container. Under systemd the unit's TimeoutStopSec= counts.
+	// StopTimeout is the timeout for Stop; default: 2m, at most 10m. Set it above the
+	// longest stop timeout of a container. Under systemd, the unit's TimeoutStopSec= applies
+	// instead.
 	StopTimeout Duration `yaml:"stop_timeout" example:"5m"`
 }
 
@@ -159,22 +160,22 @@ func decode(data []byte) (Config, Tree, []Problem) {
 // check validates the configuration without contacting anything.
 func (c *Config) check(addProblem func(field, text string)) {
 	if c.UnlockKeyFile != "" && len(c.UnlockKeyCommand) > 0 {
-		addProblem("unlock_key_command", "unlock_key_file and unlock_key_command exclude each other")
+		addProblem("unlock_key_command", "unlock_key_file and unlock_key_command are mutually exclusive")
 	}
 	if c.Kit.Anchor == "" && c.Kit.StoreUnlockKey {
-		addProblem("kit.store_unlock_key", "it needs a recovery kit: run `swarmdr kit create`")
+		addProblem("kit.store_unlock_key", "a recovery kit is required. Run `swarmdr kit create`")
 	}
 	if len(c.Engine.Stop) > 0 && len(c.Engine.Start) == 0 {
-		addProblem("engine.stop", "engine.stop and engine.start need each other")
+		addProblem("engine.stop", "engine.stop and engine.start must be set together")
 	}
 	if len(c.Engine.Start) > 0 && len(c.Engine.Stop) == 0 {
-		addProblem("engine.start", "engine.stop and engine.start need each other")
+		addProblem("engine.start", "engine.stop and engine.start must be set together")
 	}
 	if time.Duration(c.Engine.StopTimeout) > 10*time.Minute {
-		addProblem("engine.stop_timeout", "want at most 10m: the guard of a killed backup waits no longer")
+		addProblem("engine.stop_timeout", "want at most 10m, which is how long the guard of a killed backup waits")
 	}
 	if len(c.Stores) == 0 {
-		addProblem("stores", "at least one is needed")
+		addProblem("stores", "at least one is required")
 	}
 	for _, path := range []struct {
 		field, path string

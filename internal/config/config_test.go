@@ -18,13 +18,13 @@ func TestLoad(t *testing.T) {
 		{"full", "host: unix:///a\nswarm_dir: /s\nstate_dir: /d\nunlock_key_file: /k\nengine:\n  stop: [a]\n  start: [b]\n", ""},
 		{"unknown field", "host: unix:///a\nhots: b\n", "c.yaml:2: unknown field hots"},
 		{"repeated field", "host: a\nhost: b\n", `c.yaml:2: mapping key "host" already defined at line 1`},
-		{"two key sources", "unlock_key_file: /k\nunlock_key_command: [k]\n", "exclude each other"},
-		{"stop without start", "engine: {stop: [a]}\n", "need each other"},
+		{"two key sources", "unlock_key_file: /k\nunlock_key_command: [k]\n", "mutually exclusive"},
+		{"stop without start", "engine: {stop: [a]}\n", "must be set together"},
 		{"relative state", "state_dir: x\n", "not an absolute path"},
 		{"a store", "stores: ['file:///a']\n", ""},
 		{"stores", "stores:\n- file:///a\n- url: s3://b/p\n  endpoint: http://127.0.0.1:1\n  lock_mode: governance\n  lock_for: 30d\n  upload_limit: 2 MiB\nspool: {max: 5GiB}\nretention: {daily: 7, within: 36h}\n", ""},
 		{"no store", "stores: []\n", "at least one"},
-		{"a store without a URL", "stores:\n- region: x\n", "c.yaml:2: a store without a url"},
+		{"a store without a URL", "stores:\n- region: x\n", "c.yaml:2: the store has no url"},
 		{"an unknown field of a store", "stores:\n- url: s3://b\n  regoin: x\n", "c.yaml:3: unknown field regoin"},
 		{"a size", "spool: {max: 5Gb}\n", `c.yaml:1: size "5Gb"`},
 		{"a negative size", "spool: {max: -1}\n", `c.yaml:1: size "-1"`},
@@ -35,15 +35,15 @@ func TestLoad(t *testing.T) {
 		{"no YAML", "host: a\n  b: c\n", "c.yaml:2: mapping values are not allowed"},
 		{"two documents", "host: a\n---\nhost: b\n", "more than one document"},
 		{"two faults", "hots: a\nspool: {max: x}\n", "c.yaml:1: unknown field hots (and 1 more)"},
-		{"a schedule without a name", "host: a\nschedules:\n- cron: '@daily'\n  run: [backup]\n", "c.yaml:3: schedules[0]: a schedule without a name"},
+		{"a schedule without a name", "host: a\nschedules:\n- cron: '@daily'\n  run: [backup]\n", "c.yaml:3: schedules[0]: the schedule has no name"},
 		{"a schedule's name", "schedules:\n- cron: '@daily'\n  run: [backup]\n  name: Hot\n", `c.yaml:4: schedules[0].name: "Hot": want`},
 		{"two of a name", "schedules:\n- {name: a, cron: x, run: [x]}\n- {name: a, cron: x, run: [x]}\n", `c.yaml:3: schedules[1].name: "a": another`},
-		{"nothing to run", "schedules:\n- {name: a, cron: x}\n", "c.yaml:2: schedules[0]: a schedule with nothing to run"},
+		{"nothing to run", "schedules:\n- {name: a, cron: x}\n", "c.yaml:2: schedules[0]: the schedule has no command to run"},
 		{"an alias", "schedules:\n- &x {name: a, cron: x, run: [x]}\n- *x\n", "another schedule has that name"},
 		{"what to tell", "notify:\n  on: [failure, missing]\n", `c.yaml:2: notify.on[1]: "missing": want failure, recovery`},
 		{"a heartbeat", "notify:\n  heartbeats:\n  - schedule: hot\n    url_file: /x\n", `c.yaml:3: notify.heartbeats[0].schedule: there is no schedule "hot"`},
 		{"an address", "agent:\n  listen: 2378\n", `c.yaml:2: agent.listen: address "2378"`},
-		{"metrics for everybody", "agent: {http: ':2379'}\n", "c.yaml:1: agent.http: want an address of this machine"},
+		{"metrics for everybody", "agent: {http: ':2379'}\n", "c.yaml:1: agent.http: want a loopback address"},
 		{"too often", "agent: {interval: 1ms}\n", "agent.interval: want 1s to 1h"},
 		{"a relative textfile", "metrics: {textfile: x.prom}\n", "metrics.textfile"},
 	} {
@@ -105,6 +105,26 @@ func TestNoSecretInErrors(t *testing.T) {
 		_, err := load(t, text)
 		if err == nil || strings.Contains(err.Error(), "t0ken") {
 			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
+func TestResolvedIsAnAliasOfRecovery(t *testing.T) {
+	for on, want := range map[string][]string{
+		"[resolved]":          {config.OnRecovery},
+		"[recovery]":          {config.OnRecovery},
+		"[failure, resolved]": {config.OnFailure, config.OnRecovery},
+	} {
+		path := filepath.Join(t.TempDir(), "c.yaml")
+		if err := os.WriteFile(path, []byte("notify: {on: "+on+"}\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		c, err := config.Load(path)
+		if err != nil {
+			t.Fatalf("%s: %v", on, err)
+		}
+		if got := c.Notify.Events(); !slices.Equal(got, want) {
+			t.Errorf("%s: events = %q, want %q", on, got, want)
 		}
 	}
 }

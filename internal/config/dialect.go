@@ -71,8 +71,8 @@ func typingProblems(lines [][]byte) []Problem {
 	for _, cause := range []struct{ pattern, text string }{
 		{`^ *\t\s*[^\s#]`, "the line is indented with a tab: use spaces"},
 		{`^[^#]*\bcron: +(\*[ /]|@)`, "a cron line that begins with * or @ needs quotes"},
-		{`^\s*[\w-]*:?\x{A0}`, "the line has a no-break space, as text from a web page may: use plain spaces"},
-		{"^```", "the line is a fence of Markdown: remove it"},
+		{`^\s*[\w-]*:?\x{A0}`, "the line has a no-break space, perhaps copied from a web page: use plain spaces"},
+		{"^```", "the line is a Markdown code fence: remove it"},
 	} {
 		pattern := regexp.MustCompile(cause.pattern)
 		for i, line := range lines {

@@ -42,7 +42,7 @@ func TestConfigLineAndCause(t *testing.T) {
 		"agent:\n  debug: true\n\tlisten: ''\n":        ":3: the line is indented with a tab",
 		"schedules:\n- name: a\n  cron: */5 * * * *\n": ":3: a cron line that begins with * or @ needs quotes",
 		"host:\u00a0a\nzone_label: b\n":                ":1: the line has a no-break space",
-		"```yaml\nhost: a\n```\n":                      ":1: the line is a fence",
+		"```yaml\nhost: a\n```\n":                      ":1: the line is a Markdown code fence",
 		"schedules:\n- {name: a, cron: @daily}\n":      ":2: a cron line that begins with * or @ needs quotes",
 	} {
 		if _, err := config.Load(saved(t, []byte(text))); err == nil || !strings.Contains(err.Error(), want) {

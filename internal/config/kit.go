@@ -9,6 +9,6 @@ type Kit struct {
 	// then recovers the swarm. Otherwise a recovery needs the unlock key as a second secret.
 	StoreUnlockKey bool `yaml:"store_unlock_key" example:"true"`
 	// Stores are digests of the stores and access keys in the kit. The agent warns if none of
-	// them fits a configured store any more.
+	// them matches a configured store any more.
 	Stores []string `yaml:"stores" example:"[5f0c2a9be1d4]"`
 }

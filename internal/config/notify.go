@@ -3,7 +3,6 @@ package config
 import (
 	"fmt"
 	"slices"
-	"strings"
 )
 
 // Notify configures the agent's notifications. The URLs are secrets, so they can come
@@ -17,9 +16,10 @@ type Notify struct {
 	URLsFile string `yaml:"urls_file" example:"credential:notify-urls"`
 	// URLsCommand prints one URL per line. It runs without a shell.
 	URLsCommand []string `yaml:"urls_command" example:"[pass, show, swarm/notify]"`
-	// On selects the events to report. They are failure (a schedule fails), recovery (it
-	// works again), missed (a slot had no run) and quorum (it becomes critical or
-	// recovers). The list must not be empty; to send nothing, set no URLs.
+	// On selects the events to report. They are failure (a schedule fails), recovery or its
+	// alias resolved (the schedule works again), missed (a slot had no run) and quorum (the
+	// quorum becomes critical or recovers). The list must not be empty. To send nothing, set
+	// no URLs.
 	On []string `yaml:"on"`
 	// Heartbeats are URLs that the agent requests after each successful run of a schedule,
 	// so that an outside service notices when the runs stop.
@@ -37,7 +37,21 @@ const (
 	OnRecovery = "recovery"
 	OnMissed   = "missed"
 	OnQuorum   = "quorum"
+
+	// OnResolved is an alias of OnRecovery that cannot be mistaken for disaster recovery.
+	OnResolved = "resolved"
 )
+
+// Events returns On with each alias replaced by the value that it stands for.
+func (n *Notify) Events() []string {
+	events := slices.Clone(n.On)
+	for i, on := range events {
+		if on == OnResolved {
+			events[i] = OnRecovery
+		}
+	}
+	return events
+}
 
 // Heartbeat is a URL that the agent requests after each successful run of a schedule.
 type Heartbeat struct {
@@ -48,15 +62,15 @@ type Heartbeat struct {
 }
 
 func (c *Config) checkNotify(addProblem func(field, text string)) {
-	for i, on := range c.Notify.On {
+	for i, on := range c.Notify.Events() {
 		if !slices.Contains(Default().Notify.On, on) {
-			addProblem(fmt.Sprintf("notify.on[%d]", i), fmt.Sprintf("%q: want %s", on, strings.Join(Default().Notify.On, ", ")))
+			addProblem(fmt.Sprintf("notify.on[%d]", i), fmt.Sprintf("%q: want failure, recovery (or resolved), missed or quorum", on))
 		}
 	}
 	for i, h := range c.Notify.Heartbeats {
 		at := fmt.Sprintf("notify.heartbeats[%d]", i)
 		if h.URLFile == "" {
-			addProblem(at, "a heartbeat without a url_file")
+			addProblem(at, "the heartbeat has no url_file")
 		}
 		if !slices.ContainsFunc(c.Schedules, func(s Schedule) bool { return s.Name == h.Schedule }) {
 			addProblem(at+".schedule", fmt.Sprintf("there is no schedule %q", h.Schedule))

@@ -1,16 +1,16 @@
 # Every field of /etc/swarmdr/config.yaml. What is not in a comment is the default;
 # what is in one is an example.
 
-# host is the docker host URL of this manager.
+# host is the Docker host URL of this manager.
 host: unix:///var/run/docker.sock
 
-# swarm_dir is the manager's swarm directory; default: the data root that the
-# daemon at host reports, or /etc/docker/daemon.json if it does not run, plus
-# /swarm.
+# swarm_dir is the manager's swarm directory; default: the data root that
+# dockerd at host reports (or the one in /etc/docker/daemon.json if dockerd is
+# not running), plus /swarm.
 # swarm_dir: /var/lib/docker/swarm
 
 # state_dir holds swarmdr's own state, such as journals, the record of a
-# stopped engine, the signing key and the state of the schedules. Do not lose
+# stopped dockerd, the signing key and the state of the schedules. Do not lose
 # it. Mode 0700.
 state_dir: /var/lib/swarmdr/state
 
@@ -27,7 +27,7 @@ state_dir: /var/lib/swarmdr/state
 # credential or a command. `swarmdr setup` sets it for the file that it writes.
 # follow_unlock_key: true
 
-# unlock_at_start lets the agent unlock this manager after its engine starts
+# unlock_at_start lets the agent unlock this manager after its dockerd starts
 # locked, once a majority is available. Every manager needs an agent for this.
 # Anyone who can boot these hosts then controls the swarm; see the threat
 # model.
@@ -57,7 +57,7 @@ stores:
   #   # profile is the section of credentials_file.
   #   profile: default
   #   # sse selects server-side encryption, s3 or kms, on top of swarmdr's own
-  #   # sealing.
+  #   # encryption.
   #   sse: kms
   #   # kms_key is the key that the server uses with kms.
   #   kms_key: alias/swarm-backups
@@ -88,7 +88,7 @@ spool:
   # spool off. A larger snapshot goes straight to a store.
   max: 1GiB
 
-# retention counts the snapshots of each manager that `snapshot expire` keeps.
+# retention sets how many snapshots of each manager `snapshot expire` keeps.
 retention:
   # last keeps this many of the newest snapshots.
   # last: 12
@@ -109,21 +109,23 @@ retention:
 
 # shipping makes the agents send the raft log to the stores as it grows.
 shipping:
-  # every switches shipping on. It is the least time between two uploads to a
-  # store, and about what is lost with all managers: 100ms to 1h.
+  # every enables shipping. It is the minimum time between two uploads to a
+  # store, 100ms to 1h, and roughly the window of changes that is lost if all
+  # managers are lost (the RPO).
   # every: 1s
-  # keep is how far back `snapshot expire` keeps each moment; default: 30d.
+  # keep is how far back `snapshot expire` keeps the log for point-in-time
+  # recovery; default: 30d.
   # keep: 30d
 
 # volumes configures the backups of the services' data.
 volumes:
   # bind_paths are the directories of this host below which bind mounts may be
-  # backed up and restored. Without any, only named volumes are.
+  # backed up and restored. If it is empty, only named volumes are backed up.
   # bind_paths: [/srv]
   # restic is the path of the restic program; default: restic in PATH.
   # restic: /usr/local/bin/restic
-  # retention counts the backups that `volume backup` keeps for each service
-  # and node; default: the retention of snapshots.
+  # retention sets how many backups `volume backup` keeps for each service and
+  # node; default: the retention of snapshots.
   retention:
     # last keeps this many of the newest snapshots.
     # last: 12
@@ -142,7 +144,7 @@ volumes:
     # newest verified one.
     # within: 36h
 
-# recipients are the age public keys that snapshots are sealed to.
+# recipients are the age public keys that snapshots are encrypted to.
 # recipients: [age1qqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqq]
 
 # trusted_signers are note verifier keys: signing.pub of each manager, from its
@@ -150,13 +152,14 @@ volumes:
 # trusted_signers: [swarmdr/m1+1d8a3c2f+AaVdJ5FqfVmRR3vNjCwXZsTUZ7qvhCqgV0vJbZkM5m5A]
 
 # trust_managers adds the signers that the agent learns from the other managers
-# to trusted_signers, unless that is empty. They are files in signers, below
-# the state directory.
+# to trusted_signers, unless that is empty. They are stored as files in the
+# signers subdirectory of the state directory.
 # trust_managers: true
 
-# single_manager says that this swarm is intended to have one manager, which is
-# then no warning. `swarmdr setup` sets it. It ends once the swarm has had more
-# managers, until you run `swarmdr setup --single-manager`.
+# single_manager declares that this swarm is intended to have one manager, and
+# suppresses the warning about it. `swarmdr setup` sets it. Once the swarm has
+# had more managers, it has no effect until you run `swarmdr setup
+# --single-manager`.
 # single_manager: true
 
 # kit keeps a recovery kit current.
@@ -170,25 +173,25 @@ kit:
   # needs the unlock key as a second secret.
   # store_unlock_key: true
   # stores are digests of the stores and access keys in the kit. The agent
-  # warns if none of them fits a configured store any more.
+  # warns if none of them matches a configured store any more.
   # stores: [5f0c2a9be1d4]
 
-# engine says how to stop and start the daemon. The default is systemd.
+# engine configures how to stop and start dockerd. The default is systemd.
 engine:
-  # stop stops the daemon and returns once it has exited. It requires start.
+  # stop stops dockerd and returns once it has exited. It requires start.
   # stop: [service, docker, stop]
-  # start starts the daemon. It requires stop.
+  # start starts dockerd. It requires stop.
   # start: [service, docker, start]
-  # stop_timeout limits stop; default: 2m, at most 10m. Set it above the
-  # longest stop timeout of a container. Under systemd the unit's
-  # TimeoutStopSec= counts.
+  # stop_timeout is the timeout for stop; default: 2m, at most 10m. Set it
+  # above the longest stop timeout of a container. Under systemd, the unit's
+  # TimeoutStopSec= applies instead.
   # stop_timeout: 5m
 
 # zone_label is the node label that names a manager's zone. swarmdr uses it to
 # check whether the quorum survives the loss of a zone.
 zone_label: zone
 
-# agent is the daemon `swarmdr agent`.
+# agent configures the daemon `swarmdr agent`.
 agent:
   # listen is the HOST:PORT for the agents of other managers, which
   # authenticate with the swarm's own certificates. Use the same port on all
@@ -202,31 +205,32 @@ agent:
   # http: 127.0.0.1:2379
   # interval is how often the agent checks this manager and the swarm.
   interval: 15s
-  # peers_limit is how long the other agents have to answer.
+  # peers_limit is the timeout for requests to the other agents.
   peers_limit: 1.5s
-  # share_settings gives this configuration, with the credentials of stores and
-  # notifications, to `swarmdr setup` on other managers of this swarm.
+  # share_settings provides this configuration, with the credentials of stores
+  # and notifications, to `swarmdr setup` on other managers of this swarm.
   # share_settings: true
   # debug serves profiles of the agent itself below /debug on the socket.
   # debug: true
 
-# autopilot replaces lost managers by spare workers. Give all managers and
+# autopilot replaces lost managers with spare workers. Give all managers and
 # spares the same settings.
 autopilot:
-  # mode is advise, which only says what it would do, or act. With act it may
-  # restart dockerd, and so the containers, on a spare that it is about to
-  # promote.
+  # mode is advise, which only reports what the autopilot would do, or act.
+  # With act, the autopilot may restart dockerd, and therefore the containers,
+  # on a spare that it is about to promote.
   mode: advise
-  # managers is how many there should be: 3, 5 or 7. Without it the autopilot
-  # is off.
+  # managers is the desired number of managers: 3, 5 or 7. If it is not set,
+  # the autopilot is off.
   # managers: 3
-  # replace_after is how long a manager must be away without a break before it
-  # is replaced. Make it longer than a reboot.
+  # replace_after is how long a manager must be continuously unreachable before
+  # it is replaced. Make it longer than a reboot.
   replace_after: 15m
-  # cooldown is the least time between two replacements.
+  # cooldown is the minimum time between two replacements.
   cooldown: 1h
   # spares is the node label, KEY=VALUE, of the workers that may be promoted.
-  # Each of them runs an agent. The label swarmdr.spare=true always counts too.
+  # Each spare must run an agent. The label swarmdr.spare=true always counts
+  # too.
   spares: role=spare
 
 # schedules are the commands that the agent runs regularly. `config reference
@@ -249,12 +253,12 @@ schedules:
   #   once: false
   #   # run is a command line without the word swarmdr: backup, volume backup,
   #   # snapshot verify, snapshot expire, log verify, store check or drill. It
-  #   # holds no secret.
+  #   # must not contain secrets.
   #   run: [backup, --mode, hot]
   #   # timeout is how long a run may take; default: 6h.
   #   timeout: 10m
 
-# notify says which notifications the agent sends, and where.
+# notify configures which notifications the agent sends, and where.
 notify:
   # urls name services in the format of https://shoutrrr.nickfedor.com and are
   # plain text here. If a URL holds a token, use one of the next two fields.
@@ -266,9 +270,9 @@ notify:
   # urls_command prints one URL per line. It runs without a shell.
   # urls_command: [pass, show, swarm/notify]
   # on selects the events to report. They are failure (a schedule fails),
-  # recovery (it works again), missed (a slot had no run) and quorum (it
-  # becomes critical or recovers). The list must not be empty; to send nothing,
-  # set no URLs.
+  # recovery or its alias resolved (the schedule works again), missed (a slot
+  # had no run) and quorum (the quorum becomes critical or recovers). The list
+  # must not be empty. To send nothing, set no URLs.
   on: [failure, recovery, missed, quorum]
   # heartbeats are URLs that the agent requests after each successful run of a
   # schedule, so that an outside service notices when the runs stop.
@@ -283,8 +287,8 @@ metrics:
   # textfile is the file to write for the textfile collector of node_exporter.
   # textfile: /var/lib/prometheus/node-exporter/swarmdr.prom
 
-# drill rehearses a recovery in a throwaway engine.
+# drill rehearses a recovery in a throwaway dockerd.
 drill:
-  # identity_file holds the age identity that opens the snapshots. Use
+  # identity_file holds the age identity that decrypts the snapshots. Use
   # credential:NAME for a systemd credential.
   # identity_file: credential:drill-identity

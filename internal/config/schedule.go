@@ -25,7 +25,7 @@ type Schedule struct {
 	// Once runs each slot on only one agent of the swarm instead of on all.
 	Once bool `yaml:"once" example:"false"`
 	// Run is a command line without the word swarmdr: backup, volume backup, snapshot verify,
-	// snapshot expire, log verify, store check or drill. It holds no secret.
+	// snapshot expire, log verify, store check or drill. It must not contain secrets.
 	Run []string `yaml:"run" example:"[backup, --mode, hot]"`
 	// Timeout is how long a run may take; default: 6h.
 	Timeout Duration `yaml:"timeout" example:"10m"`
@@ -41,7 +41,7 @@ func (c *Config) checkSchedules(addProblem func(field, text string)) {
 		at := fmt.Sprintf("schedules[%d]", i)
 		switch {
 		case s.Name == "":
-			addProblem(at, "a schedule without a name")
+			addProblem(at, "the schedule has no name")
 		case !scheduleName().MatchString(s.Name):
 			addProblem(at+".name", fmt.Sprintf("%q: want up to 32 lower case letters, digits and hyphens", s.Name))
 		case seen[s.Name]:
@@ -49,10 +49,10 @@ func (c *Config) checkSchedules(addProblem func(field, text string)) {
 		}
 		seen[s.Name] = true
 		if s.Cron == "" {
-			addProblem(at, "a schedule without a cron line")
+			addProblem(at, "the schedule has no cron line")
 		}
 		if len(s.Run) == 0 {
-			addProblem(at, "a schedule with nothing to run")
+			addProblem(at, "the schedule has no command to run")
 		}
 	}
 }

@@ -76,7 +76,7 @@ func RunSecretCommand(ctx context.Context, argv []string) ([]byte, error) {
 		return nil, ctx.Err()
 	}
 	if len(out.text) > textfile.MaxSize {
-		return nil, fmt.Errorf("%w: it prints more than %d bytes", textfile.ErrTooLarge, textfile.MaxSize)
+		return nil, fmt.Errorf("%w: its output exceeds %d bytes", textfile.ErrTooLarge, textfile.MaxSize)
 	}
 	return out.text, err
 }

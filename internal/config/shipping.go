@@ -7,10 +7,12 @@ import (
 
 // Shipping sends the raft log to the stores as it is written.
 type Shipping struct {
-	// Every switches shipping on. It is the least time between two uploads to a
-	// store, and about what is lost with all managers: 100ms to 1h.
+	// Every enables shipping. It is the minimum time between two uploads to a store, 100ms
+	// to 1h, and roughly the window of changes that is lost if all managers are lost (the
+	// RPO).
 	Every Duration `yaml:"every" example:"1s"`
-	// Keep is how far back `snapshot expire` keeps each moment; default: 30d.
+	// Keep is how far back `snapshot expire` keeps the log for point-in-time recovery;
+	// default: 30d.
 	Keep Duration `yaml:"keep" example:"30d"`
 }
 

@@ -32,7 +32,7 @@ type Store struct {
 	CredentialsFile string `yaml:"credentials_file" example:"/etc/swarmdr/aws"`
 	// Profile is the section of CredentialsFile.
 	Profile string `yaml:"profile" example:"default"`
-	// SSE selects server-side encryption, s3 or kms, on top of swarmdr's own sealing.
+	// SSE selects server-side encryption, s3 or kms, on top of swarmdr's own encryption.
 	SSE string `yaml:"sse" example:"kms"`
 	// KMSKey is the key that the server uses with kms.
 	KMSKey string `yaml:"kms_key" example:"alias/swarm-backups"`
@@ -66,7 +66,7 @@ func (s *Store) UnmarshalYAML(n *yaml.Node) error {
 		return err
 	}
 	if s.URL == "" {
-		return atLine(n, "a store without a url")
+		return atLine(n, "the store has no url")
 	}
 	return nil
 }

@@ -9,12 +9,12 @@ import (
 // the label swarmdr.backup.
 type Volumes struct {
 	// BindPaths are the directories of this host below which bind mounts may be backed up and
-	// restored. Without any, only named volumes are.
+	// restored. If it is empty, only named volumes are backed up.
 	BindPaths []string `yaml:"bind_paths" example:"[/srv]"`
 	// Restic is the path of the restic program; default: restic in PATH.
 	Restic string `yaml:"restic" example:"/usr/local/bin/restic"`
-	// Retention counts the backups that `volume backup` keeps for each service and node; default:
-	// the retention of snapshots.
+	// Retention sets how many backups `volume backup` keeps for each service and node;
+	// default: the retention of snapshots.
 	Retention Retention `yaml:"retention"`
 }
 

@@ -179,7 +179,7 @@ func (r *reviewer) reviewLabels() {
 func (r *reviewer) reviewNotify() {
 	n := r.Notify
 	hasURLs := n.URLsFile != "" || len(n.URLs)+len(n.URLsCommand) > 0
-	r.warnIf(!hasURLs && !slices.Equal(n.On, Default().Notify.On), "notify.on", "No notifications are sent, because no URL is set. Add notify.urls, notify.urls_file or notify.urls_command.")
+	r.warnIf(!hasURLs && !slices.Equal(n.Events(), Default().Notify.On), "notify.on", "No notifications are sent, because no URL is set. Add notify.urls, notify.urls_file or notify.urls_command.")
 	r.reviewRepeats("notify.urls", n.URLs)
 }
 

@@ -47,7 +47,7 @@ func clusterFile(stateDir string) string { return filepath.Join(stateDir, "clust
 func ReadClusterRecord(stateDir string) ClusterRecord {
 	r, err := durable.ReadJSON[ClusterRecord](clusterFile(stateDir), "cluster record")
 	if err != nil {
-		slog.Info("cannot read which swarm this host was in", "err", err)
+		slog.Info("cannot read which swarm this host belonged to", "err", err)
 	}
 	if r == nil {
 		return ClusterRecord{}

@@ -51,7 +51,7 @@ func dirInTime(ctx context.Context, ask func(context.Context) (string, error), o
 func (h *Host) FallbackDir(cause error) (string, error) {
 	dir, err := h.DirOnDisk(cause)
 	if err == nil {
-		slog.Warn("the engine does not report its swarm directory: using the one on disk", "dir", dir, "err", cause)
+		slog.Warn("dockerd does not report its swarm directory, so the one found on disk is used", "dir", dir, "err", cause)
 	}
 	return dir, err
 }

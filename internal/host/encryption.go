@@ -13,7 +13,7 @@ import (
 )
 
 // Identities name what opens snapshots: files of age identities or ssh keys, and a
-// file with their passphrase. A passphrase alone opens a snapshot that was sealed
+// file with their passphrase. A passphrase alone decrypts a snapshot that was encrypted
 // with one.
 type Identities struct {
 	Files      []string
@@ -21,7 +21,7 @@ type Identities struct {
 }
 
 // ErrNoIdentity is returned by Host.OpenSnapshot if none is named.
-var ErrNoIdentity = errors.New("a snapshot opens only with an age identity")
+var ErrNoIdentity = errors.New("an age identity is required to decrypt a snapshot")
 
 // Read returns nil if nothing is named.
 func (i *Identities) Read() (*snapshot.Identities, error) {
@@ -82,7 +82,7 @@ func (i *Identities) passphrase() func() ([]byte, error) {
 	return func() ([]byte, error) { return textfile.Read(i.Passphrase) }
 }
 
-// Recipients name the public keys that a snapshot is sealed to.
+// Recipients name the public keys that a snapshot is encrypted to.
 type Recipients struct {
 	Names []string
 	File  string // one key a line

@@ -20,7 +20,7 @@ func DetectFeatures(ctx context.Context, stores []snapshot.Store) {
 	for _, store := range stores {
 		if bucket, ok := store.(*s3.Store); ok {
 			if err := bucket.DetectFeatures(ctx); err != nil {
-				slog.Warn("cannot find out what the server supports", "store", store.URL(), "error", err)
+				slog.Warn("cannot detect which features the server supports", "store", store.URL(), "error", err)
 			}
 		}
 	}

@@ -116,7 +116,7 @@ func askAll(ctx context.Context, all []Candidate, ask func(context.Context, *Can
 			select {
 			case all[i] = <-answer:
 			case <-ctx.Done():
-				all[i].err = fmt.Errorf("%s did not answer within %s", all[i].config.URL, compareTimeout)
+				all[i].err = fmt.Errorf("%s did not respond within %s", all[i].config.URL, compareTimeout)
 			}
 		})
 	}
@@ -127,7 +127,7 @@ func withoutFailed(all []Candidate) (rest []Candidate) {
 	var skipped []string
 	for _, c := range all {
 		if c.err != nil {
-			skipped = append(skipped, "a store is skipped: "+c.err.Error())
+			skipped = append(skipped, "skipped a store: "+c.err.Error())
 			slog.Warn(skipped[len(skipped)-1])
 		}
 	}

@@ -19,7 +19,7 @@ func TestStoreThatHangsIsSkipped(t *testing.T) {
 			}
 			return nil
 		})
-		if rest := withoutFailed(all); len(rest) != 1 || rest[0].URL != "answers" || !strings.Contains(strings.Join(rest[0].skipped, ""), "did not answer within 20s") {
+		if rest := withoutFailed(all); len(rest) != 1 || rest[0].URL != "answers" || !strings.Contains(strings.Join(rest[0].skipped, ""), "did not respond within 20s") {
 			t.Errorf("got %+v, want the second store and a warning", rest)
 		}
 	})

@@ -1,4 +1,4 @@
-// Package host opens what commands and the agent work with on this machine: the
+// Package host decrypts what commands and the agent work with on this machine: the
 // configuration, keys, stores, snapshots, the swarm directory, the engine and the lock.
 //
 //	h, err := host.Open(host.Options{})

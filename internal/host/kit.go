@@ -164,7 +164,7 @@ func (i *Identities) ofKit(k *kit.Kit) (*snapshot.Identities, error) {
 }
 
 // ErrNotRecipient is returned by Identities.ForKit.
-var ErrNotRecipient = errors.New("the identity belongs to none of the configured recipients")
+var ErrNotRecipient = errors.New("the identity does not match any configured recipient")
 
 // ForKit returns the identity for a new kit: the content of the first file, or else old. It refuses
 // an identity that cannot decrypt what is encrypted to recipients. Its errors are KeyErrors.

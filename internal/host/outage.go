@@ -55,7 +55,7 @@ func (h *Host) RunGuard(ctx context.Context, once bool) error {
 		return err
 	}
 	if err := h.cacheUnlockKey(ctx); err != nil && !once {
-		h.Noticef("the engine can be started again, but not unlocked: %v", err)
+		h.Noticef("dockerd can be restarted, but not unlocked: %v", err)
 	}
 	return outage.RunGuard(ctx, once)
 }

@@ -37,7 +37,7 @@ func (h *Host) TrustedSigners() ([]string, error) {
 	}
 	trusted := slices.DeleteFunc(slices.Concat(own, h.Config.TrustedSigners, learned), func(s string) bool { return slices.Contains(revoked, s) })
 	if len(trusted) == 0 {
-		return nil, errors.New("all trusted signers are revoked: run `swarmdr setup --kit FILE`")
+		return nil, errors.New("all trusted signers are revoked. Run `swarmdr setup --kit FILE`")
 	}
 	return trusted, nil
 }

@@ -159,7 +159,7 @@ func (h *Host) KeyChooser(given unlock.Key) func(*snapshot.Manifest) (unlock.Key
 }
 
 // ErrUnauthenticated is returned by CheckOrigin.
-var ErrUnauthenticated = errors.New("nobody vouches for this snapshot")
+var ErrUnauthenticated = errors.New("the snapshot cannot be authenticated")
 
 // CheckOrigin refuses a snapshot that somebody with access to the bucket alone may
 // have forged. If signers are trusted, loading the manifest has checked them.
@@ -179,7 +179,7 @@ func (h *Host) CheckOrigin(ctx context.Context, s *OpenedSnapshot, key unlock.Ke
 		_, _, err = snapshot.Load(ctx, s.Store, s.Manifest.Name, []string{string(bytes.TrimSpace(own))})
 	}
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, snapshot.ErrUntrusted) {
-		return fmt.Errorf("%s: %w: another manager made it, and no unlock key locks it", s.Manifest.Name, ErrUnauthenticated)
+		return fmt.Errorf("%s: %w: another manager created it, and it is not protected by an unlock key", s.Manifest.Name, ErrUnauthenticated)
 	}
 	return err
 }

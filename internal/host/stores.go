@@ -126,7 +126,7 @@ func OpenStore(c config.Store) (snapshot.Store, error) {
 		return nil, Usagef("a store is not a URL: want file:///DIRECTORY or s3://BUCKET/PREFIX")
 	}
 	if u.User != nil {
-		return nil, Usagef("store %s: credentials belong in the environment or in a file, not in the URL", u.Redacted())
+		return nil, Usagef("store %s: put credentials in the environment or in a file, not in the URL", u.Redacted())
 	}
 	switch {
 	case u.Scheme == "file" && u.Host == "" && filepath.IsAbs(u.Path):
@@ -146,7 +146,7 @@ func openS3(c config.Store) (snapshot.Store, error) {
 		return nil, Usagef("store %q: %w", shown, err)
 	}
 	if at.EndpointInURL && c.Endpoint != "" {
-		return nil, Usagef("store %s: the URL names the server: leave out endpoint", c.URL)
+		return nil, Usagef("store %s: the URL already names the server, so remove endpoint", c.URL)
 	}
 	credentials, err := config.SecretPath(c.CredentialsFile)
 	if err != nil {

@@ -73,7 +73,7 @@ func (k UnlockKeys) ForManifest(m *snapshot.Manifest) (unlock.Key, error) {
 	case 0:
 		return unlock.Key{}, fmt.Errorf("%s needs the unlock key %s: %w", m.Name, want, unlock.ErrLocked)
 	case 1:
-		return unlock.Key{}, fmt.Errorf("%s needs the unlock key %s, the given one is %s: %w", m.Name, want, have[0], unlock.ErrWrongKey)
+		return unlock.Key{}, fmt.Errorf("%s needs the unlock key %s, but the given key is %s: %w", m.Name, want, have[0], unlock.ErrWrongKey)
 	}
-	return unlock.Key{}, fmt.Errorf("%s needs the unlock key %s, the given ones are %s: %w", m.Name, want, strings.Join(have, ", "), unlock.ErrWrongKey)
+	return unlock.Key{}, fmt.Errorf("%s needs the unlock key %s, but the given keys are %s: %w", m.Name, want, strings.Join(have, ", "), unlock.ErrWrongKey)
 }

@@ -103,7 +103,7 @@ func (r *linkReader) read(l *link) ([]Entry, error) {
 	}
 	r.held, r.packed = nil, slices.Grow(r.packed[:0], l.size)[:l.size]
 	if _, err := r.scratch.ReadAt(r.packed, l.offset); err != nil {
-		return nil, fmt.Errorf("read opened deltas: %w", err)
+		return nil, fmt.Errorf("read decrypted deltas: %w", err)
 	}
 	entries, err := r.unpack(&l.header, r.packed)
 	if err != nil {

@@ -168,7 +168,7 @@ func (h *History) Overlaps() (breaks []snapshot.Break) {
 			until := later(begin(b), slices.MinFunc([]time.Time{endA, endB}, time.Time.Compare)).UTC()
 			breaks = append(breaks, snapshot.Break{
 				Kind: snapshot.Fork, Names: slices.SortedFunc(slices.Values([]snapshot.Name{a.Newest().Name, b.Newest().Name}), byNameTime), Until: until,
-				Words: fmt.Sprintf("timelines %s and %s were both live from %s to %s: two swarms have written to this store",
+				Words: fmt.Sprintf("timelines %s and %s were both live from %s to %s, so two swarms have written to this store",
 					a.ID, b.ID, units.Timestamp(begin(b)), units.Timestamp(until)),
 			})
 		}

@@ -65,7 +65,7 @@ func (o CopyOptions) transfer(ctx context.Context, first uint64, accepted []stri
 		}
 	}
 	if len(bad) > maxReported {
-		bad = append(bad[:maxReported], fmt.Errorf("%d deltas in all were not copied", len(bad)))
+		bad = append(bad[:maxReported], fmt.Errorf("%d deltas in total were not copied", len(bad)))
 	}
 	return stored, errors.Join(bad...)
 }

@@ -13,8 +13,8 @@ import (
 )
 
 // ErrNotEndorsed means that nothing shows that a manager of the swarm wrote a
-// delta: whoever can write to the store may have planted it.
-var ErrNotEndorsed = errors.New("no manager of this swarm vouches for its signer")
+// delta: whoever can write to the store may have forged it.
+var ErrNotEndorsed = errors.New("its signer is not authenticated by a manager of this swarm")
 
 // RootFile is the file in a snapshot with the certificates for ResolveOptions.Roots.
 const RootFile = nodecert.RootFile
@@ -66,7 +66,7 @@ func (e Endorsement) check(verifier, cluster string, roots []*x509.Certificate) 
 	}
 	subject := chain[0].Subject
 	if !slices.Equal(subject.Organization, []string{cluster}) || !slices.Equal(subject.OrganizationalUnit, []string{nodecert.ManagerRole}) {
-		return fmt.Errorf("%w: the certificate is of a worker or of another swarm", ErrNotEndorsed)
+		return fmt.Errorf("%w: the certificate belongs to a worker or to another swarm", ErrNotEndorsed)
 	}
 	return nil
 }

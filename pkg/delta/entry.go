@@ -25,7 +25,7 @@ func (d Digest) MarshalText() ([]byte, error) { return hex.AppendEncode(nil, d[:
 // UnmarshalText is the reverse of MarshalText.
 func (d *Digest) UnmarshalText(text []byte) error {
 	if len(text) != hex.EncodedLen(len(d)) {
-		return errors.New("a digest has 64 digits")
+		return errors.New("a digest must have 64 digits")
 	}
 	_, err := hex.Decode(d[:], text)
 	return err
@@ -72,7 +72,7 @@ func appendRecordHead(dst []byte, e Entry) []byte {
 func parseRecords(dst []Entry, plain []byte) ([]Entry, error) {
 	for be := binary.BigEndian; len(plain) > 0; {
 		if len(plain) < recordHeadBytes || uint64(be.Uint32(plain[28:])) > uint64(len(plain)-recordHeadBytes) {
-			return nil, errors.New("the last record is cut short")
+			return nil, errors.New("the last record is truncated")
 		}
 		end := recordHeadBytes + int(be.Uint32(plain[28:]))
 		dst = append(dst, Entry{

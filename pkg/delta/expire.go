@@ -33,7 +33,7 @@ var (
 
 // Expire carries out a plan. It reads each merged delta before it removes the
 // small ones. Without trusted verifiers both must have one signer, so that a
-// planted delta displaces no real one. It may be killed at any time.
+// forged delta displaces no real one. It may be killed at any time.
 //
 // The number of requests does not grow with the locked deltas. Locks usually end in the order of
 // upload, so Expire goes in that order and stops at the locked ones. A shortened lock period or a
@@ -171,7 +171,7 @@ func (x *expiry) readMerge(ctx context.Context, d *removal) error {
 	case errors.Is(err, snapshot.ErrStore):
 		return err
 	default:
-		d.into.bad, x.bad = true, append(x.bad, fmt.Errorf("the small deltas of a merged one stay: %w", err))
+		d.into.bad, x.bad = true, append(x.bad, fmt.Errorf("the small deltas of a merged delta are kept: %w", err))
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func FindPoint(ctx context.Context, s snapshot.Store, ref string, at PointInTime
 	if ref != snapshot.Latest {
 		m, _, err := snapshot.Load(ctx, s, found.Name, o.Trusted)
 		if err == nil && m.TimelineID() != wanted {
-			err = fmt.Errorf("%q: %w for the snapshot %s, which is of timeline %s", wanted, ErrNoTimeline, m.Name, m.TimelineID())
+			err = fmt.Errorf("%q: %w for the snapshot %s, which belongs to timeline %s", wanted, ErrNoTimeline, m.Name, m.TimelineID())
 		}
 		return found, err
 	}

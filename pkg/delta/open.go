@@ -52,7 +52,7 @@ type Header struct {
 	Endorsement *Endorsement `json:"endorsement,omitempty"`
 }
 
-// Delta is a delta whose signature and digest are right. It is still sealed.
+// Delta is a delta whose signature and digest are right. It is still encrypted.
 type Delta struct {
 	Header
 	sealed []byte
@@ -67,7 +67,7 @@ func Parse(name Name, object []byte, trusted []string) (*Delta, error) {
 	}
 	d, err := parseHeader(name, object, trusted)
 	if err == nil && d.SealedSHA256 != sha256.Sum256(d.sealed) {
-		return nil, fmt.Errorf("%w: the content is not what the header describes", ErrDamaged)
+		return nil, fmt.Errorf("%w: the content does not match the header", ErrDamaged)
 	}
 	return d, err
 }
@@ -81,7 +81,7 @@ func parseHeader(name Name, object []byte, trusted []string) (*Delta, error) {
 	malformed := json.Unmarshal(lines[0], &d.Header)
 	switch {
 	case !isSignedBy(object[:len(object)-len(d.sealed)], d.Signer):
-		return nil, fmt.Errorf("%w: the header is not what was signed", ErrDamaged)
+		return nil, fmt.Errorf("%w: the header does not match its signature", ErrDamaged)
 	case len(trusted) > 0 && !slices.Contains(trusted, d.Signer):
 		return nil, snapshot.ErrUntrusted
 	case d.Format > FormatVersion:
@@ -91,7 +91,7 @@ func parseHeader(name Name, object []byte, trusted []string) (*Delta, error) {
 	case malformed != nil || d.Format < 1 || d.Size < recordHeadBytes:
 		return nil, fmt.Errorf("%w: malformed header", ErrDamaged)
 	case d.Name != name.String() || d.Prev.Index+1 != name.First || !name.EndsAt(d.Last):
-		return nil, fmt.Errorf("%w: the header is that of another delta", ErrDamaged)
+		return nil, fmt.Errorf("%w: the header belongs to another delta", ErrDamaged)
 	}
 	return d, nil
 }
@@ -135,7 +135,7 @@ type unpacker struct {
 	entries []Entry
 }
 
-// unpackSlack is spare room in bytes, with which zstd takes its fast path.
+// unpackSlack is spare space in bytes, with which zstd takes its fast path.
 const unpackSlack = 256 << 10
 
 func (u *unpacker) unpack(h *Header, packed []byte) (entries []Entry, err error) {
@@ -154,7 +154,7 @@ func (u *unpacker) unpack(h *Header, packed []byte) (entries []Entry, err error)
 		return nil, fmt.Errorf("%w: %v", ErrDamaged, err)
 	}
 	if len(u.plain) != h.Size || PointOf(u.entries[len(u.entries)-1]) != h.Last {
-		return nil, fmt.Errorf("%w: the entries are not what the header describes", ErrDamaged)
+		return nil, fmt.Errorf("%w: the entries do not match the header", ErrDamaged)
 	}
 	return u.entries, nil
 }

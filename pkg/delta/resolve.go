@@ -57,7 +57,7 @@ type ResolveOptions struct {
 }
 
 // Resolve fetches the deltas that continue a snapshot. A delta that is missing,
-// planted or damaged is no error: unless another has its entries, the chain ends
+// forged or damaged is not an error: unless another has its entries, the chain ends
 // there with a Break. Errors are those of the store and of ScratchDir.
 func Resolve(ctx context.Context, s snapshot.Store, o ResolveOptions) (*Chain, error) {
 	if len(o.Base.Tail) == 0 {

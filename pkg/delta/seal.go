@@ -25,8 +25,8 @@ const (
 )
 
 // ErrPassphrase is returned by NewSealer: each delta would take a second to
-// seal, and the manager could open it.
-var ErrPassphrase = errors.New("the log is shipped to public keys, not to a passphrase")
+// encrypt, and the manager could decrypt it.
+var ErrPassphrase = errors.New("log shipping requires public keys, not a passphrase")
 
 // Batch is the content of one delta.
 type Batch struct {
@@ -80,14 +80,14 @@ func NewSealer(cluster, node string, to *snapshot.Recipients, signer string) (*S
 // Seal returns a delta for Put. It neither changes nor keeps the entries.
 func (s *Sealer) Seal(b Batch) (Name, []byte, error) {
 	if err := checkOrder(b.Prev, b.Entries); err != nil {
-		return Name{}, nil, fmt.Errorf("seal delta: %w", err)
+		return Name{}, nil, fmt.Errorf("encrypt delta: %w", err)
 	}
 	entries := withTimes(b.Entries, time.Now())
 	first, last := entries[0], entries[len(entries)-1]
 	h := s.header
 	h.Prev, h.Last, h.Committed, h.Size = b.Prev, PointOf(last), b.Committed, recordsSize(entries)
 	if h.Size > maxPlain {
-		return Name{}, nil, fmt.Errorf("seal delta: %d bytes, more than %d", h.Size, maxPlain)
+		return Name{}, nil, fmt.Errorf("encrypt delta: %d bytes, more than %d", h.Size, maxPlain)
 	}
 	name := Name{
 		Cluster: s.cluster, Timeline: storedID(b.Timeline), Merged: b.Merged, First: first.Index, Last: last.Index, Leadership: max(b.Leadership, last.Term),
@@ -95,7 +95,7 @@ func (s *Sealer) Seal(b Batch) (Name, []byte, error) {
 	}
 	sealed, err := s.encrypt(entries)
 	if err != nil {
-		return Name{}, nil, fmt.Errorf("seal delta: %w", err)
+		return Name{}, nil, fmt.Errorf("encrypt delta: %w", err)
 	}
 	h.Name, h.SealedSHA256 = name.String(), sha256.Sum256(sealed)
 	signed, err := s.sign(h)

@@ -20,7 +20,7 @@ type Span struct {
 
 // Spans tells how far the deltas of a [Log] reach, oldest first. It reads no
 // object, and jumps over long runs of small deltas that are merged. Only Resolve
-// proves that they follow from each other. Errors are those of the store.
+// verifies that they follow from each other. Errors are those of the store.
 func Spans(ctx context.Context, s snapshot.Store, log string) ([]Span, error) {
 	all, err := listKind(ctx, s, log, true, 0, PointInTime{})
 	if err != nil {

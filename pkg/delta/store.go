@@ -23,7 +23,7 @@ type Stored struct {
 	Modified time.Time // by the store's clock
 }
 
-// Put stores what Seal returned. A name that is taken is no error: another
+// Put stores what Seal returned. A name that is taken is not an error: another
 // writer, or an earlier try, has stored the same entries.
 func Put(ctx context.Context, s snapshot.Store, name Name, object []byte) error {
 	err := s.Put(ctx, name.String(), func(w io.Writer) error {

@@ -28,7 +28,7 @@ func newTree(base Base, reader linkReader) *tree {
 func (t *tree) add(d opened, to PointInTime) error {
 	l := &link{name: d.name, header: d.header, last: d.header.Last, time: d.name.Until, offset: t.used, size: len(d.packed)}
 	if _, err := t.reader.scratch.WriteAt(d.packed, l.offset); err != nil {
-		return fmt.Errorf("keep opened deltas: %w", err)
+		return fmt.Errorf("cache decrypted deltas: %w", err)
 	}
 	if err := t.trim(l, to); err != nil {
 		return err

@@ -87,7 +87,7 @@ func appendEach(all []rawAction, request []byte) ([]rawAction, error) {
 			continue
 		}
 		if field.Wire != wireBytes {
-			return all, &DamageError{Breaks: Content, What: fmt.Sprintf("action is of wire type %d", field.Wire)}
+			return all, &DamageError{Breaks: Content, What: fmt.Sprintf("action has wire type %d", field.Wire)}
 		}
 		a, err := parseAction(field.Data)
 		if err != nil {
@@ -111,7 +111,7 @@ func parseAction(message []byte) (rawAction, error) {
 			continue
 		}
 		if a.kind = kindOfAction(field.Number); a.kind >= 0 && field.Wire != wireBytes {
-			return a, &DamageError{Breaks: Content, What: fmt.Sprintf("object is of wire type %d", field.Wire)}
+			return a, &DamageError{Breaks: Content, What: fmt.Sprintf("object has wire type %d", field.Wire)}
 		}
 		a.raw = field.Data
 	}

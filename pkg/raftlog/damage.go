@@ -28,16 +28,16 @@ var (
 
 	// ErrNoCluster is returned by [State.Cluster] and [WriteRebuilt] for a
 	// state that does not hold exactly one cluster object.
-	ErrNoCluster = errors.New("state does not hold exactly one cluster")
+	ErrNoCluster = errors.New("state does not contain exactly one cluster")
 
 	// ErrNewerFormat is returned by [Open], [Log.State] and [Log.Entries] for data
 	// of a newer engine that this package does not know. Continuing would lose
 	// some of it.
-	ErrNewerFormat = errors.New("written by a newer engine")
+	ErrNewerFormat = errors.New("written by a newer Docker Engine")
 
 	// ErrExists is returned by [WriteRebuilt] for a directory that already
 	// holds raft/.
-	ErrExists = errors.New("directory already holds a raft log")
+	ErrExists = errors.New("directory already contains a raft log")
 
 	// ErrRemoved is returned by [WriteRebuilt] for a member whose raft ID was
 	// removed from the swarm: raft never accepts it again.

@@ -491,7 +491,7 @@ func TestOnlySnapshotBroken(t *testing.T) {
 		t.Errorf("broken: %v", err)
 	}
 	delete(all, snap)
-	if _, err := raftlog.Open(all, nil); !errors.As(err, &damage) || !strings.Contains(damage.What, "no raft snapshot leads there") {
+	if _, err := raftlog.Open(all, nil); !errors.As(err, &damage) || !strings.Contains(damage.What, "no raft snapshot covers the earlier ones") {
 		t.Errorf("missing: %v", err)
 	}
 }

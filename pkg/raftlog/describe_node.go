@@ -14,7 +14,7 @@ func (d *describer) nodePhrase(path string, c *wire.Change) (phrase string, know
 	case "role":
 		return enumArrow(c, "worker"), true
 	case "spec.desiredRole":
-		return "wanted role " + enumArrow(c, "worker"), true
+		return "desired role " + enumArrow(c, "worker"), true
 	case "spec.availability":
 		return "availability " + enumArrow(c, "active"), true
 	case "spec.membership":

@@ -2,11 +2,11 @@ package raftlog
 
 import (
 	"encoding/json"
-	"fmt"
 	"strings"
 
 	"github.com/moby/swarmkit/v2/api"
 
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/raftlog/internal/wire"
 )
 
@@ -73,7 +73,7 @@ func image(raw []byte, path ...int) string { return imageName(string(wire.Bytes(
 func mode(service []byte) string {
 	switch {
 	case wire.Bytes(service, fieldSpec, modeReplicated) != nil:
-		return plural(wire.Uint(service, fieldSpec, modeReplicated, 1), "replica")
+		return words.Count(wire.Uint(service, fieldSpec, modeReplicated, 1), "replica", "replicas")
 	case wire.Bytes(service, fieldSpec, modeGlobal) != nil:
 		return "global"
 	case wire.Bytes(service, fieldSpec, modeReplicatedJob) != nil:
@@ -82,13 +82,6 @@ func mode(service []byte) string {
 		return "global job"
 	}
 	return ""
-}
-
-func plural(n uint64, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
 }
 
 // networkSubnets returns the allocated subnets, or else the requested ones.

@@ -19,7 +19,7 @@
 //	raft/snap-v3-encrypted/TERM-INDEX.snap   raft snapshots, often none
 //
 // with every name part in 16 hexadecimal digits. Files ending in .tmp are
-// space allocated in advance, files ending in .broken were set aside by the
+// space allocated in advance, files ending in .broken were renamed by the
 // engine; both are passed over.
 //
 // A segment is a row of frames (go.etcd.io/etcd/server/v3/storage/wal):
@@ -35,7 +35,7 @@
 // # What counts as intact
 //
 // A manager that lost power may leave its last record half written. The engine
-// never acknowledged that record, so it is no error: reading ends there and
+// never acknowledged that record, so it is not an error: reading ends there and
 // [Log.Torn] tells where. Anything else that does not fit, be it a checksum, a
 // missing segment or an index that jumps, is a [*DamageError].
 //

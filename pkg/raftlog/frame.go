@@ -93,7 +93,7 @@ func (f *frames) next() (frame, error) {
 
 func shortRecord(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return &frameError{what: "record is cut short", torn: true}
+		return &frameError{what: "record is truncated", torn: true}
 	}
 	return err
 }
@@ -144,7 +144,7 @@ func (f *frames) move(n int) error {
 func (f *frames) header() (length, pad int, err error) {
 	err = f.need(headerBytes)
 	if errors.Is(err, io.ErrUnexpectedEOF) {
-		return 0, 0, &frameError{what: "frame header is cut short", torn: true}
+		return 0, 0, &frameError{what: "frame header is truncated", torn: true}
 	}
 	if err != nil {
 		return 0, 0, err
@@ -182,7 +182,7 @@ func (f *frames) cutShort(size int) error {
 	if bad := checkLength(f.buf[f.from+headerBytes:f.to], size); bad != nil {
 		return bad
 	}
-	return &frameError{what: "record is cut short", torn: true}
+	return &frameError{what: "record is truncated", torn: true}
 }
 
 func (f *frames) decode(body []byte) (frame, error) {

@@ -37,9 +37,9 @@ func (p Position) Note() string {
 // DescribeUndated says in which interval the entries from first to last were written. A zero time
 // is an unknown limit.
 func DescribeUndated(first, last uint64, after, before time.Time) string {
-	text := fmt.Sprintf("Entries %d to %d have no time of their own and were written", first, last)
+	text := fmt.Sprintf("Entries %d to %d have no timestamp and were written", first, last)
 	if first == last {
-		text = fmt.Sprintf("Entry %d has no time of its own and was written", first)
+		text = fmt.Sprintf("Entry %d has no timestamp and was written", first)
 	}
 	from, until := units.ZonedTime(after.Local()), units.ZonedTime(before.Add(time.Second-1).Local())
 	switch {
@@ -75,7 +75,7 @@ func (l *Log) PositionAt(t time.Time) (Position, error) {
 		p.After = begins
 	}
 	if p.Last < base.Index || begins.IsZero() || begins.After(t) {
-		return Position{}, fmt.Errorf("%w: %s lies before the oldest state that it holds", ErrNotInLog, units.Timestamp(t))
+		return Position{}, fmt.Errorf("%w: %s is before the oldest state in the log", ErrNotInLog, units.Timestamp(t))
 	}
 	if by := l.WrittenBy(p.After); !by.IsZero() && (p.Before.IsZero() || l.ext.holds(p.Last+1) && by.Before(p.Before)) {
 		p.Before = by

@@ -86,7 +86,7 @@ func TestPositionAtTheEnd(t *testing.T) {
 	wantIndexes(t, l, map[float64]uint64{2: 5, 4: 5, 4.5: 7})
 	p, err := l.PositionAt(minute(3))
 	require.NoError(t, err)
-	if !p.After.Equal(minute(2)) || !strings.Contains(p.Note(), "Entries 6 to 7 have no time of their own and were written between") {
+	if !p.After.Equal(minute(2)) || !strings.Contains(p.Note(), "Entries 6 to 7 have no timestamp and were written between") {
 		t.Errorf("%+v: %s", p, p.Note())
 	}
 	touch(minute(0)) // a copy has lost the time

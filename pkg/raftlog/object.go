@@ -124,7 +124,7 @@ func NewObject(v api.StoreObject) (Object, error) {
 		}
 		return newObject(at, raw), nil
 	}
-	return Object{}, fmt.Errorf("%T is not an object of a swarm", v)
+	return Object{}, fmt.Errorf("%T is not a swarm object", v)
 }
 
 // Numbers of fields that several kinds of objects share (api/objects.proto,

@@ -194,7 +194,7 @@ func (l *Log) checkStart() error {
 		return firstDamage(s.damage, l.broken[0])
 	}
 	return firstDamage(s.damage, &DamageError{
-		Breaks: Snapshots, File: l.firstSegment(), What: fmt.Sprintf("entries begin at %d and no raft snapshot leads there", start),
+		Breaks: Snapshots, File: l.firstSegment(), What: fmt.Sprintf("entries begin at %d and no raft snapshot covers the earlier ones", start),
 	})
 }
 

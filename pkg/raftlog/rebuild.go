@@ -68,7 +68,7 @@ func checkRebuild(st *State, self Member) error {
 		return fmt.Errorf("rebuild raft log: address %q is not host:port", self.Addr)
 	}
 	if st.Index == 0 || st.HighestTerm < st.Term || st.HighestTerm == 0 {
-		return fmt.Errorf("rebuild raft log: index %d, term %d and highest term %d do not fit", st.Index, st.Term, st.HighestTerm)
+		return fmt.Errorf("rebuild raft log: index %d, term %d and highest term %d are inconsistent", st.Index, st.Term, st.HighestTerm)
 	}
 	return nil
 }
@@ -193,7 +193,7 @@ func writeSnapshot(dir string, snap *raftpb.Snapshot) error {
 	head := binary.AppendUvarint([]byte{fileCRC << 3}, uint64(crc))
 	head = fieldHead(head, fileData, len(begin)+len(snap.Data)+len(end))
 	if err := os.Mkdir(dir, 0o700); err != nil {
-		return fmt.Errorf("create snapshot directory: %w", err)
+		return fmt.Errorf("create raft snapshot directory: %w", err)
 	}
 	name := filepath.Join(dir, fmt.Sprintf("%016x-%016x.snap", snap.Metadata.Term, snap.Metadata.Index))
 	f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)

@@ -50,7 +50,7 @@ func number(b []byte, at int, tag byte) (value uint64, next int, ok bool) {
 // start contains it.
 func checkLength(start []byte, size int) *frameError {
 	if own, ok := recordLength(start); ok && own != size {
-		return &frameError{what: fmt.Sprintf("frame length is %d, that of the record %d", size, own)}
+		return &frameError{what: fmt.Sprintf("frame length is %d, but the record length is %d", size, own)}
 	}
 	return nil
 }

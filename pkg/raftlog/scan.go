@@ -142,7 +142,7 @@ func (s *scan) end(f *frames, cause error, last bool) error {
 		return readError(name, cause)
 	}
 	if bad == nil {
-		bad = &frameError{what: "data behind the end of the segment", torn: true}
+		bad = &frameError{what: "data after the end of the segment", torn: true}
 	}
 	if !last || !bad.torn {
 		if !clean {

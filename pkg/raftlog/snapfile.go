@@ -70,7 +70,7 @@ func readSnapshot(fsys fs.FS, name numbered) (*raftpb.Snapshot, *DamageError, er
 	}
 	snap, damage := decodeSnapshot(content)
 	if damage == nil && (snap.Metadata.Term != name.a || snap.Metadata.Index != name.b) {
-		damage = &DamageError{Breaks: Snapshots, What: "content belongs under another name"}
+		damage = &DamageError{Breaks: Snapshots, What: "content does not match the file name"}
 	}
 	if damage != nil {
 		damage.File = name.path
@@ -117,7 +117,7 @@ const (
 func decodeSnapshot(content []byte) (*raftpb.Snapshot, *DamageError) {
 	file, err := parts(content, wireVarint, wireBytes)
 	if err != nil {
-		return nil, &DamageError{Breaks: Snapshots, What: "decode snapshot file", Err: err}
+		return nil, &DamageError{Breaks: Snapshots, What: "decode raft snapshot file", Err: err}
 	}
 	inner := file[fileData].Data
 	crc := crc32.Checksum(inner, castagnoli)
@@ -126,7 +126,7 @@ func decodeSnapshot(content []byte) (*raftpb.Snapshot, *DamageError) {
 	}
 	snapshot, err := parts(inner, wireBytes, wireBytes)
 	if err != nil {
-		return nil, &DamageError{Breaks: Snapshots, What: "decode snapshot", Err: err}
+		return nil, &DamageError{Breaks: Snapshots, What: "decode raft snapshot", Err: err}
 	}
 	snap := &raftpb.Snapshot{Data: snapshot[snapshotData].Data}
 	if damage := decode(snapshot[snapshotMeta].Data, &snap.Metadata, "snapshot"); damage != nil {
@@ -186,7 +186,7 @@ func (l *Log) content(info SnapshotInfo) (*content, error) {
 func decodeContent(info SnapshotInfo, plain []byte) (*content, error) {
 	fields, err := parts(plain, wireVarint, wireBytes, wireBytes)
 	if err != nil {
-		return nil, &DamageError{Breaks: Snapshots, File: info.File, What: "decode snapshot content", Err: err}
+		return nil, &DamageError{Breaks: Snapshots, File: info.File, What: "decode raft snapshot content", Err: err}
 	}
 	if version := fields[contentFormat].Varint; version != uint64(api.Snapshot_V0) {
 		return nil, fmt.Errorf("raft snapshot %s has version %d: %w", info.File, version, ErrNewerFormat)
@@ -204,7 +204,7 @@ func (c *content) fill(st *State) error {
 	for rest := c.store; len(rest) > 0; {
 		field, after, err := wire.Next(rest)
 		if err != nil {
-			return &DamageError{Breaks: Snapshots, What: "decode snapshot content", Err: err}
+			return &DamageError{Breaks: Snapshots, What: "decode raft snapshot content", Err: err}
 		}
 		rest = after
 		at := field.Number - 1
@@ -212,7 +212,7 @@ func (c *content) fill(st *State) error {
 			return fmt.Errorf("objects of unknown kind: %w", ErrNewerFormat)
 		}
 		if field.Wire != wireBytes {
-			return &DamageError{Breaks: Snapshots, What: fmt.Sprintf("%s is of wire type %d", kinds[at].kind, field.Wire)}
+			return &DamageError{Breaks: Snapshots, What: fmt.Sprintf("%s has wire type %d", kinds[at].kind, field.Wire)}
 		}
 		id := string(idOf(field.Data))
 		if _, exists := st.tables[at][id]; exists {

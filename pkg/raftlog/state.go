@@ -158,7 +158,7 @@ func (st *State) check() error {
 				return &DamageError{Breaks: Content, File: raftDir, What: what, Err: err}
 			}
 			if string(wire.Bytes(o.raw, fieldID)) != id { // the ID occurs twice; idOf returns the first
-				return &DamageError{Breaks: Content, File: raftDir, What: fmt.Sprintf("%s %s holds another ID", kinds[at].kind, id)}
+				return &DamageError{Breaks: Content, File: raftDir, What: fmt.Sprintf("%s %s contains a different ID", kinds[at].kind, id)}
 			}
 		}
 	}

@@ -54,7 +54,7 @@ func OpenArchive(data io.ReaderAt, size int64) (*Archive, error) {
 		}
 	}
 	if a.nodes["."] == nil {
-		return nil, fmt.Errorf("%w: no %s directory in it", ErrNotArchive, archiveRoot)
+		return nil, fmt.Errorf("%w: it has no %s directory", ErrNotArchive, archiveRoot)
 	}
 	return a, nil
 }
@@ -68,7 +68,7 @@ func (a *Archive) add(h *tar.Header, data *io.SectionReader) error {
 		return fmt.Errorf("%w: %q is not a plain file or directory", ErrNotArchive, h.Name)
 	}
 	if a.nodes[name] != nil {
-		return fmt.Errorf("%w: %q is in it twice", ErrNotArchive, h.Name)
+		return fmt.Errorf("%w: %q occurs twice", ErrNotArchive, h.Name)
 	}
 	a.nodes[name] = &archiveNode{header: h, data: data}
 	if name == "." && h.Typeflag == tar.TypeDir {
@@ -76,7 +76,7 @@ func (a *Archive) add(h *tar.Header, data *io.SectionReader) error {
 	}
 	parent := a.nodes[path.Dir(name)]
 	if name == "." || parent == nil || parent.header.Typeflag != tar.TypeDir {
-		return fmt.Errorf("%w: no directory for %q before it", ErrNotArchive, h.Name)
+		return fmt.Errorf("%w: %q appears before its directory", ErrNotArchive, h.Name)
 	}
 	parent.names = append(parent.names, path.Base(name))
 	return nil

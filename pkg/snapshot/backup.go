@@ -24,10 +24,10 @@ type Engine interface {
 var (
 	// ErrEngineDown is in the error's tree when Backup could not bring the
 	// engine up again.
-	ErrEngineDown = errors.New("the engine did not come up again")
+	ErrEngineDown = errors.New("dockerd did not restart")
 	// ErrReadBack is returned by Backup when the store gave back other bytes
 	// than it was given.
-	ErrReadBack = errors.New("the store returned other bytes than it was given")
+	ErrReadBack = errors.New("the data read back from the store differs from what was written")
 	// ErrStore is in the error's tree when Backup could not use the store.
 	ErrStore = errors.New("store")
 )

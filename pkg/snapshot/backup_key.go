@@ -25,7 +25,7 @@ func (o *BackupOptions) awaitKey(ctx context.Context) error {
 	if !o.keyChanged(err) {
 		return err
 	}
-	o.Progress("wait for the unlock key that opens " + o.Dir)
+	o.Progress("wait for the unlock key that decrypts " + o.Dir)
 	for begin := time.Now(); o.keyChanged(err) && time.Since(begin) < keyTimeout; {
 		if err := o.readKey(ctx); err != nil {
 			return err

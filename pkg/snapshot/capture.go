@@ -120,7 +120,7 @@ func rewind(f *os.File) error {
 	return errors.Join(f.Truncate(0), err)
 }
 
-// publish seals the copy into the store while it is being verified. If that
+// publish encrypts the copy into the store while it is being verified. If that
 // fails, the store drops what was sent.
 func (c *capture) publish(ctx context.Context, staged *Staged) error {
 	archive, err := staged.Archive(c.scratch)
@@ -130,7 +130,7 @@ func (c *capture) publish(ctx context.Context, staged *Staged) error {
 	if c.m.Name, err = nameFromCertificate(archive, c.m.Created); err != nil {
 		return fmt.Errorf("verify the copy: %w", err)
 	}
-	c.Progress("decrypt and replay the copy, seal it, and store " + string(c.m.Name))
+	c.Progress("decrypt and replay the copy, then encrypt and store " + string(c.m.Name))
 	var verifyErr error
 	err = (&upload{c.Store, c.m, c.Recipients, c.Signer, c.Progress, c.begin}).put(ctx, func(w io.Writer) (err error) {
 		ctx, cancel := context.WithCancel(ctx)

@@ -27,10 +27,10 @@ func checkCertificate(fsys fs.FS, key *unlock.NodeKey, nodeID, clusterID string)
 	}
 	leaf := chain[0]
 	if cn := leaf.Subject.CommonName; cn != nodeID {
-		return nil, fmt.Errorf("certificate of node %s beside the log of node %s: %w", cn, nodeID, ErrMismatch)
+		return nil, fmt.Errorf("the certificate belongs to node %s, but the log to node %s: %w", cn, nodeID, ErrMismatch)
 	}
 	if o := leaf.Subject.Organization; !slices.Equal(o, []string{clusterID}) {
-		return nil, fmt.Errorf("certificate of cluster %v beside the log of cluster %s: %w", o, clusterID, ErrMismatch)
+		return nil, fmt.Errorf("the certificate belongs to cluster %v, but the log to cluster %s: %w", o, clusterID, ErrMismatch)
 	}
 	if !IsIssuedBy(roots, chain) {
 		return nil, fmt.Errorf("the node certificate is not from the CA in %s: %w", nodecert.RootFile, ErrMismatch)
@@ -101,7 +101,7 @@ func samePublicKey(cert *x509.Certificate, key *unlock.NodeKey) error {
 		return fmt.Errorf("encode public key: %w", err)
 	}
 	if !bytes.Equal(der, cert.RawSubjectPublicKeyInfo) {
-		return fmt.Errorf("the node certificate is not that of the node key: %w", ErrMismatch)
+		return fmt.Errorf("the node certificate does not match the node key: %w", ErrMismatch)
 	}
 	return nil
 }

@@ -93,7 +93,7 @@ func forkWithoutRecovery(parent []*Manifest, m *Manifest) *Break {
 	if b == nil {
 		b = newBreak(Fork, before, m, "the log does not continue the stored one after index %d", t.ForkIndex)
 	}
-	b.Words += fmt.Sprintf("; timeline %s has left %s without a recovery", t.ID, t.Parent)
+	b.Words += fmt.Sprintf("; timeline %s forked from %s without a recovery", t.ID, t.Parent)
 	if before.Name.Time().After(m.Name.Time()) { // the parent's older snapshots have expired
 		slices.Reverse(b.Names)
 		b.Until = m.Name.Time()
@@ -161,17 +161,17 @@ func (h *history) findFork(m *Manifest) *Break {
 	c := m.Contents
 	if e := h.entries[c.Index]; e != nil {
 		if e.Contents.Term != c.Term && e.Name.Node() != m.Name.Node() && !e.Unmarked && !m.Unmarked {
-			return newBreak(Fork, e, m, "entry %d has term %d in one and term %d in the other: one of them was never committed, or there are two swarms",
+			return newBreak(Fork, e, m, "entry %d has term %d in one snapshot and term %d in the other: either one was never committed, or there are two swarms",
 				c.Index, e.Contents.Term, c.Term)
 		}
 		if e.Contents.Term == c.Term && e.Tool == m.Tool && (e.Contents.Voters != c.Voters || !maps.Equal(e.Contents.Objects, c.Objects)) {
-			return newBreak(Fork, e, m, "both end at %s and hold different objects", describeEnd(m))
+			return newBreak(Fork, e, m, "both end at %s but contain different objects", describeEnd(m))
 		}
 	}
 	for _, term := range slices.Sorted(maps.Keys(h.commits)) {
 		e := h.commits[term]
 		if term < c.Term && c.Index <= e.Contents.Commit {
-			return newBreak(Fork, e, m, "entry %d was committed in term %d, but one of a later term lies before it: %s",
+			return newBreak(Fork, e, m, "entry %d was committed in term %d, but an entry of a later term precedes it: %s",
 				e.Contents.Commit, term, describeEnd(m))
 		}
 	}
@@ -186,7 +186,7 @@ func (h *history) findLag(m *Manifest) *Break {
 	if behind <= maxLag {
 		return nil
 	}
-	return newBreak(Backwards, h.head, m, "this manager is at %s, another was at %s %s before",
+	return newBreak(Backwards, h.head, m, "this manager is at %s, but another manager was at %s %s earlier",
 		describeEnd(m), describeEnd(h.head), behind.Round(time.Second))
 }
 
@@ -247,7 +247,7 @@ func findGaps(cluster []*Manifest) []Break {
 		}
 		interval := m.Name.Time().Sub(before.Name.Time())
 		if typical, ok := median(intervals[node]); ok && interval > gapFactor*typical {
-			breaks = append(breaks, *newBreak(Gap, before, m, "no snapshot for %s, usually there is one every %s",
+			breaks = append(breaks, *newBreak(Gap, before, m, "no snapshot for %s, although the usual interval is %s",
 				interval.Round(time.Second), typical.Round(time.Second)))
 		}
 		intervals[node] = append(intervals[node], interval)

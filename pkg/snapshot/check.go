@@ -92,7 +92,7 @@ func (p *probe) write(w io.Writer) error {
 
 func (p *probe) put() bool {
 	if err := p.s.Put(p.ctx, p.name, p.write); err != nil {
-		p.r.Fail("put", err.Error(), "let swarmdr write here")
+		p.r.Fail("put", err.Error(), "give swarmdr write access")
 		return false
 	}
 	p.r.OK("put", "an object was stored")
@@ -102,11 +102,11 @@ func (p *probe) put() bool {
 func (p *probe) putAgain() {
 	switch err := p.s.Put(p.ctx, p.name, p.write); {
 	case errors.Is(err, ErrExist):
-		p.r.OK("write once", "a second put of one name is refused")
+		p.r.OK("write once", "a second put of the same name is rejected")
 	case err == nil:
-		p.r.Fail("write once", "a second put of one name went through", "use another store: this one lets a snapshot be overwritten")
+		p.r.Fail("write once", "a second put of the same name succeeded", "use another store, because this one allows a snapshot to be overwritten")
 	default:
-		p.r.Fail("write once", err.Error(), "use a store that refuses a name that is taken")
+		p.r.Fail("write once", err.Error(), "use a store that rejects a name that already exists")
 	}
 }
 
@@ -119,26 +119,26 @@ func (p *probe) readBack() {
 	}
 	switch {
 	case err != nil:
-		p.r.Fail("read back", err.Error(), "let swarmdr read here")
+		p.r.Fail("read back", err.Error(), "give swarmdr read access")
 	case !bytes.Equal(got.Bytes(), p.data):
-		p.r.Fail("read back", "other bytes came back", "do not trust this store")
+		p.r.Fail("read back", "the data read back differs", "do not trust this store")
 	default:
-		p.r.OK("read back", "the same bytes came back")
+		p.r.OK("read back", "the data read back is identical")
 	}
 }
 
 func (p *probe) list() {
 	for o, err := range p.s.List(p.ctx, p.name) {
 		if err != nil {
-			p.r.Fail("list after write", err.Error(), "let swarmdr list here")
+			p.r.Fail("list after write", err.Error(), "allow swarmdr to list objects")
 			return
 		}
 		if o.Name == p.name && o.Size == int64(len(p.data)) {
-			p.r.OK("list after write", "the object is listed at once")
+			p.r.OK("list after write", "the object is listed immediately")
 			return
 		}
 	}
-	p.r.Fail("list after write", "the object is not listed", "use a store whose lists show what was stored")
+	p.r.Fail("list after write", "the object is not listed", "use a store whose listings include new objects")
 }
 
 // remove only warns if it cannot delete: it is good practice to keep swarmdr
@@ -150,10 +150,10 @@ func (p *probe) remove() {
 	}
 	switch {
 	case errors.Is(err, ErrNotExist):
-		p.r.OK("delete", "the object is gone")
+		p.r.OK("delete", "the object was deleted")
 	case err == nil:
-		p.r.Fail("delete", "the object is still there", "do not trust this store")
+		p.r.Fail("delete", "the object still exists", "do not trust this store")
 	default:
-		p.r.Warn("delete", fmt.Sprintf("%s stays: %v", p.name, err), "let swarmdr delete here, or let the store's own rules expire snapshots")
+		p.r.Warn("delete", fmt.Sprintf("%s stays: %v", p.name, err), "allow swarmdr to delete objects, or let the store's lifecycle rules expire snapshots")
 	}
 }

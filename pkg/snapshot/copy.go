@@ -33,7 +33,7 @@ func Copy(ctx context.Context, from, to Store, name Name, trusted []string) erro
 	}
 	there, err := readManifest(ctx, to, name)
 	if err == nil && !bytes.Equal(there, signed) {
-		err = storeError(to, fmt.Errorf("%s is another: %w", name.Manifest(), ErrExist))
+		err = storeError(to, fmt.Errorf("%s has different contents: %w", name.Manifest(), ErrExist))
 	}
 	return err
 }

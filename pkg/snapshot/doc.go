@@ -1,4 +1,4 @@
-// Package snapshot takes, seals, stores and verifies backups of one manager's
+// Package snapshot takes, encrypts, stores and verifies backups of one manager's
 // swarm directory.
 //
 // A snapshot is two objects in a [Store]:
@@ -11,6 +11,6 @@
 // `age -d -i KEY | zstd -d | tar -x`. The manifest holds no secrets; without it
 // there is no snapshot. docs/format.md is the normative description.
 //
-// [Backup] is the only way to make one: stage, engine up again, verify, seal,
+// [Backup] is the only way to make one: stage, engine up again, verify, encrypt,
 // put, read back, manifest. [Fetch] and [VerifyDir] are the way back.
 package snapshot

@@ -59,14 +59,14 @@ func openNamed(name Name, signed []byte, trusted []string) (m *Manifest, signedB
 		return nil, "", fmt.Errorf("%s: %w", name.Manifest(), err)
 	}
 	if m.Name != name {
-		return nil, "", fmt.Errorf("%s: the manifest is that of %s: %w", name.Manifest(), m.Name, ErrMismatch)
+		return nil, "", fmt.Errorf("%s: the manifest belongs to %s: %w", name.Manifest(), m.Name, ErrMismatch)
 	}
 	return m, signedBy, nil
 }
 
 // ErrDigest is returned by Check and Fetch when the stored archive is not the
 // one that the manifest describes.
-var ErrDigest = errors.New("the archive is not the one that the manifest describes")
+var ErrDigest = errors.New("the archive does not match the manifest")
 
 // Check reads the stored archive and compares its size and digest with m. It
 // needs no identity. It returns ErrDigest, ErrNotSealed, or an error of the
@@ -165,7 +165,7 @@ func download(ctx context.Context, s Store, m *Manifest, with *Identities, scrat
 }
 
 // maxPlaintext limits the size of the decrypted archive: anybody who can write
-// to the store can seal anything to a public key.
+// to the store can encrypt anything to a public key.
 func maxPlaintext(m *Manifest) int64 {
 	const header, rest = 4 << 10, 1 << 20 // header of a file; directories and the end of the tar
 	limit := int64(rest)

@@ -118,7 +118,7 @@ func (o FindOptions) choose(s Store, clusters map[string][]Entry) (string, error
 	ids := slices.Sorted(maps.Keys(clusters))
 	switch {
 	case len(ids) == 0 && o.Cluster != "":
-		return "", fmt.Errorf("%s holds none of the cluster %s: %w", s.URL(), o.Cluster, ErrNotExist)
+		return "", fmt.Errorf("%s has no snapshot of cluster %s: %w", s.URL(), o.Cluster, ErrNotExist)
 	case len(ids) == 0:
 		return "", fmt.Errorf("%s is empty: %w", s.URL(), ErrNotExist)
 	case len(ids) == 1:

@@ -23,7 +23,7 @@ var (
 // 10 KiB.
 const maxIdentityFile = 1 << 20
 
-// Identities open a sealed archive: private keys or a passphrase. They print as
+// Identities decrypt an encrypted archive: private keys or a passphrase. They print as
 // (redacted).
 type Identities struct{ open func() []age.Identity }
 
@@ -71,7 +71,7 @@ func GenerateHybridIdentity() (identity, recipient string, err error) {
 	return id.String(), id.Recipient().String(), nil
 }
 
-// PassphraseIdentity opens what PassphraseRecipient sealed.
+// PassphraseIdentity decrypts what PassphraseRecipient encrypted.
 func PassphraseIdentity(passphrase []byte) (*Identities, error) {
 	ids, err := agekey.PassphraseIdentities(passphrase)
 	if err != nil {
@@ -105,7 +105,7 @@ func OpenIdentities(file io.Reader, passphrase func() ([]byte, error)) (*Identit
 	return newIdentities(ids), nil
 }
 
-// OpenEscrow opens the escrow of an unlock key. Errors are those of unlock.OpenEscrow.
+// OpenEscrow decrypts the escrow of an unlock key. Errors are those of unlock.OpenEscrow.
 func (i *Identities) OpenEscrow(file []byte) (unlock.Key, error) {
 	return unlock.OpenEscrowWith(file, i.open())
 }

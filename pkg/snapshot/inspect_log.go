@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -32,18 +33,18 @@ func (i *inspector) checkLog() {
 // hold as far as the log was read.
 func (i *inspector) checkStructure() {
 	what := map[raftlog.Invariant]string{
-		raftlog.Segments:  "segments follow each other",
-		raftlog.Checksums: "the chain of checksums is whole",
+		raftlog.Segments:  "segments are consecutive",
+		raftlog.Checksums: "the checksum chain is intact",
 		raftlog.Records:   "all records can be decoded",
-		raftlog.Entries:   "indexes and terms of the entries follow each other",
-		raftlog.Snapshots: "entries begin at 1, or a raft snapshot leads to them",
+		raftlog.Entries:   "entry indexes and terms are in sequence",
+		raftlog.Snapshots: "entries begin at 1, or continue a raft snapshot",
 	}
 	for _, invariant := range []raftlog.Invariant{raftlog.Segments, raftlog.Checksums, raftlog.Records, raftlog.Entries, raftlog.Snapshots} {
 		switch {
 		case i.damage != nil && i.damage.Invariant() == invariant:
 			i.damaged(string(invariant), i.damage)
 		case i.log == nil:
-			i.note(string(invariant), StatusSkipped, "the log has no beginning")
+			i.note(string(invariant), StatusSkipped, "the beginning of the log is missing")
 		case i.damage != nil:
 			i.note(string(invariant), StatusOK, "%s, up to the damage", what[invariant])
 		default:
@@ -55,7 +56,7 @@ func (i *inspector) checkStructure() {
 // checkUnread warns of damage in a part that no engine reads.
 func (i *inspector) checkUnread() {
 	if d := i.log.Unread(); d != nil {
-		i.note("unread-segments", StatusWarning, "%s at byte %d: %s; the engine does not read it, but begins at the raft snapshot after it: what happened before cannot be shown",
+		i.note("unread-segments", StatusWarning, "%s at byte %d: %s. dockerd skips this part and starts at the next raft snapshot, but earlier history cannot be shown",
 			d.File, d.Offset, d.What)
 	}
 }
@@ -76,13 +77,13 @@ func (i *inspector) checkRaftSnapshot() {
 	}
 	for _, name := range i.unannounced() {
 		if i.damage != nil {
-			i.note(check, StatusWarning, "%s may hold more than the entries before the damage do", name)
+			i.note(check, StatusWarning, "%s may contain more than the entries before the damage", name)
 			continue
 		}
-		i.note(check, StatusWarning, "the log does not know %s and is complete without it; the engine would begin with it", name)
+		i.note(check, StatusWarning, "the log does not refer to %s and is complete without it, but dockerd would start from it", name)
 	}
 	if index, term := i.log.Announced(); index > base.Index {
-		i.note(check, StatusWarning, "that of index %d, term %d was announced and has no file; the log is complete without it", index, term)
+		i.note(check, StatusWarning, "the raft snapshot at index %d, term %d is recorded but has no file; the log is complete without it", index, term)
 	}
 	switch {
 	case base.Index == 0 && i.damage != nil:
@@ -90,7 +91,7 @@ func (i *inspector) checkRaftSnapshot() {
 	case base.Index == 0:
 		i.note(check, StatusOK, "none yet: the log begins with the swarm")
 	default:
-		i.note(check, StatusOK, "%s holds everything up to index %d, term %d", base.File, base.Index, base.Term)
+		i.note(check, StatusOK, "%s contains everything up to index %d, term %d", base.File, base.Index, base.Term)
 	}
 }
 
@@ -113,11 +114,11 @@ func (i *inspector) checkCommit() {
 	base, last, commit := i.log.RaftSnapshot().Index, i.log.LastIndex(), i.log.HardState().Commit
 	switch {
 	case commit > last:
-		i.note(check, StatusDamaged, "it is %d, and the last good entry %d: %d committed entries are missing", commit, last, commit-last)
+		i.note(check, StatusDamaged, "the commit index is %d, but the last good entry is %d; %s missing", commit, last, words.Count(commit-last, "committed entry is", "committed entries are"))
 	case commit < base:
-		i.note(check, StatusRepairable, "it is %d, before the raft snapshot at %d: the engine refuses to start (moby#46825)", commit, base)
+		i.note(check, StatusRepairable, "the commit index is %d, before the raft snapshot at %d, so dockerd refuses to start (moby#46825)", commit, base)
 	case last > commit:
-		i.note(check, StatusOK, "%d; %d entries lie behind it and may have been acknowledged", commit, last-commit)
+		i.note(check, StatusOK, "%d; %s it and may have been acknowledged", commit, words.Count(last-commit, "entry follows", "entries follow"))
 	default:
 		i.note(check, StatusOK, "%d, the last entry", commit)
 	}
@@ -130,7 +131,7 @@ func (i *inspector) checkKey() {
 	case i.log.Unencrypted():
 		i.note(check, StatusOK, "not needed: Docker 1.12 did not encrypt its log")
 	case i.o.NoKey:
-		i.note(check, StatusSkipped, "not opened, as asked")
+		i.note(check, StatusSkipped, "not decrypted, as requested")
 	case errors.As(i.keyErr, new(*unlock.FormatError)), errors.Is(i.keyErr, raftlog.ErrNotSwarmDir):
 		i.note(check, StatusDamaged, "%v", i.keyErr)
 	case i.keyErr != nil:
@@ -143,7 +144,7 @@ func (i *inspector) checkKey() {
 func (i *inspector) keyState() string {
 	parts := []string{"not locked"}
 	if i.nodeKey.Locked() {
-		parts = []string{"the unlock key opens it"}
+		parts = []string{"the unlock key decrypts the node key"}
 	}
 	if i.nodeKey.DEKs().HasPending() {
 		parts = append(parts, "the log's key is being rotated")
@@ -170,21 +171,21 @@ func (i *inspector) checkReplay() {
 		i.note("decryption", StatusOK, "%s", describeCoverage(i.read.Coverage))
 	}
 	if i.state == nil {
-		i.note("replay", StatusSkipped, "nothing to begin with")
+		i.note("replay", StatusSkipped, "no state to start from")
 		return
 	}
 	if n := len(i.state.Refused); n > 0 {
 		first := i.state.Refused[0]
-		i.note("replay", StatusWarning, "%d entries do not fit the objects before them and had no effect, as in the engine; the first is %d: %s", n, first.Index, first.What)
+		i.note("replay", StatusWarning, "%s with earlier state and had no effect, as in dockerd; the first is %d: %s", words.Count(n, "entry conflicted", "entries conflicted"), first.Index, first.What)
 		return
 	}
-	i.note("replay", StatusOK, "every entry fits the objects before it; the state is that of index %d", i.state.Index)
+	i.note("replay", StatusOK, "every entry applies cleanly; the state is at index %d", i.state.Index)
 }
 
 func describeCoverage(c raftlog.Coverage) string {
-	text := fmt.Sprintf("%d entries decrypted and decoded", c.Entries)
+	text := fmt.Sprintf("%s decrypted and decoded", words.Count(c.Entries, "entry", "entries"))
 	if c.Unreadable > 0 {
-		text += fmt.Sprintf("; %d before the raft snapshot were written with a key that the manager has dropped, as engines do", c.Unreadable)
+		text += fmt.Sprintf("; %d before the raft snapshot used a key that the manager has since discarded, which is normal", c.Unreadable)
 	}
 	return text
 }
@@ -196,15 +197,15 @@ func (i *inspector) checkLeftovers() {
 	const check = "leftovers"
 	before := len(i.report.Findings)
 	if old := i.log.OldDirs(); len(old) > 0 {
-		i.note(check, StatusWarning, "%s of an older engine hold unencrypted secrets", strings.Join(old, ", "))
+		i.note(check, StatusWarning, "unencrypted secrets from an older Docker Engine are in %s", strings.Join(old, ", "))
 	}
 	if i.log.Unencrypted() {
-		i.note(check, StatusWarning, "the log is that of Docker 1.12 or a development build and holds unencrypted secrets")
+		i.note(check, StatusWarning, "the log is from Docker 1.12 or a development build and contains unencrypted secrets")
 	}
 	if _, err := fs.Stat(i.fsys, rootKeyPath); err == nil {
-		i.note(check, StatusWarning, "%s of Docker 1.12 holds the CA key unencrypted", rootKeyPath)
+		i.note(check, StatusWarning, "%s from Docker 1.12 contains the unencrypted CA key", rootKeyPath)
 	}
 	if len(i.report.Findings) == before {
-		i.note(check, StatusOK, "nothing unencrypted lies beside it")
+		i.note(check, StatusOK, "no unencrypted files are left next to the log")
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -22,7 +23,7 @@ func (i *inspector) checkState() {
 	}
 	self := i.log.Self()
 	if n := i.state.Newer(); n > 0 {
-		i.note("format", StatusWarning, "%d objects hold fields of an engine newer than this program knows; they are kept", n)
+		i.note("format", StatusWarning, "%s fields from a Docker Engine that is newer than this program; the fields are preserved", words.Count(n, "object has", "objects have"))
 	}
 	voter := slices.ContainsFunc(i.state.Members, func(m raftlog.Member) bool { return m.RaftID == self.RaftID })
 	i.require("membership", voter, "this manager (raft ID %x) is one of %d voters", self.RaftID, len(i.state.Members))
@@ -36,9 +37,9 @@ func (i *inspector) checkState() {
 	i.require("cluster", cluster.Spec.Annotations.Name == "default", "there is one cluster object, %s, and its name is default", cluster.ID)
 	i.checkUnlockKey(cluster)
 	if len(cluster.RootCA.CAKey) > 0 {
-		i.note("ca-key", StatusOK, "the log holds the CA key: certificates can be renewed from it")
+		i.note("ca-key", StatusOK, "the log contains the CA key, so certificates can be renewed from it")
 	} else {
-		i.note("ca-key", StatusWarning, "an external CA: certificates cannot be renewed from the log")
+		i.note("ca-key", StatusWarning, "the CA is external, so certificates cannot be renewed from the log")
 	}
 }
 
@@ -60,21 +61,21 @@ func (i *inspector) checkUnlockKey(cluster *api.Cluster) {
 	}
 	current, err := UnlockKey(cluster)
 	if err != nil {
-		i.note(check, StatusDamaged, "that of the cluster object: %v", err)
+		i.note(check, StatusDamaged, "read the unlock key in the cluster object: %v", err)
 		return
 	}
 	version, latest := i.nodeKey.KEKVersion(), cluster.Meta.Version.Index
 	switch {
 	case version > latest:
-		i.note(check, StatusWarning, "kek-version %d of the node key is beyond version %d of the cluster: the engine would not take a new unlock key", version, latest)
+		i.note(check, StatusWarning, "kek-version %d of the node key is higher than version %d of the cluster, so dockerd would not accept a new unlock key", version, latest)
 	case i.nodeKey.Locked() && current.IsZero():
-		i.note(check, StatusWarning, "the node key is locked, the swarm is not: autolock was switched off while this manager was down")
+		i.note(check, StatusWarning, "the node key is locked, but the swarm is not: autolock was disabled while this manager was down")
 	case !i.nodeKey.Locked() && !current.IsZero():
-		i.note(check, StatusWarning, "the swarm is locked, the node key is not: autolock was switched on while this manager was down, or the key was stripped")
+		i.note(check, StatusWarning, "the swarm is locked, but the node key is not: autolock was enabled while this manager was down, or the key was stripped")
 	case i.nodeKey.Locked() && !current.Equal(i.o.Key):
-		i.note(check, StatusWarning, "it is an older one (%s): the swarm has rotated to %s", i.o.Key.Fingerprint(), current.Fingerprint())
+		i.note(check, StatusWarning, "the unlock key is out of date (%s): the swarm has rotated to %s", i.o.Key.Fingerprint(), current.Fingerprint())
 	case i.nodeKey.Locked():
-		i.note(check, StatusOK, "it is the current one (%s)", current.Fingerprint())
+		i.note(check, StatusOK, "the unlock key is current (%s)", current.Fingerprint())
 	default:
 		i.note(check, StatusOK, "neither the swarm nor the node key is locked")
 	}
@@ -113,12 +114,12 @@ func (i *inspector) checkCertificates() {
 func (i *inspector) checkChain(chain, roots []*x509.Certificate) {
 	leaf := chain[0]
 	i.require("certificate-chain", IsIssuedBy(roots, chain), "the node certificate is from the CA in %s", nodecert.RootFile)
-	i.require("certificate-role", slices.Contains(leaf.Subject.OrganizationalUnit, "swarm-manager"), "it is that of a manager")
+	i.require("certificate-role", slices.Contains(leaf.Subject.OrganizationalUnit, "swarm-manager"), "the certificate has the manager role")
 	if i.log != nil {
-		i.require("certificate-node", leaf.Subject.CommonName == i.log.Self().NodeID, "it is that of the node which wrote the log")
+		i.require("certificate-node", leaf.Subject.CommonName == i.log.Self().NodeID, "the certificate belongs to the node that wrote the log")
 	}
 	if i.nodeKey != nil {
-		i.require("certificate-key", samePublicKey(leaf, i.nodeKey) == nil, "it belongs to the node key")
+		i.require("certificate-key", samePublicKey(leaf, i.nodeKey) == nil, "the certificate matches the node key")
 	}
 	i.checkIssuer(chain, roots)
 	i.checkDates(leaf)
@@ -132,17 +133,17 @@ func (i *inspector) checkIssuer(chain, roots []*x509.Certificate) {
 	if err != nil {
 		return // checkState has reported it
 	}
-	i.require("certificate-cluster", slices.Equal(chain[0].Subject.Organization, []string{cluster.ID}), "it is for cluster %s", cluster.ID)
+	i.require("certificate-cluster", slices.Equal(chain[0].Subject.Organization, []string{cluster.ID}), "the certificate is for cluster %s", cluster.ID)
 	const check = "certificate-ca"
 	own, err := parseCertificates(nodecert.RootFile, cluster.RootCA.CACert)
 	known := err == nil && IsIssuedBy(own, chain)
 	switch {
 	case !known && cluster.RootCA.RootRotation != nil:
-		i.note(check, StatusWarning, "the swarm is changing its CA, and this certificate is from the other one")
+		i.note(check, StatusWarning, "the swarm is rotating its CA, and this certificate is from the other CA")
 	case known && !slices.EqualFunc(roots, own, (*x509.Certificate).Equal):
-		i.note(check, StatusWarning, "it is from the CA of the cluster object, which is not byte for byte that in %s; join tokens name its digest", nodecert.RootFile)
+		i.note(check, StatusWarning, "the certificate is from the CA of the cluster object, which is not byte for byte the CA in %s; join tokens contain its digest", nodecert.RootFile)
 	default:
-		i.require(check, known, "it is from the CA of the cluster object")
+		i.require(check, known, "the certificate is from the CA of the cluster object")
 	}
 }
 
@@ -150,9 +151,9 @@ func (i *inspector) checkDates(leaf *x509.Certificate) {
 	const check = "certificate-dates"
 	switch {
 	case i.o.Now.After(leaf.NotAfter):
-		i.note(check, StatusWarning, "it expired on %s; force-new-cluster accepts it anyway (swarmkit#1919)", units.Time(leaf.NotAfter))
+		i.note(check, StatusWarning, "the certificate expired on %s; force-new-cluster accepts it anyway (swarmkit#1919)", units.Time(leaf.NotAfter))
 	case i.o.Now.Before(leaf.NotBefore):
-		i.note(check, StatusWarning, "it is not valid before %s: the engine will not start; is the clock right?", units.Time(leaf.NotBefore))
+		i.note(check, StatusWarning, "the certificate is not valid before %s, so dockerd will not start. Check the clock", units.Time(leaf.NotBefore))
 	default:
 		i.note(check, StatusOK, "valid until %s", units.Time(leaf.NotAfter))
 	}

@@ -72,9 +72,9 @@ func TestInspectKeyOfBefore(t *testing.T) {
 		change   func(s *swarmgen.Swarm)
 		detail   string
 	}{
-		"rotated":      {true, (*swarmgen.Swarm).RotateKEK, "it is an older one (%s): the swarm has rotated to "},
-		"switched on":  {false, (*swarmgen.Swarm).Autolock, "the swarm is locked, the node key is not"},
-		"switched off": {true, (*swarmgen.Swarm).Unlock, "the node key is locked, the swarm is not"},
+		"rotated":      {true, (*swarmgen.Swarm).RotateKEK, "the unlock key is out of date (%s): the swarm has rotated to "},
+		"switched on":  {false, (*swarmgen.Swarm).Autolock, "the swarm is locked, but the node key is not"},
+		"switched off": {true, (*swarmgen.Swarm).Unlock, "the node key is locked, but the swarm is not"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := swarmgen.New(t, filepath.Join(t.TempDir(), "swarm"), swarmgen.Options{Autolock: c.autolock})

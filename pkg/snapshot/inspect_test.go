@@ -108,11 +108,11 @@ func describeWarning(w swarmgen.Warning) (check, text string) {
 	case swarmgen.RotationOwed:
 		return "node-key", "the log's key is due for rotation"
 	case swarmgen.CAKeyOnDisk:
-		return "leftovers", "certificates/swarm-root-ca.key of Docker 1.12 holds the CA key unencrypted"
+		return "leftovers", "certificates/swarm-root-ca.key from Docker 1.12 contains the unencrypted CA key"
 	case swarmgen.PlaintextLog, swarmgen.PlaintextLeftover:
 		return "leftovers", "unencrypted secrets"
 	case swarmgen.FileWithoutMarker:
-		return "raft-snapshot", "the log does not know raft/snap-v3-encrypted/"
+		return "raft-snapshot", "the log does not refer to raft/snap-v3-encrypted/"
 	case swarmgen.MarkerWithoutFile:
 		return "raft-snapshot", "has no file"
 	case swarmgen.TornSnapshotFile:

@@ -60,7 +60,7 @@ func (l *latest) newest(skipped []Skipped) Found {
 	}
 	for _, p := range skipped {
 		if p.Name == f.Name && p.isSkippedByListing() {
-			f.Notes = append(f.Notes, fmt.Sprintf("%s is the newest, and no other is good: %v", p.Name, p.Err))
+			f.Notes = append(f.Notes, fmt.Sprintf("%s is the newest snapshot, and no other is good: %v", p.Name, p.Err))
 		}
 	}
 	return f
@@ -165,10 +165,10 @@ func (m *Manifest) headNotes(heads []head) []string {
 		age := h.m.Name.Time().Sub(m.Name.Time())
 		switch {
 		case comparePosition(h.m, m) > 0:
-			notes = append(notes, fmt.Sprintf("%s, %s, ends at %s, beyond %s at %s: it is of a history that a recovery ended, or the manager of the newer one was cut off",
+			notes = append(notes, fmt.Sprintf("%s, %s, ends at %s, beyond %s at %s. Either a recovery ended its history, or the manager of the newer snapshot was isolated",
 				h.m.Name, describeAge(age), describeEnd(h.m), m.Name, describeEnd(m)))
 		case age > 0:
-			notes = append(notes, fmt.Sprintf("%s, %s, ends at %s, before %s at %s: its manager lags behind, or was cut off",
+			notes = append(notes, fmt.Sprintf("%s, %s, ends at %s, before %s at %s. Its manager lags behind, or was isolated",
 				h.m.Name, describeAge(age), describeEnd(h.m), m.Name, describeEnd(m)))
 		}
 	}
@@ -195,7 +195,7 @@ func (f *Found) addSkipped(skipped []Skipped, now time.Time) {
 	}
 	f.Passed = errors.Join(why...)
 	if ahead := f.Name.Time().Sub(now); ahead > maxClockSkew {
-		f.Notes = append(f.Notes, fmt.Sprintf("%s lies %s in the future, as all others do: is the clock of this host right?", f.Name, formatDuration(ahead)))
+		f.Notes = append(f.Notes, fmt.Sprintf("%s is dated %s in the future, and all other snapshots are in the future too. Check this host's clock", f.Name, formatDuration(ahead)))
 	}
 }
 

@@ -103,11 +103,11 @@ func TestLatest(t *testing.T) {
 		"all bad":         {"m1 1h 5/200 bad; m1 2h 5/100 bad", []string{"no other is good: it is marked bad"}},
 		"planted":         {"m1 2h 5/100; x 1h 9/900 planted", []string{"x skipped: not signed"}},
 		"cut":             {"m1 2h 5/100; m2 1h 5/110 cut", []string{"m2 skipped: malformed manifest"}},
-		"a short archive": {"m1 2h 5/100; m2 1h 5/110 short", []string{"m2 skipped: the archive is not the one"}},
+		"a short archive": {"m1 2h 5/100; m2 1h 5/110 short", []string{"m2 skipped: the archive does not match"}},
 		"no archive":      {"m1 2h 5/100; m2 1h 5/110 gone", []string{"m2 skipped: the archive is missing"}},
-		"in the future":   {"m1 2h 5/100; m2 -9000h 5/90; m2 -9001h 5/95; m2 3h 5/80", []string{"m2 skipped: its time lies in the future"}},
+		"in the future":   {"m1 2h 5/100; m2 -9000h 5/90; m2 -9001h 5/95; m2 3h 5/80", []string{"m2 skipped: its timestamp is in the future"}},
 		"a little ahead":  {"m1 -4m 5/200; m2 1m 5/190", nil},
-		"all ahead":       {"m2 -30h 5/120; m1 -20h 5/100", []string{"is the clock of this host right"}},
+		"all ahead":       {"m2 -30h 5/120; m1 -20h 5/100", []string{"Check this host's clock"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, names := newRack(t), []snapshot.Name(nil)

@@ -71,7 +71,7 @@ type Manifest struct {
 	Signer string `json:"signer,omitempty"`
 }
 
-// Resealed says when a snapshot was sealed again, from an archive with which
+// Resealed says when a snapshot was re-encrypted, from an archive with which
 // digest, and who signed the manifest of that archive. SignedBy is empty if
 // nobody checked.
 type Resealed struct {
@@ -155,7 +155,7 @@ func OpenManifest(data []byte, trusted []string) (m *Manifest, signedBy string, 
 	case errors.As(err, &unverified):
 		return nil, "", ErrUntrusted
 	case errors.As(err, &invalid):
-		return nil, "", fmt.Errorf("%w: the text is not what %s signed", ErrUntrusted, invalid.Name)
+		return nil, "", fmt.Errorf("%w: the text does not match the signature of %s", ErrUntrusted, invalid.Name)
 	default:
 		return nil, "", fmt.Errorf("%w: %v", ErrMalformed, err)
 	}
@@ -216,17 +216,17 @@ func (m *Manifest) validate() error {
 		return err
 	}
 	if m.Contents.ClusterID != m.Name.Cluster() || m.Contents.NodeID != m.Name.Node() {
-		return fmt.Errorf("the name is not that of cluster %q, node %q", m.Contents.ClusterID, m.Contents.NodeID)
+		return fmt.Errorf("the name does not match cluster %q, node %q", m.Contents.ClusterID, m.Contents.NodeID)
 	}
 	if m.SealedSize < 1 || !isSHA256(m.SealedSHA256) {
-		return errors.New("no size or no digest of the archive")
+		return errors.New("the archive's size or digest is missing")
 	}
 	if len(m.Files) == 0 {
 		return errors.New("no files")
 	}
 	for i, f := range m.Files {
 		if !fs.ValidPath(f.Path) || f.Size < 0 || !isSHA256(f.SHA256) {
-			return fmt.Errorf("file %d: no path, no size or no digest", i+1)
+			return fmt.Errorf("file %d: path, size or digest is missing", i+1)
 		}
 	}
 	return m.Timeline.validate()

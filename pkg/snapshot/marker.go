@@ -61,7 +61,7 @@ func storeMarker(ctx context.Context, s Store, object string, m Marker) error {
 	})
 	if errors.Is(err, ErrExist) { // versitygw also says so of a deleted object in a bucket with locks
 		if _, absent := readObject(ctx, s, object, 1); errors.Is(absent, ErrNotExist) {
-			err = fmt.Errorf("put %s: the marker was deleted, and the server does not let its name be used again", object)
+			err = fmt.Errorf("put %s: the marker was deleted, and the server does not allow its name to be reused", object)
 		}
 	}
 	return storeError(s, err)

@@ -35,7 +35,7 @@ func ParseName(s string) (Name, error) {
 		return "", fmt.Errorf("parse snapshot name %q: %v", s, err)
 	}
 	if at.Format(timeLayout) != parts[2] { // Parse accepts a comma for the point
-		return "", fmt.Errorf("parse snapshot name %q: want a time as %s", s, timeLayout)
+		return "", fmt.Errorf("parse snapshot name %q: want a time such as %s", s, timeLayout)
 	}
 	return Name(s), nil
 }
@@ -68,7 +68,7 @@ func (n Name) part(i int) string {
 	return parts[i]
 }
 
-// Archive returns the name of the sealed archive in a store.
+// Archive returns the name of the encrypted archive in a store.
 func (n Name) Archive() string { return string(n) + archiveSuffix }
 
 // Manifest returns the name of the manifest in a store.

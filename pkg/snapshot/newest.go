@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 var (
 	// ErrFuture means that a snapshot does not count because its time is more than
 	// 5 minutes ahead: a clock was wrong when it was taken.
-	ErrFuture = errors.New("its time lies in the future")
+	ErrFuture = errors.New("its timestamp is in the future")
 	// ErrMarkedBad means that a snapshot does not count because a verification
 	// failed.
 	ErrMarkedBad = errors.New("it is marked bad")
@@ -38,7 +40,7 @@ func (p Skipped) Error() string {
 	if p.More == 0 {
 		return p.Err.Error()
 	}
-	return fmt.Sprintf("%v (and %d older ones)", p.Err, p.More)
+	return fmt.Sprintf("%v (and %s)", p.Err, words.Count(p.More, "older one", "older ones"))
 }
 
 // Unwrap returns the reason.
@@ -56,7 +58,7 @@ const maxBatch = 64
 
 // NewestOfEach finds the newest snapshot that counts for each manager, among
 // names that begin with prefix. It searches until it finds one, however many
-// newer ones do not count: planted snapshots must not hide the good ones. The
+// newer ones do not count: forged snapshots must not hide the good ones. The
 // error is that of the listing.
 func NewestOfEach(ctx context.Context, s Store, prefix string, o NewestOptions) ([]Newest, error) {
 	entries, err := Entries(ctx, s, prefix)

@@ -30,7 +30,7 @@ func protect(ctx context.Context, s Store, m Marker) error {
 	return err
 }
 
-// Unprotect removes the keep marker. A missing marker is no error.
+// Unprotect removes the keep marker. A missing marker is not an error.
 func Unprotect(ctx context.Context, s Store, name Name) error {
 	return storeError(s, s.Delete(ctx, name.keep()))
 }

@@ -18,7 +18,7 @@ type upload struct {
 	begin    time.Time // of the backup; zero for a snapshot that is sealed again
 }
 
-// put seals the archive that fill writes into the store, reads it back, and
+// put encrypts the archive that fill writes into the store, reads it back, and
 // writes the manifest last. If it fails it deletes what it stored, even after a
 // failed Put: the store may have the object all the same. It never deletes
 // objects that were there before.
@@ -76,7 +76,7 @@ func (d *upload) confirm(ctx context.Context, sent *echo) (err error) {
 }
 
 // errArchiveGone means that an expiry took the new archive for an orphan.
-var errArchiveGone = errors.New("the archive was removed before its manifest was there: try again")
+var errArchiveGone = errors.New("the archive was removed before its manifest was stored: try again")
 
 func putManifest(ctx context.Context, s Store, name Name, signed []byte) error {
 	sent := new(echo)

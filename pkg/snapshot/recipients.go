@@ -14,8 +14,8 @@ import (
 
 var (
 	// ErrNoRecipient is returned by ParseRecipients, ReadRecipients and Backup
-	// without any recipient: nothing is ever stored unsealed.
-	ErrNoRecipient = errors.New("no recipient: a snapshot must be sealed to somebody")
+	// without any recipient: nothing is ever stored unencrypted.
+	ErrNoRecipient = errors.New("no recipient: a snapshot must be encrypted to at least one")
 	// ErrMixedRecipients is returned by ParseRecipients for recipients that age
 	// refuses to combine: the file would be only as safe as the weakest.
 	ErrMixedRecipients = agekey.ErrMixed
@@ -29,7 +29,7 @@ const (
 	maxRecipientsFile = 1 << 20
 )
 
-// Recipients can open what is sealed to them: owners of age keys, or whoever
+// Recipients can decrypt what is encrypted to them: owners of age keys, or whoever
 // knows a passphrase.
 type Recipients struct {
 	names []string
@@ -85,7 +85,7 @@ func ReadRecipients(file io.Reader) ([]string, error) {
 	return names, nil
 }
 
-// PassphraseRecipient seals to whoever knows the passphrase. age allows no other
+// PassphraseRecipient encrypts to whoever knows the passphrase. age allows no other
 // recipient beside it. Sealing and opening take a second and 256 MiB each. A
 // newline at the end of passphrase is ignored.
 func PassphraseRecipient(passphrase []byte) (*Recipients, error) {

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// ResealOptions say which snapshot to seal again, to whom and where to.
+// ResealOptions say which snapshot to encrypt again, to whom and where to.
 // SignedBy, Tool and Progress are optional.
 type ResealOptions struct {
 	From       Store
@@ -37,7 +37,7 @@ func (o ResealOptions) check() error {
 }
 
 // Reseal opens a snapshot, checks it like Fetch, and stores it under the same
-// name in another store, sealed to other recipients and with a new signature. It
+// name in another store, encrypted to other recipients and with a new signature. It
 // returns the new manifest and leaves the snapshot in From as it is.
 //
 // On an error there is no new snapshot in To, because the manifest is written
@@ -57,7 +57,7 @@ func Reseal(ctx context.Context, o ResealOptions) (*Manifest, error) {
 	if err := checkVacant(ctx, o.To, o.Manifest.Name); err != nil {
 		return nil, err
 	}
-	o.Progress("fetch and open " + string(o.Manifest.Name))
+	o.Progress("fetch and decrypt " + string(o.Manifest.Name))
 	opened, err := Fetch(ctx, o.From, o.Manifest, o.With, o.ScratchDir)
 	if err != nil {
 		return nil, err
@@ -87,7 +87,7 @@ func resealTo(ctx context.Context, o ResealOptions, plain *os.File) (*Manifest, 
 	m.Resealed = &Resealed{At: time.Now().UTC().Truncate(time.Millisecond), SealedSHA256: m.SealedSHA256, SignedBy: o.SignedBy}
 	m.Tool = cmp.Or(o.Tool, m.Tool)
 	d := &upload{store: o.To, m: &m, to: o.Recipients, signer: o.Signer, progress: o.Progress}
-	o.Progress("seal and store " + string(m.Name))
+	o.Progress("encrypt and store " + string(m.Name))
 	err := d.put(ctx, func(w io.Writer) error {
 		if _, err := plain.Seek(0, io.SeekStart); err != nil {
 			return err

@@ -201,7 +201,7 @@ func addReasons(policy Policy, all []Kept, now, written time.Time) {
 
 // newestFor returns the time from which the age of snapshots of one kind counts:
 // that of the newest verified snapshot of the same signer, otherwise of the
-// newest bad one. Snapshots that are neither come last, because a planted one
+// newest bad one. Snapshots that are neither come last, because a forged one
 // must not make the others old.
 func newestFor(k kind, kinds map[kind][]*Kept) time.Time {
 	for _, trust := range []trust{verified, bad, other} {

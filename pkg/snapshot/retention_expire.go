@@ -10,7 +10,7 @@ import (
 
 // ErrStalePlan is in the error's tree when Expire removed nothing of a manager,
 // because a snapshot that the plan keeps is gone or bad by now.
-var ErrStalePlan = errors.New("a snapshot that the plan keeps has since gone or turned bad")
+var ErrStalePlan = errors.New("a snapshot that the plan keeps has since been removed or become bad")
 
 // ErrBasesUnknown is returned by Expire if the store has deltas that may depend on the snapshots
 // to remove, and Plan.Retain was not called. Use delta.PlanRetention.

@@ -27,7 +27,7 @@ func (p Policy) check() error {
 		negative = negative || r.count < 0
 	}
 	if negative {
-		return errors.New("retention policy: a negative number")
+		return errors.New("retention policy: a number is negative")
 	}
 	if empty {
 		return ErrEmptyPolicy

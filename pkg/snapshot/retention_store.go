@@ -61,7 +61,7 @@ func (p *Plan) retainBeforeBreaks(ctx context.Context, s Store, manifests []*Man
 	Accept(breaks, kept)
 	for _, b := range breaks {
 		if b.Grave() {
-			p.retain(b.Names[:1], "last before a break in the history")
+			p.retain(b.Names[:1], "last before a gap or fork in the history")
 		}
 	}
 	return nil

@@ -11,12 +11,13 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/swarmdr/swarmdr/internal/sys/agekey"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 var (
 	// ErrNoIdentity is returned by Fetch when none of the identities opens the
-	// archive: it was sealed to other recipients.
-	ErrNoIdentity = errors.New("none of the identities opens the archive")
+	// archive: it was encrypted to other recipients.
+	ErrNoIdentity = errors.New("none of the identities decrypts the archive")
 	// ErrPlugin is returned when the age plugin of a recipient or an identity is missing or
 	// fails. It says nothing about the archive. A plugin is a program in PATH. Its prompts go
 	// to the controlling terminal, and fail without one.
@@ -112,7 +113,7 @@ func unseal(dst io.Writer, with *Identities, src io.Reader) error {
 	}
 	defer packed.Close()
 	if _, err := io.Copy(dst, damageReader{packed}); err != nil {
-		return fmt.Errorf("open archive: %w", err)
+		return fmt.Errorf("decrypt archive: %w", err)
 	}
 	return nil
 }
@@ -137,7 +138,7 @@ func sealedTo(got *digest, to *Recipients) error {
 		return ErrNotSealed
 	}
 	if n := got.recipients(); !agekey.StanzasFit(n, to.keys) {
-		return fmt.Errorf("%w to %d recipients: its header names %d", ErrNotSealed, len(to.keys), n)
+		return fmt.Errorf("%w for %s: its header names %d", ErrNotSealed, words.Count(len(to.keys), "recipient", "recipients"), n)
 	}
 	return nil
 }

@@ -56,7 +56,7 @@ func checkSpace(dir string, mode Mode, scratchDir string) error {
 		return err
 	}
 	if need.Copy > free {
-		return fmt.Errorf("%s: the copy needs %s and %s are free: %w", scratchDir, units.KiB(need.Copy), units.KiB(free&^1023), unix.ENOSPC)
+		return fmt.Errorf("%s: the copy needs %s, but only %s are free: %w", scratchDir, units.KiB(need.Copy), units.KiB(free&^1023), unix.ENOSPC)
 	}
 	return nil
 }

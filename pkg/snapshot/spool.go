@@ -9,7 +9,7 @@ import (
 
 // A spool is a local store that keeps snapshots until every other store has
 // them. A backup goes to the spool first. If another store fails, the snapshot
-// is sealed and complete, and its upload can be resumed.
+// is encrypted and complete, and its upload can be resumed.
 
 // Delivery is the result of Drain for one store.
 type Delivery struct {

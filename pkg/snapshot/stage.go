@@ -27,7 +27,7 @@ var (
 	// key rotation ran during the copy: the copy mixes two states.
 	ErrChanged = errors.New("the directory changed during the copy")
 	// ErrNotManager is returned by Stage and Backup for a directory without a node
-	// key and a raft log: it is no swarm directory, or that of a worker.
+	// key and a raft log: it is not a swarm directory, or it is a worker's.
 	ErrNotManager = errors.New("not the swarm directory of a manager")
 )
 

@@ -40,7 +40,7 @@ type Store interface {
 	// List yields the objects whose name begins with prefix, in order of their
 	// names.
 	List(ctx context.Context, prefix string) iter.Seq2[Object, error]
-	// Delete removes an object. A missing one is no error. It returns ErrLocked
+	// Delete removes an object. A missing one is not an error. It returns ErrLocked
 	// for a locked one and keeps it, but see IsMarker.
 	Delete(ctx context.Context, name string) error
 }

@@ -92,7 +92,7 @@ func candidate(ctx context.Context, s Store, e Entry, trusted []string) (c Candi
 	case !e.Archive:
 		c.Problem = "the archive is missing"
 	case e.Size != m.SealedSize:
-		c.Problem = fmt.Sprintf("the archive has %d bytes, %d in the manifest", e.Size, m.SealedSize)
+		c.Problem = fmt.Sprintf("the archive has %d bytes, but the manifest lists %d", e.Size, m.SealedSize)
 	case e.Bad:
 		c.Problem, c.Bad = "a verification failed", true
 	}

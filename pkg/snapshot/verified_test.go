@@ -39,7 +39,7 @@ func TestCandidates(t *testing.T) {
 	mustPut(t, s, aged("c", "n", 7).Archive()) // no snapshot
 	mustPut(t, s, string(good)+".keep")
 	want := []string{
-		"verified protected 123", "bad: a verification failed", "other: the archive has 7 bytes, 125 in the manifest",
+		"verified protected 123", "bad: a verification failed", "other: the archive has 7 bytes, but the manifest lists 125",
 		"other: the archive is missing", "other: not signed by", "other: malformed manifest",
 	}
 	got := s.candidates(t, s, s.verifier)

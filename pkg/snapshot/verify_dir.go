@@ -42,11 +42,11 @@ var (
 	// ErrMismatch is in the error's tree when VerifyDir finds parts of different
 	// nodes or clusters in one directory; Load returns it for a manifest that is
 	// stored under another snapshot's name.
-	ErrMismatch = errors.New("parts of different origin in one directory")
+	ErrMismatch = errors.New("the directory mixes files of different origin")
 	// ErrIncomplete is in the error's tree when VerifyDir finds no readable
 	// certificate. An engine that starts without its node certificate deletes the
 	// whole directory; without the root certificate it creates a new swarm.
-	ErrIncomplete = errors.New("a file that the engine needs is missing or damaged")
+	ErrIncomplete = errors.New("a file that dockerd needs is missing or damaged")
 )
 
 // VerifiedDir is an opened and replayed swarm directory.
@@ -89,7 +89,7 @@ func verifyDir(fsys fs.FS, key unlock.Key, allowDamage bool) (*VerifiedDir, erro
 		return nil, v.Err
 	}
 	if log.Unencrypted() && nodeKey.Locked() { // autolock came after the encryption of logs
-		return nil, fmt.Errorf("an unencrypted log beside a locked node key: %w", ErrMismatch)
+		return nil, fmt.Errorf("the log is unencrypted, but the node key is locked: %w", ErrMismatch)
 	}
 	cluster, err := state.Cluster()
 	if err != nil {
@@ -141,7 +141,7 @@ func ReadNodeKey(fsys fs.FS) ([]byte, error) {
 
 // ErrContents is returned by VerifyContents and Matches when the replayed log and
 // the manifest differ.
-var ErrContents = errors.New("the log holds other objects than the manifest says")
+var ErrContents = errors.New("the objects in the log do not match the manifest")
 
 // VerifyContents verifies an opened snapshot and compares it with its manifest.
 func VerifyContents(fsys fs.FS, m *Manifest, key unlock.Key) error {

@@ -35,7 +35,7 @@ func (r *record) checkFernet() error {
 	}
 	payload := len(token) - fernetOverhead
 	if payload <= 0 || payload%fernetBlock != 0 {
-		return recordError(0, fmt.Sprintf("its data has %d bytes, the length of no Fernet token", len(token)))
+		return recordError(0, fmt.Sprintf("its data has %d bytes, which is not a valid length for a Fernet token", len(token)))
 	}
 	return nil
 }
@@ -77,7 +77,7 @@ func seal(algorithm uint64, plain []byte, key secret) (*record, error) {
 	case algorithmFernet:
 		data, err := fernet.EncryptAndSign(plain, (*fernet.Key)(key.array()))
 		if err != nil {
-			return nil, fmt.Errorf("seal Fernet token: %v", err)
+			return nil, fmt.Errorf("encrypt Fernet token: %v", err)
 		}
 		return &record{algorithm: algorithm, data: data}, nil
 	}

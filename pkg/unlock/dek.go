@@ -2,7 +2,7 @@ package unlock
 
 import "fmt"
 
-var errInClear = fmt.Errorf("%w: it is unencrypted, but the engine encrypts everything", ErrCannotDecrypt)
+var errInClear = fmt.Errorf("%w: it is unencrypted, but dockerd encrypts every record", ErrCannotDecrypt)
 
 // DEKSet holds the DEKs of a raft log: the current one and, during a rotation,
 // the pending one. The zero DEKSet is empty, like that of a worker.

@@ -147,25 +147,25 @@ func TestDecryptMalformed(t *testing.T) {
 		record []byte
 		what   string
 	}{
-		"text":                 {[]byte("hello"), "no MaybeEncryptedRecord"},
-		"cut":                  {good[:len(good)-1], "no MaybeEncryptedRecord"},
-		"tag alone":            {[]byte{0x08}, "no MaybeEncryptedRecord"},
-		"length beyond":        {[]byte{0x12, 0xff, 0xff, 0xff, 0xff, 0x0f, 'x'}, "no MaybeEncryptedRecord"},
-		"length of 2^64-1":     {[]byte{0x12, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01}, "no MaybeEncryptedRecord"},
-		"endless number":       {bytes.Repeat([]byte{0x80}, 20), "no MaybeEncryptedRecord"},
-		"unknown field":        {append(bytes.Clone(good), 0x22, 0x00), "no MaybeEncryptedRecord"},
-		"fields again":         {append(bytes.Clone(good), good...), "no MaybeEncryptedRecord"},
-		"field twice":          {[]byte{0x12, 0x01, 'a', 0x12, 0x01, 'b'}, "no MaybeEncryptedRecord"},
-		"wrong wire type":      {[]byte{0x0a, 0x01, 0x01}, "no MaybeEncryptedRecord"},
+		"text":                 {[]byte("hello"), "not a MaybeEncryptedRecord"},
+		"cut":                  {good[:len(good)-1], "not a MaybeEncryptedRecord"},
+		"tag alone":            {[]byte{0x08}, "not a MaybeEncryptedRecord"},
+		"length beyond":        {[]byte{0x12, 0xff, 0xff, 0xff, 0xff, 0x0f, 'x'}, "not a MaybeEncryptedRecord"},
+		"length of 2^64-1":     {[]byte{0x12, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01}, "not a MaybeEncryptedRecord"},
+		"endless number":       {bytes.Repeat([]byte{0x80}, 20), "not a MaybeEncryptedRecord"},
+		"unknown field":        {append(bytes.Clone(good), 0x22, 0x00), "not a MaybeEncryptedRecord"},
+		"fields again":         {append(bytes.Clone(good), good...), "not a MaybeEncryptedRecord"},
+		"field twice":          {[]byte{0x12, 0x01, 'a', 0x12, 0x01, 'b'}, "not a MaybeEncryptedRecord"},
+		"wrong wire type":      {[]byte{0x0a, 0x01, 0x01}, "not a MaybeEncryptedRecord"},
 		"unknown algorithm":    {[]byte{0x08, 0x03}, "algorithm 3 is unknown"},
 		"huge algorithm":       {[]byte{0x08, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01}, "is unknown"},
 		"no nonce":             {marshal(api.MaybeEncryptedRecord{Algorithm: 1, Data: make([]byte, 20)}), "nonce has 0 bytes"},
 		"short nonce":          {marshal(api.MaybeEncryptedRecord{Algorithm: 1, Data: make([]byte, 20), Nonce: make([]byte, 23)}), "nonce has 23 bytes"},
 		"no data":              {marshal(api.MaybeEncryptedRecord{Algorithm: 1, Nonce: make([]byte, 24)}), "data has 0 bytes"},
-		"Fernet, no data":      {marshal(api.MaybeEncryptedRecord{Algorithm: 2}), "no Fernet token"},
+		"Fernet, no data":      {marshal(api.MaybeEncryptedRecord{Algorithm: 2}), "not a valid length for a Fernet token"},
 		"Fernet, no base64":    {marshal(api.MaybeEncryptedRecord{Algorithm: 2, Data: []byte("***")}), "not base64"},
-		"Fernet, no payload":   {marshal(api.MaybeEncryptedRecord{Algorithm: 2, Data: fernetToken(dek, 0)}), "no Fernet token"},
-		"Fernet, half a block": {marshal(api.MaybeEncryptedRecord{Algorithm: 2, Data: fernetToken(dek, 8)}), "no Fernet token"},
+		"Fernet, no payload":   {marshal(api.MaybeEncryptedRecord{Algorithm: 2, Data: fernetToken(dek, 0)}), "not a valid length for a Fernet token"},
+		"Fernet, half a block": {marshal(api.MaybeEncryptedRecord{Algorithm: 2, Data: fernetToken(dek, 8)}), "not a valid length for a Fernet token"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -1,4 +1,4 @@
-// Package unlock opens what locks a swarm manager: the unlock key (SWMKEY-1-…),
+// Package unlock decrypts what locks a swarm manager: the unlock key (SWMKEY-1-…),
 // the node key file (certificates/swarm-node.key) and the raft DEKs in its PEM
 // headers.
 //

@@ -13,16 +13,16 @@ var (
 	// ErrWrongKey is returned by OpenNodeKey if the unlock key opens no part of a
 	// locked node key file. A file without DEK headers (a worker's) has no
 	// authenticated part, so a damaged body causes the same error.
-	ErrWrongKey = errors.New("unlock key does not open the node key")
+	ErrWrongKey = errors.New("unlock key does not decrypt the node key")
 
 	// ErrCannotDecrypt is returned by DEKSet.Decrypt when no DEK of the set
 	// opens a well-formed record.
-	ErrCannotDecrypt = errors.New("no DEK opens the record")
+	ErrCannotDecrypt = errors.New("no DEK decrypts the record")
 
 	// ErrNoDEK is returned by DEKSet.Encrypt when the set is empty.
 	ErrNoDEK = errors.New("there is no DEK to encrypt with")
 
-	errNoNodeKey = errors.New("the node key holds nothing")
+	errNoNodeKey = errors.New("the node key is empty")
 )
 
 // FormatError says what is malformed or damaged in a node key file or in an

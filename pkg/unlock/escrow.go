@@ -12,17 +12,18 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/sys/agekey"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 var (
 	// ErrNoRecipient is returned by Key.Escrow without any recipient.
-	ErrNoRecipient = errors.New("no recipient: an escrow must be sealed to somebody")
+	ErrNoRecipient = errors.New("no recipient: an escrow must be encrypted to at least one")
 	// ErrNotEscrow is returned by CheckEscrow and OpenEscrow for a file that
 	// Key.Escrow did not make, or that was changed later.
-	ErrNotEscrow = errors.New("it is not the escrow of an unlock key")
+	ErrNotEscrow = errors.New("not an unlock key escrow")
 	// ErrNoIdentity is returned by OpenEscrow if none of the identities opens the
-	// file: it was sealed to other recipients.
-	ErrNoIdentity = errors.New("none of the identities opens the escrow")
+	// file: it was encrypted to other recipients.
+	ErrNoIdentity = errors.New("none of the identities decrypts the escrow")
 )
 
 const (
@@ -35,7 +36,7 @@ const (
 	escrowPayload = 16 + len(keyPrefix) + 43 + 1 + 16
 )
 
-// Escrow seals the key to public keys of age or ssh, the same as for a snapshot.
+// Escrow encrypts the key to public keys of age or ssh, the same as for a snapshot.
 // Each of them can open it alone. The result is an armored age file. Its
 // plaintext is the text of the key and a newline, so that `age -d -i IDENTITY`
 // prints what an engine asks for.
@@ -54,18 +55,18 @@ func (k Key) Escrow(recipients []string) ([]byte, error) {
 	armored := armor.NewWriter(&file)
 	sealed, err := age.Encrypt(armored, to...)
 	if err != nil {
-		return nil, fmt.Errorf("seal unlock key: %w", err)
+		return nil, fmt.Errorf("encrypt unlock key: %w", err)
 	}
 	if _, err := io.WriteString(sealed, k.Reveal()+"\n"); err != nil {
-		return nil, fmt.Errorf("seal unlock key: %v", err)
+		return nil, fmt.Errorf("encrypt unlock key: %v", err)
 	}
 	if err := errors.Join(sealed.Close(), armored.Close()); err != nil {
-		return nil, fmt.Errorf("seal unlock key: %v", err)
+		return nil, fmt.Errorf("encrypt unlock key: %v", err)
 	}
 	return file.Bytes(), nil
 }
 
-// CheckRecipients reports whether Escrow can seal to these recipients.
+// CheckRecipients reports whether Escrow can encrypt to these recipients.
 func CheckRecipients(names []string) error {
 	_, err := parseRecipients(names)
 	return err
@@ -120,16 +121,16 @@ func checkEscrow(file []byte, key Key, recipients int, fits func(stanzas int) bo
 	header, payload, ok := bytes.Cut(binary, []byte("\n---"))
 	_, payload, whole := bytes.Cut(payload, []byte("\n"))
 	if !ok || !whole {
-		return fmt.Errorf("%w: its header is cut", ErrNotEscrow)
+		return fmt.Errorf("%w: its header is truncated", ErrNotEscrow)
 	}
 	if n := bytes.Count(header, []byte("\n-> ")); !fits(n) {
-		return fmt.Errorf("%w: it is sealed to %d recipients, not %d", ErrNotEscrow, n, recipients)
+		return fmt.Errorf("%w: it is encrypted to %s, not %d", ErrNotEscrow, words.Count(n, "recipient", "recipients"), recipients)
 	}
 	if len(payload) != escrowPayload {
-		return fmt.Errorf("%w: %d bytes are sealed in it, not %d", ErrNotEscrow, len(payload), escrowPayload)
+		return fmt.Errorf("%w: its payload has %d bytes, not %d", ErrNotEscrow, len(payload), escrowPayload)
 	}
 	if key.isIn(file) || key.isIn(binary) {
-		return fmt.Errorf("%w: it holds the key unencrypted", ErrNotEscrow)
+		return fmt.Errorf("%w: it contains the key unencrypted", ErrNotEscrow)
 	}
 	return nil
 }
@@ -139,7 +140,7 @@ func (k Key) isIn(b []byte) bool {
 	return !k.IsZero() && (bytes.Contains(b, []byte(k.Reveal()[len(keyPrefix):])) || bytes.Contains(b, k.kek()))
 }
 
-// OpenEscrow opens a file from Key.Escrow, or any age file of an unlock key,
+// OpenEscrow decrypts a file from Key.Escrow, or any age file of an unlock key,
 // armored or not. identities is the text of age identity files, or an ssh key. Errors:
 // ErrNotEscrow, ErrNoIdentity, and *KeyFormatError if the content is not a key.
 // None quotes what was read.

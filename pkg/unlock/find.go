@@ -22,7 +22,7 @@ func FindKey(file []byte) (Key, error) {
 	line := func(i int) int { return 1 + strings.Count(text[:found[i][0]], "\n") }
 	for i := range found {
 		if token(i) != token(0) {
-			return Key{}, &KeyFormatError{Reason: fmt.Sprintf("it holds several different keys, in lines %d and %d: keep one", line(0), line(i))}
+			return Key{}, &KeyFormatError{Reason: fmt.Sprintf("it contains different keys in lines %d and %d: keep only one", line(0), line(i))}
 		}
 	}
 	key, err := ParseKey(token(0))
@@ -37,9 +37,9 @@ func noKeyReason(text string) string {
 	case strings.TrimSpace(text) == "":
 		return "it is empty"
 	case strings.Contains(text, "SWMTKN-"):
-		return "it holds a join token, but no key that begins with " + keyPrefix
+		return "it contains a join token, but no key that begins with " + keyPrefix
 	case strings.Contains(text, "AGE ENCRYPTED FILE"):
-		return "it is encrypted with age, like an escrow: open it first"
+		return "it is encrypted with age, like an escrow: decrypt it first"
 	}
-	return "it holds no key that begins with " + keyPrefix
+	return "it contains no key that begins with " + keyPrefix
 }

@@ -35,8 +35,8 @@ func TestFindKeyRefuses(t *testing.T) {
 		sampleKey[9:]:                          "no key that begins with SWMKEY-1-",
 		"SWMTKN-1-abc":                         "join token",
 		"-----BEGIN AGE ENCRYPTED FILE-----":   "escrow",
-		"# old: " + sampleKey + "\n\n" + other: "several different keys, in lines 1 and 3",
-		sampleKey + "\n" + other[:30]:          "several different keys, in lines 1 and 2",
+		"# old: " + sampleKey + "\n\n" + other: "different keys in lines 1 and 3",
+		sampleKey + "\n" + other[:30]:          "different keys in lines 1 and 2",
 		"\n" + sampleKey[:49]:                  "line 2: it holds 30 bytes",
 		sampleKey + "AAAA":                     "line 1: it holds 35 bytes",
 	} {

@@ -45,7 +45,7 @@ func refuseText(text string) string {
 	case !strings.HasPrefix(text, keyPrefix):
 		return "its version is unknown, only " + keyPrefix + " is"
 	case strings.ContainsAny(text, " \t\r\n"):
-		return "it has white space inside"
+		return "it contains white space"
 	}
 	return ""
 }
@@ -54,7 +54,7 @@ func refuseText(text string) string {
 // copies the bytes. For any other length it returns a *KeyFormatError.
 func NewKey(kek []byte) (Key, error) {
 	if len(kek) != keySize {
-		reason := fmt.Sprintf("it holds %d bytes, not %d", len(kek), keySize)
+		reason := fmt.Sprintf("it has %d bytes, not %d", len(kek), keySize)
 		return Key{}, &KeyFormatError{Reason: reason}
 	}
 	return Key{kek: hide(kek)}, nil

@@ -56,7 +56,7 @@ func TestParseKeyRefuses(t *testing.T) {
 		"label before":    {"key: " + sampleKey, "begin with SWMKEY-1-"},
 		"unknown version": {strings.Replace(sampleKey, "-1-", "-2-", 1), "version is unknown"},
 		"version 10":      {strings.Replace(sampleKey, "-1-", "-10-", 1), "version is unknown"},
-		"two lines":       {sampleKey[:30] + "\n" + sampleKey[30:], "white space inside"},
+		"two lines":       {sampleKey[:30] + "\n" + sampleKey[30:], "contains white space"},
 		"no key":          {"SWMKEY-1-", "holds 0 bytes, not 32"},
 		"short":           {sampleKey[:len(sampleKey)-3], "holds 30 bytes, not 32"},
 		"long":            {sampleKey + "AAAA", "holds 35 bytes, not 32"},

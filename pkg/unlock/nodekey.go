@@ -94,7 +94,7 @@ func checkAttempts(attempts []attempt) error {
 	if !opened {
 		return ErrWrongKey
 	}
-	return &FormatError{Part: refused.part, Offset: refused.offset, What: "the unlock key opens other parts of the file but not this one"}
+	return &FormatError{Part: refused.part, Offset: refused.offset, What: "the unlock key decrypts other parts of the file but not this one"}
 }
 
 func (f *keyFile) openDEK(name string, r *record, key Key) (secret, error) {

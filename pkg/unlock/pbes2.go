@@ -58,7 +58,7 @@ func parsePBES2(der []byte) (*encryptedKeyInfo, error) {
 	}
 	again, err := asn1.Marshal(*info)
 	if err != nil || !bytes.Equal(again, der) {
-		return nil, errors.New("it has more parameters than PBES2 keys of an engine")
+		return nil, errors.New("it has more parameters than the PBES2 keys that dockerd writes")
 	}
 	return info, info.check()
 }
@@ -76,7 +76,7 @@ func (i *encryptedKeyInfo) check() error {
 	case len(params.Cipher.IV) != aes.BlockSize:
 		return fmt.Errorf("its IV has %d bytes, not %d", len(params.Cipher.IV), aes.BlockSize)
 	case rounds < 1 || rounds > pbes2MaxRounds:
-		return fmt.Errorf("it asks for %d rounds of PBKDF2, the limit is %d", rounds, pbes2MaxRounds)
+		return fmt.Errorf("it requires %d rounds of PBKDF2, but the limit is %d", rounds, pbes2MaxRounds)
 	case len(i.Data) == 0 || len(i.Data)%aes.BlockSize != 0:
 		return fmt.Errorf("its %d bytes are not whole blocks", len(i.Data))
 	}

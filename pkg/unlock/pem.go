@@ -41,7 +41,7 @@ func parseKeyFile(file []byte) (*keyFile, error) {
 	}
 	block, rest := pem.Decode(file)
 	if block == nil {
-		return nil, &FormatError{Part: "file", What: "there is no PEM block in it"}
+		return nil, &FormatError{Part: "file", What: "it contains no PEM block"}
 	}
 	start := bytes.LastIndex(file[:len(file)-len(rest)], []byte("-----BEGIN"))
 	f := &keyFile{file: file, start: start, block: block}
@@ -75,7 +75,7 @@ func (f *keyFile) parseType() (string, error) {
 	case typePKCS8, typePKCS8Locked:
 		return FormatPKCS8, nil
 	}
-	return "", &FormatError{Part: "PEM block", Offset: f.start, What: fmt.Sprintf("it holds %.40q, not a private key of a node", f.block.Type)}
+	return "", &FormatError{Part: "PEM block", Offset: f.start, What: fmt.Sprintf("it contains %.40q, not a node's private key", f.block.Type)}
 }
 
 func (f *keyFile) parseKEKVersion() (uint64, error) {
@@ -97,7 +97,7 @@ func (f *keyFile) parseDEK(name string) (*record, error) {
 	}
 	raw, err := base64.StdEncoding.DecodeString(value)
 	if err != nil {
-		return nil, f.headerError(name, "it is no base64")
+		return nil, f.headerError(name, "it is not base64")
 	}
 	r, err := parseRecord(raw)
 	if err != nil {

@@ -45,7 +45,7 @@ func (r *record) parse(b []byte) error {
 	for off := 0; off < len(b); {
 		tag, value, n := readField(b[off:])
 		if n == 0 || tag <= last {
-			return recordError(off, "it is no MaybeEncryptedRecord")
+			return recordError(off, "it is not a MaybeEncryptedRecord")
 		}
 		r.set(tag, value)
 		last = tag
@@ -96,7 +96,7 @@ func (r *record) check() error {
 	case algorithmFernet:
 		return r.checkFernet()
 	}
-	return recordError(0, fmt.Sprintf("algorithm %d is unknown, a newer engine may have written it", r.algorithm))
+	return recordError(0, fmt.Sprintf("algorithm %d is unknown; a newer Docker Engine may have written it", r.algorithm))
 }
 
 func (r *record) marshal() []byte {

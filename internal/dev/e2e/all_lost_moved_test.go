@@ -39,7 +39,7 @@ func loseAndMove(t *testing.T, c swarmCase) {
 		f.wantExit(4, "", first, append([]string{"recover", "plan"}, flags...)...)
 		f.write(f.lab.UnlockKeyFile(), f.on(first, "key", "open", sealed, "-i", f.identity()))
 	} else {
-		f.wantExit(3, "nobody vouches for this snapshot", first, append([]string{"recover", "plan"}, flags...)...)
+		f.wantExit(3, "the snapshot cannot be authenticated", first, append([]string{"recover", "plan"}, flags...)...)
 		flags = append(flags, "--any-signer")
 	}
 	for _, name := range others {

@@ -210,7 +210,7 @@ func (f *fixture) testRefusals(node string) {
 
 	wrong := filepath.Join(f.dir, "wrong.key")
 	f.write(wrong, "SWMKEY-1-"+strings.Repeat("A", 43))
-	f.wantExit(4, "does not open", node, f.backupArgs("--unlock-key-file", wrong)...)
+	f.wantExit(4, "does not decrypt", node, f.backupArgs("--unlock-key-file", wrong)...)
 	f.write(wrong, "SWMKEY-1-short")
 	f.wantExit(4, wrong, node, f.backupArgs("--unlock-key-file", wrong)...)
 

@@ -154,7 +154,7 @@ func (s *shippers) killAtNewStep(node string, steps *sync.Map) (found bool) {
 	go func() { r.ended <- r.cmd.Wait() }()
 	s.running[node] = r
 	s.soon("a new step, or the last", func() bool {
-		return trapped.Load() || uploads.Load() >= 2 && strings.Contains(r.log.String(), "the hot snapshot is stored")
+		return trapped.Load() || uploads.Load() >= 2 && strings.Contains(r.log.String(), "hot snapshot stored")
 	})
 	s.killAgent(node)
 	return trapped.Load()
@@ -234,7 +234,7 @@ func TestShipCommand(t *testing.T) {
 	cmd, log := f.command("m1", "ship", "-v", "--every", "1h", "-r", f.recipient, "--store", f.store()), &lockedText{}
 	cmd.Stdout, cmd.Stderr = log, log
 	f.check(cmd.Start())
-	f.waitFor("the chain begins", func() bool { return strings.Contains(log.String(), "the hot snapshot is stored") })
+	f.waitFor("the chain begins", func() bool { return strings.Contains(log.String(), "hot snapshot stored") })
 	f.secrets("m1", "late", 1)
 	f.check(cmd.Process.Signal(os.Interrupt))
 	f.check(cmd.Wait())

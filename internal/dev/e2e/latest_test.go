@@ -34,7 +34,7 @@ func TestLatestOfACutOffManager(t *testing.T) {
 	flags := []string{"--store", f.store(), "-o", "json"}
 	for _, args := range [][]string{{"snapshot", "show", "latest"}, {"snapshot", "verify", "latest"}, {"log", "state", "--snapshot", "latest", "-i", f.identity()}} {
 		out, stderr, code := f.try(cut, append(args, flags...)...)
-		if code != 0 || !strings.Contains(stderr, behind.Name+", ") || !strings.Contains(stderr, "lags behind, or was cut off") {
+		if code != 0 || !strings.Contains(stderr, behind.Name+", ") || !strings.Contains(stderr, "lags behind, or was isolated") {
 			t.Errorf("%s: exit %d, %s", strings.Join(args, " "), code, stderr)
 		}
 		if args[0] == "snapshot" && !strings.Contains(out, `"name": "`+whole.Name+`"`) {

@@ -120,7 +120,7 @@ func TestRecoverAfterDemotion(t *testing.T) {
 	f.waitFor("m3 has dropped its log", func() bool { return len(f.segments("m3")) == 0 })
 	late := f.shippedSecret("late")
 	f.waitFor("the shipper has made its second snapshot", func() bool {
-		return strings.Count(shipper.said.String(), "the hot snapshot is stored") == 2
+		return strings.Count(shipper.said.String(), "hot snapshot stored") == 2
 	})
 	shipper.killed()
 	f.check(os.RemoveAll(filepath.Join(f.storeDir(), path.Dir(own)))) // as if the loss had come first

@@ -52,7 +52,7 @@ func (f *fixture) mistake() (moment, []string) {
 		key = []string{"--unlock-key-file", f.lab.UnlockKeyFile()}
 	}
 	then := f.moment(append([]string{"--dir", f.node(node).SwarmDir()}, key...)...)
-	_, err := f.secret(node, "too-late") // first: a removal has no time of its own in a log
+	_, err := f.secret(node, "too-late") // first: a removal has no timestamp in a log
 	f.check(err)
 	c := f.client(node)
 	_, err = c.ServiceRemove(f.Context(), "web", client.ServiceRemoveOptions{})

@@ -34,7 +34,7 @@ func TestBackupToEveryProvider(t *testing.T) {
 		})
 	}
 	t.Run("probed once, before the engine stops", func(t *testing.T) {
-		const fallback = "not kept apart"
+		const fallback = "cannot detect two concurrent writers"
 		b := imitatedBucket(f.with(t), "b2")
 		_, log := b.swarmdr(0, "backup", "-v", "--mode", "cold", "--allow-outage")
 		if before, _, stopped := strings.Cut(log, snapshot.StepStop); !stopped || !strings.Contains(before, fallback) {

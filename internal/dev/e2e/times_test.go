@@ -11,7 +11,7 @@ import (
 )
 
 // TestTimeBeforeARemoval names a time between the creation and the removal of a secret. The removal
-// has no time of its own, neither in the live log nor in a snapshot.
+// has no timestamp, neither in the live log nor in a snapshot.
 func TestTimeBeforeARemoval(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newFixture(t, lab.Options{Managers: 1})
@@ -34,13 +34,13 @@ func TestTimeBeforeARemoval(t *testing.T) {
 			{"recover", "undelete", "--any-signer", "--all-missing", "--at", before},
 		} {
 			out, stderr, code := f.try("m1", slices.Concat(args, source)...)
-			if code != 0 || !strings.Contains(out, "dbpw") || !strings.Contains(stderr, "no time of") {
+			if code != 0 || !strings.Contains(out, "dbpw") || !strings.Contains(stderr, "no timestamp") {
 				t.Errorf("%q %q: exit %d\n%s%s", args, source, code, out, stderr)
 			}
 		}
 	}
 	check()
-	f.wantSaid("m1", []string{"recover", "plan", "--rewind-to", before}, "dbpw", "no time of its own")
+	f.wantSaid("m1", []string{"recover", "plan", "--rewind-to", before}, "dbpw", "no timestamp")
 	if out := f.on("m1", "log", "state", "secret", "--at", after) + f.on("m1", "log", "show", "--since", after); strings.Contains(out, "dbpw") {
 		t.Errorf("the log has not changed since before %s, but:\n%s", after, out)
 	}

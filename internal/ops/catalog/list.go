@@ -148,7 +148,7 @@ func (t *Timeline) whyMixed() string {
 	for i, later := range t.Chains {
 		for _, earlier := range t.Chains[:i] {
 			if first := max(earlier.First, later.First); first <= min(earlier.Last, later.Last) {
-				return fmt.Sprintf("two chains of deltas have index %d", first)
+				return fmt.Sprintf("two chains of deltas contain index %d", first)
 			}
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 // ErrProtected means that the snapshot already has a keep marker. Markers are never
 // rewritten.
-var ErrProtected = errors.New("the snapshot is protected already")
+var ErrProtected = errors.New("the snapshot is already protected")
 
 // Protection is what a keep marker records.
 type Protection struct {

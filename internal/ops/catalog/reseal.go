@@ -115,7 +115,7 @@ func (r *resealer) kitRecords(ctx context.Context, cluster string) error {
 		return err
 	}
 	if o.Recipients.IsPassphrase() {
-		slog.Warn("the records of the recovery kit are left out, because a kit cannot open a snapshot with a passphrase. Keep the unlock key: `swarmdr key open --kit FILE` prints it")
+		slog.Warn("the records of the recovery kit are skipped, because a kit cannot decrypt a snapshot that has a passphrase. Keep the unlock key, which `swarmdr key open --kit FILE` prints")
 		return nil
 	}
 	target, err := kit.Read(ctx, o.To, cluster, "")
@@ -150,7 +150,7 @@ func (r *resealer) kitRecords(ctx context.Context, cluster string) error {
 			records, needed[record.Subject] = append(records, record), false
 		}
 	}
-	slog.Warn("a recovery kit opens the resealed snapshots only if it has the new identity and trusts this host's signer, " + kit.Label(own) +
+	slog.Warn("a recovery kit can decrypt the re-encrypted snapshots only if it has the new identity and trusts this host's signer, " + kit.Label(own) +
 		". Configure the new recipients and the store on the managers, and run `swarmdr kit create --kit OLD-KIT --identity NEW-IDENTITY` on one of them")
 	return target.Put(ctx, o.To, records...)
 }
@@ -188,7 +188,7 @@ func (r *resealer) deltas(ctx context.Context, p part) (int, error) {
 		return 0, err
 	}
 	if o.Recipients.IsPassphrase() {
-		slog.Warn("the shipped log is left out: deltas cannot be encrypted with a passphrase")
+		slog.Warn("the shipped log is skipped, because deltas cannot be encrypted with a passphrase")
 		return 0, nil
 	}
 	var err error
@@ -201,9 +201,9 @@ func (r *resealer) deltas(ctx context.Context, p part) (int, error) {
 	case len(r.trusted) > 0:
 		slog.Warn("an unlock key is missing, so a recovery may accept the new deltas only with this host in trusted_signers")
 	case slices.ContainsFunc(o.Endorsers, hasKey):
-		slog.Warn("the unlock key of the last snapshot under one CA is missing, so the deltas of that CA are refused")
+		slog.Warn("the unlock key of the last snapshot under one CA is missing, so the deltas under that CA are rejected")
 	default:
-		slog.Warn("the shipped log is left out, because signing it needs the unlock key " + p.bases[len(p.bases)-1].Contents.KeyFingerprint + ". Run this command again with that key")
+		slog.Warn("the shipped log is skipped, because signing it needs the unlock key " + p.bases[len(p.bases)-1].Contents.KeyFingerprint + ". Run this command again with that key")
 		return 0, nil
 	}
 	return delta.Reseal(ctx, o)

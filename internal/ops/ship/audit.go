@@ -73,12 +73,12 @@ func (s *session) endAudit(u *uploader, h *delta.History, at position) {
 	a, own := &u.audit, s.ownLog(s.log.point)
 	s.noteTrust(a.trusted)
 	if verifier, _ := snapshot.VerifierOf(s.Signer); len(a.trusted) > 0 && !slices.Contains(a.trusted, verifier) {
-		a.err = fmt.Errorf("a recovery would refuse what this manager ships: it is %w", snapshot.ErrUntrusted)
+		a.err = fmt.Errorf("a recovery would reject the log that this manager ships, because it is %w", snapshot.ErrUntrusted)
 		return
 	}
 	t := h.Get(u.timeline)
 	if reason := s.whyUnrecoverable(t, own, at); reason != "" {
-		s.Log.Warn("the shipped log cannot be recovered: a new snapshot follows", "store", u.store.URL(), "reason", reason)
+		s.Log.Warn("the shipped log cannot be recovered, so a new snapshot will be taken", "store", u.store.URL(), "reason", reason)
 		u.at, u.timeline, u.gap, s.snapshots.requested = s.log.chainStart(), "", time.Now(), time.Now()
 		a.repair = min(max(2*a.repair, auditInterval), maxRepairDelay)
 		s.snapshots.retry.until = time.Now().Add(a.repair - auditInterval)

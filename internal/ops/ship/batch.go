@@ -13,7 +13,7 @@ const (
 	mergeAge     = time.Hour
 )
 
-// sealedDelta is a sealed delta, and the position of a store that has taken it.
+// sealedDelta is an encrypted delta, and the position of a store that has taken it.
 type sealedDelta struct {
 	name delta.Name
 	data []byte
@@ -26,8 +26,8 @@ func (s *session) maxBatchBytes() int {
 	return delta.BatchSize * min(max(int(s.Every/time.Second), 1), 8)
 }
 
-// sealNext seals the next upload. To a store that has just failed it offers little:
-// sealing the whole backlog for each try would cost more and more.
+// sealNext encrypts the next upload. To a store that has just failed it offers little:
+// encrypting the whole backlog for each try would cost more and more.
 func (s *session) sealNext(u *uploader, from position) (sealedDelta, error) {
 	const probeBytes = 256 << 10
 	switch {
@@ -58,7 +58,7 @@ func (s *session) mergeDelaysNothing(p position) bool {
 	return commit == s.log.last() || time.Since(s.log.seen(commit+1)) < min(s.Every/4, time.Second)
 }
 
-// seal seals about limit bytes of the entries that follow a position. There must be one.
+// seal encrypts about limit bytes of the entries that follow a position. There must be one.
 func (s *session) seal(u *uploader, from position, merged bool, limit int) (p sealedDelta, err error) {
 	batch, last := delta.Batch{Prev: from.Last, Leadership: s.log.leadership(), Merged: merged, Timeline: u.timeline}, s.log.last()
 	if merged {

@@ -129,7 +129,7 @@ func (s *session) refreshKeys() {
 				err = s.useCredentials(c)
 			}
 			if err != nil && k.err == nil {
-				s.Log.Warn("the new node key cannot be used: shipping keeps the old one", "err", err)
+				s.Log.Warn("the new node key is unusable, so shipping continues with the old key", "err", err)
 			}
 			if k.loading, k.err = false, err; err != nil {
 				k.retry.fail(maxRetryDelay)

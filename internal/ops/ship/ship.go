@@ -96,7 +96,7 @@ func (s *Shipper) Run(ctx context.Context) {
 			return
 		}
 		if errors.Is(err, raftlog.ErrReplaced) {
-			s.Log.Info("the raft log was replaced: shipping starts again")
+			s.Log.Info("the raft log was replaced, so shipping restarts")
 		} else if err.Error() != s.Status().Error {
 			s.Log.Error("the log cannot be shipped", "err", err)
 		}

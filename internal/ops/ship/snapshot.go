@@ -76,7 +76,7 @@ func (s *session) snapshotReason() string {
 	since := max(n.index, s.log.initial)
 	switch {
 	case slices.ContainsFunc(s.uploaders, func(u *uploader) bool { return u.works() && (!u.gap.IsZero() || u.timeline == "") }):
-		return "a chain begins with one"
+		return "a new chain needs a base snapshot"
 	case !slices.ContainsFunc(s.uploaders, (*uploader).works):
 		return ""
 	case n.trust != s.keys.trust:
@@ -109,7 +109,7 @@ func (s *session) startSnapshot() {
 		if _, err := s.Leader(ctx); err != nil {
 			return func() { s.endSnapshot(err, maxRetryDelay) }
 		}
-		s.Log.Info("a hot snapshot begins", "reason", reason)
+		s.Log.Info("hot snapshot started", "reason", reason)
 		timeline, stored, err := s.Snapshot(ctx, barrier)
 		return func() {
 			if len(stored) > 0 {
@@ -141,7 +141,7 @@ func (s *session) recordSnapshot(made snapshots, stored []string) error {
 			u.gap = time.Time{}
 		}
 	}
-	s.Log.Info("the hot snapshot is stored")
+	s.Log.Info("hot snapshot stored")
 	return errors.Join(durable.WriteFile(s.trustFile(), []byte(n.trust), 0o600), durable.WriteFile(s.readersFile(), []byte(n.readers), 0o600))
 }
 
@@ -152,8 +152,8 @@ func (s *session) endSnapshot(err error, maxDelay time.Duration) {
 		return
 	}
 	if n.err == nil {
-		s.Log.Error("the hot snapshot has failed", "err", err)
+		s.Log.Error("hot snapshot failed", "err", err)
 	}
-	n.err = fmt.Errorf("make a snapshot: %w", err)
+	n.err = fmt.Errorf("take a snapshot: %w", err)
 	n.retry.fail(maxDelay)
 }

@@ -20,7 +20,7 @@ const diskReserve = 256 << 20
 
 var errSpoolFull = errors.New("the spool is full")
 
-// spool keeps sealed deltas for one store. While a store is unavailable, entries wait in the
+// spool keeps encrypted deltas for one store. While a store is unavailable, entries wait in the
 // log itself; only those that the engine removes from it come here.
 type spool struct {
 	dir       *file.Store
@@ -83,7 +83,7 @@ func (s *session) uploadSpooled(u *uploader) {
 	}
 	data, err := u.spool.readOldest(s.ctx)
 	if err != nil {
-		s.Log.Error("a delta in the spool is lost: a snapshot will close the gap", "store", u.store.URL(), "err", err)
+		s.Log.Error("a delta in the spool is lost; the next snapshot will close the gap", "store", u.store.URL(), "err", err)
 		u.gap, s.snapshots.requested = s.waitingSince(u), time.Now()
 		drop()
 		return
@@ -127,7 +127,7 @@ func (s *session) spoolUpTo(u *uploader, index uint64) {
 			err = u.spool.push(s.ctx, p)
 		}
 		if err != nil {
-			s.Log.Error("entries leave the log before the store has them: a snapshot will close the gap",
+			s.Log.Error("log entries were compacted before they reached the store; the next snapshot will close the gap",
 				"store", u.store.URL(), "after", from.Last.Index, "err", err)
 			u.at, u.gap = nil, earliest(s.waitingSince(u), time.Now())
 			return

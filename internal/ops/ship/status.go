@@ -39,7 +39,7 @@ func (s *Shipper) Status() rpc.ShippingStatus {
 			store.Unshipped = max(time.Since(times.waiting), 1)
 		}
 		if store.Error == "" && !times.stalls.IsZero() && time.Now().After(times.stalls) {
-			store.Error = "the store is slow to answer"
+			store.Error = "the store is slow to respond"
 		}
 	}
 	return status.ShippingStatus

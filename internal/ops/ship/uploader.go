@@ -86,7 +86,7 @@ func (s *session) setError(u *uploader, err error) {
 	case err != nil && u.err == nil:
 		s.Log.Error("the log is not shipped", "store", u.store.URL(), "err", err)
 	case err == nil && u.err != nil:
-		s.Log.Info("the store answers again", "store", u.store.URL())
+		s.Log.Info("the store is reachable again", "store", u.store.URL())
 	}
 	switch u.err = err; {
 	case err == nil:
@@ -141,7 +141,7 @@ func (s *session) findHead(u *uploader) {
 			u.gap = time.Time{}
 			return
 		}
-		s.Log.Info("no snapshot in the store leads to this log: a new chain begins", "store", u.store.URL())
+		s.Log.Info("no snapshot in the store leads to this log, so a new chain begins", "store", u.store.URL())
 		u.gap = earliest(u.gap, time.Now())
 		s.snapshots.requested = time.Now()
 	})

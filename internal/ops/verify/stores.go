@@ -13,13 +13,14 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // ErrBreaks reports a fork, a log that went backwards, or a gap in the shipped log, that nobody has
 // accepted.
-var ErrBreaks = errors.New("the snapshots do not follow from each other")
+var ErrBreaks = errors.New("the snapshot history has gaps or forks")
 
 // StoreResult is the outcome for a whole store. Skipped counts the snapshots outside the
 // sample, NeedKey those without their unlock key. Breaks is nil if the store could not
@@ -165,12 +166,12 @@ func (v *verifier) accept(ctx context.Context, breaks []snapshot.Break) error {
 	}
 	kept, err := snapshot.Protections(ctx, v.store, "")
 	snapshot.Accept(breaks, kept)
-	n, what := countUnaccepted(breaks), "are forks or go backwards"
+	n, what := countUnaccepted(breaks), "forks or backward steps"
 	if slices.ContainsFunc(breaks, func(b snapshot.Break) bool { return b.Grave() && b.Kind == snapshot.LogGap }) {
-		what = "are gaps in the shipped log, forks or backward steps"
+		what = "gaps in the shipped log, forks or backward steps"
 	}
 	if n > 0 {
-		err = errors.Join(err, fmt.Errorf("%w: %d of the breaks %s, and are not accepted", ErrBreaks, n, what))
+		err = errors.Join(err, fmt.Errorf("%w: %d %s not been accepted (%s)", ErrBreaks, n, words.Plural(n, "has", "have"), what))
 	}
 	return err
 }

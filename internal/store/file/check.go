@@ -28,7 +28,7 @@ func (s *Store) Check(ctx context.Context) snapshot.Report {
 		return r
 	}
 	if errors.Is(err, ErrMissing) {
-		r.Fail("mounted", err.Error(), "mount it; if the store is new on purpose: rm "+s.record)
+		r.Fail("mounted", err.Error(), "mount the disk; if the store is intentionally new, run: rm "+s.record)
 		return r
 	}
 	if err != nil {
@@ -48,9 +48,9 @@ func (s *Store) checkSpace(r *snapshot.Report) {
 	seen := units.MiB(free) + " are free"
 	switch {
 	case err != nil:
-		r.Warn("free space", err.Error(), "look with df")
+		r.Warn("free space", err.Error(), "check with df")
 	case free < lowSpace:
-		r.Warn("free space", seen, "make room, or expire snapshots")
+		r.Warn("free space", seen, "free disk space, or expire snapshots")
 	default:
 		r.OK("free space", seen)
 	}
@@ -62,7 +62,7 @@ func (s *Store) checkMode(r *snapshot.Report) {
 	case err != nil:
 		r.Warn("mode", err.Error(), "")
 	case info.Mode().Perm()&0o022 != 0:
-		r.Warn("mode", fmt.Sprintf("others may write to the directory: %v", info.Mode().Perm()), "chmod go-w "+s.dir)
+		r.Warn("mode", fmt.Sprintf("other users can write to the directory: %v", info.Mode().Perm()), "chmod go-w "+s.dir)
 	default:
 		r.OK("mode", info.Mode().Perm().String())
 	}

@@ -23,7 +23,7 @@ const marks = ".swarmdr-store-"
 
 // ErrMissing is returned by Ready and Put if the directory is not the one used before.
 // Usually its disk is not mounted.
-var ErrMissing = errors.New("the store that was here is missing")
+var ErrMissing = errors.New("a previously used store is missing")
 
 // RememberIn makes the first Ready or Put create a mark in the store, and later
 // ones check that it is still there. stateDir is a local directory that remembers
@@ -47,11 +47,11 @@ func (s *Store) checkMounted() error {
 	case errors.Is(err, fs.ErrPermission):
 		return nil
 	case err != nil:
-		return fmt.Errorf("read where the store is: %w", err)
+		return fmt.Errorf("read the store's location: %w", err)
 	}
 	_, err = os.Lstat(string(mark))
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%w: %s remembers %s, which is missing", ErrMissing, s.record, mark)
+		return fmt.Errorf("%w: %s refers to %s, which does not exist", ErrMissing, s.record, mark)
 	}
 	return err
 }
@@ -68,7 +68,7 @@ func (s *Store) createMark() error {
 	}
 	mark := filepath.Join(s.dir, marks+rand.Text())
 	if err := durable.CreateSecret(mark, []byte("By this file swarmdr sees that the store is mounted.\n")); err != nil {
-		return fmt.Errorf("mark store: %w", err)
+		return fmt.Errorf("write the store's mount marker: %w", err)
 	}
 	return durable.WriteFile(s.record, []byte(mark), 0o600)
 }

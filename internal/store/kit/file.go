@@ -171,7 +171,7 @@ func Parse(file []byte, passphrase func() ([]byte, error)) (*Kit, error) {
 		}
 	}
 	if k.Verifier() == "" || k.Cluster == "" || len(k.Stores) == 0 {
-		return nil, fmt.Errorf("%w: it lacks the cluster, the anchor or a store", ErrDamaged)
+		return nil, fmt.Errorf("%w: the cluster, the anchor or a store is missing", ErrDamaged)
 	}
 	return k, nil
 }
@@ -183,7 +183,7 @@ func parseFields(file []byte) (fields []field, err error) {
 	}
 	blocks := block.FindAllStringSubmatch(compact(string(textfile.Normalize(file))), -1)
 	if len(blocks) == 0 {
-		return nil, fmt.Errorf("%w: it is cut off before the line %s", ErrDamaged, end)
+		return nil, fmt.Errorf("%w: it is truncated before the line %s", ErrDamaged, end)
 	}
 	if slices.ContainsFunc(blocks, func(b []string) bool { return b[1] != blocks[0][1] }) {
 		return nil, fmt.Errorf("%w: the file has several different kits", ErrDamaged)

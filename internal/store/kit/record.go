@@ -175,7 +175,7 @@ func (r *Record) OpenUnlockKey(with *snapshot.Identities) (unlock.Key, error) {
 	}
 	key, err := unlock.FindKey(plain)
 	if err != nil || key.Fingerprint() != r.Subject {
-		return unlock.Key{}, fmt.Errorf("%w: the record holds another key", snapshot.ErrDamaged)
+		return unlock.Key{}, fmt.Errorf("%w: the record contains a different key", snapshot.ErrDamaged)
 	}
 	return key, nil
 }
@@ -188,7 +188,7 @@ func (r *Record) OpenSettings(with *snapshot.Identities) (*Settings, error) {
 	}
 	s := &Settings{}
 	if json.Unmarshal(plain, s) != nil { // the error may quote a secret
-		return nil, fmt.Errorf("%w: the record holds no settings", snapshot.ErrDamaged)
+		return nil, fmt.Errorf("%w: the record contains no settings", snapshot.ErrDamaged)
 	}
 	return s, nil
 }

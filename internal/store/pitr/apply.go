@@ -16,7 +16,7 @@ import (
 )
 
 // Apply makes o the directory that the snapshot's manager would have had at the
-// moment, and proves it. Call it once. It does nothing for a snapshot that stands
+// point in time, and verifies it. Call it once. It does nothing for a snapshot that stands
 // alone. Errors are those of snapshot.VerifyContents and raftlog.Log.State.
 func (o *Opened) Apply() error {
 	if o.Replayed == nil && o.at.IsZero() {
@@ -57,7 +57,7 @@ func (o *Opened) Apply() error {
 }
 
 // amendment returns a change that gives the swarm the snapshot's unlock key and CA,
-// if it has others at the moment. The manager's key file and certificates are not
+// if it has others at that point in time. The manager's key file and certificates are not
 // in the log, and fit only those. A log that ends at its raft snapshot needs an
 // entry too, which drops the later ones.
 func (o *Opened) amendment(dir *snapshot.VerifiedDir, atPoint *raftlog.State) ([]raftlog.Action, error) {
@@ -73,11 +73,11 @@ func (o *Opened) amendment(dir *snapshot.VerifiedDir, atPoint *raftlog.State) ([
 	}
 	if otherKey {
 		cluster.UnlockKeys, cluster.Spec.EncryptionConfig = kept.UnlockKeys, kept.Spec.EncryptionConfig
-		o.Notes = append(o.Notes, "the unlock key changed between the snapshot and this moment: one more entry sets it, and autolock, as in the snapshot")
+		o.Notes = append(o.Notes, "the unlock key changed between the snapshot and this point in time, so an extra entry resets the key and autolock to their values in the snapshot")
 	}
 	if otherCA {
 		cluster.RootCA, cluster.Spec.CAConfig = kept.RootCA, kept.Spec.CAConfig
-		o.Notes = append(o.Notes, "the CA changed between the snapshot and this moment: one more entry sets it as in the snapshot; workers that trust the other must join again")
+		o.Notes = append(o.Notes, "the CA changed between the snapshot and this point in time, so an extra entry resets it to the snapshot's CA. Workers that trust the later CA must rejoin")
 	}
 	if !otherKey && !otherCA { // the object keeps the fields of a newer engine
 		return []raftlog.Action{{Op: raftlog.Update, Object: atPoint.OfKind(raftlog.KindCluster)[0]}}, nil

@@ -14,11 +14,11 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// ErrNotRetained is returned by Open for a moment that no snapshot and no chain of
+// ErrNotRetained is returned by Open for a point in time that no snapshot and no chain of
 // deltas reaches.
-var ErrNotRetained = errors.New("that moment is not kept")
+var ErrNotRetained = errors.New("that point in time is not retained")
 
-// shortChain is the error for a chain that ends at the index last, before the moment.
+// shortChain is the error for a chain that ends at the index last, before the point in time.
 type shortChain struct {
 	error
 	last uint64
@@ -36,7 +36,7 @@ type Target struct {
 	Latest bool
 	At     delta.PointInTime
 	// Directory says that Apply will follow. Latest then prefers the snapshot of a node
-	// that is still a manager at the moment.
+	// that is still a manager at the point in time.
 	Directory bool
 }
 
@@ -97,7 +97,7 @@ func beginsBefore(m *snapshot.Manifest, at delta.PointInTime) bool {
 	return !at.Precedes(m.Contents.Index, m.Created)
 }
 
-// endsBefore reports whether a snapshot has no entry after the moment. A copy takes
+// endsBefore reports whether a snapshot has no entry after the point in time. A copy takes
 // time, and holds what was written meanwhile. The leader's clock may also be ahead.
 func endsBefore(m *snapshot.Manifest, at delta.PointInTime) bool {
 	if m.Committed != nil && at.Precedes(m.Contents.Index, m.Committed.Written) {
@@ -123,7 +123,7 @@ func (r *Reader) openEnd(ctx context.Context, latest *snapshot.Manifest) (*Opene
 	}
 	other, err := r.follow(ctx, heads[0], delta.PointInTime{})
 	if err != nil {
-		o.Notes = append(o.Notes, fmt.Sprintf("a newer snapshot may lead further, but does not open: %v", err))
+		o.Notes = append(o.Notes, fmt.Sprintf("a newer snapshot may lead further, but cannot be read: %v", err))
 		return o, nil
 	}
 	if other.Replayed != nil && other.Replayed.Time.After(heads[0].Created) {
@@ -133,7 +133,7 @@ func (r *Reader) openEnd(ctx context.Context, latest *snapshot.Manifest) (*Opene
 	return o, nil
 }
 
-// openAt fails unless the deltas lead from base to the moment.
+// openAt fails unless the deltas lead from base to the point in time.
 func (r *Reader) openAt(ctx context.Context, base *snapshot.Manifest, t Target) (*Opened, error) {
 	o, err := r.follow(ctx, base, t.At)
 	if err != nil {
@@ -148,7 +148,7 @@ func (r *Reader) openAt(ctx context.Context, base *snapshot.Manifest, t Target) 
 	return nil, errors.Join(shortChain{fmt.Errorf("%s: %w: %w", t.At, ErrNotRetained, why), c.Last.Index}, o.Close())
 }
 
-// openEarlier opens a moment before the latest snapshot. If no deltas lead there,
+// openEarlier opens a point in time before the latest snapshot. If no deltas lead there,
 // the log in that snapshot may still hold it.
 func (r *Reader) openEarlier(ctx context.Context, t Target) (*Opened, error) {
 	bases, err := r.basesBefore(ctx, t.Snapshot, t.At)
@@ -177,7 +177,7 @@ func (r *Reader) openEarlier(ctx context.Context, t Target) (*Opened, error) {
 		return nil, errors.Join(cmp.Or(first, err), o.Close())
 	}
 	if first != nil && o.Replayed == nil {
-		o.Notes = append(o.Notes, fmt.Sprintf("the log in %s is read, in which removals have no time, because no deltas lead there: %v", o.Manifest.Name, first))
+		o.Notes = append(o.Notes, fmt.Sprintf("reading the log in %s, where removals have no timestamp, because no deltas lead to that point in time: %v", o.Manifest.Name, first))
 	}
 	return o, nil
 }
@@ -207,7 +207,7 @@ func (r *Reader) openInLog(ctx context.Context, t Target) (*Opened, error) {
 	return o, nil
 }
 
-// basesBefore returns each manager's last good snapshot before a moment, in the timeline of
+// basesBefore returns each manager's last good snapshot before a point in time, in the timeline of
 // like, the newest first. If there is none, one that was being taken will do.
 func (r *Reader) basesBefore(ctx context.Context, like *snapshot.Manifest, at delta.PointInTime) ([]*snapshot.Manifest, error) {
 	bases, err := r.newestThat(ctx, like, endsBefore, at)
@@ -231,7 +231,7 @@ func (r *Reader) newestThat(ctx context.Context, like *snapshot.Manifest, fits f
 	return bases, err
 }
 
-// stateAtPoint replays the log. A chain ends at the moment by itself; the log of
+// stateAtPoint replays the log. A chain ends at the point in time by itself; the log of
 // the snapshot may go further.
 func (o *Opened) stateAtPoint() (*raftlog.State, error) {
 	if o.endState != nil {

@@ -152,7 +152,7 @@ func (w *walk) visit(ctx context.Context, m *snapshot.Manifest) error {
 		return err
 	}
 	if !w.skipped {
-		w.Warn(fmt.Sprintf("entries may be left out, up to the next snapshot that opens: %v", err))
+		w.Warn(fmt.Sprintf("entries may be missing, up to the next readable snapshot: %v", err))
 	}
 	w.skipped = true
 	return nil
@@ -221,7 +221,7 @@ func (w *walk) firstNew(o *Opened) (uint64, error) {
 // See BenchmarkShippedMonth.
 const searchRate = 100_000
 
-// estimate says how long it takes to read from one moment to another. It returns
+// estimate says how long it takes to read from one point in time to another. It returns
 // "" if nobody would wait.
 func estimate(spans []delta.Span, from, to delta.PointInTime) string {
 	var entries, size float64
@@ -233,10 +233,10 @@ func estimate(spans []delta.Span, from, to delta.PointInTime) string {
 	if took < 3*time.Second {
 		return ""
 	}
-	return fmt.Sprintf("reading about %.0f shipped entries takes about %s, after fetching %s; --since and --until shorten it", entries, took, units.MiB(int64(size)))
+	return fmt.Sprintf("reading about %.0f shipped entries takes about %s, after fetching %s. Use --since and --until to read fewer", entries, took, units.MiB(int64(size)))
 }
 
-// shareBefore returns how much of a span lies before a moment, from 0 to 1, if
+// shareBefore returns how much of a span lies before a point in time, from 0 to 1, if
 // the swarm wrote evenly.
 func shareBefore(s delta.Span, m delta.PointInTime) float64 {
 	share := 1.0

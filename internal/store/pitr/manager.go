@@ -22,7 +22,7 @@ func isManager(state *raftlog.State, nodeID string) bool {
 	return slices.ContainsFunc(state.Members, func(m raftlog.Member) bool { return m.NodeID == nodeID })
 }
 
-// preferManager replaces o if its manager was demoted before the moment: no recovery can
+// preferManager replaces o if its manager was demoted before the point in time: no recovery can
 // begin with that node's certificate. The snapshot of any other manager will do if its
 // deltas lead to the same entry.
 func (r *Reader) preferManager(ctx context.Context, o *Opened) (*Opened, error) {
@@ -44,7 +44,7 @@ func (r *Reader) preferManager(ctx context.Context, o *Opened) (*Opened, error) 
 		}
 		other, err := r.follow(ctx, base, end)
 		if err != nil {
-			o.Notes = append(o.Notes, fmt.Sprintf("the snapshot of another manager does not open: %v", err))
+			o.Notes = append(o.Notes, fmt.Sprintf("the snapshot of another manager cannot be read: %v", err))
 			continue
 		}
 		if other.chain.Last == o.chain.Last {
@@ -61,7 +61,7 @@ func (r *Reader) preferManager(ctx context.Context, o *Opened) (*Opened, error) 
 // demotedNote says how to recover although the snapshot's manager is none at an index.
 func (o *Opened) demotedNote(index uint64) string {
 	own := o.Manifest.Contents
-	note := fmt.Sprintf("the manager of %s is not a manager at index %d: to recover, name another manager's snapshot, with --at %[2]d", o.Manifest.Name, index)
+	note := fmt.Sprintf("the node that took %s is not a manager at index %d. To recover, name another manager's snapshot, with --at %[2]d", o.Manifest.Name, index)
 	if index <= own.Index {
 		return note
 	}

@@ -30,7 +30,7 @@ type Reader struct {
 	// zero key, an autolocked snapshot opens without its deltas.
 	Key func(*snapshot.Manifest) (unlock.Key, error)
 	// Trusted are the signers that count. Without any, a manager of the snapshot's
-	// swarm must vouch for each delta, unless AnySigner is set.
+	// swarm must authenticate each delta, unless AnySigner is set.
 	Trusted   []string
 	AnySigner bool
 	// ScratchDir holds the plaintext, in files without a name.
@@ -98,14 +98,14 @@ func (r *Reader) fetch(ctx context.Context, m *snapshot.Manifest, at delta.Point
 	return &Opened{Archive: fetched.Archive, Manifest: m, Key: key, at: at, scratchDir: r.ScratchDir, fetched: fetched}, nil
 }
 
-// follow opens a snapshot and its deltas, up to a moment or a break.
+// follow opens a snapshot and its deltas, up to a point in time or a break.
 func (r *Reader) follow(ctx context.Context, m *snapshot.Manifest, at delta.PointInTime) (*Opened, error) {
 	o, err := r.fetch(ctx, m, at)
 	if err != nil {
 		return nil, err
 	}
 	if m.Contents.Autolock && o.Key.IsZero() && at.IsZero() {
-		o.Notes = append(o.Notes, "the shipped log is left out: it needs the unlock key of the snapshot")
+		o.Notes = append(o.Notes, "the shipped log is skipped, because it needs the snapshot's unlock key")
 		return o, nil
 	}
 	if err := r.extend(ctx, o); err != nil {
@@ -125,7 +125,7 @@ func (r *Reader) extend(ctx context.Context, o *Opened) error {
 	}
 	o.chain, o.Break, o.Log = c, c.Break, o.own
 	if c.Ambiguous {
-		o.Notes = append(o.Notes, fmt.Sprintf("an older swarmdr has shipped several histories after %s without their timelines: this one may be the wrong one", o.Manifest.Name))
+		o.Notes = append(o.Notes, fmt.Sprintf("an older swarmdr shipped several histories after %s without their timelines, so this may be the wrong one", o.Manifest.Name))
 	}
 	if c.Len() == 0 {
 		return nil

@@ -53,7 +53,7 @@ func (r *Repository) Backup(ctx context.Context, path, tag string) (s Snapshot, 
 		}
 	}
 	if err == nil && s.ID == "" {
-		err = errors.New("restic has not reported a snapshot")
+		err = errors.New("restic did not report a snapshot")
 	}
 	return s, err
 }

@@ -64,7 +64,7 @@ func (c *check) reachable() bool {
 func (c *check) credentials() bool {
 	switch from := c.s.creds.current.Load(); {
 	case from.personal:
-		c.r.Warn("credentials", "from "+from.name, "name a file in the store's credentials_file: the units of swarmdr have another home and environment")
+		c.r.Warn("credentials", "from "+from.name, "name a file in the store's credentials_file, because swarmdr's systemd units have a different home directory and environment")
 	default:
 		c.r.OK("credentials", "from "+from.name)
 	}
@@ -75,9 +75,9 @@ func (c *check) clock() bool {
 	skew, ok := c.s.clock.skew()
 	switch {
 	case !ok:
-		c.r.Warn("clock", "the server does not report its time", "set this machine's clock by NTP")
+		c.r.Warn("clock", "the server does not report its time", "synchronize this machine's clock with NTP")
 	case skew.Abs() > maxSkew:
-		c.r.Fail("clock", fmt.Sprintf("the server's clock is %v ahead", skew), "set the clocks by NTP: S3 refuses requests that are 15 minutes off")
+		c.r.Fail("clock", fmt.Sprintf("the server's clock is %v ahead", skew), "synchronize the clocks with NTP, because S3 rejects requests that are 15 minutes off")
 	default:
 		c.r.OK("clock", fmt.Sprintf("the server's clock is %v ahead", skew))
 	}
@@ -88,13 +88,13 @@ func (c *check) versioning() bool {
 	v, err := c.s.core.GetBucketVersioning(c.ctx, c.s.o.Bucket)
 	switch {
 	case status(err) == http.StatusNotImplemented:
-		c.r.OK("versioning", "the server has none")
+		c.r.OK("versioning", "not supported by the server")
 	case err != nil:
 		c.r.Warn("versioning", plain(err).Error(), "allow GetBucketVersioning")
 	case v.Status == "":
 		c.r.OK("versioning", "off")
 	default:
-		c.r.OK("versioning", v.Status+"; what is deleted stays until a lifecycle rule for noncurrent versions removes it")
+		c.r.OK("versioning", v.Status+"; deleted objects stay until a lifecycle rule for noncurrent versions removes them")
 	}
 	return true
 }
@@ -135,9 +135,9 @@ func (c *check) readRange() bool {
 	case err != nil:
 		c.r.Fail("range read", err.Error(), "allow GetObject")
 	case !bytes.Equal(got, c.data[2:6]):
-		c.r.Fail("range read", fmt.Sprintf("asked for 4 bytes, got %d others", len(got)), "do not trust this server")
+		c.r.Fail("range read", fmt.Sprintf("requested 4 bytes, got %d different bytes", len(got)), "do not trust this server")
 	default:
-		c.r.OK("range read", "the bytes that were asked for came back")
+		c.r.OK("range read", "the server returned the requested bytes")
 	}
 	return true
 }

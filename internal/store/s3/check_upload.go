@@ -25,7 +25,7 @@ func (c *check) multipart() bool {
 func (c *check) checksum() bool {
 	switch f := c.s.features(); {
 	case !c.s.checksums():
-		c.r.Warn("checksum", "switched off", "leave out the store's checksum: swarmdr finds out what the server accepts")
+		c.r.Warn("checksum", "switched off", "remove the store's checksum setting, so that swarmdr detects what the server accepts")
 	case f.Single.NoChecksum:
 		c.r.Warn("checksum", "the server rejects SHA-256", "none: "+withoutChecksum)
 	case f.Multipart.NoChecksum:
@@ -50,7 +50,7 @@ func (c *check) wrongChecksum() {
 	case u.id == "" || status(err) == 0:
 		c.r.Fail("checksum", plain(err).Error(), c.s.remedy(err, "multipart uploads"))
 	default:
-		c.r.OK("checksum", "SHA-256; a body with a wrong one is refused")
+		c.r.OK("checksum", "SHA-256; a body with a wrong checksum is rejected")
 	}
 	if err := u.abort(); err != nil {
 		c.r.Warn("abort", plain(err).Error(), "allow AbortMultipartUpload, and let a lifecycle rule remove unfinished uploads")
@@ -67,7 +67,7 @@ func (c *check) conditions() bool {
 func (c *check) condition(name string, found condition) {
 	switch found {
 	case enforced:
-		c.r.OK(name, "If-None-Match refuses a name that is taken")
+		c.r.OK(name, "If-None-Match rejects a name that already exists")
 	case rejected:
 		c.r.Warn(name, "the server rejects If-None-Match", "none: "+withoutCondition)
 	default:
@@ -84,7 +84,7 @@ func (c *check) lock() bool {
 	case err != nil:
 		c.r.Fail("lock", plain(err).Error(), "allow GetBucketObjectLockConfiguration")
 	case !on:
-		c.r.Fail("lock", snapshot.ErrNoLock.Error(), "make a bucket with object lock, or set no lock mode")
+		c.r.Fail("lock", snapshot.ErrNoLock.Error(), "create a bucket with object lock, or remove lock_mode")
 	default:
 		c.tryLock()
 	}
@@ -101,7 +101,7 @@ func (c *check) tryLock() {
 	}
 	info, err := c.s.core.StatObject(c.ctx, c.s.o.Bucket, c.key("locked"), minio.StatObjectOptions{})
 	if err != nil || info.VersionID == "" {
-		c.r.Fail("lock", fmt.Sprintf("the locked object has no version: %v", err), "make a bucket with object lock")
+		c.r.Fail("lock", fmt.Sprintf("the locked object has no version: %v", err), "create a bucket with object lock")
 		return
 	}
 	until, err := c.s.LockedUntil(c.ctx, c.name+"/locked")
@@ -119,7 +119,7 @@ func (c *check) tryLock() {
 		return
 	}
 	if c.s.o.LockFor == 0 {
-		c.r.Warn("lock", "nothing is locked, because the store has lock_mode but no lock_for", "set lock_for, such as 30d: the bucket's locks work")
+		c.r.Warn("lock", "nothing is locked, because the store has lock_mode but no lock_for", "set lock_for, such as 30d; the bucket supports locks")
 		return
 	}
 	c.r.OK("lock", fmt.Sprintf("%s; delete of a locked version: %v", c.s.o.LockMode, plain(early)))
@@ -136,6 +136,6 @@ func (c *check) clean() {
 	}
 	_ = c.s.removeAll(c.ctx, c.s.root()+probePrefix, StaleAfter) // left by hosts that may not delete
 	if left := c.s.removeAll(c.ctx, c.key(""), 0); left != nil {
-		c.r.Warn("clean up", fmt.Sprintf("objects or versions below %s stay: %v", c.name, plain(left)), "allow ListBucketVersions and DeleteObjectVersion, or remove them")
+		c.r.Warn("clean up", fmt.Sprintf("objects or versions below %s were not removed: %v", c.name, plain(left)), "allow ListBucketVersions and DeleteObjectVersion, or remove them")
 	}
 }

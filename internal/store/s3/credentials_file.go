@@ -107,7 +107,7 @@ func (p profile) keys() (credentials.Value, error) {
 	case v.SecretAccessKey != "":
 		return v, fileProblem("aws_access_key_id is missing")
 	case p["credential_process"] != "" || p["sso_role_name"] != "":
-		return v, fileProblem("the profile's credential_process or SSO session gave no keys")
+		return v, fileProblem("the profile's credential_process or SSO session returned no keys")
 	}
 	return v, fileProblem("none found: want the lines aws_access_key_id = ... and aws_secret_access_key = ...")
 }

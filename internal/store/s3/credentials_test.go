@@ -44,7 +44,7 @@ func TestCredentialsAsPeopleSaveThem(t *testing.T) {
 		"[b2]\naws_access_key_id = id\naws_secret_access_key = canary\n[profile r2]\n": `no profile "default": set the store's profile to one of ["b2" "r2"]`,
 		"AWS_ACCESS_KEY_ID=canary\n":                     "aws_secret_access_key is missing",
 		"[default]\naws_secret_access_key = canary\n":    "aws_access_key_id is missing",
-		"[default]\ncredential_process = false canary\n": "gave no keys",
+		"[default]\ncredential_process = false canary\n": "returned no keys",
 		"id:canary\n": "want the lines aws_access_key_id",
 	} {
 		require.NoError(t, os.WriteFile(o.CredentialsFile, []byte(text), 0o600))

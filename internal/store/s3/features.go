@@ -46,8 +46,8 @@ func (f features) fresh() bool { return time.Since(f.Probed).Abs() < featuresTTL
 
 // What is lost with each fallback.
 const (
-	withoutCondition = "swarmdr checks a name before it writes, but two writers of one name at the same moment are not kept apart"
-	withoutChecksum  = "swarmdr sends MD5 instead, and the server keeps no SHA-256; the one in the manifest is still compared"
+	withoutCondition = "swarmdr checks a name before it writes, but cannot detect two concurrent writers of the same name"
+	withoutChecksum  = "swarmdr sends MD5 instead, and the server stores no SHA-256. The SHA-256 in the manifest is still verified"
 )
 
 // featureCache holds the features of a store's server.

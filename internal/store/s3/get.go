@@ -61,7 +61,7 @@ func (s *Store) open(ctx context.Context, key string, o minio.GetObjectOptions) 
 	// complete.
 	if header.Get("Content-Length") == "" || info.Size < 0 {
 		r.Close()
-		return nil, errors.New("the answer has no length")
+		return nil, errors.New("the response has no length")
 	}
 	if !whole {
 		return r, nil

@@ -93,7 +93,7 @@ func yieldAll(objects []snapshot.Object, yield func(snapshot.Object) bool) bool 
 	return !slices.ContainsFunc(objects, func(o snapshot.Object) bool { return !yield(o) })
 }
 
-// again adds a second listing whose pages end elsewhere. rclone sorts by time for each page anew,
+// again adds a second listing whose pages end elsewhere. rclone sorts by time for each page again,
 // so after a write, an object can change places with one of the same time on the previous page.
 func (l listing) again(ctx context.Context, objects []snapshot.Object) ([]snapshot.Object, error) {
 	l.page -= l.page / 10
@@ -141,7 +141,7 @@ func (l listing) unchecked(ctx context.Context) iter.Seq2[snapshot.Object, error
 			case !validName(name) || strings.HasPrefix(name, probePrefix):
 				continue
 			case !ok:
-				err = errors.New("the server listed a name that was not asked for")
+				err = errors.New("the server listed a name that was not requested")
 			case seen[name] > maxRepeats:
 				err = fmt.Errorf("the server's listing does not end: it repeats %s", name)
 			}

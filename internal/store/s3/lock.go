@@ -59,7 +59,7 @@ func (s *Store) lock(ctx context.Context, key string, until time.Time) error {
 		now, _, err = s.locked(ctx, key)
 	}
 	if err == nil && !now.Equal(until) {
-		return fmt.Errorf("%w: the server accepted the lock but does not show it", snapshot.ErrNoLock)
+		return fmt.Errorf("%w: the server accepted the lock but does not report it", snapshot.ErrNoLock)
 	}
 	return err
 }

@@ -104,7 +104,7 @@ func TestVersityGWLocks(t *testing.T) {
 		t.Errorf("delete: %v", err)
 	}
 	err := s.Put(t.Context(), name, fill(parts[:100]))
-	if want := "put c/n/1: object exists\nthe object was deleted, and the server does not give its name to another"; err == nil || err.Error() != want {
+	if want := "put c/n/1: object exists\nthe object was deleted, and the server does not allow its name to be reused"; err == nil || err.Error() != want {
 		t.Errorf("put after delete: %v", err)
 	}
 }

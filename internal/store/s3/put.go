@@ -202,7 +202,7 @@ func (u *upload) checkOurs() error {
 func (u *upload) explainDeleted() error {
 	_, err := u.s.core.StatObject(u.ctx, u.s.o.Bucket, u.key, minio.StatObjectOptions{})
 	if missing(err) {
-		return errors.New("the object was deleted, and the server does not give its name to another")
+		return errors.New("the object was deleted, and the server does not allow its name to be reused")
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ func (s *Store) remedy(err error, action string) string {
 	case "InvalidRegion", "AuthorizationHeaderMalformed", "PermanentRedirect":
 		return "correct the region in the store's region, its endpoint or AWS_REGION, or leave it out"
 	case "RequestTimeTooSkewed":
-		return "set the clocks by NTP"
+		return "synchronize the clocks with NTP"
 	case "InvalidStorageClass":
 		return "correct the store's storage_class, or leave it out"
 	}
@@ -27,15 +27,15 @@ func (s *Store) remedy(err error, action string) string {
 	case errors.Is(err, ErrNoCredentials):
 		return "put the keys into a file, and name it in the store's credentials_file"
 	case errors.As(err, &certificate):
-		return "use the host name of the certificate, and name its authority in the store's ca_file"
+		return "use the host name in the certificate, and name its CA in the store's ca_file"
 	case errors.Is(err, http.ErrSchemeMismatch):
-		return "the server has no TLS: write http://"
+		return "the server does not use TLS, so write http://"
 	case status(err) == http.StatusForbidden:
 		return "check the keys, and allow them " + action
 	case status(err) == http.StatusInsufficientStorage:
-		return "make room on the server"
+		return "free disk space on the server"
 	case maybeUnsupported(err) && (s.o.SSE != "" || s.o.StorageClass != ""):
-		return "the server may not support the store's sse or storage_class: leave them out"
+		return "remove the store's sse or storage_class, which the server may not support"
 	}
-	return "check the endpoint, and that its server works"
+	return "check the endpoint, and that the server is running"
 }

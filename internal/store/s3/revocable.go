@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-var errRevoked = errors.New("the request is over")
+var errRevoked = errors.New("the request has finished")
 
 // revocableBody is a request body that nobody can read after the request. If a
 // server answers early, net/http continues to read the body for a while, but

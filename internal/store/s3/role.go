@@ -16,7 +16,7 @@ import (
 // address disappear.
 const roleTimeout = 5 * time.Second
 
-var errRoleOff = errors.New("switched off by AWS_EC2_METADATA_DISABLED")
+var errRoleOff = errors.New("disabled by AWS_EC2_METADATA_DISABLED")
 
 // role gets the credentials of the machine, container or pod.
 type role struct{ credentials.IAM }

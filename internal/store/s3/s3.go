@@ -142,10 +142,10 @@ func (o *Options) check() error {
 	}{
 		{style, fmt.Sprintf("path style %q: want auto, on or off", o.PathStyle)},
 		{o.SSE == "" || o.SSE == "s3" || o.SSE == "kms", fmt.Sprintf("server-side encryption %q: want s3 or kms", o.SSE)},
-		{o.KMSKey == "" || o.SSE == "kms", "a KMS key without server-side encryption kms"},
+		{o.KMSKey == "" || o.SSE == "kms", "a KMS key requires server-side encryption kms"},
 		{o.Checksum == "" || o.Checksum == "sha256" || o.Checksum == "none", fmt.Sprintf("checksum %q: want sha256 or none", o.Checksum)},
 		{o.PartSize >= minPartSize, fmt.Sprintf("part size %d: less than %d", o.PartSize, minPartSize)},
-		{o.LockFor >= 0 && o.UploadLimit >= 0 && o.DownloadLimit >= 0 && o.Retries >= 0, "a negative limit"},
+		{o.LockFor >= 0 && o.UploadLimit >= 0 && o.DownloadLimit >= 0 && o.Retries >= 0, "a limit is negative"},
 	} {
 		if !c.ok {
 			return errors.New(c.what)

@@ -68,7 +68,7 @@ func readCAs(path string) (*x509.CertPool, error) {
 		return nil, fmt.Errorf("read the system's certificates: %w", err)
 	}
 	if !roots.AppendCertsFromPEM(textfile.Normalize(pem)) {
-		return nil, fmt.Errorf("read CA file: %s holds no certificate", path)
+		return nil, fmt.Errorf("read CA file: %s contains no certificate", path)
 	}
 	return roots, nil
 }

@@ -35,7 +35,7 @@ func ParseURL(raw string) (Options, error) {
 	}
 	switch {
 	case u.Scheme == "s3" && namesServer(u):
-		return Options{}, fmt.Errorf("%s is a server, but s3:// wants a bucket: write https://%[1]s%s, or http:// for a server without TLS", u.Host, u.Path)
+		return Options{}, fmt.Errorf("%s is a server, but s3:// expects a bucket: write https://%[1]s%s, or http:// for a server without TLS", u.Host, u.Path)
 	case u.Scheme == "s3":
 		return Options{Bucket: u.Host, Prefix: path}, nil
 	case u.Scheme != "http" && u.Scheme != "https", path == "":

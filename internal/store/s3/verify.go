@@ -13,7 +13,7 @@ import (
 
 // ErrChecksum is returned by a reader of Get instead of io.EOF if the body does
 // not have the SHA-256 that the server stores.
-var ErrChecksum = errors.New("the object does not have its checksum")
+var ErrChecksum = errors.New("the object does not match its checksum")
 
 // partKey is the metadata with the size of the first part in bytes.
 const partKey = "Swarmdr-Part"

@@ -101,11 +101,11 @@ func TestIdentityLineAndCause(t *testing.T) {
 	p := agePair(t)
 	for line, want := range map[string]string{
 		p.public:                                "it is a public key",
-		p.private[:60]:                          "malformed age identity: it is cut off",
+		p.private[:60]:                          "malformed age identity: it is truncated",
 		strings.TrimSpace(p.private) + " # ops": "malformed age identity: more text follows",
 		"key: " + p.private:                     "not an age identity",
-		"SWMKEY-1-abc":                          "it is the unlock key",
-		plugin.EncodeIdentity("yubikey", []byte{1})[:22]: "malformed age identity: it is cut off",
+		"SWMKEY-1-abc":                          "it is a swarm unlock key",
+		plugin.EncodeIdentity("yubikey", []byte{1})[:22]: "malformed age identity: it is truncated",
 	} {
 		_, err := agekey.ParseIdentities([]byte("# keys\r\n\r\n"+p.private+line), nil)
 		if err == nil || !strings.HasPrefix(err.Error(), "line 4: "+want) || strings.Contains(err.Error(), p.private[20:30]) {

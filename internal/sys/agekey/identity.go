@@ -16,8 +16,8 @@ import (
 
 // Errors of ParseIdentities for a file that is itself encrypted.
 var (
-	ErrNeedPassphrase = errors.New("the identity is encrypted: its passphrase is needed")
-	ErrBadPassphrase  = errors.New("the passphrase does not open the identity")
+	ErrNeedPassphrase = errors.New("the identity is encrypted and needs its passphrase")
+	ErrBadPassphrase  = errors.New("the passphrase does not decrypt the identity")
 )
 
 const (
@@ -66,7 +66,7 @@ func plainIdentities(file []byte) ([]age.Identity, error) {
 		all = append(all, ids...)
 	}
 	if len(all) == 0 {
-		return nil, errors.New("the file holds no key")
+		return nil, errors.New("the file contains no key")
 	}
 	return all, nil
 }
@@ -75,20 +75,20 @@ func plainIdentities(file []byte) ([]age.Identity, error) {
 func identityProblem(line string) string {
 	switch {
 	case strings.HasPrefix(line, "age1"), strings.HasPrefix(line, "ssh-"):
-		return "it is a public key, want the private one"
+		return "it is a public key, but a private key is required"
 	case strings.HasPrefix(line, "SWMKEY-"):
-		return "it is the unlock key of a swarm, want an age identity"
+		return "it is a swarm unlock key, but an age identity is required"
 	case strings.HasPrefix(line, "PuTTY-User-Key-File"):
-		return "it is a key of PuTTY: export it as an OpenSSH key"
+		return "it is a PuTTY key: export it as an OpenSSH key"
 	case !strings.HasPrefix(line, secretPrefix) && !strings.HasPrefix(line, pluginPrefix):
 		return "not an age identity: it does not begin with " + strings.TrimSuffix(secretPrefix, "-")
 	case len(strings.Fields(line)) > 1:
 		return "malformed age identity: more text follows it on the line"
 	}
-	return "malformed age identity: it is cut off or mistyped"
+	return "malformed age identity: it is truncated or mistyped"
 }
 
-// openIdentityFile opens what `age -p` wrote.
+// openIdentityFile decrypts what `age -p` wrote.
 func openIdentityFile(file io.Reader, passphrase func() ([]byte, error)) ([]age.Identity, error) {
 	secret, err := askPassphrase(passphrase)
 	if err != nil {
@@ -103,11 +103,11 @@ func openIdentityFile(file io.Reader, passphrase func() ([]byte, error)) ([]age.
 		return nil, passphraseError(noMatch)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("open encrypted file: %v", err)
+		return nil, fmt.Errorf("decrypt file: %v", err)
 	}
 	text, err := io.ReadAll(plain)
 	if err != nil {
-		return nil, fmt.Errorf("open encrypted file: %v", err)
+		return nil, fmt.Errorf("decrypt file: %v", err)
 	}
 	return plainIdentities(text)
 }

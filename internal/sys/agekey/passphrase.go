@@ -13,9 +13,9 @@ import (
 // second.
 const workFactor = 18
 
-var errPassphrase = errors.New("a passphrase is one line and not empty")
+var errPassphrase = errors.New("a passphrase must be a single, non-empty line")
 
-// PassphraseRecipient seals to the passphrase in a file.
+// PassphraseRecipient encrypts to the passphrase in a file.
 func PassphraseRecipient(file []byte) (age.Recipient, error) {
 	text, err := passphraseText(textfile.Normalize(file))
 	if err != nil {
@@ -29,7 +29,7 @@ func PassphraseRecipient(file []byte) (age.Recipient, error) {
 	return key, nil
 }
 
-// PassphraseIdentities opens what was sealed to the passphrase in a file. Earlier
+// PassphraseIdentities decrypts what was encrypted to the passphrase in a file. Earlier
 // versions took a byte-order mark for a part of the passphrase, so that is tried too.
 func PassphraseIdentities(file []byte) ([]age.Identity, error) {
 	text, err := passphraseText(textfile.Normalize(file))

@@ -122,7 +122,7 @@ func (k *pluginKey) run(use func(*plugin.ClientUI) error) error {
 		}
 	case <-timeout:
 	}
-	return fmt.Errorf("%w age-plugin-%s: it did not answer within %s", ErrPlugin, k.name, pluginTimeout)
+	return fmt.Errorf("%w age-plugin-%s: it did not respond within %s", ErrPlugin, k.name, pluginTimeout)
 }
 
 // pluginSession is one run of a plugin.

@@ -1,4 +1,4 @@
-// Package agekey parses the keys that snapshots and escrows are sealed to and opened
+// Package agekey parses the keys that snapshots and escrows are encrypted to and decrypted
 // with. Every command uses it, so all accept the same keys. Its errors never quote a
 // key: it may be a private one in the wrong place.
 package agekey
@@ -11,6 +11,8 @@ import (
 	"filippo.io/age"
 	"filippo.io/age/plugin"
 	"filippo.io/age/tag"
+
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // ErrMixed is returned for recipients that age refuses to combine.
@@ -31,7 +33,7 @@ func ParseRecipient(text string) (public string, key age.Recipient, err error) {
 	text = strings.TrimSpace(text)
 	switch {
 	case strings.Contains(text, "PRIVATE KEY") || strings.Contains(text, secretPrefix) || strings.HasPrefix(text, pluginPrefix):
-		return "", nil, errors.New("it is a private key, want the public one")
+		return "", nil, errors.New("it is a private key, but a public key is required")
 	case strings.Contains(text, "\n"):
 		return "", nil, errors.New("malformed: it has several lines, want one key")
 	case strings.HasPrefix(text, "age1"):
@@ -40,7 +42,7 @@ func ParseRecipient(text string) (public string, key age.Recipient, err error) {
 	case strings.HasPrefix(text, "ssh-"):
 		return parseSSHRecipient(text)
 	case text == PassphraseName:
-		return "", nil, fmt.Errorf("%w: a passphrase stands alone", ErrMixed)
+		return "", nil, fmt.Errorf("%w: a passphrase must be the only recipient", ErrMixed)
 	}
 	return "", nil, errors.New("not a public key that begins with age1, ssh-ed25519 or ssh-rsa")
 }
@@ -80,7 +82,7 @@ func CheckMix(public []string) error {
 		}
 	}
 	if strong > 0 && others > 0 {
-		return fmt.Errorf("%w: %d post-quantum keys with %d others", ErrMixed, strong, others)
+		return fmt.Errorf("%w: %s with %s", ErrMixed, words.Count(strong, "post-quantum key", "post-quantum keys"), words.Count(others, "other", "others"))
 	}
 	return nil
 }

@@ -29,7 +29,7 @@ func parseSSHRecipient(line string) (public string, key age.Recipient, err error
 	case ssh.KeyAlgoRSA:
 		key, err = agessh.NewRSARecipient(parsed)
 	default:
-		return "", nil, fmt.Errorf("ssh key of type %q: age seals to ssh-ed25519 and ssh-rsa", kind)
+		return "", nil, fmt.Errorf("ssh key of type %q: age supports only ssh-ed25519 and ssh-rsa", kind)
 	}
 	if err != nil {
 		return "", nil, fmt.Errorf("use ssh public key: %v", err)

@@ -59,7 +59,7 @@ func renameNoReplace(from, to string) error {
 // missing: renameat2(EXCHANGE), fsync(dir).
 func Exchange(a, b string) error {
 	if filepath.Dir(a) != filepath.Dir(b) {
-		return fmt.Errorf("exchange %s and %s: not in one directory", a, b)
+		return fmt.Errorf("exchange %s and %s: not in the same directory", a, b)
 	}
 	if err := unix.Renameat2(unix.AT_FDCWD, a, unix.AT_FDCWD, b, unix.RENAME_EXCHANGE); err != nil {
 		return fmt.Errorf("exchange %s and %s: %w", a, b, err)
@@ -100,7 +100,7 @@ func SyncFileSystem(dir string) error {
 	return nil
 }
 
-// RemoveFile removes a file, never a directory. A missing one is no error.
+// RemoveFile removes a file, never a directory. A missing one is not an error.
 func RemoveFile(path string) error {
 	if err := unix.Unlink(path); err != nil {
 		return ignoreMissing(&fs.PathError{Op: "remove", Path: path, Err: err})
@@ -108,7 +108,7 @@ func RemoveFile(path string) error {
 	return SyncDir(filepath.Dir(path))
 }
 
-// Remove removes a file or a whole directory. A missing one is no error.
+// Remove removes a file or a whole directory. A missing one is not an error.
 func Remove(path string) error {
 	if err := os.RemoveAll(path); err != nil {
 		return err

@@ -54,7 +54,7 @@ func RemovePartial(path string) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("look for what writers of %s left: %w", path, err)
+		return fmt.Errorf("find leftover temporary files of %s: %w", path, err)
 	}
 	for _, e := range entries {
 		rest, ok := strings.CutPrefix(e.Name(), prefix)
@@ -64,7 +64,7 @@ func RemovePartial(path string) error {
 			continue
 		}
 		if err := os.RemoveAll(filepath.Join(filepath.Dir(path), e.Name())); err != nil {
-			return fmt.Errorf("remove what a killed writer left: %w", err)
+			return fmt.Errorf("remove leftover temporary file: %w", err)
 		}
 	}
 	return nil

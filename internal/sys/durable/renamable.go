@@ -62,7 +62,7 @@ func checkLowerLayer(dir string) error {
 		}
 		for layer := range strings.SplitSeq(layers, ":") {
 			if _, err := os.Stat(filepath.Join(layer, at.Root, below)); layer != "" && err == nil {
-				return fmt.Errorf("%s lies in a lower layer of the overlay at %s", dir, at.Mountpoint)
+				return fmt.Errorf("%s is in a lower layer of the overlay at %s", dir, at.Mountpoint)
 			}
 		}
 	}

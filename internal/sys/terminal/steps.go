@@ -18,7 +18,7 @@ type Steps struct{ pipe *os.File }
 func OpenSteps(fd int) (Steps, error) {
 	var st syscall.Stat_t
 	if fd <= syscall.Stderr || syscall.Fstat(fd, &st) != nil || st.Mode&syscall.S_IFMT != syscall.S_IFIFO {
-		return Steps{}, fmt.Errorf("file descriptor %d is not a pipe of its own", fd)
+		return Steps{}, fmt.Errorf("file descriptor %d is not a dedicated pipe", fd)
 	}
 	syscall.CloseOnExec(fd)
 	return Steps{os.NewFile(uintptr(fd), "progress")}, nil

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // These have fixed lengths, regardless of leap years and daylight saving time.
@@ -144,7 +146,7 @@ func DurationWords(d time.Duration) string {
 	var terms []string
 	for _, u := range durationUnits {
 		if n := d / u.length; n != 0 && u.length <= Day {
-			terms, d = append(terms, count(int64(max(n, -n)), u.word)), d%u.length
+			terms, d = append(terms, words.Count(int64(max(n, -n)), u.word, u.word+"s")), d%u.length
 		}
 	}
 	return sign + strings.Join(terms, " ")
@@ -154,7 +156,7 @@ func DurationWords(d time.Duration) string {
 func AgeWords(d time.Duration) string {
 	for _, u := range durationUnits {
 		if u.length <= Day && d >= 2*u.length || u.length == time.Second {
-			return count(int64(d/u.length), u.word)
+			return words.Count(int64(d/u.length), u.word, u.word+"s")
 		}
 	}
 	return ""
@@ -164,9 +166,9 @@ func AgeWords(d time.Duration) string {
 func Age(d time.Duration) string {
 	switch {
 	case d >= 2*Year:
-		return count(int64(d/Year), "year")
+		return words.Count(int64(d/Year), "year", "years")
 	case d >= 2*Day:
-		return count(int64(d/Day), "day")
+		return words.Count(int64(d/Day), "day", "days")
 	case d >= 2*time.Hour:
 		return fmt.Sprintf("%d h", d/time.Hour)
 	case d >= 2*time.Minute:
@@ -190,11 +192,4 @@ func Latency(d time.Duration) string {
 		return Seconds(d)
 	}
 	return fmt.Sprintf("%.3g ms", float64(d.Round(time.Microsecond))/float64(time.Millisecond))
-}
-
-func count(n int64, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprintf("%d %s", n, noun)
 }

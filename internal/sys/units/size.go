@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 var (
@@ -38,7 +40,7 @@ func SizeWords(n int64) string {
 			return fmt.Sprintf("%d %s", n/unit, name)
 		}
 	}
-	return count(n, "byte")
+	return words.Count(n, "byte", "bytes")
 }
 
 // BinarySize is exact and compact, as in a Compose file: "512MiB", "1000B".

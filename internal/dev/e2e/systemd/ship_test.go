@@ -40,7 +40,7 @@ func TestShippingAfterARewind(t *testing.T) {
 func (h agentHost) wantShipped(t *testing.T, chains int, name string) (secrets string) {
 	t.Helper()
 	require.Eventually(t, "the shipper makes its snapshot", func() error {
-		if journal := h.must(t, "journalctl", "--no-pager", "-u", agentUnit); strings.Count(journal, "the hot snapshot is stored") < chains {
+		if journal := h.must(t, "journalctl", "--no-pager", "-u", agentUnit); strings.Count(journal, "hot snapshot stored") < chains {
 			return fmt.Errorf("the journal has\n%s", journal)
 		}
 		return nil

@@ -166,7 +166,7 @@ func (w *walk) rare(m *Message, raw []byte, begin int) (o op, at int) {
 	case wire == wireBytes && f.list && f.scalar():
 		return op{step: stepDone}, packedEnd(raw, at)
 	}
-	w.offset, w.what = begin, "field of another wire type than that of its type"
+	w.offset, w.what = begin, "field has the wrong wire type"
 	return o, badTag
 }
 

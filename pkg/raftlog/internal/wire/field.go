@@ -25,7 +25,7 @@ const (
 func reason(at int) string {
 	switch at {
 	case cutOff:
-		return "field reaches beyond the end of its message"
+		return "field extends beyond the end of its message"
 	case overlong:
 		return "varint of more than ten bytes"
 	case badEnd:
