@@ -1,8 +1,8 @@
-# This one restarts every container on the managers: switch it on only if you want that.
-# Every night, by one agent for all managers: a cold copy of each, one after
-# another, followers first, while the others keep the quorum. In UTC, so that no
-# change of the clocks is met. A manager whose stop could separate a service from its
-# data gets a hot copy; with --mode cold the run would fail instead.
+# This schedule restarts every container on the managers. Enable it only if you accept that.
+# Every night, one agent makes a cold backup of each manager in turn, followers first,
+# while the others keep the quorum. It uses UTC to avoid daylight saving changes.
+# A manager whose stop could separate a service from its data gets a hot backup.
+# With --mode cold, the run would fail instead.
 schedules:
   - name: cold
     cron: "17 2 * * *"

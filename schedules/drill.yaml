@@ -1,6 +1,6 @@
-# Every Sunday: the newest snapshot is recovered in an engine that
-# is thrown away after it. Its manager needs the identity: see drill in the
-# configuration. It costs some seconds, and memory: swarmdr drill --help tells how much.
+# Every Sunday: recover the newest snapshot in a temporary Docker Engine.
+# The manager needs the identity: see drill in the configuration.
+# A drill takes some seconds. For its memory use, see swarmdr drill --help.
 schedules:
   - name: drill
     cron: "40 4 * * 0"

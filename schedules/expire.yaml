@@ -1,5 +1,5 @@
-# Every day, after the verification: what the retention of the
-# configuration does not keep goes, from every store.
+# Every day, after the verification: remove the snapshots that the retention
+# policy does not keep, from every store.
 schedules:
   - name: expire
     cron: "10 6 * * *"

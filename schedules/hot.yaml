@@ -1,4 +1,4 @@
-# Every quarter of an hour, on each manager: a copy that stops nothing.
+# Every 15 minutes, on each manager: a hot backup, which stops nothing.
 schedules:
   - name: hot
     cron: "*/15 * * * *"

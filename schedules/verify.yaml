@@ -1,5 +1,5 @@
-# Every day: a tenth of the archives of each store, another one each
-# day, and whether the snapshots follow from each other. What is bad is marked.
+# Every day: verify a different tenth of the archives of each store, and check
+# the history for gaps and forks. Bad snapshots are marked.
 schedules:
   - name: verify
     cron: "10 5 * * *"
