@@ -96,7 +96,7 @@ func (a *Agent) Serve(ctx context.Context, reload <-chan os.Signal) error {
 	defer a.agents.Close()
 	server, err := rpc.Listen(a.serverOptions())
 	if err != nil {
-		return fmt.Errorf("answer others: %w", err)
+		return fmt.Errorf("serve other agents: %w", err)
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	start := func(name string, part func(context.Context) error) {
@@ -114,9 +114,9 @@ func (a *Agent) Serve(ctx context.Context, reload <-chan os.Signal) error {
 	start("list the stores", a.store.run)
 	start("update the kit", a.kit.run)
 	start("read the log", a.changes.run)
-	start("restart the engine", a.restartEngine)
+	start("restart dockerd", a.restartEngine)
 	start("resume paused tasks", a.resumeTasks)
-	start("keep the engine stopped", a.keepHeld)
+	start("keep dockerd stopped", a.keepHeld)
 	start("unlock at start", a.unlockAtStart)
 	start("exchange signers", a.syncSigners)
 	start("track the CA", a.roots.run)

@@ -100,7 +100,7 @@ func (l *checker) neverRan(nodeID string) bool {
 }
 
 // errDemoted means that the engine has discarded its log.
-var errDemoted = errors.New("this node is no manager any more")
+var errDemoted = errors.New("this node is no longer a manager")
 
 var errWorker = errors.New("this node is a worker")
 

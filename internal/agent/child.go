@@ -40,13 +40,13 @@ type childResult struct {
 // program is this executable, and the environment of its children.
 type program struct {
 	path string
-	env  []string // nil for that of this process
+	env  []string // nil to inherit from this process
 }
 
 func ownProgram() (program, error) {
 	path, err := os.Executable()
 	if err != nil {
-		return program{}, fmt.Errorf("find own program: %w", err)
+		return program{}, fmt.Errorf("find the swarmdr executable: %w", err)
 	}
 	return program{path: path}, nil
 }
@@ -134,7 +134,7 @@ func exitCode(cmd *exec.Cmd, err error) int {
 func failureReason(ctx context.Context, err error, message string) string {
 	switch {
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return strings.TrimSuffix("it took longer than its timeout: "+message, ": ")
+		return strings.TrimSuffix("timed out: "+message, ": ")
 	case ctx.Err() != nil && message != "interrupted":
 		return strings.TrimSuffix("interrupted: "+message, ": ")
 	case message != "":
@@ -142,7 +142,7 @@ func failureReason(ctx context.Context, err error, message string) string {
 	case err != nil:
 		return err.Error()
 	}
-	return "it said nothing"
+	return "no error output"
 }
 
 // firstLine returns the first line of an error, with control characters escaped.

@@ -55,7 +55,7 @@ func TestChildTimeout(t *testing.T) {
 	r.wantFile("file", "runs")
 	pass()
 	e := <-ran
-	if e.exit != 130 || e.err != "it took longer than its timeout: interrupted" {
+	if e.exit != 130 || e.err != "timed out: interrupted" {
 		t.Errorf("%v", e)
 	}
 	r.wantFile("file", "the engine is up")

@@ -35,7 +35,7 @@ const (
 // Errors of AutopilotStatus.
 var (
 	ErrAutopilotOff  = errors.New("the autopilot is not configured")
-	ErrAutopilotIdle = errors.New("the agent here runs no autopilot")
+	ErrAutopilotIdle = errors.New("the local agent does not run the autopilot")
 )
 
 // ReadRecords returns the report of this host's agent, if it answers within the timeout, and

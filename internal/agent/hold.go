@@ -54,15 +54,15 @@ func (a *Agent) Hold(ctx context.Context, r rpc.HoldRequest) (recovery.Position,
 	})
 	switch {
 	case errors.Is(err, recovery.ErrQuorumAlive):
-		log.Warn("the engine was not stopped for the recovery of another manager", "err", err)
+		log.Warn("dockerd was not stopped for the recovery of another manager", "err", err)
 		return recovery.Position{}, rpc.ErrLeads
 	case errors.Is(err, recovery.ErrHeld):
 		return recovery.Position{}, fmt.Errorf("%w: %v", rpc.ErrHeld, err)
 	case err != nil:
-		log.Error("the engine cannot be stopped for the recovery of another manager", "err", err)
+		log.Error("dockerd cannot be stopped for the recovery of another manager", "err", err)
 		return recovery.Position{}, err
 	}
-	log.Warn("the agent keeps the engine stopped for the recovery of another manager")
+	log.Warn("the agent keeps dockerd stopped for the recovery of another manager")
 	return a.readPosition(ctx)
 }
 
@@ -71,7 +71,7 @@ func (a *Agent) Release(ctx context.Context, r rpc.HoldRequest) (recovery.Positi
 	err := a.withOutage(func(o *dockerd.Outage) error {
 		released, err := o.Release(ctx, r.From)
 		if released != nil {
-			a.log.Warn("the engine was started again by the recovery that held it", "recovery", released.Token)
+			a.log.Warn("dockerd was started again by the recovery that kept it stopped", "recovery", released.Token)
 		}
 		return err
 	})
@@ -103,7 +103,7 @@ func (a *Agent) withOutage(do func(*dockerd.Outage) error) error {
 func (a *Agent) keepHeld(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if err := a.enforceHold(ctx); err != nil && ctx.Err() == nil {
-			a.log.Error("cannot keep the engine stopped for a recovery, or start it afterwards", "err", err)
+			a.log.Error("cannot keep dockerd stopped for a recovery, or start it afterwards", "err", err)
 		}
 		_ = await.Sleep(ctx, holdInterval)
 	}
@@ -129,7 +129,7 @@ func (a *Agent) stopHeld(ctx context.Context, h *recovery.Hold) error {
 	return a.withOutage(func(o *dockerd.Outage) error {
 		ran, err := o.KeepHeld(ctx)
 		if ran && err == nil {
-			a.log.Warn("somebody started the engine while a recovery holds it: the agent stopped it again; `swarmdr recover unfence` ends that", "recovery", h.Token, "of", h.From)
+			a.log.Warn("dockerd was started while a recovery keeps it stopped, so the agent stopped it again. To release it, run `swarmdr recover unfence`", "recovery", h.Token, "of", h.From)
 		}
 		return err
 	})
@@ -139,7 +139,7 @@ func (a *Agent) startReleased(ctx context.Context) error {
 	return a.withOutage(func(o *dockerd.Outage) error {
 		h, err := o.FinishRelease(ctx)
 		if h != nil && err == nil {
-			a.log.Warn("the agent finished an interrupted release from a recovery, and started the engine", "recovery", h.Token, "of", h.From)
+			a.log.Warn("the agent finished an interrupted release from a recovery, and started dockerd", "recovery", h.Token, "of", h.From)
 		}
 		return err
 	})
@@ -154,12 +154,12 @@ func (a *Agent) restartEngine(ctx context.Context) error {
 		err := a.withOutage(func(o *dockerd.Outage) error {
 			restarted, err := o.RestartAfterCrash(ctx, true)
 			if restarted {
-				a.log.Warn("an earlier run was killed while the engine was down: swarmdr started it again")
+				a.log.Warn("an earlier run was killed while dockerd was stopped, so swarmdr started it again")
 			}
 			return err
 		})
 		if err != nil && ctx.Err() == nil {
-			a.log.Error("an earlier run left the engine down, and it does not come up", "err", err)
+			a.log.Error("an earlier run left dockerd stopped, and dockerd does not start", "err", err)
 		}
 		return err == nil, nil
 	})

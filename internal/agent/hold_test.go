@@ -76,7 +76,7 @@ func TestRestartEngine(t *testing.T) {
 	if since, err := dockerd.OutageSince(r.cfg.StateDir); err != nil || !since.IsZero() || r.calls("start") != 4 {
 		t.Errorf("stopped since %v, %d starts, %v", since, r.calls("start"), err)
 	}
-	if !strings.Contains(r.log.String(), "an earlier run was killed while the engine was down") {
+	if !strings.Contains(r.log.String(), "an earlier run was killed while dockerd was stopped") {
 		t.Errorf("the restart is not logged:\n%s", r.log)
 	}
 }

@@ -71,7 +71,7 @@ func (a *Agent) job(ctx context.Context, slot schedule.Slot) schedule.Run {
 			return schedule.Run{Skipped: a.hostOf(by) + " has this slot"}
 		}
 	}
-	a.log.Info("a schedule begins", "schedule", s.Name, "run", strings.Join(s.Run, " "), "slot", slot.At)
+	a.log.Info("a schedule has started", "schedule", s.Name, "run", strings.Join(s.Run, " "), "slot", slot.At)
 	begin := time.Now()
 	e := a.program.run(ctx, maxKeptOutput, nil, s.Run...)
 	a.recordJob(s, begin, e)

@@ -52,7 +52,7 @@ func (t *notifier) failing() []string {
 	t.mu.Unlock()
 	switch {
 	case unread != nil:
-		return []string{"nobody can be notified: " + unread.Error()}
+		return []string{"notifications cannot be sent: " + unread.Error()}
 	case n == nil:
 		return nil
 	}
@@ -64,7 +64,7 @@ func (t *notifier) run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		n, err := t.open(ctx)
 		if err != nil {
-			t.a.log.Error("nobody can be notified", "err", err)
+			t.a.log.Error("notifications cannot be sent", "err", err)
 			t.waitForRetry(ctx)
 			continue
 		}

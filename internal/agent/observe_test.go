@@ -62,7 +62,7 @@ func TestObserverTimeout(t *testing.T) {
 	a := r.ready()
 	a.changes.timeout = 10 * time.Millisecond
 	a.changes.refresh(t.Context())
-	if text := a.watcher.report().ChangesError; !strings.Contains(text, "longer than its timeout") || !strings.Contains(r.log.String(), "a background read failed") {
+	if text := a.watcher.report().ChangesError; !strings.Contains(text, "timed out") || !strings.Contains(r.log.String(), "a background read failed") {
 		t.Errorf("%q\n%s", text, r.log)
 	}
 }

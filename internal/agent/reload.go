@@ -10,8 +10,8 @@ func (w *watcher) reload(ctx context.Context) {
 	w.sd.reloading()
 	status := w.result.Quorum.Sentence
 	if err := w.a.reloadConfig(ctx); err != nil {
-		w.a.log.Error("the new configuration is refused, the old one stays", "err", err)
-		status = "the new configuration is refused, the old one stays: " + err.Error()
+		w.a.log.Error("the new configuration was rejected, so the old one stays in effect", "err", err)
+		status = "the new configuration was rejected, so the old one stays in effect: " + err.Error()
 	}
 	w.publish()
 	w.sd.alive(status)
@@ -35,7 +35,7 @@ func (a *Agent) reloadConfig(ctx context.Context) error {
 	a.notifier.reload()
 	a.store.wake()
 	a.kit.wake()
-	a.log.Info("the configuration was read again")
+	a.log.Info("the configuration was reloaded")
 	return nil
 }
 

@@ -58,13 +58,13 @@ func (a *Agent) learnSigner(nodeID, signer string) error {
 }
 
 // syncSigners exchanges signers once with each manager. That covers those that were down
-// during a setup, or were set up at the same moment.
+// during a setup, or were set up at the same time.
 func (a *Agent) syncSigners(ctx context.Context) error {
 	done := map[string]bool{}
 	for {
 		for _, p := range a.roster.Peers() {
 			if a.config().TrustManagers && !done[p.NodeID] && p.NodeID != a.name() {
-				done[p.NodeID] = a.exchangeWith(ctx, p) == nil // a silent agent is a finding already
+				done[p.NodeID] = a.exchangeWith(ctx, p) == nil // an unreachable agent is a finding already
 			}
 		}
 		if err := await.Sleep(ctx, time.Duration(a.config().Agent.Interval)); err != nil {
@@ -85,7 +85,7 @@ func (a *Agent) exchangeWith(ctx context.Context, voter rpc.Peer) error {
 	return a.learnSigner(voter.NodeID, signer)
 }
 
-// agentOfVoter replaces the raft port in an entry of the roster by that of the agents.
+// agentOfVoter replaces the raft port in an entry of the roster with the agent port.
 func (a *Agent) agentOfVoter(voter rpc.Peer) rpc.Peer {
 	_, port, _ := net.SplitHostPort(a.initial.Agent.Listen) // empty: the usual one
 	return rpc.PeersOf([]rpc.Member{{NodeID: voter.NodeID, Hostname: voter.Hostname, Addr: voter.Addr}}, port)[0]

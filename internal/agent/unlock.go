@@ -92,7 +92,7 @@ func (a *Agent) checkMayUnlock() error {
 		return err
 	}
 	if since, err := dockerd.OutageSince(a.initial.StateDir); err != nil || !since.IsZero() {
-		return cmp.Or(err, errors.New("the command that stopped the engine unlocks it"))
+		return cmp.Or(err, errors.New("the command that stopped dockerd unlocks it"))
 	}
 	if r := a.Newest(); r == nil || !r.Local.KeyOpens {
 		return errors.New("the unlock key is missing or wrong: see `swarmdr key check`")
@@ -102,7 +102,7 @@ func (a *Agent) checkMayUnlock() error {
 
 func checkNoRecovery(stateDir string) error {
 	if hold, err := dockerd.ReadHold(stateDir); err != nil || hold != nil {
-		return cmp.Or(err, errors.New("it is held for the recovery of another manager"))
+		return cmp.Or(err, errors.New("it is kept stopped for the recovery of another manager"))
 	}
 	j, err := recovery.OpenJournal(stateDir)
 	switch {
@@ -173,11 +173,11 @@ func checkBallots(others []ballot) error {
 		case b.vote == rpc.VoteMember:
 			member = true
 		case b.vote == rpc.VoteRecovering:
-			doubt = fmt.Errorf("%s takes part in a recovery", b.name)
+			doubt = fmt.Errorf("%s is involved in a recovery", b.name)
 		case b.foreign:
 			doubt = fmt.Errorf("%s does not count it as a manager", b.name)
 		case b.vote == "" && b.running:
-			doubt = fmt.Errorf("%s runs, and its agent does not say whether this is still a manager", b.name)
+			doubt = fmt.Errorf("%s runs, and its agent does not report whether this node is still a manager", b.name)
 		case b.vote == rpc.VoteReady, b.running:
 			ready++
 		}
@@ -186,7 +186,7 @@ func checkBallots(others []ballot) error {
 		return nil
 	}
 	if needed := quorum.Majority(len(others) + 1); doubt == nil && ready < needed {
-		return fmt.Errorf("it waits for a majority: %d ready, %d needed", ready, needed)
+		return fmt.Errorf("waiting for a majority: %d ready, %d needed", ready, needed)
 	}
 	return doubt
 }

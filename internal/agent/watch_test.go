@@ -39,7 +39,7 @@ func TestUnreadableURLsAreReported(t *testing.T) {
 	r := newRig(t)
 	r.cfg.Notify.URLsFile = filepath.Join(r.dir, "urls")
 	n := newNotifier(r.agent())
-	if _, err := n.open(t.Context()); err == nil || !strings.Contains(strings.Join(n.failing(), ""), "nobody can be notified") {
+	if _, err := n.open(t.Context()); err == nil || !strings.Contains(strings.Join(n.failing(), ""), "notifications cannot be sent") {
 		t.Errorf("%v, %q", err, n.failing())
 	}
 	require.WriteFile(t, r.cfg.Notify.URLsFile, "ntfy://127.0.0.1/x\n")

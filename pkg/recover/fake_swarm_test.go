@@ -266,7 +266,7 @@ const callTimeout = time.Minute
 func (s *fakeSwarm) ForceNewCluster(_ context.Context, r ForceRequest) error {
 	if timeout := max(callTimeout, r.Limit); s.slowForce > timeout {
 		time.Sleep(timeout)
-		return fmt.Errorf("no answer from the engine: %w", context.DeadlineExceeded)
+		return fmt.Errorf("no answer from dockerd: %w", context.DeadlineExceeded)
 	}
 	time.Sleep(s.slowForce)
 	return s.effect(fmt.Sprintf("force %s autolock=%v", r.Advertise, r.Autolock), func() error {

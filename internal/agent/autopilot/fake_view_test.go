@@ -335,7 +335,7 @@ func (v fakeView) Call(ctx context.Context, p rpc.Peer, r membership.Request) (r
 func (v fakeView) follow(h *fakeHost, r membership.Request) {
 	switch r.Order {
 	case membership.OrderListen:
-		h.nonce, h.port.By, h.port.Error, h.portAt = r.Nonce, v.self.id, "no connection arrives", time.Now()
+		h.nonce, h.port.By, h.port.Error, h.portAt = r.Nonce, v.self.id, "no connection was received", time.Now()
 	case membership.OrderRestart:
 		h.joinAddr, h.readyAt = "", time.Now().Add(h.restartTime)
 		v.s.record(v.self, "restart", h)

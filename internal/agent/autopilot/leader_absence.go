@@ -47,7 +47,7 @@ func (a *absence) setVoters(self string, voters []membership.Node) {
 			a.addrs[n.ID] = n.Addr
 		}
 		if since, unreachable := a.since[n.ID]; unreachable && n.Reachable && !slices.Contains(a.taken, n.ID) && time.Since(since) > detectionTimeout {
-			a.since[n.ID] = time.Now() // it takes part: only the probes fail
+			a.since[n.ID] = time.Now() // it participates in raft: only the probes fail
 		}
 	}
 }

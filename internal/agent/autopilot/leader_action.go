@@ -64,7 +64,7 @@ func (a *action) run(ctx context.Context) error {
 	return fmt.Errorf("unknown step %q", a.step.Kind)
 }
 
-// updateNode proves that this agent still has the lease, and changes the node. The label
+// updateNode verifies that this agent still has the lease, and changes the node. The label
 // goes into the same write, so the log shows who made it.
 func (a *action) updateNode(ctx context.Context, id string, change func(*swarm.NodeSpec)) error {
 	if err := a.held.Renew(ctx); err != nil {
@@ -102,7 +102,7 @@ func (a *action) restart(ctx context.Context) error {
 		return err
 	}
 	defer a.absence.excuse(spare.ID)
-	return a.awaitNode(ctx, time.Minute, "it is not ready after its restart", func(n membership.Node) bool { return n.ID == spare.ID && n.Ready })
+	return a.awaitNode(ctx, time.Minute, "the spare is not ready after its restart", func(n membership.Node) bool { return n.ID == spare.ID && n.Ready })
 }
 
 // awaitNode waits until the swarm lists a node that matches.
@@ -133,7 +133,7 @@ func (a *action) invite(ctx context.Context) error {
 	if _, err := a.send(ctx, old.Host, invitation.NodeID, membership.Request{Order: membership.OrderRejoin, Invitation: invitation}); err != nil {
 		return err
 	}
-	return a.awaitNode(ctx, rejoinTimeout, "it has accepted the invitation, but has not joined: see the log of its agent", old.IsBackAs)
+	return a.awaitNode(ctx, rejoinTimeout, "the host has accepted the invitation, but has not joined. See the log of its agent", old.IsBackAs)
 }
 
 // leasedManager makes the writes of a recovery's steps through action.updateNode.

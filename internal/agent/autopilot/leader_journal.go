@@ -46,7 +46,7 @@ func readJournal(ctx context.Context, s JournalStore) (j membership.Journal, o l
 		return j, o, err
 	}
 	if err := json.Unmarshal([]byte(o.Labels[journalLabel]), &j); err != nil {
-		return j, o, fmt.Errorf("the config %s is not a journal of the autopilot, remove it: %v", JournalName, err)
+		return j, o, fmt.Errorf("the config %s is not an autopilot journal (%v). Remove that config", JournalName, err)
 	}
 	return j, o, nil
 }

@@ -65,7 +65,7 @@ func (p *Pilot) recallJournal(ctx context.Context, v *membership.View, cluster e
 	}
 }
 
-// updateJournal is UpdateJournal for a config that may be removed at any moment.
+// updateJournal is UpdateJournal for a config that may be removed at any time.
 func (p *Pilot) updateJournal(ctx context.Context, change func(*membership.Journal) error) error {
 	var written membership.Journal
 	err := UpdateJournal(ctx, p.o.Engine, func(j *membership.Journal) error {

@@ -24,7 +24,7 @@ import (
 
 const (
 	leasePurpose = "a step of the autopilot"
-	// busyInterval is the time between two rounds while a step may become due at any moment.
+	// busyInterval is the time between two rounds while a step may become due at any time.
 	busyInterval = time.Second
 	// apiTimeout bounds questions to the engine: without a leader it takes 20 s to answer.
 	apiTimeout = 8 * time.Second
@@ -219,7 +219,7 @@ func (p *Pilot) act(ctx context.Context, held *lease.Lease) error {
 	}
 }
 
-// runStep returns an error only if the journal cannot be written. That of the step goes
+// runStep returns an error only if the journal cannot be written. The step's error goes
 // into the journal.
 func (p *Pilot) runStep(ctx context.Context, a *action) error {
 	err := p.updateJournal(ctx, func(j *membership.Journal) error {
@@ -230,9 +230,9 @@ func (p *Pilot) runStep(ctx context.Context, a *action) error {
 		return a.held.Renew(ctx)
 	})
 	if err != nil {
-		return fmt.Errorf("note the step: %w", err)
+		return fmt.Errorf("record the step: %w", err)
 	}
-	p.o.Log.Warn("the autopilot begins", "step", a.step.Kind, "text", a.step.Text)
+	p.o.Log.Warn("the autopilot starts a step", "step", a.step.Kind, "text", a.step.Text)
 	if err := a.run(ctx); err != nil {
 		p.o.Log.Error("the autopilot has failed", "step", a.step.Kind, "err", err)
 		return p.endStep(ctx, a.held, a.view, membership.Failed, err.Error())

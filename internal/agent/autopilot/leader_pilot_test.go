@@ -37,7 +37,7 @@ func TestLeaderChangesNothing(t *testing.T) {
 		"the journal cannot be read": {func(s *fakeSwarm) { s.on("read "+JournalName, fail) }, errInjected.Error()},
 		"the cluster cannot be read": {func(s *fakeSwarm) { s.on("read cluster", fail) }, errInjected.Error()},
 		"the key cannot be read":     {func(s *fakeSwarm) { s.on("read key", fail) }, errInjected.Error()},
-		"the journal is damaged":     {func(s *fakeSwarm) { s.putConfig(JournalName, nil) }, "is not a journal of the autopilot"},
+		"the journal is damaged":     {func(s *fakeSwarm) { s.putConfig(JournalName, nil) }, "is not an autopilot journal"},
 
 		"the lease cannot be written":   {func(s *fakeSwarm) { s.on("write "+lease.Name, fail) }, "demote m3"},
 		"the journal cannot be written": {func(s *fakeSwarm) { s.on("write "+JournalName, fail) }, "demote m3"},

@@ -45,7 +45,7 @@ type SpareOptions struct {
 	Key func(context.Context) (unlock.Key, error)
 	// Restart stops and starts dockerd. It comes up even if this process is killed.
 	Restart func(context.Context) error
-	// Serving and Reaches are those of this host's pilot.
+	// Serving and Reaches come from this host's pilot.
 	Serving func() bool
 	Reaches func() []string
 	Log     *slog.Logger
@@ -129,7 +129,7 @@ func (s *Spare) withLock(ctx context.Context, work func(context.Context) error) 
 	}
 	defer lock.Close()
 	if s.isHeld() {
-		return errors.New("this host is held for a recovery")
+		return errors.New("dockerd on this host is kept stopped for a recovery")
 	}
 	return work(ctx)
 }

@@ -193,5 +193,5 @@ func TestPortCheck(t *testing.T) {
 	if got := check("wrong", "right"); got.Error != "" || got.By != "id-m1" || "127.0.0.1:"+got.Number != addr {
 		t.Errorf("with the nonce: %+v", got)
 	}
-	wantText(t, check("wrong").Error, "no connection arrives")
+	wantText(t, check("wrong").Error, "no connection was received")
 }

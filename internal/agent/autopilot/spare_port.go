@@ -14,7 +14,7 @@ import (
 // because dockerd needs that port if somebody promotes the node.
 const listenTimeout = 3 * time.Second
 
-// port proves that the leader reaches the manager port. A refused connection would prove
+// port verifies that the leader reaches the manager port. A refused connection would prove
 // nothing: a firewall may refuse it too.
 type port struct {
 	mu   sync.Mutex // held while the port is open
@@ -47,7 +47,7 @@ func awaitNonce(l *net.TCPListener, nonce string) error {
 	for {
 		conn, err := l.Accept()
 		if err != nil {
-			return errors.New("no connection arrives")
+			return errors.New("no connection was received")
 		}
 		// What fails here is a connection without the nonce.
 		_ = conn.SetDeadline(deadline)

@@ -33,7 +33,7 @@ const (
 var (
 	// errKeepsLog means that leaving could destroy writes that exist nowhere else.
 	errKeepsLog       = errors.New("its log is left alone")
-	errInvitationVoid = errors.New("the invitation no longer counts")
+	errInvitationVoid = errors.New("the invitation is no longer valid")
 )
 
 // rejoinNote is on disk from the invitation until the node has joined. After it has left, the
@@ -232,7 +232,7 @@ func (s *Spare) leave(ctx context.Context) error {
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	s.o.Log.Warn("dockerd does not leave, and is restarted", "err", err)
+	s.o.Log.Warn("dockerd did not leave the swarm: restarting it", "err", err)
 	if err := s.o.Restart(ctx); err != nil {
 		return fmt.Errorf("restart dockerd: %w", err)
 	}

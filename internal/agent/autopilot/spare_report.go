@@ -125,7 +125,7 @@ func (s *Spare) joinAddr(ctx context.Context, nodeID string) string {
 }
 
 // startedAfterJoin reports whether dockerd was surely started after it joined. Its API does
-// not say. But each start creates tmp in the data root anew (moby daemon.go,
+// not say. But each start recreates tmp in the data root (moby daemon.go,
 // prepareTempDir), and each join the directory of the certificates.
 func startedAfterJoin(dir string) bool {
 	joined := birthTime(filepath.Join(dir, nodecert.Dir))

@@ -66,7 +66,7 @@ func checkCounts(at string, r config.Retention, wrong func(field, text string)) 
 	counts := map[string]int{"last": r.Last, "hourly": r.Hourly, "daily": r.Daily, "weekly": r.Weekly, "monthly": r.Monthly, "yearly": r.Yearly}
 	for _, name := range slices.Sorted(maps.Keys(counts)) {
 		if counts[name] < 0 {
-			wrong(at+name, fmt.Sprintf("%d: want 0 or more; to keep all, give a large number", counts[name]))
+			wrong(at+name, fmt.Sprintf("%d: must be 0 or more. To keep all, set a large number", counts[name]))
 		}
 	}
 }
@@ -74,7 +74,7 @@ func checkCounts(at string, r config.Retention, wrong func(field, text string)) 
 // Keys checks recipients and trusted signers.
 func Keys(c *config.Config, wrong func(field, text string)) {
 	if c.Shipping.Every > 0 && len(c.Recipients) == 0 {
-		wrong("shipping.every", "shipping needs recipients to seal the log to")
+		wrong("shipping.every", "shipping needs recipients to encrypt the log to")
 	}
 	if _, err := snapshot.ParseRecipients(c.Recipients); errors.Is(err, snapshot.ErrMixedRecipients) {
 		wrong("recipients", err.Error())
@@ -97,7 +97,7 @@ func Keys(c *config.Config, wrong func(field, text string)) {
 // Notify checks the URLs in the configuration, not those in files.
 func Notify(c *config.Config, wrong func(field, text string)) {
 	if len(c.Notify.On) == 0 {
-		wrong("notify.on", "an empty list: leave it out to get all notifications, or leave out the URLs to get none")
+		wrong("notify.on", "the list is empty. Omit it to get all notifications, or omit the URLs to get none")
 	}
 	for i, url := range c.Notify.URLs {
 		if err := notify.CheckURL(url); err != nil {

@@ -91,7 +91,7 @@ func (e *entry) resume(s State) (interrupted *Run) {
 		return nil
 	}
 	run := *s.Open
-	run.Exit, run.Error = exitInterrupted, "interrupted: swarmdr ended while it ran"
+	run.Exit, run.Error = exitInterrupted, "interrupted: swarmdr exited during the run"
 	e.state = s.ended(run)
 	return &run
 }

@@ -17,7 +17,7 @@ import (
 // time since 0001-01-01 00:00 UTC, so that all hosts agree on them.
 //
 // When the clocks are put forward, slots in the skipped hour run once, at the
-// instant of the change. If another slot is at that moment, they run as one.
+// instant of the change. If another slot is at that instant, they run as one.
 //
 // When the clocks are put back, a slot in the repeated hour runs only the first
 // time. But a line for every hour (* in the hour field, @hourly) runs in both
@@ -37,7 +37,7 @@ type Line struct {
 
 // ErrNever is returned by Parse for a line that no day matches, such as 0 0 30 2
 // *.
-var ErrNever = errors.New("it never comes")
+var ErrNever = errors.New("no date matches it")
 
 // Parse reads a cron line. zone is a name such as Europe/Berlin; empty means
 // UTC.
@@ -72,11 +72,11 @@ const everyHour = 1<<24 - 1
 // location refuses Local, because it differs between hosts.
 func location(zone string) (*time.Location, error) {
 	if zone == "Local" {
-		return nil, errors.New("zone Local: name it, as Europe/Berlin: all managers must agree on it")
+		return nil, errors.New("zone Local can differ between managers. Use a name such as Europe/Berlin")
 	}
 	loc, err := time.LoadLocation(zone)
 	if err != nil {
-		return nil, fmt.Errorf("zone %q: there is no such time zone: want a name as Europe/Berlin, or UTC", zone)
+		return nil, fmt.Errorf("zone %q: there is no such time zone. Use a name such as Europe/Berlin, or UTC", zone)
 	}
 	return loc, nil
 }
@@ -84,7 +84,7 @@ func location(zone string) (*time.Location, error) {
 func parseEvery(text string) (time.Duration, error) {
 	span, err := units.ParseDuration(text)
 	if err != nil || span < time.Second || span%time.Second != 0 {
-		return 0, fmt.Errorf("cron line \"@every %s\": want whole seconds, as 90s, 1h30m or 1d12h", text)
+		return 0, fmt.Errorf("cron line \"@every %s\": must be whole seconds, such as 90s, 1h30m or 1d12h", text)
 	}
 	return span, nil
 }
@@ -99,7 +99,7 @@ func (l *Line) Spec() string { return l.spec }
 // Zone returns the name of the time zone.
 func (l *Line) Zone() string { return l.zone }
 
-// Next returns the first slot after a moment, in the zone of the line. It
+// Next returns the first slot after a given time, in the zone of the line. It
 // returns the zero time if there is none within forty years.
 func (l *Line) Next(after time.Time) time.Time {
 	after = after.In(l.loc)

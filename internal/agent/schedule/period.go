@@ -36,7 +36,7 @@ func offset(t time.Time) time.Duration {
 func wall(t time.Time, offset time.Duration) time.Time { return t.UTC().Add(offset) }
 
 // searchStart returns the local time after which to search for the next slot. after is
-// the last moment that was checked, in this period or just before it.
+// the last instant that was checked, in this period or just before it.
 func (p period) searchStart(after time.Time, hourly bool) time.Time {
 	from, change := wall(after, p.offset), wall(p.start, p.before).Add(-1)
 	switch {
@@ -51,7 +51,7 @@ func (p period) searchStart(after time.Time, hourly bool) time.Time {
 }
 
 // instant returns when a clock shows that local time. For a skipped time it
-// returns the moment of the change.
+// returns the time of the change.
 func (p period) instant(wall time.Time) time.Time {
 	t := wall.Add(-p.offset)
 	if !p.start.IsZero() && t.Before(p.start) {

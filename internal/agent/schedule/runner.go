@@ -68,7 +68,7 @@ var ErrUnknown = errors.New("there is no such schedule")
 
 // ErrRunning is returned by Start for a schedule that is already running or
 // waiting.
-var ErrRunning = errors.New("it runs already")
+var ErrRunning = errors.New("the schedule is already running")
 
 // NewRunner returns a runner without schedules; call Set. Run forgets the stored
 // states of schedules that are not set before it begins.

@@ -171,7 +171,7 @@ type agentReply struct {
 }
 
 // findVoters uses the API, then the known voters, then the log. Only the API shows the
-// leader and ghosts.
+// leader and stale nodes.
 func (o *Options) findVoters(ctx context.Context, api *apiQuery, end time.Time) (*survey, error) {
 	first, cancel := context.WithTimeout(ctx, time.Duration(float64(o.Timeout)*apiShare))
 	defer cancel()

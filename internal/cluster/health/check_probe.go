@@ -124,7 +124,7 @@ func (f *survey) majorityResponds() bool {
 func (f *survey) explainNoLeader() (why string, leaderless bool) {
 	switch err := f.apiErr; {
 	case errors.Is(err, engine.ErrUnavailable):
-		return "dockerd does not run here", false
+		return "dockerd is not running on this host", false
 	case errors.Is(err, engine.ErrNotManager):
 		return "dockerd here does not run the manager whose log is on its disk", false
 	case errors.Is(err, engine.ErrLocked):
@@ -178,7 +178,7 @@ func queryAgent(ctx context.Context, agents Agents, v quorum.Voter) agentReply {
 }
 
 // skew returns the smallest possible offset of a clock, given its reading at some
-// moment between begin and end.
+// instant between begin and end.
 func skew(at, begin, end time.Time) time.Duration {
 	switch {
 	case at.IsZero():

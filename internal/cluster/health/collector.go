@@ -87,7 +87,7 @@ func NewCollector(h *host.Host) (*Collector, error) {
 	return &Collector{host: h, client: client, monitor: monitor, log: MemberReader{Key: h.UnlockKey}}, nil
 }
 
-// Check judges the quorum. Its errors are those of Monitor.Check.
+// Check judges the quorum. It returns the same errors as Monitor.Check.
 func (c *Collector) Check(ctx context.Context, records Records) (Result, error) {
 	report := &records.Agent
 	result, err := c.monitor.Check(ctx, Options{
@@ -133,7 +133,7 @@ func (c *Collector) LoggedMembers(ctx context.Context) (Members, error) {
 	if c.Quiet {
 		level = slog.LevelInfo
 	}
-	slog.Log(ctx, level, "the log cannot be read: showing the managers that the engine knew last, without names", "err", err)
+	slog.Log(ctx, level, "the log cannot be read: showing the managers that dockerd last recorded, without names", "err", err)
 	for _, r := range known {
 		m.Voters = append(m.Voters, quorum.Voter{ID: r.NodeID, Addr: r.Addr})
 	}
@@ -189,7 +189,7 @@ func (c *Collector) CheckLease(ctx context.Context, q *Quorum) {
 	ctx, cancel := context.WithTimeout(ctx, stopLeaseTimeout)
 	defer cancel()
 	if h, err := lease.Current(ctx, c.client); err != nil {
-		q.Why = fmt.Sprintf("cannot determine whether somebody is stopping managers: %v", err)
+		q.Why = fmt.Sprintf("cannot determine whether another operation is stopping managers: %v", err)
 	} else {
 		q.Why = describeHolder(h, time.Now())
 	}
@@ -200,7 +200,7 @@ func describeHolder(h lease.Holder, now time.Time) string {
 	if LeaseFree(h, now) {
 		return ""
 	}
-	return "the right to stop managers is " + h.String()
+	return "the lease for stopping managers is " + h.String()
 }
 
 func (c *Collector) samplesFile() string {

@@ -168,7 +168,7 @@ func configOf(s dockerd.Settings) cause.Config {
 	return config
 }
 
-// Control returns the commands that stop and start dockerd: the configured ones, or those of systemd.
+// Control returns the commands that stop and start dockerd: the configured ones, or systemctl.
 // After a crash loop, systemd refuses to start a unit until its failures are reset.
 func Control(h *host.Host, s dockerd.Settings) cause.Control {
 	if e := h.Config.Engine; len(e.Stop) > 0 {

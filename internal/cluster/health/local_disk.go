@@ -48,7 +48,7 @@ func (l *Inspector) readLog(local *Local) error {
 func (l *Inspector) readDisk(local *Local) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(l.o.Dir, &st); err != nil {
-		local.addError(fmt.Errorf("ask for free space: %v", err))
+		local.addError(fmt.Errorf("read free disk space: %v", err))
 		return
 	}
 	local.DiskFree = int64(st.Bavail) * st.Bsize
@@ -134,7 +134,7 @@ func sameDevice(dir, beside string) error {
 		return fmt.Errorf("time a write to %s: %v", dir, err)
 	}
 	if a.Dev != b.Dev {
-		return fmt.Errorf("time a write to %s: it is another file system than the log's", dir)
+		return fmt.Errorf("time a write to %s: it is not on the same file system as the log", dir)
 	}
 	return nil
 }

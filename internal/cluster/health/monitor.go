@@ -63,7 +63,7 @@ func (m *Monitor) Check(ctx context.Context, o Options) (Result, error) {
 	return r, err
 }
 
-// Local inspects this manager. Its errors are those of Dir and Inspector.Inspect.
+// Local inspects this manager. It returns the errors of Dir and Inspector.Inspect.
 func (m *Monitor) Local(ctx context.Context) (Local, error) {
 	if m.o.CacheTTL > 0 {
 		ctx = context.WithoutCancel(ctx) // others wait for the result

@@ -24,7 +24,7 @@ type ShippingStore struct {
 	// Unshipped is the age of the oldest write that the store lacks, 0 without one.
 	Unshipped time.Duration `json:"unshipped_ns"`
 	Error     string        `json:"error,omitempty"`
-	// Unverified says that Error is that of the shipper's audit, so Index may not be recoverable.
+	// Unverified means that Error comes from the shipper's audit, so Index may not be recoverable.
 	Unverified bool `json:"unverified,omitempty"`
 	// Conflict is known only to the active shipper.
 	Conflict *quorum.Conflict `json:"conflict,omitempty"`

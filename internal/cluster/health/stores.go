@@ -174,7 +174,7 @@ func NewestTime(ctx context.Context, store snapshot.Store, prefix string, o snap
 	all, err := snapshot.NewestOfEach(ctx, store, prefix, o)
 	for _, n := range all {
 		for _, e := range unreadErrors(n) {
-			slog.Warn("a snapshot does not count", "store", store.URL(), "err", e)
+			slog.Warn("ignoring a snapshot", "store", store.URL(), "err", e)
 		}
 		if n.Manifest != nil && n.Entry.Name.Time().After(newest) {
 			newest = n.Entry.Name.Time()
@@ -191,7 +191,7 @@ func newestOf(all []listing) (newest []Snapshot, unread error) {
 		every, unread = append(every, h.snapshots...), errors.Join(unread, h.unread)
 	}
 	slices.SortStableFunc(every, func(a, b Snapshot) int {
-		return cmp.Or(b.At.Compare(a.At), cmp.Compare(b.Proof, a.Proof)) // proven before bad
+		return cmp.Or(b.At.Compare(a.At), cmp.Compare(b.Proof, a.Proof)) // verified before bad
 	})
 	for _, s := range every {
 		if !slices.ContainsFunc(newest, func(n Snapshot) bool { return n.NodeID == s.NodeID }) {
@@ -202,7 +202,7 @@ func newestOf(all []listing) (newest []Snapshot, unread error) {
 }
 
 // snapshotOf converts a snapshot for a health report. A manifest implies that the
-// snapshot was proven.
+// snapshot was verified.
 func snapshotOf(e snapshot.Entry, m *snapshot.Manifest) Snapshot {
 	proof := "proven"
 	if e.Bad {

@@ -44,7 +44,7 @@ type Entry struct {
 	Made bool `json:"made,omitempty"`
 	// Rotated is when another key was seen in its place.
 	Rotated time.Time `json:"rotated,omitzero"`
-	// Escrows are the files that it was sealed into.
+	// Escrows are the files with an encrypted copy of the key.
 	Escrows []string `json:"escrows,omitempty"`
 	// Copied is when the operator confirmed that a copy is kept off the managers.
 	Copied time.Time `json:"copied,omitzero"`
@@ -161,7 +161,7 @@ func (h *History) At(clusterID string, kekVersion uint64) *Entry {
 	return nil
 }
 
-// Escrowed records a file that the key was sealed into.
+// Escrowed records a file with an encrypted copy of the key.
 func (e *Entry) Escrowed(path string) {
 	if !slices.Contains(e.Escrows, path) {
 		e.Escrows = append(e.Escrows, path)

@@ -90,7 +90,7 @@ type Result struct {
 	// Rotated is false if an earlier run had rotated the key and was interrupted,
 	// and this run only finished its work.
 	Rotated bool `json:"rotated"`
-	// Saved are the files with the new key, sealed or unencrypted. Kept is the
+	// Saved are the files with the new key, encrypted or not. Kept is the
 	// file with the key that KeyFile had before.
 	Saved    []string `json:"saved"`
 	Kept     string   `json:"kept,omitempty"`
@@ -98,7 +98,7 @@ type Result struct {
 }
 
 // Run rotates the key, saves the new one before it does anything else, and waits
-// until the managers have adopted it. After an interruption at any moment, run
+// until the managers have adopted it. After an interruption at any point, run
 // it again: it then saves a key that was already rotated instead of rotating
 // again.
 //
@@ -231,7 +231,7 @@ func (r *Rotation) version(key unlock.Key) uint64 {
 	return r.cluster.Version
 }
 
-// escrow seals a key in the state directory. If the file exists, an earlier run
+// escrow stores an encrypted key in the state directory. If the file exists, an earlier run
 // wrote it: its name contains the fingerprint. If that one does not fit, because
 // recipients were added or removed, it stays and the key gets a second file.
 func (r *Rotation) escrow(key unlock.Key) (string, error) {

@@ -24,7 +24,7 @@ func prefix(key unlock.Key) string {
 	return strings.TrimPrefix(key.Fingerprint(), "SHA256:")[:12]
 }
 
-// Escrow seals the key to recipients into a new file at path, reads it back and
+// Escrow encrypts the key to recipients into a new file at path, reads it back and
 // checks it. If the check fails, it removes the file. fs.ErrExist is in the
 // error's tree if path exists.
 func Escrow(path string, key unlock.Key, recipients []string) error {
@@ -33,7 +33,7 @@ func Escrow(path string, key unlock.Key, recipients []string) error {
 		return err
 	}
 	if err := unlock.CheckEscrowFor(sealed, key, recipients); err != nil {
-		return fmt.Errorf("seal unlock key: %w", err)
+		return fmt.Errorf("encrypt unlock key: %w", err)
 	}
 	return create(path, sealed)
 }
@@ -58,7 +58,7 @@ func create(path string, data []byte) error {
 func readBack(path string, want []byte, undo func(string) error) error {
 	got, err := textfile.Read(path)
 	if err == nil && !bytes.Equal(got, want) {
-		err = errors.New("it holds something other than what was written")
+		err = errors.New("the content differs from what was written")
 	}
 	if err != nil {
 		return errors.Join(fmt.Errorf("read back %s: %w", path, err), undo(path))
@@ -83,7 +83,7 @@ func Replace(path string, key unlock.Key) (kept string, err error) {
 		return "", fmt.Errorf("keep the old unlock key: %w", err)
 	}
 	if again, err := Read(kept); err != nil || !again.Equal(old) {
-		return "", fmt.Errorf("keep the old unlock key: %s holds another one", kept)
+		return "", fmt.Errorf("keep the old unlock key: %s contains a different key", kept)
 	}
 	text, err := textfile.Read(path)
 	if err != nil {

@@ -23,7 +23,7 @@ const (
 
 // ErrNoAnswer is the error of an outcome if the engine did not even return its
 // state in time. Without a leader that takes 20 s.
-var ErrNoAnswer = errors.New("no answer from the engine: it may be waiting for a leader")
+var ErrNoAnswer = errors.New("no answer from dockerd: it may be waiting for a leader")
 
 // Engine is the API of one manager.
 type Engine interface {

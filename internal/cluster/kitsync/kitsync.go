@@ -35,7 +35,7 @@ const (
 
 // Options are optional.
 type Options struct {
-	// Dir and Cluster are those of this manager by default.
+	// Dir and Cluster default to this manager's.
 	Dir, Cluster string
 	// Key is the unlock key, if the caller has read it.
 	Key unlock.Key

@@ -45,7 +45,7 @@ type BackupRequest struct {
 // Validate refuses values that cannot be arguments of a command.
 func (r BackupRequest) Validate() error {
 	if r.Mode != "cold" && r.Mode != "hot" {
-		return fmt.Errorf("unknown mode %.20q: cold or hot", r.Mode)
+		return fmt.Errorf("unknown mode %.20q: must be cold or hot", r.Mode)
 	}
 	if !isWord(r.LeaseOwner) || !isWord(r.LeaseNonce) {
 		return fmt.Errorf("lease owner or nonce is malformed")

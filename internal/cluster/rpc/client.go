@@ -126,7 +126,7 @@ func (c *Client) dial(ctx context.Context, network, host string) (net.Conn, erro
 	return tlsConn, nil
 }
 
-var errEmpty = errors.New("its answer is empty")
+var errEmpty = errors.New("the response is empty")
 
 // required returns a field of the answer to a call that ended with err. If the call
 // succeeded and the field is nil, the error is missing.
@@ -198,13 +198,13 @@ func readAnswer(ctx context.Context, resp *http.Response) (answer, error) {
 func parseAnswer(data []byte) (answer, error) {
 	var ans answer
 	if err := json.Unmarshal(data, &ans); err != nil {
-		return answer{}, errors.New("its answer is not the JSON that was expected")
+		return answer{}, errors.New("the response is not the expected JSON")
 	}
 	switch {
 	case ans.Version > version:
 		return answer{}, fmt.Errorf("%w: %d, this is %d", ErrNewer, ans.Version, version)
 	case ans.Version < 1:
-		return answer{}, errors.New("its answer has no version")
+		return answer{}, errors.New("the response has no version")
 	case ans.Error != nil:
 		return ans, ans.Error.err()
 	}

@@ -94,7 +94,7 @@ func TestWhoIsNotAsked(t *testing.T) {
 		{"demoted", offering(s.ca.issue(node{id: "demoted"})), ErrUntrusted, "not a manager now"},
 		{"for clients alone", offering(s.ca.issue(node{id: m1, usages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})), ErrUntrusted, "usage"},
 		{"TLS 1.2", with(offering(s.ca.issue(node{id: m1})), func(c *tls.Config) { c.MaxVersion = tls.VersionTLS12 }), ErrNoAgent, "protocol version"},
-		{"no protocol", with(offering(s.ca.issue(node{id: m1})), func(c *tls.Config) { c.NextProtos = nil }), ErrUntrusted, "does not speak"},
+		{"no protocol", with(offering(s.ca.issue(node{id: m1})), func(c *tls.Config) { c.NextProtos = nil }), ErrUntrusted, "does not support"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			i := newImpostor(t, c.conf)

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-var errDisconnected = errors.New("the connection ended before the work did")
+var errDisconnected = errors.New("the connection closed before the operation finished")
 
 func (c caller) backup(ctx context.Context, base url.URL, r BackupRequest, onStep func(Step)) (BackupResult, error) {
 	if err := r.Validate(); err != nil {

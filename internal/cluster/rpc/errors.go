@@ -10,7 +10,7 @@ var (
 	// ErrNoIdentity is returned by calls of a Client, and by Identity.NodeID, if this
 	// node's certificate or key is unreadable. The error wraps the cause: fs.ErrNotExist,
 	// unlock.ErrLocked or unlock.ErrWrongKey.
-	ErrNoIdentity = errors.New("this node has no certificate for talking to other agents")
+	ErrNoIdentity = errors.New("this node has no certificate to authenticate to other agents")
 
 	// ErrUntrusted is returned by calls of a Client if the peer's certificate does not
 	// belong to a manager of this cluster.
@@ -22,7 +22,7 @@ var (
 
 	// ErrRefused is returned by calls of a Client if the other agent does not
 	// accept this node as a manager.
-	ErrRefused = errors.New("the agent there does not accept this node as a manager of its cluster")
+	ErrRefused = errors.New("the remote agent does not accept this node as a manager of its cluster")
 
 	// ErrNoAgent is returned by calls of a Client and of a Socket when nobody
 	// answers there.
@@ -34,11 +34,11 @@ var (
 
 	// ErrNewer is returned by calls of a Client and of a Socket if the agent uses
 	// a newer version of the protocol.
-	ErrNewer = errors.New("the agent speaks a newer version")
+	ErrNewer = errors.New("the agent uses a newer protocol version")
 
 	// ErrBusy is returned by a Backend, and by Client.Backup and Socket.Run, if
 	// the agent is already doing such work.
-	ErrBusy = errors.New("the agent is already doing that")
+	ErrBusy = errors.New("the agent is already running that operation")
 
 	// ErrUnknownSchedule is returned by Backend.Run and Socket.Run.
 	ErrUnknownSchedule = errors.New("no such schedule")
@@ -49,10 +49,10 @@ var (
 
 	// ErrHeld is returned by a Holder, and by Client.Hold, for a manager that is
 	// already stopped for the recovery of another one.
-	ErrHeld = errors.New("that manager is held for another recovery")
+	ErrHeld = errors.New("that manager is kept stopped for another recovery")
 
 	// ErrInUse is returned by Listen when another agent listens on the socket.
-	ErrInUse = errors.New("another agent listens there")
+	ErrInUse = errors.New("another agent is already listening")
 
 	// ErrNotLoopback is returned by Listen if other machines could reach the
 	// address of the plain listener.

@@ -64,7 +64,7 @@ func privateDir(dir string) error {
 		return err
 	}
 	if info.Mode().Perm()&0o022 != 0 {
-		return fmt.Errorf("others may write in %s (mode %o): chmod 0700 it", dir, info.Mode().Perm())
+		return fmt.Errorf("%s is writable by other users (mode %o). Set its mode to 0700", dir, info.Mode().Perm())
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ type Member struct {
 	Addr     string
 }
 
-// MembersOf omits ghosts.
+// MembersOf omits stale nodes.
 func MembersOf(managers []engine.Node) []Member {
 	var all []Member
 	for _, m := range managers {

@@ -84,7 +84,7 @@ func TestWhoIsRefused(t *testing.T) {
 		{"not yet valid", showing(s.ca.issue(node{from: ago(-1)})), "is not yet valid"},
 		{"another swarm", showing(other.issue(node{cluster: "anotheranotheranotheranot"})), "unknown authority"},
 		{"another CA with this cluster's names", showing(other.issue(node{})), "unknown authority"},
-		{"this CA with another cluster's name", showing(s.ca.issue(node{cluster: "anotheranotheranotheranot"})), "it is of cluster"},
+		{"this CA with another cluster's name", showing(s.ca.issue(node{cluster: "anotheranotheranotheranot"})), "it belongs to cluster"},
 		{"signed by itself with the same names", showing(selfSigned(t)), "unknown authority"},
 		{"signed by a manager", showing(signedByNode(s.ca)), "unknown authority"},
 		{"demoted", showing(s.ca.issue(node{id: "demoteddemoteddemoteddemo"})), "not a manager now"},
@@ -95,7 +95,7 @@ func TestWhoIsRefused(t *testing.T) {
 		{"no certificate", with(showing(good), func(c *tls.Config) { c.GetClientCertificate = nil }), "didn't provide a certificate"},
 		{"TLS 1.2", with(showing(good), func(c *tls.Config) { c.MaxVersion = tls.VersionTLS12 }), "unsupported versions"},
 		{"another protocol", with(showing(good), func(c *tls.Config) { c.NextProtos = []string{"h2"} }), "application protocol"},
-		{"no protocol", with(showing(good), func(c *tls.Config) { c.NextProtos = nil }), "does not speak"},
+		{"no protocol", with(showing(good), func(c *tls.Config) { c.NextProtos = nil }), "does not support"},
 		{"no TLS", nil, "does not look like a TLS handshake"},
 	}
 	for _, c := range cases {

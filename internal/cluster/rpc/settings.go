@@ -14,7 +14,7 @@ import (
 type Sharer interface {
 	// Settings returns what a new manager needs, or nil if this one does not share it.
 	Settings(caller string) (*Settings, error)
-	// ExchangeSigners learns the caller's signer and returns that of this manager.
+	// ExchangeSigners learns the caller's signer and returns this manager's signer.
 	ExchangeSigners(caller, signer string) (string, error)
 }
 
@@ -22,7 +22,7 @@ type Sharer interface {
 type Settings = document.Shared
 
 // ErrNotShared is returned by Client.Settings.
-var ErrNotShared = errors.New("it does not share its settings")
+var ErrNotShared = errors.New("the agent does not share its settings")
 
 type signerRequest struct {
 	Signer string `json:"signer"`

@@ -33,7 +33,7 @@ type ShippingStore struct {
 	// Unshipped is the age of the oldest write that the store lacks, 0 without one.
 	Unshipped time.Duration `json:"unshipped_ns"`
 	Error     string        `json:"error,omitempty"`
-	// Unverified says that Error is that of the audit, so Position may not be recoverable.
+	// Unverified means that Error comes from the audit, so Position may not be recoverable.
 	Unverified bool `json:"unverified,omitempty"`
 	// Timeline is the ID of the timeline of Position. Older agents know only the initial one.
 	Timeline string `json:"timeline,omitempty"`
@@ -44,10 +44,10 @@ type ShippingStore struct {
 // TimelineConflict is another history of the cluster that is live in the same store.
 type TimelineConflict struct {
 	Timeline string `json:"timeline"`
-	// Hostname is that of its newest snapshot, and Until the time of its last write.
+	// Hostname comes from its newest snapshot, and Until the time of its last write.
 	Hostname string    `json:"hostname,omitempty"`
 	Until    time.Time `json:"until"`
-	// Displaces says that the latest snapshot is not that of this swarm, or is ambiguous.
+	// Displaces means that the latest snapshot belongs to another swarm, or is ambiguous.
 	Displaces bool `json:"displaces,omitempty"`
 }
 
@@ -85,6 +85,6 @@ func (c *Client) Shipping(ctx context.Context, p Peer) (ShippingStatus, error) {
 		return ShippingStatus{}, err
 	}
 	ans, err := c.caller.get(ctx, base, "/v1/shipping")
-	status, err := required(ans.Shipping, err, errors.New("it does not ship the log"))
+	status, err := required(ans.Shipping, err, errors.New("the agent does not ship the log"))
 	return status, wrapError(p, err)
 }

@@ -51,7 +51,7 @@ func readRequest[R interface{ Validate() error }](body io.Reader) (R, error) {
 	d := json.NewDecoder(body)
 	d.DisallowUnknownFields()
 	if err := d.Decode(&req); err != nil {
-		return req, errors.New("the request is not the JSON that was expected")
+		return req, errors.New("the request is not the expected JSON")
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
 		return req, errors.New("the request is more than one JSON object")
@@ -62,11 +62,11 @@ func readRequest[R interface{ Validate() error }](body io.Reader) (R, error) {
 func (a *api) run(w http.ResponseWriter, r *http.Request) {
 	name := r.URL.Query().Get("schedule")
 	if name == "" {
-		refuse(w, http.StatusBadRequest, codeRequest, "name a schedule")
+		refuse(w, http.StatusBadRequest, codeRequest, "the request names no schedule")
 		return
 	}
 	if _, err := io.Copy(io.Discard, r.Body); err != nil {
-		refuse(w, http.StatusBadRequest, codeRequest, "it takes no body")
+		refuse(w, http.StatusBadRequest, codeRequest, "the request must have no body")
 		return
 	}
 	s := a.open(w)

@@ -50,7 +50,7 @@ func TestBackup(t *testing.T) {
 func TestBackupByAnOlderAgent(t *testing.T) {
 	older := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if body, _ := io.ReadAll(r.Body); strings.TrimSpace(string(body)) != `{"mode":"cold","lease_owner":"m1","lease_nonce":"n"}` {
-			refuse(w, http.StatusBadRequest, codeRequest, "the request is not the JSON that was expected")
+			refuse(w, http.StatusBadRequest, codeRequest, "the request is not the expected JSON")
 			return
 		}
 		write(w, http.StatusOK, answer{Backup: &BackupResult{Snapshot: "s"}})

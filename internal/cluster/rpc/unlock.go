@@ -5,7 +5,7 @@ import (
 	"net/http"
 )
 
-// UnlockVote is what a manager says to a locked one that wants to unlock itself.
+// UnlockVote is a manager's answer to a locked manager that is about to unlock itself.
 type UnlockVote string
 
 // The votes.

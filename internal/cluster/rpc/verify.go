@@ -67,7 +67,7 @@ func (i *Identity) verify(s tls.ConnectionState, usage x509.ExtKeyUsage) (nodeID
 		return "", err
 	}
 	if s.NegotiatedProtocol != protocol {
-		return "", untrusted("it does not speak %s", protocol)
+		return "", untrusted("the peer does not support %s", protocol)
 	}
 	nodeID, err = own.verifyChain(s.PeerCertificates, i.extraRoots(), usage, false)
 	if err != nil {
@@ -89,7 +89,7 @@ func (i *Identity) extraRoots() []*x509.Certificate {
 // verifyChain checks everything that the certificates contain.
 func (c *credentials) verifyChain(chain, extra []*x509.Certificate, usage x509.ExtKeyUsage, orWorker bool) (nodeID string, err error) {
 	if len(chain) == 0 || len(chain) > maxChain {
-		return "", untrusted("it shows %d certificates", len(chain))
+		return "", untrusted("the peer presents %d certificates", len(chain))
 	}
 	_, err = chain[0].Verify(x509.VerifyOptions{
 		Roots:         nodecert.Pool(c.roots, extra),
@@ -104,7 +104,7 @@ func (c *credentials) verifyChain(chain, extra []*x509.Certificate, usage x509.E
 		return "", untrusted("%v", err)
 	}
 	if clusterID != c.clusterID {
-		return "", untrusted("it is of cluster %s", clusterID)
+		return "", untrusted("it belongs to cluster %s", clusterID)
 	}
 	return nodeID, nil
 }

@@ -35,7 +35,7 @@ func (a *api) volumes(backend Volumes) http.HandlerFunc {
 	}
 }
 
-// CallVolumes sends a request to the Volumes of a node of this cluster. Errors are those of a Client.
+// CallVolumes sends a request to the Volumes of a node of this cluster. It returns the same errors as a Client.
 func CallVolumes(ctx context.Context, id *Identity, p Peer, request []byte, onStep func(string)) ([]byte, error) {
 	last, _, err := callNode(ctx, id, p, volumesName, volumesPath, json.RawMessage(request), func(s Step) { onStep(s.Text) })
 	if err == nil && last.Volumes == nil {

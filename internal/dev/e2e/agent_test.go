@@ -68,7 +68,7 @@ func (a agents) testSchedules() {
 	}
 	ran := map[string]int{} // by slot
 	for _, name := range a.managers() {
-		for _, begin := range regexp.MustCompile(`msg="a schedule begins" schedule=check .*slot=(\S+)`).FindAllStringSubmatch(a.log(name), -1) {
+		for _, begin := range regexp.MustCompile(`msg="a schedule has started" schedule=check .*slot=(\S+)`).FindAllStringSubmatch(a.log(name), -1) {
 			ran[begin[1]]++
 		}
 	}
@@ -178,7 +178,7 @@ func (a agents) testKilledCold() {
 	a.signal(victims, syscall.SIGKILL)
 	release()
 	a.startAgent(name)
-	a.wantLog(name, "an earlier run was killed while the engine was down")
+	a.wantLog(name, "an earlier run was killed while dockerd was stopped")
 	a.wantRecalled(name, quorum.CodeSchedule) // the killed run has failed
 	r := a.report(name)
 	if s := r.Schedules[0]; s.Name != "cold" || s.Failures != 1 || s.Last == nil || !strings.Contains(s.Last.Error, "interrupted") {

@@ -68,7 +68,7 @@ func TestAutopilotPartition(t *testing.T) {
 		p.check(p.lab.Heal())
 		p.awaitSpare("m1")
 		p.wantSecrets(p.awaitWhole(), acked)
-		if strings.Contains(p.log("m1"), "the autopilot begins") {
+		if strings.Contains(p.log("m1"), "the autopilot starts a step") {
 			t.Error("the minority has acted")
 		}
 	})

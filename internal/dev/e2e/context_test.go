@@ -37,7 +37,7 @@ func recoverByContext(t *testing.T, c swarmCase) {
 	f.putContext("stranger", f.tlsEndpoint("m2", foreign))
 	f.putContext("nobody", fmt.Sprintf("host=tcp://%s:2376,ca=%s", f.node("m2").Address, ours.CA))
 
-	f.wantExit(2, `"third": no docker host URL and no docker context of that name`, "m3", "recover", "plan", "--manager", "m2=third")
+	f.wantExit(2, `"third": neither a docker host URL nor the name of a docker context`, "m3", "recover", "plan", "--manager", "m2=third")
 	f.wantDenied("stranger", "certificate signed by unknown authority")
 	f.wantDenied("nobody", "certificate") // which side says so first is a matter of chance
 

@@ -66,7 +66,7 @@ func (m *mailbox) count(words string) (n int) {
 }
 
 func (m *mailbox) alarms() int { return m.count(": critical: ") }
-func (m *mailbox) open() int   { return m.alarms() - m.count(": well again: ") }
+func (m *mailbox) open() int   { return m.alarms() - m.count(": resolved: ") }
 
 func (m *mailbox) String() string {
 	m.mu.Lock()

@@ -34,7 +34,7 @@ func TestUnlockAtStart(t *testing.T) {
 
 	f.kill(f.managers()...)
 	reboot(survivor)
-	a.wantLog(survivor, "it waits for a majority: 1 ready, 2 needed")
+	a.wantLog(survivor, "waiting for a majority: 1 ready, 2 needed")
 	f.wantLocked(survivor)
 
 	// The agents hold both. One is released and joins: that would hang had it been unlocked.

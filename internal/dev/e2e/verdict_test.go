@@ -32,7 +32,7 @@ func TestVerdictNamesTheCause(t *testing.T) {
 		f := newFixture(t, c.lab(3, 1))
 		f.awaitLogs()
 		f.stop("m3")
-		f.awaitVerdict("m3", "dockerd does not run here", "manager-broken")
+		f.awaitVerdict("m3", "dockerd is not running on this host", "manager-broken")
 
 		state := filepath.Join(f.node("m3").SwarmDir(), "docker-state.json")
 		f.check(os.Rename(state, state+".away"))

@@ -19,7 +19,7 @@ const maxEnvironmentBytes = 4 << 20
 func ExportEnvironment(overrides ...string) (*os.File, error) {
 	fd, err := unix.MemfdCreate("environment", unix.MFD_CLOEXEC)
 	if err != nil {
-		return nil, fmt.Errorf("pass the environment on: %w", err)
+		return nil, fmt.Errorf("pass the environment: %w", err)
 	}
 	f := os.NewFile(uintptr(fd), "environment")
 	_, err = f.WriteString(strings.Join(append(os.Environ(), overrides...), "\x00"))
@@ -27,7 +27,7 @@ func ExportEnvironment(overrides ...string) (*os.File, error) {
 		_, err = f.Seek(0, io.SeekStart)
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("pass the environment on: %w", err), f.Close())
+		return nil, errors.Join(fmt.Errorf("pass the environment: %w", err), f.Close())
 	}
 	return f, nil
 }
@@ -36,7 +36,7 @@ func ExportEnvironment(overrides ...string) (*os.File, error) {
 func ImportEnvironment(in io.Reader) error {
 	text, err := io.ReadAll(io.LimitReader(in, maxEnvironmentBytes))
 	if err != nil {
-		return fmt.Errorf("take the environment over: %w", err)
+		return fmt.Errorf("receive the environment: %w", err)
 	}
 	for entry := range strings.SplitSeq(string(text), "\x00") {
 		name, value, ok := strings.Cut(entry, "=")
@@ -44,7 +44,7 @@ func ImportEnvironment(in io.Reader) error {
 			continue
 		}
 		if err := os.Setenv(name, value); err != nil {
-			return fmt.Errorf("take the environment over: %w", err)
+			return fmt.Errorf("receive the environment: %w", err)
 		}
 	}
 	return nil

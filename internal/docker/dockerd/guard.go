@@ -28,12 +28,12 @@ func (o *Outage) RunGuard(ctx context.Context, once bool) error {
 	for try := 1; ; try++ {
 		restarted, err := o.RestartAfterCrash(ctx, true)
 		if restarted {
-			o.Notice.printf("the process that stopped the engine was killed: the engine was started again")
+			o.Notice.printf("the process that stopped dockerd was killed, so dockerd was started again")
 		}
 		if err == nil || once || try == guardTries || ctx.Err() != nil {
 			return err
 		}
-		o.Notice.printf("start the engine again, try %d: %v", try, err)
+		o.Notice.printf("start dockerd again, attempt %d: %v", try, err)
 		if await.Sleep(ctx, guardInterval) != nil {
 			return err
 		}

@@ -60,7 +60,7 @@ func (o *Outage) lockHold(ctx context.Context) (*os.File, error) {
 // needs a unix socket, to verify the stop.
 func (o *Outage) Hold(ctx context.Context, h recovery.Hold) error {
 	if !o.Client.IsLocal() {
-		return errors.New("hold dockerd: its docker host is no unix socket, so that nothing would prove it stopped: stop it by hand")
+		return errors.New("keep dockerd stopped: the Docker host is not a unix socket, so the stop cannot be verified. Stop dockerd manually")
 	}
 	lock, err := o.lockHold(ctx)
 	if err != nil {

@@ -109,7 +109,7 @@ func oneShotCode(ctx context.Context, conn *dbus.Conn, name, result string) (int
 	case how == exited && status != 0:
 		return status, nil
 	case how == killed || how == dumped:
-		return 0, fmt.Errorf("%s was ended by %s (%s)", name, unix.SignalName(unix.Signal(status)), serviceResult(ctx, conn, name))
+		return 0, fmt.Errorf("%s was killed by %s (%s)", name, unix.SignalName(unix.Signal(status)), serviceResult(ctx, conn, name))
 	}
 	return 0, fmt.Errorf("%s ended: %s", name, result)
 }

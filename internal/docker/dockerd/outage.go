@@ -29,7 +29,7 @@ var (
 	// ErrOtherHost is returned by Outage.Stop if the API belongs to another manager.
 	ErrOtherHost = errors.New("the docker host is another manager")
 	// ErrBusy is returned by RestartAfterCrash while the process that stopped the engine still runs.
-	ErrBusy = errors.New("another swarmdr holds the engine down")
+	ErrBusy = errors.New("another swarmdr process keeps dockerd stopped")
 )
 
 // upTimeout bounds how long a started engine may take to be a reachable manager

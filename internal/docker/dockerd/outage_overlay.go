@@ -21,7 +21,7 @@ func (o *Outage) restoreOverlay(ctx context.Context, r *record) (startErr error)
 		if _, err := o.mayStop(ctx); err != nil {
 			return err
 		}
-		slog.Warn("dockerd came back without overlay networks: restarting it")
+		slog.Warn("dockerd started without overlay networks: restarting it")
 		if err := o.Control.Stop(ctx); err != nil {
 			slog.Warn("dockerd did not stop cleanly", "err", err)
 		}
@@ -29,7 +29,7 @@ func (o *Outage) restoreOverlay(ctx context.Context, r *record) (startErr error)
 		return startErr
 	})
 	if err != nil && startErr == nil {
-		slog.Warn("dockerd has no overlay networks: restart it when `swarmdr quorum --safe-to-stop` agrees")
+		slog.Warn("dockerd has no overlay networks. Restart it when `swarmdr quorum --safe-to-stop` succeeds")
 	}
 	return startErr
 }

@@ -149,7 +149,7 @@ func (s Settings) Validate(ctx context.Context) error {
 	cmd := exec.CommandContext(ctx, s.Argv[0], append([]string{"--validate"}, s.Argv[1:]...)...)
 	cmd.Dir, cmd.Env = "/", append(os.Environ(), "PATH="+sandbox.Path(s.Argv[0])+":"+os.Getenv("PATH")) // it looks for docker-proxy
 	out, _ := cmd.CombinedOutput()
-	// Any other end is that of a timeout or of a unit's sandbox.
+	// Any other exit is caused by a timeout or by a unit's sandbox.
 	if code := cmd.ProcessState.ExitCode(); code != 1 && code != 125 || bytes.Contains(out, []byte("permission denied")) {
 		return nil
 	}

@@ -24,7 +24,7 @@ func (o *Outage) RestartAfterCrash(ctx context.Context, wait bool) (bool, error)
 		return false, err
 	}
 	if err := recovery.Abandon(ctx, o.StateDir); err != nil {
-		slog.Warn("the engine is up, and a secret may be left on the disk", "err", err)
+		slog.Warn("dockerd is running, and a secret may be left on the disk", "err", err)
 	}
 	return true, nil
 }
@@ -41,7 +41,7 @@ func (o *Outage) EnsureStarted(ctx context.Context) error {
 func (o *Outage) TakeOver(ctx context.Context) error {
 	taken, err := o.restart(ctx, false, func(r *record) error { return o.write(r.NodeID) })
 	if err != nil && taken && !handledElsewhere(err) {
-		o.Notice.printf("an earlier run left the engine down, and it does not start: going on without it: %v", err)
+		o.Notice.printf("an earlier run left dockerd stopped, and dockerd does not start. Continuing without it: %v", err)
 		return nil
 	}
 	return o.reportRestart(taken, err)
@@ -52,7 +52,7 @@ func (o *Outage) reportRestart(restarted bool, err error) error {
 		return fmt.Errorf("%w: %w", snapshot.ErrEngineDown, err)
 	}
 	if err == nil && restarted {
-		o.Notice.printf("an earlier run was killed while the engine was down: swarmdr started it again")
+		o.Notice.printf("an earlier run was killed while dockerd was stopped, so swarmdr started it again")
 	}
 	return err
 }
@@ -104,5 +104,5 @@ func (o *Outage) awaitGone(ctx context.Context, r *record, wait bool) error {
 	case ctx.Err() == nil && errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("%w: process %d", ErrBusy, r.PID)
 	}
-	return fmt.Errorf("wait for the process that stopped the engine: %w", err)
+	return fmt.Errorf("wait for the process that stopped dockerd: %w", err)
 }

@@ -91,7 +91,7 @@ func (s *Systemd) stopUnits(ctx context.Context, conn *dbus.Conn, units []string
 		return err
 	}
 	if !isDown(state) && state != "deactivating" {
-		return fmt.Errorf("it is %s: its stop waits for that of another unit", state)
+		return fmt.Errorf("it is %s: its stop is waiting for another unit to stop", state)
 	}
 	s.Notice.printf("%s ignores SIGTERM: killing it", s.service())
 	if err := conn.KillUnitWithTarget(ctx, s.service(), dbus.Main, int32(unix.SIGKILL)); err != nil {
@@ -111,7 +111,7 @@ func (s *Systemd) stopTimeout(ctx context.Context, conn *dbus.Conn) (time.Durati
 	}
 	p, err := conn.GetUnitTypePropertyContext(ctx, s.service(), "Service", "TimeoutStopUSec")
 	if err != nil {
-		return 0, fmt.Errorf("read its time to stop: %w", err)
+		return 0, fmt.Errorf("read its stop timeout: %w", err)
 	}
 	usec, _ := p.Value.Value().(uint64) // all ones for infinity
 	if usec > uint64(math.MaxInt64/time.Microsecond)/2 {
@@ -243,7 +243,7 @@ func property(ctx context.Context, conn *dbus.Conn, unit, name string) (string, 
 	return text, nil
 }
 
-var errJobTimeout = errors.New("systemd's job has not ended within its limit")
+var errJobTimeout = errors.New("the systemd job timed out")
 
 // awaitJobs waits for n jobs, which must all succeed.
 func awaitJobs(ctx context.Context, results <-chan string, n int, limit time.Duration) error {
@@ -253,7 +253,7 @@ func awaitJobs(ctx context.Context, results <-chan string, n int, limit time.Dur
 		select {
 		case r := <-results:
 			if r != "done" {
-				return fmt.Errorf("systemd's job ended as %q", r)
+				return fmt.Errorf("the systemd job finished with result %q", r)
 			}
 		case <-timer.C:
 			return errJobTimeout

@@ -191,7 +191,7 @@ func overSSH(host string, flags []string) ([]client.Opt, error) {
 }
 
 // login connects to an ssh:// engine in advance, so that a slow login does not look
-// like a silent engine.
+// like an unreachable engine.
 func (c *Client) login(ctx context.Context) error {
 	if !strings.HasPrefix(c.host, "ssh://") {
 		return nil
@@ -217,7 +217,7 @@ func (c *Client) call(ctx context.Context, verb string, timeout time.Duration, r
 		err = request(ctx)
 	}
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		err = fmt.Errorf("no answer from the engine: %w", context.DeadlineExceeded)
+		err = fmt.Errorf("no answer from dockerd: %w", context.DeadlineExceeded)
 	}
 	return classify(verb, c.explainSSH(err))
 }

@@ -260,7 +260,7 @@ func TestSilentSocket(t *testing.T) {
 	if !errors.Is(err, context.DeadlineExceeded) || errors.Is(err, engine.ErrUnlockHangs) {
 		t.Errorf("unlock: %v", err)
 	}
-	if err == nil || err.Error() != "unlock manager: no answer from the engine: context deadline exceeded" {
+	if err == nil || err.Error() != "unlock manager: no answer from dockerd: context deadline exceeded" {
 		t.Errorf("unlock: %v", err)
 	}
 }

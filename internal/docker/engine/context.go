@@ -16,7 +16,7 @@ import (
 
 // ErrNoContext is returned by Resolve for a name that is neither a docker host
 // URL nor a docker context.
-var ErrNoContext = errors.New("no docker host URL and no docker context of that name")
+var ErrNoContext = errors.New("neither a docker host URL nor the name of a docker context")
 
 // Resolve looks up a docker context by name, or returns a docker host URL unchanged.
 // dir is docker's configuration directory, usually ~/.docker.

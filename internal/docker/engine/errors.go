@@ -33,7 +33,7 @@ var (
 	// ErrUnlockRefused: Unlock got the wrong key.
 	ErrUnlockRefused = errors.New("unlock key refused")
 	// ErrJoinPending: Join timed out after the engine's 20 s and continues in the background.
-	ErrJoinPending = errors.New("join goes on in the background")
+	ErrJoinPending = errors.New("join continues in the background")
 )
 
 // requestError wraps the engine's error and, as kind, one of the errors above.

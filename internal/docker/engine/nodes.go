@@ -42,7 +42,7 @@ func (c *Client) Nodes(ctx context.Context) ([]Node, error) {
 	return nodes, nil
 }
 
-// Managers lists the managers, ghosts among them. It needs a leader.
+// Managers lists the managers, including stale nodes. It needs a leader.
 //
 // The list outlives the quorum. With two of three killed, it showed both as unreachable
 // within 1.5 s, and the survivor as leader for 17 s. Calls then took 20 s to fail; after 28
@@ -120,7 +120,7 @@ func retryOnConflict(ctx context.Context, update func() error) error {
 }
 
 // RemoveNode succeeds if the node is already gone. force also removes a live node or a
-// ghost, whose demotion fails with "can't find manager in raft memberlist".
+// stale node, whose demotion fails with "can't find manager in raft memberlist".
 func (c *Client) RemoveNode(ctx context.Context, nodeID string, force bool) error {
 	return c.call(ctx, "remove node "+nodeID, callTimeout, func(ctx context.Context) error {
 		_, err := c.api.NodeRemove(ctx, nodeID, client.NodeRemoveOptions{Force: force})

@@ -45,7 +45,7 @@ func RemoteSwarmdr(ctx context.Context, host string, result any, args ...string)
 		return remoteError(host, err, message)
 	}
 	if err := json.Unmarshal(out, result); err != nil {
-		return fmt.Errorf("read what swarmdr on %s says: %v", host, err)
+		return fmt.Errorf("read the output of swarmdr on %s: %v", host, err)
 	}
 	return nil
 }
@@ -100,7 +100,7 @@ func remoteError(host string, err error, message string) error {
 	}
 	first, _, _ := strings.Cut(strings.TrimSpace(message), "\n")
 	if strings.Contains(first, "Permission denied") {
-		first += ": ssh needs a key that it can use without asking"
+		first += ": ssh needs a key that works without a prompt"
 	}
 	return fmt.Errorf("run swarmdr on %s: %v: %s", host, err, first)
 }

@@ -136,7 +136,7 @@ func (n *Node) waitAPI(ctx context.Context, daemon process) error {
 	err := n.withClient(func(c *client.Client) error {
 		return await.Done(ctx, func() (bool, error) {
 			if !daemon.alive() {
-				return false, fmt.Errorf("dockerd ended: %s", sandbox.LogTail(n.LogFile()))
+				return false, fmt.Errorf("dockerd exited: %s", sandbox.LogTail(n.LogFile()))
 			}
 			_, err := c.Info(ctx, client.InfoOptions{})
 			return err == nil, nil

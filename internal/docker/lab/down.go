@@ -39,7 +39,7 @@ func (l *Lab) Down(ctx context.Context) error {
 	if err := unmountBelow(l.dir); err != nil {
 		return err
 	}
-	// A cgroup stays busy for a moment after its last process.
+	// A cgroup stays busy briefly after its last process.
 	err := await.Done(ctx, func() (bool, error) { return l.removeCgroups() == nil, nil })
 	if err != nil {
 		return errors.Join(err, l.removeCgroups())
@@ -75,7 +75,7 @@ func (l *Lab) killAll(ctx context.Context) error {
 	return nil
 }
 
-// waitReaped waits a moment until the parents of ended processes have reaped
+// waitReaped waits briefly until the parents of exited processes have reaped
 // them. Usually that is init. It does not wait for a parent that never reaps.
 func waitReaped(ctx context.Context, ended []process) {
 	ctx, cancel := context.WithTimeout(ctx, reapTimeout)

@@ -23,7 +23,7 @@ const (
 	containerdComm = "containerd"
 )
 
-// process describes a process at one moment. A zombie has no environment and so
+// process describes a process at one point in time. A zombie has no environment and so
 // no mark. It counts as ended.
 type process struct {
 	pid, parent int

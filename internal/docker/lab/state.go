@@ -50,7 +50,7 @@ func readState(dir string) (state, error) {
 		return state{}, fmt.Errorf("read lab %s: %w", statePath(dir), err)
 	}
 	if st.Dir != dir {
-		return state{}, fmt.Errorf("read lab %s: it was made in %s", statePath(dir), st.Dir)
+		return state{}, fmt.Errorf("read lab %s: it was created in %s", statePath(dir), st.Dir)
 	}
 	return st, nil
 }

@@ -77,7 +77,7 @@ func clearDir(ctx context.Context, dir string, report func(string)) error {
 		return err
 	}
 	old.Report = report
-	old.reportf("removing the lab that is there")
+	old.reportf("removing the existing lab")
 	if err := old.Down(ctx); err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func (l *Lab) build(ctx context.Context) error {
 		name string
 		do   func(context.Context) error
 	}{
-		{"wiring the hosts", l.makeHosts},
+		{"connecting the hosts", l.makeHosts},
 		{"starting the engines", func(ctx context.Context) error { return l.onAll(ctx, (*Node).start) }},
 		{"importing the task image", func(ctx context.Context) error { return l.onAll(ctx, (*Node).importImage) }},
 		{"forming the swarm", l.formSwarm},

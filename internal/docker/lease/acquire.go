@@ -13,7 +13,7 @@ import (
 // watchInterval is how often to check a lease that somebody else holds.
 const watchInterval = time.Second
 
-// Options say who wants the lease. If TTL is zero, the package's TTL is used,
+// Options identify who requests the lease. If TTL is zero, the package's TTL is used,
 // which is right except in tests.
 type Options struct {
 	Owner   string // node id of the manager through which it is held

@@ -40,7 +40,7 @@ var (
 	ErrNotExist = errors.New("no such object")
 	// ErrConflict is returned by a Store that did not write, because the object
 	// was changed after the version was read, or already exists.
-	ErrConflict = errors.New("changed by another one")
+	ErrConflict = errors.New("changed concurrently")
 	// ErrHeld is the error that a HeldError wraps.
 	ErrHeld = errors.New("the lease is held")
 	// ErrLost is returned by Confirm and by the methods of a Lease if its holder

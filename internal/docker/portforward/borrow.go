@@ -42,7 +42,7 @@ func borrow(addr string) (release func() error, err error) {
 	}
 	return func() error {
 		if err := netlink.AddrDel(lo, own); err != nil && !errors.Is(err, unix.EADDRNOTAVAIL) {
-			return fmt.Errorf("give address %s back: %w", host, err)
+			return fmt.Errorf("release address %s: %w", host, err)
 		}
 		return nil
 	}, nil

@@ -94,7 +94,7 @@ func TestRunTellsWhatItLeaves(t *testing.T) {
 		return true, unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Max: before.Max})
 	})
 	require.NoError(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &before))
-	if !errors.Is(err, unix.EMFILE) || !strings.Contains(err.Error(), "give address 203.0.113.7 back") {
+	if !errors.Is(err, unix.EMFILE) || !strings.Contains(err.Error(), "release address 203.0.113.7") {
 		t.Errorf("got %v", err)
 	}
 	wantBorrowed(t, oldV4)

@@ -26,7 +26,7 @@ const dialTimeout = 5 * time.Second
 // Addresses that this host already has are not changed. Run needs root.
 func Run(ctx context.Context, from, to []string, done func() (bool, error)) (err error) {
 	if len(to) == 0 {
-		return errors.New("lead connections: nowhere to")
+		return errors.New("forward connections: no destination")
 	}
 	for _, addr := range from {
 		release, borrowErr := borrow(addr)

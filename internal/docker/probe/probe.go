@@ -107,7 +107,7 @@ func (r Result) Reach(nodeID string) quorum.Reach {
 
 var (
 	errNoCertificate = errors.New("no certificate")
-	errSlow          = errors.New("connected, and no answer in time")
+	errSlow          = errors.New("connected, but timed out waiting for a response")
 )
 
 // handshake returns the server's certificate even if the handshake then fails, as it does

@@ -30,7 +30,7 @@ func ServiceFor(spec *api.ServiceSpec, version string) (ServiceRequest, error) {
 }
 
 // downgrade removes the fields that came after an API version (moby api/docs/CHANGELOG.md),
-// back to 1.41, that of Docker 20.10.
+// back to 1.41, the API of Docker 20.10.
 type downgrade struct {
 	version string
 	dropped []string

@@ -9,7 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-var errNoContent = errors.New("the swarm does not hold its content")
+var errNoContent = errors.New("the swarm does not store its content")
 
 // Content returns the data of a secret or a config.
 func Content(o raftlog.Object) ([]byte, error) {

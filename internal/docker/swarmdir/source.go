@@ -1,5 +1,5 @@
 // Package swarmdir reads the swarm directory of a manager, by default
-// /var/lib/docker/swarm: that of a running manager, a copy, or the one in a
+// /var/lib/docker/swarm: a running manager's, a copy, or the one in a
 // snapshot. It never writes to it.
 package swarmdir
 

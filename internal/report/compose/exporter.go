@@ -75,7 +75,7 @@ func reasons() map[string]string {
 	return map[string]string{
 		"task.placement.platforms":                  "docker stack deploy asks the registry for them",
 		"task.force_update":                         "a counter",
-		"task.container.pull_options.registry_auth": "docker stack deploy --with-registry-auth gives it anew",
+		"task.container.pull_options.registry_auth": "docker stack deploy --with-registry-auth sets it again",
 		"replicated_job.max_concurrent":             "Compose makes it the number of completions",
 	}
 }
@@ -111,7 +111,7 @@ func (x *exporter) header(what string) string {
 	lines = append(lines, fmt.Sprintf("# It needs a docker command that reads Compose version 3.%d.", x.minor))
 	lines = append(lines, paragraph("Needed in the environment:", x.project.Variables)...)
 	lines = append(lines, paragraph("Not exported, because Compose cannot express it:", x.project.NotExported)...)
-	lines = append(lines, paragraph("To know before:", x.project.Notes)...)
+	lines = append(lines, paragraph("Before you deploy:", x.project.Notes)...)
 	return strings.Join(lines, "\n") + "\n\n"
 }
 

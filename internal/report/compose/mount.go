@@ -95,7 +95,7 @@ func (x *exporter) defineVolume(key, name string, own bool, labels map[string]st
 		return
 	}
 	if !own {
-		x.note("volume %s: docker stack deploy adds the label of the stack to those that it is made with", name)
+		x.note("volume %s: docker stack deploy adds the stack's label to the labels of the volume", name)
 	}
 	if !x.isScoped(key, name) {
 		s.text("name", name)

@@ -21,7 +21,7 @@ func (x *exporter) attachments(s entry, spec *api.ServiceSpec) {
 		list = spec.Networks
 	}
 	if len(list) == 0 {
-		x.note("service %s has no network: docker stack deploy gives it the default one of the stack", s.name)
+		x.note("service %s has no network: docker stack deploy attaches it to the stack's default network", s.name)
 		return
 	}
 	sub := s.open("networks")
@@ -89,7 +89,7 @@ func (x *exporter) unknownNetwork(id string) string {
 	key, known := x.networks.keyOf(id, id)
 	if !known {
 		external(x.networks.open(key), id)
-		x.note("network %s is not in the swarm any more", id)
+		x.note("network %s is no longer in the swarm", id)
 	}
 	return key
 }

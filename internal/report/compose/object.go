@@ -72,7 +72,7 @@ func (x *exporter) configKey(id, name string) string {
 func (x *exporter) unknownObject(kind string, shelf *shelf, id, name string) string {
 	key, known := shelf.keyOf(id, cmp.Or(name, id))
 	if !known {
-		x.note("%s %s is not in the swarm any more", kind, cmp.Or(name, id))
+		x.note("%s %s is no longer in the swarm", kind, cmp.Or(name, id))
 		external(shelf.open(key), cmp.Or(name, id))
 	}
 	return key
@@ -113,7 +113,7 @@ func (x *exporter) object(o object) string {
 		return key
 	}
 	if x.namespace == "" {
-		x.note("%s %s becomes the stack's, and docker stack rm removes it", o.kind, name)
+		x.note("%s %s becomes part of the stack, and docker stack rm removes it", o.kind, name)
 	}
 	x.defineObject(s, key, o, file)
 	return key
@@ -209,7 +209,7 @@ func (x *exporter) noteUnused() {
 	for _, n := range x.swarm.Networks {
 		_, used := x.networks.keys[n.ID]
 		if !used && x.isOwn(n.Spec.Annotations.Labels) {
-			x.omit("network "+n.Spec.Annotations.Name, "no service uses it, so docker stack deploy would not make it")
+			x.omit("network "+n.Spec.Annotations.Name, "no service uses it, so docker stack deploy would not create it")
 		}
 	}
 }

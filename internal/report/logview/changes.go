@@ -9,7 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-// Change is something that a person did to the swarm.
+// Change is something that a user did to the swarm.
 type Change struct {
 	Index uint64
 	At    time.Time

@@ -1,4 +1,4 @@
-// Package logview shows a raft log to a person or a program: its entries, the
+// Package logview shows a raft log to a user or a program: its entries, the
 // state after replaying it, and the difference between two states.
 //
 // Show and Follow write entries; WriteSummary and WriteObjects a state; Diff.Write
@@ -49,7 +49,7 @@ const outputBytes = 256 << 10
 // WarnOfDamage lists unreadable parts of the log that the engine does not need.
 func WarnOfDamage(s *terminal.Streams, log *raftlog.Log) {
 	if d := log.Unread(); d != nil {
-		fmt.Fprintf(s.Err, "what lies before entry %d is damaged, and the engine does not read it: %s at byte %d: %s\n", log.FirstIndex(), d.File, d.Offset, d.What)
+		fmt.Fprintf(s.Err, "the log before entry %d is damaged, but dockerd does not read that part: %s at byte %d: %s\n", log.FirstIndex(), d.File, d.Offset, d.What)
 	}
 	if torn := log.Torn(); torn != nil {
 		fmt.Fprintf(s.Err, "the last record is torn and was never acknowledged: %s at byte %d: %s\n", torn.File, torn.Offset, torn.What)

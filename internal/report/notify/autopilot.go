@@ -31,7 +31,7 @@ func (s *State) newSteps(r *health.Report) []event {
 	return events
 }
 
-// autopilotFindings returns what waits for a person. Unlike other warnings these are reported:
+// autopilotFindings returns what waits for an operator. Unlike other warnings these are reported:
 // in the mode advise that is all the autopilot does.
 func autopilotFindings(r *health.Report) (all []finding) {
 	found := r.Autopilot.QuorumFindings()

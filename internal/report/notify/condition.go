@@ -49,7 +49,7 @@ func findings(r *health.Report) []finding {
 	}
 	for _, s := range r.Snapshots {
 		if s.IsBad() {
-			text := fmt.Sprintf("critical: the snapshot %s is bad: it is not what its manifest says", s.Name)
+			text := fmt.Sprintf("critical: the snapshot %s is bad: it does not match its manifest", s.Name)
 			all = append(all, finding{bad + s.Name, Quorum, true, text, "snapshot-bad"})
 		}
 	}

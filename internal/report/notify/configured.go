@@ -64,7 +64,7 @@ func SendTests(ctx context.Context, cfg config.Notify) ([]TestResult, error) {
 	}
 	self, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("find own program: %w", err)
+		return nil, fmt.Errorf("find the swarmdr executable: %w", err)
 	}
 	hostname, err := os.Hostname()
 	if err != nil {

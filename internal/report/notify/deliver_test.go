@@ -142,12 +142,12 @@ func TestDeliverFails(t *testing.T) {
 		{"404", answers(404), "it answered 404 Not Found"},
 		{"redirects to itself", server(t, func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, r.URL.Path, http.StatusTemporaryRedirect)
-		}), "it redirects without end"},
+		}), "it redirects too many times"},
 		{"refused", "generic+http://127.0.0.1:" + freePort(t) + "/" + canary, "the connection was refused"},
 		{"unknown certificate", strings.Replace(tls.URL, "https", "generic+https", 1) + "/" + canary, "its certificate is not trusted"},
 		{"unknown certificate of ntfy", strings.Replace(tls.URL, "https", "ntfy", 1) + "/" + canary, "its certificate is not trusted"},
 		{"ntfy told to trust it", strings.Replace(tls.URL, "https", "ntfy", 1) + "/" + canary + "?disabletlsverification=yes", "it answered 404"},
-		{"no TLS", strings.Replace(answers(200), "http:", "https:", 1), "it speaks no TLS"},
+		{"no TLS", strings.Replace(answers(200), "http:", "https:", 1), "it does not support TLS"},
 		{"closes", closesAfter(""), "it closed the connection"},
 		{"no HTTP", closesAfter(canary + "\r\n"), "the cause is unknown: check the URL"},
 		{"mail refused", "smtp://u:" + canary + "@127.0.0.1:" + freePort(t) + "/?from=a@b.c&to=d@e.f", "smtp 127.0.0.1: not delivered: the connection was refused"},

@@ -33,7 +33,7 @@ func (f finding) message(r *health.Report, c Condition) Message {
 }
 
 func recoveryMessage(r *health.Report, key string, c Condition) Message {
-	text := "well again: "
+	text := "resolved: "
 	switch {
 	case strings.HasPrefix(key, failing):
 		text = afterFailure(r, strings.TrimPrefix(key, failing))
@@ -60,17 +60,17 @@ func afterFailure(r *health.Report, name string) string {
 			return "the schedule " + name + " no longer fails here: " + s.Last.Skipped
 		}
 	}
-	return "well again: the schedule " + name + " succeeds"
+	return "resolved: the schedule " + name + " succeeds"
 }
 
 // Test returns the message of `swarmdr notify test`.
 func Test(hostname string, at time.Time) Message {
-	text := "a test: notifications arrive"
+	text := "test: notifications work"
 	return compose("swarmdr "+hostname+": "+text, []string{text, "Sent by swarmdr on " + hostname + " at " + formatTime(at) + "."})
 }
 
 func origin(r *health.Report) string {
-	text := "Told by swarmdr on " + r.Local.Hostname
+	text := "Reported by swarmdr on " + r.Local.Hostname
 	if id := r.Local.ClusterID; id != "" {
 		text += " of the swarm " + id[:min(len(id), 8)]
 	}

@@ -126,11 +126,11 @@ func TestGivesUp(t *testing.T) {
 		to.fail(nil)
 		n.Update(report(t, []string{"1s", "runs=hot"}))
 		synctest.Wait()
-		if titles := to.messages(); len(titles) != 1 || !strings.Contains(titles[0], "well again") {
+		if titles := to.messages(); len(titles) != 1 || !strings.Contains(titles[0], "resolved") {
 			t.Errorf("told %q", titles)
 		}
 		stop()
-		if !strings.Contains(log.String(), "notification given up") || strings.Contains(log.String(), canary) {
+		if !strings.Contains(log.String(), "notification abandoned") || strings.Contains(log.String(), canary) {
 			t.Errorf("log: %s", log.String())
 		}
 	})

@@ -120,11 +120,11 @@ func (p *pinger) send(ctx context.Context, success time.Time, done func(Ping, ti
 		case ctx.Err() != nil:
 			return
 		case errors.Is(err, ErrRefused) || time.Since(begin) >= retryTimeout:
-			p.log.Error("ping given up", "err", err)
+			p.log.Error("ping dropped", "err", err)
 			done(p.ping, success, err)
 			return
 		}
-		p.log.Warn("ping will be tried again", "err", err)
+		p.log.Warn("ping will be retried", "err", err)
 		if await.Sleep(ctx, backoff) != nil {
 			return
 		}

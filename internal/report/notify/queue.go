@@ -126,10 +126,10 @@ func (n *Notifier) attempted(q *queue, w *Waiting, err error) {
 		n.works(q.name)
 	case err == nil:
 	case final:
-		n.o.Log.Error("notification given up", "title", w.Title, "err", err)
+		n.o.Log.Error("notification abandoned", "title", w.Title, "err", err)
 		n.fails(q.name, q.target.String(), err)
 	default:
-		n.o.Log.Warn("notification will be tried again", "err", err)
+		n.o.Log.Warn("notification will be retried", "err", err)
 		w.backoff = min(max(2*w.backoff, minBackoff), maxBackoff)
 		w.due = time.Now().Add(w.backoff)
 		if w.isOverdue() {

@@ -99,7 +99,7 @@ func TestAlarmNeverFollowsItsAllClear(t *testing.T) {
 		p.repair()
 		n.Update(report(t, []string{"1s", "runs=hot"}))
 		time.Sleep(time.Hour)
-		p.want(t, "a: swarmdr m1: well again", "b: swarmdr m1: well again")
+		p.want(t, "a: swarmdr m1: resolved", "b: swarmdr m1: resolved")
 	})
 }
 
@@ -116,7 +116,7 @@ func TestRefusalIsReportedAndNotRetried(t *testing.T) {
 		}
 		p.repair()
 		n.Update(report(t, []string{"1s", "runs=hot", "fail=cold:1"}))
-		p.want(t, "a: swarmdr m1: well again", "b: swarmdr m1: well again")
+		p.want(t, "a: swarmdr m1: resolved", "b: swarmdr m1: resolved")
 		if got := n.Failing(); len(got) != 0 {
 			t.Errorf("still failing: %q", got)
 		}

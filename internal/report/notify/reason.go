@@ -20,14 +20,14 @@ func reason(err error) string {
 		{"network is unreachable", "there is no route to it"},
 		{"connection reset", "it closed the connection"},
 		{"certificate", "its certificate is not trusted"},
-		{"server gave HTTP response to HTTPS client", "it speaks no TLS"},
-		{"first record does not look like a TLS handshake", "it speaks no TLS"},
+		{"server gave HTTP response to HTTPS client", "it does not support TLS"},
+		{"first record does not look like a TLS handshake", "it does not support TLS"},
 		{"deadline exceeded", timedOut},
 		{"Client.Timeout", timedOut},
 		{"i/o timeout", timedOut},
 		{"not support STARTTLS", "it offers no TLS"},
 		{errRedirect.Error(), "it redirects to a page that does not take the message: check the URL"},
-		{"stopped after 10 redirects", "it redirects without end"},
+		{"stopped after 10 redirects", "it redirects too many times"},
 	} {
 		if strings.Contains(text, known.has) {
 			return known.message

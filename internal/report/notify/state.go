@@ -28,7 +28,7 @@ type Condition struct {
 	Seen  time.Time `json:"seen"`
 	// Notified is when a message about it was last queued.
 	Notified time.Time `json:"told"`
-	// Delivered means that a target has that message, or that nobody wants it.
+	// Delivered means that a target has that message, or that it is not to be sent.
 	Delivered bool `json:"delivered"`
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 // ErrTarget is returned by ParseTarget for a URL that is not a target.
-var ErrTarget = errors.New("not a URL that notifications can go to")
+var ErrTarget = errors.New("not a valid notification URL")
 
 // Target is a destination for messages. Its URL is never printed.
 type Target struct {

@@ -22,7 +22,7 @@ type placeholders struct {
 }
 
 func newPlaceholders(cfg config.Config) placeholders {
-	return placeholders{values: configuredValues(cfg), from: "Nothing is known of this swarm: neither its API nor a log on this host is available."}
+	return placeholders{values: configuredValues(cfg), from: "Nothing is known about this swarm: neither its API nor a log on this host is available."}
 }
 
 func (p *placeholders) addQuorum(q health.Quorum) {
@@ -114,11 +114,11 @@ func (p *placeholders) forRunbook(name string) {
 		wrong = []string{"MANAGERS", "OTHERS", "SERVING", "ADDRESS", "STORE"}
 	case "snapshot-bad": // STORE is another one than the first
 		wrong = []string{"STORE", "ADDRESS"}
-	case "replace-host": // ADDRESS is that of a manager that works
+	case "replace-host": // ADDRESS belongs to a manager that works
 		if !p.isReachable {
 			wrong = []string{"ADDRESS"}
 		}
-	default: // ADDRESS is a new one, or that of another manager
+	default: // ADDRESS is a new one, or belongs to another manager
 		wrong = []string{"ADDRESS"}
 	}
 	for _, word := range wrong {

@@ -71,7 +71,7 @@ func (p *placeholders) header(left []runbooks.Word) string {
 	for _, w := range left {
 		fmt.Fprintf(&b, "> - %s: %s\n", w.Name, w.Meaning)
 		if w.Name == "LOST" && len(p.unreachable) > 0 {
-			fmt.Fprintf(&b, ">   (no answer from %s: this does not prove that they are dead)\n", strings.Join(p.unreachable, ","))
+			fmt.Fprintf(&b, ">   (no answer from %s: they may still be running)\n", strings.Join(p.unreachable, ","))
 		}
 	}
 	b.WriteString("\n")

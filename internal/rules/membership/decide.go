@@ -22,7 +22,7 @@ type decider struct {
 	// model and modelErr are the result of View.Workloads, once it was called.
 	model    *workload.Model
 	modelErr error
-	// refused has the reasons of the chores that wait for a person, and failing the steps
+	// refused has the reasons of the chores that wait for an operator, and failing the steps
 	// that keep failing.
 	refused, failing []string
 }
@@ -66,7 +66,7 @@ func (d *decider) checkQuorum() Decision {
 	case !led:
 		return wait("the swarm has no leader")
 	case len(d.alive) < quorum.Majority(len(d.voters)):
-		return wait("only %d of %d managers are surely alive", len(d.alive), len(d.voters))
+		return wait("only %d of %d managers are confirmed to be running", len(d.alive), len(d.voters))
 	}
 	return Decision{}
 }
@@ -106,10 +106,10 @@ func (d *decider) doubt() string {
 		case !n.Manager:
 			return n.Name() + " is being demoted"
 		case n.alive() && n.Down:
-			return n.Name() + " takes part in raft, but its node is down"
+			return n.Name() + " participates in raft, but its node is down"
 		case n.alive():
 		case n.Reachable:
-			return "the leader lists " + n.Name() + " as reachable, but its port is silent"
+			return "the leader lists " + n.Name() + " as reachable, but its port does not answer"
 		case n.Away == 0:
 			return "the leader lists " + n.Name() + " as unreachable, but its port answers"
 		case n.Ready:

@@ -92,7 +92,7 @@ type Event struct {
 	Error   string    `json:"error,omitempty"`
 	// Voters is their number before the step.
 	Voters int `json:"voters,omitempty"`
-	// Acknowledged says that a person has resumed the autopilot since.
+	// Acknowledged says that an operator has resumed the autopilot since.
 	Acknowledged bool `json:"acknowledged,omitempty"`
 }
 

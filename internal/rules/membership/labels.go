@@ -16,7 +16,7 @@ const (
 	ownSpareLabel = "swarmdr.spare"
 	// undrainedLabel marks a manager that only its tasks keep from being drained like the others.
 	undrainedLabel = "swarmdr.undrained"
-	// ineligibleLabel marks a spare whose promotion has failed. Only a person removes it.
+	// ineligibleLabel marks a spare whose promotion has failed. Only an operator removes it.
 	ineligibleLabel = "swarmdr.ineligible"
 	// labelSet is the value of the last three.
 	labelSet = "true"

@@ -16,25 +16,25 @@ const (
 	// A failed step is tried again after minRetryDelay, then ever more rarely.
 	minRetryDelay = 10 * time.Second
 	maxRetryDelay = 24 * time.Hour
-	// maxAttempts is how often a step may fail, or be repeated, before a person hears of it.
+	// maxAttempts is how often a step may fail, or be repeated, before it is reported.
 	maxAttempts = 3
 
 	resumeRemedy = "run `swarmdr autopilot resume`"
 )
 
-// overdue returns what to tell a person about a decision that has outlasted its deadline, or "".
+// overdue returns the message for a decision that has outlasted its deadline, or "".
 func (d *decider) overdue(next Decision) string {
 	deadline := min(max(d.ReplaceAfter, minDeadline), maxDeadline)
 	leader, _ := d.find(func(n Node) bool { return n.Leader })
 	switch {
 	case next.Idle() || next.Stuck || d.Journal.Pause.Active(d.now):
 	case next.Due() && d.Blocked >= deadline:
-		return fmt.Sprintf("nobody takes the step that is due: %s. Check the agent of the leader %s, and its log", next, leader.Name())
+		return fmt.Sprintf("the step that is due has not been taken: %s. Check the agent of the leader %s, and its log", next, leader.Name())
 	case next.Due():
 	case next.Until.IsZero() && d.Blocked >= deadline:
 		return fmt.Sprintf("it has waited too long, because %s. Fix that, or change the managers yourself", next.Wait)
 	case d.Pending >= d.ReplaceAfter+d.Cooldown+deadline && !slices.ContainsFunc(d.voters, d.inMaintenance):
-		return fmt.Sprintf("its wait starts again and again, now because %s. Look for a manager or a link that keeps failing", next.Wait)
+		return fmt.Sprintf("its wait keeps restarting, now because %s. Look for a manager or a link that keeps failing", next.Wait)
 	}
 	return ""
 }
@@ -44,7 +44,7 @@ func (d *decider) disagreements() (all []string) {
 	for _, n := range d.alive {
 		switch a := n.Agent; {
 		case a == nil && n.NoAgent >= agentTimeout && n.Leader:
-			all = append(all, fmt.Sprintf("the agent of the leader %s does not answer, so nobody takes steps. Start it, with the autopilot configured", n.Name()))
+			all = append(all, fmt.Sprintf("the agent of the leader %s does not answer, so no steps are taken. Start it, with the autopilot configured", n.Name()))
 		case a == nil && n.NoAgent >= agentTimeout:
 			all = append(all, fmt.Sprintf("the agent of the manager %s does not answer. Start it, with the autopilot configured", n.Name()))
 		case a == nil:
@@ -122,7 +122,7 @@ func (d *decider) wasDemoted(n Node) bool {
 	return e.Kind == Promote && !e.Acknowledged && !n.Manager && d.tookEffect(e)
 }
 
-// unlessDemoted asks a person instead of promoting any spare, if somebody has undone the last promotion.
+// unlessDemoted asks an operator instead of promoting any spare, if somebody has undone the last promotion.
 func (d *decider) unlessDemoted(next Decision) Decision {
 	_, e := d.Journal.count(Event.changesRole)
 	if n, listed := d.Node(e.NodeID); !next.Idle() && listed && d.wasDemoted(n) {
@@ -131,7 +131,7 @@ func (d *decider) unlessDemoted(next Decision) Decision {
 	return next
 }
 
-// unlessAdded asks a person instead of repeating a retirement that somebody has undone, whatever
+// unlessAdded asks an operator instead of repeating a retirement that somebody has undone, whatever
 // steps have followed.
 func (d *decider) unlessAdded(next Decision) Decision {
 	if next.Idle() {

@@ -76,7 +76,7 @@ type Node struct {
 	Manager, Voter, Leader, Reachable bool
 	// After an election a node is neither Ready nor Down for a while.
 	Ready, Down bool
-	// Away is how long a voter's port has been silent, 0 if it answers. Drained is how
+	// Away is how long a voter's port has been unreachable, 0 if it answers. Drained is how
 	// long the voter has been drained.
 	Away, Drained time.Duration
 	// Healthy is how long View.IsHealthy has held without a gap in the evidence. LastAbsent is

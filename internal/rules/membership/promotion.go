@@ -13,7 +13,7 @@ const (
 	// voteTimeout is how long a promoted node may take to get its vote. It needs about a
 	// second, and after an election up to 25 s for its certificate (swarmkit ca/renewer.go).
 	voteTimeout = time.Minute
-	// minSendRate is the rate in bytes a second below which a leader gives up sending its log.
+	// minSendRate is the rate in bytes a second below which a leader stops sending its log.
 	minSendRate = 2 << 20
 )
 
@@ -22,12 +22,12 @@ const (
 func (d *decider) followPromotion() Decision {
 	for _, r := range d.Journal.Replaced {
 		if n, listed := d.Node(r.ID); listed && r.Evicted {
-			return d.ifDispensable(n, step(Evict, n.ID, "remove %s, so that it can join anew", r.Name()))
+			return d.ifDispensable(n, step(Evict, n.ID, "remove %s, so that it can rejoin", r.Name()))
 		}
 	}
 	if manager, worker, found := d.findDuplicateID(); found {
 		name := d.Journal.beforePromotion(manager).Name()
-		next := step(Separate, manager.ID, "remove %s, as %s was given its certificate: both join anew", name, worker.Name())
+		next := step(Separate, manager.ID, "remove %s, as %s was given its certificate, so both must rejoin", name, worker.Name())
 		next.Step.Other = worker.ID
 		return d.ifDispensable(manager, next)
 	}
@@ -53,7 +53,7 @@ func (d *decider) awaitPromoted(n Node) Decision {
 	case !late || n.Voter && !n.alive() && n.Away < voteTimeout:
 		return wait("%s is becoming a manager", n.Name())
 	}
-	return d.ifDispensable(n, step(Evict, n.ID, "remove %s, whose manager did not come up", n.Name()))
+	return d.ifDispensable(n, step(Evict, n.ID, "remove %s, whose manager did not start", n.Name()))
 }
 
 // confirm takes the spare label off a new manager and drains it like the others, each only if no

@@ -16,7 +16,7 @@ type Report struct {
 	Worker bool   `json:"-"`
 
 	Acts     bool `json:"acts"`     // its mode is act
-	Managers int  `json:"managers"` // that its configuration wants
+	Managers int  `json:"managers"` // that its configuration specifies
 	// Busy says that a backup, a recovery or an order of the autopilot runs there.
 	Busy   bool   `json:"busy"`
 	Engine string `json:"engine"` // version; empty if dockerd does not answer
@@ -67,7 +67,7 @@ type Order string
 
 // The orders.
 const (
-	// OrderListen opens the manager port of a worker for a moment. The caller then sends
+	// OrderListen briefly opens the manager port of a worker. The caller then sends
 	// the nonce there.
 	OrderListen Order = "listen"
 	// OrderRestart restarts the dockerd of a worker.

@@ -10,7 +10,7 @@ import (
 )
 
 // forgetAfter is how long a node certificate lasts by default. After that the agent of a
-// replaced host cannot prove who it is.
+// replaced host cannot authenticate.
 const forgetAfter = 90 * 24 * time.Hour
 
 // chores returns the steps that change no vote. Some of them may be idle.
@@ -55,7 +55,7 @@ func (d *decider) followReplaced(r Replaced) Decision {
 	case r.canRejoin(d.Returned[r.ID].Agent):
 		return d.rejoin(r)
 	case d.now.Sub(r.At) > forgetAfter:
-		return step(Forget, r.ID, "stop waiting for %s, which did not come back", r.Name())
+		return step(Forget, r.ID, "stop waiting for %s, which did not return", r.Name())
 	}
 	return Decision{}
 }

@@ -215,7 +215,7 @@ func (w *world) setNode(t *testing.T, n *membership.Node, word string) {
 		"busy":        func() { n.Agent.Busy = true },
 		"engine":      func() { n.Agent.Engine = value },
 		"disk-full":   func() { n.Agent.DiskFree = 9e6 },
-		"port-closed": func() { n.Agent.Port.Error = "no connection arrives" },
+		"port-closed": func() { n.Agent.Port.Error = "no connection was received" },
 		"checked-by":  func() { n.Agent.Port.By = value },
 		"reaches":     func() { n.Agent.Reaches = []string{value} },
 		"knows":       func() { n.Agent.Knows = []string{value} },

@@ -56,7 +56,7 @@ func (d *decider) explain(i workload.Impact) string {
 	return text
 }
 
-// refuse waits for a person, because the action would have that impact.
+// refuse waits for an operator, because the action would have that impact.
 func (d *decider) refuse(action string, i workload.Impact, remedy string) Decision {
 	return stuck("if %s, %s. %s", action, d.explain(i), remedy)
 }

@@ -51,9 +51,9 @@ func (d *decider) whenSteady(next Decision) Decision {
 const cooldownText = "the cooldown after the last replacement lasts"
 
 // replace takes the vote of a lost manager before a spare gets one. The other way round,
-// two living managers of three would need the new one for their quorum.
+// two running managers of three would need the new one for their quorum.
 func (d *decider) replace(lost Node) Decision {
-	next := step(Demote, lost.ID, "demote %s, which is away", lost.Name())
+	next := step(Demote, lost.ID, "demote %s, which is unreachable", lost.Name())
 	if lost.Displaced {
 		next.Step.Text = fmt.Sprintf("demote the old node %s of %s, as another node answers at its address", lost.ID, lost.Name())
 	}
@@ -72,9 +72,9 @@ func (d *decider) replace(lost Node) Decision {
 		next = d.accept(next, d.services().Unmatched(roles...), "Remove the node.role constraint, as "+lost.Name()+" can return only as a worker")
 	}
 	if next.Due() && !d.hasWitnesses() {
-		next.Wait = "the agents of a majority of the managers must confirm that " + lost.Name() + " is away"
+		next.Wait = "the agents of a majority of the managers must confirm that " + lost.Name() + " is unreachable"
 	}
-	timeout, why := d.ReplaceAfter, lost.Name()+" may still come back"
+	timeout, why := d.ReplaceAfter, lost.Name()+" may still return"
 	if d.inMaintenance(lost) {
 		timeout, lead, why = max(timeout, maintenanceTimeout), 0, lost.Name()+" is drained for maintenance"
 	}
@@ -97,7 +97,7 @@ func (d *decider) grow(spares []Node, why string) Decision {
 	case evicted >= maxEvictions:
 		return stuck("%d promotions failed within an hour. Look for the cause in the logs of dockerd, then %s", evicted, resumeRemedy)
 	case len(spares) == 0:
-		return stuck("no worker with the label %s is fit to become a manager", d.Spares)
+		return stuck("no worker with the label %s is eligible to become a manager", d.Spares)
 	}
 	spare := d.bestSpare(spares)
 	switch name := spare.Name(); {
@@ -114,7 +114,7 @@ func (d *decider) grow(spares []Node, why string) Decision {
 	return step(Promote, spare.ID, "promote %s, as %s", spare.Name(), why)
 }
 
-// adviseSecond leaves the second manager to a person: no order of steps makes it safe.
+// adviseSecond leaves the second manager to an operator: no order of steps makes it safe.
 func (d *decider) adviseSecond() Decision {
 	name, warning := "NAME", ""
 	if spares := d.eligibleSpares(); len(spares) > 0 {
@@ -123,7 +123,7 @@ func (d *decider) adviseSecond() Decision {
 			warning = ". Remove the node.role constraint first, or " + d.explain(spare.promotion)
 		}
 	}
-	return stuck("a second manager costs the quorum if it does not come up: make a backup, then run `docker node promote %s`%s", name, warning)
+	return stuck("a second manager costs the quorum if it does not start. Make a backup, then run `docker node promote %s`%s", name, warning)
 }
 
 // shrink retires one manager at a time, with the cooldown between.
@@ -192,7 +192,7 @@ func (d *decider) swap(spares []Node, full Node) Decision {
 		return next
 	}
 	if !spare.restart.IsZero() {
-		return d.refuse("dockerd restarts on the spare "+spare.Name()+" because "+why, spare.restart, "Restart it when it suits you")
+		return d.refuse("dockerd restarts on the spare "+spare.Name()+" because "+why, spare.restart, "Restart it at a convenient time")
 	}
 	crowded := d.filter(func(n Node) bool { return n.Voter && !n.Leader && d.crowding(n) == d.crowding(full) })
 	if retire := d.retire(crowded, why, workload.SetRole(spare.ID, true)); retire.Stuck {
@@ -203,7 +203,7 @@ func (d *decider) swap(spares []Node, full Node) Decision {
 
 func (d *decider) zone(n Node) string { return n.Labels[d.ZoneLabel] }
 
-// crowding counts the living voters in a node's zone. A node without a zone may be beside
+// crowding counts the running voters in a node's zone. A node without a zone may be beside
 // any of them.
 func (d *decider) crowding(n Node) (count int) {
 	for _, other := range d.alive {

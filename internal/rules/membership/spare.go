@@ -78,7 +78,7 @@ func (d *decider) ineligibility(n Node) string {
 	case a.Engine == "" && !a.Busy:
 		return "its dockerd does not answer"
 	case d.isOlder(a.Engine):
-		return "its engine " + a.Engine + " is older than those of the managers"
+		return "its Docker Engine " + a.Engine + " is older than the managers' version"
 	case a.DiskFree < needed:
 		return fmt.Sprintf("its disk has %s free, and a manager needs %s", units.Size(a.DiskFree), units.Size(needed))
 	case d.Autolock && !n.HasKey:

@@ -13,7 +13,7 @@ import (
 const minAbsenceAge = 5 * time.Minute
 
 // IsHealthy reports whether all evidence says that a voter works, has a log, and has a link in both
-// directions to the other living voters. Without its agent, its links are unknown.
+// directions to the other running voters. Without its agent, its links are unknown.
 func (v View) IsHealthy(n Node) bool {
 	if !n.alive() || n.Down || n.Agent == nil || n.Agent.Index == 0 {
 		return false

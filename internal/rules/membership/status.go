@@ -168,7 +168,7 @@ func (s *Status) addReplaced(d *decider, r Replaced) {
 	switch {
 	case listed && d.model != nil && d.followReplaced(r).Stuck: // to leave would cost it the node ID
 		state = "its node is kept for a service"
-	case !answers: // a locked manager is silent too
+	case !answers: // a locked manager does not answer either
 		state = "away"
 		s.addFinding(quorum.StatusOK, quorum.CodeReplaced, r.Name(), "%s was replaced. If it comes back without an agent, or without the unlock key that it had, %s", r.Name(), byHand)
 	case back.Refuses:

@@ -20,7 +20,7 @@ const (
 	Rejoin  Kind = "rejoin"  // a replaced host that is back
 	Adopt   Kind = "adopt"   // that host as a spare
 
-	Retire   Kind = "retire"   // a living voter that is one too many becomes a spare
+	Retire   Kind = "retire"   // a running voter that is one too many becomes a spare
 	Evict    Kind = "evict"    // a node whose promotion failed
 	Separate Kind = "separate" // a manager and the worker that got its certificate
 	Forget   Kind = "forget"   // a replaced host that needs nothing more
@@ -42,7 +42,7 @@ type Step struct {
 	Text  string `json:"text"`
 	// Unlabel says that Confirm removes a spare label.
 	Unlabel bool `json:"unlabel,omitempty"`
-	// Attention says that Text names services that a person should look after.
+	// Attention says that Text names services that an operator should look after.
 	Attention bool `json:"attention,omitempty"`
 	// AddLabels and DropLabels are for Relabel. The journal does not need them, as an
 	// interrupted step is decided again.
@@ -57,7 +57,7 @@ type Decision struct {
 	// Wait is why nothing happens now. Until is when that ends, zero if nobody knows.
 	Wait  string    `json:"wait,omitempty"`
 	Until time.Time `json:"until,omitzero"`
-	// Stuck says that waiting does not help: a person has to act.
+	// Stuck says that waiting does not help: an operator has to act.
 	Stuck bool `json:"stuck,omitempty"`
 }
 

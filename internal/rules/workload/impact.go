@@ -16,7 +16,7 @@ type Change struct {
 }
 
 // Stop is a node whose dockerd stops, or that the managers cannot reach. The swarm moves its
-// tasks after some seconds, also if the node comes back soon.
+// tasks after some seconds, even if the node comes back soon.
 func Stop(nodeID string) Change { return Change{nodeID, func(n *Node) { n.Ready = false }} }
 
 // SetAvailability is a node that becomes Active, Paused or Drain.

@@ -9,6 +9,8 @@ import (
 
 	"github.com/moby/swarmkit/v2/api"
 	"github.com/moby/swarmkit/v2/manager/constraint"
+
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // Model answers questions about one state of a swarm. It may be used concurrently.
@@ -51,7 +53,7 @@ type service struct {
 	stoppedOn   []string // IDs of the nodes of a global service's tasks that have run and ended
 }
 
-// slot is a task that the swarm wants to run, with the history of its slot.
+// slot is a task that should be running, with the history of its slot.
 type slot struct {
 	*Task
 	// home is the ID of the node that has the slot's data: where a task last started, or else
@@ -156,14 +158,10 @@ func goArch(arch string) string {
 // list joins names, and names at most five.
 func list(names []string) string {
 	const maxNames = 5
-	switch n := len(names); {
-	case n <= 1:
-		return strings.Join(names, "")
-	case n > maxNames:
+	if n := len(names); n > maxNames {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames-1], ", "), n-maxNames+1)
-	default:
-		return strings.Join(names[:n-1], ", ") + " and " + names[n-1]
 	}
+	return words.List(names)
 }
 
 func listData(data []Data) string {

@@ -42,7 +42,7 @@ type Risk struct {
 const (
 	// IsHeld means that the service may run only on the nodes that are known to have its data.
 	IsHeld = "held"
-	// NotRunning means that fewer tasks run than the service wants.
+	// NotRunning means that fewer tasks run than the service specifies.
 	NotRunning = "not-running"
 	// DataLeftBehind means that a task has run on another node, whose data it no longer sees.
 	DataLeftBehind = "data-left-behind"

@@ -76,7 +76,7 @@ type Shortfall struct {
 }
 
 // Shortfalls compares the running tasks with expected, which is in the form of [Model.Running].
-// A service is not expected to run more tasks than it wants now. A task counts only if its node
+// A service is not expected to run more tasks than it specifies now. A task counts only if its node
 // is ready, because the swarm lists the tasks of a node that is away as it last saw them.
 //
 // A held service also falls short during an update, because after a release the remaining tasks
@@ -99,7 +99,7 @@ func (m *Model) Shortfalls(expected map[string]int) []Shortfall {
 			m.explain(s, &f, state)
 		case held && s.Updating:
 			f.Starting, f.Reason = true, "An update is replacing its tasks."
-			f.Remedy = "Wait until the update has ended. `docker service ps " + s.Name + "` shows its progress."
+			f.Remedy = "Wait until the update has finished. `docker service ps " + s.Name + "` shows its progress."
 		default:
 			continue
 		}
@@ -149,7 +149,7 @@ func (m *Model) explain(s *service, f *Shortfall, state string) {
 		f.Remedy = "Start dockerd on " + list(absent) + ". If a host is gone for good, run `docker node rm NODE`."
 	case scheduler != "":
 		f.Reason = strings.TrimSpace(scheduler)
-		f.Remedy = "Start or activate a node that fits. `swarmdr services " + s.Name + "` shows what the service needs."
+		f.Remedy = "Start or activate an eligible node. `swarmdr services " + s.Name + "` shows what the service needs."
 	default:
 		f.Reason = cmp.Or(strings.TrimSpace(state+prefixed(" The last error is: ", s.lastError)), "It has no task.")
 		f.Remedy = s.remedyForTask()

@@ -44,7 +44,7 @@ type Node struct {
 	Platform             Platform
 	Resources            Resources
 	// Expected says that the node ran tasks of global services, and should run them again. The
-	// swarm gives up those tasks when the node is down, so the caller must remember this.
+	// swarm abandons those tasks when the node is down, so the caller must remember this.
 	Expected bool
 }
 
@@ -97,7 +97,7 @@ type Task struct {
 	HasContainer bool
 }
 
-// wanted reports whether the swarm still wants the task to run.
+// wanted reports whether the task should still be running.
 func (t Task) wanted() bool {
 	switch t.State {
 	case "complete", "shutdown", "failed", "rejected", "remove", "orphaned":

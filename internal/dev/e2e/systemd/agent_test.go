@@ -84,7 +84,7 @@ func (h agentHost) wantNoKeyInJournal(t *testing.T) {
 	t.Helper()
 	journal := h.must(t, "journalctl", "--no-pager", "-u", "swarmdr*")
 	key := strings.TrimPrefix(h.must(t, "cat", "/etc/swarmdr/unlock-key"), "SWMKEY-1-")
-	if strings.Contains(journal, key) || !strings.Contains(journal, "a schedule begins") {
+	if strings.Contains(journal, key) || !strings.Contains(journal, "a schedule has started") {
 		t.Error("the journal holds the unlock key, or nothing")
 	}
 }
@@ -313,7 +313,7 @@ func (h agentHost) testKilled(t *testing.T) {
 	h.must(t, "systemctl", "start", agentUnit)
 	h.wantRecalled(t)
 	s := h.must(t, "journalctl", "--no-pager", "-u", agentUnit)
-	if !strings.Contains(s, "an earlier run was killed while the engine was down: swarmdr started it again") {
+	if !strings.Contains(s, "an earlier run was killed while dockerd was stopped, so swarmdr started it again") {
 		t.Errorf("the next agent does not say that it has unlocked it:\n%s", s)
 	}
 	if last := h.report(t).Schedules[0]; last.Failures != 1 {

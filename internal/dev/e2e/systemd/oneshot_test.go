@@ -27,8 +27,8 @@ func testOneShot(t *testing.T, h *host) {
 		"reads":              {`read -r n; exit "$n"`, 9, ""},
 		"no core":            {`exit "$(ulimit -Hc)"`, 0, ""}, // "unlimited" is no code
 		"first to be killed": {`test "$(cat /proc/self/oom_score_adj)" -gt 0`, 0, ""},
-		"ABRT":               {"kill -ABRT $$", 0, "was ended by SIGABRT ("},
-		"KILL":               {"kill -KILL $$", 0, "was ended by SIGKILL (signal)"},
+		"ABRT":               {"kill -ABRT $$", 0, "was killed by SIGABRT ("},
+		"KILL":               {"kill -KILL $$", 0, "was killed by SIGKILL (signal)"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			in, err := os.Open(ninth)

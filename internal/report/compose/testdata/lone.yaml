@@ -2,11 +2,11 @@
 #   docker stack deploy -c compose.yaml STACK
 # It needs a docker command that reads Compose version 3.9.
 #
-# To know before:
+# Before you deploy:
 #   service lone belongs to no stack: docker stack deploy calls it STACK_lone and gives it labels and an alias of the stack
 #   config lone-config must exist: docker config create lone-config FILE
-#   config gone is not in the swarm any more
-#   service lone has no network: docker stack deploy gives it the default one of the stack
+#   config gone is no longer in the swarm
+#   service lone has no network: docker stack deploy attaches it to the stack's default network
 
 version: "3.9"
 services:

@@ -8,11 +8,11 @@
 #   network shop_default: ipam.configs[0].gateway
 #   service shop_web: task.placement.platforms (docker stack deploy asks the registry for them)
 #   service shop_web: task.container.mounts[2].tmpfs_options.mode
-#   service shop_web: task.container.pull_options.registry_auth (docker stack deploy --with-registry-auth gives it anew)
+#   service shop_web: task.container.pull_options.registry_auth (docker stack deploy --with-registry-auth sets it again)
 #   service shop_web: task.force_update (a counter)
-#   network shop_spare: no service uses it, so docker stack deploy would not make it
+#   network shop_spare: no service uses it, so docker stack deploy would not create it
 #
-# To know before:
+# Before you deploy:
 #   service shop_web: variable EMPTY is empty: docker stack deploy gives it the value that it has in its own environment
 #   service shop_web: variable number 4 is empty: docker stack deploy gives it the value that it has in its own environment
 #   secret shared must exist: docker secret create --label a=b shared secrets/shared

@@ -16,11 +16,11 @@
 #   network shop_default: ipam.configs[0].gateway
 #   service shop_web: task.placement.platforms (docker stack deploy asks the registry for them)
 #   service shop_web: task.container.mounts[2].tmpfs_options.mode
-#   service shop_web: task.container.pull_options.registry_auth (docker stack deploy --with-registry-auth gives it anew)
+#   service shop_web: task.container.pull_options.registry_auth (docker stack deploy --with-registry-auth sets it again)
 #   service shop_web: task.force_update (a counter)
-#   network shop_spare: no service uses it, so docker stack deploy would not make it
+#   network shop_spare: no service uses it, so docker stack deploy would not create it
 #
-# To know before:
+# Before you deploy:
 #   config shop_page-v3 must exist: docker config create --label com.docker.stack.namespace=shop --template-driver golang shop_page-v3 FILE
 #   secret shop_password must exist: docker secret create --label com.docker.stack.namespace=shop shop_password FILE
 #   secret shop_vault must exist: docker secret create --label com.docker.stack.namespace=shop --driver vault shop_vault
