@@ -67,7 +67,7 @@ func TestRestartEngine(t *testing.T) {
 		done := make(chan error, 1)
 		go func() { done <- a.restartEngine(t.Context()) }()
 		time.Sleep(2*restartInterval + time.Second)
-		if starts, errs := r.calls("start"), strings.Count(r.log.String(), "it does not come up"); starts != 3 || errs != 3 || len(done) > 0 {
+		if starts, errs := r.calls("start"), strings.Count(r.log.String(), "dockerd does not start"); starts != 3 || errs != 3 || len(done) > 0 {
 			t.Fatalf("%d starts, %d errors, %d results\n%s", starts, errs, len(done), r.log)
 		}
 		c.repair()

@@ -35,7 +35,7 @@ func TestCheckBallots(t *testing.T) {
 		"just replaced":                     {[]ballot{serving, {vote: rpc.VoteRemoved}}, "does not count it"},
 		"an old majority during a recovery": {[]ballot{ready, {vote: rpc.VoteRecovering}}, "recovery"},
 		"an old majority after a recovery":  {[]ballot{ready, {foreign: true}}, "does not count it"},
-		"the recovered one has no agent":    {[]ballot{ready, {running: true}}, "does not say"},
+		"the recovered one has no agent":    {[]ballot{ready, {running: true}}, "does not report"},
 	} {
 		if got := fmt.Sprint(checkBallots(c.others)); !strings.Contains(got, c.want) {
 			t.Errorf("%s: %s, want %s", name, got, c.want)

@@ -30,8 +30,8 @@ func TestOrdersAreRefused(t *testing.T) {
 	}{
 		"the mode is advise":  {func(d *fakeDockerd) { d.config.Autopilot.Mode = "advise" }, "autopilot.mode is not act"},
 		"a backup runs":       {func(d *fakeDockerd) { d.lock("lock") }, durable.ErrLocked.Error()},
-		"a recovery holds it": {func(d *fakeDockerd) { d.writeState("held.json", "{}") }, "held for a recovery"},
-		"the hold is damaged": {func(d *fakeDockerd) { d.writeState("held.json", "{") }, "held for a recovery"},
+		"a recovery holds it": {func(d *fakeDockerd) { d.writeState("held.json", "{}") }, "kept stopped for a recovery"},
+		"the hold is damaged": {func(d *fakeDockerd) { d.writeState("held.json", "{") }, "kept stopped for a recovery"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newWorker(t)

@@ -86,7 +86,7 @@ func TestSocketWhereItMayNotBe(t *testing.T) {
 	for path, want := range map[string]string{
 		filepath.Join(dir, "file"):    "exists and is not a socket",
 		filepath.Join(dir, "link"):    "exists and is not a socket",
-		filepath.Join(open, "a.sock"): "others may write",
+		filepath.Join(open, "a.sock"): "writable by other users",
 	} {
 		if _, err := listenSocket(path); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", path, err)

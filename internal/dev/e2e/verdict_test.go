@@ -87,7 +87,7 @@ func TestAlarmHasItsAllClear(t *testing.T) {
 		f.waitFor("the all-clear comes", func() bool { return calls.open() == 0 })
 
 		f.succeed(f.others(last)[0], "docker node demote "+last)
-		f.waitFor("its agent knows", func() bool { return strings.Contains(a.report(last).Quorum.Sentence, "no manager any more") })
+		f.waitFor("its agent knows", func() bool { return strings.Contains(a.report(last).Quorum.Sentence, "no longer a manager") })
 		f.waitFor("it skips its schedule", func() bool { return a.report(last).Schedules[0].Last.Skipped != "" })
 		if found := a.report(last).Quorum.Findings; len(found) > 0 || calls.alarms() != 1 {
 			f.Errorf("after the demotion: %+v\n%s", found, calls)

@@ -175,7 +175,7 @@ func TestRunRefuses(t *testing.T) {
 		"a name":         {[]string{oldV4, "manager:2377"}, []string{s.addr()}, `"manager" is not an IP address`},
 		"no such port":   {[]string{oldV4, "203.0.113.8:70000"}, []string{s.addr()}, "listen as 203.0.113.8:70000"},
 		"the same again": {[]string{oldV6, oldV4, oldV4}, []string{s.addr()}, "address already in use"},
-		"nowhere to":     {[]string{oldV4}, nil, "nowhere to"},
+		"nowhere to":     {[]string{oldV4}, nil, "no destination"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			err := Run(t.Context(), c.from, c.to, func() (bool, error) {
