@@ -7,7 +7,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog/internal/wire"
 )
 
-// nodePhrase distinguishes the role in the certificate from the wanted role,
+// nodePhrase distinguishes the role in the certificate from the desired role,
 // which changes first.
 func (d *describer) nodePhrase(path string, c *wire.Change) (phrase string, known bool) {
 	switch path {

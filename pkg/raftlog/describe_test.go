@@ -152,7 +152,7 @@ func TestDescribeNode(t *testing.T) {
 	type node = *api.Node
 	checkDescriptions(t, worker, []describeCase[node]{
 		{want: "node m2: manager -> worker", before: func(n node) { n.Role = api.NodeRoleManager }, change: func(node) {}},
-		{want: "node m2: wanted role worker -> manager", change: func(n node) { n.Spec.DesiredRole = api.NodeRoleManager }},
+		{want: "node m2: desired role worker -> manager", change: func(n node) { n.Spec.DesiredRole = api.NodeRoleManager }},
 		{want: "node m2: availability active -> drain", change: func(n node) { n.Spec.Availability = api.NodeAvailabilityDrain }},
 		{want: "node m2: down -> ready", before: func(n node) { n.Status.State = api.NodeStatus_DOWN }, change: func(node) {}},
 		{want: "node m2: ready -> down (heartbeat failure)", change: func(n node) {

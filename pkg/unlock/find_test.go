@@ -37,8 +37,8 @@ func TestFindKeyRefuses(t *testing.T) {
 		"-----BEGIN AGE ENCRYPTED FILE-----":   "escrow",
 		"# old: " + sampleKey + "\n\n" + other: "different keys in lines 1 and 3",
 		sampleKey + "\n" + other[:30]:          "different keys in lines 1 and 2",
-		"\n" + sampleKey[:49]:                  "line 2: it holds 30 bytes",
-		sampleKey + "AAAA":                     "line 1: it holds 35 bytes",
+		"\n" + sampleKey[:49]:                  "line 2: it has 30 bytes",
+		sampleKey + "AAAA":                     "line 1: it has 35 bytes",
 	} {
 		key, err := unlock.FindKey([]byte(text))
 		format := (*unlock.KeyFormatError)(nil)
