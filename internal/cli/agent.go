@@ -24,20 +24,20 @@ func newAgentCommand(s *terminal.Streams) *cobra.Command {
 	o := agentOptions{}
 	c := &cobra.Command{
 		Use:   "agent",
-		Short: "Run the daemon of a manager",
-		Long: `Run the schedules of the configuration, watch the quorum and this manager, answer
-the agents of the other managers, and notify. One runs on each manager, usually
-started by schedules/systemd/swarmdr.service.
+		Short: "Run the agent: schedules, monitoring and notifications",
+		Long: `Run the configured schedules, monitor the quorum and this manager, answer the other
+agents, and send notifications. One agent runs on each manager, usually started by
+schedules/systemd/swarmdr.service.
 
-Agents talk to each other over TLS with the swarm's certificates, on port 2378
-unless configured. On this machine the unix socket serves the report, metrics
-(/metrics) and a status page (/); agent.http in the configuration serves the last
-two to a browser and to Prometheus.
+Agents communicate over TLS with the swarm's certificates, on port 2378 by default.
+On this host the unix socket serves the report, metrics (/metrics) and a status page
+(/). agent.http in the configuration also serves the metrics and the page to a
+browser and to Prometheus.
 
-SIGHUP reads the configuration again. A bad one is refused and logged, and the old
-one stays in use, also for scheduled commands. Changes to addresses and
-directories need a restart. SIGTERM stops the agent; if a backup has stopped the
-engine, it starts the engine first.
+SIGHUP reloads the configuration. An invalid configuration is refused and logged,
+and the old one stays in use, also for scheduled commands. Changes to addresses and
+directories need a restart. SIGTERM stops the agent. If a backup has stopped
+dockerd, the agent starts dockerd first.
 
 The agent exits when "recover retire" begins. Started on a retired host, it stays
 idle until the retirement is undone.

@@ -24,11 +24,11 @@ func newAgentRunCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "run SCHEDULE",
 		Short: "Run one of the agent's schedules now",
-		Long: `Run a schedule on this manager's agent now, and wait for its end. The run counts
-like a scheduled one on the page, in metrics and in messages. It runs here even if
-the schedule normally picks one manager for all.
+		Long: `Run a schedule on this manager's agent now, and wait for it to finish. The run
+counts like a scheduled one on the status page, in metrics and in notifications. It
+runs here even if the schedule normally runs on only one elected manager.
 
-The exit code is that of the command in the schedule.
+The command passes on the exit code of the scheduled command.
 ` + exitHelp,
 		Example: `  swarmdr agent run hot
   swarmdr agent run drill -o json`,

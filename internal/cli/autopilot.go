@@ -43,8 +43,8 @@ func newAutopilotCommand(s *terminal.Streams) *cobra.Command {
 is due, its findings, and its last steps. Run it on a manager with an agent. It
 changes nothing.
 
-The autopilot is part of the agent. autopilot.managers in the configuration turns
-it on. It only advises, unless autopilot.mode is act.
+The autopilot is part of the agent. autopilot.managers in the configuration enables
+it. It only gives advice, unless autopilot.mode is act.
 ` + exitHelp,
 		Example: `  swarmdr autopilot
   swarmdr autopilot -o json`,
@@ -100,12 +100,12 @@ func newAutopilotPauseCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "pause DURATION",
 		Short: "Pause the autopilot of the whole swarm for some time",
-		Long: `Pause the autopilot on all managers for the given time. A step that has
-begun is finished. A new pause replaces the old one. It needs a leader.
-It does no harm where the autopilot is not configured.
+		Long: `Pause the autopilot on all managers for the given time. A step that has begun is
+finished. A new pause replaces the old one. It needs a leader. The command is
+harmless if the autopilot is not configured.
 
-A manager's time away keeps counting. If it is still away when the pause
-ends, it may be replaced at once.
+The time that a manager is unreachable keeps counting. If the manager is still
+unreachable when the pause expires, it may be replaced at once.
 ` + exitHelp,
 		Example: `  swarmdr autopilot pause 2h --reason "engine upgrade"`,
 		Args:    cobra.ExactArgs(1),
@@ -138,13 +138,13 @@ func newAutopilotResumeCommand(s *terminal.Streams) *cobra.Command {
 	o := autopilotOptions{}
 	c := &cobra.Command{
 		Use:   "resume",
-		Short: "End the pause of the autopilot, and let it repeat steps",
+		Short: "Resume the autopilot, and allow it to repeat steps",
 		Long: `End the pause for the whole swarm. It is not an error if there is none. It needs a
 leader.
 
-This also answers the autopilot's question. It stops and asks when somebody has
-reversed one of its steps. After resume it repeats that step, and retries failed
-steps at once. To keep your change, first adapt autopilot.managers or the labels.
+The autopilot also stops when someone reverts one of its steps. After resume it
+repeats that step, and retries failed steps at once. To keep your change, first
+update autopilot.managers or the labels.
 ` + exitHelp,
 		Example: "  swarmdr autopilot resume",
 		Args:    cobra.NoArgs,

@@ -75,44 +75,45 @@ func newBackupCommand(s *terminal.Streams) *cobra.Command {
 	o := backupOptions{}
 	c := &cobra.Command{
 		Use:   "backup",
-		Short: "Take a snapshot of this manager",
-		Long: `Take a snapshot of the manager that this runs on, prove it by decrypting and
-replaying it, seal it, store it, and read it back.
+		Short: "Back up the swarm's state from this manager",
+		Long: `Take a snapshot of this manager, verify it by decrypting and replaying it, encrypt
+it, store it, and read it back.
 
-Cold, the default, stops the engine during a local copy, and with it every
-container of this manager: those with --restart=no stay stopped, and replicated
-tasks may move to other nodes and do not come back; --mode hot stops nothing. Cold
-refuses unless a majority of the managers stays reachable without this one; the
-only manager of a swarm is stopped only with --allow-outage.
+A cold backup, the default, stops dockerd during a local copy, and with it every
+container on this manager. Containers with --restart=no stay stopped, and replicated
+tasks may move to other nodes and do not move back. --mode hot stops nothing. A cold
+backup is refused unless a majority of the managers stays reachable without this
+manager. The only manager of a swarm is stopped only with --allow-outage.
 
 A task that moves leaves its local volumes and bind mounts behind. If that could
 happen, or if the services cannot be checked, a backup without --mode is hot and
-says why, and --mode cold refuses. --allow-data-move accepts the risk. A service
-that is pinned to this manager keeps its data, and is down while the engine is.
+prints the reason, and --mode cold is refused. --allow-data-move accepts the risk. A
+service that is pinned to this manager keeps its data, and is down while dockerd is
+stopped.
 
 Before a stop, swarmdr checks that dockerd can start again: its unit or commands,
-its configuration, and worker/tasks.db. If it cannot, a backup without --mode is
-hot and says what to fix, and --mode cold refuses. If dockerd is down, locked or in
-an error state, a backup in any mode copies the directory as it is, as a hot one.
-It never starts a dockerd that somebody else has stopped.
+its configuration, and worker/tasks.db. If it cannot, a backup without --mode is hot
+and prints what to fix, and --mode cold is refused. If dockerd is down, locked or in
+an error state, a backup in any mode copies the directory as it is, like a hot
+backup. swarmdr never starts a dockerd that someone else has stopped.
 
-Two managers are never stopped at once: a lease in the swarm (a config named
-swarmdr-lease) is held from before the count until the manager is reachable again,
-and --lock-wait waits for it. If anything fails, or this command is killed, the
-engine comes up again. The lease of a killed backup expires after 5 minutes; this
-manager can take it again at once.
+Two managers are never stopped at once. swarmdr holds a lease (a config named
+swarmdr-lease) from before it checks the quorum until the manager is reachable
+again. --lock-wait waits for the lease. If anything fails, or this command is
+killed, dockerd is started again. The lease of a killed backup expires after 5
+minutes, but the same manager can take it again immediately.
 
-Hot does not stop the engine, and its proof is just as strict. The copy holds
-every write that the swarm acknowledged earlier: swarmdr creates and at once
-removes a config named swarmdr-mark-NODE, and that write must be in the copy. A
-key that was rotated meanwhile is read again. If the directory changes during the
-copy, swarmdr copies it again. It gives up once it has tried for two minutes.
+A hot backup does not stop dockerd, and is verified just as strictly. A write
+barrier ensures that the copy contains every write acknowledged earlier: swarmdr
+creates and immediately removes a config named swarmdr-mark-NODE, and that write
+must be in the copy. A key that was rotated meanwhile is read again. If the
+directory changes during the copy, swarmdr retries for up to two minutes.
 
-With --all every manager is backed up by its own agent and its own configuration,
-one after another, followers first and the leader last, all under one such lease.
-swarmdr checks the quorum and the services before each stop, and waits until the
-manager is reachable and has caught up before the next. If in doubt, it stops and
-leaves everything running; --newer-than resumes from there.
+With --all every manager is backed up by its own agent with its own configuration,
+one at a time, followers first and the leader last, all under one lease. swarmdr
+checks the quorum and the services before each stop, and waits until the manager is
+reachable and has caught up before it continues. If a check fails, the run stops and
+leaves everything running. Use --newer-than to resume.
 ` + exitHelp,
 		Example: `  swarmdr backup --recipients-file /etc/swarmdr/recipients.txt --unlock-key-file /root/unlock.key
   swarmdr backup --mode hot --store file:///mnt/backup/swarm -R /etc/swarmdr/recipients.txt

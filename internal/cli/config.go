@@ -10,7 +10,7 @@ import (
 )
 
 func newConfigCommand(s *terminal.Streams) *cobra.Command {
-	return group("config", "Check the configuration, and explain it", newConfigCheckCommand(s), newConfigShowCommand(s), newConfigReferenceCommand(s))
+	return group("config", "Check, show and explain the configuration", newConfigCheckCommand(s), newConfigShowCommand(s), newConfigReferenceCommand(s))
 }
 
 func newConfigReferenceCommand(s *terminal.Streams) *cobra.Command {
@@ -18,9 +18,9 @@ func newConfigReferenceCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "reference",
 		Short: "Print a configuration that explains each field",
-		Long: `Print a configuration with every field, what it is for, its default or an example.
-It can be used as it is. With --schedules print schedules that are ready to use,
-to be put into the configuration.
+		Long: `Print a configuration with every field, its purpose, and its default or an example.
+The output is a valid configuration. --schedules prints ready-made schedules to add
+to the configuration.
 ` + exitHelp,
 		Example: `  swarmdr config reference
   swarmdr config reference --schedules`,

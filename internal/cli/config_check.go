@@ -62,16 +62,17 @@ func newConfigCheckCommand(s *terminal.Streams) *cobra.Command {
 	o := configOptions{}
 	return o.command(&cobra.Command{
 		Use:   "check [FILE]",
-		Short: "Check a configuration without doing anything",
-		Long: `Check a configuration file, and print each problem with its line: fields that do
-not exist, cron lines and time zones, the commands of schedules, stores, public
-keys, retention, the URLs of notifications. It also reads unlock_key_file,
-drill.identity_file and notify.urls_file, and looks for the age plugins that the keys
-need. It runs no command and asks no host.
+		Short: "Validate a configuration file",
+		Long: `Check a configuration file, and print each problem with its line number. It checks
+for unknown fields, and checks cron lines and time zones, the commands of schedules,
+stores, public keys, retention and notification URLs. It also reads unlock_key_file,
+drill.identity_file and notify.urls_file, and looks for the age plugins that the
+keys need. It runs no command and contacts no host.
 
-If the file is valid, it warns of each setting that has no effect or a doubtful
-meaning, and says what to write instead. Warnings do not change the exit code. To keep
-such a setting without the warning, end its line with the comment "` + config.Intended + `".
+If the file is valid, it warns of each setting that has no effect or an ambiguous
+meaning, and suggests what to write instead. Warnings do not change the exit code.
+To keep such a setting without the warning, end its line with the comment
+"` + config.Intended + `".
 ` + exitHelp,
 		Example: `  swarmdr config check
   swarmdr config check /etc/swarmdr/config.yaml.new -o json`,

@@ -20,7 +20,7 @@ func newConfigShowCommand(s *terminal.Streams) *cobra.Command {
 		Short: "Print the effective settings, without secrets",
 		Long: `Print each setting as swarmdr understands it, with units in words. The source is a
 line of the file, the default, or a variable in the environment of this command. The
-agent may have another environment. Warnings go to stderr, as "config check" words them.
+agent may have a different environment. Warnings go to stderr, as in "config check".
 
 It hides notification URLs, the user, password and query of other URLs, the arguments
 of commands, and relative paths, which may be a secret in the wrong place. The output

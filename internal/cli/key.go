@@ -12,7 +12,7 @@ import (
 )
 
 func newKeyCommand(s *terminal.Streams) *cobra.Command {
-	return group("key", "The unlock keys of the swarm, and those that open snapshots",
+	return group("key", "Manage unlock keys and encryption identities",
 		newKeyCheckCommand(s),
 		newKeyUnlockCommand(s),
 		newKeyRotateCommand(s),
@@ -27,11 +27,12 @@ func newKeyNewCommand(s *terminal.Streams) *cobra.Command {
 	out, hybrid := outputOptions{}, false
 	c := &cobra.Command{
 		Use:   "new FILE",
-		Short: "Make an age identity, and print its recipient",
-		Long: `Make an age identity in FILE (0600, never overwritten), and print its recipient.
+		Short: "Generate an age identity, and print its recipient",
+		Long: `Generate an age identity in FILE (0600, never overwritten), and print its recipient.
 
-Give the recipient to the managers: they seal to it and cannot open. Keep two
-copies of the identity, away from the managers: without it no snapshot opens.
+Give the recipient to the managers. They can encrypt to it, but cannot decrypt. Keep
+two copies of the identity off the managers. Without it, no snapshot can be
+decrypted.
 ` + exitHelp,
 		Example: `  swarmdr key new identity.txt
   swarmdr key new --post-quantum identity.txt`,

@@ -12,7 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// exitOlder is the exit code for a key that opens the source but is out of date.
+// exitOlder is the exit code for a key that decrypts the source but is out of date.
 const exitOlder = 3
 
 type keyCheckOptions struct {
@@ -24,27 +24,27 @@ func newKeyCheckCommand(s *terminal.Streams) *cobra.Command {
 	o := keyCheckOptions{}
 	c := &cobra.Command{
 		Use:   "check",
-		Short: "Check whether the unlock key opens a manager or a snapshot, and whether it is the current one",
+		Short: "Check an unlock key against a manager or a snapshot",
 		Long: `Check whether a manager's directory or a snapshot is locked, whether the unlock key
-at hand opens it, and whether that is the swarm's current one or an older one.
+decrypts it, and whether that key is the swarm's current key or an older one.
 
-swarmdr gets the current key from the running swarm, if the docker host is one of
-its managers and has a leader; otherwise from the raft log, if the key opens it;
-otherwise from the history that ` + "`swarmdr key rotate`" + ` keeps in the state
-directory. The newest of them counts. A key is named by its fingerprint and never
-shown. Nothing is written.
+swarmdr gets the current key from the running swarm, if the Docker host is one of
+its managers and has a leader. Otherwise it uses the raft log, if the key decrypts
+it, or else the history that ` + "`swarmdr key rotate`" + ` keeps in the state directory. The
+newest of these keys counts as current. A key is identified by its fingerprint and
+never shown. Nothing is written.
 
-A manager that was down when the key was rotated needs the older key once more,
-and a snapshot always needs the key that was current when it was taken. Its
-manifest names that key; with an identity the snapshot is opened as well.
+A manager that was down when the key was rotated needs the older key once more, and
+a snapshot always needs the key that was current when it was taken. Its manifest
+names that key. With an identity, the snapshot is decrypted as well.
 
 Exit codes:
-  0    the key opens it and is the current one (or it is not known which is), or it is not locked
+  0    the key matches and is not known to be out of date, or the source is not locked
   1    failed
-  2    bad usage or bad configuration
-  3    the key opens it, but the swarm now has a newer one
-  4    unlock key missing, or wrong; or no identity opens the snapshot
-  5    damaged, or not what it should be
+  2    invalid usage or configuration
+  3    the key matches, but the swarm now has a newer one
+  4    unlock key missing or wrong, or no identity decrypts the snapshot
+  5    data is damaged or fails verification
   6    the store cannot be read
   130  interrupted
 `,

@@ -25,25 +25,25 @@ func newKeyEscrowCommand(s *terminal.Streams) *cobra.Command {
 	o := keyEscrowOptions{}
 	c := &cobra.Command{
 		Use:   "escrow",
-		Short: "Seal the unlock key to age recipients, in a new file",
-		Long: `Seal the swarm's unlock key to age recipients, in a new file (0600, never
-overwritten), and read that back. If --out is a directory, the file is named after
-the key's fingerprint. Whoever holds one of their identities opens it:
-with ` + "`swarmdr key open`" + `, or without swarmdr, with age -d -i identity.txt FILE;
-either prints the key as Docker does. Nobody else can, this host included.
+		Short: "Encrypt the unlock key to age recipients, in a new file",
+		Long: `Encrypt the swarm's unlock key to age recipients, in a new file (0600, never
+overwritten), and read the file back. If --out is a directory, the file is named
+after the key's fingerprint. Anyone with a recipient's identity can decrypt it with
+` + "`swarmdr key open`" + `, or without swarmdr, with age -d -i identity.txt FILE. Both print
+the key as Docker does. Nobody else can decrypt it, this host included.
 
 swarmdr asks the running swarm for the key, as docker swarm unlock-key does. A key
-from --unlock-key-file or --unlock-key-command is sealed only if it is the
-swarm's, or opens the node key of this manager or of --dir: that is how to escrow
+from --unlock-key-file or --unlock-key-command is accepted only if it is the swarm's
+key, or if it decrypts the node key of this manager or of --dir. Use --dir to escrow
 the key of an older copy.
 
-The file is noted, by the key's fingerprint, in the history in the state
+The file is recorded, under the key's fingerprint, in the history in the state
 directory.
 
-A file on a manager is lost with it. Once you keep the current key or its escrow
-elsewhere, run the command again with --confirm-copy. That writes no escrow, and ends
-the warning of "swarmdr status" until the next rotation. Add --unlock-key-file to have
-your copy checked.
+A file on a manager is lost with that manager. Once you keep the current key or its
+escrow elsewhere, run the command again with --confirm-copy. That writes no escrow,
+and silences the warning of "swarmdr status" until the next rotation. Add
+--unlock-key-file to verify your copy.
 ` + exitHelp,
 		Example: `  swarmdr key escrow --recipients-file /etc/swarmdr/recipients.txt --out /root/unlock-key.age
   swarmdr key escrow --unlock-key-file /root/old.key --dir /mnt/copy/swarm -R /etc/swarmdr/recipients.txt --out /root/old-key.age`,

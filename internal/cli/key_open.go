@@ -27,13 +27,14 @@ func newKeyOpenCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "open [FILE]",
 		Short: "Print an unlock key from its escrow, or from the records of a recovery kit",
-		Long: `Decrypt the FILE that ` + "`swarmdr key escrow`" + ` wrote, and print the unlock key for another
-program to read: a terminal gets it with --reveal only. age -d -i does the same.
+		Long: `Decrypt the FILE that ` + "`swarmdr key escrow`" + ` wrote, and print the unlock key for
+another program to read. Printing to a terminal requires --reveal. age -d -i does
+the same.
 
 With --kit instead of FILE, print the stored unlock key of the latest snapshot, or the
 one that --fingerprint names.
 
-Other commands read it with --unlock-key-command, so that the key is in no file:
+Other commands read it with --unlock-key-command, to keep the key off the disk:
 
   --unlock-key-command 'swarmdr key open unlock-key.age -i identity.txt'
 ` + exitHelp,

@@ -28,26 +28,26 @@ func newKeyRotateCommand(s *terminal.Streams) *cobra.Command {
 	o := keyRotateOptions{}
 	c := &cobra.Command{
 		Use:   "rotate",
-		Short: "Give the swarm another unlock key, save it, and wait until every manager has it",
-		Long: `Give the swarm another unlock key. The new one is saved before anything else is
-done: sealed to recipients in the state directory, and the old one beside it; with
---out unencrypted to a new file; with --replace-key-file in place of the key in the
-file that holds it now, which is kept as FILE.FINGERPRINT. One of these is needed.
-Older snapshots open with the old key alone: keep both.
+		Short: "Rotate the unlock key, save it, and wait until every manager has it",
+		Long: `Rotate the swarm's unlock key. The new key is saved before any other step, in at
+least one of three ways. With recipients, it is encrypted into the state directory,
+next to the old key. With --out, it is written unencrypted to a new file. With
+--replace-key-file, it replaces the key in the current key file, which is kept as
+FILE.FINGERPRINT. Older snapshots need the old key, so keep both.
 
-It refuses unless all managers are reachable: one that is down keeps the old key,
-and needs it to be unlocked. --allow-missed rotates all the same.
+The rotation is refused unless all managers are reachable, because a manager that is
+down can only be unlocked with the old key. --allow-missed rotates anyway.
 
-Then it waits until the managers have the new key. It proves this for managers
-whose node key file is on this machine: this one, a unix:// --manager, and those
-of --lab. Docker's API does not report it, so the others are assumed to have the
-key once they stay reachable for five seconds; a manager needs less than two.
+Then it waits until the managers have the new key. It verifies this for managers
+whose node key file is on this machine: this manager, a unix:// --manager, and the
+managers of --lab. Docker's API does not report it, so the others are assumed to
+have the key once they stay reachable for five seconds. A manager needs less than
+two.
 
 Fingerprints and times, never keys, are kept in unlock-keys.json in the state
-directory. Nothing is lost if the command is killed between rotating and saving:
-the swarm has the key. Run it again, and it saves that one instead of rotating
-again; ` + "`swarmdr key\nescrow`" + ` does as well. Within ten minutes after a rotation a second one is refused
-without --again.
+directory. If the command is killed between rotating and saving, the swarm still has
+the key. Run the command again to save that key without another rotation, or run
+"swarmdr key escrow". A second rotation within ten minutes requires --again.
 ` + exitHelp,
 		Example: `  swarmdr key rotate --recipients-file /etc/swarmdr/recipients.txt
   swarmdr key rotate --unlock-key-file /root/unlock.key --replace-key-file`,

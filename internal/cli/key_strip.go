@@ -21,19 +21,18 @@ func newKeyStripCommand(s *terminal.Streams) *cobra.Command {
 	o := keyStripOptions{}
 	c := &cobra.Command{
 		Use:   "strip",
-		Short: "Write a manager's node key without its lock, to a new file",
-		Long: `Write the node key of a manager without its lock to a new file (0600): private key
-and keys of the raft log unencrypted, and without its kek-version, which an engine
-would compare with the swarm's. If --out is a directory, the file is named
-swarm-node.key. The source is only read; no file is overwritten, and nothing is
-written into the source.
+		Short: "Write a manager's decrypted node key to a new file",
+		Long: `Write a manager's node key to a new file (0600), with the private key and the raft
+log's keys unencrypted. The kek-version is removed, because dockerd would compare it
+with the swarm's. If --out is a directory, the file is named swarm-node.key. The
+source is only read. No file is overwritten, and nothing is written into the source.
 
-With such a key in a COPY of the directory, an engine starts without being
-unlocked; a force-new-cluster must then be given --autolock, or autolock is off
-afterwards. ` + "`swarmdr recover`" + ` does all that by itself.
+With such a key in a COPY of the directory, dockerd starts without being unlocked. A
+force-new-cluster then needs --autolock, or autolock is off afterwards.
+` + "`swarmdr recover`" + ` does all this automatically.
 
-The file is a secret: it opens the raft log with everything in it, and speaks for
-the manager. Remove it when it is no longer needed.
+The file is a secret. It decrypts the whole raft log, and authenticates as the
+manager. Remove it when it is no longer needed.
 ` + exitHelp,
 		Example: `  swarmdr key strip --dir /mnt/copy/swarm --unlock-key-file /root/unlock.key --out /mnt/stripped.key
   swarmdr key strip --snapshot latest -i /root/identity.txt --unlock-key-file /root/unlock.key --out /mnt`,

@@ -29,9 +29,10 @@ func newKeyUnlockCommand(s *terminal.Streams) *cobra.Command {
 and report each result. --lab unlocks all managers of a lab. A manager that is not
 locked is left alone.
 
-Name enough managers for a quorum: an unlocked engine does not answer until there
-is a leader. This command gives up after --timeout, but the engine keeps waiting.
-It accepts no other swarm request until the others come up or it is killed.
+Name enough managers for a quorum, because an unlocked dockerd does not answer until
+there is a leader. This command stops waiting after --timeout, but dockerd keeps
+waiting, and accepts no other swarm request until the other managers are up or it is
+killed.
 
 A manager that was down when the key was rotated is locked with the older key.
 ` + exitHelp,

@@ -14,7 +14,7 @@ import (
 )
 
 func newKitCommand(s *terminal.Streams) *cobra.Command {
-	return group("kit", "The recovery kit: the one file that brings the swarm back",
+	return group("kit", "Manage the recovery kit, the one file needed to restore the swarm",
 		newKitCreateCommand(s),
 		newKitCheckCommand(s),
 		newKitRevokeCommand(s),
@@ -34,18 +34,18 @@ func newKitCreateCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "create",
 		Short: "Write a recovery kit for managers that are set up, or reissue one",
-		Long: `Write a recovery kit to --out (default ~/` + setup.DefaultKitName + `), and store its records: the
-signers of all managers, the settings and the unlock key. Run it on one manager, and
-then ` + "`swarmdr setup`" + ` on the others. It overwrites no file, changes only the section
-kit of the configuration, and reloads a running agent.
+		Long: `Write a recovery kit to --out (default ~/` + setup.DefaultKitName + `), and store its records:
+the signers of all managers, the settings and the unlock key. Run it on one manager,
+and then ` + "`swarmdr setup`" + ` on the others. It overwrites no file, changes only the kit
+section of the configuration, and reloads a running agent.
 
-The kit gets the identity in --identity, which must belong to a configured recipient.
-The kit alone then opens all secrets of the swarm, unless you give
+The kit gets the identity in --identity, which must belong to a configured
+recipient. The kit alone then decrypts all secrets of the swarm, unless you use
 --separate-unlock-key. --kit-passphrase-file encrypts the kit.
 
-After you change the stores or their credentials, reissue the kit with --kit. The new
-file has the same anchor, identity and passphrase. If the kit is lost, --new-anchor makes
-another.
+After you change the stores or their credentials, reissue the kit with --kit. The
+new file has the same anchor, identity and passphrase. If the kit is lost,
+--new-anchor creates a new one.
 
 If the command is interrupted, run it again with the same flags.
 ` + exitHelp,

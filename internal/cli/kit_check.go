@@ -24,18 +24,19 @@ func newKitCheckCommand(s *terminal.Streams) *cobra.Command {
 	o, out := hostOptions{}, outputOptions{}
 	c := &cobra.Command{
 		Use:   "check --kit FILE",
-		Short: "Check that a recovery kit opens the newest state of the swarm",
+		Short: "Check that a recovery kit can decrypt the newest state of the swarm",
 		Long: `Read the stores with a recovery kit, and decrypt the latest snapshot and its shipped
 log. Show the settings, the managers, the trusted and revoked signers, the snapshots
-that the kit does not trust, and those whose unlock key is not stored. It runs on any
-machine, needs no Docker, and writes nothing. ` + "`swarmdr drill --kit`" + ` also recovers.
+that the kit does not trust, and those whose unlock key is not stored. It runs on
+any machine, needs no Docker, and writes nothing. ` + "`swarmdr drill --kit`" + ` also
+rehearses the recovery.
 
-If you keep the identity or the unlock key apart from the kit, give them too.
+If you keep the identity or the unlock key apart from the kit, pass them too.
 
 Exit codes:
-  0    the kit recovers the newest state in the stores that answer
+  0    the kit recovers the newest state in the reachable stores
   1    failed
-  2    bad usage or bad configuration
+  2    invalid usage or configuration
   4    the kit is damaged, or its passphrase, the identity or the unlock key is missing
   5    the kit does not trust the newest snapshot or any settings, or the backup is damaged
   6    no store can be read, or none has a snapshot

@@ -23,14 +23,14 @@ func newKitRevokeCommand(s *terminal.Streams) *cobra.Command {
 all snapshots, deltas and settings that they have signed. This cannot be undone.
 SIGNER is a host name, NAME+HASH as ` + "`swarmdr kit check`" + ` shows it, or a whole public key.
 
-Without --confirm nothing is written: it shows the snapshots that lose trust, and a
-token. If other signers are trusted only through a revoked one, you must name each: as
-another SIGNER, or with --keep.
+Without --confirm nothing is written. The command shows the snapshots that lose
+trust, and a token. If other signers are trusted only through a revoked signer, you
+must list each of them, either as another SIGNER, or with --keep.
 
-It runs on any machine. If the kit's credentials can only read, it writes with those
-in the stored settings. Each manager applies the revocation with its next backup, and
-its agent does so within 5 minutes. Remove a stolen node from the swarm first, or it
-can announce another signer.
+It runs on any machine. If the kit's credentials are read-only, it writes with the
+credentials in the stored settings. Each manager applies the revocation with its
+next backup, and its agent does so within 5 minutes. Remove a stolen node from the
+swarm first, or it can announce another signer.
 ` + exitHelp,
 		Example: `  swarmdr kit revoke m2 --kit swarmdr-kit.txt
   swarmdr kit revoke m2 --kit swarmdr-kit.txt --confirm k3jx7wq2ma`,

@@ -13,7 +13,7 @@ import (
 )
 
 func newLabCommand(s *terminal.Streams) *cobra.Command {
-	c := group("lab", "A real swarm on this machine, to try and to rehearse",
+	c := group("lab", "Run a real swarm on this machine, for tests and rehearsals",
 		newLabUpCommand(s),
 		newLabListCommand(s),
 		newLabExecCommand(),
@@ -25,11 +25,11 @@ func newLabCommand(s *terminal.Streams) *cobra.Command {
 		newLabDownCommand(s),
 		newLabTaskCommand(s),
 	)
-	c.Long = `Make a real swarm on this machine: each host is a dockerd of its own in network
-and UTS namespaces of its own, and everything swarmdr does can be done to it.
+	c.Long = `Create a real swarm on this machine. Each host is a separate dockerd in its own
+network and UTS namespaces, and every swarmdr command works on it.
 
-Managers are called m1, m2, …, workers w1, w2, …. Several labs stand side by
-side in different directories. All of it needs root and a dockerd.
+Managers are called m1, m2, …, workers w1, w2, …. Several labs can run at once in
+different directories. A lab needs root and dockerd.
 `
 	return c
 }
@@ -57,9 +57,9 @@ func newLabListCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "ls",
 		Short: "List the hosts and their states",
-		Long: `List the hosts of a lab. STATE is the engine's own word for its part in the
-swarm (active, locked, pending, inactive, error), "down" where no dockerd runs,
-and "silent" where one runs and does not answer within 2 s.
+		Long: `List the hosts of a lab. STATE is the node state that dockerd reports (active,
+locked, pending, inactive, error), "down" if dockerd is not running, or "silent" if
+it is running but does not answer within 2 s.
 ` + exitHelp,
 		Example: "  swarmdr lab ls -o json",
 		Args:    cobra.NoArgs,
@@ -95,9 +95,10 @@ func newLabExecCommand() *cobra.Command {
 	o := labOptions{}
 	c := &cobra.Command{
 		Use:   "exec NODE -- COMMAND [ARG...]",
-		Short: "Run a command as on one of the hosts",
-		Long: `Run a command in a host's network and with its name, with DOCKER_HOST and
-SWARMDR_CONFIG set and this swarmdr on PATH. Files are this machine's.
+		Short: "Run a command on a lab host",
+		Long: `Run a command in a host's network namespace and with its host name, with DOCKER_HOST
+and SWARMDR_CONFIG set and this swarmdr on PATH. The file system is shared with this
+machine.
 
 The exit code is the command's own.
 `,
@@ -138,7 +139,7 @@ func newLabDownCommand(s *terminal.Streams) *cobra.Command {
 		Short: "Remove the lab",
 		Long: `Remove the lab's processes, namespaces, mounts, cgroups and files, even if its
 creation was killed. Without a lab this does nothing. The directories /run/docker
-and /run/containerd stay: all engines of the machine share them.
+and /run/containerd are kept, because every dockerd on the machine shares them.
 ` + exitHelp,
 		Example: "  swarmdr lab down",
 		Args:    cobra.NoArgs,
@@ -161,7 +162,7 @@ and /run/containerd stay: all engines of the machine share them.
 func newLabTaskCommand(s *terminal.Streams) *cobra.Command {
 	return &cobra.Command{
 		Use:    "task",
-		Short:  "Be a task of a lab's services",
+		Short:  "Run as a task of a lab's services",
 		Hidden: true,
 		Args:   cobra.NoArgs,
 		RunE:   func(c *cobra.Command, _ []string) error { return lab.Task(c.Context(), s.Out) },

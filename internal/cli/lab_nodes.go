@@ -27,9 +27,9 @@ func newLabVerb(s *terminal.Streams, c *cobra.Command, do func(context.Context, 
 func newLabKillCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "kill NODE...",
-		Short: "Kill the engines of hosts",
-		Long: `End dockerd and its containerd on the hosts with SIGKILL, as a crash would. Shims
-and containers stay. An engine that is down is not an error.
+		Short: "Kill dockerd on hosts",
+		Long: `Kill dockerd and its containerd on the hosts with SIGKILL, as a crash would. Shims
+and containers keep running. It is not an error if dockerd is already stopped.
 `,
 		Example: "  swarmdr lab kill m1 m2",
 		Args:    minArgs(1, "NODE..."),
@@ -41,9 +41,10 @@ func newLabStopCommand(s *terminal.Streams) *cobra.Command {
 	limit := time.Duration(0)
 	c := &cobra.Command{
 		Use:   "stop NODE...",
-		Short: "Stop the engines of hosts",
-		Long: `Stop dockerd on the hosts and wait. After --timeout, kill it and say so: a locked
-or leaderless manager ignores the stop. An engine that is down is not an error.
+		Short: "Stop dockerd on hosts",
+		Long: `Stop dockerd on the hosts and wait. After --timeout, kill it and report that,
+because a locked or leaderless manager ignores the stop signal. It is not an error
+if dockerd is already stopped.
 `,
 		Example: "  swarmdr lab stop m1",
 		Args:    minArgs(1, "NODE..."),
@@ -57,9 +58,9 @@ or leaderless manager ignores the stop. An engine that is down is not an error.
 func newLabStartCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "start NODE...",
-		Short: "Start the engines of hosts",
-		Long: `Start dockerd on the hosts and wait until it answers. A locked manager stays
-locked. An engine that is up is not an error.
+		Short: "Start dockerd on hosts",
+		Long: `Start dockerd on the hosts and wait until it answers. A locked manager stays locked.
+It is not an error if dockerd is already running.
 `,
 		Example: "  swarmdr lab start m1",
 		Args:    minArgs(1, "NODE..."),
@@ -73,8 +74,8 @@ func newLabPartitionCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "partition NODE [OTHER...]",
 		Short: "Cut the links between a host and others",
-		Long: `Cut the links between a host and each of the others named, or all others. Packets
-vanish without an answer, both ways, until ` + "`swarmdr lab heal`" + `.
+		Long: `Cut the links between a host and each named host, or all other hosts. Packets are
+dropped in both directions, until ` + "`swarmdr lab heal`" + `.
 `,
 		Example: `  swarmdr lab partition m1 m2
   swarmdr lab partition m3`,
@@ -88,7 +89,7 @@ vanish without an answer, both ways, until ` + "`swarmdr lab heal`" + `.
 func newLabHealCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "heal [NODE...]",
-		Short:   "Restore the cut links of hosts, or all",
+		Short:   "Restore the cut links of some or all hosts",
 		Long:    "Restore the cut links of the named hosts, or all. If none is cut, it does nothing.\n",
 		Example: "  swarmdr lab heal",
 	}

@@ -19,10 +19,10 @@ func newLabUpCommand(s *terminal.Streams) *cobra.Command {
 	o := labUpOptions{}
 	c := &cobra.Command{
 		Use:   "up",
-		Short: "Make a swarm",
-		Long: `Make a swarm of managers and workers and list it. What an earlier lab left in the
-same directory is removed first. When something fails, or on Ctrl-C, what was
-made is removed.
+		Short: "Create a swarm",
+		Long: `Create a swarm of managers and workers, and list its hosts. An earlier lab in the
+same directory is removed first. After a failure or Ctrl-C, the partial lab is
+removed.
 
 Every host has the image ` + lab.TaskImage + `, which runs until it is stopped, so
 that services have tasks. With --autolock the unlock key is in DIR/unlock.key.

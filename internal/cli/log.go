@@ -8,7 +8,7 @@ import (
 )
 
 func newLogCommand(s *terminal.Streams) *cobra.Command {
-	return group("log", "Read the raft log of a manager, without ever writing", newLogVerifyCommand(s), newLogShowCommand(s), newLogStateCommand(s), newLogDiffCommand(s), newLogExportCommand(s), newLogRewindCommand(s))
+	return group("log", "Inspect and export a manager's raft log, without changing it", newLogVerifyCommand(s), newLogShowCommand(s), newLogStateCommand(s), newLogDiffCommand(s), newLogExportCommand(s), newLogRewindCommand(s))
 }
 
 type logOptions struct {

@@ -34,28 +34,29 @@ func newLogDiffCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "diff A [B]",
 		Short: "Show what changed between two states of the swarm",
-		Long: `Compare two states of the swarm: the objects added, removed and changed, those
-field by field. A and B each name a state:
+		Long: `Compare two states of the swarm. List the added, removed and changed objects,
+with each changed field. A and B each name a state:
 
   INDEX|TIME           in the log of --dir, --snapshot or this manager
   DIRECTORY            the end of the log in that swarm directory
   NAME, or latest      the end of the log in that snapshot
-  SOURCE@INDEX|TIME    a moment in the log of such a directory or snapshot
+  SOURCE@INDEX|TIME    a point in time in the log of such a directory or snapshot
 
-B defaults to the end of the log: the one of A where A is SOURCE@INDEX|TIME, else
-that of --dir, --snapshot or this manager. --timeline applies to each state that is
-read from the store.
+B defaults to the end of A's log if A is SOURCE@INDEX|TIME, and otherwise to the end
+of the log of --dir, --snapshot or this manager. --timeline applies to each state
+that is read from the store.
 
 ` + pointInTimeHelp + `
 
-The diff omits what a swarm changes by itself: versions and times; tasks, except
+The diff omits what a swarm changes automatically: versions and times; tasks, except
 for the number running per service; a node's state, certificate and network
 addresses; a service's endpoint, update progress and previous specification; the
-cluster's network encryption keys, which change twice a day, and the certificates
-of removed nodes; and where a volume is published. --all shows these. --kind task
-shows the tasks that came and went.
+cluster's network encryption keys, which change twice a day, and the certificates of
+removed nodes; and where a volume is published. --all shows these. --kind task shows
+the tasks that were created and removed.
 
-Secrets are redacted unless asked for; the diff still shows that one changed.
+Secrets are redacted without --reveal, but the diff still shows that a secret
+changed.
 ` + exitHelp + `  8    with --exit-code: there are differences
 `,
 		Example: `  swarmdr log diff "2026-11-21 14:02"

@@ -14,15 +14,14 @@ import (
 )
 
 const exportHelp = `
-The new DIRECTORY will hold compose.yaml. Anything that Compose cannot express is
-listed at the top of the file and on stderr; swarmdr log state shows it.
+The new DIRECTORY will contain compose.yaml. Anything that Compose cannot express is
+listed at the top of the file and on stderr. "swarmdr log state" shows it in full.
 
-Without --reveal no value is written: secrets and configs are external, so they
-must already exist in the swarm, and a variable stands for each value of the
-environment and of the options of log and volume drivers. With --reveal all
-values are there, and DIRECTORY/secrets and DIRECTORY/configs hold theirs byte
-for byte. Either way only its owner can read it. Credentials of registries are
-never written.
+Without --reveal no value is written. Secrets and configs are external, so they must
+already exist in the swarm, and a variable stands for each value of the environment
+and of the options of log and volume drivers. With --reveal all values are included,
+and DIRECTORY/secrets and DIRECTORY/configs contain the exact contents. In both
+cases only the owner can read DIRECTORY. Registry credentials are never written.
 
 ` + pointInTimeHelp + `
 ` + exitHelp
@@ -31,11 +30,10 @@ func newLogExportStackCommand(s *terminal.Streams) *cobra.Command {
 	o := exportOptions{}
 	c := &cobra.Command{
 		Use:   "stack NAME --out DIRECTORY",
-		Short: "Write a stack as a Compose file that docker stack deploy takes",
-		Long: `Write the services of a stack as a Compose file that docker stack deploy takes,
-with the stack's networks, volumes, secrets and configs. Anything they use from
-outside the stack is external: the commands that create it are at the top of the
-file.
+		Short: "Write a stack as a Compose file for docker stack deploy",
+		Long: `Write the services of a stack as a Compose file for docker stack deploy, with the
+stack's networks, volumes, secrets and configs. Anything they use from outside the
+stack is external. The commands that create it are at the top of the file.
 ` + exportHelp,
 		Example: `  swarmdr log export stack shop --out /root/shop
   swarmdr log export stack shop --reveal --out /root/shop --at "2026-11-21 14:02"
@@ -53,10 +51,10 @@ func newLogExportServiceCommand(s *terminal.Streams) *cobra.Command {
 	o := exportOptions{}
 	c := &cobra.Command{
 		Use:   "service NAME --out DIRECTORY",
-		Short: "Write a service as a Compose file that docker stack deploy takes",
+		Short: "Write a service as a Compose file for docker stack deploy",
 		Long: `Write one service, by name or ID, as a Compose file for docker stack deploy. A
-service of a stack goes back into that stack. Any other joins a stack and gets the
-stack's name as a prefix.
+service of a stack goes back into that stack. Any other service joins a stack and
+gets the stack's name as a prefix.
 ` + exportHelp,
 		Example: `  swarmdr log export service shop_web --out /root/web
   swarmdr log export service web --reveal --out /root/web --dir /mnt/copy/swarm`,

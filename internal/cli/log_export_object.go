@@ -19,8 +19,8 @@ func newLogExportObjectCommand(s *terminal.Streams, kind raftlog.Kind) *cobra.Co
 	c := &cobra.Command{
 		Use:   string(kind) + " NAME --reveal --out FILE",
 		Short: "Write the content of a " + string(kind) + " to a file, byte for byte",
-		Long: fmt.Sprintf(`Write the content of a %[1]s, by its name or the beginning of its ID, to a new
-FILE (0600, never overwritten), byte for byte. --out - is stdout, unless that is a
+		Long: fmt.Sprintf(`Write the content of a %[1]s, chosen by name or ID prefix, to a new FILE (0600,
+never overwritten), byte for byte. --out - writes to stdout, unless that is a
 terminal. The content is unencrypted, so --reveal is required.
 
 `, kind) + pointInTimeHelp + "\n" + exitHelp,

@@ -24,20 +24,20 @@ func newLogRewindCommand(s *terminal.Streams) *cobra.Command {
 	o := logRewindOptions{}
 	c := &cobra.Command{
 		Use:   "rewind --to INDEX|TIME --out DIR",
-		Short: "Write a new swarm directory with the state of an earlier moment",
-		Long: `Write a new swarm directory whose state is that of an earlier moment: what was
-removed since by accident is back, and what was made since is lost. The directory
-that is read stays as it is, the swarm too; the answer lists what comes back and
-what is lost, and the commands that put the new directory to use.
+		Short: "Write a new swarm directory with the state at an earlier point in time",
+		Long: `Write a new swarm directory with the state at an earlier point in time. Objects
+removed since then are restored, and objects created since then are lost. The source
+directory and the running swarm are not changed. The output lists what is restored
+and what is lost, and the commands that put the new directory into use.
 
 ` + pointInTimeHelp + `
-` + "`swarmdr log show`" + ` finds it, ` + "`swarmdr log diff`" + ` shows what lies between.
+` + "`swarmdr log show`" + ` finds the point, and ` + "`swarmdr log diff`" + ` shows the changes since.
 
-The new directory has this manager as the only one of its swarm; the others join
-again. Services, tasks, networks, secrets, configs, volumes and nodes are those of
-the moment. What certificates and workers depend on stays as it is now: node id,
-CA, join tokens, autolock and unlock key, the keys of the networks, and who was
-shut out. The node key stays locked if it is.
+In the new directory, this manager is the only manager, so the others must rejoin.
+Services, tasks, networks, secrets, configs, volumes and nodes are rewound.
+Everything that certificates and workers depend on keeps its current value: node ID,
+CA, join tokens, autolock and unlock key, the network keys, and the blacklist of
+removed nodes. A locked node key stays locked.
 ` + exitHelp,
 		Example: `  swarmdr log rewind --to 4711 --out /root/rewound
   swarmdr log rewind --to "2026-11-21 14:02" --out /root/rewound --unlock-key-file /root/unlock.key

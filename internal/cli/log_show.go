@@ -27,36 +27,36 @@ func newLogShowCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "show",
 		Short: "Show what each entry of the log did",
-		Long: `Show the entries of a manager's raft log and what each did, in words. Entries
-beyond the commit index on disk, the tail, are marked with *.
+		Long: `Show the entries of a manager's raft log and describe what each entry changed.
+Entries beyond the commit index on disk, the tail, are marked with *.
 
 -o text adds every field that changed, before and after; -o json writes one entry
-a line, with the objects as the swarm keeps them. Secrets are redacted unless
-asked for. An object's earlier state is unknown if the log begins after a raft
-snapshot that is gone.
+per line, with the objects as the swarm stores them. Secrets are redacted without
+--reveal. An object's earlier state is unknown if the log begins after a raft
+snapshot that no longer exists.
 
-The filters combine: an entry is shown if one of its changes passes all of them,
-and its other changes are hidden. --name takes * and ?; the name of a task
-is SERVICE.SLOT. --stack takes the tasks of its services as well. Membership
-changes are of the kind member.
+The filters combine: an entry is shown if one of its changes passes all of them, and
+its other changes are hidden. --name accepts * and ?. The name of a task is
+SERVICE.SLOT. --stack includes the tasks of the stack's services. Membership changes
+are of the kind member.
 
 ` + timeHelp + `
 
-Removals, empty entries and membership changes have no time of their own: they lie
+Removals, empty entries and membership changes have no timestamp, so they fall
 between the entries around them. --since and --until show such an entry if any part
 of that interval matches. The table has the time of the previous entry, -o text the
 interval, and -o json its limits as not_before and not_after.
 
---follow shows new entries until it is interrupted; without
---from or --since it shows nothing older. An entry that a new leader replaced is
-shown again. --follow cannot be combined with --to or --until.
+--follow shows new entries until it is interrupted. Without --from or --since it
+shows nothing older. An entry that a new leader replaced is shown again. --follow
+cannot be combined with --to or --until.
 
-Where the log is shipped, --snapshot latest goes on to the last shipped entry, and
---since or --from go back as far as it is kept. There a removal has the time when the
-shipper saw it. A long search says at once how long it takes. After a
-recovery, the search covers each timeline in turn, and every entry names its timeline.
-Give that as --timeline wherever you use its index. Here, --timeline shows one
-timeline and what led to it.
+With log shipping, --snapshot latest continues to the last shipped entry, and
+--since or --from go back as far as the log is retained. In the shipped log, a
+removal has the time at which the shipper read it. A long search starts with an
+estimate of its duration. After a recovery, the search covers each timeline in turn,
+and every entry names its timeline. Pass that as --timeline wherever you use its
+index. Here, --timeline shows one timeline and its ancestors.
 ` + exitHelp,
 		Example: `  swarmdr log show
   swarmdr log show --since 2h --kind service --kind node

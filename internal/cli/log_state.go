@@ -26,17 +26,18 @@ func newLogStateCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "state [KIND [NAME]]",
 		Short: "Show the objects of the swarm after replaying the log",
-		Long: `Replay a manager's raft log, and show how many objects of each kind there are,
-the objects of one KIND, in the singular or plural, or all of them, or those of
-one NAME, id or beginning of an id.
+		Long: `Replay a manager's raft log, and count the objects of each kind. With KIND
+(singular, plural or "all"), list those objects. NAME selects objects by name, ID or
+ID prefix.
 
-The whole log counts: acknowledged writes lie beyond the commit index on disk.
---committed stops there. --at shows the state of an earlier moment.
+The whole log is replayed, because acknowledged writes can lie beyond the commit
+index on disk. --committed stops at that index. --at shows the state at an earlier
+point in time.
 
 ` + pointInTimeHelp + `
 
-With -o json or yaml the objects are as the swarm keeps them. Secrets are
-redacted unless asked for.
+With -o json or yaml the objects are as the swarm stores them. Secrets are redacted
+without --reveal.
 ` + shippedHelp + furthestHelp + exitHelp,
 		Example: `  swarmdr log state
   swarmdr log state services --dir /var/lib/docker/swarm

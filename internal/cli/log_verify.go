@@ -22,20 +22,20 @@ func newLogVerifyCommand(s *terminal.Streams) *cobra.Command {
 	o := logVerifyOptions{}
 	c := &cobra.Command{
 		Use:   "verify",
-		Short: "Check everything that can be checked in a raft log",
+		Short: "Verify the integrity of a raft log",
 		Long: `Check the swarm directory of a manager: that no segment is missing, the chain of
-checksums, the order of the entries, the raft snapshot, the commit index, that
-every entry is decrypted and fits the objects before it, the node key, the unlock
-key, membership and certificates. It continues past the first fault, and reports
-where that is, how far the log is good, and what can still be recovered. It writes
-nothing.
+checksums, the order of the entries, the raft snapshot, the commit index, that every
+entry can be decrypted and is consistent with the objects before it, the node key,
+the unlock key, membership and certificates. It continues past the first fault, and
+reports its position, how far the log is intact, and what can still be recovered. It
+writes nothing.
 
---no-key leaves out what needs the unlock key.
+--no-key skips the checks that need the unlock key.
 
 Exit codes:
   0    good; there may be warnings
   1    failed
-  2    bad usage or bad configuration
+  2    invalid usage or configuration
   4    locked: the unlock key is missing or wrong; the rest is good
   5    damaged, or not a manager's swarm directory
   6    the store cannot be read

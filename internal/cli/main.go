@@ -77,10 +77,10 @@ func newRootCommand(s *terminal.Streams) *cobra.Command {
 	verbose := false
 	root := &cobra.Command{
 		Use:   "swarmdr",
-		Short: "Keeps the control plane of a Docker Swarm recoverable",
-		Long: `swarmdr watches the quorum of a Docker Swarm, takes backups of its managers
-without endangering it, proves each backup by decrypting and replaying it, and
-rebuilds the managers from what is left, autolocked or not.`,
+		Short: "Back up and recover the control plane of a Docker Swarm",
+		Long: `swarmdr monitors the quorum of a Docker Swarm, and backs up its managers without
+putting the quorum at risk. It verifies each backup by decrypting and replaying it,
+and rebuilds lost managers from a survivor or a backup, with or without autolock.`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		PersistentPreRun: func(c *cobra.Command, _ []string) {

@@ -23,8 +23,8 @@ func newMetricsCommand(s *terminal.Streams) *cobra.Command {
 format of Prometheus. If the agent runs, print its data.
 
 --textfile atomically writes a file for the textfile collector of node_exporter
-instead: run it from cron every minute or so. If the check fails, the file says so
-and the exit code is not 0.
+instead: run it from cron every minute or so. If the check fails, the file reports
+the failure and the exit code is not 0.
 
 docs/metrics.md explains each metric.
 ` + exitHelp,
@@ -50,7 +50,7 @@ docs/metrics.md explains each metric.
 }
 
 // metricsText returns nil if there is nothing to write. If the swarm does not answer, the
-// metrics say that nothing is known.
+// metrics report that nothing is known.
 func metricsText(ctx context.Context, h *host.Host) ([]byte, error) {
 	records := readRecords(ctx, h, agent.ReportTimeout)
 	if records.HasAgent() {

@@ -14,7 +14,7 @@ import (
 
 // newNotifyCommand includes the hidden command that the agent starts for each message.
 func newNotifyCommand(s *terminal.Streams) *cobra.Command {
-	return group("notify", "Try out notifications", newNotifyTestCommand(s), newNotifyDeliverCommand(s))
+	return group("notify", "Test notifications", newNotifyTestCommand(s), newNotifyDeliverCommand(s))
 }
 
 type notifyTestOptions struct {
@@ -27,15 +27,15 @@ func newNotifyTestCommand(s *terminal.Streams) *cobra.Command {
 	o := notifyTestOptions{}
 	c := &cobra.Command{
 		Use:   "test",
-		Short: "Send a test message to everybody who is notified",
-		Long: `Send a test message to each target of the configuration, and ping each heartbeat.
-URLs hold passwords: a target is named by its scheme and, where that is a server,
-its host. Each recipient of a URL gets its own message and its own line.
+		Short: "Send a test message to every notification target",
+		Long: `Send a test message to each configured target, and ping each heartbeat. URLs contain
+passwords, so a target is shown only by its scheme and, for a server, its host. Each
+recipient of a URL gets its own message and its own line.
 
 Exit codes:
-  0    all have taken it
-  1    one or more have not
-  2    bad usage or bad configuration, or nobody is configured
+  0    all messages were delivered
+  1    at least one delivery failed
+  2    invalid usage or configuration, or no target is configured
   130  interrupted
 `,
 		Example: `  swarmdr notify test

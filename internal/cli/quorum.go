@@ -37,11 +37,11 @@ func newQuorumCommand(s *terminal.Streams) *cobra.Command {
 be stopped safely, and what is wrong.
 
 The voters come from the swarm's API or, without a leader, from the raft log on
-disk. If no unlock key opens the log, swarmdr uses the engine's last list of
-managers, which has no names. It probes each manager's port, and checks the local
-log, disk, certificate and unlock key. A running agent adds the other agents'
-reports. Without one, swarmdr asks the other agents only for their probes and
-their autopilot's findings.
+disk. If no unlock key opens the log, swarmdr uses dockerd's last list of managers,
+which has no names. It probes each manager's port, and checks the local log, disk,
+certificate and unlock key. A running agent adds the other agents' reports. Without
+one, swarmdr asks the other agents only for their probes and their autopilot's
+findings.
 
 "You can lose N more" holds for any N managers: one of the others still has two-way
 links to a majority, and can lead. If broken links lower N, the first line says so.
@@ -49,57 +49,60 @@ A manager that cannot connect to the leader counts only for the links that its o
 agent confirms. Other links count as working unless a probe fails. With broken links
 and more than 16 reachable managers, N is a lower bound.
 
-This takes less than 2 s however many managers are gone, unless the log is very
-large. If a majority answers but has no leader, swarmdr waits up to 5 s for one.
+This takes less than 2 s however many managers are unreachable, unless the log is
+very large. If a majority answers but has no leader, swarmdr waits up to 5 s for
+one.
 
-If this manager does not serve, or will not after a restart, it shows the cause, the
-evidence and the least invasive fix, as status does. Collecting the evidence takes
-longer: at most 2 s for the journal, and 1 s for the files on a full disk.
+If this manager is not working, or would not work after a restart, the output shows
+the cause, the evidence and the least invasive fix, as status does. Collecting the
+evidence takes longer: at most 2 s for the journal, and 1 s for the files on a full
+disk.
 
 Without an agent, it warns of a newest backup older than two days, and of a local
 drill older than two of its intervals. If a recovery keeps a manager stopped, it
 shows the command that releases it.
 
-Zones are named by a label of the nodes, zone unless zone_label is configured:
+Zones come from a node label, which is "zone" unless zone_label is configured:
 docker node update --label-add zone=a m1.
 
 !! marks a critical finding. - marks advice, which does not change the exit code.
 
 It advises draining a manager only if workers can take over its tasks and no task
-would lose its data. If a stop of this manager would harm a service, it calls the stop
-safe only "for the quorum", and names the service. With more than 50 workers, or if the
-tasks are not listed in time, it refers to "swarmdr services" instead. What --watch and
-an agent say about services can be 5 minutes old.
+would lose its data. If a stop of this manager would harm a service, it calls the
+stop safe only "for the quorum", and names the service. With more than 50 workers,
+or if the tasks are not listed in time, it refers to "swarmdr services" instead.
+With --watch or an agent, the information about services can be 5 minutes old.
 
 -o nagios prints one line with performance data for Nagios and Icinga. It saves
 the log's position in the state directory. From the third call within two hours it
 detects frequent elections and fast log growth, even without an agent.
 
---watch redraws every 2 s until q or Ctrl-C, and ends with exit code 0. If stdout
-is not a terminal, it prints a line for each change.
+--watch redraws every 2 s until q or Ctrl-C, and exits with code 0. If stdout is not
+a terminal, it prints a line for each change.
 
---safe-to-stop is for scripts: it ends with 0 only if this manager can be stopped
-now, and nobody else holds the right to stop managers; otherwise with 2, and says
-why. A manager that its configured unlock key does not open cannot be stopped. It is an
-answer for this moment, and reserves nothing. The exit code is not about the
-services. A warning on stderr names the services that the stop would separate from
-their data or leave without a node, or says that they could not be checked within 2 s.
-With -o json, they are also in stop_impact, or the reason is in stop_impact_error.
+--safe-to-stop is for scripts. It exits with code 0 only if this manager can be
+stopped now and no other process holds the lease for stopping managers. Otherwise it
+prints the reason and exits with code 2. A manager cannot be stopped if its
+configured unlock key does not unlock it. The result describes the current state,
+and reserves nothing. The exit code does not consider services. A warning on stderr
+names the services that the stop would separate from their data or leave without a
+node, or reports that they could not be checked within 2 s. With -o json, they are
+also in stop_impact, or the reason is in stop_impact_error.
 
-swarmdr probes 2377/tcp, 7946/tcp and 4789/udp. The last never answers, so only a
-refusal shows, not a firewall that drops packets. It skips 7946/udp, where dockerd
-would log an error each time.
+swarmdr probes 2377/tcp, 7946/tcp and 4789/udp. 4789/udp never answers, so swarmdr
+can detect a refusal but not a firewall that drops packets. It skips 7946/udp, where
+dockerd would log an error each time.
 
 Exit codes, as Nagios plugins use them:
   0    ok: one or more managers may fail, and all are reachable
   1    warning: there is a quorum, and something is wrong
-  2    critical: no quorum, no leader, or something that soon costs a manager
-  3    unknown: nothing could be asked, or bad usage
+  2    critical: no quorum, no leader, or a manager is about to fail
+  3    unknown: the state could not be read, or invalid usage
 
 With --safe-to-stop:
   0    the quorum survives a stop of this manager
-  2    it does not, it could not be unlocked again, or somebody else may stop managers
-  3    unknown: nothing could be asked, or bad usage
+  2    it does not, the manager could not be unlocked again, or the lease is held
+  3    unknown: the state could not be read, or invalid usage
 `,
 		Example: `  swarmdr quorum
   swarmdr quorum -o json

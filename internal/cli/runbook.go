@@ -31,16 +31,16 @@ func newRunbookCommand(s *terminal.Streams) *cobra.Command {
 	o := runbookOptions{}
 	c := &cobra.Command{
 		Use:   "runbook [NAME]",
-		Short: "Print what to do when something has failed",
-		Long: `Print a runbook, or list them all. Each shows docker's message for a failure, how
-to confirm it, what to avoid, what to do, and how to check the result.
+		Short: "Print step-by-step instructions for a failure",
+		Long: `Print a runbook, or list them all. Each shows Docker's message for a failure, how to
+confirm it, what to avoid, what to do, and how to check the result.
 
 swarmdr fills in this swarm's names and addresses from the API or the raft log on
 disk, and lists the remaining placeholders at the top. It changes nothing, and
 takes 2 s at most even if nothing answers.
 
-The findings of "swarmdr quorum -o json", alerts and notifications name the runbook
-that helps.
+The findings of "swarmdr quorum -o json", alerts and notifications name the matching
+runbook.
 ` + exitHelp,
 		Example: `  swarmdr runbook
   swarmdr runbook quorum-lost

@@ -45,7 +45,7 @@ Swarm moves a task when its node stops or is drained, but not the task's local
 volumes and bound paths. --if-stopped and --if-drained show beforehand which
 services could start without their data, and which would have no node to run on.
 
---check-images has this host's engine ask the registry for each image, with the
+--check-images makes the local dockerd query the registry for each image, with the
 credentials that the service has stored. It pulls nothing. The credentials are read
 from the raft log, so an autolocked swarm needs the unlock key.
 ` + exitHelp + `  8    the change harms a service; or, with --check-images, an image cannot be pulled

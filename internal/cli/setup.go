@@ -36,19 +36,20 @@ func newSetupCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "setup",
 		Short: "Set up this node: configuration, agent, first backup",
-		Long: `Set up this manager. It finds the engine, tries the store, takes the unlock key from
+		Long: `Set up this manager. It finds dockerd, tests the store, reads the unlock key from
 the swarm, writes the configuration, starts the agent, and makes a hot backup. It
 stops no container.
 
-On the first manager, name a store. It writes the recovery kit, the one file that
-brings the swarm back: move that off the swarm. Without a recipient, the kit gets a new
-identity. The managers keep each unlock key in the store, encrypted to that identity,
-so the kit alone opens all secrets. On a terminal it asks for what no flag has answered.
+On the first manager, name a store. It writes the recovery kit, the one file needed
+to restore the swarm. Move the kit off the swarm. Without a recipient, the kit gets
+a new identity. The managers keep each unlock key in the store, encrypted to that
+identity, so the kit alone decrypts all secrets. On a terminal, setup prompts for
+settings that no flag provides.
 
-On the other managers it needs no flag. It takes the settings, the credentials of the
-bucket and the signers from an agent that runs, on port 2378. If all managers are set
-up at once, only one makes a kit, and the others wait for its agent. If no manager has
-the settings any more, --kit restores them from the store.
+On the other managers it needs no flag. It takes the settings, the credentials of
+the bucket and the signers from a running agent, on port 2378. If all managers are
+set up at once, only one makes a kit, and the others wait for its agent. If no
+manager has the settings any more, --kit restores them from the store.
 
 If a service has the label swarmdr.backup, it adds the schedule volumes. Run it also on
 each worker that has such data, with --store and that worker's own credentials. A worker
@@ -56,7 +57,7 @@ needs restic, and gets an agent but no unlock key, kit or schedule.
 
 You can run it again. It keeps the configuration and changes only what a flag names.
 It also saves a new unlock key, and lists the signers that the agent has learned.
-With -o json, "changed" says whether it had anything to do.
+With -o json, "changed" reports whether anything was changed.
 ` + exitHelp,
 		Example: `  swarmdr setup --store file:///mnt/backup/swarm --dry-run
   swarmdr setup --store file:///mnt/backup/swarm --unlock-at-start

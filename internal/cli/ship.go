@@ -25,20 +25,23 @@ func newShipCommand(s *terminal.Streams) *cobra.Command {
 	o := shipOptions{}
 	c := &cobra.Command{
 		Use:   "ship",
-		Short: "Send the raft log to the stores as it is written",
-		Long: `Follow the raft log of this manager and upload new entries to every store, sealed and
-signed, until the command is ended. A recovery from these stores then loses about one
-interval, and --at goes back to any moment. Agents do the same if the configuration has
-shipping.every, and take turns; this command ships whether or not another manager does.
+		Short: "Upload the raft log continuously to the stores",
+		Long: `Follow the raft log of this manager and upload new entries to every store, encrypted
+and signed, until the command is stopped. A recovery from these stores then loses
+about one interval, and --at can select any point in time. Agents do the same if the
+configuration has shipping.every, and take turns. This command ships whether or not
+another manager does.
 
-It goes on where the store ends. If no snapshot there leads to this log, it makes
-a hot one. Every minute it checks that a recovery from each store would reach what it
-has uploaded, and makes a new snapshot if not. It writes to the swarm only to show that
-its timeline is live, if another one writes to the same store.
+Shipping resumes after the last entry in the store. If no stored snapshot leads to
+this log, it takes a hot backup. Every minute it checks that a recovery from each
+store would reach what it has uploaded, and makes a new snapshot if not. It writes
+to the swarm only to show that its timeline is live, if another timeline writes to
+the same store.
 
-If a store is unreachable, it says so, keeps running, and catches up later. SIGINT and
-SIGTERM end it after one last upload, with exit code 6 if a store is failing then. With
-shipping.every in the configuration, swarmdr status reports a log that is not shipped.
+If a store is unreachable, it logs that, keeps running, and catches up later. SIGINT
+and SIGTERM stop it after one last upload, with exit code 6 if a store is failing
+then. With shipping.every in the configuration, swarmdr status reports a log that is
+not shipped.
 ` + exitHelp,
 		Example: `  swarmdr ship
   swarmdr ship --every 5s --store s3://swarm-backups/prod -R /etc/swarmdr/recipients.txt`,

@@ -14,7 +14,7 @@ import (
 )
 
 func newSnapshotCommand(s *terminal.Streams) *cobra.Command {
-	return group("snapshot", "List, prove, fetch and expire stored snapshots",
+	return group("snapshot", "List, verify, fetch and expire stored snapshots",
 		newSnapshotListCommand(s),
 		newSnapshotShowCommand(s),
 		newSnapshotVerifyCommand(s),

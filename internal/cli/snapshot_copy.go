@@ -17,14 +17,14 @@ func newSnapshotCopyCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "copy [NAME|latest] --to URL",
 		Short: "Copy snapshots to another store",
-		Long: `Copy a snapshot, or with --all every one, from a store to another as it is,
-sealed and signed, and read it back there. What is there already is compared,
-not written again, so the same command resumes an interrupted copy.
+		Long: `Copy a snapshot, or with --all every snapshot, to another store, and read it back
+there. The copy stays encrypted and signed. Objects that already exist are compared
+and not written again, so the same command resumes an interrupted copy.
 
-With latest, the shipped log after that snapshot is copied too. --all copies the shipped
-log of every timeline, and the markers that accept breaks. A snapshot that you name is
-copied alone. The records of the recovery kit are always copied, so the kit opens the copy
-if you name it with --store.
+With latest, the shipped log after that snapshot is copied too. --all copies the
+shipped log of every timeline, and the markers that accept gaps and forks. A
+snapshot that you name is copied alone. The records of the recovery kit are always
+copied, so the kit works with the copy if you name it with --store.
 ` + exitHelp,
 		Example: `  swarmdr snapshot copy latest --to file:///mnt/usb/swarm
   swarmdr snapshot copy --all --store s3://swarm-backups/prod --to file:///mnt/usb/swarm`,
@@ -80,9 +80,9 @@ func newSnapshotDrainCommand(s *terminal.Streams) *cobra.Command {
 	o := snapshotOptions{}
 	c := &cobra.Command{
 		Use:   "drain",
-		Short: "Deliver what the spool keeps",
-		Long: `Copy the snapshots in the spool to every store, and remove from the spool what
-all of them have. Each backup does this too.
+		Short: "Upload the snapshots in the spool",
+		Long: `Copy the snapshots in the spool to every store, and remove each from the spool once
+all stores have it. Each backup does this too.
 ` + exitHelp,
 		Example: "  swarmdr snapshot drain",
 		Args:    cobra.NoArgs,

@@ -59,25 +59,31 @@ func newSnapshotExpireCommand(s *terminal.Streams) *cobra.Command {
 	o := snapshotExpireOptions{}
 	c := &cobra.Command{
 		Use:   "expire [PREFIX]",
-		Short: "Remove the snapshots that the retention does not keep",
-		Long: `Show which snapshots of this swarm are to go, and with --delete remove them, in
-every store. Those of other swarms stay: name one with --cluster, or give the
-PREFIX that all names begin with. The policy is that of the --keep flags, else
-retention in the configuration; it looks at each manager by itself, in UTC. What
-one rule keeps stays, and so do the newest verified snapshot of each manager,
-protected and locked ones, and those dated in the future. A policy that would
-remove more than half of a manager's snapshots is refused without --allow-shrink,
-unless it is the one that was carried out last for that manager. If it keeps hours
-or days, a removed snapshot does not count when another from the same day stays.
+		Short: "Remove the snapshots that the retention policy does not keep",
+		Long: `Show which snapshots of this swarm have expired in each store. With --delete, remove
+them. Snapshots of other swarms are kept, unless you select a swarm with --cluster
+or with a PREFIX of the names.
 
-Where the log is shipped, each moment of shipping.keep stays: its deltas, and the
-snapshots that they begin with. Older deltas go, and small ones that are merged.
+The policy comes from the --keep flags, or else from retention in the configuration.
+It applies to each manager separately, in UTC. A snapshot is kept if any rule keeps
+it. The newest verified snapshot of each manager is always kept, as are protected
+and locked snapshots and those dated in the future.
 
-Where new snapshots are locked (lock_for in the configuration), --delete also
-extends the locks of those that stay; not of those that stay for their lock alone.
+A new policy that would remove more than half of a manager's snapshots is refused
+without --allow-shrink. A policy is new unless it was the last one applied to that
+manager. If the policy keeps hourly or daily snapshots, a snapshot does not count
+toward that limit when another from the same day is kept.
 
-A failing store does not hold up the others. With several stores, JSON shows the
-first at the top level and the rest under "others".
+With log shipping, every point in time within shipping.keep stays recoverable, so
+its deltas and their base snapshots are kept. Older deltas are removed, as are small
+deltas that have been merged.
+
+If new snapshots are locked (lock_for in the configuration), --delete also extends
+the locks of the kept snapshots, except those that are kept only because they are
+locked.
+
+A failing store does not block the others. With several stores, JSON shows the first
+at the top level and the rest under "others".
 ` + exitHelp,
 		Example: `  swarmdr snapshot expire --keep-last 3 --keep-daily 7 --keep-weekly 5
   swarmdr snapshot expire --keep-within 30d --delete`,

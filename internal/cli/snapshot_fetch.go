@@ -22,11 +22,11 @@ func newSnapshotFetchCommand(s *terminal.Streams) *cobra.Command {
 	o := snapshotFetchOptions{}
 	c := &cobra.Command{
 		Use:   "fetch NAME|latest --identity FILE --out DIR",
-		Short: "Open a snapshot into a directory",
-		Long: `Fetch a snapshot, check every file against the signed manifest, and write the
-swarm directory in it to the new directory DIR. Unless it is autolocked and no
-unlock key is given, it is decrypted and replayed first. DIR holds all secrets
-of the swarm. A sealed copy is made by snapshot copy.
+		Short: "Decrypt and extract a snapshot into a directory",
+		Long: `Fetch a snapshot, check every file against the signed manifest, and extract its
+swarm directory to the new directory DIR. The raft log is decrypted and replayed
+first, unless it is autolocked and no unlock key is given. DIR contains all secrets
+of the swarm. For an encrypted copy, use "snapshot copy".
 ` + shippedHelp + furthestHelp + exitHelp,
 		Example:           "  swarmdr snapshot fetch latest -i /root/identity.txt --out /root/swarm",
 		Args:              oneArg("the name of one snapshot, or latest"),

@@ -33,8 +33,8 @@ After a recovery or a fork, a second table shows the timelines. Their IDs are wh
 --timeline takes. The state is "latest" for the one that a recovery uses by default,
 "ended" for one that a newer one has replaced, and "rival" if two were written at once.
 
-Where the log is shipped, the last table has a line for each chain of deltas without a
-gap. In JSON, each snapshot has timeline_id, timeline_status, and next_chain, which is
+With log shipping, the last table has a line for each chain of deltas without a gap.
+In JSON, each snapshot has timeline_id, timeline_status, and next_chain, which is
 the first chain of its timeline that ends after it was taken.
 ` + exitHelp,
 		Example: "  swarmdr snapshot list --store file:///var/lib/swarmdr/snapshots -o json",

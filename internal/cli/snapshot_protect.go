@@ -19,14 +19,15 @@ func newSnapshotProtectCommand(s *terminal.Streams) *cobra.Command {
 		Use:   "protect NAME|latest",
 		Short: "Keep a snapshot regardless of the retention policy",
 		Long: `Mark a snapshot in every store that has it, so that snapshot expire keeps it until
-snapshot unprotect. This does not stop anybody who may delete in the store: use a
-bucket's locks for that.
+snapshot unprotect. This does not stop anyone who has delete access to the store.
+Use a bucket's locks for that.
 
 --accept-breaks also records why the current snapshots fork or go backwards, or the
-shipped log has gaps. snapshot verify --all still reports those breaks, but fails only
-for later ones. This holds for the cluster in these stores while the snapshot is
-protected. If two timelines were live at once, the one of this snapshot becomes the
-latest, unless the other one is written again. Name it with --timeline.
+shipped log has gaps. snapshot verify --all still reports those gaps and forks, but
+fails only for later ones. This applies to the cluster in these stores while the
+snapshot is protected. If two timelines were live at once, this snapshot's timeline
+becomes the latest, unless the other timeline is written to again. Name it with
+--timeline.
 ` + exitHelp,
 		Example: `  swarmdr snapshot protect latest --reason "before the upgrade"
   swarmdr snapshot protect latest --accept-breaks --reason "recovered from a snapshot on 20 November"`,

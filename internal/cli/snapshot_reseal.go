@@ -25,22 +25,23 @@ func newSnapshotResealCommand(s *terminal.Streams) *cobra.Command {
 	o := snapshotResealOptions{}
 	c := &cobra.Command{
 		Use:   "reseal [NAME|latest] --identity FILE --to URL",
-		Short: "Seal a snapshot to other recipients, into another store",
-		Long: `Open a snapshot and seal it to other recipients, under the same name, in another
-store or below another prefix. The original stays: remove it with
-snapshot expire, or the store's own means, once the new one has verified.
+		Short: "Re-encrypt a snapshot to other recipients, into another store",
+		Long: `Decrypt a snapshot and encrypt it to other recipients, under the same name, in
+another store or below another prefix. The original is kept. Once you have verified
+the new snapshot, remove the original with "snapshot expire" or the store's own
+tools.
 
-With latest, the shipped log after that snapshot is resealed too. --all reseals every
-snapshot, and the shipped log of every timeline. Both resume an interrupted run. A
-snapshot that you name is resealed alone.
+With latest, the shipped log after that snapshot is re-encrypted too. --all
+re-encrypts every snapshot, and the shipped log of every timeline. Both resume an
+interrupted run. A snapshot that you name is re-encrypted alone.
 
-This host signs the new objects. The node key in the snapshot endorses that signature
-on the deltas, which needs the unlock key if the swarm is autolocked. Without that key,
-the shipped log is left out with a warning, unless trusted_signers is configured. It
-is also left out if you seal with a passphrase.
+This host signs the new objects. The node key in the snapshot authenticates that
+signature on the deltas, which needs the unlock key if the swarm is autolocked.
+Without that key, the shipped log is skipped with a warning, unless trusted_signers
+is configured. It is also skipped if you encrypt with a passphrase.
 
-If the store has the records of a recovery kit, the signers are copied, and the unlock
-keys of the resealed snapshots are encrypted to the new recipients.
+If the store has the records of a recovery kit, the signers are copied, and the
+unlock keys of the re-encrypted snapshots are encrypted to the new recipients.
 ` + exitHelp,
 		Example:           "  swarmdr snapshot reseal latest -i /root/old-identity.txt -R /etc/swarmdr/recipients.txt --to file:///mnt/backup/resealed",
 		Args:              cobra.MaximumNArgs(1),

@@ -22,10 +22,10 @@ func newSnapshotShowCommand(s *terminal.Streams) *cobra.Command {
 	o := namedOptions{}
 	c := &cobra.Command{
 		Use:   "show NAME|latest",
-		Short: "Show what a snapshot holds",
-		Long: `Show the manifest of a snapshot: which manager and moment it is from, what it
-holds, which unlock key opens it, whose identities do, and who signed it. The
-archive is not read. NAME may be any part that occurs in one name.
+		Short: "Show the manifest of a snapshot",
+		Long: `Show the manifest of a snapshot: its manager and time, its contents, the unlock key
+that it needs, its recipients, and its signer. The archive is not read. NAME may be
+any unique part of a name.
 ` + exitHelp,
 		Example: `  swarmdr snapshot show latest
   swarmdr snapshot show latest -o json`,

@@ -33,30 +33,30 @@ func newSnapshotVerifyCommand(s *terminal.Streams) *cobra.Command {
 	o := snapshotVerifyOptions{}
 	c := &cobra.Command{
 		Use:   "verify [NAME|latest]",
-		Short: "Check that a snapshot can be restored from",
-		Long: `Check a stored snapshot: manifest, signature and digest; and with an identity
-everything else: open it, compare each file, decrypt and replay the log, compare
-the objects with the manifest. NAME may be any part that occurs in one name; latest
-is the newest of a cluster that does not lag behind another and is not marked bad. It
-fails if it had to pass over a newer one that is not marked.
+		Short: "Verify that a snapshot can be restored",
+		Long: `Verify the manifest, signature and digest of a stored snapshot. With an identity,
+also decrypt the archive, compare each file, decrypt and replay the log, and compare
+the objects with the manifest. NAME may be any unique part of a name. latest is the
+newest snapshot of a cluster that does not lag behind another and is not marked bad.
+The command fails if it had to skip a newer snapshot that is not marked bad.
 
 With --all, every snapshot of every store is checked, and the shipped log of every
-timeline. Breaks are reported with the names of two snapshots: a log that goes
-backwards or forks without a recovery, timelines that were live at once, and gaps in
-the shipped log. They fail until snapshot protect --accept-breaks records their cause.
-A gap between snapshots is only reported. --sample reads all manifests, but only some
-archives and older deltas; a percentage picks different ones each day. A
-failing store does not hold up the others. With several stores, JSON shows the
-first at the top level and the rest under "others".
+timeline. Gaps and forks are reported with the names of two snapshots: a log that
+goes backwards or forks without a recovery, timelines that were live at once, and
+gaps in the shipped log. They fail until snapshot protect --accept-breaks records
+their cause. A gap between snapshots is only reported. --sample reads all manifests,
+but only some archives and older deltas. A percentage picks different ones each day.
+A failing store does not block the others. With several stores, JSON shows the first
+at the top level and the rest under "others".
 
-Each snapshot needs the unlock key that was current when it was taken. Give
-several, and the manifest picks one. If the key is missing, swarmdr checks only
+Each snapshot needs the unlock key that was current when it was taken. If you pass
+several keys, the manifest selects one. If the key is missing, swarmdr checks only
 the digest and prints the key's fingerprint. With --all, that fails only for a
 cluster's newest snapshot.
 
---mark notes beside a snapshot that it is bad, so that snapshot expire does not
-count on it, and takes the note away from one that is good.
-` + shippedHelp + `A delta that is missing, planted or damaged is a failure. Without an identity, the
+--mark stores a bad marker next to a snapshot that fails, so that "snapshot expire"
+does not rely on it. It removes the marker from a snapshot that passes.
+` + shippedHelp + `A delta that is missing, forged or damaged is a failure. Without an identity, the
 signatures, digests and indexes of the deltas after the latest snapshot are checked.
 ` + exitHelp + `  8    forks, logs that go backwards, or gaps in the shipped log, that are not accepted
 `,

@@ -23,15 +23,16 @@ func newStatusCommand(s *terminal.Streams) *cobra.Command {
 	o := statusOptions{}
 	c := &cobra.Command{
 		Use:   "status",
-		Short: "Show this swarm on one screen",
-		Long: `Show the quorum, each manager, the services, the last backup and its proof, the last
-drill, what runs next, and what is wrong. It asks the swarm, the stores and the agent
-of this manager, and changes nothing. It also works without a quorum and without an
-agent.
+		Short: "Show the health of the swarm and its backups",
+		Long: `Show the quorum, each manager, the services, the last backup and its verification,
+the last drill, what runs next, and what is wrong. It queries the swarm, the stores
+and the agent of this manager, and changes nothing. It also works without a quorum
+and without an agent.
 
-If this manager does not serve, it begins with the cause, the evidence and the least
-invasive fix. It also warns if dockerd would not start again. The runbook engine-down
-lists the causes. With -o json they are in causes, even if the exit code is 3.
+If this manager is not working, the output begins with the cause, the evidence and
+the least invasive fix. It also warns if dockerd would not start again. The runbook
+engine-down lists the causes. With -o json they are in causes, even if the exit code
+is 3.
 
 The agents report for all managers: failing schedules, a unit that is not enabled, a
 manager that is not set up, and what the recovery kit lacks. It warns until the unlock
@@ -52,11 +53,11 @@ worker, with a store and without recipients or schedules.
 
 It repeats the warnings of "swarmdr config check". They do not change the exit code.
 
-Exit codes, as those of quorum:
+Exit codes, the same as for quorum:
   0    nothing is wrong
   1    warning
   2    critical
-  3    unknown: nothing could be asked, or bad usage
+  3    unknown: the state could not be read, or invalid usage
 `,
 		Example: `  swarmdr status
   swarmdr status -o json`,

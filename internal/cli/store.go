@@ -12,21 +12,21 @@ import (
 )
 
 func newStoreCommand(s *terminal.Streams) *cobra.Command {
-	return group("store", "Try out the stores", newStoreCheckCommand(s))
+	return group("store", "Test the backup stores", newStoreCheckCommand(s))
 }
 
 func newStoreCheckCommand(s *terminal.Streams) *cobra.Command {
 	o := snapshotOptions{}
 	c := &cobra.Command{
 		Use:   "check",
-		Short: "Try out all that a backup relies on",
-		Long: `Try out on each store all that a backup and a restore rely on: that an object is
-written once, listed at once, read back whole and in part, and locked if it should
-be, that listings are complete across pages, and that clocks agree. What was
-written for it is removed.
+		Short: "Test every store feature that backups rely on",
+		Long: `Test everything that backups and restores rely on. For each store, check that an
+object is written once, listed at once, read back whole and in part, and locked if
+it should be, that listings are complete across pages, and that clocks agree. The
+test objects are removed afterwards.
 
-Endpoint, credentials, locks and limits of a bucket come from the configuration;
-otherwise the variables of the AWS tools are used: AWS_ENDPOINT_URL,
+Endpoint, credentials, locks and limits of a bucket come from the configuration.
+Otherwise the variables of the AWS tools are used: AWS_ENDPOINT_URL,
 AWS_ACCESS_KEY_ID and so on.
 ` + storeCheckExits,
 		Example: `  swarmdr store check
@@ -40,9 +40,9 @@ AWS_ACCESS_KEY_ID and so on.
 
 const storeCheckExits = `
 Exit codes:
-  0    every store does all that is asked of it; warnings are printed
+  0    every store passed; warnings are printed
   1    failed
-  2    bad usage or bad configuration
+  2    invalid usage or configuration
   6    a store must not be trusted with a backup
   130  interrupted
 `

@@ -21,8 +21,8 @@ that long ago. swarmdr prints the time that it understood, and refuses one in th
 
 const pointInTimeHelp = `INDEX|TIME is an index of the log, or a time.
 ` + timeHelp + `
-A time means the last entry written by then, according to its leader's clock. A removal
-has no time of its own, so it counts only if it is known to precede that time.`
+A time means the last entry written by then, according to its leader's clock. A
+removal has no timestamp, so it counts only if it is known to precede that time.`
 
 // maxAhead is how far the clock that a time was read from may be ahead of this host's.
 const maxAhead = time.Minute

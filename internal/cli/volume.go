@@ -44,7 +44,7 @@ func newVolumeBackupCommand(s *terminal.Streams) *cobra.Command {
 		Long: `Back up the local volumes and bind mounts of each service that has the service label
 swarmdr.backup=true, or of the named ones. Run it on a manager. Each node copies its
 own data with restic, into its own repository in each store. The other nodes need a
-running agent. Afterwards, the retention removes old backups.
+running agent. Afterwards, the retention policy removes old backups.
 
   swarmdr.backup.mounts   the mounts to back up, separated by commas (default: all)
   swarmdr.backup.dump     a command in the task's container that prints a dump

@@ -31,7 +31,7 @@ func newVolumeNodeCommand(s *terminal.Streams) *cobra.Command {
 	o := volumeNodeOptions{}
 	c := &cobra.Command{
 		Use:    "node",
-		Short:  "Carry out a manager's request for the data on this host",
+		Short:  "Run a manager's request for the data on this host",
 		Hidden: true,
 		Args:   cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {

@@ -32,14 +32,14 @@ func newVolumeRestoreCommand(s *terminal.Streams) *cobra.Command {
 	o := volumeRestoreOptions{}
 	c := &cobra.Command{
 		Use:   "restore SERVICE",
-		Short: "Restore the data of a service, and start it there",
+		Short: "Restore the data of a service, and start the service",
 		Long: `Restore the newest backup of a service on each node that lacks its data. If no node
-does, restore it on each node that runs the service. Run it on a manager, with the
-kit or an identity. The service is held during the restore, and then released.
+lacks it, restore it on each node that runs the service. Run it on a manager, with
+the kit or an identity. The service is held during the restore, and then released.
 
-A restore fills volumes that are missing or empty. It never overwrites data: with
---keep-old, it renames what is there. If it would stop a task, rename data or replace
-a worker, it first shows that and the command that confirms it.
+A restore fills volumes that are missing or empty. It never overwrites data. With
+--keep-old, it renames the existing data. If it would stop a task, rename data or
+replace a worker, it first shows that and the command that confirms it.
 
 After an error or an interruption, the service stays held. Run the same command again.
 
