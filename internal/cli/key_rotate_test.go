@@ -29,7 +29,7 @@ func TestRemindOfKeyFiles(t *testing.T) {
 		o.lab, o.rotate.ReplaceKeyFile = c.lab, true
 		o.warnOfOldKey(host.New(config.Config{UnlockKeyFile: "/key"}, host.Options{Notice: notice(&terminal.Streams{Err: &said})}),
 			&keyring.Result{Saved: c.saved, Managers: make([]keyring.Taken, c.managers)})
-		if got := strings.Contains(said.String(), "on each manager"); got != c.want {
+		if got := strings.Contains(said.String(), "to each manager"); got != c.want {
 			t.Errorf("%+v: %q", c, said.String())
 		}
 	}
