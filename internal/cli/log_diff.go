@@ -82,7 +82,7 @@ func (o *logDiffOptions) AddFlags(c *cobra.Command) {
 	c.Flags().BoolVar(&o.all, "all", false, "also show the changes that the swarm makes automatically")
 	c.Flags().BoolVar(&o.exitCode, "exit-code", false, "exit with code 8 if there are differences")
 	c.Flags().StringArrayVar(&o.kinds, "kind", nil, "only objects of this `KIND` (repeatable)")
-	c.Flags().StringVar(&o.stack, "stack", "", "only objects in the stack with this `NAME`")
+	c.Flags().StringVar(&o.stack, "stack", "", "only objects of the stack of this `NAME`")
 	must(c.RegisterFlagCompletionFunc("kind", cobra.FixedCompletions(logview.KindNames(), cobra.ShellCompDirectiveNoFileComp)))
 }
 

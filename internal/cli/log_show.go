@@ -104,7 +104,7 @@ func (o *filterOptions) AddFlags(c *cobra.Command) {
 	c.Flags().StringArrayVar(&o.kinds, "kind", nil, "only objects of this `KIND` (repeatable)")
 	c.Flags().StringVar(&o.name, "name", "", "only objects with this `NAME`")
 	c.Flags().StringVar(&o.id, "id", "", "only objects whose ID begins with `ID`")
-	c.Flags().StringVar(&o.stack, "stack", "", "only objects in the stack with this `NAME`")
+	c.Flags().StringVar(&o.stack, "stack", "", "only objects of the stack of this `NAME`")
 	c.Flags().StringVar(&o.op, "op", "", "only one `OPERATION`: create, update or remove")
 	must(c.RegisterFlagCompletionFunc("kind", cobra.FixedCompletions(append(logview.KindNames(), logview.KindMember), cobra.ShellCompDirectiveNoFileComp)))
 	must(c.RegisterFlagCompletionFunc("op", cobra.FixedCompletions(operations(), cobra.ShellCompDirectiveNoFileComp)))

@@ -23,7 +23,7 @@ func (o *sourceOptions) AddFlags(c *cobra.Command) {
 	o.hostOptions.AddFlags(c, withEngine|withKey|withStores|withKit)
 	addFlags(c, &o.identityOptions, &o.latestOptions)
 	c.Flags().StringVar(&o.dir, "dir", "", "read this swarm `DIRECTORY` (default: this manager's)")
-	c.Flags().StringVar(&o.snapshot, "snapshot", "", "read the snapshot with this `NAME`, or latest")
+	c.Flags().StringVar(&o.snapshot, "snapshot", "", "read the snapshot of this `NAME`, or latest")
 	c.MarkFlagsMutuallyExclusive("dir", "snapshot")
 	validate := c.PreRunE
 	c.PreRunE = func(c *cobra.Command, args []string) error {
