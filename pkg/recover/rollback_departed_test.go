@@ -136,7 +136,7 @@ func TestFailedRewindTellsWhoHasLeft(t *testing.T) {
 		}
 		s.hook = nil
 		if !slices.ContainsFunc(messages, func(text string) bool {
-			return strings.HasPrefix(text, "m1 has left the swarm, m2 was about to") && strings.HasSuffix(text, "; next: "+nextOfRewind(s))
+			return strings.HasPrefix(text, "m1 has left the swarm, and m2 was about to") && strings.HasSuffix(text, ". Next, run: "+nextOfRewind(s))
 		}) {
 			t.Errorf("told %q", messages)
 		}

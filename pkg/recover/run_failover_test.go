@@ -85,7 +85,7 @@ func TestFailoverOfAnotherLeader(t *testing.T) {
 			}
 			j, err := OpenJournal(r.o.StateDir)
 			require.NoError(t, err)
-			if explained := strings.HasPrefix(j.Unproven, "m1 leads, and "); explained == stopped {
+			if explained := strings.HasPrefix(j.Unproven, "m1 is the leader, and "); explained == stopped {
 				t.Errorf("unproven: %q", j.Unproven)
 			}
 		})

@@ -72,7 +72,7 @@ func TestRebalance(t *testing.T) {
 		s.services = []Service{{ID: "1", Name: "one", Replicated: true, Desired: 99, Tasks: map[string]int{"a": 3}}}
 		var messages string
 		r.o.Progress = func(text string) { messages = text }
-		if err := r.rebalance(t.Context()); err != nil || !strings.Contains(messages, "service one ended as paused") {
+		if err := r.rebalance(t.Context()); err != nil || !strings.Contains(messages, "service one ended in state paused") {
 			t.Errorf("%v, told %q", err, messages)
 		}
 	})

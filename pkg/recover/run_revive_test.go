@@ -136,7 +136,7 @@ func TestReviveFails(t *testing.T) {
 		text  string
 	}{
 		{"a wrong key", PlanOptions{Method: Rebuild}, func(r *run, _ *fakeSwarm) { r.o.Gather.Key = wrong }, unlock.ErrWrongKey, ""},
-		{"outside of the swarm", PlanOptions{Method: Rebuild}, func(_ *run, s *fakeSwarm) { s.state = StateInactive }, nil, "outside"},
+		{"outside of the swarm", PlanOptions{Method: Rebuild}, func(_ *run, s *fakeSwarm) { s.state = StateInactive }, nil, "without a swarm"},
 		{"forced in vain", PlanOptions{Method: ForceNewCluster}, func(_ *run, s *fakeSwarm) {
 			s.hook = func(_ string, after bool) error {
 				if after {
@@ -144,7 +144,7 @@ func TestReviveFails(t *testing.T) {
 				}
 				return nil
 			}
-		}, nil, "outside"},
+		}, nil, "without a swarm"},
 		{"refused", PlanOptions{Method: ForceNewCluster}, func(_ *run, s *fakeSwarm) { s.lockKey() }, nil, "encrypted"},
 		{"never up", PlanOptions{Method: Rebuild}, func(_ *run, s *fakeSwarm) { s.down = true }, ErrTimeout, "the survivor is the leader"},
 		{"an error that stays", PlanOptions{Method: Rebuild}, func(_ *run, s *fakeSwarm) { s.state = StateError }, ErrTimeout, "dockerd is error"},

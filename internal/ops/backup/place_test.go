@@ -76,7 +76,7 @@ func TestNoPlace(t *testing.T) {
 		cause error
 	}{
 		{full, 5, []string{"store file://" + full + ": not enough disk space: 8 MiB free, 262 MiB needed", "no space left"}, ErrNoSpace},
-		{t.TempDir(), 11, []string{"needs 11 MiB: larger than spool.max, 10 MiB"}, ErrSpoolMax},
+		{t.TempDir(), 11, []string{"needs 11 MiB: larger than spool.max (10 MiB)"}, ErrSpoolMax},
 	} {
 		d := &destination{spool: file.New(c.spool), max: 10 << 20, stores: []snapshot.Store{broken}}
 		_, err := d.chooseFirst(t.Context(), mebibytes(c.need))
