@@ -33,7 +33,7 @@ func TestNoEngine(t *testing.T) {
 	if !strings.Contains(text, `swarmdr_quorum_status{status="unknown"} 1`) {
 		t.Errorf("metrics\n%s", text)
 	}
-	if text := r.get("/"); !strings.Contains(text, "200 OK") || !strings.Contains(text, "not known") {
+	if text := r.get("/"); !strings.Contains(text, "200 OK") || !strings.Contains(text, "Unknown.") {
 		t.Errorf("page\n%s", text)
 	}
 	if _, err := os.Stat(filepath.Join(r.dir, "state", "agent.json")); err == nil {

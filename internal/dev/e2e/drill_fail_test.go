@@ -123,7 +123,7 @@ func TestDrillByAgent(t *testing.T) {
 	if text := a.get("m1", "/metrics"); !strings.Contains(text, "swarmdr_drill_succeeded 1") || !strings.Contains(text, "swarmdr_drill_recovery_seconds ") {
 		t.Error("the metrics do not tell of the drill")
 	}
-	if text := a.get("m1", "/"); !strings.Contains(text, "A recovery takes") {
+	if text := a.get("m1", "/"); !strings.Contains(text, "The recovery itself took") {
 		t.Error("the page does not tell of the drill")
 	}
 	f.damageArchive()

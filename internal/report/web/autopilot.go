@@ -18,7 +18,7 @@ func (c clock) autopilot(s *membership.Status) (v autopilotView) {
 	}
 	v.Lines = []line{{Text: fmt.Sprintf("Mode %s, %d managers. Next: %s.", s.Mode(), s.Policy.Managers, text(s.Next))}}
 	if fit, unfit := s.Spares(); len(s.Members) > 0 {
-		v.Lines = append(v.Lines, line{Text: fmt.Sprintf("Spares that can become managers: %d of %d.", fit, fit+unfit)})
+		v.Lines = append(v.Lines, line{Text: fmt.Sprintf("Eligible spares: %d of %d.", fit, fit+unfit)})
 	}
 	events := s.Journal.Events
 	v.Steps.Columns = []string{"By", "When", "Step"}

@@ -4,8 +4,11 @@ import (
 	"context"
 	_ "embed"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -20,6 +23,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/report/web"
 )
@@ -200,13 +204,13 @@ func TestScreenReader(t *testing.T) {
 		want("main")
 		want("contentinfo")
 		want("navigation", "Sections")
-		want("heading", "critical", "You can lose 2 more managers (7 managers, 6 reachable, 4 needed).")
+		want("heading", "critical", "manager-4 has 1.2 GB of disk left.")
 		want("status")
-		for _, region := range []string{"Quorum", "Findings", "Managers", "Schedules", "Snapshots", "Last drill", "Recent changes of the log"} {
+		for _, region := range []string{"Quorum", "Findings", "Managers", "Schedules", "Snapshots", "Last drill", "Recent changes"} {
 			want("region", region)
 		}
 		want("image", "6 of 7 reachable, 1 unreachable; 4 needed for a majority.", "manager-2: reachable, leader, zone b.", "manager-6: unreachable, zone c.")
-		for _, column := range []string{"Manager", "State", "Engine", "Log", "Disk", "Fsync", "Certificate", "Agent", "Proof", "Last run"} {
+		for _, column := range []string{"Manager", "State", "Engine", "Log", "Disk", "Fsync", "Certificate", "Agent", "Verification", "Last run"} {
 			want("columnheader", column)
 		}
 		for _, m := range r.Quorum.Managers {
@@ -216,6 +220,37 @@ func TestScreenReader(t *testing.T) {
 		want("cell", "critical: ", "1.2 GB free")
 		want("link", "runbook disk-full")
 	}
+}
+
+// TestFirstScreen: the headline and the three answers fit on a small phone. With -screenshots it
+// also saves each state as an image.
+func TestFirstScreen(t *testing.T) {
+	for name, r := range states() {
+		if r == nil || name == "hostile" || name == "crowd" {
+			continue
+		}
+		t.Run(name, func(t *testing.T) {
+			s, b := serve(t, func() *health.Report { return r }), newTab(t)
+			b.do(chromedp.EmulateViewport(360, 640), media("", "light"), chromedp.Navigate(s.URL))
+			if bottom := ask[float64](b, `document.querySelector(".answers > div:nth-child(3)").getBoundingClientRect().bottom`); bottom > 640 {
+				t.Errorf("the answers end at %.0f px", bottom)
+			}
+			if *screenshots != "" {
+				b.save(name + "-phone")
+				b.do(chromedp.EmulateViewport(1280, 1100))
+				b.save(name + "-desktop")
+			}
+		})
+	}
+}
+
+var screenshots = flag.String("screenshots", "", "save images of the page in this directory")
+
+func (b *tab) save(name string) {
+	b.t.Helper()
+	image, err := chromedp.Run(b, chromedp.CaptureScreenshot())
+	require.NoError(b.t, err)
+	require.NoError(b.t, os.WriteFile(filepath.Join(*screenshots, name+".png"), image, 0o644))
 }
 
 func TestKeyboardReachesEachLink(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
@@ -13,11 +14,55 @@ import (
 const (
 	maxName = 80
 	maxText = 400
+	maxWord = 20 // that is never broken
 )
 
 // when is a formatted time, empty if unknown.
 type when struct {
 	ISO, Text, Ago string
+}
+
+// Runs keeps the date on one line.
+func (w when) Runs() []run { return runs(w.Text) }
+
+// part is plain text, or a command that the text has in backquotes.
+type part struct {
+	Code bool
+	Runs []run
+}
+
+// run is text that is wrapped in one way. Class is a CSS class, or empty for the default.
+type run struct{ Class, Text string }
+
+// Parts splits the text at backquotes, unless one of them is unmatched.
+func (l line) Parts() (parts []part) {
+	if strings.Count(l.Text, "`")%2 == 1 {
+		return []part{{Runs: runs(l.Text)}}
+	}
+	for i, s := range strings.Split(l.Text, "`") {
+		parts = append(parts, part{Code: i%2 == 1, Runs: runs(s)})
+	}
+	return parts
+}
+
+// runs marks the words that are too long for a cell, which may break anywhere, and those with a
+// hyphen, such as host names and flags, which a browser would break at the hyphen.
+func runs(s string) (all []run) {
+	from, at := 0, 0
+	for word := range strings.SplitSeq(s, " ") {
+		class := ""
+		if utf8.RuneCountInString(word) > maxWord {
+			class = "long"
+		} else if strings.Contains(word, "-") {
+			class = "whole"
+		}
+		if class != "" {
+			all = append(all, run{Text: s[from:at]}, run{class, word})
+			from = at + len(word)
+		}
+		at += len(word) + 1
+	}
+	return append(all, run{Text: s[from:]})
 }
 
 // clock formats times relative to now.

@@ -9,7 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
-func unknownCell() cell { return cell{{Text: "not known", Quiet: true}} }
+func unknownCell() cell { return cell{{Text: "unknown", Quiet: true}} }
 
 func logOf(l health.Local, newest uint64, found string) cell {
 	if l.Index == 0 {
@@ -31,7 +31,7 @@ func diskOf(l health.Local, found string) cell {
 	}
 	return cell{
 		{Text: units.Size(l.DiskFree) + " free", Grade: found},
-		{Text: fmt.Sprintf("%.0f %% of %s", 100*float64(l.DiskFree)/float64(l.DiskSize), units.Size(l.DiskSize)), Quiet: true},
+		{Text: fmt.Sprintf("%.0f%% of %s", 100*float64(l.DiskFree)/float64(l.DiskSize), units.Size(l.DiskSize)), Quiet: true},
 	}
 }
 
@@ -63,7 +63,7 @@ func (c clock) certificate(m health.Member, l health.Local, found string) cell {
 
 func (c clock) until(end time.Time) string {
 	if end.Before(c.now) {
-		return "ended"
+		return "expired"
 	}
 	return "until"
 }
@@ -78,17 +78,17 @@ func (c clock) date(at time.Time) when {
 func agentOf(m health.Member, l health.Local, found string) cell {
 	switch {
 	case m.AgentError != "":
-		return cell{{Text: "silent", Grade: warning}, {Text: text(m.AgentError), Quiet: true}}
+		return cell{{Text: "unreachable", Grade: warning}, {Text: text(m.AgentError), Quiet: true}}
 	case m.Local == nil && !m.Self:
-		return cell{{Text: "not asked", Quiet: true}}
+		return cell{{Text: "not checked", Quiet: true}}
 	}
-	c := cell{{Text: "answers"}, {Text: firstKnown(l.Version), Quiet: true}}
+	c := cell{{Text: "running"}, {Text: firstKnown(l.Version), Quiet: true}}
 	if found != "" || m.Skew.Abs() >= time.Second {
 		c = append(c, line{Text: "clock " + skew(m.Skew), Grade: found})
 	}
 	for i, e := range l.Errors {
 		if i == maxErrors {
-			return append(c, line{Text: fmt.Sprintf("and %d more errors", len(l.Errors)-i), Quiet: true})
+			return append(c, line{Text: "and " + count(len(l.Errors)-i, "more error"), Quiet: true})
 		}
 		c = append(c, line{Text: text(e), Grade: warning})
 	}

@@ -116,15 +116,15 @@ func managerCell(m health.Member) cell {
 func state(m health.Member, l health.Local, found string) cell {
 	c := cell{reach(m.Reach)}
 	if m.UnexpectedNode != "" {
-		c = append(c, line{Grade: warning, Text: "node " + name(m.UnexpectedNode) + " answers there"})
+		c = append(c, line{Grade: warning, Text: "node " + name(m.UnexpectedNode) + " responds at this address"})
 	}
 	switch {
 	case l.Held != nil:
-		c = append(c, line{Grade: warning, Text: "engine: kept stopped for a recovery"})
+		c = append(c, line{Grade: warning, Text: "dockerd: kept stopped for a recovery"})
 	case l.State != "" && l.State != "active":
-		c = append(c, line{Grade: warning, Text: "engine: " + name(l.State)})
+		c = append(c, line{Grade: warning, Text: "dockerd: " + name(l.State)})
 	case l.StateError != "":
-		c = append(c, line{Grade: warning, Text: "engine: " + text(l.StateError)})
+		c = append(c, line{Grade: warning, Text: "dockerd: " + text(l.StateError)})
 	}
 	if m.Availability != "" {
 		c = append(c, line{Text: fmt.Sprintf("%s, %s", name(m.Availability), count(m.Tasks, "task")), Quiet: true})
@@ -138,11 +138,11 @@ func state(m health.Member, l health.Local, found string) cell {
 func lock(l health.Local, found string) line {
 	switch {
 	case l.KeyOpens:
-		return line{Text: "autolock, key opens", Quiet: true}
+		return line{Text: "autolock, key verified", Quiet: true}
 	case l.KeyError != "":
 		return line{Grade: found, Text: "autolock, key: " + text(l.KeyError)}
 	default:
-		return line{Grade: found, Text: "autolock, no key here"}
+		return line{Grade: found, Text: "autolock, no key configured"}
 	}
 }
 
@@ -153,11 +153,11 @@ func reach(word string) line {
 	case "unreachable":
 		return line{Grade: critical, Text: word}
 	default:
-		return line{Grade: unknown, Text: "not asked"}
+		return line{Grade: unknown, Text: "not checked"}
 	}
 }
 
-// firstKnown returns the first non-empty text, or "not known".
+// firstKnown returns the first non-empty text, or "unknown".
 func firstKnown(all ...string) string {
-	return name(cmp.Or(cmp.Or(all...), "not known"))
+	return name(cmp.Or(cmp.Or(all...), "unknown"))
 }

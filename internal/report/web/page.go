@@ -1,5 +1,5 @@
-// Package web shows a health.Report to a person, as one HTML page that needs
-// neither script nor any other file.
+// Package web renders a health.Report as one HTML page that needs
+// no script and no other file.
 //
 // The agent serves [Handler] only to this machine. All texts in a report are untrusted: they
 // come from nodes, stores and logs.

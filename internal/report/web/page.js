@@ -1,6 +1,6 @@
 "use strict";
-// Reads the page again and changes what changed, so that focus, selection and
-// the place of a screen reader stay.
+// Reloads the page and patches the differences, which preserves the focus, the selection,
+// open details and a screen reader's position.
 const again = document.getElementById("again");
 let last = new Date();
 let reading = false;
@@ -14,7 +14,7 @@ function change(old, now) {
 		if (old.nodeValue !== now.nodeValue) old.nodeValue = now.nodeValue;
 		return;
 	}
-	for (const a of [...old.attributes]) if (!now.hasAttribute(a.name)) old.removeAttribute(a.name);
+	for (const a of [...old.attributes]) if (a.name !== "open" && !now.hasAttribute(a.name)) old.removeAttribute(a.name);
 	for (const a of now.attributes) if (old.getAttribute(a.name) !== a.value) old.setAttribute(a.name, a.value);
 	const fresh = [...now.childNodes];
 	[...old.childNodes].forEach((child, i) => change(child, fresh[i]));

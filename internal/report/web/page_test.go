@@ -39,30 +39,30 @@ func TestTells(t *testing.T) {
 	all := states()
 	for name, want := range map[string][]string{
 		"seven": {
-			"critical : You can lose 2 more managers (7 managers, 6 reachable, 4 needed).", "critical: manager-4 has 1.2 GB of disk left",
+			"critical : manager-4 has 1.2 GB of disk left.", "Yes. You can lose 2 more managers (7 managers, 6 reachable, 4 needed).",
 			"Do not stop this manager: manager-4 is being stopped by manager-2", "manager-2 holds the lease to stop managers (backup --all)",
 			"6 of 7 reachable, 1 unreachable", "4 for a majority", "manager-2 leader", "warning: 4800 behind", "critical: 1.2 GB free", "warning: clock 7.0 s behind",
-			"silent dial 10.0.6.11:2378: i/o timeout", "disk-low runbook disk-full", "advice manager-9 has no zone label", "skipped: manager-3 had the slot",
-			"critical: failed after 12 s (exit 1)", "read s3://backups/swarm: connection refused", "critical: 2 failures in a row", "warning: 1 missed",
-			"critical: bad: do not restore from it", "ok: proven", "2 snapshots (28.4 MB) on this machine not yet in a store", "ok: Succeeded in 94 s", "2 days ago",
-			"service web-11 updated", "warning: a: without it 5 of 7 would be left, no quorum", "majority: 4",
+			"unreachable dial 10.0.6.11:2378: i/o timeout", "disk-low runbook disk-full", "advice manager-9 has no zone label", "skipped: manager-3 had the slot",
+			"critical: failed after 12.0 s (exit code 1)", "read s3://backups/swarm: connection refused", "critical: 2 failures in a row", "warning: 1 missed",
+			"critical: bad: do not restore from it", "ok: verified", "2 snapshots (28.4 MB) waiting for upload", "ok: Succeeded in 94.0 s", "2 days ago",
+			"service web-11 updated", "warning: losing a leaves 5 of 7 and loses the quorum", "majority: 4",
 		},
 		"pinned":     {"safely for the quorum, but not for service db and 1 more"},
-		"three":      {"ok : You can lose 1 more manager", "This manager can be stopped without harm", "No problem was found", "Nobody holds the lease"},
-		"piloted":    {"Mode act, 3 managers. Next: promote worker-2", "Spares that can become managers: 1 of 2", "failed: promote worker-1: <script>"},
-		"lost":       {"critical : The quorum is lost", "none: the quorum is lost", "the raft log on disk: the API does not answer", "quorum-lost runbook quorum-lost"},
+		"three":      {"ok : No problems found", "This manager can be stopped safely.", "No findings", "No operation holds the lease"},
+		"piloted":    {"Mode act, 3 managers. Next: promote worker-2", "Eligible spares: 1 of 2", "failed: promote worker-1: <script>"},
+		"lost":       {"critical : The quorum is lost", "none: the quorum is lost", "the raft log on disk, because the Docker API is unavailable", "quorum-lost runbook quorum-lost"},
 		"leaderless": {"critical : There is no leader", "Leader critical: none"},
-		"log":        {"unknown : Whether there is a quorum", "None are reported", "unknown: not known: too few could be asked", "3 not asked", "critical: Failed after 94 s", "start the engine: exit status 1", "Before that: ok: Succeeded in 94 s", "A recovery takes 41 s by that"},
-		"one":        {"warning : You cannot lose another manager", "No schedule is configured", "The store holds no snapshot of this swarm", "No recovery has been rehearsed yet", "None are known"},
+		"log":        {"unknown : Whether there is a quorum", "unknown: too few managers were checked", "3 not checked", "critical: Failed after 94.0 s", "start the engine: exit status 1", "Last successful drill: ok: Succeeded in 94.0 s", "The recovery itself took 41.0 s"},
+		"one":        {"At risk. You cannot lose another manager", "No schedule is configured", "The store has no snapshot of this swarm", "No drill has run yet", "No changes are known"},
 		"stale":      {"This report is 14 min old", "stale, was ok", "Whether this manager can be stopped is not known"},
-		"bare":       {"unknown : No manager is known.", "No manager is known.", "The store was not listed yet", "Learned from unknown: nowhere yet"},
-		"silent":     {"engine: Get http://docker/info: context deadline exceeded", "engine: locked", "warning: autolock, key: run the key command: exit status 2", "list s3://backups: 403 Forbidden", "and 1 more errors"},
+		"bare":       {"unknown : No manager is known.", "No manager is known.", "The store has not been listed yet", "Source unknown: none yet"},
+		"silent":     {"dockerd: Get http://docker/info: context deadline exceeded", "dockerd: locked", "warning: autolock, key: run the key command: exit status 2", "list s3://backups: 403 Forbidden", "and 1 more error"},
 		"held": {
-			"warning: dockerd of this manager is kept stopped for a recovery on manager-2 (token 7c1e9a02), since 20", "20 min ago", "this command on this manager starts it: swarmdr recover unfence Quorum",
-			"manager-1 this manager 10.0.1.11:2377 critical: unreachable warning: engine: kept stopped for a recovery drain, 0 tasks",
-			"manager-3 10.0.3.11:2377 critical: unreachable warning: engine: kept stopped for a recovery drain, 0 tasks", "held runbook quorum-lost",
+			"warning: dockerd on this manager is kept stopped for a recovery on manager-2 (token 7c1e9a02), since 20", "20 min ago", "run this command on this manager: swarmdr recover unfence Quorum",
+			"manager-1 this manager 10.0.1.11:2377 critical: unreachable warning: dockerd: kept stopped for a recovery drain, 0 tasks",
+			"manager-3 10.0.3.11:2377 critical: unreachable warning: dockerd: kept stopped for a recovery drain, 0 tasks", "held runbook quorum-lost",
 		},
-		"crowd":   {"And 10 more that are not shown", "And 4950 more that are not shown", "And 400 more:", "60 of 60 reachable"},
+		"crowd":   {"And 10 more that are not shown", "And 4950 more that are not shown", "And 400 more.", "60 of 60 reachable"},
 		"nothing": {"There is no report yet"},
 	} {
 		_, body := get(t, all[name])
@@ -151,7 +151,7 @@ func TestHostNamesInsteadOfNodeIDs(t *testing.T) {
 	r.Drill = &health.Drill{OK: true, Snapshot: "cluster/" + m.NodeID + "/time"}
 	_, body := get(t, r)
 	for _, want := range []string{"manager " + m.Hostname + " joins", "a snapshot of " + m.Hostname} {
-		if !strings.Contains(body, want) {
+		if !strings.Contains(words(body), want) {
 			t.Errorf("the page does not say %q", want)
 		}
 	}

@@ -3,59 +3,13 @@ package web
 import (
 	"cmp"
 	"fmt"
-	"net/url"
-	"slices"
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
-	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
-const (
-	runbooks    = "runbooks/" // see RunbookPattern
-	maxFindings = 100
-	maxZones    = 40
-)
-
-type finding struct {
-	Grade, Word, Text, Code, Runbook, Link string
-}
-
-// findings returns the worst first, and the number left out.
-func findings(all []quorum.Finding) ([]finding, int) {
-	sorted := slices.SortedStableFunc(slices.Values(all), func(a, b quorum.Finding) int {
-		return cmp.Compare(b.Status, a.Status)
-	})
-	more := max(len(sorted)-maxFindings, 0)
-	var shown []finding
-	for _, f := range sorted[:len(sorted)-more] {
-		s := finding{Grade: f.Status.String(), Word: f.Status.String(), Text: text(f.Text), Code: name(f.Code), Runbook: name(f.Runbook)}
-		if f.Status == quorum.StatusOK {
-			s.Grade, s.Word = "info", "advice"
-		}
-		if f.Runbook != "" {
-			s.Link = runbooks + url.PathEscape(f.Runbook)
-		}
-		shown = append(shown, s)
-	}
-	return shown, more
-}
-
-// worstFinding explains a status that the verdict's sentence does not explain.
-func worstFinding(q health.Quorum) []line {
-	for _, f := range q.Findings {
-		if f.Text == q.Sentence && f.Status.String() == q.Status {
-			return nil
-		}
-	}
-	for _, f := range q.Findings {
-		if f.Status != quorum.StatusOK && f.Status.String() == q.Status {
-			return []line{{Grade: q.Status, Text: text(f.Text)}}
-		}
-	}
-	return nil
-}
+const maxZones = 40
 
 func (c clock) facts(r *health.Report) []fact {
 	q := r.Quorum
@@ -65,7 +19,7 @@ func (c clock) facts(r *health.Report) []fact {
 		{"You can lose", []line{mayFail(q)}},
 		{"Leader", []line{leader(q)}},
 		{"Workers", []line{workers(q)}},
-		{"Learned from", []line{source(q.Source), {Text: "seen", When: c.when(q.At), Quiet: true}}},
+		{"Source", []line{source(q.Source), {Text: "checked", When: c.when(q.At), Quiet: true}}},
 	}
 	if q.Rates.Span > 0 {
 		facts = append(facts, fact{"Last " + units.Age(q.Rates.Span), []line{{Text: fmt.Sprintf("%s, %.1f entries/s, %s of log", count(int(q.Rates.Terms), "election"), q.Rates.EntriesPerSecond(), units.Size(q.Rates.Bytes))}}})
@@ -75,7 +29,7 @@ func (c clock) facts(r *health.Report) []fact {
 
 func workers(q health.Quorum) line {
 	if q.Source != "api" {
-		return line{Text: "not known", Quiet: true}
+		return line{Text: "unknown", Quiet: true}
 	}
 	return line{Text: fmt.Sprintf("%d ready", q.Workers)}
 }
@@ -86,7 +40,7 @@ func votes(q health.Quorum) string {
 		parts = append(parts, fmt.Sprintf("%d unreachable", gone))
 	}
 	if q.Unasked > 0 {
-		parts = append(parts, fmt.Sprintf("%d not asked", q.Unasked))
+		parts = append(parts, fmt.Sprintf("%d not checked", q.Unasked))
 	}
 	return strings.Join(parts, ", ")
 }
@@ -94,9 +48,9 @@ func votes(q health.Quorum) string {
 func mayFail(q health.Quorum) line {
 	switch {
 	case q.Voters == 0:
-		return line{Grade: unknown, Text: "not known"}
+		return line{Grade: unknown, Text: "unknown"}
 	case !q.HasQuorum && q.Reachable+q.Unasked >= q.Majority:
-		return line{Grade: unknown, Text: "not known: too few could be asked"}
+		return line{Grade: unknown, Text: "too few managers were checked"}
 	case !q.HasQuorum:
 		return line{Grade: critical, Text: "none: the quorum is lost"}
 	case q.SingleManager:
@@ -117,17 +71,17 @@ func leader(q health.Quorum) line {
 	if q.Source == "api" {
 		return line{Grade: critical, Text: "none"}
 	}
-	return line{Grade: unknown, Text: "not known"}
+	return line{Grade: unknown, Text: "unknown"}
 }
 
 func source(s string) line {
 	switch s {
 	case "api":
-		return line{Text: "the engine's API"}
+		return line{Text: "the Docker API"}
 	case "log":
-		return line{Grade: warning, Text: "the raft log on disk: the API does not answer"}
+		return line{Grade: warning, Text: "the raft log on disk, because the Docker API is unavailable"}
 	default:
-		return line{Grade: unknown, Text: "nowhere yet"}
+		return line{Grade: unknown, Text: "none yet"}
 	}
 }
 
@@ -137,9 +91,9 @@ func zones(q health.Quorum) []line {
 		if i == maxZones {
 			return append(lines, line{Text: fmt.Sprintf("and %d more zones", len(q.Zones)-i), Quiet: true})
 		}
-		l := line{Grade: ok, Text: fmt.Sprintf("%s: without it %d of %d would be left, the quorum stays", name(z.Name), z.LeftNow, q.Voters)}
+		l := line{Grade: ok, Text: fmt.Sprintf("losing %s leaves %d of %d and keeps the quorum", name(z.Name), z.LeftNow, q.Voters)}
 		if !z.HoldsNow {
-			l.Grade, l.Text = warning, fmt.Sprintf("%s: without it %d of %d would be left, no quorum", name(z.Name), z.LeftNow, q.Voters)
+			l.Grade, l.Text = warning, fmt.Sprintf("losing %s leaves %d of %d and loses the quorum", name(z.Name), z.LeftNow, q.Voters)
 		}
 		lines = append(lines, l)
 	}

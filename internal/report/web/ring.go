@@ -116,7 +116,7 @@ func caption(m health.Member) string {
 	case m.Reach == "unreachable":
 		return "down"
 	case m.Reach != "reachable":
-		return "not asked"
+		return "not checked"
 	case m.Leader:
 		return "leader"
 	}

@@ -22,11 +22,11 @@ func RunbookHandler(read func(name string) (string, error)) http.Handler {
 		name := strings.TrimSuffix(r.PathValue("name"), ".md")
 		markdown, err := read(name)
 		if err != nil {
-			http.Error(w, "no such runbook: `swarmdr runbook` lists them", http.StatusNotFound)
+			http.Error(w, "No such runbook. Run `swarmdr runbook` for the list.", http.StatusNotFound)
 			return
 		}
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
-		// It fails only if the reader has gone.
+		// The write fails only if the client has disconnected.
 		_ = t.Execute(w, map[string]any{"Name": name, "Style": template.CSS(style), "Body": renderMarkdown(markdown)})
 	})
 }

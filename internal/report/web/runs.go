@@ -8,7 +8,7 @@ import (
 )
 
 func (c clock) schedules(all []health.Schedule) table {
-	t := table{Columns: []string{"Schedule", "Due", "Last run", "Last success", "Record"}}
+	t := table{Columns: []string{"Schedule", "Next run", "Last run", "Last success", "History"}}
 	t.fill(len(all), func(i int) []cell {
 		s := all[i]
 		return []cell{
@@ -26,7 +26,7 @@ func (c clock) due(s health.Schedule) cell {
 	}
 	switch {
 	case s.Running:
-		return cell{{Text: "runs now"}, {Text: "then", When: c.when(s.Next), Quiet: true}, rule}
+		return cell{{Text: "running"}, {Text: "then", When: c.when(s.Next), Quiet: true}, rule}
 	case s.Next.IsZero():
 		return cell{{Text: "never again", Grade: warning}, rule}
 	default:
@@ -43,11 +43,11 @@ func (c clock) lastRun(s health.Schedule) cell {
 	case s.Last.Skipped != "":
 		return cell{{Text: "skipped: " + text(s.Last.Skipped)}, at}
 	case s.Last.Error != "":
-		return cell{{Grade: critical, Text: fmt.Sprintf("failed after %s (exit %d)", units.Latency(s.Last.Took), s.Last.Exit)}, at, {Text: text(s.Last.Error)}}
+		return cell{{Grade: critical, Text: fmt.Sprintf("failed after %s (exit code %d)", units.Seconds(s.Last.Took), s.Last.Exit)}, at, {Text: text(s.Last.Error)}}
 	case s.Last.Exit != 0:
-		return cell{{Grade: critical, Text: fmt.Sprintf("failed after %s (exit %d)", units.Latency(s.Last.Took), s.Last.Exit)}, at}
+		return cell{{Grade: critical, Text: fmt.Sprintf("failed after %s (exit code %d)", units.Seconds(s.Last.Took), s.Last.Exit)}, at}
 	default:
-		return cell{{Grade: ok, Text: "succeeded in " + units.Latency(s.Last.Took)}, at}
+		return cell{{Grade: ok, Text: "succeeded in " + units.Seconds(s.Last.Took)}, at}
 	}
 }
 
@@ -66,5 +66,5 @@ func record(s health.Schedule) cell {
 	if s.Missed > 0 {
 		rows = append(rows, line{Grade: warning, Text: fmt.Sprintf("%d missed", s.Missed)})
 	}
-	return append(rows, line{Text: fmt.Sprintf("%d good, %d failed", s.Successes, s.Failed), Quiet: len(rows) > 0})
+	return append(rows, line{Text: fmt.Sprintf("%d succeeded, %d failed", s.Successes, s.Failed), Quiet: len(rows) > 0})
 }

@@ -20,6 +20,7 @@ func states() map[string]*health.Report {
 		"seven": seven(), "three": three(), "one": one(), "lost": lost(), "leaderless": leaderless(), "log": fromLog(),
 		"pinned": pinned(), "stale": stale(), "bare": {At: time.Now(), Quorum: health.Quorum{Status: "unknown", Sentence: "no manager is known"}},
 		"silent": silent(), "held": held(), "crowd": crowd(), "hostile": hostile(), "piloted": piloted(), "nothing": nil,
+		"slow": slow(), "degraded": degraded(),
 	}
 }
 
@@ -92,9 +93,6 @@ func snapshots(now time.Time, n int) []health.Snapshot {
 			Name: fmt.Sprintf("%s-%s-cold", host(i), now.Format("20060102T150405Z")), Hostname: host(i), NodeID: id(i), At: now.Add(-time.Duration(i) * 3 * time.Hour),
 			Mode: "cold", Index: 48000 - uint64(i), Bytes: 14_200_000, Proof: "proven", DownMS: 2140,
 		}
-		if i == 3 {
-			s.Mode, s.DownMS, s.Proof = "hot", 0, "bad"
-		}
 		all = append(all, s)
 	}
 	return all
@@ -130,6 +128,32 @@ func three() *health.Report {
 	return r
 }
 
+// slow has the same finding on each manager.
+func slow() *health.Report {
+	r := three()
+	for i, m := range r.Quorum.Managers {
+		m.Local.Fsync = time.Duration(33+i) * time.Millisecond
+		text := fmt.Sprintf("%s's disk is slow: fsync takes %d ms or more", m.Hostname, 33+i)
+		found(r, quorum.Finding{Code: quorum.CodeFsync, Status: quorum.StatusWarning, Subject: m.Hostname, Text: text, Runbook: "disk-full"})
+	}
+	return r
+}
+
+// degraded has lost one of three managers.
+func degraded() *health.Report {
+	r := swarm(3, 0)
+	q := &r.Quorum
+	q.Reachable, q.MayFail, q.SafeToStop, q.Why = 2, 0, false, "1 of 3 would be left, 2 needed"
+	q.Sentence = "you cannot lose another manager (3 managers, 2 reachable, 2 needed)"
+	q.Managers[2].Reach, q.Managers[2].Local, q.Managers[2].AgentError = "unreachable", nil, "dial 10.0.3.11:2378: i/o timeout"
+	found(
+		r,
+		quorum.Finding{Code: quorum.CodeNoMargin, Status: quorum.StatusWarning, Text: q.Sentence, Runbook: "manager-broken"},
+		quorum.Finding{Code: quorum.CodeUnreachable, Status: quorum.StatusWarning, Text: "1 manager unreachable", Runbook: "manager-broken"},
+	)
+	return r
+}
+
 // seven has one manager down, one whose disk is full, and one that is behind.
 func seven() *health.Report {
 	r := swarm(7, 3)
@@ -141,6 +165,7 @@ func seven() *health.Report {
 	q.Managers[4].Local.Index -= 4800
 	q.Managers[2].Skew = -7 * time.Second
 	q.Zones[0].HoldsNow = false
+	r.Snapshots[2].Mode, r.Snapshots[2].DownMS, r.Snapshots[2].Proof = "hot", 0, "bad"
 	r.Lease = &health.Lease{Owner: "manager-2", Purpose: "backup --all", Expires: time.Now().Add(25 * time.Second)}
 	r.Spool = &health.Spool{Snapshots: 2, Bytes: 28_400_000}
 	found(
@@ -159,7 +184,7 @@ func one() *health.Report {
 	r.Quorum.Managers[0].Leader = true
 	r.Quorum.Sentence, r.Quorum.Why = "you cannot lose another manager (1 manager, 1 reachable, 1 needed)", "it is the only manager"
 	r.Snapshots, r.Drill, r.Schedules, r.Changes = nil, nil, nil, nil
-	found(r, quorum.Finding{Code: quorum.CodeSingle, Status: quorum.StatusWarning, Text: "a single manager: there is no other to carry on"})
+	found(r, quorum.Finding{Code: quorum.CodeSingle, Status: quorum.StatusWarning, Text: "the swarm has a single manager, so it has no redundancy"})
 	return r
 }
 
@@ -193,7 +218,7 @@ func fromLog() *health.Report {
 	r := swarm(4, 2)
 	q := &r.Quorum
 	q.Source, q.Status, q.Reachable, q.Unasked, q.MayFail, q.HasQuorum, q.SafeToStop = "log", "unknown", 1, 3, 0, false, false
-	q.Sentence = "whether there is a quorum depends on 3 managers that could not be asked (4 managers, 1 reachable, 3 needed)"
+	q.Sentence = "whether there is a quorum depends on 3 managers that could not be checked (4 managers, 1 reachable, 3 needed)"
 	for i := range q.Managers {
 		q.Managers[i].Leader = false
 		if i > 0 {

@@ -16,11 +16,11 @@ func (c clock) store(r *health.Report) []line {
 	case r.SnapshotsError != "":
 		lines = append(lines, line{Grade: critical, Text: "The store could not be listed: " + text(r.SnapshotsError)})
 	case r.SnapshotsAt.IsZero():
-		lines = append(lines, line{Grade: unknown, Text: "The store was not listed yet."})
+		lines = append(lines, line{Grade: unknown, Text: "The store has not been listed yet."})
 	case len(r.Snapshots) == 0 && r.HasOtherTimeline():
-		lines = append(lines, line{Grade: warning, Text: "The store holds no snapshot of this swarm's timeline."})
+		lines = append(lines, line{Grade: warning, Text: "The store has no snapshot of this swarm's timeline."})
 	case len(r.Snapshots) == 0:
-		lines = append(lines, line{Grade: warning, Text: "The store holds no snapshot of this swarm."})
+		lines = append(lines, line{Grade: warning, Text: "The store has no snapshot of this swarm."})
 	}
 	if !r.SnapshotsAt.IsZero() {
 		lines = append(lines, line{Text: "Last listed", When: c.when(r.SnapshotsAt), Quiet: true})
@@ -29,14 +29,14 @@ func (c clock) store(r *health.Report) []line {
 		lines = append(lines, line{Grade: s.Status().String(), Text: sentence(text(s.Sentence()))})
 	}
 	if r.Spool != nil && r.Spool.Snapshots > 0 {
-		lines = append(lines, line{Grade: warning, Text: fmt.Sprintf("%s (%s) on this machine not yet in a store.", count(r.Spool.Snapshots, "snapshot"), units.Size(r.Spool.Bytes))})
+		lines = append(lines, line{Grade: warning, Text: fmt.Sprintf("The spool on this host has %s (%s) waiting for upload.", count(r.Spool.Snapshots, "snapshot"), units.Size(r.Spool.Bytes))})
 	}
 	return lines
 }
 
 func (c clock) snapshots(all []health.Snapshot) table {
 	sorted := slices.SortedStableFunc(slices.Values(all), func(a, b health.Snapshot) int { return b.At.Compare(a.At) })
-	t := table{Columns: []string{"Snapshot of", "Taken", "Proof", "Mode", "Size", "Name"}}
+	t := table{Columns: []string{"Snapshot of", "Taken", "Verification", "Mode", "Size", "Name"}}
 	t.fill(len(sorted), func(i int) []cell {
 		s := sorted[i]
 		return []cell{
@@ -79,11 +79,11 @@ func (c clock) data(d *health.DataBackups) (t table, notes []line) {
 func proof(word string) line {
 	switch word {
 	case "proven":
-		return line{Grade: ok, Text: "proven"}
+		return line{Grade: ok, Text: "verified"}
 	case "bad":
 		return line{Grade: critical, Text: "bad: do not restore from it"}
 	case "":
-		return line{Grade: unknown, Text: "not proven"}
+		return line{Grade: unknown, Text: "not verified"}
 	default:
 		return line{Grade: unknown, Text: name(word)}
 	}
@@ -92,14 +92,14 @@ func proof(word string) line {
 func mode(s health.Snapshot) cell {
 	c := cell{{Text: firstKnown(s.Mode)}}
 	if s.DownMS > 0 {
-		c = append(c, line{Text: "engine down " + units.Latency(time.Duration(s.DownMS)*time.Millisecond), Quiet: true})
+		c = append(c, line{Text: "dockerd down " + units.Seconds(time.Duration(s.DownMS)*time.Millisecond), Quiet: true})
 	}
 	return c
 }
 
 func (c clock) drill(d *health.Drill, q health.Quorum) []line {
 	if d == nil {
-		return []line{{Grade: warning, Text: "No recovery has been rehearsed yet."}}
+		return []line{{Grade: warning, Text: "No drill has run yet."}}
 	}
 	from := line{Text: "from " + firstKnown(d.Snapshot), Quiet: true}
 	if parts := strings.Split(d.Snapshot, "/"); len(parts) == 3 { // CLUSTER/NODE/TIME
@@ -109,18 +109,18 @@ func (c clock) drill(d *health.Drill, q health.Quorum) []line {
 		from.Text = "run on " + text(d.Host) + " with the recovery kit, " + from.Text
 	}
 	if d.OK {
-		lines := []line{{Grade: ok, Text: "Succeeded in " + units.Latency(d.Took) + " on", When: c.when(d.At)}, from}
+		lines := []line{{Grade: ok, Text: "Succeeded in " + units.Seconds(d.Took) + " on", When: c.when(d.At)}, from}
 		if d.Recovery > 0 {
-			lines = append(lines, line{Text: "A recovery takes " + units.Latency(d.Recovery) + " by that."})
+			lines = append(lines, line{Text: "The recovery itself took " + units.Seconds(d.Recovery) + "."})
 		}
 		return lines
 	}
-	lines := []line{{Grade: critical, Text: "Failed after " + units.Latency(d.Took) + " on", When: c.when(d.At)}, from}
+	lines := []line{{Grade: critical, Text: "Failed after " + units.Seconds(d.Took) + " on", When: c.when(d.At)}, from}
 	if d.Error != "" {
 		lines = append(lines, line{Text: text(d.Error)})
 	}
 	if d.LastGood != nil {
-		lines = append(lines, line{Text: "Before that:"})
+		lines = append(lines, line{Text: "Last successful drill:"})
 		lines = append(lines, c.drill(d.LastGood, q)...)
 	}
 	return lines

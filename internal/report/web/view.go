@@ -29,7 +29,8 @@ type view struct {
 	Title, Grade, Word, Sentence string
 	Host, Version                string
 	At                           when
-	Stale                        string // why the report is not to be trusted
+	Stale                        string // why the report is out of date
+	Answers                      []answer
 	Reasons                      []line // further lines below the verdict
 
 	Report    bool
@@ -58,16 +59,21 @@ type line struct {
 	Code        bool
 }
 
+// Headline is Sentence, with its commands marked.
+func (v view) Headline() line { return line{Text: v.Sentence} }
+
 type fact struct {
 	Name  string
 	Lines []line
 }
 
 func show(r *health.Report, now time.Time) view {
-	v := view{Style: template.CSS(style), Script: template.JS(script), Grade: unknown, Word: unknown, Sentence: "There is no report yet: the agent has just started. Look again in a minute."}
+	v := view{Style: template.CSS(style), Script: template.JS(script), Grade: unknown, Word: unknown, Sentence: "There is no report yet. The agent has just started, so reload in a minute."}
 	if r != nil {
 		v.Report = true
-		v.verdict(r, clock{now})
+		problems := problemsOf(r)
+		v.verdict(r, problems, clock{now})
+		v.Findings, v.More = findings(problems)
 		v.sections(r, clock{now})
 	}
 	v.Title = v.Word + ": " + v.Sentence
@@ -81,7 +87,6 @@ func (v *view) sections(r *health.Report, c clock) {
 	v.Ring = draw(r.Quorum)
 	v.Facts = c.facts(r)
 	v.Zones = zones(r.Quorum)
-	v.Findings, v.More = findings(r.Quorum.Findings)
 	v.Managers = c.managers(r)
 	v.Autopilot = c.autopilot(r.Autopilot)
 	v.Schedules = c.schedules(r.Schedules)
@@ -93,26 +98,28 @@ func (v *view) sections(r *health.Report, c clock) {
 	v.Drill = c.drill(r.Drill, r.Quorum)
 	v.Changes = c.changes(r.Changes, r.Quorum)
 	if r.ChangesError != "" {
-		v.Old = append(v.Old, line{Grade: warning, Text: "The log could not be read since: " + text(r.ChangesError)})
+		v.Old = append(v.Old, line{Grade: warning, Text: "The log cannot be read: " + text(r.ChangesError)})
 	}
 	if !r.ChangesAt.IsZero() {
-		v.Old = append(v.Old, line{Text: "The log was read", When: c.when(r.ChangesAt), Quiet: true})
+		v.Old = append(v.Old, line{Text: "Last read", When: c.when(r.ChangesAt), Quiet: true})
 	}
 }
 
-func (v *view) verdict(r *health.Report, c clock) {
+func (v *view) verdict(r *health.Report, problems []problem, c clock) {
 	v.Host, v.Version, v.At = name(cmp.Or(r.Local.Hostname, r.Local.NodeID)), name(r.Version), c.when(r.At)
-	v.Grade = gradeOf(r.Quorum.Status)
-	v.Word, v.Sentence = v.Grade, sentence(text(r.Quorum.Sentence))
+	f := faultOf(r, problems)
+	v.Grade, v.Word, v.Sentence = f.grade, f.grade, f.headline
+	v.Answers = []answer{quorumAnswer(r.Quorum, f), c.recoveryAnswer(r, problems, f), actionAnswer(f)}
 	v.Stale = c.stale(r)
 	may := stop(r.Quorum)
 	if v.Stale != "" {
 		v.Word, v.Grade = "stale, was "+v.Grade, unknown
+		v.Answers = staleAnswers(v.Answers[0], v.Answers[1])
 		may = line{Grade: unknown, Text: "Whether this manager can be stopped is not known."}
 	}
-	v.Reasons = append(worstFinding(r.Quorum), may, c.lease(r.Lease))
+	v.Reasons = []line{may, c.lease(r.Lease)}
 	if r.Local.Held != nil {
-		v.Reasons = append(worstFinding(r.Quorum), c.held(r)...)
+		v.Reasons = c.held(r)
 	}
 }
 
@@ -121,13 +128,13 @@ func (c clock) stale(r *health.Report) string {
 	age := c.now.Sub(r.At)
 	switch {
 	case r.At.IsZero():
-		return "The report does not say when it was made. What follows may be out of date."
+		return "This report has no timestamp and may be out of date."
 	case age > staleAfter:
-		return fmt.Sprintf("This report is %s old. What follows may be out of date: check whether the agent on this manager hangs.", units.Age(age))
+		return fmt.Sprintf("This report is %s old. The agent on this manager may be hanging.", units.Age(age))
 	case age < -staleAfter:
-		return fmt.Sprintf("This report is from %s ahead: the clock of this manager went back. Its age is unknown.", units.Age(-age))
+		return fmt.Sprintf("This report is dated %s in the future, so its age is unknown. This manager's clock was set back.", units.Age(-age))
 	case !r.Quorum.At.IsZero() && c.now.Sub(r.Quorum.At) > staleAfter:
-		return fmt.Sprintf("The swarm was last checked %s ago. What follows may be out of date.", units.Age(c.now.Sub(r.Quorum.At)))
+		return fmt.Sprintf("The swarm was last checked %s ago. This page may be out of date.", units.Age(c.now.Sub(r.Quorum.At)))
 	}
 	return ""
 }
@@ -135,9 +142,9 @@ func (c clock) stale(r *health.Report) string {
 func stop(q health.Quorum) line {
 	switch {
 	case q.SafeToStop && q.StopCaveat() != "":
-		return line{Grade: warning, Text: "This manager can be stopped safely" + text(strings.ReplaceAll(q.StopCaveat(), "`", "")) + "."}
+		return line{Grade: warning, Text: "This manager can be stopped safely" + text(q.StopCaveat()) + "."}
 	case q.SafeToStop:
-		return line{Grade: ok, Text: "This manager can be stopped without harm."}
+		return line{Grade: ok, Text: "This manager can be stopped safely."}
 	case q.Why != "":
 		return line{Grade: warning, Text: "Do not stop this manager: " + text(q.Why)}
 	default:
@@ -145,12 +152,12 @@ func stop(q health.Quorum) line {
 	}
 }
 
-// held replaces the lines about stopping while this engine is held.
+// held replaces the lines about stopping while dockerd is kept stopped.
 func (c clock) held(r *health.Report) []line {
 	h := r.Local.Held
 	return []line{
-		{Grade: warning, Text: fmt.Sprintf("dockerd of this manager is kept stopped for a recovery on %s (token %s), since", nameOf(r.Quorum, h.From), name(h.Token)), When: c.when(h.Since)},
-		{Text: "If it is started by hand, the agent stops it again. Once that recovery is over or abandoned, this command on this manager starts it:"},
+		{Grade: warning, Text: fmt.Sprintf("dockerd on this manager is kept stopped for a recovery on %s (token %s), since", nameOf(r.Quorum, h.From), name(h.Token)), When: c.when(h.Since)},
+		{Text: "If you start dockerd, the agent stops it again. When the recovery is finished or abandoned, run this command on this manager:"},
 		{Text: "swarmdr recover unfence", Code: true},
 	}
 }
@@ -158,11 +165,11 @@ func (c clock) held(r *health.Report) []line {
 func (c clock) lease(l *health.Lease) line {
 	switch {
 	case l == nil:
-		return line{Text: "Nobody holds the lease: no manager is being stopped.", Quiet: true}
+		return line{Text: "No operation holds the lease to stop managers.", Quiet: true}
 	case l.Expires.Before(c.now):
-		return line{Grade: warning, Text: name(l.Owner) + " held the lease to stop managers (" + text(l.Purpose) + "); it expired", When: c.when(l.Expires)}
+		return line{Grade: warning, Text: name(l.Owner) + " held the lease to stop managers (" + text(l.Purpose) + "). The lease expired", When: c.when(l.Expires)}
 	default:
-		return line{Text: name(l.Owner) + " holds the lease to stop managers (" + text(l.Purpose) + "); it expires", When: c.when(l.Expires)}
+		return line{Text: name(l.Owner) + " holds the lease to stop managers (" + text(l.Purpose) + "). The lease expires", When: c.when(l.Expires)}
 	}
 }
 
@@ -181,5 +188,5 @@ func sentence(s string) string {
 	if s[0] >= 'a' && s[0] <= 'z' {
 		s = string(s[0]-'a'+'A') + s[1:]
 	}
-	return s + "."
+	return strings.TrimSuffix(s, ".") + "."
 }

@@ -38,7 +38,7 @@ func TestWords(t *testing.T) {
 		count(0, "task"):                       "0 tasks",
 		c.when(time.Time{}).ISO:                "",
 		c.when(now.Local()).Text:               "2026-01-02 03:04:05 UTC",
-		c.until(now.Add(-1)):                   "ended",
+		c.until(now.Add(-1)):                   "expired",
 		sentence("no more"):                    "No more.",
 		gradeOf("anything else"):               unknown,
 	} {

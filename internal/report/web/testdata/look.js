@@ -64,6 +64,20 @@
 		}
 	}
 
+	// No word of up to 20 characters is broken in a cell.
+	for (const cell of document.querySelectorAll("body:not(.runbook) tbody tr > *")) {
+		const inCell = document.createTreeWalker(cell, NodeFilter.SHOW_TEXT);
+		for (let n; (n = inCell.nextNode());) {
+			if (n.parentElement.closest(".sr, .long")) continue;
+			for (const word of n.data.matchAll(/[\w.:-]+/g)) {
+				const range = new Range();
+				range.setStart(n, word.index);
+				range.setEnd(n, word.index + word[0].length);
+				if (new Set([...range.getClientRects()].filter(r => r.width).map(r => Math.round(r.top))).size > 1) wrong.push(`broken word: ${word[0]}`);
+			}
+		}
+	}
+
 	const ids = [...document.querySelectorAll("[id]")].map(e => e.id);
 	if (new Set(ids).size !== ids.length) wrong.push(`an id twice: ${ids}`);
 	for (const e of document.querySelectorAll("[aria-labelledby]")) {

@@ -1,0 +1,212 @@
+package web
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/rules/cause"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+)
+
+// answer is one of the three questions on the first screen.
+type answer struct {
+	Question, Grade string
+	Short           string // such as "Yes."
+	Lines           []line // the first continues Short
+	Runbooks        []link
+}
+
+// fault is what the banner headlines.
+type fault struct {
+	code     string
+	grade    string
+	headline string
+	remedy   []line
+	runbooks []string // the one that `swarmdr status` names comes first
+}
+
+// faultOf picks the problem to headline. A swarm without a quorum or a leader comes first, then
+// whatever keeps this manager down, then the worst finding.
+func faultOf(r *health.Report, problems []problem) fault {
+	q := r.Quorum
+	var all []quorum.Finding
+	for _, p := range problems {
+		all = append(all, p.Finding)
+	}
+	first := cmp.Or(cause.Runbook(q.Causes), quorum.Verdict{Findings: all}.Runbook())
+	f := fault{grade: gradeOf(q.Status), headline: sentence(text(q.Sentence))}
+	p, found := worstProblem(problems, first)
+	switch {
+	case found && (f.grade != unknown || p.Status >= quorum.StatusCritical):
+		what, remedy, _ := strings.Cut(p.Text, ". ")
+		f = fault{code: p.Code, grade: p.Status.String(), headline: sentenceAbout(p.Subject, text(what)), runbooks: []string{first, p.Runbook}}
+		if remedy != "" {
+			f.remedy = []line{{Text: sentence(text(remedy))}}
+		}
+	case f.grade == ok:
+		f.headline = "No problems found."
+	}
+	if len(q.Causes) > 0 {
+		f.addCause(q.Causes[0])
+	}
+	return f
+}
+
+// worstProblem ignores advice. Among equally severe problems it prefers a missing quorum, and then
+// one that has the given runbook. A missing margin is usually the effect of another problem.
+func worstProblem(problems []problem, runbook string) (problem, bool) {
+	if len(problems) == 0 || problems[0].Status == quorum.StatusOK {
+		return problem{}, false
+	}
+	for _, preferred := range []func(problem) bool{
+		func(p problem) bool { return isOutage(p.Code) },
+		func(p problem) bool { return p.Runbook == runbook && p.Code != quorum.CodeNoMargin },
+	} {
+		if i := slices.IndexFunc(problems, func(p problem) bool { return p.Status == problems[0].Status && preferred(p) }); i >= 0 {
+			return problems[i], true
+		}
+	}
+	return problems[0], true
+}
+
+func isOutage(code string) bool {
+	return code == quorum.CodeLost || code == quorum.CodeNoLeader || code == quorum.CodeUnknown
+}
+
+// addCause uses the diagnosis of this manager if it is critical, or if nothing else is wrong.
+func (f *fault) addCause(c cause.Cause) {
+	if c.Status != quorum.StatusCritical && f.grade != ok {
+		return
+	}
+	f.remedy = nil
+	if isOutage(f.code) {
+		f.remedy = []line{{Text: "On this manager: " + strings.TrimSuffix(text(c.Text), ".") + "."}}
+	} else {
+		*f = fault{grade: c.Status.String(), headline: sentenceAbout("", text(c.Text))}
+	}
+	f.runbooks = append([]string{c.Runbook}, f.runbooks...)
+	// A command that is cut short or lacks its context could do harm, so the page shows none.
+	f.remedy = append(f.remedy, line{Text: "Run `swarmdr status` on this manager for the fix."})
+}
+
+// sentenceAbout is sentence, but keeps the case of a leading host or program name.
+func sentenceAbout(subject, s string) string {
+	if subject != "" && strings.HasPrefix(s, subject) || strings.HasPrefix(s, "dockerd") || strings.HasPrefix(s, "swarmdr") {
+		return strings.TrimSuffix(s, ".") + "."
+	}
+	return sentence(s)
+}
+
+func quorumAnswer(q health.Quorum, f fault) answer {
+	a := answer{Question: "Is the quorum safe?", Lines: []line{{Text: sentence(text(q.Sentence))}}}
+	has := func(code string) bool {
+		return slices.ContainsFunc(q.Findings, func(f quorum.Finding) bool { return f.Code == code })
+	}
+	switch {
+	case q.Voters == 0 || !q.HasQuorum && q.Reachable+q.Unasked >= q.Majority:
+		a.Grade, a.Short = unknown, "Unknown."
+	case !q.HasQuorum || has(quorum.CodeNoLeader) && q.Status == critical:
+		a.Grade, a.Short = critical, "No."
+	case q.SingleManager:
+		a.Grade, a.Short = ok, "Yes, with no redundancy."
+	case q.MayFail == 0 || has(quorum.CodeNoLeader):
+		a.Grade, a.Short = warning, "At risk."
+	default:
+		a.Grade, a.Short = ok, "Yes."
+	}
+	if a.Lines[0].Text == f.headline && q.Voters > 0 {
+		a.Lines[0].Text = "Managers: " + votes(q) + "."
+	}
+	return a
+}
+
+// recoveryRisks are the codes of the findings that can make a recovery fail or lose more than usual.
+var recoveryRisks = []string{
+	quorum.CodeBackup, quorum.CodeNoEscrow, quorum.CodeConflict, quorum.CodeBackwards, quorum.CodeOutdated, quorum.CodeOnHost,
+	quorum.CodeKitUntrusted, quorum.CodeKitOutdated, quorum.CodeKitIncomplete, quorum.CodeKitDiffers,
+	quorum.CodeNoDataBackup, quorum.CodeDataStale, "store-error", "drill-failed",
+}
+
+// recoveryAnswer states what a recovery from the stores would reach if all managers were lost.
+func (c clock) recoveryAnswer(r *health.Report, problems []problem, f fault) answer {
+	a := c.recoveryPoint(r)
+	a.Question = "Can I recover, and to when?"
+	i := slices.IndexFunc(problems, func(p problem) bool { return p.Status != quorum.StatusOK && slices.Contains(recoveryRisks, p.Code) })
+	if i >= 0 && a.Grade == ok {
+		a.Grade, a.Short = warning, "Probably,"
+		risk := "See the problem above."
+		if p := problems[i]; p.Code != f.code {
+			what, _, _ := strings.Cut(p.Text, ". ")
+			risk = sentenceAbout(p.Subject, text(what))
+		}
+		a.Lines = append(a.Lines, line{Text: risk})
+	}
+	if f.code == quorum.CodeLost {
+		a.Lines = append(a.Lines, line{Text: "A surviving manager may have newer state.", Quiet: true})
+	}
+	return a
+}
+
+func (c clock) recoveryPoint(r *health.Report) answer {
+	good := slices.DeleteFunc(slices.Clone(r.Snapshots), health.Snapshot.IsBad)
+	reply := func(grade, short string, lines ...line) answer {
+		return answer{Grade: grade, Short: short, Lines: lines}
+	}
+	switch {
+	case len(good) > 0:
+	case r.SnapshotsError != "":
+		return reply(unknown, "Unknown.", line{Text: "A store cannot be read."})
+	case len(r.Snapshots) > 0:
+		return reply(critical, "Not from the newest snapshot.", line{Text: "It failed verification. An older one may be usable."})
+	case r.SnapshotsAt.IsZero():
+		return reply(unknown, "Unknown.", line{Text: "The stores have not been listed yet."})
+	case r.HasOtherTimeline():
+		return reply(warning, "Only to another timeline.", line{Text: "No store has a snapshot of the current one."})
+	default:
+		return reply(critical, "Not from a backup.", line{Text: "No store has a snapshot of this swarm."})
+	}
+	newest := slices.MaxFunc(good, func(a, b health.Snapshot) int { return a.At.Compare(b.At) })
+	snapshot := line{Text: "to the snapshot of", When: c.when(newest.At)}
+	switch s := r.WorstShipping(); {
+	case s == nil:
+		return reply(ok, "Yes,", snapshot)
+	case s.Displaced:
+		return reply(critical, "Only with --timeline.", line{Text: "The store has another live timeline."})
+	case s.Unverified || s.Error != "" && s.Unshipped == 0 || s.Index == 0 && s.Unshipped > 0:
+		return reply(warning, "Yes, at least", snapshot, line{Text: "Later writes may be missing."})
+	case s.Unshipped == 0:
+		return reply(ok, "Yes,", line{Text: "up to the last write."})
+	default:
+		return reply(s.Status().String(), "Yes,", line{Text: "up to", When: c.when(r.At.Add(-s.Unshipped))})
+	}
+}
+
+func actionAnswer(f fault) answer {
+	a := answer{Question: "What should I do?", Lines: f.remedy}
+	for _, runbook := range f.runbooks {
+		if l := runbookLink(runbook); runbook != "" && !slices.Contains(a.Runbooks, l) {
+			a.Runbooks = append(a.Runbooks, l)
+		}
+	}
+	switch {
+	case f.grade == ok:
+		a.Grade, a.Short = ok, "Nothing."
+	case len(a.Lines)+len(a.Runbooks) == 0:
+		a.Lines = []line{{Text: "Run `swarmdr status` on this manager for details."}}
+	}
+	return a
+}
+
+// staleAnswers withdraws the answers of a report that is out of date.
+func staleAnswers(quorum, recovery answer) []answer {
+	for _, a := range []*answer{&quorum, &recovery} {
+		if len(a.Lines) > 0 {
+			a.Lines[0].Text = "Last report: " + a.Short + " " + a.Lines[0].Text
+		}
+		a.Grade, a.Short = unknown, "Unknown."
+	}
+	check := fault{grade: unknown, remedy: []line{{Text: "Run `systemctl status swarmdr` on this manager."}}, runbooks: []string{"agent-down"}}
+	return []answer{quorum, recovery, actionAnswer(check)}
+}

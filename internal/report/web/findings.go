@@ -1,0 +1,146 @@
+package web
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/report/status"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
+)
+
+const (
+	runbooks    = "runbooks/" // see RunbookPattern
+	maxFindings = 100
+	maxHosts    = 7 // named in one line
+)
+
+// groupTitles name the findings that several managers can have at once. The host names follow.
+var groupTitles = map[string]string{
+	quorum.CodeAgent:         "the agent is unreachable on",
+	quorum.CodeCertificate:   "the node certificate needs attention on",
+	quorum.CodeClock:         "the clock is wrong on",
+	quorum.CodeCut:           "links to other managers are broken on",
+	quorum.CodeDisabled:      "the agent will not start after a reboot on",
+	quorum.CodeDisk:          "disk space is low on",
+	quorum.CodeDynamic:       "the advertise address is not stable on",
+	quorum.CodeFsync:         "the disk is slow on",
+	quorum.CodeHeld:          "dockerd is kept stopped for a recovery on",
+	quorum.CodeKeyUnknown:    "the unlock key is not verified on",
+	quorum.CodeKeyWrong:      "the saved unlock key is wrong on",
+	quorum.CodeKitIncomplete: "the records of the recovery kit are incomplete for",
+	quorum.CodeKitUntrusted:  "the recovery kit does not trust the backups of",
+	quorum.CodeLag:           "the raft log lags behind on",
+	quorum.CodeLocked:        "dockerd is waiting for the unlock key on",
+	quorum.CodeNoKit:         "the recovery kit is not maintained on",
+	quorum.CodeNotify:        "notifications fail on",
+	quorum.CodeNotSetUp:      "swarmdr is not set up on",
+	quorum.CodeOneWay:        "links to other managers work in one direction only on",
+	quorum.CodePort:          "swarm ports are closed on",
+	quorum.CodeRoot:          "the CA certificate expires soon or has expired on",
+	quorum.CodeSchedule:      "a schedule fails on",
+	quorum.CodeTasks:         "tasks run on the managers",
+	quorum.CodeZoneless:      "the zone label is missing on",
+}
+
+// problem is one finding, or the same finding on several managers.
+type problem struct {
+	quorum.Finding
+	members []quorum.Finding // empty unless it stands for several
+}
+
+// problemsOf returns what `swarmdr status` reports, the worst first, with one entry for a finding
+// that several managers share.
+func problemsOf(r *health.Report) []problem {
+	all := status.Summarize(*r, true, false).Problems
+	type key struct {
+		code, runbook string
+		status        quorum.Status
+	}
+	groups := map[key][]quorum.Finding{}
+	for _, f := range all {
+		if k := (key{f.Code, f.Runbook, f.Status}); f.Subject != "" && groupTitles[f.Code] != "" {
+			groups[k] = append(groups[k], f)
+		}
+	}
+	var problems []problem
+	for _, f := range all {
+		members := groups[key{f.Code, f.Runbook, f.Status}]
+		switch hosts := subjects(members); {
+		case f.Subject == "" || len(hosts) < 2:
+			problems = append(problems, problem{Finding: nameUnreachable(f, r.Quorum)})
+		case f == members[0]:
+			f.Text = groupTitles[f.Code] + " " + listHosts(hosts)
+			problems = append(problems, problem{f, members})
+		}
+	}
+	return problems
+}
+
+func subjects(all []quorum.Finding) (hosts []string) {
+	for _, f := range all {
+		if !slices.Contains(hosts, name(f.Subject)) {
+			hosts = append(hosts, name(f.Subject))
+		}
+	}
+	return hosts
+}
+
+func listHosts(hosts []string) string {
+	if len(hosts) > maxHosts {
+		hosts = append(slices.Clone(hosts[:maxHosts-1]), fmt.Sprintf("%d more", len(hosts)-maxHosts+1))
+	}
+	return words.List(hosts)
+}
+
+// nameUnreachable replaces the count of unreachable managers with their names.
+func nameUnreachable(f quorum.Finding, q health.Quorum) quorum.Finding {
+	if f.Code != quorum.CodeUnreachable {
+		return f
+	}
+	var hosts []string
+	for _, m := range q.Managers {
+		if m.Reach == "unreachable" {
+			hosts = append(hosts, hostOf(m))
+		}
+	}
+	if len(hosts) > 0 {
+		f.Subject, f.Text = hosts[0], listHosts(hosts)+words.Plural(len(hosts), " is", " are")+" unreachable"
+	}
+	return f
+}
+
+// finding is a problem as the page lists it.
+type finding struct {
+	Grade, Word, Code string
+	Text              line
+	Details           []line // one for each manager
+	Runbook           link
+}
+
+type link struct{ Name, URL string }
+
+func runbookLink(runbook string) link {
+	if runbook == "" {
+		return link{}
+	}
+	return link{name(runbook), runbooks + url.PathEscape(runbook)}
+}
+
+// findings also returns how many problems are left out.
+func findings(all []problem) (shown []finding, more int) {
+	more = max(len(all)-maxFindings, 0)
+	for _, p := range all[:len(all)-more] {
+		f := finding{Grade: p.Status.String(), Word: p.Status.String(), Text: line{Text: text(p.Text)}, Code: name(p.Code), Runbook: runbookLink(p.Runbook)}
+		if p.Status == quorum.StatusOK {
+			f.Grade, f.Word = "info", "advice"
+		}
+		for _, m := range p.members[:min(len(p.members), maxRows)] {
+			f.Details = append(f.Details, line{Text: text(m.Text)})
+		}
+		shown = append(shown, f)
+	}
+	return shown, more
+}
