@@ -27,7 +27,7 @@ func TestNagiosLine(t *testing.T) {
 		At: at, Voters: v.Voters, Reachable: v.Reachable, Majority: v.Majority, MayFail: v.MayFail,
 	}}
 	want := "QUORUM WARNING - you cannot lose another manager (3 managers, 2 reachable, 2 needed); 1 manager unreachable; " +
-		"the agent of m2 does not answer: a/b\\u000ac | may_fail=0;1:;;0;1 reachable=2;3:;2:;0;3 unreachable=1;;;0;3 findings=2;;;0"
+		"the agent on m2 is unreachable: a/b\\u000ac | may_fail=0;1:;;0;1 reachable=2;3:;2:;0;3 unreachable=1;;;0;3 findings=2;;;0"
 	if got := nagiosLine(seen); got != want {
 		t.Errorf("%s\nwant\n%s", got, want)
 	}

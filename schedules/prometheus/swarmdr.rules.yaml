@@ -1,10 +1,11 @@
-# Alerts on what the agents of a swarm tell; docs/metrics.md says what each metric
-# is. The agents serve /metrics on the loopback address alone, or write a file for
-# node_exporter. Give all managers of a swarm one job and, where one Prometheus
-# looks after several swarms, a label "cluster".
+# Alerting rules for swarmdr. docs/metrics.md describes the metrics and how to scrape
+# them. Put all managers of a swarm in one job. If one Prometheus monitors several
+# swarms, also add a "cluster" label.
 #
-# Each agent tells of the whole swarm. An alert about the swarm therefore asks all
-# of them (by cluster, job), and goes by the one that sees most.
+# The comment after an alert's name is its condition in docs/findings.md.
+#
+# Each agent reports on the whole swarm. An alert about the swarm therefore aggregates
+# all agents (by cluster, job), and uses the one with the best view.
 #
 # node_exporter serves a textfile however old it is. These alerts therefore ignore
 # the instances in swarmdr:outdated. Alerts about one manager, and about the age of
@@ -19,7 +20,7 @@ groups:
           swarmdr_report_timestamp_seconds + 120
           < on (cluster, job) group_left clamp_max(max by (cluster, job) (swarmdr_report_timestamp_seconds), time())
 
-      # An agent that cannot tell, such as one on a demoted node, has no say.
+      # An agent with an unknown status, such as one on a demoted node, is ignored.
       - record: swarmdr:critical
         expr: |
           swarmdr_quorum_status{status="critical"}
@@ -27,19 +28,19 @@ groups:
           unless on (cluster, job, instance) swarmdr:outdated
 
       # Any critical finding makes the status critical, so a leader rules these two out.
-      - alert: SwarmdrQuorumLost
+      - alert: SwarmdrQuorumLost # No manager has a quorum or a leader.
         expr: |
           min by (cluster, job) (swarmdr:critical) == 1
           unless on (cluster, job) (swarmdr_manager_leader == 1 unless on (cluster, job, instance) swarmdr:outdated)
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: No manager sees a quorum or a leader any more
-          description: Services run on, but nothing can be changed and no failed task is replaced. Touch no manager before the runbook is read.
+          summary: The swarm has no quorum or no leader
+          description: Running tasks continue, but the swarm accepts no changes and does not replace failed tasks. Read the runbook before you change any manager.
           runbook: quorum-lost
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/quorum-lost.md
 
-      - alert: SwarmdrManagerCutOff
+      - alert: SwarmdrManagerCutOff # One manager reports a critical status and no leader, while others do not.
         expr: |
           swarmdr:critical == 1
           and on (cluster, job) min by (cluster, job) (swarmdr:critical) == 0
@@ -47,22 +48,22 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} sees no quorum while others do"
-          description: It is cut off from the other managers, or its clock, certificate or key keeps it out.
+          summary: "{{ $labels.instance }} has no quorum, but other managers do"
+          description: The manager is partitioned from the others, or its clock, certificate or key is wrong.
           runbook: manager-broken
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/manager-broken.md
 
-      - alert: SwarmdrQuorumUnknown
+      - alert: SwarmdrQuorumUnknown # No agent can determine whether there is a quorum.
         expr: min by (cluster, job) (swarmdr_quorum_status{status="unknown"} unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: No agent can tell whether there is a quorum
-          description: Too few managers could be asked. `swarmdr quorum` on a manager says which.
+          summary: The state of the quorum is unknown
+          description: "Too few managers could be checked. Run `swarmdr quorum` on a manager to see which."
           runbook: quorum-lost
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/quorum-lost.md
 
-      - alert: SwarmdrQuorumMarginZero
+      - alert: SwarmdrQuorumMarginZero # One more manager failure would lose the quorum. Not for a single manager.
         expr: |
           max by (cluster, job) (swarmdr_quorum_margin unless on (cluster, job, instance) swarmdr:outdated) == 0
           and on (cluster, job) max by (cluster, job) (swarmdr_quorum_majority unless on (cluster, job, instance) swarmdr:outdated) > 1
@@ -70,34 +71,34 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: You cannot lose another manager
-          description: The next manager that fails takes the quorum with it. Repair the unreachable managers or the broken links that `swarmdr quorum` names.
+          description: "The next manager failure loses the quorum. Repair the unreachable managers or the broken links that `swarmdr quorum` lists."
           runbook: manager-broken
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/manager-broken.md
 
-      - alert: SwarmdrManagerUnreachable
+      - alert: SwarmdrManagerUnreachable # No agent can reach a manager.
         expr: max by (cluster, job, node_id, hostname) (swarmdr_manager_reachable unless on (cluster, job, instance) swarmdr:outdated) == 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Manager {{ $labels.hostname }} is not reachable"
-          description: It does not count for the quorum as long as it is not.
+          summary: "Manager {{ $labels.hostname }} is unreachable"
+          description: An unreachable manager does not count toward the quorum.
           runbook: manager-broken
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/manager-broken.md
 
-      - alert: SwarmdrEvenVoters
+      - alert: SwarmdrEvenVoters # The number of managers is even.
         expr: max by (cluster, job) (sum by (cluster, job, instance) (swarmdr_quorum_voters unless on (cluster, job, instance) swarmdr:outdated)) % 2 == 0
         for: 6h
         labels: {severity: info}
         annotations:
           summary: The number of managers is even
-          description: An even number of managers bears no more failures than one manager less. Promote or demote one.
+          description: An even number of managers tolerates no more failures than one manager fewer. Promote or demote a node.
           runbook: manager-broken
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/manager-broken.md
 
   - name: swarmdr-backup
     rules:
       # A slot that another agent has taken counts for the swarm: hence the maximum.
-      - alert: SwarmdrBackupStale
+      - alert: SwarmdrBackupStale # The last successful backup is older than 2 intervals of its schedule.
         expr: |
           time() - max by (cluster, job, schedule) (swarmdr_backup_last_success_timestamp_seconds > 0)
           > 2 * max by (cluster, job, schedule) (swarmdr_schedule_expected_interval_seconds{command="backup"})
@@ -105,11 +106,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The backup {{ $labels.schedule }} is {{ $value | humanizeDuration }} old"
-          description: More than twice the interval of its schedule went by without one that succeeded.
+          description: No backup has succeeded for more than twice the schedule's interval.
           runbook: backup-failing
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
-      - alert: SwarmdrBackupVeryStale
+      - alert: SwarmdrBackupVeryStale # The last successful backup is older than 4 intervals of its schedule.
         expr: |
           time() - max by (cluster, job, schedule) (swarmdr_backup_last_success_timestamp_seconds > 0)
           > 4 * max by (cluster, job, schedule) (swarmdr_schedule_expected_interval_seconds{command="backup"})
@@ -117,42 +118,42 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The backup {{ $labels.schedule }} is {{ $value | humanizeDuration }} old"
-          description: More than four times the interval of its schedule went by without one that succeeded.
+          description: No backup has succeeded for more than four times the schedule's interval.
           runbook: backup-failing
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
-      - alert: SwarmdrNeverRan
+      - alert: SwarmdrNeverRan # A schedule has never succeeded on any manager.
         expr: max by (cluster, job, schedule, command) (swarmdr_schedule_last_success_timestamp_seconds) == 0
         for: 26h
         labels: {severity: warning}
         annotations:
           summary: "The schedule {{ $labels.schedule }} has never succeeded"
-          description: "No agent knows of a run of `swarmdr {{ $labels.command }}` that succeeded. A schedule that runs once a week may just not have been due yet."
+          description: "No agent has recorded a successful run of `swarmdr {{ $labels.command }}`. A weekly schedule may not have been due yet."
           runbook: backup-failing
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
-      - alert: SwarmdrScheduleFailing
+      - alert: SwarmdrScheduleFailing # The last run of a schedule failed.
         expr: swarmdr_schedule_consecutive_failures > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "The schedule {{ $labels.schedule }} fails on {{ $labels.instance }}"
-          description: "{{ $value }} runs of `swarmdr {{ $labels.command }}` in a row failed. The status page and the journal of the agent say why."
+          description: "Consecutive failures of `swarmdr {{ $labels.command }}`: {{ $value }}. See the status page or the agent's journal for the error."
           runbook: backup-failing
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
-      - alert: SwarmdrScheduleMissed
+      - alert: SwarmdrScheduleMissed # A schedule missed more than 1 run.
         expr: swarmdr_schedule_missed_slots > 1
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "The schedule {{ $labels.schedule }} was missed on {{ $labels.instance }}"
-          description: "{{ $value }} slots went by unused: a run took longer than the interval, or the agent was down."
+          description: "{{ $value }} runs were missed, because a run took longer than the interval or the agent was down."
           runbook: backup-failing
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
-      # Without an agent the store is all that tells.
-      - alert: SwarmdrManagerWithoutSnapshot
+      # Without an agent, the store is the only source.
+      - alert: SwarmdrManagerWithoutSnapshot # A manager's newest snapshot is older than 3 days.
         expr: |
           time() - max by (cluster, job, node_id, hostname) (swarmdr_snapshot_timestamp_seconds unless on (cluster, job, instance) swarmdr:outdated) > 3 * 86400
           and on (cluster, job, node_id) (swarmdr_manager_info unless on (cluster, job, instance) swarmdr:outdated)
@@ -160,50 +161,50 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The newest snapshot of {{ $labels.hostname }} is {{ $value | humanizeDuration }} old"
-          description: The first store holds no newer one of this manager.
+          description: No store has a newer snapshot of this manager.
           runbook: backup-failing
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
-      - alert: SwarmdrSnapshotBad
+      - alert: SwarmdrSnapshotBad # A manager's newest snapshot failed verification.
         expr: min by (cluster, job, node_id, hostname, mode) (swarmdr_snapshot_proven unless on (cluster, job, instance) swarmdr:outdated) == 0
         labels: {severity: critical}
         annotations:
           summary: "The newest {{ $labels.mode }} snapshot of {{ $labels.hostname }} is bad"
-          description: A verification found that it is not what its manifest says. Make another one now, and find out who or what changed it.
+          description: The snapshot does not match its manifest. Make a new backup now, and find out what changed the snapshot.
           runbook: snapshot-bad
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/snapshot-bad.md
 
-      # The agent that had the last slot tells 8; those that left it to another, 0.
-      - alert: SwarmdrHistoryBroken
+      # The agent that ran the last slot reports 8. The other agents report 0.
+      - alert: SwarmdrHistoryBroken # A scheduled `snapshot verify` exited with code 8.
         expr: max by (cluster, job, schedule) (swarmdr_schedule_last_exit_code{command="snapshot verify"} == 8)
         labels: {severity: critical}
         annotations:
-          summary: The snapshots do not follow from each other
-          description: "There may be two swarms under one cluster id, or a manager's log lost entries. `swarmdr snapshot verify --all` tells between which snapshots."
+          summary: The snapshot history has a gap or a fork
+          description: "Two swarms may share one cluster ID, or a manager's log lost entries. Run `swarmdr snapshot verify --all` to find the affected snapshots."
           runbook: snapshot-bad
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/snapshot-bad.md
 
-      - alert: SwarmdrStoreUnreadable
+      - alert: SwarmdrStoreUnreadable # No agent can list all stores.
         expr: max by (cluster, job) (swarmdr_store_readable unless on (cluster, job, instance) swarmdr:outdated) == 0
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: No agent can list the first store
-          description: It is unknown whether there are snapshots to recover from. `swarmdr store check` says what is wrong.
+          summary: A store cannot be listed
+          description: "It is unknown whether the store has snapshots to recover from. Run `swarmdr store check`."
           runbook: backup-failing
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
-      - alert: SwarmdrSpoolNotEmpty
+      - alert: SwarmdrSpoolNotEmpty # Snapshots are waiting in a manager's spool.
         expr: swarmdr_spool_snapshots > 0
         for: 2h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} snapshots wait on {{ $labels.instance }} for a store"
-          description: They were made, but stand on the manager alone. `swarmdr snapshot drain` delivers them, or says why not.
+          summary: "Snapshots waiting for upload on {{ $labels.instance }}: {{ $value }}"
+          description: "At least one store lacks these snapshots. Run `swarmdr snapshot drain` to upload them or to see the error."
           runbook: backup-failing
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
-      - alert: SwarmdrShippingLate
+      - alert: SwarmdrShippingLate # The oldest unshipped write is older than the shipping interval plus 60 s.
         expr: |
           max by (cluster, job, store) (swarmdr_shipping_unshipped_seconds
           > ignoring (store) group_left swarmdr_shipping_interval_seconds + 60
@@ -212,11 +213,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The oldest write that store {{ $labels.store }} lacks is {{ $value | humanizeDuration }} old"
-          description: If all managers are lost now, so is all since then. `swarmdr quorum` says why the log is not shipped.
+          description: "If all managers are lost now, all writes since then are lost. Run `swarmdr quorum` to see why the log is not shipped."
           runbook: backup-failing
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
-      - alert: SwarmdrShipperAbsent
+      - alert: SwarmdrShipperAbsent # Finding `shipping-late`, and no agent is shipping.
         expr: |
           max by (cluster, job) (swarmdr_finding{code="shipping-late"} unless on (cluster, job, instance) swarmdr:outdated) == 1
           unless on (cluster, job) (swarmdr_shipping_interval_seconds unless on (cluster, job, instance) swarmdr:outdated)
@@ -224,11 +225,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Shipping is configured, but the log does not reach a store and no agent ships it
-          description: "Start or reload the agents, or `swarmdr ship`. `swarmdr status` says how far a recovery reaches."
+          description: "Start or reload the agents, or run `swarmdr ship`. `swarmdr status` shows the recovery point."
           runbook: backup-failing
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
-      - alert: SwarmdrShippingUnverified
+      - alert: SwarmdrShippingUnverified # Finding `shipping-unverified`.
         expr: max by (cluster, job) (swarmdr_finding{code="shipping-unverified"} unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 3m
         labels: {severity: warning}
@@ -238,18 +239,18 @@ groups:
           runbook: backup-failing
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
-      - alert: SwarmdrSnapshotOutdated
+      - alert: SwarmdrSnapshotOutdated # Finding `snapshot-outdated`.
         expr: max by (cluster, job) (swarmdr_finding{code="snapshot-outdated"} unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: A store needs a new snapshot
-          description: "It has none of this timeline, or its newest predates a change of the unlock key or the recipients. Run `swarmdr backup --mode hot`."
+          description: "The store has no snapshot of this timeline, or its newest snapshot predates a change of the unlock key or the recipients. Run `swarmdr backup --mode hot`."
           runbook: backup-failing
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
       # Data for which no label requests a backup never alerts.
-      - alert: SwarmdrDataNotBackedUp
+      - alert: SwarmdrDataNotBackedUp # Finding `no-data-backup`, `data-backup-stale`, `data-backup-labels` or `data-backup-unscheduled`.
         expr: |
           max by (cluster, job, code, subject) (swarmdr_finding{code=~"no-data-backup|data-backup-stale|data-backup-labels|data-backup-unscheduled"}
           unless on (cluster, job, instance) swarmdr:outdated) == 1
@@ -261,7 +262,7 @@ groups:
           runbook: backup-failing
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
-      - alert: SwarmdrTimelineConflict
+      - alert: SwarmdrTimelineConflict # Finding `timeline-conflict`.
         expr: max by (cluster, job, severity) (swarmdr_finding{code="timeline-conflict"} unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 3m
         labels: {severity: "{{ $labels.severity }}"}
@@ -271,17 +272,17 @@ groups:
           runbook: split-brain
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/split-brain.md
 
-      - alert: SwarmdrSwarmReplaced
+      - alert: SwarmdrSwarmReplaced # Finding `swarm-replaced`.
         expr: max by (cluster, job, subject) (swarmdr_finding{code="swarm-replaced"}) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "The swarm of {{ $labels.subject }} was replaced by another one"
-          description: "Its cluster ID has changed. `swarmdr status` says how to put the old swarm back, or to accept the new one."
+          description: "The manager's cluster ID has changed. `swarmdr status` shows how to restore the old swarm or accept the new one."
           runbook: only-server
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/only-server.md
 
-      - alert: SwarmdrLogBackwards
+      - alert: SwarmdrLogBackwards # Finding `log-backwards`.
         expr: max by (cluster, job, severity) (swarmdr_finding{code="log-backwards"} unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 3m
         labels: {severity: "{{ $labels.severity }}"}
@@ -291,61 +292,61 @@ groups:
           runbook: split-brain
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/split-brain.md
 
-      - alert: SwarmdrDrillStale
+      - alert: SwarmdrDrillStale # The last successful drill is older than 2 intervals of its schedule.
         expr: |
           time() - max by (cluster, job, schedule) (swarmdr_schedule_last_success_timestamp_seconds{command="drill"} > 0)
           > 2 * max by (cluster, job, schedule) (swarmdr_schedule_expected_interval_seconds{command="drill"})
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "No recovery was rehearsed for {{ $value | humanizeDuration }}"
-          description: A backup that was never restored is a hope.
+          summary: "No drill has succeeded for {{ $value | humanizeDuration }}"
+          description: "Recent backups have not been tested with a recovery. Run `swarmdr drill`."
           runbook: rehearsal
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/rehearsal.md
 
-      - alert: SwarmdrDrillFailed
+      - alert: SwarmdrDrillFailed # The last drill failed.
         expr: swarmdr_drill_succeeded == 0
         labels: {severity: critical}
         annotations:
-          summary: The last rehearsal of a recovery did not bring back all
-          description: A recovery from the newest snapshot may fail in the same way. The report of the drill says where.
+          summary: The last drill did not restore everything
+          description: A recovery from the newest snapshot may fail in the same way. See the drill's report for the failed step.
           runbook: rehearsal
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/rehearsal.md
 
-      - alert: SwarmdrLeaseStuck
+      - alert: SwarmdrLeaseStuck # The lease expired more than 15 minutes ago and was not released.
         expr: time() - max by (cluster, job) (swarmdr_lease_expiry_timestamp_seconds unless on (cluster, job, instance) swarmdr:outdated) > 900
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The lease to stop managers ended {{ $value | humanizeDuration }} ago and is still there
-          description: Its holder died. The next rolling backup takes it over; is there one? Look whether the manager that was last stopped is up again.
+          summary: "The lease to stop managers expired {{ $value | humanizeDuration }} ago and was not released"
+          description: The lease holder crashed. The next rolling backup takes over the lease, so check that one is scheduled. Also check that the last stopped manager is running again.
           runbook: backup-failing
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
-      - alert: SwarmdrLeaseLong
+      - alert: SwarmdrLeaseLong # The lease to stop managers is held.
         expr: max by (cluster, job) (swarmdr_lease_held unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 4h
         labels: {severity: warning}
         annotations:
-          summary: Somebody holds the lease to stop managers for hours
-          description: Rolling backups wait for it. The status page names its holder.
+          summary: The lease to stop managers has been held for hours
+          description: Rolling backups are waiting for the lease. The status page names its holder.
           runbook: backup-failing
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
   - name: swarmdr-manager
     rules:
-      - alert: SwarmdrAgentDown
+      - alert: SwarmdrAgentDown # A scrape fails in a job whose name begins with swarmdr.
         expr: up{job=~"swarmdr.*"} == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The agent on {{ $labels.instance }} does not answer"
-          description: "On that host: systemctl status swarmdr"
+          summary: "The agent on {{ $labels.instance }} is unreachable"
+          description: "Run `systemctl status swarmdr` on that host."
           runbook: agent-down
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/agent-down.md
 
       # absent() cannot notice that one of several swarms has gone. The last line does, for a day.
-      - alert: SwarmdrAgentAbsent
+      - alert: SwarmdrAgentAbsent # No agent can reach a manager's agent, or a swarm has no series.
         expr: |
           max by (cluster, job, node_id, hostname) (swarmdr_manager_agent_up unless on (cluster, job, instance) swarmdr:outdated) == 0
           or absent(swarmdr_build_info)
@@ -354,22 +355,22 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "No agent runs on {{ or $labels.hostname \"any manager that is scraped\" }}"
-          description: That manager is neither backed up nor watched.
+          description: That manager is neither backed up nor monitored.
           runbook: agent-down
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/agent-down.md
 
       # Without an agent, the file of `swarmdr metrics --textfile` was not renewed.
-      - alert: SwarmdrReportStale
+      - alert: SwarmdrReportStale # An agent's last report is older than 5 minutes.
         expr: time() - swarmdr_report_timestamp_seconds > 300
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "What {{ $labels.instance }} tells is {{ $value | humanizeDuration }} old"
-          description: The agent hangs, or it has stopped and left its textfile. Its other metrics are as old.
+          summary: "The report of {{ $labels.instance }} is {{ $value | humanizeDuration }} old"
+          description: The agent is hanging, or it has stopped and left its textfile behind. Its other metrics are equally old.
           runbook: agent-down
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/agent-down.md
 
-      - alert: SwarmdrNotificationsFailing
+      - alert: SwarmdrNotificationsFailing # Finding `notify-fails`.
         expr: max by (cluster, job, subject) (swarmdr_finding{code="notify-fails"} unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 1m
         labels: {severity: warning}
@@ -379,135 +380,135 @@ groups:
           runbook: agent-down
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/agent-down.md
 
-      - alert: SwarmdrEngineLocked
+      - alert: SwarmdrEngineLocked # dockerd is waiting for the unlock key.
         expr: swarmdr_engine_state{state="locked"} == 1
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "The manager {{ $labels.instance }} waits for its unlock key"
-          description: It does not count for the quorum until it is unlocked.
+          summary: "Manager {{ $labels.instance }} is waiting for its unlock key"
+          description: A locked manager does not count toward the quorum.
           runbook: locked-after-reboot
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/locked-after-reboot.md
 
       # A recovery takes minutes.
-      - alert: SwarmdrEngineHeld
+      - alert: SwarmdrEngineHeld # dockerd is kept stopped for a recovery on another manager.
         expr: swarmdr_engine_held == 1
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "dockerd on {{ $labels.instance }} is kept stopped for the recovery of another manager"
-          description: "Its agent stops it again when it is started. `swarmdr quorum` there tells on which manager that recovery is, and since when. Once it is over or given up, `swarmdr recover unfence` there starts dockerd."
+          description: "If you start dockerd, the agent stops it again. `swarmdr quorum` on that host shows where and when the recovery began. When it is finished or abandoned, run `swarmdr recover unfence` on that host."
           runbook: quorum-lost
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/quorum-lost.md
 
-      - alert: SwarmdrUnlockKeyWrong
+      - alert: SwarmdrUnlockKeyWrong # The configured unlock key does not unlock a manager.
         expr: swarmdr_unlock_key_opens == 0
         for: 15m
         labels: {severity: critical}
         annotations:
-          summary: "The configured unlock key does not open {{ $labels.instance }}"
-          description: After its next restart nobody could unlock this manager with it, and its backups fail. The key may have been rotated.
+          summary: "The configured unlock key does not unlock {{ $labels.instance }}"
+          description: This manager's backups fail, and the key cannot unlock it after its next restart. The key may have been rotated.
           runbook: unlock-key-lost
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/unlock-key-lost.md
 
-      # The finding knows how long the certificate lives: the engine renews it when
-      # 50 to 80 % of that are over.
-      - alert: SwarmdrCertificateEnding
+      # The finding accounts for the certificate's lifetime: dockerd renews it when
+      # 50 to 80 % of the lifetime has passed.
+      - alert: SwarmdrCertificateEnding # Finding `certificate-ends`.
         expr: max by (cluster, job, subject, severity) (swarmdr_finding{code="certificate-ends"} unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 15m
         labels: {severity: "{{ $labels.severity }}"}
         annotations:
-          summary: "The certificate of {{ $labels.subject }} ends, and was not renewed"
-          description: The engine renews it by itself while it has a leader. A manager whose certificate has ended cannot come back by itself.
+          summary: "The certificate of {{ $labels.subject }} was not renewed in time"
+          description: dockerd renews the certificate automatically while the swarm has a leader. A manager with an expired certificate cannot rejoin by itself.
           runbook: certificates-expired
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/certificates-expired.md
 
-      - alert: SwarmdrRootEnding
+      - alert: SwarmdrRootEnding # The CA certificate expires within 180 days.
         expr: min by (cluster, job) (swarmdr_certificate_expiry_timestamp_seconds{certificate="root"} unless on (cluster, job, instance) swarmdr:outdated) - time() < 180 * 86400
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "The swarm's CA ends in {{ $value | humanizeDuration }}"
-          description: "Rotate it while the swarm is well: docker swarm ca --rotate"
+          summary: "The swarm's CA certificate expires in {{ $value | humanizeDuration }}"
+          description: "Run `docker swarm ca --rotate` while the swarm is healthy."
           runbook: ca-certificate
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/ca-certificate.md
 
-      - alert: SwarmdrRootAlmostOver
+      - alert: SwarmdrRootAlmostOver # The CA certificate expires within 30 days.
         expr: min by (cluster, job) (swarmdr_certificate_expiry_timestamp_seconds{certificate="root"} unless on (cluster, job, instance) swarmdr:outdated) - time() < 30 * 86400
         for: 1h
         labels: {severity: critical}
         annotations:
-          summary: "The swarm's CA ends in {{ $value | humanizeDuration }}"
-          description: "With it end all certificates of the swarm. Rotate it now: docker swarm ca --rotate"
+          summary: "The swarm's CA certificate expires in {{ $value | humanizeDuration }}"
+          description: "All node certificates become invalid with it. Run `docker swarm ca --rotate` now."
           runbook: certificates-expired
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/certificates-expired.md
 
-      - alert: SwarmdrClockSkew
+      - alert: SwarmdrClockSkew # Finding `clock-skew`.
         expr: max by (cluster, job, subject, severity) (swarmdr_finding{code="clock-skew"} unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 10m
         labels: {severity: "{{ $labels.severity }}"}
         annotations:
           summary: "The clock of {{ $labels.subject }} is wrong"
-          description: Certificates and schedules go by it. Look at its time service.
+          description: Certificates and schedules depend on the clock. Check the host's time synchronization.
           runbook: certificates-expired
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/certificates-expired.md
 
-      # A segment of the log takes 64 MB, and the engine makes the next in advance.
-      - alert: SwarmdrDiskLow
+      # A log segment takes 64 MB, and dockerd preallocates the next one.
+      - alert: SwarmdrDiskLow # Less than 1 GiB of disk space is left.
         expr: swarmdr_disk_free_bytes < 1073741824
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B left on the disk of the raft log"
+          summary: "{{ $labels.instance }} has {{ $value | humanize }}B left on the disk of the raft log"
           description: A manager that cannot write its log leaves the quorum.
           runbook: disk-full
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/disk-full.md
 
-      - alert: SwarmdrDiskFull
+      - alert: SwarmdrDiskFull # Less than 128 MB of disk space is left.
         expr: swarmdr_disk_free_bytes < 128e6
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B left on the disk of the raft log"
+          summary: "{{ $labels.instance }} has {{ $value | humanize }}B left on the disk of the raft log"
           description: A manager that cannot write its log leaves the quorum.
           runbook: disk-full
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/disk-full.md
 
-      # 10 ms is what etcd advises, 1 s what it warns of. The least of all looks: one
-      # that was slow says nothing.
-      - alert: SwarmdrFsyncSlow
+      # etcd recommends at most 10 ms, and warns at 1 s. The rules take the minimum
+      # over time, because one slow sample is not significant.
+      - alert: SwarmdrFsyncSlow # The fastest fsync has exceeded 10 ms in every check for 15 minutes.
         expr: min_over_time(swarmdr_raft_fsync_seconds{write="fastest"}[15m]) > 0.010
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "A durable write takes {{ $value | humanizeDuration }} on {{ $labels.instance }}"
-          description: Each change of the swarm waits for the disks of a majority. Find out what else writes there.
+          summary: "fsync takes {{ $value | humanizeDuration }} on {{ $labels.instance }}"
+          description: Every change to the swarm waits for the disks of a majority of the managers. Check what else writes to this disk.
           runbook: disk-full
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/disk-full.md
 
-      - alert: SwarmdrFsyncVerySlow
+      - alert: SwarmdrFsyncVerySlow # The slowest fsync has exceeded 1 s in every check for 5 minutes.
         expr: min_over_time(swarmdr_raft_fsync_seconds{write="slowest"}[5m]) > 1
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "A durable write takes {{ $value | humanizeDuration }} on {{ $labels.instance }}"
-          description: Heartbeats are missed and leaders change when the disk is this slow.
+          summary: "fsync takes {{ $value | humanizeDuration }} on {{ $labels.instance }}"
+          description: A disk this slow causes missed heartbeats and leader changes.
           runbook: disk-full
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/disk-full.md
 
-      # A rolling backup costs one.
-      - alert: SwarmdrLeaderChanges
+      # A rolling backup causes one election.
+      - alert: SwarmdrLeaderChanges # There were more than 3 elections within an hour.
         expr: max by (cluster, job) (max_over_time(swarmdr_raft_term[1h]) - min_over_time(swarmdr_raft_term[1h])) > 3
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} elections within an hour"
-          description: The network between the managers, or the disk of one, is too slow.
+          description: The network between the managers, or a manager's disk, is too slow.
           runbook: disk-full
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/disk-full.md
 
-      # What has no alert of its own.
-      - alert: SwarmdrFinding
+      # Findings that have no alert of their own.
+      - alert: SwarmdrFinding # A warning or critical finding that no other alert covers.
         expr: |
           max by (cluster, job, code, subject, severity) (swarmdr_finding{
             severity!="ok",
@@ -516,7 +517,7 @@ groups:
         for: 30m
         labels: {severity: "{{ $labels.severity }}"}
         annotations:
-          summary: "swarmdr quorum finds {{ $labels.code }} {{ $labels.subject }}"
-          description: "`swarmdr quorum` on a manager tells more, and names the runbook."
+          summary: "swarmdr quorum reports {{ $labels.code }} {{ $labels.subject }}"
+          description: "Run `swarmdr quorum` on a manager for details and the runbook."
           runbook: manager-broken
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/manager-broken.md

@@ -29,8 +29,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, cluster: prod, job: swarmdr}
             exp_annotations:
-              summary: No manager sees a quorum or a leader any more
-              description: Services run on, but nothing can be changed and no failed task is replaced. Touch no manager before the runbook is read.
+              summary: The swarm has no quorum or no leader
+              description: Running tasks continue, but the swarm accepts no changes and does not replace failed tasks. Read the runbook before you change any manager.
               runbook: quorum-lost
               runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/quorum-lost.md
     promql_expr_test:
@@ -134,7 +134,7 @@ tests:
           - exp_labels: {severity: warning, job: swarmdr, schedule: nightly}
             exp_annotations:
               summary: The backup nightly is 36m 0s old
-              description: More than twice the interval of its schedule went by without one that succeeded.
+              description: No backup has succeeded for more than twice the schedule's interval.
               runbook: backup-failing
               runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
     promql_expr_test:
@@ -252,7 +252,7 @@ tests:
           - exp_labels: {severity: warning, job: swarmdr, instance: m3}
             exp_annotations:
               summary: dockerd on m3 is kept stopped for the recovery of another manager
-              description: Its agent stops it again when it is started. `swarmdr quorum` there tells on which manager that recovery is, and since when. Once it is over or given up, `swarmdr recover unfence` there starts dockerd.
+              description: If you start dockerd, the agent stops it again. `swarmdr quorum` on that host shows where and when the recovery began. When it is finished or abandoned, run `swarmdr recover unfence` on that host.
               runbook: quorum-lost
               runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/quorum-lost.md
 
@@ -300,7 +300,7 @@ tests:
           - exp_labels: {severity: warning, job: swarmdr, node_id: "2", hostname: m2}
             exp_annotations:
               summary: No agent runs on m2
-              description: That manager is neither backed up nor watched.
+              description: That manager is neither backed up nor monitored.
               runbook: agent-down
               runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/agent-down.md
     promql_expr_test:
@@ -321,7 +321,7 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: No agent runs on any manager that is scraped
-              description: That manager is neither backed up nor watched.
+              description: That manager is neither backed up nor monitored.
               runbook: agent-down
               runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/agent-down.md
 
@@ -360,7 +360,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: swarmdr, instance: m1}
             exp_annotations:
-              summary: m1 has 762.9MiB left on the disk of the raft log
+              summary: m1 has 800MB left on the disk of the raft log
               description: A manager that cannot write its log leaves the quorum.
               runbook: disk-full
               runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/disk-full.md

@@ -262,7 +262,7 @@ func TestCheckAsksOtherAgents(t *testing.T) {
 			}
 		},
 	})
-	if v := result.Verdict; v.MayFail != 0 || !slices.Equal(v.Warnings, []string{"m3 does not reach m1, which others reach", advice.Text}) {
+	if v := result.Verdict; v.MayFail != 0 || !slices.Equal(v.Warnings, []string{"m3 cannot reach m1, although other managers can", advice.Text}) {
 		t.Error(v.Describe())
 	}
 }

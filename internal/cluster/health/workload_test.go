@@ -36,7 +36,7 @@ func (a *listingAPI) Workloads(ctx context.Context) (workload.Swarm, error) {
 }
 
 func TestDrainAdvice(t *testing.T) {
-	const drain, unknown, none = "drain it", "--if-drained m1", ""
+	const drain, unknown, none = "Drain m1", "--if-drained m1", ""
 	a := &listingAPI{api: api{view: quorum.View{Voters: three(t), LeaderKnown: true, Workers: 1}}}
 	volume := []workload.Mount{{Type: workload.Volume, Source: "db"}}
 	synctest.Test(t, func(t *testing.T) {

@@ -21,11 +21,11 @@ func TestPortClosedToOneManager(t *testing.T) {
 
 		f.waitFor("docker calls "+closed+" down, and that is told", func() bool {
 			out, _, _ := f.try(other, "quorum")
-			return strings.Contains(out, "docker calls "+closed+" down, though it takes part")
+			return strings.Contains(out, "Docker lists "+closed+" as down although it participates in raft")
 		})
 		f.waitFor(other+" cannot be stopped", func() bool {
 			out, _, code := f.try(other, "quorum", "--safe-to-stop")
-			return code == 2 && strings.Contains(out, "none of the others reaches enough")
+			return code == 2 && strings.Contains(out, "no other manager can reach a majority")
 		})
 		f.stop(other)
 		f.waitFor("nobody leads, and that is critical", func() bool {

@@ -42,7 +42,7 @@ func TestMarginIsTrue(t *testing.T) {
 		reason := mute + " cannot connect to the leader"
 		a.wantNoMargin(reason, leader, other)
 		a.startAgent(mute)
-		f.awaitVerdict(other, mute+" does not reach "+other)
+		f.awaitVerdict(other, mute+" cannot reach "+other)
 		a.endAgent(other, syscall.SIGTERM)
 		a.wantNoMargin(reason, leader, other)
 		if out, _, code := f.try(mute, "quorum", "--safe-to-stop"); code != 2 {
@@ -105,7 +105,7 @@ func (a *agents) wantNoMargin(reason string, names ...string) {
 			{"status", "you cannot lose another manager"},
 			{"metrics", "\nswarmdr_quorum_margin 0\n"},
 			{"quorum -o nagios", "may_fail=0;"},
-			{"quorum --safe-to-stop", "cannot be stopped safely: none of the others reaches enough of them to lead: " + reason},
+			{"quorum --safe-to-stop", "cannot be stopped safely: no other manager can reach a majority: " + reason},
 		} {
 			if out, stderr, _ := a.try(name, strings.Fields(c[0])...); !strings.Contains(out, c[1]) {
 				a.Errorf("%s on %s lacks %q:\n%s%s", c[0], name, c[1], out, stderr)

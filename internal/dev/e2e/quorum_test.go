@@ -139,7 +139,7 @@ func (f *fixture) testQuorumHangs(names []string) {
 		}
 	}
 	text, _, _ := f.try(asker, "quorum")
-	if !strings.Contains(text, "the loss of zone a would take the quorum as it is") {
+	if !strings.Contains(text, "with the current failures, losing zone a would lose the quorum") {
 		f.Errorf("of zones\n%s", text)
 	}
 	if text, _, code := f.try(asker, "quorum", "--safe-to-stop"); code != 2 || !strings.Contains(text, "this manager cannot be stopped safely: ") {

@@ -18,7 +18,7 @@ func runbookLockedAfterReboot(t *testing.T) {
 	r.words["MANAGERS"] = r.flags("m2", "m3")
 	r.at("Be sure", "docker info").said = []string{"locked"}
 	lost := r.at("Be sure", "swarmdr quorum")
-	lost.code, lost.said = 2, []string{"the quorum is lost", "m1 is locked: it waits for the unlock key"}
+	lost.code, lost.said = 2, []string{"the quorum is lost", "m1 is locked and is waiting for the unlock key"}
 	r.at("Be sure", "swarmdr key check").said = []string{"current"}
 	r.at("See that it worked", "swarmdr quorum").said = []string{"you can lose 1 more manager"}
 	r.follow()

@@ -34,7 +34,7 @@ func TestServiceReports(t *testing.T) {
 
 	f.waitFor("quorum gives no advice on the 5 tasks of m1", func() bool {
 		out, _, _ := f.try("m1", "quorum", "-o", "json")
-		if strings.Contains(out, "drain it") {
+		if strings.Contains(out, "workers could run") {
 			t.Fatalf("quorum advises a drain:\n%s", out)
 		}
 		return strings.Contains(out, `"tasks": 5`) && !strings.Contains(out, "manager-tasks")
@@ -56,6 +56,6 @@ func TestServiceReports(t *testing.T) {
 	app.wantData("m1")
 
 	f.succeed("m1", "docker service rm db byid")
-	wantSays("quorum", "m1 runs 2 tasks that workers could run: drain it")
+	wantSays("quorum", "m1 runs 2 tasks that workers could run. Drain m1")
 	wantSays("quorum --safe-to-stop -o json", `"stop_impact": {}`)
 }

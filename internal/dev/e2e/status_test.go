@@ -41,14 +41,14 @@ func TestStatusOfAllManagers(t *testing.T) {
 			})
 		})
 	}
-	const unsaved = "not known to be off the managers"
+	const unsaved = "has no known copy outside the managers"
 	says("m3 is not set up: it has no agent and no backup. Run `swarmdr setup` on m3", true)
 	says(unsaved, true)
 	f.on("m1", "key", "escrow", "--confirm-copy")
 	says(unsaved, false)
 
 	f.succeed("m1", "docker swarm unlock-key --rotate -q > /dev/null")
-	says("the saved unlock key does not open the node key of m2. Run `swarmdr setup` on m2", true)
+	says("m2's saved unlock key is out of date. Run `swarmdr setup` on m2", true)
 	if out, _, code := f.try("m2", "quorum", "--safe-to-stop"); code != 2 || !strings.Contains(out, "would stay locked") {
 		t.Errorf("--safe-to-stop on m2: exit code %d: %s", code, out)
 	}
@@ -61,9 +61,9 @@ func TestStatusOfAllManagers(t *testing.T) {
 	a.wantLog("m1", "the unlock key was rotated, and the new one is saved")
 
 	f.setUp("m2")
-	says("the saved unlock key", false)
+	says("saved unlock key", false)
 	a.endAgent("m2", syscall.SIGTERM)
-	says("the agent of m2 does not answer", true)
+	says("the agent on m2 is unreachable", true)
 
 	// From now on the agent stores each key. The last backup needs an earlier one, which is no problem.
 	f.setUp("m1", "--separate-unlock-key=false")

@@ -49,11 +49,11 @@ func TestVerdictNamesTheCause(t *testing.T) {
 
 		f.filter("w1", "-I", "INPUT", "-p", "tcp", "--dport", "2377", "-j", "REJECT")
 		f.succeed("m1", "docker node promote w1")
-		f.awaitVerdict("m1", "w1 has the role manager", "its port 2377 is closed")
+		f.awaitVerdict("m1", "w1 has the manager role", "cannot reach its port 2377")
 
 		f.kill("w1")
 		f.succeed("m1", "docker swarm ca --rotate --detach")
-		f.awaitVerdict("m1", "the rotation of the CA waits for nodes that are down: w1")
+		f.awaitVerdict("m1", "the CA rotation is blocked by nodes that are down: w1")
 	})
 }
 
@@ -106,7 +106,7 @@ func TestOwnWorkIsNoAlarm(t *testing.T) {
 		for end := time.Now().Add(runTimeout); len(roll.ended) == 0 && time.Now().Before(end); time.Sleep(500 * time.Millisecond) {
 			out, _, code := f.try("m3", "quorum")
 			explained = explained || strings.Contains(out, "rolling backup by m2 since")
-			if code == 2 || strings.Contains(out, "quorum-lost") && code != 3 || strings.Contains(out, "is locked: it waits") {
+			if code == 2 || strings.Contains(out, "quorum-lost") && code != 3 || strings.Contains(out, "is locked and is waiting") {
 				f.Errorf("exit %d\n%s", code, out)
 			}
 		}

@@ -9,17 +9,17 @@ func autopilotMetrics() []metric {
 	return []metric{
 		{
 			name: "swarmdr_autopilot_acts", agent: true,
-			help:    "1 in the mode act, 0 in the mode advise. Nothing without an autopilot.",
+			help:    "1 in act mode, 0 in advise mode. Absent without an autopilot.",
 			collect: ofAutopilot(func(s *membership.Status, emit series) { emit(boolValue(s.Policy.Act)) }),
 		},
 		{
 			name: "swarmdr_autopilot_paused", agent: true,
-			help:    "1 during a pause.",
+			help:    "1 while the autopilot is paused.",
 			collect: ofAutopilot(func(s *membership.Status, emit series) { emit(boolValue(s.Journal.Pause.Active(s.At))) }),
 		},
 		{
 			name: "swarmdr_autopilot_spares", labels: []string{"state"}, agent: true,
-			help: "Spares by state: fit or unfit. Nothing while the swarm does not answer.",
+			help: "Number of spares by state: fit (eligible) or unfit (ineligible). Absent while the Docker API is unavailable.",
 			collect: ofAutopilot(func(s *membership.Status, emit series) {
 				if fit, unfit := s.Spares(); len(s.Members) > 0 {
 					emit(float64(fit), "fit")
@@ -29,7 +29,7 @@ func autopilotMetrics() []metric {
 		},
 		{
 			name: "swarmdr_autopilot_steps_total", labels: []string{"step"}, counter: true, agent: true,
-			help: "Steps that were done in this swarm, by any manager.",
+			help: "Number of completed autopilot steps in this swarm, by any manager.",
 			collect: ofAutopilot(func(s *membership.Status, emit series) {
 				for _, kind := range membership.Kinds() {
 					if len(s.Members) > 0 { // a 0 for unknown would look like a reset
@@ -40,7 +40,7 @@ func autopilotMetrics() []metric {
 		},
 		{
 			name: "swarmdr_autopilot_failed_steps_total", counter: true, agent: true,
-			help: "Steps that failed in this swarm.",
+			help: "Number of failed autopilot steps in this swarm.",
 			collect: ofAutopilot(func(s *membership.Status, emit series) {
 				if len(s.Members) > 0 {
 					emit(float64(s.Journal.Failed))

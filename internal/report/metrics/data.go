@@ -7,12 +7,12 @@ func dataMetrics() []metric {
 	return []metric{
 		{
 			name: "swarmdr_data_backup_timestamp_seconds", labels: labels,
-			help:    "When the newest backup of a service's data on a node started. Nothing if none is known.",
+			help:    "Start time of the newest backup of a service's data on a node. Absent if none is known.",
 			collect: eachDataBackup(func(b health.DataBackup, emit series) { emitTime(emit, b.At) }),
 		},
 		{
 			name: "swarmdr_data_backup_missing_mounts", labels: labels,
-			help: "Mounts for which the labels request a backup, and which the newest backup lacks. Nothing for a service without such labels.",
+			help: "Number of mounts that the labels request a backup of and the newest backup lacks. Absent for a service without such labels.",
 			collect: eachDataBackup(func(b health.DataBackup, emit series) {
 				if b.Requested && !b.Unknown {
 					emit(float64(len(b.Missing)))
@@ -21,7 +21,7 @@ func dataMetrics() []metric {
 		},
 		{
 			name: "swarmdr_data_backup_excluded_mounts", labels: labels,
-			help:    "Local volumes and bind mounts for which no backup is requested.",
+			help:    "Number of local volumes and bind mounts for which no backup is requested.",
 			collect: eachDataBackup(func(b health.DataBackup, emit series) { emit(float64(len(b.Excluded))) }),
 		},
 	}

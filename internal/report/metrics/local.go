@@ -17,7 +17,7 @@ func localMetrics() []metric {
 		},
 		{
 			name: "swarmdr_engine_info", labels: []string{"version"},
-			help: "1, with the version of dockerd.",
+			help: "1, with the version of Docker Engine.",
 			collect: func(r *health.Report, emit series) {
 				if r.Local.Engine != "" {
 					emit(1, r.Local.Engine)
@@ -26,19 +26,19 @@ func localMetrics() []metric {
 		},
 		{
 			name: "swarmdr_engine_state", labels: []string{"state"},
-			help: "1 for the state of the engine: inactive, pending, active, locked, error, or silent: it does not answer.",
+			help: "1 for dockerd's swarm state: inactive, pending, active, locked, error, or silent (unreachable).",
 			collect: ofLocal(func(l health.Local, emit series) {
 				emitStates(emit, cmp.Or(l.State, "silent"), "inactive", "pending", "active", "locked", "error", "silent")
 			}),
 		},
 		{
 			name:    "swarmdr_engine_held",
-			help:    "1 while the engine is kept stopped for the recovery of another manager, 0 if it is not.",
+			help:    "1 while dockerd is kept stopped for a recovery on another manager, otherwise 0.",
 			collect: ofLocal(func(l health.Local, emit series) { emit(boolValue(l.Held != nil)) }),
 		},
 		{
 			name: "swarmdr_engine_held_timestamp_seconds",
-			help: "Since when it is kept stopped. Nothing while it is not.",
+			help: "Time since which dockerd has been kept stopped. Absent otherwise.",
 			collect: ofLocal(func(l health.Local, emit series) {
 				if l.Held != nil {
 					emitTime(emit, l.Held.Since)
@@ -47,7 +47,7 @@ func localMetrics() []metric {
 		},
 		{
 			name: "swarmdr_cluster_info", labels: []string{"cluster_id", "node_id"},
-			help: "1, with the ids of the swarm and of this manager.",
+			help: "1, with the cluster ID and this manager's node ID.",
 			collect: ofLocal(func(l health.Local, emit series) {
 				if l.ClusterID != "" {
 					emit(1, l.ClusterID, l.NodeID)
@@ -56,12 +56,12 @@ func localMetrics() []metric {
 		},
 		{
 			name:    "swarmdr_autolock_enabled",
-			help:    "1 if this manager asks for the unlock key when it starts.",
+			help:    "1 if this manager needs the unlock key to start.",
 			collect: ofLocal(func(l health.Local, emit series) { emit(boolValue(l.Autolock)) }),
 		},
 		{
 			name: "swarmdr_unlock_key_opens",
-			help: "1 if the configured unlock key opens this manager, 0 if not. Nothing without autolock, without a key, or if that is unknown.",
+			help: "1 if the configured unlock key unlocks this manager, 0 if not. Absent without autolock, without a key, or if the key could not be verified.",
 			collect: ofLocal(func(l health.Local, emit series) {
 				if l.Key == quorum.KeyOpens || l.Key == quorum.KeyWrong {
 					emit(boolValue(l.Key == quorum.KeyOpens))
@@ -70,7 +70,7 @@ func localMetrics() []metric {
 		},
 		{
 			name: "swarmdr_unlock_key_escrowed",
-			help: "1 if this manager knows of an escrow of that unlock key, 0 if not. It knows only its own escrows. Nothing if the key does not open, or without both escrows and recipients.",
+			help: "1 if this manager has a record of an escrow of the configured unlock key, 0 if not. Escrows on other managers do not count. Absent if the key is not verified, or if there are neither escrows nor recipients.",
 			collect: ofLocal(func(l health.Local, emit series) {
 				if l.Escrow != "" {
 					emit(boolValue(l.Escrow == quorum.EscrowKnown))
@@ -79,7 +79,7 @@ func localMetrics() []metric {
 		},
 		{
 			name: "swarmdr_certificate_expiry_timestamp_seconds", labels: []string{"certificate"},
-			help: "When a certificate ends: node, that of this manager, or root, that of the swarm's CA.",
+			help: "Expiry time of this manager's certificate (node) or the swarm's CA certificate (root).",
 			collect: ofLocal(func(l health.Local, emit series) {
 				emitTime(emit, l.CertificateNotAfter, "node")
 				emitTime(emit, l.RootNotAfter, "root")
@@ -87,17 +87,17 @@ func localMetrics() []metric {
 		},
 		{
 			name:    "swarmdr_node_tasks",
-			help:    "Tasks that run on this manager.",
+			help:    "Number of tasks running on this manager.",
 			collect: ofActive(func(l health.Local, emit series) { emit(float64(l.Tasks)) }),
 		},
 		{
 			name:    "swarmdr_node_drained",
-			help:    "1 if this manager takes no tasks.",
+			help:    "1 if this manager accepts no tasks.",
 			collect: ofActive(func(l health.Local, emit series) { emit(boolValue(l.Drained)) }),
 		},
 		{
 			name: "swarmdr_peer_reachable", labels: []string{"node_id"},
-			help: "1 if this manager reaches the other one, 0 if not, nothing if it is not known.",
+			help: "1 if this manager can reach the given manager, 0 if not. Absent if unknown.",
 			collect: ofLocal(func(l health.Local, emit series) {
 				for id, p := range l.Peers {
 					if p.Reach == "reachable" || p.Reach == "unreachable" {
@@ -113,27 +113,27 @@ func diskMetrics() []metric {
 	return []metric{
 		{
 			name:    "swarmdr_raft_term",
-			help:    "Term of the log on disk. Each election raises it.",
+			help:    "Term of the raft log on disk. Each election increases it.",
 			collect: ofLocal(func(l health.Local, emit series) { emitKnown(emit, l.Term) }),
 		},
 		{
 			name:    "swarmdr_raft_last_index",
-			help:    "Last entry of the log on disk.",
+			help:    "Index of the last entry in the raft log on disk.",
 			collect: ofLocal(func(l health.Local, emit series) { emitKnown(emit, l.Index) }),
 		},
 		{
 			name:    "swarmdr_raft_commit_index",
-			help:    "Last entry of the log on disk that is marked as committed there.",
+			help:    "Commit index recorded in the raft log on disk.",
 			collect: ofLocal(func(l health.Local, emit series) { emitKnown(emit, l.Commit) }),
 		},
 		{
 			name:    "swarmdr_raft_log_bytes",
-			help:    "Size of the raft directory, without zeros that were written ahead.",
+			help:    "Size of the raft directory, excluding preallocated space.",
 			collect: ofLocal(func(l health.Local, emit series) { emitKnown(emit, l.LogBytes) }),
 		},
 		{
 			name: "swarmdr_raft_fsync_seconds", labels: []string{"write"},
-			help: "How long a small durable write beside the log took: the fastest and the slowest of some.",
+			help: "Duration of a small write and fsync next to the raft log: the fastest and the slowest of several samples.",
 			collect: ofLocal(func(l health.Local, emit series) {
 				emitDuration(emit, l.FsyncMin, "fastest")
 				emitDuration(emit, l.Fsync, "slowest")
@@ -141,12 +141,12 @@ func diskMetrics() []metric {
 		},
 		{
 			name:    "swarmdr_disk_free_bytes",
-			help:    "Free space of the file system of the swarm directory.",
+			help:    "Free space on the file system that contains the swarm directory.",
 			collect: ofDisk(func(l health.Local, emit series) { emit(float64(l.DiskFree)) }),
 		},
 		{
 			name:    "swarmdr_disk_size_bytes",
-			help:    "Size of the file system of the swarm directory.",
+			help:    "Size of the file system that contains the swarm directory.",
 			collect: ofDisk(func(l health.Local, emit series) { emit(float64(l.DiskSize)) }),
 		},
 	}

@@ -46,15 +46,15 @@ type group struct {
 
 func groups() []group {
 	return []group{
-		{"The report", reportMetrics()},
-		{"The quorum", quorumMetrics()},
-		{"Each manager, as it is seen from here", memberMetrics()},
+		{"Report", reportMetrics()},
+		{"Quorum", quorumMetrics()},
+		{"All managers, as seen from this one", memberMetrics()},
 		{"This manager", localMetrics()},
-		{"The log and the disk of this manager", diskMetrics()},
+		{"Raft log and disk of this manager", diskMetrics()},
 		{"Schedules", scheduleMetrics()},
 		{"Snapshots", snapshotMetrics()},
-		{"Data of services", dataMetrics()},
-		{"Shipping of the log", shippingMetrics()},
+		{"Service data", dataMetrics()},
+		{"Log shipping", shippingMetrics()},
 		{"Drill and lease", drillMetrics()},
 		{"Autopilot", autopilotMetrics()},
 	}
@@ -64,7 +64,7 @@ func reportMetrics() []metric {
 	return []metric{
 		{
 			name:    "swarmdr_report_timestamp_seconds",
-			help:    "Time of the report behind all other metrics. It stands still when the agent hangs.",
+			help:    "Time of the report that all other metrics come from. It stops advancing if the agent hangs.",
 			collect: func(r *health.Report, emit series) { emitTime(emit, r.At) },
 		},
 		{

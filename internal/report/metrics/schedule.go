@@ -11,7 +11,7 @@ func scheduleMetrics() []metric {
 	return []metric{
 		{
 			name: "swarmdr_backup_last_success_timestamp_seconds", labels: []string{"schedule"}, agent: true,
-			help: "When a schedule that makes backups last succeeded, 0: never.",
+			help: "Time of the last successful run of a backup schedule, or 0 for never.",
 			collect: func(r *health.Report, emit series) {
 				for _, s := range r.Schedules {
 					if command(s) == "backup" {
@@ -22,47 +22,47 @@ func scheduleMetrics() []metric {
 		},
 		{
 			name: "swarmdr_schedule_last_success_timestamp_seconds", labels: both, agent: true,
-			help:    "When a schedule last succeeded, 0: never.",
+			help:    "Time of the last successful run of a schedule, or 0 for never.",
 			collect: eachSchedule(func(s health.Schedule, emit series) { emitTimeOrNever(emit, s.LastSuccess) }),
 		},
 		{
 			name: "swarmdr_schedule_expected_interval_seconds", labels: both, agent: true,
-			help:    "Longest time between two runs by the cron line.",
+			help:    "Longest interval between two runs, according to the cron expression.",
 			collect: eachSchedule(func(s health.Schedule, emit series) { emit(s.Every.Seconds()) }),
 		},
 		{
 			name: "swarmdr_schedule_next_timestamp_seconds", labels: both, agent: true,
-			help:    "When a schedule runs next.",
+			help:    "Time of the next run.",
 			collect: eachSchedule(func(s health.Schedule, emit series) { emitTime(emit, s.Next) }),
 		},
 		{
 			name: "swarmdr_schedule_running", labels: both, agent: true,
-			help:    "1 while a schedule runs.",
+			help:    "1 while a schedule is running.",
 			collect: eachSchedule(func(s health.Schedule, emit series) { emit(boolValue(s.Running)) }),
 		},
 		{
 			name: "swarmdr_schedule_last_duration_seconds", labels: both, agent: true,
-			help:    "How long the last run took. Nothing if there was none.",
+			help:    "Duration of the last run. Absent before the first run.",
 			collect: eachRun(func(l health.Run, emit series) { emit(l.Took.Seconds()) }),
 		},
 		{
 			name: "swarmdr_schedule_last_exit_code", labels: both, agent: true,
-			help:    "Exit code of the last run. Nothing if there was none.",
+			help:    "Exit code of the last run. Absent before the first run.",
 			collect: eachRun(func(l health.Run, emit series) { emit(float64(l.Exit)) }),
 		},
 		{
 			name: "swarmdr_schedule_consecutive_failures", labels: both, agent: true,
-			help:    "Runs that failed since the last success, or since another manager had a slot.",
+			help:    "Number of failed runs since the last success, or since another manager took a slot.",
 			collect: eachSchedule(func(s health.Schedule, emit series) { emit(float64(s.Failures)) }),
 		},
 		{
 			name: "swarmdr_schedule_missed_slots", labels: both, agent: true,
-			help:    "Runs that were missed since the last success.",
+			help:    "Number of missed runs since the last success.",
 			collect: eachSchedule(func(s health.Schedule, emit series) { emit(float64(s.Missed)) }),
 		},
 		{
 			name: "swarmdr_schedule_runs_total", labels: []string{"schedule", "command", "result"}, counter: true, agent: true,
-			help: "Runs that ended, by result: success or failure.",
+			help: "Number of finished runs, by result: success or failure.",
 			collect: eachSchedule(func(s health.Schedule, emit series) {
 				emit(float64(s.Successes), "success")
 				emit(float64(s.Failed), "failure")

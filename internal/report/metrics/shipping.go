@@ -11,7 +11,7 @@ func shippingMetrics() []metric {
 	return []metric{
 		{
 			name: "swarmdr_shipping_interval_seconds", agent: true,
-			help: "The least time between two uploads of the log. Nothing while shipping is off.",
+			help: "Minimum interval between two uploads of the raft log. Absent while shipping is off.",
 			collect: func(r *health.Report, emit series) {
 				if s := r.Local.Shipping; s != nil {
 					emit(s.Every.Seconds())
@@ -20,12 +20,12 @@ func shippingMetrics() []metric {
 		},
 		{
 			name: "swarmdr_shipping_unshipped_seconds", agent: true, labels: each,
-			help:    "Age of the oldest write that cannot be recovered from a store, 0 without one. Stores are numbered from 0, as configured.",
+			help:    "Age of the oldest write that cannot be recovered from a store, or 0 if there is none. Stores are numbered from 0 in the order of the configuration.",
 			collect: eachShippingStore(func(s health.ShippingStore) float64 { return s.Unshipped.Seconds() }),
 		},
 		{
 			name: "swarmdr_shipping_active", agent: true, labels: each,
-			help:    "1 if this manager ships to that store, 0 if it stands by.",
+			help:    "1 if this manager ships to the store, 0 if it is a standby.",
 			collect: eachShippingStore(func(s health.ShippingStore) float64 { return boolValue(s.Active) }),
 		},
 	}

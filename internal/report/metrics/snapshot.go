@@ -7,12 +7,12 @@ func snapshotMetrics() []metric {
 	return []metric{
 		{
 			name:    "swarmdr_store_listed_timestamp_seconds",
-			help:    "When the stores were last listed.",
+			help:    "Time of the last listing of the stores.",
 			collect: func(r *health.Report, emit series) { emitTime(emit, r.SnapshotsAt) },
 		},
 		{
 			name: "swarmdr_store_readable",
-			help: "1 if the last listing of every store succeeded. Nothing before the first.",
+			help: "1 if the last listing of every store succeeded. Absent before the first listing.",
 			collect: func(r *health.Report, emit series) {
 				if !r.SnapshotsAt.IsZero() || r.SnapshotsError != "" {
 					emit(boolValue(r.SnapshotsError == ""))
@@ -21,17 +21,17 @@ func snapshotMetrics() []metric {
 		},
 		{
 			name: "swarmdr_snapshot_timestamp_seconds", labels: each,
-			help:    "When the newest snapshot of a manager in any store was made. Snapshots of other timelines do not count.",
+			help:    "Creation time of a manager's newest snapshot in any store. Snapshots of other timelines do not count.",
 			collect: eachSnapshot(func(s health.Snapshot, emit series) { emitTime(emit, s.At) }),
 		},
 		{
 			name: "swarmdr_snapshot_bytes", labels: each,
-			help:    "Size of that snapshot, sealed.",
+			help:    "Encrypted size of a manager's newest snapshot.",
 			collect: eachSnapshot(func(s health.Snapshot, emit series) { emit(float64(s.Bytes)) }),
 		},
 		{
 			name: "swarmdr_snapshot_proven", labels: each,
-			help: "1 if that snapshot was replayed and read back, 0 if a later verification found it bad.",
+			help: "1 if a manager's newest snapshot was replayed and read back, 0 if a later verification failed.",
 			collect: eachSnapshot(func(s health.Snapshot, emit series) {
 				if s.Proof == "proven" || s.IsBad() {
 					emit(boolValue(s.Proof == "proven"))
@@ -40,17 +40,17 @@ func snapshotMetrics() []metric {
 		},
 		{
 			name: "swarmdr_snapshot_engine_down_seconds", labels: each,
-			help:    "How long the engine was down for that snapshot.",
+			help:    "Downtime of dockerd for a manager's newest snapshot.",
 			collect: eachSnapshot(func(s health.Snapshot, emit series) { emit(float64(s.DownMS) / 1000) }),
 		},
 		{
 			name:    "swarmdr_spool_snapshots",
-			help:    "Snapshots that wait on this machine for a store that does not take them. Nothing without a spool.",
+			help:    "Number of snapshots waiting in this host's spool for upload. Absent without a spool.",
 			collect: ofSpool(func(s health.Spool, emit series) { emit(float64(s.Snapshots)) }),
 		},
 		{
 			name:    "swarmdr_spool_bytes",
-			help:    "Size of the snapshots that wait.",
+			help:    "Size of the snapshots in the spool.",
 			collect: ofSpool(func(s health.Spool, emit series) { emit(float64(s.Bytes)) }),
 		},
 	}
@@ -86,12 +86,12 @@ func drillMetrics() []metric {
 	return []metric{
 		{
 			name: "swarmdr_drill_timestamp_seconds", agent: true,
-			help:    "When a recovery was last rehearsed. Nothing if it never was.",
+			help:    "Time of the last drill. Absent before the first drill.",
 			collect: ofDrill(func(d health.Drill, emit series) { emitTime(emit, d.At) }),
 		},
 		{
 			name: "swarmdr_drill_info", agent: true, labels: []string{"host"},
-			help: "1, with the host that ran that rehearsal. Nothing unless its report comes from a store.",
+			help: "1, with the host that ran the last drill. Absent unless the drill's report comes from a store.",
 			collect: ofDrill(func(d health.Drill, emit series) {
 				if d.Host != "" {
 					emit(1, d.Host)
@@ -100,17 +100,17 @@ func drillMetrics() []metric {
 		},
 		{
 			name: "swarmdr_drill_succeeded", agent: true,
-			help:    "1 if that rehearsal brought back all that the snapshot holds.",
+			help:    "1 if the last drill restored everything in the snapshot.",
 			collect: ofDrill(func(d health.Drill, emit series) { emit(boolValue(d.OK)) }),
 		},
 		{
 			name: "swarmdr_drill_duration_seconds", agent: true,
-			help:    "How long that rehearsal took.",
+			help:    "Duration of the last drill.",
 			collect: ofDrill(func(d health.Drill, emit series) { emit(d.Took.Seconds()) }),
 		},
 		{
 			name: "swarmdr_drill_recovery_seconds", agent: true,
-			help: "How long a recovery takes by the last rehearsal that succeeded. Nothing if none did.",
+			help: "Recovery time measured by the last successful drill. Absent if none has succeeded.",
 			collect: ofDrill(func(d health.Drill, emit series) {
 				if good := d.Good(); good != nil && good.Recovery > 0 {
 					emit(good.Recovery.Seconds())
@@ -119,7 +119,7 @@ func drillMetrics() []metric {
 		},
 		{
 			name: "swarmdr_drill_last_success_timestamp_seconds", agent: true,
-			help: "When a rehearsal last succeeded. Nothing if none did.",
+			help: "Time of the last successful drill. Absent if none has succeeded.",
 			collect: ofDrill(func(d health.Drill, emit series) {
 				if good := d.Good(); good != nil {
 					emitTime(emit, good.At)
@@ -128,7 +128,7 @@ func drillMetrics() []metric {
 		},
 		{
 			name: "swarmdr_drill_phase_seconds", agent: true, labels: []string{"phase"},
-			help: "How long each part of that rehearsal took.",
+			help: "Duration of each phase of the last drill.",
 			collect: ofDrill(func(d health.Drill, emit series) {
 				for _, p := range d.Phases {
 					emit(p.Took.Seconds(), p.Name)
@@ -137,7 +137,7 @@ func drillMetrics() []metric {
 		},
 		{
 			name: "swarmdr_lease_held", agent: true,
-			help: "1 while somebody may stop managers. Nothing while the API does not answer: the swarm stores the lease.",
+			help: "1 while an operation holds the lease to stop managers. Absent while the Docker API is unavailable, because the lease is stored in the swarm.",
 			collect: func(r *health.Report, emit series) {
 				if r.Lease != nil || r.Quorum.Source == "api" {
 					emit(boolValue(r.Lease != nil))
@@ -146,7 +146,7 @@ func drillMetrics() []metric {
 		},
 		{
 			name: "swarmdr_lease_expiry_timestamp_seconds", agent: true,
-			help: "When the lease ends if its holder does not renew it. Nothing while nobody holds it.",
+			help: "Expiry time of the lease unless its holder renews it. Absent while the lease is free.",
 			collect: func(r *health.Report, emit series) {
 				if r.Lease != nil {
 					emitTime(emit, r.Lease.Expires)

@@ -14,7 +14,7 @@ import (
 )
 
 // Summarize collects the findings of the quorum, and what is wrong with the backups.
-// agent says whether one answers on this manager, scheduled whether it has work to do.
+// agent is true if this manager's agent responds, and scheduled if it has schedules.
 func Summarize(r health.Report, agent, scheduled bool) Summary {
 	s := Summary{Report: r, Agent: agent, Causes: r.Quorum.Causes, Problems: append([]quorum.Finding{}, r.Quorum.Findings...)}
 	for i, p := range s.Problems {
@@ -23,7 +23,7 @@ func Summarize(r health.Report, agent, scheduled bool) Summary {
 		}
 	}
 	if scheduled && !agent {
-		s.warn("agent-down", "agent-down", "the agent of this manager does not answer: its schedules do not run")
+		s.warn("agent-down", "agent-down", "the agent on this manager is unreachable, so its schedules do not run")
 	}
 	if r.SnapshotsError != "" {
 		s.warn("store-error", "backup-failing", "a store cannot be read: "+r.SnapshotsError)
@@ -34,7 +34,7 @@ func Summarize(r health.Report, agent, scheduled bool) Summary {
 		s.warn("store-error", "backup-failing", "the backups of volumes cannot be read: "+r.Data.Error)
 	}
 	if r.Spool != nil && r.Spool.Snapshots > 0 {
-		s.warn("spooled", "backup-failing", words.Count(r.Spool.Snapshots, "snapshot waits", "snapshots wait")+" here for a store")
+		s.warn("spooled", "backup-failing", words.Count(r.Spool.Snapshots, "snapshot is", "snapshots are")+" waiting in the spool for upload")
 	}
 	for _, one := range r.Snapshots {
 		if one.IsBad() {
@@ -94,7 +94,7 @@ func (s Summary) configWarnings() (rows []row) {
 		rows = append(rows, row{"Config", p.String(), terminal.Warning})
 	}
 	if more := len(s.ConfigWarnings) - maxWarnings; more > 0 {
-		rows = append(rows, row{text: fmt.Sprintf("and %d more: `swarmdr config check` lists all", more)})
+		rows = append(rows, row{text: fmt.Sprintf("and %d more in `swarmdr config check`", more)})
 	}
 	return rows
 }
@@ -119,7 +119,7 @@ func (s Summary) problems() (rows []row) {
 		}
 	}
 	if more := len(rows) - maxProblems; more > 0 {
-		rows = append(rows[:maxProblems], row{text: fmt.Sprintf("and %d more: -o json has all", more)})
+		rows = append(rows[:maxProblems], row{text: fmt.Sprintf("and %d more in `swarmdr status -o json`", more)})
 	}
 	if name := (quorum.Verdict{Findings: s.Problems}).Runbook(); name != "" && cause.Runbook(s.Causes) == "" {
 		rows = append(rows, row{"To do", "swarmdr runbook " + name, terminal.Plain})

@@ -21,9 +21,9 @@ import (
 // Summary is a report with all that is wrong in it.
 type Summary struct {
 	Status   quorum.Status    `json:"status"`   // of the worst problem
-	Agent    bool             `json:"agent"`    // whether one answers on this manager
+	Agent    bool             `json:"agent"`    // whether this manager's agent responds
 	Problems []quorum.Finding `json:"problems"` // the worst first, advice last
-	// Causes say why this manager does not serve, or will not after a restart.
+	// Causes explain why this manager is down, or would be after a restart.
 	Causes []cause.Cause `json:"causes,omitempty"`
 	// Only held services affect Status. If the services are not known, ServicesError says why.
 	Services      *workload.Summary `json:"services,omitempty"`
@@ -82,7 +82,7 @@ func (s Summary) managers() (rows []row) {
 		if i := slices.IndexFunc(s.Snapshots, func(one health.Snapshot) bool { return one.NodeID == m.NodeID }); i >= 0 {
 			backup = "backup " + s.ago(s.Snapshots[i].At)
 		} else if s.SnapshotsAt.IsZero() {
-			backup = "backup not known"
+			backup = "backup unknown"
 		}
 		text := state + ", " + backup
 		if m.Self {
@@ -96,13 +96,13 @@ func (s Summary) managers() (rows []row) {
 func stateOf(m health.Member) (string, terminal.Style) {
 	switch {
 	case m.Local != nil && m.Local.Held != nil:
-		return "held for a recovery", terminal.Warning
+		return "kept stopped for a recovery", terminal.Warning
 	case m.Local != nil && m.Local.State == "locked":
 		return "locked", terminal.Bad
 	case m.Reach == "unreachable":
 		return m.Reach, terminal.Bad
 	case m.Reach != "reachable":
-		return "no answer yet", terminal.Warning
+		return "not checked", terminal.Warning
 	case m.Leader:
 		return "leader", terminal.Plain
 	}
@@ -116,7 +116,7 @@ func (s Summary) facts() []row {
 func (s Summary) services() []row {
 	switch {
 	case s.ServicesError != "":
-		return []row{{"Services", "not known: " + s.ServicesError, terminal.Warning}}
+		return []row{{"Services", "unknown: " + s.ServicesError, terminal.Warning}}
 	case s.Services == nil:
 		return nil
 	case s.Services.Serious():
@@ -134,7 +134,7 @@ func (s Summary) autopilot() []row {
 
 func (s Summary) backup() []row {
 	if len(s.Snapshots) == 0 && s.SnapshotsAt.IsZero() {
-		return []row{{"Backup", "not known", terminal.Warning}}
+		return []row{{"Backup", "unknown", terminal.Warning}}
 	}
 	if len(s.Snapshots) == 0 && s.HasOtherTimeline() {
 		return []row{{"Backup", "none of this swarm's timeline", terminal.Warning}}
@@ -143,9 +143,9 @@ func (s Summary) backup() []row {
 		return []row{{"Backup", "none yet", terminal.Warning}}
 	}
 	last := slices.MaxFunc(s.Snapshots, func(a, b health.Snapshot) int { return a.At.Compare(b.At) })
-	proof := row{"Proof", "decrypted, replayed, read back", terminal.Plain}
+	proof := row{"Verified", "decrypted, replayed, read back", terminal.Plain}
 	if last.IsBad() {
-		proof = row{"Proof", "bad: do not recover from it", terminal.Bad}
+		proof = row{"Verified", "failed: do not recover from this snapshot", terminal.Bad}
 	}
 	return []row{{"Backup", fmt.Sprintf("%s, %s, of %s", s.ago(last.At), last.Mode, cmp.Or(last.Hostname, last.NodeID)), terminal.Plain}, proof}
 }
@@ -196,14 +196,14 @@ func (s Summary) next() (rows []row) {
 	for _, one := range slices.SortedStableFunc(slices.Values(s.Schedules), func(a, b health.Schedule) int { return a.Next.Compare(b.Next) }) {
 		switch {
 		case one.Running:
-			rows = append(rows, row{text: one.Name + " runs now"})
+			rows = append(rows, row{text: one.Name + " is running"})
 		case !one.Next.IsZero():
 			rows = append(rows, row{text: one.Name + " in " + units.Age(one.Next.Sub(s.At))})
 		}
 	}
 	switch {
 	case !s.Agent:
-		return []row{{"Next", "nothing: no agent answers here", terminal.Warning}}
+		return []row{{"Next", "nothing, because the local agent is unreachable", terminal.Warning}}
 	case len(rows) == 0:
 		return []row{{"Next", "nothing is scheduled", terminal.Warning}}
 	}

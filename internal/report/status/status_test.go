@@ -40,7 +40,7 @@ m2        reachable, backup 60 s ago
 m3        reachable, no backup
 
 Backup    60 s ago, hot, of m2
-Proof     decrypted, replayed, read back
+Verified  decrypted, replayed, read back
 Drill     3 days ago, recovered in 2.1 s
 Next      hot in 6 min
           expire in 18 h
@@ -57,7 +57,7 @@ func TestProblems(t *testing.T) {
 		"runbook agent-down":       func(_ *health.Report, agent *bool) { *agent = false },
 		"cannot be read: 403":      func(r *health.Report, _ *bool) { r.SnapshotsError = "403" },
 		"no backup has succeeded":  func(r *health.Report, _ *bool) { r.Snapshots = nil },
-		"2 snapshots wait":         func(r *health.Report, _ *bool) { r.Spool = &health.Spool{Snapshots: 2} },
+		"2 snapshots are waiting":  func(r *health.Report, _ *bool) { r.Spool = &health.Spool{Snapshots: 2} },
 		"snapshot of m1 is bad":    func(r *health.Report, _ *bool) { r.Snapshots[0].Proof = "bad" },
 		"drill failed: no network": func(r *health.Report, _ *bool) { r.Drill.OK, r.Drill.Error = false, "no network" },
 	} {
@@ -96,7 +96,7 @@ func TestServices(t *testing.T) {
 			map[string][]string{workload.NotRunning: {"x"}, workload.DataNotPinned: {"a", "b"}}, "",
 			"12 services; 1 is not running all its tasks: x; 2 can move without their data: a and b; see `swarmdr services`", qualified,
 		},
-		{nil, "timeout", "not known: timeout", qualified},
+		{nil, "timeout", "unknown: timeout", qualified},
 	} {
 		s := status.Summarize(healthy(), true, true)
 		s.Services, s.ServicesError = &workload.Summary{Total: 12, Risks: c.risks}, c.err
@@ -138,7 +138,7 @@ func TestUnsavedKeyAndOutsideDrill(t *testing.T) {
 func TestConfigWarnings(t *testing.T) {
 	s := status.Summarize(healthy(), true, true)
 	s.ConfigWarnings = slices.Repeat([]config.Problem{{File: "c.yaml", Line: 2, Field: "host", Text: "It is odd."}}, 5)
-	const want = "Config    c.yaml:2: host: It is odd.\n          and 2 more: `swarmdr config check` lists all\n\nok        nothing else is wrong\n"
+	const want = "Config    c.yaml:2: host: It is odd.\n          and 2 more in `swarmdr config check`\n\nok        nothing else is wrong\n"
 	if got := s.Text(terminal.Screen{}); !strings.HasSuffix(got, want) {
 		t.Errorf("got\n%s", got)
 	}

@@ -8,6 +8,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // Describe renders the verdict: a summary, the managers, the zones and the findings.
@@ -18,7 +19,7 @@ import (
 //	  m3  10.0.0.3:2377  reachable
 //	  zone east   m1 m2  without it 1 of 3: the quorum is lost
 //	  zone west   m3     without it 2 of 3: the quorum stays
-//	  ! the loss of zone east would take the quorum: 2 of 3 managers are there
+//	  ! losing zone east would lose the quorum, because it has 2 of 3 managers
 //
 // The worst finding comes first; !! marks critical ones and - advice. The text is for people
 // and may change.
@@ -72,13 +73,13 @@ func (d Verdict) Sentence() string {
 	case d.Voters == 0:
 		return "no manager is known"
 	case d.undecided():
-		return fmt.Sprintf("whether there is a quorum depends on %s that could not be asked %s", managers(d.Unasked), count)
+		return fmt.Sprintf("whether there is a quorum depends on %s that could not be checked %s", managers(d.Unasked), count)
 	case !d.HasQuorum && d.View.IsSingle():
 		return "the only manager is down " + count
 	case !d.HasQuorum:
 		return "the quorum is lost " + count
 	case d.leaderless() && d.View.Work != nil:
-		return "there is no leader at the moment " + count
+		return "there is currently no leader " + count
 	case d.leaderless():
 		return "there is no leader " + count
 	case d.View.IsSingle():
@@ -90,7 +91,7 @@ func (d Verdict) Sentence() string {
 	if d.MayFail == 0 {
 		return "you cannot lose another manager " + count
 	}
-	return fmt.Sprintf("you can lose %d more %s %s", d.MayFail, plural(d.MayFail, "manager"), count)
+	return fmt.Sprintf("you can lose %d more %s %s", d.MayFail, words.Plural(d.MayFail, "manager", "managers"), count)
 }
 
 func (m Voter) name() string { return sanitize.Text(cmp.Or(m.Hostname, m.ID)) }
@@ -103,16 +104,7 @@ func (v View) nameOf(id string) string {
 	return id
 }
 
-func managers(n int) string { return count(n, "manager") }
-
-func count(n int, noun string) string { return fmt.Sprintf("%d %s", n, plural(n, noun)) }
-
-func plural(n int, noun string) string {
-	if n == 1 {
-		return noun
-	}
-	return noun + "s"
-}
+func managers(n int) string { return words.Count(n, "manager", "managers") }
 
 func mark(on bool, word string) string {
 	if on {

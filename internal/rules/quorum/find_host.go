@@ -6,10 +6,10 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
-// findLocked ignores the report of a manager that takes part: it was unlocked since.
+// findLocked ignores the report of a manager that participates in raft: it has been unlocked since.
 func (v View) findLocked(f *findings, m Voter) {
 	if m.Facts.Locked && m.Reach != Reachable && !v.restarting(m) {
-		f.add(StatusWarning, CodeLocked, m.name(), "%s is locked: it waits for the unlock key", m.name())
+		f.add(StatusWarning, CodeLocked, m.name(), "%s is locked and is waiting for the unlock key", m.name())
 	}
 }
 
@@ -18,15 +18,15 @@ func findHost(f *findings, name string, h Facts) {
 	case KeyWrong:
 		findWrongKey(f, name, h)
 	case KeyUnknown:
-		f.add(StatusWarning, CodeKeyUnknown, name, "whether the unlock key opens the node key of %s is unknown%s", name, reasonSuffix(h.KeyError))
+		f.add(StatusWarning, CodeKeyUnknown, name, "the unlock key of %s could not be verified%s", name, reasonSuffix(h.KeyError))
 	case KeyNone:
-		f.add(StatusOK, CodeKeyUnknown, name, "%s is autolocked, and no unlock key is configured there", name)
+		f.add(StatusOK, CodeKeyUnknown, name, "%s has autolock enabled, but no unlock key is configured on that host", name)
 	}
 	switch {
 	case h.Moved:
-		f.addFor("new-addresses", StatusWarning, CodeDynamic, name, "the host of %s no longer has the address by which the other managers know it", name)
+		f.addFor("new-addresses", StatusWarning, CodeDynamic, name, "%s no longer has the address that the other managers use for it", name)
 	case h.DynamicAddr:
-		f.add(StatusOK, CodeDynamic, name, "%s was given no advertise address: it may come back under another one", name)
+		f.add(StatusOK, CodeDynamic, name, "%s has no fixed advertise address, so its address may change after a restart", name)
 	}
 	findDisk(f, name, h)
 	if skew := max(h.Skew, -h.Skew); skew >= SkewWarn {
@@ -45,7 +45,7 @@ func (v View) findHold(f *findings, name string, h *Hold) {
 	if h == nil {
 		return
 	}
-	f.add(StatusWarning, CodeHeld, name, "dockerd of %s is kept stopped for a recovery on %s, since %s (token %s): once that is over or given up, `swarmdr recover unfence` on %s starts it",
+	f.add(StatusWarning, CodeHeld, name, "dockerd on %s is kept stopped for a recovery on %s, since %s (token %s). When that recovery is finished or abandoned, run `swarmdr recover unfence` on %s",
 		name, v.nameOf(h.From), units.Time(h.Since), h.Token, name)
 }
 
@@ -55,9 +55,9 @@ func findDisk(f *findings, name string, h Facts) {
 	}
 	switch {
 	case h.FsyncMin >= FsyncWarn:
-		f.add(severity(h.FsyncMin >= FsyncCritical), CodeFsync, name, "the disk of %s takes %s at least to make a write durable", name, h.FsyncMin.Round(time.Millisecond))
+		f.add(severity(h.FsyncMin >= FsyncCritical), CodeFsync, name, "%s's disk is slow: fsync takes %s or more", name, units.Latency(h.FsyncMin))
 	case h.FsyncMax >= FsyncCritical:
-		f.add(StatusWarning, CodeFsync, name, "the disk of %s took %s to make a write durable", name, h.FsyncMax.Round(time.Millisecond))
+		f.add(StatusWarning, CodeFsync, name, "%s's disk is slow at times: one fsync took %s", name, units.Latency(h.FsyncMax))
 	}
 }
 
@@ -74,11 +74,11 @@ func (v View) findCertificate(f *findings, m Voter) {
 	switch {
 	case ends.IsZero():
 	case left <= 0:
-		f.add(StatusCritical, CodeCertificate, m.name(), "the certificate of %s ended %s ago", m.name(), units.AgeWords(-left))
+		f.add(StatusCritical, CodeCertificate, m.name(), "the certificate of %s expired %s ago", m.name(), units.AgeWords(-left))
 	case v.At.Before(begins):
-		f.add(StatusCritical, CodeCertificate, m.name(), "the certificate of %s begins in %s: is its clock right?", m.name(), units.AgeWords(begins.Sub(v.At)))
+		f.add(StatusCritical, CodeCertificate, m.name(), "the certificate of %s becomes valid in %s. Check the clock of %[1]s", m.name(), units.AgeWords(begins.Sub(v.At)))
 	case lifetimeUsed(begins, ends, v.At) >= overdue:
-		f.add(severity(lifetimeUsed(begins, ends, v.At) >= nearlyExpired), CodeCertificate, m.name(), "the certificate of %s ends in %s, and should have been renewed", m.name(), units.AgeWords(left))
+		f.add(severity(lifetimeUsed(begins, ends, v.At) >= nearlyExpired), CodeCertificate, m.name(), "the certificate of %s expires in %s and should have been renewed", m.name(), units.AgeWords(left))
 	}
 	v.findRoot(f, m)
 }
@@ -119,9 +119,9 @@ func (v View) findAge(f *findings, noun, stale, none string, a Age) {
 
 func describeExpiry(left time.Duration) string {
 	if left <= 0 {
-		return "ended " + units.AgeWords(-left) + " ago"
+		return "expired " + units.AgeWords(-left) + " ago"
 	}
-	return "ends in " + units.AgeWords(left)
+	return "expires in " + units.AgeWords(left)
 }
 
 func direction(skew time.Duration) string {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // reporting returns the managers that have facts.
@@ -27,13 +29,13 @@ func findWrongKey(f *findings, name string, h Facts) {
 	const runbook = "unlock-key-rotated"
 	switch {
 	case h.KeySource.Kind == "":
-		f.add(StatusCritical, CodeKeyWrong, name, "the given unlock key does not open the node key of %s", name)
+		f.add(StatusCritical, CodeKeyWrong, name, "the given unlock key does not unlock %s", name)
 	case h.Locked:
-		f.addFor(runbook, StatusCritical, CodeKeyWrong, name, "the saved unlock key does not open the node key of %s, which is locked. It needs the key that the swarm had when %[1]s stopped", name)
+		f.addFor(runbook, StatusCritical, CodeKeyWrong, name, "%s is locked, and its saved unlock key is wrong. Unlock it with the key that the swarm had when %[1]s stopped", name)
 	case h.KeySource.Pending:
 		f.addFor(runbook, StatusOK, CodeKeyWrong, name, "the agent of %s has not saved the swarm's current unlock key yet", name)
 	default:
-		f.addFor(runbook, StatusCritical, CodeKeyWrong, name, "the saved unlock key does not open the node key of %s. %s", name, h.KeySource.remedy(name))
+		f.addFor(runbook, StatusCritical, CodeKeyWrong, name, "%s's saved unlock key is out of date. %s", name, h.KeySource.remedy(name))
 	}
 }
 
@@ -74,7 +76,7 @@ func (v View) findEscrow(f *findings) {
 	if v.first((*Facts).hasKit) != "" {
 		remedy = "Keep a copy elsewhere, then run `swarmdr key escrow --confirm-copy` on %[2]s"
 	}
-	f.add(status, CodeNoEscrow, "", "%s is not known to be off the managers, and no backup can be restored without it. "+remedy, key, host)
+	f.add(status, CodeNoEscrow, "", "%s has no known copy outside the managers, and no backup can be restored without it. "+remedy, key, host)
 }
 
 func (v View) findKit(f *findings) {
@@ -110,7 +112,7 @@ func (v View) findAnchors(f *findings) {
 	}
 	var groups []string
 	for _, anchor := range anchors {
-		groups = append(groups, "one on "+strings.Join(hosts[anchor], ", "))
+		groups = append(groups, "one on "+words.List(hosts[anchor]))
 	}
 	f.add(StatusWarning, CodeKitDiffers, "", "the managers maintain different recovery kits (%s). Run `swarmdr setup --kit FILE` on each of them, with the kit that you keep", strings.Join(groups, "; "))
 }

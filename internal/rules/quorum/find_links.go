@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 func (v View) findLinks(f *findings) {
@@ -28,13 +29,13 @@ func (v View) findLinks(f *findings) {
 func findLink(f *findings, a, b *Voter, first bool) {
 	switch back := b.sees(a); {
 	case back == Reachable:
-		f.add(StatusWarning, CodeOneWay, a.name(), "%s does not reach %s, though %s reaches %s", a.name(), b.name(), b.name(), a.name())
+		f.add(StatusWarning, CodeOneWay, a.name(), "%s cannot reach %s, although %s can reach %s", a.name(), b.name(), b.name(), a.name())
 	case back == Unreachable && a.Reach == Reachable:
 		if first {
-			f.add(StatusWarning, CodeCut, a.name(), "%s and %s do not reach each other", a.name(), b.name())
+			f.add(StatusWarning, CodeCut, a.name(), "%s and %s cannot reach each other", a.name(), b.name())
 		}
 	default:
-		f.add(StatusWarning, CodeCut, a.name(), "%s does not reach %s, which others reach", a.name(), b.name())
+		f.add(StatusWarning, CodeCut, a.name(), "%s cannot reach %s, although other managers can", a.name(), b.name())
 	}
 }
 
@@ -72,6 +73,6 @@ func (v View) findPorts(f *findings, b Voter) {
 		}
 	}
 	for _, port := range slices.Sorted(maps.Keys(blocked)) {
-		f.add(StatusWarning, CodePort, b.name(), "port %s of %s is closed to %s", port, b.name(), strings.Join(blocked[port], ", "))
+		f.add(StatusWarning, CodePort, b.name(), "port %s of %s is closed to %s", port, b.name(), words.List(blocked[port]))
 	}
 }

@@ -8,19 +8,20 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 func (v View) findNode(f *findings, m Voter) {
 	name := m.name()
 	if other, swapped := v.swappedWith(m); swapped {
 		if m.ID < other.ID {
-			f.addFor("new-addresses", StatusWarning, CodeStale, name, "%s and %s answer at each other's addresses: give each its own again, then both votes count", name, other.name())
+			f.addFor("new-addresses", StatusWarning, CodeStale, name, "%s and %s answer at each other's addresses. Give each manager its original address, so that both votes count again", name, other.name())
 		}
 	} else if m.UnexpectedNode != "" {
-		f.add(StatusWarning, CodeStale, name, "%s: another node, %s, answers at its address: its vote is lost until it is removed", name, m.UnexpectedNode)
+		f.add(StatusWarning, CodeStale, name, "%s cannot vote, because node %s answers at its address. Remove the stale voter %[1]s", name, m.UnexpectedNode)
 	}
 	if m.lostSession() && !v.returning(&m) {
-		f.add(StatusWarning, CodeOneWay, name, "docker calls %s down, though it takes part: it does not reach port 2377 of %s, which leads", name, v.leaderName())
+		f.add(StatusWarning, CodeOneWay, name, "Docker lists %s as down although it participates in raft, because it cannot reach port 2377 of the leader%s", name, v.leaderSuffix())
 	}
 	v.findTasks(f, m)
 	v.findAgent(f, m)
@@ -37,7 +38,7 @@ func (v View) findAgent(f *findings, m Voter) {
 	case m.NotSetUp && m.Reach == Reachable:
 		f.add(StatusWarning, CodeNotSetUp, name, "%s is not set up: it has no agent and no backup. Run `swarmdr setup` on %[1]s", name)
 	default:
-		f.add(StatusWarning, CodeAgent, name, "the agent of %s does not answer: %s", name, m.AgentError)
+		f.add(StatusWarning, CodeAgent, name, "the agent on %s is unreachable: %s", name, m.AgentError)
 	}
 }
 
@@ -46,12 +47,12 @@ func (v View) findTasks(f *findings, m Voter) {
 	switch name := m.name(); {
 	case m.Tasks == 0:
 	case m.Availability == "drain":
-		f.add(StatusOK, CodeTasks, name, "%s is drained and still runs %s", name, count(m.Tasks, "task"))
+		f.add(StatusOK, CodeTasks, name, "%s is drained and still runs %s", name, words.Count(m.Tasks, "task", "tasks"))
 	case v.Workers == 0:
 	case v.Movable == nil:
-		f.add(StatusOK, CodeTasks, name, "%s runs %s: `swarmdr services --if-drained %s` shows whether a drain is safe", name, count(m.Tasks, "task"), name)
+		f.add(StatusOK, CodeTasks, name, "%s runs %s. Run `swarmdr services --if-drained %s` to see whether a drain is safe", name, words.Count(m.Tasks, "task", "tasks"), name)
 	case v.Movable[m.ID] > 0:
-		f.add(StatusOK, CodeTasks, name, "%s runs %s that workers could run: drain it", name, count(v.Movable[m.ID], "task"))
+		f.add(StatusOK, CodeTasks, name, "%s runs %s that workers could run. Drain %[1]s", name, words.Count(v.Movable[m.ID], "task", "tasks"))
 	}
 }
 
@@ -65,30 +66,30 @@ func (v View) swappedWith(m Voter) (Voter, bool) {
 	return Voter{}, false
 }
 
-func (v View) leaderName() string {
+func (v View) leaderSuffix() string {
 	for _, m := range v.Voters {
 		if m.Leader {
-			return m.name()
+			return " " + m.name()
 		}
 	}
-	return "the manager"
+	return ""
 }
 
 // findRotation reports nodes that block a rotation of the CA.
 func (v View) findRotation(f *findings) {
 	if v.Rotating && len(v.Down) > 0 {
-		names := strings.Join(v.Down, ", ")
-		f.add(StatusWarning, CodeRotation, "", "the rotation of the CA waits for nodes that are down: %s. Start them, or remove them from the swarm if `swarmdr services` shows no service that waits for them", names)
+		names := words.List(v.Down)
+		f.add(StatusWarning, CodeRotation, "", "the CA rotation is blocked by nodes that are down: %s. Start them, or remove them from the swarm if `swarmdr services` shows no service that waits for them", names)
 	}
 }
 
 func (v View) findFailing(f *findings) {
 	for _, s := range v.Failing {
-		f.addFor(s.Runbook, StatusWarning, CodeSchedule, "", "the schedule %s fails: %s in a row%s", s.Name, count(s.Runs, "run"), reasonSuffix(s.Error))
+		f.addFor(s.Runbook, StatusWarning, CodeSchedule, "", "the schedule %s fails: %s in a row%s", s.Name, words.Count(s.Runs, "run", "runs"), reasonSuffix(s.Error))
 	}
 	for _, m := range v.reporting() {
 		for _, s := range m.Facts.Failing {
-			f.addFor(s.Runbook, StatusWarning, CodeSchedule, m.name(), "the schedule %s fails on %s: %s in a row%s", s.Name, m.name(), count(s.Runs, "run"), reasonSuffix(s.Error))
+			f.addFor(s.Runbook, StatusWarning, CodeSchedule, m.name(), "the schedule %s fails on %s: %s in a row%s", s.Name, m.name(), words.Count(s.Runs, "run", "runs"), reasonSuffix(s.Error))
 		}
 	}
 }
@@ -107,7 +108,7 @@ func (v View) findEngines(f *findings) {
 	for _, version := range slices.Sorted(maps.Keys(names)) {
 		parts = append(parts, fmt.Sprintf("%s (%s)", version, strings.Join(names[version], ", ")))
 	}
-	f.add(StatusWarning, CodeEngines, "", "the managers run different engines: %s", strings.Join(parts, ", "))
+	f.add(StatusWarning, CodeEngines, "", "the managers run different Docker Engine versions: %s", strings.Join(parts, ", "))
 }
 
 func (v View) findLag(f *findings) {
@@ -137,15 +138,15 @@ func (v View) findRates(f *findings) {
 	}
 }
 
-// absenceSuffix names the managers that were away within span, a likely cause of elections.
+// absenceSuffix names the managers that were unreachable within span, a likely cause of elections.
 func (v View) absenceSuffix(span time.Duration) string {
 	var names []string
 	for _, m := range v.Voters {
 		switch {
 		case m.Reach == Unreachable:
-			names = append(names, m.name()+" is away")
+			names = append(names, m.name()+" is unreachable")
 		case m.Facts != nil && v.At.Sub(m.Facts.UpSince) < span:
-			names = append(names, fmt.Sprintf("%s came back %s ago", m.name(), units.AgeWords(v.At.Sub(m.Facts.UpSince))))
+			names = append(names, fmt.Sprintf("%s restarted %s ago", m.name(), units.AgeWords(v.At.Sub(m.Facts.UpSince))))
 		}
 	}
 	if names == nil {

@@ -16,7 +16,7 @@ func (v View) findSingle(f *findings) {
 	name := v.Voters[0].name()
 	switch {
 	case !v.SingleManager:
-		f.add(StatusWarning, CodeSingle, "", "a single manager: there is no other to carry on. If that is intended, run `swarmdr setup --single-manager`")
+		f.add(StatusWarning, CodeSingle, "", "the swarm has a single manager, so it has no redundancy. If that is intended, run `swarmdr setup --single-manager`")
 	case len(v.Stores) > 0 && !slices.ContainsFunc(v.Stores, func(s Store) bool { return !s.OnHost }):
 		f.add(StatusWarning, CodeOnHost, name, "all backups are on the disk of %s, the only manager, and would be lost with it. Run `swarmdr setup --store URL` with a bucket or a mounted share", name)
 		fallthrough

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // forkWarning is how long a fork is reported once its timeline is the latest.
@@ -127,7 +128,7 @@ func (v View) findOutdated(f *findings) {
 		case s.OldKey != "":
 			what = fmt.Sprintf("the newest snapshot in %s needs an earlier unlock key (%s)", s.URL, s.OldKey)
 		case s.MissingRecipients > 0:
-			what = fmt.Sprintf("the newest snapshot in %s is not encrypted to %s", s.URL, count(s.MissingRecipients, "configured recipient"))
+			what = fmt.Sprintf("the newest snapshot in %s is not encrypted to %s", s.URL, words.Count(s.MissingRecipients, "configured recipient", "configured recipients"))
 		default:
 			continue
 		}

@@ -43,7 +43,7 @@ func (m *Voter) dials(other *Voter) bool {
 	return m.sees(other) != Unreachable
 }
 
-// lostSession reports whether m takes part in raft but cannot reach the leader's port. Docker
+// lostSession reports whether m participates in raft but cannot reach the leader's port. Docker
 // lists a dead voter the same way if another node answers at its address.
 func (m *Voter) lostSession() bool {
 	return m.State == "down" && m.Reach == Reachable && !m.Leader

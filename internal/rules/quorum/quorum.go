@@ -79,7 +79,7 @@ type Voter struct {
 	NotSetUp bool
 }
 
-// View is the swarm as observed at one moment.
+// View is the swarm as observed at one point in time.
 type View struct {
 	// Voters are the raft members, each once. Node objects are not voters: a
 	// removed manager may leave one behind.
@@ -118,7 +118,8 @@ type View struct {
 	Data   []DataBackup
 }
 
-// Ghost is what remains of a dead manager or a failed join, or a promotion under way.
+// Ghost is a stale node: it has the manager role but no vote. It is left by a dead manager or a
+// failed join, or is being promoted.
 type Ghost struct {
 	ID   string
 	Name string // empty if the node has never connected

@@ -12,8 +12,8 @@ const (
 	FsyncWarn     = 10 * time.Millisecond
 	FsyncCritical = time.Second
 
-	// DiskCritical is room for the next log segment and the one that etcd preallocates,
-	// 64,000,000 bytes each. DiskWarn also leaves room for raft snapshots.
+	// DiskCritical is the disk space for the next log segment and the one that etcd preallocates,
+	// 64,000,000 bytes each. DiskWarn also leaves space for raft snapshots.
 	DiskWarn     = 1 << 30
 	DiskCritical = 128_000_000
 

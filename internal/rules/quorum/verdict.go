@@ -186,7 +186,7 @@ func (w Work) describe(stopped string) string {
 	if stopped == "" {
 		return w.Text
 	}
-	return fmt.Sprintf("%s: %s is down for it", w.Text, stopped)
+	return fmt.Sprintf("%s: %s is stopped for this operation", w.Text, stopped)
 }
 
 func (d Verdict) findVoters(f *findings) {
@@ -198,7 +198,7 @@ func (d Verdict) findVoters(f *findings) {
 		f.add(missing, CodeUnreachable, "", "%s unreachable", managers(gone))
 	}
 	if d.Unasked > 0 {
-		f.add(missing, CodeUnasked, "", "%s could not be asked", managers(d.Unasked))
+		f.add(missing, CodeUnasked, "", "%s could not be checked", managers(d.Unasked))
 	}
 	switch {
 	case d.Voters == 1:
@@ -210,7 +210,7 @@ func (d Verdict) findVoters(f *findings) {
 		f.add(StatusWarning, CodeTooMany, "", "%d managers: more than %d slow down every write", d.Voters, TooManyVoters)
 	}
 	if d.HasQuorum && !d.View.LeaderKnown {
-		f.add(missing, CodeLeader, "", "the leader is not known: %s, and the voters are those of the log", cmp.Or(d.View.APIFailure, "the API did not answer in time"))
+		f.add(missing, CodeLeader, "", "the leader is unknown: %s. The list of voters comes from the raft log", cmp.Or(d.View.APIFailure, "the API did not answer in time"))
 	}
 	for _, g := range d.View.Ghosts {
 		d.View.findGhost(f, g)
@@ -224,8 +224,8 @@ func (v View) findGhost(f *findings, g Ghost) {
 	case g.Name == "":
 		f.addFor("", StatusWarning, CodeGhost, name, "node %s has no host name and no vote: its `docker swarm join` as a manager has not finished. If that join failed, run `docker node rm %[1]s`", g.ID)
 	case g.Ready && g.Closed:
-		f.add(StatusWarning, CodeGhost, name, "%s has the role manager but is not a raft member: its port 2377 is closed to the managers, so that none can let it in", name)
+		f.add(StatusWarning, CodeGhost, name, "%s has the manager role but is not a raft member, because the other managers cannot reach its port 2377", name)
 	default:
-		f.add(StatusWarning, CodeGhost, name, "%s has the role manager but is not a raft member", name)
+		f.add(StatusWarning, CodeGhost, name, "%s has the manager role but is not a raft member", name)
 	}
 }

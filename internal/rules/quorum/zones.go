@@ -58,12 +58,12 @@ func (d Verdict) findZones(f *findings) {
 	for _, z := range zones {
 		switch {
 		case !z.Holds:
-			f.add(StatusWarning, CodeZone, "", "the loss of zone %s would take the quorum: %d of %s are there", z.Name, len(z.Voters), managers(d.Voters))
+			f.add(StatusWarning, CodeZone, "", "losing zone %s would lose the quorum, because it has %d of %s", z.Name, len(z.Voters), managers(d.Voters))
 		case z.HoldsNow || !d.HasQuorum:
 		case z.LeftNow >= d.Majority:
 			f.add(now, CodeZoneNow, "", "losing zone %s would leave no manager that can lead, because %s", z.Name, d.explainLinks())
 		default:
-			f.add(now, CodeZoneNow, "", "the loss of zone %s would take the quorum as it is: %d would be left, %d needed", z.Name, z.LeftNow, d.Majority)
+			f.add(now, CodeZoneNow, "", "with the current failures, losing zone %s would lose the quorum (%d left, %d needed)", z.Name, z.LeftNow, d.Majority)
 		}
 	}
 	for _, v := range d.View.Voters {
