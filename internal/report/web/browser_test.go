@@ -230,6 +230,7 @@ func TestFirstScreen(t *testing.T) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
+			r := states()[name] // a new one, which cannot have become stale
 			s, b := serve(t, func() *health.Report { return r }), newTab(t)
 			b.do(chromedp.EmulateViewport(360, 640), media("", "light"), chromedp.Navigate(s.URL))
 			if bottom := ask[float64](b, `document.querySelector(".answers > div:nth-child(3)").getBoundingClientRect().bottom`); bottom > 640 {

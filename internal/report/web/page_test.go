@@ -45,7 +45,7 @@ func TestTells(t *testing.T) {
 			"unreachable dial 10.0.6.11:2378: i/o timeout", "disk-low runbook disk-full", "advice manager-9 has no zone label", "skipped: manager-3 had the slot",
 			"critical: failed after 12.0 s (exit code 1)", "read s3://backups/swarm: connection refused", "critical: 2 failures in a row", "warning: 1 missed",
 			"critical: bad: do not restore from it", "ok: verified", "2 snapshots (28.4 MB) waiting for upload", "ok: Succeeded in 94.0 s", "2 days ago",
-			"service web-11 updated", "warning: losing a leaves 5 of 7 and loses the quorum", "majority: 4",
+			"service web-11 updated", "warning: without a: 5 of 7 left, no quorum", "majority: 4",
 		},
 		"pinned":     {"safely for the quorum, but not for service db and 1 more"},
 		"three":      {"ok : No problems found", "This manager can be stopped safely.", "No findings", "No operation holds the lease"},

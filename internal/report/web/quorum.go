@@ -91,9 +91,9 @@ func zones(q health.Quorum) []line {
 		if i == maxZones {
 			return append(lines, line{Text: fmt.Sprintf("and %d more zones", len(q.Zones)-i), Quiet: true})
 		}
-		l := line{Grade: ok, Text: fmt.Sprintf("losing %s leaves %d of %d and keeps the quorum", name(z.Name), z.LeftNow, q.Voters)}
+		l := line{Grade: ok, Text: fmt.Sprintf("without %s: %d of %d left, quorum kept", name(z.Name), z.LeftNow, q.Voters)}
 		if !z.HoldsNow {
-			l.Grade, l.Text = warning, fmt.Sprintf("losing %s leaves %d of %d and loses the quorum", name(z.Name), z.LeftNow, q.Voters)
+			l.Grade, l.Text = warning, fmt.Sprintf("without %s: %d of %d left, no quorum", name(z.Name), z.LeftNow, q.Voters)
 		}
 		lines = append(lines, l)
 	}
