@@ -2,6 +2,7 @@ package web
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -41,6 +42,9 @@ func faultOf(r *health.Report, problems []problem) fault {
 	switch {
 	case found && (f.grade != unknown || p.Status >= quorum.StatusCritical):
 		what, remedy, _ := strings.Cut(p.Text, ". ")
+		if isOutage(p.Code) {
+			what, _, _ = strings.Cut(what, " (") // the first answer has the counts
+		}
 		f = fault{code: p.Code, grade: p.Status.String(), headline: sentenceAbout(p.Subject, text(what)), runbooks: []string{first, p.Runbook}}
 		if remedy != "" {
 			f.remedy = []line{{Text: sentence(text(remedy))}}
@@ -116,8 +120,8 @@ func quorumAnswer(q health.Quorum, f fault) answer {
 	default:
 		a.Grade, a.Short = ok, "Yes."
 	}
-	if a.Lines[0].Text == f.headline && q.Voters > 0 {
-		a.Lines[0].Text = "Managers: " + votes(q) + "."
+	if q.Voters > 0 && (isOutage(f.code) || a.Lines[0].Text == f.headline) {
+		a.Lines[0].Text = fmt.Sprintf("%d of %s reachable, %d needed.", q.Reachable, count(q.Voters, "manager"), q.Majority)
 	}
 	return a
 }

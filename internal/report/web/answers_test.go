@@ -32,7 +32,7 @@ func TestBannerAnswers(t *testing.T) {
 	}{
 		"healthy":  {three(), []string{"ok : No problems found.", "safe? Yes. You can lose 1 more", "when? Yes, to the snapshot of", "3 h ago", "do? Nothing."}},
 		"degraded": {degraded(), []string{"warning : manager-3 is unreachable.", "safe? At risk.", "Follow the runbook manager-broken"}},
-		"lost":     {lost(), []string{"critical : The quorum is lost", "safe? No. Managers: 1 of 3", "surviving manager", "Follow the runbook quorum-lost"}},
+		"lost":     {lost(), []string{"critical : The quorum is lost", "safe? No. 1 of 3 managers reachable, 2 needed.", "surviving manager", "Follow the runbook quorum-lost"}},
 		"slow":     {slow(), []string{"warning : The disk is slow on manager-1, manager-2 and manager-3.", "safe? Yes."}},
 		"stale":    {stale(), []string{"safe? Unknown.", "when? Unknown.", "runbook agent-down"}},
 		"unasked":  {fromLog(), []string{"safe? Unknown.", "when? Probably,", "The last drill failed"}},
