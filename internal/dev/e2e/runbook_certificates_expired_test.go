@@ -32,7 +32,7 @@ func runbookCertificatesExpired(t *testing.T) {
 	r.symptom(r.here, "docker node ls")
 
 	ended := r.at("Be sure", "swarmdr quorum")
-	ended.code, ended.said = 2, []string{"the certificate of " + r.here + " ended"}
+	ended.code, ended.said = 2, []string{"the certificate of " + r.here + " expired"}
 	r.at("What to do", "swarmdr recover plan").said = []string{"renew the node certificate (expired"}
 	token := r.at("What to do", "docker swarm join-token worker")
 	r.at("What to do", "docker swarm leave").after = func() { r.join("w1", token.out) }
