@@ -58,7 +58,7 @@ func TestCommandsReadDeltas(t *testing.T) {
 	want(0, "snapshot list", "SHIPPED LOG OF", "CREATED-LAST")
 	want(0, "snapshot list -l -o json", `"last_index": LAST`, `"sealed_sha256"`)
 	want(0, "snapshot expire --keep-last 1", "base of the shipped log", "2 kept, 0 expired, 2 merged into others\n")
-	want(0, "snapshot expire --keep-last 1 --delete", "; 2 removed", "\n0 removed")
+	want(0, "snapshot expire --keep-last 1 --delete", "; 2 removed", "\nRemoved 0 snapshots")
 	want(0, "snapshot verify latest", "1 delta after it")
 	want(0, "snapshot verify latest KEY", "replayed to index LAST of the shipped log")
 	want(0, "snapshot verify latest KEY --at THEN", "FIRST: good", "1 secret,")

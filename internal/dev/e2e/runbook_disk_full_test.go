@@ -40,7 +40,7 @@ func runbookDiskFull(t *testing.T) {
 	status := r.at("Be sure", "swarmdr status")
 	status.code, status.said = 2, []string{"MB: " + filler}
 	r.at("What to do", "docker image prune").said = []string{"Total reclaimed space: 10"}
-	r.at("What to do", "swarmdr snapshot expire --delete").said = []string{"1 removed"}
+	r.at("What to do", "swarmdr snapshot expire --delete").said = []string{"Removed 1 snapshot "}
 	r.at("What to do", "swarmdr snapshot expire").said = []string{"Would remove 1 snapshot and 0 orphaned objects, and keep 1 snapshot"}
 	r.at("What to do", "systemctl").before = func() { r.check(os.Remove(filler)) }
 	r.follow()
