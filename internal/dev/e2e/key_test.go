@@ -194,7 +194,7 @@ func (k keyStory) testUnlock(unlock.Key) {
 }
 
 func (k keyStory) testRotate(first unlock.Key) {
-	k.wantSaid(k.key(0, "check"), "m1/data/swarm: current", "so this is the swarm's current unlock key")
+	k.wantSaid(k.key(0, "check"), "m1/data/swarm: current", "result this is the swarm's current unlock key")
 	out := filepath.Join(k.dir, "second.key")
 	k.awaitReachable(3)
 	said := k.key(0, "rotate", "-r", k.recipient, "--out", out)
