@@ -93,7 +93,7 @@ func refuseAll(t *testing.T, c swarmCase) {
 	f.check(f.lab.Heal())
 
 	f.stop(leader)
-	f.wantExit(3, "a majority of the managers is alive: "+leader+", ", leader, plan...)
+	f.wantExit(3, "a majority of the managers is still running: "+leader+", ", leader, plan...)
 	f.start(leader)
 
 	f.kill(others...)
