@@ -128,7 +128,7 @@ func recoveryHints() []hintEntry {
 		{recovery.ErrManagersRunning, exitRefused, "name each manager with --manager NAME=URL, so that swarmdr makes it leave. Or stop it and add --fenced NAME"},
 		{recovery.ErrForeign, exitRefused, "to restore the objects into this swarm anyway, add --other-swarm"},
 		{recovery.ErrNotInState, exitFailed, "`swarmdr log state --at` shows what existed, and `swarmdr log show` shows when an object was removed"},
-		{recovery.ErrRefused, exitRefused, "remove or rename the conflicting object, or export the deleted one with `swarmdr log export`"},
+		{recovery.ErrRefused, exitRefused, "remove or rename the conflicting object, or export the deleted one with `swarmdr log export`. Create a missing cluster volume with `docker volume create --type`"},
 		{recovery.ErrRebalanceWithQuorum, exitFailed, "plan again without --rebalance. `docker service update --force` spreads the tasks of a service, but not their local data"},
 	}
 }
@@ -241,7 +241,7 @@ func damageHints() []hintEntry {
 	}
 }
 
-// engineHints are for engines and swarms that refuse or do not answer.
+// engineHints are for requests that dockerd or the swarm refuses or does not answer.
 func engineHints() []hintEntry {
 	return []hintEntry{
 		{keyring.ErrNotTaken, exitFailed, "keep the old key. Run `swarmdr key check` on each manager to see which key it needs"},
@@ -273,6 +273,7 @@ func runHints() []hintEntry {
 		{recovery.ErrNotSpecified, exitFailed, "use the same --manager and --snapshot options as for the plan. Every manager that has a vote needs a --manager NAME=URL"},
 		{recovery.ErrDuplicateNodeID, exitFailed, "run `swarmdr recover plan` on that manager. Then run this command again"},
 		{recovery.ErrStillLeaderless, exitFailed, "run the same command again to resume. If there is still no leader, run `swarmdr recover plan` on the other managers"},
+		{recovery.ErrPromotionStuck, exitFailed, "run `docker swarm leave --force` on that host, and join it as a worker. Then run this command again"},
 		{recovery.ErrNeedsRestart, exitFailed, "use --restart, which replaces the worker's list of managers"},
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// States of a node in the engine's /info.
+// States of a node in dockerd's /info.
 const (
 	StateInactive = "inactive"
 	StatePending  = "pending"
@@ -20,7 +20,7 @@ const (
 	StateLocked   = "locked"
 )
 
-// Status is what a daemon reports about itself.
+// Status is what a dockerd reports about itself.
 type Status struct {
 	Hostname  string `json:"hostname"`
 	Engine    string `json:"engine"`
@@ -28,14 +28,12 @@ type Status struct {
 	NodeID    string `json:"node_id,omitempty"`
 	ClusterID string `json:"cluster_id,omitempty"`
 	Addr      string `json:"addr,omitempty"`
-	// Control says that the node serves the swarm API as a manager. There may still be no
-	// leader.
+	// Control means that the node serves the swarm API as a manager. There may still be no leader.
 	Control bool   `json:"control"`
 	Error   string `json:"error,omitempty"`
-	// DataRoot is the daemon's directory on its host, empty if the daemon does not report
-	// it.
+	// DataRoot is dockerd's directory on its host, empty if dockerd does not report it.
 	DataRoot string `json:"data_root,omitempty"`
-	// PortHeld says that Error is about the manager's port, see ErrPortHeld.
+	// PortHeld means that Error is about the manager's port, see ErrPortHeld.
 	PortHeld bool `json:"-"`
 }
 
@@ -47,8 +45,8 @@ func (s Status) failure() error {
 	return errors.New(s.Error)
 }
 
-// withPort returns the daemon's address with the port of another address. It is empty if
-// the daemon reports no address.
+// withPort returns dockerd's address with the port of another address. It is empty if dockerd reports
+// no address.
 func (s Status) withPort(other string) string {
 	if s.Addr == "" {
 		return ""
@@ -57,8 +55,8 @@ func (s Status) withPort(other string) string {
 	return net.JoinHostPort(s.Addr, port)
 }
 
-// Node is a node object of the running swarm. Voter says that it is also a raft member,
-// Free that it is ready and accepts tasks.
+// Node is a node object of the running swarm. Voter means that it is also a raft member, Free that it
+// is ready and accepts tasks.
 type Node struct {
 	ID       string `json:"id"`
 	Hostname string `json:"hostname"`
@@ -78,11 +76,9 @@ type Node struct {
 	Labels       map[string]string `json:"-"`
 }
 
-// Daemon is a docker daemon that becomes a manager. Every call has its own
-// timeout, even where the engine would hang.
+// Daemon is a dockerd that becomes a manager. Every call has its own timeout, even if dockerd hangs.
 type Daemon interface {
-	// Status returns ErrTimeout in the tree of its error if the daemon runs but does not
-	// answer.
+	// Status returns ErrTimeout in the tree of its error if dockerd runs but does not answer.
 	Status(ctx context.Context) (Status, error)
 	// Nodes needs a leader.
 	Nodes(ctx context.Context) ([]Node, error)
@@ -90,21 +86,21 @@ type Daemon interface {
 	// ErrUnlocking.
 	Join(ctx context.Context, j Join) error
 	Unlock(ctx context.Context, key unlock.Key) error
-	// Leave makes the daemon leave its swarm. The engine deletes the swarm directory.
+	// Leave makes dockerd leave its swarm, which deletes the swarm directory.
 	Leave(ctx context.Context) error
-	// Witness calls write, which creates an object and returns its id, and returns once
-	// the daemon's own copy of the swarm holds that id. The daemon's API proves nothing
-	// here, because it answers with the leader's objects. Witness may call write several
-	// times. Its error has ErrCatchingUp in its tree if the copy changed meanwhile.
+	// Witness calls write, which creates an object and returns its ID, and returns once dockerd's own
+	// copy of the swarm contains that ID. Querying its API cannot verify that, because it answers with
+	// the leader's objects. Witness may call write several times. Its error has ErrCatchingUp in its
+	// tree if the copy changed meanwhile.
 	Witness(ctx context.Context, write func(ctx context.Context) (id string, err error)) error
 }
 
-// Join is a request to join a swarm. Advertise is HOST:PORT, or empty to let the engine
-// choose. DataPath is empty if overlay networks use the same address. Empty Listen means
-// all interfaces, empty Availability "active".
+// Join is a request to join a swarm. Advertise is HOST:PORT, or empty to let dockerd choose. DataPath
+// is empty if overlay networks use the same address. Empty Listen means all interfaces, empty
+// Availability "active".
 type Join struct{ Remote, Advertise, Listen, DataPath, Availability, Token string }
 
-// Survivor is the daemon that the swarm is recovered from.
+// Survivor is the dockerd that the swarm is recovered from.
 type Survivor interface {
 	Daemon
 	ForceNewCluster(ctx context.Context, r ForceRequest) error
@@ -124,8 +120,8 @@ type Survivor interface {
 	RemoveProofs(ctx context.Context) error
 	// Promote requests that a worker becomes a manager, and does not wait for it.
 	Promote(ctx context.Context, id string) error
-	// Demote requests that a manager becomes a worker, and that a dead manager loses its
-	// vote. It does not wait for that. The engine refuses if it would cost the quorum.
+	// Demote requests that a manager becomes a worker, and that a dead manager loses its vote. It does
+	// not wait for that. dockerd refuses if it would cost the quorum.
 	Demote(ctx context.Context, id string) error
 	// Services returns the services with their tasks that should run.
 	Services(ctx context.Context) ([]Service, error)
@@ -134,25 +130,24 @@ type Survivor interface {
 	ForceUpdate(ctx context.Context, id string) error
 }
 
-// Versions maps object ids to the raft index of their last change.
+// Versions maps object IDs to the raft index of their last change.
 type Versions map[string]uint64
 
-// ForceRequest is the request for Docker's init with force-new-cluster. The engine always
-// overwrites autolock and ForceRotate, the count of forced CA rotations, so the request
-// must repeat their old values (moby daemon/cluster/convert/swarm.go,
-// MergeSwarmSpecToGRPC).
+// ForceRequest is the request for Docker's init with force-new-cluster. dockerd always overwrites
+// autolock and ForceRotate, the count of forced CA rotations, so the request must repeat their old
+// values (moby daemon/cluster/convert/swarm.go, MergeSwarmSpecToGRPC).
 type ForceRequest struct {
 	Listen, Advertise, DataPath string
 	Autolock                    bool
 	ForceRotate                 uint64
-	// Limit is the timeout for the engine to load its log and become the leader. The
-	// engine's own timeout for a call applies if it is longer.
+	// Limit is the timeout for dockerd to load its log and become the leader. The default timeout of
+	// an API call applies if it is longer.
 	Limit time.Duration
 }
 
-// Control stops and starts the survivor's daemon. Both calls can be repeated. Stop
-// returns when the daemon is down and kills it if necessary: without a leader it may
-// ignore SIGTERM for minutes. Start returns when the API answers.
+// Control stops and starts the survivor's dockerd. Both calls can be repeated. Stop returns when
+// dockerd is down and kills it if necessary: without a leader it may ignore SIGTERM for minutes. Start
+// returns when the API answers.
 type Control interface {
 	Stop(ctx context.Context) error
 	Start(ctx context.Context) error
@@ -164,8 +159,7 @@ type Prober interface {
 	Probe(ctx context.Context, addrs []string) []Answer
 }
 
-// Answer is the content of the certificate at a manager's port. Nobody has verified the
-// certificate.
+// Answer is the content of the certificate at a manager's port. The certificate is not verified.
 type Answer struct {
 	NodeID    string    `json:"node_id"`
 	ClusterID string    `json:"cluster_id"`
@@ -174,8 +168,8 @@ type Answer struct {
 	NotAfter  time.Time `json:"not_after"`
 }
 
-// SlowStatuser is an optional interface of a Daemon. A daemon that is joining and knows no
-// leader takes 20 s to report its status.
+// SlowStatuser is an optional interface of a Daemon. A dockerd that is joining and knows no leader
+// takes 20 s to report its status.
 type SlowStatuser interface {
 	// PatientStatus is Status with a longer timeout. It is called after Status timed out.
 	PatientStatus(ctx context.Context) (Status, error)
@@ -184,12 +178,12 @@ type SlowStatuser interface {
 // CertificateWriter is an optional interface of a Daemon. Managers keep their node IDs only if
 // they and the Survivor implement it.
 type CertificateWriter interface {
-	// WriteCertificates replaces all certificates and keys of a daemon that is in no swarm. The
-	// keys of files are paths in its swarm directory. One file is a secret.
+	// WriteCertificates replaces all certificates and keys of a dockerd that is in no swarm. The keys
+	// of files are paths in its swarm directory. One file is a secret.
 	WriteCertificates(ctx context.Context, files map[string][]byte) error
 }
 
-// statusOf returns the status of a daemon that may be joining right now.
+// statusOf returns the status of a dockerd that may be joining right now.
 func statusOf(ctx context.Context, d Daemon) (Status, error) {
 	st, err := d.Status(ctx)
 	if p, ok := d.(SlowStatuser); ok && errors.Is(err, ErrTimeout) {
@@ -198,12 +192,11 @@ func statusOf(ctx context.Context, d Daemon) (Status, error) {
 	return st, err
 }
 
-// ErrHeld is returned by Agents.Hold, Agents.Release and Run for a daemon that is kept
-// stopped for the recovery of another manager. Whoever tries to start that daemon gets it
-// too.
+// ErrHeld is returned by Agents.Hold, Agents.Release and Run for a dockerd that is kept stopped for
+// the recovery of another manager. An attempt to start that dockerd returns it too.
 var ErrHeld = errors.New("dockerd is kept stopped for a recovery")
 
-// Hold records that a manager's daemon is kept stopped for a recovery.
+// Hold records that a manager's dockerd is kept stopped for a recovery.
 type Hold struct {
 	Token string `json:"token"`
 	// From is the node ID of the manager that is being recovered.
@@ -217,13 +210,12 @@ type Agents interface {
 	// Ask asks all agents at once and returns within seconds. The answers are in the
 	// order of peers.
 	Ask(ctx context.Context, peers []Peer) []AgentAnswer
-	// Hold tells a manager's agent to stop its daemon and to keep it stopped, and returns
-	// what the agent reports afterwards. It can be repeated. With ErrQuorumAlive the
-	// daemon follows a leader and nothing was done. With ErrHeld another recovery keeps
-	// it stopped.
+	// Hold asks a manager's agent to stop its dockerd and to keep it stopped, and returns the agent's
+	// report after the stop. It can be repeated. With ErrQuorumAlive dockerd follows a leader and
+	// nothing was done. With ErrHeld another recovery keeps it stopped.
 	Hold(ctx context.Context, p Peer, token string) (Position, error)
-	// Release tells the agent to start a daemon that it keeps stopped. It can be repeated,
-	// and does nothing for any other daemon.
+	// Release asks the agent to start a dockerd that it keeps stopped. It can be repeated, and does
+	// nothing for any other dockerd.
 	Release(ctx context.Context, p Peer, token string) error
 }
 
@@ -231,6 +223,6 @@ type Agents interface {
 type AgentAnswer struct {
 	Position Position
 	Err      error
-	// Runs says that an agent is there although Err is set.
+	// Runs means that an agent is running although Err is set.
 	Runs bool
 }

@@ -1,21 +1,21 @@
 // Package recover rebuilds the managers of a swarm that lost its quorum.
-// Import it as recovery: its name is that of a builtin.
+// Import it as recovery: recover is the name of a builtin.
 //
 // A recovery has four parts: evidence, plan, token, journal. [Gather] collects the evidence
-// and changes nothing. [NewPlan] decides from the evidence alone, or refuses. A person
-// confirms the token of the plan. [Run] carries out that plan and notes each finished step
+// and changes nothing. [NewPlan] decides from the evidence alone, or refuses. The operator
+// confirms the token of the plan. [Run] carries out that plan and records each finished step
 // in a journal on disk; after an interruption, call it again and it continues.
 //
 // Two methods make the survivor the only voter of its swarm. Both work on a copy, keep every
-// acknowledged write, and leave the unlock key, autolock, the node id and all objects as
+// acknowledged write, and leave the unlock key, autolock, the node ID and all objects as
 // they were:
 //
-//   - [ForceNewCluster] is the engine's own. It refuses a locked manager (moby#36852), so
-//     the copy gets a key file without the unlock key, and the engine locks it again with
+//   - [ForceNewCluster] is Docker's own method. It refuses a locked manager (moby#36852), so
+//     the copy gets a key file without the unlock key, and dockerd locks it again with
 //     the same key. It always keeps the old address of the manager
 //     (docker/for-linux#523).
 //   - [Rebuild] writes a new raft log with the survivor as its only member. It can change
-//     the address, and the engine only has to unlock the manager.
+//     the address, and dockerd only has to unlock the manager.
 //
 // [NewUndelete] and [RunUndelete] restore deleted objects into a running swarm.
 // [RedirectWorker] points a worker at managers that have moved.

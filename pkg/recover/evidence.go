@@ -17,19 +17,19 @@ type Evidence struct {
 	Dir      string            `json:"dir"`
 	Contents snapshot.Contents `json:"contents"`
 	Hostname string            `json:"hostname"`
-	// Engine is what the survivor's daemon reported, EngineError why it did not answer.
+	// Engine is what the survivor's dockerd reported, EngineError why it did not answer.
 	Engine      Status `json:"engine"`
 	EngineError string `json:"engine_error,omitempty"`
-	// Leads says that the survivor's API answers with a leader.
+	// Leads means that the survivor's API answers with a leader.
 	Leads bool `json:"leads"`
-	// Removed says that the survivor is not a voter in its own log.
+	// Removed means that the survivor is not a voter in its own log.
 	Removed bool `json:"removed,omitempty"`
-	// Tail are the entries beyond the commit index on disk. Torn says that the
-	// last record was half written; it is in neither.
+	// Tail are the entries beyond the commit index on disk. Torn means that the last record was half
+	// written; that record is not counted.
 	Tail []TailEntry `json:"tail"`
 	Torn bool        `json:"torn,omitempty"`
-	// CommitLags says that the commit index on disk is before the raft snapshot, as after
-	// a power cut. dockerd panics on that.
+	// CommitLags means that the commit index on disk is before the raft snapshot, as after a power
+	// loss. dockerd panics on that.
 	CommitLags bool `json:"commit_lags,omitempty"`
 	// Damage is where a damaged log ends, nil if it is intact.
 	Damage *Damage `json:"damage,omitempty"`
@@ -39,7 +39,7 @@ type Evidence struct {
 	ExpiredNodes []ExpiredNode `json:"expired_nodes,omitempty"`
 	// Peers are the other voters of the log.
 	Peers []Peer `json:"peers"`
-	// Managers are the daemons that the operator named, to join them again.
+	// Managers are the dockerd processes that the operator named, to join them again.
 	Managers []Manager `json:"managers"`
 	// DataPath is the --data-path-addr of this manager, empty if it has none.
 	DataPath string `json:"data_path,omitempty"`
@@ -51,8 +51,8 @@ type Evidence struct {
 	Workers []Worker `json:"workers,omitempty"`
 	// Demoted are workers of the log that still hold the certificates of managers.
 	Demoted []Worker `json:"demoted,omitempty"`
-	// DirError is why the directory holds no usable log. Evidence can do without a log
-	// only if the swarm has a quorum, and then Serving describes that swarm.
+	// DirError is why the directory contains no usable log. Evidence can do without a log only if the
+	// swarm has a quorum, and then Serving describes that swarm.
 	DirError string   `json:"dir_error,omitempty"`
 	Serving  *Serving `json:"serving,omitempty"`
 	// Rewind is what a rewind would change, nil if none is requested.
@@ -65,7 +65,7 @@ type Evidence struct {
 
 	// Addrs are the addresses of this host; none if they are not known.
 	Addrs []netip.Addr `json:"addrs,omitempty"`
-	// OwnDir is the swarm directory of this host's daemon, if that is not Dir.
+	// OwnDir is the swarm directory of this host's dockerd, if that is not Dir.
 	OwnDir string `json:"own_dir,omitempty"`
 	// Fixed is the error that prevents swapping Dir for another directory, for example
 	// that Dir is a mount point. It is empty if the swap is possible.
@@ -74,7 +74,7 @@ type Evidence struct {
 	Taken *Taken `json:"taken,omitempty"`
 	// Room is the disk space for the copy, nil if no copy is needed.
 	Room *Room `json:"room,omitempty"`
-	// Hosts says what services need on this host and on the named ones.
+	// Hosts lists what services need on this host and on the named ones.
 	Hosts []HostNeeds `json:"hosts,omitempty"`
 
 	services    *workload.Model // nil if there are none, or they are not protected
@@ -82,14 +82,14 @@ type Evidence struct {
 	rewound     *raftlog.State  // only during Gather
 
 	state  *raftlog.State
-	hangs  bool   // the daemon runs and does not answer
+	hangs  bool   // dockerd runs and does not answer
 	listen string // the --listen-addr of this manager
 
 	addressGone        bool // the only manager lost its address, and no new one is given
 	writesCertificates bool // the survivor is a CertificateWriter
 
-	zoneLabel string // of GatherOptions
-	host      string // of GatherOptions
+	zoneLabel string // from GatherOptions
+	host      string // from GatherOptions
 }
 
 // TailEntry is an entry beyond the commit index on disk.
@@ -99,17 +99,16 @@ type TailEntry struct {
 	What  string `json:"what"`
 }
 
-// Peer is another voter. Alive says that a manager answered on its port, possibly
-// under another node ID (AnswersAs). In that case the swarm may have continued beyond
-// this log, which knows the host by its old ID. If the log also has the other ID, the
-// voter with that ID is alive and this peer is not.
+// Peer is another voter. Alive means that a manager answered on its port, possibly under another node
+// ID (AnswersAs). In that case the swarm may have continued beyond this log, which knows the host by
+// its old ID. If the log also has the other ID, the voter with that ID is alive and this peer is not.
 type Peer struct {
 	NodeID    string `json:"node_id"`
 	Hostname  string `json:"hostname"`
 	Addr      string `json:"addr"`
 	Alive     bool   `json:"alive"`
 	AnswersAs string `json:"answers_as,omitempty"`
-	// Answer is what answered on its port, even if it belongs to another swarm.
+	// Answer is the response on its port, even if it belongs to another swarm.
 	Answer *Answer `json:"answer,omitempty"`
 	Zone   string  `json:"zone,omitempty"`
 	// Labels are the names of its node labels.
@@ -122,8 +121,8 @@ type Peer struct {
 	agentRuns bool // see AgentAnswer.Runs
 }
 
-// Manager is a daemon that is reached by its docker host URL. NodeID and Addr come
-// from the manager with that host name in the log.
+// Manager is a dockerd that is reached by its Docker host URL. NodeID and Addr come from the manager
+// with that host name in the log.
 type Manager struct {
 	Name   string `json:"name"`
 	Host   string `json:"host"`
@@ -133,8 +132,8 @@ type Manager struct {
 	Error  string `json:"error,omitempty"`
 	// Hostname is its host name in the swarm; Name may be its node ID.
 	Hostname string `json:"hostname,omitempty"`
-	// Leads says that its API names a leader, Stopped that the daemon is known not to
-	// run. LogError is why its host did not report on its log.
+	// Leads means that its API names a leader, Stopped that dockerd is known not to run. LogError is
+	// why its host did not report on its log.
 	Leads    bool   `json:"leads,omitempty"`
 	Stopped  bool   `json:"stopped,omitempty"`
 	LogError string `json:"log_error,omitempty"`
@@ -142,20 +141,20 @@ type Manager struct {
 	// Addrs are the addresses of its host's interfaces; none if they are not known.
 	Addrs []netip.Addr `json:"addrs,omitempty"`
 
-	hangs bool // the daemon runs and does not answer: it may have no leader
+	hangs bool // dockerd runs and does not answer: it may have no leader
 }
 
-// revivable says that unlocking or waiting may bring the manager back with its
-// log: its daemon runs and has not left the swarm.
+// revivable means that unlocking or waiting may bring the manager back with its log: its dockerd runs
+// and has not left the swarm.
 func (m Manager) revivable() bool {
 	return m.Error == "" && m.Status.State != StateInactive && !m.expired()
 }
 
-// refuseUnexpected refuses a daemon that is locked, and so reports neither its swarm nor its
-// node, if it has neither the host name nor the address of the manager it is named as.
+// refuseUnexpected refuses a dockerd that is locked, and so reports neither its swarm nor its node, if
+// it has neither the host name nor the address of the manager that the operator specified.
 func (m Manager) refuseUnexpected(st Status) error {
 	host, _ := hostport.Split(m.Addr)
-	// Only its address shows whether a daemon that is named by its id has joined already.
+	// Only its address shows whether a dockerd that is named by its ID has joined already.
 	named := st.Hostname == m.Name || m.Addr != "" && m.Hostname != "" && st.Hostname == m.Hostname
 	if st.State != StateLocked || named || st.Addr == host {
 		return nil
@@ -163,8 +162,8 @@ func (m Manager) refuseUnexpected(st Status) error {
 	return fmt.Errorf("%s at %s is the host %s, which is locked and does not report its swarm: %w", m.Name, m.Host, st.Hostname, ErrOtherSwarm)
 }
 
-// setAnswer records who answered on the peer's port. A certificate without a cluster ID
-// counts as ours, to be on the safe side.
+// setAnswer records which node answered on the peer's port. A certificate without a cluster ID counts
+// as ours, to be on the safe side.
 func (p *Peer) setAnswer(a Answer, clusterID string) {
 	if a.NodeID == "" {
 		return
@@ -183,8 +182,8 @@ func (p *Peer) setAnswer(a Answer, clusterID string) {
 // shows neither that our manager is running nor that it is dead.
 func (p Peer) foreign() bool { return p.Answer != nil && !p.Alive && p.AnswersAs == "" }
 
-// Replaced says that another voter of the log answers on the peer's port: its host
-// was reinstalled and joined again, and its old node still has a vote.
+// Replaced means that another voter of the log answers on the peer's port: its host was reinstalled
+// and joined again, and its old node still has a vote.
 func (p Peer) Replaced() bool { return !p.Alive && p.AnswersAs != "" }
 
 // resolveReplaced handles addresses that now belong to another voter: it marks the old
@@ -207,7 +206,7 @@ func (e *Evidence) resolveReplaced() {
 	}
 }
 
-// hostname returns the host name of a node, or its id if the log has no name.
+// hostname returns the host name of a node, or its ID if the log has no name.
 func (e *Evidence) hostname(nodeID string) string {
 	if n, ok := e.state.Object(raftlog.KindNode, nodeID); ok && n.Name != "" {
 		return n.Name
@@ -215,8 +214,8 @@ func (e *Evidence) hostname(nodeID string) string {
 	return nodeID
 }
 
-// Elsewhere are the managers of the log on other hosts: its other voters, the Origin, and
-// the one that a snapshot was taken from unless this is its host.
+// Elsewhere are the managers of the log on other hosts: its other voters, the Origin, and the manager
+// that a snapshot was taken from unless this is its host.
 func (e *Evidence) Elsewhere() []*Peer {
 	var all []*Peer
 	for i := range e.Peers {
@@ -245,7 +244,7 @@ func (e *Evidence) alive() []string {
 	return names
 }
 
-// revivable names the unreachable peers whose daemons run with their old log.
+// revivable names the unreachable peers whose dockerd processes run with their old log.
 func (e *Evidence) revivable(abandoned []string) []string {
 	var names []string
 	for _, m := range e.Managers {
@@ -255,12 +254,12 @@ func (e *Evidence) revivable(abandoned []string) []string {
 		}
 	}
 	for _, p := range e.Peers {
-		if p.wakable() && !e.isNamed(p.NodeID) && !e.hasExpired(p.NodeID) && !slices.Contains(abandoned, p.Hostname) && !slices.Contains(abandoned, p.NodeID) {
+		if p.revivable() && !e.isNamed(p.NodeID) && !e.hasExpired(p.NodeID) && !slices.Contains(abandoned, p.Hostname) && !slices.Contains(abandoned, p.NodeID) {
 			names = append(names, p.Hostname)
 		}
 	}
 	return names
 }
 
-// majority of the voters.
+// majority returns the number of voters that form a quorum.
 func (e *Evidence) majority() int { return quorum.Majority(len(e.Peers) + 1) }

@@ -13,19 +13,19 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// fakeManagers plays m1, m2 and m3 for the steps that need a swarm that serves. A
-// majority of running managers elects a leader.
+// fakeManagers simulates m1, m2 and m3 for the steps that need a swarm with a quorum. A majority of
+// running managers elects a leader.
 type fakeManagers struct {
 	key   unlock.Key
 	state map[string]string
 	nodes []Node
 	calls []string
 
-	portHeld string // the manager whose daemon cannot listen
-	joinsAs  string // the state that a join ends in, active if empty
-	join     Join   // what was asked last
-	boots    string // the manager whose host is booted while a write is looked for
-	proofs   int    // configs that were written and not removed
+	portHeld   string // the manager whose dockerd cannot listen
+	joinsAs    string // the state after a join, active if empty
+	join       Join   // the last request
+	boots      string // the manager whose host reboots during Witness
+	testWrites int    // configs that were written and not removed
 }
 
 func newFakeManagers(t *testing.T) *fakeManagers {
@@ -156,16 +156,16 @@ func (m fakeManager) Join(_ context.Context, j Join) error {
 func (m fakeManager) ManagerToken(context.Context) (string, error) { return "token", nil }
 
 func (m fakeManager) WriteProof(context.Context) (string, error) {
-	m.f.proofs++
+	m.f.testWrites++
 	return "proof", nil
 }
 
 func (m fakeManager) RemoveProofs(context.Context) error {
-	m.f.proofs = 0
+	m.f.testWrites = 0
 	return nil
 }
 
-// Witness tries until ctx ends, as the engine does. A locked manager sees no write.
+// Witness tries until ctx is done, like the real implementation. A locked manager sees no write.
 func (m fakeManager) Witness(ctx context.Context, write func(context.Context) (string, error)) error {
 	if m.f.boots == m.name {
 		m.f.boots, m.f.state[m.name] = "", StateLocked

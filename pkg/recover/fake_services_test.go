@@ -18,16 +18,16 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-// fakeScheduler plays the worst that swarmkit may do: it moves a task as soon as its node is
-// not ready, and prefers a node without its volume. A real one cannot be made to choose, or to
-// fail at a given write. It knows replicated services with one replica.
+// fakeScheduler simulates swarmkit's worst case: it moves a task as soon as its node is not ready, and
+// prefers a node without its volume. A real scheduler cannot be made to choose, or to fail at a given
+// write. It supports replicated services with one replica.
 type fakeScheduler struct {
 	mu sync.Mutex
 	workload.Swarm
 	volumes map[string]bool // HOST/NAME
 	broken  map[string]bool // services whose tasks are rejected
-	// mishaps are tasks that started on an empty volume, or that a constraint evicted.
-	mishaps []string
+	// violations are tasks that started on an empty volume, or that a constraint evicted.
+	violations []string
 
 	// refresh runs before each call to the swarm, and can fail it.
 	refresh func() error
@@ -75,7 +75,7 @@ func (f *fakeScheduler) schedule() {
 			if allows(s, n) {
 				continue
 			}
-			f.mishaps = append(f.mishaps, s.Name+" was evicted from "+n.Hostname)
+			f.violations = append(f.violations, s.Name+" was evicted from "+n.Hostname)
 		}
 		if next := f.place(s); next.State != old.State || next.NodeID != old.NodeID {
 			next.ID, next.Slot, next.Created = fmt.Sprint(len(f.Tasks)), old.Slot, old.Created.Add(1)
@@ -94,14 +94,14 @@ func (f *fakeScheduler) place(s workload.Service) workload.Task {
 		if t.NodeID, t.State, t.Error = n.ID, "running", ""; f.broken[s.Name] {
 			t.State, t.Error = "rejected", "No such image"
 		} else if len(s.LocalData()) > 0 && !f.volumes[n.Hostname+"/"+s.Mounts[0].Source] {
-			f.mishaps = append(f.mishaps, s.Name+" started empty on "+n.Hostname)
+			f.violations = append(f.violations, s.Name+" started empty on "+n.Hostname)
 			break
 		}
 	}
 	return t
 }
 
-// allows knows only constraints on node labels.
+// allows supports only constraints on node labels.
 func allows(s workload.Service, n workload.Node) bool {
 	return !slices.ContainsFunc(s.Constraints, func(c string) bool {
 		key, value, _ := strings.Cut(strings.TrimPrefix(c, "node.labels."), "==")
@@ -113,7 +113,7 @@ func (f *fakeScheduler) service(name string) *workload.Service {
 	return &f.Services[slices.IndexFunc(f.Services, func(s workload.Service) bool { return s.Name == name })]
 }
 
-// describe says where a service runs, and what is left of its hold.
+// describe returns where a service runs, and what is left of its hold.
 func (f *fakeScheduler) describe(name string) string {
 	s := f.service(name)
 	words := []string{"down"}
@@ -135,7 +135,7 @@ func (f *fakeScheduler) describe(name string) string {
 	case len(s.Labels)+len(s.Constraints)+s.MaxPerNode > 0:
 		words = append(words, fmt.Sprintf("with %v %v %d", s.Labels, s.Constraints, s.MaxPerNode))
 	}
-	return strings.Join(append(words, f.mishaps...), ", ")
+	return strings.Join(append(words, f.violations...), ", ")
 }
 
 func (f *fakeScheduler) want(t *testing.T, service, want string) {

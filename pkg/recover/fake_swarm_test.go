@@ -23,9 +23,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// fakeSwarm plays dockerd on the survivor and on the other hosts, as far as a recovery
-// sees them. It reads its objects from the directory that the recovery put in place, so
-// mistakes in that directory show. calls lists its effects.
+// fakeSwarm simulates dockerd on the survivor and on the other hosts, as far as a recovery sees them.
+// It reads its objects from the directory that the recovery put in place, so mistakes in that
+// directory show. calls lists its effects.
 type fakeSwarm struct {
 	t     testing.TB
 	swarm *fixture.Swarm
@@ -37,22 +37,22 @@ type fakeSwarm struct {
 	hook func(call string, after bool) error
 
 	down   bool
-	state  string // of the survivor, while it is up
+	state  string // the survivor's state while it is up
 	others map[string]*fakeDaemon
 	joined []Node
 	gone   []string // node objects that were removed
 
-	slowUnlock, slowForce time.Duration // how long the engine takes to load its log
+	slowUnlock, slowForce time.Duration // how long dockerd takes to load its log
 
-	services  []Service
-	updating  bool   // from when an update is asked for until it has ended
-	updateEnd string // how updates end, completed if empty
-	proofs    int    // configs that were written and not removed
-	later     []event
+	services   []Service
+	updating   bool   // from the request for an update until its end
+	updateEnd  string // the final state of updates, completed if empty
+	testWrites int    // configs that were written and not removed
+	later      []event
 
-	proving   sync.Mutex
-	proven    string // what lastProof is of
-	lastProof *snapshot.VerifiedDir
+	proving       sync.Mutex
+	verifiedFiles string // the directory contents that lastVerified belongs to
+	lastVerified  *snapshot.VerifiedDir
 }
 
 // event happens by itself, in the first call after its time.
@@ -67,7 +67,7 @@ func (s *fakeSwarm) after(d time.Duration, do func()) {
 
 func (s *fakeSwarm) settle() {
 	due := func(e event) bool { return !e.at.After(time.Now()) }
-	if !slices.ContainsFunc(s.later, due) { // several may be asked at once
+	if !slices.ContainsFunc(s.later, due) { // there may be concurrent calls
 		return
 	}
 	for _, e := range s.later {
@@ -170,14 +170,14 @@ func (s *fakeSwarm) verified() *snapshot.VerifiedDir {
 	now := s.swarm.Key.Reveal() + string(s.keyFile()) + filesIn(s.t, s.swarm.Dir)
 	s.proving.Lock()
 	defer s.proving.Unlock()
-	if s.proven == now {
-		return s.lastProof
+	if s.verifiedFiles == now {
+		return s.lastVerified
 	}
 	p, err := snapshot.VerifyDir(os.DirFS(s.swarm.Dir), s.swarm.Key)
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	s.proven, s.lastProof = now, p
+	s.verifiedFiles, s.lastVerified = now, p
 	return p
 }
 
@@ -250,7 +250,7 @@ func (s *fakeSwarm) Unlock(_ context.Context, key unlock.Key) error {
 		}
 		if s.slowUnlock > 0 {
 			time.Sleep(callTimeout)
-			s.state = StateError // until then, so that nobody reads the log again and again
+			s.state = StateError // until then, so that the log is not read repeatedly
 			s.after(s.slowUnlock-callTimeout, func() { s.state = StateActive })
 			return ErrUnlocking
 		}
@@ -259,10 +259,10 @@ func (s *fakeSwarm) Unlock(_ context.Context, key unlock.Key) error {
 	})
 }
 
-// callTimeout is the time limit of a call in package engine.
+// callTimeout is the timeout of a call in package engine.
 const callTimeout = time.Minute
 
-// ForceNewCluster refuses what the engine refuses, and locks the key again.
+// ForceNewCluster refuses what dockerd refuses, and locks the key again.
 func (s *fakeSwarm) ForceNewCluster(_ context.Context, r ForceRequest) error {
 	if timeout := max(callTimeout, r.Limit); s.slowForce > timeout {
 		time.Sleep(timeout)
@@ -317,16 +317,16 @@ func (s *fakeSwarm) Objects(context.Context) (map[string]Versions, error) {
 }
 
 func (s *fakeSwarm) WriteProof(context.Context) (string, error) {
-	s.proofs++
+	s.testWrites++
 	return "proof", s.leads()
 }
 
 func (s *fakeSwarm) RemoveProofs(context.Context) error {
-	s.proofs = 0
+	s.testWrites = 0
 	return s.leads()
 }
 
-// Witness of the survivor, which leads.
+// Witness runs on the survivor, which is the leader.
 func (s *fakeSwarm) Witness(ctx context.Context, write func(context.Context) (string, error)) error {
 	_, err := write(ctx)
 	return err
@@ -352,7 +352,7 @@ func (s *fakeSwarm) Services(context.Context) ([]Service, error) {
 	return slices.Clone(s.services), err
 }
 
-// ForceUpdate returns before the update begins, as the engine's does.
+// ForceUpdate returns before the update begins, as in dockerd.
 func (s *fakeSwarm) ForceUpdate(_ context.Context, id string) error {
 	return s.effect("update "+id, func() error {
 		for i := range s.services {
@@ -392,7 +392,7 @@ func (s *fakeSwarm) DressNode(_ context.Context, id string, labels map[string]st
 	return s.effect(fmt.Sprintf("dress %s %v %s", id, labels, availability), func() error { return nil })
 }
 
-// Probe implements Prober: nobody answers, unless peersBack is set.
+// Probe implements Prober: no manager answers, unless peersBack is set.
 func (s *fakeSwarm) Probe(_ context.Context, addrs []string) []Answer {
 	all := make([]Answer, len(addrs))
 	if s.peersBack {
@@ -403,18 +403,17 @@ func (s *fakeSwarm) Probe(_ context.Context, addrs []string) []Answer {
 	return all
 }
 
-// fakeDaemon plays dockerd on another host; it joins under the node id
-// new-NAME.
+// fakeDaemon simulates dockerd on another host; it joins under the node ID new-NAME.
 type fakeDaemon struct {
 	swarm *fakeSwarm
 	name  string
 	state string
-	id    string // its node id, if any
-	join  Join   // what it was asked
+	id    string // its node ID, if any
+	join  Join   // the join request that it received
 	down  bool
 
-	portHeld        bool   // is why it is in error
-	cluster, leader string // those of the swarm that it is in, if not of this one
+	portHeld        bool   // the cause of its error state
+	cluster, leader string // set if it is in another swarm
 }
 
 func (d *fakeDaemon) Status(context.Context) (Status, error) {

@@ -17,8 +17,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// NamedDaemon is a daemon that joins again: its host name in the swarm, its docker host
-// URL, and the connection.
+// NamedDaemon is a dockerd that joins again: its host name in the swarm, its Docker host URL, and the
+// connection.
 type NamedDaemon struct {
 	Name, Host string
 	Daemon     Daemon
@@ -30,30 +30,29 @@ type NamedDaemon struct {
 	IsEmptyDir func(ctx context.Context, path string) (bool, error)
 }
 
-// GatherOptions say where the evidence comes from.
+// GatherOptions specify where the evidence comes from.
 type GatherOptions struct {
 	Dir      string
 	Key      unlock.Key
 	Survivor Survivor
 	Managers []NamedDaemon
 	Prober   Prober
-	// DirUnverified says that a person typed Dir. Gather then waits for a slow daemon to
-	// name its own directory.
+	// DirUnverified means that the operator entered Dir. Gather then waits for a slow dockerd to
+	// report its own directory.
 	DirUnverified bool
 	// Addrs are the addresses of this host, empty if they are not known.
 	Addrs []netip.Addr
 	// Host identifies this host in the token, so that the token is of no use on another
 	// host.
 	Host string
-	// Advertise is the address in PlanOptions. Gather checks who answers there.
+	// Advertise is the address in PlanOptions. Gather checks which node answers at that address.
 	Advertise string
-	// ZoneLabel is the node label that holds the zone. Nodes without it are looked up by
-	// the usual labels.
+	// ZoneLabel is the node label that holds the zone. Nodes without it are looked up by the default
+	// labels.
 	ZoneLabel string
-	// Agents report on their managers and can stop their daemons. Nil if there are none.
+	// Agents report on their managers and can stop their dockerd processes. Nil if there are none.
 	Agents Agents
-	// Others returns positions of other managers that the operator brought here. Nil if
-	// there are none.
+	// Others returns positions of other managers that the operator supplied. Nil if there are none.
 	Others func() ([]Position, error)
 	// Snapshot replaces Dir if it is not nil.
 	Snapshot *SnapshotSource
@@ -65,12 +64,12 @@ type GatherOptions struct {
 	ProtectServices bool
 }
 
-// Gather reads the survivor's directory, asks its daemon and the named ones, and probes
-// every other voter. It changes nothing. Its errors are those of snapshot.VerifyDir. A daemon
+// Gather reads the survivor's directory, queries dockerd on the survivor and on the named hosts, and
+// probes every other voter. It changes nothing. Its errors are those of snapshot.VerifyDir. A dockerd
 // that does not answer is evidence, not an error.
 //
-// A leader that lost its quorum keeps writing to its log until it notices. Gather waits
-// for that, up to half a minute.
+// A leader that lost its quorum keeps writing to its log until it notices. Gather waits for that, up
+// to half a minute.
 func Gather(ctx context.Context, o GatherOptions) (*Evidence, error) {
 	e, err := gatherManagers(ctx, o)
 	if _, capable := o.Survivor.(ServiceEditor); err == nil && capable && o.ProtectServices {
@@ -84,7 +83,7 @@ func Gather(ctx context.Context, o GatherOptions) (*Evidence, error) {
 }
 
 func gatherManagers(ctx context.Context, o GatherOptions) (*Evidence, error) {
-	dir, err := filepath.Abs(o.Dir) // also removes a slash at the end
+	dir, err := filepath.Abs(o.Dir) // also removes a trailing slash
 	if err != nil {
 		return nil, fmt.Errorf("find %s: %w", o.Dir, err)
 	}
@@ -160,8 +159,8 @@ func (e *Evidence) setContents(p *snapshot.VerifiedDir) {
 	e.Workers = e.workers()
 }
 
-// readSettledLog reads the log again once nobody writes to it any more. A node that has
-// lost its leader stands for election, in a higher term than that of its last entry.
+// readSettledLog reads the log again once the writes have stopped. A node that has lost its leader
+// stands for election, in a higher term than its last entry.
 func (e *Evidence) readSettledLog(ctx context.Context, key unlock.Key) (verified *snapshot.VerifiedDir, err error) {
 	lost := !e.Leads && len(e.alive()) < e.majority()
 	running := e.hangs || e.Engine.State == StateActive || e.Engine.State == StatePending
@@ -177,8 +176,8 @@ func (e *Evidence) readSettledLog(ctx context.Context, key unlock.Key) (verified
 // after an election timeout, measured at 12 s (Docker 20.10.24).
 const stepDownTimeout = 30 * time.Second
 
-// querySurvivor asks the daemon for its state and for a leader. It gives a leader whose
-// peers are unreachable the time to notice.
+// querySurvivor asks dockerd for its state and for a leader. It gives a leader whose peers are
+// unreachable the time to notice.
 func (e *Evidence) querySurvivor(ctx context.Context, d Survivor) error {
 	status, err := d.Status(ctx)
 	if err != nil {

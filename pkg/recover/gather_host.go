@@ -14,12 +14,12 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 )
 
-// segmentSize is the space that the engine allocates in advance for its next log file
-// (etcd wal, SegmentSizeBytes).
+// segmentSize is the space that dockerd allocates in advance for its next log file (etcd wal,
+// SegmentSizeBytes).
 const segmentSize = 64 << 20
 
-// Room is the free space on the file system of the swarm directory, and the space that
-// the copies and the engine need, in bytes.
+// Room is the free space on the file system of the swarm directory, and the space that the copies and
+// dockerd need, in bytes.
 type Room struct {
 	Free   uint64 `json:"free"`
 	Needed uint64 `json:"needed"`
@@ -50,20 +50,20 @@ func freeSpaceAbove(dir string) (uint64, error) {
 	}
 }
 
-// checkOwnDir records whether this host's daemon uses another swarm directory than the
-// one that was read, and whether the directory can be renamed.
+// checkOwnDir records whether this host's dockerd uses another swarm directory than the one that was
+// read, and whether the directory can be renamed.
 func (e *Evidence) checkOwnDir(ctx context.Context, o GatherOptions) {
 	if err := durable.CheckRenamable(e.Dir); err != nil {
 		e.Fixed = err.Error()
 	}
 	st := e.Engine
-	if slow, ok := o.Survivor.(SlowStatuser); ok && e.hangs && o.DirUnverified { // as every daemon without a leader does
+	if slow, ok := o.Survivor.(SlowStatuser); ok && e.hangs && o.DirUnverified { // dockerd always hangs without a leader
 		st, _ = slow.PatientStatus(ctx) // if it stays unreachable, the run checks after the restart
 	}
 	e.OwnDir = st.dirOtherThan(e.Dir)
 }
 
-// dirOtherThan returns the daemon's swarm directory if it is known and is not dir.
+// dirOtherThan returns dockerd's swarm directory if it is known and is not dir.
 func (s Status) dirOtherThan(dir string) string {
 	own := filepath.Join(s.DataRoot, "swarm")
 	if s.DataRoot == "" || resolveLinks(own) == resolveLinks(pathInRoot(dir)) || isSameFile(own, dir) {
@@ -105,9 +105,8 @@ type Taken struct {
 	Answer Answer `json:"answer"`
 }
 
-// probeNewAddress checks who answers at this host's new address. If the swarm was already
-// recovered there, two managers would be one node. An answer from this host itself is its
-// own daemon.
+// probeNewAddress checks which node answers at this host's new address. If the swarm was already
+// recovered there, two managers would be one node. An answer from this host itself is its own dockerd.
 func (e *Evidence) probeNewAddress(ctx context.Context, p Prober, advertise string) {
 	addr, err := hostport.Parse(advertise, e.Contents.Address)
 	if advertise == "" || err != nil { // NewPlan reports that error

@@ -13,9 +13,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// A snapshot needs two copies, the opened one and the prepared one. Neither directory has
-// to exist yet.
-func TestGatherSeesRoom(t *testing.T) {
+// A snapshot needs two copies, the unpacked one and the prepared one. Neither directory has to exist
+// yet.
+func TestGatherMeasuresDiskSpace(t *testing.T) {
 	s := newFakeSwarm(t, fixture.Autolock)
 	one, err := nodedir.CopySize(os.DirFS(s.swarm.Dir))
 	if err != nil {
@@ -30,7 +30,7 @@ func TestGatherSeesRoom(t *testing.T) {
 	}
 }
 
-// answersAt plays a manager at one address.
+// answersAt simulates a manager at one address.
 type answersAt struct {
 	addr string
 	Answer
@@ -54,13 +54,13 @@ func TestProbeNewAddress(t *testing.T) {
 		snapshot       *Fetched
 		taken          bool
 	}{
-		"recovered elsewhere already":  {"id-m3", "", "10.0.0.9", &Fetched{}, true},
-		"another manager":              {"id-m1", "", "10.0.0.9", nil, true},
-		"nobody":                       {"", "", "10.0.0.9", &Fetched{}, false},
-		"its own, through a NAT":       {"id-m3", "id-m3", "10.0.0.9", nil, false},
-		"its own, silent otherwise":    {"id-m3", "", "10.0.0.9", nil, false},
-		"its own, of the swarm before": {"id-x", "", "10.0.0.3", &Fetched{}, false},
-		"no new address":               {"id-m1", "", "", nil, false},
+		"recovered elsewhere already":    {"id-m3", "", "10.0.0.9", &Fetched{}, true},
+		"another manager":                {"id-m1", "", "10.0.0.9", nil, true},
+		"nobody":                         {"", "", "10.0.0.9", &Fetched{}, false},
+		"its own, through a NAT":         {"id-m3", "id-m3", "10.0.0.9", nil, false},
+		"its own, unreachable otherwise": {"id-m3", "", "10.0.0.9", nil, false},
+		"its own, of the swarm before":   {"id-x", "", "10.0.0.3", &Fetched{}, false},
+		"no new address":                 {"id-m1", "", "", nil, false},
 	} {
 		e := &Evidence{Addrs: here, Snapshot: c.snapshot, Contents: snapshot.Contents{NodeID: "id-m3", Address: "10.0.0.8:2377"}}
 		e.Engine.NodeID = c.engine
@@ -71,7 +71,7 @@ func TestProbeNewAddress(t *testing.T) {
 	}
 }
 
-// A drill sees the directory of its closed host through /proc/PID/root.
+// A drill sees the directory of its sandbox through /proc/PID/root.
 func TestDirInAnotherRoot(t *testing.T) {
 	for dir, want := range map[string]string{
 		"/proc/24543/root/run/data/swarm": "/run/data/swarm", "/root/swarm": "/root/swarm", "/data/swarm": "/data/swarm",

@@ -20,8 +20,8 @@ import (
 // OtherHost describes a host that gets the node ID of the snapshot's manager although it is
 // known to be another host. It does not get that manager's labels and availability.
 type OtherHost struct {
-	// NodeID and Hostname identify the voter that this host was, and Reason says why it
-	// cannot keep that ID. All three are empty for a new host.
+	// NodeID and Hostname identify the voter that this host was, and Reason explains why it cannot
+	// keep that ID. All three are empty for a new host.
 	NodeID   string `json:"node_id,omitempty"`
 	Hostname string `json:"hostname,omitempty"`
 	Reason   string `json:"reason,omitempty"`
@@ -66,9 +66,9 @@ func (e *Evidence) identifyHost(o GatherOptions, opened fs.FS) error {
 	return e.readCertificates(opened)
 }
 
-// recognize returns the voter that this host was, and what shows that. The certificate comes
-// first, because it is on the same disk as the volumes. It asks no daemon: a run that was
-// interrupted with dockerd stopped must arrive at the same token.
+// recognize returns the voter that this host was, and the evidence for it. The certificate comes
+// first, because it is on the same disk as the volumes. recognize does not query dockerd: a run that
+// was interrupted with dockerd stopped must arrive at the same token.
 func (e *Evidence) recognize(o GatherOptions, addrs []netip.Addr) (voter raftlog.Member, by string) {
 	for _, sign := range []struct {
 		name    string
@@ -101,13 +101,13 @@ func (e *Evidence) staysManager(nodeID string) bool {
 	return err == nil && n != nil && n.Role == api.NodeRoleManager && n.Spec.DesiredRole == api.NodeRoleManager
 }
 
-// namesManager reports whether the operator says that the manager is on another host.
+// namesManager reports whether the operator specified that the manager is on another host.
 func namesManager(named []NamedDaemon, p Peer) bool {
 	return slices.ContainsFunc(named, func(d NamedDaemon) bool { return p.hasName(d.Name) })
 }
 
-// relabel records that this host is not the snapshot's host. It also changes the labels
-// in the state, so that the plan judges the services by the labels that they will find.
+// relabel records that this host is not the snapshot's host. It also changes the labels in the state,
+// so that the plan evaluates the services against the labels after the recovery.
 func (e *Evidence) relabel(h *OtherHost) error {
 	self := e.Contents.NodeID
 	node, err := e.state.Node(self)

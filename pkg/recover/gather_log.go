@@ -15,36 +15,36 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// Position says how far the log of a manager goes. All of it is stored unencrypted:
-// reading it needs no key, and it holds no secret.
+// Position describes where the log of a manager ends. All of it is stored unencrypted: reading it
+// needs no key, and it contains no secret.
 type Position struct {
 	Hostname  string `json:"hostname"`
 	ClusterID string `json:"cluster_id"`
 	NodeID    string `json:"node_id"`
 	Addr      string `json:"addr"`
-	// Term and Index are those of the last entry, Commit is the commit index on disk.
-	// Torn says that the last record is half written; it counts in neither. Damage says
-	// where a damaged log ends.
+	// Term and Index identify the last entry. Commit is the commit index on disk. Torn means that the
+	// last record is half written; that record is not counted. Damage describes where a damaged log
+	// ends.
 	Term   uint64 `json:"term"`
 	Index  uint64 `json:"index"`
 	Commit uint64 `json:"commit"`
 	Torn   bool   `json:"torn,omitempty"`
 	Damage string `json:"damage,omitempty"`
-	// Engine is what the daemon reported, EngineError why it did not answer. Stopped says
-	// that no daemon runs.
+	// Engine is what dockerd reported, EngineError why it did not answer. Stopped means that no
+	// dockerd runs.
 	Engine      Status `json:"engine"`
 	EngineError string `json:"engine_error,omitempty"`
 	Stopped     bool   `json:"stopped,omitempty"`
-	// Leads says that its API names a leader and a majority that it reaches. Hold says
-	// for which recovery the daemon is kept stopped, nil if it is not.
+	// Leads means that the manager's API lists a leader and a reachable majority. Hold is the recovery
+	// that keeps dockerd stopped, or nil.
 	Leads bool  `json:"leads,omitempty"`
 	Hold  *Hold `json:"hold,omitempty"`
 	// Addrs are the addresses of its host's interfaces, empty if they are not known.
 	Addrs []netip.Addr `json:"addrs,omitempty"`
-	// DataPath is the --data-path-addr that it joined with, the address of its overlay
+	// DataPath is the --data-path-addr that the manager joined with, the address of its overlay
 	// networks if that is not Addr.
 	DataPath string `json:"data_path,omitempty"`
-	// Listen is the --listen-addr that it joined with.
+	// Listen is the --listen-addr that the manager joined with.
 	Listen string    `json:"listen,omitempty"`
 	At     time.Time `json:"at"`
 }
@@ -85,7 +85,7 @@ func openAnyLog(dir string) (log *raftlog.Log, err error) {
 	return nil, err
 }
 
-// Ask adds what the daemon reports about itself.
+// Ask adds what dockerd reports about itself.
 func (p *Position) Ask(ctx context.Context, d Daemon) {
 	st, err := d.Status(ctx)
 	p.Engine = st
@@ -98,8 +98,8 @@ func (p *Position) Ask(ctx context.Context, d Daemon) {
 	p.Leads = err == nil && st.Control && hasLeader(ctx, d)
 }
 
-// HasQuorum reports whether the daemon has a leader and lists a majority as reachable. It
-// gives a daemon that has just lost its quorum the time to notice.
+// HasQuorum reports whether dockerd has a leader and lists a majority as reachable. It gives a dockerd
+// that has just lost its quorum the time to notice.
 func HasQuorum(ctx context.Context, d Daemon) bool {
 	st, err := statusOf(ctx, d)
 	return err == nil && st.Control && hasLeader(ctx, d)
@@ -131,7 +131,7 @@ func verifySurvivor(dir string, key unlock.Key) (*snapshot.VerifiedDir, *Damage,
 		return nil, nil, err
 	}
 	damage := verified.Log.Damage()
-	if damage == nil { // the first try met a write
+	if damage == nil { // the first attempt raced with a write
 		return verified, nil, nil
 	}
 	b, err := verified.Log.Beyond()

@@ -8,7 +8,7 @@ import (
 	"sync"
 )
 
-// queryManagers asks all daemons at once, because a host that is gone takes long to fail.
+// queryManagers asks all dockerd processes at once, because a host that is gone takes long to fail.
 func (e *Evidence) queryManagers(ctx context.Context, daemons []NamedDaemon) {
 	managers := make([]Manager, len(daemons))
 	positions := make([]*Position, len(daemons))
@@ -40,8 +40,8 @@ func (e *Evidence) queryManager(ctx context.Context, d NamedDaemon) (Manager, *P
 	return m, m.queryPosition(ctx, d)
 }
 
-// hasLeader reports whether the daemon has a leader. If the daemon lists no majority as
-// reachable, it may have lost its quorum just now and gets the time to notice.
+// hasLeader reports whether dockerd has a leader. If dockerd lists no majority as reachable, it may
+// have lost its quorum just now and gets the time to notice.
 func hasLeader(ctx context.Context, d Daemon) (leads bool) {
 	err := poll(ctx, stepDownTimeout, "the leader steps down", func() (bool, error) {
 		nodes, err := d.Nodes(ctx)

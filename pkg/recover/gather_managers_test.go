@@ -9,7 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-// The configured label comes first. A node without it gets its zone from a usual label.
+// The configured label comes first. A node without it gets its zone from a default label.
 func TestZone(t *testing.T) {
 	node := func(id string, labels map[string]string) *api.Node {
 		return &api.Node{ID: id, Spec: api.NodeSpec{Annotations: api.Annotations{Labels: labels}}}

@@ -44,7 +44,7 @@ func (e *Evidence) recentlyDemoted() ([]Worker, error) {
 	return all, nil
 }
 
-// demoted returns the host name of a node that was demoted lately.
+// demoted returns the host name of a node that was demoted recently.
 func (e *Evidence) demoted(id string) string {
 	if w, ok := find(e.Demoted, func(w Worker) bool { return w.NodeID == id }); ok {
 		return w.Hostname

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// RunningSwarm is a swarm other than the snapshot's, which this host's daemon leads or follows.
+// RunningSwarm is a swarm other than the snapshot's, which this host's dockerd leads or follows.
 type RunningSwarm struct {
 	ClusterID string `json:"cluster_id"`
 	// Nodes are the host names of its other nodes, and Services the names of its services.
@@ -17,12 +17,12 @@ type RunningSwarm struct {
 	Services []string `json:"services,omitempty"`
 }
 
-// isInOtherSwarm reports whether the daemon names another swarm than the one to recover.
+// isInOtherSwarm reports whether dockerd is in a swarm other than the one to recover.
 func (e *Evidence) isInOtherSwarm() bool {
 	return e.Engine.ClusterID != "" && e.Engine.ClusterID != e.Contents.ClusterID
 }
 
-// queryRunningSwarm asks what a recovery would displace.
+// queryRunningSwarm lists the nodes and services that a recovery would displace.
 func (e *Evidence) queryRunningSwarm(ctx context.Context, d Survivor) error {
 	if !e.Leads || !e.isInOtherSwarm() {
 		return nil

@@ -29,9 +29,9 @@ type Rewind struct {
 	Changes
 }
 
-// Changes are the objects that a rewind changes. Tasks do not count, because services
-// create them again, nor does what a swarm changes by itself. Back were removed since that
-// point, Lost were created since, Reverted were changed since.
+// Changes are the objects that a rewind changes. Tasks do not count, because services create them
+// again, nor do changes that the swarm makes by itself. Back were removed since that point, Lost were
+// created since, Reverted were changed since.
 type Changes struct {
 	Back     []ObjectRef `json:"back"`
 	Lost     []ObjectRef `json:"lost"`
@@ -45,7 +45,7 @@ type ObjectRef struct {
 	Name string       `json:"name,omitempty"`
 }
 
-// Changes compares the swarm after the rewind, then, with the swarm of now.
+// Changes compares the swarm after the rewind, then, with the current swarm.
 func (r Rewinding) Changes(then *raftlog.State) (Changes, error) {
 	all := Changes{Back: []ObjectRef{}, Lost: []ObjectRef{}, Reverted: []ObjectRef{}}
 	kinds := slices.DeleteFunc(raftlog.Kinds(), func(k raftlog.Kind) bool { return k == raftlog.KindTask })

@@ -16,9 +16,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-// HostNeeds is what services need on a host that takes part in a recovery, and may not find.
+// HostNeeds is what services need on a host that participates in a recovery, and may not find.
 type HostNeeds struct {
-	// NodeID is the node that the host was, and Name is what the host is called now.
+	// NodeID is the node that the host was, and Name is its current name.
 	NodeID string `json:"node_id"`
 	Name   string `json:"name"`
 	// Missing is what the host does not have. Unchecked is what could not be looked up.
@@ -57,8 +57,8 @@ func (e *Evidence) gatherServices(ctx context.Context, o GatherOptions) error {
 	return nil
 }
 
-// addOrphanedImages adds the images of managers that do not return. This host is the only one that
-// is sure to be there for their tasks.
+// addOrphanedImages adds the images of managers that do not return. This host is the only host that is
+// certain to be available for their tasks.
 func (e *Evidence) addOrphanedImages(own []workload.Requirement, byNode map[string][]workload.Requirement) []workload.Requirement {
 	for _, p := range e.Peers {
 		for _, r := range byNode[p.NodeID] {
@@ -102,13 +102,13 @@ func decodeWorkloads(s *raftlog.State) (workload.Swarm, error) {
 // inspector looks for volumes, paths and images on one host.
 type inspector struct {
 	nodeID, name string
-	editor       ServiceEditor // nil if the daemon does not answer
+	editor       ServiceEditor // nil if dockerd does not answer
 	// isEmptyDir is nil if the paths of the host cannot be seen.
 	isEmptyDir func(ctx context.Context, path string) (bool, error)
 	// dataRoot is the Docker directory, if this is the local host and the directory is known.
 	dataRoot string
-	// newDisk says that the manager's log is not on this host. Then an empty directory is more
-	// likely made by provisioning than the data of a service.
+	// newDisk means that the manager's log is not on this host. Then an empty directory is more likely
+	// made by provisioning than the data of a service.
 	newDisk bool
 }
 

@@ -15,8 +15,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// gatherWithoutLog collects the evidence that there is without a log. That is enough if
-// another manager reports a quorum. Otherwise it returns cause.
+// gatherWithoutLog collects the evidence that is available without a log. That is enough if another
+// manager reports a quorum. Otherwise it returns cause.
 func (e *Evidence) gatherWithoutLog(ctx context.Context, o GatherOptions, cause error) (*Evidence, error) {
 	if errors.Is(cause, unlock.ErrLocked) || errors.Is(cause, unlock.ErrWrongKey) || errors.Is(cause, context.Canceled) {
 		return nil, cause
@@ -55,8 +55,8 @@ func (e *Evidence) findServing(ctx context.Context, o GatherOptions) {
 	}
 }
 
-// awaitStableServing gives the leader the time to find out which of two voters with one
-// address is gone. It returns nil if that stays open.
+// awaitStableServing gives the leader the time to find out which of two voters with one address is
+// gone. It returns nil if the list stays ambiguous.
 func awaitStableServing(ctx context.Context, d NamedDaemon, clusterID string) (s *Serving) {
 	err := poll(ctx, goneTimeout, "one voter of each address is down", func() (bool, error) {
 		s = readServing(ctx, d, clusterID)
@@ -77,8 +77,8 @@ func readStableServing(ctx context.Context, d NamedDaemon, clusterID string) *Se
 	return s
 }
 
-// readServing returns the swarm as the daemon lists it. It returns nil if the daemon is
-// in another swarm, or lists no leader or no majority.
+// readServing returns the swarm as dockerd lists it. It returns nil if dockerd is in another swarm, or
+// lists no leader or no majority.
 func readServing(ctx context.Context, d NamedDaemon, clusterID string) *Serving {
 	st, err := d.Daemon.Status(ctx)
 	if err != nil || !st.Control || clusterID != "" && st.ClusterID != "" && st.ClusterID != clusterID {
@@ -121,8 +121,8 @@ func (s *Serving) isAmbiguous() bool {
 	return false
 }
 
-// identity returns the cluster ID and the node ID of this host, from the log, its
-// certificate or its daemon. An unknown ID is empty.
+// identity returns the cluster ID and the node ID of this host, from the log, its certificate or its
+// dockerd. An unknown ID is empty.
 func (e *Evidence) identity() (clusterID, nodeID string) {
 	if e.Contents.NodeID != "" {
 		return e.Contents.ClusterID, e.Contents.NodeID

@@ -57,9 +57,9 @@ type Fetched struct {
 	Engine   string    `json:"engine,omitempty"`
 	// Replayed is nil if the swarm comes back as it was at Created.
 	Replayed *snapshot.Replayed `json:"replayed,omitempty"`
-	// Manager is the manager that this host becomes. The snapshot was taken from it, unless
-	// TakenFrom is set. Then RecognizedBy says what shows that this host was Manager, and
-	// Evidence.Contents has the IDs and the address of Manager.
+	// Manager is the manager that this host becomes. The snapshot was taken from it, unless TakenFrom
+	// is set. Then RecognizedBy is the evidence that this host was Manager, and Evidence.Contents has
+	// the IDs and the address of Manager.
 	Manager      Peer   `json:"manager"`
 	TakenFrom    *Peer  `json:"taken_from,omitempty"`
 	RecognizedBy string `json:"recognized_by,omitempty"`
@@ -67,7 +67,7 @@ type Fetched struct {
 	OtherHost *OtherHost `json:"other_host,omitempty"`
 	// Notes name snapshots that were not chosen and may be newer.
 	Notes []string `json:"notes,omitempty"`
-	// Here says that this host has the manager's address.
+	// Here means that this host has the manager's address.
 	Here bool `json:"here"`
 	// Local is the log that is already in the target directory, LocalError why it cannot
 	// be read. LocalCluster is the swarm of that directory, which may be a worker's. It
@@ -76,7 +76,7 @@ type Fetched struct {
 	LocalError   string    `json:"local_error,omitempty"`
 	LocalCluster string    `json:"local_cluster,omitempty"`
 	// Running is set if this host is a manager of another swarm that has a leader. The token does not
-	// depend on it, because an interrupted run may have stopped the daemon.
+	// depend on it, because an interrupted run may have stopped dockerd.
 	Running *RunningSwarm `json:"running_swarm,omitempty"`
 }
 

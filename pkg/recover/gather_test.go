@@ -59,7 +59,7 @@ func TestGather(t *testing.T) {
 }
 
 // An acknowledged write beyond the commit index is listed by name, without its contents.
-func TestGatherTellsTheTail(t *testing.T) {
+func TestGatherReportsTheTail(t *testing.T) {
 	bubble(t, "tail", func(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)
 		e := gather(t, s.options("", PlanOptions{}).Gather)
@@ -76,7 +76,7 @@ func TestGatherTellsTheTail(t *testing.T) {
 	})
 }
 
-// The path of the directory is cleaned, so that the plan always holds the same name.
+// The path of the directory is cleaned, so that the plan always has the same name.
 func TestGatherCleansTheDirectory(t *testing.T) {
 	s := newFakeSwarm(t, fixture.Autolock)
 	t.Chdir(filepath.Dir(s.swarm.Dir))
@@ -114,7 +114,7 @@ func TestGatherProbes(t *testing.T) {
 		second := e.Peers[1].NodeID
 		o.Prober = answers{second, ""}
 		if e := gather(t, o); e.Peers[0].Alive || !e.Peers[0].Replaced() || !e.Peers[1].Alive {
-			t.Errorf("the old self of a host that was reinstalled: %+v", e.Peers)
+			t.Errorf("the old node of a host that was reinstalled: %+v", e.Peers)
 		}
 		o.Prober = answers{"", ""}
 		if e := gather(t, o); e.Peers[0].Alive || e.Peers[1].Alive || e.Peers[1].AnswersAs != "" {
@@ -132,7 +132,7 @@ func (h fixedProber) Probe(_ context.Context, addrs []string) []Answer {
 
 // A manager of another swarm at a voter's address is reported, but does not count as
 // alive. A certificate without a swarm may be one of ours and counts.
-func TestGatherTellsSwarmsApart(t *testing.T) {
+func TestGatherDistinguishesSwarms(t *testing.T) {
 	bubble(t, "answers", func(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)
 		o := s.options("", PlanOptions{}).Gather
@@ -150,7 +150,7 @@ func TestGatherTellsSwarmsApart(t *testing.T) {
 	})
 }
 
-// A named daemon reports whether it has a leader, and its host reports its log.
+// A named dockerd reports whether it has a leader, and its host reports its log.
 func TestGatherAsksManagers(t *testing.T) {
 	bubble(t, "asked", func(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)
@@ -175,7 +175,7 @@ func TestGatherAsksManagers(t *testing.T) {
 	})
 }
 
-// leading plays a survivor that lists a leader until the given time.
+// leading simulates a survivor that lists a leader until the given time.
 type leading struct {
 	*fakeSwarm
 	until time.Time
@@ -218,7 +218,7 @@ func TestGatherWaitsForAStaleLeader(t *testing.T) {
 	}
 }
 
-// hanging plays a survivor that accepts a request and never answers.
+// hanging simulates a survivor that accepts a request and never answers.
 type hanging struct{ *fakeSwarm }
 
 func (hanging) Status(context.Context) (Status, error) {

@@ -42,8 +42,8 @@ func (r *run) rejoin(ctx context.Context, name string) error {
 	return r.removeStaleNodes(ctx, Node{ID: st.NodeID, Hostname: name})
 }
 
-// awaitNodeID returns the status of a daemon that participates, once it reports its node
-// id. During an election that can take a while.
+// awaitNodeID returns the status of a dockerd that participates, once it reports its node ID. During
+// an election that can take a while.
 func awaitNodeID(ctx context.Context, name string, d Daemon) (st Status, err error) {
 	err = poll(ctx, leaderTimeout, name+" reports its node ID", func() (bool, error) {
 		var statusErr error
@@ -53,8 +53,7 @@ func awaitNodeID(ctx context.Context, name string, d Daemon) (st Status, err err
 	return st, err
 }
 
-// joinOnce joins the daemon, unless it has joined already, and waits until it has caught
-// up.
+// joinOnce joins the host, unless it has joined already, and waits until it has caught up.
 func (r *run) joinOnce(ctx context.Context, m Manager, d Daemon) error {
 	st, err := r.awaitDaemon(ctx, m, d)
 	if err != nil {
@@ -65,8 +64,8 @@ func (r *run) joinOnce(ctx context.Context, m Manager, d Daemon) error {
 		return err
 	}
 	if !joined {
-		// A held daemon may answer, for example after a reboot. Unless it is released, its
-		// agent would stop it.
+		// A held dockerd may answer, for example after a reboot. Unless it is released, its agent
+		// would stop it.
 		if r.releaseHeld(ctx, m) {
 			if st, err = r.awaitDaemon(ctx, m, d); err != nil {
 				return err
@@ -109,8 +108,8 @@ func (r *run) join(ctx context.Context, m Manager, d Daemon, st Status) error {
 	return nil
 }
 
-// managerToken returns errLeaderless if the daemon that has just left took the quorum with it: it
-// may have rejoined by itself at that time.
+// managerToken returns errLeaderless if the dockerd that has just left was needed for the quorum: it
+// may have rejoined by itself just before.
 func (r *run) managerToken(ctx context.Context) (string, error) {
 	if err := r.pollNodes(ctx, "the survivor lists its nodes", func([]Node) (bool, error) { return true, nil }); err != nil {
 		return "", err
@@ -125,7 +124,7 @@ func (r *run) hasJoined(ctx context.Context, m Manager, st Status) (joined bool,
 	err = poll(ctx, leaderTimeout, "the survivor lists its nodes", func() (bool, error) {
 		nodes, err := r.nodes(ctx)
 		if err != nil {
-			return false, nil //nolint:nilerr // a joining voter may briefly cost the leader its seat
+			return false, nil //nolint:nilerr // a joining voter may briefly leave the swarm without a leader
 		}
 		joined = slices.ContainsFunc(nodes, func(n Node) bool {
 			return (isNode(n, m, st) || r.joinsAs(n, m, st)) && r.plan().duplicateOf(nodes, n) == ""
@@ -138,10 +137,10 @@ func (r *run) hasJoined(ctx context.Context, m Manager, st Status) (joined bool,
 	return joined, err
 }
 
-// isNode reports whether n is the daemon as a member. It has a new node id, or its old
-// one and a vote if it found its way back by itself. The old id without a vote is only a
-// remnant of the lost manager. A locked daemon does not report its id; then the host name
-// decides, or the address, because the name appears last.
+// isNode reports whether n is the node of this dockerd. That node has a new node ID, or its old one
+// and a vote if it rejoined by itself. The old ID without a vote is only a remnant of the lost
+// manager. A locked dockerd does not report its ID; then the host name decides, or the address,
+// because the name appears last.
 func isNode(n Node, m Manager, st Status) bool {
 	if st.NodeID == "" {
 		return n.Voter && (n.Hostname == m.Name || n.Addr != "" && n.Addr == m.Addr)
@@ -154,7 +153,7 @@ func (r *run) awaitReachable(ctx context.Context, m Manager, d Daemon) error {
 	var st Status
 	lastLeader, timeout := time.Now(), leaderTimeout+r.loadTimeout()
 	err := poll(ctx, r.o.Wait, m.Name+" is Reachable", func() (bool, error) {
-		nodes, nodesErr := r.nodes(ctx) // first, as this unlocks the survivor, which the joining daemon may wait for
+		nodes, nodesErr := r.nodes(ctx) // first, as this unlocks the survivor, which the joining dockerd may wait for
 		if nodesErr == nil {
 			lastLeader = time.Now()
 		}
@@ -170,7 +169,7 @@ func (r *run) awaitReachable(ctx context.Context, m Manager, d Daemon) error {
 			return false, unlockDaemon(ctx, d, r.o.Gather.Key)
 		}
 		if st.PortHeld {
-			return false, fmt.Errorf("join %s: dockerd failed: %w", m.Name, st.failure())
+			return false, fmt.Errorf("join %s: %w: %w", m.Name, errDockerdFailed, st.failure())
 		}
 		member := slices.ContainsFunc(nodes, func(n Node) bool { return isNode(n, m, st) })
 		if failed.exceeds(st.State == StateError && !member, joinErrorTimeout) {
@@ -185,8 +184,8 @@ func (r *run) awaitReachable(ctx context.Context, m Manager, d Daemon) error {
 	return r.explainMissingCA(err, st)
 }
 
-// explainMissingCA adds ErrCAUnavailable to a timeout if the daemon still waits for a
-// certificate from an external CA.
+// explainMissingCA adds ErrCAUnavailable to a timeout if dockerd still waits for a certificate from an
+// external CA.
 func (r *run) explainMissingCA(err error, st Status) error {
 	c := r.plan().Evidence.Certificate
 	if !errors.Is(err, ErrTimeout) || !c.ExternalCA && !c.AsksOutside || st.State != StatePending || st.NodeID != "" {
@@ -206,8 +205,8 @@ func (r *run) namedManager(name string) (Manager, Daemon, error) {
 	return Manager{}, nil, fmt.Errorf("the plan rejoins %s, but its Docker host is %w", name, ErrNotSpecified)
 }
 
-// retryInterval is the pause between two tries to reach an unreachable dockerd. Over ssh each try
-// is a login.
+// retryInterval is the pause between two attempts to reach an unreachable dockerd. Over ssh each
+// attempt is a login.
 const retryInterval = time.Second
 
 func (r *run) awaitDaemon(ctx context.Context, m Manager, d Daemon) (st Status, err error) {
@@ -250,7 +249,7 @@ func (r *run) replaceNode(ctx context.Context, m Manager, st Status) error {
 	return r.removeNode(ctx, m.NodeID)
 }
 
-// inherit gives a node the labels, the availability and the constraints of one from before.
+// inherit gives a node the labels, the availability and the constraints of an old node.
 func (r *run) inherit(ctx context.Context, oldID, newID string) error {
 	old, err := r.oldNode(oldID)
 	if err != nil {
@@ -267,8 +266,8 @@ func (r *run) inherit(ctx context.Context, oldID, newID string) error {
 func availability(n *api.Node) string { return strings.ToLower(n.Spec.Availability.String()) }
 
 // removeUnreachablePeers removes the node objects of old voters that were unreachable. It keeps those
-// that are voters again: a manager that was only cut off finds its way back by itself and
-// needs its node object for that. So does a manager that keeps its node ID.
+// that are voters again: a manager that was only partitioned rejoins by itself and needs its node
+// object for that. So does a manager that keeps its node ID.
 func (r *run) removeUnreachablePeers(ctx context.Context) error {
 	for _, p := range r.plan().Evidence.Peers {
 		if r.plan().keeps(p.NodeID) || p.Alive && !slices.Contains(r.plan().NewIDs, p.NodeID) {

@@ -8,8 +8,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/hostport"
 )
 
-// dataPath returns the --data-path-addr of another manager, as its host or its agent
-// reported it. It is empty if there is none or nobody reported it.
+// dataPath returns the --data-path-addr of another manager, as its host or its agent reported it. It
+// is empty if there is none or it was not reported.
 func (e *Evidence) dataPath(nodeID string) string {
 	return e.reported(nodeID, func(p Position) string { return p.DataPath })
 }
@@ -33,8 +33,8 @@ func listenAgain(was, from, to string, own []netip.Addr) string {
 	return ""
 }
 
-// warnListen warns if a manager will listen on all interfaces, although it had a fixed
-// --listen-addr. If nobody reports on it, this host's manager is the best guess.
+// warnListen warns if a manager will listen on all interfaces, although it had a fixed --listen-addr.
+// Without a report about that manager, this host's manager is the best guess.
 func (p *Plan) warnListen(name, nodeID, addr string) {
 	e := &p.Evidence
 	was := cmp.Or(e.reported(nodeID, func(p Position) string { return p.Listen }), e.listen)
@@ -43,7 +43,7 @@ func (p *Plan) warnListen(name, nodeID, addr string) {
 	}
 }
 
-// reported returns the first value that anybody reports about a manager.
+// reported returns the first reported value for a manager.
 func (e *Evidence) reported(nodeID string, field func(Position) string) string {
 	for _, p := range e.reports(nodeID) {
 		if text := field(p); text != "" {
@@ -53,7 +53,7 @@ func (e *Evidence) reported(nodeID string, field func(Position) string) string {
 	return ""
 }
 
-// reports returns what its host and its agent report about a manager.
+// reports returns the reports about a manager from its host and its agent.
 func (e *Evidence) reports(nodeID string) []Position {
 	all := slices.Clone(e.Others)
 	for _, p := range e.Elsewhere() {

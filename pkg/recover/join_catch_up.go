@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// ErrCatchingUp is in the tree of the error of Daemon.Witness if the daemon's copy of the
-// swarm changes but does not hold the write yet. The daemon is slow, not stuck.
+// ErrCatchingUp is in the tree of the error of Daemon.Witness if dockerd's copy of the swarm changes
+// but does not contain the write yet. dockerd is slow, not stuck.
 var ErrCatchingUp = errors.New("the manager is still catching up")
 
 // minSendRate is the rate in bytes a second below which a leader stops sending its
@@ -19,25 +19,25 @@ var ErrCatchingUp = errors.New("the manager is still catching up")
 // The receiver shows nothing until it has the whole snapshot.
 const minSendRate = 2 << 20
 
-// witnessTimeout bounds one try to see a new write. After each try the daemon is checked: its
+// witnessTimeout bounds one attempt to see a new write. After each attempt dockerd is checked: its
 // host may have rebooted, and then it needs its unlock key.
 const witnessTimeout = 30 * time.Second
 
-// catchUp waits until the daemon's own log holds a new write. takesPart waits until the
-// daemon is a reachable voter, and returns the daemon that accepts writes. ErrStuck means
-// that writes were accepted and nothing shows that the daemon makes progress.
-func (r *run) catchUp(ctx context.Context, name string, d Daemon, takesPart func() (Survivor, error)) error {
+// catchUp waits until dockerd's own log contains a new write. awaitVoter waits until dockerd is a
+// reachable voter, and returns the dockerd that accepts writes. ErrStuck means that writes were
+// accepted and nothing shows that dockerd makes progress.
+func (r *run) catchUp(ctx context.Context, name string, d Daemon, awaitVoter func() (Survivor, error)) error {
 	var witnessErr error
 	stall := stallDetector{timeout: r.stallTimeout()}
 	err := poll(ctx, r.o.Wait, name+" has caught up", func() (bool, error) {
-		writer, err := takesPart()
+		writer, err := awaitVoter()
 		if err != nil {
 			return false, err
 		}
 		counted := &countedWriter{Survivor: writer}
 		began := time.Now()
 		witnessErr = awaitWriteWithin(ctx, witnessTimeout, name, d, counted)
-		if witnessErr != nil && stall.ends(counted.taken > 0, witnessErr, r.logEnd(ctx, name), time.Since(began)) {
+		if witnessErr != nil && stall.observe(counted.taken > 0, witnessErr, r.logEnd(ctx, name), time.Since(began)) {
 			return false, fmt.Errorf("%s: %w: its log has received no write in the last %s", name, ErrStuck, stall.elapsed.Round(time.Second))
 		}
 		return witnessErr == nil, nil
@@ -61,16 +61,15 @@ func (w *countedWriter) WriteProof(ctx context.Context) (string, error) {
 	return id, err
 }
 
-// stallDetector measures how long a daemon has shown no progress, and remembers where its
-// log ended.
+// stallDetector measures how long a dockerd has shown no progress, and remembers where its log ended.
 type stallDetector struct {
 	elapsed, timeout time.Duration
 	end              logEnd
 }
 
-// ends evaluates one more try and reports whether the daemon is stuck. A try without an
-// accepted write, or one that could not be observed, proves nothing.
-func (s *stallDetector) ends(taken bool, witnessErr error, end logEnd, took time.Duration) bool {
+// observe evaluates one more attempt and reports whether dockerd is stuck. An attempt is inconclusive
+// if no write was accepted, or if it could not be observed.
+func (s *stallDetector) observe(taken bool, witnessErr error, end logEnd, took time.Duration) bool {
 	stalled := taken && errors.Is(witnessErr, ErrTimeout) && !errors.Is(witnessErr, ErrCatchingUp) && end == s.end
 	s.end = end
 	if !stalled {
@@ -97,8 +96,8 @@ func (r *run) logEnd(ctx context.Context, name string) logEnd {
 	return logEnd{}
 }
 
-// stallTimeout returns how long a daemon may show no progress: the time to send it the
-// whole log. The leader's log is about as large as the one on this host.
+// stallTimeout returns how long a dockerd may show no progress: the time to send it the whole log. The
+// leader's log is about as large as the one on this host.
 func (r *run) stallTimeout() time.Duration {
 	bytes := max(logBytes(r.plan().Evidence.Dir), logBytes(r.asideDir()))
 	return max(stuckTimeout, witnessTimeout+time.Duration(bytes/minSendRate)*time.Second)

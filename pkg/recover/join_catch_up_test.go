@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// stalledDaemon plays m1 with a copy of the swarm that shows no new write until a given time
-// and number of joins. A real engine cannot be brought into that state quickly enough.
+// stalledDaemon simulates m1 with a copy of the swarm that shows no new write until a given time and
+// number of joins. A real dockerd cannot be brought into that state quickly enough.
 type stalledDaemon struct {
 	*fakeDaemon
 	until time.Time
@@ -76,7 +76,7 @@ func stalledCase(t *testing.T) (*run, *fakeSwarm, *stalledDaemon) {
 
 // A manager that is active and reachable but shows no new write has to join again. A slow
 // one only needs more time.
-func TestRejoinOfAManagerThatStandsStill(t *testing.T) {
+func TestRejoinOfAStalledManager(t *testing.T) {
 	const slow = 3 * stuckTimeout
 	position := func(r *run, index func() uint64) {
 		r.o.Gather.Managers[0].Position = func(context.Context) (*Position, error) { return &Position{Index: index()}, nil }
@@ -99,7 +99,7 @@ func TestRejoinOfAManagerThatStandsStill(t *testing.T) {
 			d.until = time.Now().Add(slow)
 			position(r, func() uint64 { return uint64(time.Now().Unix()) })
 		}, joinedOnce, nil},
-		{"silent for less", func(_ *run, _ *fakeSwarm, d *stalledDaemon) { d.until = time.Now().Add(stuckTimeout * 2 / 3) }, joinedOnce, nil},
+		{"stalled for less", func(_ *run, _ *fakeSwarm, d *stalledDaemon) { d.until = time.Now().Add(stuckTimeout * 2 / 3) }, joinedOnce, nil},
 		{"no write is taken", func(r *run, s *fakeSwarm, d *stalledDaemon) {
 			d.until = time.Now().Add(slow)
 			r.o.Gather.Survivor = fullSwarm{quickly(s), d.until}
@@ -116,10 +116,10 @@ func TestRejoinOfAManagerThatStandsStill(t *testing.T) {
 				t.Errorf("calls %s, want %s", got, c.want)
 			}
 			if took := time.Since(began); s.count("demote") > 0 && (took < stuckTimeout || took > longWait) {
-				t.Errorf("given up after %s", took)
+				t.Errorf("timed out after %s", took)
 			}
-			if s.proofs > 0 {
-				t.Errorf("%d proofs are left", s.proofs)
+			if s.testWrites > 0 {
+				t.Errorf("%d test writes are left", s.testWrites)
 			}
 		})
 	}
@@ -146,7 +146,7 @@ func TestRejoinAfterAnotherJoinThatIsStuck(t *testing.T) {
 	})
 }
 
-// stalledManager plays m2 in a swarm that serves. It shows no write until it joins again.
+// stalledManager simulates m2 in a swarm with a quorum. It shows no write until it joins again.
 type stalledManager struct{ fakeManager }
 
 func (m stalledManager) Witness(ctx context.Context, write func(context.Context) (string, error)) error {
@@ -160,7 +160,7 @@ func (m stalledManager) Witness(ctx context.Context, write func(context.Context)
 	return context.Cause(ctx)
 }
 
-func TestJoinAnewOfAManagerThatStandsStill(t *testing.T) {
+func TestJoinAsNewOfAStalledManager(t *testing.T) {
 	bubble(t, "active and reachable", func(t *testing.T) {
 		f := newFakeManagers(t)
 		f.rejoined("m2", StateActive)
@@ -175,8 +175,8 @@ func TestJoinAnewOfAManagerThatStandsStill(t *testing.T) {
 			t.Error(err)
 		}
 		f.wantCalls(t, "demote new-m2, remove new-m2, leave m2, join m2")
-		if f.proofs > 0 {
-			t.Errorf("%d proofs are left", f.proofs)
+		if f.testWrites > 0 {
+			t.Errorf("%d test writes are left", f.testWrites)
 		}
 	})
 }

@@ -14,13 +14,12 @@ import (
 // errReopened means that an earlier step has to run again before the others.
 var errReopened = errors.New("an earlier step must run again")
 
-// duplicateOf returns the promoted worker that holds the vote of another node n, or an empty
-// string. The vote is at the worker's address, and the worker's own node is away.
+// duplicateOf returns the promoted worker that holds the vote of another node n, or an empty string.
+// The vote is at the worker's address, and the worker's own node is unavailable.
 //
-// This happens when the leader dies while the worker's certificate is renewed. The
-// managers forward the request, and each names the previous one as the sender (swarmkit
-// ca/forward.go). After two hops the worker gets the certificate of a manager and takes
-// its place in raft (Docker 26.1.5 and 28.5.2).
+// This happens when the leader dies while the worker's certificate is renewed. The managers forward
+// the request, and each names the previous one as the sender (swarmkit ca/forward.go). After two hops
+// the worker gets the certificate of a manager and takes its place in raft (Docker 26.1.5 and 28.5.2).
 func (p *Plan) duplicateOf(nodes []Node, n Node) (worker string) {
 	for _, name := range p.promoted() {
 		if slices.ContainsFunc((&Serving{Nodes: nodes}).nodesNamed(name), n.isVoteOf) {
@@ -30,8 +29,7 @@ func (p *Plan) duplicateOf(nodes []Node, n Node) (worker string) {
 	return ""
 }
 
-// isVoteOf reports whether the vote of n is at the address of the other node, which is
-// away.
+// isVoteOf reports whether the vote of n is at the address of the other node, which is unavailable.
 func (n Node) isVoteOf(other Node) bool {
 	host, _ := hostport.Split(n.Addr)
 	return n.Voter && host != "" && other.ID != n.ID && other.Host == host && !other.Ready
@@ -60,7 +58,7 @@ func (r *run) resolveDuplicates(ctx context.Context, nodes []Node) error {
 	return nil
 }
 
-// managerOf returns the named manager whose daemon has that node id, or an empty string.
+// managerOf returns the named manager whose dockerd has that node ID, or an empty string.
 func (r *run) managerOf(ctx context.Context, id string) string {
 	for _, d := range r.o.Gather.Managers {
 		if st, err := statusOf(ctx, d.Daemon); err == nil && st.NodeID == id {
@@ -93,8 +91,8 @@ func (p *Plan) duplicateInLog(s *raftlog.State, voter raftlog.Member) (worker st
 	return p.duplicateOf(nodes, Node{ID: voter.NodeID, Addr: voter.Addr, Voter: true})
 }
 
-// dropDuplicate makes the survivor the only member again. The survivor holds every write that
-// a swarm of two has acknowledged. The worker has the other vote but no log for it.
+// dropDuplicate makes the survivor the only member again. The survivor has every write that a swarm of
+// two has acknowledged. The worker has the other vote but no log for it.
 func (r *run) dropDuplicate(ctx context.Context, worker string, voter raftlog.Member) error {
 	if m := r.managerOf(ctx, voter.NodeID); m != "" { // it may already have left
 		if err := r.reopen(m, voter.NodeID, worker); err != nil {

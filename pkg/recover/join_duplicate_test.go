@@ -26,7 +26,7 @@ func TestDuplicateOf(t *testing.T) {
 	}
 }
 
-// During its promotion w1 gets the node id under which m1 has joined.
+// During its promotion w1 gets the node ID under which m1 has joined.
 func TestResolveDuplicates(t *testing.T) {
 	bubble(t, "the worker keeps the id", func(t *testing.T) {
 		r, s, m1 := rejoinCase(t)
@@ -69,7 +69,7 @@ func TestResolveDuplicates(t *testing.T) {
 	})
 }
 
-// In a swarm that serves, the plan has no step that joined m1.
+// In a swarm with a quorum, the plan has no step that joined m1.
 func TestDuplicateOfAnother(t *testing.T) {
 	bubble(t, "told", func(t *testing.T) {
 		r, s, m1 := rejoinCase(t)
@@ -83,7 +83,7 @@ func TestDuplicateOfAnother(t *testing.T) {
 }
 
 // The worker with the vote of m1 has crashed, and the quorum is lost.
-func TestWakeWithoutDuplicate(t *testing.T) {
+func TestRestartWithoutDuplicate(t *testing.T) {
 	bubble(t, "no leader", func(t *testing.T) {
 		r, s := aloneCase(t)
 		r.journal.Plan.Steps = append(r.journal.Plan.Steps, Step{Kind: StepPromote, Target: "w1"})

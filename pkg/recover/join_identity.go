@@ -14,9 +14,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 )
 
-// A daemon that finds a valid certificate in its swarm directory joins under that certificate's
-// node ID (swarmkit node/node.go, loadSecurityConfig). So a manager keeps its ID if its node object
-// stays, and it gets a new certificate for that ID between leaving and joining.
+// A dockerd that finds a valid certificate in its swarm directory joins under that certificate's node
+// ID (swarmkit node/node.go, loadSecurityConfig). So a manager keeps its ID if its node object stays,
+// and it gets a new certificate for that ID between leaving and joining.
 
 // errIDLost is the cause when a manager gets a new ID although the plan kept the old one.
 var errIDLost = errors.New("cannot keep its node ID")
@@ -26,13 +26,13 @@ func (r *run) keepsID(id string) bool {
 	return r.plan().keeps(id) && !slices.Contains(r.journal.LostIDs, id)
 }
 
-// isCertified reports whether a daemon with this node ID has it from this run, not from its old
+// isCertified reports whether a dockerd with this node ID has it from this run, not from its old
 // directory.
 func (r *run) isCertified(id string) bool {
 	return r.keepsID(id) && slices.Contains(r.journal.Certified, id)
 }
 
-// joinsAs reports whether the daemon is joining, or has joined, as n with a certificate of this run.
+// joinsAs reports whether dockerd is joining, or has joined, as n with a certificate of this run.
 func (r *run) joinsAs(n Node, m Manager, st Status) bool {
 	if n.ID != m.NodeID || !r.isCertified(n.ID) {
 		return false
@@ -40,7 +40,7 @@ func (r *run) joinsAs(n Node, m Manager, st Status) bool {
 	return isNode(n, m, st) || n.Manager && st.NodeID == n.ID && st.State != StateError
 }
 
-// prepareIdentity decides the node ID under which a daemon that is in no swarm will join. token is
+// prepareIdentity decides the node ID under which a dockerd that is in no swarm will join. token is
 // the swarm's join token.
 func (r *run) prepareIdentity(ctx context.Context, id Identity, d Daemon, token string) error {
 	mayHaveCertificate := slices.Contains(r.journal.Certified, id.NodeID)
@@ -62,14 +62,14 @@ func (r *run) prepareIdentity(ctx context.Context, id Identity, d Daemon, token 
 	if !capable || !mayHaveCertificate && !slices.Contains(r.plan().NewIDs, id.NodeID) {
 		return nil
 	}
-	// An interrupted run may have left a certificate, which the daemon would use.
+	// An interrupted run may have left a certificate, which dockerd would use.
 	if err := w.WriteCertificates(ctx, nil); err != nil {
 		r.o.Progress(fmt.Sprintf("could not check %s for a certificate from an interrupted run: %v", id.Name, err))
 	}
 	return nil
 }
 
-// certify gives a daemon a certificate for its old node ID. An error without errIDLost may be
+// certify gives a dockerd a certificate for its old node ID. An error without errIDLost may be
 // temporary.
 func (r *run) certify(ctx context.Context, id Identity, w CertificateWriter, token string) error {
 	cluster, err := r.signingCluster()
@@ -126,9 +126,9 @@ func (r *run) signingCluster() (*api.Cluster, error) {
 
 // vacate waits until no host uses a node ID, and makes its node a manager without a vote.
 //
-// The ID has a vote if a join failed halfway, or if the daemon rejoined by itself just before it
-// left. A daemon without a log must not inherit that vote: the leader would take it for up to date.
-// If the quorum depends on the vote, the swarm loses its leader, and restoreLeader takes over.
+// The ID has a vote if a join failed halfway, or if dockerd rejoined by itself just before it left. A
+// dockerd without a log must not inherit that vote: the leader would consider it up to date. If the
+// quorum depends on the vote, the swarm loses its leader, and restoreLeader takes over.
 func (r *run) vacate(ctx context.Context, id Identity) error {
 	var used stopwatch
 	return r.pollSwarm(ctx, "node "+id.NodeID+" is free for "+id.Name, func(manager Survivor, s *Serving) (bool, error) {
@@ -172,11 +172,11 @@ func (r *run) answersAs(ctx context.Context, nodeID string, addrs ...string) Ans
 	return a
 }
 
-// renewalTimeout allows for an election while the engine renews its certificate.
+// renewalTimeout allows for an election while dockerd renews its certificate.
 const renewalTimeout = time.Minute
 
-// awaitRenewal waits until a manager has replaced the certificate of this run. The engine writes
-// its own key with it, locked if autolock is on.
+// awaitRenewal waits until a manager has replaced the certificate of this run. dockerd writes its own
+// key with it, locked if autolock is on.
 func (r *run) awaitRenewal(ctx context.Context, name, nodeID string) error {
 	if !r.isCertified(nodeID) {
 		return nil

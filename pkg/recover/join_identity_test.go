@@ -17,8 +17,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 )
 
-// certSwarm is a fakeSwarm whose daemons accept certificates. It is a fake because the tests need
-// faults and races at exact points.
+// certSwarm is a fakeSwarm whose dockerd processes accept certificates. It is a fake because the tests
+// need faults and races at exact points.
 type certSwarm struct {
 	*fakeSwarm
 	daemons map[string]*certDaemon
@@ -153,7 +153,7 @@ func TestKeptIDSurvivesInterruptions(t *testing.T) {
 			_, err := Run(t.Context(), token, o)
 			require.NoError(t, err)
 			s.wantIDs(t, s.old["m1"], s.old["m2"])
-			wantOnce(t, s.fakeSwarm) // a daemon that is joining must not leave
+			wantOnce(t, s.fakeSwarm) // a dockerd that is joining must not leave
 		})
 	}
 }
@@ -173,17 +173,17 @@ func TestKeptIDFallsBack(t *testing.T) {
 	} {
 		bubble(t, reason, func(t *testing.T) {
 			s, o := newCertSwarm(t, PlanOptions{})
-			said := ""
+			progress := ""
 			o.Progress = func(text string) {
-				if said += text + "\n"; strings.Contains(text, "] join m1") {
+				if progress += text + "\n"; strings.Contains(text, "] join m1") {
 					fault(s)
 				}
 			}
 			j, err := Run(t.Context(), planned(t, o).Token, o)
 			require.NoError(t, err)
 			s.wantIDs(t, "new-m1", s.old["m2"])
-			if !strings.Contains(said, reason) || !slices.Equal(j.LostIDs, []string{s.old["m1"]}) {
-				t.Errorf("lost IDs %v after\n%s", j.LostIDs, said)
+			if !strings.Contains(progress, reason) || !slices.Equal(j.LostIDs, []string{s.old["m1"]}) {
+				t.Errorf("lost IDs %v after\n%s", j.LostIDs, progress)
 			}
 		})
 	}
@@ -257,7 +257,7 @@ func TestKeptIDNeedsTheOldHostOrAddress(t *testing.T) {
 	})
 }
 
-// A rollback asks this of the log if the daemon does not answer.
+// A rollback asks this of the log if dockerd does not answer.
 func TestVoterWithKeptIDCountsAsJoined(t *testing.T) {
 	bubble(t, "by its raft ID", func(t *testing.T) {
 		s, o := newCertSwarm(t, PlanOptions{})

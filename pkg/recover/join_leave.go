@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// leaveLost makes a daemon leave the lost swarm. It refuses if the daemon is in another
-// swarm, or its swarm is not lost.
+// leaveLost makes a dockerd leave the lost swarm. It refuses if dockerd is in another swarm, or its
+// swarm is not lost.
 func (r *run) leaveLost(ctx context.Context, m Manager, d Daemon, st Status) error {
 	if st.State == StateInactive {
 		return nil
@@ -27,7 +27,7 @@ func (r *run) leaveLost(ctx context.Context, m Manager, d Daemon, st Status) err
 	}
 	r.o.Progress(m.Name + " is leaving the lost swarm")
 	err := leaveSwarm(ctx, d, st)
-	if errors.Is(err, context.DeadlineExceeded) { // the engine holds a lock while it is unlocked without a leader
+	if errors.Is(err, context.DeadlineExceeded) { // dockerd holds a lock while it is unlocked without a leader
 		err = fmt.Errorf("dockerd is not responding (restart it on that host, then retry): %w", err)
 	}
 	if err != nil {
@@ -36,8 +36,7 @@ func (r *run) leaveLost(ctx context.Context, m Manager, d Daemon, st Status) err
 	return nil
 }
 
-// followsAnother reports whether the daemon has a leader that does not lead the recovered
-// swarm.
+// followsAnother reports whether dockerd has a leader that does not lead the recovered swarm.
 func (r *run) followsAnother(ctx context.Context, d Daemon) bool {
 	nodes, err := d.Nodes(ctx)
 	i := slices.IndexFunc(nodes, func(n Node) bool { return n.Leader && n.ID != r.plan().Evidence.Contents.NodeID })
@@ -48,8 +47,8 @@ func (r *run) followsAnother(ctx context.Context, d Daemon) bool {
 	return err != nil || !slices.ContainsFunc(ours, func(n Node) bool { return n.ID == nodes[i].ID && n.Leader })
 }
 
-// refuseUnknown refuses a daemon that names no cluster, as workers do, if its node was
-// never in the lost swarm.
+// refuseUnknown refuses a dockerd that reports no cluster, as workers do, if its node was never in the
+// lost swarm.
 func (r *run) refuseUnknown(ctx context.Context, m Manager, st Status) error {
 	if st.ClusterID != "" || st.NodeID == "" || st.NodeID == m.NodeID {
 		return nil
@@ -65,8 +64,8 @@ func (r *run) refuseUnknown(ctx context.Context, m Manager, st Status) error {
 	return err
 }
 
-// leaveSwarm makes a daemon leave its swarm. It fails if the daemon's port is held: such
-// a daemon could not join, and would leave a node object behind when it tries.
+// leaveSwarm makes a dockerd leave its swarm. It fails if dockerd's port is in use: such a dockerd
+// could not join, and would leave a node object behind when it tries.
 func leaveSwarm(ctx context.Context, d Daemon, st Status) error {
 	if err := d.Leave(ctx); err != nil {
 		return err

@@ -9,9 +9,8 @@ import (
 	"time"
 )
 
-// promote makes a worker a manager and waits until it participates. The worker's own daemon
-// cannot be reached from here. The only proof is that the swarm accepts a write with the
-// new voter.
+// promote makes a worker a manager and waits until it participates. The worker's own dockerd cannot be
+// reached from here. The only check is that the swarm accepts a write with the new voter.
 func (r *run) promote(ctx context.Context, name string) error {
 	if addrs := r.plan().NewAddresses(); len(addrs) > 0 {
 		r.o.Progress(fmt.Sprintf("%s has the old manager addresses. Run this on %s now: swarmdr recover worker --managers %s", name, name, strings.Join(addrs, ",")))
@@ -20,10 +19,10 @@ func (r *run) promote(ctx context.Context, name string) error {
 	return r.catchUp(ctx, name, survivor, func() (Survivor, error) { return survivor, r.awaitPromoted(ctx, name) })
 }
 
-// awaitPromoted promotes a worker once it has found the new managers. Before that it
-// knows only the old ones. If it dials a dead manager to join raft, its manager ends and
-// comes up locked (Docker 20.10.24, autolock). The same happens if its dockerd has run
-// since it joined the swarm: it dials the manager through which it joined.
+// awaitPromoted promotes a worker once it has found the new managers. Before that it knows only the
+// old ones. If it dials a dead manager to join raft, its manager exits and comes up locked (Docker
+// 20.10.24, autolock). The same happens if its dockerd has run since it joined the swarm: it dials the
+// manager through which it joined.
 func (r *run) awaitPromoted(ctx context.Context, name string) error {
 	p := promotion{name: name, found: time.Now()}
 	return r.pollNodes(ctx, name+" is Reachable", func(nodes []Node) (bool, error) {
@@ -49,18 +48,16 @@ func (r *run) pollNodes(ctx context.Context, what string, ask func([]Node) (bool
 	})
 }
 
-// repromoteDelay is the pause after a demotion. A node that is promoted before it notices
-// the demotion keeps its raft log, no manager lets it in, and it cannot be demoted again
-// (Docker 28.5.2). It asks for its new certificate after 10 s, then after 15 s at most
-// (swarmkit ca/renewer.go).
+// repromoteDelay is the pause after a demotion. A node that is promoted before it notices the demotion
+// keeps its raft log, no manager admits it, and it cannot be demoted again (Docker 28.5.2). It asks
+// for its new certificate after 10 s, then after 15 s at most (swarmkit ca/renewer.go).
 const repromoteDelay = 30 * time.Second
 
 // downTimeout is how long a node takes at most to report to a new leader.
 const downTimeout = 30 * time.Second
 
-// promotion is the state of one promotion: when the worker was last found, since when its
-// manager is away, whether its node is ready meanwhile, and when it was demoted for a new
-// try.
+// promotion is the state of one promotion: when the worker was last found, since when its manager is
+// unavailable, whether its node is ready meanwhile, and when it was demoted for a retry.
 type promotion struct {
 	name                  string
 	found, since, demoted time.Time
@@ -76,8 +73,8 @@ func (p *promotion) notFound(err error) error {
 	return fmt.Errorf("promote %s: %w", p.name, err)
 }
 
-// continuePromotion reports whether the worker participates as a manager. If it is a
-// worker, it promotes it.
+// continuePromotion reports whether the worker participates as a manager. It promotes the node if that
+// is still a worker.
 func (r *run) continuePromotion(ctx context.Context, p *promotion, nodes []Node) (bool, error) {
 	if err := r.resolveDuplicates(ctx, nodes); err != nil {
 		return false, err
@@ -100,10 +97,10 @@ func (r *run) continuePromotion(ctx context.Context, p *promotion, nodes []Node)
 	return false, r.o.Gather.Survivor.Promote(ctx, n.ID)
 }
 
-// repairPromotion handles a worker that is down, or whose manager is away because the
-// leader died during the promotion. If the daemon is locked, only its host can tell, so a
-// message explains what to check there. If the node is ready as a worker (seen on Docker
-// 28.5.2), it is demoted and promoted again.
+// repairPromotion handles a worker that is down, or whose manager is unavailable because the leader
+// died during the promotion. Whether dockerd is locked is visible only on its host, so a message
+// explains what to check there. If the node is ready as a worker (seen on Docker 28.5.2), it is
+// demoted and promoted again.
 func (r *run) repairPromotion(ctx context.Context, p *promotion, nodes []Node) error {
 	s := &Serving{Nodes: nodes}
 	all := s.nodesNamed(p.name)
@@ -129,23 +126,22 @@ func (r *run) repairPromotion(ctx context.Context, p *promotion, nodes []Node) e
 	return nil
 }
 
-// demoteAbsent demotes a node whose manager is away. It fails if raft does not know the
-// manager ("can't find manager in raft memberlist"). Then only the worker's host can
-// help.
+// demoteAbsent demotes a node whose manager is unavailable. It fails if raft does not know the manager
+// ("can't find manager in raft memberlist"). That can be fixed only on the worker's host.
 func (r *run) demoteAbsent(ctx context.Context, p *promotion, n Node) error {
 	defer func() { p.demoted = time.Now() }()
 	if n.Voter {
 		return r.removeVote(ctx, n.ID)
 	}
 	if err := r.o.Gather.Survivor.Demote(ctx, n.ID); err != nil {
-		return fmt.Errorf("%w. Run `docker swarm leave --force` on %s, join it as a worker, and retry", err, p.name)
+		return fmt.Errorf("%w: %w. %s must leave the swarm and rejoin as a worker", ErrPromotionStuck, err, p.name)
 	}
 	return nil
 }
 
-// worker returns the worker's node: the one that the plan knew if it is alive, otherwise
-// the one with that name. For some seconds after a leader died, the swarm may list two:
-// it took the worker's report for another manager's (seen on Docker 28.5.2).
+// worker returns the worker's node: the one that the plan knew if it is alive, otherwise the one with
+// that name. For some seconds after a leader died, the swarm may list two: it mistook the worker's
+// report for another manager's (seen on Docker 28.5.2).
 func (r *run) worker(nodes []Node, name string) (Node, error) {
 	known := r.plan().Evidence.worker(name).NodeID
 	if n, ok := nodeByID(nodes, known); ok && n.alive() {
@@ -154,8 +150,8 @@ func (r *run) worker(nodes []Node, name string) (Node, error) {
 	return liveNode(nodes, name)
 }
 
-// liveNode returns the running node with that name or id, zero if there is none. A
-// reinstalled host leaves its old node object behind.
+// liveNode returns the running node with that name or ID, zero if there is none. A reinstalled host
+// leaves its old node object behind.
 func liveNode(nodes []Node, name string) (Node, error) {
 	all := (&Serving{Nodes: nodes}).nodesNamed(name)
 	if len(all) == 0 {

@@ -32,7 +32,7 @@ func TestPromote(t *testing.T) {
 		messages := ""
 		r.o.Progress = func(text string) { messages += text }
 		if err := r.promote(t.Context(), "w1"); err != nil || !strings.Contains(messages, "swarmdr recover worker --managers 10.98.0.3:2377") {
-			t.Errorf("told %q, %v", messages, err)
+			t.Errorf("reported %q, %v", messages, err)
 		}
 	})
 	bubble(t, "gone", func(t *testing.T) {
@@ -90,8 +90,8 @@ func TestPromoteUnlocksTheOthers(t *testing.T) {
 	})
 }
 
-// A worker was promoted and its manager is away, but its node is ready.
-func TestPromoteAnew(t *testing.T) {
+// A worker was promoted and its manager is unavailable, but its node is ready.
+func TestPromoteAgain(t *testing.T) {
 	bubble(t, "absent", func(t *testing.T) {
 		r, s, m1 := rejoinCase(t)
 		m1.asVoter("new-m1")
@@ -141,14 +141,13 @@ func TestPromoteAnew(t *testing.T) {
 				}
 			}
 			if text := strings.Join(messages, "\n"); len(messages) > 1 || !strings.Contains(text, c.messages) || c.messages == "" && text != "" {
-				t.Errorf("told %q", text)
+				t.Errorf("reported %q", text)
 			}
 		})
 	}
 }
 
-// The worker is named by its node id, and for a moment the swarm lists it under a
-// manager's name.
+// The worker is named by its node ID, and for a moment the swarm lists it under a manager's name.
 func TestPromotedUnderAnotherName(t *testing.T) {
 	e := Evidence{Workers: []Worker{{NodeID: "id-w", Hostname: "w1"}}}
 	r := &run{o: RunOptions{Progress: func(string) {}}, journal: &Journal{Plan: Plan{Evidence: e}}}
@@ -173,7 +172,7 @@ func (s fullUntil) WriteProof(ctx context.Context) (string, error) {
 	return s.fakeSwarm.WriteProof(ctx)
 }
 
-func TestPromotedTakesPart(t *testing.T) {
+func TestPromotedParticipates(t *testing.T) {
 	bubble(t, "once a write is accepted", func(t *testing.T) {
 		r, s, _ := rejoinCase(t)
 		s.joined = []Node{{ID: "id-w", Hostname: "w1", Ready: true}}
@@ -184,10 +183,10 @@ func TestPromotedTakesPart(t *testing.T) {
 		}
 	})
 	bubble(t, "it is counted", func(t *testing.T) {
-		r, s := wholeCase(t, "")
+		r, s := healthyCase(t, "")
 		r.journal.Plan.Steps = append(r.journal.Plan.Steps, Step{Kind: StepPromote, Target: "w1"})
 		s.joined = append(s.joined, Node{ID: "id-w", Hostname: "w1", Manager: true, Ready: true})
-		if err := r.verify(t.Context()); !errors.Is(err, ErrTimeout) || !strings.Contains(err.Error(), "Start and unlock dockerd on w1") {
+		if err := r.verify(t.Context()); !errors.Is(err, ErrTimeout) || !strings.Contains(err.Error(), "on w1") {
 			t.Errorf("without w1: %v", err)
 		}
 		w1 := &s.joined[len(s.joined)-1]
@@ -198,11 +197,11 @@ func TestPromotedTakesPart(t *testing.T) {
 	})
 }
 
-// A worker that joined after the moment of a rewind does not exist in the rewound swarm.
+// A worker that joined after the target point in time of a rewind does not exist in the rewound swarm.
 func TestRefusePromotionAfterRewind(t *testing.T) {
 	e := &Evidence{Workers: []Worker{{NodeID: "id-1", Hostname: "w1"}, {NodeID: "id-2", Hostname: "w2"}}}
 	e.Rewind = &Rewind{Index: 7, Changes: Changes{Lost: []ObjectRef{{ID: "id-1", Name: "w1"}}}}
-	if err := e.refusePromotion("w1"); !errors.Is(err, ErrUnknownWorker) || !strings.Contains(err.Error(), "after index 7") {
+	if err := e.refusePromotion("w1"); !errors.Is(err, ErrUnknownWorker) || !strings.Contains(err.Error(), "index 7") {
 		t.Errorf("got %v", err)
 	}
 	if err := e.refusePromotion("w2"); err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 )
 
-// errorTimeout is how long an engine may report an error and still recover by itself. It
-// waits up to 30 s between two tries (moby cluster.go, maxReconnectDelay).
+// errorTimeout is how long a dockerd may report an error and still recover by itself. It waits up to
+// 30 s between two attempts (moby cluster.go, maxReconnectDelay).
 const errorTimeout = 40 * time.Second
 
 func (r *run) daemonOf(b Broken) (Daemon, error) {
@@ -26,8 +26,7 @@ func (r *run) daemonOf(b Broken) (Daemon, error) {
 	return nil, fmt.Errorf("the plan rejoins %s, but its Docker host is %w", b.Hostname, ErrNotSpecified)
 }
 
-// leaveBroken makes a daemon on another host leave the swarm, unless it has already
-// joined again.
+// leaveBroken makes a dockerd on another host leave the swarm, unless it has already joined again.
 func (r *run) leaveBroken(ctx context.Context, hostname string) error {
 	b, d, st, err := r.awaitBroken(ctx, hostname)
 	if err != nil || st.State == StateInactive {
@@ -46,8 +45,7 @@ func (r *run) leaveBroken(ctx context.Context, hostname string) error {
 	return nil
 }
 
-// awaitBroken waits until the daemon of a broken manager answers and no join is under
-// way.
+// awaitBroken waits until the dockerd of a broken manager answers and no join is under way.
 func (r *run) awaitBroken(ctx context.Context, hostname string) (b Broken, d Daemon, st Status, err error) {
 	b, _ = r.brokenManager(hostname)
 	if d, err = r.daemonOf(b); err != nil {
@@ -57,7 +55,7 @@ func (r *run) awaitBroken(ctx context.Context, hostname string) (b Broken, d Dae
 	return b, d, st, err
 }
 
-// isMember reports whether the daemon has rejoined the swarm as a manager.
+// isMember reports whether dockerd has rejoined the swarm as a manager.
 func (r *run) isMember(ctx context.Context, b Broken, st Status) (bool, error) {
 	if st.State == StateInactive {
 		return false, nil
@@ -72,8 +70,8 @@ func (r *run) isMember(ctx context.Context, b Broken, st Status) (bool, error) {
 	}), nil
 }
 
-// joinAsNew joins a daemon as a new manager, and waits until it participates and its own log
-// holds a new write.
+// joinAsNew joins a dockerd as a new manager, and waits until it participates and its own log contains
+// a new write.
 func (r *run) joinAsNew(ctx context.Context, hostname string) error {
 	_, d, _, err := r.awaitBroken(ctx, hostname)
 	if err != nil {
@@ -82,8 +80,7 @@ func (r *run) joinAsNew(ctx context.Context, hostname string) error {
 	return r.joinWithRetry(ctx, hostname, d, func() error { return r.joinServingOnce(ctx, hostname) })
 }
 
-// joinServingOnce joins the daemon, unless it has joined already, and waits until it has
-// caught up.
+// joinServingOnce joins the host, unless it has joined already, and waits until it has caught up.
 func (r *run) joinServingOnce(ctx context.Context, hostname string) error {
 	b, d, st, err := r.awaitBroken(ctx, hostname)
 	if err != nil {
@@ -140,13 +137,13 @@ func (r *run) joinServing(ctx context.Context, b Broken, d Daemon, st Status) er
 	return nil
 }
 
-// awaitVoter waits until the daemon participates, and unlocks it if necessary. Each round
-// asks for a serving manager again, because that may change.
+// awaitVoter waits until dockerd participates, and unlocks it if necessary. Each round looks again for
+// a manager with a quorum, because that manager may change.
 func (r *run) awaitVoter(ctx context.Context, hostname string, d Daemon) error {
 	lastHealthy := time.Now()
 	var pending stopwatch
 	return poll(ctx, r.o.Wait, hostname+" is Reachable", func() (bool, error) {
-		manager, s, err := r.servingManager(ctx) // a joining voter may briefly cost the leader its seat
+		manager, s, err := r.servingManager(ctx) // a joining voter may briefly leave the swarm without a leader
 		if err != nil {
 			return false, err
 		}
@@ -165,7 +162,7 @@ func (r *run) awaitVoter(ctx context.Context, hostname string, d Daemon) error {
 			lastHealthy = time.Now()
 		}
 		if time.Since(lastHealthy) > errorTimeout {
-			return false, fmt.Errorf("join %s: dockerd failed: %w", hostname, st.failure())
+			return false, fmt.Errorf("join %s: %w: %w", hostname, errDockerdFailed, st.failure())
 		}
 		n, _ := s.node(st.NodeID)
 		if pending.exceeds(n.Voter && st.State == StatePending, stuckTimeout) {
@@ -175,8 +172,8 @@ func (r *run) awaitVoter(ctx context.Context, hostname string, d Daemon) error {
 	})
 }
 
-// awaitUnlocked returns the status of a daemon that has joined. If its host has rebooted
-// since, it unlocks the daemon first.
+// awaitUnlocked returns the status of a dockerd that has joined. If its host has rebooted since, it
+// unlocks dockerd first.
 func (r *run) awaitUnlocked(ctx context.Context, b Broken, d Daemon, st Status) (Status, error) {
 	if st.State != StateLocked {
 		return st, nil
@@ -190,8 +187,8 @@ func (r *run) awaitUnlocked(ctx context.Context, b Broken, d Daemon, st Status) 
 	return awaitNodeID(ctx, b.Hostname, d)
 }
 
-// finishJoin replaces the old node object of a manager that has joined again, and removes
-// what failed joins left.
+// finishJoin replaces the old node object of a manager that has joined again, and removes the nodes
+// left by failed joins.
 func (r *run) finishJoin(ctx context.Context, hostname string) error {
 	self, err := r.replaceBrokenNode(ctx, hostname)
 	if err != nil {

@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// namelessTimeout is how long a joining node may have no name. It reports its name after it
-// has its certificate. That takes an election, at most 20 s, and the agent's next try, at
-// most 8 s (swarmkit agent/config.go, maxSessionFailureBackoff).
+// namelessTimeout is how long a joining node may have no name. It reports its name after it has its
+// certificate. That takes an election, at most 20 s, and the agent's next attempt, at most 8 s
+// (swarmkit agent/config.go, maxSessionFailureBackoff).
 const namelessTimeout = 30 * time.Second
 
 // isNameless reports whether the node has a certificate and nothing else. That is what an
@@ -20,12 +20,11 @@ func (n Node) isNameless() bool {
 	return n.Hostname == "" && (n.Manager || n.Down) && !n.Voter && !n.Ready
 }
 
-// isFailedJoin reports whether the node is left from an earlier join of the daemon that
-// is now the node self. A join can fail after the node has reported its name, for example
-// because the port is held (Docker 26.1.5). The leader takes that node for ready until
-// its heartbeat expires, after 15 s. If the leader died at that time, the node may even
-// have a vote (Docker 28.5.2) and no name yet; then its address decides (Docker
-// 20.10.24).
+// isFailedJoin reports whether the node is left from an earlier join of the dockerd that is now the
+// node self. A join can fail after the node has reported its name, for example because the port is in
+// use (Docker 26.1.5). The leader lists that node as ready until its heartbeat expires, after 15 s. If
+// the leader died at that time, the node may even have a vote (Docker 28.5.2) and no name yet; then
+// its address decides (Docker 20.10.24).
 func (n Node) isFailedJoin(self Node) bool {
 	switch {
 	case n.ID == self.ID || !n.Manager:
@@ -78,15 +77,14 @@ func (r *run) removeAll(ctx context.Context, ids []string) error {
 	return nil
 }
 
-// staleNodes returns the ids of nodes that are left from failed joins and that the plan
-// did not know.
+// staleNodes returns the IDs of nodes that are left from failed joins and that the plan did not know.
 func (r *run) staleNodes(ctx context.Context, self Node) ([]string, error) {
 	_, nodes, err := r.listNodes(ctx)
 	if err != nil {
 		return nil, err
 	}
 	listed, _ := nodeByID(nodes, self.ID)
-	self.Hostname, self.Addr = cmp.Or(listed.Hostname, self.Hostname), listed.Addr // the operator may have named it by an id
+	self.Hostname, self.Addr = cmp.Or(listed.Hostname, self.Hostname), listed.Addr // the operator may have named it by an ID
 	var ids []string
 	for _, n := range nodes {
 		if !n.isNameless() && !n.isFailedJoin(self) {

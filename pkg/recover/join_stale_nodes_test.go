@@ -102,8 +102,8 @@ func TestFinishJoinLeavesOthersAlone(t *testing.T) {
 	})
 }
 
-// joiner plays a manager of a swarm to which somebody else joins a host at the same time.
-// The new node gets its name after some time.
+// joiner simulates a manager of a swarm to which somebody else joins a host at the same time. The new
+// node gets its name after some time.
 type joiner struct {
 	fakeManager
 	named time.Time
@@ -142,8 +142,8 @@ func TestRejoinRemovesWhatAJoinHasLeft(t *testing.T) {
 	})
 }
 
-// A daemon that holds its own port leaves the swarm and does not join. The join would
-// only leave a node object.
+// A dockerd that holds its own port leaves the swarm and does not join. The join would only leave a
+// node object.
 func TestPortHeld(t *testing.T) {
 	broken := Broken{Hostname: "m2", NodeID: "id-m2", Addr: "m2:2377"}
 	for name, step := range map[string]func(*run, context.Context, string) error{

@@ -7,16 +7,15 @@ import (
 	"time"
 )
 
-// ErrStuck is returned by Run for a voter that does not participate, even after it joined a
-// second time.
+// ErrStuck is returned by Run for a voter that does not participate, even after it joined a second
+// time.
 //
-// It happens when the leader dies right after it has let a manager in. The next leader
-// sends that manager a raft snapshot from before the join. The manager takes its list of
-// members from there, does not find whom to answer ("failed to find longest active peer",
-// swarmkit transport.go), and stays pending. On Docker 20.10.24 that did not change
-// within 20 minutes; a restart of the daemon was not tried. If its answer to the snapshot
-// is lost, the manager is stuck too, but active and reachable (Docker 26.1.5): the swarm
-// accepts writes, and the manager's own log shows none.
+// It happens when the leader dies right after it has admitted a manager. The next leader sends that
+// manager a raft snapshot from before the join. The manager takes its list of members from that raft
+// snapshot, finds no peer to reply to ("failed to find longest active peer", swarmkit transport.go),
+// and stays pending. On Docker 20.10.24 that did not change within 20 minutes; a restart of dockerd
+// was not tried. If its answer to the snapshot is lost, the manager is stuck too, but active and
+// reachable (Docker 26.1.5): the swarm accepts writes, and the manager's own log shows none.
 var ErrStuck = errors.New("the manager has a vote but does not participate in raft")
 
 // stuckTimeout is how long a voter may be pending while the swarm has a leader, and how
@@ -24,21 +23,24 @@ var ErrStuck = errors.New("the manager has a vote but does not participate in ra
 // up.
 const stuckTimeout = 90 * time.Second
 
-// errLeaderless means that the swarm has had no leader for longer than elections take.
-// The manager that was joining has a vote but ended without its log.
+// errLeaderless means that the swarm has had no leader for longer than elections take. The manager
+// that was joining has a vote but exited without its log.
 var errLeaderless = errors.New("the swarm has lost its leader")
 
-// errJoinFailed means that an engine gave up a join. Without a leader it had continued
-// the join in the background (Docker 20.10.24). It tries again by itself only if it was a
-// member before (moby daemon/cluster/noderunner.go).
+// errJoinFailed means that dockerd abandoned a join. Without a leader it had continued the join in the
+// background (Docker 20.10.24). It tries again by itself only if it was a member before (moby
+// daemon/cluster/noderunner.go).
 var errJoinFailed = errors.New("dockerd has abandoned the join")
 
-// joinErrorTimeout is how long a joining daemon may report an error without being a member.
+// errDockerdFailed means that a joining dockerd reports an error from which it does not recover.
+var errDockerdFailed = errors.New("dockerd failed")
+
+// joinErrorTimeout is how long a joining dockerd may report an error without being a member.
 const joinErrorTimeout = 15 * time.Second
 
-// joinWithRetry joins a daemon. It tries again if a killed run has just joined it, if the
-// daemon crashed, or if the join cost the leader its seat. If the daemon is stuck, it is
-// evicted and joins once more.
+// joinWithRetry joins a dockerd. It tries again if a killed run has just joined it, if dockerd
+// crashed, or if the join made the leader step down. If dockerd is stuck, it is evicted and joins once
+// more.
 func (r *run) joinWithRetry(ctx context.Context, name string, d Daemon, join func() error) error {
 	err := join()
 	switch {
@@ -56,9 +58,9 @@ func (r *run) joinWithRetry(ctx context.Context, name string, d Daemon, join fun
 	return join()
 }
 
-// hasCrashed reports whether the daemon crashed during a join; a slow daemon does not
-// count. Its host restarts it. Docker 20.10.24 may panic if a host joins right after it
-// left (libnetwork, clusterAgentInit).
+// hasCrashed reports whether dockerd crashed during a join; a slow dockerd does not count. Its host
+// restarts it. Docker 20.10.24 may panic if a host joins right after it left (libnetwork,
+// clusterAgentInit).
 func (r *run) hasCrashed(ctx context.Context, name string, d Daemon) bool {
 	_, err := statusOf(ctx, d)
 	if err == nil || errors.Is(err, ErrTimeout) || ctx.Err() != nil {
@@ -68,8 +70,8 @@ func (r *run) hasCrashed(ctx context.Context, name string, d Daemon) bool {
 	return true
 }
 
-// joinAfterCrash waits for the daemon and joins it again. The daemon may have a vote, and
-// without it there may be no leader.
+// joinAfterCrash waits for dockerd and joins it again. dockerd may have a vote, and without it there
+// may be no leader.
 func (r *run) joinAfterCrash(ctx context.Context, name string, d Daemon, join func() error) error {
 	if _, err := r.awaitDaemon(ctx, Manager{Name: name}, d); err != nil {
 		return err
@@ -80,8 +82,8 @@ func (r *run) joinAfterCrash(ctx context.Context, name string, d Daemon, join fu
 	return join()
 }
 
-// evict removes a stuck voter from raft and makes its daemon leave the swarm, so that it
-// can join again.
+// evict removes a stuck voter from raft and makes its dockerd leave the swarm, so that it can join
+// again.
 func (r *run) evict(ctx context.Context, name string, d Daemon) error {
 	st, err := statusOf(ctx, d)
 	if err != nil {
@@ -94,7 +96,7 @@ func (r *run) evict(ctx context.Context, name string, d Daemon) error {
 	return nil
 }
 
-// expel takes the vote of a daemon and makes it leave. It removes its node unless the ID is kept.
+// expel removes the vote of a dockerd and makes it leave. It removes its node unless the ID is kept.
 func (r *run) expel(ctx context.Context, d Daemon, id string) error {
 	if err := r.removeVote(ctx, id); err != nil {
 		return err
@@ -112,8 +114,8 @@ func (r *run) expel(ctx context.Context, d Daemon, id string) error {
 	return d.Leave(ctx)
 }
 
-// removeVote demotes a node if the others have a majority without it, and waits until it
-// is no voter.
+// removeVote demotes a node if the others have a majority without it, and waits until it is not a
+// voter.
 func (r *run) removeVote(ctx context.Context, id string) error {
 	asked, nodes, err := r.listNodes(ctx)
 	if err != nil {

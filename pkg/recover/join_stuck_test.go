@@ -12,7 +12,7 @@ import (
 // longWait is longer than stuckTimeout, as in the command.
 const longWait = 10 * time.Minute
 
-// stuckOnce lets the first join of the daemon end as a pending voter.
+// stuckOnce lets the first join of dockerd end as a pending voter.
 func stuckOnce(s *fakeSwarm, m1 *fakeDaemon) {
 	s.hook = func(call string, after bool) error {
 		switch {
@@ -61,13 +61,13 @@ func TestRejoinOfAStuckManager(t *testing.T) {
 			t.Errorf("calls %s, want %s", got, want)
 		}
 		if waited := time.Since(began); waited < stuckTimeout {
-			t.Errorf("given up after %s", waited)
+			t.Errorf("timed out after %s", waited)
 		}
 	})
 }
 
-// stuckManager plays m2, which answers too late for Status. It becomes active at a given
-// time or never.
+// stuckManager simulates m2, which answers too late for Status. It becomes active at a given time or
+// never.
 type stuckManager struct {
 	fakeManager
 	up time.Time
@@ -99,7 +99,7 @@ func (m stuckManager) Leave(ctx context.Context) error {
 	return m.fakeManager.Leave(ctx)
 }
 
-// stuckCase returns a run before which m2 has joined and got stuck.
+// stuckCase returns a run in which m2 has already joined and is stuck.
 func stuckCase(t *testing.T, up time.Time) (*fakeManagers, *run) {
 	f := newFakeManagers(t)
 	f.rejoined("m2", StatePending)
@@ -113,7 +113,7 @@ func stuckCase(t *testing.T, up time.Time) (*fakeManagers, *run) {
 	return f, r
 }
 
-func TestJoinAnewOfAStuckManager(t *testing.T) {
+func TestJoinAsNewOfAStuckManager(t *testing.T) {
 	bubble(t, "once", func(t *testing.T) {
 		f, r := stuckCase(t, time.Time{})
 		if err := r.joinAsNew(t.Context(), "m2"); err != nil {

@@ -26,7 +26,7 @@ func rejoinCase(t *testing.T) (r *run, s *fakeSwarm, m1 *fakeDaemon) {
 	return r, s, s.others["m1"]
 }
 
-// oldID returns the node id of a lost manager.
+// oldID returns the node ID of a lost manager.
 func (s *fakeSwarm) oldID(hostname string) string {
 	for _, n := range s.verified().State.OfKind(raftlog.KindNode) {
 		if n.Name == hostname {
@@ -37,7 +37,7 @@ func (s *fakeSwarm) oldID(hostname string) string {
 	return ""
 }
 
-// asVoter makes the daemon a member of the recovered swarm under that id.
+// asVoter makes dockerd a member of the recovered swarm under that ID.
 func (d *fakeDaemon) asVoter(id string) {
 	d.id, d.state = id, StateActive
 	d.swarm.joined = append(d.swarm.joined, Node{ID: id, Hostname: d.name, Manager: true, Voter: true, Reachable: true})
@@ -135,8 +135,8 @@ func TestRejoinUnlocksTheSurvivor(t *testing.T) {
 	})
 }
 
-// The join of a killed run succeeds after the next run has checked the daemon and before
-// that run joins it.
+// The join of a killed run succeeds after the next run has checked dockerd and before that run joins
+// it.
 func TestRejoinAfterAnotherJoin(t *testing.T) {
 	bubble(t, "joined", func(t *testing.T) {
 		r, s, m1 := rejoinCase(t)
@@ -156,7 +156,7 @@ func TestRejoinAfterAnotherJoin(t *testing.T) {
 }
 
 // dockerd crashes during the join, and its host restarts it.
-func TestRejoinOfADaemonThatEnds(t *testing.T) {
+func TestRejoinAfterDockerdCrashes(t *testing.T) {
 	for _, kept := range []bool{false, true} { // the new swarm was, or was not, on disk
 		bubble(t, fmt.Sprintf("kept %v", kept), func(t *testing.T) {
 			r, s, m1 := rejoinCase(t)
@@ -189,8 +189,8 @@ func TestRejoinOfADaemonThatEnds(t *testing.T) {
 	}
 }
 
-// There was no leader while m1 joined, so its engine gave up.
-func TestRejoinOfAnEngineThatGaveUp(t *testing.T) {
+// There was no leader while m1 joined, so its dockerd abandoned the join.
+func TestRejoinAfterAnAbandonedJoin(t *testing.T) {
 	bubble(t, "in error", func(t *testing.T) {
 		r, s, m1 := rejoinCase(t)
 		s.hook = func(call string, after bool) error {
@@ -270,7 +270,7 @@ func TestRejoinRefuses(t *testing.T) {
 }
 
 // The operator gets the instruction only once.
-func TestRejoinTells(t *testing.T) {
+func TestRejoinInstructsOnce(t *testing.T) {
 	bubble(t, "waiting", func(t *testing.T) {
 		r, s, m1 := rejoinCase(t)
 		messages := []string{}
@@ -281,7 +281,7 @@ func TestRejoinTells(t *testing.T) {
 			t.Error(err)
 		}
 		if len(messages) != 1 || !strings.Contains(messages[0], "dockerd on m1") {
-			t.Errorf("told %q", messages)
+			t.Errorf("reported %q", messages)
 		}
 	})
 }
@@ -338,7 +338,7 @@ func TestCompare(t *testing.T) {
 	})
 }
 
-// missingObjectSwarm plays a survivor that lost its secrets.
+// missingObjectSwarm simulates a survivor that lost its secrets.
 type missingObjectSwarm struct{ *fakeSwarm }
 
 func (f missingObjectSwarm) Objects(ctx context.Context) (map[string]Versions, error) {
@@ -347,7 +347,7 @@ func (f missingObjectSwarm) Objects(ctx context.Context) (map[string]Versions, e
 	return all, err
 }
 
-func TestProve(t *testing.T) {
+func TestVerify(t *testing.T) {
 	bubble(t, "too few", func(t *testing.T) {
 		r, _, _ := rejoinCase(t)
 		if err := r.verify(t.Context()); !errors.Is(err, ErrTimeout) {
@@ -377,8 +377,8 @@ func TestProve(t *testing.T) {
 	})
 }
 
-// An only manager joins nobody, whatever the options are.
-func TestProveOfAnOnlyManager(t *testing.T) {
+// The recovery of a sole manager joins no other node, whatever the options are.
+func TestVerifyOfAnOnlyManager(t *testing.T) {
 	bubble(t, "plain", func(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Plain)
 		r := &run{o: s.options(t.TempDir(), PlanOptions{}), journal: &Journal{Aside: s.swarm.Dir}}
@@ -418,7 +418,7 @@ func TestRejoinKeepsTheDataPath(t *testing.T) {
 	}
 }
 
-// Settings that nobody reported are lost.
+// Settings that were not reported are lost.
 func TestPlanWarnsOfDataPaths(t *testing.T) {
 	p := &Plan{Evidence: Evidence{DataPath: "10.1.0.3", Managers: []Manager{{Name: "m1", NodeID: "id-1"}, {Name: "m2", NodeID: "id-2"}}}}
 	p.Evidence.Others = []Position{{NodeID: "id-2", DataPath: "10.1.0.2"}}

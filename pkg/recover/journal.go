@@ -11,8 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
-// Journal is the record of one recovery on disk. It is written before the first change
-// and after each step, so that an interrupted run can continue. It holds no secrets.
+// Journal is the record of one recovery on disk. It is written before the first change and after each
+// step, so that an interrupted run can continue. It contains no secrets.
 type Journal struct {
 	Plan     Plan      `json:"plan"`
 	Begun    time.Time `json:"begun"`
@@ -34,11 +34,11 @@ type Journal struct {
 	Unproven      string `json:"unproven,omitempty"`
 	// Relabeled means that the host of the snapshot's manager has its labels and constraints again.
 	Relabeled bool `json:"relabeled,omitempty"`
-	// Problems are left to a person. Run looks at them again when it is repeated.
+	// Problems are left to the operator. Run checks them again when it is repeated.
 	Problems []Problem `json:"problems,omitempty"`
 
 	path string
-	down bool // this process has stopped the daemon
+	down bool // this process has stopped dockerd
 }
 
 // Done is a finished step.
@@ -171,8 +171,8 @@ func (j *Journal) removePrepared() error {
 	return errors.Join(durable.Remove(j.newDir()), durable.Remove(j.fetchedDir()), durable.RemovePartial(j.fetchedDir()))
 }
 
-// unprepare removes what was prepared. It also forgets the inode, because a later
-// directory may get the same one.
+// unprepare removes the prepared files. It also clears the inode, because a later directory may get
+// the same one.
 func (j *Journal) unprepare() error {
 	if err := j.removePrepared(); err != nil {
 		return err
@@ -187,8 +187,8 @@ func (j *Journal) changedNothing() bool {
 	return err == nil && !swapped && j.Undo == nil && j.Finished.IsZero()
 }
 
-// remove removes the journal and everything that was prepared. For a force-new-cluster that
-// includes a node key without its lock.
+// remove removes the journal and everything that was prepared. For a force-new-cluster that includes
+// an unencrypted node key.
 func (j *Journal) remove() error {
 	if err := j.removePrepared(); err != nil {
 		return err

@@ -69,7 +69,7 @@ func TestDamagedJournal(t *testing.T) {
 			t.Errorf("%q: %v", text, err)
 		}
 		if _, err := Run(t.Context(), "aaaaaaaaaa", s.options(stateDir, PlanOptions{})); err == nil {
-			t.Errorf("%q: a run went through", text)
+			t.Errorf("%q: a run succeeded", text)
 		}
 	}
 	if len(s.calls) > 0 {
@@ -77,7 +77,7 @@ func TestDamagedJournal(t *testing.T) {
 	}
 }
 
-// The journal stays on the manager's disk forever, so it must not hold secrets.
+// The journal stays on the manager's disk forever, so it must not contain secrets.
 func TestJournalHoldsNoSecret(t *testing.T) {
 	bubble(t, "finished", func(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)

@@ -6,13 +6,13 @@ import (
 	"time"
 )
 
-// Membership runs single steps of a recovery on a swarm with a quorum, for a caller that
-// decides by itself, holds the lease and keeps its own journal.
+// Membership runs single steps of a recovery on a swarm with a quorum, for a caller that decides by
+// itself, holds the lease and keeps its own journal.
 //
-// Each method takes a node ID, counts the quorum anew, and can be repeated. Errors are
+// Each method takes a node ID, checks the quorum again, and can be repeated. Errors are
 // ErrCostsQuorum, ErrEvidenceChanged, ErrTimeout, and those of the manager.
 type Membership struct {
-	// Manager is one that stays a manager.
+	// Manager is a node that stays a manager.
 	Manager Survivor
 	// Wait bounds how long the swarm may take to add or remove a vote.
 	Wait time.Duration
@@ -27,8 +27,8 @@ func (m Membership) run() *run {
 	}
 }
 
-// DemoteLost takes the vote of an unreachable manager, as StepDemote does. It refuses one
-// that is reachable.
+// DemoteLost removes the vote of an unreachable manager, as StepDemote does. It refuses a reachable
+// manager.
 func (m Membership) DemoteLost(ctx context.Context, id string) error {
 	r := m.run()
 	_, s, err := r.servingManager(ctx)
@@ -46,10 +46,10 @@ func (m Membership) RemoveLost(ctx context.Context, id string) error {
 	return m.run().removeGone(ctx, id)
 }
 
-// Demote takes the vote of a manager, alive or not.
+// Demote removes the vote of a manager, alive or not.
 func (m Membership) Demote(ctx context.Context, id string) error { return m.run().removeVote(ctx, id) }
 
-// Evict takes the vote of a node and removes it, alive or not.
+// Evict removes a node and its vote, whether or not the node is running.
 func (m Membership) Evict(ctx context.Context, id string) error {
 	return m.run().removeAll(ctx, []string{id})
 }

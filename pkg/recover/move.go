@@ -39,8 +39,8 @@ func (e *Evidence) OldHost() *Peer {
 	return e.Origin
 }
 
-// probeOrigin handles an only manager whose own directory is on a host without its address. The
-// host may be a disk image of one that still runs.
+// probeOrigin handles a sole manager whose own directory is on a host without its address. The host
+// may be a disk image of one that still runs.
 func (e *Evidence) probeOrigin(ctx context.Context, o GatherOptions) {
 	old := e.Contents.Address
 	if len(e.Peers) > 0 || o.RewindTo != nil || isHere(old, e.Addrs) {
@@ -122,17 +122,17 @@ func (r *run) refuseOldHostAgain(ctx context.Context) error {
 	}
 	now := Peer{NodeID: old.NodeID, Hostname: old.Hostname, Addr: old.Addr}
 	if agents := r.o.Gather.Agents; agents != nil && !p.holds(old.NodeID) {
-		limited, cancel := context.WithTimeout(ctx, answerTimeout)
+		askCtx, cancel := context.WithTimeout(ctx, answerTimeout)
 		defer cancel()
-		a := agents.Ask(limited, []Peer{now})[0]
+		a := agents.Ask(askCtx, []Peer{now})[0]
 		now.agentRuns = a.Err == nil || a.Runs
 	}
 	now.setAnswer(r.o.Gather.Prober.Probe(ctx, []string{now.Addr})[0], p.Evidence.Contents.ClusterID)
 	return now.refuseRunning()
 }
 
-// followsLog reports whether the plan keeps whatever the log has when dockerd stops. An only
-// manager at a new address leads, and so keeps writing between the plan and the run.
+// followsLog reports whether the plan keeps whatever the log has when dockerd stops. A sole manager at
+// a new address leads, and so keeps writing between the plan and the run.
 func (p *Plan) followsLog() bool {
 	return p.Evidence.Origin != nil && !p.DiscardTail && p.Evidence.Damage == nil
 }

@@ -63,7 +63,7 @@ func TestMoveRefusesSecondCopy(t *testing.T) {
 	}
 }
 
-// Earlier releases issued a token without a look at the old address, as Gather does without Addrs.
+// Earlier releases issued a token without checking the old address, as Gather does without Addrs.
 func TestMoveNeedsConfirmation(t *testing.T) {
 	bubble(t, "earlier token", func(t *testing.T) {
 		_, _, o := onlyMovedCase(t, false)

@@ -19,7 +19,7 @@ const (
 	Rebuild         Method = "rebuild"
 )
 
-// PlanOptions are what the operator decides.
+// PlanOptions are the operator's choices.
 type PlanOptions struct {
 	Method Method
 	// Advertise is the new address of the survivor, IP or IP:PORT; empty keeps
@@ -29,9 +29,9 @@ type PlanOptions struct {
 	DiscardTail bool
 	// AcceptLoss discards the entries after a damaged record in the log.
 	AcceptLoss bool
-	// Fenced names unreachable managers that will not act on their logs any more.
-	// The operator confirms that they are stopped or isolated, or discards their logs
-	// although their daemons run.
+	// Fenced names unreachable managers that will not act on their logs any more. The operator
+	// confirms that they are stopped or isolated, or discards their logs although their dockerd
+	// processes run.
 	Fenced []string
 	// Behind names managers whose logs are newer, or not known, and are discarded.
 	Behind []string
@@ -52,13 +52,13 @@ type PlanOptions struct {
 	Rebalance bool
 	// ProveFailover stops the leader once, at the end, and verifies that another one is elected.
 	ProveFailover bool
-	// Addresses are those that managers will advertise, by name; the default is
-	// the address in the log, or the engine's choice if the swarm moves.
+	// Addresses are those that managers will advertise, by name; the default is the address in the
+	// log, or dockerd's choice if the swarm moves.
 	Addresses map[string]string
 }
 
-// Plan is what a recovery will do. Its Token is a digest of all that matters
-// in it: the same evidence and the same options give the same token.
+// Plan is what a recovery will do. Its Token is a digest of its essential facts: the same evidence and
+// the same options give the same token.
 type Plan struct {
 	Situation   Situation `json:"situation"`
 	Method      Method    `json:"method"`
@@ -74,8 +74,8 @@ type Plan struct {
 	Ahead []Ahead `json:"ahead,omitempty"`
 	// Broken are the managers that rejoin a swarm with a quorum.
 	Broken []Broken `json:"broken,omitempty"`
-	// Identities say which of the hosts that rejoin keep their node IDs. NewIDs are the old IDs
-	// of those in PlanOptions.NewID.
+	// Identities record which of the hosts that rejoin keep their node IDs. NewIDs are the old IDs of
+	// those in PlanOptions.NewID.
 	Identities []Identity `json:"identities,omitempty"`
 	NewIDs     []string   `json:"new_ids,omitempty"`
 	// Warnings are for the operator to consider.

@@ -69,7 +69,7 @@ func (p *Plan) doubtAddress(m Manager) string {
 	return ""
 }
 
-// reachedAt returns the host of the docker host URL, empty if it has none.
+// reachedAt returns the host of the Docker host URL, empty if it has none.
 func (m Manager) reachedAt() string {
 	u, err := url.Parse(m.Host)
 	if err != nil {
@@ -78,8 +78,8 @@ func (m Manager) reachedAt() string {
 	return u.Hostname()
 }
 
-// isElsewhere reports whether the daemon reports an address other than the one in the log. The address
-// of a tunnel proves nothing.
+// isElsewhere reports whether dockerd reports an address other than the one in the log. The address of
+// a tunnel is inconclusive.
 func isElsewhere(logged, reported string) bool {
 	host, _ := hostport.Split(logged)
 	was, wasErr := netip.ParseAddr(host)
@@ -112,8 +112,8 @@ func (p *Plan) placeBroken(o PlanOptions) error {
 	return nil
 }
 
-// move sets a new address. It refuses the address of another voter: a daemon that does not
-// report its node ID is identified by its address.
+// move sets a new address. It refuses the address of another voter: a dockerd that does not report its
+// node ID is identified by its address.
 func (b *Broken) move(addr string, s *Serving) (err error) {
 	if b.Addr, err = hostport.Parse(addr, b.Addr); err != nil {
 		return fmt.Errorf("manager %s: %w", b.Hostname, err)

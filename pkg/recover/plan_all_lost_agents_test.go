@@ -12,7 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// lostAgentsCase is lostCase with silent old managers that have agents.
+// lostAgentsCase is lostCase with unreachable old managers that have agents.
 func lostAgentsCase(t *testing.T) (*fakeSwarm, *fakeAgents, *snapshot.VerifiedDir, RunOptions) {
 	t.Helper()
 	s := newFakeSwarm(t, fixture.Autolock)
@@ -60,7 +60,7 @@ func TestAllLostHoldsTheDuplicate(t *testing.T) {
 		s.wantRestored(t, j, before)
 		held := j.Plan.Held()
 		if !slices.Equal(a.held, []string{"m3"}) || len(held) != 1 || held[0].Return != returnsDuplicateHeld {
-			t.Errorf("held %v, told %+v", a.held, held)
+			t.Errorf("held %v, reported %+v", a.held, held)
 		}
 	})
 	bubble(t, "taken back", func(t *testing.T) {
@@ -78,9 +78,8 @@ func TestAllLostHoldsTheDuplicate(t *testing.T) {
 	})
 }
 
-// An agent that reports a newer log speaks against the snapshot, even the agent of the
-// snapshot's manager.
-func TestPlanAllLostHearsAgents(t *testing.T) {
+// The snapshot is refused if an agent reports a newer log, even the agent of the snapshot's manager.
+func TestPlanAllLostUsesAgentReports(t *testing.T) {
 	for _, name := range []string{"m2", "m3"} {
 		bubble(t, name, func(t *testing.T) {
 			_, a, before, o := movedCase(t)
@@ -96,7 +95,7 @@ func TestPlanAllLostHearsAgents(t *testing.T) {
 			}
 			o.Plan.Behind = []string{name}
 			if p, err := NewPlan(e, o.Plan); err != nil || p.Token == "" || p.KnownLost() != 2 {
-				t.Errorf("a newer log that is given up: %v", err)
+				t.Errorf("a newer log that is discarded: %v", err)
 			}
 		})
 	}

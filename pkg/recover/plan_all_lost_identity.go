@@ -1,6 +1,7 @@
 package recover
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,16 +16,18 @@ func (e *Evidence) fencedElsewhere(fenced []string) []string {
 	})
 }
 
-// runsHere reports whether the voter that this host becomes answers from this host's own daemon.
-// The run checks again after it has stopped that daemon.
+// runsHere reports whether the voter that this host becomes answers from this host's own dockerd. The
+// run checks again after it has stopped that dockerd.
 func (e *Evidence) runsHere() bool {
 	return e.isOtherVoter() && (e.Snapshot.Here || e.isSelf(e.Contents.NodeID) && (e.hangs || e.Engine.NodeID != ""))
 }
 
+var errSharedID = errors.New("two hosts cannot share a node ID")
+
 // refuseDuplicate refuses if another host runs with the node ID that this host gets.
 func refuseDuplicate(e *Evidence) error {
 	refuse := func(where string) error {
-		return fmt.Errorf("%w: %s is still running at %s. Stop it, because two hosts cannot share a node ID", ErrRevivable, e.Hostname, where)
+		return fmt.Errorf("%w: %s is still running at %s. Stop it, because %w", ErrRevivable, e.Hostname, where, errSharedID)
 	}
 	self := e.Snapshot.Manager
 	if self.Alive && !e.runsHere() {
@@ -43,13 +46,15 @@ func refuseDuplicate(e *Evidence) error {
 	return nil
 }
 
+var errForceKeepsID = errors.New("force-new-cluster keeps the node ID")
+
 // chooseForSnapshot chooses the method. Only a new log can belong to another voter.
 func (p *Plan) chooseForSnapshot() error {
 	e := &p.Evidence
 	switch {
 	case !e.isOtherVoter():
 	case p.Method == ForceNewCluster:
-		return fmt.Errorf("this host is %s, but force-new-cluster keeps the node ID of %s. Use the method %s", e.Hostname, e.Snapshot.TakenFrom.Hostname, Rebuild)
+		return fmt.Errorf("this host is %s, but %w of %s. Use the method %s", e.Hostname, errForceKeepsID, e.Snapshot.TakenFrom.Hostname, Rebuild)
 	case p.Method == Auto:
 		p.Method, p.Why = Rebuild, fmt.Sprintf("this host is %s, and force-new-cluster keeps the node ID of %s", e.Hostname, e.Snapshot.TakenFrom.Hostname)
 		return nil

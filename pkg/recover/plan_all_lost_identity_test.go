@@ -78,7 +78,7 @@ func (c *hostCase) at(addr string) {
 	c.o.Gather.Advertise, c.o.Plan.Advertise = addr, addr
 }
 
-// name names a manager on another host, whose daemon is in no swarm.
+// name names a manager on another host, whose dockerd is in no swarm.
 func (c *hostCase) name(name string) *fakeDaemon {
 	c.others[name] = &fakeDaemon{swarm: c.fakeSwarm, name: name, state: StateInactive}
 	c.o.Gather.Managers = append(c.o.Gather.Managers, NamedDaemon{Name: name, Host: "ssh://" + name, Daemon: c.others[name]})
@@ -189,7 +189,7 @@ func TestAllLostAsOtherVoterKeepsItsSettings(t *testing.T) {
 		c := newHostCase(t, false)
 		c.leaveCertificateOf("m2")
 		c.leaveFile(nodedir.SettingsFile, []byte(`{"DataPathAddr":"10.97.0.12"}`))
-		c.answerAt(addrOfM2, "m2") // its own daemon
+		c.answerAt(addrOfM2, "m2") // its own dockerd
 		c.o.Plan.Advertise, c.o.Gather.Advertise = "", ""
 		_, err := Run(t.Context(), planned(t, c.o).Token, c.o)
 		require.NoError(t, err)
@@ -201,26 +201,27 @@ func TestAllLostAsOtherVoterKeepsItsSettings(t *testing.T) {
 
 func TestAllLostAsOtherVoterRefuses(t *testing.T) {
 	for _, test := range []struct {
-		name   string
-		change func(*hostCase)
-		want   string
+		name       string
+		change     func(*hostCase)
+		want       error
+		host, addr string
 	}{
-		{"it answers at a peer's address", func(c *hostCase) { c.answerAt(addrOfM3, "m2") }, "m2 is still running at 10.99.0.13:2377"},
+		{"it answers at a peer's address", func(c *hostCase) { c.answerAt(addrOfM3, "m2") }, errSharedID, "m2", "10.99.0.13:2377"},
 		{"it answers at its old address", func(c *hostCase) {
 			c.leaveCertificateOf("m2")
 			c.at(addrOfNew)
 			c.answerAt(addrOfM2, "m2")
-		}, "m2 is still running at 10.99.0.12:2377"},
+		}, errSharedID, "m2", "10.99.0.12:2377"},
 		{"a named daemon is that node", func(c *hostCase) {
 			d := c.name("m1")
 			d.state, d.id = StatePending, c.ids["m2"]
-		}, "m2 is still running at ssh://m1"},
-		{"force-new-cluster", func(c *hostCase) { c.o.Plan.Method = ForceNewCluster }, "keeps the node ID of m3"},
+		}, errSharedID, "m2", "ssh://m1"},
+		{"force-new-cluster", func(c *hostCase) { c.o.Plan.Method = ForceNewCluster }, errForceKeepsID, "m3", ""},
 	} {
 		bubble(t, test.name, func(t *testing.T) {
 			c := newHostCase(t, false)
 			test.change(c)
-			if _, err := NewPlan(gather(t, c.o.Gather), c.o.Plan); err == nil || !strings.Contains(err.Error(), test.want) {
+			if _, err := NewPlan(gather(t, c.o.Gather), c.o.Plan); !errors.Is(err, test.want) || !strings.Contains(err.Error(), test.host) || !strings.Contains(err.Error(), test.addr) {
 				t.Errorf("got %v", err)
 			}
 		})

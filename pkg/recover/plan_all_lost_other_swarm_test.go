@@ -11,8 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-// The directory of another swarm, a manager's or a worker's, is set aside only on
-// request. The refusal names both swarms.
+// The directory of another swarm, a manager's or a worker's, is renamed and kept only on request. The
+// refusal names both swarms.
 func TestPlanAllLostOverAnotherSwarm(t *testing.T) {
 	for name, variant := range map[string]string{"manager": fixture.Plain, "worker": fixture.Worker} {
 		bubble(t, name, func(t *testing.T) {
@@ -37,7 +37,7 @@ func TestPlanAllLostOverAnotherSwarm(t *testing.T) {
 }
 
 // The plan shows the notes on the choice of the snapshot.
-func TestPlanAllLostTellsTheChoice(t *testing.T) {
+func TestPlanAllLostReportsTheChoice(t *testing.T) {
 	bubble(t, "notes", func(t *testing.T) {
 		s, _, source := lostCase(t)
 		source.Notes = []string{"another is newer"}

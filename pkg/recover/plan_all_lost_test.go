@@ -16,7 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// savedDir plays an opened snapshot from a directory.
+// savedDir simulates an unpacked snapshot from a directory.
 type savedDir struct {
 	fs.FS
 	dir string
@@ -76,7 +76,7 @@ func (s *fakeSwarm) wantRestored(t *testing.T, j *Journal, before *snapshot.Veri
 	}
 }
 
-// wantBeside checks which directories lie beside the swarm directory.
+// wantBeside checks which directories are next to the swarm directory.
 func (s *fakeSwarm) wantBeside(t *testing.T, names ...string) {
 	t.Helper()
 	entries, err := os.ReadDir(filepath.Dir(s.swarm.Dir))
@@ -115,8 +115,8 @@ func TestAllLostKilledAnywhere(t *testing.T) {
 	}
 }
 
-// wantJoinedAt checks that managers advertise the given address, or that of the log if
-// the swarm does not move.
+// wantJoinedAt checks that managers advertise the given address, or the address in the log if the
+// swarm does not move.
 func wantJoinedAt(t *testing.T, s *fakeSwarm, j *Journal) {
 	t.Helper()
 	want := map[string]string{"m1": "10.99.0.11:2377", "m2": "10.99.0.12:2377"}
@@ -131,7 +131,7 @@ func wantJoinedAt(t *testing.T, s *fakeSwarm, j *Journal) {
 }
 
 // Once the new directory is in place, the run does not need the store.
-func TestAllLostGoesOnWithoutTheStore(t *testing.T) {
+func TestAllLostContinuesWithoutTheStore(t *testing.T) {
 	bubble(t, "no store", func(t *testing.T) {
 		s, before, source := lostCase(t)
 		o := s.lostOptions(t.TempDir(), source, PlanOptions{})
@@ -213,9 +213,9 @@ func TestPlanAllLostRefuses(t *testing.T) {
 	}
 }
 
-// A minority that answers is no reason to refuse if its logs are given up. The same holds
-// for a log on this host.
-func TestPlanAllLostGoesOn(t *testing.T) {
+// A minority that answers is no reason to refuse if its logs are discarded. The same applies to a log
+// on this host.
+func TestPlanAllLostContinues(t *testing.T) {
 	bubble(t, "goes on", func(t *testing.T) {
 		s, _, source := lostCase(t)
 		e := gather(t, s.lostOptions("", source, PlanOptions{}).Gather)

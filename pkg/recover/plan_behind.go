@@ -16,7 +16,7 @@ type Ahead struct {
 	// Entries counts the entries that the survivor lacks at least. If the terms differ,
 	// it may lack more.
 	Entries uint64 `json:"entries"`
-	// Given says that the operator discards this log.
+	// Given means that the operator discards this log.
 	Given bool `json:"given_up"`
 }
 
@@ -83,8 +83,8 @@ func (a Ahead) describeLead(term uint64) string {
 	return terms + " and " + words.Count(a.Entries, "entry", "entries") + " ahead"
 }
 
-// ErrLogPositionUnknown is returned by NewPlan if nobody reported how far the log of a running manager
-// goes. It may be newer than the survivor's, and the recovery would delete it.
+// ErrLogPositionUnknown is returned by NewPlan if the log position of a running manager was not
+// reported. That log may be newer than the survivor's, and the recovery would delete it.
 var ErrLogPositionUnknown = errors.New("the log position of a running manager is unknown")
 
 // unknownPositions returns the running managers whose logs were not compared with the survivor's,
@@ -100,7 +100,7 @@ func (e *Evidence) unknownPositions(given []string) []string {
 	return names
 }
 
-// logOf returns how far the peer's log goes, if anybody reported it.
+// logOf returns the position of the peer's log, if it was reported.
 func (e *Evidence) logOf(p Peer) (Position, bool) {
 	positions := e.Others
 	if s := e.Snapshot; s != nil && s.Local != nil {
@@ -118,8 +118,8 @@ func (e *Evidence) logOf(p Peer) (Position, bool) {
 	return Position{}, false
 }
 
-// holdsLog reports whether a manager runs with its log: it answers on its own port, or
-// its daemon does. A daemon in no swarm has no log, nor has a worker.
+// holdsLog reports whether a manager runs with its log: it answers on its own port, or its dockerd
+// does. A dockerd in no swarm has no log, nor has a worker.
 func (e *Evidence) holdsLog(p Peer) bool {
 	return p.Alive || !p.Replaced() && slices.ContainsFunc(e.Managers, func(m Manager) bool {
 		st := m.Status

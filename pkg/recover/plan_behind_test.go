@@ -8,8 +8,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-// The plan says for each silent manager what only its log may hold.
-func TestLostWithTheSilent(t *testing.T) {
+// For each unreachable manager, the plan lists the writes that may exist only in its log.
+func TestLossOfUnreachableLogs(t *testing.T) {
 	e, o := parseCase(t, `plan fenced=m1 fenced=m2 fenced=m4 behind=m2
 survivor m3
 peer m1 silent
@@ -27,12 +27,12 @@ log m4 4 100`)
 	}
 	for _, f := range p.Fences {
 		if f.Lost != want[f.Name] {
-			t.Errorf("with %s is lost %q", f.Name, f.Lost)
+			t.Errorf("the loss for %s is %q", f.Name, f.Lost)
 		}
 	}
 }
 
-// If nobody reported how far a log goes, the refusal says why.
+// If a log position was not reported, the error gives the reason.
 func TestWhyALogIsNotKnown(t *testing.T) {
 	e, o := parseCase(t, `plan fenced=m1 fenced=m4 fenced=m5
 survivor m2

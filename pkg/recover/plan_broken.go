@@ -11,8 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
-// logSpace is the space that a manager needs for its log: two files of 64 MB that the
-// engine allocates in advance, and as much again for everything else.
+// logSpace is the space that a manager needs for its log: two files of 64 MB that dockerd allocates in
+// advance, and as much again for everything else.
 const logSpace = 256 << 20
 
 // ErrNodeIDInUse accompanies ErrAlive if another host participates in raft with this host's
@@ -22,11 +22,11 @@ var ErrNodeIDInUse = errors.New("another host has this node ID")
 // Broken is a manager that does not participate in raft, in a swarm with a quorum.
 type Broken struct {
 	Hostname string `json:"hostname"`
-	// NodeID is the id of its node object. Addr is the address at which it joins: the
-	// address of its raft member, unless the operator gives another.
+	// NodeID is the ID of its node object. Addr is the address at which it joins: the address of its
+	// raft member, unless the operator gives another.
 	NodeID string `json:"node_id"`
 	Addr   string `json:"addr,omitempty"`
-	// Here says that it is the manager of this host.
+	// Here means that it is the manager of this host.
 	Here bool   `json:"here"`
 	Why  string `json:"why"`
 }
@@ -157,7 +157,7 @@ func (e *Evidence) brokenThere(m Manager, o PlanOptions) (Broken, error) {
 		return b, fmt.Errorf("dockerd on %s does not answer (%s): %w", m.Name, m.Error, ErrManagerUnreachable)
 	case m.Status.ClusterID != "" && m.Status.ClusterID != e.Serving.ClusterID:
 		return b, fmt.Errorf("%s is in the swarm %s: %w", m.Name, m.Status.ClusterID, ErrOtherSwarm)
-	case m.Status.ClusterID == "" && m.Status.NodeID != "" && !e.Serving.hasNode(m.Status.NodeID): // as of a worker
+	case m.Status.ClusterID == "" && m.Status.NodeID != "" && !e.Serving.hasNode(m.Status.NodeID): // a worker reports no cluster ID
 		return b, fmt.Errorf("%s is node %s, which is not in this swarm: %w", m.Name, m.Status.NodeID, ErrOtherSwarm)
 	case m.Status.tooEarly():
 		return b, m.Status.clockError(m.Name)

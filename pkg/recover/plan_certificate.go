@@ -19,17 +19,17 @@ import (
 // string.
 type Validity = nodedir.Validity
 
-// What a certificate can be. An engine that forces a new cluster accepts an expired one,
-// but not one that is not valid yet.
+// The values of Validity. For a force-new-cluster, dockerd accepts an expired certificate, but not one
+// that is not yet valid.
 const (
 	Valid       Validity = nodedir.Valid       // "valid"
 	Expired     Validity = nodedir.Expired     // "expired"
 	NotYetValid Validity = nodedir.NotYetValid // "not-yet-valid"
 )
 
-// Certificate describes the node certificate of the survivor. ExternalCA says that the
-// log holds no key to sign a new one. AsksOutside says that managers request each
-// certificate from an external CA, whether or not the log holds a key.
+// Certificate describes the node certificate of the survivor. ExternalCA means that the log contains
+// no key to sign a new one. AsksOutside means that managers request each certificate from an external
+// CA, whether or not the log contains a key.
 type Certificate struct {
 	NotBefore   time.Time `json:"not_before"`
 	NotAfter    time.Time `json:"not_after"`
@@ -81,16 +81,16 @@ func expiredNodes(st *raftlog.State, self string, now time.Time) ([]ExpiredNode,
 	return all, nil
 }
 
-// expired reports whether the daemon runs but its manager does not, because its certificate has
-// expired. A locked daemon does not report that.
+// expired reports whether dockerd runs but its manager does not, because its certificate has expired.
+// A locked dockerd does not report that.
 func (m Manager) expired() bool {
 	text := m.Status.Error
 	return m.Status.State == StateError && strings.Contains(text, "certificate") && strings.Contains(text, "expired") && !m.Status.tooEarly()
 }
 
-// tooEarly reports whether the daemon rejects its certificate as not valid yet. The error
-// is swarmkit's (ca/certificates.go, ValidateCertChain) or Go's. Go's begins with the
-// same words for an expired certificate.
+// tooEarly reports whether dockerd rejects its certificate as not valid yet. The error is swarmkit's
+// (ca/certificates.go, ValidateCertChain) or Go's. Go's begins with the same words for an expired
+// certificate.
 func (s Status) tooEarly() bool {
 	_, detail, found := strings.Cut(s.Error, "expired or is not yet valid: current time ")
 	return strings.Contains(s.Error, "not valid before") || found && strings.Contains(detail, " is before ")
@@ -122,10 +122,10 @@ func (e *Evidence) refuseCertificate() error {
 	return nil
 }
 
-// warnOutside says when the recovery needs the external CA. If one is set, the engine
-// uses no other. If the swarm has no CA key of its own, the engine also accepts no new
-// settings, as a force-new-cluster brings them, unless the external CA answers (swarmkit
-// ca/server.go, signNodeCert; manager/controlapi/ca_rotation.go, validateCAConfig).
+// warnOutside warns if the recovery needs the external CA. If an external CA is set, dockerd uses no
+// other CA. If the swarm has no CA key of its own, dockerd also accepts no new settings, which every
+// force-new-cluster submits, unless the external CA answers (swarmkit ca/server.go, signNodeCert;
+// manager/controlapi/ca_rotation.go, validateCAConfig).
 func (p *Plan) warnOutside() {
 	c := p.Evidence.Certificate
 	if !c.AsksOutside && !c.ExternalCA {

@@ -35,7 +35,7 @@ func certOf(t *testing.T, dir string) *x509.Certificate {
 	return leaf
 }
 
-// date signs the certificate of a swarm directory anew, valid for 90 days until then.
+// date signs the certificate of a swarm directory again, valid for 90 days until then.
 func date(t *testing.T, s *fixture.Swarm, until time.Time) {
 	t.Helper()
 	issuer, key := caOf(t, s)
@@ -59,7 +59,7 @@ func caOf(t *testing.T, s *fixture.Swarm) (*x509.Certificate, crypto.PrivateKey)
 	return issuer, pair.PrivateKey
 }
 
-// expire makes the certificate end in the past, when the CA already existed.
+// expire makes the certificate expire in the past, when the CA already existed.
 func expire(t *testing.T, s *fixture.Swarm) {
 	t.Helper()
 	issuer, _ := caOf(t, s)
@@ -75,8 +75,8 @@ func readFile(t *testing.T, dir, name string) string {
 	return string(data)
 }
 
-// The evidence lists the expired certificates. The plan renews that of the survivor, or
-// says why it cannot.
+// The evidence lists the expired certificates. The plan renews the survivor's certificate, or explains
+// why it cannot.
 func TestExpiredCertificate(t *testing.T) {
 	for _, method := range []Method{ForceNewCluster, Rebuild} {
 		t.Run(string(method), func(t *testing.T) {
@@ -143,7 +143,7 @@ func TestExpiredNodes(t *testing.T) {
 	}
 }
 
-// The evidence says if the CA is external.
+// The evidence shows whether the CA is external.
 func TestExternalCA(t *testing.T) {
 	s := fixture.Copy(t, fixture.ExternalCA)
 	c, err := readCertificate(os.DirFS(s.Dir), verifiedDirOf(t, s.Dir, s.Key).State, time.Now())

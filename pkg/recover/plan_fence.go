@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// Fence says why an unreachable manager will not act on its old log any more. By is empty if
-// there is no evidence of that. Return describes what happens if the manager comes back with its
-// old log anyway.
+// Fence records why an unreachable manager will not act on its old log any more. By is empty if there
+// is no evidence of that. Return describes what happens if the manager comes back with its old log
+// anyway.
 type Fence struct {
 	// Name is the host name, or the node ID if other nodes have the same name.
 	Name   string   `json:"name"`
@@ -23,18 +23,17 @@ type FencedBy string
 
 // The reasons, the safest first.
 const (
-	// FencedLeft: its daemon answers and is in no swarm.
+	// FencedLeft: its dockerd answers and is in no swarm.
 	FencedLeft FencedBy = "left"
 	// FencedReplaced: another voter of the log answers at its address, because its host
 	// was reinstalled and joined again.
 	FencedReplaced FencedBy = "replaced"
-	// FencedAgent: its agent answers, and stops the daemon before anything is changed.
-	// The agent's report afterwards verifies that.
+	// FencedAgent: its agent answers, and stops dockerd before anything is changed. The agent's report
+	// afterwards verifies that.
 	FencedAgent FencedBy = "agent"
-	// FencedReached: its daemon answers and has no leader. The recovery makes
-	// it leave.
+	// FencedReached: its dockerd answers and has no leader. The recovery makes it leave.
 	FencedReached FencedBy = "reached"
-	// FencedStopped: its own host reports that nobody listens on the daemon's socket.
+	// FencedStopped: its own host reports that no process listens on dockerd's socket.
 	FencedStopped FencedBy = "stopped"
 	// FencedConfirmed: the operator confirms it in PlanOptions.Fenced.
 	FencedConfirmed FencedBy = "word"
@@ -134,7 +133,7 @@ func describeReturn(by FencedBy, named bool) string {
 	return returnsRejected
 }
 
-// describeKeptReturn describes the same for a manager whose node object stays.
+// describeKeptReturn describes the return of a manager whose node object stays.
 func describeKeptReturn(by FencedBy) string {
 	if by == FencedAgent {
 		return "its agent keeps it stopped until the recovery starts it. It then discards its log and rejoins under its old node ID."
@@ -142,7 +141,7 @@ func describeKeptReturn(by FencedBy) string {
 	return "once it reaches the recovered swarm, it discards its log and rejoins under its old node ID, even before its step in this plan"
 }
 
-// describeDuplicateReturn describes the same for the manager that a snapshot was taken from, if
+// describeDuplicateReturn describes the return of the manager that a snapshot was taken from, if
 // another host replaces it.
 func describeDuplicateReturn(by FencedBy) string {
 	if by == FencedAgent {
@@ -162,8 +161,8 @@ func (p *Plan) Unfenced() []string {
 	return names
 }
 
-// serving returns the managers whose daemons or agents report a leader. The swarm then
-// is still running where this host does not see it.
+// serving returns the managers whose dockerd processes or agents report a leader. The swarm then is
+// still running but unreachable from this host.
 func (e *Evidence) serving() []string {
 	var names []string
 	for _, m := range e.Managers {

@@ -5,24 +5,22 @@ import (
 	"slices"
 )
 
-// holdable reports whether the peer's agent will stop its daemon for a recovery of the
-// node self.
+// holdable reports whether the peer's agent will stop its dockerd for a recovery of the node self.
 func (p Peer) holdable(self string) bool {
 	return !p.Alive && !p.Replaced() && p.Agent != nil && !p.Agent.Leads && (p.Agent.Hold == nil || p.Agent.Hold.From == self)
 }
 
-// isCutOff reports whether the manager's daemon runs, is unlocked and has no leader, but
-// nobody can reach it. Only a repaired network brings such a manager back. Its agent can
-// keep it stopped.
+// isCutOff reports whether the manager's dockerd runs, is unlocked and has no leader, but is
+// unreachable. Only a repaired network brings such a manager back. Its agent can keep it stopped.
 func (e *Evidence) isCutOff(m Manager) bool {
 	i := slices.IndexFunc(e.Peers, func(p Peer) bool { return p.NodeID == m.NodeID })
 	runs := m.Status.State == StateActive || m.Status.State == StatePending
 	return i >= 0 && runs && e.Peers[i].holdable(e.Contents.NodeID)
 }
 
-// wakable reports whether the peer's agent found a daemon that runs with its log.
-// Unlocking or restarting it may bring the manager back.
-func (p Peer) wakable() bool {
+// revivable reports whether the peer's agent found a dockerd that runs with its log. Unlocking or
+// restarting it may bring the manager back.
+func (p Peer) revivable() bool {
 	a := p.Agent
 	return !p.Alive && !p.Replaced() && a != nil && a.EngineError == "" && (a.Engine.State == StateLocked || a.Engine.State == StateError)
 }
@@ -37,8 +35,8 @@ func (p *Plan) holdSteps() []Step {
 	return all
 }
 
-// Held returns the managers whose daemons stay stopped after the recovery, because nobody
-// joins them again.
+// Held returns the managers on which dockerd stays stopped after the recovery, because the plan does
+// not rejoin them.
 func (p *Plan) Held() []Fence {
 	var held []Fence
 	for _, f := range p.Fences {

@@ -10,14 +10,14 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 )
 
-// Identity says whether a host that rejoins the swarm keeps its node ID.
+// Identity records whether a host that rejoins the swarm keeps its node ID.
 type Identity struct {
 	Name string `json:"name"`
 	// NodeID, RaftID and Addr are those from before the recovery. The last two may be unknown.
 	NodeID string `json:"node_id"`
 	RaftID uint64 `json:"raft_id,omitempty,string"`
 	Addr   string `json:"addr,omitempty"`
-	// IsOldNode says that the host's daemon or swarm directory still has NodeID.
+	// IsOldNode means that the host's dockerd or swarm directory still has NodeID.
 	IsOldNode bool `json:"is_old_node,omitempty"`
 	Keeps     bool `json:"keeps"`
 	// Why is the reason for a new ID.
@@ -28,7 +28,8 @@ type Identity struct {
 	Manual    []string `json:"manual,omitempty"`
 }
 
-// planIdentities decides for each manager that rejoins a recovered swarm. Its address must be set.
+// planIdentities decides the node ID of each manager that rejoins a recovered swarm. Its address must
+// be set.
 func (p *Plan) planIdentities(o PlanOptions) {
 	e := &p.Evidence
 	for _, m := range e.Managers {
@@ -49,7 +50,7 @@ func (p *Plan) planIdentities(o PlanOptions) {
 	}
 }
 
-// planBrokenIdentity decides for a manager that rejoins a swarm with a quorum.
+// planBrokenIdentity decides the node ID of a manager that rejoins a swarm with a quorum.
 func (p *Plan) planBrokenIdentity(b Broken, o PlanOptions) {
 	e := &p.Evidence
 	n, listed := e.Serving.node(b.NodeID)

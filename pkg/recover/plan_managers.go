@@ -46,8 +46,8 @@ func (e *Evidence) worker(name string) Worker {
 	return w
 }
 
-// refuseFailover refuses to stop the leader if no other manager could be asked who leads
-// then. Of the managers that join, only the named ones can be asked.
+// refuseFailover refuses to stop the leader if no other manager could report the new leader. Of the
+// managers that join, only the named ones can be queried.
 func (e *Evidence) refuseFailover(o PlanOptions) error {
 	others := len(o.Promote) > 0 || slices.ContainsFunc(e.Peers, func(p Peer) bool { return p.Alive })
 	if o.ProveFailover && others && len(e.Managers) == 0 {
@@ -92,7 +92,7 @@ func (p *Plan) warnLabels() {
 	}
 }
 
-// warnLost names what only other managers have and this recovery discards.
+// warnLost warns about the writes that only other managers have and that this recovery discards.
 func (p *Plan) warnLost(o PlanOptions) {
 	for _, a := range p.Ahead {
 		p.Warnings = append(p.Warnings, fmt.Sprintf("LOST as requested: %s, %s", a, a.describeLead(p.Evidence.Contents.Term)))
@@ -105,7 +105,7 @@ func (p *Plan) warnLost(o PlanOptions) {
 // zoneCounts counts the managers of each zone. Nodes without a label share one zone.
 type zoneCounts map[string]int
 
-// zoneCounts returns the managers that are there before any other joins.
+// zoneCounts returns the managers that exist before any other joins.
 func (e *Evidence) zoneCounts() zoneCounts {
 	taken := zoneCounts{e.Zone: 1}
 	for _, p := range e.Peers {

@@ -9,11 +9,11 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
-// ErrAmbiguousName is returned by NewPlan for a host name that several nodes have. The operator
-// can name the node by its id.
+// ErrAmbiguousName is returned by NewPlan for a host name that several nodes have. The operator can
+// name the node by its ID.
 var ErrAmbiguousName = errors.New("several nodes have that host name, so use a node ID")
 
-// refuseAmbiguousNames refuses host names in the options that fit several managers or workers.
+// refuseAmbiguousNames refuses host names in the options that match several managers or workers.
 func (e *Evidence) refuseAmbiguousNames(o PlanOptions) error {
 	names := slices.Concat(o.Fenced, o.Behind, o.Replace)
 	for _, m := range e.Managers {
@@ -41,8 +41,8 @@ func (e *Evidence) refuseAmbiguousNames(o PlanOptions) error {
 	return nil
 }
 
-// refuseOwnName refuses to join a manager by a host name that the survivor has too. A locked
-// daemon is recognized by that name, and the run would take the survivor's node for it.
+// refuseOwnName refuses to join a manager by a host name that the survivor has too. A locked dockerd
+// is recognized by that name, and the run would mistake the survivor's node for it.
 func (e *Evidence) refuseOwnName() error {
 	for _, m := range e.Managers {
 		if m.Name == e.Hostname && m.NodeID != "" && e.Serving == nil {
@@ -76,7 +76,7 @@ func (e *Evidence) managersNamed(name string) []string {
 
 func (p Peer) hasName(name string) bool { return p.Hostname == name || p.NodeID == name }
 
-// nameOf returns the word by which options name the peer: its host name or its node ID.
+// nameOf returns the name of the peer in the options: its host name or its node ID.
 func (e *Evidence) nameOf(p Peer) string {
 	count := boolToInt(p.Hostname == e.Hostname)
 	for _, other := range e.Peers {
@@ -85,7 +85,7 @@ func (e *Evidence) nameOf(p Peer) string {
 	return sanitize.NameOrID(p.Hostname, p.NodeID, count)
 }
 
-// nameOf returns the word by which options name the node: its host name or its id.
+// nameOf returns the name of the node in the options: its host name or its ID.
 func (s *Serving) nameOf(n Node) string {
 	return sanitize.NameOrID(n.Hostname, n.ID, len(s.nodesNamed(n.Hostname)))
 }

@@ -5,13 +5,13 @@ import (
 	"slices"
 )
 
-// Preflighter is a Control that can check whether the daemon would start after a stop.
+// Preflighter is a Control that can check whether dockerd would start after a stop.
 type Preflighter interface {
-	// Preflight changes nothing, and says in its error what to fix.
+	// Preflight changes nothing. Its error describes what to fix.
 	Preflight(ctx context.Context) error
 }
 
-// Preflight asks c, if it is a Preflighter and the plan restarts this host's daemon. Run calls it
+// Preflight asks c, if it is a Preflighter and the plan restarts this host's dockerd. Run calls it
 // before it begins a recovery.
 func (p *Plan) Preflight(ctx context.Context, c Control) error {
 	restarts := func(s Step) bool { return s.Kind == StepStop || s.Kind == StepAside || s.Kind == StepFailover }
@@ -21,8 +21,8 @@ func (p *Plan) Preflight(ctx context.Context, c Control) error {
 	return nil
 }
 
-// checkStop returns the error with which c would refuse to stop the daemon, if c can tell. Call it
-// before the journal records a stop.
+// checkStop returns the error with which c would refuse to stop dockerd, if c supports that check.
+// Call it before the journal records a stop.
 func checkStop(ctx context.Context, c Control) error {
 	if checker, ok := c.(interface{ CheckStop(context.Context) error }); ok {
 		return checker.CheckStop(ctx)

@@ -9,7 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-// fakeRefusal is a Control whose daemon would not start again. The real one imports this package.
+// fakeRefusal is a Control whose dockerd would not start again. The real one imports this package.
 type fakeRefusal struct{ Control }
 
 func (fakeRefusal) CheckStop(context.Context) error { return errFault }
@@ -28,7 +28,7 @@ func TestRefusedStop(t *testing.T) {
 		require.NoError(t, err)
 	})
 	bubble(t, "failover", func(t *testing.T) {
-		r, s := wholeCase(t, "new-m2")
+		r, s := healthyCase(t, "new-m2")
 		r.o.Control = fakeRefusal{s}
 		if err := r.verifyFailover(t.Context()); !errors.Is(err, errFault) || r.journal.LeaderStopped {
 			t.Errorf("%v, %+v", err, r.journal)

@@ -11,7 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
-// refuseOtherDir refuses if the daemon has a directory of its own; see Evidence.OwnDir.
+// refuseOtherDir refuses if dockerd has a directory of its own; see Evidence.OwnDir.
 func refuseOtherDir(own, dir string) error {
 	if own == "" {
 		return nil

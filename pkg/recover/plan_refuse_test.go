@@ -15,7 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// damageMiddle flips a bit in the log; a tenth of the log lies behind it.
+// damageMiddle flips a bit in the log; a tenth of the log follows it.
 func damageMiddle(t *testing.T, s *fixture.Swarm) {
 	t.Helper()
 	name := onlySegment(t, s)
@@ -57,7 +57,7 @@ func TestDamagedLog(t *testing.T) {
 	before, err := whole.Log.State(raftlog.StateOptions{Through: e.Contents.Index})
 	require.NoError(t, err)
 	if _, err = NewPlan(e, PlanOptions{}); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), fmt.Sprintf("at least %d", e.Damage.Lost)) {
-		t.Errorf("without a word: %v", err)
+		t.Errorf("without a confirmation: %v", err)
 	}
 	if _, err = NewPlan(e, PlanOptions{AcceptLoss: true, Method: ForceNewCluster}); err == nil {
 		t.Error("force-new-cluster on a damaged log is not refused")
@@ -79,7 +79,7 @@ func TestDamagedLog(t *testing.T) {
 }
 
 // A log whose beginning is damaged cannot be read.
-func TestDamagedFromTheBegin(t *testing.T) {
+func TestDamagedFromTheStart(t *testing.T) {
 	s := fixture.Copy(t, fixture.Plain)
 	flipBit(t, onlySegment(t, s), 30)
 	_, _, err := verifySurvivor(s.Dir, s.Key)

@@ -9,9 +9,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-// planRewind resets this manager to an earlier point in time and joins the others to it again.
-// The swarm may still have a quorum. The others would continue with what is rewound, so each of
-// them leaves first, or the operator confirms that it will not come back.
+// planRewind resets this manager to an earlier point in time and joins the others to it again. The
+// swarm may still have a quorum. The others would keep the changes that the rewind discards, so each
+// of them leaves first, or the operator confirms that it will not come back.
 func planRewind(p *Plan, e *Evidence, o PlanOptions) error {
 	if err := errors.Join(refuseRewind(e, o), e.refuseNoSpace()); err != nil {
 		return err
@@ -49,8 +49,8 @@ func refuseRewind(e *Evidence, o PlanOptions) error {
 	return cmp.Or(e.refuseCertificate(), refuseManagers(e), e.refuseUnreached())
 }
 
-// refuseUnreached refuses while a manager answers that cannot be made to leave. It has to be
-// named, and its daemon has to answer.
+// refuseUnreached refuses if a manager is reachable but cannot be made to leave. It has to be named,
+// and its dockerd has to answer.
 func (e *Evidence) refuseUnreached() error {
 	var names []string
 	for _, p := range e.Peers {
@@ -64,9 +64,8 @@ func (e *Evidence) refuseUnreached() error {
 	return nil
 }
 
-// isReached reports whether the manager's daemon was named and answers. A daemon that hangs
-// counts: it lost its leader a moment ago, as after an interrupted rewind, and will
-// answer soon.
+// isReached reports whether the manager's dockerd was named and answers. A dockerd that hangs counts:
+// it lost its leader a moment ago, as after an interrupted rewind, and will answer soon.
 func (e *Evidence) isReached(nodeID string) bool {
 	m, ok := find(e.Managers, func(m Manager) bool { return m.NodeID == nodeID })
 	return ok && (m.Error == "" || m.hangs)
@@ -107,9 +106,9 @@ func rewindSteps(p *Plan, o PlanOptions) []Step {
 	return append(all, finalSteps(p, o)...)
 }
 
-// rewindFacts returns what the token of a rewind covers: the point in time, the changes, and
-// the managers involved. Reports of daemons, managers that have already left, and changes that
-// the swarm makes by itself do not count.
+// rewindFacts returns what the token of a rewind covers: the point in time, the changes, and the
+// managers involved. Reports from dockerd, managers that have already left, and changes that the swarm
+// makes by itself do not count.
 func rewindFacts(p *Plan) []any {
 	e := &p.Evidence
 	facts := []any{p.Situation, e.Dir, e.Contents.ClusterID, e.Contents.NodeID, p.Address, e.Rewind.Index, e.Rewind.Changes}

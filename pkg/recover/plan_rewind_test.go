@@ -8,8 +8,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-// After a rewind that was interrupted with the leader stopped, the others have no leader,
-// and their daemons do not answer for a while.
+// After a rewind that was interrupted with the leader stopped, the others have no leader, and their
+// dockerd processes do not answer for a while.
 func TestRewindReachesManagersThatHang(t *testing.T) {
 	e := &Evidence{
 		Peers:    []Peer{{NodeID: "n2", Hostname: "m2", Alive: true}},

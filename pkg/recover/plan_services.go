@@ -69,7 +69,7 @@ func (p *Plan) hasData(home workload.Home) bool {
 	return !home.Awaited && !p.removes(home.NodeID)
 }
 
-// removes reports whether a node leaves the swarm for good.
+// removes reports whether a node leaves the swarm permanently.
 func (p *Plan) removes(id string) bool {
 	if p.serves() {
 		return p.hasStep(StepRemoveNode, id)
@@ -77,13 +77,13 @@ func (p *Plan) removes(id string) bool {
 	return !p.Evidence.isNamed(id) && slices.ContainsFunc(p.Evidence.Peers, func(peer Peer) bool { return peer.NodeID == id && !peer.Alive })
 }
 
-// disturbs reports whether the tasks of a node may be rescheduled. After a loss of the quorum
-// that holds for workers too, if they are slow to find the managers.
+// disturbs reports whether the tasks of a node may be rescheduled. After a loss of the quorum that
+// applies to workers too, if they are slow to find the managers.
 func (p *Plan) disturbs(id string) bool {
 	return !p.serves() || p.joins(id) || p.successorOf(id) != "" || slices.Contains(p.promotedIDs(), id)
 }
 
-// successorOf returns the ID of the node that gets the labels of one that is removed, if any.
+// successorOf returns the ID of the node that gets the labels of a removed node, if any.
 func (p *Plan) successorOf(id string) string {
 	if !p.serves() || !p.removes(id) {
 		return ""

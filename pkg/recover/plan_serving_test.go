@@ -20,10 +20,10 @@ import (
 //	node NAME[/ID] manager|worker reachable|unreachable|ghost|- ready|down|unknown [leader] [free] [host=IP] [label=NAME]
 //	stray NAME
 //	----
-//	what is refused, or the plan
+//	the error, or the plan
 //
-// Node ids are id- and the ID, which is the host name unless given. Words with
-// blanks have _ for them.
+// Node IDs are id- and the ID, which is the host name unless given. In a value,
+// _ stands for a space.
 func TestServingPlans(t *testing.T) {
 	scenario.Run(t, "testdata/serving/*.txt", func(t *testing.T, input string) string {
 		e, o := parseServing(t, input)
@@ -45,7 +45,7 @@ func TestServingPlans(t *testing.T) {
 	})
 }
 
-// The token stands for the address at which a manager joins.
+// The token covers the address at which a manager joins.
 func TestServingTokenHasTheAddress(t *testing.T) {
 	seen := map[string]bool{}
 	for _, at := range []string{"", " at=m3=10.1.0.3", " at=m3=10.1.0.4"} {

@@ -22,7 +22,7 @@ func steps(p *Plan, e *Evidence, o PlanOptions) []Step {
 	return append(all, finalSteps(p, o)...)
 }
 
-// demoteStep takes the vote of n. after is the tally without that vote.
+// demoteStep removes the vote of n. after is the tally without that vote.
 func demoteStep(name string, n Node, after tally) Step {
 	return Step{StepDemote, n.ID, fmt.Sprintf("demote %s (node %s, %s), which leaves %s", name, n.ID, n.describeRole(), after.describe())}
 }
@@ -33,10 +33,10 @@ func verifyRepairStep(t tally) Step {
 
 // finalSteps returns the steps that complete a swarm after its first manager runs.
 //
-// The node objects of unreachable managers are removed first. Then a manager that comes back
-// with its old log is not let in. It also cannot tell other old managers that they were
-// removed, which would make them delete their logs. The exceptions are the managers that
-// keep their node IDs, whose logs the recovery deletes anyway.
+// The node objects of unreachable managers are removed first. Then a manager that comes back with its
+// old log is rejected. It also cannot notify other old managers that they were removed, which would
+// make them delete their logs. The exceptions are the managers that keep their node IDs, whose logs
+// the recovery deletes anyway.
 func finalSteps(p *Plan, o PlanOptions) []Step {
 	e := &p.Evidence
 	var all []Step

@@ -25,9 +25,9 @@ import (
 //	log NAME TERM INDEX [CLUSTER]
 //	worker NAME[=HOST] [ZONE]
 //	----
-//	what is refused, or the plan
+//	the error, or the plan
 //
-// Node ids are the names with id- before them, host names the names unless they are told.
+// A node ID is the name with the prefix id-. The host name defaults to the name.
 func TestPlans(t *testing.T) {
 	scenario.Run(t, "testdata/*.txt", formatCase)
 }
@@ -333,8 +333,8 @@ func tokenOf(t *testing.T, change func(*Evidence, *PlanOptions)) string {
 	return p.Token
 }
 
-// The token stands for where, what, how and who. The wording does not count, nor does
-// what changes while the operator reads.
+// The token covers the location, the data, the method and the managers. It ignores the wording, and
+// state that changes while the operator reads the plan.
 func TestToken(t *testing.T) {
 	want := tokenOf(t, func(*Evidence, *PlanOptions) {})
 	if len(want) != 10 || want != strings.ToLower(want) {
@@ -344,7 +344,7 @@ func TestToken(t *testing.T) {
 		"a log that is behind":       func(e *Evidence, _ *PlanOptions) { e.Others = []Position{{NodeID: "id-m1", Term: 4, Index: 99}} },
 		"nothing":                    func(*Evidence, *PlanOptions) {},
 		"the daemon's state":         func(e *Evidence, _ *PlanOptions) { e.Engine.State = StateActive },
-		"the daemon does not answer": func(e *Evidence, _ *PlanOptions) { e.EngineError = "silent" },
+		"the daemon does not answer": func(e *Evidence, _ *PlanOptions) { e.EngineError = "unreachable" },
 		"a manager's state": func(e *Evidence, _ *PlanOptions) {
 			e.Managers[0].Error = ""
 			e.Managers[0].Status.State = StateInactive
@@ -403,7 +403,7 @@ func TestToken(t *testing.T) {
 }
 
 // A plan that is read from the journal must have the same token.
-func TestTokenIsThatOfTheEvidence(t *testing.T) {
+func TestTokenDependsOnlyOnTheEvidence(t *testing.T) {
 	e, o := parseCase(t, tokenCase)
 	p, err := NewPlan(e, o)
 	require.NoError(t, err)

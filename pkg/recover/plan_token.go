@@ -2,9 +2,8 @@ package recover
 
 import "github.com/swarmdr/swarmdr/pkg/recover/internal/digest"
 
-// token digests the facts that the plan rests on. It stays the same if only the states
-// and messages of daemons change, the votes since the last entry, or the wording of the
-// steps.
+// token hashes the facts that the plan depends on. It ignores dockerd's states and messages, the votes
+// since the last entry, and the wording of the steps.
 func token(p *Plan) string {
 	if p.serves() {
 		return digest.Token(p.appendNewIDs(servingFacts(p)))

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// warnDowngrade names the engines that are older than the one that wrote the snapshot.
+// warnDowngrade names the hosts whose Docker Engine is older than the version that wrote the snapshot.
 // That is no reason to refuse, because it usually works.
 func (p *Plan) warnDowngrade() {
 	e := &p.Evidence
@@ -17,7 +17,7 @@ func (p *Plan) warnDowngrade() {
 	}
 }
 
-// warnOlder names the managers whose engines are older than the one that wrote the log.
+// warnOlder names the managers whose Docker Engine is older than the version that wrote the log.
 func (p *Plan) warnOlder() {
 	for _, m := range p.Evidence.Managers {
 		p.Warnings = append(p.Warnings, describeOlder(m.Name, "the survivor runs", p.Evidence.Engine.Engine, m.Status.Engine)...)
@@ -37,8 +37,8 @@ func describeOlder(host, whose, version, there string) []string {
 	return []string{fmt.Sprintf("%s runs Docker %s, but %s %s. Docker does not support a downgrade, and an older version may fail to read newer data. If you can, install %[4]s or later on %[1]s.", host, there, whose, version)}
 }
 
-// parseVersion parses an engine's version, such as 20.10.24+dfsg1, 18.09.1-ce or 29.0. It
-// returns nil if that is no release, such as dev or 0.0.0-20260101.
+// parseVersion parses a Docker Engine version, such as 20.10.24+dfsg1, 18.09.1-ce or 29.0. It returns
+// nil if that is not a release, such as dev or 0.0.0-20260101.
 func parseVersion(version string) []int {
 	end := strings.IndexFunc(version, func(r rune) bool { return r != '.' && (r < '0' || r > '9') })
 	if end >= 0 {

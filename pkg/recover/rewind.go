@@ -33,15 +33,14 @@ func (r Rewinding) State() (*raftlog.State, error) {
 	return swarmstate.Rewind(r.Proof.Log, r.Index, r.Proof.State)
 }
 
-// Write writes the directory to dst, which must not exist: certificates and node key as
-// they are, locked if they are locked, docker-state.json, and a log that holds State with
-// the manager as its only member. The last entry lies beyond the end of the old log, so that
-// nothing in it is older than what any manager or key file has seen. It leaves out worker/,
-// a database of the engine that cannot be copied while the engine runs.
+// Write writes the directory to dst, which must not exist: certificates and node key as they are,
+// locked if they are locked, docker-state.json, and a log that holds State with the manager as its
+// only member. The last entry lies beyond the end of the old log, so that the new log is not older
+// than a version that a manager or a key file has recorded. It leaves out worker/, a dockerd database
+// that cannot be copied while dockerd runs.
 //
-// It writes beside dst, reads the result back, syncs and renames it. On error nothing
-// remains. The errors are those of State, [fs.ErrExist], and those of the file system and
-// of snapshot.VerifyDir.
+// It writes beside dst, reads the result back, syncs and renames it. On error nothing remains. The
+// errors are those of State, [fs.ErrExist], and those of the file system and of snapshot.VerifyDir.
 func (r Rewinding) Write(ctx context.Context, dst string) error {
 	st, err := r.State()
 	if err != nil {

@@ -44,7 +44,7 @@ func rewound(t *testing.T, dir string, key unlock.Key, index uint64) (string, *s
 	return dst, p
 }
 
-// TestRewind rewinds each recorded manager to the moment before a secret was removed.
+// TestRewind rewinds each recorded manager to the point in time before a secret was removed.
 func TestRewind(t *testing.T) {
 	for _, name := range fixture.Managers(t) {
 		t.Run(name, func(t *testing.T) {
@@ -141,12 +141,11 @@ func TestRewindKeepsTheKeys(t *testing.T) {
 	}
 	then.Meta, then.Spec.Orchestration = now.Meta, now.Spec.Orchestration
 	if !reflect.DeepEqual(then, now) || now.RootCA.LastForcedRotation != 7 {
-		t.Error("the keys are not those of now")
+		t.Error("the keys are not the current keys")
 	}
 }
 
-// TestRewindKeepsTheManager: at the earlier moment the manager was a worker, or no node
-// yet.
+// TestRewindKeepsTheManager: at the earlier point in time the manager was a worker, or not a node yet.
 func TestRewindKeepsTheManager(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "swarm")
 	s := swarmgen.New(t, dir, swarmgen.Options{})

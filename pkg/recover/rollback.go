@@ -21,7 +21,7 @@ var (
 	// ErrJoined is returned by Rollback if managers have joined the recovered one. With
 	// the old directory it would be in another swarm than they are.
 	ErrJoined = errors.New("cannot roll back after managers have joined")
-	// ErrSwarmContinued is returned by Rollback if the swarm served all the time.
+	// ErrSwarmContinued is returned by Rollback if the swarm kept its quorum throughout.
 	ErrSwarmContinued = errors.New("the swarm has continued without the old directory, which can no longer rejoin it")
 	// ErrUndoing is returned by Run while a rollback is not finished.
 	ErrUndoing = errors.New("a rollback is in progress")
@@ -37,15 +37,15 @@ type Undoing struct {
 	Departed *Departed `json:"departed,omitempty"`
 }
 
-// RollbackOptions are the means to undo a recovery.
+// RollbackOptions configure the rollback of a recovery.
 type RollbackOptions struct {
 	Survivor Survivor
 	Control  Control
 	StateDir string
-	// Key decrypts the log of an autolocked manager. The log shows who has joined if the
-	// daemon does not answer.
+	// Key decrypts the log of an autolocked manager. The log shows which managers have joined if
+	// dockerd does not answer.
 	Key unlock.Key
-	// Agents start the daemons that the recovery keeps stopped. Nil if there are none.
+	// Agents start the dockerd processes that the recovery keeps stopped. Nil if there are none.
 	Agents Agents
 }
 
@@ -66,13 +66,12 @@ func (j *Journal) hasJoined() bool {
 
 func (s Step) joins() bool { return s.Kind == StepRejoin || s.Kind == StepPromote }
 
-// Rollback restores the directory that the recovery with that token renamed, and keeps
-// the recovered one beside it. After an interruption, call it again and it continues.
-// After it has finished, another call only releases daemons whose agents did not answer
-// before.
+// Rollback restores the directory that the recovery with that token renamed, and keeps the recovered
+// one beside it. After an interruption, call it again and it continues. After it has finished, another
+// call only releases dockerd processes whose agents did not answer before.
 //
-// Errors are ErrNoJournal, ErrEvidenceChanged for the token of another recovery,
-// ErrJoined, ErrOldLost, ErrLocked while a recovery runs, and those of Control.
+// Errors are ErrNoJournal, ErrEvidenceChanged for the token of another recovery, ErrJoined,
+// ErrOldLost, ErrLocked while a recovery runs, and those of Control.
 func Rollback(ctx context.Context, token string, o RollbackOptions) (*Journal, error) {
 	if err := durable.MkdirAll(o.StateDir); err != nil {
 		return nil, fmt.Errorf("create state directory: %w", err)
@@ -108,9 +107,9 @@ func Rollback(ctx context.Context, token string, o RollbackOptions) (*Journal, e
 	return j, errors.Join(err, j.release(ctx, o.Agents))
 }
 
-// refuseRollback refuses if a manager has joined. If a join was interrupted, the recovered
-// manager knows whether it succeeded. If that does not answer, refuseRollback assumes that it
-// did.
+// refuseRollback refuses if a manager has joined. If a join was interrupted, the recovered manager
+// knows whether it succeeded. If that manager does not answer, refuseRollback assumes that the join
+// succeeded.
 func (j *Journal) refuseRollback(ctx context.Context, s Survivor, key unlock.Key) error {
 	if j.Plan.serves() {
 		return ErrSwarmContinued
@@ -139,8 +138,8 @@ func (j *Journal) isSwapped() (bool, error) {
 	return j.swapped()
 }
 
-// refuseRollbackByLog decides from the log if the daemon does not answer; cause is its error.
-// An interrupted rollback has already asked the daemon and stopped it.
+// refuseRollbackByLog decides from the log if dockerd does not answer; cause is its error. An
+// interrupted rollback has already asked dockerd and stopped it.
 func (j *Journal) refuseRollbackByLog(key unlock.Key, cause error) error {
 	verified, err := snapshot.VerifyDir(os.DirFS(j.Plan.Evidence.Dir), key)
 	switch {
@@ -149,7 +148,7 @@ func (j *Journal) refuseRollbackByLog(key unlock.Key, cause error) error {
 	case errors.Is(err, unlock.ErrLocked) || errors.Is(err, unlock.ErrWrongKey):
 		return fmt.Errorf("check which managers have joined: %w", err)
 	}
-	return nil // no manager can have joined a log that does not open
+	return nil // no manager can have joined if the log is unreadable
 }
 
 func (j *Journal) undo(ctx context.Context, o RollbackOptions) error {
@@ -169,11 +168,11 @@ func (j *Journal) undo(ctx context.Context, o RollbackOptions) error {
 	if err := j.save(); err != nil {
 		return err
 	}
-	return fault.LeftDown(o.Control.Start(ctx)) // the recovered log may have been one with which no dockerd starts
+	return fault.LeftDown(o.Control.Start(ctx)) // dockerd may have been unable to start with the recovered log
 }
 
 // restoreOldDir exchanges the directories. It can continue after an interruption at any point,
-// also one of swap.
+// including an interrupted swap.
 func (j *Journal) restoreOldDir(key unlock.Key) error {
 	swapped, err := j.finishSwap()
 	if err != nil {
@@ -197,9 +196,9 @@ func (j *Journal) restoreOldDir(key unlock.Key) error {
 	return errors.Join(err, j.removePrepared())
 }
 
-// lockNodeKey locks the node key of the recovered directory if the engine had no time for
-// that. It uses the unlock key in the log, or otherwise the given one. After the engine
-// has left the swarm there is no node key.
+// lockNodeKey locks the node key of the recovered directory if dockerd has not done so yet. It uses
+// the unlock key in the log, or otherwise the given one. After dockerd has left the swarm there is no
+// node key.
 func (j *Journal) lockNodeKey(key unlock.Key) error {
 	path := filepath.Join(j.Plan.Evidence.Dir, nodecert.KeyFile)
 	file, err := textfile.Read(path)

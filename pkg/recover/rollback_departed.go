@@ -12,8 +12,8 @@ import (
 // Departed describes what an interrupted rewind has already done: managers have left the
 // swarm, and have no log to return with.
 type Departed struct {
-	// Left have left. Leaving was about to leave when the rewind was interrupted, and may
-	// have left.
+	// Left are the managers that have left. Leaving was about to leave when the rewind was
+	// interrupted, and may have left.
 	Left    []string `json:"left"`
 	Leaving string   `json:"leaving,omitempty"`
 	// The old log has Voters managers. At most Remain of them are left, Leaving included.
@@ -55,8 +55,8 @@ func (p *Plan) hadLeft(name string) bool {
 	})
 }
 
-// countAbsent counts the voters that have left, and those that are unreachable and that nobody
-// will start.
+// countAbsent counts the voters that have left, and those that are unreachable and will not be
+// started.
 func (p *Plan) countAbsent(left []string) int {
 	n := 0
 	for _, peer := range p.Evidence.Peers {
@@ -83,7 +83,7 @@ func (p *Plan) replanCommand() string {
 	return strings.Join(parts, " ")
 }
 
-// String describes who has left and what that means for the quorum.
+// String describes which managers have left and what that means for the quorum.
 func (d Departed) String() string {
 	left := fmt.Sprintf("%d of %d managers", d.Remain, d.Voters)
 	switch {

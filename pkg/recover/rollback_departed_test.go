@@ -38,8 +38,8 @@ func nextOfRewind(s *fakeSwarm) string {
 	return "swarmdr recover plan --dir " + s.swarm.Dir + " --manager m1=ssh://m1 --manager m2=ssh://m2"
 }
 
-// The rollback of a rewind says which managers do not come back with the old directory.
-func TestRollbackOfRewindTellsWhoHasLeft(t *testing.T) {
+// The rollback of a rewind reports which managers do not come back with the old directory.
+func TestRollbackOfRewindReportsDeparted(t *testing.T) {
 	bubble(t, "all have left", func(t *testing.T) {
 		s, o := rewindCase(t)
 		before := fingerprint(t, s.swarm.Dir)
@@ -107,9 +107,9 @@ func TestRollbackOfRewindKilledWhileTheyLeave(t *testing.T) {
 // killedAt runs until a kill right before that effect.
 func killedAt(t *testing.T, s *fakeSwarm, effect string, run func() error) {
 	t.Helper()
-	moments, reached := 0, false
+	points, reached := 0, false
 	s.hook = func(call string, _ bool) error {
-		moments++
+		points++
 		if reached = reached || call == effect; reached {
 			panic(killed{})
 		}
@@ -118,14 +118,14 @@ func killedAt(t *testing.T, s *fakeSwarm, effect string, run func() error) {
 	defer func() {
 		s.hook = nil
 		if cause := recover(); cause != (killed{}) {
-			t.Fatalf("not killed at %s after %d moments: %v", effect, moments, cause)
+			t.Fatalf("not killed at %s after %d points: %v", effect, points, cause)
 		}
 	}()
 	t.Errorf("it ended: %v", run())
 }
 
-// A rewind that fails undoes itself, and says what it cannot undo.
-func TestFailedRewindTellsWhoHasLeft(t *testing.T) {
+// A rewind that fails undoes itself, and reports what it cannot undo.
+func TestFailedRewindReportsDeparted(t *testing.T) {
 	bubble(t, "failed", func(t *testing.T) {
 		s, o := rewindCase(t)
 		var messages []string
@@ -138,7 +138,7 @@ func TestFailedRewindTellsWhoHasLeft(t *testing.T) {
 		if !slices.ContainsFunc(messages, func(text string) bool {
 			return strings.HasPrefix(text, "m1 has left the swarm, and m2 was about to") && strings.HasSuffix(text, ". Next, run: "+nextOfRewind(s))
 		}) {
-			t.Errorf("told %q", messages)
+			t.Errorf("reported %q", messages)
 		}
 	})
 }
@@ -151,12 +151,12 @@ func TestDeparted(t *testing.T) {
 		fences []Fence
 		text   string
 	}{
-		"nobody yet":        {done: 0},
-		"about to":          {1, nil, "m2 was about to leave the swarm. At most 5 of 5 managers remain, and the quorum is 3"},
-		"a quorum is left":  {3, nil, "m2 and m3 have left the swarm. At most 3 of 5 managers remain, and the quorum is 3"},
-		"one is given up":   {3, []Fence{{Name: "m5", NodeID: "id-m5", By: FencedConfirmed}}, "m2 and m3 have left the swarm. With its old directory, m1 has no quorum: at most 2 of 5 managers remain, and the quorum is 3"},
-		"one is held":       {3, []Fence{{Name: "m5", NodeID: "id-m5", By: FencedAgent}}, "m2 and m3 have left the swarm. At most 3 of 5 managers remain, and the quorum is 3"},
-		"it was silent too": {3, []Fence{{Name: "m3", NodeID: "id-m3", By: FencedLeft}}, "m2 and m3 have left the swarm. At most 3 of 5 managers remain, and the quorum is 3"},
+		"nobody yet":             {done: 0},
+		"about to":               {1, nil, "m2 was about to leave the swarm. At most 5 of 5 managers remain, and the quorum is 3"},
+		"a quorum is left":       {3, nil, "m2 and m3 have left the swarm. At most 3 of 5 managers remain, and the quorum is 3"},
+		"one is given up":        {3, []Fence{{Name: "m5", NodeID: "id-m5", By: FencedConfirmed}}, "m2 and m3 have left the swarm. With its old directory, m1 has no quorum: at most 2 of 5 managers remain, and the quorum is 3"},
+		"one is held":            {3, []Fence{{Name: "m5", NodeID: "id-m5", By: FencedAgent}}, "m2 and m3 have left the swarm. At most 3 of 5 managers remain, and the quorum is 3"},
+		"it was unreachable too": {3, []Fence{{Name: "m3", NodeID: "id-m3", By: FencedLeft}}, "m2 and m3 have left the swarm. At most 3 of 5 managers remain, and the quorum is 3"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			j := &Journal{Plan: Plan{Evidence: Evidence{Hostname: "m1", Peers: five}, Fences: c.fences, Steps: steps}}
@@ -177,8 +177,8 @@ func TestDeparted(t *testing.T) {
 	}
 }
 
-// A manager that was in no swarm when the plan was made has left already. A manager that
-// was given up has to be named again.
+// A manager that was in no swarm when the plan was made has left already. A manager whose log was
+// discarded has to be named again.
 func TestDepartedBeforeThePlan(t *testing.T) {
 	j := &Journal{Plan: Plan{
 		Evidence: Evidence{Hostname: "m1", Dir: "/data/swarm",
@@ -193,7 +193,7 @@ func TestDepartedBeforeThePlan(t *testing.T) {
 	}
 }
 
-// A daemon in another swarm does not have to leave it, even if it reports no cluster.
+// A dockerd in another swarm does not have to leave it, even if it reports no cluster.
 func TestRewindRefusesUnexpectedDaemon(t *testing.T) {
 	bubble(t, "stranger", func(t *testing.T) {
 		r, s, m1 := rejoinCase(t)

@@ -23,8 +23,8 @@ func (j *Journal) oldDir() string {
 	return j.newDir()
 }
 
-// checkOldDir refuses an old directory with which the engine would be another node, or
-// would have a shorter log than before. It needs no key.
+// checkOldDir refuses an old directory with which dockerd would be another node, or would have a
+// shorter log than before. It needs no key.
 func (j *Journal) checkOldDir() error {
 	swapped, err := j.inPlace()
 	if err != nil || !swapped {
@@ -67,7 +67,7 @@ func (j *Journal) verifyOld(dir string) error {
 	return err
 }
 
-// verifyLocal checks what was on a new host before the recovery, usually nothing.
+// verifyLocal checks the directory that a new host had before the recovery, which is usually empty.
 func (f *Fetched) verifyLocal(dir string) error {
 	if f.Local != nil {
 		return f.Local.verifyIn(dir)
@@ -76,7 +76,7 @@ func (f *Fetched) verifyLocal(dir string) error {
 	return err
 }
 
-// verifyIn checks that a directory holds this log, or a longer one of the same node.
+// verifyIn checks that a directory contains this log, or a longer one of the same node.
 func (p Position) verifyIn(dir string) error {
 	now, err := ReadPosition(dir)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 )
 
-// corruptions are ways to damage the directory that was set aside.
+// corruptions are ways to damage the old directory that the recovery kept.
 var corruptions = []struct {
 	name string
 	do   func(t *testing.T, dir string)
@@ -73,8 +73,8 @@ func damageLog(t *testing.T, dir string) {
 	require.NoError(t, os.WriteFile(path, data, 0o600))
 }
 
-// Without the complete old directory nothing is changed and the recovered swarm goes on.
-// A rollback is possible as soon as the directory is back.
+// Without the complete old directory nothing is changed and the recovered swarm keeps running. A
+// rollback is possible as soon as the directory is back.
 func TestRollbackNeedsTheOldDirectory(t *testing.T) {
 	for _, h := range corruptions {
 		bubble(t, h.name, func(t *testing.T) {
@@ -112,7 +112,7 @@ func TestRollbackOfWhatWasLeft(t *testing.T) {
 			require.NoError(t, os.RemoveAll(filepath.Join(s.swarm.Dir, e.Name())))
 		}
 		s.state = StateInactive
-		j.Joining = false // while it is in no swarm nobody tells
+		j.Joining = false // outside a swarm, dockerd cannot list the voters
 		require.NoError(t, j.save())
 		if _, err := rollback(t, s, j, o); err != nil || fingerprint(t, s.swarm.Dir) != before {
 			t.Errorf("not as it was: %v", err)

@@ -85,7 +85,7 @@ func wantLockedKey(t *testing.T, dir string) {
 	t.Helper()
 	file, err := os.ReadFile(filepath.Join(dir, nodecert.KeyFile))
 	if err != nil || !strings.Contains(string(file), "ENCRYPTED") {
-		t.Errorf("the node key in %s is in clear: %v", dir, err)
+		t.Errorf("the node key in %s is unencrypted: %v", dir, err)
 	}
 }
 
@@ -109,7 +109,7 @@ func TestRollbackKilledAnywhere(t *testing.T) {
 				if !errors.Is(err, errFault) {
 					t.Fatal(err)
 				}
-				s.state = StateActive // so that it tells of its voters
+				s.state = StateActive // so that it lists its voters
 				reached, err = runKilled(s, n, func() error {
 					_, err := rollback(t, s, j, o)
 					return err
@@ -162,8 +162,7 @@ func TestRollbackRefuses(t *testing.T) {
 	}
 }
 
-// A recovery is killed between the two renames of its swap. The recovered directory is
-// kept all the same.
+// A recovery is killed between the two renames of its swap. The recovered directory is kept anyway.
 func TestRollbackAmidSwap(t *testing.T) {
 	bubble(t, "amid", func(t *testing.T) {
 		s, j, o, before := undoCase(t, PlanOptions{})
@@ -192,7 +191,7 @@ func TestRunRefusesWhileUndoing(t *testing.T) {
 	})
 }
 
-// A new host has no swarm directory again.
+// After the rollback, a new host has no swarm directory, as before.
 func TestRollbackOfAllLost(t *testing.T) {
 	bubble(t, "all lost", func(t *testing.T) {
 		s, _, source := lostCase(t)

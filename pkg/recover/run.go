@@ -12,14 +12,14 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/fault"
 )
 
-// RunOptions are the means to carry out a plan. Only Progress, Lease and Overlay may be nil.
+// RunOptions configure the execution of a plan. Only Progress, Lease and Overlay may be nil.
 type RunOptions struct {
 	Gather   GatherOptions
 	Plan     PlanOptions
 	Control  Control
 	StateDir string
-	// Lease is held while managers of a serving swarm are repaired, and while the leader
-	// of a recovered one is stopped.
+	// Lease is held while managers of a swarm with a quorum are repaired, and while the leader of a
+	// recovered one is stopped.
 	Lease Lease
 	// Overlay checks the overlay networks of the recovered managers, if Gather.ProtectServices is
 	// set.
@@ -33,7 +33,7 @@ type run struct {
 	o       RunOptions
 	journal *Journal
 	initial *initialSwarm // read on first use
-	// released are the node ids of the managers whose agents have started their daemons.
+	// released are the node IDs of the managers whose agents have started their dockerd processes.
 	released []string
 	// asked is when the joined managers were last checked for locks, or when the step
 	// began.
@@ -42,15 +42,15 @@ type run struct {
 
 func (r *run) plan() *Plan { return &r.journal.Plan }
 
-// Run carries out the plan that token confirms and returns its journal. It continues a
-// plan that was interrupted, and returns the journal of a finished one. Otherwise it
-// gathers the evidence again, which must lead to the same token (ErrEvidenceChanged). For
-// a rewind give an index: by then a time may mean another entry. Until the new directory
-// is in place, an error leaves everything as it was, with the engine running.
+// Run carries out the plan that token confirms and returns its journal. It continues a plan that was
+// interrupted, and returns the journal of a finished one. Otherwise it gathers the evidence again,
+// which must lead to the same token (ErrEvidenceChanged). For a rewind give an index: by then a time
+// may mean another entry. Until the new directory is in place, an error leaves everything as it was,
+// with dockerd running.
 //
 // It returns ErrLocked while another process runs a recovery, ErrTimeout, ErrOtherSwarm,
-// ErrObjectsMissing, ErrServicesDown, and the errors of Gather, NewPlan and the Lease. An
-// error of a daemon is prefixed with the name of the step.
+// ErrObjectsMissing, ErrServicesDown, and the errors of Gather, NewPlan and the Lease. An error from
+// dockerd is prefixed with the name of the step.
 func Run(ctx context.Context, token string, o RunOptions) (*Journal, error) {
 	if o.Progress == nil {
 		o.Progress = func(string) {}
@@ -99,8 +99,8 @@ func (r *run) runSteps(ctx context.Context) error {
 	return nil
 }
 
-// runStep runs a step. It retries once if the survivor's dockerd crashed, which its host
-// restarts, or if the swarm lost its leader for good.
+// runStep runs a step. It retries once if the survivor's dockerd crashed, which its host restarts, or
+// if the swarm lost its leader permanently.
 func (r *run) runStep(ctx context.Context, s Step) error {
 	err := r.runStepOnce(ctx, s)
 	if err == nil || ctx.Err() != nil || !r.journal.isDone(StepRevive) || !r.survivorFailed(ctx, err) {
@@ -136,7 +136,7 @@ func (r *run) asideDir() string {
 	return fmt.Sprintf("%s.swarmdr-old-%s", r.plan().Evidence.Dir, r.plan().Token)
 }
 
-// stop stops the daemon, unless this process has already done so.
+// stop stops dockerd, unless this process has already done so.
 func (r *run) stop(ctx context.Context) error {
 	if r.journal.down {
 		return nil
@@ -151,7 +151,7 @@ func (r *run) start(ctx context.Context) error {
 	return r.o.Control.Start(ctx)
 }
 
-// startAgain starts the daemon that was stopped, even if ctx has ended.
+// startAgain starts the dockerd that was stopped, even if ctx is done.
 func startAgain(ctx context.Context, c Control) error {
 	return fault.LeftDown(c.Start(context.WithoutCancel(ctx)))
 }

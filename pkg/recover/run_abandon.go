@@ -6,9 +6,9 @@ import (
 	"fmt"
 )
 
-// Abandon removes the files of a recovery that was killed before it changed anything.
-// They may include a node key without its lock. A later run prepares them again. Abandon
-// does nothing while a recovery runs, or if there is none.
+// Abandon removes the files of a recovery that was killed before it changed anything. They may include
+// an unencrypted node key. A later run prepares them again. Abandon does nothing while a recovery
+// runs, or if there is none.
 func Abandon(ctx context.Context, stateDir string) error {
 	if _, err := OpenJournal(stateDir); errors.Is(err, ErrNoJournal) {
 		return nil
@@ -47,8 +47,8 @@ func (r *run) failStep(ctx context.Context, s Step, err error) error {
 	return errors.Join(err, r.journal.abort(ctx, r.o))
 }
 
-// abort ends a recovery that has changed nothing, and starts the daemons that were
-// stopped for it. The journal stays while one of them could not be released.
+// abort ends a recovery that has changed nothing, and starts the dockerd processes that were stopped
+// for it. The journal stays while one of them could not be released.
 func (j *Journal) abort(ctx context.Context, o RunOptions) error {
 	ctx = context.WithoutCancel(ctx)
 	unreleased := j.release(ctx, o.Gather.Agents)
@@ -63,8 +63,8 @@ func (j *Journal) abort(ctx context.Context, o RunOptions) error {
 	return errors.Join(err, j.remove())
 }
 
-// unlockAgain unlocks the daemon that was started again if a majority of the managers
-// answers. Without a majority the call would hang.
+// unlockAgain unlocks the dockerd that was started again if a majority of the managers answers.
+// Without a majority the call would hang.
 func (j *Journal) unlockAgain(ctx context.Context, o RunOptions) error {
 	e, d := &j.Plan.Evidence, o.Gather.Survivor
 	if !e.Contents.Autolock { // without a leader the status takes long

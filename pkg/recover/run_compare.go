@@ -84,8 +84,7 @@ type initialSwarm struct {
 	nodes   map[string]*api.Node
 }
 
-// initialSwarm reads the old log on first use. After the swap nobody writes to it any
-// more.
+// initialSwarm reads the old log on first use. After the swap that log no longer changes.
 func (r *run) initialSwarm() (*initialSwarm, error) {
 	if r.initial != nil {
 		return r.initial, nil

@@ -12,4 +12,7 @@ var (
 	// ErrStillLeaderless is returned by Run if the survivor has no leader even after an
 	// attempt to restore one.
 	ErrStillLeaderless = errors.New("the swarm still has no leader")
+	// ErrPromotionStuck is returned by Run if a promoted worker does not participate in raft and
+	// cannot be demoted. The worker must leave the swarm and rejoin.
+	ErrPromotionStuck = errors.New("the promotion is stuck")
 )

@@ -11,12 +11,12 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
-// verifyFailover stops the leader's daemon if the survivor leads, waits until another manager
-// leads, and starts the daemon again. Only this host's daemon can be stopped from here.
-// If another manager leads already, nothing is tested, and the journal records that.
+// verifyFailover stops the leader's dockerd if the survivor leads, waits until another manager leads,
+// and starts dockerd again. Only this host's dockerd can be stopped from here. If another manager
+// leads already, nothing is tested, and the journal records that.
 func (r *run) verifyFailover(ctx context.Context) error {
 	d := r.o.Gather.Survivor
-	if _, err := d.Nodes(ctx); err != nil { // an election is under way, or an earlier run ended while the daemon was down
+	if _, err := d.Nodes(ctx); err != nil { // an election is under way, or an earlier run ended while dockerd was down
 		if err := r.awaitSurvivorReady(ctx); err != nil {
 			return err
 		}
@@ -24,7 +24,7 @@ func (r *run) verifyFailover(ctx context.Context) error {
 	if err := r.withLease(ctx, d, r.stopLeaderIfSafe); err != nil || !r.journal.LeaderStopped {
 		return err
 	}
-	return r.verifyOverlays(ctx) // the daemon may have returned without them
+	return r.verifyOverlays(ctx) // dockerd may have returned without them
 }
 
 // stopLeaderIfSafe first checks that enough managers are reachable.

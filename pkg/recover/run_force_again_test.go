@@ -11,7 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 )
 
-// halfForced leaves the directory of an engine that crashed during a force-new-cluster.
+// halfForced leaves the directory of a dockerd that crashed during a force-new-cluster.
 func (s *fakeSwarm) halfForced(locked bool) {
 	if locked {
 		s.lockKey()
@@ -38,7 +38,7 @@ func TestForceAgain(t *testing.T) {
 				}
 				return nil
 			}
-			if err := os.Mkdir(r.newDir(), 0o700); err != nil { // an earlier run was cut off
+			if err := os.Mkdir(r.newDir(), 0o700); err != nil { // an earlier run was interrupted
 				t.Fatal(err)
 			}
 			if err := reviveLocked(t, r); err != nil {
@@ -54,7 +54,7 @@ func TestForceAgain(t *testing.T) {
 				t.Errorf("in place is another directory: %v", err)
 			}
 			if now := s.verified(); !reflect.DeepEqual(before, versionsByKind(now.State)) {
-				t.Error("the objects are others")
+				t.Error("the objects differ")
 			}
 		})
 	}

@@ -10,8 +10,8 @@ import (
 
 var errNoAgents = errors.New("no agents are reachable from this host")
 
-// hold asks a manager's agent to stop its daemon. The agent's report that the daemon has
-// exited confirms it. hold also checks that the log has not grown meanwhile.
+// hold asks a manager's agent to stop its dockerd. The agent's report that dockerd has exited confirms
+// it. hold also checks that the log has not grown meanwhile.
 func (r *run) hold(ctx context.Context, nodeID string) error {
 	p, err := r.peer(nodeID)
 	if err != nil {
@@ -43,11 +43,11 @@ func (r *run) peer(nodeID string) (Peer, error) {
 	return Peer{}, fmt.Errorf("manager %s is not in the plan", nodeID)
 }
 
-// releaseInterval is the pause before an agent is asked again to release a daemon.
+// releaseInterval is the pause before an agent is asked again to release a dockerd.
 const releaseInterval = 5 * time.Second
 
-// releaseHeld asks the agent to start a daemon that this recovery holds, and reports
-// whether it did. If the agent does not answer, the operator has to start the daemon.
+// releaseHeld asks the agent to start a dockerd that this recovery keeps stopped, and reports whether
+// it did. If the agent does not answer, the operator has to start dockerd.
 func (r *run) releaseHeld(ctx context.Context, m Manager) bool {
 	if !r.journal.Plan.holds(m.NodeID) || slices.Contains(r.released, m.NodeID) {
 		return false
@@ -61,17 +61,18 @@ func (r *run) releaseHeld(ctx context.Context, m Manager) bool {
 	return true
 }
 
-// releaseForgotten starts a daemon that an interrupted run held, if its agent was unreachable
+// releaseForgotten starts a dockerd that an interrupted run kept stopped, if its agent was unreachable
 // when this plan was made.
 func (r *run) releaseForgotten(ctx context.Context, m Manager) {
 	p, err := r.peer(m.NodeID)
 	if err != nil || r.o.Gather.Agents == nil || r.plan().holds(m.NodeID) {
 		return
 	}
-	_ = r.o.Gather.Agents.Release(ctx, p, r.plan().Token) // there may be no agent, or nothing held
+	_ = r.o.Gather.Agents.Release(ctx, p, r.plan().Token) // there may be no agent, or no hold
 }
 
-// release starts the daemons that the recovery holds: all, or those of the given nodes.
+// release starts dockerd on the managers that the recovery keeps stopped: on all, or on the given
+// nodes.
 func (j *Journal) release(ctx context.Context, agents Agents, nodes ...string) error {
 	var errs []error
 	for _, p := range j.Plan.Evidence.Elsewhere() {

@@ -12,14 +12,14 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-// fakeAgents plays the agents of the other managers. A daemon that they hold is down.
+// fakeAgents simulates the agents of the other managers. A dockerd that they hold is down.
 type fakeAgents struct {
-	swarm  *fakeSwarm
-	refuse map[string]error     // by host name, of Ask and Hold
-	report map[string]*Position // what Ask adds to
-	held   []string
-	lies   bool // report after a Hold that the daemon runs
-	from   string
+	swarm          *fakeSwarm
+	refuse         map[string]error     // errors of Ask and Hold, by host name
+	report         map[string]*Position // the base of Ask's answers
+	held           []string
+	reportsRunning bool // report after a Hold that dockerd runs
+	from           string
 }
 
 func newFakeAgents(s *fakeSwarm) *fakeAgents {
@@ -33,7 +33,7 @@ func newFakeAgents(s *fakeSwarm) *fakeAgents {
 
 func (a *fakeAgents) position(name string) Position {
 	p := *a.report[name]
-	p.Stopped = a.swarm.others[name].down && !a.lies
+	p.Stopped = a.swarm.others[name].down && !a.reportsRunning
 	if slices.Contains(a.held, name) {
 		p.Hold = &Hold{From: a.from}
 	}
@@ -79,7 +79,7 @@ func (a *fakeAgents) Release(_ context.Context, p Peer, _ string) error {
 	})
 }
 
-// agentsCase returns a survivor whose silent peers have agents.
+// agentsCase returns a survivor whose unreachable peers have agents.
 func agentsCase(t testing.TB) (*fakeSwarm, *fakeAgents, RunOptions) {
 	s := newFakeSwarm(t, fixture.Autolock)
 	a := newFakeAgents(s)
@@ -88,8 +88,8 @@ func agentsCase(t testing.TB) (*fakeSwarm, *fakeAgents, RunOptions) {
 	return s, a, o
 }
 
-// The other daemons are stopped before the survivor's is touched. Each starts again when
-// it is its turn to join.
+// The other dockerd processes are stopped before the survivor's is touched. Each starts again when it
+// is its turn to join.
 func TestRunHoldsByAgents(t *testing.T) {
 	bubble(t, "both", func(t *testing.T) {
 		s, a, o := agentsCase(t)
@@ -97,7 +97,7 @@ func TestRunHoldsByAgents(t *testing.T) {
 		p := planned(t, o)
 		j, err := Run(t.Context(), p.Token, o)
 		require.NoError(t, err)
-		slices.Sort(s.calls[:2]) // the log has them in the order of their raft ids
+		slices.Sort(s.calls[:2]) // the log has them in the order of their raft IDs
 		slices.Sort(s.calls[5:7])
 		want := []string{
 			"hold m1", "hold m2", "stop", "start", "force 10.99.0.13:2377 autolock=true", "remove m1", "remove m2",
@@ -122,21 +122,21 @@ func TestRunLeavesHeld(t *testing.T) {
 		j, err := Run(t.Context(), planned(t, o).Token, o)
 		require.NoError(t, err)
 		if held := j.Plan.Held(); !slices.Equal(a.held, []string{"m2"}) || len(held) != 1 || held[0].Name != "m2" {
-			t.Errorf("held %v, told %v", a.held, j.Plan.Held())
+			t.Errorf("held %v, reported %v", a.held, j.Plan.Held())
 		}
 	})
 }
 
-// If an agent refuses, or does not confirm, the run ends before it changes anything, and
-// the other daemons start again.
-func TestRunTakesHoldsBack(t *testing.T) {
+// If an agent refuses, or does not confirm, the run ends before it changes anything, and the other
+// dockerd processes start again.
+func TestRunUndoesHolds(t *testing.T) {
 	for name, c := range map[string]struct {
 		corrupt func(*fakeSwarm, *fakeAgents)
 		want    error
 	}{
-		"a leader":        {func(_ *fakeSwarm, a *fakeAgents) { a.refuse["hold m2"] = ErrQuorumAlive }, ErrQuorumAlive},
-		"another's":       {func(_ *fakeSwarm, a *fakeAgents) { a.refuse["hold m2"] = ErrHeld }, ErrHeld},
-		"it does not say": {func(_ *fakeSwarm, a *fakeAgents) { a.lies = true }, ErrNotFenced},
+		"a leader":            {func(_ *fakeSwarm, a *fakeAgents) { a.refuse["hold m2"] = ErrQuorumAlive }, ErrQuorumAlive},
+		"another's":           {func(_ *fakeSwarm, a *fakeAgents) { a.refuse["hold m2"] = ErrHeld }, ErrHeld},
+		"it does not confirm": {func(_ *fakeSwarm, a *fakeAgents) { a.reportsRunning = true }, ErrNotFenced},
 		"a longer log": {func(s *fakeSwarm, a *fakeAgents) {
 			s.hook = func(string, bool) error { a.report["m2"].Term = 1000; return nil }
 		}, ErrBehind},
@@ -153,13 +153,13 @@ func TestRunTakesHoldsBack(t *testing.T) {
 			if len(a.held) > 0 || s.others["m1"].down || s.others["m2"].down {
 				t.Errorf("held %v: %v", a.held, s.calls)
 			}
-			s.wantTakenBack(t, o)
+			s.wantRolledBack(t, o)
 		})
 	}
 }
 
-// A held daemon runs because its host rebooted. It is released before it joins, otherwise
-// its agent would stop it.
+// A held dockerd runs because its host rebooted. It is released before it joins, otherwise its agent
+// would stop it.
 func TestRunReleasesWhoIsUp(t *testing.T) {
 	bubble(t, "m1", func(t *testing.T) {
 		s, a, o := agentsCase(t)
@@ -197,7 +197,7 @@ func TestRunAsksAgainToRelease(t *testing.T) {
 	})
 }
 
-// Daemons that a killed run held stay stopped until they join.
+// Managers that a killed run kept stopped stay stopped until they join.
 func TestRunWithAgentsKilledAnywhere(t *testing.T) {
 	killedAnywhere(t, 25, func(t *testing.T) (*fakeSwarm, RunOptions, func(*Journal)) {
 		s, a, o := agentsCase(t)
@@ -211,8 +211,8 @@ func TestRunWithAgentsKilledAnywhere(t *testing.T) {
 	})
 }
 
-// If a run was killed early and is not continued, all daemons start again.
-func TestRunCutOffReleases(t *testing.T) {
+// If a run was killed early and is not continued, all dockerd processes start again.
+func TestRunInterruptedReleases(t *testing.T) {
 	bubble(t, "the others are back", func(t *testing.T) {
 		s, a, o := agentsCase(t)
 		token := planned(t, o).Token
@@ -232,8 +232,8 @@ func TestRunCutOffReleases(t *testing.T) {
 	})
 }
 
-// The power cut hit the agents too, and they need a while to start.
-func TestRunCutOffWaitsForAgents(t *testing.T) {
+// The power loss hit the agents too, and they need a while to start.
+func TestRunInterruptedWaitsForAgents(t *testing.T) {
 	bubble(t, "held", func(t *testing.T) {
 		s, a, o := agentsCase(t)
 		before := s.verified()
@@ -251,9 +251,9 @@ func TestRunCutOffWaitsForAgents(t *testing.T) {
 	})
 }
 
-// The recovery remembers which daemons it holds until they are released, however often it
+// The recovery remembers which managers it keeps stopped until they are released, however often it
 // begins again.
-func TestRunCutOffReleasesInTheEnd(t *testing.T) {
+func TestRunInterruptedReleasesInTheEnd(t *testing.T) {
 	bubble(t, "the others are back", func(t *testing.T) {
 		s, a, o := agentsCase(t)
 		token := planned(t, o).Token
@@ -267,16 +267,16 @@ func TestRunCutOffReleasesInTheEnd(t *testing.T) {
 			t.Errorf("got %v, held %v", err, a.held)
 		}
 		if j, err := OpenJournal(o.StateDir); err != nil || j.Prepared != 0 || pathExists(j.newDir()) {
-			t.Errorf("what was prepared is known still: %+v, %v", j, err)
+			t.Errorf("the journal still has the prepared directory: %+v, %v", j, err)
 		}
 		s.hook = nil
-		if err := again(); !errors.Is(err, ErrManagerUnreachable) || len(a.held) > 0 { // unlocked, it serves with the others
+		if err := again(); !errors.Is(err, ErrManagerUnreachable) || len(a.held) > 0 { // once unlocked, it forms a quorum with the others
 			t.Errorf("got %v, held %v", err, a.held)
 		}
 	})
 }
 
-// The agent of a held manager may be away for a while.
+// The agent of a held manager may be unreachable for a while.
 func TestRollbackReleasesInTheEnd(t *testing.T) {
 	bubble(t, "m2", func(t *testing.T) {
 		s, a, o := agentsCase(t)
@@ -313,7 +313,7 @@ func TestRollbackReleases(t *testing.T) {
 	})
 }
 
-// Agents report how far the logs of their managers go.
+// Agents report the log positions of their managers.
 func TestGatherAsksAgents(t *testing.T) {
 	bubble(t, "all", func(t *testing.T) {
 		s, a, o := agentsCase(t)
@@ -352,7 +352,7 @@ func TestAddPosition(t *testing.T) {
 func TestRejoinNamesTheCA(t *testing.T) {
 	for name, c := range map[string]struct {
 		outside bool
-		id      string // its node id: it has a certificate
+		id      string // its node ID: it has a certificate
 		want    bool
 	}{"external": {true, "", true}, "its own": {false, "", false}, "external, and signed": {true, "new-m1", false}} {
 		bubble(t, name, func(t *testing.T) {

@@ -11,21 +11,21 @@ import (
 // The run is killed at each effect of the last two steps, which the crash matrix leaves
 // out. In the end the leader runs and the tasks are spread.
 func TestEndKilledAnywhere(t *testing.T) {
-	first, moment := 0, 0
+	first, point := 0, 0
 	bubble(t, "not killed", func(t *testing.T) {
 		s, run := endCase(t)
 		s.hook = func(call string, _ bool) error {
-			if moment++; strings.Contains(call, "stop the leader") {
-				first = moment
+			if point++; strings.Contains(call, "stop the leader") {
+				first = point
 			}
 			return nil
 		}
 		wantEnd(t, s, run())
 	})
-	if first == 0 || moment-first < 8 {
-		t.Fatalf("the end is from %d to %d", first, moment)
+	if first == 0 || point-first < 8 {
+		t.Fatalf("the end is from %d to %d", first, point)
 	}
-	for n := first; n <= moment; n += stride() {
+	for n := first; n <= point; n += stride() {
 		bubble(t, fmt.Sprint(n), func(t *testing.T) {
 			s, run := endCase(t)
 			if was, err := runKilled(s, n, run); !was || err != nil {

@@ -14,16 +14,15 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 )
 
-// killed is the error that stands for a kill of the process: after it Run does nothing
-// more.
+// killed is the error that simulates a kill of the process: after it Run does nothing more.
 type killed struct{}
 
-// runKilled runs until the n-th moment before or after an effect, and reports whether the
-// run got that far.
+// runKilled runs until the n-th kill point before or after an effect, and reports whether the run got
+// that far.
 func runKilled(s *fakeSwarm, n int, run func() error) (wasKilled bool, err error) {
-	moment := 0
+	point := 0
 	s.hook = func(string, bool) error {
-		if moment++; moment == n {
+		if point++; point == n {
 			panic(killed{})
 		}
 		return nil
@@ -40,14 +39,14 @@ func runKilled(s *fakeSwarm, n int, run func() error) (wasKilled bool, err error
 	return false, run()
 }
 
-// progress makes the beginning of each step such a moment.
+// progress makes the beginning of each step a kill point.
 func (s *fakeSwarm) progress(text string) {
 	if s.hook != nil && strings.HasPrefix(text, "[") {
 		_ = s.hook(text, true) // a kill panics
 	}
 }
 
-// stride is the distance between two moments at which the run is killed.
+// stride is the distance between two points at which the run is killed.
 func stride() int {
 	if tier.Now() < tier.E2E {
 		return 9
@@ -101,8 +100,7 @@ func TestRunKilledAnywhere(t *testing.T) {
 
 var errFault = errors.New("fault")
 
-// After an error at any effect, the engine runs and nothing is changed, or the next run
-// continues.
+// After an error at any effect, dockerd runs and nothing is changed, or the next run continues.
 func TestRunFailsAnywhere(t *testing.T) {
 	for _, name := range []string{"force-new-cluster", "readdress"} {
 		plan := methods()[name]
@@ -113,9 +111,9 @@ func TestRunFailsAnywhere(t *testing.T) {
 				before := s.verified()
 				o := s.options(t.TempDir(), plan)
 				token := planned(t, o).Token
-				moment := 0
+				point := 0
 				s.hook = func(string, bool) error {
-					if moment++; moment == n {
+					if point++; point == n {
 						reached = true
 						return errFault
 					}
@@ -126,7 +124,7 @@ func TestRunFailsAnywhere(t *testing.T) {
 					t.Fatalf("got %v", err)
 				}
 				if reached && !swapped(s) {
-					s.wantTakenBack(t, o)
+					s.wantRolledBack(t, o)
 				}
 				j, err := Run(t.Context(), token, o)
 				if err != nil {
@@ -148,7 +146,7 @@ func swapped(s *fakeSwarm) bool {
 }
 
 // A manager whose log was read for the plan has left the swarm before the run continues.
-func TestRunGoesOnWithoutTheOthers(t *testing.T) {
+func TestRunContinuesWithoutTheOthers(t *testing.T) {
 	bubble(t, "left", func(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)
 		before := s.verified()

@@ -5,10 +5,10 @@ import "context"
 // Lease is the right to stop managers of a swarm with a quorum. Only one operation in the
 // whole swarm has it at a time.
 type Lease interface {
-	// Hold waits for the lease and takes it in the name of a host, through a manager that
-	// has a quorum. It keeps the lease while work runs, and ends the context of work if the
-	// lease is lost. Without the lease, work does not start. If an earlier process of the
-	// same host still has the lease, Hold takes it over at once.
+	// Hold waits for the lease and takes it in the name of a host, through a manager that has a
+	// quorum. It keeps the lease while work runs, and cancels the context of work if the lease is
+	// lost. Without the lease, work does not start. If an earlier process of the same host still has
+	// the lease, Hold takes it over at once.
 	Hold(ctx context.Context, through Daemon, host string, work func(context.Context) error) error
 }
 
@@ -19,8 +19,8 @@ func (r *run) withLease(ctx context.Context, through Daemon, work func(context.C
 	return r.o.Lease.Hold(ctx, through, r.plan().Evidence.Hostname, work)
 }
 
-// runPlan runs the remaining steps. In a swarm with a quorum it holds the lease, so that
-// nobody else stops a manager meanwhile. A swarm without a quorum cannot grant one.
+// runPlan runs the remaining steps. In a swarm with a quorum it holds the lease, so that no other
+// operation stops a manager meanwhile. A swarm without a quorum cannot grant a lease.
 func (r *run) runPlan(ctx context.Context) error {
 	if !r.plan().serves() {
 		return r.runSteps(ctx)

@@ -10,7 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-// fakeLease records when it is held and through whom, or refuses.
+// fakeLease records when it is held and through which manager, or refuses.
 type fakeLease struct {
 	note    func(string)
 	refuses error
@@ -34,7 +34,7 @@ var errHeld = errors.New("the lease is held")
 
 func TestFailoverHasTheLease(t *testing.T) {
 	bubble(t, "held", func(t *testing.T) {
-		r, s := wholeCase(t, "new-m2")
+		r, s := healthyCase(t, "new-m2")
 		r.journal.Plan.Evidence.Hostname = "m3"
 		r.o.Lease = fakeLease{note: func(text string) { s.calls = append(s.calls, text) }}
 		require.NoError(t, r.verifyFailover(t.Context()))
@@ -43,7 +43,7 @@ func TestFailoverHasTheLease(t *testing.T) {
 		}
 	})
 	bubble(t, "held by another one", func(t *testing.T) {
-		r, s := wholeCase(t, "new-m2")
+		r, s := healthyCase(t, "new-m2")
 		r.o.Lease = fakeLease{refuses: errHeld}
 		if err := r.verifyFailover(t.Context()); !errors.Is(err, errHeld) || slices.Contains(s.calls, "stop") {
 			t.Errorf("%v, calls %q", err, s.calls)
@@ -65,7 +65,7 @@ func TestServingHasTheLease(t *testing.T) {
 	bubble(t, "held", func(t *testing.T) {
 		r, f := servingCase(t)
 		r.o.Lease = fakeLease{note: func(text string) { f.calls = append(f.calls, text) }}
-		for range 2 { // finished, it needs none
+		for range 2 { // a finished run needs no lease
 			require.NoError(t, r.finish(t.Context()))
 		}
 		f.wantCalls(t, "lease of m1 through m1, demote id-m2, leave m2, given back")

@@ -12,20 +12,20 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/gossip"
 )
 
-// Overlay finds managers that run without overlay networks, and restarts remote daemons.
+// Overlay finds managers that run without overlay networks, and restarts remote dockerd processes.
 type Overlay interface {
 	// Closed reports, in the order of addrs, which managers answer at their address but refuse
 	// connections to port 7946. It returns within seconds.
 	Closed(ctx context.Context, addrs []string) []bool
-	// Restart restarts and unlocks the daemon of another host if the quorum survives that, and
+	// Restart restarts and unlocks the dockerd of another host if the quorum survives that, and
 	// returns when the manager is reachable again.
 	Restart(ctx context.Context, n Node, token string) error
 }
 
 // OverlayReporter is an optional interface of a Daemon.
 type OverlayReporter interface {
-	// Overlays reports whether the swarm has an overlay network, which may be the ingress
-	// network, and whether this daemon has joined one.
+	// Overlays reports whether the swarm has an overlay network, which may be the ingress network, and
+	// whether this dockerd has joined one.
 	Overlays(ctx context.Context) (exist, joined bool, err error)
 }
 
@@ -33,8 +33,8 @@ const (
 	noOverlay = "Overlay networks do not work on this node: port 7946/tcp refuses connections."
 	// overlayRestarts allows for the unlock after each restart, which can cause the fault again.
 	overlayRestarts = 5
-	// taskReportDelay is the time for a restarted daemon to report that its tasks have ended.
-	// Until then they are listed as running, and their services must stay held.
+	// taskReportDelay is the time for a restarted dockerd to report that its tasks have exited. Until
+	// then they are listed as running, and their services must stay held.
 	taskReportDelay = 5 * time.Second
 )
 
@@ -85,8 +85,8 @@ func (p *Plan) recovers(n Node) bool {
 	return n.Voter && (p.disturbs(n.ID) || slices.ContainsFunc(p.Broken, func(b Broken) bool { return b.Hostname == n.Hostname }))
 }
 
-// repairOverlay returns the reason of a Problem if the node still has no overlay networks. It
-// returns an error only if ctx has ended, or this host's manager has not returned.
+// repairOverlay returns the reason of a Problem if the node still has no overlay networks. It returns
+// an error only if ctx is done, or this host's manager has not returned.
 func (r *run) repairOverlay(ctx context.Context, manager Daemon, n Node) (reason string, fatal error) {
 	own, here := r.daemonOfNode(ctx, n.ID)
 	works := func(ctx context.Context) bool {
@@ -123,7 +123,7 @@ func (r *run) repairOverlay(ctx context.Context, manager Daemon, n Node) (reason
 		return r.withLease(ctx, manager, restart)
 	})
 	if fatal == nil && restarted {
-		_ = await.Sleep(ctx, taskReportDelay) // the error of ctx follows
+		_ = await.Sleep(ctx, taskReportDelay) // ctx.Err is reported below
 	}
 	if fatal != nil || err == nil || ctx.Err() != nil {
 		return "", errors.Join(fatal, ctx.Err())
@@ -131,8 +131,8 @@ func (r *run) repairOverlay(ctx context.Context, manager Daemon, n Node) (reason
 	return fmt.Sprintf("%s The recovery could not repair that: %v.", noOverlay, err), nil
 }
 
-// closedHarmlessly reports whether the swarm has no overlay network, or the node's own daemon
-// has joined one, so that the refusal comes from a firewall. own may be nil.
+// closedHarmlessly reports whether the swarm has no overlay network, or the node's own dockerd has
+// joined one, so that the refusal comes from a firewall. own may be nil.
 func closedHarmlessly(ctx context.Context, manager, own Daemon) bool {
 	if own != nil {
 		manager = own
@@ -172,8 +172,8 @@ func (r *run) refuseRestart(ctx context.Context, n Node) error {
 	return s.refuseStop(n)
 }
 
-// restartHere starts the daemon even if it did not stop cleanly. After a kill, restartSurvivor
-// starts it, and the step unlocks it.
+// restartHere starts dockerd even if it did not stop cleanly. After a kill, restartSurvivor starts it,
+// and the step unlocks it.
 func (r *run) restartHere(ctx context.Context, n Node) error {
 	if err := r.o.Control.Stop(ctx); err != nil {
 		r.o.Progress(fmt.Sprintf("dockerd on %s did not stop cleanly: %v", n.Hostname, err))

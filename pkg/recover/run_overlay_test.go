@@ -11,8 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-// fakeOverlay adds overlay networks to fakeManagers, because a real engine loses them only by
-// chance. The check calls it from one goroutine. m1 is this host.
+// fakeOverlay adds overlay networks to fakeManagers, because a real dockerd loses them only by chance.
+// The check calls it from one goroutine. m1 is this host.
 type fakeOverlay struct {
 	*fakeManagers
 	// needs is the number of restarts that a manager needs until its port opens.
@@ -20,7 +20,7 @@ type fakeOverlay struct {
 	// opens is when all ports open by themselves, if it is set.
 	opens      time.Time
 	noNetworks bool
-	firewall   bool // the daemons have joined their networks, whatever the ports do
+	firewall   bool // the dockerd processes have joined their networks, whatever the ports do
 	restartErr error
 	startErr   error
 	leases     int

@@ -70,8 +70,8 @@ func inode(path string) (uint64, error) {
 	return st.Ino, nil
 }
 
-// fetch opens the snapshot beside the swarm directory, so that an interrupted run can
-// continue without the store.
+// fetch unpacks the snapshot beside the swarm directory, so that an interrupted run can continue
+// without the store.
 func (r *run) fetch(ctx context.Context) error {
 	dir := r.journal.fetchedDir()
 	if _, err := inode(dir); err == nil {
@@ -93,7 +93,7 @@ func (r *run) fetch(ctx context.Context) error {
 	return opened.Extract(ctx, dir)
 }
 
-// removeFetched removes the opened snapshot, because it holds all secrets of the swarm.
+// removeFetched removes the unpacked snapshot, because it contains all secrets of the swarm.
 func (r *run) removeFetched() error { return durable.Remove(r.journal.fetchedDir()) }
 
 // source returns the directory that the new one is prepared from.

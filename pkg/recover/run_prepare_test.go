@@ -85,7 +85,7 @@ func TestPrepareForce(t *testing.T) {
 			s := fixture.Copy(t, name)
 			want := verify(t, s.Dir, s.Key)
 			dst := prepared(t, s, PlanOptions{Method: ForceNewCluster})
-			got := verify(t, dst, unlock.Key{}) // without the key: the engine has none
+			got := verify(t, dst, unlock.Key{}) // without the key: dockerd has none
 			if got.Autolock || got.Commit != got.Index || got.Index != want.Index+1 || got.Objects["secret"] != want.Objects["secret"] {
 				t.Errorf("%+v", got)
 			}
@@ -101,7 +101,7 @@ func TestPrepareForce(t *testing.T) {
 				t.Error("the tasks of this node are lost")
 			}
 			if info, err := os.Stat(filepath.Join(dst, nodecert.KeyFile)); err != nil || want.Autolock && info.Mode().Perm() != 0o600 {
-				t.Errorf("mode of the key in clear: %v, %v", info.Mode(), err)
+				t.Errorf("mode of the unencrypted key: %v, %v", info.Mode(), err)
 			}
 			if !want.Autolock && !same(t, nodecert.KeyFile, dst, s.Dir) {
 				t.Error("a key that was not locked was rewritten")
@@ -151,7 +151,7 @@ func TestPrepareRebuildDiscardingTheTail(t *testing.T) {
 	}
 }
 
-// A torn record was never acknowledged, and some engines do not start with it.
+// A torn record was never acknowledged, and some Docker versions do not start with it.
 func TestPrepareOfATornLog(t *testing.T) {
 	for _, o := range []PlanOptions{{Method: ForceNewCluster}, {Method: Rebuild}} {
 		s := fixture.Copy(t, fixture.Autolock)
@@ -165,8 +165,8 @@ func TestPrepareOfATornLog(t *testing.T) {
 	}
 }
 
-// A full disk or a power cut can leave files that are empty, cut short or full of zeros.
-// Engines do not start with them, so they count as missing.
+// A full disk or a power loss can leave files that are empty, truncated or full of zeros. dockerd does
+// not start with them, so they count as missing.
 func TestPrepareAfterAFullDisk(t *testing.T) {
 	for _, name := range []string{nodedir.SettingsFile, "state.json", nodedir.TasksFile} {
 		for what, corrupt := range map[string]func([]byte) []byte{

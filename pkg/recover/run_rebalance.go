@@ -20,11 +20,10 @@ const updateStartTimeout = 30 * time.Second
 
 const updateCompleted = "completed"
 
-// Service is a service with its tasks. Tasks counts, by node id, the tasks that run and
-// should run. Bound means that they must not be spread: placement rules decide where they
-// run, or they have data on their nodes. Updating means that an update is under way. Ended
-// is the result of the last update in the engine's words. It is empty as soon as another
-// update is requested.
+// Service is a service with its tasks. Tasks counts, by node ID, the tasks that run and should run.
+// Bound means that they must not be spread: placement rules decide where they run, or they have data
+// on their nodes. Updating means that an update is under way. Ended is the result of the last update
+// as dockerd reports it. It is empty as soon as another update is requested.
 type Service struct {
 	ID, Name                    string
 	Replicated, Bound, Updating bool
@@ -53,9 +52,9 @@ func (p Pile) String() string {
 	return fmt.Sprintf("the %d tasks of service %s run on %d of %d nodes", p.Tasks, p.Name, p.Nodes, p.Free)
 }
 
-// Piles returns the services whose tasks ended up on few nodes while the others were
-// away. The engine moves no task that runs. free are the ids of the nodes that accept
-// tasks. Global services, and those that are bound to nodes, do not count.
+// Piles returns the services whose tasks ended up on few nodes while the others were unavailable.
+// dockerd does not move running tasks. free are the IDs of the nodes that accept tasks. Global
+// services, and those that are bound to nodes, do not count.
 func Piles(services []Service, free []string) []Pile {
 	var piles []Pile
 	for _, s := range services {
@@ -118,9 +117,9 @@ func (r *run) rebalance(ctx context.Context) error {
 	return nil
 }
 
-// awaitSettledTasks waits until all tasks have run for a while. The tasks of a stopped
-// manager are listed as running until the swarm notices. If a service never converges,
-// the others are spread all the same.
+// awaitSettledTasks waits until all tasks have run for a while. The tasks of a stopped manager are
+// listed as running until the swarm notices. If a service never converges, the others are spread
+// anyway.
 func (r *run) awaitSettledTasks(ctx context.Context) error {
 	var settled stopwatch
 	err := poll(ctx, settleTimeout, "all tasks are running", func() (bool, error) {

@@ -73,7 +73,7 @@ func TestRebalance(t *testing.T) {
 		var messages string
 		r.o.Progress = func(text string) { messages = text }
 		if err := r.rebalance(t.Context()); err != nil || !strings.Contains(messages, "service one ended in state paused") {
-			t.Errorf("%v, told %q", err, messages)
+			t.Errorf("%v, reported %q", err, messages)
 		}
 	})
 	bubble(t, "no task is left to update", func(t *testing.T) {
@@ -93,8 +93,8 @@ func TestRebalance(t *testing.T) {
 	})
 }
 
-// Tasks that do not run are reported, but are no error.
-func TestProveTellsOfTasks(t *testing.T) {
+// Tasks that do not run are reported, but are not an error.
+func TestVerifyReportsTasks(t *testing.T) {
 	bubble(t, "short", func(t *testing.T) {
 		r, s, _ := rejoinCase(t)
 		s.services = []Service{{Name: "web", Desired: 4, Tasks: map[string]int{"a": 1, "b": 1}}, {Name: "db", Desired: 1, Tasks: map[string]int{"a": 1}}}
@@ -105,7 +105,7 @@ func TestProveTellsOfTasks(t *testing.T) {
 			t.Error(err)
 		}
 		if !slices.Equal(messages, []string{"service web runs 2 of 4 tasks"}) {
-			t.Errorf("told %q", messages)
+			t.Errorf("reported %q", messages)
 		}
 		if took := time.Since(begin); took < convergeStallTimeout || took > convergeTimeout {
 			t.Errorf("after %v", took)

@@ -11,8 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/fault"
 )
 
-// restartSurvivor starts and unlocks the survivor if its host or daemon went down after
-// those steps were done. Another manager may lead by now.
+// restartSurvivor starts and unlocks the survivor if its host or dockerd went down after those steps
+// were done. Another manager may lead by now.
 func (r *run) restartSurvivor(ctx context.Context) error {
 	if !r.journal.isDone(StepStart) && !r.servesHere() || !r.journal.Finished.IsZero() {
 		return nil
@@ -53,10 +53,9 @@ func (r *run) awaitLeader(ctx context.Context, timeout time.Duration) error {
 	})
 }
 
-// nodes returns the nodes that the survivor lists. If there is no leader, daemons may
-// have been restarted, so it unlocks those that are locked. For a moment the survivor may
-// follow a manager that has just joined and knows no nodes yet (seen on Docker 28.5.2);
-// that is an error too.
+// nodes returns the nodes that the survivor lists. If there is no leader, dockerd processes may have
+// been restarted, so it unlocks those that are locked. For a moment the survivor may follow a manager
+// that has just joined and knows no nodes yet (seen on Docker 28.5.2); that is an error too.
 func (r *run) nodes(ctx context.Context) ([]Node, error) {
 	d := r.o.Gather.Survivor
 	nodes, err := d.Nodes(ctx)
@@ -73,8 +72,8 @@ func (r *run) nodes(ctx context.Context) ([]Node, error) {
 	return nil, err
 }
 
-// unlockInterval is longer than most elections. A daemon without a leader takes seconds to
-// report its state.
+// unlockInterval is longer than most elections. A dockerd without a leader takes seconds to report its
+// state.
 const unlockInterval = 10 * time.Second
 
 // unlockJoined unlocks managers that have joined and were restarted since. It does so

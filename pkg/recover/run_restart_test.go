@@ -7,9 +7,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/fixture"
 )
 
-// The survivor's host loses power while another manager joins. The steps that started the
-// engine are done, and it has to start again.
-func TestRunWakesSurvivor(t *testing.T) {
+// The survivor's host loses power while another manager joins. The steps that started dockerd are
+// done, and it has to start again.
+func TestRunRestartsSurvivor(t *testing.T) {
 	for name, lose := range map[string]func(*fakeSwarm){
 		"it is locked": func(s *fakeSwarm) { s.state = StateLocked },
 		"it is down":   func(s *fakeSwarm) { s.down = true },

@@ -17,10 +17,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// resume returns the journal of the recovery with that token, or begins the recovery. If
-// an earlier run was interrupted before the new directory was in place, it begins again
-// with new evidence. The other managers may have returned meanwhile and need the engine
-// that was stopped.
+// resume returns the journal of the recovery with that token, or begins the recovery. If an earlier
+// run was interrupted before the new directory was in place, it begins again with new evidence. The
+// other managers may have returned meanwhile and need the dockerd that was stopped.
 func resume(ctx context.Context, token string, o RunOptions) (*Journal, error) {
 	j, err := OpenJournal(o.StateDir)
 	if errors.Is(err, ErrNoJournal) {
@@ -66,7 +65,7 @@ func resume(ctx context.Context, token string, o RunOptions) (*Journal, error) {
 	return again, nil
 }
 
-// agentTimeout bounds how long to wait for the agents that hold daemons. The power cut that
+// agentTimeout bounds how long to wait for the agents that keep dockerd stopped. The power loss that
 // interrupted the recovery may have hit them too.
 const agentTimeout = 30 * time.Second
 
@@ -173,9 +172,8 @@ func (j *Journal) isGone() bool {
 	return !j.Plan.serves() && !(pathExists(filepath.Join(dir, nodecert.CertFile)) && pathExists(filepath.Join(dir, "raft")))
 }
 
-// hasUnexpectedVoters reports whether the log in place has voters that the recovery does not
-// know, because somebody joined them by hand. A log that does not open counts as having
-// none.
+// hasUnexpectedVoters reports whether the log in place has voters that the recovery does not know,
+// because somebody joined them manually. An unreadable log counts as having none.
 func (j *Journal) hasUnexpectedVoters(key unlock.Key) bool {
 	verified, err := snapshot.VerifyDir(os.DirFS(j.Plan.Evidence.Dir), key)
 	return err == nil && j.Plan.hasUnexpectedVoters(verified)

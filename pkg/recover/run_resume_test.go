@@ -60,8 +60,8 @@ func (s *fakeSwarm) wipe() {
 	}
 }
 
-// Somebody gave up a stuck recovery and begins again with the same snapshot.
-func TestRunBeginsAnewAfterALeave(t *testing.T) {
+// The operator abandoned a stuck recovery and begins again with the same snapshot.
+func TestRunBeginsAgainAfterALeave(t *testing.T) {
 	bubble(t, "left", func(t *testing.T) {
 		s, before, source := lostCase(t)
 		o := s.lostOptions(t.TempDir(), source, PlanOptions{})
@@ -81,7 +81,7 @@ func TestRunBeginsAnewAfterALeave(t *testing.T) {
 
 // All managers are lost again and the recovered log is damaged. That needs a new plan,
 // not the finished one.
-func TestTokenKnowsWhatLiesThere(t *testing.T) {
+func TestTokenCoversTheLocalLog(t *testing.T) {
 	bubble(t, "damaged", func(t *testing.T) {
 		s, _, source := lostCase(t)
 		o := s.lostOptions(t.TempDir(), source, PlanOptions{})
@@ -104,22 +104,22 @@ func TestTokenKnowsWhatLiesThere(t *testing.T) {
 	})
 }
 
-// If the engine's new key is unlocked, the rollback locks that key and keeps it. The old
-// one opens nothing that was written since.
-func TestRollbackKeepsTheKeyOfNow(t *testing.T) {
+// If dockerd's new key is unlocked, the rollback locks that key and keeps it. The old key cannot
+// decrypt anything that was written since.
+func TestRollbackKeepsTheCurrentKey(t *testing.T) {
 	bubble(t, "in clear", func(t *testing.T) {
 		s, j, o, _ := undoCase(t, PlanOptions{})
 		open, err := s.verified().NodeKey.Strip()
 		require.NoError(t, err)
 		s.write(nodecert.KeyFile, open)
-		back := RollbackOptions{Survivor: s, Control: s, StateDir: o.StateDir} // the log tells the key
+		back := RollbackOptions{Survivor: s, Control: s, StateDir: o.StateDir} // the log contains the key
 		if j, err = Rollback(t.Context(), j.Plan.Token, back); err != nil {
 			t.Fatal(err)
 		}
 		file, err := os.ReadFile(filepath.Join(j.Undo.Kept, nodecert.KeyFile))
 		require.NoError(t, err)
 		kept, err := unlock.OpenNodeKey(file, s.swarm.Key)
-		if err != nil || !kept.Locked() || !kept.NeedsRotation() { // which the old file does not
+		if err != nil || !kept.Locked() || !kept.NeedsRotation() { // the old file needs no rotation
 			t.Errorf("%v, %v", kept, err)
 		}
 	})
@@ -127,7 +127,7 @@ func TestRollbackKeepsTheKeyOfNow(t *testing.T) {
 
 // A rollback that could not stop dockerd changed nothing, so managers that joined since
 // count.
-func TestRollbackCutOffAsksAgain(t *testing.T) {
+func TestRollbackInterruptedAsksAgain(t *testing.T) {
 	bubble(t, "joined since", func(t *testing.T) {
 		s, j, o, _ := undoCase(t, PlanOptions{})
 		s.hook = failOn("stop")
@@ -142,8 +142,8 @@ func TestRollbackCutOffAsksAgain(t *testing.T) {
 	})
 }
 
-// Without the unlock key nobody can tell who has joined a locked manager.
-func TestRollbackNeedsTheKeyToTell(t *testing.T) {
+// Without the unlock key, the rollback cannot determine which managers have joined a locked manager.
+func TestRollbackNeedsTheUnlockKey(t *testing.T) {
 	bubble(t, "locked", func(t *testing.T) {
 		s, j, o, _ := undoCase(t, PlanOptions{})
 		j.Joining, s.state = false, StateLocked
@@ -158,8 +158,7 @@ func TestRollbackNeedsTheKeyToTell(t *testing.T) {
 	})
 }
 
-// Prepared files, which include an unlocked key, are removed even if nobody continues the
-// recovery.
+// Prepared files, which include an unlocked key, are removed even if the recovery is never resumed.
 func TestAbandon(t *testing.T) {
 	bubble(t, "killed before the swap", func(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)
@@ -207,10 +206,10 @@ func TestSwapStopsWhatWasStarted(t *testing.T) {
 	})
 }
 
-// A manager that answered for the plan is silent before the swap. Somebody may be
-// recovering it too.
-func TestRunSeesWhoFallsSilent(t *testing.T) {
-	bubble(t, "silent", func(t *testing.T) {
+// A manager that answered for the plan is unreachable before the swap. Somebody may be recovering it
+// too.
+func TestRunRefusesNewlyUnreachable(t *testing.T) {
+	bubble(t, "unreachable", func(t *testing.T) {
 		s, _, source := lostCase(t)
 		o := s.lostOptions(t.TempDir(), source, PlanOptions{Fenced: []string{"m1", "m2"}})
 		o.Gather.Managers = nil

@@ -32,9 +32,9 @@ func (e *Evidence) probeAgain(ctx context.Context, p Prober) []Peer {
 // answerTimeout bounds how long to wait for a manager that answered when the plan was made.
 const answerTimeout = 5 * time.Second
 
-// refuseNewlyUnreachable refuses if a manager that answered for the plan is unreachable now. Somebody
-// may be recovering the swarm there right now, and there would be two. During a
-// rewind the managers are unreachable because they have left.
+// refuseNewlyUnreachable refuses if a manager that answered for the plan is unreachable now. Another
+// recovery may be running on that manager, which would result in two swarms. During a rewind the
+// managers are unreachable because they have left.
 func (r *run) refuseNewlyUnreachable(ctx context.Context) error {
 	e, names := &r.plan().Evidence, []string{}
 	wasAlive := func(p *Peer) bool { return p.Alive && !e.isSelf(p.NodeID) }
@@ -76,7 +76,7 @@ func (r *run) refuseReturned(ctx context.Context) error {
 	}
 	needed := e.majority()
 	if r.plan().Situation == QuorumLost {
-		needed-- // this one makes up the majority
+		needed-- // this manager completes the majority
 	}
 	var names []string
 	for _, p := range e.probeAgain(ctx, r.o.Gather.Prober) {

@@ -12,8 +12,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-// The other managers come back while the new directory is prepared. Nothing is changed,
-// and this manager serves with them again.
+// The other managers come back while the new directory is prepared. Nothing is changed, and this
+// manager forms a quorum with them again.
 func TestRunSeesWhoReturns(t *testing.T) {
 	bubble(t, "back", func(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)
@@ -34,7 +34,7 @@ func TestRunSeesWhoReturns(t *testing.T) {
 }
 
 // A locked dockerd gets no key while there is no majority: the call would hang.
-func TestRunTakenBackStaysLocked(t *testing.T) {
+func TestRunRolledBackStaysLocked(t *testing.T) {
 	bubble(t, "alone", func(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)
 		o := s.options(t.TempDir(), PlanOptions{})
@@ -51,7 +51,7 @@ func TestRunTakenBackStaysLocked(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 		if slices.Contains(s.calls, "unlock") || !strings.Contains(messages, "run `swarmdr key unlock`") {
-			t.Errorf("calls %v, told %s", s.calls, messages)
+			t.Errorf("calls %v, reported %s", s.calls, messages)
 		}
 	})
 }
@@ -107,7 +107,7 @@ func TestRunTwiceFromOneSnapshot(t *testing.T) {
 	})
 }
 
-// Managers that were joined by hand count too.
+// Managers that were joined manually count too.
 func TestRollbackAfterJoinsByHand(t *testing.T) {
 	bubble(t, "by hand", func(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)
@@ -123,8 +123,7 @@ func TestRollbackAfterJoinsByHand(t *testing.T) {
 	})
 }
 
-// No dockerd starts with the old directory. It is restored all the same, and another
-// recovery can begin.
+// No dockerd starts with the old directory. It is restored anyway, and another recovery can begin.
 func TestRollbackToWhatDoesNotStart(t *testing.T) {
 	bubble(t, "does not start", func(t *testing.T) {
 		s, j, o, before := undoCase(t, PlanOptions{})
@@ -141,7 +140,7 @@ func TestRollbackToWhatDoesNotStart(t *testing.T) {
 	})
 }
 
-// If no daemon answers, the log shows who was joined by hand.
+// If no dockerd answers, the log shows which managers were joined manually.
 func TestHasUnexpectedVoters(t *testing.T) {
 	s := newFakeSwarm(t, fixture.Autolock)
 	j := &Journal{Plan: *planned(t, s.options(t.TempDir(), PlanOptions{}))}
@@ -165,7 +164,7 @@ func (f proberFunc) Probe(_ context.Context, addrs []string) []Answer {
 	return all
 }
 
-// The manager whose identity this host takes comes back while its snapshot is opened.
+// The manager whose identity this host takes comes back while its snapshot is unpacked.
 func TestRunSeesTheDuplicate(t *testing.T) {
 	bubble(t, "back", func(t *testing.T) {
 		s, _, _, o := movedCase(t)
@@ -187,7 +186,7 @@ func TestRunSeesTheDuplicate(t *testing.T) {
 	})
 }
 
-// A worker that serves needs no repair.
+// A healthy worker needs no repair.
 func TestBrokenHereIsNoWorker(t *testing.T) {
 	e := &Evidence{Serving: &Serving{Self: "id-w", Nodes: []Node{{ID: "id-w", Hostname: "w1", Ready: true}}}, DirError: "it is a worker's"}
 	if b, err := e.brokenHere(PlanOptions{}); !errors.Is(err, ErrNotVoter) {

@@ -24,12 +24,11 @@ const (
 	// leaderTimeout bounds how long the survivor may take to lead. An election timeout is at
 	// most 20 s (swarmkit raft.go: 10 ticks of 1 s, doubled).
 	leaderTimeout = 90 * time.Second
-	// minLoadRate is the lowest rate, in bytes a second, at which an engine loads its
-	// log. It is a seventh of the measured rate: Docker 28.5.2 took 135 s on two busy
-	// cores to load 240 MB with 96,192 tasks and to check all tasks as the new leader.
+	// minLoadRate is the lowest rate, in bytes a second, at which a dockerd loads its log. It is a
+	// seventh of the measured rate: Docker 28.5.2 took 135 s on two busy cores to load 240 MB with
+	// 96,192 tasks and to check all tasks as the new leader.
 	minLoadRate = 256 << 10
-	// preallocatedSize is the size of the last file of a log, which the engine allocates in
-	// advance.
+	// preallocatedSize is the size of the last file of a log, which dockerd allocates in advance.
 	preallocatedSize = 64 << 20
 )
 
@@ -47,15 +46,23 @@ func (r *run) revive(ctx context.Context) error {
 		return err
 	}
 	v := &revival{run: r, timeout: leaderTimeout + r.loadTimeout()}
-	err := poll(ctx, v.timeout, "the survivor is the leader", func() (bool, error) { return v.advance(ctx) })
+	err := poll(ctx, v.timeout, survivorLeads, func() (bool, error) { return v.advance(ctx) })
 	switch {
 	case errors.Is(err, ErrTimeout):
 		return fmt.Errorf("%w after %v: dockerd is %s", err, v.timeout, strings.TrimSpace(v.last.State+" "+v.last.Error))
 	case errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil: // a single call timed out
-		return fmt.Errorf("wait until the survivor is the leader: %w after %v: %w", ErrTimeout, v.timeout, err)
+		return fmt.Errorf("wait until %s: %w after %v: %w", survivorLeads, ErrTimeout, v.timeout, err)
 	}
 	return err
 }
+
+var errNoSwarm = errors.New("dockerd started without a swarm")
+
+// The conditions that a timeout error names.
+const (
+	survivorLeads = "the survivor is the leader"
+	nodeKeyLocked = "the node key is locked again"
+)
 
 type revival struct {
 	*run
@@ -66,7 +73,7 @@ type revival struct {
 	again   bool
 }
 
-// advance does the next thing that the survivor needs, and reports whether it leads.
+// advance takes the next action that the survivor needs, and reports whether it leads.
 func (v *revival) advance(ctx context.Context) (bool, error) {
 	st, err := v.o.Gather.Survivor.Status(ctx)
 	if err != nil {
@@ -82,7 +89,7 @@ func (v *revival) advance(ctx context.Context) (bool, error) {
 		return false, unlockDaemon(ctx, v.o.Gather.Survivor, v.o.Gather.Key)
 	case StateInactive:
 		if v.plan().Method != ForceNewCluster || v.forced {
-			return false, errors.New("dockerd started without a swarm")
+			return false, errNoSwarm
 		}
 		v.forced = true
 		return false, v.force(ctx)
@@ -93,8 +100,8 @@ func (v *revival) advance(ctx context.Context) (bool, error) {
 	return false, v.forceAgain(ctx)
 }
 
-// unlockDaemon gives an engine the unlock key. If the engine has accepted the key, it may
-// still be loading its log or waiting for a leader; that is no error.
+// unlockDaemon sends the unlock key to dockerd. If dockerd has accepted the key, it may still be
+// loading its log or waiting for a leader; that is not an error.
 func unlockDaemon(ctx context.Context, d Daemon, key unlock.Key) error {
 	err := d.Unlock(ctx, key)
 	if errors.Is(err, ErrUnlocking) {
@@ -131,27 +138,26 @@ func (r *run) leads(ctx context.Context, st Status) bool {
 // awaitLocked waits until the node key is locked again. Other managers may join
 // meanwhile.
 func (r *run) awaitLocked(ctx context.Context) error {
-	return poll(ctx, leaderTimeout+r.loadTimeout(), "the node key is locked again", r.keyLocked)
+	return poll(ctx, leaderTimeout+r.loadTimeout(), nodeKeyLocked, r.keyLocked)
 }
 
-// keyLocked reports whether the engine has encrypted the node key again. After a
-// force-new-cluster that takes about two seconds.
+// keyLocked reports whether dockerd has encrypted the node key again. After a force-new-cluster that
+// takes about two seconds.
 func (r *run) keyLocked() (bool, error) {
 	file, err := textfile.Read(filepath.Join(r.plan().Evidence.Dir, nodecert.KeyFile))
 	if err != nil {
-		return false, nil //nolint:nilerr // the engine replaces the file
+		return false, nil //nolint:nilerr // dockerd replaces the file
 	}
 	info, err := unlock.InspectNodeKey(file)
 	return err == nil && info.Locked, nil
 }
 
-// forceAgain repeats a force-new-cluster during which the engine crashed, once.
+// forceAgain repeats a force-new-cluster during which dockerd crashed, once.
 //
-// By then the engine has recorded that it is in a swarm, but the log still has the others
-// as voters. It comes up as one of them and waits for a leader forever (Docker 20.10.24,
-// 26.1.5, 28.5.2). No write was acknowledged since, so the copy is made again from the
-// old directory. It may be interrupted anywhere: the directory in place is always
-// complete.
+// By then dockerd has recorded that it is in a swarm, but the log still has the others as voters. It
+// comes up as one of them and waits for a leader forever (Docker 20.10.24, 26.1.5, 28.5.2). No write
+// was acknowledged since, so the copy is made again from the old directory. forceAgain may be
+// interrupted anywhere: the directory in place is always complete.
 func (v *revival) forceAgain(ctx context.Context) error {
 	if v.plan().Method != ForceNewCluster || v.again || !v.stalled.exceeds(true, electionTimeout+v.loadTimeout()) {
 		return nil
@@ -165,7 +171,7 @@ func (v *revival) prepareAgain(ctx context.Context) error {
 		return err
 	}
 	dir, beside := v.plan().Evidence.Dir, v.newDir()
-	if alone, err := v.standsAlone(dir); alone || err != nil {
+	if alone, err := v.isOnlyVoter(dir); alone || err != nil {
 		return err
 	}
 	v.o.Progress("dockerd crashed while forcing a new cluster. Starting over with a new copy")
@@ -178,9 +184,9 @@ func (v *revival) prepareAgain(ctx context.Context) error {
 	return v.replace(beside, dir)
 }
 
-// standsAlone reports whether the survivor is the only voter in the committed log. Then
+// isOnlyVoter reports whether the survivor is the only voter in the committed log. Then
 // it may have acknowledged writes.
-func (v *revival) standsAlone(dir string) (bool, error) {
+func (v *revival) isOnlyVoter(dir string) (bool, error) {
 	verified, err := snapshot.VerifyDir(os.DirFS(dir), v.o.Gather.Key)
 	if err != nil {
 		return false, err

@@ -67,7 +67,7 @@ func TestRevive(t *testing.T) {
 	}
 }
 
-// The engine gets more time if its log is large.
+// dockerd gets more time if its log is large.
 func TestReviveLargeLog(t *testing.T) {
 	const held, takes = 240 << 20, 10 * time.Minute
 	force, rebuild := PlanOptions{Method: ForceNewCluster}, PlanOptions{Method: Rebuild}
@@ -89,13 +89,13 @@ func TestReviveLargeLog(t *testing.T) {
 		bubble(t, c.name, func(t *testing.T) {
 			r, s := revivalCase(t, c.plan)
 			c.state(s)
-			s.holds(c.held)
+			s.setLogSize(c.held)
 			begin := time.Now()
 			err := reviveLocked(t, r)
 			switch {
 			case !c.failed && err != nil:
 				t.Error(err)
-			case c.failed && (!errors.Is(err, ErrTimeout) || !strings.Contains(err.Error(), "the survivor is the leader") || !strings.Contains(err.Error(), "after 1m30s")):
+			case c.failed && (!errors.Is(err, ErrTimeout) || !strings.Contains(err.Error(), survivorLeads) || !strings.Contains(err.Error(), "1m30s")):
 				t.Errorf("got %v", err)
 			case c.failed && time.Since(begin) > 2*leaderTimeout:
 				t.Errorf("after %v", time.Since(begin))
@@ -104,8 +104,8 @@ func TestReviveLargeLog(t *testing.T) {
 	}
 }
 
-// holds makes the survivor's log look large.
-func (s *fakeSwarm) holds(bytes int64) {
+// setLogSize makes the survivor's log look large.
+func (s *fakeSwarm) setLogSize(bytes int64) {
 	dir := filepath.Join(s.swarm.Dir, "raft", "large")
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		s.t.Fatal(err)
@@ -136,7 +136,7 @@ func TestReviveFails(t *testing.T) {
 		text  string
 	}{
 		{"a wrong key", PlanOptions{Method: Rebuild}, func(r *run, _ *fakeSwarm) { r.o.Gather.Key = wrong }, unlock.ErrWrongKey, ""},
-		{"outside of the swarm", PlanOptions{Method: Rebuild}, func(_ *run, s *fakeSwarm) { s.state = StateInactive }, nil, "without a swarm"},
+		{"outside of the swarm", PlanOptions{Method: Rebuild}, func(_ *run, s *fakeSwarm) { s.state = StateInactive }, errNoSwarm, ""},
 		{"forced in vain", PlanOptions{Method: ForceNewCluster}, func(_ *run, s *fakeSwarm) {
 			s.hook = func(_ string, after bool) error {
 				if after {
@@ -144,11 +144,11 @@ func TestReviveFails(t *testing.T) {
 				}
 				return nil
 			}
-		}, nil, "without a swarm"},
+		}, errNoSwarm, ""},
 		{"refused", PlanOptions{Method: ForceNewCluster}, func(_ *run, s *fakeSwarm) { s.lockKey() }, nil, "encrypted"},
-		{"never up", PlanOptions{Method: Rebuild}, func(_ *run, s *fakeSwarm) { s.down = true }, ErrTimeout, "the survivor is the leader"},
-		{"an error that stays", PlanOptions{Method: Rebuild}, func(_ *run, s *fakeSwarm) { s.state = StateError }, ErrTimeout, "dockerd is error"},
-		{"the key stays open", PlanOptions{Method: ForceNewCluster}, func(_ *run, s *fakeSwarm) { s.state = StateActive }, ErrTimeout, "locked again"},
+		{"never up", PlanOptions{Method: Rebuild}, func(_ *run, s *fakeSwarm) { s.down = true }, ErrTimeout, survivorLeads},
+		{"an error that stays", PlanOptions{Method: Rebuild}, func(_ *run, s *fakeSwarm) { s.state = StateError }, ErrTimeout, StateError},
+		{"the key stays open", PlanOptions{Method: ForceNewCluster}, func(_ *run, s *fakeSwarm) { s.state = StateActive }, ErrTimeout, nodeKeyLocked},
 	} {
 		bubble(t, c.name, func(t *testing.T) {
 			r, s := revivalCase(t, c.plan)
@@ -194,13 +194,13 @@ func TestPoll(t *testing.T) {
 		never := func() (bool, error) { return false, nil }
 		begin = time.Now()
 		err := poll(t.Context(), time.Minute, "it is there", never)
-		if !errors.Is(err, ErrTimeout) || !strings.Contains(err.Error(), "wait until it is there") || time.Since(begin) != time.Minute {
+		if !errors.Is(err, ErrTimeout) || !strings.Contains(err.Error(), "it is there") || time.Since(begin) != time.Minute {
 			t.Errorf("%v after %v", err, time.Since(begin))
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if err := poll(ctx, time.Minute, "x", never); !errors.Is(err, context.DeadlineExceeded) || errors.Is(err, ErrTimeout) {
-			t.Errorf("the caller's own limit: %v", err)
+			t.Errorf("the caller's own timeout: %v", err)
 		}
 	})
 }

@@ -40,9 +40,9 @@ func (r *run) prepareRewind(src, dst string, p *snapshot.VerifiedDir) error {
 	return w.dir(then).WriteStopped(dst)
 }
 
-// leaveRewound makes a manager leave the swarm that is rewound. It checks that the daemon
-// is in no swarm and that nobody answers on the manager's port. Without this manager the
-// others may have no leader for a while, and then answer late.
+// leaveRewound makes a manager leave the swarm that is rewound. It checks that dockerd is in no swarm
+// and that nothing answers on the manager's port. Without this manager the others may have no leader
+// for a while, and then answer late.
 func (r *run) leaveRewound(ctx context.Context, name string) error {
 	m, d, err := r.namedManager(name)
 	if err != nil {
@@ -83,8 +83,8 @@ func (r *run) isUnreachable(ctx context.Context, nodeID string) bool {
 	return !p.Alive
 }
 
-// refuseAnswering checks, right before the directories are exchanged, that no manager
-// continues with what is rewound.
+// refuseAnswering checks, right before the directories are exchanged, that no manager still runs with
+// the changes that the rewind discards.
 func (r *run) refuseAnswering(ctx context.Context) error {
 	for _, p := range r.plan().Evidence.Peers {
 		if !r.isUnreachable(ctx, p.NodeID) {

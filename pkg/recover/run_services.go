@@ -11,7 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
-// Problem is something that a finished recovery leaves to a person. It is about a service or a node.
+// Problem is something that a finished recovery leaves to the operator. It is about a service or a
+// node.
 type Problem struct {
 	Service string `json:"service,omitempty"`
 	Node    string `json:"node,omitempty"`
@@ -27,7 +28,7 @@ func (r *run) editor(ctx context.Context) (ServiceEditor, error) {
 	}
 	editor, ok := manager.(ServiceEditor)
 	if !ok {
-		return nil, errors.New("the plan protects the services, but the daemon is not a ServiceEditor")
+		return nil, errors.New("the plan protects the services, but the Docker client is not a ServiceEditor")
 	}
 	return editor, nil
 }
@@ -56,8 +57,8 @@ func (r *run) holdServices(ctx context.Context) error {
 	return nil
 }
 
-// findData labels each host of the recovery that has the data of a held service. By now every
-// host answers, also one that was down for the plan or has a new node ID.
+// findData labels each host of the recovery that has the data of a held service. By now every host
+// answers, even one that was down for the plan or has a new node ID.
 func (r *run) findData(ctx context.Context) error {
 	d, err := r.editor(ctx)
 	if err != nil {
@@ -138,14 +139,14 @@ func (p *Plan) excuseWorkers(nodes []workload.Node) (ids []string) {
 	return ids
 }
 
-// workerProblems reports the workers among away that should run tasks.
-func (p *Plan) workerProblems(swarm workload.Swarm, away []string) (problems []Problem) {
+// workerProblems reports the workers among excused that should run tasks.
+func (p *Plan) workerProblems(swarm workload.Swarm, excused []string) (problems []Problem) {
 	busy := map[string]bool{}
 	for _, t := range swarm.Tasks {
 		busy[t.NodeID] = busy[t.NodeID] || t.Desired == "running"
 	}
 	for _, n := range swarm.Nodes {
-		if slices.Contains(away, n.ID) && (n.Expected || busy[n.ID]) {
+		if slices.Contains(excused, n.ID) && (n.Expected || busy[n.ID]) {
 			problems = append(problems, Problem{Node: n.Name(), Reason: oldAddresses, Remedy: fmt.Sprintf(
 				"Run `swarmdr recover worker --managers %s` on %s. If that host is lost, run `docker node rm --force %s`.",
 				strings.Join(p.NewAddresses(), ","), n.Name(), n.ID)})
@@ -170,7 +171,7 @@ func (r *run) checkServices(ctx context.Context) error {
 	for _, g := range r.plan().guards() { // a task that is still pending at the release could start anywhere
 		before[g.ServiceID] = allTasks
 	}
-	var away []string
+	var excused []string
 	var workers []Problem
 	model, short, err := awaitServices(ctx, r.o.Wait, before, true, func(ctx context.Context) (workload.Swarm, error) {
 		swarm, err := d.Workloads(ctx)
@@ -180,8 +181,8 @@ func (r *run) checkServices(ctx context.Context) error {
 		for i, n := range swarm.Nodes {
 			_, swarm.Nodes[i].Expected = slices.BinarySearch(r.plan().Services.GlobalNodes, n.ID)
 		}
-		away = r.plan().excuseWorkers(swarm.Nodes)
-		workers = r.plan().workerProblems(swarm, away)
+		excused = r.plan().excuseWorkers(swarm.Nodes)
+		workers = r.plan().workerProblems(swarm, excused)
 		return swarm, nil
 	})
 	if err != nil {
@@ -198,7 +199,7 @@ func (r *run) checkServices(ctx context.Context) error {
 			if i := slices.IndexFunc(problems, func(p Problem) bool { return p.Service == held.Name }); problems[i].Remedy != held.Remedy {
 				problems[i].Remedy += " The service is held. " + held.Remedy
 			}
-		case len(held.Awaited) > 0 || before[held.ID] != allTasks || r.plan().hasDataOn(held.ID, away):
+		case len(held.Awaited) > 0 || before[held.ID] != allTasks || r.plan().hasDataOn(held.ID, excused):
 			problems = append(problems, Problem{Service: held.Name, Reason: held.Text, Remedy: held.Remedy})
 		default:
 			if err := unhold(ctx, d, held.ID); err != nil {

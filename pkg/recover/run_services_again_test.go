@@ -11,7 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
-// heldBefore is what an earlier recovery left, which found the data on the node.
+// heldBefore adds the hold of an earlier recovery that found the data on the node.
 func heldBefore(db *api.Service, _ *api.Task, home *api.Node) {
 	var s workload.Service
 	label := workload.DataLabelPrefix + db.ID
@@ -76,8 +76,8 @@ func TestLabelStaysWhileAConstraintNeedsIt(t *testing.T) {
 	f := heldForM2("m2")
 	f.Nodes[1].Labels = map[string]string{workload.DataLabelPrefix + "id-db": workload.DataLabelValue}
 	delete(f.service("db").Labels, workload.HeldLabel)
-	if err := removeUnusedLabels(t.Context(), fakeEditor{f, "m1"}); err != nil || len(f.mishaps) > 0 {
-		t.Errorf("%v, %v", f.mishaps, err)
+	if err := removeUnusedLabels(t.Context(), fakeEditor{f, "m1"}); err != nil || len(f.violations) > 0 {
+		t.Errorf("%v, %v", f.violations, err)
 	}
 }
 

@@ -218,7 +218,7 @@ func TestServicesAfterAFailedWrite(t *testing.T) {
 	}
 }
 
-// A swarm that serves is held through its API, and only for the hosts that rejoin.
+// In a swarm with a quorum, services are held through the API, and only for the hosts that rejoin.
 func TestHoldInAServingSwarm(t *testing.T) {
 	for home, want := range map[string][]StepKind{"m2": {StepServices}, "m3": {StepHoldServices, StepFindData, StepServices}} {
 		bubble(t, "data on "+home, func(t *testing.T) {
@@ -278,7 +278,7 @@ func TestInspectThisHost(t *testing.T) {
 	}
 }
 
-func TestAwayWorkersWithTasksAreProblems(t *testing.T) {
+func TestDisconnectedWorkersWithTasksAreProblems(t *testing.T) {
 	swarm := workload.Swarm{
 		Nodes: []workload.Node{{ID: "busy"}, {ID: "global", Expected: true}, {ID: "idle"}, {ID: "back", Expected: true}},
 		Tasks: []workload.Task{{NodeID: "busy", Desired: "running"}, {NodeID: "busy", Desired: "shutdown"}, {NodeID: "idle", Desired: "shutdown"}},

@@ -13,9 +13,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
-// goneTimeout bounds how long the managers may take to notice that a node is gone. The
-// heartbeat of a worker expires after 15 s (swarmkit dispatcher.go: 5 s, three times),
-// after an election later.
+// goneTimeout bounds how long the managers may take to notice that a node is gone. The heartbeat of a
+// worker expires after 15 s (swarmkit dispatcher.go: 5 s, three times), or later after an election.
 const goneTimeout = time.Minute
 
 // serves reports whether the plan is for a swarm with a quorum. Its steps always ask the
@@ -23,8 +22,8 @@ const goneTimeout = time.Minute
 // begun again.
 func (p *Plan) serves() bool { return p.Situation == ManagerBroken || p.Situation == StaleNodes }
 
-// servingFacts returns what the token of such a plan stands for. Writes to the swarm and
-// reports of daemons do not change it.
+// servingFacts returns the facts that the token of such a plan covers. Writes to the swarm and reports
+// from dockerd do not change it.
 func servingFacts(p *Plan) []any {
 	facts := []any{p.Situation, p.Evidence.Dir, p.Evidence.Serving.ClusterID}
 	for _, n := range p.Evidence.Serving.Nodes {
@@ -50,9 +49,9 @@ func (p *Plan) joins(id string) bool {
 	return slices.ContainsFunc(p.Broken, func(b Broken) bool { return b.NodeID == id })
 }
 
-// servingManager returns a manager of the serving swarm that is not broken, and the swarm
-// as it lists it. If none answers because there is no leader, the locked manager of this
-// host may be missing, so it is unlocked.
+// servingManager returns a working manager of a swarm with a quorum, and the swarm as it lists it. If
+// none answers because there is no leader, the locked manager of this host may be missing, so it is
+// unlocked.
 func (r *run) servingManager(ctx context.Context) (Survivor, *Serving, error) {
 	var found Survivor
 	var seen *Serving
@@ -74,8 +73,8 @@ func (r *run) servingManager(ctx context.Context) (Survivor, *Serving, error) {
 	return found, seen, nil
 }
 
-// unlockHere unlocks this host's manager if its daemon was restarted since the plan. It
-// leaves a broken manager alone.
+// unlockHere unlocks this host's manager if its dockerd was restarted since the plan. It leaves a
+// broken manager alone.
 func (r *run) unlockHere(ctx context.Context) error {
 	if !r.servesHere() {
 		return nil
@@ -114,7 +113,7 @@ func (r *run) brokenManager(hostname string) (Broken, bool) {
 	return find(r.plan().Broken, func(b Broken) bool { return b.Hostname == hostname })
 }
 
-// setAside stops the daemon and renames its directory. Nothing was changed before.
+// setAside stops dockerd and renames its directory. Nothing was changed before.
 func (r *run) setAside(ctx context.Context, hostname string) error {
 	b, _ := r.brokenManager(hostname)
 	if r.isAside() {
@@ -148,9 +147,8 @@ func (r *run) setAside(ctx context.Context, hostname string) error {
 	return durable.Rename(r.plan().Evidence.Dir, r.asideDir())
 }
 
-// isAside reports whether this recovery has renamed the directory. The name alone is no
-// proof, as an earlier recovery with the same token may have used it. The journal is
-// written before the rename.
+// isAside reports whether this recovery has renamed the directory. The name alone is not enough, as an
+// earlier recovery with the same token may have used it. The journal is written before the rename.
 func (r *run) isAside() bool { return r.journal.Aside != "" && pathExists(r.asideDir()) }
 
 // demote removes a voter from raft after it has checked the quorum again, and waits for
@@ -172,7 +170,7 @@ func (r *run) demote(ctx context.Context, id string) error {
 		return err
 	}
 	return poll(ctx, r.o.Wait, cmp.Or(n.Hostname, n.ID)+" is no longer a voter", func() (bool, error) {
-		_, s, err := r.servingManager(ctx) // the removal of a voter may briefly cost the leader its seat
+		_, s, err := r.servingManager(ctx) // removing a voter may briefly leave the swarm without a leader
 		if err != nil {
 			return false, err
 		}

@@ -10,13 +10,13 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-// stoppable plays the Control of a daemon that stops.
+// stoppable simulates the Control of a dockerd that stops.
 type stoppable struct{ Control }
 
 func (stoppable) Stop(context.Context) error { return nil }
 
-// asideCase returns a run whose plan was carried out before. The directory that was set
-// aside then still exists.
+// asideCase returns a run whose plan was carried out before. The directory that the earlier run
+// renamed still exists.
 func asideCase(t *testing.T) *run {
 	t.Helper()
 	f := newFakeManagers(t)
@@ -32,8 +32,8 @@ func asideCase(t *testing.T) *run {
 	return r
 }
 
-// The same plan, carried out again, sets the new directory aside and keeps the earlier
-// one, even if it is killed in between.
+// The same plan, carried out again, renames the new directory and keeps the earlier one, even if it is
+// killed in between.
 func TestSetAsideAgain(t *testing.T) {
 	for name, before := range map[string]func(r *run) error{
 		"at once":                     func(*run) error { return nil },
@@ -56,11 +56,11 @@ func TestSetAsideAgain(t *testing.T) {
 	}
 }
 
-// A daemon that cannot be stopped is started again, whatever an earlier recovery left.
+// A dockerd that cannot be stopped is started again, whatever an earlier recovery left.
 func TestNotAsideIsUntouched(t *testing.T) {
 	bubble(t, "not stopped", func(t *testing.T) {
 		if r := asideCase(t); !r.untouched(Step{Kind: StepAside}) {
-			t.Error("it is taken for set aside")
+			t.Error("the directory counts as renamed")
 		}
 	})
 }

@@ -33,8 +33,8 @@ func TestReplaceBrokenNodeUnlocks(t *testing.T) {
 	})
 }
 
-// A join failed because the leader was lost. It is given up and repeated.
-func TestJoinAnewAfterAFailedOne(t *testing.T) {
+// A join failed because the leader was lost. It is abandoned and repeated.
+func TestJoinAsNewAfterAFailedOne(t *testing.T) {
 	broken := Broken{Hostname: "m2", NodeID: "id-m2", Addr: "m2:2377"}
 	bubble(t, "no member", func(t *testing.T) {
 		f := newFakeManagers(t)
@@ -48,7 +48,7 @@ func TestJoinAnewAfterAFailedOne(t *testing.T) {
 		f := newFakeManagers(t)
 		f.rejoined("m2", StateError)
 		f.nodes[3].Hostname = ""
-		if err := f.run("m1", broken).joinAsNew(t.Context(), "m2"); err == nil || !strings.Contains(err.Error(), "dockerd failed") {
+		if err := f.run("m1", broken).joinAsNew(t.Context(), "m2"); !errors.Is(err, errDockerdFailed) {
 			t.Errorf("%v", err)
 		}
 		f.wantCalls(t, "")
@@ -57,7 +57,7 @@ func TestJoinAnewAfterAFailedOne(t *testing.T) {
 
 // The manager joins at its new address. Its overlay networks move too if they had the old
 // one.
-func TestJoinAnewElsewhere(t *testing.T) {
+func TestJoinAsNewElsewhere(t *testing.T) {
 	for path, want := range map[string]string{"m2": "", "10.2.0.2": "10.2.0.2"} {
 		bubble(t, "data path "+path, func(t *testing.T) {
 			f := newFakeManagers(t)
@@ -77,7 +77,7 @@ func TestJoinAnewElsewhere(t *testing.T) {
 
 // The host reboots after it has joined. Its manager is unlocked, and the test writes are
 // removed.
-func TestJoinAnewUnlocks(t *testing.T) {
+func TestJoinAsNewUnlocks(t *testing.T) {
 	bubble(t, "while it catches up", func(t *testing.T) {
 		f := newFakeManagers(t)
 		f.nodes[1].Voter, f.nodes[1].Down, f.state["m2"], f.boots = false, true, StateInactive, "m2"
@@ -88,8 +88,8 @@ func TestJoinAnewUnlocks(t *testing.T) {
 			t.Error(err)
 		}
 		f.wantCalls(t, "join m2, unlock m2")
-		if took := time.Since(begin); f.proofs > 0 || took > time.Minute {
-			t.Errorf("%d proofs are left after %s", f.proofs, took)
+		if took := time.Since(begin); f.testWrites > 0 || took > time.Minute {
+			t.Errorf("%d test writes are left after %s", f.testWrites, took)
 		}
 	})
 }

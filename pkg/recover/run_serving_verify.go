@@ -10,9 +10,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// verifyRepair checks that the managers which joined again participate, and that the swarm
-// accepts a write. If this host's manager was broken, it also checks that its new
-// directory is good for a recovery.
+// verifyRepair checks that the managers which joined again participate, and that the swarm accepts a
+// write. If this host's manager was broken, it also checks that its new directory is usable for a
+// recovery.
 func (r *run) verifyRepair(ctx context.Context) error {
 	for _, b := range r.plan().Broken {
 		d, err := r.daemonOf(b)
@@ -63,8 +63,8 @@ func (r *run) verifyDir(ctx context.Context, b Broken, manager Survivor) error {
 	return nil
 }
 
-// verifyAs checks that the log is whole and that the key file is locked if autolock is
-// on. The engine locks it about 2 s after the join.
+// verifyAs checks that the log is intact and that the key file is locked if autolock is on. dockerd
+// locks it about 2 s after the join.
 func verifyAs(dir string, key unlock.Key) error {
 	p, err := snapshot.VerifyLiveDir(dir, key)
 	if err != nil {

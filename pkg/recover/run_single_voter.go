@@ -19,6 +19,8 @@ import (
 // electionTimeout is longer than an election takes (see leaderTimeout).
 const electionTimeout = 30 * time.Second
 
+var errVoterUnreachable = errors.New("its dockerd is unreachable")
+
 // restoreLeader restores a leader if none comes up by itself and only the survivor and
 // one more manager have a vote. The other one may be locked after a reboot, or have no
 // log.
@@ -51,10 +53,10 @@ func (r *run) restoreLeader(ctx context.Context, cause error) error {
 	st, err := statusOf(ctx, d)
 	switch {
 	case err != nil:
-		return errors.Join(cause, fmt.Errorf("%s has a vote, but its dockerd is unreachable: %w", m.Name, err))
+		return errors.Join(cause, fmt.Errorf("%s has a vote, but %w: %w", m.Name, errVoterUnreachable, err))
 	case r.hasRejoined(m.Name) && st.State == StateLocked:
 		return unlockDaemon(ctx, d, r.o.Gather.Key)
-	case r.hasRejoined(m.Name): // two may need more than one election
+	case r.hasRejoined(m.Name): // two voters may need more than one election
 		return nil
 	}
 	return errors.Join(r.dropOtherVoter(ctx, m, d, st), fault.LeftDown(r.start(context.WithoutCancel(ctx))))
@@ -68,8 +70,8 @@ func otherVoter(p *snapshot.VerifiedDir) (raftlog.Member, error) {
 	return others[0], nil
 }
 
-// managerOfVoter returns the named manager that is that voter. If the engine chose its
-// address, it can only be the first that joined.
+// managerOfVoter returns the named manager that is that voter. If dockerd chose its address, it can
+// only be the first that joined.
 func (r *run) managerOfVoter(voter raftlog.Member) (Manager, Daemon, error) {
 	all := r.plan().Evidence.Managers
 	i := slices.IndexFunc(all, func(m Manager) bool { return m.Addr == voter.Addr })
@@ -94,8 +96,8 @@ func isWorker(s *raftlog.State, voter raftlog.Member, name string) bool {
 	return name == voter.NodeID || name == n.Name
 }
 
-// dropPromotedWorker handles a worker that was promoted before any other manager joined.
-// Its daemon cannot be reached, but its port shows whether it became a manager.
+// dropPromotedWorker handles a worker that was promoted before any other manager joined. Its dockerd
+// cannot be reached, but its port shows whether it became a manager.
 func (r *run) dropPromotedWorker(ctx context.Context, s Step, voter raftlog.Member) error {
 	answers := r.o.Gather.Prober.Probe(ctx, []string{voter.Addr})
 	if r.journal.IsDone(slices.Index(r.plan().Steps, s)) || answers[0].NodeID != "" {

@@ -1,6 +1,7 @@
 package recover
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -45,7 +46,7 @@ func aloneCase(t *testing.T, more ...string) (*run, *fakeSwarm) {
 }
 
 // The survivor crashed when m1 had a vote but no log.
-func TestWakeStandsAlone(t *testing.T) {
+func TestRestartBecomesOnlyVoter(t *testing.T) {
 	for _, state := range []string{StateInactive, StateError, StatePending, StateLocked} {
 		bubble(t, state, func(t *testing.T) {
 			r, s := aloneCase(t)
@@ -57,7 +58,7 @@ func TestWakeStandsAlone(t *testing.T) {
 				t.Errorf("members %v", now.State.Members)
 			}
 			if !reflect.DeepEqual(before, versionsByKind(now.State)) {
-				t.Error("the objects are others")
+				t.Error("the objects differ")
 			}
 			if s.state != StateActive || s.others["m1"].state != StateInactive {
 				t.Errorf("the survivor is %s, m1 %s", s.state, s.others["m1"].state)
@@ -69,8 +70,8 @@ func TestWakeStandsAlone(t *testing.T) {
 	}
 }
 
-// m1 got a vote and ended without a log. There is no leader while the run waits.
-func TestRejoinStandsAlone(t *testing.T) {
+// m1 got a vote and exited without a log. There is no leader while the run waits.
+func TestRejoinBecomesOnlyVoter(t *testing.T) {
 	bubble(t, "no leader", func(t *testing.T) {
 		r, s := aloneCase(t)
 		s.others["m1"].state = StateError
@@ -83,8 +84,8 @@ func TestRejoinStandsAlone(t *testing.T) {
 	})
 }
 
-// If the swarm has moved, the engine chose the address of m1.
-func TestWakeStandsAloneWithoutAddress(t *testing.T) {
+// If the swarm has moved, dockerd chose the address of m1.
+func TestRestartBecomesOnlyVoterWithoutAddress(t *testing.T) {
 	bubble(t, "moved", func(t *testing.T) {
 		r, s := aloneCase(t)
 		r.journal.Plan.Evidence.Managers = []Manager{{Name: "m2"}, {Name: "m1"}}
@@ -96,9 +97,9 @@ func TestWakeStandsAloneWithoutAddress(t *testing.T) {
 	})
 }
 
-// The first new voter was a worker whose daemon cannot be reached. The run waits for it
-// if it became a manager.
-func TestWakeWithoutThePromoted(t *testing.T) {
+// The first new voter was a worker whose dockerd cannot be reached. The run waits for it if it became
+// a manager.
+func TestRestartWithoutThePromoted(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(r *run, s *fakeSwarm)
 		alone  bool
@@ -122,7 +123,7 @@ func TestWakeWithoutThePromoted(t *testing.T) {
 }
 
 // A rollback works the same after the survivor became the only member again.
-func TestRollbackOfWhatStandsAlone(t *testing.T) {
+func TestRollbackOfOnlyVoter(t *testing.T) {
 	bubble(t, "alone", func(t *testing.T) {
 		s, j, o, before := undoCase(t, PlanOptions{Method: Rebuild})
 		r := &run{o: o, journal: j}
@@ -139,7 +140,7 @@ func TestRollbackOfWhatStandsAlone(t *testing.T) {
 }
 
 // The run is killed right before the second such directory is put in place.
-func TestRollbackOfWhatWasToStandAlone(t *testing.T) {
+func TestRollbackWhileBecomingOnlyVoter(t *testing.T) {
 	bubble(t, "killed", func(t *testing.T) {
 		s, j, o, before := undoCase(t, PlanOptions{Method: Rebuild})
 		r := &run{o: o, journal: j}
@@ -161,9 +162,8 @@ func TestRollbackOfWhatWasToStandAlone(t *testing.T) {
 	})
 }
 
-// A run that was killed after the exchange leaves the old directory beside. The next run
-// removes it.
-func TestWakeRemovesWhatIsBeside(t *testing.T) {
+// A run that was killed after the exchange leaves the old directory behind. The next run removes it.
+func TestRestartRemovesWhatIsBeside(t *testing.T) {
 	bubble(t, "beside", func(t *testing.T) {
 		r, s := aloneCase(t)
 		s.state = StateActive
@@ -178,7 +178,7 @@ func TestWakeRemovesWhatIsBeside(t *testing.T) {
 }
 
 // m1 is locked, because its host rebooted too.
-func TestWakeUnlocksTheOther(t *testing.T) {
+func TestRestartUnlocksTheOther(t *testing.T) {
 	bubble(t, "locked", func(t *testing.T) {
 		r, s := aloneCase(t)
 		s.others["m1"].state = StateLocked
@@ -195,23 +195,23 @@ func TestWakeUnlocksTheOther(t *testing.T) {
 	})
 }
 
-// Nothing is stopped and nobody leaves if the other manager's log may be needed.
-func TestWakeLeavesTheOther(t *testing.T) {
+// Nothing is stopped and no manager leaves if the other manager's log may be needed.
+func TestRestartLeavesTheOther(t *testing.T) {
 	for name, c := range map[string]struct {
 		more  []string
 		state func(r *run, m1 *fakeDaemon)
-		want  string
+		want  error
 	}{
-		"it does not answer":   {nil, func(_ *run, m1 *fakeDaemon) { m1.down = true }, "its dockerd is unreachable"},
-		"it was joined before": {nil, func(r *run, _ *fakeDaemon) { r.journal.Done = append(r.journal.Done, Done{Step: 2}) }, "timed out"},
-		"there are two":        {[]string{"m2"}, func(*run, *fakeDaemon) {}, "the swarm still has no leader"},
-		"it is a stranger":     {nil, func(r *run, _ *fakeDaemon) { r.journal.Plan.Evidence.Managers = nil }, "its Docker host is not specified"},
+		"it does not answer":   {nil, func(_ *run, m1 *fakeDaemon) { m1.down = true }, errVoterUnreachable},
+		"it was joined before": {nil, func(r *run, _ *fakeDaemon) { r.journal.Done = append(r.journal.Done, Done{Step: 2}) }, ErrTimeout},
+		"there are two":        {[]string{"m2"}, func(*run, *fakeDaemon) {}, ErrStillLeaderless},
+		"it is not named":      {nil, func(r *run, _ *fakeDaemon) { r.journal.Plan.Evidence.Managers = nil }, ErrNotSpecified},
 	} {
 		bubble(t, name, func(t *testing.T) {
 			r, s := aloneCase(t, c.more...)
 			c.state(r, s.others["m1"])
 			err := r.restartSurvivor(t.Context())
-			if err == nil || !strings.Contains(err.Error(), c.want) || len(s.calls) > 0 {
+			if !errors.Is(err, c.want) || len(s.calls) > 0 {
 				t.Errorf("%v, calls %v", err, s.calls)
 			}
 		})
@@ -220,7 +220,7 @@ func TestWakeLeavesTheOther(t *testing.T) {
 
 // If one of two voters has the longer log and the other one stands for election first,
 // they need a third round (seen on Docker 20.10.24: 62 s after a power loss).
-func TestWakeAwaitsSlowElections(t *testing.T) {
+func TestRestartAwaitsSlowElections(t *testing.T) {
 	bubble(t, "slow", func(t *testing.T) {
 		r, s := aloneCase(t)
 		r.journal.Done = append(r.journal.Done, Done{Step: 2})

@@ -9,15 +9,15 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/fault"
 )
 
-// Step is one step of a plan, which can be repeated. Target is the host name or the node
-// id that it is about.
+// Step is one step of a plan, which can be repeated. Target is the host name or the node ID that it is
+// about.
 type Step struct {
 	Kind   StepKind `json:"kind"`
 	Target string   `json:"target,omitempty"`
 	Text   string   `json:"text"`
 }
 
-// StepKind says what a step does. The values are stored in journals and never change.
+// StepKind identifies what a step does. The values are stored in journals and never change.
 type StepKind string
 
 // The steps, in the order in which they occur.
@@ -55,8 +55,7 @@ const (
 	// demotes it again. Its target is a node ID.
 	StepSettle StepKind = "settle"
 
-	// StepHold tells the agent of an unreachable manager to stop its daemon. Its target is a
-	// node ID.
+	// StepHold asks the agent of an unreachable manager to stop its dockerd. Its target is a node ID.
 	StepHold StepKind = "hold"
 
 	// StepLeaveForRewind makes a manager leave a swarm that is rewound.

@@ -32,7 +32,7 @@ func (r *run) prepare(ctx context.Context) error {
 	return r.journal.save()
 }
 
-// renameOldAside renames what an earlier recovery with the same token has kept. That
+// renameOldAside renames the directory that an earlier recovery with the same token has kept. That
 // happens if the same host needs the same snapshot again.
 func (r *run) renameOldAside() error {
 	dir := r.asideDir()
@@ -64,8 +64,8 @@ func (r *run) swap(ctx context.Context) error {
 	return err
 }
 
-// stopAgain stops the daemon if somebody has started it since. It refuses if the daemon
-// has written to its log, because the copy lacks that.
+// stopAgain stops dockerd if somebody has started it since. It refuses if dockerd has written to its
+// log, because the copy lacks that.
 func (r *run) stopAgain(ctx context.Context) error {
 	if _, err := r.o.Gather.Survivor.Status(ctx); err != nil {
 		return r.stop(ctx)
@@ -84,7 +84,7 @@ func (r *run) stopAgain(ctx context.Context) error {
 	return nil
 }
 
-// refuseTaken checks the new address again while this host's daemon is down.
+// refuseTaken checks the new address again while this host's dockerd is down.
 func (r *run) refuseTaken(ctx context.Context) error {
 	addr := r.plan().Address
 	if a := r.o.Gather.Prober.Probe(ctx, []string{addr})[0]; a.NodeID != "" {

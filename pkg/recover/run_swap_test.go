@@ -66,7 +66,7 @@ func TestSwapWithNothingPrepared(t *testing.T) {
 	r := swapCase(t)
 	require.NoError(t, durable.Remove(r.newDir()))
 	if err := r.swap(t.Context()); err == nil {
-		t.Error("it went through")
+		t.Error("it succeeded")
 	}
 	wantWas(t, r.plan().Evidence.Dir, "old")
 	if !r.untouched(Step{Kind: StepSwap}) {
@@ -74,7 +74,7 @@ func TestSwapWithNothingPrepared(t *testing.T) {
 	}
 }
 
-// Only a directory that is certainly unchanged is given back.
+// A failed run is undone only if the directory is certainly unchanged.
 func TestUntouched(t *testing.T) {
 	r := swapCase(t)
 	for kind, want := range map[StepKind]bool{

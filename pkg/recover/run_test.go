@@ -60,7 +60,7 @@ func TestRun(t *testing.T) {
 			s.wantRecovered(t, j, before)
 			wantOnce(t, s)
 			if n := len(j.Plan.Steps); !strings.HasPrefix(messages[0], fmt.Sprintf("[1/%d] stop", n)) || len(messages) < n {
-				t.Errorf("told %q", messages)
+				t.Errorf("reported %q", messages)
 			}
 			again, err := Run(t.Context(), p.Token, o)
 			if err != nil || len(again.Done) != len(j.Done) {
@@ -106,8 +106,7 @@ func (s *fakeSwarm) wantRecovered(t *testing.T, j *Journal, before *snapshot.Ver
 	}
 }
 
-// wantAside checks that the old directory is complete, and that nothing else lies beside
-// the new one.
+// wantAside checks that the old directory is complete, and that nothing else is next to the new one.
 func (s *fakeSwarm) wantAside(t *testing.T, j *Journal, before *snapshot.VerifiedDir) {
 	t.Helper()
 	old, err := snapshot.VerifyDir(os.DirFS(j.Aside), s.swarm.Key)
@@ -142,7 +141,7 @@ func TestRunOrder(t *testing.T) {
 			"remove m1", "remove m2",
 			"join m1", "dress new-m1 map[] active", "join m2", "dress new-m2 map[] active",
 		}
-		slices.Sort(s.calls[3:5]) // the log has them in the order of their raft ids
+		slices.Sort(s.calls[3:5]) // the log has them in the order of their raft IDs
 		if !slices.Equal(s.calls, want) {
 			t.Errorf("calls\n%s", strings.Join(s.calls, "\n"))
 		}
@@ -164,7 +163,7 @@ func runAll(t *testing.T, s *fakeSwarm, plan PlanOptions) *Journal {
 	return j
 }
 
-// An only manager without autolock: nobody joins again.
+// A sole manager without autolock: no node rejoins.
 func TestRunOfAnOnlyManager(t *testing.T) {
 	for name, plan := range methods() {
 		bubble(t, name, func(t *testing.T) {
@@ -183,12 +182,11 @@ func TestRunOfAnOnlyManager(t *testing.T) {
 	}
 }
 
-// wantTakenBack checks that the engine runs on the old directory and nothing else is
-// left.
-func (s *fakeSwarm) wantTakenBack(t *testing.T, o RunOptions) {
+// wantRolledBack checks that dockerd runs on the old directory and nothing else is left.
+func (s *fakeSwarm) wantRolledBack(t *testing.T, o RunOptions) {
 	t.Helper()
 	if last := s.calls[len(s.calls)-1]; last != "start" || s.down {
-		t.Errorf("the engine is down: %v", s.calls)
+		t.Errorf("dockerd is down: %v", s.calls)
 	}
 	if _, err := OpenJournal(o.StateDir); !errors.Is(err, ErrNoJournal) {
 		t.Errorf("the journal is left: %v", err)
@@ -200,11 +198,11 @@ func (s *fakeSwarm) wantTakenBack(t *testing.T, o RunOptions) {
 }
 
 // An error before the new directory is in place undoes everything.
-func TestRunTakesBack(t *testing.T) {
-	at := func(moment string, do func(s *fakeSwarm) error) func(*fakeSwarm) {
+func TestRunRollsBack(t *testing.T) {
+	at := func(point string, do func(s *fakeSwarm) error) func(*fakeSwarm) {
 		return func(s *fakeSwarm) {
 			s.hook = func(call string, after bool) error {
-				if after && strings.HasPrefix(call, moment) {
+				if after && strings.HasPrefix(call, point) {
 					return do(s)
 				}
 				return nil
@@ -233,7 +231,7 @@ func TestRunTakesBack(t *testing.T) {
 				t.Errorf("got %v", err)
 			}
 			s.hook = nil
-			s.wantTakenBack(t, o)
+			s.wantRolledBack(t, o)
 		})
 	}
 }
@@ -259,7 +257,7 @@ func cutLog(s *fakeSwarm) error {
 	return os.Truncate(segments[0], int64(len(bytes.TrimRight(data, "\x00"))-100))
 }
 
-// Ctrl-C while the engine is down starts it again.
+// After Ctrl-C while dockerd is down, the run starts dockerd again.
 func TestRunInterrupted(t *testing.T) {
 	bubble(t, "while it is stopped", func(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)
@@ -276,7 +274,7 @@ func TestRunInterrupted(t *testing.T) {
 		if _, err := Run(ctx, token, o); !errors.Is(err, context.Canceled) || errors.Is(err, ErrLeftDown) {
 			t.Errorf("got %v", err)
 		}
-		s.wantTakenBack(t, o)
+		s.wantRolledBack(t, o)
 	})
 	bubble(t, "and it does not come up", func(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)
@@ -297,7 +295,7 @@ func TestRunInterrupted(t *testing.T) {
 }
 
 // The survivor's dockerd crashes during a step and stays down until it is started.
-func TestRunGoesOnByItself(t *testing.T) {
+func TestRunRetries(t *testing.T) {
 	bubble(t, "ended in a step", func(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)
 		o := s.options(t.TempDir(), PlanOptions{})
@@ -370,7 +368,7 @@ func wantUntouched(t *testing.T, s *fakeSwarm, o RunOptions) {
 
 // A recovery that was interrupted before it changed anything is planned again. Here the
 // lost managers have come back meanwhile.
-func TestRunCutOffEarly(t *testing.T) {
+func TestRunInterruptedEarly(t *testing.T) {
 	bubble(t, "early", func(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)
 		o := s.options(t.TempDir(), PlanOptions{})
@@ -387,7 +385,7 @@ func TestRunCutOffEarly(t *testing.T) {
 			t.Errorf("the journal: %v", err)
 		}
 		if s.down {
-			t.Error("the engine was left down, and the majority is back")
+			t.Error("dockerd was left down, and the majority is back")
 		}
 		if left, err := filepath.Glob(s.swarm.Dir + ".swarmdr-*"); err != nil || len(left) > 0 {
 			t.Errorf("left %v, %v", left, err)
@@ -415,8 +413,8 @@ func TestRunWithAnotherBegun(t *testing.T) {
 	})
 }
 
-// A directory that an earlier recovery with the same evidence set aside is kept, and is
-// not taken for the current old directory.
+// A directory that an earlier recovery with the same evidence renamed is kept, and is not mistaken for
+// the current old directory.
 func TestRunWithAnOldDirectoryInTheWay(t *testing.T) {
 	bubble(t, "in the way", func(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)
@@ -468,8 +466,8 @@ func TestRunUnknownStep(t *testing.T) {
 	})
 }
 
-// If a daemon does not start on the recovered directory, each run reports it as stopped.
-// The same holds for the old directory.
+// If a dockerd does not start on the recovered directory, each run reports it as stopped. The same
+// holds for the old directory.
 func TestRunIsLeftDown(t *testing.T) {
 	bubble(t, "", func(t *testing.T) {
 		s := newFakeSwarm(t, fixture.Autolock)

@@ -11,9 +11,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
-// convergeTimeout bounds how long verify waits for tasks, convergeStallTimeout how long their
-// number may stay the same. Missing tasks are reported but are no error: a manager cannot
-// supply a missing image or worker.
+// convergeTimeout bounds how long verify waits for tasks, convergeStallTimeout how long their number
+// may stay the same. Missing tasks are reported but are not an error: a manager cannot supply a
+// missing image or worker.
 const (
 	convergeTimeout      = time.Minute
 	convergeStallTimeout = 5 * time.Second

@@ -27,12 +27,12 @@ var (
 	ErrRestoreUnfinished = errors.New("a restore of its data has not finished")
 )
 
-// ServiceEditor is an optional interface of a Daemon, for GatherOptions.ProtectServices. Its
-// types are internal, so only the daemons of this module implement it.
+// ServiceEditor is an optional interface of a Daemon, for GatherOptions.ProtectServices. Its types are
+// internal, so only types of this module implement it.
 type ServiceEditor interface {
 	// Workloads needs a leader.
 	Workloads(ctx context.Context) (workload.Swarm, error)
-	// Has reports whether the daemon's own host has a volume or an image. It needs no swarm.
+	// Has reports whether dockerd's own host has a volume or an image. It needs no swarm.
 	Has(ctx context.Context, what workload.Data) (bool, error)
 	// EditService stores the labels, the constraints and the limit per node that edit sets.
 	// Like EditNodeLabels it may call edit several times, and ignores an object that is gone.
@@ -45,7 +45,7 @@ type ReleaseOptions struct {
 	// On are the IDs of the nodes that have the data now. If it is empty, they are the hosts
 	// that had the data before.
 	On []string
-	// Self is the node ID of the daemon. Only its host can be checked for the data.
+	// Self is the node ID of the connected dockerd. Only its host can be checked for the data.
 	Self string
 	// Force releases the service even if its data is missing or its tasks do not start.
 	Force bool
@@ -53,12 +53,12 @@ type ReleaseOptions struct {
 	Wait time.Duration
 }
 
-// Release ends the hold of a service, given by name or ID. It first starts the tasks on the nodes
-// that have the data, because afterwards the scheduler could choose any node. Then it restores
-// the service's spec. After an error the service stays held, and Release can be repeated.
+// Release ends the hold of a service, given by name or ID. It first starts the tasks on the nodes that
+// have the data, because afterwards the scheduler could choose any node. Then it restores the
+// service's spec. After an error the service stays held, and Release can be repeated.
 //
-// It returns ErrServiceNotHeld, ErrDataMissing, ErrRestoreUnfinished, ErrServicesDown, and the errors
-// of the daemon.
+// It returns ErrServiceNotHeld, ErrDataMissing, ErrRestoreUnfinished, ErrServicesDown, and errors from
+// dockerd.
 func Release(ctx context.Context, d ServiceEditor, service string, o ReleaseOptions) error {
 	swarm, err := d.Workloads(ctx)
 	if err != nil {
@@ -100,8 +100,8 @@ func Release(ctx context.Context, d ServiceEditor, service string, o ReleaseOpti
 	return removeUnusedLabels(ctx, d)
 }
 
-// newHomes maps the node IDs of the awaited homes to the nodes that replace them, also with an
-// error. The nodes of On replace those that are gone, in their order.
+// newHomes maps the node IDs of the awaited homes to the nodes that replace them, even if it returns
+// an error. The nodes of On replace those that are gone, in their order.
 func (o ReleaseOptions) newHomes(held workload.Held, nodes []workload.Node) (map[string]string, error) {
 	moves, spare := map[string]string{}, slices.Clone(o.On)
 	var gone []workload.Home
@@ -162,9 +162,9 @@ func markPresent(ctx context.Context, d ServiceEditor, nodeID, label string) err
 	return d.EditNodeLabels(ctx, nodeID, func(labels map[string]string) { labels[label] = workload.DataLabelValue })
 }
 
-// resubmit updates held services whose nodes have just got their labels. An engine of another
-// version may fill in defaults at the first update, and so restart the tasks: that must happen
-// while the service is still held. It also replaces the tasks that the scheduler has forgotten.
+// resubmit updates held services whose nodes have just got their labels. Another version of Docker
+// Engine may fill in defaults at the first update, and so restart the tasks: that must happen while
+// the service is still held. It also replaces the tasks that the scheduler has forgotten.
 func resubmit(ctx context.Context, d ServiceEditor, ids ...string) error {
 	var held []workload.Held
 	err := poll(ctx, steadyPeriod, "the tasks are assigned to nodes", func() (bool, error) {
@@ -187,7 +187,7 @@ func resubmit(ctx context.Context, d ServiceEditor, ids ...string) error {
 	return err
 }
 
-// allTasks is more than any service wants.
+// allTasks exceeds the desired number of tasks of any service.
 const allTasks = 1 << 30
 
 func awaitAllTasks(ctx context.Context, d ServiceEditor, held workload.Held, timeout time.Duration) error {
@@ -196,8 +196,16 @@ func awaitAllTasks(ctx context.Context, d ServiceEditor, held workload.Held, tim
 		return err
 	}
 	f := short[0]
-	return fmt.Errorf("%w: service %s runs %d of %d tasks and stays held. %s %s", ErrServicesDown, f.Service, f.Running, f.Expected, f.Reason, f.Remedy)
+	reason := fmt.Sprintf("service %s runs %d of %d tasks and stays held. %s", f.Service, f.Running, f.Expected, f.Reason)
+	return &ReleaseError{Reason: reason, Remedy: f.Remedy}
 }
+
+// ReleaseError is returned by Release if the tasks of the service do not start. It wraps
+// ErrServicesDown. Remedy may name commands, so it is not part of the error's text.
+type ReleaseError struct{ Reason, Remedy string }
+
+func (e *ReleaseError) Error() string { return ErrServicesDown.Error() + ": " + e.Reason }
+func (e *ReleaseError) Unwrap() error { return ErrServicesDown }
 
 // unhold restores the spec of a service. Tasks whose nodes match its constraints keep running.
 // The label goes last, so that an interrupted release is still shown, and so that the spec of
@@ -247,8 +255,8 @@ const (
 	servicesInterval = 500 * time.Millisecond
 )
 
-// awaitServices waits until the expected tasks run, or no more will. It returns the last state
-// and what is short in it. With giveUp it does not wait for services that need a person.
+// awaitServices waits until the expected tasks run, or no more will. It returns the last state and the
+// services that lack tasks. With giveUp it does not wait for services that need the operator.
 func awaitServices(ctx context.Context, timeout time.Duration, expected map[string]int, giveUp bool,
 	read func(context.Context) (workload.Swarm, error),
 ) (model *workload.Model, short []workload.Shortfall, err error) {
@@ -257,7 +265,7 @@ func awaitServices(ctx context.Context, timeout time.Duration, expected map[stri
 	fewest, progress := 0, time.Now()
 	err = poll(ctx, timeout, "the services are running", func() (bool, error) {
 		if model != nil {
-			_ = await.Sleep(ctx, servicesInterval) // poll notices that ctx has ended
+			_ = await.Sleep(ctx, servicesInterval) // poll notices that ctx is done
 		}
 		var swarm workload.Swarm
 		if swarm, readErr = read(ctx); readErr != nil {
@@ -265,17 +273,17 @@ func awaitServices(ctx context.Context, timeout time.Duration, expected map[stri
 		}
 		model = workload.New(swarm)
 		short = model.Shortfalls(expected)
-		missing, limit, settled := 0, stalledTimeout, true
+		missing, idleTimeout, settled := 0, stalledTimeout, true
 		for _, f := range short {
 			missing, settled = missing+f.Expected-f.Running, settled && giveUp && f.Waits
 			if f.Starting {
-				limit = startingTimeout
+				idleTimeout = startingTimeout
 			}
 		}
 		if fewest == 0 || missing < fewest {
 			fewest, progress = missing, time.Now()
 		}
-		return steady.exceeds(settled, steadyPeriod) || time.Since(progress) > limit, nil
+		return steady.exceeds(settled, steadyPeriod) || time.Since(progress) > idleTimeout, nil
 	})
 	if model == nil || readErr != nil && len(short) == 0 {
 		return nil, nil, cmp.Or(readErr, err)

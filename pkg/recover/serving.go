@@ -53,7 +53,7 @@ func (t tally) String() string {
 	return fmt.Sprintf("%d of %d voters reachable, %d needed", t.reachable, t.voters, quorum.Majority(t.voters))
 }
 
-// describe words the tally for the text of a step.
+// describe formats the tally for the text of a step.
 func (t tally) describe() string {
 	switch {
 	case t.reachable < t.voters:

@@ -48,10 +48,10 @@ type TargetObject = undelete.Object
 //	Living     UndeleteTarget // the swarm to restore into
 //	Select     Selection
 //	OtherSwarm bool // allows State and Living to be different swarms
-//	Self       string // the node ID of the target's daemon, whose volumes are then checked
+//	Self       string // the node ID of the target's dockerd, whose volumes are then checked
 type UndeleteOptions = undelete.Options
 
-// Selection specifies the objects to restore. A service brings the objects that it refers
+// Selection specifies the objects to restore. A service includes the objects that it refers
 // to. A job is restored only if it is named, because it runs again. The fields are:
 //
 //	Secrets, Configs, Networks, Services []string // by name
@@ -116,12 +116,12 @@ func NewUndelete(ctx context.Context, o UndeleteOptions) (*Undelete, error) {
 }
 
 // RunUndelete creates the missing objects of the plan that token confirms. It returns
-// ErrEvidenceChanged if the plan is another one by now. After an interruption, call it
-// again: it creates the rest. If one object fails, it still creates those that do not
-// need it, and returns the plan with all errors.
+// ErrEvidenceChanged if the plan has changed. After an interruption, call it again: it creates the
+// rest. If one object fails, it still creates those that do not need it, and returns the plan with all
+// errors.
 //
-// It releases each held service when its tasks run on the nodes that have its data. If a
-// service stays held and nothing failed, the error wraps ErrServicesDown.
+// It releases each held service when its tasks run on the nodes that have its data. If a service stays
+// held and nothing failed, the error wraps ErrServicesDown.
 func RunUndelete(ctx context.Context, token string, o UndeleteOptions, progress func(string)) (*Undelete, error) {
 	u, err := undelete.Run(ctx, token, o, progress)
 	editor, ok := o.Living.(ServiceEditor)
@@ -157,14 +157,15 @@ func releaseUndeleted(ctx context.Context, d ServiceEditor, item *UndeleteItem, 
 		return err
 	}
 	held, _ := find(workload.New(swarm).Held(), func(h workload.Held) bool { return h.ID == item.ID })
-	if len(held.Awaited) > 0 { // Release would trust a host of the same name, which only a person may do
+	if len(held.Awaited) > 0 { // Release would trust a host of the same name, which only the operator may do
 		item.Problem = held.Text + " " + held.Remedy
 		return nil
 	}
 	progress("wait until service " + item.Name + " runs on the nodes that have its data")
+	var failed *ReleaseError
 	switch err := Release(ctx, d, item.ID, ReleaseOptions{Wait: undeleteTimeout}); {
-	case errors.Is(err, ErrServicesDown):
-		item.Problem = fmt.Sprintf("%s Then run `swarmdr services release %s`.", strings.TrimPrefix(err.Error(), ErrServicesDown.Error()+": "), item.Name)
+	case errors.As(err, &failed):
+		item.Problem = fmt.Sprintf("%s %s Then run `swarmdr services release %s`.", failed.Reason, failed.Remedy, item.Name)
 	case err == nil, errors.Is(err, ErrServiceNotHeld):
 		item.Held = false
 	default:

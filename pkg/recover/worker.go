@@ -35,9 +35,8 @@ type WorkerOptions struct {
 	Dir      string   // the swarm directory of the worker
 	Managers []string // HOST:PORT, or HOST
 	Prober   Prober
-	// Relay forwards the old addresses to the new ones on this host until done returns
-	// true or ctx ends. Without Relay, Control restarts the daemon, and with it the
-	// worker's containers.
+	// Relay forwards the old addresses to the new ones on this host until done returns true or ctx is
+	// done. Without Relay, Control restarts dockerd, and with it the worker's containers.
 	Relay    func(ctx context.Context, from, to []string, done func() (bool, error)) error
 	Control  Control
 	Progress func(text string)
@@ -62,5 +61,5 @@ func RedirectWorker(ctx context.Context, o WorkerOptions) (*RedirectResult, erro
 	})
 }
 
-// ReadRemotes reads the managers that the engine knew last from its swarm directory.
+// ReadRemotes reads dockerd's last known list of managers from its swarm directory.
 func ReadRemotes(dir string) ([]Remote, error) { return worker.ReadRemotes(dir) }

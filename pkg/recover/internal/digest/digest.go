@@ -1,4 +1,4 @@
-// Package digest makes the tokens with which a person confirms a plan.
+// Package digest computes the tokens with which the operator confirms a plan.
 package digest
 
 import (
@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// Token digests the facts that a plan rests on. The names of struct types count, their
-// packages included: a type that moves changes the tokens.
+// Token hashes the facts that a plan depends on. The hash includes the names of struct types and their
+// packages, so moving a type changes the tokens.
 func Token(facts []any) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%#v", facts))
 	return strings.ToLower(base32.StdEncoding.EncodeToString(sum[:])[:10])

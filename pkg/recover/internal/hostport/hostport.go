@@ -9,14 +9,14 @@ import (
 	"strings"
 )
 
-// What the engine listens on if nothing else is set.
+// The defaults for dockerd's listen address.
 const (
 	AllIPv4     = "0.0.0.0"
 	AllIPv6     = "::"
 	DefaultPort = "2377"
 )
 
-// Split splits HOST:PORT. An address without a port is all host.
+// Split splits HOST:PORT. An address without a port is returned as the host.
 func Split(addr string) (host, port string) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -25,9 +25,8 @@ func Split(addr string) (host, port string) {
 	return host, port
 }
 
-// Parse reads an address to advertise, IP or IP:PORT, with or without the brackets of
-// IPv6. Without a port it uses the old address's port. The engine accepts no host names
-// here.
+// Parse reads an address to advertise, IP or IP:PORT, with or without the brackets of IPv6. Without a
+// port it uses the old address's port. dockerd accepts no host names here.
 func Parse(text, old string) (string, error) {
 	host, port := Split(text)
 	if inner, ok := strings.CutPrefix(host, "["); ok && strings.HasSuffix(inner, "]") {

@@ -11,9 +11,9 @@ func IsOwn(ip string, own []netip.Addr) bool {
 	return len(own) == 0 || slices.ContainsFunc(own, func(a netip.Addr) bool { return a.Unmap().String() == ip })
 }
 
-// Local returns the engine's LocalAddr, which it takes for the address of an interface, for example
+// Local returns dockerd's LocalAddr, which dockerd treats as the address of an interface, for example
 // to encrypt overlay networks. Behind NAT no interface has the advertised address. Local then prefers
-// the address that the engine listens on, the old local address, and the source address of the route to
+// the address that dockerd listens on, the old local address, and the source address of the route to
 // the advertised one.
 func Local(old, listen, advertised string, own []netip.Addr) string {
 	public, _ := Split(advertised)

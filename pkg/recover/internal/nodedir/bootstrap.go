@@ -17,7 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 )
 
-// The engine renews a certificate, with a new key, after 50 to 80 % of its lifetime (swarmkit
+// dockerd renews a certificate, with a new key, after 50 to 80 % of its lifetime (swarmkit
 // ca/config.go, calculateRandomExpiry). A bootstrap certificate is past that from the start.
 const (
 	bootstrapAge      = 5 * 24 * time.Hour
@@ -29,8 +29,8 @@ func IsBootstrap(notBefore, notAfter, now time.Time) bool {
 	return notAfter.Sub(notBefore) == bootstrapAge+bootstrapValidity && now.Sub(notBefore) >= bootstrapAge
 }
 
-// Bootstrap returns the files with which a daemon joins a swarm as the manager nodeID, by their
-// paths in the swarm directory. One of them is an unencrypted private key.
+// Bootstrap returns the files with which a dockerd joins a swarm as the manager nodeID, by their paths
+// in the swarm directory. One of them is an unencrypted private key.
 func Bootstrap(cluster *api.Cluster, nodeID string, now time.Time) (map[string][]byte, error) {
 	all := authorities(&cluster.RootCA)
 	if len(all) == 0 {
@@ -55,7 +55,7 @@ func Bootstrap(cluster *api.Cluster, nodeID string, now time.Time) (map[string][
 	if err != nil {
 		return nil, fmt.Errorf("sign node certificate: %w", err)
 	}
-	chain := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), all[0].behind...)
+	chain := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), all[0].chain...)
 	return map[string][]byte{nodecert.RootFile: cluster.RootCA.CACert, nodecert.CertFile: chain, nodecert.KeyFile: keyFile}, nil
 }
 

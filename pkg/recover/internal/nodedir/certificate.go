@@ -12,7 +12,7 @@ import (
 // Validity compares the lifetime of a certificate with the clock.
 type Validity string
 
-// What a certificate can be.
+// The values of Validity.
 const (
 	Valid       Validity = "valid"
 	Expired     Validity = "expired"
@@ -28,8 +28,8 @@ func ReadLeaf(fsys fs.FS) (*x509.Certificate, error) {
 	return chain[0], nil
 }
 
-// ReadChain reads the node certificate and those behind it. After a rotation of the root
-// that is the certificate which the old root signed for the new one.
+// ReadChain reads the node certificate and its intermediates. After a root rotation, the intermediate
+// is the new root's certificate, cross-signed by the old root.
 func ReadChain(fsys fs.FS) ([]*x509.Certificate, error) {
 	certs, err := nodecert.ReadFS(fsys, nodecert.CertFile)
 	if err != nil {
@@ -38,7 +38,7 @@ func ReadChain(fsys fs.FS) ([]*x509.Certificate, error) {
 	return certs, nil
 }
 
-// Lifetime returns the time during which the whole chain is valid, as the engine demands.
+// Lifetime returns the time during which the whole chain is valid, as dockerd requires.
 func Lifetime(chain ...*x509.Certificate) (from, until time.Time) {
 	from, until = chain[0].NotBefore, chain[0].NotAfter
 	for _, c := range chain[1:] {

@@ -70,8 +70,8 @@ func copyFile(src fs.FS, name, to string, info fs.FileInfo) error {
 	return errors.Join(err, out.Chmod(info.Mode().Perm()), out.Close())
 }
 
-// CopySize returns the size of a copy in bytes. The engine may run meanwhile: files that
-// disappear do not count.
+// CopySize returns the size of a copy in bytes. dockerd may run meanwhile: files that disappear do not
+// count.
 func CopySize(src fs.FS) (size uint64, err error) {
 	err = fs.WalkDir(src, ".", func(name string, d fs.DirEntry, err error) error {
 		if err == nil && d.Type().IsRegular() && !isLeftover(name) && !tasksdb.IsBulky(name, d) {

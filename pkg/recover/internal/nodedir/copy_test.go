@@ -50,7 +50,7 @@ func TestCopyTree(t *testing.T) {
 	}
 }
 
-// addLeftovers adds what no manager needs.
+// addLeftovers adds files that no manager needs.
 func addLeftovers(t *testing.T, dir string) {
 	t.Helper()
 	for _, name := range []string{"b/0.tmp", "b/1.wal.broken"} {
@@ -61,7 +61,7 @@ func addLeftovers(t *testing.T, dir string) {
 	require.NoError(t, unix.Mkfifo(filepath.Join(dir, "b/sock"), 0o600))
 }
 
-// What no copy is made of is not counted.
+// Files that are not copied are not counted.
 func TestCopySize(t *testing.T) {
 	src := fstest.MapFS{
 		"state.json":             {Data: make([]byte, 100)},

@@ -8,6 +8,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	wal.SegmentSizeBytes = 64 << 10 // as small logs need no more
+	wal.SegmentSizeBytes = 64 << 10 // enough for small logs
 	os.Exit(m.Run())
 }

@@ -1,5 +1,5 @@
-// Package nodedir reads and writes the files of a swarm directory, mostly
-// /var/lib/docker/swarm. It writes only into directories that no engine uses.
+// Package nodedir reads and writes the files of a swarm directory, usually /var/lib/docker/swarm. It
+// writes only into directories that no dockerd uses.
 package nodedir
 
 import "github.com/swarmdr/swarmdr/internal/sys/tasksdb"
@@ -9,6 +9,6 @@ const (
 	// SettingsFile holds the addresses of the node, RemotesFile the managers that it knows.
 	SettingsFile = "docker-state.json"
 	RemotesFile  = "state.json"
-	// TasksFile is the engine's record of the tasks on its host.
+	// TasksFile is dockerd's record of the tasks on its host.
 	TasksFile = tasksdb.File
 )

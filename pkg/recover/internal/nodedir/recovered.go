@@ -33,15 +33,15 @@ type Recovered struct {
 	// DiscardTail drops the entries beyond the commit index on disk.
 	DiscardTail bool
 	Repairs     swarmstate.Repairs
-	// Index and Term are the highest that a damaged log ever named, otherwise 0. The new
-	// log begins behind them, so that nothing new is older than what a node or a key file
-	// has seen.
+	// Index and Term are the highest values in any record of a damaged log, otherwise 0. The new log
+	// starts after them, so that no new entry is older than a version that a node or a key file has
+	// recorded.
 	Index, Term uint64
 }
 
-// WriteForced writes the directory for the engine's own force-new-cluster, complete and
-// durable, to dst, which must not exist. The log stays. The node key is written without the
-// unlock key, because the engine refuses a locked manager.
+// WriteForced writes the directory for dockerd's own force-new-cluster, complete and durable, to dst,
+// which must not exist. The log stays. The node key is written without the unlock key, because dockerd
+// refuses a locked manager.
 func (r Recovered) WriteForced(dst string) error { return r.create(dst, r.fillForced) }
 
 // WriteRebuilt writes the directory with a new log whose only member is the manager,
@@ -61,8 +61,8 @@ func (r Recovered) create(dst string, fill func(dst string) error) error {
 	return durable.SyncTree(dst)
 }
 
-// fillForced leaves out docker-state.json and state.json: without them the daemon starts
-// inactive and dials no old peer.
+// fillForced leaves out docker-state.json and state.json: without them dockerd starts inactive and
+// dials no old peer.
 func (r Recovered) fillForced(dst string) error {
 	if err := copyTree(r.Source, dst, r.without(SettingsFile, RemotesFile)...); err != nil {
 		return err
@@ -87,9 +87,9 @@ func (r Recovered) without(names ...string) []string {
 	return names
 }
 
-// repairLog cuts off a record that is half written, and so was never acknowledged: some
-// engines do not start with it. The engine's force-new-cluster drops all entries beyond the
-// commit index on disk, so a tail that is kept has to be committed first.
+// repairLog truncates a record that is half written, and so was never acknowledged: some Docker
+// versions do not start with it. dockerd's force-new-cluster drops all entries beyond the commit index
+// on disk, so a tail that is kept has to be committed first.
 func (r Recovered) repairLog(dst string) error {
 	if r.DiscardTail {
 		return raftlog.Repair(dst)
@@ -105,8 +105,8 @@ func (r Recovered) keptState() (*raftlog.State, error) {
 	return r.Proof.State, nil
 }
 
-// appendRepairs appends the repairs to the log of the copy. They take the place of a tail
-// that is dropped: behind it, they would commit it.
+// appendRepairs appends the repairs to the log of the copy. They replace a discarded tail, because
+// appending them after the tail would commit it.
 func (r Recovered) appendRepairs(dst string) error {
 	state, err := r.keptState()
 	if err != nil || r.Proof.Log.Unencrypted() {

@@ -23,10 +23,19 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// ErrExternalCA is returned for an expired certificate of a swarm whose log holds no CA key.
+// ErrExternalCA is returned for an expired certificate of a swarm whose log contains no CA key.
 var ErrExternalCA = errors.New("the swarm's external CA must sign a new certificate")
 
-// HasCAKey reports whether the log holds a CA key to sign certificates with.
+var (
+	errCAKeyNotPEM   = errors.New("the CA key in the log is not a PEM block")
+	errCAKeyType     = errors.New("the CA key in the log is encrypted or has an unknown type")
+	errCAKeyMismatch = errors.New("the CA key in the log does not match the CA certificate")
+	errCAUntrusted   = errors.New("the CA in the log is not trusted")
+	errCAValidity    = errors.New("the swarm's CA is valid") // followed by the validity period
+	errReadCACert    = errors.New("read CA certificate")
+)
+
+// HasCAKey reports whether the log contains a CA key to sign certificates with.
 func HasCAKey(ca *api.RootCA) bool { return len(authorities(ca)) > 0 }
 
 func renewExpired(dir string, p *snapshot.VerifiedDir) error {
@@ -72,23 +81,23 @@ func readRoots(fsys fs.FS) (*x509.CertPool, error) {
 	return nodecert.Pool(certs), nil
 }
 
-// The engine backdates a certificate, for clocks that differ (swarmkit
-// ca/certificates.go, CertBackdate). Its lifetime is at least minExpiry, and
-// defaultExpiry by default (ca/config.go, SigningPolicy).
+// dockerd backdates a certificate, to allow for clock skew (swarmkit ca/certificates.go,
+// CertBackdate). Its lifetime is at least minExpiry, and defaultExpiry by default (ca/config.go,
+// SigningPolicy).
 const (
 	backdate      = time.Hour
 	minExpiry     = time.Hour
 	defaultExpiry = 90 * 24 * time.Hour
 )
 
-// authority is a CA whose key is in the log. behind is appended to the certificates that
+// authority is a CA whose key is in the log. chain is appended to the certificates that
 // it signs.
-type authority struct{ key, cert, behind []byte }
+type authority struct{ key, cert, chain []byte }
 
-// authorities returns the CAs of the log in the engine's order of preference (swarmkit
-// ca/server.go, RootCAFromAPI). During a rotation of the root the new CA comes first,
-// with the certificate that the old one signed for it. Nodes trust what it signs during
-// the rotation and afterwards. What the old CA signs is not trusted afterwards.
+// authorities returns the CAs of the log in dockerd's order of preference (swarmkit ca/server.go,
+// RootCAFromAPI). During a rotation of the root the new CA comes first, with the certificate that the
+// old one signed for it. Nodes trust the new CA's certificates during the rotation and afterwards. The
+// old CA's certificates are not trusted afterwards.
 func authorities(ca *api.RootCA) []authority {
 	var all []authority
 	if r := ca.RootRotation; r != nil && len(r.CAKey) > 0 {
@@ -124,7 +133,7 @@ func (a authority) reissue(old *x509.Certificate, roots *x509.CertPool, now time
 		return nil, err
 	}
 	if ValidityOf(now, issuer) != Valid {
-		return nil, fmt.Errorf("the swarm's CA is valid from %s to %s", units.Timestamp(issuer.NotBefore), units.Timestamp(issuer.NotAfter))
+		return nil, fmt.Errorf("%w from %s to %s", errCAValidity, units.Timestamp(issuer.NotBefore), units.Timestamp(issuer.NotAfter))
 	}
 	der, err := sign(old, issuer, key, now.Add(-backdate), now.Add(expiry))
 	if err != nil {
@@ -134,10 +143,10 @@ func (a authority) reissue(old *x509.Certificate, roots *x509.CertPool, now time
 		return nil, err
 	}
 	file := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
-	return append(file, a.behind...), nil
+	return append(file, a.chain...), nil
 }
 
-// checkTrusted makes the checks that the engine makes when it starts.
+// checkTrusted makes the checks that dockerd makes when it starts.
 func checkTrusted(der []byte, issuer *x509.Certificate, roots *x509.CertPool, now time.Time) error {
 	leaf, err := x509.ParseCertificate(der)
 	if err != nil {
@@ -148,12 +157,12 @@ func checkTrusted(der []byte, issuer *x509.Certificate, roots *x509.CertPool, no
 		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
 	})
 	if err != nil {
-		return fmt.Errorf("the CA in the log is not trusted by %s: %v", nodecert.RootFile, err)
+		return fmt.Errorf("%w by %s: %v", errCAUntrusted, nodecert.RootFile, err)
 	}
 	return nil
 }
 
-// sign creates a certificate with the same fields as the engine's.
+// sign creates a certificate with the same fields as dockerd's.
 func sign(old, issuer *x509.Certificate, key crypto.Signer, from, until time.Time) ([]byte, error) {
 	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 159))
 	if err != nil {
@@ -183,21 +192,21 @@ func (a authority) signer() (*x509.Certificate, crypto.Signer, error) {
 	}
 	certs, err := nodecert.Parse(a.cert)
 	if err != nil {
-		return nil, nil, fmt.Errorf("read CA certificate: %v", err)
+		return nil, nil, fmt.Errorf("%w: %v", errReadCACert, err)
 	}
 	public, ok := key.Public().(interface{ Equal(crypto.PublicKey) bool })
 	i := slices.IndexFunc(certs, func(c *x509.Certificate) bool { return ok && public.Equal(c.PublicKey) })
 	if i < 0 {
-		return nil, nil, errors.New("the CA key in the log does not match the CA certificate")
+		return nil, nil, errCAKeyMismatch
 	}
 	return certs[i], key, nil
 }
 
-// parseCAKey reads the CA key. Its errors quote nothing of it.
+// parseCAKey reads the CA key. Its errors contain no key material.
 func parseCAKey(file []byte) (crypto.Signer, error) {
 	block, _ := pem.Decode(file)
 	if block == nil {
-		return nil, errors.New("the CA key in the log is not a PEM block")
+		return nil, errCAKeyNotPEM
 	}
 	if key, err := x509.ParseECPrivateKey(block.Bytes); err == nil {
 		return key, nil
@@ -210,5 +219,5 @@ func parseCAKey(file []byte) (crypto.Signer, error) {
 			return key, nil
 		}
 	}
-	return nil, errors.New("the CA key in the log is encrypted or has an unknown type")
+	return nil, errCAKeyType
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// While the root is rotated, a renewed certificate is one of the new root that
-// nodes of the old one take: it stays good when the rotation ends.
+// During a root rotation, the new root signs a renewed certificate, and nodes that trust the old root
+// accept it. It stays valid after the rotation.
 func TestRenewWhileTheRootIsRotated(t *testing.T) {
 	s := fixture.Copy(t, fixture.RootRotation)
 	p := verifiedDirOf(t, s.Dir, s.Key)
@@ -56,9 +56,9 @@ func parsed(t *testing.T, file []byte) *x509.Certificate {
 	return certs[0]
 }
 
-// Which of the two roots has its key in the log decides, not which is the old
-// one; one that does not help is left for the other.
-func TestRenewTakesTheRootThatCan(t *testing.T) {
+// The root whose key is in the log signs, whether it is the old or the new root. If one root is
+// unusable, the other is tried.
+func TestRenewUsesTheUsableRoot(t *testing.T) {
 	s := fixture.Copy(t, fixture.RootRotation)
 	cluster := clusterOf(t, verifiedDirOf(t, s.Dir, s.Key))
 	roots, err := readRoots(os.DirFS(s.Dir))
@@ -66,7 +66,7 @@ func TestRenewTakesTheRootThatCan(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		change func(*api.RootCA)
-		behind int // certificates behind that of the node
+		chain  int // intermediate certificates
 		want   error
 	}{
 		{"both keys", func(*api.RootCA) {}, 1, nil},
@@ -89,7 +89,7 @@ func TestRenewTakesTheRootThatCan(t *testing.T) {
 			if _, _, err := ca.ValidateCertChain(roots, file, false); err != nil {
 				t.Error(err)
 			}
-			if certs, err := nodecert.Parse(file); err != nil || len(certs) != 1+c.behind {
+			if certs, err := nodecert.Parse(file); err != nil || len(certs) != 1+c.chain {
 				t.Errorf("%d certificates, %v", len(certs), err)
 			}
 		})
@@ -109,8 +109,8 @@ func TestRenewOfExternalCA(t *testing.T) {
 	}
 }
 
-// No engine takes a chain in which the certificate behind has expired.
-func TestLifeOfAChain(t *testing.T) {
+// dockerd rejects a chain whose intermediate certificate has expired.
+func TestChainLifetime(t *testing.T) {
 	s := fixture.Copy(t, fixture.RootRotation)
 	require.NoError(t, renew(s.Dir, verifiedDirOf(t, s.Dir, s.Key), time.Now()))
 	chain, err := ReadChain(os.DirFS(s.Dir))
@@ -138,12 +138,12 @@ func TestRenewWithoutRoot(t *testing.T) {
 		before := readFile(t, s.Dir, nodecert.CertFile)
 		require.NoError(t, corrupt())
 		if err := renew(s.Dir, p, time.Now()); err == nil {
-			t.Errorf("%s: renewed all the same", what)
+			t.Errorf("%s: renewed anyway", what)
 		}
 		if readFile(t, s.Dir, nodecert.CertFile) != before {
 			t.Errorf("%s: the certificate was written", what)
 		}
-		if err := os.WriteFile(path, nil, 0o600); err != nil { // for the next one
+		if err := os.WriteFile(path, nil, 0o600); err != nil { // for the next iteration
 			t.Fatal(err)
 		}
 	}

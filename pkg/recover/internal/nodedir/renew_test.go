@@ -3,6 +3,7 @@ package nodedir
 import (
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -44,8 +45,8 @@ func readFile(t *testing.T, dir, name string) string {
 	return string(data)
 }
 
-// A renewed certificate is one that swarmkit itself takes, of the same node, for
-// the same key, valid as long as the engine's own was.
+// swarmkit accepts a renewed certificate. It has the same node, key and lifetime as the certificate
+// that dockerd issued.
 func TestRenew(t *testing.T) {
 	for _, name := range fixture.Managers(t) {
 		t.Run(name, func(t *testing.T) {
@@ -56,7 +57,7 @@ func TestRenew(t *testing.T) {
 			require.NoError(t, renew(s.Dir, verifiedDirOf(t, s.Dir, s.Key), now))
 			after := certOf(t, s.Dir)
 			if d := cmp.Diff(profile(before), profile(after)); d != "" {
-				t.Errorf("another profile (-engine +ours):\n%s", d)
+				t.Errorf("another profile (-dockerd +ours):\n%s", d)
 			}
 			if !after.NotBefore.Equal(now.Add(-time.Hour)) || !after.NotAfter.Equal(now.Add(90*day)) {
 				t.Errorf("valid from %s to %s, now it is %s", after.NotBefore, after.NotAfter, now)
@@ -73,7 +74,7 @@ func TestRenew(t *testing.T) {
 	}
 }
 
-// profile is what must stay as the engine made it.
+// profile returns the fields that a renewal must not change.
 func profile(c *x509.Certificate) []any {
 	names := slices.Sorted(slices.Values(c.DNSNames))
 	der, err := x509.MarshalPKIXPublicKey(c.PublicKey)
@@ -106,30 +107,33 @@ func TestRenewRefuses(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*api.Cluster)
 		now    time.Time
-		want   string
+		want   error
 	}{
-		"external CA": {func(c *api.Cluster) { c.RootCA.CAKey = nil }, time.Now(), "external"},
-		"garbage":     {func(c *api.Cluster) { c.RootCA.CAKey = []byte("x") }, time.Now(), "not a PEM block"},
+		"external CA": {func(c *api.Cluster) { c.RootCA.CAKey = nil }, time.Now(), ErrExternalCA},
+		"garbage":     {func(c *api.Cluster) { c.RootCA.CAKey = []byte("x") }, time.Now(), errCAKeyNotPEM},
 		"an encrypted key": {func(c *api.Cluster) {
 			c.RootCA.CAKey = pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: []byte("xxx")})
-		}, time.Now(), "encrypted or has an unknown type"},
-		"another CA":        {func(c *api.Cluster) { c.RootCA.CACert = pemOf(old) }, time.Now(), "does not match the CA certificate"},
-		"no certificate":    {func(c *api.Cluster) { c.RootCA.CACert = nil }, time.Now(), "no certificate"},
-		"CA expired":        {func(*api.Cluster) {}, time.Now().Add(30 * 365 * day), "the swarm's CA is valid from"},
-		"another root here": {func(c *api.Cluster) { c.RootCA = *other }, time.Now(), "not trusted by certificates/swarm-root-ca.crt"},
+		}, time.Now(), errCAKeyType},
+		"another CA":        {func(c *api.Cluster) { c.RootCA.CACert = pemOf(old) }, time.Now(), errCAKeyMismatch},
+		"no certificate":    {func(c *api.Cluster) { c.RootCA.CACert = nil }, time.Now(), errReadCACert},
+		"CA expired":        {func(*api.Cluster) {}, time.Now().Add(30 * 365 * day), errCAValidity},
+		"another root here": {func(c *api.Cluster) { c.RootCA = *other }, time.Now(), errCAUntrusted},
 	} {
 		t.Run(name, func(t *testing.T) {
 			changed := cluster.Copy()
 			c.change(changed)
 			_, err := reissue(old, changed, roots, c.now)
-			if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), secret[40:60]) {
+			if !errors.Is(err, c.want) || strings.Contains(err.Error(), secret[40:60]) {
 				t.Errorf("got %v", err)
+			}
+			if errors.Is(err, errCAUntrusted) && !strings.Contains(err.Error(), nodecert.RootFile) {
+				t.Errorf("%v does not name the file", err)
 			}
 		})
 	}
 }
 
-// anotherRoot is what a cluster holds whose CA is new.
+// anotherRoot returns the root CA of a cluster with a new CA.
 func anotherRoot(t *testing.T) *api.RootCA {
 	t.Helper()
 	root, err := ca.CreateRootCA("another")

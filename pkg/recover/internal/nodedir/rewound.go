@@ -14,19 +14,19 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// Rewound is a directory whose log holds an earlier state.
+// Rewound is a directory whose log contains an earlier state.
 type Rewound struct {
-	// Source is the old directory. Proof holds its log and keys, Key opens it.
+	// Source is the old directory. Proof holds its log and keys, Key decrypts it.
 	Source fs.FS
 	Proof  *snapshot.VerifiedDir
 	Key    unlock.Key
-	// State is what the new log holds.
+	// State is the content of the new log.
 	State *raftlog.State
 }
 
-// Write writes the directory to dst, which must not exist, without the record of tasks:
-// that is a database which cannot be copied while the engine runs. It writes beside dst,
-// reads the result back, syncs and renames it. On error nothing remains.
+// Write writes the directory to dst, which must not exist, without the record of tasks: that is a
+// database which cannot be copied while dockerd runs. It writes beside dst, reads the result back,
+// syncs and renames it. On error nothing remains.
 func (r Rewound) Write(ctx context.Context, dst string) error {
 	return durable.CreateDir(dst, func(dir string) error {
 		if err := r.fill(dir, "worker"); err != nil {
@@ -39,8 +39,8 @@ func (r Rewound) Write(ctx context.Context, dst string) error {
 	})
 }
 
-// WriteStopped writes the directory to dst, which must not exist, while the engine is
-// stopped. It keeps the record of tasks and renews an expired node certificate.
+// WriteStopped writes the directory to dst, which must not exist, while dockerd is stopped. It keeps
+// the record of tasks and renews an expired node certificate.
 func (r Rewound) WriteStopped(dst string) error {
 	if err := os.Mkdir(dst, 0o700); err != nil {
 		return err
@@ -57,8 +57,8 @@ func (r Rewound) WriteStopped(dst string) error {
 	return durable.SyncTree(dst)
 }
 
-// fill gives the new log a last index beyond the old log's, so that nothing in it is
-// older than what any manager or key file has seen.
+// fill gives the new log a last index beyond the old log's, so that the new log is not older than a
+// version that a manager or a key file has recorded.
 func (r Rewound) fill(dir string, without ...string) error {
 	if err := copyTree(r.Source, dir, append(without, SettingsFile, RemotesFile, "raft")...); err != nil {
 		return err
@@ -75,7 +75,7 @@ func (r Rewound) fill(dir string, without ...string) error {
 	return copySettings(r.Source, dir, self.Addr, self.Addr)
 }
 
-// readBack checks that the directory opens with the same key and holds the wanted state.
+// readBack checks that the same key decrypts the directory, and that it contains the expected state.
 func (r Rewound) readBack(dir string) error {
 	p, err := snapshot.VerifyDir(os.DirFS(dir), r.Key)
 	if err != nil {

@@ -29,8 +29,8 @@ func ReadSettings(dir string) (Settings, error) {
 	return s, json.Unmarshal(data, &s)
 }
 
-// readSettingsFile returns nil if the file is missing, empty or half written, as after a
-// full disk or a power cut. The engine starts without the file, but not with a damaged one.
+// readSettingsFile returns nil if the file is missing, empty or half written, as after a full disk or
+// a power loss. dockerd starts without the file, but not with a damaged one.
 func readSettingsFile(fsys fs.FS) ([]byte, error) {
 	data, err := textfile.ReadFS(fsys, SettingsFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

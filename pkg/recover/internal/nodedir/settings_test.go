@@ -12,11 +12,10 @@ import (
 const recorded = `{"LocalAddr":"10.0.0.9","RemoteAddr":"10.0.0.1:2377","ListenAddr":"0.0.0.0:2377","AdvertiseAddr":"10.0.0.9:2377",` +
 	`"DataPathAddr":"10.5.0.9","DefaultAddressPool":["10.8.0.0/16"],"SubnetSize":24,"DataPathPort":4790,"JoinInProgress":true,"Novel":{"a":[1]}}`
 
-// joined is what the engine records of a manager that was told no address.
+// joined is the file that dockerd writes for a manager that joined without an explicit address.
 const joined = `{"LocalAddr":"","RemoteAddr":"10.0.0.1:2377","ListenAddr":"0.0.0.0:2377","AdvertiseAddr":"10.0.0.9:2377","DataPathAddr":"","JoinInProgress":false}`
 
-// Without a remote the engine could not find its own address on a host without
-// a default route, and ended.
+// Without a remote, dockerd cannot find its own address on a host without a default route, and exits.
 func TestCopySettingsJoined(t *testing.T) {
 	got := copied(t, joined, "10.0.0.9:2377", "10.0.0.9:2377")
 	if got["LocalAddr"] != "" || got["RemoteAddr"] != "10.0.0.1:2377" {
@@ -113,7 +112,7 @@ func writeState(t *testing.T, dir, text string) {
 	}
 }
 
-// A file that is damaged is as good as none.
+// A damaged file counts as missing.
 func TestCopySettingsOfDamage(t *testing.T) {
 	const at = "10.0.0.9:2377"
 	want := copied(t, "", at, at)

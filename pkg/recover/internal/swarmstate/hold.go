@@ -50,12 +50,12 @@ func (h holds) node(n *api.Node) {
 	}
 }
 
-// task ends a task that is not on a node with its data. A task has its own copy of the
-// placement, and an assigned one is not scheduled again. With several homes it also ends a task
+// task terminates a task that is not on a node with its data. A task has its own copy of the
+// placement, and an assigned one is not scheduled again. With several homes it also terminates a task
 // that has not started, which may be assigned to the home of another replica.
 //
-// It rejects the task as swarmkit's constraint enforcer does, so that the replacement gets the
-// same slot. After a shutdown it would get the lowest free slot, and a volume may be named after it.
+// It rejects the task as swarmkit's constraint enforcer does, so that the replacement gets the same
+// slot. After a shutdown it would get the lowest free slot, and a volume may be named after it.
 func (h holds) task(t *api.Task) {
 	g, ok := h.byService[t.ServiceID]
 	if !ok || t.DesiredState > api.TaskStateRunning || t.Status.State > api.TaskStateRunning {

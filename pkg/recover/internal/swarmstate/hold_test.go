@@ -93,7 +93,8 @@ func startManager(t *testing.T, st *raftlog.State) manager {
 	return m
 }
 
-// want plays the allocator and the agents for a minute. Then it compares the tasks that should run.
+// want simulates the allocator and the agents for a minute. Then it compares the tasks that should
+// run.
 func (m manager) want(when string, want ...string) {
 	m.t.Helper()
 	var got []string

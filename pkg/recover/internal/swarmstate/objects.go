@@ -26,8 +26,8 @@ func RemoveOwn(st *raftlog.State) {
 	}
 }
 
-// IsPredefined reports whether the object is one of the networks that stand for bridge
-// and host of each node. The swarm API does not list them.
+// IsPredefined reports whether the object is one of the networks that represent the bridge and host
+// networks of each node. The swarm API does not list them.
 func IsPredefined(o raftlog.Object) bool {
 	return o.Kind == raftlog.KindNetwork && o.Label("com.docker.swarm.predefined") != ""
 }

@@ -16,10 +16,10 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// Repairs are changes to a state before the engine first sees it. They always remove swarmdr's
-// own objects.
+// Repairs are changes to a state before dockerd first sees it. They always remove swarmdr's own
+// objects.
 type Repairs struct {
-	// Demoted are the IDs of nodes that were demoted lately. They become managers again.
+	// Demoted are the IDs of nodes that were demoted recently. They become managers again.
 	Demoted []string
 	// Guards hold services before the scheduler runs.
 	Guards []workload.Guard
@@ -27,9 +27,9 @@ type Repairs struct {
 	// failed. A node that keeps its ID would otherwise adopt them, and after a crash Docker 28.5.2
 	// can list a dead container as running for ever.
 	Restarted []string
-	// Rekey is the ID of a node that must get a new key and certificate, as in a rotation
-	// of the CA. A certificate that is due for renewal would do that too, but the engine then
-	// retries without a pause until it has loaded its log (swarmkit ca/renewer.go).
+	// Rekey is the ID of a node that must get a new key and certificate, as in a rotation of the CA. A
+	// certificate that is due for renewal would do that too, but dockerd then retries without a pause
+	// until it has loaded its log (swarmkit ca/renewer.go).
 	Rekey   string
 	Relabel Relabel
 	// Timeline, if it has an ID, begins with the repairs. They complete its ForkIndex and Recovery.

@@ -40,14 +40,14 @@ func keepKeys(st, now *raftlog.State) error {
 	kept.NetworkBootstrapKeys, kept.EncryptionKeyLamportClock = today.NetworkBootstrapKeys, today.EncryptionKeyLamportClock
 	kept.BlacklistedCertificates = today.BlacklistedCertificates
 	if reflect.DeepEqual(then, kept) {
-		return nil // unchanged, the object stays as the engine wrote it
+		return nil // keep an unchanged object as dockerd wrote it
 	}
 	return put(st, kept)
 }
 
-// keepManager makes sure that the node exists and is a manager. Without its node object
-// the engine takes the swarm for a new one and creates another ingress network (swarmkit
-// manager.go, becomeLeader). As a worker it could not lead.
+// keepManager makes sure that the node exists and is a manager. Without its node object dockerd treats
+// the swarm as new and creates another ingress network (swarmkit manager.go, becomeLeader). As a
+// worker the node could not lead.
 func keepManager(st, now *raftlog.State, id string) error {
 	node, err := st.Node(id)
 	if err != nil {

@@ -41,8 +41,8 @@ func (d *decision) judge(ctx context.Context, o *Item) {
 	}
 }
 
-// isJob reports whether the service is a job, which ends by itself, as a migration does.
-// A job that is created again runs again.
+// isJob reports whether the service is a job, which runs to completion, as a migration does. A job
+// that is created again runs again.
 func isJob(v api.StoreObject) bool {
 	s, ok := v.(*api.Service)
 	return ok && (s.Spec.GetReplicatedJob() != nil || s.Spec.GetGlobalJob() != nil)
@@ -113,8 +113,8 @@ func references(spec *api.ServiceSpec) []reference {
 	return all
 }
 
-// remap replaces the old ids in a spec by the existing ones that are known. It returns the
-// reason if an object is missing for good.
+// remap replaces the old IDs in a spec by the existing ones that are known. It returns the reason if
+// an object is permanently missing.
 func (d *decision) remap(spec *api.ServiceSpec) string {
 	for _, r := range references(spec) {
 		key := objectKey{r.kind, *r.id}
@@ -133,7 +133,7 @@ func (d *decision) remap(spec *api.ServiceSpec) string {
 			return fmt.Sprintf("it needs the %s %s, which is neither in the log at index %d nor in the swarm", r.kind, r.name, d.u.Index)
 		}
 		if swarmstate.IsPredefined(then) && d.u.Of != d.u.Into {
-			*r.id = then.Name // the engine resolves names only for predefined networks
+			*r.id = then.Name // dockerd resolves names only for predefined networks
 			d.ids[objectKey{r.kind, then.Name}] = then.Name
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-// subnetTaken returns a reason if an existing network uses one of the requested subnets. The
-// engine would create the network but never give a task an address in it.
+// subnetTaken returns a reason if an existing network uses one of the requested subnets. dockerd would
+// create the network but never give a task an address in it.
 func (d *decision) subnetTaken(v api.StoreObject) string {
 	n, ok := v.(*api.Network)
 	if !ok || n.Spec.IPAM == nil {
@@ -34,8 +34,8 @@ func (d *decision) subnetTaken(v api.StoreObject) string {
 	return ""
 }
 
-// volumeMissing returns a reason if the service mounts a cluster volume that the swarm
-// does not have. The log does not hold the volume's data, so the volume is not created.
+// volumeMissing returns a reason if the service mounts a cluster volume that the swarm does not have.
+// The log does not contain the volume's data, so the volume is not created.
 func (d *decision) volumeMissing(spec *api.ServiceSpec) string {
 	c := spec.Task.GetContainer()
 	if c == nil {
@@ -44,7 +44,7 @@ func (d *decision) volumeMissing(spec *api.ServiceSpec) string {
 	for _, m := range c.Mounts {
 		inGroup := strings.HasPrefix(m.Source, "group:")
 		if m.Type == api.MountTypeCluster && !inGroup && !d.existsInTarget(raftlog.KindVolume, m.Source) && d.targetID(raftlog.KindVolume, m.Source) == "" {
-			return fmt.Sprintf("it needs the cluster volume %s. Create the volume first with `docker volume create --type`", m.Source)
+			return fmt.Sprintf("it needs the cluster volume %s. Create the volume first", m.Source)
 		}
 	}
 	return ""

@@ -11,13 +11,12 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/fault"
 )
 
-// Run creates the missing objects of the plan that token confirms, and returns the plan
-// with the results. It plans again first and returns ErrEvidenceChanged if that gives
-// another token. After an interruption, call it again: it finds the objects by name and
-// creates the rest.
+// Run creates the missing objects of the plan that token confirms, and returns the plan with the
+// results. It plans again first and returns ErrEvidenceChanged if that gives another token. After an
+// interruption, call it again: it finds the objects by name and creates the rest.
 //
-// If one object fails, Run still creates those that do not need it, and returns all
-// errors together at the end. Errors of NewPlan end it at once.
+// If one object fails, Run still creates those that do not need it, and returns all errors together at
+// the end. An error from NewPlan is returned immediately.
 func Run(ctx context.Context, token string, o Options, progress func(string)) (*Plan, error) {
 	d, err := newDecision(ctx, o)
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/swarmstate"
 )
 
-// Selection specifies what to restore. A service brings the objects that it refers to. A job
-// is restored only if it is named, because it runs again.
+// Selection specifies what to restore. Selecting a service also selects the objects that it refers to.
+// A job is restored only if it is named, because it runs again.
 type Selection struct {
 	Secrets, Configs, Networks, Services []string
 	Stacks                               []string
@@ -38,8 +38,7 @@ func undeletable() []raftlog.Kind {
 type decision struct {
 	o Options
 	u *Plan
-	// existing holds the objects of the running swarm. ids maps objects of the state to
-	// existing ids.
+	// existing holds the objects of the running swarm. IDs maps objects of the state to existing IDs.
 	existing map[raftlog.Kind][]Object
 	ids      map[objectKey]string
 	// gone holds the names of objects that cannot be restored.
@@ -57,7 +56,7 @@ type objectKey struct {
 func (d *decision) listTarget(ctx context.Context) error {
 	d.existing, d.ids, d.gone = map[raftlog.Kind][]Object{}, map[objectKey]string{}, map[objectKey]string{}
 	kinds := undeletable()
-	if len(d.o.State.OfKind(raftlog.KindVolume)) > 0 { // only engines since 23.0 have volumes
+	if len(d.o.State.OfKind(raftlog.KindVolume)) > 0 { // cluster volumes need Docker 23.0 or later
 		kinds = append(kinds, raftlog.KindVolume)
 	}
 	for _, kind := range kinds {

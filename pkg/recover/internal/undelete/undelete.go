@@ -34,12 +34,11 @@ type Swarm interface {
 	// Unsaid names the fields of an object that Create cannot set. It returns an error if
 	// Create cannot make the object at all.
 	Unsaid(v api.StoreObject) ([]string, error)
-	// Differs names the fields in which the existing object with that id differs from what
-	// Create would make of v. It shows no values. It returns an error if the two cannot
-	// be compared.
+	// Differs names the fields in which the existing object with that ID differs from what Create
+	// would make of v. It shows no values. It returns an error if the two cannot be compared.
 	Differs(ctx context.Context, v api.StoreObject, id string) ([]string, error)
-	// Create creates an object with the spec of v and returns its new id. It fails if the
-	// name is taken.
+	// Create creates an object with the spec of v and returns its new ID. It fails if the name is
+	// taken.
 	Create(ctx context.Context, v api.StoreObject) (id string, err error)
 }
 
@@ -57,16 +56,15 @@ type Options struct {
 	Select Selection
 	// OtherSwarm allows objects of one swarm to be restored into another.
 	OtherSwarm bool
-	// Self is the node ID of the daemon behind Living. Only its volumes can be looked up.
+	// Self is the node ID of the dockerd behind Living. Only its volumes can be looked up.
 	Self string
 }
 
-// Plan lists the objects to restore into a running swarm, in the order of their creation.
-// Its Token stands for the wanted result, so it stays the same while a run creates the
-// objects.
+// Plan lists the objects to restore into a running swarm, in the order of their creation. Its Token
+// covers the desired result, so it stays the same while a run creates the objects.
 type Plan struct {
-	// Of is the cluster id of the state, Index its position in the log. Into is the
-	// cluster id of the running swarm.
+	// Of is the cluster ID of the state, Index its position in the log. Into is the cluster ID of the
+	// running swarm.
 	Of      string `json:"of"`
 	Index   uint64 `json:"index"`
 	Into    string `json:"into"`
@@ -79,7 +77,7 @@ type Item struct {
 	Kind raftlog.Kind `json:"kind"`
 	Name string       `json:"name"`
 	Fate Fate         `json:"fate"`
-	// OldID is the id in the state, ID the id in the running swarm.
+	// OldID is the ID in the state, ID the ID in the running swarm.
 	OldID string `json:"old_id,omitempty"`
 	ID    string `json:"id,omitempty"`
 	// Why gives the reason if the object is refused or omitted. For a job it notes that
@@ -155,9 +153,9 @@ func newDecision(ctx context.Context, o Options) (*decision, error) {
 	return d, nil
 }
 
-// tokenOf digests the wanted result. An object counts the same before and after its
-// creation. Jobs that the caller did not name do not count, and neither do holds: the operator
-// may start a node or copy data between the plan and the run.
+// tokenOf hashes the desired result. An object counts the same before and after its creation. Jobs
+// that the caller did not name do not count, and neither do holds: the operator may start a node or
+// copy data between the plan and the run.
 func tokenOf(u *Plan) string {
 	facts := []any{u.Of, u.Into}
 	for _, o := range u.Objects {

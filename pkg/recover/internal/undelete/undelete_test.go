@@ -28,9 +28,9 @@ import (
 //	task SERVICE NODE [STATE]                           a task of that time, in the next slot
 //	undelete [KIND=NAME]... [stack=NAME]... [all] [all-secrets] [into=CLUSTER] [other-swarm] [fail=NAME]
 //	----
-//	what is planned, and then what was created by it and by a second run
+//	the plan, and the objects that a first and a second run create
 //
-// Ids are old-NAME unless they are given; what is created gets new-NAME.
+// IDs are old-NAME unless they are given; created objects get new-NAME.
 func TestUndelete(t *testing.T) {
 	scenario.Run(t, "testdata/*.txt", formatUndelete)
 }
@@ -85,11 +85,11 @@ func formatUndeleteError(err error) string {
 	return fmt.Sprintf("error: %v", err)
 }
 
-// memorySwarm is a living swarm in memory.
+// memorySwarm is a running swarm in memory.
 type memorySwarm struct {
 	cluster string
 	objects []api.StoreObject
-	fail    string // the name of what cannot be created
+	fail    string // the name of the object whose creation fails
 	created []string
 	nodes   []workload.Node
 }
@@ -326,9 +326,9 @@ func secretRef(value string) *api.SecretReference {
 	return &api.SecretReference{SecretID: id, SecretName: name}
 }
 
-// TestUndeleteGoesOn cuts a run off after each object: the same token goes on,
-// and the end is the same.
-func TestUndeleteGoesOn(t *testing.T) {
+// TestUndeleteResumes interrupts a run after each object. The run resumes with the same token and has
+// the same result.
+func TestUndeleteResumes(t *testing.T) {
 	const input = `then secret a data=x
 then config b data=y
 then network n
@@ -352,18 +352,18 @@ undelete service=web`
 			}
 		})
 		if after < 3 && !errors.Is(err, context.Canceled) {
-			t.Fatalf("cut off after %d: %v", after, err)
+			t.Fatalf("interrupted after %d: %v", after, err)
 		}
 		if _, err := Run(t.Context(), u.Token, o, func(string) {}); err != nil {
 			t.Fatalf("after %d: %v", after, err)
 		}
 		if diff := cmp.Diff(whole.objects, swarm.objects); diff != "" {
-			t.Errorf("cut off after %d\n%s", after, diff)
+			t.Errorf("interrupted after %d\n%s", after, diff)
 		}
 	}
 }
 
-// The token stands for what is to be there; other content is another one.
+// The token covers the desired result, so different content gives a different token.
 func TestUndeleteToken(t *testing.T) {
 	seen := map[string]string{}
 	for _, input := range []string{

@@ -31,8 +31,8 @@ var (
 	ErrNeedsRestart = errors.New("cannot redirect the worker without a restart")
 )
 
-// findTimeout bounds how long a worker may take to find a manager: it waits up to 8 s
-// between two tries (swarmkit agent.go).
+// findTimeout bounds how long a worker may take to find a manager: it waits up to 8 s between two
+// attempts (swarmkit agent.go).
 const findTimeout = 90 * time.Second
 
 // Remote is a manager as a worker knows it, in the format of state.json.
@@ -41,10 +41,10 @@ type Remote struct {
 	Addr   string `json:"addr"`
 }
 
-// Identity is read from a manager's certificate; zero if nobody answers.
+// Identity is read from a manager's certificate; zero if no manager answers.
 type Identity struct{ NodeID, ClusterID string }
 
-// Control stops and starts the worker's daemon.
+// Control stops and starts the worker's dockerd.
 type Control interface {
 	Stop(ctx context.Context) error
 	Start(ctx context.Context) error
@@ -54,11 +54,10 @@ type Control interface {
 type Options struct {
 	Dir      string   // the swarm directory of the worker
 	Managers []string // HOST:PORT, or HOST
-	// Probe asks who answers at each address.
+	// Probe identifies the manager at each address.
 	Probe func(ctx context.Context, addrs []string) []Identity
-	// Relay forwards the old addresses to the new ones on this host until done returns
-	// true or ctx ends. Without Relay, Control restarts the daemon, and with it the
-	// worker's containers.
+	// Relay forwards the old addresses to the new ones on this host until done returns true or ctx is
+	// done. Without Relay, Control restarts dockerd, and with it the worker's containers.
 	Relay    func(ctx context.Context, from, to []string, done func() (bool, error)) error
 	Control  Control
 	Progress func(text string)
@@ -135,14 +134,14 @@ func (o Options) findManagers(ctx context.Context, cluster []string) ([]Remote, 
 	return found, nil
 }
 
-// knowsAny reports whether the worker has talked to one of the wanted managers. That is
-// enough: the engine writes down the others that this one names.
+// knowsAny reports whether the worker has connected to a manager in want. That is enough, because
+// dockerd records the other managers that this manager lists.
 func knowsAny(known, want []Remote) bool {
 	return slices.ContainsFunc(known, func(r Remote) bool { return slices.Contains(want, r) })
 }
 
-// ReadRemotes reads the managers that the engine knew last. They are not encrypted
-// (swarmkit node/node.go, persistentRemotes).
+// ReadRemotes reads dockerd's last known list of managers. The list is not encrypted (swarmkit
+// node/node.go, persistentRemotes).
 func ReadRemotes(dir string) (known []Remote, err error) {
 	data, err := textfile.Read(filepath.Join(dir, nodedir.RemotesFile))
 	if err != nil {
@@ -154,8 +153,8 @@ func ReadRemotes(dir string) (known []Remote, err error) {
 	return known, nil
 }
 
-// relay lets the running worker reach a new manager at an old address. That manager names
-// the others, and the engine writes them down.
+// relay lets the running worker reach a new manager at an old address. That manager lists the others,
+// and dockerd records them.
 func (o Options) relay(ctx context.Context, known, want []Remote) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, findTimeout, fault.ErrTimeout)
 	defer cancel()
@@ -164,7 +163,7 @@ func (o Options) relay(ctx context.Context, known, want []Remote) error {
 	err := o.Relay(ctx, from, to, func() (bool, error) {
 		now, err := ReadRemotes(o.Dir)
 		if err != nil {
-			return false, nil //nolint:nilerr // the engine replaces the file
+			return false, nil //nolint:nilerr // dockerd replaces the file
 		}
 		return knowsAny(now, want), nil
 	})
@@ -192,7 +191,7 @@ func addrsOf(remotes []Remote) []string {
 	return addrs
 }
 
-// restart replaces the list of managers while the daemon is stopped.
+// restart replaces the list of managers while dockerd is stopped.
 func (o Options) restart(ctx context.Context, want []Remote) error {
 	o.Progress("restarting dockerd, which restarts the containers on this worker")
 	if err := o.Control.Stop(ctx); err != nil {

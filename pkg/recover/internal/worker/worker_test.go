@@ -15,7 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 )
 
-// answering returns a Probe that knows who is at which address.
+// answering returns a Probe that reports the given identity for each address.
 func answering(who map[string]Identity) func(context.Context, []string) []Identity {
 	return func(_ context.Context, addrs []string) []Identity {
 		all := make([]Identity, len(addrs))
@@ -26,7 +26,7 @@ func answering(who map[string]Identity) func(context.Context, []string) []Identi
 	}
 }
 
-// calls is a Control that notes what it was told.
+// calls is a Control that records its calls.
 type calls []string
 
 func (c *calls) Stop(context.Context) error {
@@ -39,8 +39,8 @@ func (c *calls) Start(context.Context) error {
 	return nil
 }
 
-// workerCase is a worker whose manager is at 10.98.0.3 now. Its Relay writes that down, as
-// the engine does.
+// workerCase is a worker whose manager is at 10.98.0.3 now. Its Relay records that address, as dockerd
+// does.
 func workerCase(t *testing.T) (o Options, known []Remote, cluster string) {
 	t.Helper()
 	dir := fixture.Copy(t, fixture.Worker).Dir
@@ -96,8 +96,8 @@ func TestRedirect(t *testing.T) {
 	}
 }
 
-// An old address at which somebody answers is not forwarded.
-func TestRedirectLeavesTheLiving(t *testing.T) {
+// An old address that is still reachable is not forwarded.
+func TestRedirectSkipsReachableAddresses(t *testing.T) {
 	o, known, cluster := workerCase(t)
 	o.Probe = answering(map[string]Identity{"10.98.0.3:2377": {"new", cluster}, known[0].Addr: {"alive", cluster}})
 	errRelay := errors.New("no relay")
