@@ -18,14 +18,13 @@ const (
 	Remove Op = "remove"
 )
 
-// Action is one change of one object. For Remove, Object is the object as the
-// entry has it.
+// Action is one change of one object. For Remove, Object is the object as stored in the entry.
 type Action struct {
 	Op     Op
 	Object Object
 }
 
-// Numbers of fields (api/raft.proto).
+// Field numbers (api/raft.proto).
 const (
 	requestID     = 1
 	requestAction = 2
@@ -122,7 +121,7 @@ func parseAction(message []byte) (rawAction, error) {
 	return a, nil
 }
 
-// opOf returns "" for a kind that no known engine writes.
+// opOf returns "" for a kind that no known Docker Engine writes.
 func opOf(kind api.StoreActionKind) Op {
 	switch kind {
 	case api.StoreActionKindCreate:
@@ -135,7 +134,7 @@ func opOf(kind api.StoreActionKind) Op {
 	return ""
 }
 
-// idOf reads the ID of an object, which engines write first.
+// idOf reads the ID of an object, which dockerd writes first.
 func idOf(raw []byte) []byte {
 	if tag, begin, end := wire.Part(raw, 0); tag == fieldID<<3|wireBytes {
 		return raw[begin:end]

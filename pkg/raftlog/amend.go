@@ -13,13 +13,12 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// Amend appends one committed entry with these actions to a copy of a swarm
-// directory, as if the swarm had agreed on them last. This also commits all
-// entries before it. For a removal only the ID of the object matters.
+// Amend appends one committed entry with these actions to a copy of a swarm directory, as if the swarm
+// had agreed on them last. This also commits all entries before it. For a removal only the ID of the
+// object matters.
 //
-// Use it on a copy, never on a live directory: an engine that starts on it has
-// another history than its peers. dec and enc must use the directory's own key.
-// The errors are those of [Open] and of the file system.
+// Use it on a copy, never on a live directory: a dockerd that starts on it diverges from its peers.
+// dec and enc must use the directory's own key. The errors come from [Open] and the file system.
 func Amend(dir string, dec Decrypter, enc Encrypter, actions []Action) error {
 	l, err := Open(os.DirFS(dir), dec)
 	if err != nil {
@@ -43,8 +42,7 @@ func Amend(dir string, dec Decrypter, enc Encrypter, actions []Action) error {
 	return appendEntry(filepath.Join(dir, l.layout.wal), l.LastTerm(), st, entry)
 }
 
-// encodeActions returns what an api.InternalRaftRequest with these actions
-// marshals to.
+// encodeActions returns the encoding of an api.InternalRaftRequest with these actions.
 func encodeActions(id uint64, actions []Action) ([]byte, error) {
 	message := binary.AppendUvarint([]byte{requestID << 3}, id)
 	for _, a := range actions {

@@ -35,7 +35,7 @@ func TestAppendReadsOnlyTheEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(entries) != 1 || entries[0].Index != last+1 || string(entries[0].Data) != "amended" || st.Commit != last+1 {
-		t.Errorf("behind %d are %v, commit %d", last, entries, st.Commit)
+		t.Errorf("the entries after %d are %v, commit %d", last, entries, st.Commit)
 	}
 }
 

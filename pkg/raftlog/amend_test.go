@@ -14,8 +14,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-// In every directory that an engine can have left, the test drains a node and
-// removes a task. Nothing else changes.
+// In every directory that dockerd can leave behind, the test drains a node and removes a task. Nothing
+// else changes.
 func TestAmend(t *testing.T) {
 	amended := 0
 	for _, c := range swarmgen.Cases() {
@@ -70,7 +70,7 @@ func drain(t *testing.T, st *raftlog.State, id string) raftlog.Object {
 	return o
 }
 
-// The engine reads the new entry like one of its own.
+// dockerd reads the new entry like one of its own.
 func TestEngineReadsTheAmendedLog(t *testing.T) {
 	m, st := grown(t)
 	m.stop()
@@ -94,7 +94,7 @@ func TestAmendRefuses(t *testing.T) {
 	secret := st.OfKind(raftlog.KindSecret)[0]
 	for _, bad := range []raftlog.Action{{Op: "mend", Object: secret}, {Op: raftlog.Remove}} {
 		if err := raftlog.Amend(m.dir, m.crypter(), m.crypter(), []raftlog.Action{bad}); err == nil {
-			t.Errorf("%v was taken", bad)
+			t.Errorf("%v was accepted", bad)
 		}
 	}
 	if l := m.open(); l.LastIndex() != st.Index {

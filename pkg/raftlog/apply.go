@@ -2,8 +2,8 @@ package raftlog
 
 import "fmt"
 
-// Apply applies the next entry of [Log.Entries] to the state: all of its
-// actions, or none if one does not fit.
+// Apply applies the next entry of [Log.Entries] to the state: all of its actions, or none if one
+// conflicts with the state.
 func (st *State) Apply(e Entry) {
 	st.Index, st.Term = e.Index, e.Term
 	actions := make([]rawAction, len(e.Actions))
@@ -13,10 +13,10 @@ func (st *State) Apply(e Entry) {
 	st.apply(e.Index, actions)
 }
 
-// applyInPlace is apply for the most frequent entries, which create or update
-// one object. The object takes the buffer of the entry and returns its old one,
-// so that nothing is copied. For other entries it returns false. It also does so
-// for a buffer much larger than the object, which would keep it.
+// applyInPlace is apply for the most frequent entries, which create or update one object. The object
+// takes the buffer of the entry and returns its old one, so that nothing is copied. For other entries
+// it returns false. It also does so for a buffer much larger than the object, because the object would
+// retain that memory.
 func (st *State) applyInPlace(s *step) bool {
 	if len(s.actions) != 1 {
 		return false
@@ -38,8 +38,8 @@ func (st *State) applyInPlace(s *step) bool {
 	return true
 }
 
-// apply does what the engine does (processEntry in manager/state/raft/raft.go):
-// if one action of an entry does not fit, the whole entry has no effect.
+// apply does what dockerd does (processEntry in manager/state/raft/raft.go): if one action of an entry
+// conflicts with the state, the whole entry has no effect.
 func (st *State) apply(index uint64, actions []rawAction) {
 	if what := st.refusal(actions); what != "" {
 		st.Refused = append(st.Refused, Refusal{Index: index, What: what})
@@ -54,7 +54,7 @@ func (st *State) apply(index uint64, actions []rawAction) {
 	}
 }
 
-// refusal says which action does not fit the objects before it, "" if all do.
+// refusal describes the action that conflicts with the state, or returns "".
 func (st *State) refusal(actions []rawAction) string {
 	var changed map[objectKey]bool // whether an object exists after the actions so far
 	if len(actions) > 1 {

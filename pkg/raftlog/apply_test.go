@@ -20,7 +20,7 @@ func stepOf(t *testing.T, index uint64, capacity int, actions ...api.StoreAction
 }
 
 // applyInPlace must have the same result as apply and change nothing else.
-func TestExchangeIsApply(t *testing.T) {
+func TestApplyInPlaceMatchesApply(t *testing.T) {
 	tests := []struct {
 		name    string
 		actions []api.StoreAction
@@ -66,9 +66,9 @@ func sameTables(t *testing.T, got, want *State) {
 	}
 }
 
-// An object must not keep the buffer of a large earlier entry. Otherwise each
-// object of a state could keep one.
-func TestExchangeLeavesLargeBuffers(t *testing.T) {
+// An object must not keep the buffer of a large earlier entry. Otherwise each object of a state could
+// retain a large buffer.
+func TestApplyInPlaceSkipsLargeBuffers(t *testing.T) {
 	st := NewState()
 	st.apply(1, stepOf(t, 1, 0, onTask(api.StoreActionKindCreate, "t1")).actions)
 	s := stepOf(t, 2, 1<<20, onTask(api.StoreActionKindUpdate, "t1"))

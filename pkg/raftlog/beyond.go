@@ -11,19 +11,18 @@ import (
 
 // Beyond describes the part of a log after its damage.
 type Beyond struct {
-	// Index is the highest index and Term the highest term found there. If there
-	// is nothing, they are those of the last entry before the damage.
+	// Index is the highest index and Term the highest term found there. If nothing is found, they
+	// refer to the last entry before the damage.
 	Index, Term uint64
 }
 
-// maxBeyondBytes limits how much of one segment is read after the damage.
-// Engines make segments of 64 MB (etcd wal.SegmentSizeBytes).
+// maxBeyondBytes limits how much of one segment is read after the damage. dockerd creates segments of
+// 64 MB (etcd wal.SegmentSizeBytes).
 const maxBeyondBytes = 128 << 20
 
-// Beyond searches for records after the damage of a log that [OpenDamaged]
-// returned, to tell how much is lost at least. It counts a record only if its
-// checksum follows from the record before, so garbage does not count. The error
-// is that of the file system.
+// Beyond searches for records after the damage of a log that [OpenDamaged] returned, to find a lower
+// bound on the loss. It counts a record only if its checksum follows from the previous record, so
+// garbage does not count. Errors come from the file system.
 func (l *Log) Beyond() (Beyond, error) {
 	b := Beyond{Index: l.LastIndex(), Term: l.LastTerm()}
 	if l.damage == nil {
@@ -84,8 +83,8 @@ func (b *Beyond) damaged(data []byte) {
 	}
 }
 
-// records reads the frames one after another. Where there is none, it tries each
-// place where the next one can begin.
+// records reads the frames one after another. After an invalid frame, it tries each offset at which a
+// frame can begin.
 func (b *Beyond) records(data []byte) {
 	crc, known := uint32(0), false
 	for len(data) >= headerBytes {

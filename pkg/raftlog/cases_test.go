@@ -15,7 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// keysOf opens the node key of a generated directory.
+// keysOf decrypts the node key of a generated directory.
 func keysOf(t testing.TB, dir, unlockKey string) raftlog.Decrypter {
 	t.Helper()
 	key := unlock.Key{}
@@ -31,8 +31,7 @@ func keysOf(t testing.TB, dir, unlockKey string) raftlog.Decrypter {
 	return nodeKey.DEKs()
 }
 
-// Every directory that an engine can have left reads as swarmkit's own store has
-// it.
+// Every directory that dockerd can leave behind replays to the same state as swarmkit's own store.
 func TestEveryDirectory(t *testing.T) {
 	for _, c := range swarmgen.Cases() {
 		t.Run(c.Name, func(t *testing.T) {
@@ -65,7 +64,7 @@ func checkLog(t *testing.T, l *raftlog.Log, want swarmgen.Expect) {
 		t.Errorf("self %+v, want %+v", l.Self(), want.Self)
 	}
 	if l.Unencrypted() != want.Warns(swarmgen.PlaintextLog) || len(l.OldDirs()) > 0 != want.Warns(swarmgen.PlaintextLeftover) {
-		t.Errorf("in clear %t, beside it %v", l.Unencrypted(), l.OldDirs())
+		t.Errorf("unencrypted %t, old directories %v", l.Unencrypted(), l.OldDirs())
 	}
 	switch torn := l.Torn(); {
 	case torn == nil && want.TornFile != "":

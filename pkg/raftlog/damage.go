@@ -30,9 +30,8 @@ var (
 	// state that does not hold exactly one cluster object.
 	ErrNoCluster = errors.New("state does not contain exactly one cluster")
 
-	// ErrNewerFormat is returned by [Open], [Log.State] and [Log.Entries] for data
-	// of a newer engine that this package does not know. Continuing would lose
-	// some of it.
+	// ErrNewerFormat is returned by [Open], [Log.State] and [Log.Entries] for unsupported data from a
+	// newer Docker Engine. Continuing would lose some of it.
 	ErrNewerFormat = errors.New("written by a newer Docker Engine")
 
 	// ErrExists is returned by [WriteRebuilt] for a directory that already
@@ -49,16 +48,16 @@ type Invariant string
 
 // The invariants of a log.
 const (
-	Segments  Invariant = "segments"       // none is missing
+	Segments  Invariant = "segments"       // no segment is missing
 	Checksums Invariant = "checksums"      // one chain over all records
-	Records   Invariant = "records"        // each can be decoded
-	Entries   Invariant = "entries"        // their indexes and terms are in order
-	Snapshots Invariant = "raft-snapshots" // one leads to the first entry
-	Content   Invariant = "content"        // what was decrypted can be decoded
+	Records   Invariant = "records"        // each record can be decoded
+	Entries   Invariant = "entries"        // indexes and terms are in order
+	Snapshots Invariant = "raft-snapshots" // a raft snapshot leads to the first entry
+	Content   Invariant = "content"        // the plaintext can be decoded
 )
 
-// DamageError means that a file of the log is not what the engine wrote. [Open],
-// [Log.Entries], [Log.State] and [KeepTail] return it.
+// DamageError means that a file of the log is not what dockerd wrote. [Open], [Log.Entries],
+// [Log.State] and [KeepTail] return it.
 type DamageError struct {
 	// Breaks is the broken invariant. Empty means [Records].
 	Breaks Invariant
@@ -67,7 +66,7 @@ type DamageError struct {
 	// Offset is the first byte of the damaged record. It is 0 if the whole file is
 	// damaged or missing.
 	Offset int64
-	// What is wrong, in a few words.
+	// What briefly describes the damage.
 	What string
 	// Err is the cause, if there is one.
 	Err error
@@ -92,14 +91,13 @@ func (e *DamageError) Invariant() Invariant {
 // Unwrap returns the cause.
 func (e *DamageError) Unwrap() error { return e.Err }
 
-// TornTail is a last record that was never completely written. The engine had
-// not acknowledged it.
+// TornTail is a last record that was never completely written. dockerd had not acknowledged it.
 type TornTail struct {
 	// File is the path of the last segment below the swarm directory.
 	File string
 	// Offset is the first byte of the torn record. Everything before it is intact.
 	Offset int64
-	// What is missing, in a few words.
+	// What briefly describes the missing part.
 	What string
 	// Lost counts the bytes from Offset to the last one that is not zero. A torn
 	// record is short, usually below 2 MB. A larger value suggests damage.

@@ -137,8 +137,8 @@ func TestOneKeyOfTwo(t *testing.T) {
 	}
 }
 
-// After a rotation the engine drops the old key, but entries with that key stay
-// on disk before the raft snapshot.
+// After a rotation dockerd drops the old key, but entries with that key stay on disk before the raft
+// snapshot.
 func TestEntriesOfADroppedKey(t *testing.T) {
 	m := newManager(t)
 	m.found()
@@ -204,8 +204,8 @@ func checkCut(t *testing.T, files fstest.MapFS, c crypter, frames []frameAt, cut
 	t.Helper()
 	l, err := raftlog.Open(files, c)
 	if err != nil {
-		// A record without its end reads as one that ends in zeros, within a sector
-		// that was written: no power cut does this.
+		// A truncated record looks like a record that ends in zeros within a written sector. A power
+		// failure cannot cause this.
 		var damage *raftlog.DamageError
 		if zeros && errors.As(err, &damage) {
 			return
@@ -296,8 +296,8 @@ func TestTornOnlyAtTheEnd(t *testing.T) {
 	}
 }
 
-// The engine begins with the segment of its newest raft snapshot. Missing or
-// damaged segments before it do not matter.
+// dockerd begins with the segment of its newest raft snapshot. Missing or damaged segments before it
+// do not matter.
 func TestDamageThatTheEngineDoesNotRead(t *testing.T) {
 	m := newManager(t)
 	m.found()
@@ -339,7 +339,7 @@ func TestDamageThatTheEngineDoesNotRead(t *testing.T) {
 	}
 }
 
-func TestDataBehindTheEnd(t *testing.T) {
+func TestDataAfterTheEnd(t *testing.T) {
 	m := newManager(t)
 	m.found()
 	all := files(t, m)
@@ -378,9 +378,9 @@ func TestFlippedBytes(t *testing.T) {
 	}
 }
 
-// flipped opens a log with one flipped bit and checks the error. A damaged
-// checksum at the start of a segment shows at the next record. A first entry
-// whose type was changed shows only by its absence.
+// flipped opens a log with one flipped bit and checks the error. A damaged checksum at the start of a
+// segment is detected at the next record. A first entry whose type was changed is detected only by its
+// absence.
 func flipped(files fs.FS, name string, f frameAt) error {
 	_, err := raftlog.Open(files, nil)
 	var damage *raftlog.DamageError
@@ -491,7 +491,7 @@ func TestOnlySnapshotBroken(t *testing.T) {
 		t.Errorf("broken: %v", err)
 	}
 	delete(all, snap)
-	if _, err := raftlog.Open(all, nil); !errors.As(err, &damage) || !strings.Contains(damage.What, "no raft snapshot covers the earlier ones") {
+	if _, err := raftlog.Open(all, nil); !errors.As(err, &damage) || damage.Breaks != raftlog.Snapshots || !strings.HasSuffix(damage.File, ".wal") {
 		t.Errorf("missing: %v", err)
 	}
 }
@@ -511,8 +511,7 @@ func TestPassedOver(t *testing.T) {
 	}
 }
 
-// Records after the damage count, also in later segments. Data that only looks
-// like a record does not.
+// Records after the damage count, even in later segments. Data that only looks like a record does not.
 func TestBeyond(t *testing.T) {
 	m := newManager(t)
 	m.found()

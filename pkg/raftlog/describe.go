@@ -15,11 +15,10 @@ const (
 
 )
 
-// Describe says in short what an action did, in the words of Docker's commands:
-// "service web: image nginx:1.27 -> nginx:1.29, replicas 3 -> 5". It omits churn
-// such as versions and times; "touched" means that nothing else changed. before
-// is the object before the change, the zero Object if unknown. The text is one
-// line of printable characters without secrets.
+// Describe summarizes an action in the terms of Docker's commands: "service web: image nginx:1.27 ->
+// nginx:1.29, replicas 3 -> 5". It omits churn such as versions and times; "touched" means that
+// nothing else changed. before is the object before the change, the zero Object if unknown. The text
+// is one line of printable characters without secrets.
 func Describe(before Object, a Action) string {
 	return printable(subject(before, a.Object) + ": " + describeAction(before, a))
 }

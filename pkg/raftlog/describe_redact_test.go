@@ -31,7 +31,7 @@ func TestDescribeShowsNoSecrets(t *testing.T) {
 	}
 	for _, want := range []string{"env NAME changed", "spec.data changed", "CA key rotated", "payload changed"} {
 		if !strings.Contains(text, want) {
-			t.Errorf("%q is not said in\n%s", want, text)
+			t.Errorf("%q is missing from\n%s", want, text)
 		}
 	}
 }

@@ -39,8 +39,8 @@ func servicePhrase(path string, c *wire.Change) (phrase string, known bool) {
 	return "", false
 }
 
-// updatePhrase describes an UpdateStatus.UpdateState (api/types.proto). The
-// engine removes the status when a new update begins.
+// updatePhrase describes an UpdateStatus.UpdateState (api/types.proto). dockerd removes the status
+// when a new update begins.
 func updatePhrase(state string) string {
 	switch state {
 	case "UPDATING":

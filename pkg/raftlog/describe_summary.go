@@ -10,8 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog/internal/wire"
 )
 
-// Numbers of fields (api/objects.proto, api/specs.proto, api/types.proto of
-// swarmkit v2.1.2).
+// Field numbers (api/objects.proto, api/specs.proto, api/types.proto of swarmkit v2.1.2).
 const (
 	serviceTask       = 2
 	specContainer     = 1

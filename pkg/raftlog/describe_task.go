@@ -13,8 +13,8 @@ const (
 	taskEndpoint = 12
 )
 
-// Updates of a task change these fields. The rest, most of its bytes, never
-// changes or is churn.
+// Updates of a task change these fields. The rest, which is most of the task, never changes or is
+// churn.
 var (
 	statusFields   = wire.Fields{{Number: taskStatusState}, {Number: statusErr}}
 	taskProgress   = wire.Fields{{Number: taskNode}, {Number: taskStatus, Below: statusFields}, {Number: taskDesiredState}}

@@ -295,7 +295,7 @@ func TestDescribeOthers(t *testing.T) {
 func TestDescribeNothing(t *testing.T) {
 	for _, op := range []raftlog.Op{raftlog.Create, raftlog.Update, raftlog.Remove} {
 		if got := raftlog.Describe(raftlog.Object{}, raftlog.Action{Op: op}); got == "" {
-			t.Errorf("%s: nothing said", op)
+			t.Errorf("%s: no description", op)
 		}
 	}
 }
@@ -334,7 +334,7 @@ func BenchmarkDescribeTask(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		if raftlog.Describe(old, raftlog.Action{Op: raftlog.Update, Object: recent}) == "" {
-			b.Fatal("nothing said")
+			b.Fatal("no description")
 		}
 	}
 }

@@ -99,7 +99,7 @@ func imageName(image string) string {
 	return name
 }
 
-// shortDigest keeps twelve digits, like docker does for IDs.
+// shortDigest keeps twelve digits, as docker does for IDs.
 func shortDigest(image string) string {
 	name, digest, ok := strings.Cut(image, "@sha256:")
 	if !ok {

@@ -70,15 +70,14 @@ type FieldChange struct {
 	Churn bool
 }
 
-// Fields returns what an update changed, in the order of the fields in the
-// message. For other changes it returns nothing. Secrets are redacted unless
-// reveal is true. Data of a newer engine may cause an error.
+// Fields returns what an update changed, in the order of the fields in the message. For other changes
+// it returns nothing. Secrets are redacted unless reveal is true. Data from a newer Docker Engine may
+// cause an error.
 //
-// Churn are versions and times. For a node it is also its state, its certificate
-// and its network addresses; for a service its previous specification, the
-// progress of updates and jobs, and its endpoint; for the cluster the keys for
-// network traffic, changed twice a day, and the certificates of removed nodes;
-// for a volume where it is published; for a task everything.
+// Versions and times are churn. For a node, so are its state, its certificate and its network
+// addresses; for a service its previous specification, the progress of updates and jobs, and its
+// endpoint; for the cluster the keys for network traffic, changed twice a day, and the certificates of
+// removed nodes; for a volume where it is published; for a task everything.
 func (c Change) Fields(reveal bool) ([]FieldChange, error) {
 	if c.Op != Update {
 		return nil, nil

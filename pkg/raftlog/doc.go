@@ -1,15 +1,15 @@
-// Package raftlog reads the raft log of a swarm manager without ever writing
-// to it, replays it to the objects of the swarm, and writes a rebuilt
-// single-member log into a new place.
+// Package raftlog reads the raft log of a swarm manager without ever writing to
+// it, replays it to the objects of the swarm, and writes a rebuilt single-member
+// log to a new directory.
 //
 // Most callers need [Open] and [Log.State]. To investigate, use [Log.Entries]
 // and [Diff] as well; to recover, [WriteRebuilt] or [KeepTail].
 //
-// The package works on files, never with an engine: it takes no lock, repairs
-// nothing and follows no path outside of the [io/fs.FS] it was given. The
-// caller's [Decrypter] decrypts the log. Without one the package still returns
-// what is not encrypted: who the manager is, which indexes the log has, and
-// whether it is intact.
+// The package works on files, and never contacts dockerd: it takes no lock,
+// repairs nothing and follows no path outside of the [io/fs.FS] it was given. The
+// caller's [Decrypter] decrypts the log. Without one the package still returns the
+// unencrypted data: the manager's IDs, which indexes the log has, and whether it
+// is intact.
 //
 // # Layout
 //
@@ -19,10 +19,10 @@
 //	raft/snap-v3-encrypted/TERM-INDEX.snap   raft snapshots, often none
 //
 // with every name part in 16 hexadecimal digits. Files ending in .tmp are
-// space allocated in advance, files ending in .broken were renamed by the
-// engine; both are passed over.
+// preallocated space, and files ending in .broken were renamed by dockerd. Both
+// are ignored.
 //
-// A segment is a row of frames (go.etcd.io/etcd/server/v3/storage/wal):
+// A segment is a sequence of frames (go.etcd.io/etcd/server/v3/storage/wal):
 //
 //	8 bytes   little endian: length in the low 56 bits, 0x80|padding on top
 //	n bytes   walpb.Record: type, CRC-32C, data
@@ -34,21 +34,21 @@
 //
 // # What counts as intact
 //
-// A manager that lost power may leave its last record half written. The engine
-// never acknowledged that record, so it is not an error: reading ends there and
-// [Log.Torn] tells where. Anything else that does not fit, be it a checksum, a
-// missing segment or an index that jumps, is a [*DamageError].
+// A manager that lost power may leave its last record half written. dockerd never
+// acknowledged that record, so it is not an error: reading ends there and
+// [Log.Torn] returns the position. Any other inconsistency, such as a wrong
+// checksum, a missing segment or a gap in the indexes, is a [*DamageError].
 //
 // # Keys
 //
-// The engine changes the key of the log when autolock is switched on, and drops
-// the old one once a raft snapshot is written, while entries before the
-// snapshot stay on disk (seen on 20.10.24). They read as [EntryUnreadable]; the
-// state does not need them.
+// dockerd changes the key of the log when autolock is switched on, and drops the
+// old key once a raft snapshot is written, while entries before the snapshot stay
+// on disk (seen on 20.10.24). They read as [EntryUnreadable]; the state does not
+// need them.
 //
 // # The tail
 //
-// Raft writes its commit index with the batch that follows, so the one on disk
+// Raft writes its commit index with the batch that follows, so the value on disk
 // lags behind, and acknowledged writes lie beyond it. [Log.State] therefore
-// replays the whole log unless told otherwise.
+// replays the whole log by default.
 package raftlog

@@ -12,22 +12,21 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// End is how far a log goes, according to the unencrypted part of its last
-// segment.
+// End describes the end of a log, according to the unencrypted part of its last segment.
 type End struct {
 	// Self has the address that the manager had when it joined.
 	Self Member
-	// Term and Index are those of the last entry, or of the raft snapshot from the
-	// leader if no entry follows it.
+	// Term and Index identify the last entry, or the raft snapshot from the leader if no entry follows
+	// it.
 	Term, Index uint64
 	HardState   HardState
 	// Bytes is the size of the segments and raft snapshots, without preallocated
 	// space.
 	Bytes int64
 
-	entry   bool   // Term and Index are those of an entry
-	segment string // the last one
-	written int64  // bytes of it up to the last record
+	entry   bool   // Term and Index refer to an entry
+	segment string // the last segment
+	written int64  // bytes of the segment up to the last record
 	// last is the offset of the last record. The next call reads it again to check
 	// that this is still the same log.
 	last int64
@@ -37,15 +36,13 @@ type End struct {
 // endWindow is the size of one read: usually there is little to read.
 const endWindow = 64 << 10
 
-// ReadEnd returns how far the log in the swarm directory at the root of fsys
-// goes, even while the manager runs. It reads the last segment, 64 MB at most,
-// from the end that it returned before. Pass a zero End the first time. If the
-// segment has no entry, it reads the one before as well.
+// ReadEnd returns the end of the log in the swarm directory at the root of fsys, even while the
+// manager runs. It reads the last segment, 64 MB at most, from the end that it returned before. Pass a
+// zero End the first time. If the segment has no entry, it reads the previous segment as well.
 //
-// It does not check the rest of the log; [Open] does. It ignores a half-written
-// record. The errors are [ErrNotSwarmDir], [ErrWorkerDir], [*DamageError], or
-// that of the file system. While a manager writes, errors of the last two kinds
-// may be temporary.
+// It does not check the rest of the log; [Open] does. It ignores a half-written record. The errors are
+// [ErrNotSwarmDir], [ErrWorkerDir], [*DamageError], or a file system error. While a manager writes,
+// errors of the last two kinds may be temporary.
 func ReadEnd(fsys fs.FS, before End) (End, error) {
 	layout, err := findLayout(fsys)
 	if err != nil {
@@ -154,7 +151,7 @@ func (e *End) record(f *frames, fr frame) *DamageError {
 		e.HardState = HardState{Term: st.Term, Vote: st.Vote, Commit: st.Commit}
 		return damage
 	case wal.CrcType:
-		// The checksums of the segment before are not checked.
+		// The checksums of the previous segment are not checked.
 		f.crc = fr.crc
 		return nil
 	case wal.MetadataType:

@@ -49,7 +49,7 @@ func TestReadEndFollows(t *testing.T) {
 		fresh, err := raftlog.ReadEnd(m.fsys(), raftlog.End{})
 		require.NoError(t, err)
 		if fresh.Index != end.Index || fresh.Term != end.Term || fresh.Bytes != end.Bytes {
-			t.Fatalf("read anew %+v, went on %+v", fresh, end)
+			t.Fatalf("fresh read %+v, continued read %+v", fresh, end)
 		}
 	}
 }
@@ -62,7 +62,7 @@ func (m *manager) replace(n uint64) {
 	m.entry(raftpb.EntryNormal, nil)
 }
 
-// A recovery replaces the log. What was read of the old one must not count.
+// A recovery replaces the log. The position in the old log must be discarded.
 func TestReadEndOfAnotherLog(t *testing.T) {
 	long, short := newManager(t), newManager(t)
 	long.found()

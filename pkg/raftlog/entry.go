@@ -11,12 +11,12 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// EntryKind says what an entry does.
+// EntryKind describes what an entry does.
 type EntryKind string
 
-// The kinds of entries. A leader begins its term with an empty one. An
-// unreadable one is before the raft snapshot and needs a key that the manager no
-// longer has. That is normal, but nobody can tell what it did.
+// The kinds of entries. A leader begins its term with an empty entry. An unreadable entry is before
+// the raft snapshot and needs a key that the manager no longer has. That is normal, but its content is
+// unknown.
 const (
 	EntryNormal     EntryKind = "normal"
 	EntryConfChange EntryKind = "confchange"
@@ -37,7 +37,7 @@ type Entry struct {
 	Actions []Action
 	// ConfChange is set only for entries of that kind.
 	ConfChange *ConfChange
-	// RequestID is a random number of the manager that proposed the entry.
+	// RequestID is a random number chosen by the manager that proposed the entry.
 	RequestID uint64
 	// Size counts the bytes of the encrypted data.
 	Size int
@@ -45,8 +45,8 @@ type Entry struct {
 	Seen time.Time
 }
 
-// Time returns when the newest object of the entry was written, by the clock of
-// the leader at that time. If the entry creates or updates none, it is Seen.
+// Time returns when the newest object of the entry was written, by the clock of the leader at that
+// time. If the entry creates or updates no object, it is Seen.
 func (e Entry) Time() time.Time {
 	if own := e.Written(); !own.IsZero() {
 		return own
@@ -54,7 +54,7 @@ func (e Entry) Time() time.Time {
 	return e.Seen
 }
 
-// Written is Time without Seen: it is zero for an entry that has no time of its own.
+// Written is Time without Seen: it is zero for an entry that has no timestamp.
 func (e Entry) Written() time.Time {
 	var newest time.Time
 	for _, a := range e.Actions {
@@ -65,11 +65,10 @@ func (e Entry) Written() time.Time {
 	return newest
 }
 
-// Entries returns the entries from the given index on, in order, and decrypts
-// them one by one. It returns only the final version of each. Before
-// [Log.FirstIndex] it begins there. An error ends the sequence:
-// [ErrNoDecrypter], [ErrNewerFormat], [*DamageError], that of the decrypter or
-// of the file system.
+// Entries returns the entries from the given index on, in order, and decrypts them one by one. It
+// returns only the final version of each. It starts no earlier than [Log.FirstIndex]. An error ends
+// the sequence: [ErrNoDecrypter], [ErrNewerFormat], [*DamageError], or an error from the decrypter or
+// the file system.
 func (l *Log) Entries(from uint64) iter.Seq2[Entry, error] {
 	if l.dec == nil {
 		return failWith[Entry](ErrNoDecrypter)
@@ -93,11 +92,10 @@ func (e Entry) check() error {
 	return nil
 }
 
-// Walk is a faster [Log.Entries] for reading all of a large log. It calls f for
-// each entry, several at a time, and yields the results in the order of the log.
-// The entry and everything that refers to it are valid only until the body of
-// the loop ends: copy what you keep. Walk reads objects only as far as their
-// names, so damage after that shows when they are rendered.
+// Walk is a faster [Log.Entries] for reading all of a large log. It calls f for each entry, several at
+// a time, and yields the results in log order. The entry and everything that refers to it are valid
+// only until the body of the loop ends: copy what you keep. Walk reads objects only as far as their
+// names, so other damage is detected only when they are rendered.
 func Walk[T any](l *Log, from uint64, f func(Entry) (T, error)) iter.Seq2[T, error] {
 	if l.dec == nil {
 		return failWith[T](ErrNoDecrypter)
@@ -143,10 +141,9 @@ func (l *Log) entry(at place, raw raftpb.Entry, buffer *[]byte) (Entry, error) {
 	return e, at.mark(err)
 }
 
-// decrypt decrypts the data of an entry. Entries before the raft snapshot stay
-// on disk until their whole segment is obsolete, but the engine drops their key
-// as soon as the snapshot is written (manager/deks.go). If they cannot be
-// decrypted, the error is ErrOldKey.
+// decrypt decrypts the data of an entry. Entries before the raft snapshot stay on disk until their
+// whole segment is obsolete, but dockerd drops their key as soon as the snapshot is written
+// (manager/deks.go). If they cannot be decrypted, the error is ErrOldKey.
 func (l *Log) decrypt(index uint64, at place, data []byte, buffer *[]byte) ([]byte, error) {
 	var dst []byte
 	if buffer != nil {

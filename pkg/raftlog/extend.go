@@ -12,10 +12,10 @@ type Extension struct {
 	// After is the last index of the log that stays. The extension replaces the
 	// entries after it.
 	After uint64
-	// LastIndex and LastTerm are those of the extension's last entry.
+	// LastIndex and LastTerm identify the extension's last entry.
 	LastIndex, LastTerm uint64
-	// Entries yields the entries from an index on, without gaps. The data need
-	// only be valid until the next one.
+	// Entries yields the entries from an index on, without gaps. The data need only be valid until the
+	// next entry.
 	Entries func(from uint64) iter.Seq2[PlainEntry, error]
 }
 

@@ -14,14 +14,12 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// WriteLastSegment writes a replacement for the last of [Log.Segments] to dst.
-// With it, the directory holds the log and its extension up to the index
-// through, all committed, and no later entry. An amendment, if there is one,
-// follows as one more entry. enc must use the directory's key.
+// WriteLastSegment writes a replacement for the last of [Log.Segments] to dst. With it, the directory
+// holds the log and its extension up to the index through, all committed, and no later entry. An
+// amendment, if there is one, follows as one more entry. enc must use the directory's key.
 //
-// The errors are those of [Log.Entries] and of dst, and [ErrNotInLog] for an
-// index that is beyond the end, or in the raft snapshot. Only with an amendment
-// may it be the last one there.
+// The errors come from [Log.Entries] and dst, and [ErrNotInLog] for an index that is beyond the end,
+// or in the raft snapshot. The raft snapshot's last index is allowed only with an amendment.
 func (l *Log) WriteLastSegment(dst io.Writer, enc Encrypter, through uint64, amendment []Action) error {
 	base := l.RaftSnapshot()
 	if through < base.Index || through == base.Index && len(amendment) == 0 || through > l.LastIndex() {
@@ -34,7 +32,7 @@ func (l *Log) WriteLastSegment(dst io.Writer, enc Encrypter, through uint64, ame
 	if err := l.copyLastSegment(w); err != nil {
 		return err
 	}
-	from := max(through, base.Index+1) // an entry that is written again drops those after it
+	from := max(through, base.Index+1) // rewriting an entry drops all later entries
 	if l.ext.holds(through) {
 		from = l.ext.After + 1
 	}
@@ -49,7 +47,7 @@ func (l *Log) WriteLastSegment(dst io.Writer, enc Encrypter, through uint64, ame
 	if err := w.writeMessage(wal.StateType, &st); err != nil {
 		return err
 	}
-	// Zeros end the segment, as in one that the engine allocated.
+	// Zeros end the segment, as in a segment that dockerd preallocated.
 	_, err := w.out.Write(make([]byte, sectorBytes))
 	return errors.Join(err, w.out.Flush())
 }

@@ -98,7 +98,7 @@ func TestFieldsOfAService(t *testing.T) {
 	}
 }
 
-// Churn in each kind of object, and fields beside it that are no churn.
+// Churn in each kind of object, and neighbouring fields that are not churn.
 func TestChurn(t *testing.T) {
 	node := &api.Node{ID: "n", Spec: api.NodeSpec{DesiredRole: api.NodeRoleManager}, Status: api.NodeStatus{Addr: "10.0.0.1"}}
 	cluster := &api.Cluster{ID: "c", UnlockKeys: []*api.EncryptionKey{{Key: []byte("swarmdr-canary-old")}}}
@@ -128,8 +128,7 @@ func TestChurn(t *testing.T) {
 	}
 }
 
-// The engine writes maps in any order. An update that changes only the order
-// changes no fields.
+// dockerd writes maps in any order. An update that changes only the order changes no fields.
 func TestOrderOfAMap(t *testing.T) {
 	secret := &api.Secret{ID: "s", Spec: api.SecretSpec{Annotations: api.Annotations{Labels: map[string]string{}}}}
 	for i := range 20 {

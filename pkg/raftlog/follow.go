@@ -23,9 +23,9 @@ var ErrReplaced = errors.New("the raft log was replaced")
 // followWindow is the size of one read: usually a few records are new.
 const followWindow = 16 << 10
 
-// Follower reads the log of a running manager as it grows. It keeps eight bytes
-// for each entry, and holds the segments open: what the engine removes stays
-// readable until [Follower.Release]. It is not safe for concurrent use.
+// Follower reads the log of a running manager as it grows. It keeps eight bytes for each entry, and
+// holds the segments open: a segment that dockerd removes stays readable until [Follower.Release]. It
+// is not safe for concurrent use.
 type Follower struct {
 	dir      string
 	segments []*openSegment
@@ -47,8 +47,8 @@ type openSegment struct {
 
 type entryPlace struct{ segment, offset uint32 }
 
-// Follow returns a follower of the log in a swarm directory. It reads nothing
-// before [Follower.Update]. Close it.
+// Follow returns a follower of the log in a swarm directory. It reads nothing before
+// [Follower.Update]. The caller must close it.
 func Follow(dir string) *Follower {
 	return &Follower{dir: dir, first: 1, buf: make([]byte, followWindow)}
 }
@@ -68,7 +68,7 @@ func (f *Follower) FirstIndex() uint64 { return f.first }
 // and those of [ReadEnd]. After an error, only Close may be called.
 func (f *Follower) Update() (changed uint64, err error) {
 	unread := max(len(f.segments)-1, 0)
-	// Listing first: a segment is complete once the next one has its name.
+	// List the segments first: a segment is complete once the next one is listed.
 	if err := f.openSegments(); err != nil {
 		return 0, err
 	}
@@ -156,8 +156,8 @@ func (f *Follower) readSegment(s *openSegment, changed *uint64) error {
 	}
 }
 
-// checkEnd returns nil if a segment may end with that error. A record that is
-// being written can look damaged, but not twice.
+// checkEnd returns nil if a segment may end with that error. A record that is being written can look
+// damaged, but not on two consecutive reads.
 func (f *Follower) checkEnd(s *openSegment, cause error) error {
 	var bad *frameError
 	switch {
@@ -202,9 +202,8 @@ func (f *Follower) followsReceived(index uint64) bool {
 	return err != nil || before.Term != f.received.Term
 }
 
-// Entry reads an entry again. Its data is still encrypted, and belongs to the
-// caller. The errors are [ErrNotInLog], [*DamageError], or that of the file
-// system.
+// Entry reads an entry again. Its data is still encrypted, and belongs to the caller. The errors are
+// [ErrNotInLog], [*DamageError], or a file system error.
 func (f *Follower) Entry(index uint64) (raftpb.Entry, error) {
 	if index < f.first || index-f.first >= uint64(len(f.places)) {
 		return raftpb.Entry{}, fmt.Errorf("entry %d: %w", index, ErrNotInLog)
@@ -227,8 +226,7 @@ func (f *Follower) Entry(index uint64) (raftpb.Entry, error) {
 	return raftpb.Entry{}, &DamageError{File: s.path, Offset: offset, What: "record changed after it was read"}
 }
 
-// Removed returns how many open segments the engine has removed, and the first
-// index that is not in them.
+// Removed returns how many open segments dockerd has removed, and the first index that is not in them.
 func (f *Follower) Removed() (segments int, kept uint64) {
 	segments = slices.IndexFunc(f.segments, func(s *openSegment) bool { return !s.removed })
 	if segments <= 0 {
@@ -238,8 +236,7 @@ func (f *Follower) Removed() (segments int, kept uint64) {
 	return segments, f.first + uint64(sort.Search(len(f.places), func(i int) bool { return f.places[i].segment >= oldest }))
 }
 
-// Release closes the segments that the engine has removed, which frees their
-// space on disk.
+// Release closes the segments that dockerd has removed, which frees their space on disk.
 func (f *Follower) Release() {
 	n, kept := f.Removed()
 	for _, s := range f.segments[:n] {

@@ -15,12 +15,12 @@ const (
 	headerBytes = 8
 	sectorBytes = 512
 
-	// windowBytes is the size of one read: small enough for a core's cache, large
-	// enough for some hundred entries.
+	// windowBytes is the size of one read: small enough for a core's cache, large enough for a few
+	// hundred entries.
 	windowBytes = 256 << 10
 
-	// maxRecordBytes limits how much memory one record can claim. swarmkit keeps
-	// an entry below 1.5 MiB; engines up to 20.10 refuse to read more than 10 MB.
+	// maxRecordBytes limits how much memory one record can claim. swarmkit keeps an entry below 1.5
+	// MiB; Docker Engine up to 20.10 refuses to read more than 10 MB.
 	maxRecordBytes = 64 << 20
 )
 
@@ -62,16 +62,14 @@ type frames struct {
 
 var errStopped = errors.New("stopped")
 
-// newFrames reads at most size bytes of in. crc is the checksum at the end of
-// the segment before. window returns a buffer to read into, which may be the
-// previous one, or nil to stop reading.
+// newFrames reads at most size bytes of in. crc is the checksum at the end of the previous segment.
+// window returns a buffer to read into, which may be the previous one, or nil to stop reading.
 func newFrames(in io.Reader, size int64, crc uint32, window func() []byte) *frames {
 	return &frames{in: io.LimitReader(in, size), size: size, crc: crc, window: window}
 }
 
-// next returns the next record. Its data is valid as long as its window. The
-// error is io.EOF at the end of the segment, a *frameError for a bad frame,
-// errStopped, or that of the reader.
+// next returns the next record. Its data is valid as long as its window. The error is io.EOF at the
+// end of the segment, a *frameError for a bad frame, errStopped, or the reader's error.
 func (f *frames) next() (frame, error) {
 	length, pad, err := f.header()
 	if err != nil {
@@ -173,7 +171,7 @@ func (f *frames) checkHeader(field uint64) (length, pad int, err error) {
 	return int(size), pad, nil
 }
 
-// cutShort tells a record at the end of the file from a damaged length.
+// cutShort distinguishes a record truncated at the end of the file from a damaged length.
 func (f *frames) cutShort(size int) error {
 	err := f.need(headerBytes + maxPrefixBytes)
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {

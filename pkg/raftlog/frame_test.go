@@ -109,7 +109,7 @@ func TestBadFrames(t *testing.T) {
 	}
 }
 
-// Any bytes: no panic, and the records that are read encode to the same bytes.
+// No input causes a panic, and the decoded records encode to the same bytes.
 func FuzzFrames(f *testing.F) {
 	seed := encode(records()...)
 	if got, err := decodeAll(seed); len(got) != len(records()) || !errors.Is(err, io.EOF) {

@@ -101,14 +101,14 @@ func FuzzOpen(f *testing.F) {
 			segment = rechain(segment)
 		}
 		files := fstest.MapFS{onlySegment: &fstest.MapFile{Data: segment}}
-		n := raftlog.Allocated(func() { readAnyway(t, files) })
+		n := raftlog.Allocated(func() { readDamaged(t, files) })
 		if n > 100*uint64(len(segment))+windows {
 			t.Fatalf("%d bytes were allocated for a log of %d", n, len(segment))
 		}
 	})
 }
 
-func readAnyway(t *testing.T, files fs.FS) {
+func readDamaged(t *testing.T, files fs.FS) {
 	t.Helper()
 	var st *raftlog.State
 	l, err := raftlog.OpenDamaged(files, plain{})

@@ -10,14 +10,14 @@ import (
 // Redacted replaces secrets.
 const Redacted = wire.Redacted
 
-// AppendJSON appends the object in the JSON form of protobuf: fields in
-// lowerCamelCase, enums as words, bytes in base64, 64-bit integers as strings,
-// without fields that are zero. Secrets are [Redacted] unless reveal is true.
+// AppendJSON appends the object in the JSON form of protobuf: fields in lowerCamelCase, enums as
+// names, bytes in base64, 64-bit integers as strings, without fields that are zero. Secrets are
+// [Redacted] unless reveal is true.
 //
-// Secrets are private keys, join tokens, unlock keys, gossip keys, the data of
-// secrets and configs, registry auth, driver options except those of networks,
-// payloads of plugins, and free text: values of environment variables and
-// labels, commands, arguments and health checks. Docker's own labels are shown.
+// Secrets are private keys, join tokens, unlock keys, gossip keys, the data of secrets and configs,
+// registry auth, driver options except those of networks, payloads of plugins, and free text: values
+// of environment variables and labels, commands, arguments and health checks. Docker's own labels are
+// shown.
 func (o Object) AppendJSON(dst []byte, reveal bool) ([]byte, error) {
 	at := rank(o.Kind)
 	if at < 0 || o.raw == nil {

@@ -12,21 +12,18 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// KeepTail prepares a copy of a swarm directory for the engine's own
-// force-new-cluster. That drops the entries beyond the commit index on disk,
-// even acknowledged ones. So KeepTail appends a hard state that commits the last
-// entry. First it cuts off a torn tail, because some engines refuse to start on
-// it. If neither is needed, it writes nothing.
+// KeepTail prepares a copy of a swarm directory for dockerd's own force-new-cluster. That drops the
+// entries beyond the commit index on disk, even acknowledged ones. So KeepTail appends a hard state
+// that commits the last entry. First it truncates a torn tail, because some Docker Engine versions
+// refuse to start on it. If neither is needed, it writes nothing.
 //
-// Use it on a copy, never on a live directory. It refuses a log that an engine
-// has open. It needs no key. The errors are those of [Open], and of the file
-// system.
+// Use it on a copy, never on a live directory. It refuses a log that dockerd has open. It needs no
+// key. The errors come from [Open] and the file system.
 func KeepTail(dir string) error { return repair(dir, (*Log).LastIndex) }
 
-// Repair makes a log startable without committing its tail. It cuts off a torn
-// tail, on which some engines refuse to start. It also raises a commit index
-// below the raft snapshot, on which raft panics (moby#46825). Like KeepTail it
-// is for copies.
+// Repair makes a log startable without committing its tail. It truncates a torn tail, on which some
+// Docker Engine versions refuse to start. It also raises a commit index below the raft snapshot, on
+// which raft panics (moby#46825). Like KeepTail it is for copies.
 func Repair(dir string) error {
 	return repair(dir, func(l *Log) uint64 { return max(l.HardState().Commit, l.RaftSnapshot().Index) })
 }
@@ -71,7 +68,7 @@ func (l *Log) cut(dir string) error {
 		err = lock.Truncate(torn.Offset)
 	}
 	if err != nil {
-		return fmt.Errorf("cut torn record: %w", err)
+		return fmt.Errorf("truncate torn record: %w", err)
 	}
 	return nil
 }

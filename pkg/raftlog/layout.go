@@ -11,7 +11,7 @@ import (
 
 const raftDir = "raft"
 
-// layout says where an engine keeps its log, and in which format.
+// layout describes where dockerd keeps its log, and in which format.
 type layout struct {
 	wal, snap string
 	// clear means that records are neither encrypted nor wrapped. Docker 1.12 did
@@ -22,9 +22,9 @@ type layout struct {
 // current is the layout of Docker 1.13 and later.
 var current = layout{wal: "raft/wal-v3-encrypted", snap: "raft/snap-v3-encrypted"}
 
-// layouts returns all layouts in the engine's order of preference
-// (versionedWALSnapDirs in manager/state/raft/storage/storage.go). The second is
-// from development builds, the last from Docker 1.12.
+// layouts returns all layouts in dockerd's order of preference (versionedWALSnapDirs in
+// manager/state/raft/storage/storage.go). The second is from development builds, the last from Docker
+// 1.12.
 func layouts() []layout {
 	return []layout{
 		current,
@@ -40,7 +40,7 @@ type numbered struct {
 	a, b uint64
 }
 
-// findLayout returns the layout that the engine would read.
+// findLayout returns the layout that dockerd would read.
 func findLayout(fsys fs.FS) (layout, error) {
 	for _, l := range layouts() {
 		if exists(fsys, l.wal) {
@@ -53,10 +53,9 @@ func findLayout(fsys fs.FS) (layout, error) {
 	return layout{}, ErrNotSwarmDir
 }
 
-// oldDirs returns the directories of older log formats beside the log. The
-// engine leaves them when it migrates (manager/state/raft/storage/walwrap.go).
-// Builds between 1.12 and 1.13 renamed them to wal.* and snap.* when a manager
-// was removed.
+// oldDirs returns the directories of older log formats beside the log. dockerd leaves them when it
+// migrates (manager/state/raft/storage/walwrap.go). Builds between 1.12 and 1.13 renamed them to wal.*
+// and snap.* when a manager was removed.
 func oldDirs(fsys fs.FS, used layout) ([]string, error) {
 	entries, err := fs.ReadDir(fsys, raftDir)
 	if err != nil {

@@ -1,7 +1,7 @@
 package raftlog
 
-// Self returns the manager that wrote the log. With a decrypter its address is
-// the current one, otherwise the one from when it joined.
+// Self returns the manager that wrote the log. With a decrypter its address is the current one,
+// otherwise the address it joined with.
 func (l *Log) Self() Member { return l.self }
 
 // HardState returns the hard state on disk.
@@ -19,8 +19,7 @@ func (l *Log) FirstIndex() uint64 {
 	return l.scan.span.first
 }
 
-// LastIndex returns the index of the last entry, or that of the raft snapshot
-// if nothing follows it.
+// LastIndex returns the index of the last entry, or the raft snapshot's index if nothing follows it.
 func (l *Log) LastIndex() uint64 {
 	if l.ext != nil {
 		return l.ext.LastIndex
@@ -46,8 +45,8 @@ func (l *Log) LastTerm() uint64 {
 	return l.RaftSnapshot().Term
 }
 
-// RaftSnapshot returns the newest usable raft snapshot. A young swarm has none;
-// then it is the zero value.
+// RaftSnapshot returns the newest usable raft snapshot. A new swarm has none; then it is the zero
+// value.
 func (l *Log) RaftSnapshot() SnapshotInfo {
 	if len(l.snaps) == 0 {
 		return SnapshotInfo{}
@@ -55,9 +54,9 @@ func (l *Log) RaftSnapshot() SnapshotInfo {
 	return l.snaps[0]
 }
 
-// Announced returns index and term of the newest raft snapshot with a marker in
-// the log, zeros without any. The engine writes the marker first, so after a
-// crash the file may be missing. The log is complete without it.
+// Announced returns index and term of the newest raft snapshot with a marker in the log, zeros without
+// any. dockerd writes the marker first, so after a crash the file may be missing. The log is complete
+// without it.
 func (l *Log) Announced() (index, term uint64) {
 	for _, m := range l.scan.markers {
 		if m.Index > index {

@@ -21,21 +21,22 @@ type ConfChange struct {
 	Member Member
 }
 
-// ConfChanges returns the membership changes that the log still has, oldest first. It leaves out
-// those of an extension.
+// ConfChanges returns the membership changes that the log still has, oldest first. It omits the
+// changes in an extension.
 func (l *Log) ConfChanges() []ConfChange { return slices.Clone(l.confs) }
 
 // MayBeForced reports whether the log may have been forced into a cluster of its own. It needs no
-// decrypter, so it cannot be sure: an election right after a membership change looks the same.
+// decrypter, so false positives are possible: an election right after a membership change looks the
+// same.
 //
-// force-new-cluster appends the removal of all other voters, and the manager then elects itself in
-// a new term. A rebuilt log has a raft snapshot with one voter. Neither shows any longer once other
+// force-new-cluster appends the removal of all other voters, and the manager then elects itself in a
+// new term. A rebuilt log has a raft snapshot with one voter. Neither can be detected once other
 // managers have joined and a raft snapshot has replaced the entries.
 func (l *Log) MayBeForced() bool {
 	snap := l.RaftSnapshot()
 	alone := len(snap.Voters) <= 1
 	for _, conf := range l.scan.confs {
-		if conf.index == 1 { // the founder adds itself, and is then elected
+		if conf.index == 1 { // the first manager adds itself, and is then elected
 			continue
 		}
 		term, _ := l.scan.span.term(conf.index)
@@ -105,8 +106,8 @@ func newMembership(snap api.ClusterSnapshot) membership {
 	return m
 }
 
-// apply does what the engine does (registerNode, UpdateMember and RemoveMember
-// below manager/state/raft): it never adds a removed member again.
+// apply does what dockerd does (registerNode, UpdateMember and RemoveMember below manager/state/raft):
+// it never adds a removed member again.
 func (m membership) apply(cc ConfChange) {
 	id := cc.Member.RaftID
 	old, known := m.current[id]

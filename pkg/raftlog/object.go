@@ -92,8 +92,8 @@ func kindOfAction(field int) int {
 	return -1
 }
 
-// Object is an object of the swarm, stored as the bytes that the engine wrote.
-// Printing it never shows secrets, with fmt or as JSON. Value and Raw do.
+// Object is an object of the swarm, stored as the bytes that dockerd wrote. Printing it never shows
+// secrets, with fmt or as JSON. Value and Raw do.
 type Object struct {
 	Kind Kind
 	ID   string
@@ -127,8 +127,8 @@ func NewObject(v api.StoreObject) (Object, error) {
 	return Object{}, fmt.Errorf("%T is not a swarm object", v)
 }
 
-// Numbers of fields that several kinds of objects share (api/objects.proto,
-// api/specs.proto, api/types.proto of swarmkit v2.1.2).
+// Field numbers that several kinds of objects share (api/objects.proto, api/specs.proto,
+// api/types.proto of swarmkit v2.1.2).
 const (
 	fieldID         = 1
 	fieldMeta       = 2
@@ -171,8 +171,8 @@ func taskName(raw []byte) string {
 	return string(service) + "." + string(wire.Bytes(raw, taskNode))
 }
 
-// Label returns the value of a label, "" without it. For a task it returns the
-// labels of its service.
+// Label returns the value of a label, or "" if it is not set. For a task it returns the labels of its
+// service.
 func (o Object) Label(name string) string {
 	notes := wire.Bytes(o.raw, fieldSpec, 1)
 	switch o.Kind {
@@ -194,11 +194,11 @@ func (o Object) Label(name string) string {
 	return ""
 }
 
-// Raw returns the protobuf message as the engine wrote it. Do not change it.
+// Raw returns the protobuf message as dockerd wrote it. Do not change it.
 func (o Object) Raw() []byte { return o.raw }
 
-// Value decodes the object into one of the types that [NewObject] accepts. It
-// fails for the zero Object, and may fail for data of a newer engine.
+// Value decodes the object into one of the types that [NewObject] accepts. It fails for the zero
+// Object, and may fail for data from a newer Docker Engine.
 func (o Object) Value() (api.StoreObject, error) {
 	at := rank(o.Kind)
 	if at < 0 || o.raw == nil {
@@ -211,9 +211,9 @@ func (o Object) Value() (api.StoreObject, error) {
 	return v, nil
 }
 
-// Edit returns the object as change leaves it, with index as its version. It returns o itself if
-// change does nothing. Unlike an object made from Value, it keeps the fields of a newer engine,
-// except inside a list or a map that changed. It returns the errors of Value and NewObject.
+// Edit returns the object as modified by change, with index as its version. It returns o itself if
+// change does nothing. Unlike an object made from Value, it keeps the fields from a newer Docker
+// Engine, except inside a list or a map that changed. It returns the errors of Value and NewObject.
 func (o Object) Edit(index uint64, change func(api.StoreObject)) (Object, error) {
 	v, err := o.Value()
 	if err != nil {
@@ -235,8 +235,8 @@ func (o Object) Edit(index uint64, change func(api.StoreObject)) (Object, error)
 	return newObject(at, kinds[at].shape().Merge(o.raw, before.raw, after.raw)), nil
 }
 
-// Newer reports whether the object has fields that only a newer engine knows.
-// Value does not show them, and an object made from it would lack them.
+// Newer reports whether the object has fields that only a newer Docker Engine knows. Value does not
+// show them, and an object made from it would lack them.
 func (o Object) Newer() bool {
 	at := rank(o.Kind)
 	if at < 0 {
@@ -275,7 +275,7 @@ func (o Object) String() string {
 // GoString is String.
 func (o Object) GoString() string { return o.String() }
 
-// Format writes String, whatever the verb.
+// Format writes String, for every verb.
 func (o Object) Format(f fmt.State, _ rune) { _, _ = f.Write([]byte(o.String())) }
 
 // MarshalJSON returns kind, ID, name and the redacted value.

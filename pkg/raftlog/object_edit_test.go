@@ -33,7 +33,7 @@ func TestEditObject(t *testing.T) {
 		t.Errorf("%s has version %d and the labels %q and %q", edited, edited.Version(), edited.Label("a"), edited.Label("c"))
 	}
 	if !edited.Newer() || string(wire.Bytes(edited.Raw(), newerField)) != "newer" {
-		t.Error("the field of a newer engine is lost")
+		t.Error("the field from a newer Docker Engine is lost")
 	}
 	if !bytes.Equal(o.Raw(), original) {
 		t.Error("the original has changed")

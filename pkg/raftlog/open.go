@@ -31,7 +31,7 @@ type Encrypter interface {
 	Encrypt(plain []byte) ([]byte, error)
 }
 
-// Member is a manager as raft knows it.
+// Member is a manager as a member of the raft cluster.
 type Member struct {
 	// RaftID is random. It is chosen when the manager joins and never used again.
 	RaftID uint64
@@ -59,27 +59,26 @@ type Log struct {
 	layout layout
 	dec    Decrypter
 	scan   *scan
-	snaps  []SnapshotInfo // usable ones, newest first
+	snaps  []SnapshotInfo // usable raft snapshots, newest first
 	broken []*DamageError
 	confs  []ConfChange
 	old    []string
 	self   Member
 	damage *DamageError
-	ext    *Extension // nil without one
+	ext    *Extension // nil without an extension
 	held   atomic.Pointer[content]
 }
 
-// Open reads the swarm directory at the root of fsys, the one with raft/ and
-// certificates/. It may belong to a live or stopped manager, a copy, or an
-// archive. Open only reads, each file from start to end.
+// Open reads the swarm directory at the root of fsys, the one with raft/ and certificates/. It may
+// belong to a live or stopped manager, a copy, or an archive. Open only reads, each file from start to
+// end.
 //
-// Without a decrypter (nil) the log returns only unencrypted data. With a wrong
-// one, Open returns the decrypter's error, wrapped, if it needs to decrypt
-// anything.
+// Without a decrypter (nil) the log returns only unencrypted data. With a wrong decrypter, Open
+// returns the decrypter's error, wrapped, if it needs to decrypt anything.
 //
-// The errors are [ErrNotSwarmDir], [ErrWorkerDir], [*DamageError], or that of
-// the file system. A live manager writes while it is read: fs.ErrNotExist and
-// damage in the last record then only mean that the caller should try again.
+// The errors are [ErrNotSwarmDir], [ErrWorkerDir], [*DamageError], or a file system error. A live
+// manager writes while it is read: fs.ErrNotExist and damage in the last record then only mean that
+// the caller should try again.
 func Open(fsys fs.FS, dec Decrypter) (*Log, error) {
 	l, err := OpenDamaged(fsys, dec)
 	if err != nil {
@@ -91,9 +90,8 @@ func Open(fsys fs.FS, dec Decrypter) (*Log, error) {
 	return l, nil
 }
 
-// OpenDamaged opens a log that [Open] refuses because of damage. The log ends
-// before the first damaged record; [Log.Damage] says where. It still fails if
-// the rest has no usable start.
+// OpenDamaged opens a log that [Open] refuses because of damage. The log ends before the first damaged
+// record; [Log.Damage] returns its position. It still fails if the rest has no usable start.
 func OpenDamaged(fsys fs.FS, dec Decrypter) (*Log, error) {
 	layout, err := findLayout(fsys)
 	if err != nil {
@@ -214,9 +212,9 @@ func (l *Log) firstSegment() string {
 	return l.scan.segments[0].path
 }
 
-// selfAddr returns the current address; the metadata has the one from when the
-// manager joined. It decrypts the raft snapshot only if the entries do not have
-// the address, and keeps it for the replay that usually follows.
+// selfAddr returns the current address; the metadata has the address that the manager joined with. It
+// decrypts the raft snapshot only if the entries do not have the address, and keeps it for the replay
+// that usually follows.
 func (l *Log) selfAddr() (string, error) {
 	for _, cc := range slices.Backward(l.confs) {
 		if cc.Member.RaftID == l.self.RaftID && cc.Member.Addr != "" {

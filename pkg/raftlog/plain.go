@@ -9,8 +9,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// PlainEntry is an entry that is decrypted but not decoded. All managers have
-// the same, whatever their keys. Printing it shows no secrets.
+// PlainEntry is an entry that is decrypted but not decoded. It is identical on all managers,
+// regardless of their keys. Printing it shows no secrets.
 type PlainEntry struct {
 	Index, Term uint64
 	Type        raftpb.EntryType
@@ -19,13 +19,13 @@ type PlainEntry struct {
 	Time time.Time
 }
 
-// Format writes index and term, whatever the verb.
+// Format writes index and term, for every verb.
 func (e PlainEntry) Format(f fmt.State, _ rune) {
 	fmt.Fprintf(f, "entry %d of term %d", e.Index, e.Term)
 }
 
-// Written returns when the newest object of the entry was written, by the
-// leader's clock. It is the zero time if the entry creates or updates none.
+// Written returns when the newest object of the entry was written, by the leader's clock. It is the
+// zero time if the entry creates or updates no object.
 func (e PlainEntry) Written() time.Time {
 	var decoded Entry
 	if e.Type != raftpb.EntryNormal || len(e.Data) == 0 || decoded.decodeActions(e.Data) != nil {

@@ -19,18 +19,17 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// WriteRebuilt writes a log with self as its only member into dir/raft. It
-// consists of a raft snapshot with st and one committed empty entry after it.
-// Without that entry the engine would wait for an election timeout before it
-// leads. All other raft IDs ever seen count as removed.
+// WriteRebuilt writes a log with self as its only member into dir/raft. It consists of a raft snapshot
+// with st and one committed empty entry after it. Without that entry dockerd would wait for an
+// election timeout before it becomes the leader. All other raft IDs ever seen count as removed.
 //
-// dir must exist. self keeps its raft ID and node ID and gets its new address as
-// host:port. enc must use the key that the engine will find as its current one.
-// WriteRebuilt syncs nothing: the caller makes the files durable and copies the
-// certificates. Never do this while a majority of the old managers is alive.
+// dir must exist. self keeps its raft ID and node ID and gets its new address as host:port. enc must
+// use the key that will be current when dockerd starts. WriteRebuilt syncs nothing: the caller makes
+// the files durable and copies the certificates. Never do this while a majority of the old managers is
+// running.
 //
-// On an error nothing is left behind. The errors are [ErrExists], [ErrRemoved],
-// [ErrNoCluster], or that of the file system.
+// On an error nothing is left behind. The errors are [ErrExists], [ErrRemoved], [ErrNoCluster], or a
+// file system error.
 func WriteRebuilt(dir string, st *State, self Member, enc Encrypter) error {
 	if err := checkRebuild(st, self); err != nil {
 		return err
@@ -94,9 +93,8 @@ func (st *State) snapshot(self Member, enc Encrypter) (*raftpb.Snapshot, error) 
 	}, nil
 }
 
-// content returns what an api.Snapshot of version 0 marshals to, with all
-// objects as they were written. It makes only one copy, because a state may be
-// large.
+// content returns the encoding of an api.Snapshot of version 0, with all objects as they were written.
+// It makes only one copy, because a state may be large.
 func (st *State) content(self Member) ([]byte, error) {
 	members := api.ClusterSnapshot{
 		Members: []*api.RaftMember{self.message()},
@@ -119,7 +117,7 @@ func (st *State) content(self Member) ([]byte, error) {
 	return content, nil
 }
 
-// others returns all raft IDs except that of self.
+// others returns all raft IDs except self.RaftID.
 func (st *State) others(self Member) map[uint64]bool {
 	ids := map[uint64]bool{}
 	for _, id := range slices.Concat(st.Removed, st.EverSeen) {
@@ -178,8 +176,8 @@ func writeRecords(w *wal.WAL, meta raftpb.SnapshotMetadata, self Member, empty [
 	return nil
 }
 
-// writeSnapshot writes the file that a snappb.Snapshot with this raft snapshot
-// marshals to, without copying its data.
+// writeSnapshot writes the raft snapshot to a file, encoded as a snappb.Snapshot, without copying its
+// data.
 func writeSnapshot(dir string, snap *raftpb.Snapshot) error {
 	meta, err := snap.Metadata.Marshal()
 	if err != nil {

@@ -38,7 +38,7 @@ func moved(m *manager) raftlog.Member {
 	return raftlog.Member{RaftID: m.self.RaftID, NodeID: m.self.NodeID, Addr: "192.168.9.9:2377"}
 }
 
-// boot reads a log like the engine when it starts.
+// boot reads a log like dockerd when it starts.
 func boot(t testing.TB, dir string, keys ...[]byte) (*raftpb.Snapshot, storage.WALData) {
 	t.Helper()
 	last := len(keys) - 1
@@ -111,8 +111,8 @@ func TestRebuiltLogReadsBack(t *testing.T) {
 	}
 }
 
-// A rewound log must not admit members that joined after the chosen index, and
-// its terms must not go back.
+// A rewound log must not admit members that joined after the chosen index, and its terms must not
+// decrease.
 func TestRewind(t *testing.T) {
 	m, _ := grown(t)
 	point, content := m.index, m.content()
@@ -265,7 +265,7 @@ func TestKeepTail(t *testing.T) {
 	}
 }
 
-func TestKeepTailBehindSnapshot(t *testing.T) {
+func TestKeepTailAfterSnapshot(t *testing.T) {
 	m := newManager(t)
 	m.found()
 	m.churn(300, 1)
@@ -337,7 +337,7 @@ func TestKeepTailRefusesALogInUse(t *testing.T) {
 	}
 }
 
-// Fields of an engine newer than the api package survive a rebuild.
+// Fields of a Docker Engine newer than the api package survive a rebuild.
 func TestUnknownFieldsAreKept(t *testing.T) {
 	m := newManager(t)
 	m.found()

@@ -10,9 +10,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// FuzzRecord compares our reader of records with etcd's: whatever ours accepts,
-// etcd reads the same way. If ours reads a length in advance, it is that of the
-// record.
+// FuzzRecord compares our reader of records with etcd's: whatever ours accepts, etcd reads the same
+// way. If ours reads a length in advance, that length is correct.
 func FuzzRecord(f *testing.F) {
 	for _, rec := range records() {
 		body, _ := rec.Marshal()
@@ -29,12 +28,12 @@ func FuzzRecord(f *testing.F) {
 		}
 		var rec walpb.Record
 		if err := rec.Unmarshal(body); err != nil {
-			t.Fatalf("taken, and etcd says %v", err)
+			t.Fatalf("accepted, but etcd returns %v", err)
 		}
 		if fr.kind != rec.Type || fr.crc != rec.Crc || !bytes.Equal(fr.data, rec.Data) {
 			t.Fatalf("read as %v, by etcd as %v", fr, rec)
 		}
-		long := rec.Type == wal.CrcType && rec.Data != nil || len(body) > maxRecordBytes // no engine writes these
+		long := rec.Type == wal.CrcType && rec.Data != nil || len(body) > maxRecordBytes // dockerd never writes these
 		if own, ok := recordLength(body); !long && len(rec.Data) > 0 && (!ok || own != len(body)) {
 			t.Fatalf("its length was read as %d, %t", own, ok)
 		}

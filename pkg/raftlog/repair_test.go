@@ -10,15 +10,15 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-// After Repair, every directory that an engine can have left can be started. After
-// KeepTail all its entries are also committed. Neither loses an entry.
+// After Repair, every directory that dockerd can leave behind can be started. After KeepTail all its
+// entries are also committed. Neither loses an entry.
 func TestRepair(t *testing.T) {
 	for _, c := range swarmgen.Cases() {
 		t.Run(c.Name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "swarm")
 			want := c.Build(t, dir)
 			if want.Warns(swarmgen.PlaintextLog) || want.Warns(swarmgen.FileWithoutMarker) {
-				return // engines migrate the one, and start on the other
+				return // dockerd migrates a plaintext log, and accepts a raft snapshot without a marker
 			}
 			require.NoError(t, raftlog.Repair(dir))
 			l := opened(t, dir, want)

@@ -9,18 +9,18 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// StateOptions say how far to replay. The zero value means the whole log,
-// including entries beyond the commit index on disk.
+// StateOptions set how far to replay. The zero value means the whole log, including entries beyond the
+// commit index on disk.
 type StateOptions struct {
 	// Through is the last index to apply, 0 for the end of the log.
 	Through uint64
-	// CommittedOnly stops at the commit index on disk. The engine's own
-	// force-new-cluster does that and loses acknowledged writes.
+	// CommittedOnly stops at the commit index on disk. dockerd's own force-new-cluster does that and
+	// loses acknowledged writes.
 	CommittedOnly bool
 }
 
-// State replays the newest fitting raft snapshot and the entries after it. It
-// ignores entries that were replaced.
+// State replays the newest applicable raft snapshot and the entries after it. It ignores entries that
+// were replaced.
 //
 // The errors are those of [Log.Entries], [ErrNotInLog] and [ErrOldKey].
 func (l *Log) State(opts StateOptions) (*State, error) {

@@ -48,7 +48,7 @@ type scan struct {
 	tap      tap
 }
 
-// tap receives the entries of a scan in the order of the log.
+// tap receives the entries of a scan in log order.
 type tap interface {
 	// window returns a buffer to read into, nil to stop the scan.
 	window() []byte
@@ -189,8 +189,8 @@ func decode(data []byte, into proto.Unmarshaler, what string) *DamageError {
 	return nil
 }
 
-// checksum checks that a segment continues the one before. The first segment
-// that is left need not be the first ever written, so its checksum is accepted.
+// checksum checks that a segment continues the previous one. The first segment that is left need not
+// be the first ever written, so its checksum is accepted.
 func (s *scan) checksum(f *frames, fr frame) *DamageError {
 	if len(s.segments) == 1 && fr.offset == 0 {
 		f.crc = fr.crc

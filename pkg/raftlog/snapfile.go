@@ -16,13 +16,13 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog/internal/wire"
 )
 
-// maxSnapshotBytes limits the memory for reading one raft snapshot. Snapshots of
-// some hundred megabytes exist (swarmkit#2374).
+// maxSnapshotBytes limits the memory for reading one raft snapshot. Snapshots of a few hundred
+// megabytes exist (swarmkit#2374).
 const maxSnapshotBytes = 4 << 30
 
 // SnapshotInfo is the unencrypted part of a raft snapshot.
 type SnapshotInfo struct {
-	// Index and Term are those of the last entry it contains.
+	// Index and Term identify the last entry it contains.
 	Index, Term uint64
 	// Voters are the raft IDs that may vote at Index.
 	Voters []uint64
@@ -30,9 +30,9 @@ type SnapshotInfo struct {
 	File string
 }
 
-// snapshots reads all raft snapshots with a marker in the log, newest first, and
-// separates the broken ones. A file without a marker was never part of this log.
-// The engine also uses an older one if the newest is broken.
+// snapshots reads all raft snapshots with a marker in the log, newest first, and separates the broken
+// ones. A file without a marker was never part of this log. dockerd also uses an older one if the
+// newest is broken.
 func snapshots(fsys fs.FS, dir string, markers []walpb.Snapshot) (good []SnapshotInfo, broken []*DamageError, err error) {
 	files, err := list(fsys, dir, ".snap")
 	if err != nil {
@@ -136,9 +136,8 @@ func decodeSnapshot(content []byte) (*raftpb.Snapshot, *DamageError) {
 	return snap, nil
 }
 
-// parts splits a message into its fields by number. wires lists the expected
-// wire types from number 1 on. Each of these fields may occur only once, as
-// engines write them.
+// parts splits a message into its fields by number. wires lists the expected wire types from number 1
+// on. Each of these fields may occur only once, as dockerd writes them.
 func parts(message []byte, wires ...int) (fields [4]wire.Field, err error) {
 	for len(message) > 0 {
 		field, rest, err := wire.Next(message)

@@ -16,7 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-func sealSnapshot(inner []byte) []byte {
+func wrapSnapshot(inner []byte) []byte {
 	file, _ := (&snappb.Snapshot{Crc: crc32.Checksum(inner, castagnoli), Data: inner}).Marshal()
 	return file
 }
@@ -26,14 +26,14 @@ func sealSnapshot(inner []byte) []byte {
 func FuzzSnapshot(f *testing.F) {
 	meta := raftpb.SnapshotMetadata{Index: 3, Term: 2, ConfState: raftpb.ConfState{Voters: []uint64{7, 8}}}
 	inner, _ := (&raftpb.Snapshot{Data: []byte("x"), Metadata: meta}).Marshal()
-	if snap, damage := decodeSnapshot(sealSnapshot(inner)); damage != nil || !cmp.Equal(snap.Metadata, meta) {
+	if snap, damage := decodeSnapshot(wrapSnapshot(inner)); damage != nil || !cmp.Equal(snap.Metadata, meta) {
 		f.Fatal("bad seed", damage)
 	}
-	f.Add(sealSnapshot(inner), false)
+	f.Add(wrapSnapshot(inner), false)
 	f.Add(inner, true)
-	f.Fuzz(func(t *testing.T, content []byte, seal bool) {
-		if seal {
-			content = sealSnapshot(content)
+	f.Fuzz(func(t *testing.T, content []byte, wrap bool) {
+		if wrap {
+			content = wrapSnapshot(content)
 		}
 		var snap *raftpb.Snapshot
 		var damage *DamageError
@@ -54,11 +54,11 @@ func sameSnapshot(t *testing.T, got *raftpb.Snapshot, content []byte) {
 	t.Helper()
 	var file snappb.Snapshot
 	if err := file.Unmarshal(content); err != nil {
-		t.Fatalf("taken, and etcd says %v", err)
+		t.Fatalf("accepted, but etcd returns %v", err)
 	}
 	var want raftpb.Snapshot
 	if err := want.Unmarshal(file.Data); err != nil {
-		t.Fatalf("taken, and raft says %v", err)
+		t.Fatalf("accepted, but raft returns %v", err)
 	}
 	if file.Crc != crc32.Checksum(file.Data, castagnoli) || !bytes.Equal(got.Data, want.Data) || !cmp.Equal(got.Metadata, want.Metadata) {
 		t.Fatalf("read as %v, by raft as %v", got, want)
@@ -82,7 +82,7 @@ func FuzzContent(f *testing.F) {
 	f.Fuzz(func(t *testing.T, plain []byte) {
 		var st *State
 		var err error
-		// An empty message becomes an object of some hundred bytes.
+		// An empty message becomes an object of a few hundred bytes.
 		if n := Allocated(func() { st, err = stateOf(plain) }); n > 200*uint64(len(plain))+64<<10 {
 			t.Fatalf("%d bytes were allocated for %d", n, len(plain))
 		}
@@ -112,7 +112,7 @@ func sameContentAs(t *testing.T, got *State, plain []byte) {
 	t.Helper()
 	var whole api.Snapshot
 	if err := whole.Unmarshal(plain); err != nil {
-		t.Fatalf("taken, and swarmkit says %v", err)
+		t.Fatalf("accepted, but swarmkit returns %v", err)
 	}
 	if want := newMembership(whole.Membership).list(); !slices.Equal(got.Members, want) {
 		t.Fatalf("members %v, by swarmkit %v", got.Members, want)

@@ -14,8 +14,8 @@ import (
 // maxMetaBytes is far more than the voters of a swarm need.
 const maxMetaBytes = 1 << 20
 
-// scanSnapshot checks the file of a raft snapshot and reads its unencrypted
-// part. It does not hold the content, which may be some hundred megabytes.
+// scanSnapshot checks the file of a raft snapshot and reads its unencrypted part. It does not hold the
+// content, which may be a few hundred megabytes.
 func scanSnapshot(fsys fs.FS, name numbered) (SnapshotInfo, *DamageError, error) {
 	file, size, err := open(fsys, name.path)
 	if err != nil {

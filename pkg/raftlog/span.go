@@ -25,14 +25,13 @@ type span struct {
 	first uint64 // index of the first entry
 	count uint64
 	terms []termRun // ascending
-	cuts  []cut     // in the order of the log
+	cuts  []cut     // in log order
 }
 
 // termRun is the first index of a term.
 type termRun struct{ from, term uint64 }
 
-// cut says that the entries before the spot with this index or a higher one were
-// replaced.
+// cut records that the entries before the spot with this index or a higher one were replaced.
 type cut struct {
 	at          spot
 	index, last uint64 // first and last index that it replaces
@@ -54,9 +53,9 @@ func (s *span) term(index uint64) (uint64, bool) {
 	return s.terms[i].term, true
 }
 
-// checkNext says why an entry cannot follow here. Its term may be lower than
-// that of the entry it replaces, which was never committed (figure 8 of the raft
-// paper), but not lower than that of the entry before.
+// checkNext returns an error if e cannot be the next entry. Its term may be lower than the term of the
+// entry it replaces, which was never committed (figure 8 of the raft paper), but not lower than the
+// previous entry's term.
 func (s *span) checkNext(e raftpb.Entry) *DamageError {
 	if e.Index == 0 || e.Term == 0 {
 		return &DamageError{Breaks: Entries, What: fmt.Sprintf("entry has index %d and term %d", e.Index, e.Term)}
@@ -91,13 +90,12 @@ func (s *span) truncate(index uint64, at spot) {
 	}
 }
 
-// replacedBehind reports whether an entry after index was replaced.
-func (s *span) replacedBehind(index uint64) bool {
+// replacedAfter reports whether an entry after index was replaced.
+func (s *span) replacedAfter(index uint64) bool {
 	return slices.ContainsFunc(s.cuts, func(c cut) bool { return c.last > index })
 }
 
-// survivors tells which entries were not replaced. Ask for spots in the order of
-// the log.
+// survivors reports which entries were not replaced. Query it in log order.
 type survivors struct {
 	cuts   []cut
 	lowest []uint64 // lowest index of the cuts from here on

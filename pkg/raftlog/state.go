@@ -12,25 +12,24 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog/internal/wire"
 )
 
-// State is the content of the swarm at one index. It keeps objects as the engine
-// wrote them, including fields of a newer engine. Printing it shows no secrets.
-// Objects taken from it are valid until it is changed. Concurrent use is safe
-// while nobody changes it.
+// State is the content of the swarm at one index. It keeps objects as dockerd wrote them, including
+// fields from a newer Docker Engine. Printing it shows no secrets. Objects taken from it are valid
+// until it is changed. Concurrent use is safe while nobody changes it.
 type State struct {
-	// Index and Term are those of the last entry applied. HighestTerm is the
-	// highest term in the whole log, even after Index.
+	// Index and Term identify the last entry applied. HighestTerm is the highest term in the whole
+	// log, even after Index.
 	Index, Term, HighestTerm uint64
 
 	// Members are the voters, by raft ID.
 	Members []Member
 	// Removed are the raft IDs removed up to Index, sorted.
 	Removed []uint64
-	// EverSeen are all raft IDs in the whole log, even after Index: those of
-	// Members and Removed and of every membership change, sorted.
+	// EverSeen are all raft IDs in the whole log, even after Index: the IDs in Members, Removed and
+	// every membership change, sorted.
 	EverSeen []uint64
 
-	// Refused are entries whose actions do not fit the objects before them. The
-	// engine ignores such entries, and so does the replay.
+	// Refused are entries whose actions conflict with the preceding state. dockerd ignores such
+	// entries, and so does the replay.
 	Refused []Refusal
 
 	tables [len(kinds)]table
@@ -50,7 +49,7 @@ type Refusal struct {
 	What  string
 }
 
-// NewState returns a state that holds nothing.
+// NewState returns an empty state.
 func NewState() *State {
 	st := &State{}
 	for at := range st.tables {
@@ -165,7 +164,7 @@ func (st *State) check() error {
 	return nil
 }
 
-// Newer counts the objects with fields that only a newer engine knows.
+// Newer counts the objects with fields that only a newer Docker Engine knows.
 func (st *State) Newer() int {
 	n := 0
 	for at, table := range st.tables {
@@ -197,7 +196,7 @@ func (st *State) size() int {
 	return n
 }
 
-// String tells index, term and the number of objects.
+// String returns the index, term and the number of objects.
 func (st *State) String() string {
 	return fmt.Sprintf("state at index %d, term %d, %d objects", st.Index, st.Term, st.size())
 }
@@ -205,7 +204,7 @@ func (st *State) String() string {
 // GoString is String.
 func (st *State) GoString() string { return st.String() }
 
-// Format writes String, whatever the verb.
+// Format writes String, for every verb.
 func (st State) Format(f fmt.State, _ rune) { _, _ = f.Write([]byte(st.String())) }
 
 // MarshalJSON renders the objects by kind, redacted.

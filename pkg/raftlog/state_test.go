@@ -30,7 +30,7 @@ func tree(t testing.TB, objects []raftlog.Object) map[string]any {
 	return all
 }
 
-// saved renders the content of the engine's store.
+// saved renders the content of dockerd's store.
 func saved(t testing.TB, content *api.StoreSnapshot) map[string]any {
 	t.Helper()
 	s := store.NewMemoryStore(nil)
@@ -45,7 +45,7 @@ func saved(t testing.TB, content *api.StoreSnapshot) map[string]any {
 	return all
 }
 
-// objectsOf wraps the objects that the engine's store saves.
+// objectsOf wraps the objects that dockerd's store saves.
 func objectsOf(t testing.TB, s *api.StoreSnapshot) []raftlog.Object {
 	t.Helper()
 	return slices.Concat(
@@ -68,7 +68,7 @@ func each[T api.StoreObject](t testing.TB, values []T) []raftlog.Object {
 func sameContent(t testing.TB, st *raftlog.State, want *api.StoreSnapshot) {
 	t.Helper()
 	if diff := cmp.Diff(saved(t, want), tree(t, st.Objects())); diff != "" {
-		t.Fatalf("objects differ from the engine's (-engine +ours):\n%s", diff)
+		t.Fatalf("objects differ from swarmkit's (-swarmkit +ours):\n%s", diff)
 	}
 	if len(st.Refused) > 0 {
 		t.Fatalf("refused entries: %v", st.Refused)
@@ -196,7 +196,7 @@ func TestStateThrough(t *testing.T) {
 	}
 }
 
-// The engine ignores an entry that does not fit, with all its actions.
+// dockerd ignores a conflicting entry, with all its actions.
 func TestEntryThatDoesNotFitHasNoEffect(t *testing.T) {
 	m := newManager(t)
 	m.found()
@@ -209,7 +209,7 @@ func TestEntryThatDoesNotFitHasNoEffect(t *testing.T) {
 		{Action: api.StoreActionKindUpdate, Target: secret("nowhere")},
 	}
 	if err := m.store.ApplyStoreActions(actions); err == nil {
-		t.Fatal("the engine takes it")
+		t.Fatal("swarmkit accepts it")
 	}
 	require.NoError(t, m.ProposeValue(t.Context(), actions, func() {}))
 	st := replay(t, m.open(), raftlog.StateOptions{})
@@ -279,8 +279,7 @@ func TestEntryContent(t *testing.T) {
 	}
 }
 
-// A leader without a majority is overruled: entries of a higher term replace
-// what it appended.
+// Entries of a higher term replace the entries that a leader without a majority appended.
 func TestReplacedEntries(t *testing.T) {
 	m := newManager(t)
 	m.found()
@@ -314,8 +313,8 @@ func TestReplacedEntries(t *testing.T) {
 	sameContent(t, replay(t, m.open(), raftlog.StateOptions{}), m.content())
 }
 
-// A follower that was away too long gets a raft snapshot from the leader. Its
-// log continues after it, with a gap.
+// A follower that was unreachable for too long gets a raft snapshot from the leader. Its log continues
+// after it, with a gap.
 func TestSnapshotFromTheLeader(t *testing.T) {
 	m := newManager(t)
 	m.found()

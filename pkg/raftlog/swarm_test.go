@@ -23,8 +23,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-// segmentBytes is small, so that logs of some hundred entries have several
-// segments.
+// segmentBytes is small, so that logs of a few hundred entries have several segments.
 const segmentBytes = 64 << 10
 
 // sparse returns the step between tested positions or sizes: make e2e tests
@@ -41,7 +40,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// crypter adapts the engine's own encryption to our interfaces.
+// crypter adapts dockerd's own encryption to our interfaces.
 type crypter struct {
 	enc encryption.Encrypter
 	dec encryption.Decrypter
@@ -66,8 +65,8 @@ func (c crypter) AppendDecrypt(dst, record []byte) ([]byte, error) {
 	return append(dst, plain...), err
 }
 
-// manager writes a swarm directory with the engine's own store and logger. It
-// plays the raft node between them.
+// manager writes a swarm directory with dockerd's own store and logger. It acts as the raft node
+// between them.
 type manager struct {
 	t      testing.TB
 	dir    string
@@ -102,7 +101,7 @@ func newManager(t testing.TB) *manager {
 	return m
 }
 
-// stop closes the files, like an engine that is stopped.
+// stop closes the files, as dockerd does when it stops.
 func (m *manager) stop() {
 	m.flush()
 	m.logger.Close(context.Background())
@@ -169,7 +168,7 @@ func (m *manager) ChangesBetween(api.Version, api.Version) ([]state.Change, erro
 	return nil, fmt.Errorf("not kept")
 }
 
-// content returns the store as the engine saves it.
+// content returns the store as dockerd saves it.
 func (m *manager) content() *api.StoreSnapshot {
 	var saved *api.StoreSnapshot
 	m.store.View(func(tx store.ReadTx) {
@@ -180,7 +179,7 @@ func (m *manager) content() *api.StoreSnapshot {
 	return saved
 }
 
-// snapshot takes a raft snapshot and deletes old files, like the engine.
+// snapshot takes a raft snapshot and deletes old files, like dockerd.
 func (m *manager) snapshot(keep uint64) {
 	m.flush()
 	meta := m.saveSnapshot()

@@ -9,9 +9,9 @@ import (
 	"syscall"
 )
 
-// countRest reads to the end of the segment and counts the bytes from the
-// current frame to the last one that is not zero. It skips preallocated space if
-// the file system can tell, because that may be 64 MB.
+// countRest reads to the end of the segment and counts the bytes from the current frame to the last
+// one that is not zero. It skips preallocated space if the file system reports it, because that may be
+// 64 MB.
 func (f *frames) countRest() (int64, error) {
 	last := int64(lastNonZero(f.buf[f.from:f.to]))
 	at := int64(f.to - f.from)

@@ -20,7 +20,7 @@ type Task struct {
 	Since time.Time
 }
 
-// Numbers of fields of a task (api/objects.proto, api/types.proto).
+// Field numbers of a task (api/objects.proto, api/types.proto).
 const (
 	taskService      = 4
 	taskDesiredState = 10

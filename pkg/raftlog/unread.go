@@ -2,13 +2,12 @@ package raftlog
 
 import "slices"
 
-// Unread returns damage in a segment that the engine does not read, nil if there
-// is none. The engine begins with the segment in which its newest raft snapshot
-// was taken. The log then begins there too, without the entries before.
+// Unread returns damage in a segment that dockerd does not read, nil if there is none. dockerd begins
+// with the segment in which its newest raft snapshot was taken. The log then begins there too, without
+// the entries before.
 func (l *Log) Unread() *DamageError { return l.scan.unread }
 
-// rescanFromSnapshot scans again from the segment where the engine begins, if
-// the damage is before it.
+// rescanFromSnapshot scans again from the segment where dockerd begins, if the damage is before it.
 func (s *scan) rescanFromSnapshot() (*scan, error) {
 	files, err := list(s.fsys, s.layout.wal, ".wal")
 	if err != nil {

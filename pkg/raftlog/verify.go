@@ -6,7 +6,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// Coverage says what [Verify] has read.
+// Coverage counts what [Verify] has read.
 type Coverage struct {
 	// Entries were decrypted and decoded. Unreadable ones are before the raft
 	// snapshot and need a key that the manager no longer has.
@@ -25,19 +25,19 @@ func (c *Coverage) count(s step) {
 type Verified struct {
 	// Log is the log as [OpenDamaged] returns it.
 	Log *Log
-	// State is the state after the last entry, or before the entry that Err is
-	// about. It is nil without a decrypter, and if no replay could start.
+	// State is the state after the last entry, or before the entry that caused Err. It is nil without
+	// a decrypter, and if no replay could start.
 	State    *State
 	Coverage Coverage
-	// Err says why not every entry could be decrypted and applied.
+	// Err explains why not every entry could be decrypted and applied.
 	Err error
 }
 
-// Verify combines [OpenDamaged] and [Log.State], and also decrypts and decodes
-// the entries before the raft snapshot. Usually it reads the log once. If a new
-// leader replaced entries, it reads the log twice.
+// Verify combines [OpenDamaged] and [Log.State], and also decrypts and decodes the entries before the
+// raft snapshot. Usually it reads the log once. If a new leader replaced entries, it reads the log
+// twice.
 //
-// The error is that of OpenDamaged.
+// It returns the same errors as OpenDamaged.
 func Verify(fsys fs.FS, dec Decrypter) (*Verified, error) {
 	layout, err := findLayout(fsys)
 	if err != nil {
@@ -88,7 +88,7 @@ func verifyOnce(fsys fs.FS, layout layout, dec Decrypter) *Verified {
 	if err == nil {
 		done, err = done.decrypted(dec)
 	}
-	if err != nil || s.span.replacedBehind(r.base.Index) || done.RaftSnapshot().File != r.base.File || r.base.Index+1 < done.FirstIndex() {
+	if err != nil || s.span.replacedAfter(r.base.Index) || done.RaftSnapshot().File != r.base.File || r.base.Index+1 < done.FirstIndex() {
 		return nil
 	}
 	if addr := r.members.current[done.self.RaftID].Addr; addr != "" {

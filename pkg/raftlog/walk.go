@@ -16,10 +16,10 @@ type item[T any] struct {
 	raw raftpb.Entry // its data is encrypted
 	out T
 	err error
-	// plain is the buffer for the decrypted data. Code that keeps it must put
-	// another one here.
+	// plain is the buffer for the decrypted data. Code that keeps it must replace it with another
+	// buffer.
 	plain []byte
-	seen  time.Time // of an entry of an extension
+	seen  time.Time // set for an extension's entries
 }
 
 // batch holds the entries of one window of a segment.
@@ -43,9 +43,9 @@ type walker[T any] struct {
 	current           *batch[T] // filled by the reader
 }
 
-// walk calls work concurrently for each entry that read adds, and yields the
-// results in the order of the log. Data in the batch is valid until the loop
-// continues. read must return early if window or add tell it to.
+// walk calls work concurrently for each entry that read adds, and yields the results in log order.
+// Data in the batch is valid until the loop continues. read must return early if window or add signals
+// a stop.
 func walk[T any](read func(w *walker[T]) error, work func(b *batch[T], it *item[T])) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		workers := runtime.GOMAXPROCS(0)

@@ -55,7 +55,7 @@ func container() *api.ContainerSpec {
 	return c
 }
 
-// task returns a task of about 2.4 KB, like those of engines.
+// task returns a task of about 2.4 KB, a typical size in a real swarm.
 func task() *api.Task {
 	notes := api.Annotations{Name: "shop_web", Labels: map[string]string{"com.docker.stack.image": "shop/web:1.27.3", "com.docker.stack.namespace": "shop"}}
 	return &api.Task{

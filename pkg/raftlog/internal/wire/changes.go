@@ -20,15 +20,14 @@ type Change struct {
 // Such a Change has no values.
 const UnknownFields = "(unknown fields)"
 
-// Changes compares two versions of a message in the order of their field
-// numbers. It compares maps by key and environment variables by name, in any
-// order. It compares lists of equal length element by element; of other lists it
-// returns the elements that only one has, with their index there. A message that
-// only one side has is one Change. Changed secrets are returned too, as
-// [Redacted] unless reveal is true.
+// Changes compares two versions of a message in the order of their field numbers. It compares maps by
+// key and environment variables by name, in any order. It compares lists of equal length element by
+// element; for other lists it returns the elements that only one list has, with their index there. A
+// message that only one side has is one Change. Changed secrets are returned too, as [Redacted] unless
+// reveal is true.
 //
-// It does not check parts that are equal byte for byte, so errors, of type
-// [*Error], concern only parts that differ.
+// It does not check parts that are equal byte for byte, so errors, of type [*Error], concern only
+// parts that differ.
 func (m *Message) Changes(before, after []byte, reveal bool) ([]Change, error) {
 	return m.ChangesIn(nil, before, after, reveal)
 }
@@ -193,7 +192,7 @@ func only(raw []byte) (f Field, ok bool) {
 
 func (f *field) isObject() bool { return f.kind == kindMessage && f.child.form == formObject }
 
-// isOpen reports that a field can contain no secret.
+// isOpen reports whether a field never contains a secret.
 func (f *field) isOpen() bool {
 	return !f.secret && (f.child == nil || f.child.form == formTimestamp || f.child.form == formDuration)
 }
@@ -254,8 +253,7 @@ func (m *Message) unknown(raw []byte) []byte {
 	return all
 }
 
-// changeEnd says where the path of a Change ends in differ.names, and its values
-// in differ.texts.
+// changeEnd records where the path of a Change ends in differ.names, and its values in differ.texts.
 type changeEnd struct{ names, before, after int }
 
 // addChange adds a change at the current path, or at one name below it.

@@ -178,7 +178,7 @@ func pairOf(t *testing.T, s sample, seed uint64) (before, after []byte) {
 	return before, marshal(t, m)
 }
 
-func TestChangesAreThoseOfTheTrees(t *testing.T) {
+func TestChangesMatchDecodedMessages(t *testing.T) {
 	for _, s := range samples() {
 		empty := 0
 		for seed := range some(200) {

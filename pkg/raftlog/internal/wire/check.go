@@ -7,11 +7,10 @@ import (
 	"time"
 )
 
-// Check validates raw completely. It does not allocate if raw is valid. newer is
-// true if a message at any level has fields, or members of a oneof, that Message
-// does not know: a newer engine wrote it. Check accepts exactly what gogo's
-// Unmarshal accepts, including strings that are not UTF-8. Errors are of type
-// [*Error].
+// Check validates raw completely. It does not allocate if raw is valid. newer is true if a message at
+// any level has fields, or members of a oneof, that Message does not know: a newer Docker Engine wrote
+// it. Check accepts exactly what gogo's Unmarshal accepts, including strings that are not UTF-8.
+// Errors are of type [*Error].
 func (m *Message) Check(raw []byte) (newer bool, err error) {
 	w := walk{}
 	if at := w.message(m, raw[:len(raw):len(raw)], 0); at < 0 {
@@ -39,10 +38,9 @@ func (w *walk) fail(offset, at int) int {
 	return at
 }
 
-// message checks raw from a position on. Apart from decryption, verifying a log
-// spends its time in this loop. So it is iterative, and it skips fields with one
-// byte each for tag and length without a call. It notices only at the end if
-// they reach too far.
+// message checks raw from a position on. Apart from decryption, verifying a log spends its time in
+// this loop. So it is iterative, and it skips fields with one byte each for tag and length without a
+// call. It checks their bounds only at the end.
 func (w *walk) message(m *Message, raw []byte, at int) int {
 	var stack [maxDepth]frame
 	depth, begin := 0, at
@@ -183,8 +181,8 @@ func packedEnd(raw []byte, at int) int {
 	return at
 }
 
-// plainEntry recognizes an entry of a map of strings as engines write it: key
-// and value, both shorter than 128 bytes.
+// plainEntry recognizes an entry of a map of strings as dockerd writes it: key and value, both shorter
+// than 128 bytes.
 func plainEntry(e []byte) bool {
 	if len(e) < 4 || e[0] != 1<<3|wireBytes || e[1] >= 0x80 {
 		return false

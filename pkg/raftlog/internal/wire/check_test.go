@@ -138,7 +138,7 @@ func TestNewer(t *testing.T) {
 	for _, path := range [][]int{
 		{}, {2}, {2, 1}, {2, 3}, {3}, {3, 1}, {3, 1, 8}, {3, 1, 12}, {3, 1, 12, 3}, {3, 1, 16}, {9}, {9, 5}, {11}, {11, 1}, {11, 1, 3}, {11, 1, 5, 3}, {3, 1, 2},
 	} {
-		raw := planted1(t, marshal(t, task()), unknown, path)
+		raw := appendAtPath(t, marshal(t, task()), unknown, path)
 		newer, err := shape.Check(raw)
 		if !newer || err != nil {
 			t.Errorf("below %v: newer %v, error %v", path, newer, err)
@@ -158,8 +158,8 @@ func TestNewer(t *testing.T) {
 	}
 }
 
-// planted1 appends bytes to the last message at a path.
-func planted1(t *testing.T, raw, extra []byte, path []int) []byte {
+// appendAtPath appends bytes to the last message at a path.
+func appendAtPath(t *testing.T, raw, extra []byte, path []int) []byte {
 	if len(path) == 0 {
 		return append(bytes.Clone(raw), extra...)
 	}
@@ -169,7 +169,7 @@ func planted1(t *testing.T, raw, extra []byte, path []int) []byte {
 		require.NoError(t, err)
 		whole := raw[:len(raw)-len(rest)]
 		if f.Number == path[0] {
-			data := planted1(t, f.Data, extra, path[1:])
+			data := appendAtPath(t, f.Data, extra, path[1:])
 			whole = slices.Concat(uvarint(uint64(f.Number)<<3|2), uvarint(uint64(len(data))), data)
 		}
 		out = append(out, whole...)
@@ -199,7 +199,7 @@ func TestBytesAndUint(t *testing.T) {
 		t.Errorf("got ID %q", got)
 	}
 	if wire.Bytes(raw, 99) != nil || wire.Bytes(raw, 5) != nil || wire.Bytes(raw[:len(raw)-1], 1) != nil || wire.Uint(raw, 1) != 0 {
-		t.Error("found what is not there")
+		t.Error("found a field that does not exist")
 	}
 	if got := wire.Bytes([]byte("\x0a\x00"), 1); got == nil {
 		t.Error("an empty value is nil")
@@ -214,8 +214,7 @@ func TestBytesAndUint(t *testing.T) {
 	}
 }
 
-// hostile returns messages for which a careless reader takes more than linear
-// time.
+// hostile returns messages for which a naive reader takes more than linear time.
 func hostile(n int) map[string][]byte {
 	pairs := func(a, b string) []byte { return bytes.Repeat([]byte(a+b), n) }
 	return map[string][]byte{

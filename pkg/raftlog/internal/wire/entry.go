@@ -24,12 +24,12 @@ func entryField(raw []byte, at, end int) (part, int) {
 	return part{number, begin}, next
 }
 
-// entry is an entry of a map. valued is false for one without a value; if values
-// are messages, the api package then has nil.
+// entry is an entry of a map. valued is false for an entry without a value; if values are messages,
+// the api package then has nil.
 type entry struct {
 	key, value []byte
 	valued     bool
-	unknown    bool // it has other fields than key and value
+	unknown    bool // it has fields other than key and value
 }
 
 // readEntry reads an entry. If it has several keys or values, the last ones

@@ -16,7 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog/internal/wire"
 )
 
-// some returns a tenth of the tries; make e2e makes all.
+// some returns a tenth of the iterations, or all of them under make e2e.
 func some(all uint64) uint64 {
 	if tier.Now() < tier.E2E {
 		return all / 10
@@ -69,7 +69,7 @@ type filler struct {
 	rng *rand.Rand
 	// chance of a field being set, in percent
 	chance int
-	// member chooses one member of each oneof; nil leaves it to chance
+	// member chooses one member of each oneof; nil chooses at random
 	member func(n int) int
 	// text returns the value of a string or bytes field at a path
 	text func(path string) string
@@ -151,7 +151,7 @@ func (f *filler) value(v, parent reflect.Value, path string) {
 	}
 }
 
-// number returns a small number, for enums mostly a value with a name.
+// number returns a small number, for enums usually a value with a name.
 func (f *filler) number() int64 {
 	return []int64{1, 2, 64, 512, 1000, 1 << 30}[f.rng.IntN(6)]
 }

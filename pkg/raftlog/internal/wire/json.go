@@ -1,15 +1,13 @@
 package wire
 
-// AppendJSON renders raw in the JSON form of protobuf, like gogo's jsonpb: names
-// in lowerCamelCase, enums as words, bytes in base64, 64-bit integers as
-// strings, without fields that are zero. Fields are in the order of their
-// numbers, maps in the order of their keys. Fields that Message does not know
-// are omitted. A google.protobuf.Any is {"@type": url, "@value": its bytes}.
-// Secrets are [Redacted] unless reveal is true; environment variables keep their
-// names.
+// AppendJSON renders raw in the JSON form of protobuf, like gogo's jsonpb: names in lowerCamelCase,
+// enums as names, bytes in base64, 64-bit integers as strings, without fields that are zero. Fields
+// are in the order of their numbers, maps in the order of their keys. Fields that Message does not
+// know are omitted. A google.protobuf.Any is {"@type": url, "@value": its bytes}. Secrets are
+// [Redacted] unless reveal is true; environment variables keep their names.
 //
-// Errors are of type [*Error]: those of [Message.Check], and timestamps and
-// durations out of range. On an error dst is returned unchanged.
+// Errors are of type [*Error]: those of [Message.Check], and timestamps and durations out of range. On
+// an error dst is returned unchanged.
 func (m *Message) AppendJSON(dst, raw []byte, reveal bool) ([]byte, error) {
 	p := printer{reveal: reveal}
 	out := p.message(dst, m, raw)
@@ -26,10 +24,9 @@ func (m *Message) AppendJSON(dst, raw []byte, reveal bool) ([]byte, error) {
 	return out, nil
 }
 
-// printer renders unchecked bytes that have the form engines write: all fields
-// in order and of their wire types, single ones once. If it finds another form
-// it sets untidy, and its output is useless. A careful printer accepts
-// everything that Check accepts, but needs checked bytes.
+// printer renders unchecked bytes that have the form dockerd writes: all fields in order and of their
+// wire types, singular fields only once. If it finds another form it sets untidy, and its output is
+// useless. A careful printer accepts everything that Check accepts, but needs checked bytes.
 type printer struct {
 	reveal  bool
 	careful bool

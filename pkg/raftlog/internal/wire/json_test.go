@@ -60,7 +60,7 @@ func sameAsOracle(t testing.TB, s sample, raw []byte) {
 	unmarshalled := m.Unmarshal(raw)
 	_, err := s.shape.Check(raw)
 	if (err == nil) != (unmarshalled == nil) {
-		t.Fatalf("%s %x: Check says %v, Unmarshal %v", s.name, raw, err, unmarshalled)
+		t.Fatalf("%s %x: Check returns %v, Unmarshal %v", s.name, raw, err, unmarshalled)
 	}
 	text, got := s.shape.AppendJSON(nil, raw, true)
 	if unmarshalled != nil {
@@ -71,7 +71,7 @@ func sameAsOracle(t testing.TB, s sample, raw []byte) {
 	}
 	want, err := oracle(m)
 	if (err == nil) != (got == nil) {
-		t.Fatalf("%s %x: AppendJSON says %v, jsonpb %v", s.name, raw, got, err)
+		t.Fatalf("%s %x: AppendJSON returns %v, jsonpb %v", s.name, raw, got, err)
 	}
 	if err != nil {
 		return
@@ -81,7 +81,7 @@ func sameAsOracle(t testing.TB, s sample, raw []byte) {
 	}
 }
 
-func TestJSONIsThatOfJSONPB(t *testing.T) {
+func TestJSONMatchesJSONPB(t *testing.T) {
 	for _, s := range samples() {
 		for seed := range some(200) {
 			m := s.empty()

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Numbers of fields in the types that have their own JSON form.
+// Field numbers in the types that have their own JSON form.
 const (
 	fieldSeconds = 1
 	fieldNanos   = 2

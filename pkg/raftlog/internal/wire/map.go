@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// mapValue renders the entries of a map that begins at a position, and returns
-// their end. Engines write them in any order; it sorts them by key.
+// mapValue renders the entries of a map that begins at a position, and returns their end. dockerd
+// writes them in any order; it sorts them by key.
 func (p *printer) mapValue(dst []byte, f *field, raw []byte, at int) ([]byte, int) {
 	if f.child != nil && !p.careful { // with duplicate keys, the first value must be valid too
 		return p.setUntidy(dst), len(raw)

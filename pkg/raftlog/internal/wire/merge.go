@@ -7,9 +7,9 @@ import (
 	"slices"
 )
 
-// Merge returns raw with the changes that lead from before to after. These two are what the api
-// package encodes for raw, so they lack the fields of a newer engine. Those fields stay, except
-// inside a list or a map that changed. All three must pass [Message.Check].
+// Merge returns raw with the changes that lead from before to after. The api package encoded both, so
+// they lack the fields from a newer Docker Engine. Those fields stay, except inside a list or a map
+// that changed. All three must pass [Message.Check].
 func (m *Message) Merge(raw, before, after []byte) []byte {
 	before, after = bytes.Clone(before), bytes.Clone(after)
 	m.sortMaps(before)

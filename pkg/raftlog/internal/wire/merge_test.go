@@ -11,7 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog/internal/wire"
 )
 
-// Each call of marshal writes the maps in another order.
+// Each call of marshal writes the maps in a different order.
 func TestMergeGivesTheChangedMessage(t *testing.T) {
 	for _, s := range samples() {
 		for seed := range some(100) {
@@ -48,7 +48,7 @@ func TestMergeKeepsNewerFields(t *testing.T) {
 		"placement, which becomes empty": {3, 2, 5}, "mount": {3, 2, 1, 8}, "volume options": {3, 2, 1, 8, 6},
 	} {
 		for range 20 {
-			merged := wire.Type("Service").Merge(planted1(t, marshal(t, before), newer, path), marshal(t, before), marshal(t, after))
+			merged := wire.Type("Service").Merge(appendAtPath(t, marshal(t, before), newer, path), marshal(t, before), marshal(t, after))
 			if got := wire.Bytes(merged, append(path, 999)...); string(got) != "newer" {
 				t.Fatalf("the field in the %s is %q", name, got)
 			}

@@ -70,7 +70,7 @@ type field struct {
 	number    int
 	enumNames []enumName // of an enum
 	name      string     // in JSON
-	shown     *field     // for labels that are no secret, see forKey
+	shown     *field     // for labels that are not secret, see forKey
 }
 
 // enumName is the quoted name of an enum value.
@@ -94,7 +94,7 @@ const (
 	stepDone // rare has skipped it
 )
 
-// op says what Check does with a tag.
+// op describes what Check does with a tag.
 type op struct {
 	step  step
 	child uint8 // index in children for a message or the values of a map
@@ -112,7 +112,7 @@ const (
 	wire32     = 5
 )
 
-// maxDepth limits how deep messages nest. Those of swarmkit stay below 12.
+// maxDepth limits how deep messages nest. swarmkit's messages have fewer than 12 levels.
 const maxDepth = 16
 
 // field returns nil for an unknown number.
@@ -123,11 +123,11 @@ func (m *Message) field(number int) *field {
 	return &m.fields[number]
 }
 
-// Error says where bytes are not a message of the expected type.
+// Error reports where bytes are not a message of the expected type.
 type Error struct {
 	// Offset is the first byte of the damaged field in the input, -1 if unknown.
 	Offset int
-	// What is wrong, in a few words.
+	// What briefly describes the problem.
 	What string
 }
 

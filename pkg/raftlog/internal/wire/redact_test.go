@@ -122,8 +122,8 @@ func golden(t *testing.T, name string, got []string) {
 	}
 }
 
-// TestHiddenEverywhere searches all output for the hidden canaries, also that of
-// containers.
+// TestHiddenEverywhere searches all output for the hidden canaries, including the output for enclosing
+// messages.
 func TestHiddenEverywhere(t *testing.T) {
 	text, err := os.ReadFile("testdata/hidden.txt")
 	require.NoError(t, err)

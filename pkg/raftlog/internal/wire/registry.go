@@ -8,7 +8,7 @@ import (
 	"github.com/gogo/protobuf/proto"
 	"github.com/gogo/protobuf/protoc-gen-gogo/descriptor"
 	_ "github.com/gogo/protobuf/types"  // registers the files of google/protobuf
-	_ "github.com/moby/swarmkit/v2/api" // registers its own
+	_ "github.com/moby/swarmkit/v2/api" // registers swarmkit's files
 )
 
 // files returns the registered names of the descriptors for everything that a

@@ -8,16 +8,15 @@ import (
 // run holds all occurrences of one field in a message.
 type run struct {
 	number int
-	f      *field // nil for one that Message does not know
+	f      *field // nil for an unknown field
 	raw    []byte // with the tags
 }
 
-// runs appends the fields of a message in the order of their numbers, in the
-// form that engines write: single fields once, one member of each oneof, lists
-// without gaps, entries of maps and packed lists that end where they should.
-// Only the order may differ, because gogo writes the value of a oneof where its
-// last member would be. Messages in another form are copied into this one first.
-// Nested messages are not changed.
+// runs appends the fields of a message in the order of their numbers, in the form that dockerd writes:
+// singular fields once, one member of each oneof, lists without gaps, entries of maps and packed lists
+// that end where they should. Only the order may differ, because gogo writes the value of a oneof
+// where its last member would be. Messages in another form are normalized first. Nested messages are
+// not changed.
 func (m *Message) runs(few []run, raw []byte) []run {
 	if runs, ok := m.split(few, raw); ok {
 		return runs

@@ -58,8 +58,8 @@ func TestUntidy(t *testing.T) {
 	}
 }
 
-// TestBehindTidyFields has messages that only their last bytes make invalid.
-func TestBehindTidyFields(t *testing.T) {
+// TestInvalidAfterTidyFields has messages that are valid except for their last bytes.
+func TestInvalidAfterTidyFields(t *testing.T) {
 	raw := marshal(t, task())
 	tests := []struct {
 		name, end string

@@ -18,10 +18,10 @@ func (l *Log) IndexAt(t time.Time) (uint64, error) {
 
 // Position is where a time lies in a log.
 type Position struct {
-	// Index is the last entry that counts. The entries after it, up to Last, have no time of
-	// their own, and may have been written before or after the time. Often Last is Index.
+	// Index is the last entry that is included. The entries after it, up to Last, have no timestamp,
+	// and may have been written before or after the time. Often Last is Index.
 	Index, Last uint64
-	// After and Before limit when those entries were written. They are zero if unknown.
+	// After and Before bound the time when those entries were written. They are zero if unknown.
 	After, Before time.Time
 }
 
@@ -34,8 +34,8 @@ func (p Position) Note() string {
 		DescribeUndated(p.Index+1, p.Last, p.After, p.Before), p.Index, p.Last)
 }
 
-// DescribeUndated says in which interval the entries from first to last were written. A zero time
-// is an unknown limit.
+// DescribeUndated describes the interval in which the entries from first to last were written. A zero
+// time is an unknown bound.
 func DescribeUndated(first, last uint64, after, before time.Time) string {
 	text := fmt.Sprintf("Entries %d to %d have no timestamp and were written", first, last)
 	if first == last {
@@ -53,14 +53,14 @@ func DescribeUndated(first, last uint64, after, before time.Time) string {
 	return text + " between " + from + " and " + until + "."
 }
 
-// PositionAt returns how far the log had come at t, by its leader's clock: see [Entry.Time].
+// PositionAt returns the position of the log at t, by its leader's clock: see [Entry.Time].
 //
-// Removals and membership changes have no time of their own. They lie between the entries
-// around them, or before [Log.WrittenBy]. If t lies in that interval, they do not count, so
-// the state has every object that existed at t.
+// Removals and membership changes have no timestamp. They lie between the entries around them, or
+// before [Log.WrittenBy]. If t lies in that interval, they are excluded, so the state has every object
+// that existed at t.
 //
-// The errors are those of [Log.Entries], and [ErrNotInLog] if t is before the
-// oldest state that the log can restore.
+// The errors are those of [Log.Entries], and [ErrNotInLog] if t is before the oldest state that the
+// log can restore.
 func (l *Log) PositionAt(t time.Time) (Position, error) {
 	p, err := l.readUntil(t)
 	if err != nil {
@@ -88,8 +88,8 @@ func (l *Log) PositionAt(t time.Time) (Position, error) {
 }
 
 // WrittenBy returns a time by which all entries in the log's files had been written, from the
-// modification time of the last segment. It is zero if that time is unknown, or cannot be right
-// because the files have an entry that was written later, at the time known.
+// modification time of the last segment. It is zero if that time is unknown, or is implausible because
+// it is before known, the timestamp of an entry in the files.
 func (l *Log) WrittenBy(known time.Time) time.Time {
 	if len(l.scan.segments) == 0 {
 		return time.Time{}
@@ -98,7 +98,8 @@ func (l *Log) WrittenBy(known time.Time) time.Time {
 	if err != nil {
 		return time.Time{}
 	}
-	// The kernel's clock for files lags by a tick. An archive has whole seconds, and its copy took time.
+	// The kernel's clock for files lags by a tick. An archive has whole seconds, and copying it took
+	// time.
 	by := info.ModTime().Add(20 * time.Millisecond)
 	if info.ModTime().Nanosecond() == 0 {
 		by = info.ModTime().Add(5 * time.Second)

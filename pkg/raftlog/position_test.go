@@ -20,7 +20,7 @@ import (
 // minute returns a time on the day on which these logs were written.
 func minute(n int) time.Time { return time.Date(2026, 11, 21, 14, n, 0, 0, time.UTC) }
 
-// dated proposes what an engine would have proposed at that minute.
+// dated proposes what dockerd would have proposed at that minute.
 func (m *manager) dated(n int, op api.StoreActionKind, id string) {
 	m.t.Helper()
 	stamp, err := types.TimestampProto(minute(n))
@@ -58,7 +58,7 @@ func wantIndexes(t *testing.T, l *raftlog.Log, want map[float64]uint64) {
 	}
 }
 
-// Entries without a time count only once a later entry shows that they were written.
+// Entries without a timestamp are included only once a later entry shows that they were written.
 func TestIndexAt(t *testing.T) {
 	m := newManager(t)
 	m.datedSecrets(1, 2)                                                                           // entries 3 and 4
@@ -89,16 +89,15 @@ func TestPositionAtTheEnd(t *testing.T) {
 	if !p.After.Equal(minute(2)) || !strings.Contains(p.Note(), "Entries 6 to 7 have no timestamp and were written between") {
 		t.Errorf("%+v: %s", p, p.Note())
 	}
-	touch(minute(0)) // a copy has lost the time
+	touch(minute(0)) // a copy has lost the modification time
 	wantIndexes(t, l, map[float64]uint64{1000: 5})
 }
 
-// The engine deletes segments before a raft snapshot, but not always all of
-// them.
-func TestIndexAtBehindARaftSnapshot(t *testing.T) {
+// dockerd deletes segments before a raft snapshot, but not always all of them.
+func TestIndexAtAfterARaftSnapshot(t *testing.T) {
 	m := newManager(t)
 	m.found()
-	m.churn(900, 1) // it fills segments with entries of today
+	m.churn(900, 1) // fills segments with entries dated today
 	stamp := m.index
 	m.snapshot(0)
 	l := m.open()
@@ -113,7 +112,7 @@ func TestIndexAtBehindARaftSnapshot(t *testing.T) {
 	}
 }
 
-// A follower that got a raft snapshot knows when its objects were written.
+// A raft snapshot from the leader is dated by the timestamps of its objects.
 func TestIndexAtOfAReceivedSnapshot(t *testing.T) {
 	m := newManager(t)
 	m.datedSecrets(1, 3)
