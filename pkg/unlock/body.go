@@ -11,8 +11,8 @@ import (
 
 // Formats of the key body, named as swarmkit names them.
 const (
-	// FormatPKCS1 is SEC 1 (RFC 5915). Docker up to 17.12 writes it, and any
-	// engine for a downgraded key.
+	// FormatPKCS1 is SEC 1 (RFC 5915). Docker up to 17.12 writes it, and every version writes it for a
+	// downgraded key.
 	FormatPKCS1 = "PKCS#1"
 	// FormatPKCS8 is the format of Docker since 18.03.
 	FormatPKCS8 = "PKCS#8"
@@ -46,13 +46,13 @@ func (f *keyFile) decryptBody(key Key) ([]byte, error) {
 		return f.block.Bytes, nil
 	}
 	if f.format == FormatPKCS8 {
-		sealed, err := parsePBES2(f.block.Bytes)
+		encrypted, err := parsePBES2(f.block.Bytes)
 		if err != nil {
 			return nil, f.bodyError(err.Error())
 		}
-		return sealed.open(key.kek())
+		return encrypted.decrypt(key.kek())
 	}
-	//nolint:staticcheck // SA1019: the engine's file format is RFC 1423, deprecated or not
+	//nolint:staticcheck // SA1019: dockerd's file format is RFC 1423, deprecated or not
 	der, err := x509.DecryptPEMBlock(f.block, key.kek())
 	if errors.Is(err, x509.IncorrectPasswordError) {
 		return nil, ErrWrongKey
@@ -73,13 +73,13 @@ func plainBlock(format string, der []byte) *pem.Block {
 
 func lockedBlock(format string, der []byte, key Key) (*pem.Block, error) {
 	if format == FormatPKCS8 {
-		sealed, err := sealPBES2(der, key.kek())
+		encrypted, err := encryptPBES2(der, key.kek())
 		if err != nil {
 			return nil, fmt.Errorf("encrypt key body: %v", err)
 		}
-		return &pem.Block{Type: typePKCS8Locked, Headers: map[string]string{}, Bytes: sealed}, nil
+		return &pem.Block{Type: typePKCS8Locked, Headers: map[string]string{}, Bytes: encrypted}, nil
 	}
-	//nolint:staticcheck // SA1019: the engine's file format is RFC 1423, deprecated or not
+	//nolint:staticcheck // SA1019: dockerd's file format is RFC 1423, deprecated or not
 	block, err := x509.EncryptPEMBlock(rand.Reader, typeSEC1, der, key.kek(), x509.PEMCipherAES256)
 	if err != nil {
 		return nil, fmt.Errorf("encrypt key body: %v", err)

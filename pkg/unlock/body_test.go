@@ -44,15 +44,15 @@ func TestParsePBES2Refuses(t *testing.T) {
 	}
 }
 
-// An engine ignores any PRF but the default and would derive another key.
+// dockerd ignores any PRF but the default and would derive a different key.
 func TestParsePBES2RefusesMore(t *testing.T) {
-	der, err := sealPBES2([]byte("body"), make([]byte, keySize))
+	der, err := encryptPBES2([]byte("body"), make([]byte, keySize))
 	require.NoError(t, err)
 	if _, err := parsePBES2(der); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := parsePBES2(append(der, 0)); err == nil {
-		t.Error("a byte more is not seen")
+		t.Error("an extra byte is not detected")
 	}
 }
 
@@ -115,6 +115,6 @@ func TestParseSignerWithoutPublicKey(t *testing.T) {
 	}
 	damaged := bytes.Replace(der, []byte{0xa1, 0x44, 0x03}, []byte{0xa1, 0x44, 0x02}, 1)
 	if _, err := parseSigner(FormatPKCS1, damaged); err == nil {
-		t.Error("a damaged tag is not seen")
+		t.Error("a damaged tag is not detected")
 	}
 }

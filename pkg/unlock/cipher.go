@@ -40,9 +40,9 @@ func (r *record) checkFernet() error {
 	return nil
 }
 
-// appendOpen tries the keys in turn, except nil ones, and appends the plaintext to dst.
+// appendDecrypt tries the keys in turn, except nil ones, and appends the plaintext to dst.
 // Its only error is ErrCannotDecrypt.
-func (r *record) appendOpen(dst []byte, keys ...secret) ([]byte, error) {
+func (r *record) appendDecrypt(dst []byte, keys ...secret) ([]byte, error) {
 	if r.algorithm == algorithmNone {
 		return append(dst, r.data...), nil
 	}
@@ -68,7 +68,7 @@ func (r *record) openWith(dst []byte, key secret) ([]byte, bool) {
 	return nil, false
 }
 
-func seal(algorithm uint64, plain []byte, key secret) (*record, error) {
+func encryptRecord(algorithm uint64, plain []byte, key secret) (*record, error) {
 	switch algorithm {
 	case algorithmSecretbox:
 		nonce := randomBytes(nonceSize)

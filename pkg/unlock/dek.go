@@ -2,26 +2,25 @@ package unlock
 
 import "fmt"
 
-var errInClear = fmt.Errorf("%w: it is unencrypted, but dockerd encrypts every record", ErrCannotDecrypt)
+var errUnencrypted = fmt.Errorf("%w: it is unencrypted, but dockerd encrypts every record", ErrCannotDecrypt)
 
-// DEKSet holds the DEKs of a raft log: the current one and, during a rotation,
-// the pending one. The zero DEKSet is empty, like that of a worker.
+// DEKSet holds the DEKs of a raft log: the current one and, during a rotation, the pending one. The
+// zero DEKSet is empty, as on a worker.
 type DEKSet struct {
 	current secret
 	pending secret
 	fernet  bool
 }
 
-// Decrypt decrypts a record of the raft log, a marshalled MaybeEncryptedRecord.
-// During a rotation a log has records of both DEKs, so it tries the pending and
-// the current one. The result is a copy and may be empty.
+// Decrypt decrypts a record of the raft log, a marshalled MaybeEncryptedRecord. During a rotation a
+// log has records of both DEKs, so it tries the pending and the current one. The result is a copy and
+// may be empty.
 //
-// An empty set returns an unencrypted record as it is. A set with a DEK refuses
-// it: an engine with a DEK encrypts everything, so somebody else wrote that
-// record.
+// An empty set returns an unencrypted record as it is. A set with a DEK refuses it: a dockerd with a
+// DEK encrypts everything, so somebody else wrote that record.
 //
-// Errors: ErrCannotDecrypt if no DEK fits or the record is unencrypted,
-// *FormatError for a malformed record.
+// Errors: ErrCannotDecrypt if no DEK decrypts it or the record is unencrypted, *FormatError for a
+// malformed record.
 func (d DEKSet) Decrypt(rec []byte) ([]byte, error) {
 	return d.AppendDecrypt(nil, rec)
 }
@@ -33,9 +32,9 @@ func (d DEKSet) AppendDecrypt(dst, rec []byte) ([]byte, error) {
 		return nil, err
 	}
 	if !r.encrypted() && len(r.data) > 0 && !d.IsZero() {
-		return nil, errInClear
+		return nil, errUnencrypted
 	}
-	return r.appendOpen(dst, d.pending, d.current)
+	return r.appendDecrypt(dst, d.pending, d.current)
 }
 
 // Encrypt encrypts a record with the current DEK and a random nonce, and returns
@@ -47,7 +46,7 @@ func (d DEKSet) Encrypt(plain []byte) ([]byte, error) {
 	if d.IsZero() {
 		return nil, ErrNoDEK
 	}
-	r, err := seal(d.algorithm(), plain, d.current)
+	r, err := encryptRecord(d.algorithm(), plain, d.current)
 	if err != nil {
 		return nil, err
 	}

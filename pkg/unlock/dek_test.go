@@ -86,7 +86,7 @@ func TestDEKSetLen(t *testing.T) {
 	}
 }
 
-// An engine of the same mode must read our records, with only the current DEK.
+// A dockerd in the same mode must read our records, with only the current DEK.
 func TestEncrypt(t *testing.T) {
 	dek, pending, kek := encryption.GenerateSecretKey(), encryption.GenerateSecretKey(), encryption.GenerateSecretKey()
 	unlocked := engineNode{dek: dek, pending: pending}.opened(t)

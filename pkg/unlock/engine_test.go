@@ -137,7 +137,7 @@ func (n engineNode) format() string {
 	return unlock.FormatPKCS8
 }
 
-// engineNodes are the states in which an engine can leave a node key file.
+// engineNodes are the states in which dockerd can leave a node key file.
 func engineNodes() map[string]engineNode {
 	kek, dek, pending := encryption.GenerateSecretKey(), encryption.GenerateSecretKey(), encryption.GenerateSecretKey()
 	return map[string]engineNode{
@@ -150,7 +150,7 @@ func engineNodes() map[string]engineNode {
 		"locked, PKCS1":            {dek: dek, kek: kek, kekVersion: 12, pkcs1: true},
 		"locked, pending":          {dek: dek, kek: kek, kekVersion: 12, pending: pending},
 		"locked, PKCS1, pending":   {dek: dek, kek: kek, kekVersion: 12, pending: pending, pkcs1: true},
-		"locked, rotation owed":    {dek: dek, kek: kek, kekVersion: 1<<64 - 1, needsRotation: true},
+		"locked, needs rotation":   {dek: dek, kek: kek, kekVersion: 1<<64 - 1, needsRotation: true},
 		"locked, pending and owed": {dek: dek, kek: kek, kekVersion: 12, pending: pending, needsRotation: true},
 		"locked, FIPS":             {dek: dek, kek: kek, kekVersion: 12, pending: pending, fips: true},
 		"worker":                   {},

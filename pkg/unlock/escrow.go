@@ -21,28 +21,29 @@ var (
 	// ErrNotEscrow is returned by CheckEscrow and OpenEscrow for a file that
 	// Key.Escrow did not make, or that was changed later.
 	ErrNotEscrow = errors.New("not an unlock key escrow")
-	// ErrNoIdentity is returned by OpenEscrow if none of the identities opens the
-	// file: it was encrypted to other recipients.
+	// ErrNoIdentity is returned by OpenEscrow if none of the identities decrypts the file: it was
+	// encrypted to other recipients.
 	ErrNoIdentity = errors.New("none of the identities decrypts the escrow")
+
+	errKeyExposed = fmt.Errorf("%w: it contains the key unencrypted", ErrNotEscrow)
 )
 
 const (
 	escrowMagic = "age-encryption.org/v1\n"
-	// maxEscrowSize limits the work for a foreign file. An escrow for 20
-	// post-quantum recipients has 40 KiB.
+	// maxEscrowSize limits the work for an untrusted file. An escrow for 20 post-quantum recipients
+	// has 40 KiB.
 	maxEscrowSize = 1 << 20
 	// escrowPayload is the size of the part after the header: a nonce of 16 bytes,
 	// the text of the key with its newline, and a tag of 16 bytes (C2SP age.md).
 	escrowPayload = 16 + len(keyPrefix) + 43 + 1 + 16
 )
 
-// Escrow encrypts the key to public keys of age or ssh, the same as for a snapshot.
-// Each of them can open it alone. The result is an armored age file. Its
-// plaintext is the text of the key and a newline, so that `age -d -i IDENTITY`
-// prints what an engine asks for.
+// Escrow encrypts the key to public keys of age or ssh, the same as for a snapshot. Each recipient can
+// decrypt it alone. The result is an armored age file. Its plaintext is the text of the key and a
+// newline, so that `age -d -i IDENTITY` prints the key as dockerd expects it.
 //
-// Errors: ErrNoRecipient, *KeyFormatError for the zero Key, and those of age for
-// a recipient that it cannot use.
+// Errors: ErrNoRecipient, *KeyFormatError for the zero Key, and age's error for a recipient that it
+// cannot use.
 func (k Key) Escrow(recipients []string) ([]byte, error) {
 	if k.IsZero() {
 		return nil, &KeyFormatError{Reason: "it is empty"}
@@ -53,14 +54,14 @@ func (k Key) Escrow(recipients []string) ([]byte, error) {
 	}
 	var file bytes.Buffer
 	armored := armor.NewWriter(&file)
-	sealed, err := age.Encrypt(armored, to...)
+	encrypted, err := age.Encrypt(armored, to...)
 	if err != nil {
 		return nil, fmt.Errorf("encrypt unlock key: %w", err)
 	}
-	if _, err := io.WriteString(sealed, k.Reveal()+"\n"); err != nil {
+	if _, err := io.WriteString(encrypted, k.Reveal()+"\n"); err != nil {
 		return nil, fmt.Errorf("encrypt unlock key: %v", err)
 	}
-	if err := errors.Join(sealed.Close(), armored.Close()); err != nil {
+	if err := errors.Join(encrypted.Close(), armored.Close()); err != nil {
 		return nil, fmt.Errorf("encrypt unlock key: %v", err)
 	}
 	return file.Bytes(), nil
@@ -94,10 +95,9 @@ func parseRecipients(names []string) ([]age.Recipient, error) {
 	return to, agekey.CheckMix(all)
 }
 
-// CheckEscrow checks an escrow that was read back, without an identity. It must
-// be a complete age file with the given number of recipients and the length of
-// an unlock key, and must not show key. Only an identity can tell whether it
-// opens. The error has ErrNotEscrow in its tree.
+// CheckEscrow checks an escrow that was read back, without an identity. It must be a complete age file
+// with the given number of recipients and the length of an unlock key, and must not contain key in
+// plaintext. Verifying that it decrypts requires an identity. The error has ErrNotEscrow in its tree.
 //
 // An age plugin may write several stanzas for one recipient: use CheckEscrowFor then.
 func CheckEscrow(file []byte, key Key, recipients int) error {
@@ -130,7 +130,7 @@ func checkEscrow(file []byte, key Key, recipients int, fits func(stanzas int) bo
 		return fmt.Errorf("%w: its payload has %d bytes, not %d", ErrNotEscrow, len(payload), escrowPayload)
 	}
 	if key.isIn(file) || key.isIn(binary) {
-		return fmt.Errorf("%w: it contains the key unencrypted", ErrNotEscrow)
+		return errKeyExposed
 	}
 	return nil
 }
@@ -140,10 +140,9 @@ func (k Key) isIn(b []byte) bool {
 	return !k.IsZero() && (bytes.Contains(b, []byte(k.Reveal()[len(keyPrefix):])) || bytes.Contains(b, k.kek()))
 }
 
-// OpenEscrow decrypts a file from Key.Escrow, or any age file of an unlock key,
-// armored or not. identities is the text of age identity files, or an ssh key. Errors:
-// ErrNotEscrow, ErrNoIdentity, and *KeyFormatError if the content is not a key.
-// None quotes what was read.
+// OpenEscrow decrypts a file from Key.Escrow, or any age file of an unlock key, armored or not.
+// identities is the text of age identity files, or an ssh key. Errors: ErrNotEscrow, ErrNoIdentity,
+// and *KeyFormatError if the content is not a key. No error quotes the input.
 func OpenEscrow(file, identities []byte) (Key, error) {
 	ids, err := agekey.ParseIdentities(identities, nil)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// holderOfEscrow can open escrows that are sealed to recipient.
+// holderOfEscrow can decrypt escrows that are encrypted to recipient.
 type holderOfEscrow struct{ identity, recipient string }
 
 func newHolder(t testing.TB) holderOfEscrow {
@@ -45,8 +45,8 @@ func escrow(t testing.TB, key unlock.Key, recipients ...string) []byte {
 	return file
 }
 
-// Each recipient can open it alone, and age itself prints the text of the key
-// and one newline.
+// Each recipient can decrypt the escrow alone, and age itself prints the text of the key and one
+// newline.
 func TestEscrow(t *testing.T) {
 	for name, holders := range map[string][]holderOfEscrow{
 		"one":          {newHolder(t)},
@@ -64,7 +64,7 @@ func TestEscrow(t *testing.T) {
 				opened, err := unlock.OpenEscrow(file, []byte(h.identity))
 				require.NoError(t, err)
 				if !opened.Equal(key) {
-					t.Error("another key was opened")
+					t.Error("a different key was decrypted")
 				}
 				wantBytes(t, "age", ageDecrypt(t, file, h.identity), []byte(key.Reveal()+"\n"))
 			}
@@ -99,15 +99,15 @@ func TestEscrowRefuses(t *testing.T) {
 	} {
 		_, err := key.Escrow(recipients)
 		if err == nil {
-			t.Errorf("%s: sealed", name)
+			t.Errorf("%s: encrypted", name)
 		} else if strings.Contains(err.Error(), "AGE-SECRET-KEY") {
 			t.Errorf("%s: the identity is in the error", name)
 		}
 	}
 }
 
-// seal makes an age file of any text, like another program.
-func seal(t *testing.T, plain, recipient string) []byte {
+// ageEncrypt creates an age file of any text, like another program.
+func ageEncrypt(t *testing.T, plain, recipient string) []byte {
 	t.Helper()
 	to, err := age.ParseRecipients(strings.NewReader(recipient))
 	require.NoError(t, err)
@@ -123,7 +123,7 @@ func seal(t *testing.T, plain, recipient string) []byte {
 func TestCheckEscrowRefuses(t *testing.T) {
 	key, h := generateKey(t), newHolder(t)
 	good := escrow(t, key, h.recipient)
-	binary := seal(t, key.Reveal()+"\n", h.recipient)
+	binary := ageEncrypt(t, key.Reveal()+"\n", h.recipient)
 	require.NoError(t, unlock.CheckEscrow(binary, key, 1))
 	for name, file := range map[string][]byte{
 		"empty":             nil,
@@ -132,7 +132,7 @@ func TestCheckEscrowRefuses(t *testing.T) {
 		"header alone":      binary[:bytes.Index(binary, []byte("\n---"))+10],
 		"payload cut":       binary[:len(binary)-1],
 		"something behind":  append(bytes.Clone(binary), '\n'),
-		"two keys in it":    seal(t, strings.Repeat(key.Reveal()+"\n", 2), h.recipient),
+		"two keys in it":    ageEncrypt(t, strings.Repeat(key.Reveal()+"\n", 2), h.recipient),
 		"another recipient": escrow(t, key, h.recipient, newHolder(t).recipient),
 		"key in the header": bytes.Replace(binary, []byte("v1\n"), []byte("v1\n-> X "+key.Reveal()+"\n"), 1),
 		"key behind armor":  append(bytes.Clone(good), key.Reveal()...),
@@ -146,8 +146,8 @@ func TestCheckEscrowRefuses(t *testing.T) {
 		}
 	}
 	shown := bytes.Replace(binary, []byte("v1\n"), []byte("v1\n"+key.Reveal()+"\n"), 1)
-	if err := unlock.CheckEscrow(shown, key, 1); err == nil || !strings.Contains(err.Error(), "unencrypted") {
-		t.Errorf("the key in clear within the header: %v", err)
+	if err := unlock.CheckEscrow(shown, key, 1); !errors.Is(err, unlock.ErrKeyExposed) {
+		t.Errorf("an unencrypted key in the header: %v", err)
 	}
 }
 
@@ -161,12 +161,12 @@ func TestOpenEscrowRefuses(t *testing.T) {
 		t.Errorf("no identity: %v", err)
 	}
 	if _, err := unlock.OpenEscrow([]byte(key.Reveal()), []byte(h.identity)); !errors.Is(err, unlock.ErrNotEscrow) {
-		t.Errorf("a key in clear: %v", err)
+		t.Errorf("an unencrypted key: %v", err)
 	}
-	if _, err := unlock.OpenEscrow(seal(t, "swarmdr-canary", h.recipient), []byte(h.identity)); !errors.As(err, &format) || strings.Contains(err.Error(), "canary") {
-		t.Errorf("something else than a key: %v", err)
+	if _, err := unlock.OpenEscrow(ageEncrypt(t, "swarmdr-canary", h.recipient), []byte(h.identity)); !errors.As(err, &format) || strings.Contains(err.Error(), "canary") {
+		t.Errorf("content that is not a key: %v", err)
 	}
-	binary := seal(t, key.Reveal()+"\n", h.recipient)
+	binary := ageEncrypt(t, key.Reveal()+"\n", h.recipient)
 	binary[len(binary)-1] ^= 1
 	if _, err := unlock.OpenEscrow(binary, []byte(h.identity)); !errors.Is(err, unlock.ErrNotEscrow) {
 		t.Errorf("a changed byte: %v", err)

@@ -9,9 +9,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
-// FindKey returns the one unlock key in a file or in the output of a command, whatever
-// text is around it, such as that of `docker swarm unlock-key`. The text may be UTF-16.
-// For no key, a malformed one, or different ones it returns a *KeyFormatError.
+// FindKey returns the one unlock key in a file or in the output of a command, whatever text is around
+// it, such as that of `docker swarm unlock-key`. The text may be UTF-16. It returns a *KeyFormatError
+// if the key is missing or malformed, or if there are several different keys.
 func FindKey(file []byte) (Key, error) {
 	text := string(textfile.Normalize(file))
 	found := regexp.MustCompile(keyFamily+`\d+-[A-Za-z0-9+/]+`).FindAllStringIndex(text, -1)

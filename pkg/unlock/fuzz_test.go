@@ -16,8 +16,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// FuzzOpenNodeKey changes files of the engine. Those that open must survive
-// Strip and Lock.
+// FuzzOpenNodeKey mutates files that swarmkit wrote. Files that still decrypt must survive Strip and
+// Lock.
 func FuzzOpenNodeKey(f *testing.F) {
 	key, err := unlock.NewKey(sampleKEK())
 	require.NoError(f, err)
@@ -75,21 +75,21 @@ func checkSameKey(t *testing.T, file []byte, key unlock.Key, want *unlock.NodeKe
 	wantStripped, err := want.Strip()
 	require.NoError(t, err)
 	if !want.NeedsRotation() && got.NeedsRotation() {
-		return // Lock on an unlocked file asks for a new DEK
+		return // Lock on an unlocked file requests a new DEK
 	}
 	wantBytes(t, "stripped file", again, wantStripped)
 }
 
-// FuzzDecrypt compares our reader of records with swarmkit's: whatever ours
-// decrypts, swarmkit decrypts to the same.
+// FuzzDecrypt compares our reader of records with swarmkit's: whatever ours decrypts, swarmkit
+// decrypts to the same plaintext.
 func FuzzDecrypt(f *testing.F) {
 	dek := sampleKEK()
 	deks := engineNode{dek: dek}.opened(f).DEKs()
 	_, engine := encryption.Defaults(dek, false)
 	for _, plain := range []string{"", "entry", "an entry of more than one block"} {
-		inClear, err := encryption.Encrypt([]byte(plain), encryption.NoopCrypter)
+		unencrypted, err := encryption.Encrypt([]byte(plain), encryption.NoopCrypter)
 		require.NoError(f, err)
-		f.Add(inClear)
+		f.Add(unencrypted)
 		for _, record := range [][]byte{engineRecord(f, []byte(plain), dek, false), engineRecord(f, []byte(plain), dek, true)} {
 			got, err := deks.Decrypt(record)
 			require.NoError(f, err)
@@ -113,15 +113,15 @@ func FuzzDecrypt(f *testing.F) {
 	})
 }
 
-// FuzzHeaders changes the headers of a node key after PEM and base64 decoding.
-// Whatever ours opens, swarmkit opens to the same DEKs.
+// FuzzHeaders changes the headers of a node key after PEM and base64 decoding. Whatever this package
+// decrypts, swarmkit decrypts to the same DEKs.
 func FuzzHeaders(f *testing.F) {
 	kek := sampleKEK()
 	locked := engineNode{dek: sampleKEK(), pending: bytes.Repeat([]byte{7}, 32), kek: kek, kekVersion: 12}
-	inClear := locked
-	inClear.kek = nil
+	unencrypted := locked
+	unencrypted.kek = nil
 	bodies := [2]*pem.Block{}
-	for i, n := range []engineNode{inClear, locked} {
+	for i, n := range []engineNode{unencrypted, locked} {
 		block, _ := pem.Decode(newEngineFiles(f, n).file(f))
 		version, dek, pending := block.Headers["kek-version"], header(f, block, "raft-dek"), header(f, block, "raft-dek-pending")
 		if version != "12" || len(dek) < 32 || len(pending) < 32 {
@@ -157,7 +157,7 @@ func FuzzHeaders(f *testing.F) {
 			t.Errorf("kek-version %q was read as %d", version, opened.KEKVersion())
 		}
 		dek, pending = header(t, written, "raft-dek"), header(t, written, "raft-dek-pending")
-		checkDEKs(t, engineNode{dek: engineOpens(t, dek, kek), pending: engineOpens(t, pending, kek)}, opened.DEKs())
+		checkDEKs(t, engineNode{dek: swarmkitDecrypt(t, dek, kek), pending: swarmkitDecrypt(t, pending, kek)}, opened.DEKs())
 	})
 }
 
@@ -168,9 +168,9 @@ func header(t testing.TB, block *pem.Block, name string) []byte {
 	return value
 }
 
-// engineOpens does what decodePEMHeaderValue does with a record (swarmkit
-// manager/deks.go). It returns nil for none.
-func engineOpens(t *testing.T, record, kek []byte) []byte {
+// swarmkitDecrypt does what decodePEMHeaderValue does with a record (swarmkit manager/deks.go). It returns
+// nil if there is no record.
+func swarmkitDecrypt(t *testing.T, record, kek []byte) []byte {
 	t.Helper()
 	if len(record) == 0 {
 		return nil

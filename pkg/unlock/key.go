@@ -65,8 +65,8 @@ func GenerateKey() (Key, error) {
 	return NewKey(randomBytes(keySize))
 }
 
-// Reveal returns the key as text, SWMKEY-1-…, and "" for the zero Key. Use it
-// only for the engine's unlock call.
+// Reveal returns the key as text, SWMKEY-1-…, and "" for the zero Key. Use it only for dockerd's
+// unlock call.
 func (k Key) Reveal() string {
 	if k.IsZero() {
 		return ""

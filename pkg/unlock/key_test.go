@@ -78,7 +78,7 @@ func TestParseKeyRefuses(t *testing.T) {
 				t.Errorf("got %q, want %q", format.Reason, test.reason)
 			}
 			if !key.IsZero() {
-				t.Error("there is a key all the same")
+				t.Error("a key was returned despite the error")
 			}
 			secret := test.text[strings.LastIndex(test.text, "-")+1:]
 			if len(secret) > 4 && strings.Contains(err.Error(), secret[:5]) {
@@ -166,7 +166,7 @@ func FuzzParseKey(f *testing.F) {
 		}
 		again, err := unlock.NewKey(bytes.Clone(kek))
 		if err != nil || !again.Equal(key) {
-			t.Error("the key is not that of swarmkit")
+			t.Error("the key differs from swarmkit's")
 		}
 	})
 }

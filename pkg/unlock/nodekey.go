@@ -8,7 +8,7 @@ import (
 	"fmt"
 )
 
-// NodeKey is an opened node key file. The zero NodeKey is empty.
+// NodeKey is a decrypted node key file. The zero NodeKey is empty.
 type NodeKey struct {
 	format  string
 	body    secret
@@ -22,13 +22,13 @@ type NodeKey struct {
 	needsRotation bool
 }
 
-// OpenNodeKey opens the content of certificates/swarm-node.key, of a manager or
-// a worker. If the file is not locked, key is ignored and may be zero. Like the
-// engine, it reads the first PEM block and ignores the text around it.
+// OpenNodeKey decrypts the content of certificates/swarm-node.key, of a manager or a worker. If the
+// file is not locked, key is ignored and may be zero. Like dockerd, it reads the first PEM block and
+// ignores the text around it.
 //
-// Errors: ErrLocked without a key, ErrWrongKey if the key opens no part of the
-// file, *FormatError for a malformed file. If the key opens only some parts of
-// the file, the others are damaged: that is also a *FormatError.
+// Errors: ErrLocked without a key, ErrWrongKey if the key decrypts no part of the file, *FormatError
+// for a malformed file. If the key decrypts only some parts of the file, the others are damaged: that
+// is also a *FormatError.
 func OpenNodeKey(file []byte, key Key) (*NodeKey, error) {
 	f, err := parseKeyFile(file)
 	if err != nil {
@@ -40,7 +40,7 @@ func OpenNodeKey(file []byte, key Key) (*NodeKey, error) {
 	return f.open(key)
 }
 
-// attempt is the result of opening one part of the file.
+// attempt is the result of decrypting one part of the file.
 type attempt struct {
 	part   string
 	offset int
@@ -49,8 +49,8 @@ type attempt struct {
 }
 
 func (f *keyFile) open(key Key) (*NodeKey, error) {
-	current, errCurrent := f.openDEK(headerDEK, f.current, key)
-	pending, errPending := f.openDEK(headerPendingDEK, f.pending, key)
+	current, errCurrent := f.decryptDEK(headerDEK, f.current, key)
+	pending, errPending := f.decryptDEK(headerPendingDEK, f.pending, key)
 	body, signer, errBody := f.openBody(key)
 	err := checkAttempts([]attempt{
 		{"header " + headerDEK, f.headerOffset(headerDEK), f.current.encrypted(), errCurrent},
@@ -73,8 +73,7 @@ func (f *keyFile) open(key Key) (*NodeKey, error) {
 	}, nil
 }
 
-// checkAttempts distinguishes a wrong key from damage: a key that opened
-// something is right.
+// checkAttempts distinguishes a wrong key from damage: a key that decrypted any part is correct.
 func checkAttempts(attempts []attempt) error {
 	var refused *attempt
 	opened := false
@@ -97,11 +96,11 @@ func checkAttempts(attempts []attempt) error {
 	return &FormatError{Part: refused.part, Offset: refused.offset, What: "the unlock key decrypts other parts of the file but not this one"}
 }
 
-func (f *keyFile) openDEK(name string, r *record, key Key) (secret, error) {
+func (f *keyFile) decryptDEK(name string, r *record, key Key) (secret, error) {
 	if r == nil {
 		return nil, nil
 	}
-	dek, err := r.appendOpen(nil, key.kek)
+	dek, err := r.appendDecrypt(nil, key.kek)
 	if err != nil {
 		return nil, ErrWrongKey
 	}
@@ -125,17 +124,15 @@ func (k NodeKey) DEKsLocked() bool { return k.deksLocked }
 // KEKVersion returns the value of the kek-version header, 0 without one.
 func (k NodeKey) KEKVersion() uint64 { return k.kekVersion }
 
-// NeedsRotation reports whether the engine still has to give the raft log a new
-// DEK.
+// NeedsRotation reports whether dockerd still has to give the raft log a new DEK.
 func (k NodeKey) NeedsRotation() bool { return k.needsRotation }
 
 // DEKs returns the keys of the raft log; a worker's set is empty.
 func (k NodeKey) DEKs() DEKSet { return k.deks }
 
-// ForFIPS returns the same key for an engine in FIPS mode (cluster ID "FIPS.…").
-// Lock and DEKSet.Encrypt then use Fernet, the only algorithm that such engines
-// accept in a locked file and in the raft log. A locked file shows by itself
-// that it needs Fernet, an unlocked one does not.
+// ForFIPS returns the same key for a dockerd in FIPS mode (cluster ID "FIPS.…"). Lock and
+// DEKSet.Encrypt then use Fernet, the only algorithm that FIPS mode accepts in a locked file and in
+// the raft log. The need for Fernet can be detected in a locked file, but not in an unlocked one.
 func (k NodeKey) ForFIPS() NodeKey {
 	k.deks.fernet = true
 	return k
@@ -170,14 +167,14 @@ func (k NodeKey) Sign(digest [sha256.Size]byte) ([]byte, error) {
 
 func (k NodeKey) isZero() bool { return k.signer == nil }
 
-// Info is what a node key file shows without any key.
+// Info is the unencrypted metadata of a node key file.
 type Info struct {
 	Locked        bool   // the body or a DEK is encrypted
 	KEKVersion    uint64 // 0 without a kek-version header
 	Format        string // FormatPKCS1 or FormatPKCS8
 	HasDEK        bool   // false in a worker's file
 	HasPendingDEK bool   // a DEK rotation is in progress
-	NeedsRotation bool   // the engine still has to rotate the DEK
+	NeedsRotation bool   // dockerd still has to rotate the DEK
 }
 
 // InspectNodeKey reads the content of certificates/swarm-node.key without

@@ -134,7 +134,7 @@ func TestStrip(t *testing.T) {
 			deks, kek := engine.read(t, stripped, nil)
 			checkEngineDEKs(t, n, deks)
 			if kek.Version != 0 || deks.NeedsRotation != n.needsRotation {
-				t.Errorf("swarmkit reads version %d, rotation owed %v", kek.Version, deks.NeedsRotation)
+				t.Errorf("swarmkit reads version %d, needs rotation %v", kek.Version, deks.NeedsRotation)
 			}
 			want := n
 			want.kek, want.kekVersion = nil, 0
@@ -163,7 +163,7 @@ func TestStripAsTheEngine(t *testing.T) {
 				want = strings.Replace(want, "-----\n\n", "-----\n", 1)
 			}
 			if string(stripped) != want {
-				t.Error("the file differs from that of the engine")
+				t.Error("the file differs from swarmkit's")
 			}
 		})
 	}
@@ -189,15 +189,14 @@ func TestLock(t *testing.T) {
 			checkEngineDEKs(t, want, engineDEKs)
 			wantBytes(t, "KEK", engineKEK.KEK, kek)
 			if engineKEK.Version != 77 || engineDEKs.NeedsRotation != want.needsRotation {
-				t.Errorf("swarmkit reads version %d, rotation owed %v", engineKEK.Version, engineDEKs.NeedsRotation)
+				t.Errorf("swarmkit reads version %d, needs rotation %v", engineKEK.Version, engineDEKs.NeedsRotation)
 			}
 			checkWritten(t, want, locked, want.unlockKey(t))
 		})
 	}
 }
 
-// The engine also asks for a new DEK after it locked a file (deks.go,
-// MaybeUpdateKEK).
+// dockerd also requests a new DEK after it locked a file (deks.go, MaybeUpdateKEK).
 func TestLockAsTheEngine(t *testing.T) {
 	n := engineNode{dek: encryption.GenerateSecretKey()}
 	engine := newEngineFiles(t, n)
@@ -259,8 +258,8 @@ func checkWritten(t *testing.T, n engineNode, file []byte, key unlock.Key) {
 	}
 }
 
-// Whatever byte of a file is damaged, no wrong key or DEK is returned. With a
-// damaged header name, its DEK disappears, as in the engine.
+// Whatever byte of a file is damaged, no wrong key or DEK is returned. With a damaged header name, its
+// DEK disappears, as in dockerd.
 func TestNodeKeyEveryByteDamaged(t *testing.T) {
 	nodes := engineNodes()
 	for _, name := range []string{"locked, pending", "locked, PKCS1", "locked, FIPS", "worker, locked", "unlocked", "unlocked, PKCS1"} {
@@ -300,7 +299,7 @@ func checkDamageError(t *testing.T, at int, err error) {
 	}
 }
 
-// TestNodeKeyEdited edits one thing in a file of the engine.
+// TestNodeKeyEdited makes one change to a file that swarmkit wrote.
 func TestNodeKeyEdited(t *testing.T) {
 	n := engineNode{dek: encryption.GenerateSecretKey(), pending: encryption.GenerateSecretKey(), kek: encryption.GenerateSecretKey(), kekVersion: 12}
 	engine := newEngineFiles(t, n)
@@ -373,7 +372,7 @@ func TestNodeKeyKeepsForeignHeaders(t *testing.T) {
 	}
 }
 
-// Text around the block is ignored: the engine also reads the first block.
+// Text around the block is ignored: dockerd also reads the first block.
 func TestNodeKeyAmongOtherText(t *testing.T) {
 	n := engineNode{dek: encryption.GenerateSecretKey()}
 	file := newEngineFiles(t, n).file(t)
@@ -383,8 +382,8 @@ func TestNodeKeyAmongOtherText(t *testing.T) {
 	checkOpened(t, n, key)
 }
 
-// The parts of a file can be locked differently if the engine was unlocked with
-// a key that the file did not need. Each part opens by itself.
+// The parts of a file can be locked differently if dockerd was unlocked with a key that the file did
+// not need. Each part is decrypted separately.
 func TestNodeKeyLockedInPart(t *testing.T) {
 	n := engineNode{dek: encryption.GenerateSecretKey(), kek: encryption.GenerateSecretKey(), kekVersion: 12}
 	locked := newEngineFiles(t, n).file(t)
@@ -444,8 +443,7 @@ func damageHeader(t *testing.T, file []byte, name string) []byte {
 	return setHeader(file, name, string(value))
 }
 
-// damageBody flips bits at the place of the private number of a PKCS#8 body,
-// encrypted or not.
+// damageBody flips bits in the private scalar of a PKCS#8 body, encrypted or not.
 func damageBody(t *testing.T, file []byte) []byte {
 	t.Helper()
 	block, _ := pem.Decode(file)

@@ -11,8 +11,8 @@ import (
 	"fmt"
 )
 
-// The parameters that every engine writes (swarmkit ca/pkcs8/pkcs8.go), and a
-// limit for the work that a foreign file can ask for.
+// The parameters that every Docker Engine writes (swarmkit ca/pkcs8/pkcs8.go), and a limit for the
+// work that an untrusted file can cause.
 const (
 	pbes2Rounds    = 2048
 	pbes2MaxRounds = 1 << 17
@@ -49,8 +49,8 @@ func oidAES256CBC() asn1.ObjectIdentifier {
 	return asn1.ObjectIdentifier{2, 16, 840, 1, 101, 3, 4, 1, 42}
 }
 
-// parsePBES2 refuses everything that no engine writes. encoding/asn1 would skip
-// unknown parts, for example an explicit PRF.
+// parsePBES2 refuses anything that dockerd does not write. encoding/asn1 would skip unknown parts, for
+// example an explicit PRF.
 func parsePBES2(der []byte) (*encryptedKeyInfo, error) {
 	info := &encryptedKeyInfo{}
 	if _, err := asn1.Unmarshal(der, info); err != nil {
@@ -92,9 +92,9 @@ func (i *encryptedKeyInfo) cipher(password []byte) (cipher.Block, error) {
 	return aes.NewCipher(key)
 }
 
-// open returns ErrWrongKey for wrong padding. There is no MAC: with one wrong
-// password in 256 it returns bytes that are no key.
-func (i *encryptedKeyInfo) open(password []byte) ([]byte, error) {
+// decrypt returns ErrWrongKey for wrong padding. There is no MAC: with one wrong password in 256 it
+// returns bytes that are not a key.
+func (i *encryptedKeyInfo) decrypt(password []byte) ([]byte, error) {
 	block, err := i.cipher(password)
 	if err != nil {
 		return nil, fmt.Errorf("derive key of the body: %v", err)
@@ -104,7 +104,7 @@ func (i *encryptedKeyInfo) open(password []byte) ([]byte, error) {
 	return unpad(plain)
 }
 
-func sealPBES2(der, password []byte) ([]byte, error) {
+func encryptPBES2(der, password []byte) ([]byte, error) {
 	info := newPBES2(randomBytes(pbes2SaltSize), randomBytes(aes.BlockSize))
 	block, err := info.cipher(password)
 	if err != nil {

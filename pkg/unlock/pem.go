@@ -19,7 +19,7 @@ const (
 	headerNeedsRotation = "raft-dek-needs-rotation"
 )
 
-// maxFileSize limits the work for a foreign file. A real one is below 1 KiB.
+// maxFileSize limits the work for an untrusted file. A real node key is below 1 KiB.
 const maxFileSize = 64 << 10
 
 // keyFile is a node key file before decryption.
@@ -111,7 +111,7 @@ func (f *keyFile) locked() bool {
 }
 
 func (f *keyFile) bodyLocked() bool {
-	//nolint:staticcheck // SA1019: the engine's file format is RFC 1423, deprecated or not
+	//nolint:staticcheck // SA1019: dockerd's file format is RFC 1423, deprecated or not
 	return f.block.Type == typePKCS8Locked || x509.IsEncryptedPEMBlock(f.block)
 }
 

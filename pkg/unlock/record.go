@@ -31,9 +31,9 @@ func (r *record) encrypted() bool {
 	return r != nil && r.algorithm != algorithmNone
 }
 
-// parseRecord is stricter than protobuf: each field may occur once and in order,
-// as every engine writes them, and the sizes must fit the algorithm. It is small
-// enough to be inlined, which avoids allocating the record.
+// parseRecord is stricter than protobuf: each field may occur once and in order, as every Docker
+// Engine writes them, and the sizes must fit the algorithm. It is small enough to be inlined, which
+// avoids allocating the record.
 func parseRecord(b []byte) (*record, error) {
 	r := &record{}
 	err := r.parse(b)

@@ -21,7 +21,7 @@ func (k Key) String() string { return redactedKey }
 // GoString returns a constant.
 func (k Key) GoString() string { return redactedKey }
 
-// Format writes a constant, whatever the verb.
+// Format writes a constant, for every verb.
 func (k Key) Format(f fmt.State, _ rune) { printConstant(f, redactedKey) }
 
 // MarshalText returns a constant.
@@ -39,7 +39,7 @@ func (d DEKSet) String() string { return redactedDEKs }
 // GoString returns a constant.
 func (d DEKSet) GoString() string { return redactedDEKs }
 
-// Format writes a constant, whatever the verb.
+// Format writes a constant, for every verb.
 func (d DEKSet) Format(f fmt.State, _ rune) { printConstant(f, redactedDEKs) }
 
 // MarshalText returns a constant.
@@ -57,7 +57,7 @@ func (k NodeKey) String() string { return redactedNode }
 // GoString returns a constant.
 func (k NodeKey) GoString() string { return redactedNode }
 
-// Format writes a constant, whatever the verb.
+// Format writes a constant, for every verb.
 func (k NodeKey) Format(f fmt.State, _ rune) { printConstant(f, redactedNode) }
 
 // MarshalText returns a constant.
@@ -96,6 +96,6 @@ func (s secret) array() *[keySize]byte {
 
 func randomBytes(n int) []byte {
 	b := make([]byte, n)
-	_, _ = rand.Read(b) // ends the process rather than fail (Go 1.24)
+	_, _ = rand.Read(b) // crashes instead of returning an error (Go 1.24)
 	return b
 }

@@ -63,9 +63,8 @@ func checkPKCS8PublicKey(key *ecdsa.PrivateKey, der []byte) error {
 	return checkPublicKey(key, outer.PrivateKey)
 }
 
-// checkPublicKey detects damage in a private key by comparing it with the public
-// key in the same file, which crypto/x509 does not do. Any bytes would be a
-// valid private number.
+// checkPublicKey detects damage in a private key by comparing it with the public key in the same file,
+// which crypto/x509 does not do. Any bytes would be a valid private scalar.
 func checkPublicKey(key *ecdsa.PrivateKey, der []byte) error {
 	var inner sec1Key
 	if _, err := asn1.Unmarshal(der, &inner); err != nil {

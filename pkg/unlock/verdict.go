@@ -1,30 +1,27 @@
 package unlock
 
-// Verdict says how a key relates to a swarm directory.
+// Verdict describes how a key relates to a swarm directory.
 type Verdict string
 
 // The results of Judge.
 const (
-	// VerdictCurrent: the key opens the directory and is the current one of the
-	// swarm.
+	// VerdictCurrent: the key unlocks the directory and is the swarm's current key.
 	VerdictCurrent Verdict = "current"
-	// VerdictOlder: the key opens the directory, but the swarm now has another
-	// one, or none. The manager was down when it changed, or the directory is an
-	// older copy.
+	// VerdictOlder: the key unlocks the directory, but the swarm now has another key, or none. The
+	// manager was down when the key changed, or the directory is an older copy.
 	VerdictOlder Verdict = "older"
-	// VerdictOpens: the key opens the directory; the swarm's current key is not
-	// known.
+	// VerdictOpens: the key unlocks the directory; the swarm's current key is not known.
 	VerdictOpens Verdict = "opens"
 	// VerdictNotLocked: the directory needs no key.
 	VerdictNotLocked Verdict = "not locked"
 	// VerdictMissing: the directory is locked and there is no key.
 	VerdictMissing Verdict = "missing"
-	// VerdictWrong: the directory is locked and the key does not open it. It may
-	// still be the swarm's current one.
+	// VerdictWrong: the directory is locked and the key does not unlock it. It may still be the
+	// swarm's current key.
 	VerdictWrong Verdict = "wrong"
 )
 
-// Known is what one source knows about the swarm's unlock key.
+// Known is one source's information about the swarm's unlock key.
 type Known struct {
 	// Fingerprint is empty when autolock is off.
 	Fingerprint string
@@ -45,8 +42,8 @@ func Newest(known ...*Known) *Known {
 	return newest
 }
 
-// Judge says how key relates to a directory. locked and opens say whether the
-// directory is locked and whether key opens it. newest may be nil.
+// Judge reports how key relates to a directory. locked and opens indicate whether the directory is
+// locked and whether key unlocks it. newest may be nil.
 func Judge(locked, opens bool, key Key, newest *Known) Verdict {
 	switch {
 	case !locked:

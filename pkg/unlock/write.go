@@ -7,14 +7,12 @@ import (
 	"strconv"
 )
 
-// Strip returns the file without its lock: body and DEKs unencrypted, the body
-// in its format, with a pending DEK and the mark for a due rotation if it has
-// them. The result is a secret.
+// Strip returns the file without its lock: body and DEKs unencrypted, the body in its format, with a
+// pending DEK and the needs-rotation header if it has them. The result is a secret.
 //
-// It drops the kek-version header. If an engine finds the version of the swarm's
-// KEK but no KEK, it refuses force-new-cluster with "candidate KEK has the same
-// version as the current KEK, but a different KEK value" (Docker 20.10.24,
-// swarmkit manager/deks.go compareKEKs).
+// It drops the kek-version header. If dockerd finds the version of the swarm's KEK but no KEK, it
+// refuses force-new-cluster with "candidate KEK has the same version as the current KEK, but a
+// different KEK value" (Docker 20.10.24, swarmkit manager/deks.go compareKEKs).
 func (k NodeKey) Strip() ([]byte, error) {
 	if k.isZero() {
 		return nil, errNoNodeKey
@@ -26,13 +24,12 @@ func (k NodeKey) Strip() ([]byte, error) {
 	return encode(plainBlock(k.format, k.body()), headers)
 }
 
-// Lock returns the file locked with key. The body keeps its format. kekVersion
-// goes into the header; it is Cluster.Meta.Version.Index at the last change of
-// the key. The DEKs are encrypted with the algorithm of the opened file, or with
-// NaCl secretbox if they were not encrypted (but see ForFIPS).
+// Lock returns the file locked with key. The body keeps its format. kekVersion goes into the header;
+// it is Cluster.Meta.Version.Index at the last change of the key. The DEKs are encrypted with the
+// algorithm of the original file, or with NaCl secretbox if they were not encrypted (but see ForFIPS).
 //
-// If the file was not locked, it also marks that the engine must create a new
-// DEK, as the engine itself does: the old DEK was on disk unencrypted.
+// If the file was not locked, it also records that dockerd must create a new DEK, as dockerd itself
+// does: the old DEK was on disk unencrypted.
 //
 // For the zero Key it returns a *KeyFormatError.
 func (k NodeKey) Lock(key Key, kekVersion uint64) ([]byte, error) {
@@ -75,7 +72,7 @@ func putDEK(headers map[string]string, name string, dek secret, algorithm uint64
 	if dek == nil {
 		return nil
 	}
-	r, err := seal(algorithm, dek(), kek)
+	r, err := encryptRecord(algorithm, dek(), kek)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,3 @@
+package unlock
+
+var ErrKeyExposed = errKeyExposed
