@@ -43,7 +43,7 @@ func sshPair(t *testing.T) pair {
 	return pair{string(pem.EncodeToMemory(block)), strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key))) + " ops@example.net"}
 }
 
-// encrypt does what `age -p -a` does, with little work.
+// encrypt does what `age -p -a` does, with a low work factor.
 func encrypt(t *testing.T, text, passphrase string) string {
 	to, err := age.NewScryptRecipient(passphrase)
 	require.NoError(t, err)
@@ -93,7 +93,7 @@ func TestPassphraseAsSaved(t *testing.T) {
 		}
 	}
 	if _, err := agekey.ParseIdentities([]byte(encrypt(t, identity, "\uFEFFsesame")), passphrase([]byte("\uFEFFsesame\r\n"))); err != nil {
-		t.Errorf("sealed when the byte-order mark still counted: %v", err)
+		t.Errorf("encrypted with a byte-order mark in the passphrase: %v", err)
 	}
 }
 
@@ -114,7 +114,7 @@ func TestIdentityLineAndCause(t *testing.T) {
 	}
 }
 
-// TestSameRecipientsEverywhere: an escrow takes and refuses what a snapshot does.
+// Escrows and snapshots accept and reject the same recipients.
 func TestSameRecipientsEverywhere(t *testing.T) {
 	p256, err := ecdh.P256().GenerateKey(rand.Reader)
 	require.NoError(t, err)
@@ -135,14 +135,14 @@ func TestSameRecipientsEverywhere(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, unlock.CheckEscrow(escrow, key, len(names)))
 	}
-	for want, names := range map[string][]string{
-		"cannot be mixed":          {tag, tagPQ},
-		"malformed age public key": {tag[:len(tag)-2]},
-		"private key":              {agePair(t).private},
+	for want, names := range map[error][]string{
+		agekey.ErrMixed:              {tag, tagPQ},
+		agekey.ErrMalformedRecipient: {tag[:len(tag)-2]},
+		agekey.ErrPrivateKey:         {agePair(t).private},
 	} {
 		_, err := snapshot.ParseRecipients(names)
 		for _, err := range []error{err, unlock.CheckRecipients(names)} {
-			if err == nil || !strings.Contains(err.Error(), want) {
+			if !errors.Is(err, want) {
 				t.Errorf("got %v, want %q", err, want)
 			}
 		}

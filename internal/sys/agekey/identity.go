@@ -43,7 +43,7 @@ func ParseIdentities(file []byte, passphrase func() ([]byte, error)) ([]age.Iden
 	return plainIdentities(file)
 }
 
-// CleanArmor undoes what editors and copying do to an armored file or a PEM block.
+// CleanArmor reverts changes that editors or copy and paste made to an armored file or a PEM block.
 func CleanArmor(file []byte) []byte {
 	var text []byte
 	for _, line := range textfile.Lines(file) {
@@ -71,7 +71,7 @@ func plainIdentities(file []byte) ([]age.Identity, error) {
 	return all, nil
 }
 
-// identityProblem says why a line is no identity. The errors of age may quote the line.
+// identityProblem explains why a line is not an identity. The errors of age may quote the line.
 func identityProblem(line string) string {
 	switch {
 	case strings.HasPrefix(line, "age1"), strings.HasPrefix(line, "ssh-"):
@@ -88,7 +88,7 @@ func identityProblem(line string) string {
 	return "malformed age identity: it is truncated or mistyped"
 }
 
-// openIdentityFile decrypts what `age -p` wrote.
+// openIdentityFile decrypts the output of `age -p`.
 func openIdentityFile(file io.Reader, passphrase func() ([]byte, error)) ([]age.Identity, error) {
 	secret, err := askPassphrase(passphrase)
 	if err != nil {
@@ -112,8 +112,7 @@ func openIdentityFile(file io.Reader, passphrase func() ([]byte, error)) ([]age.
 	return plainIdentities(text)
 }
 
-// passphraseError tells a wrong passphrase from a file that is not encrypted
-// with one.
+// passphraseError distinguishes a wrong passphrase from a file that is not encrypted with one.
 func passphraseError(noMatch *age.NoIdentityMatchError) error {
 	if len(noMatch.StanzaTypes) == 1 && noMatch.StanzaTypes[0] == "scrypt" {
 		return ErrBadPassphrase

@@ -29,8 +29,8 @@ func PassphraseRecipient(file []byte) (age.Recipient, error) {
 	return key, nil
 }
 
-// PassphraseIdentities decrypts what was encrypted to the passphrase in a file. Earlier
-// versions took a byte-order mark for a part of the passphrase, so that is tried too.
+// PassphraseIdentities returns identities for data that was encrypted to the passphrase in a file.
+// Earlier versions treated a byte-order mark as part of the passphrase, so that variant is tried too.
 func PassphraseIdentities(file []byte) ([]age.Identity, error) {
 	text, err := passphraseText(textfile.Normalize(file))
 	if err != nil {
@@ -46,7 +46,8 @@ func PassphraseIdentities(file []byte) ([]age.Identity, error) {
 		if err != nil {
 			return nil, errPassphrase
 		}
-		// Otherwise anybody who can write to the store could ask for gigabytes of memory.
+		// Otherwise anybody who can write to the store could force the allocation of gigabytes of
+		// memory.
 		id.SetMaxWorkFactor(workFactor)
 		ids = append(ids, id)
 	}

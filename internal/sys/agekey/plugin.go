@@ -18,13 +18,13 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
-// ErrPlugin means that an age plugin is missing or has failed. It says nothing about the file.
+// ErrPlugin means that an age plugin is missing or has failed. It implies nothing about the file.
 var ErrPlugin = errors.New("cannot use the age plugin")
 
 // pluginTimeout limits the wait for a plugin in a process without a terminal.
 const pluginTimeout = 2 * time.Minute
 
-// pluginTurn lets one plugin run at a time: a hardware key and the terminal each serve one.
+// pluginTurn lets one plugin run at a time: neither a hardware key nor the terminal can be shared.
 var pluginTurn = make(chan struct{}, 1)
 
 // pluginKey is a recipient or an identity of a plugin. Only Wrap and Unwrap run the plugin.
@@ -95,8 +95,8 @@ func PluginFailure(noMatch *age.NoIdentityMatchError) error {
 	return nil
 }
 
-// run runs the plugin once. age cannot cancel a plugin, so one that times out keeps its turn until
-// it exits, and no further ones pile up.
+// run runs the plugin once. age cannot cancel a plugin, so a plugin that times out holds pluginTurn
+// until it exits. This keeps processes from piling up.
 func (k *pluginKey) run(use func(*plugin.ClientUI) error) error {
 	if err := findPlugin(k.name); err != nil {
 		return err
@@ -131,7 +131,7 @@ type pluginSession struct {
 	tty      *os.File // nil without a terminal
 	pins     map[string]string
 	prompted bool
-	failed   error // of a prompt; age discards it
+	failed   error // error of a prompt; age discards it
 }
 
 func (s *pluginSession) run(use func(*plugin.ClientUI) error) error {
@@ -221,8 +221,8 @@ func (s *pluginSession) ask(prompt string, secret bool) (answer string, err erro
 	return answer, err
 }
 
-// openTerminal returns nil unless this process is in the foreground of a terminal. Reading would
-// stop one in the background.
+// openTerminal returns nil unless this process is in the foreground of a terminal. Reading would stop
+// a background process.
 func openTerminal() *os.File {
 	tty, err := os.OpenFile("/dev/tty", os.O_RDWR, 0)
 	if err != nil {

@@ -18,6 +18,11 @@ import (
 // ErrMixed is returned for recipients that age refuses to combine.
 var ErrMixed = errors.New("these recipients cannot be mixed")
 
+var (
+	errPrivateKey         = errors.New("it is a private key, but a public key is required")
+	errMalformedRecipient = errors.New("malformed age public key")
+)
+
 // PassphraseName stands for a passphrase in a list of recipients.
 const PassphraseName = "passphrase"
 
@@ -33,7 +38,7 @@ func ParseRecipient(text string) (public string, key age.Recipient, err error) {
 	text = strings.TrimSpace(text)
 	switch {
 	case strings.Contains(text, "PRIVATE KEY") || strings.Contains(text, secretPrefix) || strings.HasPrefix(text, pluginPrefix):
-		return "", nil, errors.New("it is a private key, but a public key is required")
+		return "", nil, errPrivateKey
 	case strings.Contains(text, "\n"):
 		return "", nil, errors.New("malformed: it has several lines, want one key")
 	case strings.HasPrefix(text, "age1"):
@@ -62,14 +67,14 @@ func parseAgeRecipient(text string) (key age.Recipient, err error) {
 		key, err = age.ParseX25519Recipient(text)
 	}
 	if err != nil {
-		return nil, errors.New("malformed age public key")
+		return nil, errMalformedRecipient
 	}
 	return key, nil
 }
 
-// CheckMix returns ErrMixed if only some of the public keys are post-quantum: the file
-// would be only as safe as the weakest. Only a plugin knows that of its keys, so age checks
-// them when it encrypts.
+// CheckMix returns ErrMixed if only some of the public keys are post-quantum: the file would be only
+// as safe as the weakest key. For plugin keys only the plugin can determine this, so age checks them
+// when it encrypts.
 func CheckMix(public []string) error {
 	strong, others := 0, 0
 	for _, name := range public {

@@ -37,9 +37,8 @@ func parseSSHRecipient(line string) (public string, key age.Recipient, err error
 	return public, key, nil
 }
 
-// parseSSHIdentity reads a private key in one of ssh's formats. It decrypts an
-// encrypted key at once, so that a wrong passphrase shows before anything is
-// fetched.
+// parseSSHIdentity reads a private key in one of ssh's formats. It decrypts an encrypted key
+// immediately, so that a wrong passphrase is detected before anything is fetched.
 func parseSSHIdentity(pem []byte, passphrase func() ([]byte, error)) (age.Identity, error) {
 	key, err := ssh.ParseRawPrivateKey(pem)
 	if missing := (*ssh.PassphraseMissingError)(nil); errors.As(err, &missing) {

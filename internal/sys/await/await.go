@@ -15,8 +15,8 @@ func Done(ctx context.Context, check func() (bool, error)) error {
 	return Until(ctx, Interval, check)
 }
 
-// Until calls check at once, and then after each interval, until check returns true or an
-// error. If ctx ends first, Until returns the cause of ctx.
+// Until calls check immediately, and then after each interval, until check returns true or an error.
+// If ctx is done first, Until returns the cause of ctx.
 func Until(ctx context.Context, interval time.Duration, check func() (bool, error)) error {
 	for {
 		done, err := check()
@@ -29,7 +29,7 @@ func Until(ctx context.Context, interval time.Duration, check func() (bool, erro
 	}
 }
 
-// Sleep returns nil after d, or the cause of ctx when that ends first.
+// Sleep returns nil after d, or the cause of ctx if ctx is done first.
 func Sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():

@@ -16,9 +16,9 @@ import (
 // must skip them.
 const Partial = ".partial-"
 
-// CreateFile writes a new file and never replaces one: fs.ErrExist is in the
-// error's tree if path exists. If several writers compete, one wins. The file
-// gets its name when it is complete, so that a killed writer leaves nothing:
+// CreateFile writes a new file and never replaces an existing one: fs.ErrExist is
+// in the error's tree if path exists. If several writers compete, one wins. The
+// file gets its name when it is complete, so that a killed writer leaves nothing:
 //
 //	open(dir, O_TMPFILE), write…, fsync, linkat(path), fsync(dir)
 //

@@ -1,6 +1,6 @@
-// Package durable is the only code of swarmdr that syncs, renames and locks
-// files. When its functions return, the result survives a power cut: data is
-// synced before the rename that makes it visible, and the directory after.
+// Package durable is the only code of swarmdr that syncs, renames and locks files. When its functions
+// return, the result survives a power failure: data is synced before the rename that makes it visible,
+// and the directory after.
 package durable
 
 import (
@@ -76,7 +76,8 @@ func Rename(from, to string) error {
 	return SyncDir(filepath.Dir(to))
 }
 
-// MoveEntries moves entries of the directory from into the directory to, and replaces none.
+// MoveEntries moves entries of the directory from into the directory to without replacing existing
+// entries.
 func MoveEntries(from, to string, names []string) error {
 	for _, name := range names {
 		if err := renameNoReplace(filepath.Join(from, name), filepath.Join(to, name)); err != nil {
@@ -86,8 +87,8 @@ func MoveEntries(from, to string, names []string) error {
 	return errors.Join(SyncDir(to), SyncDir(from))
 }
 
-// SyncFileSystem makes everything on the file system of dir durable. Unlike SyncTree, it opens no
-// file below dir, where there may be millions, and pipes.
+// SyncFileSystem makes everything on the file system of dir durable. Unlike SyncTree, it opens no file
+// below dir, which may contain millions of files, and named pipes.
 func SyncFileSystem(dir string) error {
 	f, err := os.Open(dir)
 	if err != nil {
@@ -100,7 +101,7 @@ func SyncFileSystem(dir string) error {
 	return nil
 }
 
-// RemoveFile removes a file, never a directory. A missing one is not an error.
+// RemoveFile removes a file, never a directory. A missing file is not an error.
 func RemoveFile(path string) error {
 	if err := unix.Unlink(path); err != nil {
 		return ignoreMissing(&fs.PathError{Op: "remove", Path: path, Err: err})
@@ -108,7 +109,7 @@ func RemoveFile(path string) error {
 	return SyncDir(filepath.Dir(path))
 }
 
-// Remove removes a file or a whole directory. A missing one is not an error.
+// Remove removes a file or a whole directory. A missing path is not an error.
 func Remove(path string) error {
 	if err := os.RemoveAll(path); err != nil {
 		return err

@@ -196,7 +196,7 @@ func TestExchange(t *testing.T) {
 		t.Errorf("rename over a directory: %v", err)
 	}
 	if err := durable.Exchange(a, filepath.Join(b, "was")); err == nil {
-		t.Error("exchange across directories went through")
+		t.Error("exchange across directories succeeded")
 	}
 	if err := durable.Rename(a, filepath.Join(dir, "c")); err != nil {
 		t.Error(err)

@@ -1,6 +1,7 @@
 package durable
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -23,13 +24,13 @@ func TestCanExchange(t *testing.T) {
 	if err != nil || len(entries) != 1 {
 		t.Errorf("left %v, %v", entries, err)
 	}
-	if err := CanExchange("/proc"); err == nil || !strings.Contains(err.Error(), "/proc is a mount point") {
+	if err := CanExchange("/proc"); !errors.Is(err, errMountPoint) || !strings.Contains(err.Error(), "/proc") {
 		t.Errorf("a mount point: %v", err)
 	}
 }
 
-// A directory that is mounted over itself has the same device as its parent. So
-// has one of an overlay's lower layer.
+// A directory that is mounted over itself has the same device as its parent. So does a directory in an
+// overlay's lower layer.
 func TestCheckRenamable(t *testing.T) {
 	root := t.TempDir()
 	path := func(name string) string { return filepath.Join(root, name) }
@@ -43,16 +44,16 @@ func TestCheckRenamable(t *testing.T) {
 	}
 	mount(path("bound"), path("bound"), "", unix.MS_BIND, "")
 	mount("overlay", path("merged"), "overlay", 0, "lowerdir="+path("lower")+",upperdir="+path("upper")+",workdir="+path("work"))
-	for dir, why := range map[string]string{
-		"plain": "", "missing": "", "merged/own": "",
-		"bound": "is a mount point", "merged/swarm": "lower layer",
+	for dir, want := range map[string]error{
+		"plain": nil, "missing": nil, "merged/own": nil,
+		"bound": errMountPoint, "merged/swarm": errLowerLayer,
 	} {
 		err := CheckRenamable(path(dir))
-		if (err == nil) != (why == "") || err != nil && !strings.Contains(err.Error(), why) {
+		if !errors.Is(err, want) {
 			t.Errorf("%s: %v", dir, err)
 		}
 		renamed := os.Rename(path(dir), path(dir)+".other")
-		if why != "" && renamed == nil {
+		if want != nil && renamed == nil {
 			t.Errorf("%s can be renamed", dir)
 		}
 	}

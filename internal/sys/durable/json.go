@@ -9,8 +9,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
-// MaxState is the size of the largest state file that is read, in bytes. The journal of a recovery
-// grows with the swarm.
+// MaxState is the maximum size of a state file, in bytes. The journal of a recovery grows with the
+// swarm.
 const MaxState = 64 << 20
 
 // ReadJSON reads a state file. It returns nil and no error if the file does not exist. The

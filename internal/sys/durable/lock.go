@@ -15,10 +15,9 @@ import (
 // ErrLocked is returned by Lock when another process holds the lock.
 var ErrLocked = errors.New("locked by another process")
 
-// Lock takes an advisory lock on path and creates the file if needed. If another
-// process holds the lock, it waits until ctx is done. The kernel releases the
-// lock when the process ends. Never remove the file: two processes could then
-// hold the lock.
+// Lock takes an advisory lock on path and creates the file if needed. If another process holds the
+// lock, it waits until ctx is done. The kernel releases the lock when the process exits. Never remove
+// the file: two processes could then hold the lock.
 func Lock(ctx context.Context, path string) (unlock func() error, err error) {
 	f, err := LockFile(ctx, path)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 )
 
-// CreateSecret creates a file that only its owner can read. It never overwrites one.
+// CreateSecret creates a file that only its owner can read. It never overwrites an existing file.
 func CreateSecret(path string, data []byte) error {
 	return ExplainExists(path, CreateFile(path, 0o600, func(w io.Writer) error {
 		_, err := w.Write(data)
@@ -17,7 +17,7 @@ func CreateSecret(path string, data []byte) error {
 	}))
 }
 
-// ExplainExists replaces fs.ErrExist by a message for the operator who named the path.
+// ExplainExists replaces fs.ErrExist with a message for the operator who named the path.
 func ExplainExists(path string, err error) error {
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s exists and is not overwritten", path)

@@ -12,10 +12,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// CreateDir creates a new directory, complete or not at all, and never replaces
-// one: fs.ErrExist is in the error's tree if path exists. fill gets an empty
-// directory beside it (0700), which is then synced and renamed. If the writer is
-// killed, that directory stays; the next call for the same path removes it.
+// CreateDir atomically creates a new directory, and never replaces an existing one: fs.ErrExist is in
+// the error's tree if path exists. fill gets an empty directory beside it (0700), which is then synced
+// and renamed. If the writer is killed, that directory stays; the next call for the same path removes
+// it.
 func CreateDir(path string, fill func(dir string) error) (err error) {
 	path = filepath.Clean(path)
 	if _, err := os.Lstat(path); err == nil {
@@ -46,7 +46,7 @@ func CreateDir(path string, fill func(dir string) error) (err error) {
 	return SyncDir(filepath.Dir(path))
 }
 
-// RemovePartial removes what killed writers of the directory path left.
+// RemovePartial removes the partial directories that killed writers of path left behind.
 func RemovePartial(path string) error {
 	prefix := Partial + filepath.Base(path) + "-"
 	entries, err := os.ReadDir(filepath.Dir(path))
@@ -70,8 +70,8 @@ func RemovePartial(path string) error {
 	return nil
 }
 
-// alive can mistake another process for the writer. The partial directory then stays
-// until that process ends.
+// alive can mistake another process for the writer. The partial directory then stays until that
+// process exits.
 func alive(pid int) bool {
 	return !errors.Is(unix.Kill(pid, 0), unix.ESRCH)
 }

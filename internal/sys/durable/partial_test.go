@@ -45,17 +45,17 @@ func TestCreateDirRace(t *testing.T) {
 	wantNames(t, parent, "new")
 }
 
-// The next writer removes what a killed one left. It keeps the files of a
-// running writer, and others with similar names.
+// The next writer removes a killed writer's files. It keeps the files of a running writer, and others
+// with similar names.
 func TestCreateDirCleansUp(t *testing.T) {
 	parent := t.TempDir()
 	gone := exec.Command("true")
 	require.NoError(t, gone.Run())
 	stale := fmt.Sprintf("%snew-%d-1", durable.Partial, gone.Process.Pid)
-	living := fmt.Sprintf("%snew-%d-1", durable.Partial, os.Getpid())
-	for _, name := range []string{stale, living, durable.Partial + "new-x", durable.Partial + "other-1-1"} {
+	running := fmt.Sprintf("%snew-%d-1", durable.Partial, os.Getpid())
+	for _, name := range []string{stale, running, durable.Partial + "new-x", durable.Partial + "other-1-1"} {
 		require.NoError(t, os.MkdirAll(filepath.Join(parent, name, "deep"), 0o700))
 	}
 	require.NoError(t, durable.CreateDir(filepath.Join(parent, "new"), func(string) error { return nil }))
-	wantNames(t, parent, living, durable.Partial+"new-x", durable.Partial+"other-1-1", "new") // sorted
+	wantNames(t, parent, running, durable.Partial+"new-x", durable.Partial+"other-1-1", "new") // sorted
 }

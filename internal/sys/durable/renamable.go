@@ -12,9 +12,13 @@ import (
 	"github.com/moby/sys/mountinfo"
 )
 
-// CheckRenamable says why a directory cannot be renamed or replaced. It returns
-// nil if nothing prevents that, or the directory does not exist. It writes
-// nothing.
+var (
+	errMountPoint = errors.New("is a mount point")
+	errLowerLayer = errors.New("is in a lower layer of the overlay")
+)
+
+// CheckRenamable reports why a directory cannot be renamed or replaced. It returns nil if nothing
+// prevents that, or the directory does not exist. It writes nothing.
 func CheckRenamable(dir string) error {
 	dir, err := filepath.EvalSymlinks(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -28,7 +32,7 @@ func CheckRenamable(dir string) error {
 		return fmt.Errorf("check whether %s is a mount point: %w", dir, err)
 	}
 	if mounted {
-		return fmt.Errorf("%s is a mount point", dir)
+		return fmt.Errorf("%s %w", dir, errMountPoint)
 	}
 	return checkLowerLayer(dir)
 }
@@ -62,7 +66,7 @@ func checkLowerLayer(dir string) error {
 		}
 		for layer := range strings.SplitSeq(layers, ":") {
 			if _, err := os.Stat(filepath.Join(layer, at.Root, below)); layer != "" && err == nil {
-				return fmt.Errorf("%s is in a lower layer of the overlay at %s", dir, at.Mountpoint)
+				return fmt.Errorf("%s %w at %s", dir, errLowerLayer, at.Mountpoint)
 			}
 		}
 	}

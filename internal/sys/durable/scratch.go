@@ -9,10 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Scratch opens a file in dir without a name. The kernel frees it when the
-// process ends in any way, so that no plaintext is left. On a file system
-// without O_TMPFILE (NFS, SMB, FUSE), it creates the file and unlinks it at
-// once.
+// Scratch opens an unnamed file in dir. The kernel frees it when the process exits or is killed, so
+// that no plaintext is left. On a file system without O_TMPFILE (NFS, SMB, FUSE), it creates the file
+// and unlinks it immediately.
 func Scratch(dir string) (*os.File, error) {
 	f, err := unnamed(dir)
 	if errors.Is(err, errNoUnnamed) {
@@ -37,8 +36,7 @@ func unlinked(dir string) (*os.File, error) {
 
 var errNoUnnamed = errors.New("no O_TMPFILE on this file system")
 
-// unnamed opens a file without a name. Kernels that do not know O_TMPFILE return
-// EISDIR (open(2)).
+// unnamed opens a file without a name. Kernels that do not support O_TMPFILE return EISDIR (open(2)).
 func unnamed(dir string) (*os.File, error) {
 	fd, err := unix.Open(dir, unix.O_TMPFILE|unix.O_RDWR|unix.O_CLOEXEC, 0o600)
 	if errors.Is(err, unix.EOPNOTSUPP) || errors.Is(err, unix.EISDIR) {
@@ -50,8 +48,7 @@ func unnamed(dir string) (*os.File, error) {
 	return os.NewFile(uintptr(fd), filepath.Join(dir, "(unnamed)")), nil
 }
 
-// Free returns the space in the file system of dir that this user can fill, in
-// bytes.
+// Free returns the space in the file system of dir that is available to this user, in bytes.
 func Free(dir string) (uint64, error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(dir, &st); err != nil {

@@ -1,6 +1,6 @@
-// Package gossip has the waits and retries with which a cold backup and a recovery repair a
-// dockerd that runs without overlay networks. Its gossip port then stays closed until the next
-// restart. That can follow an unlock, above all on a busy host (seen on Docker 20.10.24).
+// Package gossip has the waits and retries with which a cold backup and a recovery repair a dockerd
+// that runs without overlay networks. Its gossip port then stays closed until the next restart. That
+// can follow an unlock, especially on a busy host (seen on Docker 20.10.24).
 package gossip
 
 import (
@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// openTimeout is the wait for the port of an engine that is up. It opens within a second.
+	// openTimeout is how long to wait for the gossip port of a running dockerd. The port normally
+	// opens within a second.
 	openTimeout = 30 * time.Second
 	interval    = 250 * time.Millisecond
 )
@@ -37,7 +38,7 @@ func Repair(ctx context.Context, maxRestarts int, open func(context.Context) boo
 	return nil
 }
 
-// awaitOpen does not pass its timeout to open, which might take an interrupted check for success.
+// awaitOpen does not pass its timeout to open, which might mistake an interrupted check for success.
 func awaitOpen(ctx context.Context, open func(context.Context) bool) bool {
 	limited, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()

@@ -8,7 +8,7 @@ func TestNameOrID(t *testing.T) {
 	}
 	for name, count := range map[string]int{"ubuntu": 2, "": 1, "m1;reboot": 1, "m1 m2": 1, "m1,m2": 1, "$(id)": 1, "a=b": 1, "--accept-loss": 1} {
 		if got := NameOrID(name, "id", count); got != "id" {
-			t.Errorf("%q stands in a command", got)
+			t.Errorf("%q appears in a command", got)
 		}
 	}
 }

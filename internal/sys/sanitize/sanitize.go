@@ -17,7 +17,7 @@ func Text(text string) string {
 		return text
 	}
 	var b strings.Builder
-	for _, r := range text { // what is no UTF-8 becomes U+FFFD
+	for _, r := range text { // invalid UTF-8 becomes U+FFFD
 		write(&b, r)
 	}
 	return b.String()
@@ -38,10 +38,10 @@ func write(b *strings.Builder, r rune) {
 type Writer struct {
 	to      io.Writer
 	allowed [][]byte
-	cut     []byte // the begin of a character or a sequence whose rest is to come
+	cut     []byte // an incomplete character or sequence from the previous write
 }
 
-// NewWriter allows these control sequences.
+// NewWriter returns a Writer that allows these control sequences.
 func NewWriter(to io.Writer, allowed ...string) *Writer {
 	w := &Writer{to: to}
 	for _, sequence := range allowed {
@@ -98,9 +98,9 @@ func (w *Writer) sequence(text []byte) int {
 	return 0
 }
 
-// NameOrID returns the word for a node in a command that a person will copy. count is the
-// number of nodes with that host name. It returns the id if the name is shared, or if a
-// shell or a flag would take it for more than a name: a node chooses its own.
+// NameOrID returns the argument for a node in a command that the user will copy. count is the number
+// of nodes with that host name. It returns id if the name is ambiguous, or has a special meaning to a
+// shell or a flag parser. Nodes choose their own names.
 func NameOrID(name, id string, count int) string {
 	const safe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 	if count > 1 || name == "" || name[0] == '-' || strings.Trim(name, safe) != "" {

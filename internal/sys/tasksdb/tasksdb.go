@@ -1,8 +1,8 @@
-// Package tasksdb checks worker/tasks.db, the bbolt file in which dockerd caches the tasks of
-// its node. dockerd crashes on a damaged file, and creates a new one if there is none.
+// Package tasksdb checks worker/tasks.db, the bbolt file in which dockerd caches the tasks of its
+// node. dockerd crashes on a damaged file, and creates a new one if there is none.
 //
-// The package reads the pages itself, because bbolt waits for dockerd's lock and panics on
-// damage. The format is that of go.etcd.io/bbolt/internal/common.
+// The package reads the pages itself, because bbolt waits for dockerd's lock and panics on damage. The
+// format is defined in go.etcd.io/bbolt/internal/common.
 package tasksdb
 
 import (
@@ -26,7 +26,7 @@ const MaxSize = 256 << 20
 // MaxCopySize is the size above which backups and recoveries leave the file out.
 const MaxCopySize = 32 << 20
 
-// IsBulky reports whether a file in a swarm directory is a tasks.db that is not worth a copy.
+// IsBulky reports whether a file in a swarm directory is a tasks.db that is too large to copy.
 func IsBulky(name string, d fs.DirEntry) bool {
 	if name != File {
 		return false
@@ -38,7 +38,7 @@ func IsBulky(name string, d fs.DirEntry) bool {
 // State is the result of Check. It is zero if there is no file.
 type State struct {
 	Size int64
-	// Damage says what is wrong with the file. It is empty if no damage was found.
+	// Damage describes what is wrong with the file. It is empty if no damage was found.
 	Damage string
 }
 

@@ -20,7 +20,7 @@ func WriteJSON(w io.Writer, v any) error {
 	return enc.Encode(v)
 }
 
-// WriteYAML prints as YAML what WriteJSON prints as JSON.
+// WriteYAML prints the same data as WriteJSON, as YAML.
 func WriteYAML(w io.Writer, v any) error {
 	text, err := json.Marshal(v)
 	if err != nil {

@@ -12,8 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-// TestYAMLIsTheSameTree reads back what was written: text that looks like
-// something else in YAML stays text.
+// In a round trip, a string that looks like another YAML type stays a string.
 func TestYAMLIsTheSameTree(t *testing.T) {
 	want := map[string]any{
 		"words": []any{
@@ -38,7 +37,7 @@ func TestYAMLIsTheSameTree(t *testing.T) {
 	}
 }
 
-// TestYAMLKeepsTheOrder of the fields.
+// The order of the fields is preserved.
 func TestYAMLKeepsTheOrder(t *testing.T) {
 	var out bytes.Buffer
 	if err := JSONToYAML(&out, []byte(`{"id":"x","spec":{"name":"web","labels":{"b":"1","a":"2"}},"list":[{"z":1,"y":2}]}`)); err != nil {
@@ -49,7 +48,7 @@ func TestYAMLKeepsTheOrder(t *testing.T) {
 		t.Errorf("got\n%s", &out)
 	}
 	if err := JSONToYAML(&out, []byte(`{"id":`)); err == nil {
-		t.Error("half a value was taken")
+		t.Error("half a value was accepted")
 	}
 }
 

@@ -30,7 +30,7 @@ type errorReport struct {
 	Error string `json:"error"`
 }
 
-// NewErrorFile passes a new ErrorFile to cmd, which has not started yet. Close it after cmd ends.
+// NewErrorFile passes a new ErrorFile to cmd, which has not started yet. Close it after cmd exits.
 func NewErrorFile(cmd *exec.Cmd) (ErrorFile, error) {
 	fd, err := unix.MemfdCreate("error", unix.MFD_CLOEXEC)
 	if err != nil {
@@ -74,9 +74,8 @@ func (s *Streams) OpenErrorFile() {
 	_ = debug.SetCrashOutput(s.errorFile, debug.CrashOptions{})
 }
 
-// ErrorFileEnv returns the environment with which another process, such as a systemd unit,
-// reports its error in place of this one. That process must be privileged to open this one's
-// descriptors.
+// ErrorFileEnv returns the environment with which another process, such as a systemd unit, reports its
+// error in place of this one. That process must be privileged to open this process's descriptors.
 func (s *Streams) ErrorFileEnv() []string {
 	if s.errorFile == nil {
 		return nil
@@ -88,6 +87,6 @@ func (s *Streams) ErrorFileEnv() []string {
 func (s *Streams) ReportError(err error) {
 	if s.errorFile != nil {
 		text := err.Error()
-		_ = json.NewEncoder(s.errorFile).Encode(errorReport{text[:min(len(text), maxErrorBytes/8)]}) // JSON needs up to 6 bytes for one
+		_ = json.NewEncoder(s.errorFile).Encode(errorReport{text[:min(len(text), maxErrorBytes/8)]}) // JSON escapes one byte to as many as 6
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/term"
 )
 
-// Screen describes the terminal that shows the answer. The zero value is a pipe
-// or a file: its text is neither wrapped nor coloured.
+// Screen describes the terminal that shows the output. The zero value is a pipe or a file: its text is
+// neither wrapped nor coloured.
 type Screen struct {
 	Columns int
 	Colour  bool
@@ -27,7 +27,7 @@ func screenOf(out *os.File) Screen {
 // Style is a parameter of the control sequence that sets it (ECMA-48, SGR).
 type Style string
 
-// The styles of an answer. Colour repeats what the text says, and never adds to it.
+// The output styles. Colour only emphasizes the text, and never adds information.
 const (
 	Plain   Style = ""
 	Bad     Style = "31" // red
@@ -38,7 +38,7 @@ const (
 
 func (s Style) sequence() string { return "\x1b[" + string(s) + "m" }
 
-// sequences are all that Paint writes.
+// sequences returns all control sequences that Paint writes.
 func sequences() []string {
 	var all []string
 	for _, s := range []Style{Plain, Bad, Good, Warning, Faint} {
@@ -55,7 +55,7 @@ func (c Screen) Paint(s Style, text string) string {
 	return s.sequence() + text + Plain.sequence()
 }
 
-// Fit wraps the lines of a verdict between words and colours what is bad.
+// Fit wraps the lines of a verdict between words and highlights problems.
 func (c Screen) Fit(text string) string {
 	if c.Columns == 0 {
 		return text
@@ -79,8 +79,8 @@ func (c Screen) FitLine(line string) []string {
 	return parts
 }
 
-// styleOf knows how the lines of quorum.Verdict.Describe begin. The line of a
-// manager has three fields or four.
+// styleOf depends on the line prefixes of quorum.Verdict.Describe. The line of a manager has three or
+// four fields.
 func styleOf(line string) Style {
 	for _, begin := range []struct {
 		with string

@@ -1,7 +1,7 @@
-// Package terminal writes the answers of commands: to streams, fitted to the
-// screen of a person, as tables, JSON or YAML.
+// Package terminal writes the output of commands as text fitted to the screen,
+// tables, JSON or YAML.
 //
-// A command gets its Streams from main, writes its answer to Out and everything
+// A command gets its Streams from main, writes its result to Out and everything
 // else to Err:
 //
 //	t := terminal.NewTable(s.Out, "KIND", "OBJECTS")
@@ -21,9 +21,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
-// Streams are the three streams of a run. The answer goes to Out, everything
-// else to Err. Terminal is true if a person watches Err; Screen describes the
-// terminal behind Out.
+// Streams are the three streams of a run. The result goes to Out, everything else to Err. Terminal is
+// true if Err is a terminal; Screen describes the terminal behind Out.
 type Streams struct {
 	In       io.Reader
 	Out, Err io.Writer
@@ -45,8 +44,8 @@ func Standard() *Streams {
 	}
 }
 
-// Safe returns streams that escape control characters, since names and errors may
-// come from others. A pipe or a file gets the answer unchanged: it may be binary.
+// Safe returns streams that escape control characters, since names and errors may be untrusted. A pipe
+// or a file gets the output unchanged: it may be binary.
 func (s *Streams) Safe() *Streams {
 	safe := *s
 	safe.Err = sanitize.NewWriter(s.Err)
@@ -56,14 +55,13 @@ func (s *Streams) Safe() *Streams {
 	return &safe
 }
 
-// Quiet returns streams that drop answers and progress, and keep warnings and
-// errors.
+// Quiet returns streams that drop results and progress, and keep warnings and errors.
 func (s *Streams) Quiet() *Streams {
 	return &Streams{In: s.In, Out: io.Discard, Err: s.Err}
 }
 
-// Progress returns a function that prints a step with the time since the start
-// to a person, and reports it to s.Steps otherwise.
+// Progress returns a function that prints a step with the elapsed time on a terminal, and reports it
+// to s.Steps otherwise.
 func (s *Streams) Progress() func(step string) {
 	if !s.Terminal {
 		return s.Steps.Report
@@ -74,13 +72,13 @@ func (s *Streams) Progress() func(step string) {
 	}
 }
 
-// IsInteractive reports whether a person can be asked.
+// IsInteractive reports whether the user can be prompted.
 func (s *Streams) IsInteractive() bool {
 	in, ok := s.In.(*os.File)
 	return ok && s.Terminal && term.IsTerminal(int(in.Fd()))
 }
 
-// OutIsTerminal reports whether the answer goes to a terminal.
+// OutIsTerminal reports whether Out is a terminal.
 func (s *Streams) OutIsTerminal() bool {
 	f := File(s.Out)
 	return f != nil && term.IsTerminal(int(f.Fd()))
@@ -95,7 +93,7 @@ func File(w io.Writer) *os.File {
 	return f
 }
 
-// AskSecret reads a line without showing it. Call it only if IsInteractive.
+// AskSecret reads a line without echoing it. Call it only if IsInteractive.
 func (s *Streams) AskSecret(prompt string) ([]byte, error) {
 	fmt.Fprintf(s.Err, "%s: ", prompt)
 	defer fmt.Fprintln(s.Err)

@@ -25,15 +25,15 @@ func (s *Streams) CanWatch() bool {
 
 // Control sequences of the VT100, and xterm's alternate screen, which other terminals ignore.
 const (
-	alternateScreen = "\x1b[?1049h\x1b[?25l" // and no cursor
+	alternateScreen = "\x1b[?1049h\x1b[?25l" // also hides the cursor
 	normalScreen    = "\x1b[?25h\x1b[?1049l"
 	topLeft         = "\x1b[H"
 	restOfLine      = "\x1b[K"
 	restOfScreen    = "\x1b[J"
 )
 
-// Watch draws the text of render after each interval, until ctx ends or the user quits. Each
-// frame overwrites the last one, so that nothing flickers. CanWatch must be true.
+// Watch draws the text of render after each interval, until ctx is done or the user quits. Each frame
+// overwrites the last one, so that nothing flickers. CanWatch must be true.
 func (s *Streams) Watch(ctx context.Context, interval time.Duration, render func(context.Context) string) (err error) {
 	in, out := s.In.(*os.File), File(s.Out) // s.Out would escape the control sequences
 	before, err := term.MakeRaw(int(in.Fd()))
@@ -60,7 +60,7 @@ func (s *Streams) Watch(ctx context.Context, interval time.Duration, render func
 	return nil
 }
 
-// Control-C and Control-D as a raw terminal gives them.
+// Control-C and Control-D as read in raw mode.
 const (
 	controlC = 3
 	controlD = 4

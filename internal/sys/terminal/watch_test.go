@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// What is drawn fits, and no line is lost without a word.
+// The frame fits the screen, and omitted lines are reported.
 func TestFrameFits(t *testing.T) {
 	long := "  ! " + strings.Repeat("word ", 40)
 	text := "head\n" + strings.Repeat(long+"\n", 30)

@@ -8,7 +8,7 @@ import (
 	"os"
 )
 
-// MaxSize is the size of the largest file that is read, in bytes.
+// MaxSize is the maximum file size, in bytes.
 const MaxSize = 1 << 20
 
 // ErrTooLarge is in the tree of the error for a file above its limit.

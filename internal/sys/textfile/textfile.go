@@ -26,13 +26,13 @@ func Normalize(data []byte) []byte {
 	}
 	data = bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n"))
 	data = bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
-	// Files that were joined with cat have a mark at the start of each part.
+	// Files that were joined with cat have a byte-order mark at the start of each part.
 	data = bytes.ReplaceAll(data, []byte("\n"+byteOrderMark), []byte("\n"))
 	return bytes.TrimPrefix(data, []byte(byteOrderMark))
 }
 
-// Decode is Normalize for files whose values may be any text. It does not guess among
-// Latin-1 and its kin: such a file is an *EncodingError.
+// Decode is Normalize for files whose values may be any text. It does not guess among Latin-1 and
+// similar encodings: such a file is an *EncodingError.
 func Decode(data []byte) ([]byte, error) {
 	text, number := Normalize(data), 0
 	for line := range bytes.Lines(text) {
@@ -57,7 +57,7 @@ func Lines(file []byte) iter.Seq2[int, string] {
 	}
 }
 
-// EncodingError names the first line that is not UTF-8. It quotes nothing of the file.
+// EncodingError names the first line that is not UTF-8. It does not quote the file.
 type EncodingError struct {
 	Line int // from 1
 }
@@ -66,7 +66,7 @@ func (e *EncodingError) Error() string {
 	return fmt.Sprintf("line %d: a character is not UTF-8, perhaps an umlaut in Latin-1: save the file as UTF-8", e.Line)
 }
 
-// utf16Order returns nil if data is not UTF-16. Without a mark, it goes by the zero bytes
+// utf16Order returns nil if data is not UTF-16. Without a byte-order mark, it relies on the zero bytes
 // of two ASCII characters at the start.
 func utf16Order(data []byte) binary.ByteOrder {
 	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {

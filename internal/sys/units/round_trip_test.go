@@ -18,7 +18,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// printer is a way to print a number. The text may deviate from it by a fixed step plus a share.
+// printer is a way to print a number. The text may deviate from it by a fixed step plus a relative
+// error.
 type printer[N ~int64] struct {
 	print func(N) string
 	step  N
@@ -45,7 +46,7 @@ var sizePrinters = map[string]printer[int64]{
 	"MiB":        {units.MiB[int64], 1<<20 - 1, 0},
 }
 
-// timePrinters have the precision of their text.
+// timePrinters lists each printer with its precision.
 var timePrinters = map[string]struct {
 	print     func(time.Time) string
 	precision time.Duration

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Time is for people, to the second: "2026-11-21 14:02:30 UTC".
+// Time is human-readable, to the second: "2026-11-21 14:02:30 UTC".
 func Time(t time.Time) string { return t.UTC().Format(time.DateTime) + " UTC" }
 
 // Timestamp is RFC 3339 in UTC, to the second: "2026-11-21T14:02:30Z".
@@ -49,7 +49,7 @@ var (
 	dockerAges = map[string]string{"less than a second": "0s", "about a minute": "1m", "about an hour": "1h"}
 )
 
-// ErrNotTime is returned by ParseTime for a text that has none of its forms.
+// ErrNotTime is returned by ParseTime for text in an unsupported format.
 var ErrNotTime = errors.New("is not a time")
 
 // ParseTime reads a time as swarmdr, Docker, systemd and date(1) print it, the usual forms of ISO 8601,
@@ -105,7 +105,7 @@ func parseLayouts(text string, zones []string, local *time.Location) (time.Time,
 	return time.Time{}, false
 }
 
-// inNamedZone knows only UTC and the abbreviations of the local zone, because others are ambiguous.
+// inNamedZone accepts only UTC and the abbreviations of the local zone, because others are ambiguous.
 func inNamedZone(text string, wall time.Time, name string, local *time.Location) (time.Time, error) {
 	if name == "UTC" || name == "GMT" {
 		return wall, nil

@@ -1,0 +1,6 @@
+package agekey
+
+var (
+	ErrPrivateKey         = errPrivateKey
+	ErrMalformedRecipient = errMalformedRecipient
+)
