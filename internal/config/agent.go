@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// Agent is the daemon that schedules, watches, serves and notifies.
+// Agent configures the daemon that runs schedules, monitors the swarm, serves its status and sends
+// notifications.
 type Agent struct {
 	// Listen is the HOST:PORT for the agents of other managers, which authenticate with the
 	// swarm's own certificates. Use the same port on all managers. The value "", with the
@@ -66,13 +67,13 @@ func isLoopback(addr string) bool {
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// Metrics says where metrics go besides the agent.
+// Metrics configures outputs for the metrics in addition to the agent's endpoint.
 type Metrics struct {
 	// Textfile is the file to write for the textfile collector of node_exporter.
 	Textfile string `yaml:"textfile" example:"/var/lib/prometheus/node-exporter/swarmdr.prom"`
 }
 
-// Drill says how recoveries are rehearsed.
+// Drill configures test recoveries.
 type Drill struct {
 	// IdentityFile holds the age identity that decrypts the snapshots. Use credential:NAME
 	// for a systemd credential.

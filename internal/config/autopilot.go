@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Autopilot replaces lost managers by spare workers.
+// Autopilot replaces lost managers with spare workers.
 type Autopilot struct {
 	// Mode is advise, which only reports what the autopilot would do, or act. With act, the
 	// autopilot may restart dockerd, and therefore the containers, on a spare that it is
@@ -37,7 +37,7 @@ func defaultAutopilot() Autopilot {
 // Enabled reports whether the autopilot runs.
 func (a Autopilot) Enabled() bool { return a.Managers != 0 }
 
-// Acts reports whether it may change anything.
+// Acts reports whether the autopilot may change anything.
 func (a Autopilot) Acts() bool { return a.Mode == modeAct }
 
 func (c *Config) checkAutopilot(addProblem func(field, text string)) {

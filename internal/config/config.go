@@ -38,8 +38,8 @@ type Config struct {
 	// a majority is available. Every manager needs an agent for this. Anyone who can boot
 	// these hosts then controls the swarm; see the threat model.
 	UnlockAtStart bool `yaml:"unlock_at_start" example:"true"`
-	// Stores each receive every backup. Commands that read use the first. Each store is a
-	// URL, or a map as below.
+	// Stores are the destinations of every backup. Commands that read use the first store. Each store
+	// is a URL, or a map as below.
 	Stores []Store `yaml:"stores"`
 	// Spool keeps snapshots on this machine until every store has them. It is used
 	// if a store is not a local directory.
@@ -86,8 +86,7 @@ type Config struct {
 	Drill Drill `yaml:"drill"`
 }
 
-// Engine holds the commands that stop and start the daemon; both empty means
-// systemd.
+// Engine holds the commands that stop and start dockerd; both empty means systemd.
 type Engine struct {
 	// Stop stops dockerd and returns once it has exited. It requires Start.
 	Stop []string `yaml:"stop" example:"[service, docker, stop]"`

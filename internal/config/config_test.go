@@ -67,13 +67,12 @@ func TestLoad(t *testing.T) {
 }
 
 func TestLoadMissing(t *testing.T) {
-	if _, err := config.Load(filepath.Join(t.TempDir(), "none")); !os.IsNotExist(err) && !strings.Contains(err.Error(), "no such file") {
+	if _, err := config.Load(filepath.Join(t.TempDir(), "none")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("got %v", err)
 	}
 }
 
-// TestProblems: all problems are told, in the order of the file, and those of the
-// checks with the line of their field.
+// All problems are reported in file order. A problem from a Check has the line of its field.
 func TestProblems(t *testing.T) {
 	text := "unlock_key_file: /k\nunlock_key_command: [k]\nschedules:\n- name: a\n  run: [x]\n  cron: |\n    x\nengine: {stop: [x]}\n"
 	check := func(c *config.Config, addProblem func(field, text string)) {
@@ -96,7 +95,7 @@ func TestProblems(t *testing.T) {
 	}
 }
 
-// TestNoSecretInErrors: a value that stands in the wrong place is not quoted.
+// Errors do not quote a misplaced value, which may be a secret.
 func TestNoSecretInErrors(t *testing.T) {
 	for _, text := range []string{
 		"notify: {urls: t0ken}\n", "notify: t0ken\n", "notify: {urls: [{a: t0ken}]}\n", "spool: t0ken\n",

@@ -10,8 +10,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// respell gives a keyword its usual case, and removes the quotes that templates put around
-// numbers and booleans.
+// respell gives a keyword its canonical case, and removes the quotes that templates put around numbers
+// and booleans.
 func respell(f field) {
 	n := f.node
 	if n.Kind != yaml.ScalarNode || isNull(n) {
@@ -34,7 +34,7 @@ func respell(f field) {
 	}
 }
 
-// keyword returns the usual spelling of a value of the named field.
+// keyword returns the canonical spelling of a value of the named field.
 func keyword(name, value string) string {
 	switch name {
 	case "stores.lock_mode", "stores.sse", "stores.checksum", "autopilot.mode", "notify.on":

@@ -1,4 +1,4 @@
 package config
 
-// CredentialIn lets a test name the place of the agent's credentials.
+// CredentialIn lets a test set the directory of the agent's credentials.
 var CredentialIn = credentialIn

@@ -20,8 +20,8 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "rewrite reference.yaml from the comments of the fields")
 
-// TestReference: reference.yaml is what the comments of the fields say, loads as
-// the defaults, and each of its examples loads.
+// TestReference checks that reference.yaml matches the field comments and loads as the defaults, and
+// that each example loads.
 func TestReference(t *testing.T) {
 	w := &writer{T: t, docs: fieldDocs(t)}
 	want := "# Every field of /etc/swarmdr/config.yaml. What is not in a comment is the default;\n# what is in one is an example.\n" +
@@ -33,7 +33,7 @@ func TestReference(t *testing.T) {
 		return
 	}
 	if config.Reference() != want {
-		t.Error("reference.yaml is not what the comments say: go test ./internal/config -run TestReference -rewrite")
+		t.Error("reference.yaml does not match the field comments: go test ./internal/config -run TestReference -rewrite")
 	}
 	c, err := load(t, config.Reference())
 	if err != nil {
@@ -54,7 +54,7 @@ func load(t *testing.T, text string, checks ...config.Check) (config.Config, err
 	return config.Load(path, checks...)
 }
 
-// fieldDocs are the comments of the fields, by TYPE.FIELD.
+// fieldDocs returns the comments of the fields, by TYPE.FIELD.
 func fieldDocs(t *testing.T) map[string]string {
 	docs := map[string]string{}
 	files, err := filepath.Glob("*.go")
@@ -102,7 +102,7 @@ func (w *writer) fields(t reflect.Type, defaults reflect.Value, indent string) s
 	return out.String()
 }
 
-// doc is the comment of a field, with the names of the file for those of Go.
+// doc returns a field's comment, with Go names replaced by YAML keys.
 func (w *writer) doc(t reflect.Type, f reflect.StructField, indent string) string {
 	text := strings.ReplaceAll(w.docs[t.Name()+"."+f.Name], "\n", " ")
 	if strings.TrimSpace(text) == "" {
@@ -135,7 +135,7 @@ func wrap(text, prefix string) string {
 	return out.String() + strings.TrimRight(line, " ") + "\n"
 }
 
-// field is a field with its default, or with its example in a comment.
+// field renders a field with its default, or with its example in a comment.
 func (w *writer) field(f reflect.StructField, value reflect.Value, indent string) string {
 	name, example := f.Tag.Get("yaml"), f.Tag.Get("example")
 	switch {
@@ -156,7 +156,7 @@ func (w *writer) field(f reflect.StructField, value reflect.Value, indent string
 	return indent + "# " + name + ": " + example + "\n"
 }
 
-// item is an example of an entry of a list, with all of its fields.
+// item renders an example list item with all of its fields.
 func (w *writer) item(t reflect.Type, indent string) string {
 	text, dash := "", indent+"- "
 	for f := range t.Fields() {
@@ -166,7 +166,7 @@ func (w *writer) item(t reflect.Type, indent string) string {
 	return text
 }
 
-// comment puts text into a comment behind the indent.
+// comment comments out text, after the indent.
 func comment(text, indent string) string {
 	var out strings.Builder
 	for line := range strings.Lines(text) {
@@ -175,7 +175,7 @@ func comment(text, indent string) string {
 	return out.String()
 }
 
-// plain is a default as a person writes it.
+// plain formats a default as a user would write it.
 func plain(t *testing.T, value reflect.Value) string {
 	switch v := value.Interface().(type) {
 	case config.Size:

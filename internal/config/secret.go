@@ -138,7 +138,7 @@ func readURLFile(file string) ([]string, error) {
 	return URLLines(text)
 }
 
-// limitedBuffer ends a command that prints more than a secret can be.
+// limitedBuffer stops a command whose output exceeds the maximum size of a secret.
 type limitedBuffer struct{ text []byte }
 
 func (s *limitedBuffer) Write(p []byte) (int, error) {

@@ -16,7 +16,7 @@ type Shipping struct {
 	Keep Duration `yaml:"keep" example:"30d"`
 }
 
-// ShippingRange says in words what ValidEvery accepts.
+// ShippingRange describes the range that ValidEvery accepts.
 const ShippingRange = "100ms to 1h"
 
 // ValidEvery reports whether the log can be shipped at that interval.

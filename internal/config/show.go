@@ -22,7 +22,7 @@ type Setting struct {
 	Value any `json:"value"`
 	// Unit is seconds, bytes, bytes per second, or empty.
 	Unit string `json:"unit,omitempty"`
-	// Text is the value for a person.
+	// Text is the human-readable value.
 	Text string `json:"text"`
 	// Source is file, default, or an environment variable such as $DOCKER_HOST.
 	Source string `json:"source"`
@@ -66,7 +66,7 @@ func withDefaults(c Config) Config {
 	return c
 }
 
-// whenEmpty says what an empty field means, where that is more than "not set".
+// whenEmpty describes what an empty field means, where that is more than "not set".
 var whenEmpty = map[string]string{
 	"swarm_dir": "not set: below dockerd's data root", "trusted_signers": "not set: signatures are not checked",
 	"stores.lock_for": "not set: nothing is locked", "stores.upload_limit": "no limit", "stores.download_limit": "no limit",

@@ -9,7 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
-// A disk, or a file of zeros, is read no further than a file of people's can reach.
+// A disk or a huge file of zeros is read only up to the size limit for text files.
 func TestTooLarge(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "large")
 	f, err := os.Create(path)

@@ -10,8 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
-// Store is a place for snapshots. In the file it is a URL, or a map with a URL and
-// options.
+// Store is a destination for snapshots. In the file it is a URL, or a map with a URL and options.
 type Store struct {
 	// URL is file:///DIRECTORY, s3://BUCKET/PREFIX or https://HOST/BUCKET/PREFIX. The
 	// fields below apply only to buckets.
@@ -85,7 +84,7 @@ type Spool struct {
 	Max Size `yaml:"max"`
 }
 
-// Retention says how many snapshots to keep for each manager.
+// Retention sets how many snapshots to keep for each manager.
 type Retention struct {
 	// Last keeps this many of the newest snapshots.
 	Last int `yaml:"last" example:"12"`
@@ -104,7 +103,7 @@ type Retention struct {
 	Within Duration `yaml:"within" example:"36h"`
 }
 
-// maxQuantity limits the length of a size or a duration, because the time to parse one grows faster than that.
+// maxQuantity limits the length of a size or a duration, because parsing takes more than linear time.
 const maxQuantity = 200
 
 // Size is a number of bytes. See units.ParseSize for its forms in the file.

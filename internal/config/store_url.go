@@ -35,7 +35,7 @@ func (s Store) Location() string {
 var defaultPorts = map[string]string{"http": ":80", "https": ":443"}
 
 // CleanURL returns one spelling for all URLs that differ only in slashes, dot segments, escapes, a
-// default port, or the case of scheme and host. It does not change a URL that no store can have.
+// default port, or the case of scheme and host. It does not change an invalid store URL.
 func CleanURL(raw string) string {
 	u, err := url.Parse(raw)
 	if err != nil || u.Scheme == "" || u.Opaque != "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {

@@ -24,10 +24,10 @@ const tooDeep = "the file is nested too deeply, or an alias contains itself"
 
 // Tree is the YAML of a configuration file. Both documents are zero nodes for an empty file.
 type Tree struct {
-	// Written is the document as the file has it.
+	// Written is the document as written in the file.
 	Written *yaml.Node
-	// Plain is a copy without aliases and merge keys, and with the usual spelling of keywords, numbers
-	// and booleans. It shares no nodes, so an edit changes one field only.
+	// Plain is a copy without aliases and merge keys, and with the canonical spelling of keywords,
+	// numbers and booleans. It shares no nodes, so an edit changes one field only.
 	Plain *yaml.Node
 
 	lines [][]byte
@@ -66,12 +66,12 @@ func parseTree(data []byte) (Tree, []Problem) {
 	return t, e.problems
 }
 
-// expander copies a tree within the limits. The YAML library has none that suffice: it compares
+// expander copies a tree within the limits. The YAML library has insufficient limits: it compares
 // every pair of keys, and reports each pair that is equal.
 type expander struct {
 	nodes, bytes int
 	problems     []Problem
-	limit        *Problem // the limit that ended the copy
+	limit        *Problem // the limit that was exceeded
 }
 
 // expand copies n, which is the value of key.
@@ -113,7 +113,7 @@ func (e *expander) fields(n *yaml.Node, parent string, depth int) (content []*ya
 	firstLine, count := map[string]int{}, map[string]int{}
 	for pair := range slices.Chunk(n.Content, 2) {
 		key := e.expand(pair[0], "", depth+1)
-		// Tools of YAML 1.1, such as Ansible, read the word on as a boolean and write it back as true.
+		// YAML 1.1 tools, such as Ansible, read the word on as a boolean and write it back as true.
 		if parent == "notify" && (key.Value == "true" || key.Value == "True") {
 			key.Value, key.Tag, key.Style = "on", "!!str", 0
 		}
@@ -128,8 +128,8 @@ func (e *expander) fields(n *yaml.Node, parent string, depth int) (content []*ya
 	return content
 }
 
-// merge replaces the key << by the fields that it names. The mapping's own fields take precedence,
-// then those of earlier sources: https://yaml.org/type/merge.html.
+// merge replaces the key << with the fields that it names. The mapping's own fields take precedence,
+// then the fields of earlier sources: https://yaml.org/type/merge.html.
 func (e *expander) merge(content []*yaml.Node) []*yaml.Node {
 	at, has := -1, map[string]bool{}
 	for i := 0; i < len(content); i += 2 {

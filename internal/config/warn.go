@@ -16,8 +16,8 @@ const Intended = "# intended"
 
 var intendedComment = regexp.MustCompile(`\s#\s*intended\s*(:.*)?$`)
 
-// Warnings returns the settings of a valid file that have no effect or a doubtful meaning, and
-// what checks report. It returns none for a file that cannot be decoded. No warning quotes a
+// Warnings returns the settings of a valid file that have no effect or are probably mistakes, and the
+// problems that checks report. It returns none for a file that cannot be decoded. No warning quotes a
 // value that may be secret.
 func Warnings(path string, data []byte, checks ...Check) []Problem {
 	c, tree, problems := decode(data)
@@ -50,16 +50,16 @@ func (r *reviewer) has(path string) bool { return r.written[path].node != nil }
 
 func (r *reviewer) hasWarning(path string) bool { return r.written[path].warned }
 
-// warnIf warns of a field if it is in the file, and has no warning yet.
-func (r *reviewer) warnIf(doubtful bool, path, text string) {
-	if f := r.written[path]; doubtful && f.node != nil && !f.warned {
+// warnIf warns about a field if it is in the file and has no warning yet.
+func (r *reviewer) warnIf(condition bool, path, text string) {
+	if f := r.written[path]; condition && f.node != nil && !f.warned {
 		r.warnings = append(r.warnings, Problem{Line: f.line, Field: path, Text: text})
 		f.warned = true
 		r.written[path] = f
 	}
 }
 
-// reviewField looks at how one value is written.
+// reviewField checks how one value is written.
 func (r *reviewer) reviewField(f field) {
 	if isNull(f.node) {
 		r.reviewEmpty(f)
@@ -73,7 +73,7 @@ func (r *reviewer) reviewField(f field) {
 		r.warnIf(len(tag) > 1, f.path, fmt.Sprintf("swarmdr ignores the tag %.30s and uses the text after it. Write the value itself.", tag))
 	}
 	if f.node.Kind == yaml.ScalarNode {
-		text := doubtOf(f)
+		text := scalarWarning(f)
 		r.warnIf(text != "", f.path, text)
 	}
 }
@@ -89,7 +89,7 @@ func (r *reviewer) reviewEmpty(f field) {
 	r.warnings = append(r.warnings, Problem{Line: f.line, Field: f.path, Text: text})
 }
 
-// removeEmptyItems does what the decoder does, so that the indexes are those of the Config.
+// removeEmptyItems drops empty list items like the decoder, so that the indexes match the Config.
 func (r *reviewer) removeEmptyItems(f field) {
 	f.node.Content = slices.DeleteFunc(f.node.Content, func(item *yaml.Node) bool {
 		if isNull(item) {
@@ -99,30 +99,30 @@ func (r *reviewer) removeEmptyItems(f field) {
 	})
 }
 
-// doubtOf returns the warning for a scalar, or "".
-func doubtOf(f field) string {
+// scalarWarning returns the warning for a scalar, or "".
+func scalarWarning(f field) string {
 	switch f.typ {
 	case reflect.TypeFor[int]():
-		return doubtOfCount(f.node)
+		return countWarning(f.node)
 	case reflect.TypeFor[Duration]():
-		return doubtOfDuration(f)
+		return durationWarning(f)
 	case reflect.TypeFor[Size]():
 		if n, err := strconv.Atoi(f.node.Value); err == nil && n > 0 && n < 64<<10 {
 			return fmt.Sprintf("%d has no unit, so it counts bytes. Write the unit, such as %[1]dMiB, or %[1]dB for bytes.", n)
 		}
 		return ""
 	}
-	return doubtOfText(f)
+	return textWarning(f)
 }
 
-func doubtOfCount(n *yaml.Node) string {
+func countWarning(n *yaml.Node) string {
 	var value int
-	meant, err := strconv.ParseFloat(strings.ReplaceAll(n.Value, "_", ""), 64)
+	decimal, err := strconv.ParseFloat(strings.ReplaceAll(n.Value, "_", ""), 64)
 	switch {
-	case err != nil || n.Decode(&value) != nil || meant == float64(value):
+	case err != nil || n.Decode(&value) != nil || decimal == float64(value):
 		return ""
 	case n.ShortTag() == "!!int":
-		return fmt.Sprintf("%s is an octal number and means %d. Write %.0f or %[2]d.", n.Value, value, meant)
+		return fmt.Sprintf("%s is an octal number and means %d. Write %.0f or %[2]d.", n.Value, value, decimal)
 	}
 	return fmt.Sprintf("%s is rounded down to %d. Write a whole number.", n.Value, value)
 }
@@ -130,7 +130,7 @@ func doubtOfCount(n *yaml.Node) string {
 // monthsLike matches a number of minutes where restic would read months: 6m and 6m12h.
 var monthsLike = regexp.MustCompile(`^(\d+(?:\.\d+)?)\s*m(?:\d+h)?$`)
 
-func doubtOfDuration(f field) string {
+func durationWarning(f field) string {
 	m := monthsLike.FindStringSubmatch(f.node.Value)
 	if m == nil || !slices.Contains([]string{"stores.lock_for", "retention.within", "volumes.retention.within", "shipping.keep"}, f.name) {
 		return ""
@@ -148,7 +148,7 @@ var (
 	variable   = regexp.MustCompile(`\$[A-Za-z_{(]|\{\{`)
 )
 
-func doubtOfText(f field) string {
+func textWarning(f field) string {
 	value, isPlain := f.node.Value, f.node.Style == 0
 	switch {
 	case isPlain && strings.Contains(value, " - "):
@@ -158,18 +158,18 @@ func doubtOfText(f field) string {
 	case isPlain && strings.Contains(value, "/") && restOfPath.MatchString(f.node.LineComment):
 		return "The value ends before the #, which begins a comment. Put the whole value in quotes, or a space after the #."
 	case f.name == "recipients", f.name == "trusted_signers", f.name == "notify.urls":
-		return "" // their parsers decide
+		return "" // their own parsers validate them
 	case value != strings.TrimSpace(value):
 		return "The value begins or ends with a space or a line break. Remove it."
 	case variable.MatchString(value):
 		return "swarmdr does not expand variables. Write the value itself."
 	case isPath(f.name):
-		return doubtOfPath(value)
+		return pathWarning(value)
 	}
 	return ""
 }
 
-func doubtOfPath(path string) string {
+func pathWarning(path string) string {
 	switch {
 	case path == "", strings.HasPrefix(path, "/"), IsCredential(path):
 		return ""

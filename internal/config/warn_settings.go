@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// reviewSettings looks at what the values mean, alone and together.
+// reviewSettings checks the meaning of the values, individually and in combination.
 func (r *reviewer) reviewSettings() {
 	r.reviewManager()
 	r.reviewStores()
@@ -125,7 +125,7 @@ func (r *reviewer) reviewDirectory(at, urlAt string, s Store) {
 	if i := strings.IndexAny(s.URL, "#?"); i >= 0 {
 		r.warnIf(true, urlAt, fmt.Sprintf("The path ends at the %c, so the backups go to %s. Write %%%[1]X for a %[1]c in a name.", s.URL[i], dir))
 	}
-	r.warnIf(strings.HasPrefix(dir, "/~"), urlAt, doubtOfPath("~"))
+	r.warnIf(strings.HasPrefix(dir, "/~"), urlAt, pathWarning("~"))
 	r.warnIf(r.inSwarmDir(dir), urlAt, inSwarmDir)
 	for f, value := range reflect.ValueOf(s).Fields() {
 		key, text := f.Tag.Get("yaml"), "It applies only to buckets, and this store is a directory. Remove it."

@@ -26,23 +26,23 @@ func warningsOf(t *testing.T, text string) (lines []string) {
 func scheduleWith(fields string) string { return "schedules: [{name: a, " + fields + "}]" }
 
 const (
-	policy  = "retention: {last: 1}\n"
-	backup  = ", run: [backup]"
-	daily   = "cron: '@daily'"
-	sealed  = "recipients: [age1a]\n"
-	engine  = "engine: {stop: [a], start: [b]"
-	spares  = "autopilot: {managers: 3, spares: "
-	expires = daily + ", run: [snapshot, expire, --delete"
+	policy     = "retention: {last: 1}\n"
+	backup     = ", run: [backup]"
+	daily      = "cron: '@daily'"
+	recipients = "recipients: [age1a]\n"
+	engine     = "engine: {stop: [a], start: [b]"
+	spares     = "autopilot: {managers: 3, spares: "
+	expires    = daily + ", run: [snapshot, expire, --delete"
 )
 
-// Each doubtful file has one warning, and the file that says what was meant has none.
-var doubts = []struct{ file, warning, meant string }{
+// Each questionable file has one warning, and its corrected version has none.
+var warningCases = []struct{ file, warning, corrected string }{
 	{"retention: {within: 6m}", "1: retention.within: 6m means minutes, not months. Write 180d for months, or 360s", "retention: {within: 360s}"},
 	{"volumes: {retention: {within: 6m}}", "1: volumes.retention.within: 6m means", "volumes: {retention: {within: 180d}}"},
 	{"volumes: {bind_paths: [/srv/..]}", "1: volumes.bind_paths[0]: It allows backups of every file", "volumes: {bind_paths: [/srv]}"},
 	{"volumes: {bind_paths: [/srv, /srv]}", "1: volumes.bind_paths[1]: It repeats", ""},
 	{scheduleWith(daily + ", run: [volume, backup]"), "1: schedules[0].run: Every manager with this schedule", scheduleWith(daily + ", once: false, run: [volume, backup]")},
-	{sealed + scheduleWith(daily+", once: true, run: [volume, backup]"), "2: schedules[0].run: No backup of a volume expires", sealed + policy + scheduleWith(daily+", once: true, run: [volume, backup]")},
+	{recipients + scheduleWith(daily+", once: true, run: [volume, backup]"), "2: schedules[0].run: No backup of a volume expires", recipients + policy + scheduleWith(daily+", once: true, run: [volume, backup]")},
 	{"retention: {within: 6m12h}", "1: retention.within: 6m means", "retention: {within: 1h6m}"},
 	{policy + "shipping: {every: 1m, keep: 3m}", "2: shipping.keep: 3m means", policy + "shipping: {every: 1m, keep: 3min}"},
 	{"stores:\n- url: s3://b\n  lock_mode: compliance\n  lock_for: 6m", "4: stores[0].lock_for: 6m means", "stores: [{url: 's3://b', lock_mode: compliance, lock_for: 180d}]"},
@@ -107,13 +107,13 @@ var doubts = []struct{ file, warning, meant string }{
 	{scheduleWith(daily + ", catch_up: 10s" + backup), "1: schedules[0].catch_up: It has no effect", ""},
 	{scheduleWith(daily + ", run: [drill, -i, ~/id]"), "1: schedules[0].run: The command runs without a shell", ""},
 	{scheduleWith(daily + ", run: [snapshot, expire]"), "1: schedules[0].run: Without --delete", scheduleWith(expires + "=false]")},
-	{sealed + scheduleWith(expires+"]"), "2: schedules[0].run: Nothing expires", sealed + policy + scheduleWith(expires+"]")},
-	{sealed + scheduleWith(daily+", run: [drill]"), "2: schedules[0].run: A drill needs", sealed + scheduleWith(daily+", run: [drill, --kit, /k]")},
+	{recipients + scheduleWith(expires+"]"), "2: schedules[0].run: Nothing expires", recipients + policy + scheduleWith(expires+"]")},
+	{recipients + scheduleWith(daily+", run: [drill]"), "2: schedules[0].run: A drill needs", recipients + scheduleWith(daily+", run: [drill, --kit, /k]")},
 	{"x-a: &a\n  within: 6m\nretention:\n  <<: *a", "2: retention.within: 6m means", ""},
 }
 
 func TestWarnings(t *testing.T) {
-	for _, tc := range doubts {
+	for _, tc := range warningCases {
 		got := warningsOf(t, tc.file)
 		if len(got) != 1 || !strings.HasPrefix(got[0], tc.warning) || strings.Contains(got[0], "t0ken") {
 			t.Errorf("%q: got %q, want %q", tc.file, got, tc.warning)
@@ -122,9 +122,9 @@ func TestWarnings(t *testing.T) {
 		lines := strings.Split(tc.file, "\n")
 		lines[tc.warning[0]-'1'] += " # intended: a reason"
 		if strings.Contains(tc.warning, `" - "`) {
-			lines = nil // a comment cannot stand inside a value
+			lines = nil // a comment cannot appear inside a value
 		}
-		for _, text := range []string{tc.meant, strings.Join(lines, "\n")} {
+		for _, text := range []string{tc.corrected, strings.Join(lines, "\n")} {
 			if got := warningsOf(t, text); len(got) > 0 {
 				t.Errorf("%q: %q", text, got)
 			}

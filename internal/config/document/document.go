@@ -23,7 +23,7 @@ type Document struct {
 	written []byte
 }
 
-// Parse reads a file. An empty one has no fields.
+// Parse reads a file. An empty file has no fields.
 func Parse(text []byte) (Document, error) {
 	tree, err := config.ParseTree("file", text)
 	if err != nil {
@@ -35,8 +35,8 @@ func Parse(text []byte) (Document, error) {
 	return Document{file: &yaml.Node{Kind: yaml.DocumentNode, Content: []*yaml.Node{{Kind: yaml.MappingNode}}}}, nil
 }
 
-// Flatten returns the document for other readers than its author: its text has no aliases, and
-// no extension fields, which may hold a copy of any value.
+// Flatten returns the document for readers other than its author. Its text has no aliases, and no
+// extension fields, which may hold a copy of any value.
 func (d Document) Flatten() Document {
 	for pair := range slices.Chunk(slices.Clone(d.Root().Content), 2) {
 		if key := pair[0].Value; strings.HasPrefix(key, config.ExtensionPrefix) {
@@ -52,8 +52,8 @@ func (d Document) SetComment(text string) { d.file.HeadComment = text }
 // Root returns the mapping at the top, which may be edited.
 func (d Document) Root() *yaml.Node { return d.file.Content[0] }
 
-// Text returns the file. Sections that were not changed keep their anchors and aliases, unless
-// they refer to a section that was.
+// Text returns the file. Sections that were not changed keep their anchors and aliases, unless they
+// refer to a changed section.
 func (d Document) Text() ([]byte, error) {
 	var b bytes.Buffer
 	enc := yaml.NewEncoder(&b)
@@ -86,7 +86,8 @@ func (d Document) withWrittenSections() *yaml.Node {
 	return &file
 }
 
-// resolves reports whether each alias in n finds its node in anchors, to which it adds those of n.
+// resolves reports whether each alias in n refers to a node in anchors. It adds n's anchors to the
+// map.
 func resolves(n *yaml.Node, anchors map[string]*yaml.Node) bool {
 	if n.Kind == yaml.AliasNode {
 		return anchors[n.Value] == n.Alias
@@ -105,13 +106,13 @@ func sameValues(a, b *yaml.Node) bool {
 	return a.Decode(&x) == nil && b.Decode(&y) == nil && reflect.DeepEqual(x, y)
 }
 
-// HasValuesOf reports whether text differs in layout and comments at most.
+// HasValuesOf reports whether text equals the document, ignoring layout and comments.
 func (d Document) HasValuesOf(text []byte) bool {
 	theirs, err := config.ParseTree("", text)
 	return err == nil && sameValues(d.file, theirs.Plain)
 }
 
-// keyIndex returns the place of a key in a mapping, or -1. Its value follows it.
+// keyIndex returns the index of a key in a mapping, or -1. Its value follows it.
 func keyIndex(mapping *yaml.Node, key string) int {
 	for i := 0; mapping.Kind == yaml.MappingNode && i < len(mapping.Content); i += 2 {
 		if mapping.Content[i].Value == key {
@@ -166,7 +167,7 @@ func Remove(n *yaml.Node, path string) {
 	}
 }
 
-// AddMissing copies the fields that a mapping lacks from another one.
+// AddMissing copies the fields that a mapping lacks from another mapping.
 func AddMissing(to, from *yaml.Node) {
 	if to.Kind != yaml.MappingNode || from.Kind != yaml.MappingNode {
 		return
@@ -178,13 +179,13 @@ func AddMissing(to, from *yaml.Node) {
 			to.Content = append(to.Content, field...)
 		case own.Tag == "!!null":
 			*own = *field[1]
-		case key != "retention": // two policies do not mix
+		case key != "retention": // retention policies are not merged
 			AddMissing(own, field[1])
 		}
 	}
 }
 
-// Scalar returns a string.
+// Scalar returns a string node.
 func Scalar(text string) *yaml.Node {
 	n := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text}
 	if strings.Contains(text, " - ") { // without quotes it looks like two list items
@@ -193,7 +194,7 @@ func Scalar(text string) *yaml.Node {
 	return n
 }
 
-// Bool returns true or false.
+// Bool returns a boolean node.
 func Bool(b bool) *yaml.Node { return &yaml.Node{Kind: yaml.ScalarNode, Value: strconv.FormatBool(b)} }
 
 // Sequence returns a list of strings.
@@ -205,7 +206,7 @@ func Sequence(texts []string) *yaml.Node {
 	return n
 }
 
-// Values returns the texts of a sequence.
+// Values returns the strings in a sequence.
 func Values(n *yaml.Node) (texts []string) {
 	for _, item := range n.Content {
 		texts = append(texts, item.Value)

@@ -10,17 +10,17 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
-// Shared is the part of a configuration that holds for every manager. It contains
-// secrets, such as the credentials of a bucket.
+// Shared is the part of a configuration that applies to every manager. It contains secrets, such as
+// the credentials of a bucket.
 type Shared struct {
 	Config []byte            `json:"config"` // YAML
 	Files  map[string][]byte `json:"files"`  // by their paths in Config
-	// KeyProtected is true if that manager does not keep the unlock key in a plain file.
+	// KeyProtected is true if the sharing manager does not keep the unlock key in a plain file.
 	KeyProtected bool `json:"key_protected,omitempty"`
 }
 
-// Share returns the part of a configuration that holds for every manager, with the
-// files that it names. Neither the unlock key nor an identity is among them.
+// Share returns the part of a configuration that applies to every manager, with the files that it
+// names. Neither the unlock key nor an identity is among them.
 func Share(configuration []byte, signers []string) (Shared, error) {
 	doc, err := Parse(configuration)
 	if err != nil {
@@ -43,8 +43,7 @@ func Share(configuration []byte, signers []string) (Shared, error) {
 	return s, err
 }
 
-// removeHostFields removes what holds for one host alone. So do drills: they need the
-// identity.
+// removeHostFields removes the host-specific settings. These include drills, which need the identity.
 func removeHostFields(root *yaml.Node) {
 	for _, path := range []string{"host", "swarm_dir", "state_dir", "engine", "unlock_key_file", "unlock_key_command", "follow_unlock_key", "single_manager", "drill", "agent.socket", "spool.dir", "volumes.restic"} {
 		Remove(root, path)
@@ -58,7 +57,7 @@ func removeHostFields(root *yaml.Node) {
 	heartbeats.Content = slices.DeleteFunc(heartbeats.Content, func(h *yaml.Node) bool { return drills[Get(h, "schedule").Value] })
 }
 
-// AddSigners adds to trusted_signers.
+// AddSigners adds signers to trusted_signers.
 func AddSigners(root *yaml.Node, signers []string) {
 	for _, signer := range signers {
 		switch list := Get(root, "trusted_signers"); {
@@ -70,7 +69,7 @@ func AddSigners(root *yaml.Node, signers []string) {
 	}
 }
 
-// FileField is a field that names a file, and the name that a copy of it gets.
+// FileField is a field that names a file, and the name for a copy of that file.
 type FileField struct {
 	Path *yaml.Node
 	Name string
@@ -79,7 +78,8 @@ type FileField struct {
 // CredentialsName is the name of the copy of the first store's credentials.
 const CredentialsName = "s3-credentials"
 
-// FileFields leaves out credentials of systemd: each host has its own.
+// FileFields returns the fields that name files to share. It omits systemd credentials, because each
+// host has its own.
 func FileFields(root *yaml.Node) []FileField {
 	all := []FileField{{Get(root, "notify.urls_file"), "notify-urls"}}
 	for i, store := range Get(root, "stores").Content {
