@@ -16,7 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// ErrSwarmReplaced means that this host is in another swarm than the recorded one.
+// ErrSwarmReplaced means that this host is in a swarm other than the recorded one.
 var ErrSwarmReplaced = errors.New("the swarm was replaced")
 
 // ClusterRecord names the swarm that this host is expected to be in. It is zero if none is known.
@@ -33,7 +33,7 @@ func (r ClusterRecord) IsReplacedBy(current string) bool {
 	return r.ID != "" && current != "" && r.ID != current
 }
 
-// HasOtherKit reports whether the kit with this anchor belongs to another swarm than current.
+// HasOtherKit reports whether the kit with this anchor belongs to a swarm other than current.
 func (r ClusterRecord) HasOtherKit(current, anchor string) bool {
 	if anchor != "" && anchor == r.KitAnchor {
 		return r.KitCluster != current
@@ -55,8 +55,8 @@ func ReadClusterRecord(stateDir string) ClusterRecord {
 	return *r
 }
 
-// ExpectedCluster returns the record of a host that is now in the swarm current. Earlier releases
-// kept none, so without one it asks the stores. It writes nothing.
+// ExpectedCluster returns the record of a host that is now in the swarm current. Earlier releases kept
+// no record, so if it is missing, ExpectedCluster searches the stores. It writes nothing.
 func (h *Host) ExpectedCluster(ctx context.Context, current string) (r ClusterRecord, err error) {
 	if r = ReadClusterRecord(h.Config.StateDir); r.ID == "" && current != "" {
 		r.ID, err = h.clusterInStores(ctx, current)
@@ -96,8 +96,8 @@ func (h *Host) writeClusterRecord(r ClusterRecord) error {
 
 const clusterSearchTimeout = 10 * time.Second
 
-// clusterInStores returns current, unless no store has a snapshot of it and this host has signed one
-// of another swarm. Several swarms may share a store, so only the signature counts.
+// clusterInStores returns current, unless no store has a snapshot of it and this host has signed a
+// snapshot of another swarm. Several swarms may share a store, so only the signature counts.
 func (h *Host) clusterInStores(ctx context.Context, current string) (string, error) {
 	own, err := textfile.Read(h.VerifierFile())
 	if errors.Is(err, fs.ErrNotExist) {
@@ -162,7 +162,8 @@ func (h *Host) IsSingleManager() bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-// NoteManagers ends single_manager if the swarm has several managers, so that their loss is reported.
+// NoteManagers disables single_manager if the swarm has several managers, so that their loss is
+// reported.
 func (h *Host) NoteManagers(count int) error {
 	if count < 2 || !h.IsSingleManager() {
 		return nil

@@ -16,7 +16,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
-// ErrNoDir is returned by SwarmDir if neither the daemon nor the disk has the answer.
+// ErrNoDir is returned by SwarmDir if dockerd does not report the directory and it is not found on
+// disk.
 var ErrNoDir = errors.New("find the swarm directory")
 
 // SwarmDir finds this manager's swarm directory: the configured one, the one that dockerd
@@ -25,13 +26,13 @@ func (h *Host) SwarmDir(ctx context.Context) (string, error) {
 	return dirInTime(ctx, h.ReportedDir, h.FallbackDir)
 }
 
-// answerTimeout is how long to wait for the daemon before the disk is searched.
-const answerTimeout = 5 * time.Second
+// responseTimeout is how long to wait for dockerd before the disk is searched.
+const responseTimeout = 5 * time.Second
 
-// dirInTime asks the daemon for answerTimeout, then searches the disk. Only if that fails too
-// does it wait for the daemon as long as ctx allows.
+// dirInTime waits up to responseTimeout for dockerd, then searches the disk. If that also fails, it
+// waits for dockerd until ctx is done.
 func dirInTime(ctx context.Context, ask func(context.Context) (string, error), onDisk func(error) (string, error)) (string, error) {
-	soon, cancel := context.WithTimeout(ctx, answerTimeout)
+	soon, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	dir, cause := ask(soon)
 	if cause == nil {
@@ -72,9 +73,9 @@ func (h *Host) ReportedDir(ctx context.Context) (string, error) {
 	return filepath.Join(st.DataRoot, "swarm"), nil
 }
 
-// DirOnDisk returns the swarm directory of an engine that did not answer; cause is the
-// error of that request. It returns ErrNoDir if the engine's files are unknown, as on another
-// host, or if no node has left files there.
+// DirOnDisk returns the swarm directory of a dockerd that did not answer; cause is the error of that
+// request. It returns ErrNoDir if dockerd's files are unknown, as on another host, or if no node has
+// left files there.
 func (h *Host) DirOnDisk(cause error) (string, error) {
 	return dirOnDisk(h.EngineSettings(context.Background()), cause)
 }
@@ -112,7 +113,7 @@ func (h *Host) RememberSwarmDir(dir string) error {
 	return durable.WriteFile(h.lastDirFile(), []byte(dir+"\n"), 0o600)
 }
 
-// DefaultSwarmDir is the swarm directory of an engine with the default data root.
+// DefaultSwarmDir is the swarm directory below the default data root.
 const DefaultSwarmDir = dockerd.DefaultDataRoot + "/swarm"
 
 // EngineSettings returns what this host's dockerd will use at its next start. dockerd need not

@@ -30,7 +30,7 @@ func TestDirOfAStoppedEngine(t *testing.T) {
 	}
 }
 
-// The files of this machine's engine are not those of another.
+// The local dockerd's files must not be used for another dockerd.
 func TestDirOfAnotherEngine(t *testing.T) {
 	for _, host := range []string{"unix:///nowhere.sock", "tcp://127.0.0.1:2375", "ssh://root@m1"} {
 		if dir, err := New(config.Config{}, Options{DockerHost: host}).DirOnDisk(engine.ErrUnavailable); !errors.Is(err, ErrNoDir) || !errors.Is(err, engine.ErrUnavailable) {
@@ -39,7 +39,7 @@ func TestDirOfAnotherEngine(t *testing.T) {
 	}
 }
 
-// A daemon that hangs is not waited for where its directory is on disk.
+// A hanging dockerd does not block the lookup if its directory is found on disk.
 func TestDirOfAHangingEngine(t *testing.T) {
 	hangs := func(ctx context.Context) (string, error) {
 		select {
@@ -51,10 +51,10 @@ func TestDirOfAHangingEngine(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name, onDisk, want string
-		most               time.Duration
+		maxWait            time.Duration
 	}{
-		{"on disk", "found", "found", answerTimeout},
-		{"not on disk", "", "fromFlag", answerTimeout + 20*time.Second},
+		{"on disk", "found", "found", responseTimeout},
+		{"not on disk", "", "fromFlag", responseTimeout + 20*time.Second},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			begin := time.Now()
@@ -64,7 +64,7 @@ func TestDirOfAHangingEngine(t *testing.T) {
 				}
 				return c.onDisk, nil
 			})
-			if took := time.Since(begin); err != nil || dir != c.want || took > c.most {
+			if took := time.Since(begin); err != nil || dir != c.want || took > c.maxWait {
 				t.Errorf("%s: %q after %s, %v", c.name, dir, took, err)
 			}
 		})

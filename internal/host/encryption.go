@@ -12,18 +12,17 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// Identities name what opens snapshots: files of age identities or ssh keys, and a
-// file with their passphrase. A passphrase alone decrypts a snapshot that was encrypted
-// with one.
+// Identities name the keys that decrypt snapshots: files of age identities or ssh keys, and a file
+// with their passphrase. A passphrase alone decrypts a snapshot that was encrypted with one.
 type Identities struct {
 	Files      []string
 	Passphrase string
 }
 
-// ErrNoIdentity is returned by Host.OpenSnapshot if none is named.
+// ErrNoIdentity is returned by Host.OpenSnapshot if no identity is given.
 var ErrNoIdentity = errors.New("an age identity is required to decrypt a snapshot")
 
-// Read returns nil if nothing is named.
+// Read loads the identities. It returns nil if none is given.
 func (i *Identities) Read() (*snapshot.Identities, error) {
 	if len(i.Files) == 0 && i.Passphrase == "" {
 		return nil, nil
@@ -74,7 +73,7 @@ func (i *Identities) content(path string) ([]byte, error) {
 	return k.Identity, nil
 }
 
-// passphrase returns nil if none is named.
+// passphrase returns nil if no passphrase file is given.
 func (i *Identities) passphrase() func() ([]byte, error) {
 	if i.Passphrase == "" {
 		return nil
@@ -85,10 +84,10 @@ func (i *Identities) passphrase() func() ([]byte, error) {
 // Recipients name the public keys that a snapshot is encrypted to.
 type Recipients struct {
 	Names []string
-	File  string // one key a line
+	File  string // one key per line
 }
 
-// Read returns the keys that were named, or else those of the configuration.
+// Read returns the given keys, or else the configured recipients.
 func (r *Recipients) Read(cfg config.Config) ([]string, error) {
 	names := r.Names
 	if r.File != "" {

@@ -2,8 +2,7 @@ package host
 
 import "fmt"
 
-// UsageError is a command line or a configuration that cannot be carried out as
-// written.
+// UsageError reports an invalid command line or configuration.
 type UsageError struct{ Err error }
 
 func (e UsageError) Error() string { return e.Err.Error() }
@@ -12,7 +11,7 @@ func (e UsageError) Unwrap() error { return e.Err }
 // Usagef returns a UsageError.
 func Usagef(format string, args ...any) error { return UsageError{fmt.Errorf(format, args...)} }
 
-// KeyError is an unlock key or an identity that cannot be read.
+// KeyError reports an unlock key or an identity that cannot be read.
 type KeyError struct{ Err error }
 
 func (e KeyError) Error() string { return e.Err.Error() }

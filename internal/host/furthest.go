@@ -22,7 +22,8 @@ const compareTimeout = 20 * time.Second
 // Candidate is a store from which a point in time can be read.
 type Candidate struct {
 	Store snapshot.Store
-	// Latest finds the snapshot there. It names the timeline if this store alone would mislead.
+	// Latest selects the snapshot in this store. It names the timeline if the store's own history
+	// would select a different one.
 	Latest Latest
 	// URL is as in the configuration. It is empty if the stores were not compared.
 	URL string
@@ -31,15 +32,15 @@ type Candidate struct {
 	cluster string
 	history *delta.History
 	reach   uint64
-	until   time.Time // of the timeline's last write
+	until   time.Time // time of the timeline's last write
 	err     error
 	skipped []string // warnings about the other stores
 }
 
 // Candidates returns the stores to read a snapshot from, the best first. For snapshot.Latest and
-// several stores, they are ordered by how far they reach towards at, and it warns of those that do
-// not answer. Otherwise, or if none answers, it returns the first store. Errors are those of
-// Store and delta.History.Choose.
+// several stores, it orders the stores by how close they get to at, and warns about unreachable
+// stores. Otherwise, or if all are unreachable, it returns the first store. Errors are those of Store
+// and delta.History.Choose.
 func (h *Host) Candidates(ctx context.Context, name string, of Latest, at delta.PointInTime) ([]Candidate, error) {
 	if name == snapshot.Latest && len(h.StoreConfigs()) > 1 {
 		o, err := h.findOptions(ctx, of)
@@ -60,7 +61,7 @@ func (h *Host) firstStore(of Latest) ([]Candidate, error) {
 	return []Candidate{{Store: store, Latest: of}}, err
 }
 
-// readHistories returns the stores that have the cluster that o means in the first store with any
+// readHistories returns the stores that have the cluster that o selects in the first store with any
 // snapshot. It returns none if o is ambiguous there.
 func (h *Host) readHistories(ctx context.Context, o snapshot.FindOptions, past bool) []Candidate {
 	options := delta.HistoryOptions{Trusted: o.Trusted, Now: o.Now, Period: delta.RivalPeriod}
@@ -83,7 +84,7 @@ func (h *Host) readHistories(ctx context.Context, o snapshot.FindOptions, past b
 	for _, c := range h.StoreConfigs() {
 		all = append(all, Candidate{config: c, URL: c.URL})
 	}
-	askAll(ctx, all, func(ctx context.Context, c *Candidate) error { return read(ctx, c, o) })
+	queryAll(ctx, all, func(ctx context.Context, c *Candidate) error { return read(ctx, c, o) })
 	answers := func(c Candidate) bool { return c.err == nil || errors.Is(c.err, snapshot.ErrSeveralClusters) }
 	i := slices.IndexFunc(all, answers)
 	if i < 0 || all[i].err != nil {
@@ -91,7 +92,7 @@ func (h *Host) readHistories(ctx context.Context, o snapshot.FindOptions, past b
 	}
 	same := o
 	same.Cluster = all[i].cluster
-	askAll(ctx, all, func(ctx context.Context, c *Candidate) error {
+	queryAll(ctx, all, func(ctx context.Context, c *Candidate) error {
 		if c.cluster == same.Cluster || !answers(*c) {
 			return c.err
 		}
@@ -100,9 +101,9 @@ func (h *Host) readHistories(ctx context.Context, o snapshot.FindOptions, past b
 	return withoutFailed(all)
 }
 
-// askAll asks the stores concurrently, and sets their errors. It does not wait for a request beyond
-// the timeout: one to a share that hangs cannot be canceled.
-func askAll(ctx context.Context, all []Candidate, ask func(context.Context, *Candidate) error) {
+// queryAll queries the stores concurrently and records their errors. It abandons a request after the
+// timeout, because a request to a hanging network share cannot be canceled.
+func queryAll(ctx context.Context, all []Candidate, ask func(context.Context, *Candidate) error) {
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
 	var waiting sync.WaitGroup
@@ -140,7 +141,7 @@ func withoutFailed(all []Candidate) (rest []Candidate) {
 	return rest
 }
 
-// rank chooses the timeline from all stores together, and returns those that have it.
+// rank chooses the timeline from all stores together, and returns the stores that have it.
 func rank(ctx context.Context, all []Candidate, of Latest, at delta.PointInTime) ([]Candidate, error) {
 	var histories []*delta.History
 	for _, c := range all {
@@ -151,7 +152,7 @@ func rank(ctx context.Context, all []Candidate, of Latest, at delta.PointInTime)
 		return nil, err
 	}
 	all = slices.DeleteFunc(all, func(c Candidate) bool { return c.history.Get(chosen.ID) == nil })
-	askAll(ctx, all, func(ctx context.Context, c *Candidate) (err error) {
+	queryAll(ctx, all, func(ctx context.Context, c *Candidate) (err error) {
 		t := c.history.Get(chosen.ID)
 		c.Latest, c.until = of, t.Until
 		c.Latest.Cluster = c.cluster
@@ -166,16 +167,16 @@ func rank(ctx context.Context, all []Candidate, of Latest, at delta.PointInTime)
 	return all, nil
 }
 
-// Announce says which store is read, if there was a choice.
+// Announce reports which store is read, if there was a choice.
 func (h *Host) Announce(c Candidate) {
 	if c.URL != "" {
 		h.Noticef("The stores were compared, and %s is used.", c.Store.URL())
 	}
 }
 
-// OpenFurthest opens a snapshot in the first of its Candidates. Names do not show damage, so if that
-// store fails or its chain is broken, it tries those that may reach further. It returns the first
-// error if none opens. It ignores reader.Store.
+// OpenFurthest opens a snapshot in the first of its Candidates. Object names do not reveal damage, so
+// if that store fails or its chain is broken, it tries the stores that may reach further. It returns
+// the first error if all stores fail. It ignores reader.Store.
 func (h *Host) OpenFurthest(ctx context.Context, reader pitr.Reader, r SnapshotRef) (best *OpenedSnapshot, err error) {
 	all, err := h.firstStore(r.Latest)
 	if r.Shipped {
@@ -238,11 +239,11 @@ func lastIndex(o *pitr.Opened) uint64 {
 }
 
 // historyStore returns the store in which to search the log. A store that was added later lacks the
-// past, so the order of the configuration decides among those that are up to date.
+// older history, so the first up-to-date store in the configuration is used.
 func (h *Host) historyStore(ctx context.Context, of Latest) (Candidate, error) {
 	const maxLag = time.Minute
 	all, err := h.Candidates(ctx, snapshot.Latest, of, delta.PointInTime{})
-	if errors.Is(err, delta.ErrSeveralTimelines) { // a search covers all of them
+	if errors.Is(err, delta.ErrSeveralTimelines) { // a search covers all timelines
 		all, err = h.firstStore(of)
 	}
 	if err != nil {

@@ -7,13 +7,13 @@ import (
 	"testing/synctest"
 )
 
-// A request to a share that hangs ignores its context.
+// A request to a hanging network share ignores its context.
 func TestStoreThatHangsIsSkipped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hang := make(chan struct{})
 		defer close(hang)
 		all := []Candidate{{URL: "hangs"}, {URL: "answers"}}
-		askAll(t.Context(), all, func(_ context.Context, c *Candidate) error {
+		queryAll(t.Context(), all, func(_ context.Context, c *Candidate) error {
 			if c.URL == "hangs" {
 				<-hang
 			}

@@ -1,5 +1,6 @@
-// Package host decrypts what commands and the agent work with on this machine: the
-// configuration, keys, stores, snapshots, the swarm directory, the engine and the lock.
+// Package host gives commands and the agent access to this machine's resources:
+// the configuration, keys, stores, snapshots, the swarm directory, dockerd and the
+// lock.
 //
 //	h, err := host.Open(host.Options{})
 //	defer h.Close()
@@ -21,18 +22,18 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// Options are what the command line named. An empty field is taken from the environment or
-// the configuration.
+// Options are the settings from the command line. An empty field is taken from the environment or the
+// configuration.
 type Options struct {
 	ConfigFile string
 	DockerHost string
-	// KeyFile and KeyCommand are the source of the unlock key: a file or credential:NAME of
-	// systemd, or a command for sh -c. The key itself is never an argument.
+	// KeyFile and KeyCommand are the source of the unlock key: a file or a systemd credential:NAME, or
+	// a command for sh -c. The key itself is never an argument.
 	KeyFile, KeyCommand string
-	// Stores are URLs. A store that the configuration also has gets its settings from there.
+	// Stores are URLs. A store that is also in the configuration gets its settings from there.
 	Stores []string
-	// Bucket has the settings Endpoint, Region, CredentialsFile and Profile that were named. They
-	// apply to each bucket that is read or written.
+	// Bucket has the Endpoint, Region, CredentialsFile and Profile from the command line. They apply
+	// to each bucket that is read or written.
 	Bucket config.Store
 	// Version is the version of this program.
 	Version string
@@ -88,8 +89,8 @@ func New(cfg config.Config, o Options) *Host {
 	return &Host{Config: cfg, options: o, engine: &sharedEngine{}}
 }
 
-// WithConfig returns the same host under another configuration. It keeps the docker host,
-// and shares the engine's client with h.
+// WithConfig returns the same host under another configuration. It keeps the docker host, and shares
+// the Docker client with h.
 func (h *Host) WithConfig(cfg config.Config) *Host {
 	other := *h
 	other.Config = cfg
@@ -108,7 +109,7 @@ func (h *Host) WithoutEngine(cause error) *Host {
 // Options returns the options of h, with DockerHost resolved.
 func (h *Host) Options() Options { return h.options }
 
-// DockerHost returns the URL of this host's engine. It is empty for the default socket.
+// DockerHost returns the URL of this host's dockerd. It is empty for the default socket.
 func (h *Host) DockerHost() string { return h.options.DockerHost }
 
 // Noticef passes a line to Options.Notice.
@@ -118,8 +119,8 @@ func (h *Host) Noticef(format string, args ...any) {
 	}
 }
 
-// Engine returns the client of this host's engine, the same one on each call. It sends no
-// request. Close closes it.
+// Engine returns the client of this host's dockerd, the same one on each call. It sends no request.
+// Close closes it.
 func (h *Host) Engine() (*engine.Client, error) {
 	h.engine.Lock()
 	defer h.engine.Unlock()
@@ -130,7 +131,7 @@ func (h *Host) Engine() (*engine.Client, error) {
 	return h.engine.client, err
 }
 
-// Close closes the idle connections to the engine.
+// Close closes the idle connections to dockerd.
 func (h *Host) Close() {
 	h.engine.Lock()
 	defer h.engine.Unlock()

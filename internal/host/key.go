@@ -17,8 +17,8 @@ func (h *Host) UnlockKeyFile() string {
 	return h.Config.UnlockKeyFile
 }
 
-// UnlockKey reads the key, again on each call. It returns the zero key if no source is named:
-// the swarm may not be autolocked.
+// UnlockKey rereads the key on each call. It returns the zero key if no source is named: the swarm may
+// not be autolocked.
 func (h *Host) UnlockKey(ctx context.Context) (unlock.Key, error) {
 	switch path := h.UnlockKeyFile(); {
 	case h.fixedKey != nil:
@@ -37,16 +37,16 @@ func (h *Host) UnlockKey(ctx context.Context) (unlock.Key, error) {
 	return unlock.Key{}, nil
 }
 
-// WithUnlockKey returns the same host with a key that is in memory alone. A guard cannot get it, so
-// it leaves dockerd locked.
+// WithUnlockKey returns the same host with a key that is only in memory. A guard cannot read that key,
+// so it leaves dockerd locked.
 func (h *Host) WithUnlockKey(key unlock.Key) *Host {
 	other := *h
 	other.fixedKey = &key
 	return &other
 }
 
-// cacheUnlockKey keeps a key that is a credential of systemd, for a process that outlives its
-// unit: systemd removes the credential when the unit stops.
+// cacheUnlockKey caches a key from a systemd credential, for a process that outlives its unit: systemd
+// removes the credential when the unit stops.
 func (h *Host) cacheUnlockKey(ctx context.Context) error {
 	if !config.IsCredential(cmp.Or(h.options.KeyFile, h.Config.UnlockKeyFile)) {
 		return nil

@@ -35,9 +35,9 @@ type Kit struct {
 	// Path is its file.
 	Path   string
 	Ledger *kit.Ledger
-	// Identities is nil if the kit has none, and none was named.
+	// Identities is nil if the kit has no identity and none was given.
 	Identities *snapshot.Identities
-	// Settings are the newest that a trusted signer has stored. SettingsErr says why they are nil.
+	// Settings are the newest that a trusted signer has stored. SettingsErr explains why they are nil.
 	Settings    *kit.Settings
 	SettingsErr error
 	// Warnings are about stores that could not be read.
@@ -61,10 +61,10 @@ func ReadKit(o KitOptions) (*kit.Kit, error) {
 	return k, nil
 }
 
-// WithKit returns a host that takes the stores, the identity, the trusted signers and the unlock
-// keys from a kit, and none of them from its own files. Options that name a store, an identity or
-// an unlock key still count. It reads the stores, and fails if none answers. Without a kit in o,
-// it returns h.
+// WithKit returns a host that takes the stores, the identity, the trusted signers and the unlock keys
+// from a kit, and none of them from its own files. Options that name a store, an identity or an unlock
+// key still apply. It reads the stores, and fails if all are unreachable. Without a kit in o, it
+// returns h.
 func (h *Host) WithKit(ctx context.Context, o KitOptions) (*Host, error) {
 	if o.File == "" {
 		return h.withKeysOfKit(ctx, o.Identities), nil
@@ -89,7 +89,7 @@ func (h *Host) WithKit(ctx context.Context, o KitOptions) (*Host, error) {
 	}
 	with := h.WithConfig(cfg)
 	k.Ledger = &kit.Ledger{Cluster: k.Cluster, Anchor: k.Verifier()}
-	// The settings in the kit's stores name those that the managers got later.
+	// The settings in the kit's stores list the stores that were added later.
 	own := with.WithStores().StoreConfigs()
 	failed := k.read(ctx, own)
 	k.readSettings()
@@ -148,7 +148,7 @@ func (h *Host) kitWarnings() []string {
 // HasStoredKeys reports whether KeyChooser can find unlock keys in the stores.
 func (h *Host) HasStoredKeys() bool { return h.kit != nil }
 
-// Identities returns the named identities, or else those of the kit. It returns nil if there are none.
+// Identities returns the given identities, or else the kit's identities, or nil.
 func (h *Host) Identities(named Identities) (*snapshot.Identities, error) {
 	if h.kit != nil {
 		return h.kit.Identities, nil
@@ -166,8 +166,8 @@ func (i *Identities) ofKit(k *kit.Kit) (*snapshot.Identities, error) {
 // ErrNotRecipient is returned by Identities.ForKit.
 var ErrNotRecipient = errors.New("the identity does not match any configured recipient")
 
-// ForKit returns the identity for a new kit: the content of the first file, or else old. It refuses
-// an identity that cannot decrypt what is encrypted to recipients. Its errors are KeyErrors.
+// ForKit returns the identity for a new kit: the content of the first file, or else old. It refuses an
+// identity that cannot decrypt data encrypted to recipients. Its errors are KeyErrors.
 func (i *Identities) ForKit(old []byte, recipients *snapshot.Recipients) (identity []byte, err error) {
 	if identity = old; len(i.Files) > 0 {
 		if identity, err = i.content(i.Files[0]); err != nil {
@@ -194,7 +194,7 @@ func (i *Identities) ForKit(old []byte, recipients *snapshot.Recipients) (identi
 	return identity, asKeyError(err)
 }
 
-// read adds the records in the stores to the ledger. It fails only if all stores do.
+// read adds the records in the stores to the ledger. It fails only if all stores fail.
 func (k *Kit) read(ctx context.Context, stores []config.Store) error {
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
@@ -222,7 +222,7 @@ func (k *Kit) read(ctx context.Context, stores []config.Store) error {
 	return errors.Join(errs...)
 }
 
-// ErrNoRecords means that the stores have nothing that a kit's anchor leads to.
+// ErrNoRecords means that the stores have no settings with a chain of trust to the kit's anchor.
 var ErrNoRecords = errors.New("the stores have no settings that this recovery kit trusts")
 
 func (k *Kit) readSettings() {
@@ -257,8 +257,8 @@ func (k *Kit) UnlockKey(fingerprint string) (key unlock.Key, err error) {
 	}
 	records := k.Ledger.Find(kit.UnlockKey)
 	trusted := len(records)
-	// The fingerprint is from a trusted manifest, so a revoked signer's record will do. That is
-	// not so if only the unlock key authenticates the snapshot: see CheckOrigin.
+	// The fingerprint is from a trusted manifest, so a revoked signer's record is acceptable. This
+	// does not apply if only the unlock key authenticates the snapshot: see CheckOrigin.
 	if !k.keysOnly {
 		records = append(records, k.Ledger.Records...)
 	}
@@ -271,7 +271,7 @@ func (k *Kit) UnlockKey(fingerprint string) (key unlock.Key, err error) {
 			k.keys.Store(fingerprint, key)
 			return key, nil
 		}
-		if i < trusted { // a forged record must not choose the error
+		if i < trusted { // a forged record must not determine the error
 			err = cmp.Or(err, failed)
 		}
 	}
@@ -281,7 +281,7 @@ func (k *Kit) UnlockKey(fingerprint string) (key unlock.Key, err error) {
 	return key, fmt.Errorf("unlock key %s: %w", fingerprint, cmp.Or(err, ErrKeyNotStored))
 }
 
-// keyOfDir returns the stored key that opens a swarm directory, or the zero key.
+// keyOfDir returns the stored key that unlocks a swarm directory, or the zero key.
 func (k *Kit) keyOfDir(dir string) unlock.Key {
 	file, info, err := swarmdir.ReadNodeKey(os.DirFS(dir))
 	if err != nil || !info.Locked {
@@ -297,7 +297,7 @@ func (k *Kit) keyOfDir(dir string) unlock.Key {
 	return unlock.Key{}
 }
 
-// KeyOfDir returns the given key. If that is zero, it returns the key of a kit that opens the swarm
+// KeyOfDir returns the given key. If that is zero, it returns the kit's key that unlocks the swarm
 // directory dir.
 func (h *Host) KeyOfDir(dir string, given unlock.Key) unlock.Key {
 	if !given.IsZero() || h.kit == nil {
@@ -306,8 +306,8 @@ func (h *Host) KeyOfDir(dir string, given unlock.Key) unlock.Key {
 	return h.kit.keyOfDir(dir)
 }
 
-// UpdateKit calls update for each store of a host with a kit, with the records in that store. If it
-// fails, as with credentials that only read, it is called again with the managers' credentials.
+// UpdateKit calls update for each store of a host with a kit, with the records in that store. If
+// update fails, as with read-only credentials, it is called again with the managers' credentials.
 // UpdateKit continues after an error.
 func (h *Host) UpdateKit(ctx context.Context, update func(snapshot.Store, *kit.Ledger) error) (failed error) {
 	k := h.kit
@@ -323,11 +323,12 @@ func (h *Host) UpdateKit(ctx context.Context, update func(snapshot.Store, *kit.L
 		return update(store, ledger)
 	}
 	for _, c := range h.StoreConfigs() {
-		// The managers' settings also have the locks and the encryption that the bucket may demand.
+		// The managers' settings also have the locks and the encryption that the bucket may require.
 		err := try(c)
 		if i := slices.IndexFunc(k.managed, c.SameAs); err != nil && i >= 0 {
 			managed := k.managed[i]
-			// A stolen manager may have signed them, and must not divert its own revocation.
+			// A compromised manager may have signed the settings, and must not redirect its own
+			// revocation.
 			managed.URL, managed.Endpoint, managed.Proxy, managed.CAFile = c.URL, c.Endpoint, c.Proxy, c.CAFile
 			if try(managed) == nil {
 				err = nil

@@ -15,8 +15,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/s3"
 )
 
-// StoreForKit returns what a kit needs to reach a store. It has the keys in the store's credentials
-// file, unless they are temporary or come from a program.
+// StoreForKit returns what a kit needs to reach a store. The result includes the keys in the store's
+// credentials file, unless they are temporary or come from a program.
 func StoreForKit(c config.Store) (s kit.Store, err error) {
 	s = kit.Store{URL: c.URL}
 	if !c.IsBucket() {
@@ -37,8 +37,8 @@ func StoreForKit(c config.Store) (s kit.Store, err error) {
 	return s, nil
 }
 
-// StoreDigest is an entry of config.Kit.Stores. withKey says that the kit has a manager's access key,
-// so that it is out of date when that changes.
+// StoreDigest returns an entry of config.Kit.Stores. withKey means that the kit contains a manager's
+// access key, and so becomes outdated when that key changes.
 func StoreDigest(s kit.Store, withKey bool) string {
 	if !withKey {
 		s.AccessKey = ""
@@ -54,8 +54,8 @@ func IsInKit(digests []string, c config.Store) bool {
 	})
 }
 
-// spellings returns s with the usual spellings of its address. A digest covers the spelling that
-// the configuration had when the kit was made.
+// spellings returns s with the common spellings of its address. A digest covers the spelling that the
+// configuration had when the kit was made.
 func spellings(s kit.Store) []kit.Store {
 	all := []kit.Store{s}
 	add := func(url string, endpoints ...string) {
@@ -90,8 +90,8 @@ func storesOfKit(k *kit.Kit) (stores []config.Store, err error) {
 	return stores, nil
 }
 
-// StoresOfSettings returns the stores in another manager's configuration, which names the files.
-// Of a credentials file it keeps only permanent keys: a profile can also name a program to run.
+// StoresOfSettings returns the stores in another manager's configuration, which names the files. From
+// a credentials file it keeps only permanent keys: a profile can also name a program to run.
 func StoresOfSettings(text []byte, files map[string][]byte) ([]config.Store, error) {
 	cfg, err := config.Parse("the stored settings", text)
 	if err != nil {
@@ -127,8 +127,8 @@ func setFiles(c *config.Store, s kit.Store) (err error) {
 	return err
 }
 
-// MemoryFile returns a path at which this process can read data for as long as it runs. The data
-// reaches no disk and no child. For no data it returns "".
+// MemoryFile returns a path at which this process can read data for as long as it runs. The data is
+// neither written to disk nor inherited by child processes. For empty data it returns "".
 func MemoryFile(data []byte) (string, error) {
 	if len(data) == 0 {
 		return "", nil

@@ -8,7 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 )
 
-// OtherManagers name the engines of other managers.
+// OtherManagers name the Docker endpoints of other managers.
 type OtherManagers struct {
 	// Named has one NAME=TARGET for each manager. TARGET is a docker host URL or a docker context.
 	Named []string
@@ -16,10 +16,10 @@ type OtherManagers struct {
 	TLS engine.TLS
 }
 
-// Manager is the engine of a manager.
+// Manager is a client for a manager's dockerd.
 type Manager struct {
 	Name   string // empty for this host
-	Target string // as it was named
+	Target string // as the user gave it
 	Client *engine.Client
 }
 

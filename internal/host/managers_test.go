@@ -12,7 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 )
 
-// TestManagersByContext: --manager takes a docker context, as its help says.
+// The flag --manager accepts a docker context, as documented in its help.
 func TestManagersByContext(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("DOCKER_CONFIG", dir)

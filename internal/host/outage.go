@@ -48,7 +48,7 @@ func (h *Host) Preflight(ctx context.Context, st engine.Status) error {
 	return (&dockerd.Outage{Client: client, Control: h.control()}).PreflightRunning(ctx, st)
 }
 
-// RunGuard is the work of the guard process: see dockerd.Outage.RunGuard.
+// RunGuard runs the guard process: see dockerd.Outage.RunGuard.
 func (h *Host) RunGuard(ctx context.Context, once bool) error {
 	outage, err := h.Outage()
 	if err != nil {
@@ -95,7 +95,7 @@ func (h *Host) guardCommand() ([]string, error) {
 	return argv, nil
 }
 
-// AbsPath returns an absolute path, since a unit of systemd runs in /.
+// AbsPath returns an absolute path, since a systemd unit runs in /.
 func AbsPath(file string) (string, error) {
 	if file == "" || config.IsCredential(file) {
 		return file, nil

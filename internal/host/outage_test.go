@@ -23,7 +23,7 @@ func TestStopTimeout(t *testing.T) {
 	}
 }
 
-// TestGuardPaths: systemd runs the guard in another directory than this process.
+// The guard needs absolute paths, because systemd runs it in a different working directory.
 func TestGuardPaths(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)

@@ -10,8 +10,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// ResticBackend returns how restic reaches a store that OpenStore has opened. restic supports
-// neither the locks nor the server-side encryption of a store's settings.
+// ResticBackend returns restic's connection settings for a store that OpenStore has opened. restic
+// supports neither the locks nor the server-side encryption of a store's settings.
 func ResticBackend(store snapshot.Store) (b restic.Backend, err error) {
 	bucket, ok := store.(*s3.Store)
 	if !ok {

@@ -19,9 +19,9 @@ import (
 // VerifierFile is the file with the public half of this host's signing key.
 func (h *Host) VerifierFile() string { return filepath.Join(h.Config.StateDir, "signing.pub") }
 
-// TrustedSigners returns the signers of the configuration, those that the agent has
-// learned, and this host, without those that the kit has revoked. It returns none if the
-// configuration has none: then no signature is checked. A host with a kit trusts what the kit does.
+// TrustedSigners returns the configured signers, the signers that the agent has learned, and this
+// host's signer, except any that the kit has revoked. If no signer is configured, it returns none, and
+// signatures are not checked. A host with a kit uses the kit's trusted signers.
 func (h *Host) TrustedSigners() ([]string, error) {
 	if len(h.Config.TrustedSigners) == 0 || h.Kit() != nil {
 		return slices.Clone(h.Config.TrustedSigners), nil
@@ -48,7 +48,7 @@ func (h *Host) IsOwnSigner(verifier string) bool {
 	return slices.Contains(own, verifier)
 }
 
-// readSigners returns none for a missing file.
+// readSigners returns no signers for a missing file.
 func readSigners(path string) ([]string, error) {
 	text, err := textfile.Read(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -59,10 +59,10 @@ func readSigners(path string) ([]string, error) {
 
 func (h *Host) revokedFile() string { return filepath.Join(h.Config.StateDir, "revoked-signers") }
 
-// RevokedSigners returns all that Revoke was given.
+// RevokedSigners returns all signers that were passed to Revoke.
 func (h *Host) RevokedSigners() ([]string, error) { return readSigners(h.revokedFile()) }
 
-// Revoke makes TrustedSigners leave out these signers for ever.
+// Revoke permanently excludes these signers from TrustedSigners.
 func (h *Host) Revoke(signers []string) error {
 	before, err := readSigners(h.revokedFile())
 	all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(before, signers))))
@@ -76,7 +76,7 @@ func (h *Host) Revoke(signers []string) error {
 }
 
 // ReplaceRevokedSigner removes this host's signing key if it is revoked, so that Signer creates
-// another. It reports whether it has.
+// another. It reports whether it removed the key.
 func (h *Host) ReplaceRevokedSigner() (bool, error) {
 	own, ownErr := readSigners(h.VerifierFile())
 	revoked, err := readSigners(h.revokedFile())
@@ -112,7 +112,7 @@ func (h *Host) Signer() (string, error) {
 func (h *Host) newSigner(path string) error {
 	host, err := os.Hostname()
 	if err != nil {
-		return fmt.Errorf("name signing key: %w", err)
+		return fmt.Errorf("get host name for signing key: %w", err)
 	}
 	private, _, err := snapshot.GenerateSigner("swarmdr/" + host)
 	if err != nil {

@@ -29,8 +29,8 @@ func (h *Host) OwnSigner() (string, error) {
 	return snapshot.VerifierOf(private)
 }
 
-// LearnSigner keeps the signer of another manager if trust_managers is set, and reports
-// whether it is new. It never replaces one.
+// LearnSigner saves the signer of another manager if trust_managers is set, and reports whether it is
+// new. It never replaces a saved signer.
 func (h *Host) LearnSigner(signer string) (isNew bool, err error) {
 	if !h.Config.TrustManagers {
 		return false, nil
@@ -53,8 +53,8 @@ func (h *Host) LearnSigner(signer string) (isNew bool, err error) {
 	return err == nil, err
 }
 
-// LearnedSigners returns what LearnSigner has kept, even if it is revoked. It returns none unless
-// trust_managers is set.
+// LearnedSigners returns the signers that LearnSigner has saved, including revoked ones. It returns
+// none unless trust_managers is set.
 func (h *Host) LearnedSigners() (signers []string, err error) {
 	files, err := os.ReadDir(h.learnedDir())
 	if !h.Config.TrustManagers || errors.Is(err, fs.ErrNotExist) {

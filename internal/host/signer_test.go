@@ -12,7 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// wantPair: what this host signs it trusts.
+// wantPair checks that this host trusts its own signing key.
 func wantPair(t *testing.T, cfg config.Config, private string) {
 	t.Helper()
 	verifier, err := snapshot.VerifierOf(private)
@@ -24,8 +24,7 @@ func wantPair(t *testing.T, cfg config.Config, private string) {
 	}
 }
 
-// TestFirstSigners: of several first runs at once all sign with the one key that
-// stays.
+// Concurrent first runs all sign with the same key, the one that is saved.
 func TestFirstSigners(t *testing.T) {
 	for range 20 {
 		cfg := config.Config{StateDir: filepath.Join(t.TempDir(), "state")}
@@ -37,14 +36,14 @@ func TestFirstSigners(t *testing.T) {
 		wg.Wait()
 		for i, key := range keys {
 			if errs[i] != nil || key != keys[0] {
-				t.Fatalf("run %d has another key than run 0: %v", i, errs[i])
+				t.Fatalf("run %d has a different key from run 0: %v", i, errs[i])
 			}
 		}
 		wantPair(t, cfg, keys[0])
 	}
 }
 
-// TestSignerRepairsItsVerifier: otherwise a verifier of another key would stay for ever.
+// A verifier that belongs to another key is replaced. Otherwise it would never be corrected.
 func TestSignerRepairsItsVerifier(t *testing.T) {
 	cfg := config.Config{StateDir: t.TempDir()}
 	first, err := New(cfg, Options{}).Signer()
@@ -54,7 +53,7 @@ func TestSignerRepairsItsVerifier(t *testing.T) {
 	require.NoError(t, os.WriteFile(New(cfg, Options{}).VerifierFile(), []byte(other), 0o644))
 	again, err := New(cfg, Options{}).Signer()
 	if err != nil || again != first {
-		t.Errorf("another key than before: %v", err)
+		t.Errorf("the key has changed: %v", err)
 	}
 	wantPair(t, cfg, again)
 	before, err := os.Stat(New(cfg, Options{}).VerifierFile())
@@ -63,7 +62,7 @@ func TestSignerRepairsItsVerifier(t *testing.T) {
 		t.Fatal(err)
 	}
 	if after, err := os.Stat(New(cfg, Options{}).VerifierFile()); err != nil || !os.SameFile(before, after) {
-		t.Errorf("a verifier that fits was written anew: %v", err)
+		t.Errorf("a matching verifier was rewritten: %v", err)
 	}
 }
 

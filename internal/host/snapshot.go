@@ -21,13 +21,13 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// Latest says whose latest snapshot is meant: that of a cluster by its ID, or that
-// of the cluster in a swarm directory. Without either it is the only cluster in the
-// store, or that of this host. Timeline is optional; see delta.History.Choose.
+// Latest selects the cluster whose latest snapshot is used, by its ID or by a swarm directory. The
+// default is the only cluster in the store, or this host's cluster. Timeline is optional; see
+// delta.History.Choose.
 type Latest struct{ Cluster, Dir, Timeline string }
 
-// FindSnapshot finds a snapshot by its name, or the latest one of the timeline that has the
-// point at. It logs any doubts about the choice.
+// FindSnapshot finds a snapshot by its name, or the latest one of the timeline that contains the point
+// in time at. It logs any warnings about the choice.
 func (h *Host) FindSnapshot(ctx context.Context, store snapshot.Store, name string, of Latest, at delta.PointInTime) (snapshot.Found, error) {
 	o, err := h.findOptions(ctx, of)
 	if err != nil {
@@ -55,10 +55,10 @@ func (h *Host) findOptions(ctx context.Context, of Latest) (o snapshot.FindOptio
 	return o, err
 }
 
-// ClusterID returns the ID of this host's cluster, or "" if it is not known. It asks the
-// dockerd of the environment or the configuration, whichever one the options name.
+// ClusterID returns the ID of this host's cluster, or "" if it is not known. It queries the dockerd of
+// the environment or the configuration, even if the options name another.
 func (h *Host) ClusterID(ctx context.Context) string {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	local := New(h.Config, Options{})
 	defer local.Close()
@@ -69,7 +69,7 @@ func (h *Host) ClusterID(ctx context.Context) string {
 	return swarmdir.ClusterID(os.DirFS(dir))
 }
 
-// SnapshotRef names a snapshot, and what opens it.
+// SnapshotRef names a snapshot and the keys that decrypt it.
 type SnapshotRef struct {
 	Name       string
 	Identities Identities
@@ -84,11 +84,11 @@ type SnapshotRef struct {
 type OpenedSnapshot struct {
 	*pitr.Opened
 	Candidate
-	Choice []string // doubts about the choice
+	Choice []string // warnings about the choice
 }
 
-// OpenSnapshot fetches a snapshot from the first store or, with r.Shipped, from the one that
-// reaches furthest. Close it when done.
+// OpenSnapshot fetches a snapshot from the first store or, with r.Shipped, from the store that reaches
+// furthest. Close it when done.
 func (h *Host) OpenSnapshot(ctx context.Context, r SnapshotRef) (*OpenedSnapshot, error) {
 	reader, err := h.reader(r)
 	if err != nil {
@@ -97,8 +97,8 @@ func (h *Host) OpenSnapshot(ctx context.Context, r SnapshotRef) (*OpenedSnapshot
 	return h.OpenFurthest(ctx, *reader, r)
 }
 
-// HasForks reports whether the store of a snapshot may have a timeline other than the initial one
-// of its cluster. An index alone is then not enough to name a point.
+// HasForks reports whether the store of a snapshot may have a timeline other than the initial one of
+// its cluster. An index alone is then not enough to identify a point in time.
 func (h *Host) HasForks(ctx context.Context, s *OpenedSnapshot) bool {
 	if s.Manifest.Timeline != nil {
 		return true
@@ -111,7 +111,8 @@ func (h *Host) HasForks(ctx context.Context, s *OpenedSnapshot) bool {
 	return err != nil || len(history.Timelines) > 1
 }
 
-// HistoryReader returns a reader of a store that is up to date, and the ID of the cluster that r means.
+// HistoryReader returns a reader of a store that is up to date, and the ID of the cluster that r
+// selects.
 func (h *Host) HistoryReader(ctx context.Context, r SnapshotRef) (reader *pitr.Reader, cluster string, err error) {
 	if reader, err = h.reader(r); err != nil {
 		return nil, "", err
@@ -142,8 +143,8 @@ func (h *Host) reader(r SnapshotRef) (reader *pitr.Reader, err error) {
 }
 
 // KeyChooser returns the unlock key for each snapshot: the given one, or else the one that the kit
-// finds. It refuses a key that does not fit, before anything is fetched. Without a key and a kit,
-// it returns the zero key.
+// finds. It refuses a wrong key before anything is fetched. Without a key and a kit, it returns the
+// zero key.
 func (h *Host) KeyChooser(given unlock.Key) func(*snapshot.Manifest) (unlock.Key, error) {
 	return func(m *snapshot.Manifest) (unlock.Key, error) {
 		keys := UnlockKeys{kit: h.kit}

@@ -15,7 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// The unlock key vouches for no log that somebody could write without it.
+// The unlock key does not authenticate a log that could have been written without it.
 func TestUnlockKeyAuthenticatesTheLog(t *testing.T) {
 	generate := func(o swarmgen.Options) (*swarmgen.Swarm, *pem.Block) {
 		s := swarmgen.New(t, filepath.Join(t.TempDir(), "swarm"), o)
@@ -27,13 +27,13 @@ func TestUnlockKeyAuthenticatesTheLog(t *testing.T) {
 	}
 	own, locked := generate(swarmgen.Options{Autolock: true})
 	other, unlocked := generate(swarmgen.Options{})
-	inClear, _ := generate(swarmgen.Options{Layout: swarmgen.Development})
+	unencrypted, _ := generate(swarmgen.Options{Layout: swarmgen.Development})
 	key, err := unlock.ParseKey(own.UnlockKey())
 	require.NoError(t, err)
 	ownDEK, otherDEK := locked.Headers["raft-dek"], unlocked.Headers["raft-dek"]
 	for name, c := range map[string]struct{ dir, dek, pending string }{
 		"as the engine wrote it":  {own.Dir, ownDEK, ""},
-		"a log in clear":          {inClear.Dir, ownDEK, ""},
+		"an unencrypted log":      {unencrypted.Dir, ownDEK, ""},
 		"no DEK":                  {other.Dir, "", ""},
 		"an unlocked DEK":         {other.Dir, otherDEK, ""},
 		"an unlocked pending DEK": {other.Dir, ownDEK, otherDEK},
@@ -48,7 +48,7 @@ func TestUnlockKeyAuthenticatesTheLog(t *testing.T) {
 			t.Errorf("%s: %v, %v", name, got, err)
 		}
 	}
-	if _, err := snapshot.VerifyDir(os.DirFS(inClear.Dir), key); !errors.Is(err, snapshot.ErrMismatch) || !strings.Contains(err.Error(), "unencrypted") {
-		t.Errorf("proof of a log in clear: %v", err)
+	if _, err := snapshot.VerifyDir(os.DirFS(unencrypted.Dir), key); !errors.Is(err, snapshot.ErrMismatch) || !strings.Contains(err.Error(), "unencrypted") {
+		t.Errorf("verify an unencrypted log: %v", err)
 	}
 }

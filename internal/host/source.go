@@ -52,7 +52,7 @@ func (h *Host) OpenSourceWithKey(ctx context.Context, s Source) (*swarmdir.Sourc
 	return &swarmdir.Source{FS: opened, Key: opened.Key, Extended: opened.Log}, nil
 }
 
-// Log is the raft log of a source that is open.
+// Log is the raft log of an open source.
 type Log struct {
 	*raftlog.Log
 	Source *swarmdir.Source
@@ -91,8 +91,8 @@ func (l *Log) StateAt(at delta.PointInTime) (*raftlog.State, error) {
 	return l.State(raftlog.StateOptions{Through: through})
 }
 
-// IndexAt returns the index of a point in time in the log of src, or 0 for the end of the log.
-// It warns if it leaves out entries that have no time of their own.
+// IndexAt returns the index of a point in time in the log of src, or 0 for the end of the log. It
+// warns if it leaves out entries that have no timestamp.
 func IndexAt(src *swarmdir.Source, log *raftlog.Log, at delta.PointInTime) (uint64, error) {
 	if at.Time.IsZero() {
 		return at.Index, nil

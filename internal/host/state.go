@@ -10,12 +10,11 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
-// minLockWait is the least time to wait: a process that was just killed may still
-// hold the lock.
+// minLockWait is the minimum time to wait: a process that was just killed may still hold the lock.
 const minLockWait = time.Second
 
-// Lock keeps two runs from working on this manager at once. It waits for the other
-// one. Close the file to unlock.
+// Lock keeps two runs from working on this manager at once. It waits for the other run. Close the file
+// to unlock.
 func (h *Host) Lock(ctx context.Context, wait time.Duration) (*os.File, error) {
 	limited, cancel := context.WithTimeout(ctx, max(wait, minLockWait))
 	defer cancel()

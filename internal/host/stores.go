@@ -15,7 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// Store opens the first store. See Candidates for the one that a recovery reads.
+// Store opens the first store. See Candidates for the store that a recovery reads.
 func (h *Host) Store() (snapshot.Store, error) {
 	return h.openMounted(h.StoreConfigs()[0])
 }
@@ -33,9 +33,8 @@ func (h *Host) Stores() ([]snapshot.Store, error) {
 	return stores, nil
 }
 
-// StoreConfigs returns the stores that were named, with their settings in the
-// configuration. If none was named, it returns all of the configuration. Options.Bucket
-// overrides those settings.
+// StoreConfigs returns the stores that were named, with their settings in the configuration. If none
+// was named, it returns all configured stores. Options.Bucket overrides those settings.
 func (h *Host) StoreConfigs() []config.Store {
 	var chosen []config.Store
 	for _, text := range h.options.Stores {
@@ -109,8 +108,8 @@ func (h *Host) WithStores(urls ...string) *Host {
 	return &other
 }
 
-// openMounted opens a store that refuses to write to the directory below a mount
-// point whose disk is missing. A bucket remembers what its server supports.
+// openMounted opens a store that refuses to write to the directory below a mount point whose disk is
+// missing. For a bucket, the server's features are cached.
 func (h *Host) openMounted(c config.Store) (snapshot.Store, error) {
 	s, err := OpenStore(c)
 	if r, ok := s.(interface{ RememberIn(dir string) }); ok {

@@ -10,7 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
 )
 
-// TestStoreCredentialOfSystemd: the credentials of a bucket may be one of the unit.
+// A bucket's credentials file may be a systemd credential.
 func TestStoreCredentialOfSystemd(t *testing.T) {
 	c := config.Store{URL: "s3://bucket/swarm", Region: "eu-central-1", CredentialsFile: "credential:bucket"}
 	t.Setenv("CREDENTIALS_DIRECTORY", "")

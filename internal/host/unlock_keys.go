@@ -16,7 +16,7 @@ type KeySources struct {
 	Command string
 }
 
-// UnlockKeys are the keys that a manifest chooses from.
+// UnlockKeys are the candidate keys for a snapshot.
 type UnlockKeys struct {
 	given []unlock.Key
 	kit   *Kit
@@ -46,8 +46,8 @@ func (h *Host) UnlockKeys(ctx context.Context, from KeySources) (UnlockKeys, err
 	return keys, nil
 }
 
-// ForManifest returns the key that the manifest names, or the zero key if none is needed. It
-// returns ErrLocked without any keys, and ErrWrongKey if none of them fits.
+// ForManifest returns the key that the manifest names, or the zero key if none is needed. It returns
+// ErrLocked without any keys, and ErrWrongKey if none of them matches.
 func (k UnlockKeys) ForManifest(m *snapshot.Manifest) (unlock.Key, error) {
 	want := m.Contents.KeyFingerprint
 	if !m.Contents.Autolock {
