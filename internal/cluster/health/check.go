@@ -27,7 +27,7 @@ const (
 	leaderTimeout = 5 * time.Second
 )
 
-// ErrNoSwarm is returned by Monitor.Check on a node that is in no swarm.
+// ErrNoSwarm is returned by Monitor.Check on a node that is not in a swarm.
 var ErrNoSwarm = errors.New("this node is not part of a swarm")
 
 // NotSetUpError is returned by Agents.Local for a manager that has no agent, and no sign of an
@@ -45,23 +45,23 @@ type Engine interface {
 	Workloads(ctx context.Context) (workload.Swarm, error)
 }
 
-// Agents queries the agents of other managers, concurrently. addr is the host:port of the
-// raft member; its agent listens on the same host. Local returns when ctx ends.
+// Agents queries the agents of other managers, concurrently. addr is the host:port of the raft member;
+// its agent listens on the same host. Local returns when ctx is done.
 type Agents interface {
 	Local(ctx context.Context, nodeID, addr string) (Local, error)
 }
 
 // Members are the voters from an earlier check or from the log on disk.
 type Members struct {
-	Self   string // node id of this manager
+	Self   string // node ID of this manager
 	Voters []quorum.Voter
-	Lease  *Lease // as the log has it
+	Lease  *Lease // as recorded in the log
 }
 
 // Options are the inputs of one check. All are optional.
 type Options struct {
-	// Known are the voters of an earlier check. They count if the API does not answer:
-	// without a quorum the members cannot change. If there are none, Log reads them from disk.
+	// Known are the voters of an earlier check. They are used if the API does not answer, because the
+	// members cannot change without a quorum. If there are none, Log reads them from disk.
 	Known Members
 	Log   func(ctx context.Context) (Members, error)
 	// Reported are recent replies of other agents. Agents queries the rest.
@@ -69,15 +69,15 @@ type Options struct {
 	Agents   Agents
 	// AskAgents is as in Records.
 	AskAgents func(ctx context.Context) map[string]Local
-	// LastLease counts until it expires, if the API does not answer.
+	// If the API does not answer, LastLease is used until it expires.
 	LastLease *Lease
 
 	Ages     func(ctx context.Context) (backup, drill quorum.Age)
 	Failing  []quorum.Failing
-	Shipping *Shipping // as the agent of this manager knows it
+	Shipping *Shipping // as reported by this manager's agent
 	Kit      *quorum.Kit
-	// UnitDisabled is as in Local. Follows says that the agent of this manager follows rotations of the
-	// unlock key, and had the right key at its last check.
+	// UnitDisabled is as in Local. Follows means that the agent of this manager follows rotations of
+	// the unlock key, and had the right key at its last check.
 	UnitDisabled, Follows bool
 	// Undelivered is as in Local.
 	Undelivered []string
@@ -197,8 +197,8 @@ func (o *Options) findVoters(ctx context.Context, api *apiQuery, end time.Time) 
 	return nil, err
 }
 
-// hasLog reports whether this host has a manager's log. Its dockerd may be about to start
-// the manager, or unable to because files beside the log are lost.
+// hasLog reports whether this host has a manager's log. dockerd may be about to start the manager, or
+// may be unable to start it because files beside the log are lost.
 func (o *Options) hasLog(ctx context.Context) bool {
 	if o.Self == nil {
 		return false

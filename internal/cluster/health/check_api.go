@@ -6,8 +6,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
-// apiQuery asks the API for the managers in the background, so that a busy engine does not
-// delay the probes.
+// apiQuery asks the API for the managers in the background, so that a busy dockerd does not delay the
+// probes.
 type apiQuery struct {
 	cancel context.CancelFunc
 	done   chan struct{}

@@ -14,7 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
-// lateAPI is a fake: a real engine cannot be made busy for an exact time.
+// lateAPI is a fake: a real dockerd cannot be made busy for an exact time.
 type lateAPI struct {
 	api
 	after     time.Duration
@@ -42,8 +42,8 @@ func three(t *testing.T) []quorum.Voter {
 	return seven(t)[:3]
 }
 
-// A late answer of the API counts, up to leaderTimeout.
-func TestCheckGoesOnAskingTheAPI(t *testing.T) {
+// A late answer from the API is used if it arrives within leaderTimeout.
+func TestCheckUsesALateAPIAnswer(t *testing.T) {
 	voters := three(t)
 	for _, c := range []struct {
 		name   string
@@ -120,8 +120,8 @@ func (a waitingAPI) Quorum(ctx context.Context) (quorum.View, error) {
 	}
 }
 
-// A manager that only the API names keeps the API's reach until the next check probes it.
-func TestCheckHearsOfAManager(t *testing.T) {
+// A manager that only the API lists keeps the API's reachability until the next check probes it.
+func TestCheckDiscoversAManager(t *testing.T) {
 	voters := three(t)
 	voters[2].Addr = hang(t)
 	swarm := api{view: quorum.View{Voters: voters, LeaderKnown: true}}
@@ -143,8 +143,8 @@ func TestCheckHearsOfAManager(t *testing.T) {
 	}
 }
 
-// A check identifies this manager even if the engine does not answer.
-func TestCheckKnowsItself(t *testing.T) {
+// A check identifies this manager even if dockerd does not answer.
+func TestCheckIdentifiesThisManager(t *testing.T) {
 	voters := three(t)
 	result := check(t, health.Options{
 		Engine: lateAPI{api: api{view: quorum.View{Voters: voters, LeaderKnown: true}}, statusErr: errors.New("busy")},

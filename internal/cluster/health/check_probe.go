@@ -13,7 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
-// probeAll queries all ports, agents and other sources in parallel, until ctx ends.
+// probeAll queries all ports, agents and other sources in parallel, until ctx is done.
 func (f *survey) probeAll(ctx context.Context, o *Options) {
 	f.probedAt = time.Now()
 	voters := f.view.Voters
@@ -24,7 +24,7 @@ func (f *survey) probeAll(ctx context.Context, o *Options) {
 	var ports []probe.Result
 	var gossip, data []bool
 	var agents []agentReply
-	ghosts := f.view.Ghosts
+	staleNodes := f.view.Ghosts
 	var wg sync.WaitGroup
 	wg.Go(func() { ports = probe.Peers(ctx, addrs, time.Hour) })
 	wg.Go(func() { gossip = probe.Ports(ctx, addrs, probe.Gossip) })
@@ -40,8 +40,8 @@ func (f *survey) probeAll(ctx context.Context, o *Options) {
 	if o.Ages != nil {
 		wg.Go(func() { f.view.Backup, f.view.Drill = o.Ages(ctx) })
 	}
-	if len(ghosts) > 0 {
-		wg.Go(func() { probeGhosts(ctx, ghosts) })
+	if len(staleNodes) > 0 {
+		wg.Go(func() { probeStaleNodes(ctx, staleNodes) })
 	}
 	if o.Self != nil {
 		wg.Go(func() { f.local, f.localErr = o.Self(ctx) })
@@ -74,13 +74,13 @@ func (f *survey) probeAll(ctx context.Context, o *Options) {
 	}
 }
 
-func probeGhosts(ctx context.Context, ghosts []quorum.Ghost) {
-	addrs := make([]string, len(ghosts))
-	for i, g := range ghosts {
+func probeStaleNodes(ctx context.Context, staleNodes []quorum.Ghost) {
+	addrs := make([]string, len(staleNodes))
+	for i, g := range staleNodes {
 		addrs[i] = g.Addr
 	}
 	for i, port := range probe.Peers(ctx, addrs, time.Hour) {
-		ghosts[i].Closed = port.Err != nil
+		staleNodes[i].Closed = port.Err != nil
 	}
 }
 
@@ -95,8 +95,8 @@ func dataPortInUse(ports []probe.Result, refused []bool) bool {
 	return false
 }
 
-// awaitAPI adopts the API's view if it arrives before ctx ends. Voters that only the API
-// names stay unprobed.
+// awaitAPI adopts the API's view if it arrives before ctx is done. Voters that only the API names stay
+// unprobed.
 func (f *survey) awaitAPI(ctx context.Context, api *apiQuery) {
 	view, err := api.wait(ctx)
 	f.apiErr = err
@@ -107,8 +107,8 @@ func (f *survey) awaitAPI(ctx context.Context, api *apiQuery) {
 	f.source, f.view = "api", view
 }
 
-// majorityResponds reports whether the ports of a majority accept connections. Only the API
-// knows whether it has a leader.
+// majorityResponds reports whether the ports of a majority accept connections. Only the API shows
+// whether that majority has a leader.
 func (f *survey) majorityResponds() bool {
 	alive := 0
 	for _, v := range f.view.Voters {

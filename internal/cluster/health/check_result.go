@@ -15,7 +15,7 @@ func (f *survey) result(o Options) Result {
 	slices.SortFunc(f.view.Voters, func(a, b quorum.Voter) int {
 		return cmp.Or(cmp.Compare(a.Hostname, b.Hostname), cmp.Compare(a.ID, b.ID))
 	})
-	f.self = cmp.Or(f.self, f.local.NodeID) // a busy engine may not have answered
+	f.self = cmp.Or(f.self, f.local.NodeID) // a busy dockerd may not have answered
 	f.local.Peers, f.local.PeersAt, f.local.Shipping = f.peers(), f.probedAt, o.Shipping
 	f.local.Kit, f.local.UnitDisabled, f.local.Undelivered = o.Kit, o.UnitDisabled, o.Undelivered
 	f.local.CompareCluster(o.Cluster)
@@ -70,8 +70,8 @@ func (f *survey) annotateVoter(i int, zoneLabel string) {
 	}
 }
 
-// lacksAddr reports whether this host has lost the address of its voter. Behind a NAT it never
-// had that address. The only manager leads even without it.
+// lacksAddr reports whether this host has lost the address of its voter. A host behind a NAT never had
+// that address. A sole manager is the leader even without the address.
 func (local Local) lacksAddr(self quorum.Voter) bool {
 	host, _, _ := net.SplitHostPort(self.Addr)
 	switch {
@@ -96,7 +96,7 @@ func (f *survey) applyProbe(v *quorum.Voter, port probe.Result) {
 	case f.source != "api":
 		v.Reach = port.Reach(v.ID)
 	case port.Slow() && v.ID != f.self && v.Reach != quorum.Unreachable:
-		v.Reach = quorum.Unknown // a slow link or a hang: the leader will find out
+		v.Reach = quorum.Unknown // a slow link or a hang, which the leader will detect
 	case v.ID != f.self || v.Reach == quorum.Unknown:
 		v.Reach = quorum.Combine(v.Reach, port.Reach(v.ID))
 	}

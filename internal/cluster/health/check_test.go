@@ -15,13 +15,14 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
-// api is a fake, because a real engine hangs only in a broken swarm. internal/dev/e2e has those.
+// api is a fake, because a real dockerd hangs only in a broken swarm. internal/dev/e2e tests such
+// swarms.
 type api struct {
 	view  quorum.View
 	state engine.NodeState
 	hangs bool
 	tasks map[string]int
-	fault error // of Quorum
+	fault error // returned by Quorum
 }
 
 func (a api) wait(ctx context.Context) error {
@@ -55,7 +56,7 @@ func (a api) Workloads(ctx context.Context) (workload.Swarm, error) {
 	return workload.Swarm{}, a.wait(ctx)
 }
 
-// agents answers by node id. Missing ones hang.
+// agents answers by node ID. Requests for other nodes hang.
 type agents map[string]func() (health.Local, error)
 
 func (a agents) Local(ctx context.Context, id, _ string) (health.Local, error) {
@@ -66,7 +67,7 @@ func (a agents) Local(ctx context.Context, id, _ string) (health.Local, error) {
 	return health.Local{}, ctx.Err()
 }
 
-// seven has three managers that hang.
+// seven returns seven managers, three of which hang.
 func seven(t *testing.T) []quorum.Voter {
 	var all []quorum.Voter
 	for _, id := range []string{"n1", "n2", "n3", "n4"} {
@@ -80,7 +81,7 @@ func seven(t *testing.T) []quorum.Voter {
 
 const leaderTimeout = 5 * time.Second
 
-// slack is what a busy machine may add to a limit.
+// slack is the time by which a busy machine may exceed a timeout.
 const slack = 3 * time.Second
 
 func check(t *testing.T, o health.Options) health.Result {
@@ -165,7 +166,7 @@ func TestCheckWithoutAPI(t *testing.T) {
 }
 
 // Another node at a manager's address does not count as that manager.
-func TestCheckFindsAStranger(t *testing.T) {
+func TestCheckFindsAnUnexpectedNode(t *testing.T) {
 	voters := []quorum.Voter{
 		{ID: "n1", Addr: manager(t, "n1"), Reach: quorum.Reachable, Leader: true, Labels: map[string]string{"rack": "r1"}},
 		{ID: "n2", Addr: manager(t, "n9"), Reach: quorum.Unreachable},
@@ -185,7 +186,7 @@ func TestCheckFindsAStranger(t *testing.T) {
 func TestCheckForALostAddress(t *testing.T) {
 	for reach, lost := range map[quorum.Reach]bool{quorum.Reachable: false, quorum.Unreachable: true} {
 		voters := []quorum.Voter{
-			{ID: "n1", Addr: "127.0.0.2:1", Reach: reach}, // nobody listens there
+			{ID: "n1", Addr: "127.0.0.2:1", Reach: reach}, // nothing listens there
 			{ID: "n2", Addr: manager(t, "n2"), Reach: quorum.Reachable, Leader: true},
 			{ID: "n3", Addr: manager(t, "n3"), Reach: quorum.Reachable},
 		}
@@ -214,7 +215,7 @@ func TestCheckInNoSwarm(t *testing.T) {
 	}
 }
 
-// If dockerd is in no swarm but a manager's log is on disk, the others are still probed.
+// If dockerd is not in a swarm but a manager's log is on disk, the others are still probed.
 func TestCheckWhereTheManagerIsNotStarted(t *testing.T) {
 	voters := seven(t)
 	result := check(t, health.Options{
@@ -222,10 +223,10 @@ func TestCheckWhereTheManagerIsNotStarted(t *testing.T) {
 		Self:   func(context.Context) (health.Local, error) { return health.Local{NodeID: "n5", Index: 9}, nil },
 		Log:    func(context.Context) (health.Members, error) { return health.Members{Self: "n5", Voters: voters}, nil },
 	})
-	said := slices.ContainsFunc(result.Quorum.Findings, func(f quorum.Finding) bool {
+	reported := slices.ContainsFunc(result.Quorum.Findings, func(f quorum.Finding) bool {
 		return f.Code == quorum.CodeLeader && strings.Contains(f.Text, "does not run the manager")
 	})
-	if q := result.Quorum; q.Source != "log" || q.Reachable != 4 || !said {
+	if q := result.Quorum; q.Source != "log" || q.Reachable != 4 || !reported {
 		t.Errorf("%+v", q)
 	}
 }

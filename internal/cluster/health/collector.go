@@ -57,7 +57,7 @@ func DrillAge(last *Drill, schedules []Schedule) quorum.Age {
 // Collector is the Monitor of a command. It adds the voters from the log on disk and the
 // backups in the stores. It is not safe for concurrent use.
 type Collector struct {
-	// Quiet logs warnings as information, for a caller that draws on the terminal.
+	// Quiet logs warnings at the info level, for a caller that draws on the terminal.
 	Quiet bool
 
 	host    *host.Host
@@ -87,7 +87,7 @@ func NewCollector(h *host.Host) (*Collector, error) {
 	return &Collector{host: h, client: client, monitor: monitor, log: MemberReader{Key: h.UnlockKey}}, nil
 }
 
-// Check judges the quorum. It returns the same errors as Monitor.Check.
+// Check evaluates the quorum. It returns the same errors as Monitor.Check.
 func (c *Collector) Check(ctx context.Context, records Records) (Result, error) {
 	report := &records.Agent
 	result, err := c.monitor.Check(ctx, Options{
@@ -114,8 +114,8 @@ func (c *Collector) Check(ctx context.Context, records Records) (Result, error) 
 	return result, nil
 }
 
-// LoggedMembers reads the voters from the log. If no key opens the log, or this manager has
-// joined and not received it yet, it returns the managers that dockerd knew last.
+// LoggedMembers reads the voters from the log. If no key decrypts the log, or this manager has joined
+// but not yet received the log, it returns the managers that dockerd last recorded.
 func (c *Collector) LoggedMembers(ctx context.Context) (Members, error) {
 	dir, err := c.monitor.Dir(ctx)
 	if err != nil {
@@ -167,7 +167,7 @@ func (c *Collector) newestBackup(ctx context.Context) (newest time.Time, err err
 	if err != nil {
 		return newest, err
 	}
-	// The backups of the swarm are in the configured stores, whichever ones a flag names.
+	// The backups of the swarm are in the configured stores, even if a flag selects other stores.
 	stores, trusted, err := openStores(c.host.WithStores())
 	if err != nil {
 		return newest, err

@@ -42,7 +42,7 @@ func newCollector(t *testing.T, cfg config.Config) *Collector {
 	return c
 }
 
-// The samples of earlier runs count, unless they are old.
+// The samples of earlier runs are used, unless they are old.
 func TestSamples(t *testing.T) {
 	cfg := config.Config{StateDir: filepath.Join(t.TempDir(), "state")}
 	load := func() []quorum.Sample {
@@ -69,8 +69,8 @@ func TestSamples(t *testing.T) {
 	newCollector(t, config.Config{StateDir: c.samplesFile()}).SaveSamples() // a failure is only logged
 }
 
-// Only a missing or wrong key falls back to the managers that dockerd knew last, which have no
-// names. Damage is an error.
+// Only a missing or wrong key causes a fallback to the managers that dockerd last recorded, which have
+// no names. Damage is an error.
 func TestLoggedMembers(t *testing.T) {
 	root := t.TempDir()
 	require.NoError(t, os.CopyFS(root, os.DirFS(fixture.Dir(t, "28.5.2-autolock"))))

@@ -17,20 +17,20 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// DataBackups say how the local data of the services is backed up.
+// DataBackups describes how the local data of the services is backed up.
 type DataBackups struct {
 	// At is when the stores were read.
 	At time.Time `json:"at"`
 	// Services has an entry for each service and node. Those that request a backup come first.
 	Services []DataBackup `json:"services,omitempty"`
-	// Error says why a store could not be read. It may have newer backups.
+	// Error explains why a store could not be read. That store may have newer backups.
 	Error string `json:"error,omitempty"`
 }
 
 // DataBackup is the coverage of one service on one node.
 type DataBackup struct {
 	volumes.Coverage
-	// Unknown says that no backup was found, but that a store could not be read.
+	// Unknown means that no backup was found, but that a store could not be read.
 	Unknown bool `json:"unknown,omitempty"`
 }
 
@@ -86,7 +86,7 @@ func ReadDataBackups(ctx context.Context, h *host.Host, cluster string, services
 	return d
 }
 
-// newestDataBackups reads the stores concurrently, so that one that hangs does not hide the others.
+// newestDataBackups reads the stores concurrently, so that a hung store does not hide the others.
 func newestDataBackups(ctx context.Context, h *host.Host, cluster string) ([]*volumes.Backup, error) {
 	stores, trusted, err := openStores(h)
 	switch {
@@ -155,7 +155,8 @@ func (d *DataBackups) requested(schedules []Schedule) (all []quorum.DataBackup) 
 	return all
 }
 
-// interval returns 0 if no schedule backs up the service. One that names no service backs up all.
+// interval returns 0 if no schedule backs up the service. A schedule that names no service backs up
+// all services.
 func (d *DataBackups) interval(service string, schedules []Schedule) (every time.Duration) {
 	for _, s := range schedules {
 		rest, ok := strings.CutPrefix(s.Command+" ", "volume backup ")

@@ -31,8 +31,8 @@ type DiagnosedError struct {
 
 func (e DiagnosedError) Error() string { return e.Causes[0].Text + " (" + e.Err.Error() + ")" }
 
-// Diagnose adds to the outcome of Check why this manager does not serve, or will not after a
-// restart. If Check failed, it may return a DiagnosedError.
+// Diagnose adds to the outcome of Check the reasons why this manager is out of service, or will be
+// after a restart. If Check failed, it may return a DiagnosedError.
 func (c *Collector) Diagnose(ctx context.Context, r Result, err error) (Result, error) {
 	if url := c.host.DockerHost(); url != "" && !strings.HasPrefix(url, "unix://") {
 		return r, err // the evidence is on another host
@@ -48,8 +48,8 @@ func (c *Collector) Diagnose(ctx context.Context, r Result, err error) (Result, 
 	return r.withCauses(causes), err
 }
 
-// withCauses raises a status of ok to a warning, and replaces the runbook quorum-lost by that
-// of the first cause.
+// withCauses raises a status of ok to a warning, and replaces the runbook quorum-lost with the first
+// cause's runbook.
 func (r Result) withCauses(causes []cause.Cause) Result {
 	if r.Quorum.Causes = causes; len(causes) == 0 {
 		return r

@@ -13,12 +13,12 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// The escrow state is reported only for the key that opens the node key.
+// The escrow state is reported only for the key that decrypts the node key.
 func TestEscrow(t *testing.T) {
 	recorded := fixture.Copy(t, fixture.Autolock)
-	key, state, sealed := recorded.Key, t.TempDir(), true
+	key, state, hasRecipients := recorded.Key, t.TempDir(), true
 	l := health.NewInspector(health.LocalOptions{
-		Dir: recorded.Dir, StateDir: state, Escrow: func() bool { return sealed },
+		Dir: recorded.Dir, StateDir: state, Escrow: func() bool { return hasRecipients },
 		Key: func(context.Context) (unlock.Key, error) { return key, nil },
 	})
 	local := inspect(t, l)
@@ -37,7 +37,7 @@ func TestEscrow(t *testing.T) {
 	if local := inspect(t, l); local.Escrow != quorum.EscrowKnown {
 		t.Errorf("with one %q", local.Escrow)
 	}
-	sealed = false
+	hasRecipients = false
 	if local := inspect(t, l); local.Escrow != quorum.EscrowKnown {
 		t.Errorf("without recipients, but with an escrow %q", local.Escrow)
 	}

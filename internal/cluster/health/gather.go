@@ -86,8 +86,8 @@ func Refresh(ctx context.Context, h *host.Host, records Records) (Report, error)
 	return r, nil
 }
 
-// QuorumBy judges the quorum and returns by the deadline, even while a large log is being
-// read. That read continues in the background, so the process should exit soon afterwards.
+// QuorumBy evaluates the quorum and returns by the deadline, even while a large log is being read.
+// That read continues in the background, so the process should exit soon afterwards.
 func QuorumBy(ctx context.Context, deadline time.Time, h *host.Host, records Records) (Quorum, error) {
 	const timeToJudge = 200 * time.Millisecond
 	c, err := NewCollector(h)

@@ -41,8 +41,8 @@ func (r *Report) shortestInterval(command string) (every time.Duration) {
 	return every
 }
 
-// LastDrill returns the latest drill, or nil. If it failed, its LastGood is the latest good
-// one of all.
+// LastDrill returns the latest drill, or nil. If that drill failed, its LastGood is the latest
+// successful drill in any of the arguments.
 func LastDrill(drills ...*Drill) *Drill {
 	var last, good *Drill
 	for _, d := range drills {
@@ -71,8 +71,7 @@ func later(a, b *Drill) *Drill {
 	return a
 }
 
-// Rejudge judges s again with the backups, drills and schedules of r, which change between
-// checks.
+// Rejudge evaluates s again with the backups, drills and schedules of r, which change between checks.
 func (s Result) Rejudge(r *Report) Result {
 	if len(s.Verdict.View.Voters) == 0 {
 		return s // the check failed

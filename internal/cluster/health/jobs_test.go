@@ -30,7 +30,7 @@ func TestAges(t *testing.T) {
 			health.Report{Schedules: schedules, SnapshotsAt: at, Drill: &health.Drill{At: at}},
 			quorum.Age{Every: 15 * time.Minute, Never: true}, quorum.Age{Every: 7 * 24 * time.Hour, Never: true},
 		},
-		"a store that is silent": {
+		"an unreachable store": {
 			health.Report{Schedules: schedules[:1], SnapshotsError: "refused"}, quorum.Age{Every: 24 * time.Hour}, quorum.Age{},
 		},
 	} {

@@ -11,8 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
-// KitOf returns what is known of a manager's recovery kit. checked is the result of the last look
-// at the stores. It may be nil, or belong to an earlier configuration.
+// KitOf returns the known state of a manager's recovery kit. checked is the result of the last check
+// of the stores. It may be nil, or belong to an earlier configuration.
 func KitOf(cfg *config.Config, checked *quorum.Kit) *quorum.Kit {
 	switch {
 	case cfg.Kit.Anchor == "" && len(cfg.Recipients) == 0:
@@ -37,8 +37,8 @@ func KeySourceOf(h *host.Host) quorum.KeySource {
 	return quorum.KeySource{Kind: quorum.KeyCommand}
 }
 
-// findCredential looks for the file of a credential in the drop-ins of a unit; the last one counts.
-// It leaves out a path that systemd would expand, or a shell would.
+// findCredential looks for the file of a credential in the drop-ins of a unit. The last match wins. It
+// omits a path that systemd or a shell would expand.
 func findCredential(dropIns, name string) quorum.KeySource {
 	s := quorum.KeySource{Kind: quorum.KeyCredential, Name: name}
 	setting := regexp.MustCompile(`(?m)^LoadCredential(Encrypted)?=` + regexp.QuoteMeta(name) + `:(?:(/[\w./-]+)|.*)$`)
@@ -52,7 +52,8 @@ func findCredential(dropIns, name string) quorum.KeySource {
 	return s
 }
 
-// CompareCluster sets what follows if this manager, or its kit, is not of the expected swarm.
+// CompareCluster sets ReplacedCluster if this manager is not in the expected swarm, and Kit.OtherSwarm
+// if its kit belongs to another swarm.
 func (l *Local) CompareCluster(expected host.ClusterRecord) {
 	if expected.IsReplacedBy(l.ClusterID) {
 		l.ReplacedCluster = expected.ID

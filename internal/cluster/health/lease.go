@@ -70,11 +70,11 @@ func (l *Lease) work(now time.Time) *quorum.Work {
 	return &quorum.Work{Text: text, Node: l.Node}
 }
 
-// maxOutageAge is how long a stop for a backup counts as planned. The guard tries to start
-// the engine for that long; an older record is stale.
+// maxOutageAge is how long a stop for a backup counts as planned. The guard tries to start dockerd for
+// that long; an older record is stale.
 const maxOutageAge = 10 * time.Minute
 
-// plannedOutage reports whether swarmdr has stopped this engine and is bringing it back.
+// plannedOutage reports whether swarmdr has stopped the local dockerd and is restarting it.
 func (local Local) plannedOutage() bool {
 	return !local.OutageSince.IsZero() && local.At.Sub(local.OutageSince) < maxOutageAge
 }
@@ -86,7 +86,7 @@ func (f *survey) work() *quorum.Work {
 	led := slices.ContainsFunc(f.view.Voters, func(v quorum.Voter) bool { return v.Leader })
 	for _, v := range f.view.Voters {
 		if v.Facts == nil || !v.Facts.Stopped || v.ID != f.self && led && v.Reach == quorum.Reachable {
-			continue // the report of a manager that is back is out of date
+			continue // the manager is up again, so its report is out of date
 		}
 		work = cmp.Or(work, &quorum.Work{Text: "a cold backup"})
 		work.Node = v.ID

@@ -13,13 +13,13 @@ import (
 // liveLog reads single entries of this manager's log, without a replay.
 type liveLog struct {
 	*raftlog.Follower
-	// opened says that the node key was decrypted. Otherwise no entry can be read.
+	// opened means that the node key was decrypted. Otherwise no entry can be read.
 	opened      bool
 	deks        unlock.DEKSet
 	fingerprint string // of the unlock key, empty without autolock
 }
 
-// openLiveLog calls key only for an autolocked swarm. Close the log.
+// openLiveLog calls key only for an autolocked swarm. The caller must close the log.
 func openLiveLog(dir string, key func() (unlock.Key, error)) (*liveLog, error) {
 	l := &liveLog{Follower: raftlog.Follow(dir)}
 	if _, err := l.Update(); err != nil {
@@ -66,8 +66,8 @@ func (l *liveLog) own() delta.OwnLog {
 	return own
 }
 
-// firstWriteAfter returns a time by which the entry after index was written. Not every entry
-// has a time, so it may be that of a later one, or of the last change of a segment.
+// firstWriteAfter returns a time by which the entry after index was written. Not every entry has a
+// timestamp, so the result may come from a later entry, or from a segment's modification time.
 func (l *liveLog) firstWriteAfter(index uint64) (at time.Time) {
 	const lookAhead = 64 // entries
 	for i := range uint64(lookAhead) {

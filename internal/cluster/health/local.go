@@ -33,14 +33,14 @@ type LocalOptions struct {
 	Timeout time.Duration
 }
 
-// Inspector reads the state of this manager. It remembers where the log ended and that the
-// unlock key fits. It is safe for concurrent use.
+// Inspector reads the state of this manager. It caches the end of the log and a successful check of
+// the unlock key. It is safe for concurrent use.
 type Inspector struct {
 	o     LocalOptions
 	mu    sync.Mutex // guards end, key, up and down
 	end   raftlog.End
 	key   keyCheck
-	up    time.Time // when the engine last came up
+	up    time.Time // when dockerd last came up
 	down  bool
 	fsync fsyncProbe
 }
@@ -53,10 +53,10 @@ func NewInspector(o LocalOptions) *Inspector {
 	return &Inspector{o: o}
 }
 
-// Inspect returns within the timeout and lists partial failures in Local.Errors. It fails only
-// with raftlog.ErrNotSwarmDir or raftlog.ErrWorkerDir.
+// Inspect returns within the timeout and lists partial failures in Local.Errors. It fails only with
+// raftlog.ErrNotSwarmDir or raftlog.ErrWorkerDir.
 //
-// The first call reads up to 64 MB of the log, later calls only what is new.
+// The first call reads up to 64 MB of the log. Later calls read only new records.
 func (l *Inspector) Inspect(ctx context.Context) (Local, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.o.Timeout)
 	defer cancel()
@@ -86,7 +86,7 @@ func (l *Inspector) Inspect(ctx context.Context) (Local, error) {
 	return *local, nil
 }
 
-// upSince returns zero if the engine has run since the first inspection.
+// upSince returns zero if dockerd has run since the first inspection.
 func (l *Inspector) upSince(active bool) time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()

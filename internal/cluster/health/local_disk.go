@@ -55,8 +55,8 @@ func (l *Inspector) readDisk(local *Local) {
 	local.DiskSize = int64(st.Blocks) * st.Bsize
 }
 
-// readSettings checks for a missing advertise address: the engine then picks one at each
-// start (moby daemon/cluster/swarm.go, Join).
+// readSettings checks for a missing advertise address: dockerd then picks one at each start (moby
+// daemon/cluster/swarm.go, Join).
 func (l *Inspector) readSettings(local *Local) {
 	data, err := textfile.Read(filepath.Join(l.o.Dir, "docker-state.json"))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -105,8 +105,8 @@ type timing struct {
 	err              error
 }
 
-// run times writes in dir, which must be on the same file system as beside. If ctx ends
-// first, it returns the time so far.
+// run times writes in dir, which must be on the same file system as beside. If ctx is done first, it
+// returns the time so far.
 func (p *fsyncProbe) run(ctx context.Context, dir, beside string) (fastest, slowest time.Duration, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

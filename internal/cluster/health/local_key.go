@@ -16,7 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// keyCheckInterval is how long a successful check holds while the node key is unchanged. The
+// keyCheckInterval is how long a successful check is cached while the node key is unchanged. The
 // unlock key may come from a vault.
 const keyCheckInterval = 10 * time.Minute
 
@@ -148,7 +148,7 @@ func (l *Inspector) readCertificates(local *Local) {
 	}
 }
 
-// ClusterID reads the cluster id from the node certificate in a swarm directory.
+// ClusterID reads the cluster ID from the node certificate in a swarm directory.
 func ClusterID(dir string) (string, error) {
 	node, err := readCertificates(dir, nodecert.CertFile)
 	if err != nil {

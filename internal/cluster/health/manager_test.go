@@ -15,8 +15,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-// manager is a port that shows the certificate of a node; hang is one that
-// takes connections and says nothing.
+// manager returns the address of a listener that presents a node's certificate. The listener of hang
+// accepts connections and never responds.
 func manager(t *testing.T, id string) string {
 	t.Helper()
 	conf := &tls.Config{Certificates: []tls.Certificate{certificate(t, id)}, NextProtos: []string{"h2"}}

@@ -10,8 +10,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// MemberReader reads the voters from the log on disk. It reuses them until the log changes,
-// because a large log takes long to read. It is not safe for concurrent use.
+// MemberReader reads the voters from the log on disk. It caches them until the log changes, because
+// reading a large log is slow. It is not safe for concurrent use.
 type MemberReader struct {
 	Key func(context.Context) (unlock.Key, error)
 

@@ -11,13 +11,13 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
-// statusTimeout bounds the request for the engine's status. Without a leader it takes 20 s.
+// statusTimeout bounds the request for dockerd's status. Without a leader it takes 20 s.
 const statusTimeout = 700 * time.Millisecond
 
 // MonitorOptions configure a Monitor.
 type MonitorOptions struct {
-	// Local describes this manager. If Local.Dir is empty, the engine names the directory, and
-	// FindDir does if the engine fails.
+	// Local describes this manager. If Local.Dir is empty, the directory comes from dockerd, or from
+	// FindDir if that request fails.
 	Local   LocalOptions
 	FindDir func(cause error) (string, error)
 	// CacheTTL is how long callers share one inspection of this manager. If it is not 0,
@@ -45,8 +45,8 @@ func NewMonitor(client *engine.Client, o MonitorOptions) *Monitor {
 	return &Monitor{o: o, api: monitorEngine{Client: client, cacheTTL: o.CacheTTL, onVoters: o.OnVoters}}
 }
 
-// Check queries the API, all managers and their agents in parallel, and judges the replies. It
-// fails with ErrNoSwarm, or if neither the API nor the log names the voters.
+// Check queries the API, all managers and their agents in parallel, and evaluates the replies. It
+// fails with ErrNoSwarm, or if neither the API nor the log lists the voters.
 func (m *Monitor) Check(ctx context.Context, o Options) (Result, error) {
 	if m.o.CacheTTL == 0 {
 		m.api.status = Cache[engine.Status]{}

@@ -28,8 +28,8 @@ type storeCheck struct {
 	replaying sync.Mutex // the state may take hundreds of MB
 }
 
-// check returns what a recovery would find in a store, and the timeline of this manager. That is
-// nil if it is not known, and need not be in the store.
+// check returns what a recovery would find in a store, and the timeline of this manager. The timeline
+// is nil if it is unknown, and need not be in the store.
 func (c *storeCheck) check(ctx context.Context, store snapshot.Store) (quorum.Store, *snapshot.Timeline, error) {
 	s := quorum.Store{URL: store.URL(), OnHost: isOnHost(store.URL(), c.dir)}
 	o := delta.HistoryOptions{Trusted: c.trusted, Now: time.Now(), Cache: map[snapshot.Name]*snapshot.Manifest{}}
@@ -78,7 +78,7 @@ func obviousTimeline(h *delta.History, log delta.OwnLog) *snapshot.Timeline {
 func (c *storeCheck) identify(ctx context.Context, h *delta.History) (*snapshot.Timeline, error) {
 	c.replaying.Lock()
 	defer c.replaying.Unlock()
-	key, _ := c.key() // a swarm without autolock needs none
+	key, _ := c.key() // a swarm without autolock needs no key
 	dir, err := snapshot.VerifyLiveDir(c.dir, key)
 	if err != nil {
 		return nil, err
@@ -93,8 +93,8 @@ func (c *storeCheck) identify(ctx context.Context, h *delta.History) (*snapshot.
 	return m.Timeline, nil
 }
 
-// compareTimelines sets the fork and the conflict of s. It returns what the store has of the
-// timeline own, or nil.
+// compareTimelines sets the fork and the conflict of s. It returns the stored part of the timeline
+// own, or nil.
 func compareTimelines(s *quorum.Store, h *delta.History, own *snapshot.Timeline) *delta.Timeline {
 	latest, ambiguous := h.Latest()
 	if own == nil {
@@ -125,11 +125,12 @@ func conflictWith(url string, other *delta.Timeline, displaces bool) *quorum.Con
 	return &quorum.Conflict{Store: url, Timeline: other.ID, Hostname: other.Newest().Hostname, Until: other.Until, Displaces: displaces}
 }
 
-// compareContent sets how far a recovery from t reaches, and whether the current keys open it.
+// compareContent sets how far a recovery from t reaches, and whether the current keys can decrypt the
+// backup.
 func (c *storeCheck) compareContent(s *quorum.Store, t *delta.Timeline, log *liveLog) {
 	newest := t.Newest()
 	s.Timeline, s.Index = t.ID, t.Reach()
-	for _, m := range t.Snapshots { // the newest may be of a manager that lags
+	for _, m := range t.Snapshots { // the newest may come from a lagging manager
 		s.Index = max(s.Index, m.Contents.Index)
 	}
 	if s.Index >= t.Last {
@@ -155,8 +156,8 @@ func (c *storeCheck) compareContent(s *quorum.Store, t *delta.Timeline, log *liv
 	}
 }
 
-// isOnHost reports whether a store is a directory on the root file system, or on that of the swarm
-// directory. Any other file system is assumed to outlive the host.
+// isOnHost reports whether a store is a directory on the root file system, or on the swarm directory's
+// file system. Any other file system is assumed to outlive the host.
 func isOnHost(url, swarmDir string) bool {
 	dir, ok := strings.CutPrefix(url, "file://")
 	return ok && (sameDevice(dir, swarmDir) == nil || sameDevice(dir, "/") == nil)

@@ -64,7 +64,8 @@ func (r *storeRig) put(age time.Duration, change func(*snapshot.Manifest)) strin
 	return string(m.Name)
 }
 
-// want checks the findings about the store, each as "CODE STATUS", and the snapshot that counts.
+// want checks the findings about the store, each as "CODE STATUS", and which snapshot counts as the
+// newest.
 func (r *storeRig) want(shipper *Shipping, newest string, findings ...string) (report *Report, text string) {
 	r.t.Helper()
 	report = &Report{Local: Local{ClusterID: r.own.Contents.ClusterID, Shipping: shipper}}
@@ -79,7 +80,7 @@ func (r *storeRig) want(shipper *Shipping, newest string, findings ...string) (r
 	return report, text
 }
 
-// otherLog makes a snapshot one of a longer log, whose last write was at that time.
+// otherLog changes a manifest to describe a longer log that was last written at the given time.
 func otherLog(written time.Time, timeline *snapshot.Timeline) func(*snapshot.Manifest) {
 	return func(m *snapshot.Manifest) {
 		m.Contents.Index += 100

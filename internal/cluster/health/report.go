@@ -1,6 +1,6 @@
-// Package health checks the swarm and this manager. The agent does that with a [Monitor],
-// and commands with a [Collector]. Metrics, the status page and notifications show the
-// resulting [Report], which holds no secrets.
+// Package health checks the swarm and this manager. The agent does that with a [Monitor], and commands
+// with a [Collector]. Metrics, the status page and notifications show the resulting [Report], which
+// contains no secrets.
 package health
 
 import (
@@ -22,28 +22,28 @@ type Report struct {
 	// Lease is nil if nobody holds it.
 	Lease     *Lease     `json:"lease,omitempty"`
 	Schedules []Schedule `json:"schedules"`
-	// Snapshots are the newest of each manager in this swarm's timeline, as listed at SnapshotsAt.
-	// If a later listing fails, they stay and SnapshotsError says why.
+	// Snapshots are the newest of each manager in this swarm's timeline, as listed at SnapshotsAt. If
+	// a later listing fails, they stay and SnapshotsError explains why.
 	Snapshots      []Snapshot `json:"snapshots"`
 	SnapshotsAt    time.Time  `json:"snapshots_at"`
 	SnapshotsError string     `json:"snapshots_error,omitempty"`
-	// Stores say what a recovery would find in each store that could be read.
+	// Stores describe what a recovery would find in each store that could be read.
 	Stores []quorum.Store `json:"stores,omitempty"`
 	// Data is nil if the services are not known.
 	Data *DataBackups `json:"data_backups,omitempty"`
 	// Spool is nil if none is configured.
 	Spool *Spool `json:"spool,omitempty"`
-	// Drill is the last one, nil if there was none.
+	// Drill is the last drill, or nil if there was none.
 	Drill *Drill `json:"drill,omitempty"`
-	// Changes are the latest in the log, newest first, as read at ChangesAt. If a later read
-	// fails, they stay and ChangesError says why.
+	// Changes are the latest in the log, newest first, as read at ChangesAt. If a later read fails,
+	// they stay and ChangesError explains why.
 	Changes      []Change  `json:"changes"`
 	ChangesAt    time.Time `json:"changes_at,omitzero"`
 	ChangesError string    `json:"changes_error,omitempty"`
 	// Autopilot is nil if it is not configured.
 	Autopilot *membership.Status `json:"autopilot,omitempty"`
 
-	// storesAreFresh says that Stores were read after Local.Shipping.
+	// storesAreFresh means that Stores were read after Local.Shipping.
 	storesAreFresh bool
 	services       *workload.Model
 	servicesErr    error
@@ -77,12 +77,12 @@ type Quorum struct {
 	Zones   []quorum.Zone `json:"zones"`
 	Workers int           `json:"workers"` // nodes that are ready for tasks
 	Rates   quorum.Rates  `json:"rates"`
-	// SingleManager says that the swarm has one manager, and is intended to.
+	// SingleManager means that the swarm intentionally has only one manager.
 	SingleManager bool `json:"single_manager,omitempty"`
 }
 
-// Member is a voter as the others see it. Local is its agent's reply; if that is nil,
-// AgentError says why.
+// Member is a voter as the others see it. Local is its agent's reply; if that is nil, AgentError
+// explains why.
 type Member struct {
 	NodeID     string `json:"node_id"`
 	Hostname   string `json:"hostname"`
@@ -93,7 +93,7 @@ type Member struct {
 	Self       bool   `json:"self"`
 	Local      *Local `json:"local,omitempty"`
 	AgentError string `json:"agent_error,omitempty"`
-	// NotSetUp says that no agent listens there, and that there is no sign of an earlier one.
+	// NotSetUp means that no agent listens there, and that there is no sign of an earlier one.
 	NotSetUp bool `json:"not_set_up,omitempty"`
 
 	Engine       string `json:"engine,omitempty"`       // version of dockerd
@@ -121,16 +121,16 @@ type Local struct {
 	Autolock   bool      `json:"autolock"`
 	// ReplacedCluster is the swarm that this host is expected to be in, if ClusterID is another one.
 	ReplacedCluster string `json:"replaced_cluster_id,omitempty"`
-	// KeyOpens is true if the unlock key opens the node key; KeyError says why not.
+	// KeyOpens is true if the unlock key decrypts the node key; KeyError explains why not.
 	KeyOpens bool   `json:"key_opens"`
 	KeyError string `json:"key_error,omitempty"`
 	// Key distinguishes a wrong key from a missing one. It is empty without autolock.
 	Key    quorum.KeyState    `json:"key_state,omitempty"`
 	Escrow quorum.EscrowState `json:"escrow,omitempty"`
-	// KeyFingerprint is set if the key opens the node key, and KeySource if it is wrong.
+	// KeyFingerprint is set if the key decrypts the node key, and KeySource if it is wrong.
 	KeyFingerprint string           `json:"key_fingerprint,omitempty"`
 	KeySource      quorum.KeySource `json:"key_source,omitzero"`
-	// KeyCopied says that the operator has confirmed a copy of this key off the managers.
+	// KeyCopied means that the operator has confirmed a copy of this key off the managers.
 	KeyCopied bool `json:"key_copied,omitempty"`
 	// Kit is nil if this manager has no recipients, or its agent is older than recovery kits.
 	Kit *quorum.Kit `json:"kit,omitempty"`
@@ -138,13 +138,13 @@ type Local struct {
 	Failing []quorum.Failing `json:"failing,omitempty"`
 	// Autopilot has the findings of this manager's autopilot. The agent sets it for its peers.
 	Autopilot []quorum.Finding `json:"autopilot_findings,omitempty"`
-	// UnitDisabled says that systemd runs the agent, and will not start it after a reboot.
+	// UnitDisabled means that systemd runs the agent, and will not start it after a reboot.
 	UnitDisabled bool `json:"unit_disabled,omitempty"`
-	// Undelivered says whom the notifications of its agent do not reach, and why.
+	// Undelivered lists the destinations that the agent's notifications do not reach, and why.
 	Undelivered []string `json:"undelivered,omitempty"`
-	// Term, Index and Commit come from the log on disk. The engine does not show its applied
-	// index, but it applies before it writes more (swarmkit raft.go, Run): if applying hangs,
-	// the log falls behind.
+	// Term, Index and Commit come from the log on disk. dockerd does not expose its applied index, but
+	// it applies entries before it writes more (swarmkit raft.go, Run). If applying hangs, the log
+	// falls behind.
 	Term   uint64 `json:"term"`
 	Index  uint64 `json:"index"`
 	Commit uint64 `json:"commit"`
@@ -165,18 +165,18 @@ type Local struct {
 	// Leader, Tasks and Drained come from the API: Check sets them, Inspect does not.
 	Tasks   int  `json:"tasks"`
 	Drained bool `json:"drained"`
-	// Peers is how this manager reaches the others, by node id.
+	// Peers is how this manager reaches the others, by node ID.
 	Peers map[string]Peer `json:"peers"`
-	// PeersAt is the time of those probes, UpSince when the engine last came up.
+	// PeersAt is the time of those probes, UpSince when dockerd last came up.
 	PeersAt time.Time `json:"peers_at,omitzero"`
 	UpSince time.Time `json:"up_since,omitzero"`
 	// Errors lists what could not be inspected.
 	Errors []string `json:"errors,omitempty"`
-	// Drill is the last one on this manager. The agent sets it.
+	// Drill is the last drill on this manager. The agent sets it.
 	Drill *Drill `json:"drill,omitempty"`
 	// Shipping is nil unless an agent ships the log or stands by.
 	Shipping *Shipping `json:"shipping,omitempty"`
-	// OutageSince is when swarmdr stopped the engine, or zero.
+	// OutageSince is when swarmdr stopped dockerd, or zero.
 	OutageSince time.Time    `json:"outage_since,omitzero"`
 	Held        *quorum.Hold `json:"held,omitempty"`
 
@@ -198,7 +198,7 @@ type Lease struct {
 	Owner   string    `json:"owner"`
 	Purpose string    `json:"purpose"`
 	Expires time.Time `json:"expires"`
-	// Node is the id of the manager that is stopped for it, empty for none.
+	// Node is the ID of the manager that is stopped for it, empty for none.
 	Node  string    `json:"node,omitempty"`
 	Since time.Time `json:"since,omitzero"`
 }
@@ -208,8 +208,8 @@ type Schedule struct {
 	Name    string `json:"name"`
 	Cron    string `json:"cron"`
 	Zone    string `json:"zone"`
-	Command string `json:"command"` // without swarmdr; it holds no secret
-	// Every is the longest time between two runs by the cron line.
+	Command string `json:"command"` // without swarmdr; it contains no secret
+	// Every is the longest time between two runs, according to the cron expression.
 	Every   time.Duration `json:"every_ns"`
 	Next    time.Time     `json:"next"`
 	Running bool          `json:"running"`
@@ -235,7 +235,7 @@ func (s Schedule) Runbook() string {
 	return "backup-failing"
 }
 
-// Run is one run of a schedule. Skipped says why this agent had nothing to do.
+// Run is one run of a schedule. Skipped explains why this agent had nothing to do.
 type Run struct {
 	Slot    time.Time     `json:"slot"`
 	Begin   time.Time     `json:"begin"`
@@ -256,7 +256,7 @@ type Snapshot struct {
 	Bytes    int64     `json:"bytes"`
 	// Proof is "proven", or "bad" if a later verification failed.
 	Proof string `json:"proof"`
-	// DownMS is how long the engine was down for it, in milliseconds.
+	// DownMS is how long dockerd was down for the backup, in milliseconds.
 	DownMS int64 `json:"down_ms"`
 }
 
@@ -291,7 +291,7 @@ type DrillPhase struct {
 	Took time.Duration `json:"took_ns"`
 }
 
-// Change is one change of an object that the log holds.
+// Change is one change to an object, as recorded in the log.
 type Change struct {
 	Index uint64    `json:"index"`
 	At    time.Time `json:"at"`

@@ -8,7 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
-// Shipping is how far the stores have the log of one manager, whoever ships it.
+// Shipping describes how much of one manager's log is in the stores, whichever manager ships it.
 type Shipping struct {
 	Every  time.Duration   `json:"every_ns"`
 	Stores []ShippingStore `json:"stores"`
@@ -17,11 +17,11 @@ type Shipping struct {
 // ShippingStore is the part of Shipping about one store.
 type ShippingStore struct {
 	URL string `json:"url"`
-	// Active is true if this manager ships to it, false for a standby.
+	// Active is true if this manager ships to the store, and false for a standby.
 	Active bool `json:"active"`
 	// Index is the last entry that a recovery reaches, 0 if that is not known.
 	Index uint64 `json:"index"`
-	// Unshipped is the age of the oldest write that the store lacks, 0 without one.
+	// Unshipped is the age of the oldest write that the store lacks, or 0 if there is none.
 	Unshipped time.Duration `json:"unshipped_ns"`
 	Error     string        `json:"error,omitempty"`
 	// Unverified means that Error comes from the shipper's audit, so Index may not be recoverable.
@@ -90,7 +90,8 @@ func (r *Report) currentStores() []quorum.Store {
 	return stores
 }
 
-// contradiction returns nil unless a store lacks what the shipper reported before it was read.
+// contradiction returns nil unless a store lacks data that the shipper had reported before the store
+// was read.
 func (s *Shipping) contradiction(found quorum.Store) *quorum.Shipping {
 	i := slices.IndexFunc(s.Stores, func(store ShippingStore) bool { return store.URL == found.URL })
 	wrong := quorum.Shipping{Store: found.URL, Every: s.Every, Index: found.Index, Unverified: true}

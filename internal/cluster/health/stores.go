@@ -120,7 +120,7 @@ func NewestIn(stores []snapshot.Store, query func(snapshot.Store) (time.Time, er
 	return newest, nil
 }
 
-// listing holds the newest snapshots in one store. unread says why others were unreadable.
+// listing holds the newest snapshots in one store. unread explains why others were unreadable.
 type listing struct {
 	snapshots []Snapshot
 	unread    error
@@ -168,8 +168,8 @@ func unreadErrors(n snapshot.Newest) []error {
 	return unread
 }
 
-// NewestTime returns the time of the newest snapshot of any manager, or the zero time.
-// It logs which ones do not count.
+// NewestTime returns the time of the newest snapshot of any manager, or the zero time. It logs the
+// snapshots that it ignores.
 func NewestTime(ctx context.Context, store snapshot.Store, prefix string, o snapshot.NewestOptions) (newest time.Time, err error) {
 	all, err := snapshot.NewestOfEach(ctx, store, prefix, o)
 	for _, n := range all {

@@ -11,7 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot/snapshottest"
 )
 
-// storeOf has a snapshot of manager n for each signer and age; one below 0 is dated ahead.
+// storeOf returns a store with a snapshot of manager n for each age and signer. A negative age is in
+// the future.
 func storeOf(t *testing.T, snapshots map[time.Duration]string) snapshot.Store {
 	t.Helper()
 	store := snapshottest.NewMem()
@@ -37,8 +38,8 @@ func storeOf(t *testing.T, snapshots map[time.Duration]string) snapshot.Store {
 	return store
 }
 
-// Neither a snapshot from the future nor planted ones end the backups of a manager, or the
-// alarm that there are none.
+// Future-dated and forged snapshots neither hide a manager's real backups nor suppress the alert about
+// missing backups.
 func TestNewestThatCounts(t *testing.T) {
 	own, verifier, err := snapshot.GenerateSigner("own")
 	require.NoError(t, err)
@@ -59,6 +60,6 @@ func TestNewestThatCounts(t *testing.T) {
 		t.Errorf("reported are %+v, %v", h.snapshots, err)
 	}
 	if h.unread == nil || !strings.Contains(h.unread.Error(), "future") || !strings.Contains(h.unread.Error(), "and 19 older ones") {
-		t.Errorf("what does not count is told as %v", h.unread)
+		t.Errorf("the ignored snapshots are reported as %v", h.unread)
 	}
 }

@@ -64,8 +64,8 @@ func (a *DrainAdvisor) advise(ctx context.Context, e Engine, voters []quorum.Vot
 	return a.movable, a.stop
 }
 
-// StopCaveat qualifies SafeToStop, as the rest of a sentence that says that the manager can be
-// stopped safely. It is empty if the stop is known to harm no service.
+// StopCaveat qualifies SafeToStop. It completes a sentence stating that the manager can be stopped
+// safely. It is empty if the stop is known to harm no service.
 func (q Quorum) StopCaveat() string {
 	name := "NODE"
 	if i := slices.IndexFunc(q.Managers, func(m Member) bool { return m.Self }); i >= 0 {
@@ -90,7 +90,7 @@ func (q Quorum) StopCaveat() string {
 	return " for the quorum, but not for service " + harmed[0] + ": see " + command
 }
 
-// errNoAPI spares a request that would only time out.
+// errNoAPI is returned instead of sending a request that would only time out.
 var errNoAPI = errors.New("the swarm's API does not answer")
 
 // StopImpact returns what a stop of this manager would do to the services.

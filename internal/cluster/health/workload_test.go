@@ -12,7 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
-// listingAPI is a fake that counts the lists of all tasks, and can let them time out.
+// listingAPI is a fake that counts the requests to list all tasks, and can make them time out.
 type listingAPI struct {
 	api
 	mounts []workload.Mount // of the service on n1
@@ -82,7 +82,7 @@ func TestDrainAdvice(t *testing.T) {
 	})
 }
 
-// The verdict on a stop includes the services, also in a swarm without workers.
+// The verdict on a stop includes the services, even in a swarm without workers.
 func TestStopCaveat(t *testing.T) {
 	voters := three(t)
 	for _, c := range []struct {

@@ -18,20 +18,18 @@ import (
 
 // States of a manager after a rotation.
 const (
-	// TakenProven: the new key opens its node key file.
+	// TakenProven: the new key decrypts the manager's node key file.
 	TakenProven = "proven"
-	// TakenAssumed: it stayed reachable for longer than managers need. Its node
-	// key file is not on this host, and the API does not tell.
+	// TakenAssumed: the manager stayed reachable for longer than adopting a key takes. Its node key
+	// file is not on this host, and the API does not report which key it uses.
 	TakenAssumed = "assumed"
-	// TakenMissed: it cannot be reached, and will need the old key when it
-	// returns.
+	// TakenMissed: the manager is unreachable, and will need the old key when it returns.
 	TakenMissed = "missed"
-	// TakenNot: its node key file is on this host and the new key does not open
-	// it.
+	// TakenNot: the manager's node key file is on this host, and the new key does not decrypt it.
 	TakenNot = "not taken"
 )
 
-// Taken is a manager after a rotation.
+// Taken is the state of a manager after a rotation.
 type Taken struct {
 	NodeID   string `json:"node_id"`
 	Hostname string `json:"hostname"`
@@ -85,18 +83,18 @@ func writeOrSame(path string, key unlock.Key) error {
 	return Write(path, key)
 }
 
-// wait waits until the new key opens the local node keys, and checks that the
-// other managers stay reachable.
+// wait waits until the new key decrypts the local node keys, and checks that the other managers stay
+// reachable.
 func (r *Rotation) wait(ctx context.Context) error {
 	r.Progress("waiting until the managers have it")
 	limited, cancel := context.WithTimeout(ctx, takeTimeout)
 	defer cancel()
-	away := awayIDs(r.view)
+	down := unreachableIDs(r.view)
 	for _, v := range r.view.Voters {
 		t := Taken{NodeID: v.ID, Hostname: v.Hostname, State: TakenMissed}
-		if dir, local := r.Dirs[v.ID]; local && !away[v.ID] {
+		if dir, local := r.Dirs[v.ID]; local && !down[v.ID] {
 			t.State = r.waitDir(limited, dir)
-		} else if !away[v.ID] {
+		} else if !down[v.ID] {
 			t.State = TakenAssumed
 		}
 		r.result.Managers = append(r.result.Managers, t)
@@ -104,12 +102,12 @@ func (r *Rotation) wait(ctx context.Context) error {
 	return errors.Join(r.waitAssumed(ctx), r.noteVersion(), r.checkTaken())
 }
 
-func awayIDs(view quorum.View) map[string]bool {
-	away := map[string]bool{}
+func unreachableIDs(view quorum.View) map[string]bool {
+	down := map[string]bool{}
 	for _, v := range view.Voters {
-		away[v.ID] = v.Reach != quorum.Reachable
+		down[v.ID] = v.Reach != quorum.Reachable
 	}
-	return away
+	return down
 }
 
 func (r *Rotation) waitDir(ctx context.Context, dir string) string {
@@ -138,9 +136,9 @@ func (r *Rotation) waitAssumed(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	away := awayIDs(view)
+	down := unreachableIDs(view)
 	for i := range r.result.Managers {
-		if t := &r.result.Managers[i]; t.State == TakenAssumed && away[t.NodeID] {
+		if t := &r.result.Managers[i]; t.State == TakenAssumed && down[t.NodeID] {
 			t.State = TakenMissed
 		}
 	}

@@ -38,9 +38,9 @@ func opens(nodeKey []byte, key unlock.Key) bool {
 	return err == nil
 }
 
-// Follow updates the configured key file after somebody has rotated the unlock key, if
-// follow_unlock_key is set. It reports whether it has. It asks the swarm only if the file does not
-// open the node key in the swarm directory dir, and keeps the old key as Replace does.
+// Follow updates the configured key file after a rotation of the unlock key, if follow_unlock_key is
+// set, and reports whether it changed the file. It queries the swarm only if the saved key does not
+// decrypt the node key in the swarm directory dir. It keeps the old key as Replace does.
 func Follow(ctx context.Context, h *host.Host, dir string) (followed bool, err error) {
 	path := h.Config.UnlockKeyFile
 	if !h.Config.FollowUnlockKey || !filepath.IsAbs(path) || path != h.UnlockKeyFile() {
@@ -48,7 +48,7 @@ func Follow(ctx context.Context, h *host.Host, dir string) (followed bool, err e
 	}
 	file, info, err := swarmdir.ReadNodeKey(os.DirFS(dir))
 	if err != nil || !info.Locked {
-		return false, nil // the caller needs the node key too, and reports it
+		return false, nil // the caller needs the node key too, and reports the error
 	}
 	old, readErr := Read(path)
 	if readErr == nil && opens(file, old) {
@@ -94,9 +94,9 @@ func Kept(path string) (keys []unlock.Key) {
 	return keys
 }
 
-// ForDir returns the key that opens the node key in the swarm directory dir: the configured one,
-// or one that was kept beside the key file at path. A manager that was away during a rotation needs
-// the latter. If none does, it returns the configured key.
+// ForDir returns the key that decrypts the node key in the swarm directory dir: the configured key, or
+// one that was kept beside the key file at path. A manager that was unreachable during a rotation
+// needs the latter. If no key matches, it returns the configured key.
 func ForDir(dir string, configured unlock.Key, path string) unlock.Key {
 	file, _, err := swarmdir.ReadNodeKey(os.DirFS(dir))
 	if err != nil || opens(file, configured) {

@@ -16,8 +16,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// engineWithKey is a fake, because a real engine cannot be stopped between a rotation and the
-// moment at which its node key follows.
+// engineWithKey is a fake, because a real dockerd cannot be stopped between a rotation and the
+// re-encryption of its node key.
 func engineWithKey(t *testing.T, key unlock.Key) string {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Api-Version", "1.44")

@@ -1,10 +1,10 @@
-// Package keyring stores and changes the unlock keys of a swarm: it escrows
-// them, remembers their fingerprints, rotates them, and unlocks managers.
+// Package keyring stores and changes the unlock keys of a swarm: it escrows them, records their
+// fingerprints, rotates them, and unlocks managers.
 //
-// A swarm forgets its unlock key when it gets a new one. But managers that were
-// down meanwhile, and all older snapshots, still need the old one. So each key
-// is saved before anything else can fail, and a history in the state directory
-// says which fingerprint was valid when. The history contains no keys.
+// A swarm discards its unlock key when it gets a new one. But managers that were down meanwhile, and
+// all older snapshots, still need the old key. So each key is saved before anything else can fail, and
+// a history in the state directory records which fingerprint was valid when. The history contains no
+// keys.
 package keyring
 
 import (
@@ -36,8 +36,8 @@ type History struct {
 type Entry struct {
 	ClusterID   string `json:"cluster_id"`
 	Fingerprint string `json:"fingerprint"`
-	// Version is the Cluster.Meta.Version.Index since which the swarm has the key,
-	// as far as known. Node keys have it as kek-version.
+	// Version is the earliest known Cluster.Meta.Version.Index at which the swarm had the key. Node
+	// keys store it as kek-version.
 	Version   uint64    `json:"version"`
 	FirstSeen time.Time `json:"first_seen"`
 	// Made is true if a rotation on this host made the key.
@@ -50,8 +50,8 @@ type Entry struct {
 	Copied time.Time `json:"copied,omitzero"`
 }
 
-// Rotating records that a rotation from a key was started. Version is that of
-// the cluster before it.
+// Rotating records that the rotation of a key was started. Version is the cluster's version before the
+// rotation.
 type Rotating struct {
 	ClusterID string    `json:"cluster_id"`
 	From      string    `json:"from"`
@@ -118,8 +118,8 @@ func (h *History) Note(clusterID, fingerprint string, version uint64, now time.T
 	return &h.Keys[len(h.Keys)-1]
 }
 
-// NoteOld records a key without saying which one the swarm has now. Only the
-// first key of a swarm counts as its current one.
+// NoteOld records a key without changing which key is current. Only the first key recorded for a swarm
+// becomes its current key.
 func (h *History) NoteOld(clusterID, fingerprint string, version uint64, now time.Time) *Entry {
 	if h.Newest(clusterID) == nil {
 		return h.Note(clusterID, fingerprint, version, now)
@@ -140,9 +140,9 @@ func (h *History) Newest(clusterID string) *unlock.Known {
 	return nil
 }
 
-// At returns the key that locks a node key with that kek-version. It returns nil
-// if the history cannot tell: it does not go back far enough, or somebody else
-// may have rotated the key between two known ones.
+// At returns the key that locks a node key with that kek-version. It returns nil if the history is
+// inconclusive: it does not go back far enough, or somebody else may have rotated the key between two
+// known keys.
 func (h *History) At(clusterID string, kekVersion uint64) *Entry {
 	var at, next *Entry
 	for i := range h.Keys {

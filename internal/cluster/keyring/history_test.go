@@ -30,7 +30,7 @@ func TestHistory(t *testing.T) {
 	again, err := keyring.Load(dir)
 	require.NoError(t, err)
 	if diff := cmp.Diff(h, again); diff != "" {
-		t.Errorf("it was saved otherwise: %s", diff)
+		t.Errorf("the saved history differs: %s", diff)
 	}
 
 	if newest := again.Newest("c"); newest == nil || newest.Fingerprint != "b" || newest.Version != 40 {
@@ -80,8 +80,8 @@ func TestHistoryNoteOld(t *testing.T) {
 	}
 }
 
-// A key that is recorded again keeps its first day and its lowest version. A key
-// that comes back is the current one again.
+// A key that is recorded again keeps its first date and its lowest version. A key that reappears
+// becomes the current key again.
 func TestHistoryNoteAgain(t *testing.T) {
 	h := &keyring.History{}
 	h.Note("c", "a", 12, day(1))

@@ -56,7 +56,7 @@ func wantNames(t testing.TB, dir string, want ...string) {
 	}
 }
 
-// wantOpens opens an escrow and compares the key.
+// wantOpens decrypts an escrow and compares the key.
 func wantOpens(t testing.TB, path string, identity []byte, want unlock.Key) {
 	t.Helper()
 	key, err := unlock.OpenEscrow([]byte(read(t, path)), identity)

@@ -61,12 +61,12 @@ type Swarm interface {
 type Rotation struct {
 	Swarm    Swarm
 	StateDir string
-	// Recipients can open the escrows of both keys in StateDir.
+	// Recipients can decrypt the escrows of both keys in StateDir.
 	Recipients []string
 	// Out is a new file for the unencrypted new key. In KeyFile the new key
 	// replaces the old one, see Replace. Either may be empty.
 	Out, KeyFile string
-	// Dirs are the local swarm directories by node id.
+	// Dirs are the local swarm directories by node ID.
 	Dirs map[string]string
 	// AllowMissed rotates even if managers cannot be reached. Again rotates even
 	// if the last rotation was just now.
@@ -97,13 +97,12 @@ type Result struct {
 	Managers []Taken  `json:"managers"`
 }
 
-// Run rotates the key, saves the new one before it does anything else, and waits
-// until the managers have adopted it. After an interruption at any point, run
-// it again: it then saves a key that was already rotated instead of rotating
-// again.
+// Run rotates the key, saves the new one before it does anything else, and waits until the managers
+// have adopted it. After an interruption at any point, run it again: it then saves a key that was
+// already rotated instead of rotating again.
 //
-// After ErrNotSaved and ErrNotTaken the key was rotated, or may have been. The
-// result, unless nil, says what was done. After other errors it was not rotated.
+// After ErrNotSaved and ErrNotTaken the key was rotated, or may have been. The result, unless nil,
+// shows what was done. After other errors it was not rotated.
 func (r *Rotation) Run(ctx context.Context) (*Result, error) {
 	if err := r.readSwarm(ctx); err != nil {
 		return nil, err
@@ -168,8 +167,8 @@ func (r *Rotation) begin(ctx context.Context) error {
 }
 
 func (r *Rotation) checkBefore() error {
-	if away := unreachable(r.view); len(away) > 0 && !r.AllowMissed {
-		return fmt.Errorf("%w: %s", ErrMissed, strings.Join(away, ", "))
+	if names := unreachable(r.view); len(names) > 0 && !r.AllowMissed {
+		return fmt.Errorf("%w: %s", ErrMissed, strings.Join(names, ", "))
 	}
 	e := r.history.Find(r.cluster.ID, r.old.Fingerprint())
 	if e == nil || !e.Made || r.Again || time.Since(e.FirstSeen) > justRotated {
@@ -220,8 +219,8 @@ func (r *Rotation) prepare() error {
 	return r.history.Save(r.StateDir)
 }
 
-// version returns the kek-version of a local node key that key opens, otherwise
-// the cluster's version.
+// version returns the kek-version of a local node key that key decrypts, or else the cluster's
+// version.
 func (r *Rotation) version(key unlock.Key) uint64 {
 	for _, dir := range r.Dirs {
 		if n, err := openNodeKey(dir, key); err == nil && n.Locked() {
@@ -231,9 +230,9 @@ func (r *Rotation) version(key unlock.Key) uint64 {
 	return r.cluster.Version
 }
 
-// escrow stores an encrypted key in the state directory. If the file exists, an earlier run
-// wrote it: its name contains the fingerprint. If that one does not fit, because
-// recipients were added or removed, it stays and the key gets a second file.
+// escrow stores an encrypted key in the state directory. The file name contains the fingerprint, so an
+// existing file comes from an earlier run. If recipients were added or removed since, that file stays
+// and the key gets a second file.
 func (r *Rotation) escrow(key unlock.Key) (string, error) {
 	path := filepath.Join(r.StateDir, EscrowName(key))
 	err := r.ensureEscrow(path, key)
@@ -280,8 +279,8 @@ func (r *Rotation) rotate(ctx context.Context) error {
 	return nil
 }
 
-// setNewKey sets key as the new one. Its version is at least that of the cluster
-// before the rotation plus one. A node key will give the exact number.
+// setNewKey records key as the new key. Its version is at least the cluster's version before the
+// rotation plus one. A node key will give the exact number.
 func (r *Rotation) setNewKey(key unlock.Key, rotated bool) {
 	b := r.history.Rotating
 	r.key = key
@@ -291,8 +290,8 @@ func (r *Rotation) setNewKey(key unlock.Key, rotated bool) {
 	}
 }
 
-// readKeyUntil retries until the swarm returns its key or ctx ends, because an
-// election may be in progress.
+// readKeyUntil retries until the swarm returns its key or ctx is done, because an election may be in
+// progress.
 func (r *Rotation) readKeyUntil(ctx context.Context) (unlock.Key, error) {
 	for {
 		key, err := r.readKey(ctx)

@@ -20,8 +20,7 @@ import (
 
 const cluster = "abcdefghijklmnopqrstuvwxy"
 
-// fakeSwarm is a swarm whose calls fail when a test wants them to. internal/dev/e2e
-// rotates the keys of real ones.
+// fakeSwarm is a swarm whose calls fail on demand. internal/dev/e2e rotates the keys of real swarms.
 type fakeSwarm struct {
 	t       *testing.T
 	key     unlock.Key
@@ -29,8 +28,7 @@ type fakeSwarm struct {
 	version uint64
 	view    quorum.View
 	dirs    map[string]string // node keys that adopt a new key
-	// rotateErr is the error of the rotation. done says whether it was done all
-	// the same.
+	// rotateErr is the error of the rotation. If done is set, the key is rotated despite the error.
 	rotateErr error
 	done      bool
 	// askErr is the error of the next UnlockKey.
@@ -143,18 +141,18 @@ func TestRotate(t *testing.T) {
 }
 
 func TestRotateRefuses(t *testing.T) {
-	silent := func(r rig) { r.swarm.view.Voters[2].Reach = quorum.Unreachable }
+	disconnect := func(r rig) { r.swarm.view.Voters[2].Reach = quorum.Unreachable }
 	for _, c := range []struct {
 		name    string
 		arrange func(rig)
 		want    error
 	}{
-		{"a manager is away", silent, keyring.ErrMissed},
+		{"a manager is unreachable", disconnect, keyring.ErrMissed},
 		{"autolock is off", func(r rig) { r.swarm.off = true }, engine.ErrNoAutolock},
 		{"the file is there", func(r rig) { require.NoError(t, os.WriteFile(r.Out, nil, 0o600)) }, os.ErrExist},
 		{"no directory for the file", func(r rig) { r.Out = "/nowhere/key" }, os.ErrNotExist},
 		{"no key file to replace", func(r rig) { r.KeyFile = "/nowhere/key" }, os.ErrNotExist},
-		{"a recipient that is none", func(r rig) { r.Recipients = []string{"age1"} }, nil},
+		{"an invalid recipient", func(r rig) { r.Recipients = []string{"age1"} }, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := newRig(t)
@@ -170,8 +168,7 @@ func TestRotateRefuses(t *testing.T) {
 	}
 }
 
-// A manager that cannot be reached is named. If that is allowed, it misses the
-// key.
+// The error names an unreachable manager. With AllowMissed, that manager misses the new key.
 func TestRotateAllowMissed(t *testing.T) {
 	r := newRig(t).alone()
 	r.swarm.view.Voters = append(r.swarm.view.Voters, quorum.Voter{ID: "n9", Hostname: "m9", Reach: quorum.Unreachable})
@@ -205,7 +202,7 @@ func TestRotateTwice(t *testing.T) {
 	}
 }
 
-// The key that the swarm has counts, not the result of the call.
+// The swarm's current key determines the outcome, whatever the call returned.
 func TestRotateAnswerLost(t *testing.T) {
 	r := newRig(t).alone()
 	r.swarm.rotateErr = errors.New("connection reset")
@@ -231,7 +228,7 @@ func TestRotateAnswerLost(t *testing.T) {
 
 // The next run finishes a run that was interrupted right after the rotation, and
 // does not rotate again.
-func TestRotateFinishesWhatWasCutOff(t *testing.T) {
+func TestRotateResumesAnInterruptedRun(t *testing.T) {
 	r := newRig(t).alone()
 	old := r.swarm.key
 	cut, cancel := context.WithCancel(t.Context())
@@ -246,7 +243,7 @@ func TestRotateFinishesWhatWasCutOff(t *testing.T) {
 	}()
 	cancel()
 	if _, err := os.Stat(r.Out); err == nil || r.swarm.rotated != 1 {
-		t.Fatalf("it was not cut off there: rotated %d times", r.swarm.rotated)
+		t.Fatalf("the run was not interrupted at that step: rotated %d times", r.swarm.rotated)
 	}
 	again := newRig(t).alone()
 	again.Swarm, again.StateDir, again.Dirs, again.Recipients = r.Swarm, r.StateDir, r.Dirs, r.Recipients

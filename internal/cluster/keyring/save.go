@@ -28,14 +28,14 @@ func prefix(key unlock.Key) string {
 // checks it. If the check fails, it removes the file. fs.ErrExist is in the
 // error's tree if path exists.
 func Escrow(path string, key unlock.Key, recipients []string) error {
-	sealed, err := key.Escrow(recipients)
+	encrypted, err := key.Escrow(recipients)
 	if err != nil {
 		return err
 	}
-	if err := unlock.CheckEscrowFor(sealed, key, recipients); err != nil {
+	if err := unlock.CheckEscrowFor(encrypted, key, recipients); err != nil {
 		return fmt.Errorf("encrypt unlock key: %w", err)
 	}
-	return create(path, sealed)
+	return create(path, encrypted)
 }
 
 // Write writes the unencrypted key to a new file (0600) at path and reads it

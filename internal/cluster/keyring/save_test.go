@@ -31,7 +31,7 @@ func TestEscrow(t *testing.T) {
 		t.Error("an escrow was overwritten")
 	}
 	if err := keyring.Escrow(filepath.Join(dir, "none"), key, nil); err == nil {
-		t.Error("sealed to nobody")
+		t.Error("encrypted to nobody")
 	}
 	wantNames(t, dir, filepath.Base(path))
 }
@@ -109,6 +109,6 @@ func TestReplaceKeepsOtherText(t *testing.T) {
 	_, err := keyring.Replace(path, key)
 	require.NoError(t, err)
 	if read(t, path) != "UNLOCK="+key.Reveal()+"\nOTHER=stays\n" {
-		t.Error("the file has not the new key within its old text")
+		t.Error("the file does not contain the new key within its old text")
 	}
 }

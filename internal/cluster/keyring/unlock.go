@@ -21,8 +21,8 @@ const (
 	Failed       = "failed"
 )
 
-// ErrNoAnswer is the error of an outcome if the engine did not even return its
-// state in time. Without a leader that takes 20 s.
+// ErrNoAnswer is the error of an outcome if dockerd did not even return its state in time. Without a
+// leader that takes 20 s.
 var ErrNoAnswer = errors.New("no answer from dockerd: it may be waiting for a leader")
 
 // Engine is the API of one manager.
@@ -31,29 +31,26 @@ type Engine interface {
 	Unlock(ctx context.Context, key string) error
 }
 
-// Target is a manager to unlock. If Name is empty, the engine's host name is
-// used.
+// Target is a manager to unlock. If Name is empty, dockerd's host name is used.
 type Target struct {
 	Name, Host string
 	Engine     Engine
 }
 
-// Outcome is the result for a target. Err is nil if it is unlocked now.
+// Outcome is the result for a target. Err is nil if the target is unlocked now.
 type Outcome struct {
 	Name, Host, State string
 	Err               error
 }
 
-// UnlockAll sends the key to all locked targets at the same time, because the
-// first ones wait for the others until there is a quorum. It returns when each
-// target is unlocked or has failed, but no later than after limit. The outcomes
-// are in the order of the targets.
+// UnlockAll sends the key to all locked targets at the same time, because the first managers wait for
+// the others until there is a quorum. It returns when each target is unlocked or has failed, or after
+// timeout. The outcomes are in the order of the targets.
 //
-// The errors of the outcomes are engine.ErrUnlockRefused for a wrong key,
-// engine.ErrUnlockHangs if there was no quorum in time, ErrNoAnswer, and those
-// of the engine.
-func UnlockAll(ctx context.Context, targets []Target, key unlock.Key, limit time.Duration) []Outcome {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+// The errors of the outcomes are engine.ErrUnlockRefused for a wrong key, engine.ErrUnlockHangs if
+// there was no quorum in time, ErrNoAnswer, and the errors of Engine.
+func UnlockAll(ctx context.Context, targets []Target, key unlock.Key, timeout time.Duration) []Outcome {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	outcomes := make([]Outcome, len(targets))
 	var wg sync.WaitGroup
@@ -97,7 +94,7 @@ func (t Target) unlock(ctx context.Context, key unlock.Key) Outcome {
 	}
 }
 
-// sendKey sends the key. An engine that does not answer may still start.
+// sendKey sends the key. A dockerd that does not answer may still start.
 func (o Outcome) sendKey(ctx context.Context, e Engine, key unlock.Key) (done bool, out Outcome) {
 	err := e.Unlock(ctx, key.Reveal())
 	switch {
@@ -111,8 +108,8 @@ func (o Outcome) sendKey(ctx context.Context, e Engine, key unlock.Key) (done bo
 	return true, o.with(Failed, err)
 }
 
-// timedOut distinguishes an interrupt, an engine that has its key and waits for
-// a leader, and an engine that does not answer.
+// timedOut distinguishes an interrupt, a dockerd that has its key and waits for a leader, and a
+// dockerd that does not answer.
 func (o Outcome) timedOut(cause error, waits bool, unanswered error) Outcome {
 	switch {
 	case !errors.Is(cause, context.DeadlineExceeded):

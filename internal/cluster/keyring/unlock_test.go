@@ -13,19 +13,19 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 )
 
-// fakeEngine is an engine in states that real ones leave too quickly.
-// internal/dev/e2e unlocks real ones.
+// fakeEngine simulates states that a real dockerd leaves too quickly. internal/dev/e2e unlocks real
+// managers.
 type fakeEngine struct {
-	mu        sync.Mutex
-	states    []engine.NodeState // one for each call, the last one from then on
-	statusErr error
-	silent    bool
-	unlock    func(ctx context.Context, e *fakeEngine) error
-	unlocks   int
+	mu           sync.Mutex
+	states       []engine.NodeState // one for each call; the last state repeats
+	statusErr    error
+	unresponsive bool
+	unlock       func(ctx context.Context, e *fakeEngine) error
+	unlocks      int
 }
 
 func (e *fakeEngine) Status(ctx context.Context) (engine.Status, error) {
-	if e.silent {
+	if e.unresponsive {
 		<-ctx.Done()
 		return engine.Status{}, ctx.Err()
 	}
@@ -35,7 +35,7 @@ func (e *fakeEngine) Status(ctx context.Context) (engine.Status, error) {
 	if len(e.states) > 1 {
 		e.states = e.states[1:]
 	}
-	return engine.Status{State: state, Hostname: "host", Error: "its words"}, errors.Join(e.statusErr, ctx.Err())
+	return engine.Status{State: state, Hostname: "host", Error: "error message"}, errors.Join(e.statusErr, ctx.Err())
 }
 
 func (e *fakeEngine) Unlock(ctx context.Context, _ string) error {
@@ -74,7 +74,7 @@ func TestUnlockAll(t *testing.T) {
 		{"wrong key", &fakeEngine{states: states{engine.StateLocked}, unlock: refuses}, keyring.WrongKey, engine.ErrUnlockRefused, 1},
 		{"no quorum", &fakeEngine{states: states{engine.StateLocked}, unlock: hangs}, keyring.TimedOut, engine.ErrUnlockHangs, 1},
 		{"no quorum, from before", &fakeEngine{states: states{engine.StatePending}}, keyring.TimedOut, engine.ErrUnlockHangs, 0},
-		{"silent", &fakeEngine{silent: true}, keyring.TimedOut, keyring.ErrNoAnswer, 0},
+		{"unresponsive", &fakeEngine{unresponsive: true}, keyring.TimedOut, keyring.ErrNoAnswer, 0},
 		{"no swarm", &fakeEngine{states: states{engine.StateInactive}}, keyring.Failed, engine.ErrNotManager, 0},
 		{"in error", &fakeEngine{states: states{engine.StateError}}, keyring.Failed, nil, 0},
 		{"down", &fakeEngine{states: states{engine.StateActive}, statusErr: engine.ErrUnavailable}, keyring.Failed, engine.ErrUnavailable, 0},
@@ -94,7 +94,7 @@ func TestUnlockAll(t *testing.T) {
 	}
 }
 
-// A single manager cannot start: all get the key before any has answered.
+// A manager cannot start alone, so all managers get the key before any has answered.
 func TestUnlockAllAtOnce(t *testing.T) {
 	arrived := make(chan struct{}, 3)
 	var targets []keyring.Target

@@ -41,13 +41,13 @@ type Options struct {
 	Key unlock.Key
 	// Anchor is the kit's private key. With it, Sync makes this manager's signer trusted.
 	Anchor string
-	// Signers are endorsed besides those that this manager trusts.
+	// Signers get an endorsement record, in addition to the signers that this manager trusts.
 	Signers []string
-	// Managers are asked from the engine by default.
+	// Managers are read from dockerd by default.
 	Managers []kit.Manager
 }
 
-// manager is what this host knows.
+// manager is the state of this host and its stores.
 type manager struct {
 	Options
 	host       *host.Host
@@ -167,8 +167,8 @@ func (m *manager) counts(trusted []string, r *kit.Record) bool {
 	return r.Signer == m.own || slices.Contains(trusted, r.Signer)
 }
 
-// lasting returns the records that every store must have for ever. Those in the state directory
-// stay after their signer is revoked: older snapshots need its unlock keys.
+// lasting returns the records that every store must keep permanently. Records in the state directory
+// stay after their signer is revoked, because older snapshots need its unlock keys.
 func (m *manager) lasting() (records []*kit.Record) {
 	trusted, kept := m.all.Trusted(), m.stores[0].ledger
 	for _, r := range m.all.Records {
@@ -179,7 +179,7 @@ func (m *manager) lasting() (records []*kit.Record) {
 	return records
 }
 
-// repeatRevocations revokes with a new anchor what an earlier one has revoked. The managers' old
+// repeatRevocations signs the revocations of an earlier anchor with the new anchor. The managers' old
 // endorsements would otherwise make those signers trusted again.
 func (m *manager) repeatRevocations() error {
 	if m.Anchor == "" {
@@ -210,12 +210,12 @@ func (m *manager) endorse(author kit.Author) error {
 		return nil
 	}
 	signers, err := m.host.TrustedSigners()
-	learned, learnedErr := m.host.LearnedSigners() // they are not among those without trusted_signers
+	learned, learnedErr := m.host.LearnedSigners() // TrustedSigners omits them if trusted_signers is unset
 	if err := errors.Join(err, learnedErr); err != nil {
 		return err
 	}
 	signers = append(signers, learned...)
-	if m.Anchor != "" { // so they do not depend on this manager, which may be revoked one day
+	if m.Anchor != "" { // so that trust survives a revocation of this manager
 		author.Key, signers = m.Anchor, append(signers, m.own)
 	}
 	for _, signer := range slices.Compact(slices.Sorted(slices.Values(append(signers, m.Signers...)))) {
@@ -276,7 +276,7 @@ func (m *manager) settings(ctx context.Context, author kit.Author) (*kit.Record,
 	}
 	s.Config, s.Files, s.KeyProtected = shared.Config, shared.Files, shared.KeyProtected
 	s.Hostname, _ = os.Hostname()
-	if all := m.all.Find(kit.SettingsOf); len(all) > 0 { // the kit takes the newest, whatever the clocks were
+	if all := m.all.Find(kit.SettingsOf); len(all) > 0 { // the kit uses the newest record, even if a clock was wrong
 		author.After = all[0].Time
 	}
 	r, err := author.Settings(s, m.recipients)

@@ -13,25 +13,26 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
-// State says what the kit would find of this manager. It holds no secrets. What it says of the
-// stores holds for each one that could be read.
+// State describes what the kit would find about this manager. It contains no secrets. The fields about
+// the stores apply to each store that could be read.
 type State struct {
 	// Read counts the stores that could be read. If it is 0, the fields about them are false.
 	Read int
-	// Trusted says that a chain leads from the anchor to this manager's signer, and Revoked that
-	// the anchor has revoked it.
+	// Trusted means that a chain leads from the anchor to this manager's signer, and Revoked that the
+	// anchor has revoked it.
 	Trusted, Revoked bool
-	// Endorsed is Trusted for all records together, with those in the state directory.
+	// Endorsed is like Trusted, but considers all records together, including the state directory's.
 	Endorsed bool
-	// HasKey says that the stores have the current unlock key, and HasSettings any manager's settings.
+	// HasKey means that the stores have the current unlock key. HasSettings means that they have the
+	// settings of any manager.
 	HasKey, HasSettings bool
-	// Outdated says that no store in the kit is configured any more, with the kit's access key.
+	// Outdated means that no store in the kit is configured any more, with the kit's access key.
 	Outdated bool
 	// Drills are the records of drills that the anchor has signed, the newest first.
 	Drills []*kit.Record
 }
 
-// Inspect is Sync without any change.
+// Inspect is like Sync, but changes nothing.
 func Inspect(ctx context.Context, h *host.Host, o Options) (*State, error) {
 	m, err := open(ctx, h, o)
 	if m == nil {

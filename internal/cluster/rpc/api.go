@@ -53,8 +53,8 @@ func (r BackupRequest) Validate() error {
 	return nil
 }
 
-// isWord accepts letters, digits and some signs, but nothing that a command line
-// could mistake for a flag. s may be empty.
+// isWord accepts letters, digits and some punctuation, but nothing that could be parsed as a flag. s
+// may be empty.
 func isWord(s string) bool {
 	const signs = "-_.+/=:"
 	for _, r := range s {
@@ -68,18 +68,18 @@ func isWord(s string) bool {
 // Step reports the progress of a backup.
 type Step struct {
 	Text string `json:"text"`
-	// Down means that the engine is being stopped or is down. From now on the
-	// backup continues even if the caller disconnects.
+	// Down means that dockerd is being stopped or is down. From now on the backup continues even if
+	// the caller disconnects.
 	Down bool `json:"down,omitempty"`
 }
 
 // BackupResult is the result of a backup.
 type BackupResult struct {
 	Snapshot string        `json:"snapshot,omitempty"`
-	Down     time.Duration `json:"down_ns,omitempty"` // how long the engine was down
+	Down     time.Duration `json:"down_ns,omitempty"` // how long dockerd was down
 	Exit     int           `json:"exit"`              // exit code of the command
 	Error    string        `json:"error,omitempty"`
-	// HotReason says why the manager used the HotFallback of the request.
+	// HotReason explains why the manager used the HotFallback of the request.
 	HotReason string `json:"hot_reason,omitempty"`
 }
 

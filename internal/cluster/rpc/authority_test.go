@@ -30,7 +30,7 @@ const (
 	m3      = "m3m3m3m3m3m3m3m3m3m3m3m3m"
 )
 
-// authority is a CA like those of swarmkit (ca/certificates.go, CreateRootCA).
+// authority is a CA like swarmkit's (ca/certificates.go, CreateRootCA).
 type authority struct {
 	t    testing.TB
 	cert *x509.Certificate
@@ -155,7 +155,7 @@ func writeIdentity(t testing.TB, dir string, pair *tls.Certificate, lock unlock.
 	replace(t, dir, nodecert.RootFile, rootPEM)
 }
 
-// replace writes like an engine: to another file, which it then renames.
+// replace writes a temporary file and renames it, as dockerd does.
 func replace(t testing.TB, dir, name string, data []byte) {
 	t.Helper()
 	path := filepath.Join(dir, name)
@@ -190,7 +190,7 @@ func pemOf(kind string, der []byte) []byte {
 }
 
 // The certificates of these tests have the form of real ones.
-func TestAuthorityMakesWhatEnginesMake(t *testing.T) {
+func TestAuthorityMatchesRealCertificates(t *testing.T) {
 	a := newAuthority(t)
 	for _, name := range []string{fixture.Autolock, fixture.Plain, fixture.Worker} {
 		made, err := readPEM(os.DirFS(filepath.Join(fixture.Dir(t, name), "swarm")), nodecert.CertFile)

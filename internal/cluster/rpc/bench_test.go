@@ -2,7 +2,7 @@ package rpc
 
 import "testing"
 
-// One request on a kept connection.
+// One request on a reused connection.
 func BenchmarkLocal(b *testing.B) {
 	s := newSwarm(b)
 	peer, client := s.agent(nil).Peer, s.client(s.identity(m2))
@@ -14,7 +14,7 @@ func BenchmarkLocal(b *testing.B) {
 }
 
 // One request with a new handshake. It counts the work of both sides.
-func BenchmarkLocalAnew(b *testing.B) {
+func BenchmarkLocalNewConnection(b *testing.B) {
 	s := newSwarm(b)
 	peer, client := s.agent(nil).Peer, s.client(s.identity(m2))
 	for b.Loop() {

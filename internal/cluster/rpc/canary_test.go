@@ -68,8 +68,8 @@ func TestNothingSecretIsTold(t *testing.T) {
 	d, err := pair.PrivateKey.(*ecdsa.PrivateKey).Bytes()
 	require.NoError(t, err)
 	key := strings.TrimPrefix(lock.Reveal(), "SWMKEY-1-")
-	wantNoCanary(t, "all that was said", output.String(), d, []byte(key))
+	wantNoCanary(t, "all output", output.String(), d, []byte(key))
 	if strings.Contains(output.String(), "PRIVATE KEY") || strings.Contains(output.String(), "SWMTKN") || output.Len() < 1000 {
-		t.Errorf("it said\n%s", output.String())
+		t.Errorf("output:\n%s", output.String())
 	}
 }

@@ -19,21 +19,20 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 )
 
-// Client sends requests to the agents of other managers, or to this manager's
-// agent by its address. Concurrent use is safe. It keeps connections for a
-// while.
+// Client sends requests to the agents of other managers, or to this manager's agent by its address. It
+// is safe for concurrent use. It keeps connections for a while.
 //
-// Errors of its calls: ErrNoAgent, ErrUntrusted, ErrImpostor, ErrRefused,
-// ErrNoIdentity, ErrNewer, context.DeadlineExceeded, or the agent's own.
+// Errors of its calls: ErrNoAgent, ErrUntrusted, ErrImpostor, ErrRefused, ErrNoIdentity, ErrNewer,
+// context.DeadlineExceeded, or the agent's own.
 type Client struct {
 	identity *Identity
 	caller   caller
 
 	mu    sync.Mutex
-	addrs map[string]string // by node id
+	addrs map[string]string // by node ID
 }
 
-// NewClient returns a client that authenticates with that identity. Close it.
+// NewClient returns a client that authenticates with that identity. The caller must close it.
 func NewClient(id *Identity) *Client { return newClient(id, defaultLimits()) }
 
 func newClient(id *Identity, lim limits) *Client {
@@ -64,10 +63,9 @@ func (c *Client) Local(ctx context.Context, p Peer) (health.Local, error) {
 	return local, wrapError(p, err)
 }
 
-// Backup makes a manager back itself up, and calls onStep for each step. It has no
-// time limit. ErrBusy means that the manager is already making a backup,
-// ErrUnresponsive that the backup began and nobody knows whether it continues. A
-// failed run is both a result with its exit code and an error.
+// Backup makes a manager back itself up, and calls onStep for each step. It has no timeout. ErrBusy
+// means that the manager is already making a backup. ErrUnresponsive means that the backup began and
+// may still be running. A failed run returns both a result with its exit code and an error.
 func (c *Client) Backup(ctx context.Context, p Peer, r BackupRequest, onStep func(Step)) (BackupResult, error) {
 	base, err := c.base(p)
 	if err != nil {
@@ -84,8 +82,8 @@ func wrapError(p Peer, err error) error {
 	return nil
 }
 
-// base returns the URL of a peer. Its host is the node id, so that a kept
-// connection is never used for another node.
+// base returns the URL of a peer. Its host is the node ID, so that a connection is never reused for
+// another node.
 func (c *Client) base(p Peer) (url.URL, error) {
 	if !isID(p.NodeID) {
 		return url.URL{}, fmt.Errorf("ask an agent: %.40q is not a node id", p.NodeID)
@@ -128,8 +126,8 @@ func (c *Client) dial(ctx context.Context, network, host string) (net.Conn, erro
 
 var errEmpty = errors.New("the response is empty")
 
-// required returns a field of the answer to a call that ended with err. If the call
-// succeeded and the field is nil, the error is missing.
+// required returns a field of the answer to a call that returned err. If the call succeeded and the
+// field is nil, it returns the argument missing as the error.
 func required[T any](field *T, err, missing error) (zero T, _ error) {
 	if err != nil || field == nil {
 		return zero, cmp.Or(err, missing)
@@ -150,7 +148,7 @@ func (c caller) local(ctx context.Context, base url.URL) (health.Local, error) {
 	return required(ans.Local, err, errEmpty)
 }
 
-// get sends a request with a short time limit.
+// get sends a request with a short timeout.
 func (c caller) get(ctx context.Context, base url.URL, path string) (answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.limits.answer)
 	defer cancel()
@@ -211,8 +209,7 @@ func parseAnswer(data []byte) (answer, error) {
 	return ans, nil
 }
 
-// callError explains a failed call. It drops the URL, because its host is a node
-// id.
+// callError explains a failed call. It drops the URL, because its host is a node ID.
 func callError(ctx context.Context, err error) error {
 	if u, ok := errors.AsType[*url.Error](err); ok {
 		err = u.Err

@@ -28,7 +28,7 @@ func TestLocal(t *testing.T) {
 	}
 }
 
-func TestLocalTellsTheErrorOfTheOther(t *testing.T) {
+func TestLocalReturnsThePeersError(t *testing.T) {
 	s := newSwarm(t)
 	a := s.agent(backend{local: func(context.Context) (health.Local, error) {
 		return health.Local{}, errors.New("stat /var/lib/docker:\n input/output error")
@@ -42,8 +42,8 @@ func TestLocalTellsTheErrorOfTheOther(t *testing.T) {
 
 // impostor answers everybody who completes the handshake, and counts them.
 type impostor struct {
-	addr  string
-	heard atomic.Int32
+	addr     string
+	received atomic.Int32
 }
 
 func newImpostor(t *testing.T, conf *tls.Config) *impostor {
@@ -67,7 +67,7 @@ func newImpostor(t *testing.T, conf *tls.Config) *impostor {
 func (i *impostor) answer(conn net.Conn) {
 	defer conn.Close()
 	if n, _ := conn.Read(make([]byte, 1<<10)); n > 0 {
-		i.heard.Add(1)
+		i.received.Add(1)
 		_, _ = io.WriteString(conn, "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n{\"version\":1,\"local\":{}}")
 	}
 }
@@ -77,7 +77,7 @@ func offering(pair *tls.Certificate) *tls.Config {
 }
 
 // Only the expected manager receives the request.
-func TestWhoIsNotAsked(t *testing.T) {
+func TestUntrustedServerGetsNoRequest(t *testing.T) {
 	s := newSwarm(t)
 	other := newAuthority(t)
 	for _, c := range []struct {
@@ -107,14 +107,14 @@ func TestWhoIsNotAsked(t *testing.T) {
 					t.Errorf("got %v", err)
 				}
 			}
-			if i.heard.Load() > 0 {
-				t.Error("it heard the request")
+			if i.received.Load() > 0 {
+				t.Error("it received the request")
 			}
 		})
 	}
 	i := newImpostor(t, offering(s.ca.issue(node{id: m1})))
-	if _, err := s.client(s.identity(m2)).Local(t.Context(), Peer{NodeID: m1, Addr: i.addr}); err != nil || i.heard.Load() != 1 {
-		t.Errorf("m1 itself heard %d, %v", i.heard.Load(), err)
+	if _, err := s.client(s.identity(m2)).Local(t.Context(), Peer{NodeID: m1, Addr: i.addr}); err != nil || i.received.Load() != 1 {
+		t.Errorf("m1 itself received %d, %v", i.received.Load(), err)
 	}
 }
 

@@ -18,8 +18,8 @@ func (c caller) backup(ctx context.Context, base url.URL, r BackupRequest, onSte
 	}
 	last, err := c.work(ctx, base, "/v1/backup", r, onStep)
 	if last.Error != nil && last.Error.Code == codeRequest && (r.HotFallback || r.AllowDataMove) {
-		// An older agent refuses these fields, and has begun nothing. It does not check the
-		// services, so the caller's own check must do.
+		// An older agent rejects these fields before it starts any work. It does not check the
+		// services, so the caller's own check must suffice.
 		r.HotFallback, r.AllowDataMove = false, false
 		last, err = c.work(ctx, base, "/v1/backup", r, onStep)
 	}
@@ -33,8 +33,7 @@ func (c caller) backup(ctx context.Context, base url.URL, r BackupRequest, onSte
 // Failed reports whether the backup ran and failed.
 func (r BackupResult) Failed() bool { return r.Exit != 0 || r.Error != "" }
 
-// work sends a request and reads lines until the result. Other lines are steps
-// or signs of life.
+// work sends a request and reads lines until the result. Other lines are steps or heartbeats.
 func (c caller) work(ctx context.Context, base url.URL, path string, body any, onStep func(Step)) (answer, error) {
 	ctx, alive, end := c.watchHeartbeat(ctx)
 	defer end()

@@ -24,12 +24,11 @@ var (
 	// accept this node as a manager.
 	ErrRefused = errors.New("the remote agent does not accept this node as a manager of its cluster")
 
-	// ErrNoAgent is returned by calls of a Client and of a Socket when nobody
-	// answers there.
+	// ErrNoAgent is returned by calls of a Client and of a Socket if no agent answers.
 	ErrNoAgent = errors.New("no agent answers")
 
-	// ErrUnresponsive is returned by calls of a Client and of a Socket if the work began
-	// and no sign of life arrived for a while. The work may still continue.
+	// ErrUnresponsive is returned by calls of a Client and of a Socket if the work began and no
+	// heartbeat arrived for a while. The work may still continue.
 	ErrUnresponsive = errors.New("the agent has stopped responding")
 
 	// ErrNewer is returned by calls of a Client and of a Socket if the agent uses
@@ -75,7 +74,7 @@ type failure struct {
 	Text string `json:"text"`
 }
 
-// errorCodes are the errors that a caller can distinguish. The first match counts.
+// errorCodes are the errors that a caller can distinguish. The first match wins.
 var errorCodes = []struct {
 	code string
 	kind error

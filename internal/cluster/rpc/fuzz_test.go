@@ -113,8 +113,8 @@ func checkedHolder(f *testing.F) holder {
 	}
 }
 
-// FuzzAnswer checks that every answer of an agent becomes an answer, or an error
-// of limited length on one line.
+// FuzzAnswer checks that every response from an agent is either parsed or yields a one-line error of
+// limited length.
 func FuzzAnswer(f *testing.F) {
 	for _, seed := range []string{
 		`{"version":1}`, `{"version":1,"local":{"node_id":"m1"}}`, `{"version":1,"error":{"code":"busy","text":"a\nb"}}`,

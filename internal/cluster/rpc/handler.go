@@ -99,8 +99,8 @@ func withoutDebug(handlers map[string]http.Handler) map[string]http.Handler {
 	return kept
 }
 
-// admit checks the caller again for each request, because connections last and a
-// manager may have been demoted meanwhile. Such a caller gets no answer.
+// admit checks the caller again for each request, because connections are long-lived and a manager may
+// have been demoted meanwhile. Such a caller gets no answer.
 func (i *Identity) admit(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.TLS != nil {
@@ -146,6 +146,6 @@ func write(w http.ResponseWriter, status int, ans answer) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	// If the caller no longer reads, nobody needs the error.
+	// The error does not matter if the caller has stopped reading.
 	_, _ = w.Write(append(data, '\n'))
 }

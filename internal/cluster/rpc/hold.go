@@ -10,23 +10,21 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// Holder is a Backend that helps to recover another manager. To hold a manager
-// means to keep its daemon stopped. The methods are called concurrently.
+// Holder is a Backend that helps to recover another manager. To hold a manager means to keep its
+// dockerd stopped. The methods are called concurrently.
 type Holder interface {
-	// Evidence returns what this manager knows about its log and its daemon. It
-	// should not take longer than 8 s.
+	// Evidence returns the state of this manager's log and dockerd. It should not take longer than 8
+	// s.
 	Evidence(ctx context.Context) (recovery.Position, error)
-	// Hold stops the daemon, keeps it stopped, and returns the evidence after
-	// that. Errors are ErrLeads and ErrHeld. It continues if the caller
-	// disconnects.
+	// Hold stops dockerd, keeps it stopped, and returns the evidence after that. Errors are ErrLeads
+	// and ErrHeld. It continues if the caller disconnects.
 	Hold(ctx context.Context, r HoldRequest) (recovery.Position, error)
-	// Release starts the daemon if it is held for this caller, and does nothing
-	// otherwise.
+	// Release starts dockerd if it is kept stopped for this caller, and does nothing otherwise.
 	Release(ctx context.Context, r HoldRequest) (recovery.Position, error)
 }
 
-// HoldRequest identifies the recovery. From is the node id in the caller's
-// certificate; a Client leaves it empty.
+// HoldRequest identifies the recovery. From is the node ID in the caller's certificate; a Client
+// leaves it empty.
 type HoldRequest struct {
 	Token string `json:"token"`
 	From  string `json:"-"`
@@ -40,8 +38,7 @@ func (r HoldRequest) Validate() error {
 	return nil
 }
 
-// holdTimeout is the time for stopping or starting the engine, including the steps
-// before.
+// holdTimeout bounds stopping or starting dockerd, including the preceding steps.
 const holdTimeout = 6 * time.Minute
 
 type callerKey struct{}
@@ -89,8 +86,8 @@ func (a *api) holdBy(do func(context.Context, HoldRequest) (recovery.Position, e
 	}
 }
 
-// Evidence returns how far a manager's log goes and what its daemon reports.
-// Only ctx limits the time.
+// Evidence returns how far a manager's log goes and what its dockerd reports. Only ctx limits the
+// time.
 func (c *Client) Evidence(ctx context.Context, p Peer) (recovery.Position, error) {
 	base, err := c.base(p)
 	if err != nil {
@@ -101,13 +98,13 @@ func (c *Client) Evidence(ctx context.Context, p Peer) (recovery.Position, error
 	return position, wrapError(p, err)
 }
 
-// Hold makes a manager stop its daemon and keep it stopped, and returns its
-// evidence after that. Errors are ErrLeads, ErrHeld and ErrUnresponsive.
+// Hold makes a manager stop its dockerd and keep it stopped, and returns its evidence after that.
+// Errors are ErrLeads, ErrHeld and ErrUnresponsive.
 func (c *Client) Hold(ctx context.Context, p Peer, r HoldRequest) (recovery.Position, error) {
 	return c.hold(ctx, p, "/v1/hold", r)
 }
 
-// Release makes a manager start the daemon that this one holds. It may return
+// Release makes a manager start the dockerd that it keeps stopped for this node. It may return
 // ErrUnresponsive.
 func (c *Client) Release(ctx context.Context, p Peer, r HoldRequest) (recovery.Position, error) {
 	return c.hold(ctx, p, "/v1/release", r)

@@ -52,7 +52,7 @@ func TestEvidence(t *testing.T) {
 	}
 }
 
-// The caller's certificate, not the request, says for whom a manager is held.
+// The owner of a hold comes from the caller's certificate, not from the request.
 func TestHold(t *testing.T) {
 	s := newSwarm(t)
 	var asked HoldRequest
@@ -71,13 +71,13 @@ func TestHold(t *testing.T) {
 	asked = HoldRequest{}
 	for _, token := range []string{"", "--from", "a b"} {
 		if _, err := c.Hold(t.Context(), a.Peer, HoldRequest{Token: token}); err == nil {
-			t.Errorf("token %q is taken", token)
+			t.Errorf("token %q is accepted", token)
 		}
 		body := struct{ Token, From string }{token, m3}
 		base, err := c.base(a.Peer)
 		require.NoError(t, err)
 		if _, err := c.caller.work(t.Context(), base, "/v1/hold", body, nil); err == nil {
-			t.Errorf("the body %+v is taken", body)
+			t.Errorf("the body %+v is accepted", body)
 		}
 	}
 	if asked != (HoldRequest{}) {
@@ -102,8 +102,8 @@ func TestHoldRefused(t *testing.T) {
 	}
 }
 
-// Stopping the engine continues even if the caller disconnects.
-func TestHoldGoesOnWithoutItsCaller(t *testing.T) {
+// Stopping dockerd continues even if the caller disconnects.
+func TestHoldContinuesWithoutItsCaller(t *testing.T) {
 	s := newSwarm(t)
 	begun, left, ended := make(chan bool), make(chan bool), make(chan error, 1)
 	a := s.agentOf(s.identity(m1), holder{hold: func(ctx context.Context, _ HoldRequest) (recovery.Position, error) {
@@ -129,11 +129,11 @@ func TestHoldGoesOnWithoutItsCaller(t *testing.T) {
 	}
 	close(left)
 	if err := <-ended; err != nil {
-		t.Errorf("it was told to end: %v", err)
+		t.Errorf("the hold was canceled: %v", err)
 	}
 }
 
-// An agent without a Holder says so. The socket has no such requests.
+// An agent without a Holder returns an error. The socket does not serve these requests.
 func TestNoHolder(t *testing.T) {
 	s := newSwarm(t)
 	a := s.agent(backend{})

@@ -19,30 +19,29 @@ import (
 // key command may be slow.
 const retryInterval = 5 * time.Second
 
-// IdentityOptions say where the identity of this node is, and whom it trusts.
-// The functions may be called at any time, several at once.
+// IdentityOptions specify where the identity of this node is, and which peers it trusts. The functions
+// may be called at any time, and concurrently.
 type IdentityOptions struct {
 	// Dir is the swarm directory.
 	Dir string
 	// Other returns files to read instead of Dir, for example a snapshot. If it is
 	// nil or returns nil, Dir is read.
 	Other func() fs.FS
-	// Key returns the unlock key. It is called if the node key is locked. nil:
-	// there is none.
+	// Key returns the unlock key. It is called if the node key is locked. It may be nil.
 	Key func() (unlock.Key, error)
-	// Roots returns CAs to trust in addition to the one in Dir: those in the log
-	// while the CA is rotated. nil: none.
+	// Roots returns CAs to trust in addition to the CA in Dir: the CAs in the log during a rotation.
+	// It may be nil.
 	Roots func() []*x509.Certificate
-	// Manager reports whether a node is a manager now. A demoted or removed one
-	// keeps a valid certificate for up to 90 days. It must be fast. nil: no node
-	// is.
+	// Manager reports whether a node is a manager now. A demoted or removed manager keeps a valid
+	// certificate for up to 90 days. The function must be fast. If it is nil, no node counts as a
+	// manager.
 	Manager func(nodeID string) bool
 	// orWorker lets this node itself be a worker. Callers must still be managers.
 	orWorker bool
 }
 
-// Identity is how a node authenticates to other agents, and whom it trusts.
-// Concurrent use is safe. Printing it shows no secrets.
+// Identity is how a node authenticates to other agents, and whom it trusts. It is safe for concurrent
+// use. Printing it shows no secrets.
 type Identity struct {
 	o       IdentityOptions
 	loading sync.Mutex
@@ -72,7 +71,7 @@ type credentials struct {
 // certificate later.
 func NewIdentity(o IdentityOptions) *Identity { return &Identity{o: o} }
 
-// NodeID returns the node id in the certificate. Its error is ErrNoIdentity.
+// NodeID returns the node ID in the certificate. Its error is ErrNoIdentity.
 func (i *Identity) NodeID() (string, error) {
 	c, err := i.current()
 	if err != nil {
@@ -81,7 +80,7 @@ func (i *Identity) NodeID() (string, error) {
 	return c.nodeID, nil
 }
 
-// ClusterID returns the cluster id in the certificate.
+// ClusterID returns the cluster ID in the certificate.
 func (i *Identity) ClusterID() (string, error) {
 	c, err := i.current()
 	if err != nil {
@@ -139,12 +138,12 @@ func (l *loaded) answer() (*credentials, error) {
 	return nil, fmt.Errorf("%w: %w", ErrNoIdentity, l.err)
 }
 
-// load reads the files. If they are temporarily unusable, the old certificate
-// and key of the same node stay in use. That happens between the two writes of
-// an engine that renews its certificate, or if the unlock key is an old one.
+// load reads the files. If they are temporarily unusable, the old certificate and key of the same node
+// stay in use. That happens between the two writes of a dockerd that renews its certificate, or if the
+// unlock key is an old one.
 func (o *IdentityOptions) load(old *credentials) (*credentials, error) {
 	c, err := o.read()
-	if errors.Is(err, errKeyMismatch) { // one file was read before the engine wrote both
+	if errors.Is(err, errKeyMismatch) { // one file was read before dockerd wrote both
 		c, err = o.read()
 	}
 	if err == nil {

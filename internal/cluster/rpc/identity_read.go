@@ -66,8 +66,7 @@ func readPEM(files fs.FS, name string) ([]*x509.Certificate, error) {
 	return certs, nil
 }
 
-// readSigner opens the node key. It requests the unlock key only if the node key
-// is locked.
+// readSigner decrypts the node key. It requests the unlock key only if the node key is locked.
 func (o *IdentityOptions) readSigner(files fs.FS, leaf *x509.Certificate) (func() crypto.Signer, error) {
 	file, err := textfile.ReadFS(files, nodecert.KeyFile)
 	if err != nil {

@@ -21,8 +21,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// The identity of each recorded manager can be read: of all engines, locked or
-// not, even during a rotation of keys or of the CA.
+// The identity of each recorded manager can be read, for all Docker Engine versions, locked or not,
+// and even during a rotation of keys or of the CA.
 func TestIdentityOfRealManagers(t *testing.T) {
 	for _, name := range append(fixture.Managers(t), fixture.States(t)...) {
 		s := fixture.Copy(t, name)
@@ -39,7 +39,7 @@ func TestIdentityOfRealManagers(t *testing.T) {
 	}
 }
 
-func TestIdentityThatIsNone(t *testing.T) {
+func TestUnusableIdentity(t *testing.T) {
 	worker := fixture.Copy(t, fixture.Worker)
 	locked := fixture.Copy(t, fixture.Autolock)
 	wrong, err := unlock.GenerateKey()
@@ -133,9 +133,9 @@ func TestIdentityTriesAgain(t *testing.T) {
 	})
 }
 
-// A renewed certificate is used at once. The last pair stays in use between the
-// two writes of the engine, and if the unlock key is an old one. A node that
-// left or joined another swarm stops using the old pair.
+// A renewed certificate is used at once. The last pair stays in use between the two writes of dockerd,
+// and if the unlock key is an old one. A node that left or joined another swarm stops using the old
+// pair.
 func TestIdentityFollowsTheFiles(t *testing.T) {
 	ca := newAuthority(t)
 	dir := swarmDir(t, ca.issue(node{id: m1}), unlock.Key{}, ca.cert)
@@ -174,8 +174,8 @@ func TestIdentityFollowsTheFiles(t *testing.T) {
 	}
 }
 
-// A process that starts while the engine renews the certificate reads a matching
-// pair, even if the engine writes both files between the two reads.
+// A process that starts while dockerd renews the certificate reads a matching pair, even if dockerd
+// writes both files between the two reads.
 func TestIdentityReadDuringARenewal(t *testing.T) {
 	ca := newAuthority(t)
 	lock, err := unlock.GenerateKey()

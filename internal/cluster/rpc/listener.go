@@ -11,9 +11,8 @@ import (
 	"time"
 )
 
-// tlsListener returns connections after their handshake, so that strangers never
-// reach HTTP. It limits handshakes by address, so that slow or frequent callers
-// do not block others.
+// tlsListener returns connections after their handshake, so that untrusted callers never reach HTTP.
+// It limits handshakes by address, so that slow or frequent callers do not block others.
 type tlsListener struct {
 	net.Listener
 	conf     *tls.Config
@@ -158,7 +157,7 @@ func (c *countedConn) Close() error {
 	return c.Conn.Close()
 }
 
-// Limits the log lines, so that strangers cannot fill the log.
+// Logging is rate-limited, so that untrusted callers cannot fill the log.
 const (
 	refusalLines  = 5
 	refusalWindow = 10 * time.Second

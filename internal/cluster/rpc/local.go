@@ -18,7 +18,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
-const dialLocal = 2 * time.Second
+const localDialTimeout = 2 * time.Second
 
 // listenSocket listens on a unix socket that only its owner may open. It removes
 // a socket without a listener.
@@ -27,7 +27,7 @@ func listenSocket(path string) (net.Listener, error) {
 	if err := privateDir(dir); err != nil {
 		return nil, fmt.Errorf("listen on %s: %w", path, err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), dialLocal)
+	ctx, cancel := context.WithTimeout(context.Background(), localDialTimeout)
 	defer cancel()
 	unlock, err := durable.Lock(ctx, path+".lock")
 	if err != nil {
@@ -80,7 +80,7 @@ func removeStale(path string) error {
 	if info.Mode().Type() != fs.ModeSocket {
 		return fmt.Errorf("%s exists and is not a socket", path)
 	}
-	conn, err := net.DialTimeout("unix", path, dialLocal)
+	conn, err := net.DialTimeout("unix", path, localDialTimeout)
 	if err == nil {
 		_ = conn.Close()
 		return ErrInUse

@@ -62,8 +62,7 @@ func agentAddr(raft, port string) string {
 	return net.JoinHostPort(host, port)
 }
 
-// Roster holds the last known managers. Concurrent use is safe. The zero Roster
-// is empty.
+// Roster holds the last known managers. It is safe for concurrent use. The zero Roster is empty.
 type Roster struct{ peers atomic.Pointer[[]Peer] }
 
 // Set replaces the managers.

@@ -21,13 +21,13 @@ func TestPeerHangsOrRefuses(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
-	if _, err := c.Local(ctx, Peer{NodeID: m3, Addr: silentListener(t)}); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("a silent port: %v", err)
+	if _, err := c.Local(ctx, Peer{NodeID: m3, Addr: unresponsiveListener(t)}); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("an unresponsive port: %v", err)
 	}
 }
 
-// silentListener accepts connections and sends nothing.
-func silentListener(t *testing.T) string {
+// unresponsiveListener accepts connections and sends nothing.
+func unresponsiveListener(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -55,7 +55,7 @@ func TestPeersOf(t *testing.T) {
 	}
 }
 
-func TestMembersOfLeavesGhostsOut(t *testing.T) {
+func TestMembersOfOmitsStaleNodes(t *testing.T) {
 	got := MembersOf([]engine.Node{{NodeID: "a", Hostname: "m1", Addr: "10.0.0.1:2377"}, {NodeID: "b", Ghost: true}})
 	if want := []Member{{"a", "m1", "10.0.0.1:2377"}}; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v", got)
@@ -65,7 +65,7 @@ func TestMembersOfLeavesGhostsOut(t *testing.T) {
 func TestRoster(t *testing.T) {
 	r := &Roster{}
 	if r.Has("a") || r.Peers() != nil {
-		t.Error("the empty one holds somebody")
+		t.Error("the empty roster contains a node")
 	}
 	given := []Peer{{NodeID: "a"}}
 	r.Set(given)

@@ -43,7 +43,7 @@ func rawCall(t *testing.T, addr string, conf *tls.Config) (answer, bytes string)
 	if conf == nil {
 		_, err := io.WriteString(w, rawRequest)
 		require.NoError(t, err)
-		got, _ := io.ReadAll(w) // an error is as good as an end
+		got, _ := io.ReadAll(w) // an error counts as EOF
 		return string(got), w.got.String()
 	}
 	c := tls.Client(w, conf)
@@ -67,8 +67,8 @@ func with(conf *tls.Config, change func(*tls.Config)) *tls.Config {
 	return conf
 }
 
-// Only a manager of this cluster gets an answer. Nobody else gets a byte of
-// HTTP, and the log says why.
+// Only a manager of this cluster gets an answer. Nobody else gets a byte of HTTP, and the log explains
+// why.
 func TestWhoIsRefused(t *testing.T) {
 	s := newSwarm(t)
 	other := newAuthority(t)

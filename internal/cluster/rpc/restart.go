@@ -9,8 +9,8 @@ import (
 
 // Restarter is a Backend that repairs overlay networks for the recovery of another manager.
 type Restarter interface {
-	// Restart restarts and unlocks the daemon, unless its gossip port is open or the quorum
-	// needs it. It continues if the caller disconnects.
+	// Restart restarts and unlocks dockerd, unless its gossip port is open or the quorum needs it. It
+	// continues if the caller disconnects.
 	Restart(ctx context.Context, r HoldRequest) error
 }
 
@@ -24,7 +24,7 @@ func (a *api) restartRoutes() []route {
 	})}}
 }
 
-// Restart makes a manager without overlay networks restart its daemon. Older agents refuse.
+// Restart makes a manager without overlay networks restart its dockerd. Older agents refuse.
 func (c *Client) Restart(ctx context.Context, p Peer, r HoldRequest) error {
 	_, err := c.hold(ctx, p, "/v1/restart", r)
 	return err

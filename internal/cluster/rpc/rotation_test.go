@@ -52,8 +52,8 @@ func TestRotationOfTheCA(t *testing.T) {
 	}
 }
 
-// A connection kept from before the rotation ends with it, and the next call
-// uses the new certificate.
+// A connection from before the rotation is closed when the rotation completes, and the next call uses
+// the new certificate.
 func TestRotationEndsKeptConnections(t *testing.T) {
 	s := newSwarm(t)
 	next := newAuthority(t)

@@ -74,8 +74,8 @@ func status(t *testing.T, c *http.Client, method, url string) int {
 	return resp.StatusCode
 }
 
-// Without a pattern below /debug there are no such paths, even if the page
-// accepts all.
+// Paths below /debug are not served without their own pattern, even if the status page matches all
+// paths.
 func TestNoDebugUnlessConfigured(t *testing.T) {
 	s := newSwarm(t)
 	socket := t.TempDir() + "/agent.sock"

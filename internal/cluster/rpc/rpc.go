@@ -13,24 +13,24 @@
 //
 // # Protocol
 //
-// HTTP/1.1 with JSON; both sides name it by ALPN. Each object has a field
+// HTTP/1.1 with JSON; both sides negotiate it with ALPN. Each object has a field
 // version, 1.
 //
 //	GET  /v1/local             {"version":1,"local":{...}}   health.Local
 //	GET  /v1/shipping          {"version":1,"shipping":{...}}  ShippingStatus
 //	POST /v1/backup            BackupRequest; lines
-//	GET  /v1/report            {"version":1,"report":{...}}  health.Report; socket alone
-//	POST /v1/run?schedule=NAME lines; socket alone
-//	GET  /v1/settings          {"version":1,"settings":{...}}  Settings; agents alone
-//	POST /v1/signer            {"signer":"..."}, answered in kind; agents alone
-//	GET  /v1/unlock-vote       {"version":1,"unlock_vote":"..."}; agents alone
-//	GET  /v1/evidence          {"version":1,"evidence":{...}}  recovery.Position; agents alone
-//	POST /v1/hold              {"token":"..."}; lines; agents alone
-//	POST /v1/release           {"token":"..."}; lines; agents alone
+//	GET  /v1/report            {"version":1,"report":{...}}  health.Report; socket only
+//	POST /v1/run?schedule=NAME lines; socket only
+//	GET  /v1/settings          {"version":1,"settings":{...}}  Settings; agents only
+//	POST /v1/signer            {"signer":"..."}, with the same form of reply; agents only
+//	GET  /v1/unlock-vote       {"version":1,"unlock_vote":"..."}; agents only
+//	GET  /v1/evidence          {"version":1,"evidence":{...}}  recovery.Position; agents only
+//	POST /v1/hold              {"token":"..."}; lines; agents only
+//	POST /v1/release           {"token":"..."}; lines; agents only
 //	POST /v1/standby           membership.Request; lines; see [CallStandby]: workers answer it too
 //
-// Lines are JSON objects, one a line, as the work goes on: {"step":{...}}, an
-// empty one every 5 s as a sign of life, and at the end {"backup":{...}},
+// Lines are JSON objects, one per line, sent during the work: {"step":{...}}, an
+// empty one every 5 s as a heartbeat, and at the end {"backup":{...}},
 // {"run":{...}}, {"evidence":{...}} or {"error":{...}}. An error is {"code":"...","text":"..."}.
 package rpc
 
@@ -54,7 +54,7 @@ type limits struct {
 	write            time.Duration
 	idle             time.Duration
 	heartbeat        time.Duration // interval between heartbeats
-	heartbeatTimeout time.Duration // longest time without one
+	heartbeatTimeout time.Duration // longest time without a heartbeat
 	answer           time.Duration // for a short call
 
 	handshakes        int // simultaneous handshakes

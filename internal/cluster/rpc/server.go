@@ -10,8 +10,7 @@ import (
 	"sync"
 )
 
-// ServerOptions say where a Server listens and what it answers. An empty address
-// means no listener.
+// ServerOptions specify where a Server listens and what it serves. An empty address means no listener.
 type ServerOptions struct {
 	Identity *Identity
 	Backend  Backend
@@ -23,9 +22,9 @@ type ServerOptions struct {
 	// below /debug need a pattern of their own, and are never available on Plain.
 	Local map[string]http.Handler
 	Log   *slog.Logger // nil: nothing is logged
-	// Standby answers the autopilot on Listen. nil: nobody does.
+	// Standby, if set, answers the autopilot on Listen.
 	Standby Standby
-	// Volumes answers the calls about volumes on Listen. nil: nobody does.
+	// Volumes, if set, answers the calls about volumes on Listen.
 	Volumes Volumes
 }
 
@@ -117,9 +116,8 @@ func (s *Server) add(l net.Listener, h http.Handler, log *slog.Logger) {
 	}})
 }
 
-// Serve answers requests until ctx is done, and then waits for the running ones.
-// Their contexts are canceled, except for backups that have stopped the engine.
-// Call it only once.
+// Serve answers requests until ctx is done, and then waits for the running ones. Their contexts are
+// canceled, except for backups that have stopped dockerd. Call it only once.
 func (s *Server) Serve(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -128,7 +126,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	for i, f := range s.endpoints {
 		wg.Go(func() {
 			errs[i] = f.serve(ctx)
-			cancel() // if one fails, all end
+			cancel() // if one listener fails, all stop
 		})
 	}
 	wg.Wait()

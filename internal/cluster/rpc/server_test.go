@@ -35,8 +35,8 @@ func TestSlowHandshakeEnds(t *testing.T) {
 	}
 }
 
-// Callers that use up the handshakes of one address do not block others. Nor do
-// callers that use up all of them, for longer than a handshake may take.
+// Callers that exhaust the handshake limit of one address do not block others. Callers that exhaust
+// the total limit block others only until the handshake timeout.
 func TestHandshakesAreCounted(t *testing.T) {
 	s := newSwarm(t)
 	lim := defaultLimits()
@@ -46,17 +46,17 @@ func TestHandshakesAreCounted(t *testing.T) {
 	for range lim.handshakesPerHost {
 		held = append(held, dialFrom(t, "127.0.0.9", a.Addr))
 	}
-	require.Until(t, "the next one is turned away", func() bool { return turnedAway(dialFrom(t, "127.0.0.9", a.Addr)) })
+	require.Until(t, "the next connection is rejected", func() bool { return isRejected(dialFrom(t, "127.0.0.9", a.Addr)) })
 	good := showing(s.ca.issue(node{}))
 	if answer, _ := rawCall(t, a.Addr, good); !strings.HasPrefix(answer, "HTTP/1.1 200") {
 		t.Errorf("another address is answered %q", answer)
 	}
 	held = append(held, dialFrom(t, "127.0.0.8", a.Addr))
-	require.Until(t, "everybody is turned away", func() bool { return turnedAway(dialFrom(t, "127.0.0.7", a.Addr)) })
+	require.Until(t, "all connections are rejected", func() bool { return isRejected(dialFrom(t, "127.0.0.7", a.Addr)) })
 	for _, conn := range held {
 		_ = conn.Close()
 	}
-	require.Until(t, "there is room again", func() bool {
+	require.Until(t, "connections are accepted again", func() bool {
 		answer, _ := rawCall(t, a.Addr, good)
 		return strings.HasPrefix(answer, "HTTP/1.1 200")
 	})
@@ -71,7 +71,7 @@ func dialFrom(t *testing.T, host, addr string) net.Conn {
 	return conn
 }
 
-func turnedAway(conn net.Conn) bool {
+func isRejected(conn net.Conn) bool {
 	_ = conn.SetReadDeadline(time.Now().Add(100 * time.Millisecond))
 	_, err := conn.Read(make([]byte, 1))
 	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
@@ -90,14 +90,14 @@ func TestConnectionsAreCounted(t *testing.T) {
 		held = append(held, c)
 	}
 	good := showing(s.ca.issue(node{}))
-	require.Until(t, "the next one is turned away", func() bool {
+	require.Until(t, "the next connection is rejected", func() bool {
 		answer, bytes := rawCall(t, a.Addr, good)
 		return answer == "" && bytes == ""
 	})
 	for _, c := range held {
 		require.NoError(t, c.Close())
 	}
-	require.Until(t, "there is room again", func() bool {
+	require.Until(t, "connections are accepted again", func() bool {
 		answer, _ := rawCall(t, a.Addr, good)
 		return strings.HasPrefix(answer, "HTTP/1.1 200")
 	})
@@ -143,7 +143,7 @@ func rawHTTP(t *testing.T, socket, request string) string {
 	return line
 }
 
-// If one listener fails, there is none at all.
+// If one listener fails, no listener stays open.
 func TestListenAllOrNothing(t *testing.T) {
 	s := newSwarm(t)
 	socket := t.TempDir() + "/agent.sock"
@@ -159,8 +159,8 @@ func TestListenAllOrNothing(t *testing.T) {
 	}
 }
 
-// Serve waits for running work: a backup that has stopped the engine is
-// completed, and its caller gets the result. Everything else is canceled.
+// Serve waits for running work: a backup that has stopped dockerd is completed, and its caller gets
+// the result. Everything else is canceled.
 func TestServeEnds(t *testing.T) {
 	s := newSwarm(t)
 	goOn := make(chan bool)
@@ -193,7 +193,7 @@ func TestServeEnds(t *testing.T) {
 	<-stopped
 	cancel()
 	if err := <-local; err == nil {
-		t.Error("the short call goes on")
+		t.Error("the short call is still running")
 	}
 	select {
 	case err := <-ended:

@@ -12,7 +12,7 @@ import (
 // Sharer is a Backend that helps to set up other managers. The methods are called
 // concurrently.
 type Sharer interface {
-	// Settings returns what a new manager needs, or nil if this one does not share it.
+	// Settings returns the settings for a new manager, or nil if this manager does not share them.
 	Settings(caller string) (*Settings, error)
 	// ExchangeSigners learns the caller's signer and returns this manager's signer.
 	ExchangeSigners(caller, signer string) (string, error)

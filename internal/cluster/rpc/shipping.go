@@ -9,7 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/delta"
 )
 
-// ShippingStatus is what a shipper reports to its peers and its agent. It holds no secret.
+// ShippingStatus is what a shipper reports to its peers and its agent. It contains no secret.
 type ShippingStatus struct {
 	NodeID string        `json:"node_id"`
 	Leader bool          `json:"leader"`
@@ -18,7 +18,7 @@ type ShippingStatus struct {
 	Last       uint64          `json:"last"`
 	Leadership uint64          `json:"leadership"`
 	Stores     []ShippingStore `json:"stores"`
-	// Error says why it cannot read the log. Each store has that error too.
+	// Error explains why the shipper cannot read the log. Each store has that error too.
 	Error string `json:"error,omitempty"`
 }
 
@@ -30,7 +30,7 @@ type ShippingStore struct {
 	Active bool `json:"active"`
 	// Position is nil unless it is known and a recovery can reach it.
 	Position *ShippingPosition `json:"position,omitempty"`
-	// Unshipped is the age of the oldest write that the store lacks, 0 without one.
+	// Unshipped is the age of the oldest write that the store lacks, or 0 if there is none.
 	Unshipped time.Duration `json:"unshipped_ns"`
 	Error     string        `json:"error,omitempty"`
 	// Unverified means that Error comes from the audit, so Position may not be recoverable.
@@ -44,14 +44,14 @@ type ShippingStore struct {
 // TimelineConflict is another history of the cluster that is live in the same store.
 type TimelineConflict struct {
 	Timeline string `json:"timeline"`
-	// Hostname comes from its newest snapshot, and Until the time of its last write.
+	// Hostname comes from the timeline's newest snapshot. Until is the time of its last write.
 	Hostname string    `json:"hostname,omitempty"`
 	Until    time.Time `json:"until"`
 	// Displaces means that the latest snapshot belongs to another swarm, or is ambiguous.
 	Displaces bool `json:"displaces,omitempty"`
 }
 
-// ShippingPosition says how much of the log a store has.
+// ShippingPosition shows how much of the log a store has.
 type ShippingPosition struct {
 	// Last is the last entry, as the leader of the term Leadership wrote it.
 	Last       delta.Point `json:"last"`
@@ -66,7 +66,7 @@ type ShippingPosition struct {
 
 // Shipper is a Backend that may ship the log.
 type Shipper interface {
-	// Shipping returns at once; nil if shipping is off.
+	// Shipping does not block. It returns nil if shipping is off.
 	Shipping() *ShippingStatus
 }
 

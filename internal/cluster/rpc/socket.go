@@ -10,17 +10,17 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 )
 
-// Socket sends requests to the agent of this machine over its unix socket.
-// Concurrent use is safe.
+// Socket sends requests to the agent of this machine over its unix socket. It is safe for concurrent
+// use.
 //
-// Errors of its calls: ErrNoAgent (wrapping fs.ErrNotExist or syscall.ECONNREFUSED),
-// fs.ErrPermission, ErrNewer, context.DeadlineExceeded, or the agent's own.
+// Errors of its calls: ErrNoAgent (wrapping fs.ErrNotExist or syscall.ECONNREFUSED), fs.ErrPermission,
+// ErrNewer, context.DeadlineExceeded, or the agent's own.
 type Socket struct {
 	path   string
 	caller caller
 }
 
-// OpenSocket connects with the first request. Close it.
+// OpenSocket returns a Socket that connects on the first request. The caller must close it.
 func OpenSocket(path string) *Socket { return openSocket(path, defaultLimits()) }
 
 func openSocket(path string, lim limits) *Socket {
@@ -79,6 +79,6 @@ func (s *Socket) wrapError(err error) error {
 func (s *Socket) base() url.URL { return url.URL{Scheme: "http", Host: "agent"} }
 
 func (s *Socket) dial(ctx context.Context, _, _ string) (net.Conn, error) {
-	d := net.Dialer{Timeout: dialLocal}
+	d := net.Dialer{Timeout: localDialTimeout}
 	return d.DialContext(ctx, "unix", s.path) // callError explains the error
 }

@@ -56,7 +56,7 @@ func TestSocketModes(t *testing.T) {
 	}
 }
 
-func TestSocketThatIsThere(t *testing.T) {
+func TestExistingSocket(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "agent.sock")
 	first, err := listenSocket(path)
 	require.NoError(t, err)
@@ -76,7 +76,7 @@ func TestSocketThatIsThere(t *testing.T) {
 	}
 }
 
-func TestSocketWhereItMayNotBe(t *testing.T) {
+func TestSocketAtAnUnsafePath(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "file"), []byte("x"), 0o600))
 	require.NoError(t, os.Symlink(filepath.Join(dir, "file"), filepath.Join(dir, "link")))
@@ -140,7 +140,7 @@ func TestPlainIsForLoopback(t *testing.T) {
 	}
 }
 
-// A socket of another user causes another error than one without a listener.
+// Another user's socket and a socket without a listener cause different errors.
 func TestSocketOfAnotherUser(t *testing.T) {
 	err := callError(t.Context(), &net.OpError{Op: "dial", Net: "unix", Err: os.NewSyscallError("connect", syscall.EACCES)})
 	if !errors.Is(err, fs.ErrPermission) || errors.Is(err, ErrNoAgent) {

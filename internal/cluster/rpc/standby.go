@@ -77,9 +77,9 @@ func (a *api) standby(backend Standby) http.HandlerFunc {
 	}
 }
 
-// CallStandby sends one request of the autopilot to a node of this cluster, which may be a
-// worker or a removed manager. If p.NodeID is empty, any such node may answer; the report
-// says which one did. It returns the same errors as a Client.
+// CallStandby sends one request of the autopilot to a node of this cluster, which may be a worker or a
+// removed manager. If p.NodeID is empty, any such node may answer; the report shows which one did. It
+// returns the same errors as a Client.
 func CallStandby(ctx context.Context, id *Identity, p Peer, r membership.Request) (membership.Report, error) {
 	last, leaf, err := callNode(ctx, id, p, standbyName, standbyPath, r, nil)
 	if err != nil {

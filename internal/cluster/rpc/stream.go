@@ -87,9 +87,8 @@ type stream struct {
 	dead bool
 }
 
-// open begins an answer with a time limit for each line but none for the whole,
-// and sends signs of life. net/http removes the read limit when the request is
-// read.
+// open begins an answer with a timeout for each line but no overall timeout, and sends heartbeats.
+// net/http clears the read deadline once the request is read.
 func (a *api) open(w http.ResponseWriter) *stream {
 	s := &stream{w: w, rc: http.NewResponseController(w), timeout: a.limits.write, stop: make(chan struct{})}
 	w.Header().Set("Content-Type", "application/x-ndjson")

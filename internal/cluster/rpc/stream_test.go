@@ -17,7 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-// short returns limits for tests that wait until they have passed.
+// short returns limits for tests that wait for a timeout.
 func short() limits {
 	lim := defaultLimits()
 	lim.handshake, lim.header, lim.read, lim.write = 2*time.Second, 2*time.Second, 2*time.Second, 2*time.Second
@@ -81,7 +81,7 @@ func TestBackupFails(t *testing.T) {
 		{"refused", BackupResult{Exit: 3, Error: "it would\ncost the quorum"}, nil, nil, "exit code 3: it would cost the quorum"},
 		{"not run", BackupResult{}, errors.New("fork: no memory"), nil, "fork: no memory"},
 		{"busy", BackupResult{}, fmt.Errorf("a schedule runs: %w", ErrBusy), ErrBusy, "a schedule runs"},
-		{"endless words", BackupResult{Exit: 1, Error: strings.Repeat("a", 1<<20)}, nil, nil, "aaa"},
+		{"very long error", BackupResult{Exit: 1, Error: strings.Repeat("a", 1<<20)}, nil, nil, "aaa"},
 	} {
 		result, err = c.result, c.err
 		got, err := client.Backup(t.Context(), a.Peer, BackupRequest{Mode: "cold"}, nil)
@@ -149,9 +149,9 @@ func TestBackupTakesItsTime(t *testing.T) {
 	}
 }
 
-// The caller may disconnect. Before the engine is stopped that ends the backup,
-// afterwards the backup is completed.
-func TestCallerGoesAway(t *testing.T) {
+// A disconnect of the caller cancels the backup only until dockerd is stopped. After that, the backup
+// runs to completion.
+func TestCallerDisconnects(t *testing.T) {
 	for name, down := range map[string]bool{"before the engine is stopped": false, "after": true} {
 		t.Run(name, func(t *testing.T) {
 			s := newSwarm(t)
@@ -190,9 +190,8 @@ func TestCallerGoesAway(t *testing.T) {
 	}
 }
 
-// An agent that hangs after it began causes another error than one that does not
-// answer.
-func TestAgentFallsSilent(t *testing.T) {
+// An agent that hangs during the work and an agent that never answers cause different errors.
+func TestAgentStopsResponding(t *testing.T) {
 	s := newSwarm(t)
 	l, err := tls.Listen("tcp", "127.0.0.1:0", offering(s.ca.issue(node{id: m1})))
 	require.NoError(t, err)

@@ -19,7 +19,7 @@ import (
 // minute is how long the tests wait for things that should happen at once.
 const minute = time.Minute
 
-// backend replaces the agent, which this package does not know.
+// backend is a fake of the agent, which this package does not import.
 type backend struct {
 	local  func(context.Context) (health.Local, error)
 	report func(context.Context) (health.Report, error)

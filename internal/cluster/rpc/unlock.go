@@ -8,11 +8,11 @@ import (
 // UnlockVote is a manager's answer to a locked manager that is about to unlock itself.
 type UnlockVote string
 
-// The votes.
+// The votes. Each describes the manager that answers.
 const (
 	VoteMember     UnlockVote = "member"     // it has a leader, and the caller is a voter
-	VoteRemoved    UnlockVote = "removed"    // it has a leader, and the caller is no voter
-	VoteRecovering UnlockVote = "recovering" // a recovery runs there, or holds it
+	VoteRemoved    UnlockVote = "removed"    // it has a leader, and the caller is not a voter
+	VoteRecovering UnlockVote = "recovering" // a recovery runs on it, or keeps it stopped
 	VoteReady      UnlockVote = "ready"      // it is locked too, and will unlock itself
 	VoteNone       UnlockVote = "none"       // it has no leader, is down, or stays locked
 )

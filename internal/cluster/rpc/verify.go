@@ -9,8 +9,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 )
 
-// maxChain is more than any engine sends: a certificate, and during a rotation
-// of the CA an intermediate one.
+// maxChain exceeds the length of any chain from dockerd: a certificate, plus an intermediate during a
+// rotation of the CA.
 const maxChain = 8
 
 // serverConfig is for the side that is called. It trusts only callers that
@@ -31,7 +31,7 @@ func (i *Identity) serverConfig() *tls.Config {
 	}
 }
 
-// clientConfig is for calling the node with that id.
+// clientConfig is for calling the node with that ID.
 func (i *Identity) clientConfig(nodeID string) *tls.Config {
 	return &tls.Config{
 		MinVersion:         tls.VersionTLS13,
@@ -58,9 +58,8 @@ func (i *Identity) pair() (*tls.Certificate, error) {
 	return c.pair(), nil
 }
 
-// verify returns the node id of the manager at the other end of a connection.
-// TLS has checked that it owns the key of its certificate. The error is
-// ErrUntrusted or ErrNoIdentity.
+// verify returns the node ID of the manager at the other end of a connection. TLS has checked that it
+// owns the key of its certificate. The error is ErrUntrusted or ErrNoIdentity.
 func (i *Identity) verify(s tls.ConnectionState, usage x509.ExtKeyUsage) (nodeID string, err error) {
 	own, err := i.current()
 	if err != nil {
@@ -109,8 +108,8 @@ func (c *credentials) verifyChain(chain, extra []*x509.Certificate, usage x509.E
 	return nodeID, nil
 }
 
-// nodeOf reads the subject as the engine writes it: OU is the role, O the
-// cluster and CN the node. It must be a manager, or with orWorker a worker.
+// nodeOf reads the subject as dockerd writes it: OU is the role, O the cluster and CN the node. It
+// must be a manager, or with orWorker a worker.
 func nodeOf(leaf *x509.Certificate, orWorker bool) (nodeID, clusterID string, err error) {
 	s := leaf.Subject
 	if len(s.OrganizationalUnit) != 1 || len(s.Organization) != 1 {
@@ -125,7 +124,7 @@ func nodeOf(leaf *x509.Certificate, orWorker bool) (nodeID, clusterID string, er
 	return s.CommonName, s.Organization[0], nil
 }
 
-// isID accepts the ids of swarmkit: letters and digits.
+// isID accepts the IDs of swarmkit: letters and digits.
 func isID(s string) bool {
 	for _, r := range s {
 		if (r < '0' || r > '9') && (r < 'a' || r > 'z') {

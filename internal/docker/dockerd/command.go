@@ -15,18 +15,18 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
-// commandTimeout is the default timeout. A stop command must meet it even for a leaderless
-// daemon, which ignores SIGTERM for minutes.
+// commandTimeout is the default timeout. A stop command must meet it even for a leaderless dockerd,
+// which ignores SIGTERM for minutes.
 const commandTimeout = 2 * time.Minute
 
-// Commands controls a daemon with two commands of the operator. Both must be idempotent, and
-// the stop must keep the daemon down. They run in their own session, safe from Ctrl-C.
+// Commands controls dockerd with two commands that the operator configures. Both must be idempotent,
+// and the stop command must keep dockerd down. They run in their own session, safe from Ctrl-C.
 type Commands struct {
 	StopArgv, StartArgv []string
 	Timeout             time.Duration // of each; 2 minutes if 0
 	StopTimeout         time.Duration // of StopArgv; Timeout if 0
-	// LockFile keeps a start from overtaking a stop whose swarmdr was killed:
-	// the stop command holds the lock itself until it ends. Empty: no lock.
+	// LockFile, if set, keeps a start from overtaking a stop whose swarmdr was killed: the stop
+	// command holds the lock itself until it exits.
 	LockFile string
 }
 
@@ -99,8 +99,8 @@ func (c Commands) run(ctx context.Context, argv []string, inherit ...*os.File) e
 	return nil
 }
 
-// runInto sends the output to a file. A daemon inherits it from the start command, and
-// a closed pipe could kill that daemon later.
+// runInto sends the output to a file. dockerd inherits the output from the start command, and a closed
+// pipe could kill it later.
 func runInto(ctx context.Context, argv []string, out *os.File, inherit []*os.File) error {
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = out, out, inherit

@@ -17,7 +17,7 @@ import (
 // ErrBadCommand means that engine.stop or engine.start cannot work.
 var ErrBadCommand = errors.New("invalid command")
 
-// Check finds the mistakes in the commands that show without running them.
+// Check reports the mistakes that can be detected without running the commands.
 func (c Commands) Check(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
@@ -30,7 +30,7 @@ func (c Commands) Check(ctx context.Context) error {
 	return errors.Join(check("stop", c.StopArgv), check("start", c.StartArgv))
 }
 
-// plainCommand matches a script that is one command without any syntax of the shell.
+// plainCommand matches a script that is one command without any shell syntax.
 var plainCommand = regexp.MustCompile(`^[\w/. @-]+$`)
 
 func checkCommand(ctx context.Context, verb string, argv []string) error {

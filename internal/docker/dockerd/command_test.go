@@ -29,7 +29,7 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-func TestCommandShowsItsWords(t *testing.T) {
+func TestCommandErrorIncludesOutput(t *testing.T) {
 	err := dockerd.Commands{StopArgv: []string{"sh", "-c", "echo out; echo no such engine >&2; exit 7"}}.Stop(t.Context())
 	var failed *dockerd.CommandError
 	if !errors.As(err, &failed) || failed.Output != "out\nno such engine" {
@@ -64,12 +64,12 @@ func TestCommandTimeout(t *testing.T) {
 	}
 }
 
-// A daemon that the start command leaves behind with our output in its hands
-// must neither hold us up nor die when it writes later.
+// A background process that inherits the start command's output must neither block Start nor die when
+// it writes later.
 func TestCommandLeavesADaemon(t *testing.T) {
 	wrote, returned := filepath.Join(t.TempDir(), "wrote"), filepath.Join(t.TempDir(), "returned")
 	script := "(while ! [ -e " + returned + " ]; do sleep 0.1; done; echo late && echo late >&2 && touch " + wrote + ") &"
-	defer require.WriteFile(t, returned, "") // it ends in any case
+	defer require.WriteFile(t, returned, "") // lets the process exit even if the test fails
 	if err := (dockerd.Commands{StartArgv: []string{"sh", "-c", script}, Timeout: 20 * time.Second}).Start(t.Context()); err != nil {
 		t.Fatalf("it waits for the daemon: %v", err)
 	}
@@ -88,8 +88,7 @@ func TestCommandNotThere(t *testing.T) {
 	}
 }
 
-// TestStartWaitsForStop: a stop command goes on when its swarmdr is killed; a
-// start must not overtake it.
+// A stop command keeps running when its swarmdr is killed. A start must not overtake it.
 func TestStartWaitsForStop(t *testing.T) {
 	dir := t.TempDir()
 	c := dockerd.Commands{

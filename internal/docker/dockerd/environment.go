@@ -13,9 +13,9 @@ import (
 // maxEnvironmentBytes is more than execve accepts.
 const maxEnvironmentBytes = 4 << 20
 
-// ExportEnvironment returns a file in memory with the variables of this process, separated by
-// zero bytes. They may hold keys to a bucket and the password of a proxy: everybody
-// could read them in the environment of a unit.
+// ExportEnvironment returns an in-memory file with the variables of this process, separated by zero
+// bytes. They may contain bucket credentials and a proxy password, which any user could read in the
+// environment of a unit.
 func ExportEnvironment(overrides ...string) (*os.File, error) {
 	fd, err := unix.MemfdCreate("environment", unix.MFD_CLOEXEC)
 	if err != nil {

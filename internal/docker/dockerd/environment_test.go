@@ -8,8 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 )
 
-// TestEnvironmentOfADrill: what opens a bucket to a backup opens it to a drill that
-// runs in a unit of its own.
+// A drill that runs in its own unit gets the same bucket credentials as a backup.
 func TestEnvironmentOfADrill(t *testing.T) {
 	variables := map[string]string{
 		"AWS_SECRET_ACCESS_KEY": "of a bucket", "AWS_SHARED_CREDENTIALS_FILE": "/etc/swarmdr/aws",
@@ -22,7 +21,7 @@ func TestEnvironmentOfADrill(t *testing.T) {
 	require.NoError(t, err)
 	defer f.Close()
 	for name := range variables {
-		t.Setenv(name, "") // that of the unit
+		t.Setenv(name, "") // the unit's environment
 	}
 	require.NoError(t, dockerd.ImportEnvironment(f))
 	for name, want := range variables {

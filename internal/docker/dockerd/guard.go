@@ -19,11 +19,11 @@ const (
 	guardInterval = 10 * time.Second
 )
 
-// RunGuard is the work of the guard process. It waits for the end of the process that
-// stopped dockerd, and starts dockerd if that process did not. With once, it does not retry.
+// RunGuard is the main function of the guard process. It waits for the process that stopped dockerd to
+// exit, and starts dockerd if that process did not. With once, it does not retry.
 //
-// If ctx ends, as when the host shuts down, the record stays, so that the next run or the
-// agent starts dockerd. A start that has begun is completed.
+// If ctx is done, as when the host shuts down, the record stays, so that the next run or the agent
+// starts dockerd. A start that has begun is completed.
 func (o *Outage) RunGuard(ctx context.Context, once bool) error {
 	for try := 1; ; try++ {
 		restarted, err := o.RestartAfterCrash(ctx, true)
@@ -40,9 +40,9 @@ func (o *Outage) RunGuard(ctx context.Context, once bool) error {
 	}
 }
 
-// StartGuard starts argv so that it outlives this process: in a transient unit if systemd
-// runs dockerd, and otherwise in a session of its own. Every user can read the variables in
-// public, so they must hold no secret.
+// StartGuard starts argv so that it outlives this process: in a transient unit if systemd runs
+// dockerd, and otherwise in a session of its own. Every user can read the variables in public, so they
+// must contain no secret.
 func (o *Outage) StartGuard(ctx context.Context, argv, public []string) error {
 	if systemd, ok := o.Control.(*Systemd); ok {
 		return o.startGuardUnit(ctx, systemd, argv, public)

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestGuardExits: a guard exits when its context ends, as at a shutdown of its host, whether
-// it waits for its backup or for its next try. The record stays for the next run.
+// A guard exits when its context is canceled, as at a host shutdown, whether it is waiting for its
+// backup or for its next attempt. The record stays for the next run.
 func TestGuardExits(t *testing.T) {
 	t.Run("while it waits for the backup", func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -31,8 +31,8 @@ func TestGuardExits(t *testing.T) {
 	})
 }
 
-// TestGuardUnit: systemd refuses a second unit of the same name, and a recovery may
-// stop the engine twice.
+// TestGuardUnit: systemd refuses a second unit of the same name, and a recovery may stop dockerd
+// twice.
 func TestGuardUnit(t *testing.T) {
 	if first, second := guardUnit(), guardUnit(); first == second {
 		t.Errorf("both guards of a process are %s", first)

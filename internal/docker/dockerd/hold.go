@@ -13,18 +13,18 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// A hold is a file, so it survives a restart of the agent or the host. Whoever starts the
-// daemon must take the hold's lock and check the file first.
+// A hold is a file, so it survives a restart of the agent or the host. Whoever starts dockerd must
+// take the hold's lock and check the file first.
 func (o *Outage) holdPath() string { return filepath.Join(o.StateDir, "held.json") }
 
-// holdRecord is marked Released before the daemon starts, so that FinishRelease can complete
-// a release that was killed.
+// holdRecord is marked Released before dockerd starts, so that FinishRelease can complete a release
+// that was killed.
 type holdRecord struct {
 	recovery.Hold
 	Released bool `json:"released,omitempty"`
 }
 
-// ReadHold returns the recovery that holds the daemon, or nil.
+// ReadHold returns the recovery that keeps dockerd stopped, or nil.
 func ReadHold(stateDir string) (*recovery.Hold, error) {
 	return (&Outage{StateDir: stateDir}).held()
 }
@@ -54,10 +54,9 @@ func (o *Outage) lockHold(ctx context.Context) (*os.File, error) {
 	return durable.LockFile(ctx, filepath.Join(o.StateDir, "hold.lock"))
 }
 
-// Hold stops the daemon and keeps it stopped for the recovery h. It is idempotent. It
-// changes nothing and returns recovery.ErrHeld if another manager holds the daemon, or
-// recovery.ErrQuorumAlive if the daemon follows a leader, or ErrNoRestart like CheckStop. It
-// needs a unix socket, to verify the stop.
+// Hold stops dockerd and keeps it stopped for the recovery h. It is idempotent. It changes nothing and
+// returns recovery.ErrHeld if dockerd is kept stopped for another manager, recovery.ErrQuorumAlive if
+// dockerd follows a leader, or ErrNoRestart like CheckStop. It needs a unix socket to verify the stop.
 func (o *Outage) Hold(ctx context.Context, h recovery.Hold) error {
 	if !o.Client.IsLocal() {
 		return errors.New("keep dockerd stopped: the Docker host is not a unix socket, so the stop cannot be verified. Stop dockerd manually")
@@ -89,8 +88,8 @@ func (o *Outage) Hold(ctx context.Context, h recovery.Hold) error {
 	return o.Control.Stop(ctx)
 }
 
-// KeepHeld stops a held daemon that runs, as after a reboot, and reports whether it ran. It skips
-// CheckStop: a second swarm is worse than a daemon that does not start.
+// KeepHeld stops a dockerd that is running despite a hold, as after a reboot, and reports whether it
+// was running. It skips CheckStop: a second swarm is worse than a dockerd that does not start.
 func (o *Outage) KeepHeld(ctx context.Context) (bool, error) {
 	if h, err := o.held(); h == nil || err != nil {
 		return false, err
@@ -110,8 +109,8 @@ func (o *Outage) KeepHeld(ctx context.Context) (bool, error) {
 	return true, o.Control.Stop(ctx)
 }
 
-// Release starts a held daemon, waits for its API and returns the hold. If from is set, it
-// releases only that node's hold. The hold ends even if the daemon does not come up.
+// Release starts a dockerd that is kept stopped, waits for its API and returns the hold. If from is
+// set, it releases only that node's hold. The hold ends even if dockerd does not come up.
 func (o *Outage) Release(ctx context.Context, from string) (*recovery.Hold, error) {
 	return o.release(ctx, func(r *holdRecord) bool { return from == "" || r.From == from })
 }
@@ -147,7 +146,7 @@ func (o *Outage) release(ctx context.Context, may func(*holdRecord) bool) (*reco
 	return &r.Hold, errors.Join(durable.Remove(o.path()), durable.Remove(o.holdPath()))
 }
 
-// startUnheld returns recovery.ErrHeld for a held daemon.
+// startUnheld returns recovery.ErrHeld if a recovery keeps dockerd stopped.
 func (o *Outage) startUnheld(ctx context.Context) error {
 	lock, err := o.lockHold(ctx)
 	if err != nil {

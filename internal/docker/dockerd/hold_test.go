@@ -16,18 +16,18 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// playedEngine is a daemon that its Control starts and stops: a real one follows
-// no leader on demand. It answers as a manager, with a leader or without.
-type playedEngine struct {
+// fakeDockerd is a manager that its Control starts and stops, with or without a leader. It is a fake
+// because a real dockerd cannot gain or lose its leader on demand.
+type fakeDockerd struct {
 	socket string
 	server *httptest.Server
 	leads  bool
 	starts int
-	fail   error // of Start
+	fail   error // returned by Start
 	root   string
 }
 
-func (p *playedEngine) Start(context.Context) error {
+func (p *fakeDockerd) Start(context.Context) error {
 	if p.fail != nil || p.server != nil {
 		return p.fail
 	}
@@ -50,14 +50,14 @@ func (p *playedEngine) Start(context.Context) error {
 		}
 	})
 	p.starts++
-	// An http.Server may close its listener after Close has returned, and so unlink the
-	// socket of the next start. This one closes it at once.
+	// An http.Server may close its listener after Close has returned, and so unlink the socket of the
+	// next start. An httptest.Server closes it at once.
 	p.server = &httptest.Server{Listener: l, Config: &http.Server{Handler: mux}}
 	p.server.Start()
 	return nil
 }
 
-func (p *playedEngine) Stop(context.Context) error {
+func (p *fakeDockerd) Stop(context.Context) error {
 	if p.server != nil {
 		p.server.Close()
 		p.server = nil
@@ -65,10 +65,10 @@ func (p *playedEngine) Stop(context.Context) error {
 	return nil
 }
 
-func holdCase(t *testing.T) (*dockerd.Outage, *playedEngine) {
+func holdCase(t *testing.T) (*dockerd.Outage, *fakeDockerd) {
 	t.Helper()
 	dir := require.TempDir(t)
-	p := &playedEngine{socket: filepath.Join(dir, "sock")}
+	p := &fakeDockerd{socket: filepath.Join(dir, "sock")}
 	require.NoError(t, p.Start(t.Context()))
 	t.Cleanup(func() { _ = p.Stop(context.Background()) })
 	o := &dockerd.Outage{
@@ -86,13 +86,13 @@ func wantHeld(t *testing.T, o *dockerd.Outage, token string) {
 	}
 }
 
-// A daemon that is held stays down, whoever would start it, until it is released.
+// A hold keeps dockerd stopped until the release, whoever tries to start it.
 func TestHold(t *testing.T) {
 	o, p := holdCase(t)
-	if err := o.Stop(t.Context()); err != nil { // a backup has it down
+	if err := o.Stop(t.Context()); err != nil { // stopped for a backup
 		t.Fatal(err)
 	}
-	for _, token := range []string{"first", "second"} { // planned anew on the same manager
+	for _, token := range []string{"first", "second"} { // a new plan on the same manager
 		require.NoError(t, o.Hold(t.Context(), recovery.Hold{Token: token, From: "m3"}))
 		wantHeld(t, o, token)
 	}
@@ -110,7 +110,7 @@ func TestHold(t *testing.T) {
 	}
 	// The host was rebooted.
 	require.NoError(t, p.Start(t.Context()))
-	p.leads = true // with others that came back the same way
+	p.leads = true // with other managers that were also rebooted
 	if ran, err := o.KeepHeld(t.Context()); !ran || err != nil || p.server != nil {
 		t.Errorf("it ran %v, %v", ran, err)
 	}
@@ -118,7 +118,7 @@ func TestHold(t *testing.T) {
 	if h, err := o.Release(t.Context(), "m4"); h != nil || err != nil || p.server != nil {
 		t.Errorf("released to another: %+v, %v", h, err)
 	}
-	p.fail = errors.New("no room")
+	p.fail = errors.New("no disk space")
 	if _, err := o.Release(t.Context(), "m3"); !errors.Is(err, p.fail) {
 		t.Errorf("release: %v", err)
 	}
@@ -136,15 +136,15 @@ func TestHold(t *testing.T) {
 	}
 }
 
-// cutOff is a daemon that was held; its Release fails where it is started.
-func cutOff(t *testing.T) (*dockerd.Outage, *playedEngine) {
+// cutOff returns a dockerd with a hold whose Release failed to start it.
+func cutOff(t *testing.T) (*dockerd.Outage, *fakeDockerd) {
 	t.Helper()
 	o, p := holdCase(t)
 	require.NoError(t, o.Hold(t.Context(), recovery.Hold{Token: "first", From: "m3"}))
 	if h, err := o.FinishRelease(t.Context()); h != nil || err != nil || p.server != nil {
 		t.Fatalf("nobody has released it: %+v, %v", h, err)
 	}
-	p.fail = errors.New("no room")
+	p.fail = errors.New("no disk space")
 	if _, err := o.Release(t.Context(), "m3"); !errors.Is(err, p.fail) {
 		t.Fatalf("release: %v", err)
 	}
@@ -152,12 +152,12 @@ func cutOff(t *testing.T) (*dockerd.Outage, *playedEngine) {
 	return o, p
 }
 
-// A release that was decided is not taken back, wherever it was cut off: the
-// daemon may be started, is not stopped, and comes up.
+// A recorded release stays in effect wherever it was interrupted: dockerd may be started, is not
+// stopped again, and comes up.
 func TestReleaseIsCutOff(t *testing.T) {
-	for name, meanwhile := range map[string]func(t *testing.T, o *dockerd.Outage, p *playedEngine){
-		"before the start": func(*testing.T, *dockerd.Outage, *playedEngine) {},
-		"after the start": func(t *testing.T, o *dockerd.Outage, p *playedEngine) {
+	for name, meanwhile := range map[string]func(t *testing.T, o *dockerd.Outage, p *fakeDockerd){
+		"before the start": func(*testing.T, *dockerd.Outage, *fakeDockerd) {},
+		"after the start": func(t *testing.T, o *dockerd.Outage, p *fakeDockerd) {
 			if err := o.Start(t.Context()); err != nil || p.server == nil {
 				t.Errorf("start: %v", err)
 			}
@@ -183,8 +183,8 @@ func TestReleaseIsCutOff(t *testing.T) {
 	}
 }
 
-// The next recovery may hold what a release was cut off at.
-func TestHoldOfAReleased(t *testing.T) {
+// The next recovery can place a hold after an interrupted release.
+func TestHoldAfterAnInterruptedRelease(t *testing.T) {
 	o, p := cutOff(t)
 	require.NoError(t, o.Hold(t.Context(), recovery.Hold{Token: "next", From: "m4"}))
 	wantHeld(t, o, "next")
@@ -196,8 +196,7 @@ func TestHoldOfAReleased(t *testing.T) {
 	}
 }
 
-// Nothing is done to a daemon that follows a leader, or that another recovery
-// holds.
+// Hold does not touch a dockerd that follows a leader, or that another recovery keeps stopped.
 func TestHoldRefuses(t *testing.T) {
 	o, p := holdCase(t)
 	p.leads = true
@@ -213,7 +212,7 @@ func TestHoldRefuses(t *testing.T) {
 	wantHeld(t, o, "a")
 }
 
-// A record that cannot be read is no leave to start the daemon.
+// An unreadable record does not permit starting dockerd.
 func TestHoldOfADamagedRecord(t *testing.T) {
 	o, p := holdCase(t)
 	require.NoError(t, p.Stop(t.Context()))
@@ -223,8 +222,8 @@ func TestHoldOfADamagedRecord(t *testing.T) {
 	}
 }
 
-// TestHoldElsewhere: a daemon that is not at a unix socket is not stopped, and one
-// that is held all the same not again and again.
+// Without a unix socket, Hold does not stop dockerd, and KeepHeld does not stop it repeatedly for an
+// existing hold.
 func TestHoldElsewhere(t *testing.T) {
 	o, _ := holdCase(t)
 	require.NoError(t, o.Hold(t.Context(), recovery.Hold{Token: "t1", From: "n3"}))
@@ -234,7 +233,7 @@ func TestHoldElsewhere(t *testing.T) {
 	require.NoError(t, l.Close())
 	o.Client = connect(t, nobody)
 	if ran, err := o.KeepHeld(t.Context()); ran || err != nil {
-		t.Errorf("it is said to run: %v, %v", ran, err)
+		t.Errorf("dockerd is reported as running: %v, %v", ran, err)
 	}
 	other, q := holdCase(t)
 	other.Client = connect(t, nobody)

@@ -23,8 +23,8 @@ const (
 	initLog = "/var/log/docker.log"
 )
 
-// ReadLog returns the last lines that dockerd has logged, unsanitized, and a command that shows
-// them. s are the settings of the engine at the docker host URL.
+// ReadLog returns the last lines that dockerd has logged, unsanitized, and a command that shows them.
+// s are the settings of the dockerd at the docker host URL.
 func ReadLog(ctx context.Context, host string, s Settings) (lines, show []string, err error) {
 	var data []byte
 	switch {

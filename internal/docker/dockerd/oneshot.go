@@ -25,9 +25,8 @@ type OneShot struct {
 	StreamsFlag string
 }
 
-// RunOneShot runs a command in its own unit, outside this process's sandbox, and returns the
-// exit code. Death by a signal is an error. When ctx ends, it stops the unit and waits for
-// it.
+// RunOneShot runs a command in its own unit, outside this process's sandbox, and returns the exit
+// code. Death by a signal is an error. When ctx is done, it stops the unit and waits for it.
 func (s *Systemd) RunOneShot(ctx context.Context, o OneShot) (code int, err error) {
 	conn, result, err := s.startOneShot(ctx, o.Name, o.Argv,
 		fileProperty("StandardInput", o.In), fileProperty("StandardOutput", o.Out), fileProperty("StandardError", o.Err))
@@ -52,7 +51,8 @@ func (s *Systemd) RunOneShot(ctx context.Context, o OneShot) (code int, err erro
 	}
 }
 
-// startOneShot uses a new connection each time: the bus drops one whose files it cannot receive.
+// startOneShot uses a new connection each time: the bus drops a connection whose files it cannot
+// receive.
 func (s *Systemd) startOneShot(ctx context.Context, name string, argv []string, more ...dbus.Property) (*dbus.Conn, chan string, error) {
 	dir, err := os.Getwd()
 	if err != nil {
@@ -65,10 +65,10 @@ func (s *Systemd) startOneShot(ctx context.Context, name string, argv []string, 
 	result := make(chan string, 1)
 	_, err = conn.StartTransientUnitContext(ctx, name, "fail", append([]dbus.Property{
 		dbus.PropDescription(strings.Join(argv, " ")),
-		dbus.PropExecStart(escapeDollars(argv), false), // true would ignore a failure, whatever its name says
+		dbus.PropExecStart(escapeDollars(argv), false), // true would ignore a failure, despite the parameter's name
 		dbus.PropType("oneshot"),
 		noCore(),
-		{Name: "OOMScoreAdjust", Value: godbus.MakeVariant(int32(500))}, // killed before the host's engine and containers
+		{Name: "OOMScoreAdjust", Value: godbus.MakeVariant(int32(500))}, // killed before the host's dockerd and containers
 		{Name: "WorkingDirectory", Value: godbus.MakeVariant(dir)},
 	}, more...), result)
 	if err != nil {
@@ -82,7 +82,7 @@ func fileProperty(stream string, f *os.File) dbus.Property {
 	return dbus.Property{Name: stream + "FileDescriptor", Value: godbus.MakeVariant(godbus.UnixFD(f.Fd()))}
 }
 
-// oneShotEnded returns the exit code and resets a failed unit. result is that of the job
+// oneShotEnded returns the exit code and resets a failed unit. result is the job's result
 // (org.freedesktop.systemd1(5), JobRemoved).
 func oneShotEnded(ctx context.Context, conn *dbus.Conn, name, result string) (int, error) {
 	if result == "done" {
@@ -145,6 +145,6 @@ func stopOneShot(ctx context.Context, conn *dbus.Conn, name string, cause error)
 	if err := awaitJobs(ctx, result, 1, systemdStopTimeout); err != nil {
 		return fmt.Errorf("stop %s: %w: %w", name, err, cause)
 	}
-	_ = conn.ResetFailedUnitContext(ctx, name) // it need not have failed
+	_ = conn.ResetFailedUnitContext(ctx, name) // the unit may not have failed
 	return cause
 }

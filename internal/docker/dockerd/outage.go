@@ -28,23 +28,23 @@ var (
 	ErrUnsafe = errors.New("not safe to stop")
 	// ErrOtherHost is returned by Outage.Stop if the API belongs to another manager.
 	ErrOtherHost = errors.New("the docker host is another manager")
-	// ErrBusy is returned by RestartAfterCrash while the process that stopped the engine still runs.
+	// ErrBusy is returned by RestartAfterCrash while the process that stopped dockerd still runs.
 	ErrBusy = errors.New("another swarmdr process keeps dockerd stopped")
 )
 
-// upTimeout bounds how long a started engine may take to be a reachable manager
-// again: a start after SIGKILL takes 10 s, an unlock up to 23 s.
+// upTimeout bounds how long a started dockerd may take to be a reachable manager again: a start after
+// SIGKILL takes 10 s, an unlock up to 23 s.
 const upTimeout = 3 * time.Minute
 
-// Outage is a planned stop of this manager's daemon. It first writes a record and starts a
-// guard process. Whoever finds the record after its writer has died starts the daemon again.
+// Outage is a planned stop of this manager's dockerd. It first writes a record and starts a guard
+// process. Whoever finds the record after its writer has died starts dockerd again.
 type Outage struct {
 	Client  *engine.Client
 	Control Control
 	// Key returns the unlock key in the form SWMKEY-1-…, empty for none.
 	Key      func(context.Context) (string, error)
 	StateDir string
-	// Guard starts a process that calls RestartAfterCrash when this one is gone.
+	// Guard starts a process that calls RestartAfterCrash once this process has exited.
 	Guard  func(ctx context.Context) error
 	Notice Notice
 	// Fence, if set, is the last check before the stop. An error forbids the stop.
@@ -59,10 +59,10 @@ type Outage struct {
 	ReplacesDir bool
 
 	checked    time.Time // when Preflight last passed
-	gossipHost string    // where port 7946 was open before the stop, if it was
+	gossipHost string    // the host on which port 7946 was open before the stop, if any
 }
 
-// record identifies the process that stopped the engine.
+// record identifies the process that stopped dockerd.
 type record struct {
 	PID    int       `json:"pid"`
 	Start  uint64    `json:"start_time"`
@@ -72,8 +72,8 @@ type record struct {
 
 func (o *Outage) path() string { return filepath.Join(o.StateDir, "engine-down.json") }
 
-// Stop stops the daemon if a majority stays reachable without this manager. Otherwise
-// it changes nothing and returns ErrUnsafe. It returns ErrNoRestart like CheckStop.
+// Stop stops dockerd if a majority stays reachable without this manager. Otherwise it changes nothing
+// and returns ErrUnsafe. It returns ErrNoRestart like CheckStop.
 func (o *Outage) Stop(ctx context.Context) error {
 	nodeID, err := o.mayStop(ctx)
 	if err != nil {
@@ -119,8 +119,8 @@ func (o *Outage) mayStop(ctx context.Context) (nodeID string, err error) {
 	return st.NodeID, o.Fence(ctx, st.NodeID)
 }
 
-// settleTimeout is the wait for a manager that has just come back. Docker lists it as down for
-// some seconds, and no other may stop meanwhile.
+// settleTimeout bounds the wait for a manager that has just restarted. Docker lists it as down for
+// some seconds, and no other manager may stop meanwhile.
 const settleTimeout = 20 * time.Second
 
 func settledQuorum(ctx context.Context, c *engine.Client) (quorum.View, error) {
@@ -135,8 +135,7 @@ func settledQuorum(ctx context.Context, c *engine.Client) (quorum.View, error) {
 	}
 }
 
-// checkHost compares the node id with this host's certificate, if there is one. A container
-// has none.
+// checkHost compares the node ID with this host's certificate, if there is one. A container has none.
 func checkHost(st engine.Status) error {
 	certs, err := nodecert.Read(filepath.Join(st.DataRoot, "swarm", nodecert.CertFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -159,7 +158,7 @@ func (o *Outage) write(nodeID string) error {
 	return durable.WriteJSON(o.path(), record{os.Getpid(), start, nodeID, time.Now().UTC()})
 }
 
-// OutageSince returns when swarmdr stopped the local daemon, or zero.
+// OutageSince returns when swarmdr stopped the local dockerd, or zero.
 func OutageSince(stateDir string) (time.Time, error) {
 	r, err := (&Outage{StateDir: stateDir}).read()
 	if r == nil {
@@ -170,9 +169,9 @@ func OutageSince(stateDir string) (time.Time, error) {
 
 func (o *Outage) read() (*record, error) { return durable.ReadJSON[record](o.path(), "record") }
 
-// Start starts and unlocks the daemon, waits until it is a reachable manager, and removes
-// the record. Without a record it does nothing. With SkipQuorumCheck it always starts the daemon and
-// waits only for the API. It returns recovery.ErrHeld for a held daemon.
+// Start starts and unlocks dockerd, waits until it is a reachable manager, and removes the record.
+// Without a record it does nothing. With SkipQuorumCheck it always starts dockerd and waits only for
+// the API. It returns recovery.ErrHeld if a recovery keeps dockerd stopped.
 func (o *Outage) Start(ctx context.Context) error {
 	r, err := o.read()
 	if err != nil || r == nil && !o.SkipQuorumCheck {
@@ -226,10 +225,9 @@ func (o *Outage) unlockAndWait(ctx context.Context, nodeID string) error {
 	return o.Client.WaitReachable(ctx, nodeID)
 }
 
-// Control stops and starts the local daemon. Both methods are idempotent and time out.
+// Control stops and starts the local dockerd. Both methods are idempotent and time out.
 type Control interface {
-	// Stop returns when the daemon is down and stays down. A daemon that does
-	// not obey is killed.
+	// Stop returns when dockerd is down and stays down. A dockerd that does not exit is killed.
 	Stop(ctx context.Context) error
 	// Start may return before the API answers: see Client.WaitAPI.
 	Start(ctx context.Context) error

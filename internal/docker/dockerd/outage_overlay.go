@@ -9,8 +9,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/gossip"
 )
 
-// restoreOverlay restarts an engine that came back without the overlay networks it had. If a
-// restart is not safe or does not help, the engine stays up, and `quorum` reports the port.
+// restoreOverlay restarts a dockerd that came back without the overlay networks it had. If a restart
+// is not safe or does not help, dockerd stays up, and `quorum` reports the port.
 func (o *Outage) restoreOverlay(ctx context.Context, r *record) (startErr error) {
 	if o.gossipHost == "" {
 		return nil

@@ -13,7 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 )
 
-// stoppedBy is an outage that this process did not begin.
+// stoppedBy returns an Outage whose record names the given process.
 func stoppedBy(t *testing.T, pid int, start uint64) *dockerd.Outage {
 	t.Helper()
 	o := &dockerd.Outage{StateDir: require.TempDir(t)}
@@ -21,13 +21,13 @@ func stoppedBy(t *testing.T, pid int, start uint64) *dockerd.Outage {
 	return o
 }
 
-// Only a process that is at work is busy: whoever waits for the end of one that
-// cannot be looked at waits for ever.
+// Only a running process causes ErrBusy. A wait for a process that cannot be inspected would never
+// end.
 func TestRestartAfterABusyProcess(t *testing.T) {
 	cmd, start := sleeper(t)
 	o := stoppedBy(t, cmd.Process.Pid, start)
 	if restarted, err := o.RestartAfterCrash(t.Context(), false); restarted || !errors.Is(err, dockerd.ErrBusy) {
-		t.Errorf("at work: %v, %v", restarted, err)
+		t.Errorf("a running process: %v, %v", restarted, err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -38,11 +38,11 @@ func TestRestartAfterABusyProcess(t *testing.T) {
 	}
 	o = stoppedBy(t, 0, 1) // pidfd_open refuses it
 	if _, err := o.RestartAfterCrash(t.Context(), false); err == nil || errors.Is(err, dockerd.ErrBusy) {
-		t.Errorf("cannot be looked at: %v", err)
+		t.Errorf("a process that cannot be inspected: %v", err)
 	}
 }
 
-// One that has ended and was not waited for is gone, however late that is seen.
+// A process that has exited but was not reaped counts as gone, however late the check runs.
 func TestWaitGoneLooksOnce(t *testing.T) {
 	cmd, start := sleeper(t)
 	require.NoError(t, cmd.Process.Kill())
@@ -54,13 +54,12 @@ func TestWaitGoneLooksOnce(t *testing.T) {
 	}
 }
 
-// Who goes on without a daemon that does not start takes the record over; nobody
-// else does.
+// Only a caller that continues after dockerd has failed to start takes over the record.
 func TestTakeOver(t *testing.T) {
 	o, p := holdCase(t)
 	require.NoError(t, p.Stop(t.Context()))
 	require.WriteFile(t, filepath.Join(o.StateDir, "engine-down.json"), fmt.Sprintf(`{"pid":%d,"start_time":1,"node_id":""}`, os.Getpid()))
-	p.fail = errors.New("no room")
+	p.fail = errors.New("no disk space")
 	for range 2 {
 		if tried, err := o.RestartAfterCrash(t.Context(), false); tried || !errors.Is(err, p.fail) {
 			t.Errorf("restarted %v, %v", tried, err)
@@ -74,11 +73,12 @@ func TestTakeOver(t *testing.T) {
 	if err := o.Start(t.Context()); err != nil || p.server == nil {
 		t.Errorf("start: %v", err)
 	}
-	o.Notice = func(text string) { t.Errorf("nothing is down, and yet: %s", text) }
+	o.Notice = func(text string) { t.Errorf("unexpected notice without an outage: %s", text) }
 	require.NoError(t, o.TakeOver(t.Context()))
 }
 
-// With DOCKER_HOST on another manager, that one is asked whether it may be stopped.
+// If DOCKER_HOST points to another manager, the safety check would apply to that manager, so Stop
+// refuses.
 func TestStopOfAnotherHost(t *testing.T) {
 	o, p := holdCase(t)
 	o.SkipQuorumCheck, o.AllowOutage = false, true
@@ -89,7 +89,7 @@ func TestStopOfAnotherHost(t *testing.T) {
 		require.NoError(t, os.Rename(pki.Named(t, id).Cert, filepath.Join(dir, "swarm-node.crt")))
 		err := o.Stop(t.Context())
 		if errors.Is(err, dockerd.ErrOtherHost) != (id == "b") || (p.server == nil) != (id == "a") {
-			t.Errorf("this host is %s, the engine a: %v", id, err)
+			t.Errorf("this host is node %s, dockerd is node a: %v", id, err)
 		}
 	}
 }

@@ -30,16 +30,16 @@ const (
 	preflightValidity = 10 * time.Second
 )
 
-// Preflight returns ErrNoRestart, with the fix, if dockerd would not come back as the same swarm
-// node after a stop. It changes nothing. What it cannot examine is no obstacle.
+// Preflight returns ErrNoRestart, with the fix, if dockerd would not restart as the same swarm node
+// after a stop. It changes nothing, and skips checks that it cannot perform.
 func (o *Outage) Preflight(ctx context.Context) error {
 	return o.PreflightRunning(ctx, engine.Status{})
 }
 
-// PreflightRunning is Preflight that also uses what the running engine has reported.
+// PreflightRunning is like Preflight, but also uses the status of the running dockerd.
 func (o *Outage) PreflightRunning(ctx context.Context, st engine.Status) error {
 	s := ReadSettings(ctx, o.Client.Host())
-	if st.DataRoot == "" && s.ConfigFile == "" && o.Client.IsLocal() { // only the engine knows its settings
+	if st.DataRoot == "" && s.ConfigFile == "" && o.Client.IsLocal() { // only the API can supply the settings
 		soon, cancel := context.WithTimeout(ctx, checkTimeout)
 		st, _ = o.Client.Status(soon)
 		cancel()
@@ -141,7 +141,7 @@ func (s Settings) Validate(ctx context.Context) error {
 	}
 	defer program.Close()
 	magic := make([]byte, 4)
-	if _, _ = program.Read(magic); string(magic) != "\x7fELF" { // a script might ignore the flag and start a daemon
+	if _, _ = program.Read(magic); string(magic) != "\x7fELF" { // a script might ignore the flag and start a dockerd
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
@@ -162,7 +162,7 @@ func (s Settings) Validate(ctx context.Context) error {
 	return nil
 }
 
-// rejection returns the first line of dockerd's output that is no log entry.
+// rejection returns the first line of dockerd's output that is not a log entry.
 func rejection(out []byte) string {
 	for _, line := range textfile.Lines(out) {
 		if !strings.HasPrefix(line, "time=") {

@@ -17,7 +17,7 @@ import (
 // gone.
 func StartTime(pid int) (uint64, error) {
 	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if errors.Is(err, unix.ESRCH) { // it ended between open and read
+	if errors.Is(err, unix.ESRCH) { // the process exited between open and read
 		err = os.ErrNotExist
 	}
 	if err != nil {
@@ -30,8 +30,8 @@ func StartTime(pid int) (uint64, error) {
 	return t, nil
 }
 
-// parseStartTime counts fields after the last parenthesis: the second field
-// is the command's name, and may hold blanks and parentheses.
+// parseStartTime counts fields after the last parenthesis: the second field is the command's name, and
+// may contain blanks and parentheses.
 func parseStartTime(stat string) (uint64, error) {
 	const stateField, startField = 3, 22
 	end := strings.LastIndexByte(stat, ')')
@@ -42,8 +42,8 @@ func parseStartTime(stat string) (uint64, error) {
 	return strconv.ParseUint(fields[startField-stateField], 10, 64)
 }
 
-// WaitGone waits until the process with this pid and start time has ended, or ctx does. The
-// process need not be a child. It needs Linux 5.3.
+// WaitGone waits until the process with this pid and start time has exited, or ctx is done. The
+// process need not be a child. WaitGone needs Linux 5.3.
 func WaitGone(ctx context.Context, pid int, startTime uint64) error {
 	fd, err := unix.PidfdOpen(pid, 0)
 	if errors.Is(err, unix.ESRCH) {

@@ -29,7 +29,7 @@ func TestWaitGone(t *testing.T) {
 				t.Fatalf("gone while alive: %v", err)
 			case <-time.After(300 * time.Millisecond):
 			}
-			// Not waited for: a zombie is gone too.
+			// The process is not reaped: a zombie counts as gone too.
 			require.NoError(t, cmd.Process.Signal(c.end))
 			select {
 			case err := <-gone:
@@ -55,7 +55,7 @@ func TestWaitGoneEndsWithItsContext(t *testing.T) {
 func TestWaitGoneKnowsAnotherProcess(t *testing.T) {
 	cmd, start := sleeper(t)
 	if err := dockerd.WaitGone(t.Context(), cmd.Process.Pid, start+1); err != nil {
-		t.Errorf("a pid given out again: %v", err)
+		t.Errorf("a reused pid: %v", err)
 	}
 	_ = cmd.Process.Kill()
 	_ = cmd.Wait()
@@ -67,7 +67,7 @@ func TestWaitGoneKnowsAnotherProcess(t *testing.T) {
 	}
 }
 
-// The name of a process may hold what looks like fields.
+// The name of a process may contain text that looks like stat fields.
 func TestStartTimeOfAnOddName(t *testing.T) {
 	dir := t.TempDir()
 	odd := dir + "/a) S 1 (b"

@@ -13,9 +13,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// RestartAfterCrash starts a dockerd that a dead process left stopped, and reports whether it
-// did. If that process still runs, RestartAfterCrash waits for it or, without wait, returns
-// ErrBusy. Concurrent callers wait for the first. A held dockerd stays stopped.
+// RestartAfterCrash starts a dockerd that a dead process left stopped, and reports whether it did. If
+// that process still runs, RestartAfterCrash waits for it or, without wait, returns ErrBusy.
+// Concurrent callers wait for the first. It does not start a dockerd that a recovery keeps stopped.
 //
 // It also removes what a killed recovery prepared, which may include an unencrypted node key.
 func (o *Outage) RestartAfterCrash(ctx context.Context, wait bool) (bool, error) {
@@ -57,8 +57,8 @@ func (o *Outage) reportRestart(restarted bool, err error) error {
 	return err
 }
 
-// handledElsewhere reports whether dockerd needs no manual start after this error: another
-// swarmdr is working on it, a recovery holds it, or nobody has tried yet.
+// handledElsewhere reports whether dockerd needs no manual start after this error: another swarmdr is
+// working on it, a recovery keeps it stopped, or no start was attempted yet.
 func handledElsewhere(err error) bool {
 	return errors.Is(err, ErrBusy) || errors.Is(err, recovery.ErrHeld) ||
 		errors.Is(err, durable.ErrLocked) || errors.Is(err, context.Canceled)

@@ -13,7 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-var errNoStart = errors.New("no room")
+var errNoStart = errors.New("no disk space")
 
 // brokenControl is a fake of a dockerd that does not start.
 type brokenControl struct{}
@@ -21,8 +21,8 @@ type brokenControl struct{}
 func (brokenControl) Stop(context.Context) error  { return nil }
 func (brokenControl) Start(context.Context) error { return errNoStart }
 
-// leftStopped returns the Outage of a dockerd that a process has stopped, and its notices.
-// That process is this one if it is running, and otherwise an earlier one with the same pid.
+// leftStopped returns the Outage of a stopped dockerd, and its notices. If running is set, the record
+// names this process. Otherwise it names an earlier process with the same pid.
 func leftStopped(t *testing.T, running bool) (*Outage, *[]string) {
 	t.Helper()
 	start, err := StartTime(os.Getpid())

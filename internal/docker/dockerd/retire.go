@@ -14,9 +14,9 @@ import (
 // ErrRetired refuses work on a host that has a Retirement.
 var ErrRetired = errors.New("this manager is retired")
 
-// Retirement is the journal of an only manager that stops for good, because its swarm moves to
-// another host. It is written before dockerd stops. The rename of Dir to Kept is what keeps dockerd
-// out of the swarm, also after a reboot.
+// Retirement is the journal of a sole manager that stops permanently, because its swarm moves to
+// another host. It is written before dockerd stops. Renaming Dir to Kept keeps dockerd out of the
+// swarm, even after a reboot.
 type Retirement struct {
 	Token     string `json:"token"`
 	Hostname  string `json:"hostname"`

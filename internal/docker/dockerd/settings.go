@@ -23,8 +23,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
-// The default paths of Docker's packages, and those of the snap (canonical/docker-snap,
-// bin/dockerd-wrapper).
+// The default paths of Docker's packages and of the snap (canonical/docker-snap, bin/dockerd-wrapper).
 const (
 	DefaultDataRoot   = "/var/lib/docker"
 	SnapDataRoot      = "/var/snap/docker/common/var-lib-docker"
@@ -33,15 +32,15 @@ const (
 	defaultPIDFile    = "/run/docker.pid"
 )
 
-// Settings are what dockerd will use at its next start. They are zero for an engine whose
-// files are unknown, such as one on another host.
+// Settings are what dockerd will use at its next start. They are zero for a dockerd whose files are
+// unknown, such as one on another host.
 type Settings struct {
 	// Unit is zero if systemd does not run dockerd.
 	Unit Unit
 	// Argv is dockerd's command line. If it is nil, the other fields assume the defaults.
 	// It may contain the password of a proxy.
 	Argv []string
-	// ConfigFile need not exist. ConfigErr is a *SyntaxError, or says why it cannot be read.
+	// ConfigFile need not exist. ConfigErr is a *SyntaxError, or explains why it cannot be read.
 	ConfigFile string
 	ConfigErr  error
 	// DataRoot contains the swarm directory. It is BaseRoot, or with UsernsRemap its
@@ -55,7 +54,7 @@ type Settings struct {
 	LiveRestore, LiveRestoreFlag bool
 }
 
-// Snap reports whether the engine was installed as a snap.
+// Snap reports whether Docker Engine was installed as a snap.
 func (s Settings) Snap() bool { return s.Unit.Name == SnapUnit }
 
 // SyntaxError is a configuration file that dockerd cannot parse.
@@ -67,13 +66,13 @@ type SyntaxError struct {
 
 func (e *SyntaxError) Error() string { return fmt.Sprintf("%s, line %d: %v", e.File, e.Line, e.Err) }
 
-// IsDefaultHost reports whether a docker host URL is the socket of this machine's engine.
+// IsDefaultHost reports whether a docker host URL is the socket of this machine's dockerd.
 func IsDefaultHost(host string) bool {
 	return host == "" || host == engine.DefaultHost || host == "unix:///run/docker.sock"
 }
 
-// ReadSettings returns the settings of the engine at a docker host URL. It reads files and asks
-// systemd. It never touches the engine's socket, which could start dockerd.
+// ReadSettings returns the settings of the dockerd at a docker host URL. It reads files and queries
+// systemd. It never connects to the API socket, which could start dockerd.
 func ReadSettings(ctx context.Context, host string) Settings {
 	if !IsDefaultHost(host) {
 		return sandboxSettings(host)
@@ -99,7 +98,7 @@ func ReadSettings(ctx context.Context, host string) Settings {
 	return s.complete()
 }
 
-// sandboxSettings knows the engines of labs and drills, whose files are beside their socket.
+// sandboxSettings handles the dockerd of a lab or drill, whose files are beside its socket.
 func sandboxSettings(host string) Settings {
 	e := sandbox.Engine{Dir: filepath.Dir(strings.TrimPrefix(host, "unix://"))}
 	if e.Host() != host || !e.Exists() {
@@ -177,7 +176,7 @@ type daemonJSON struct {
 
 func readDaemonJSON(path string) (file daemonJSON, err error) {
 	data, err := textfile.Read(path)
-	data = textfile.Normalize(data) // newer engines accept a byte-order mark and UTF-16
+	data = textfile.Normalize(data) // newer Docker Engine versions accept a byte-order mark and UTF-16
 	if isMissing(path, err) || err == nil && len(bytes.TrimSpace(data)) == 0 {
 		return file, nil
 	}

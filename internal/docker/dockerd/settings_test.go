@@ -17,7 +17,7 @@ func settingsOf(t *testing.T, flags, config string) Settings {
 	if config != "" {
 		require.WriteFile(t, file, config)
 	}
-	return Settings{Argv: strings.Fields("dockerd " + flags), ConfigFile: file, BaseRoot: "/usual"}.complete()
+	return Settings{Argv: strings.Fields("dockerd " + flags), ConfigFile: file, BaseRoot: "/default"}.complete()
 }
 
 func TestSettings(t *testing.T) {
@@ -26,19 +26,19 @@ func TestSettings(t *testing.T) {
 		liveRestore         bool
 		errorLine           int
 	}{
-		{root: "/usual"},
-		{config: "\n", root: "/usual"},
-		{config: `{"bridge": "none"}`, root: "/usual"},
+		{root: "/default"},
+		{config: "\n", root: "/default"},
+		{config: `{"bridge": "none"}`, root: "/default"},
 		{config: `{"data-root": "/moved"}`, root: "/moved"},
 		{config: `{"graph": "/moved"}`, root: "/moved"},
 		{flags: "--data-root /flag", config: "{}", root: "/flag"},
-		{config: `{"userns-remap": "no-such-user"}`, root: "/usual/UID.GID"},
-		{config: "\uFEFF" + `{"live-restore": true}`, root: "/usual", liveRestore: true},
-		{flags: "--live-restore -D", root: "/usual", liveRestore: true},
-		{flags: "--live-restore=false", root: "/usual"},
-		{config: "{\n\"debug\": true,\n}\n", root: "/usual", errorLine: 3},
-		{config: "{\n\"live-restore\": \"no\"}", root: "/usual", errorLine: 2},
-		{config: `{"data-root": `, root: "/usual", errorLine: 1},
+		{config: `{"userns-remap": "no-such-user"}`, root: "/default/UID.GID"},
+		{config: "\uFEFF" + `{"live-restore": true}`, root: "/default", liveRestore: true},
+		{flags: "--live-restore -D", root: "/default", liveRestore: true},
+		{flags: "--live-restore=false", root: "/default"},
+		{config: "{\n\"debug\": true,\n}\n", root: "/default", errorLine: 3},
+		{config: "{\n\"live-restore\": \"no\"}", root: "/default", errorLine: 2},
+		{config: `{"data-root": `, root: "/default", errorLine: 1},
 	} {
 		s, line := settingsOf(t, c.flags, c.config), 0
 		if e, ok := errors.AsType[*SyntaxError](s.ConfigErr); ok {

@@ -25,33 +25,32 @@ const (
 	systemdStartTimeout = 2 * time.Minute
 )
 
-// Systemd controls the daemon over D-Bus. It is not for concurrent use.
+// Systemd controls dockerd over D-Bus. It is not for concurrent use.
 //
-// It stops the socket first. Otherwise any client of docker.sock would start
-// docker.service again.
+// It stops the socket first. Otherwise any client of docker.sock would start docker.service again.
 type Systemd struct {
 	Service string // if empty, docker.service or the unit of the snap
 	Socket  string // docker.socket if empty; a host without one is fine
 	// Address of the bus, as in unix:path=/run/dbus/system_bus_socket; the
 	// system's own if empty.
 	Address string
-	// StopTimeout is how long the daemon has to obey SIGTERM before SIGKILL; a
-	// minute if 0. One without a leader ignores it for minutes.
+	// StopTimeout is the time between SIGTERM and SIGKILL; a minute if 0. A dockerd without a leader
+	// ignores SIGTERM for minutes.
 	StopTimeout time.Duration
 	// WaitForUnit extends StopTimeout to the unit's TimeoutStopSec=, for containers that stop slowly.
-	// Use it only for a daemon that has a leader.
+	// Use it only for a dockerd that has a leader.
 	WaitForUnit bool
 	// Note is the file in which Stop lists the units for StartDependents. If it is empty, they
 	// stay down.
 	Note string
-	// Notice, if set, gets a message when the daemon is killed or a unit does not restart.
+	// Notice, if set, gets a message when dockerd is killed or a unit does not restart.
 	Notice Notice
 
 	socketWasActive *bool // nil before Stop
 }
 
-// Stop stops the socket and the service. If the daemon hangs, Stop kills only its main
-// process: containers and shims stay.
+// Stop stops the socket and the service. If dockerd hangs, Stop kills only its main process:
+// containers and shims stay.
 func (s *Systemd) Stop(ctx context.Context) error {
 	conn, err := s.connectToEngine(ctx)
 	if err != nil {
@@ -78,11 +77,11 @@ func (s *Systemd) stopUnits(ctx context.Context, conn *dbus.Conn, units []string
 			return err
 		}
 	}
-	limit, err := s.stopTimeout(ctx, conn)
+	timeout, err := s.stopTimeout(ctx, conn)
 	if err != nil {
 		return err
 	}
-	err = awaitJobs(ctx, results, len(units), limit)
+	err = awaitJobs(ctx, results, len(units), timeout)
 	if !errors.Is(err, errJobTimeout) {
 		return err
 	}
@@ -100,14 +99,14 @@ func (s *Systemd) stopUnits(ctx context.Context, conn *dbus.Conn, units []string
 	return s.awaitDown(ctx, conn, units)
 }
 
-// unitGrace gives systemd time to kill the daemon after the unit's timeout.
+// unitGrace gives systemd time to kill dockerd after the unit's timeout.
 const unitGrace = 10 * time.Second
 
-// stopTimeout is endless if s is WaitForUnit and the unit has no limit.
+// stopTimeout is unlimited if WaitForUnit is set and the unit has no timeout.
 func (s *Systemd) stopTimeout(ctx context.Context, conn *dbus.Conn) (time.Duration, error) {
-	limit := orDefault(s.StopTimeout, systemdStopTimeout)
+	timeout := orDefault(s.StopTimeout, systemdStopTimeout)
 	if !s.WaitForUnit {
-		return limit, nil
+		return timeout, nil
 	}
 	p, err := conn.GetUnitTypePropertyContext(ctx, s.service(), "Service", "TimeoutStopUSec")
 	if err != nil {
@@ -117,7 +116,7 @@ func (s *Systemd) stopTimeout(ctx context.Context, conn *dbus.Conn) (time.Durati
 	if usec > uint64(math.MaxInt64/time.Microsecond)/2 {
 		return math.MaxInt64, nil
 	}
-	return max(limit, time.Duration(usec)*time.Microsecond+unitGrace), nil
+	return max(timeout, time.Duration(usec)*time.Microsecond+unitGrace), nil
 }
 
 // Start starts the service, and the socket if it was active before Stop. Without an earlier
@@ -153,7 +152,7 @@ func startUnit(ctx context.Context, conn *dbus.Conn, unit string) error {
 	return awaitJobs(ctx, result, 1, systemdStartTimeout)
 }
 
-// units lists what has to be stopped, in order, and remembers the socket.
+// units lists the units to stop, in order, and records whether the socket was active.
 func (s *Systemd) units(ctx context.Context, conn *dbus.Conn) ([]string, error) {
 	service, err := property(ctx, conn, s.service(), "LoadState")
 	if err != nil {
@@ -246,8 +245,8 @@ func property(ctx context.Context, conn *dbus.Conn, unit, name string) (string, 
 var errJobTimeout = errors.New("the systemd job timed out")
 
 // awaitJobs waits for n jobs, which must all succeed.
-func awaitJobs(ctx context.Context, results <-chan string, n int, limit time.Duration) error {
-	timer := time.NewTimer(limit)
+func awaitJobs(ctx context.Context, results <-chan string, n int, timeout time.Duration) error {
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	for range n {
 		select {
@@ -264,11 +263,11 @@ func awaitJobs(ctx context.Context, results <-chan string, n int, limit time.Dur
 	return nil
 }
 
-func orDefault(limit, standard time.Duration) time.Duration {
-	if limit <= 0 {
-		return standard
+func orDefault(timeout, fallback time.Duration) time.Duration {
+	if timeout <= 0 {
+		return fallback
 	}
-	return limit
+	return timeout
 }
 
 func (s *Systemd) service() string { return cmp.Or(s.Service, DefaultUnit) }

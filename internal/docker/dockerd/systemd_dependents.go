@@ -24,8 +24,8 @@ const (
 // (systemd.unit(5), Requires= and the like).
 var stopsWith = []string{"RequiredBy", "RequisiteOf", "BoundBy", "ConsistsOf"}
 
-// stopDependents records and stops the units that systemd would stop with the daemon. They
-// go first, or a slow one would look like a hung daemon.
+// stopDependents records and stops the units that systemd would stop with dockerd. They are stopped
+// first, because a slow unit would look like a hung dockerd.
 func (s *Systemd) stopDependents(ctx context.Context, conn *dbus.Conn, units []string) error {
 	dependents, err := s.dependents(ctx, conn, units)
 	if err != nil || len(dependents) == 0 {
@@ -40,7 +40,7 @@ func (s *Systemd) stopDependents(ctx context.Context, conn *dbus.Conn, units []s
 			return fmt.Errorf("stop %s: %w", u, err)
 		}
 	}
-	// The daemon's own stop job deals with any that remain.
+	// dockerd's own stop job deals with any that remain.
 	_ = awaitJobs(ctx, results, len(dependents), dependentsStopTimeout)
 	return ctx.Err()
 }
@@ -48,7 +48,7 @@ func (s *Systemd) stopDependents(ctx context.Context, conn *dbus.Conn, units []s
 // dependents returns the running dependent units, except this process's own: a backup
 // that stopped and restarted itself would loop forever.
 func (s *Systemd) dependents(ctx context.Context, conn *dbus.Conn, units []string) ([]string, error) {
-	own, _ := conn.GetUnitNameByPID(ctx, uint32(os.Getpid())) // none is fine
+	own, _ := conn.GetUnitNameByPID(ctx, uint32(os.Getpid())) // this process may have no unit
 	var up []string
 	seen := append([]string{own, s.socket(), s.service()}, units...)
 	for todo := slices.Clone(units); len(todo) > 0; todo = todo[1:] {

@@ -11,10 +11,9 @@ import (
 	godbus "github.com/godbus/dbus/v5"
 )
 
-// RunTransient starts argv in its own unit and returns once it runs. The command
-// survives a kill of this process's unit, which reaches the whole cgroup. Everybody can
-// read env (NAME=value), so pass secrets through stdin, which may be nil. systemd
-// removes the unit when the command ends.
+// RunTransient starts argv in its own unit and returns once it runs. The command survives a kill of
+// this process's unit, which reaches the whole cgroup. Everybody can read env (NAME=value), so pass
+// secrets through stdin, which may be nil. systemd removes the unit when the command exits.
 func (s *Systemd) RunTransient(ctx context.Context, name string, argv, env []string, stdin *os.File) error {
 	conn, err := s.connect(ctx)
 	if err != nil {

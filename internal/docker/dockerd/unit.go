@@ -45,8 +45,9 @@ func (u Unit) Down() bool {
 // wait for a start that may keep failing.
 func (u Unit) OnDemand() bool { return u.SocketActive && (u.Down() || u.ActiveState == "activating") }
 
-// Connect returns a client of this host's engine that does not start a stopped dockerd through
-// docker.socket. A unit that has not run since the boot is meant to start on demand, and does.
+// Connect returns a client for the local API that does not start a stopped dockerd through
+// docker.socket. The exception is a unit that has not run since boot, which is meant to start on
+// demand.
 func Connect(host string) (*engine.Client, error) {
 	if !IsDefaultHost(host) {
 		return engine.Connect(host, engine.Options{})
@@ -101,8 +102,8 @@ func (s *Systemd) connectToEngine(ctx context.Context) (*dbus.Conn, error) {
 	return conn, nil
 }
 
-// rank orders the units of a host that has both: the one that runs, else the one that ran
-// last, so that a guard starts what was stopped. It is nil for a unit that does not exist.
+// rank orders the units of a host that has both. It prefers the running unit, then the unit that ran
+// last, so that a guard starts the unit that was stopped. It is nil for a unit that does not exist.
 func rank(ctx context.Context, conn *dbus.Conn, unit string) []uint64 {
 	all, err := conn.GetUnitPropertiesContext(ctx, unit)
 	if err != nil || all["LoadState"] == "not-found" {

@@ -10,8 +10,8 @@ import (
 	"github.com/docker/cli/opts"
 )
 
-// completeHost adds what docker's client adds: tcp:// to a bare address, and port 2375,
-// with TLS too. Its errors do not quote the host, which may hold a password.
+// completeHost adds what docker's client adds: tcp:// to a bare address, and port 2375, with TLS too.
+// Its errors do not quote the host, which may contain a password.
 func completeHost(host string) (string, error) {
 	host = strings.TrimSpace(host)
 	scheme, _, hasScheme := strings.Cut(host, "://")

@@ -30,8 +30,8 @@ func TestHostIsCompleted(t *testing.T) {
 	}
 }
 
-// TestTLSEnvironment: with the same variables, swarmdr reaches a real engine exactly when
-// docker's own client does.
+// TestTLSEnvironment: with the same variables, swarmdr reaches a real dockerd exactly when docker's
+// own client does.
 func TestTLSEnvironment(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	files, addr := pki.New(t), freeAddr(t)
@@ -51,13 +51,13 @@ func TestTLSEnvironment(t *testing.T) {
 				name, value, _ := strings.Cut(entry, "=")
 				t.Setenv("DOCKER_"+name, dirs.Replace(value))
 			}
-			if out, err := exec.CommandContext(patient(t), "docker", "ps").CombinedOutput(); (err == nil) != want {
+			if out, err := exec.CommandContext(longContext(t), "docker", "ps").CombinedOutput(); (err == nil) != want {
 				t.Errorf("docker: %v: %s", err, out)
 			}
 			c, err := engine.Connect(addr, engine.Options{})
 			if err == nil {
 				defer c.Close()
-				_, err = c.Status(patient(t))
+				_, err = c.Status(longContext(t))
 			}
 			if (err == nil) != want {
 				t.Errorf("swarmdr: %v", err)

@@ -1,8 +1,8 @@
-// Package engine is the client of the Docker API. Package dockerd stops and starts the daemon.
+// Package engine is the client of the Docker API. Package dockerd stops and starts dockerd.
 //
-// An engine without a quorum answers some calls after 20 seconds and others never, so
-// every call has a timeout and obeys its context. Errors include the engine's message;
-// test them with errors.Is.
+// Without a quorum, dockerd answers some calls after 20 seconds and never answers others, so every
+// call has a timeout and honors its context. Errors include dockerd's message; test them with
+// errors.Is.
 package engine
 
 import (
@@ -25,16 +25,15 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
-// DefaultHost is where the engine of this machine listens.
+// DefaultHost is where the local dockerd listens.
 const DefaultHost = client.DefaultDockerHost
 
-// callTimeout exceeds the engine's own 20 s timeout for swarm requests (moby
-// daemon/cluster/cluster.go, swarmRequestTimeout), because the engine's error says more
-// than our timeout.
+// callTimeout exceeds dockerd's own 20 s timeout for swarm requests (moby daemon/cluster/cluster.go,
+// swarmRequestTimeout), because dockerd's error is more informative than a client timeout.
 const callTimeout = 30 * time.Second
 
-// Options say how to reach an engine. The zero value works for unix://, and for ssh://
-// with the user's ssh configuration.
+// Options specify how to reach dockerd. The zero value works for unix://, and for ssh:// with the
+// user's ssh configuration.
 type Options struct {
 	TLS      TLS
 	SSHFlags []string // put before the host, as in ssh(1)
@@ -52,7 +51,7 @@ type TLS struct {
 	SkipVerify bool
 }
 
-// Client is one engine's API. It may be used concurrently.
+// Client is one dockerd's API. It may be used concurrently.
 type Client struct {
 	api        *client.Client
 	host       string
@@ -64,8 +63,8 @@ type Client struct {
 // Connect makes a client for a docker host URL:
 //
 //	unix:///var/run/docker.sock   (DefaultHost, also if host is empty)
-//	[tcp://]HOST[:PORT]           with TLS by opts, or else by DOCKER_TLS_VERIFY
-//	ssh://[USER@]HOST[:PORT]      by the ssh and the remote docker command
+//	[tcp://]HOST[:PORT]           with TLS from opts, or else from DOCKER_TLS_VERIFY
+//	ssh://[USER@]HOST[:PORT]      through ssh and the remote docker command
 //
 // Connect sends no request. The first call negotiates the API version and returns
 // ErrTooOld if it is below 1.40 (Docker 19.03).
@@ -79,7 +78,7 @@ func Connect(host string, opts Options) (*Client, error) {
 	}
 	u, err := url.Parse(host)
 	if err != nil {
-		// The parser's error would quote the URL, which may hold a password.
+		// The parser's error would quote the URL, which may contain a password.
 		return nil, errors.New("connect to engine: malformed docker host URL")
 	}
 	settings, err := transport(host, opts)
@@ -93,9 +92,9 @@ func Connect(host string, opts Options) (*Client, error) {
 	return &Client{api: api, host: host}, nil
 }
 
-// ConnectLocal is Connect for an engine whose unix socket systemd may hold. Before each new
-// connection it calls stopped. If that returns an error, the request fails with ErrUnavailable,
-// because connecting would start dockerd. Only WaitAPI connects regardless.
+// ConnectLocal is Connect for a dockerd whose unix socket systemd may hold. Before each new connection
+// it calls stopped. If that returns an error, the request fails with ErrUnavailable, because
+// connecting would start dockerd. Only WaitAPI connects regardless.
 func ConnectLocal(host string, stopped func(context.Context) error) (*Client, error) {
 	c, err := Connect(host, Options{})
 	if err != nil || !c.IsLocal() {
@@ -131,10 +130,10 @@ func (c *Client) Offline(cause error) *Client {
 	return &Client{api: c.api, host: c.host, offline: cause, stopped: c.stopped}
 }
 
-// Host is the docker host URL of the engine.
+// Host is the docker host URL of dockerd.
 func (c *Client) Host() string { return c.host }
 
-// Close ends idle connections, and with them the ssh processes.
+// Close closes idle connections, which terminates their ssh processes.
 func (c *Client) Close() error { return c.api.Close() }
 
 func transport(host string, opts Options) ([]client.Opt, error) {
@@ -190,8 +189,8 @@ func overSSH(host string, flags []string) ([]client.Opt, error) {
 	return []client.Opt{client.WithHost(helper.Host), client.WithDialContext(helper.Dialer)}, nil
 }
 
-// login connects to an ssh:// engine in advance, so that a slow login does not look
-// like an unreachable engine.
+// login connects to an ssh:// host in advance, so that a slow login does not look like an unreachable
+// dockerd.
 func (c *Client) login(ctx context.Context) error {
 	if !strings.HasPrefix(c.host, "ssh://") {
 		return nil

@@ -19,8 +19,8 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// serveEngine answers as an engine would whose every request but a ping ends
-// in handle. It is for what a real engine does not do on demand.
+// serveEngine starts a fake dockerd that passes every request except a ping to handle. It simulates
+// behavior that a real dockerd does not show on demand.
 func serveEngine(t *testing.T, apiVersion string, handle http.HandlerFunc) *engine.Client {
 	t.Helper()
 	socket := filepath.Join(require.TempDir(t), "sock")
@@ -82,8 +82,8 @@ func TestEngineMessages(t *testing.T) {
 	}
 }
 
-// A daemon in error tells in its status what a call would have told.
-func TestStatusTellsAHeldPort(t *testing.T) {
+// In the error state, the status of dockerd contains the error that a call would have returned.
+func TestStatusReportsAPortInUse(t *testing.T) {
 	for message, want := range map[string]bool{
 		"failed to listen on remote API address: listen tcp 0.0.0.0:2377: bind: address already in use": true,
 		"can't initialize raft node: irreparable WAL error: wal: crc mismatch":                          false,
@@ -152,7 +152,7 @@ func TestOldEngineIsRefused(t *testing.T) {
 		t.Errorf("leave: %v", err)
 	}
 	if asked.Load() != 0 {
-		t.Error("an engine that is too old was asked to leave")
+		t.Error("a dockerd that is too old was asked to leave")
 	}
 	if err := c.WaitAPI(t.Context()); !errors.Is(err, engine.ErrTooOld) {
 		t.Errorf("wait: %v", err)
@@ -175,7 +175,7 @@ func TestAPIVersionIsNegotiated(t *testing.T) {
 }
 
 func TestForceNewClusterNeedsAnAddress(t *testing.T) {
-	c := serveEngine(t, "1.41", func(http.ResponseWriter, *http.Request) { t.Error("the engine was asked") })
+	c := serveEngine(t, "1.41", func(http.ResponseWriter, *http.Request) { t.Error("dockerd received a request") })
 	if _, err := c.ForceNewCluster(t.Context(), engine.ForceNewClusterOptions{}); err == nil {
 		t.Error("no error without an advertise address")
 	}
@@ -187,7 +187,7 @@ func TestRemoveNodeThatIsGone(t *testing.T) {
 	}
 }
 
-// A node that the swarm changes between the look and the update is looked at again.
+// A node that the swarm changes between the read and the update is read again.
 func TestRoleOfAChangingNode(t *testing.T) {
 	var versions []string
 	c := serveEngine(t, "1.41", func(w http.ResponseWriter, r *http.Request) {
@@ -244,9 +244,9 @@ func TestConnectRefuses(t *testing.T) {
 	}
 }
 
-// A socket that takes connections and never answers, as docker.socket does
-// when the daemon does not come up: nobody has the key, so nothing hangs on it.
-func TestSilentSocket(t *testing.T) {
+// docker.socket accepts connections and never answers if dockerd does not come up. No dockerd has
+// received the key then, so the error is not ErrUnlockHangs.
+func TestUnresponsiveSocket(t *testing.T) {
 	socket := filepath.Join(require.TempDir(t), "sock")
 	l, err := net.Listen("unix", socket)
 	if err != nil {

@@ -11,12 +11,12 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// stopTimeout cuts a longer grace period of a container short.
+// stopTimeout caps the grace period of a container.
 const stopTimeout = 2 * time.Minute
 
 // RemoveTaskContainers stops and removes the containers of the tasks that ran here under a node ID,
-// and keeps all their volumes. dockerd removes them when it leaves a swarm only if its node still
-// runs, which a removed node does not (moby daemon/cluster/swarm.go, Leave).
+// and keeps all their volumes. When dockerd leaves a swarm, it removes them only if its node is still
+// running, and a removed node has stopped (moby daemon/cluster/swarm.go, Leave).
 //
 // It fails only if a container may still be running.
 func (c *Client) RemoveTaskContainers(ctx context.Context, nodeID string) error {

@@ -16,15 +16,15 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 )
 
-// dockerd is one real engine on this machine, without a network of its own:
-// its API is all that the tests want of it.
+// dockerd is a real dockerd on this machine. It has no network of its own, because the tests need only
+// its API.
 type dockerd struct {
 	dir    string
 	socket string
 }
 
-// startDockerd starts one with more hosts to listen on, waits for its API, and
-// ends it with the test.
+// startDockerd starts a dockerd with additional listen addresses, waits for its API, and stops it when
+// the test ends.
 func startDockerd(t *testing.T, args ...string) *dockerd {
 	t.Helper()
 	labtest.Need(t)
@@ -45,12 +45,12 @@ func startDockerd(t *testing.T, args ...string) *dockerd {
 	require.NoError(t, cmd.Start())
 	t.Cleanup(func() { d.stop(t, cmd) })
 	c := connect(t, "unix://"+d.socket, engine.Options{})
-	require.NoError(t, c.WaitAPI(patient(t)))
+	require.NoError(t, c.WaitAPI(longContext(t)))
 	return d
 }
 
-// config is empty, but Docker 20.10 would leave a key file in /etc; later
-// engines neither do that nor know the setting.
+// config is empty, except for a setting that keeps Docker Engine 20.10 from leaving a key file in
+// /etc. Later versions neither write that file nor support the setting.
 func (d *dockerd) config(t *testing.T) string {
 	t.Helper()
 	out, err := exec.Command("dockerd", "--version").Output()
@@ -69,8 +69,8 @@ func (d *dockerd) openLog(t *testing.T) *os.File {
 	return f
 }
 
-// stop ends the daemon and its containerd, which is in its process group
-// unless it made one of its own.
+// stop terminates dockerd and its containerd, which shares dockerd's process group unless it has
+// created its own.
 func (d *dockerd) stop(t *testing.T, cmd *exec.Cmd) {
 	if t.Failed() {
 		log, _ := os.ReadFile(filepath.Join(d.dir, "log"))
@@ -79,7 +79,7 @@ func (d *dockerd) stop(t *testing.T, cmd *exec.Cmd) {
 	_ = cmd.Process.Signal(syscall.SIGTERM)
 	kill := time.AfterFunc(tier.Patience, func() { _ = cmd.Process.Kill() })
 	defer kill.Stop()
-	// How it ends is its own business.
+	// The exit status does not matter.
 	_ = cmd.Wait()
 	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 }

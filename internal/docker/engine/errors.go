@@ -9,34 +9,33 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// Every method of Client may return the errors of the first block, and calls to the swarm
-// also those of the second. A timeout wraps context.DeadlineExceeded.
+// Every method of Client may return the errors of the first block. Swarm calls may also return the
+// errors of the second block. A timeout wraps context.DeadlineExceeded.
 var (
-	// ErrUnavailable: nobody listens at the host, or it cannot be reached.
+	// ErrUnavailable: nothing listens at the host, or it cannot be reached.
 	ErrUnavailable = errors.New("engine is not running")
-	// ErrTooOld: the engine's API is below 1.40.
+	// ErrTooOld: dockerd's API is below 1.40.
 	ErrTooOld = errors.New("engine API below 1.40")
 
 	// ErrNoLeader: the swarm has no quorum, or an election is under way.
 	ErrNoLeader = errors.New("swarm has no leader")
 	// ErrLocked: the manager waits for its unlock key.
 	ErrLocked = errors.New("manager is locked")
-	// ErrNotManager: the node is a worker, in no swarm, or half-dead after a
-	// force-new-cluster that failed (then only a restart of the daemon helps,
-	// moby#34384).
+	// ErrNotManager: the node is a worker, is not in a swarm, or is stuck after a failed
+	// force-new-cluster (then only a restart of dockerd helps, moby#34384).
 	ErrNotManager = errors.New("node is not a swarm manager")
 
-	// ErrUnlockHangs: Unlock timed out. The engine accepted the key and waits for a leader while
-	// it holds a lock. Without a quorum, every later unlock and force-new-cluster hangs until
-	// the daemon is killed. With one it may still come up.
+	// ErrUnlockHangs: Unlock timed out. dockerd accepted the key and waits for a leader while it holds
+	// a lock. Without a quorum, every later unlock and force-new-cluster hangs until dockerd is
+	// killed. With a quorum the manager may still come up.
 	ErrUnlockHangs = errors.New("unlock hangs: the swarm has no leader")
 	// ErrUnlockRefused: Unlock got the wrong key.
 	ErrUnlockRefused = errors.New("unlock key refused")
-	// ErrJoinPending: Join timed out after the engine's 20 s and continues in the background.
+	// ErrJoinPending: Join timed out after dockerd's 20 s and continues in the background.
 	ErrJoinPending = errors.New("join continues in the background")
 )
 
-// requestError wraps the engine's error and, as kind, one of the errors above.
+// requestError wraps dockerd's error and, as kind, one of the errors above.
 type requestError struct {
 	verb        string
 	kind, cause error

@@ -64,8 +64,8 @@ func (d Daemon) EditNodeLabels(ctx context.Context, id string, edit func(map[str
 	return err
 }
 
-// EditService implements recovery.ServiceEditor. It edits the engine's own JSON, so that the
-// spec keeps the fields that this client does not know.
+// EditService implements recovery.ServiceEditor. It edits dockerd's own JSON, so that the spec keeps
+// the fields that this client does not know.
 func (d Daemon) EditService(ctx context.Context, id string, edit func(*workload.Service)) error {
 	err := d.Client.call(ctx, "update service "+id, callTimeout, func(ctx context.Context) error {
 		return retryOnConflict(ctx, func() error {
@@ -108,8 +108,8 @@ func editedSpec(service []byte, s workload.Service) ([]byte, error) {
 	return json.Marshal(raw.Spec)
 }
 
-// post sends JSON that the types of the client could not represent. It uses the engine's own API
-// version, because the engine clears the fields that are newer than the version of a request.
+// post sends JSON that the types of the client could not represent. It uses dockerd's own API version,
+// because dockerd clears the fields that are newer than the version of a request.
 func (c *Client) post(ctx context.Context, path string, body []byte) error {
 	ping, err := c.api.Ping(ctx, client.PingOptions{})
 	if err != nil {
@@ -131,6 +131,6 @@ func (c *Client) post(ctx context.Context, path string, body []byte) error {
 		return nil
 	}
 	var answer struct{ Message string }
-	_ = json.NewDecoder(io.LimitReader(resp.Body, 1<<16)).Decode(&answer) // the status alone will do
+	_ = json.NewDecoder(io.LimitReader(resp.Body, 1<<16)).Decode(&answer) // the HTTP status is enough
 	return fmt.Errorf("%s: %s", resp.Status, answer.Message)
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
-// serveService plays an engine that is newer than the client. It refuses the first updates with
-// these messages. updates returns the URL and the body of each.
+// serveService simulates a dockerd that is newer than the client. It rejects the first updates with
+// these messages. updates returns the URL and the body of each update.
 func serveService(t *testing.T, spec string, refusals ...string) (d engine.Daemon, updates func() []string) {
 	var mu sync.Mutex
 	var seen []string

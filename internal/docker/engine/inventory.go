@@ -7,7 +7,7 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// Inventory maps the id of each object to the raft index of its last change.
+// Inventory maps the ID of each object to the raft index of its last change.
 type Inventory struct {
 	Services map[string]uint64
 	// Networks have scope swarm. The API omits the two predefined ones, bridge and host, and

@@ -10,9 +10,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 )
 
-// TestLeaseOfASwarmThatLosesItsLeader: an engine that loses it in the midst of an
-// inspection by name says that there is no such config. It is made up here, for the
-// moment cannot be had.
+// If dockerd loses the leader during an inspect by name, it reports that the config does not exist.
+// The test uses a fake, because this timing cannot be forced.
 func TestLeaseOfASwarmThatLosesItsLeader(t *testing.T) {
 	list := ""
 	c := serveEngine(t, "1.41", func(w http.ResponseWriter, r *http.Request) {
@@ -40,7 +39,8 @@ func TestLeaseOfASwarmThatLosesItsLeader(t *testing.T) {
 	}
 }
 
-// A restarted leader lists no nodes for a moment that cannot be had at will: this is a fake.
+// A restarted leader briefly lists no nodes. The test uses a fake, because this timing cannot be
+// forced.
 func TestEmptySwarmHasNoLeader(t *testing.T) {
 	c := serveEngine(t, "1.41", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("[]")) })
 	if _, err := c.Quorum(t.Context()); !errors.Is(err, engine.ErrNoLeader) {

@@ -14,7 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 )
 
-// TestLeaseStore pins that a real swarm keeps the promises of lease.Store.
+// TestLeaseStore checks that a real swarm meets the contract of lease.Store.
 func TestLeaseStore(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
@@ -57,8 +57,7 @@ func testLabels(t *testing.T, a, b *engine.Client) {
 	}
 }
 
-// By each manager at once, again and again: every version is followed by one
-// update.
+// All managers update concurrently, in several rounds. Exactly one update of each version succeeds.
 func testRacingUpdates(t *testing.T, all []*engine.Client) {
 	require.NoError(t, all[0].CreateLabels(t.Context(), "racing", nil))
 	for range 20 {

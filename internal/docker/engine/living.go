@@ -15,7 +15,7 @@ import (
 // Living adapts a Client to recovery.UndeleteTarget.
 type Living struct {
 	Client *Client
-	// SecretData returns a secret's content, which the API never does.
+	// SecretData returns a secret's content, which the API never reveals.
 	SecretData func(ctx context.Context, id string) ([]byte, error)
 }
 

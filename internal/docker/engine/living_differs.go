@@ -17,8 +17,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/spec"
 )
 
-// Differs implements recovery.Living. For a network it compares the requested settings
-// and ignores those that the engine chose.
+// Differs implements recovery.UndeleteTarget. For a network it compares the requested settings and
+// ignores the settings that dockerd chose.
 func (l Living) Differs(ctx context.Context, v api.StoreObject, id string) (fields []string, err error) {
 	err = l.Client.call(ctx, "inspect "+id, callTimeout, func(ctx context.Context) error {
 		want, have, err := l.bothForms(ctx, v, id)
@@ -82,8 +82,8 @@ func normalizeImage(image string) string {
 	return reference.FamiliarString(reference.TagNameOnly(named))
 }
 
-// requestedNetwork rebuilds the request for a live network. It omits the options and subnets that the
-// engine chose, unless want has them.
+// requestedNetwork rebuilds the request for a live network. It omits the options and subnets that
+// dockerd chose, unless want has them.
 func requestedNetwork(want client.NetworkCreateOptions, n network.Network) client.NetworkCreateOptions {
 	have := client.NetworkCreateOptions{
 		Scope: n.Scope, Driver: n.Driver, Internal: n.Internal, Attachable: n.Attachable, Ingress: n.Ingress,
@@ -111,7 +111,7 @@ func isChosen(option string) bool {
 	return option == "com.docker.network.driver.overlay.vxlanid_list"
 }
 
-// differences lists the fields that differ. Like the engine, it treats nil as empty.
+// differences lists the fields that differ. Like dockerd, it treats nil as empty.
 func differences(want, have any) ([]string, error) {
 	a, err1 := jsonTree(want)
 	b, err2 := jsonTree(have)

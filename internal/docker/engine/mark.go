@@ -8,12 +8,12 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// Mark creates a config and removes it again. It returns the config's id and a raft index:
-// every write acknowledged before the call is at or below that index, and the config's
-// entries are above it. It needs a leader.
+// Mark creates a config and removes it again. It returns the config's ID and a raft index: every write
+// acknowledged before the call is at or below that index, and the config's entries are above it. It
+// needs a leader.
 //
-// An object's version is the leader's commit index at the time of the proposal
-// (swarmkit manager/state/raft/raft.go, GetVersion).
+// An object's version is the leader's commit index at the time of the proposal (swarmkit
+// manager/state/raft/raft.go, GetVersion).
 func (c *Client) Mark(ctx context.Context, name string) (id string, index uint64, err error) {
 	err = c.call(ctx, "mark the log", callTimeout, func(ctx context.Context) error {
 		if id, err = c.createMark(ctx, name); err != nil {
@@ -30,7 +30,7 @@ func (c *Client) Mark(ctx context.Context, name string) (id string, index uint64
 	return id, index, err
 }
 
-// createMark replaces a mark that a killed run left.
+// createMark replaces a write barrier that a killed run left behind.
 func (c *Client) createMark(ctx context.Context, name string) (string, error) {
 	spec := swarm.ConfigSpec{Annotations: swarm.Annotations{Name: name}, Data: []byte("passing")}
 	made, err := c.api.ConfigCreate(ctx, client.ConfigCreateOptions{Spec: spec})

@@ -131,13 +131,13 @@ func (c *Client) RemoveNode(ctx context.Context, nodeID string, force bool) erro
 	})
 }
 
-// WaitReachable polls until this engine is an active manager and lists the node as
-// reachable. If ctx ends first, the error has the last state.
+// WaitReachable polls until this dockerd is an active manager and lists the node as reachable. If ctx
+// is done first, the error has the last state.
 func (c *Client) WaitReachable(ctx context.Context, nodeID string) error {
 	var last string
 	err := await.Done(ctx, func() (bool, error) {
 		done, seen := c.reachable(ctx, nodeID)
-		if last == "" || ctx.Err() == nil { // a cancelled call says nothing
+		if last == "" || ctx.Err() == nil { // the result of a canceled call is meaningless
 			last = seen
 		}
 		return done, nil

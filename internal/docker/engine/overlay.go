@@ -10,8 +10,8 @@ import (
 
 var _ recovery.OverlayReporter = Daemon{}
 
-// Overlays implements recovery.OverlayReporter. The engine takes the peers of a network from
-// its gossip database, and lists them only if one network is inspected.
+// Overlays implements recovery.OverlayReporter. dockerd takes the peers of a network from its gossip
+// database, and lists them only if one network is inspected.
 func (d Daemon) Overlays(ctx context.Context) (exist, joined bool, err error) {
 	err = d.Client.call(ctx, "inspect overlay networks", recoveryCallTimeout, func(ctx context.Context) error {
 		list, err := d.Client.api.NetworkList(ctx, client.NetworkListOptions{Filters: make(client.Filters).Add("driver", "overlay")})

@@ -14,8 +14,8 @@ import (
 
 const probeOutEnv = "ENGINE_TEST_PROBE_OUT"
 
-// TestProbeProcess is no test: it is what runs inside a node's network and
-// probes the addresses given as arguments.
+// TestProbeProcess is a helper process, not a test. It runs inside a node's network and probes the
+// addresses given as arguments.
 func TestProbeProcess(t *testing.T) {
 	out := os.Getenv(probeOutEnv)
 	if out == "" {

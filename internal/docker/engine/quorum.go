@@ -39,7 +39,7 @@ func (c *Client) Quorum(ctx context.Context) (quorum.View, error) {
 	}
 	if !slices.ContainsFunc(view.Voters, func(v quorum.Voter) bool { return v.Leader }) {
 		for i := range view.Voters {
-			view.Voters[i].Reach = quorum.Unknown // only a leader knows
+			view.Voters[i].Reach = quorum.Unknown // only a leader tracks reachability
 		}
 	}
 	return view, nil

@@ -19,7 +19,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// recoveryCallTimeout bounds a recovery's calls. Without a quorum the engine takes 20 s, or forever.
+// recoveryCallTimeout bounds a recovery's calls. Without a quorum dockerd takes 20 s, or forever.
 const recoveryCallTimeout = 8 * time.Second
 
 // Daemon adapts a Client to the interfaces of package recovery.
@@ -57,7 +57,7 @@ func asTimeout(err error) error {
 	return err
 }
 
-// OwnDaemon is the local daemon. It counts as stopped if nobody listens on its unix socket.
+// OwnDaemon is the local dockerd. It counts as stopped if nothing listens on its unix socket.
 type OwnDaemon struct{ Daemon }
 
 // Status implements recovery.Daemon.

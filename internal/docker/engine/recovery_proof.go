@@ -98,7 +98,7 @@ func (d Daemon) witness(ctx context.Context, write func(ctx context.Context) (id
 	}
 }
 
-// pauseBeforeRetry returns err only if ctx ends during the pause.
+// pauseBeforeRetry returns err only if ctx is done during the pause.
 func pauseBeforeRetry(ctx context.Context, err error) error {
 	if cause := await.Sleep(ctx, time.Second); cause != nil {
 		return fmt.Errorf("%w: %w", cause, err)

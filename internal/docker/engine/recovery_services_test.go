@@ -7,7 +7,7 @@ import (
 	"github.com/moby/moby/api/types/swarm"
 )
 
-// An update that is rolled back is under way until that is done.
+// An update counts as in progress until its rollback is complete.
 func TestServiceUpdate(t *testing.T) {
 	for state, want := range map[swarm.UpdateState]string{
 		"": "", swarm.UpdateStateUpdating: "", swarm.UpdateStateRollbackStarted: "",

@@ -19,17 +19,17 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// TestOwnDaemonIsStopped where nobody listens at its socket, be it there or not. A
-// daemon that hangs may run.
+// dockerd counts as stopped if nothing listens on its socket, whether or not the file exists. A
+// dockerd that hangs may still be running.
 func TestOwnDaemonIsStopped(t *testing.T) {
 	dir := require.TempDir(t)
 	left := filepath.Join(dir, "left")
 	socket, err := net.ListenUnix("unix", &net.UnixAddr{Name: left})
 	require.NoError(t, err)
-	socket.SetUnlinkOnClose(false) // as a daemon that is killed
+	socket.SetUnlinkOnClose(false) // like a killed dockerd
 	require.NoError(t, socket.Close())
-	silent := filepath.Join(dir, "silent")
-	l, err := net.Listen("unix", silent)
+	hung := filepath.Join(dir, "hung")
+	l, err := net.Listen("unix", hung)
 	require.NoError(t, err)
 	defer l.Close()
 	port, err := net.Listen("tcp", "127.0.0.1:0")
@@ -42,7 +42,7 @@ func TestOwnDaemonIsStopped(t *testing.T) {
 	}{
 		{"unix://" + left, tier.Patience, true},
 		{"unix://" + filepath.Join(dir, "none"), tier.Patience, true},
-		{"unix://" + silent, 200 * time.Millisecond, false},
+		{"unix://" + hung, 200 * time.Millisecond, false},
 		{"tcp://" + port.Addr().String(), tier.Patience, false},
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), c.timeout)
@@ -54,7 +54,7 @@ func TestOwnDaemonIsStopped(t *testing.T) {
 	}
 }
 
-// TestHostNameOfANodeIsOneLine: a worker tells it, and nobody checks it.
+// A worker reports its own host name, and the swarm does not validate it.
 func TestHostNameOfANodeIsOneLine(t *testing.T) {
 	c := serveEngine(t, "1.41", func(w http.ResponseWriter, _ *http.Request) {
 		node := swarm.Node{ID: "n"}
@@ -69,7 +69,7 @@ func TestHostNameOfANodeIsOneLine(t *testing.T) {
 	}
 }
 
-// TestJoinListens where the others look for it: not each swarm uses port 2377.
+// A joining node listens on its advertised port, because not every swarm uses port 2377.
 func TestJoinListens(t *testing.T) {
 	var asked struct{ ListenAddr, AdvertiseAddr, DataPathAddr, Availability string }
 	c := serveEngine(t, "1.41", func(_ http.ResponseWriter, r *http.Request) {
@@ -84,7 +84,7 @@ func TestJoinListens(t *testing.T) {
 			t.Fatal(err)
 		}
 		if asked.ListenAddr != want || asked.AdvertiseAddr != advertise || asked.DataPathAddr != "10.1.0.1" {
-			t.Errorf("%q: the engine is asked for %+v, want %s", advertise, asked, want)
+			t.Errorf("%q: dockerd received %+v, want %s", advertise, asked, want)
 		}
 	}
 	kept := recovery.Join{Remote: "10.0.0.2:2377", Advertise: "10.0.0.1:2377", Listen: "10.0.0.1:2377", Availability: "drain"}

@@ -60,7 +60,7 @@ func RemoteIsEmptyDir(ctx context.Context, host, path string) (bool, error) {
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 1 && strings.HasSuffix(message, ": No such file or directory\n") {
 		return false, fs.ErrNotExist
 	}
-	if err != nil { // not wrapped: a missing ssh program is no missing path
+	if err != nil { // not wrapped: a missing ssh program must not look like a missing path
 		return false, fmt.Errorf("look for %s on %s: %v", path, host, err)
 	}
 	return len(out) > 0, nil

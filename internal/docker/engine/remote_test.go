@@ -52,7 +52,7 @@ func TestSSH(t *testing.T) {
 	addr, flags := startSSHD(t)
 	c := connect(t, "ssh://root@"+addr+d.socket, engine.Options{SSHFlags: flags})
 	wantStatus(t, c, true)
-	wantStatus(t, c, true) // over the connection that is there
+	wantStatus(t, c, true) // over the existing connection
 
 	c = connect(t, "ssh://root@"+addr+"/nonexistent.sock", engine.Options{SSHFlags: flags})
 	wantStatus(t, c, false)
@@ -60,15 +60,15 @@ func TestSSH(t *testing.T) {
 	wantStatus(t, c, false)
 }
 
-// TestSlowLogin has a recovery ask an engine behind a login that takes longer than an
-// engine may be silent, and one behind an ssh that never answers.
+// TestSlowLogin makes a recovery's requests over an ssh login that takes longer than the API timeout,
+// and over an ssh connection that never answers.
 func TestSlowLogin(t *testing.T) {
-	tier.Need(t, tier.E2E) // and beside no other test: an ssh dies with the thread that started it
+	tier.Need(t, tier.E2E) // not parallel: ssh dies with the thread that started it
 	tier.NeedCommands(t, "ssh", "ssh-keygen", "docker")
 	d := startDockerd(t)
 	addr, flags := startSSHD(t, `ForceCommand sleep 9; exec sh -c "$SSH_ORIGINAL_COMMAND"`)
 	slow := engine.Daemon{Client: connect(t, "ssh://root@"+addr+d.socket, engine.Options{SSHFlags: flags})}
-	if _, err := slow.Status(patient(t)); err != nil {
+	if _, err := slow.Status(longContext(t)); err != nil {
 		t.Error(err)
 	}
 	mute, err := net.Listen("tcp", "127.0.0.1:0")
@@ -76,14 +76,14 @@ func TestSlowLogin(t *testing.T) {
 	defer mute.Close()
 	dead := engine.Daemon{Client: connect(t, "ssh://root@"+mute.Addr().String()+d.socket, engine.Options{SSHFlags: flags})}
 	began := time.Now()
-	if _, err := dead.Status(patient(t)); !errors.Is(err, recovery.ErrTimeout) || time.Since(began) > 25*time.Second {
+	if _, err := dead.Status(longContext(t)); !errors.Is(err, recovery.ErrTimeout) || time.Since(began) > 25*time.Second {
 		t.Errorf("%v after %v", err, time.Since(began))
 	}
 }
 
 func wantStatus(t *testing.T, c *engine.Client, ok bool) {
 	t.Helper()
-	st, err := c.Status(patient(t))
+	st, err := c.Status(longContext(t))
 	if (err == nil) != ok {
 		t.Errorf("status %+v, %v", st, err)
 	}
@@ -92,8 +92,8 @@ func wantStatus(t *testing.T, c *engine.Client, ok bool) {
 	}
 }
 
-// startSSHD runs a real sshd on loopback with keys made for it, and further lines of
-// its configuration. It returns its address and the flags that let ssh in.
+// startSSHD runs a real sshd on loopback, with new keys and the given extra configuration lines. It
+// returns the address and the flags that ssh needs to log in.
 func startSSHD(t *testing.T, lines ...string) (addr string, flags []string) {
 	t.Helper()
 	const sshd = "/usr/sbin/sshd"

@@ -57,12 +57,12 @@ func (c *Client) SetClusterLabels(ctx context.Context, version uint64, labels ma
 	return err
 }
 
-// RotateUnlockKey does what `docker swarm unlock-key --rotate` does. It needs a leader. The
-// key may have changed even after an error: check with UnlockKey. Without autolock the
-// engine would do nothing (swarmkit manager/controlapi/cluster.go).
+// RotateUnlockKey does what `docker swarm unlock-key --rotate` does. It needs a leader. The key may
+// have changed even after an error: check with UnlockKey. Without autolock dockerd would do nothing
+// (swarmkit manager/controlapi/cluster.go).
 //
-// Running managers re-encrypt their node keys within 2 s. One that is down needs the old key
-// once more.
+// Running managers re-encrypt their node keys within 2 s. One that is down needs the old key once
+// more.
 func (c *Client) RotateUnlockKey(ctx context.Context) error {
 	const verb = "rotate unlock key"
 	s, err := c.swarm(ctx, verb)

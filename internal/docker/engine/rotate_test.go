@@ -12,7 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 )
 
-// serveSwarm answers for a swarm, and records what it is told to change.
+// serveSwarm simulates a swarm, and records the requested changes.
 func serveSwarm(t *testing.T, autolock bool) (*engine.Client, *[]string) {
 	var updates []string
 	c := serveEngine(t, "1.41", func(w http.ResponseWriter, r *http.Request) {

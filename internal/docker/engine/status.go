@@ -12,22 +12,22 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
-// NodeState is an engine's own state in the swarm.
+// NodeState is a dockerd's own state in the swarm.
 type NodeState string
 
 // The states, as /info names them (moby api/types/swarm). A locked or pending
 // node answers /info like a healthy one.
 const (
-	StateInactive NodeState = "inactive" // in no swarm
+	StateInactive NodeState = "inactive" // not in a swarm
 	StatePending  NodeState = "pending"  // starting, or a manager without a leader
 	StateActive   NodeState = "active"
 	StateError    NodeState = "error" // see Status.Error
 	StateLocked   NodeState = "locked"
 )
 
-// Status is what /info says of the engine and its node.
+// Status describes dockerd and its node, as reported by /info.
 type Status struct {
-	Version  string // engine version, such as 20.10.24+dfsg1
+	Version  string // Docker Engine version, such as 20.10.24+dfsg1
 	DataRoot string // the swarm directory is its subdirectory swarm
 	Hostname string
 	// LiveRestore can be switched on by a reload, although a swarm node does not start with it.
@@ -39,13 +39,13 @@ type Status struct {
 	ClusterID        string // only from a manager with a leader
 	Managers         int    // 0 without a leader
 	ControlAvailable bool   // an active manager, even if the quorum is lost
-	Error            string // the engine's message, such as about a missing leader
-	// Remotes maps node ids of known managers to host:port. It needs no quorum, but is empty
-	// while locked.
+	Error            string // dockerd's message, such as about a missing leader
+	// Remotes maps node IDs of known managers to host:port. It needs no quorum, but is empty while
+	// locked.
 	Remotes map[string]string
 }
 
-// Status asks /info. An engine without a quorum may take 20 s to answer.
+// Status asks /info. A dockerd without a quorum may take 20 s to answer.
 func (c *Client) Status(ctx context.Context) (Status, error) {
 	info, err := query(ctx, c, "read engine status", c.api.Info, client.InfoOptions{})
 	if err != nil {
@@ -78,12 +78,12 @@ func status(r client.SystemInfoResult) Status {
 	return st
 }
 
-// pingTimeout bounds one attempt of WaitAPI: docker.socket accepts connections even if no
-// daemon will ever read them.
+// pingTimeout bounds one attempt of WaitAPI: docker.socket accepts connections even if no dockerd will
+// ever read them.
 const pingTimeout = 5 * time.Second
 
-// WaitAPI polls until the engine answers or ctx is done. It returns at once
-// for an engine that is too old. Call it after a start, which may have started only docker.socket.
+// WaitAPI polls until dockerd answers or ctx is done. It returns at once if Docker Engine is too old.
+// Call it after a start, which may have started only docker.socket.
 func (c *Client) WaitAPI(ctx context.Context) error {
 	ctx = context.WithValue(ctx, mayStart{}, true)
 	var last error
@@ -95,7 +95,7 @@ func (c *Client) WaitAPI(ctx context.Context) error {
 		if errors.Is(seen, ErrTooOld) {
 			return false, seen
 		}
-		if last == nil || ctx.Err() == nil { // a cancelled call says nothing
+		if last == nil || ctx.Err() == nil { // the error of a canceled call is meaningless
 			last = seen
 		}
 		return seen == nil, nil

@@ -11,7 +11,7 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// changeTimeout is for calls that stop and start the node within the engine.
+// changeTimeout is for calls that stop and start the node within dockerd.
 const changeTimeout = 60 * time.Second
 
 const defaultListenAddr = "0.0.0.0:2377"
@@ -31,33 +31,32 @@ func (c *Client) JoinTokens(ctx context.Context) (JoinTokens, error) {
 	return JoinTokens{Worker: NewSecret(tokens.Worker), Manager: NewSecret(tokens.Manager)}, nil
 }
 
-// ForceNewClusterOptions are the settings that the engine cannot read from its directory.
+// ForceNewClusterOptions are the settings that dockerd cannot read from its directory.
 type ForceNewClusterOptions struct {
-	// AdvertiseAddr is required. The engine notices a missing or ambiguous address only
-	// after it has stopped the node, and then stays half-dead.
+	// AdvertiseAddr is required. dockerd detects a missing or ambiguous address only after it has
+	// stopped the node, which then stays unusable.
 	AdvertiseAddr string
 	ListenAddr    string // 0.0.0.0:2377 if empty
 	DataPathAddr  string // the cluster's previous value; AdvertiseAddr if empty
 	DataPathPort  uint32 // the cluster's value; 4789 if 0
 
-	// AutoLock and ForceRotate must match the cluster's spec
-	// (EncryptionConfig.AutoLockManagers, CAConfig.ForceRotate). The engine always
-	// overwrites both (moby daemon/cluster/convert/swarm.go, MergeSwarmSpecToGRPC): false
-	// turns autolock off, and a different number starts a CA rotation.
+	// AutoLock and ForceRotate must match the cluster's spec (EncryptionConfig.AutoLockManagers,
+	// CAConfig.ForceRotate). dockerd always overwrites both (moby daemon/cluster/convert/swarm.go,
+	// MergeSwarmSpecToGRPC): false turns autolock off, and a different number starts a CA rotation.
 	AutoLock    bool
 	ForceRotate uint64
 
-	// Timeout extends the default of 60 s. The engine answers once it has loaded its log
-	// and won the election, which takes minutes for hundreds of MB.
+	// Timeout extends the default of 60 s. dockerd answers once it has loaded its log and won the
+	// election, which takes minutes for hundreds of MB.
 	Timeout time.Duration
 }
 
-// ForceNewCluster makes the engine the only manager of the swarm in its swarm directory
-// and returns its node id. The rest of the cluster's spec does not change, because the
-// engine ignores empty fields of the request.
+// ForceNewCluster makes dockerd the only manager of the swarm in its swarm directory and returns its
+// node ID. The rest of the cluster's spec does not change, because dockerd ignores empty fields of the
+// request.
 //
-// It returns ErrLocked if the manager's key file is encrypted. The node is then out of
-// service until the daemon restarts.
+// It returns ErrLocked if the manager's key file is encrypted. The node is then out of service until
+// dockerd restarts.
 func (c *Client) ForceNewCluster(ctx context.Context, o ForceNewClusterOptions) (nodeID string, err error) {
 	const verb = "force new cluster"
 	if o.AdvertiseAddr == "" {
@@ -86,18 +85,18 @@ func (o ForceNewClusterOptions) request() client.SwarmInitOptions {
 	}
 }
 
-// JoinOptions say which swarm to join. The token decides the role.
+// JoinOptions specify which swarm to join. The token determines the role.
 type JoinOptions struct {
-	Remotes       []string // host:port of managers; engines try only the first
+	Remotes       []string // host:port of managers; dockerd tries only the first
 	Token         Secret
-	AdvertiseAddr string // empty: the engine picks, and fails if it cannot
+	AdvertiseAddr string // if empty, dockerd picks an address or fails
 	ListenAddr    string // 0.0.0.0:2377 if empty
 	DataPathAddr  string
 	Availability  string // active, pause or drain; active if empty
 }
 
-// Join adds the engine to a swarm. After 20 s it returns ErrJoinPending, and the engine
-// continues in the background.
+// Join adds dockerd to a swarm. After 20 s it returns ErrJoinPending, and dockerd continues in the
+// background.
 func (c *Client) Join(ctx context.Context, o JoinOptions) error {
 	return c.call(ctx, "join swarm", changeTimeout, func(ctx context.Context) error {
 		_, err := c.api.SwarmJoin(ctx, client.SwarmJoinOptions{

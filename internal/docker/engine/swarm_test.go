@@ -28,7 +28,7 @@ func startLab(t *testing.T, o lab.Options) *lab.Lab {
 	return labtest.Up(t, o)
 }
 
-// member is a node of the lab and its engine.
+// member is a node of the lab and its dockerd.
 type member struct {
 	*lab.Node
 	engine *engine.Client
@@ -63,10 +63,10 @@ func limited(t *testing.T, timeout time.Duration) context.Context {
 	return ctx
 }
 
-func patient(t *testing.T) context.Context { return limited(t, tier.Patience) }
+func longContext(t *testing.T) context.Context { return limited(t, tier.Patience) }
 
-// TestSwarm is one story on three autolocked managers, each part on what the
-// one before left: healthy, one locked, one replaced, quorum lost.
+// TestSwarm is an end-to-end test on three autolocked managers. Each part continues from the previous
+// state: healthy, one locked, one replaced, quorum lost.
 func TestSwarm(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
@@ -93,7 +93,7 @@ func TestSwarm(t *testing.T) {
 func testStatus(t *testing.T, _ *lab.Lab, ms []member) {
 	for _, m := range ms {
 		var st engine.Status
-		// The managers tell each node who they are after it has joined.
+		// A node receives the list of managers only after it has joined.
 		require.Eventually(t, m.Name+" is well and knows three managers", func() (err error) {
 			st, err = m.engine.Status(t.Context())
 			if err == nil && (st.State != engine.StateActive || !st.ControlAvailable || st.ClusterID == "" || st.NodeID == "" || st.Error != "" || len(st.Remotes) != 3) {
@@ -150,7 +150,7 @@ func testInventory(t *testing.T, _ *lab.Lab, ms []member) {
 	if len(inv.Secrets) != 1 || inv.Secrets[secret.ID] == 0 || len(inv.Configs) != 1 || inv.Configs[config.ID] == 0 || len(inv.Services) != 1 || inv.Services[service.ID] == 0 {
 		t.Errorf("inventory %+v", inv)
 	}
-	// ingress and the one made here
+	// ingress and the network created here
 	if _, ok := inv.Networks[network.ID]; !ok || len(inv.Networks) != 2 || len(inv.Nodes) != 3 {
 		t.Errorf("inventory %+v", inv)
 	}
@@ -183,7 +183,7 @@ func testUnlock(t *testing.T, l *lab.Lab, ms []member) {
 		t.Errorf("unlock again: %v", err)
 	}
 	for _, asked := range []member{m, ms[0]} {
-		if err := asked.engine.WaitReachable(patient(t), id); err != nil {
+		if err := asked.engine.WaitReachable(longContext(t), id); err != nil {
 			t.Error(err)
 		}
 	}
@@ -196,7 +196,7 @@ func restart(t *testing.T, l *lab.Lab, m member) {
 	require.NoError(t, l.Start(t.Context(), m.Name))
 }
 
-// testProbe looks from m1 while m3 is locked.
+// testProbe probes from m1 while m3 is locked.
 func testProbe(t *testing.T, l *lab.Lab, ms []member) {
 	ids := []string{ms[0].status(t).NodeID, ms[1].status(t).NodeID, ms[2].status(t).NodeID}
 	cluster := ms[0].status(t).ClusterID
@@ -217,10 +217,10 @@ func testProbe(t *testing.T, l *lab.Lab, ms []member) {
 		t.Errorf("an address without a host: %+v", results[3])
 	}
 	require.NoError(t, ms[2].engine.Unlock(t.Context(), key))
-	require.NoError(t, ms[2].engine.WaitReachable(patient(t), ids[2]))
+	require.NoError(t, ms[2].engine.WaitReachable(longContext(t), ids[2]))
 }
 
-// testReplace takes m3 out for good and lets it in again as a new node.
+// testReplace removes m3 and rejoins it as a new node.
 func testReplace(t *testing.T, _ *lab.Lab, ms []member) {
 	m, leader := ms[2], ms[0]
 	old := m.status(t).NodeID
@@ -249,7 +249,7 @@ func testReplace(t *testing.T, _ *lab.Lab, ms []member) {
 	if id == "" || id == old {
 		t.Errorf("node id %q after a join, %q before", id, old)
 	}
-	require.NoError(t, m.engine.WaitReachable(patient(t), id))
+	require.NoError(t, m.engine.WaitReachable(longContext(t), id))
 	managers, err := leader.engine.Managers(t.Context())
 	if err != nil || len(managers) != 3 {
 		t.Errorf("%+v, %v", managers, err)
@@ -269,7 +269,7 @@ func testQuorumLost(t *testing.T, l *lab.Lab, ms []member) {
 		}
 		return nil
 	})
-	t.Logf("the API says so after %v", time.Since(start))
+	t.Logf("the API reports the loss after %v", time.Since(start))
 	if err := m.engine.WaitReachable(limited(t, time.Second), m.status(t).NodeID); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("wait: %v", err)
 	}
@@ -289,8 +289,7 @@ func testQuorumLost(t *testing.T, l *lab.Lab, ms []member) {
 	}
 }
 
-// TestForceNewClusterKeepsTheSpec: the cluster's spec has something in each
-// field that a request could overwrite, and is the same afterwards.
+// Each field of the cluster's spec that a request could overwrite is set, and is unchanged afterwards.
 func TestForceNewClusterKeepsTheSpec(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
@@ -321,12 +320,11 @@ func TestForceNewClusterKeepsTheSpec(t *testing.T) {
 	if err != nil || !equalJSON(t, again, inventory) {
 		t.Errorf("inventory %+v, was %+v: %v", again, inventory, err)
 	}
-	testGhost(t, ms[0], id)
+	testStaleNode(t, ms[0], id)
 }
 
-// testGhost: the manager that was killed is a node without a raft member, and
-// goes when told to.
-func testGhost(t *testing.T, m member, id string) {
+// testStaleNode checks that the killed manager is a node without a raft member, and can be removed.
+func testStaleNode(t *testing.T, m member, id string) {
 	managers, err := m.engine.Managers(t.Context())
 	if err != nil || len(managers) != 2 {
 		t.Fatalf("%+v, %v", managers, err)

@@ -12,12 +12,11 @@ import (
 // unlockTimeout is above the longest election seen after an unlock, 23 s.
 const unlockTimeout = 60 * time.Second
 
-// Unlock sends the key (SWMKEY-1-…) and waits until the manager is up. An unlocked manager
-// accepts any key.
+// Unlock sends the key (SWMKEY-1-…) and waits until the manager is up. An unlocked manager accepts any
+// key.
 //
-// Without a quorum the engine never answers, and Unlock returns ErrUnlockHangs after 60
-// s or at ctx's deadline. It returns ErrUnlockRefused for a wrong key. Errors never
-// contain the key.
+// Without a quorum dockerd never answers, and Unlock returns ErrUnlockHangs after 60 s or at ctx's
+// deadline. It returns ErrUnlockRefused for a wrong key. Errors never contain the key.
 func (c *Client) Unlock(ctx context.Context, key string) error {
 	const verb = "unlock manager"
 	asked := false

@@ -17,7 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
-// Volume is a volume on the engine's host.
+// Volume is a volume on dockerd's host.
 type Volume struct {
 	Driver, Mountpoint string
 	// Options may contain a password.
@@ -50,13 +50,13 @@ type Container struct {
 	// ServiceID is empty unless the container belongs to a task.
 	ServiceID string
 	Paused    bool
-	// Starting says that it has a health check that has not passed yet.
+	// Starting means that the container's health check has not passed yet.
 	Starting bool
 	// Sources are the names of its volumes, and the host paths of all its mounts.
 	Sources []string
 }
 
-// Containers lists the containers on the engine's host. It needs no manager.
+// Containers lists the containers on dockerd's host. It needs no manager.
 func (c *Client) Containers(ctx context.Context) (all []Container, err error) {
 	list, err := query(ctx, c, "list containers", c.api.ContainerList, client.ContainerListOptions{})
 	for _, item := range list.Items {
@@ -84,7 +84,7 @@ func (c *Client) Pause(ctx context.Context, id string) error {
 	})
 }
 
-// Unpause resumes a container. A container that is gone or not paused is no error.
+// Unpause resumes a container. A container that is gone or not paused is not an error.
 func (c *Client) Unpause(ctx context.Context, id string) error {
 	return c.call(ctx, "unpause container "+id, callTimeout, func(ctx context.Context) error {
 		// The request waits for a pause that is under way.
@@ -146,7 +146,7 @@ func (c *Client) Exec(ctx context.Context, id string, argv []string, in io.Reade
 	return nil
 }
 
-// exitCode waits, because the engine closes the streams before it records the exit.
+// exitCode waits, because dockerd closes the streams before it records the exit.
 func (c *Client) exitCode(ctx context.Context, execID string) (code int, err error) {
 	err = c.call(ctx, "wait for the command", callTimeout, func(ctx context.Context) error {
 		return await.Until(ctx, 20*time.Millisecond, func() (bool, error) {

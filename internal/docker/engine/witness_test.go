@@ -11,8 +11,8 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// A manager whose store shows other changes than the write is slow, one whose store
-// shows nothing may be stuck. The engine is a played one: a real one is neither on
+// A manager whose store shows other changes but not the write is slow. A manager whose store shows
+// nothing may be stuck. The test uses a fake, because a real dockerd cannot be put in either state on
 // demand.
 func TestWitness(t *testing.T) {
 	const format = `{"Type":%q,"Action":"create","Actor":{"ID":%q},"scope":"swarm"}`

@@ -13,8 +13,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/sandbox"
 )
 
-// Cmd is an exec.Cmd that starts on a node. Start, Run, Output and
-// CombinedOutput are its own methods; Wait and the fields are those of exec.Cmd.
+// Cmd is an exec.Cmd that starts on a node. It overrides Start, Run, Output and CombinedOutput. Wait
+// and the fields come from exec.Cmd.
 type Cmd struct {
 	*exec.Cmd
 	node *Node
@@ -79,8 +79,8 @@ func (n *Node) Exec(name string, args ...string) error {
 	})
 }
 
-// environ returns env for a process on the node. It removes variables that would
-// lead a docker client elsewhere, and the marks of the lab's daemons.
+// environ returns env for a process on the node. It removes variables that would redirect a docker
+// client, and the variables that identify the lab's daemons.
 func (n *Node) environ(env []string) []string {
 	drop := []string{
 		markLab, markNode, "DOCKER_HOST", "DOCKER_CONTEXT", "DOCKER_API_VERSION",

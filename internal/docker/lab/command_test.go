@@ -37,7 +37,7 @@ func testCommand(t *testing.T, l *lab.Lab) {
 			}
 		}
 		if strings.Contains(out, "SWARMDR_LAB=") || strings.Contains(out, "DOCKER_CONTEXT=") {
-			t.Errorf("environment leads astray: %s", out)
+			t.Errorf("the environment redirects the docker client: %s", out)
 		}
 	})
 	t.Run("exit code", func(t *testing.T) {

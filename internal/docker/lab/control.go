@@ -15,18 +15,16 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
-// Time limits for the engine. In tests, engine 29.7.2 took about 10 s for the
-// first start after a SIGKILL.
+// Timeouts for dockerd. Docker Engine 29.7.2 takes about 10 s for the first start after a SIGKILL.
 const (
-	// StopTimeout is the default time for a daemon to stop.
+	// StopTimeout is the default time for dockerd and containerd to stop.
 	StopTimeout  = 30 * time.Second
 	startTimeout = 60 * time.Second
 	killTimeout  = 10 * time.Second
 )
 
-// Kill ends dockerd and containerd of the named nodes with SIGKILL, like a
-// crash. Shims and containers continue. A daemon that is already down is no
-// error.
+// Kill sends SIGKILL to dockerd and containerd of the named nodes, to simulate a crash. Shims and
+// containers keep running. A process that has already exited is not an error.
 func (l *Lab) Kill(names ...string) error {
 	nodes, err := l.nodesNamed(names)
 	if err != nil {
@@ -51,9 +49,9 @@ func (n *Node) kill() error {
 	return nil
 }
 
-// Stop ends dockerd of the named nodes, then containerd, and kills those that
-// are still running after timeout: a manager that is locked or has no leader
-// ignores SIGTERM. A daemon that is already down is no error.
+// Stop terminates dockerd of the named nodes, then containerd, and kills any that are still running
+// after timeout: a manager that is locked or has no leader ignores SIGTERM. A process that has already
+// exited is not an error.
 func (l *Lab) Stop(ctx context.Context, timeout time.Duration, names ...string) error {
 	nodes, err := l.nodesNamed(names)
 	if err != nil {
@@ -92,8 +90,8 @@ func (n *Node) running(comm string) []process {
 	return slices.DeleteFunc(n.daemons(), func(p process) bool { return p.comm != comm })
 }
 
-// Start starts the daemons of the named nodes and returns when their API
-// answers. It does not unlock them. A daemon that is already up is no error.
+// Start starts containerd and dockerd of the named nodes and returns when their API answers. It does
+// not unlock them. A dockerd that is already up is not an error.
 func (l *Lab) Start(ctx context.Context, names ...string) error {
 	nodes, err := l.nodesNamed(names)
 	if err != nil {
@@ -131,7 +129,7 @@ func (n *Node) ensureRunning() (process, error) {
 	return n.launch()
 }
 
-// waitAPI returns when the engine answers, or when its process has ended.
+// waitAPI returns when dockerd answers or has exited.
 func (n *Node) waitAPI(ctx context.Context, daemon process) error {
 	err := n.withClient(func(c *client.Client) error {
 		return await.Done(ctx, func() (bool, error) {

@@ -9,7 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/sandbox"
 )
 
-// engine returns the node's engine. All its files are in the node's directory.
+// engine returns the node's sandbox.Engine. All its files are in the node's directory.
 func (n *Node) engine() sandbox.Engine {
 	return sandbox.Engine{Dir: n.Dir(), Version: n.EngineVersion}
 }
@@ -45,8 +45,8 @@ func (n *Node) launch() (process, error) {
 	return n.spawn("dockerd.log", n.Dockerd, n.dockerdArgs()...)
 }
 
-// spawn starts a daemon on the node in its own session, so that it continues
-// after this process. While this process lives, it reaps the daemon.
+// spawn starts a program on the node in its own session, so that it outlives this process. While this
+// process runs, it reaps the child.
 func (n *Node) spawn(logName, path string, args ...string) (process, error) {
 	log, err := os.OpenFile(n.path(logName), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o640)
 	if err != nil {

@@ -21,11 +21,10 @@ const (
 	reapTimeout  = 2 * time.Second
 )
 
-// Down removes the lab: its processes, namespaces, mounts, cgroups and files,
-// even if Up was interrupted. It kills everything at once, because the data need
-// not survive. Down can be repeated: if it fails, lab.json remains. It does not
-// remove other files in the lab's directory, nor the directories /run/docker and
-// /run/containerd: another engine may be about to use them.
+// Down removes the lab: its processes, namespaces, mounts, cgroups and files, even if Up was
+// interrupted. It kills everything at once, because the data need not survive. Down can be repeated:
+// if it fails, lab.json remains. It does not remove other files in the lab's directory, nor the
+// directories /run/docker and /run/containerd: another dockerd may be about to use them.
 func (l *Lab) Down(ctx context.Context) error {
 	if err := l.refuseInside(); err != nil {
 		return err
@@ -55,8 +54,8 @@ func (l *Lab) refuseInside() error {
 	return nil
 }
 
-// killAll kills until no process of the lab is found and all killed ones have
-// ended. It starts with the processes that start others.
+// killAll kills the lab's processes until none is found and all have exited. It starts with the
+// processes that start others.
 func (l *Lab) killAll(ctx context.Context) error {
 	var killed, left []process
 	err := await.Done(ctx, func() (bool, error) {

@@ -76,8 +76,8 @@ func mentioned(t *testing.T, l *lab.Lab, socket string) bool {
 	})
 }
 
-// TestKilledUp kills `up` with SIGKILL at each of its steps. Down, or the next
-// Up, removes the remains.
+// TestKilledUp kills `up` with SIGKILL at each of its steps. Down, or the next Up, removes the
+// incomplete lab.
 func TestKilledUp(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
@@ -196,8 +196,8 @@ func TestDownKeepsFilesOfOthers(t *testing.T) {
 	}
 }
 
-// Every dockerd and containerd of the machine uses the same two directories. One that has
-// just made them fails if they go, however empty they are.
+// Every dockerd and containerd of the machine uses the same two directories. A process that has just
+// created them fails if they are removed, even while they are empty.
 func TestDownKeepsSharedRunDirs(t *testing.T) {
 	labtest.Need(t)
 	shared := []string{"/run/containerd/s", "/run/docker/plugins"}

@@ -8,8 +8,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// TestEngines tests the life of a manager on all engines. The quick tests use
-// only the installed one.
+// TestEngines tests the life cycle of a manager on all Docker Engine versions. The quick tests use
+// only the installed version.
 func TestEngines(t *testing.T) {
 	t.Parallel()
 	exe := labtest.Build(t, tool)

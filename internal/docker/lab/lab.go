@@ -7,7 +7,7 @@
 // Up creates a lab, Load opens an existing one, and Down removes it, even if Up
 // was interrupted. A lab is stored in a directory:
 //
-//	DIR/lab.json       what there is; written before anything is made
+//	DIR/lab.json       the lab's state; written before anything is created
 //	DIR/unlock.key     the unlock key, mode 0600, with autolock only
 //	DIR/bridge         the bridge's network namespace (a bind mount)
 //	DIR/m1/net, uts    the node's namespaces (bind mounts)
@@ -76,9 +76,8 @@ func Load(dir string) (*Lab, error) {
 	return newLab(dir, st), nil
 }
 
-// Remnants opens what is left in dir of a lab without its lab.json. The Lab has
-// no nodes. Its Down ends the processes and removes the mounts, but leaves the
-// files.
+// Remnants opens a lab in dir that has lost its lab.json. The Lab has no nodes. Its Down kills the
+// processes and removes the mounts, but leaves the files.
 func Remnants(dir string) (*Lab, error) {
 	if err := requireRoot(); err != nil {
 		return nil, err

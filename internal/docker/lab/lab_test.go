@@ -45,7 +45,7 @@ func TestSwarm(t *testing.T) {
 	t.Run("partition", func(t *testing.T) { testPartition(t, l) })
 	t.Run("kill and start", func(t *testing.T) { testKill(t, l) })
 	t.Run("stop and start", func(t *testing.T) { testStop(t, l) })
-	t.Run("silent", func(t *testing.T) { testSilent(t, l) })
+	t.Run("silent", func(t *testing.T) { testUnresponsive(t, l) })
 	t.Run("unknown node", func(t *testing.T) { testUnknownNode(t, l) })
 	t.Run("down", func(t *testing.T) { testDown(t, l) })
 }
@@ -160,18 +160,18 @@ func testPartition(t *testing.T, l *lab.Lab) {
 	}
 
 	require.NoError(t, l.Partition("m3", "m1"))
-	expect("m3 cut from m1", "m3", "m1", "silence")
-	expect("m3 cut from m1", "m1", "m3", "silence")
+	expect("m3 cut from m1", "m3", "m1", "timeout")
+	expect("m3 cut from m1", "m1", "m3", "timeout")
 	expect("m3 cut from m1", "m3", "m2", "connected")
 	require.NoError(t, l.Partition("m3"))
-	expect("m3 cut from all", "m3", "m2", "silence")
+	expect("m3 cut from all", "m3", "m2", "timeout")
 	expect("m3 cut from all", "m1", "m2", "connected")
 	require.Until(t, "the swarm misses m3", reachable(swarm.ReachabilityUnreachable))
 	require.NoError(t, l.Heal("m3"))
 	expect("healed", "m3", "m1", "connected")
 	expect("healed", "m2", "m3", "connected")
 	require.Until(t, "m3 is back", reachable(swarm.ReachabilityReachable))
-	require.NoError(t, l.Heal()) // nothing to heal is fine
+	require.NoError(t, l.Heal()) // succeeds without a partition
 }
 
 // runs reports whether one container runs on the node. While it starts or ends,
@@ -198,7 +198,7 @@ func testKill(t *testing.T, l *lab.Lab) {
 	if s := l.List(t.Context())[2]; s.State != lab.StateDown || s.EngineVersion == "" {
 		t.Errorf("killed node listed as %+v", s)
 	}
-	require.NoError(t, l.Kill("m3")) // a second time is no error
+	require.NoError(t, l.Kill("m3")) // a second time is not an error
 	begin := time.Now()
 	require.NoError(t, l.Start(t.Context(), "m3"))
 	t.Logf("start after kill: %v", time.Since(begin).Round(time.Millisecond))
@@ -223,9 +223,8 @@ func testStop(t *testing.T, l *lab.Lab) {
 	unlock(t, l, "m3")
 }
 
-// testSilent freezes a daemon: it runs, but neither answers nor reacts to
-// signals.
-func testSilent(t *testing.T, l *lab.Lab) {
+// testUnresponsive freezes dockerd: the process exists, but neither answers nor reacts to signals.
+func testUnresponsive(t *testing.T, l *lab.Lab) {
 	require.NoError(t, syscall.Kill(node(t, l, "w1").PID(), syscall.SIGSTOP))
 	begin := time.Now()
 	l.List(t.Context())
@@ -241,7 +240,7 @@ func testSilent(t *testing.T, l *lab.Lab) {
 	l.Report = func(line string) { reported += line }
 	require.NoError(t, l.Stop(t.Context(), time.Second, "w1"))
 	if node(t, l, "w1").PID() != 0 || !strings.Contains(reported, "w1: still running after 1s, killed") {
-		t.Errorf("stop of a frozen daemon said %q", reported)
+		t.Errorf("stop of a frozen dockerd reported %q", reported)
 	}
 	require.NoError(t, l.Start(t.Context(), "w1"))
 }

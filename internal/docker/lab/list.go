@@ -8,16 +8,16 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// Additional states of a node; the others come from the engine (inactive,
-// pending, active, error, locked).
+// Additional states of a node; the others come from dockerd (inactive, pending, active, error,
+// locked).
 const (
 	StateDown     = "down"   // dockerd does not run
 	StateSilent   = "silent" // dockerd runs, but its API does not answer
 	statusTimeout = 2 * time.Second
 )
 
-// Status describes a node. EngineVersion is the version of the running engine,
-// or of the executable if no engine answers.
+// Status describes a node. EngineVersion is the version of the running dockerd, or of the executable
+// if no dockerd answers.
 type Status struct {
 	Name          string `json:"name"`
 	Role          Role   `json:"role"`

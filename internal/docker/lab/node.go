@@ -30,7 +30,7 @@ func (n *Node) Dir() string { return filepath.Join(n.lab.dir, n.Name) }
 // DockerHost returns the node's API as a docker host URL.
 func (n *Node) DockerHost() string { return n.engine().Host() }
 
-// DataRoot returns the engine's data root.
+// DataRoot returns dockerd's data root.
 func (n *Node) DataRoot() string { return n.engine().DataRoot() }
 
 // SwarmDir returns the swarm directory below the data root.
@@ -45,8 +45,7 @@ func (n *Node) NetNS() string { return n.path("net") }
 // LogFile returns the path of dockerd's log.
 func (n *Node) LogFile() string { return n.path("dockerd.log") }
 
-// Client returns a client for the node's engine. It connects on first use. Close
-// it.
+// Client returns a client for the node's dockerd. It connects on first use. The caller must close it.
 func (n *Node) Client() (*client.Client, error) {
 	c, err := client.New(client.WithHost(n.DockerHost()))
 	if err != nil {

@@ -24,13 +24,11 @@ type Options struct {
 	Managers int    // 1 to MaxManagers; default 1
 	Workers  int    // 0 to MaxWorkers
 	Autolock bool
-	// Dockerd is the engine. The default is dockerd on PATH, then
-	// /usr/sbin/dockerd. It uses the containerd in the same directory, or in bin
-	// of the same tree.
+	// Dockerd is the path of dockerd. The default is dockerd on PATH, then /usr/sbin/dockerd. It uses
+	// the containerd in the same directory, or in bin of the same tree.
 	Dockerd string
-	// Swarmdr is the executable for the task image, which the nodes' configuration
-	// also calls to stop and start the engine. It must be static. The default is
-	// this process's own.
+	// Swarmdr is the executable for the task image, which the nodes' configuration also calls to stop
+	// and start dockerd. It must be static. The default is this process's own.
 	Swarmdr string
 	// KeepOnError leaves an incomplete lab for inspection.
 	KeepOnError bool

@@ -23,8 +23,8 @@ const (
 	containerdComm = "containerd"
 )
 
-// process describes a process at one point in time. A zombie has no environment and so
-// no mark. It counts as ended.
+// process describes a process at one point in time. A zombie has no environment and so no marker
+// variable. It counts as exited.
 type process struct {
 	pid, parent int
 	start       string // ticks since boot; unique together with pid
@@ -37,8 +37,8 @@ type process struct {
 // nsID identifies a namespace by device and inode of its nsfs file.
 type nsID struct{ dev, ino uint64 }
 
-// processes returns all readable processes, or only those with one of the names. It skips
-// those that end meanwhile.
+// processes returns all readable processes, or only those with one of the names. It skips processes
+// that exit meanwhile.
 func processes(names ...string) []process {
 	entries, err := os.ReadDir("/proc")
 	if err != nil {
@@ -126,8 +126,8 @@ func namespaceID(path string) nsID {
 	return nsID{dev: st.Dev, ino: st.Ino}
 }
 
-// alive reports whether p is still running. It also works for a process that is
-// starting or ending, which shows neither environment nor namespaces.
+// alive reports whether p is still running. It also works for a process that is starting or exiting,
+// which shows neither environment nor namespaces.
 func (p process) alive() bool {
 	now, zombie := p.readStat()
 	return !zombie && now.start == p.start
@@ -156,10 +156,9 @@ func (n *Node) daemons() []process {
 	return found
 }
 
-// processes returns all processes of the lab. A process belongs to the lab if it
-// has the lab's mark, is in one of its network namespaces (such as a shell from
-// Exec) or in one of its cgroups (such as a container without its shim), or
-// descends from such a process.
+// processes returns all processes of the lab. A process belongs to the lab if it has the lab's marker
+// variable, is in one of its network namespaces (such as a shell from Exec) or in one of its cgroups
+// (such as a container without its shim), or descends from such a process.
 func (l *Lab) processes() []process {
 	all := processes()
 	inside := l.markedPIDs(all)
@@ -184,9 +183,9 @@ func (l *Lab) markedPIDs(all []process) map[int]bool {
 	return inside
 }
 
-// netNamespaces returns the namespaces mounted below the lab's directory, those
-// of its nodes and of their containers. It may include other kinds of
-// namespaces, which never match the network namespace of a process.
+// netNamespaces returns the namespaces of the nodes and their containers, which are mounted below the
+// lab's directory. It may include other kinds of namespaces, which never match the network namespace
+// of a process.
 func (l *Lab) netNamespaces() []nsID {
 	mounts, err := mountsBelow(l.dir)
 	if err != nil {

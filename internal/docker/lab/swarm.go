@@ -26,8 +26,8 @@ const (
 	joinTimeout = 60 * time.Second
 	lockTimeout = 30 * time.Second
 
-	// joinContinues is in the error of an engine that stops waiting after 20 s and
-	// continues to join in the background (moby daemon/cluster/errors.go).
+	// joinContinues is in the error of a dockerd that stops waiting after 20 s and continues to join
+	// in the background (moby daemon/cluster/errors.go).
 	joinContinues = "Timeout was reached before node joined"
 )
 
@@ -55,8 +55,8 @@ func (l *Lab) formSwarm(ctx context.Context) error {
 	})
 }
 
-// awaitLogs waits until every manager has the log of the first one. Docker calls a new
-// manager reachable before it has any, and such a one could not survive the others.
+// awaitLogs waits until every manager has the first manager's log. Docker lists a new manager as
+// reachable before it has a log, and such a manager could not survive the loss of the others.
 func (l *Lab) awaitLogs(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
@@ -124,8 +124,8 @@ func (n *Node) hasJoined(ctx context.Context, manager *client.Client) bool {
 	return false
 }
 
-// saveUnlockKey writes DIR/unlock.key and waits until all managers have
-// encrypted their node keys, which happens about 2 s after the engine's answer.
+// saveUnlockKey writes DIR/unlock.key and waits until all managers have encrypted their node keys,
+// which happens about 2 s after dockerd's answer.
 func (l *Lab) saveUnlockKey(ctx context.Context) error {
 	if !l.Autolock() {
 		return nil

@@ -51,7 +51,7 @@ func unlockKey(t *testing.T, l *lab.Lab) string {
 	return strings.TrimSpace(string(data))
 }
 
-// listed repeats List until m1 answers within its time limit.
+// listed repeats List until m1 answers within its timeout.
 func listed(t *testing.T, l *lab.Lab) (all []lab.Status) {
 	t.Helper()
 	require.Until(t, "m1 is listed as active", func() bool {

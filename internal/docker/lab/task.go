@@ -53,7 +53,7 @@ func answerCalls(ctx context.Context, addr, answer string) error {
 		if err != nil {
 			return err
 		}
-		_, _ = io.WriteString(conn, answer) // the caller reports what it misses
+		_, _ = io.WriteString(conn, answer) // the caller reports an incomplete answer
 		_ = conn.Close()
 	}
 }

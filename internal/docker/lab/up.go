@@ -12,9 +12,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
-// Up creates a lab and returns it when its swarm is ready. It first removes an
-// earlier lab in the same directory. After an error, or if ctx ends, it removes
-// the new lab, unless KeepOnError is set.
+// Up creates a lab and returns it when its swarm is ready. It first removes an earlier lab in the same
+// directory. After an error, or if ctx is done, it removes the new lab, unless KeepOnError is set.
 func Up(ctx context.Context, o Options) (*Lab, error) {
 	if err := errors.Join(requireRoot(), o.Validate()); err != nil {
 		return nil, err

@@ -16,11 +16,11 @@ const watchInterval = time.Second
 // Options identify who requests the lease. If TTL is zero, the package's TTL is used,
 // which is right except in tests.
 type Options struct {
-	Owner   string // node id of the manager through which it is held
+	Owner   string // node ID of the manager through which it is held
 	Host    string
 	Purpose string // such as "a rolling backup"
 	TTL     time.Duration
-	// Wait is how long to wait for the holder to end or to expire.
+	// Wait is how long to wait for the lease to be released or to expire.
 	Wait time.Duration
 	// Waiting is called with the reason for waiting, each time that it changes. It
 	// may be nil.
@@ -28,22 +28,21 @@ type Options struct {
 	// Sleep waits between two attempts. Its error ends the waiting. If it is nil,
 	// await.Sleep is used.
 	Sleep func(ctx context.Context, d time.Duration) error
-	// Seen is an optional file that tells the next process how long this host has seen the
+	// Seen is an optional file that records, for the next process, how long this host has seen the
 	// lease unchanged.
 	Seen string
-	// Gone reports that this holder is known to have ended, so that there is no
-	// need to wait. It may be nil.
+	// Gone reports whether this holder is known to have exited, so that there is no need to wait. It
+	// may be nil.
 	Gone func(Holder) bool
 	// ReleaseFailed receives the error of a failed release, which [With] then does
 	// not return. It may be nil.
 	ReleaseFailed func(error)
 }
 
-// Acquire takes the lease if it is free or has expired. A HeldError says who
-// holds it. If the swarm does not answer, Acquire retries for the time in Wait:
-// perhaps the holder is just restarting the leader. If the holder seems to be
-// dead, it waits until the lease expires, whatever Wait is. Otherwise nobody
-// could take over.
+// Acquire takes the lease if it is free or has expired. A HeldError names the holder. If the swarm
+// does not answer, Acquire retries for the time in Wait, because the holder may be restarting the
+// leader. If the holder seems to be dead, Acquire waits until the lease expires, regardless of Wait.
+// Otherwise no process could take over.
 func Acquire(ctx context.Context, s Store, o Options) (*Lease, error) {
 	o.TTL = cmp.Or(o.TTL, TTL)
 	if o.Sleep == nil {

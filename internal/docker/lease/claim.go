@@ -13,11 +13,10 @@ const slotPrefix = "swarmdr-slot-"
 
 const labelSlot = "slot"
 
-// Claim reports whether the caller, given by its node id, runs this slot of the
-// schedule. Exactly one caller in the whole swarm gets true, once. Nobody gets a
-// slot before one that was already claimed, unless that one was claimed too
-// early. by is the owner of the slot, as far as known. After an error perhaps
-// nobody has the slot: claim it again, or skip it.
+// Claim reports whether the caller, given by its node ID, runs this slot of the schedule. Exactly one
+// caller in the whole swarm gets true, once. A slot older than the last claimed slot cannot be
+// claimed, unless that claim was made too early. by is the owner of the slot, if known. After an error
+// the slot may be unclaimed: claim it again, or skip it.
 func Claim(ctx context.Context, s Store, schedule string, slot time.Time, owner string) (claimed bool, by string, err error) {
 	labels := map[string]string{labelSlot: stamp(slot), labelOwner: owner, labelNonce: rand.Text()}
 	var last error

@@ -16,7 +16,7 @@ func claim(t *testing.T, m *memory, slot time.Time, owner string) bool {
 		t.Errorf("%s claims: %v", owner, err)
 	}
 	if claimed && by != owner {
-		t.Errorf("%s has the slot, and is told that %q has", owner, by)
+		t.Errorf("%s has the slot, but Claim reports %q as the owner", owner, by)
 	}
 	return claimed
 }

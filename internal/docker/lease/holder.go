@@ -26,10 +26,10 @@ const (
 // holder's own clock. Use them to inform people and for estimates, never for
 // decisions.
 type Holder struct {
-	Owner   string // node id
+	Owner   string // node ID
 	Host    string
 	Purpose string
-	// Node is the id of the manager that is being stopped, empty for none.
+	// Node is the ID of the manager that is being stopped, empty for none.
 	Node    string
 	TTL     time.Duration
 	Since   time.Time
@@ -79,7 +79,7 @@ func ParseHolder(labels map[string]string) Holder {
 	}
 }
 
-// HeldError says who holds the lease. It wraps ErrHeld.
+// HeldError names the holder of the lease. It wraps ErrHeld.
 type HeldError struct{ Holder Holder }
 
 func (e *HeldError) Error() string { return fmt.Sprintf("the lease is %s", e.Holder) }
@@ -87,8 +87,8 @@ func (e *HeldError) Error() string { return fmt.Sprintf("the lease is %s", e.Hol
 // Unwrap returns ErrHeld.
 func (e *HeldError) Unwrap() error { return ErrHeld }
 
-// Token identifies one acquisition of the lease. It is no secret: everybody who
-// can read the swarm's configs can read the labels.
+// Token identifies one acquisition of the lease. It is not a secret: anyone who can read the swarm's
+// configs can read the labels.
 type Token struct{ Owner, Nonce string }
 
 // String returns OWNER:NONCE, the format of ParseToken.

@@ -10,8 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 )
 
-// The swarm accepts no more writes: the work ends before somebody else may
-// begin.
+// If the swarm accepts no more writes, the work is canceled before another process can take the lease.
 func TestKeepEndsTheWorkBeforeTheLeaseDoes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &memory{}
@@ -24,7 +23,7 @@ func TestKeepEndsTheWorkBeforeTheLeaseDoes(t *testing.T) {
 			return ctx.Err()
 		})
 		want(t, "keep", err, lease.ErrLost)
-		want(t, "the words of the swarm", err, errFault)
+		want(t, "the swarm's error", err, errFault)
 		if took := time.Since(begin); took >= lease.TTL || took < lease.TTL/2 {
 			t.Errorf("given up after %v of %v", took, lease.TTL)
 		}
@@ -98,8 +97,7 @@ func TestConfirm(t *testing.T) {
 	})
 }
 
-// If the holder dies after it told a manager to stop, that manager still has a
-// whole TTL.
+// If the holder dies after requesting a manager's stop, that manager still has a whole TTL.
 func TestConfirmHoldsOffTheSuccessor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &memory{}

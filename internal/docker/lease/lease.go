@@ -43,8 +43,8 @@ var (
 	ErrConflict = errors.New("changed concurrently")
 	// ErrHeld is the error that a HeldError wraps.
 	ErrHeld = errors.New("the lease is held")
-	// ErrLost is returned by Confirm and by the methods of a Lease if its holder
-	// no longer has it, or cannot be sure to have it.
+	// ErrLost is returned by Confirm and by the methods of a Lease if the holder has lost the lease,
+	// or may have lost it.
 	ErrLost = errors.New("the lease is lost")
 )
 

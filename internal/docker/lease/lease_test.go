@@ -42,8 +42,8 @@ func TestAcquireReportsTheHolder(t *testing.T) {
 		if !errors.As(err, &held) || held.Holder.Owner != "a" || held.Holder.Since.IsZero() {
 			t.Errorf("holder %+v", held)
 		}
-		if words := "held by host-a for a test since 2000-01-01T00:00:00Z"; !strings.Contains(err.Error(), words) {
-			t.Errorf("%q says not %q", err, words)
+		if text := "held by host-a for a test since 2000-01-01T00:00:00Z"; !strings.Contains(err.Error(), text) {
+			t.Errorf("%q does not contain %q", err, text)
 		}
 		want(t, "release", first.Release(t.Context()), nil)
 		if former := acquire(t, m, "b").Former(); !former.Free() {
@@ -84,7 +84,7 @@ func TestAtTheSameInstantOneWins(t *testing.T) {
 
 // The waiter checks each second, so it may be one second late, and is never
 // early.
-func TestADeadHolderIsSucceededAfterItsTime(t *testing.T) {
+func TestDeadHolderIsReplacedAfterItsTTL(t *testing.T) {
 	for _, raised := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			m := &memory{takes: 10 * time.Millisecond}
@@ -110,7 +110,7 @@ func TestADeadHolderIsSucceededAfterItsTime(t *testing.T) {
 	}
 }
 
-func TestALivingHolderIsNotSucceeded(t *testing.T) {
+func TestRunningHolderKeepsTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &memory{takes: 10 * time.Millisecond}
 		first := acquire(t, m, "a")
@@ -128,7 +128,7 @@ func TestALivingHolderIsNotSucceeded(t *testing.T) {
 	})
 }
 
-// A process that comes late does not know how long the lease has been unchanged.
+// A process that starts late cannot determine how long the lease has been unchanged.
 func TestTheTimeCountsFromTheFirstLook(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &memory{}
@@ -241,7 +241,7 @@ func TestReleaseLeavesAnothersAlone(t *testing.T) {
 	})
 }
 
-// A restarted leader knows no lease until the next election.
+// A restarted leader reports no lease until the next election.
 func TestLeaseMissingDuringAnElection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &memory{}

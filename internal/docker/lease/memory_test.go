@@ -18,8 +18,8 @@ type memory struct {
 	commit  uint64
 	// takes is how long each request lasts. It is carried out after half of that.
 	takes time.Duration
-	// fault is called before each request with its name. A dropped request is not
-	// carried out; one with a lost answer is.
+	// fault is called before each request with its name. A dropped request is not executed. A request
+	// with a lost answer is executed.
 	fault func(request string) fault
 }
 
@@ -29,10 +29,10 @@ const (
 	noFault fault = iota
 	dropped
 	answerLost
-	late // carried out after the caller gave up
+	late // executed after the caller has stopped waiting
 )
 
-// lateBy is how long an engine may continue with a request.
+// lateBy is how long a dockerd may continue with a request.
 const lateBy = 20 * time.Second
 
 var errFault = errors.New("rpc error: code = DeadlineExceeded")
@@ -123,7 +123,7 @@ func (m *memory) UpdateLabels(ctx context.Context, o lease.Object) error {
 	})
 }
 
-// put sets the version like the engine: to the commit index before the write.
+// put sets the version like dockerd: to the commit index before the write.
 func (m *memory) put(o lease.Object, labels map[string]string) {
 	if m.objects == nil {
 		m.objects = map[string]lease.Object{}

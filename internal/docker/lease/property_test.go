@@ -17,7 +17,7 @@ type turn struct {
 	after, hold time.Duration
 	wait        time.Duration
 	dies        bool          // never releases the lease
-	stops       bool          // tells a manager to stop
+	stops       bool          // requests a manager's stop
 	asks        time.Duration // when that manager confirms
 }
 
@@ -36,7 +36,7 @@ func seconds(t *rapid.T, maxSeconds int, what string) time.Duration {
 type outage struct{ after, lasts time.Duration }
 
 func drawOutage(t *rapid.T) outage {
-	return outage{seconds(t, 120, "answers for"), seconds(t, 60, "silent for")}
+	return outage{seconds(t, 120, "answers for"), seconds(t, 60, "unreachable for")}
 }
 
 // cut is the store of an actor with outages.
@@ -46,7 +46,7 @@ type cut struct {
 	outages []outage
 }
 
-func (c *cut) silent() bool {
+func (c *cut) unreachable() bool {
 	at := c.begin
 	for _, o := range c.outages {
 		at = at.Add(o.after)
@@ -59,14 +59,14 @@ func (c *cut) silent() bool {
 }
 
 func (c *cut) ReadLabels(ctx context.Context, name string) (lease.Object, error) {
-	if c.silent() {
+	if c.unreachable() {
 		return lease.Object{}, errFault
 	}
 	return c.memory.ReadLabels(ctx, name)
 }
 
 func (c *cut) UpdateLabels(ctx context.Context, o lease.Object) error {
-	if c.silent() {
+	if c.unreachable() {
 		return errFault
 	}
 	return c.memory.UpdateLabels(ctx, o)
@@ -97,7 +97,7 @@ type fleet struct {
 	wrong   []string
 }
 
-// take records that owner has the lease, drop that it no longer relies on it.
+// take records that owner has the lease. drop records that owner no longer relies on it.
 func (f *fleet) take(owner string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -141,7 +141,7 @@ func (f *fleet) play(ctx context.Context, owner string, turns []turn, outages []
 		<-asked
 		f.release()
 		limited, cancel := context.WithTimeout(ctx, 10*time.Second)
-		_ = l.Release(limited) // it expires if that fails
+		_ = l.Release(limited) // the lease expires if the release fails
 		cancel()
 	}
 }
@@ -162,8 +162,8 @@ func (f *fleet) hold(ctx context.Context, l *lease.Lease, owner string, turn tur
 	}
 }
 
-// stop is the manager that was told to stop. It continues if the holder dies,
-// and confirms after some time.
+// stop simulates the manager that was asked to stop. It continues if the holder dies, and confirms
+// after some time.
 func (f *fleet) stop(t lease.Token, owner string, after time.Duration, asked chan struct{}) {
 	defer close(asked)
 	time.Sleep(after)
@@ -174,8 +174,8 @@ func (f *fleet) stop(t lease.Token, owner string, after time.Duration, asked cha
 	}
 }
 
-// Whatever is lost or late: two actors never hold the lease at once, and a
-// manager that was allowed to stop has a whole TTL for that.
+// Even with lost and late requests, two actors never hold the lease at once, and a manager that was
+// allowed to stop has a whole TTL to do so.
 func TestNeverTwoHolders(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		f := &fleet{store: &memory{takes: time.Duration(rapid.IntRange(0, 40).Draw(rt, "takes")) * 100 * time.Millisecond}}

@@ -99,8 +99,8 @@ func (l *Lease) put(ctx context.Context, change func(*Holder)) error {
 	return err
 }
 
-// retry repeats try until it succeeds, the lease is lost, or ctx ends. Then it
-// returns the last error that ctx did not cause.
+// retry repeats try until it succeeds, the lease is lost, or ctx is done. Then it returns the last
+// error that ctx did not cause.
 func (l *Lease) retry(ctx context.Context, try func(context.Context) error) error {
 	var last error
 	for {

@@ -55,7 +55,7 @@ func abandoned(t *testing.T) *memory {
 
 // Processes that are killed before the lease of a dead holder expires still get
 // it in the end.
-func TestWhatWasSeenIsKept(t *testing.T) {
+func TestObservationIsKept(t *testing.T) {
 	seen := filepath.Join(t.TempDir(), "state", "lease-seen.json")
 	begin := time.Now()
 	m := abandoned(t)
@@ -68,7 +68,7 @@ func TestWhatWasSeenIsKept(t *testing.T) {
 }
 
 // An unusable file never makes a process take the lease too early.
-func TestWhatWasSeenCannotBeUsed(t *testing.T) {
+func TestUnusableObservation(t *testing.T) {
 	for name, corrupt := range map[string]func(string) string{
 		"torn":         func(s string) string { return s[:len(s)/2] },
 		"another boot": func(s string) string { return strings.Replace(s, `"boot":"`, `"boot":"x`, 1) },

@@ -66,7 +66,7 @@ func TestBorrow(t *testing.T) {
 }
 
 // An existing address stays.
-func TestBorrowLeavesWhatIsThere(t *testing.T) {
+func TestBorrowKeepsAnExistingAddress(t *testing.T) {
 	for _, addr := range []string{oldV4, oldV6} {
 		host, _, err := net.SplitHostPort(addr)
 		require.NoError(t, err)
@@ -86,7 +86,7 @@ func TestBorrowLeavesWhatIsThere(t *testing.T) {
 
 // If an address cannot be removed, Run returns an error. In this test no file
 // can be opened any more, so netlink fails.
-func TestRunTellsWhatItLeaves(t *testing.T) {
+func TestRunReportsAnUnreleasedAddress(t *testing.T) {
 	s := newServer(t)
 	var before unix.Rlimit
 	require.NoError(t, unix.Getrlimit(unix.RLIMIT_NOFILE, &before))

@@ -31,13 +31,13 @@ func listenAt(t *testing.T, addr string) *server {
 
 func (s *server) addr() string { return s.Addr().String() }
 
-// silentServer accepts no connection: its queue is full, so the kernel does not
+// unresponsiveServer accepts no connection: its queue is full, so the kernel does not
 // answer.
-func silentServer(t *testing.T) string {
+func unresponsiveServer(t *testing.T) string {
 	t.Helper()
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	require.NoError(t, err)
-	l := os.NewFile(uintptr(fd), "silent server")
+	l := os.NewFile(uintptr(fd), "unresponsive server")
 	t.Cleanup(func() { _ = l.Close() })
 	if err := errors.Join(unix.Bind(fd, &unix.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}), unix.Listen(fd, 0)); err != nil {
 		t.Fatal(err)

@@ -1,6 +1,5 @@
-// Package portforward lets a daemon on this host reach servers that have moved,
-// without a restart. For some seconds the host itself takes their old addresses,
-// and forwards connections to the new ones.
+// Package portforward lets the local dockerd reach servers that have moved, without a restart. For
+// some seconds the host itself takes their old addresses, and forwards connections to the new ones.
 package portforward
 
 import (
@@ -63,8 +62,7 @@ func serve(ctx context.Context, wg *sync.WaitGroup, l net.Listener, to []string)
 	}
 }
 
-// forward copies in both directions until one side ends or ctx is done. Callers
-// that are cut off try again.
+// forward copies in both directions until one side closes or ctx is done. Disconnected clients retry.
 func forward(ctx context.Context, conn net.Conn, to []string) {
 	server, err := dial(ctx, to)
 	if err != nil {

@@ -22,7 +22,7 @@ const (
 
 // Connections to any of the old addresses reach the new server, and nothing is
 // left afterwards.
-func TestRunLeads(t *testing.T) {
+func TestRunForwards(t *testing.T) {
 	s := newServer(t)
 	r := start(t, []string{oldV4, oldV6}, []string{s.addr()})
 	for _, from := range []string{oldV4, oldV6, oldV4} {
@@ -41,7 +41,7 @@ func TestRunLeads(t *testing.T) {
 	}
 }
 
-func TestRunLeadsManyAtOnce(t *testing.T) {
+func TestRunForwardsManyAtOnce(t *testing.T) {
 	s := newServer(t)
 	r := start(t, []string{oldV4}, []string{s.addr()})
 	var all []*pair
@@ -58,7 +58,7 @@ func TestRunLeadsManyAtOnce(t *testing.T) {
 }
 
 // Run uses the first server that answers.
-func TestRunPassesOverTheDead(t *testing.T) {
+func TestRunSkipsUnreachableServers(t *testing.T) {
 	s := newServer(t)
 	r := start(t, []string{oldV4}, []string{"127.0.0.1:1", "127.0.0.1:2", s.addr()})
 	r.connect(oldV4, s).wantTalk()
@@ -77,7 +77,7 @@ func TestRunCutsOffWhileNobodyAnswers(t *testing.T) {
 	r.connect(oldV4, back).wantTalk()
 }
 
-// If one side ends in any way, the other one ends too, and forwarding continues.
+// If one side disconnects in any way, the other side is closed too, and forwarding continues.
 func TestRunCutsBoth(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -103,7 +103,7 @@ func TestRunCutsBoth(t *testing.T) {
 	}
 }
 
-// Data sent before the end arrives.
+// Data sent before a close is delivered.
 func TestRunDeliversBeforeTheEnd(t *testing.T) {
 	s := newServer(t)
 	r := start(t, []string{oldV4}, []string{s.addr()})
@@ -124,17 +124,16 @@ func TestRunDeliversBeforeTheEnd(t *testing.T) {
 	}
 }
 
-// The end of the context ends Run, even while it connects to a server that does
-// not answer.
+// Run returns when its context is canceled, even while it connects to a server that does not answer.
 func TestRunEndsWithItsContext(t *testing.T) {
-	s, silent := newServer(t), silentServer(t)
+	s, unresponsive := newServer(t), unresponsiveServer(t)
 	for name, c := range map[string]struct {
 		to      []string
 		connect func(r *running)
 	}{
 		"nobody connected": {[]string{s.addr()}, func(*running) {}},
 		"connected":        {[]string{s.addr()}, func(r *running) { r.connect(oldV4, s).wantTalk() }},
-		"dialling":         {[]string{silent}, func(r *running) { dialSoon(r.t, oldV4) }},
+		"dialling":         {[]string{unresponsive}, func(r *running) { dialSoon(r.t, oldV4) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := start(t, []string{oldV4}, c.to)
@@ -175,7 +174,7 @@ func TestRunRefuses(t *testing.T) {
 		"a name":         {[]string{oldV4, "manager:2377"}, []string{s.addr()}, `"manager" is not an IP address`},
 		"no such port":   {[]string{oldV4, "203.0.113.8:70000"}, []string{s.addr()}, "listen as 203.0.113.8:70000"},
 		"the same again": {[]string{oldV6, oldV4, oldV4}, []string{s.addr()}, "address already in use"},
-		"nowhere to":     {[]string{oldV4}, nil, "no destination"},
+		"no destination": {[]string{oldV4}, nil, "no destination"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			err := Run(t.Context(), c.from, c.to, func() (bool, error) {

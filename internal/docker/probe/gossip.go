@@ -12,15 +12,14 @@ import (
 // gossipTimeout is the wait for a connection or a refusal.
 const gossipTimeout = time.Second
 
-// Gossips reports whether the engine on host accepts connections to its gossip port.
+// Gossips reports whether dockerd on host accepts connections to its gossip port.
 func Gossips(ctx context.Context, host string) bool {
 	return connect(ctx, net.JoinHostPort(host, Gossip)) == nil
 }
 
-// WithoutGossip reports, in the order of addrs, which managers accept connections at their
-// address but refuse them on the gossip port. The engine binds both ports to the host of its
-// --listen-addr (libnetwork agent.go, agentInit). Silence does not count, as a firewall may
-// drop the packets.
+// WithoutGossip reports, in the order of addrs, which managers accept connections at their address but
+// refuse them on the gossip port. dockerd binds both ports to the host of its --listen-addr
+// (libnetwork agent.go, agentInit). A timeout does not count, as a firewall may drop the packets.
 func WithoutGossip(ctx context.Context, addrs []string) []bool {
 	return refusedBeside(ctx, addrs, Gossip)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-// Each loopback address plays a manager with a --listen-addr of its own.
+// Each loopback address simulates a manager with its own --listen-addr.
 func TestRefusedBeside(t *testing.T) {
 	listen := func(addr string) string {
 		l, err := net.Listen("tcp", addr)

@@ -20,8 +20,8 @@ const (
 // refusalTimeout is how long a host has to refuse a UDP port.
 const refusalTimeout = 200 * time.Millisecond
 
-// Refused sends an empty datagram to each host and reports, in the order of addrs, which
-// refuse it by ICMP. Silence proves nothing: an open overlay port never answers.
+// Refused sends an empty datagram to each host and reports, in the order of addrs, which refuse it by
+// ICMP. A missing reply is inconclusive: an open overlay port never answers.
 func Refused(ctx context.Context, addrs []string, port string) []bool {
 	ctx, cancel := context.WithTimeout(ctx, refusalTimeout)
 	defer cancel()
@@ -56,9 +56,8 @@ func refuses(ctx context.Context, addr string) bool {
 	return errors.Is(err, syscall.ECONNREFUSED)
 }
 
-// Ports reports, in the order of addrs, which hosts refuse the TCP port or do not answer
-// before ctx ends. It ignores ports in addrs. A host without a route does not count as
-// closed.
+// Ports reports, in the order of addrs, which hosts refuse the TCP port or do not answer before ctx is
+// done. It ignores ports in addrs. A host without a route does not count as closed.
 func Ports(ctx context.Context, addrs []string, port string) []bool {
 	return testHosts(addrs, port, func(addr string) bool { return isClosed(ctx, addr) })
 }

@@ -22,7 +22,7 @@ func TestPorts(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
-	// The whole of 127/8 is this host, and the listener has one address of it.
+	// All of 127/8 belongs to this host, and the listener is bound to one of those addresses.
 	got := probe.Ports(ctx, []string{"127.0.0.1:2377", "127.0.0.2:2377", "127.0.0.1", "no such host:1"}, port)
 	if want := []bool{false, true, false, false}; !slices.Equal(got, want) {
 		t.Errorf("closed %v, want %v", got, want)
@@ -53,14 +53,14 @@ func TestPortsThatHang(t *testing.T) {
 	}
 	short, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	if got := probe.Ports(short, []string{"127.0.0.1"}, silentPort(t)); !got[0] {
+	if got := probe.Ports(short, []string{"127.0.0.1"}, unresponsivePort(t)); !got[0] {
 		t.Error("a port that does not answer counts as open")
 	}
 }
 
-// silentPort is one that nobody accepts connections at, and whose backlog is
-// full: the kernel drops what comes, as a firewall does.
-func silentPort(t *testing.T) string {
+// unresponsivePort returns a port that accepts no connections and whose backlog is full. The kernel
+// drops incoming packets, as a firewall does.
+func unresponsivePort(t *testing.T) string {
 	t.Helper()
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {

@@ -1,10 +1,9 @@
-// Package probe identifies managers on their own port, 2377. It works without a quorum, when
-// every call of the Docker API hangs.
+// Package probe identifies managers on their own port, 2377. It works without a quorum, when every
+// call of the Docker API hangs.
 //
-// A TLS handshake without a client certificate shows the manager's node id, cluster id and
-// role (seen on Docker 20.10 to 29.7). A locked manager refuses the connection. Nothing is
-// verified: the answer is enough to count live managers and to refuse a recovery, but never
-// to trust a peer.
+// A TLS handshake without a client certificate shows the manager's node ID, cluster ID and role (seen
+// on Docker 20.10 to 29.7). A locked manager refuses the connection. Nothing is verified: the answer
+// is enough to count live managers and to refuse a recovery, but never to trust a peer.
 package probe
 
 import (
@@ -27,7 +26,7 @@ const DefaultTimeout = 1500 * time.Millisecond
 // Port is the default port of managers.
 const Port = "2377"
 
-// Answer is what the certificate at a manager's port says.
+// Answer describes the certificate at a manager's port.
 type Answer struct {
 	Addr      string // as asked
 	NodeID    string // subject CN
@@ -37,15 +36,15 @@ type Answer struct {
 	NotAfter  time.Time
 }
 
-// Result is an answer or an error. The error wraps syscall.ECONNREFUSED if nobody
-// listens, and context.DeadlineExceeded if nobody answers.
+// Result is an answer or an error. The error wraps syscall.ECONNREFUSED if nothing listens, and
+// context.DeadlineExceeded if nothing answers.
 type Result struct {
 	Answer Answer
 	Err    error
 }
 
-// Peer probes one manager until ctx ends. addr is host:port or a bare host; a bare IPv6
-// address has no brackets.
+// Peer probes one manager until ctx is done. addr is host:port or a bare host; a bare IPv6 address has
+// no brackets.
 func Peer(ctx context.Context, addr string) (Answer, error) { return peer(ctx, addr, false) }
 
 func peer(ctx context.Context, addr string, quiet bool) (Answer, error) {
@@ -97,7 +96,7 @@ func peers(ctx context.Context, addrs []string, timeout time.Duration, quiet boo
 // Slow reports a connection without an answer in time: a slow link or a hung manager.
 func (r Result) Slow() bool { return errors.Is(r.Err, errSlow) }
 
-// Reach is Reachable only if the manager with this node id answered.
+// Reach is Reachable only if the manager with this node ID answered.
 func (r Result) Reach(nodeID string) quorum.Reach {
 	if r.Err != nil || r.Answer.NodeID != nodeID {
 		return quorum.Unreachable

@@ -50,24 +50,24 @@ func TestPeerReadsTheCertificate(t *testing.T) {
 	}
 }
 
-func TestPeersKeepTheOrderAndTheLimit(t *testing.T) {
+func TestPeersKeepTheOrderAndTheTimeout(t *testing.T) {
 	cert, _ := nodeCertificate(t)
 	alive := serveTLS(t, &tls.Config{Certificates: []tls.Certificate{cert}})
-	silent := listen(t).Addr().String()
+	unresponsive := listen(t).Addr().String()
 	refusing := refusingAddr(t)
 	plain := servePlain(t)
 
 	const timeout = 4 * time.Second // a busy machine needs a second for a handshake
 	start := time.Now()
-	got := probe.Peers(t.Context(), []string{silent, alive, refusing, silent, plain}, timeout)
+	got := probe.Peers(t.Context(), []string{unresponsive, alive, refusing, unresponsive, plain}, timeout)
 	if took := time.Since(start); took > tier.Patience {
-		t.Errorf("took %v with a limit of %v", took, timeout)
+		t.Errorf("took %v with a timeout of %v", took, timeout)
 	}
 	if !errors.Is(got[0].Err, context.DeadlineExceeded) || !errors.Is(got[3].Err, context.DeadlineExceeded) {
-		t.Errorf("silent peers: %v, %v", got[0].Err, got[3].Err)
+		t.Errorf("unresponsive peers: %v, %v", got[0].Err, got[3].Err)
 	}
 	if got[1].Err != nil || got[1].Answer.NodeID != "node1" {
-		t.Errorf("living peer: %+v", got[1])
+		t.Errorf("running peer: %+v", got[1])
 	}
 	if !errors.Is(got[2].Err, syscall.ECONNREFUSED) {
 		t.Errorf("refusing peer: %v", got[2].Err)

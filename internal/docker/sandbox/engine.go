@@ -1,5 +1,5 @@
-// Package sandbox configures engines that run beside the machine's own dockerd and
-// containerd without affecting them. A lab and a drill start such engines.
+// Package sandbox configures instances of dockerd and containerd that run beside the machine's own
+// without affecting them. Labs and drills start such instances.
 package sandbox
 
 import (
@@ -12,7 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
-// Engine is an engine with all its files and sockets below Dir.
+// Engine is a dockerd and its containerd, with all their files and sockets below Dir.
 type Engine struct {
 	Dir string
 	// Version is the version that dockerd reports, such as "20.10.24+dfsg1".
@@ -39,12 +39,12 @@ func (e Engine) Exists() bool {
 
 func (e Engine) containerdSocket() string { return e.path("containerd.sock") }
 
-// containerdConfig disables the plugins that listen, or keep files, at fixed
-// places of the machine (CRI; NRI and the /opt plugin since containerd 1.7). The
-// format is version 2, which containerd 1.4 to 2.x read.
+// containerdConfig disables the plugins that listen, or keep files, at fixed places of the machine
+// (CRI; NRI and the /opt plugin since containerd 1.7). The format is version 2, which containerd 1.4
+// to 2.x read.
 //
-// An idle containerd wakes up at the time of a garbage collection divided by
-// pause_threshold. With its files in memory, the default makes that milliseconds.
+// An idle containerd wakes up at an interval equal to the duration of a garbage collection divided by
+// pause_threshold. With its files in memory, the default gives an interval of milliseconds.
 const containerdConfig = `version = 2
 root = %q
 state = %q
@@ -70,8 +70,8 @@ func (e Engine) WriteConfigs() error {
 	)
 }
 
-// daemonJSON makes engines before 23.0 keep their trust key outside of
-// /etc/docker. Later engines refuse that option (moby 20.10, daemon/config).
+// daemonJSON makes Docker Engine before 23.0 keep its trust key outside of /etc/docker. Later versions
+// reject that option (moby 20.10, daemon/config).
 func (e Engine) daemonJSON() string {
 	if major(e.Version) >= 23 {
 		return "{}\n"
@@ -83,9 +83,8 @@ func (e Engine) daemonJSON() string {
 // dockerd uses the machine's containerd.
 func (e Engine) ContainerdArgs() []string { return []string{"--config", e.path("containerd.toml")} }
 
-// DockerdArgs returns the arguments for dockerd. It must not change the
-// firewall, which all engines share, and creates no default bridge. The cgroup
-// driver is cgroupfs, so that it needs no systemd.
+// DockerdArgs returns the arguments for dockerd. It must not change the firewall, which all instances
+// share, and creates no default bridge. The cgroup driver is cgroupfs, so that it needs no systemd.
 func (e Engine) DockerdArgs() []string {
 	args := []string{
 		"--config-file", e.path("daemon.json"),

@@ -43,9 +43,9 @@ func Executable(path string) (string, error) {
 	return path, nil
 }
 
-// Path returns the PATH for a dockerd. The directories of its own tree come
-// first, so that an unpacked engine finds its own containerd, shim and proxy.
-// Missing programs such as runc come from the system.
+// Path returns the PATH for a dockerd. The directories of its own tree come first, so that an unpacked
+// dockerd finds its own containerd, shim and proxy. Missing programs such as runc come from the
+// system.
 func Path(dockerd string) string {
 	dir := filepath.Dir(dockerd)
 	tree := filepath.Dir(dir)
@@ -81,8 +81,8 @@ func LookPath(path, name string) (string, error) {
 // (Go runtime, GOTRACEBACK=single).
 const panicLines = 200
 
-// LogTail returns the last line of a daemon's log. If the daemon panicked, it
-// returns the line with the panic's message, because only a stack follows it.
+// LogTail returns the last line of a process's log. If the process panicked, it returns the line with
+// the panic's message, because only a stack follows it.
 func LogTail(log string) string {
 	data, err := os.ReadFile(log)
 	if err != nil {

@@ -26,7 +26,7 @@ func TestFind(t *testing.T) {
 	}
 }
 
-func TestLastWords(t *testing.T) {
+func TestLogTail(t *testing.T) {
 	stack := "\ngoroutine 9 [running]:\nmain.f()\n\t/x/main.go:7 +0x1e\n"
 	for _, c := range []struct{ log, want string }{
 		{"level=info msg=one\nlevel=error msg=two\n", "level=error msg=two"},

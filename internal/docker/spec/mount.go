@@ -35,7 +35,7 @@ func mountType(m *api.Mount) mount.Type {
 	})
 }
 
-// consistency converts only the default: engines pass on no other.
+// consistency converts only the default, because dockerd passes no other value on.
 func consistency(m *api.Mount) mount.Consistency {
 	return enum(&m.Consistency, map[api.Mount_MountConsistency]mount.Consistency{api.MountConsistencyDefault: ""})
 }
@@ -72,7 +72,7 @@ func volumeOptions(left *api.Mount_VolumeOptions) *mount.VolumeOptions {
 	return o
 }
 
-// tmpfsOptions decodes Options as engines write them since API 1.46 (moby
+// tmpfsOptions decodes Options in the form that dockerd has written since API 1.46 (moby
 // daemon/cluster/convert/container.go).
 func tmpfsOptions(left *api.Mount_TmpfsOptions) *mount.TmpfsOptions {
 	if left == nil {

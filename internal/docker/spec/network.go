@@ -10,8 +10,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/spec/unconverted"
 )
 
-// Network returns the request that creates a swarm network, and the fields that the API
-// cannot express. A spec does not include what the engine chose, such as a default subnet.
+// Network returns the request that creates a swarm network, and the fields that the API cannot
+// express. A spec does not include what dockerd chose, such as a default subnet.
 func Network(spec *api.NetworkSpec) (client.NetworkCreateOptions, []string) {
 	left := spec.Copy()
 	unconverted.Pop(&left.Annotations.Name)
@@ -50,9 +50,9 @@ func ipam(left *api.IPAMOptions) *network.IPAM {
 	return i
 }
 
-// ipamConfig skips Reserved: engines do not pass it to swarmkit.
+// ipamConfig skips Reserved, because dockerd does not pass it to swarmkit.
 func ipamConfig(c *api.IPAMConfig) network.IPAMConfig {
-	family := unconverted.Pop(&c.Family) // the subnet says it too
+	family := unconverted.Pop(&c.Family) // implied by the subnet
 	subnet := parseAndClear(&c.Subnet, netip.ParsePrefix)
 	if !subnet.IsValid() {
 		c.Family = family

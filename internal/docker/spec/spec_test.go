@@ -16,8 +16,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/spec"
 )
 
-// TestNothingIsLostSilently fills a spec field by field: each either is in the
-// request or is told.
+// TestNothingIsLostSilently fills a spec field by field. Each field must be in the request or be
+// reported as unsupported.
 func TestNothingIsLostSilently(t *testing.T) {
 	empty, err := spec.Service(serviceWith(&api.ContainerSpec{}))
 	require.NoError(t, err)
@@ -64,8 +64,7 @@ func serviceWith(c *api.ContainerSpec) *api.ServiceSpec {
 	}
 }
 
-// What the API has no word for is told by its name, and what it has one for is
-// not.
+// Exactly the fields that the API cannot express are reported by name.
 func TestUnsupported(t *testing.T) {
 	given := serviceWith(&api.ContainerSpec{
 		Image: "a", DNSConfig: &api.ContainerSpec_DNSConfig{Nameservers: []string{"10.0.0.1", "none"}},
@@ -89,7 +88,7 @@ func TestUnsupported(t *testing.T) {
 	}
 }
 
-// Engines keep the options of a tmpfs as a text.
+// dockerd stores the options of a tmpfs as a string.
 func TestTmpfsOptions(t *testing.T) {
 	r, err := spec.Service(serviceWith(&api.ContainerSpec{Image: "a", Mounts: []api.Mount{
 		{Type: api.MountTypeTmpfs, TmpfsOptions: &api.Mount_TmpfsOptions{Options: `[["noexec"],["uid","7"]]`}},
@@ -97,11 +96,11 @@ func TestTmpfsOptions(t *testing.T) {
 	require.NoError(t, err)
 	got := r.Spec.TaskTemplate.ContainerSpec.Mounts[0].TmpfsOptions.Options
 	if !reflect.DeepEqual(got, [][]string{{"noexec"}, {"uid", "7"}}) || len(r.Unsupported) > 0 {
-		t.Errorf("%v, and unsaid %v", got, r.Unsupported)
+		t.Errorf("%v, and unsupported %v", got, r.Unsupported)
 	}
 }
 
-// A replica count of zero and the place where networks stood once.
+// TestService covers a replica count of zero and the deprecated location of the networks.
 func TestService(t *testing.T) {
 	given := serviceWith(&api.ContainerSpec{Image: "a", PidsLimit: 7, PullOptions: &api.ContainerSpec_PullOptions{RegistryAuth: "auth"}})
 	given.Networks = []*api.NetworkAttachmentConfig{{Target: "old"}}
@@ -115,7 +114,7 @@ func TestService(t *testing.T) {
 		t.Errorf("networks %v", s.TaskTemplate.Networks)
 	}
 	if s.TaskTemplate.Resources.Limits.Pids != 7 || r.RegistryAuth != "auth" || len(r.Unsupported) != 0 {
-		t.Errorf("pids %+v, auth %q, unsaid %v", s.TaskTemplate.Resources.Limits, r.RegistryAuth, r.Unsupported)
+		t.Errorf("pids %+v, auth %q, unsupported %v", s.TaskTemplate.Resources.Limits, r.RegistryAuth, r.Unsupported)
 	}
 	given.Task.Runtime = &api.TaskSpec_Generic{Generic: &api.GenericRuntimeSpec{Kind: string(swarm.RuntimePlugin)}}
 	if _, err := spec.Service(given); err != spec.ErrNotContainer { //nolint:errorlint // it is returned as it is
@@ -124,7 +123,7 @@ func TestService(t *testing.T) {
 }
 
 func TestNetwork(t *testing.T) {
-	o, unsaid := spec.Network(&api.NetworkSpec{
+	o, unsupported := spec.Network(&api.NetworkSpec{
 		Annotations: api.Annotations{Name: "n", Labels: map[string]string{"a": "b"}}, Attachable: true, Ipv6Enabled: true,
 		DriverConfig: &api.Driver{Name: "overlay", Options: map[string]string{"encrypted": ""}},
 		IPAM: &api.IPAMOptions{Configs: []*api.IPAMConfig{
@@ -137,7 +136,7 @@ func TestNetwork(t *testing.T) {
 	if c := o.IPAM.Config[0]; c.Subnet.String() != "10.7.0.0/24" || c.Gateway.String() != "10.7.0.1" || c.IPRange.String() != "10.7.0.128/25" {
 		t.Errorf("%+v", c)
 	}
-	if strings.Join(unsaid, " ") != "IPAM.configs[1].subnet" && strings.Join(unsaid, " ") != "ipam.configs[1].subnet" {
-		t.Errorf("unsaid %v", unsaid)
+	if strings.Join(unsupported, " ") != "IPAM.configs[1].subnet" && strings.Join(unsupported, " ") != "ipam.configs[1].subnet" {
+		t.Errorf("unsupported %v", unsupported)
 	}
 }

@@ -11,7 +11,7 @@ func task(left *api.ServiceSpec, c *api.ContainerSpec) swarm.TaskSpec {
 	t := &left.Task
 	networks := &t.Networks
 	if len(*networks) == 0 {
-		networks = &left.Networks // where they stood until 17.06; engines read them still
+		networks = &left.Networks // their location until 17.06, which dockerd still reads
 	}
 	return swarm.TaskSpec{
 		Resources:     resources(t.Resources, c),

@@ -12,8 +12,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/spec/unconverted"
 )
 
-// ServiceFor is Service for an engine with that API version. Engines drop newer fields
-// without a word, so the request leaves them out and names them in Unsupported.
+// ServiceFor is like Service, for a dockerd with that API version. dockerd silently drops newer
+// fields, so the request omits them and lists them in Unsupported.
 func ServiceFor(spec *api.ServiceSpec, version string) (ServiceRequest, error) {
 	r, err := Service(spec)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// ReadNodeKey reads the node key of a manager without opening it.
+// ReadNodeKey reads the node key of a manager without decrypting it.
 func ReadNodeKey(fsys fs.FS) ([]byte, unlock.Info, error) {
 	file, err := snapshot.ReadNodeKey(fsys)
 	if err != nil {

@@ -23,8 +23,8 @@ import (
 type Source struct {
 	fs.FS
 	Key  unlock.Key
-	Live bool // an engine may write to it
-	// Extended is the log with the shipped entries after it, if those count.
+	Live bool // a dockerd may write to it
+	// Extended is the log followed by the shipped entries, if those are used.
 	Extended *raftlog.Log
 }
 
@@ -70,10 +70,10 @@ func (s *Source) openLog() (*raftlog.Log, error) {
 	return log.With(key.DEKs())
 }
 
-// readTries is how often a live log is read before an error counts.
+// readTries is the number of attempts to read a live log before an error is returned.
 const readTries = 4
 
-// retry repeats a read that may have failed because the engine was writing.
+// retry repeats a read that may have failed because dockerd was writing.
 func (s *Source) retry(read func() error) error {
 	for try := 1; ; try++ {
 		err := read()
@@ -84,8 +84,8 @@ func (s *Source) retry(read func() error) error {
 	}
 }
 
-// HalfWritten reports whether err may come from reading a log while its engine
-// writes: a record is incomplete, a file was removed, or a key was replaced.
+// HalfWritten reports whether err may come from reading a log while its dockerd writes: a record is
+// incomplete, a file was removed, or a key was replaced.
 func HalfWritten(err error) bool {
 	damage, format := (*raftlog.DamageError)(nil), (*unlock.FormatError)(nil)
 	return errors.As(err, &damage) || errors.As(err, &format) ||
@@ -95,8 +95,8 @@ func HalfWritten(err error) bool {
 // ErrInside is returned by RefuseInside.
 var ErrInside = errors.New("an unencrypted node key is not written into a swarm directory")
 
-// RefuseInside returns ErrInside for a path in the directory that is read. A
-// snapshot is no directory, so that every path passes.
+// RefuseInside returns ErrInside for a path in the directory that is read. A snapshot is not a
+// directory, so every path passes.
 func (s *Source) RefuseInside(path string) error {
 	root, err := fs.Stat(s, ".")
 	if err != nil {
@@ -118,8 +118,8 @@ func (s *Source) RefuseInside(path string) error {
 	return nil
 }
 
-// Inspect is snapshot.Inspect. It reads a live directory again if something seems wrong:
-// the engine may be writing.
+// Inspect is snapshot.Inspect. It reads a live directory again if something seems wrong: dockerd may
+// be writing.
 func (s *Source) Inspect(ctx context.Context, o snapshot.InspectOptions) (*snapshot.Inspection, error) {
 	for try := 1; ; try++ {
 		report, err := snapshot.Inspect(s, o)

@@ -79,8 +79,8 @@ func TestClusterID(t *testing.T) {
 	}
 }
 
-// tornKeyFS is a fake because a real engine cannot be made to write during a chosen read.
-// The first failures reads of the node key return another file, which is not PEM.
+// tornKeyFS is a fake because a real dockerd cannot be made to write during a chosen read. The first
+// failures reads of the node key return another file, which is not PEM.
 type tornKeyFS struct {
 	fs.FS
 	failures, reads int

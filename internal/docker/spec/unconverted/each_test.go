@@ -18,7 +18,7 @@ func eachField(v reflect.Value, path string, see func(path string)) {
 		eachOf(v, path, see)
 	case reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
-		if says(v.Type().Elem()) {
+		if presenceMatters(v.Type().Elem()) {
 			see(path)
 			return
 		}
@@ -35,9 +35,9 @@ func eachField(v reflect.Value, path string, see func(path string)) {
 	}
 }
 
-// says reports messages whose presence alone has a meaning: protobuf's wrappers,
-// and messages without fields.
-func says(t reflect.Type) bool {
+// presenceMatters reports whether the presence of a message alone has a meaning, as for protobuf's
+// wrappers and messages without fields.
+func presenceMatters(t reflect.Type) bool {
 	return t.PkgPath() == reflect.TypeFor[types.Duration]().PkgPath() || t.NumField() == 0
 }
 

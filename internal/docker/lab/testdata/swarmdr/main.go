@@ -1,5 +1,5 @@
-// Swarmdr has only the commands that the tests of package lab need: it creates a
-// lab, stops and starts its engines, and is the program of its tasks.
+// Swarmdr has only the commands that the tests of package lab need: it creates a lab, stops and starts
+// dockerd on its nodes, and is the program of its tasks.
 package main
 
 import (
@@ -61,7 +61,7 @@ func run(ctx context.Context, args []string) error {
 func dial(addr string) error {
 	c, err := net.DialTimeout("tcp", addr, time.Second)
 	if e, ok := errors.AsType[net.Error](err); ok && e.Timeout() {
-		fmt.Println("silence")
+		fmt.Println("timeout")
 		return nil
 	}
 	if err != nil {
