@@ -2,7 +2,7 @@ package health
 
 import (
 	"context"
-	"strings"
+	"errors"
 	"testing"
 	"time"
 )
@@ -27,7 +27,7 @@ func TestFsyncOfADiskThatHangs(t *testing.T) {
 
 func TestFsyncOnAnotherFileSystem(t *testing.T) {
 	var p fsyncProbe
-	if _, _, err := p.run(t.Context(), "/proc", t.TempDir()); err == nil || !strings.Contains(err.Error(), "not on the same file system") {
+	if _, _, err := p.run(t.Context(), "/proc", t.TempDir()); !errors.Is(err, errOtherFileSystem) {
 		t.Errorf("%v", err)
 	}
 }

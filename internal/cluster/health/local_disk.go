@@ -19,6 +19,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
+var errOtherFileSystem = errors.New("it is not on the same file system as the log")
+
 // readTries allows for a manager that writes during the read.
 const readTries = 3
 
@@ -134,7 +136,7 @@ func sameDevice(dir, beside string) error {
 		return fmt.Errorf("time a write to %s: %v", dir, err)
 	}
 	if a.Dev != b.Dev {
-		return fmt.Errorf("time a write to %s: it is not on the same file system as the log", dir)
+		return fmt.Errorf("time a write to %s: %w", dir, errOtherFileSystem)
 	}
 	return nil
 }

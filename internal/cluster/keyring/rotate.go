@@ -31,6 +31,8 @@ var (
 	// ErrNotTaken is returned by Rotation.Run after the rotation: a manager did
 	// not adopt the new key in time.
 	ErrNotTaken = errors.New("the unlock key was rotated and saved, but not every manager has it")
+
+	errKeyUnchanged = errors.New("the swarm kept its unlock key")
 )
 
 const (
@@ -273,7 +275,7 @@ func (r *Rotation) rotate(ctx context.Context) error {
 		return fmt.Errorf("%w: read it: %w", ErrNotSaved, errors.Join(failed, err))
 	}
 	if key.Equal(r.old) {
-		return errors.Join(errors.New("the swarm kept its unlock key"), failed)
+		return errors.Join(errKeyUnchanged, failed)
 	}
 	r.setNewKey(key, true)
 	return nil

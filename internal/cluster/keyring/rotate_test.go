@@ -215,7 +215,7 @@ func TestRotateAnswerLost(t *testing.T) {
 
 	r = newRig(t).alone()
 	r.swarm.done, r.swarm.rotateErr = false, errors.New("update out of sequence")
-	if _, err := r.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "kept its unlock key") {
+	if _, err := r.Run(t.Context()); !errors.Is(err, keyring.ErrKeyUnchanged) {
 		t.Errorf("refused by the swarm: %v", err)
 	}
 	r.swarm.done, r.swarm.rotateErr = true, nil

@@ -87,14 +87,14 @@ func TestUntrustedServerGetsNoRequest(t *testing.T) {
 		text string
 	}{
 		{"another manager", offering(s.ca.issue(node{id: m3})), ErrImpostor, "node " + m3},
-		{"a worker", offering(s.ca.issue(node{id: m1, roles: []string{"swarm-worker"}})), ErrUntrusted, "role"},
+		{"a worker", offering(s.ca.issue(node{id: m1, roles: []string{"swarm-worker"}})), ErrUntrusted, "swarm-worker"},
 		{"expired", offering(s.ca.issue(node{id: m1, from: ago(48), until: ago(1)})), ErrUntrusted, "expired"},
 		{"another CA", offering(other.issue(node{id: m1})), ErrUntrusted, "unknown authority"},
 		{"another cluster", offering(s.ca.issue(node{id: m1, cluster: "other"})), ErrUntrusted, "cluster other"},
-		{"demoted", offering(s.ca.issue(node{id: "demoted"})), ErrUntrusted, "not a manager now"},
+		{"demoted", offering(s.ca.issue(node{id: "demoted"})), ErrUntrusted, "node demoted"},
 		{"for clients alone", offering(s.ca.issue(node{id: m1, usages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})), ErrUntrusted, "usage"},
 		{"TLS 1.2", with(offering(s.ca.issue(node{id: m1})), func(c *tls.Config) { c.MaxVersion = tls.VersionTLS12 }), ErrNoAgent, "protocol version"},
-		{"no protocol", with(offering(s.ca.issue(node{id: m1})), func(c *tls.Config) { c.NextProtos = nil }), ErrUntrusted, "does not support"},
+		{"no protocol", with(offering(s.ca.issue(node{id: m1})), func(c *tls.Config) { c.NextProtos = nil }), ErrUntrusted, protocol},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			i := newImpostor(t, c.conf)

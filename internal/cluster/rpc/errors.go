@@ -91,7 +91,7 @@ func failureOf(err error) *failure {
 
 // err rebuilds the peer's error, with its text.
 func (f *failure) err() error {
-	e := &remoteError{text: clip(f.Text)}
+	e := &remoteError{code: f.Code, text: clip(f.Text)}
 	for _, known := range errorCodes {
 		if known.code == f.Code {
 			e.kind = known.kind
@@ -101,6 +101,7 @@ func (f *failure) err() error {
 }
 
 type remoteError struct {
+	code string
 	text string
 	kind error // nil if callers need not distinguish it
 }

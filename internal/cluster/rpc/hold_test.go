@@ -138,10 +138,10 @@ func TestNoHolder(t *testing.T) {
 	s := newSwarm(t)
 	a := s.agent(backend{})
 	c := s.client(s.identity(m2))
-	if _, err := c.Evidence(t.Context(), a.Peer); err == nil || !strings.Contains(err.Error(), "no such path") {
+	if _, err := c.Evidence(t.Context(), a.Peer); !isNotFound(err) {
 		t.Errorf("got %v", err)
 	}
-	if _, err := c.Hold(t.Context(), a.Peer, HoldRequest{Token: "a"}); err == nil || !strings.Contains(err.Error(), "no such path") {
+	if _, err := c.Hold(t.Context(), a.Peer, HoldRequest{Token: "a"}); !isNotFound(err) {
 		t.Errorf("got %v", err)
 	}
 	socket := t.TempDir() + "/agent.sock"
@@ -151,4 +151,9 @@ func TestNoHolder(t *testing.T) {
 			t.Errorf("%s: %q", request, got)
 		}
 	}
+}
+
+func isNotFound(err error) bool {
+	remote, ok := errors.AsType[*remoteError](err)
+	return ok && remote.code == codeNotFound
 }

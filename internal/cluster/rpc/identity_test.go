@@ -58,7 +58,7 @@ func TestUnusableIdentity(t *testing.T) {
 		text string
 	}{
 		{"no swarm", IdentityOptions{Dir: t.TempDir()}, fs.ErrNotExist, "swarm-node.crt"},
-		{"worker", IdentityOptions{Dir: worker.Dir}, nil, "role"},
+		{"worker", IdentityOptions{Dir: worker.Dir}, nil, "swarm-worker"},
 		{"locked", IdentityOptions{Dir: locked.Dir}, unlock.ErrLocked, ""},
 		{"wrong key", IdentityOptions{Dir: locked.Dir, Key: keyFunc(wrong, nil)}, unlock.ErrWrongKey, ""},
 		{"key fails", IdentityOptions{Dir: locked.Dir, Key: keyFunc(unlock.Key{}, errVault)}, errVault, ""},

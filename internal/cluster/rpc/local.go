@@ -18,6 +18,11 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
+var (
+	errNotSocket        = errors.New("not a socket")
+	errWritableByOthers = errors.New("writable by other users")
+)
+
 const localDialTimeout = 2 * time.Second
 
 // listenSocket listens on a unix socket that only its owner may open. It removes
@@ -64,7 +69,7 @@ func privateDir(dir string) error {
 		return err
 	}
 	if info.Mode().Perm()&0o022 != 0 {
-		return fmt.Errorf("%s is writable by other users (mode %o). Set its mode to 0700", dir, info.Mode().Perm())
+		return fmt.Errorf("%s is %w (mode %o). Set its mode to 0700", dir, errWritableByOthers, info.Mode().Perm())
 	}
 	return nil
 }
@@ -78,7 +83,7 @@ func removeStale(path string) error {
 		return err
 	}
 	if info.Mode().Type() != fs.ModeSocket {
-		return fmt.Errorf("%s exists and is not a socket", path)
+		return fmt.Errorf("%s exists and is %w", path, errNotSocket)
 	}
 	conn, err := net.DialTimeout("unix", path, localDialTimeout)
 	if err == nil {

@@ -83,12 +83,12 @@ func TestSocketAtAnUnsafePath(t *testing.T) {
 	open := filepath.Join(dir, "open")
 	require.NoError(t, os.Mkdir(open, 0o700))
 	require.NoError(t, os.Chmod(open, 0o777))
-	for path, want := range map[string]string{
-		filepath.Join(dir, "file"):    "exists and is not a socket",
-		filepath.Join(dir, "link"):    "exists and is not a socket",
-		filepath.Join(open, "a.sock"): "writable by other users",
+	for path, want := range map[string]error{
+		filepath.Join(dir, "file"):    errNotSocket,
+		filepath.Join(dir, "link"):    errNotSocket,
+		filepath.Join(open, "a.sock"): errWritableByOthers,
 	} {
-		if _, err := listenSocket(path); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := listenSocket(path); !errors.Is(err, want) {
 			t.Errorf("%s: %v", path, err)
 		}
 	}

@@ -17,13 +17,19 @@ import (
 // ErrBadCommand means that engine.stop or engine.start cannot work.
 var ErrBadCommand = errors.New("invalid command")
 
+var (
+	errMisspelled    = errors.New("looks like a misspelling")
+	errNotExecutable = errors.New("not an executable program")
+	errNoInterpreter = errors.New("needs the interpreter")
+)
+
 // Check reports the mistakes that can be detected without running the commands.
 func (c Commands) Check(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	check := func(verb string, argv []string) error {
 		if err := checkCommand(ctx, verb, argv); err != nil {
-			return fmt.Errorf("%w in engine.%s: %v. Correct it in swarmdr's configuration", ErrBadCommand, verb, err)
+			return fmt.Errorf("%w in engine.%s: %w. Correct it in swarmdr's configuration", ErrBadCommand, verb, err)
 		}
 		return nil
 	}
@@ -49,7 +55,7 @@ func checkCommand(ctx context.Context, verb string, argv []string) error {
 	}
 	if !slices.Contains(args, verb) {
 		if i := slices.IndexFunc(args, func(arg string) bool { return isTypo(arg, verb) }); i >= 0 {
-			return fmt.Errorf("%q looks like a misspelling of %s", args[i], verb)
+			return fmt.Errorf("%q %w of %s", args[i], errMisspelled, verb)
 		}
 	}
 	return checkUnits(ctx, program, args)
@@ -59,7 +65,7 @@ func checkCommand(ctx context.Context, verb string, argv []string) error {
 func checkProgram(name string) error {
 	path, err := exec.LookPath(name)
 	if err != nil {
-		return fmt.Errorf("%q is not an executable program", name)
+		return fmt.Errorf("%q is %w", name, errNotExecutable)
 	}
 	head := make([]byte, 256)
 	if f, err := os.Open(path); err == nil {
@@ -72,7 +78,7 @@ func checkProgram(name string) error {
 		// The carriage return of a file from Windows is part of the name.
 		interpreter, _, _ := strings.Cut(strings.TrimLeft(strings.ReplaceAll(rest, "\t", " "), " "), " ")
 		if _, err := exec.LookPath(interpreter); err != nil {
-			return fmt.Errorf("%s needs the interpreter %q, which does not exist", path, interpreter)
+			return fmt.Errorf("%s %w %q, which does not exist", path, errNoInterpreter, interpreter)
 		}
 	}
 	return nil

@@ -17,29 +17,33 @@ func TestCheckCommands(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o700))
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "plain"), nil, 0o600))
-	for line, want := range map[string]string{
-		"DIR/good|start":                   "",
-		"DIR/good|restart|status|stat":     "",
-		"env|A=b|DIR/good":                 "",
-		"sh|-c|touch DIR/ran && missing":   "",
-		"sh|-c|exit 0":                     "",
-		"sh|-c|exec DIR/good start":        "",
-		"DIR/missing":                      "not an executable program",
-		"DIR/plain":                        "not an executable program",
-		"DIR/good start":                   "not an executable program",
-		"DIR/windows":                      "needs the interpreter",
-		"DIR/orphan":                       "needs the interpreter",
-		"DIR/good|strat":                   "misspelling", //nolint:misspell // the typo under test
-		"DIR/good|docker|sart":             "misspelling",
-		"env|DIR/good|startt":              "misspelling",
-		"sh|-c|sytemctl start docker":      "not an executable program",
-		"sh|-c|touch DIR/ran; echo 'start": "rror",
-	} {
+	check := func(line string) error {
 		argv := strings.Split(strings.ReplaceAll(line, "DIR", dir), "|")
-		err := Commands{StopArgv: []string{"true"}, StartArgv: argv}.Check(t.Context())
-		if want == "" && err != nil || want != "" && (!errors.Is(err, ErrBadCommand) || !strings.Contains(err.Error(), want)) {
-			t.Errorf("%s: %v, want %q", line, err, want)
+		return Commands{StopArgv: []string{"true"}, StartArgv: argv}.Check(t.Context())
+	}
+	for line, want := range map[string]error{
+		"DIR/good|start":                 nil,
+		"DIR/good|restart|status|stat":   nil,
+		"env|A=b|DIR/good":               nil,
+		"sh|-c|touch DIR/ran && missing": nil,
+		"sh|-c|exit 0":                   nil,
+		"sh|-c|exec DIR/good start":      nil,
+		"DIR/missing":                    errNotExecutable,
+		"DIR/plain":                      errNotExecutable,
+		"DIR/good start":                 errNotExecutable,
+		"DIR/windows":                    errNoInterpreter,
+		"DIR/orphan":                     errNoInterpreter,
+		"DIR/good|strat":                 errMisspelled, //nolint:misspell // the typo under test
+		"DIR/good|docker|sart":           errMisspelled,
+		"env|DIR/good|startt":            errMisspelled,
+		"sh|-c|sytemctl start docker":    errNotExecutable,
+	} {
+		if err := check(line); !errors.Is(err, want) || want != nil && !errors.Is(err, ErrBadCommand) {
+			t.Errorf("%s: %v, want %v", line, err, want)
 		}
+	}
+	if err := check("sh|-c|touch DIR/ran; echo 'start"); !errors.Is(err, ErrBadCommand) || !strings.Contains(err.Error(), "rror") {
+		t.Errorf("got %v, want the shell's syntax error", err)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "ran")); err == nil {
 		t.Error("the check has run a command")

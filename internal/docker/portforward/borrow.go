@@ -9,6 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+var errNotIP = errors.New("not an IP address")
+
 // lifetime is how long the kernel keeps a borrowed address, and preferred how
 // long it may choose it for new connections, in seconds. A preferred time of 0
 // would mean forever.
@@ -26,7 +28,7 @@ func borrow(addr string) (release func() error, err error) {
 	}
 	ip := net.ParseIP(host)
 	if ip == nil {
-		return nil, fmt.Errorf("borrow address: %q is not an IP address", host)
+		return nil, fmt.Errorf("borrow address: %q is %w", host, errNotIP)
 	}
 	lo, err := netlink.LinkByName("lo")
 	if err != nil {

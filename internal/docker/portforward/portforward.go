@@ -14,6 +14,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
+var errNoDestination = errors.New("forward connections: no destination")
+
 const dialTimeout = 5 * time.Second
 
 // Run adds the addresses in from, each HOST:PORT, to this host and forwards
@@ -25,7 +27,7 @@ const dialTimeout = 5 * time.Second
 // Addresses that this host already has are not changed. Run needs root.
 func Run(ctx context.Context, from, to []string, done func() (bool, error)) (err error) {
 	if len(to) == 0 {
-		return errors.New("forward connections: no destination")
+		return errNoDestination
 	}
 	for _, addr := range from {
 		release, borrowErr := borrow(addr)

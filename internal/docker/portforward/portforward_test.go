@@ -168,20 +168,21 @@ func TestRunRefuses(t *testing.T) {
 	s := newServer(t)
 	for name, c := range map[string]struct {
 		from, to []string
-		want     string
+		want     error
+		text     string
 	}{
-		"no port":        {[]string{oldV4, "203.0.113.8"}, []string{s.addr()}, "missing port"},
-		"a name":         {[]string{oldV4, "manager:2377"}, []string{s.addr()}, `"manager" is not an IP address`},
-		"no such port":   {[]string{oldV4, "203.0.113.8:70000"}, []string{s.addr()}, "listen as 203.0.113.8:70000"},
-		"the same again": {[]string{oldV6, oldV4, oldV4}, []string{s.addr()}, "address already in use"},
-		"no destination": {[]string{oldV4}, nil, "no destination"},
+		"no port":        {[]string{oldV4, "203.0.113.8"}, []string{s.addr()}, nil, "missing port"},
+		"a name":         {[]string{oldV4, "manager:2377"}, []string{s.addr()}, errNotIP, `"manager"`},
+		"no such port":   {[]string{oldV4, "203.0.113.8:70000"}, []string{s.addr()}, nil, "listen as 203.0.113.8:70000"},
+		"the same again": {[]string{oldV6, oldV4, oldV4}, []string{s.addr()}, nil, "address already in use"},
+		"no destination": {[]string{oldV4}, nil, errNoDestination, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			err := Run(t.Context(), c.from, c.to, func() (bool, error) {
 				t.Error("it ran")
 				return true, nil
 			})
-			if err == nil || !strings.Contains(err.Error(), c.want) {
+			if err == nil || c.want != nil && !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.text) {
 				t.Errorf("got %v", err)
 			}
 			wantAbsent(t, oldV4)

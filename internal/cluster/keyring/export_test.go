@@ -1,0 +1,4 @@
+package keyring
+
+// ErrKeyUnchanged lets tests identify a rotation that had no effect.
+var ErrKeyUnchanged = errKeyUnchanged
