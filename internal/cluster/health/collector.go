@@ -241,6 +241,6 @@ func (c *Collector) findExpectedCluster(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if c.expected, err = c.host.ExpectedCluster(ctx, current); err != nil {
-		slog.Info("cannot tell whether the swarm was replaced", "err", err)
+		slog.Info("cannot determine whether the swarm was replaced", "err", err)
 	}
 }

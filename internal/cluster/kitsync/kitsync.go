@@ -118,7 +118,7 @@ func open(ctx context.Context, h *host.Host, o Options) (m *manager, err error) 
 		m.Cluster = swarmdir.ClusterID(os.DirFS(m.Dir))
 	}
 	if m.Cluster == "" {
-		return nil, errors.New("this host is in no swarm")
+		return nil, errors.New("this host is not in a swarm")
 	}
 	if host.ReadClusterRecord(h.Config.StateDir).HasOtherKit(m.Cluster, m.config.Anchor) {
 		return nil, nil

@@ -188,7 +188,7 @@ func readAnswer(ctx context.Context, resp *http.Response) (answer, error) {
 	}
 	ans, err := parseAnswer(data)
 	if err == nil && resp.StatusCode != http.StatusOK {
-		err = fmt.Errorf("it answers %s", resp.Status)
+		err = fmt.Errorf("unexpected HTTP status %s", resp.Status)
 	}
 	return ans, err
 }

@@ -126,11 +126,11 @@ func serviceResult(ctx context.Context, conn *dbus.Conn, name string) string {
 func serviceNumber(ctx context.Context, conn *dbus.Conn, name, of string) (int, error) {
 	p, err := conn.GetServicePropertyContext(ctx, name, of)
 	if err != nil {
-		return 0, fmt.Errorf("read how %s ended: %w", name, err)
+		return 0, fmt.Errorf("read the exit status of %s: %w", name, err)
 	}
 	n, ok := p.Value.Value().(int32)
 	if !ok {
-		return 0, fmt.Errorf("read how %s ended: %s is not a number", name, of)
+		return 0, fmt.Errorf("read the exit status of %s: %s is not a number", name, of)
 	}
 	return int(n), nil
 }

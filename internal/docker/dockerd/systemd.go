@@ -62,7 +62,7 @@ func (s *Systemd) Stop(ctx context.Context) error {
 		return fmt.Errorf("stop %s: %w", s.service(), err)
 	}
 	if err := s.stopDependents(ctx, conn, units); err != nil {
-		return fmt.Errorf("stop what needs %s: %w", s.service(), err)
+		return fmt.Errorf("stop the units that depend on %s: %w", s.service(), err)
 	}
 	if err := s.stopUnits(ctx, conn, units); err != nil {
 		return fmt.Errorf("stop %s: %w", s.service(), err)

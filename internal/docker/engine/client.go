@@ -71,7 +71,7 @@ type Client struct {
 func Connect(host string, opts Options) (*Client, error) {
 	host, err := completeHost(host)
 	if err != nil {
-		return nil, fmt.Errorf("connect to engine: %w", err)
+		return nil, fmt.Errorf("connect to dockerd: %w", err)
 	}
 	if opts.TLS == (TLS{}) && !opts.FromContext {
 		opts.TLS = environmentTLS()
@@ -79,7 +79,7 @@ func Connect(host string, opts Options) (*Client, error) {
 	u, err := url.Parse(host)
 	if err != nil {
 		// The parser's error would quote the URL, which may contain a password.
-		return nil, errors.New("connect to engine: malformed docker host URL")
+		return nil, errors.New("connect to dockerd: malformed docker host URL")
 	}
 	settings, err := transport(host, opts)
 	if err != nil {

@@ -13,9 +13,9 @@ import (
 // errors of the second block. A timeout wraps context.DeadlineExceeded.
 var (
 	// ErrUnavailable: nothing listens at the host, or it cannot be reached.
-	ErrUnavailable = errors.New("engine is not running")
+	ErrUnavailable = errors.New("dockerd is not running")
 	// ErrTooOld: dockerd's API is below 1.40.
-	ErrTooOld = errors.New("engine API below 1.40")
+	ErrTooOld = errors.New("the Docker API version is below 1.40")
 
 	// ErrNoLeader: the swarm has no quorum, or an election is under way.
 	ErrNoLeader = errors.New("swarm has no leader")

@@ -15,7 +15,7 @@ import (
 // An object's version is the leader's commit index at the time of the proposal (swarmkit
 // manager/state/raft/raft.go, GetVersion).
 func (c *Client) Mark(ctx context.Context, name string) (id string, index uint64, err error) {
-	err = c.call(ctx, "mark the log", callTimeout, func(ctx context.Context) error {
+	err = c.call(ctx, "create a write barrier", callTimeout, func(ctx context.Context) error {
 		if id, err = c.createMark(ctx, name); err != nil {
 			return err
 		}

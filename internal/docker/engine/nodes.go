@@ -154,7 +154,7 @@ func (c *Client) reachable(ctx context.Context, nodeID string) (ok bool, seen st
 		return false, err.Error()
 	}
 	if st.State != StateActive || !st.ControlAvailable {
-		return false, fmt.Sprintf("the engine asked is %s %s", st.State, st.Error)
+		return false, fmt.Sprintf("the queried node is %s %s", st.State, st.Error)
 	}
 	managers, err := c.Managers(ctx)
 	if err != nil {

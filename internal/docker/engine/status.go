@@ -47,7 +47,7 @@ type Status struct {
 
 // Status asks /info. A dockerd without a quorum may take 20 s to answer.
 func (c *Client) Status(ctx context.Context) (Status, error) {
-	info, err := query(ctx, c, "read engine status", c.api.Info, client.InfoOptions{})
+	info, err := query(ctx, c, "read dockerd status", c.api.Info, client.InfoOptions{})
 	if err != nil {
 		return Status{}, err
 	}
@@ -88,7 +88,7 @@ func (c *Client) WaitAPI(ctx context.Context) error {
 	ctx = context.WithValue(ctx, mayStart{}, true)
 	var last error
 	err := await.Done(ctx, func() (bool, error) {
-		seen := c.call(ctx, "ping engine", pingTimeout, func(ctx context.Context) error {
+		seen := c.call(ctx, "ping dockerd", pingTimeout, func(ctx context.Context) error {
 			_, err := c.api.Ping(ctx, client.PingOptions{})
 			return err
 		})
@@ -101,13 +101,13 @@ func (c *Client) WaitAPI(ctx context.Context) error {
 		return seen == nil, nil
 	})
 	if err != nil {
-		return fmt.Errorf("wait for engine: %w (last: %v)", err, last)
+		return fmt.Errorf("wait for dockerd: %w (last: %v)", err, last)
 	}
 	return nil
 }
 
 // EngineVersion returns the version of dockerd. Unlike Status, it does not wait for a leader.
 func (c *Client) EngineVersion(ctx context.Context) (version string, err error) {
-	r, err := query(ctx, c, "read engine version", c.api.ServerVersion, client.ServerVersionOptions{})
+	r, err := query(ctx, c, "read Docker Engine version", c.api.ServerVersion, client.ServerVersionOptions{})
 	return sanitize.Text(r.Version), err
 }

@@ -44,7 +44,7 @@ func (n *Node) kill() error {
 		return len(left) == 0, nil
 	})
 	if err != nil {
-		return fmt.Errorf("kill daemon of %s: %w", n.Name, err)
+		return fmt.Errorf("kill dockerd of %s: %w", n.Name, err)
 	}
 	return nil
 }
@@ -69,7 +69,7 @@ func (n *Node) stop(ctx context.Context, timeout time.Duration) error {
 		}
 	}
 	if ctx.Err() != nil {
-		return fmt.Errorf("stop daemon of %s: %w", n.Name, ctx.Err())
+		return fmt.Errorf("stop dockerd of %s: %w", n.Name, ctx.Err())
 	}
 	if len(n.daemons()) > 0 {
 		n.lab.reportf("%s: still running after %s, killed", n.Name, timeout)
@@ -141,7 +141,7 @@ func (n *Node) waitAPI(ctx context.Context, daemon process) error {
 		})
 	})
 	if err != nil {
-		return fmt.Errorf("start daemon of %s: %w", n.Name, err)
+		return fmt.Errorf("start dockerd of %s: %w", n.Name, err)
 	}
 	return nil
 }

@@ -83,7 +83,7 @@ func TestKilledUp(t *testing.T) {
 	t.Parallel()
 	labtest.Need(t)
 	exe := labtest.Build(t, tool)
-	for _, step := range []string{"connecting the hosts", "starting the engines", "importing the task image", "forming the swarm"} {
+	for _, step := range []string{"connecting the hosts", "starting dockerd", "importing the task image", "forming the swarm"} {
 		t.Run(step, func(t *testing.T) {
 			dir := labtest.Dir(t)
 			killUpAt(t, step, exe, "lab", "up", "--dir", dir, "--managers", "2")

@@ -103,7 +103,7 @@ func (l *Lab) build(ctx context.Context) error {
 		do   func(context.Context) error
 	}{
 		{"connecting the hosts", l.makeHosts},
-		{"starting the engines", func(ctx context.Context) error { return l.onAll(ctx, (*Node).start) }},
+		{"starting dockerd", func(ctx context.Context) error { return l.onAll(ctx, (*Node).start) }},
 		{"importing the task image", func(ctx context.Context) error { return l.onAll(ctx, (*Node).importImage) }},
 		{"forming the swarm", l.formSwarm},
 		{"saving the unlock key", l.saveUnlockKey},
