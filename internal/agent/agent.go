@@ -1,9 +1,9 @@
-// Package agent is the daemon of a manager: it schedules, watches, serves and
-// notifies.
+// Package agent is the daemon of a manager: it runs schedules, monitors the swarm, serves requests and
+// sends notifications.
 //
-// The agent stays small: work that needs memory or time, such as a backup, runs as a child
-// process of the same program. The agent holds only the last [health.Report], and saves what
-// must survive a restart in its state directory.
+// The agent stays small: work that needs memory or time, such as a backup, runs as a child process of
+// the same program. The agent keeps only the last [health.Report], and saves what must survive a
+// restart in its state directory.
 package agent
 
 import (
@@ -32,7 +32,7 @@ import (
 
 // Agent is the daemon of one host.
 type Agent struct {
-	current atomic.Pointer[host.Host] // a reload replaces it
+	current atomic.Pointer[host.Host] // replaced on reload
 	// initial is the configuration at the start, for the settings that only a restart changes.
 	initial    config.Config
 	configCopy string // see loadConfig; empty without a configuration file
@@ -85,7 +85,7 @@ func New(ctx context.Context, o host.Options, log *slog.Logger) (*Agent, error) 
 	return a, err
 }
 
-// Serve runs the agent until ctx ends or one of its parts fails, and waits for all of them. A
+// Serve runs the agent until ctx is done or one of its components fails, and waits for all of them. A
 // signal on reload makes it read the configuration again. Call Serve once.
 func (a *Agent) Serve(ctx context.Context, reload <-chan os.Signal) error {
 	a.reload = reload
@@ -172,7 +172,7 @@ func (a *Agent) config() *config.Config { return &a.host().Config }
 
 func (a *Agent) path(name string) string { return filepath.Join(a.initial.StateDir, name) }
 
-// name returns the node id, or the host name outside a swarm.
+// name returns the node ID, or the host name outside a swarm.
 func (a *Agent) name() string {
 	if id, err := a.identity.NodeID(); err == nil {
 		return id

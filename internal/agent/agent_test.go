@@ -20,7 +20,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// TestNoEngine: an agent whose engine is gone answers all the same, and says so.
+// An agent still serves requests while dockerd is unreachable, and reports the failure.
 func TestNoEngine(t *testing.T) {
 	r := newRig(t)
 	s := r.start()
@@ -41,7 +41,7 @@ func TestNoEngine(t *testing.T) {
 	}
 	r.stop()
 	if err := r.wait(); err != nil {
-		t.Errorf("it ended with %v", err)
+		t.Errorf("the agent returned %v", err)
 	}
 }
 
@@ -63,7 +63,7 @@ func (r *rig) get(path string) string {
 	return text.String()
 }
 
-// TestRun asks for runs by the socket.
+// TestRun requests runs through the socket.
 func TestRun(t *testing.T) {
 	r := newRig(t)
 	running := filepath.Join(r.dir, "running")
@@ -93,12 +93,12 @@ func TestRun(t *testing.T) {
 		t.Error(err)
 	}
 	<-long
-	r.wantFile("running", "the engine is up") // it had the time for that
-	r.wantRemembered("long", "interrupted")
+	r.wantFile("running", "the engine is up") // the child had time to clean up
+	r.wantSaved("long", "interrupted")
 }
 
-// wantRemembered wants a failure to be in the state that a restart reads.
-func (r *rig) wantRemembered(name, text string) {
+// wantSaved checks that a failure is in the state that the agent reads after a restart.
+func (r *rig) wantSaved(name, text string) {
 	r.Helper()
 	data, err := os.ReadFile(filepath.Join(r.dir, "state", "schedules.json"))
 	if err != nil || !strings.Contains(string(data), text) {
@@ -106,7 +106,7 @@ func (r *rig) wantRemembered(name, text string) {
 	}
 }
 
-// TestReload takes over a good configuration and refuses a bad one.
+// TestReload checks that a valid configuration is applied and an invalid one is rejected.
 func TestReload(t *testing.T) {
 	r := newRig(t)
 	r.cfg.Schedules = []config.Schedule{yearly("old", "agent")}
@@ -149,14 +149,14 @@ schedules:
 	r.reload <- syscall.SIGHUP
 	require.Until(r, "the new schedules are there", func() bool { return names() == "old new" })
 	if !strings.Contains(r.log.String(), "field=agent.listen") {
-		t.Errorf("it does not say what takes a restart:\n%s", r.log)
+		t.Errorf("the log does not name the field that needs a restart:\n%s", r.log)
 	}
 	if run, err := s.Run(t.Context(), "new"); err != nil || run.Exit != 6 {
 		t.Errorf("new: %+v, %v", run, err)
 	}
 }
 
-// TestInUse: two agents on one host do not share a socket.
+// Two agents on one host cannot share a socket.
 func TestInUse(t *testing.T) {
 	r := newRig(t)
 	r.start()
@@ -186,7 +186,7 @@ func TestNew(t *testing.T) {
 	}
 }
 
-// TestBackup asks as another manager would.
+// TestBackup requests a backup as another manager would.
 func TestBackup(t *testing.T) {
 	r := newRig(t)
 	s := r.start()

@@ -22,7 +22,7 @@ var _ rpc.Backend = (*Agent)(nil)
 
 var errNoLease = errors.New("a cold backup for another manager needs the lease of the swarm: use `swarmdr backup --all`")
 
-// lockWait is how long a requested backup waits for a local one. The lease lasts 5 minutes.
+// lockWait is how long a requested backup waits for a local backup. The lease lasts 5 minutes.
 const lockWait = 2 * time.Minute
 
 func (a *Agent) serverOptions() rpc.ServerOptions {
@@ -51,11 +51,11 @@ func (a *Agent) Report(context.Context) (health.Report, error) {
 	return *r, nil
 }
 
-// Backup implements rpc.Backend with `swarmdr backup`, which checks the services and
-// confirms the lease before it stops the engine.
+// Backup implements rpc.Backend with `swarmdr backup`, which checks the services and confirms the
+// lease before it stops dockerd.
 func (a *Agent) Backup(ctx context.Context, r rpc.BackupRequest, onStep func(rpc.Step)) (rpc.BackupResult, error) {
 	args := []string{"backup", "-v", "-o", "json", "--lock-wait", lockWait.String()}
-	if r.Mode != "cold" || !r.HotFallback { // which is the default of the command
+	if r.Mode != "cold" || !r.HotFallback { // the command defaults to cold with a hot fallback
 		args = append(args, "--mode", r.Mode)
 	}
 	if r.AllowDataMove {

@@ -23,13 +23,13 @@ import (
 const (
 	maxLocalAge = 400 * time.Millisecond
 	keyTimeout  = 10 * time.Second
-	// logReadInterval is the least time between two reads of the voters from the log.
+	// logReadInterval is the minimum time between two reads of the voters from the log.
 	logReadInterval = time.Minute
 	logReadTimeout  = 30 * time.Second
 )
 
-// checker gives a health.Monitor what an agent knows: the saved voters, the log on disk and
-// the other agents.
+// checker supplies a health.Monitor with the saved voters, the log on disk and the replies of the
+// other agents.
 type checker struct {
 	a       *Agent
 	monitor *health.Monitor
@@ -99,7 +99,7 @@ func (l *checker) neverRan(nodeID string) bool {
 		!slices.ContainsFunc(stored.Snapshots, func(s health.Snapshot) bool { return s.NodeID == nodeID })
 }
 
-// errDemoted means that the engine has discarded its log.
+// errDemoted means that dockerd has discarded its log.
 var errDemoted = errors.New("this node is no longer a manager")
 
 var errWorker = errors.New("this node is a worker")
@@ -153,8 +153,8 @@ func (l *checker) knownVoters(ctx context.Context) health.Members {
 	return health.Members{}
 }
 
-// refreshVoters reads the voters from the log, admits and saves them. If that fails, the
-// saved ones stay. A child reads, because the state may be hundreds of MB.
+// refreshVoters reads the voters from the log, admits their agents and saves the list. On failure it
+// keeps the saved voters. A child reads the log, because the state may be hundreds of MB.
 func (l *checker) refreshVoters(ctx context.Context) (health.Members, error) {
 	if l.readErr != nil && time.Since(l.readAt) < logReadInterval {
 		return health.Members{}, l.readErr
@@ -169,7 +169,7 @@ func (l *checker) refreshVoters(ctx context.Context) (health.Members, error) {
 		return health.Members{}, err
 	}
 	l.readIndex = local.Index
-	known.Self = cmp.Or(known.Self, local.NodeID) // empty if no key opens the log
+	known.Self = cmp.Or(known.Self, local.NodeID) // empty if no key decrypts the log
 	l.a.state.setMembersFromLog(known)
 	l.setRoster(known)
 	return known, nil

@@ -12,7 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-// ready is an agent that runs nothing by itself.
+// ready returns an agent whose background tasks are not running.
 func (r *rig) ready() *Agent {
 	r.Helper()
 	a := r.agent()
@@ -74,7 +74,7 @@ func TestVotersFromLog(t *testing.T) {
 }
 
 // The log is read again only after it has grown.
-func TestLogGoesOn(t *testing.T) {
+func TestLogIsRereadAfterItGrows(t *testing.T) {
 	r := newRig(t)
 	r.setAnswer(topicVoters, managers("n1", "n2"))
 	a := r.ready()

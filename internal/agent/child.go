@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// childGrace is how long a child may run after SIGTERM. It first starts an engine that it
-	// stopped, which takes up to 3 minutes.
+	// childGrace is how long a child may run after SIGTERM. A child that has stopped dockerd first
+	// restarts it, which takes up to 3 minutes.
 	childGrace = 4 * time.Minute
 	// maxKeptOutput is the number of bytes kept of each stream.
 	maxKeptOutput = 16 << 10
@@ -63,8 +63,8 @@ func childEnv(dockerHost, configFile string) []string {
 	return append(env, "DOCKER_HOST="+dockerHost)
 }
 
-// run runs a command and keeps up to maxOutput bytes of its output. If onStep is not nil, it
-// receives the command's progress. When ctx ends, the child gets SIGTERM.
+// run runs a command and keeps up to maxOutput bytes of its output. If onStep is not nil, it receives
+// the command's progress. When ctx is done, the child gets SIGTERM.
 func (p program) run(ctx context.Context, maxOutput int, onStep func(string), args ...string) childResult {
 	cmd := exec.CommandContext(ctx, p.path, args...)
 	cmd.Env = p.env
@@ -128,7 +128,7 @@ func exitCode(cmd *exec.Cmd, err error) int {
 	if code := cmd.ProcessState.ExitCode(); code != 0 || err == nil {
 		return code
 	}
-	return exitLost // it left its streams open
+	return exitLost // the child left its streams open
 }
 
 func failureReason(ctx context.Context, err error, message string) string {

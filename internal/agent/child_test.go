@@ -34,7 +34,7 @@ func TestChild(t *testing.T) {
 	}
 }
 
-// overdue is a context whose deadline passes when the test says so.
+// overdue is a context whose deadline expires under the test's control.
 type overdue struct{ context.Context }
 
 func (o overdue) Err() error {
@@ -44,7 +44,7 @@ func (o overdue) Err() error {
 	return nil
 }
 
-// TestChildTimeout: the child gets SIGTERM and ends by itself.
+// After the timeout, the child receives SIGTERM and exits by itself.
 func TestChildTimeout(t *testing.T) {
 	r := newRig(t)
 	ctx, pass := context.WithCancel(t.Context())

@@ -38,8 +38,8 @@ var (
 	ErrAutopilotIdle = errors.New("the local agent does not run the autopilot")
 )
 
-// ReadRecords returns the report of this host's agent, if it answers within the timeout, and
-// the last drill. It logs what it cannot read.
+// ReadRecords returns the report of this host's agent, if it answers within the timeout, and the last
+// drill. It logs read errors.
 func ReadRecords(ctx context.Context, cfg config.Config, timeout time.Duration) health.Records {
 	r := health.Records{Agent: recentReport(ctx, cfg.Agent.Socket, timeout)}
 	r.Drill, r.DrillErr = drill.Last(cfg.StateDir)

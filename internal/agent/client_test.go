@@ -59,8 +59,8 @@ func TestRecentReport(t *testing.T) {
 	}
 }
 
-// quorum waits for its agent and then for a check. A fifth of the 2 s that its help promises
-// must be left for the rest.
+// The quorum command waits for the agent and then for a check. A fifth of the 2 s stated in its help
+// must remain for its other work.
 func TestQuorumTimeouts(t *testing.T) {
 	const promised = 2 * time.Second
 	if waits := ReportTimeout + health.DefaultTimeout; waits > promised*4/5 {

@@ -74,8 +74,8 @@ func (a *Agent) checkRuns(ctx context.Context, schedules []config.Schedule, wron
 const (
 	// dirTimeout is how long to wait for a dockerd that is starting.
 	dirTimeout = 30 * time.Second
-	// heldDirTimeout applies while a recovery keeps dockerd stopped: nobody will start it, and
-	// the recovery is waiting for this agent.
+	// heldDirTimeout applies while a recovery keeps dockerd stopped: dockerd will not start, and the
+	// recovery is waiting for this agent.
 	heldDirTimeout = 2 * time.Second
 )
 

@@ -37,6 +37,6 @@ func TestStateFull(t *testing.T) {
 	require.NoError(t, os.Mkdir(filepath.Join(r.dir, "none"), 0o700))
 	a.state.setMembers(health.Members{Self: "n2"})
 	if _, err := os.Stat(a.state.path); err != nil {
-		t.Error("when there is room it is not saved:", err)
+		t.Error("the state is not saved once there is disk space:", err)
 	}
 }

@@ -18,10 +18,10 @@ import (
 var _ rpc.Holder = (*Agent)(nil)
 
 const (
-	// holdInterval is how long a held engine may run after a reboot.
+	// holdInterval is how long dockerd may run after a reboot while a recovery keeps it stopped.
 	holdInterval = 5 * time.Second
-	// evidenceTimeout bounds readPosition, engineTimeout its API call. Without a leader the engine
-	// takes 20 s to answer.
+	// evidenceTimeout bounds readPosition, and engineTimeout bounds its API call. Without a leader
+	// dockerd takes 20 s to answer.
 	evidenceTimeout = 8 * time.Second
 	engineTimeout   = 3 * time.Second
 	maxEvidenceAge  = time.Second
@@ -81,8 +81,8 @@ func (a *Agent) Release(ctx context.Context, r rpc.HoldRequest) (recovery.Positi
 	return a.readPosition(ctx)
 }
 
-// withOutage connects to dockerd again, because dockerd may have another API version than when
-// the agent started. The guard gets the configuration that the agent has accepted.
+// withOutage connects to dockerd again, because dockerd may have a different API version than when the
+// agent started. The guard gets the configuration that the agent has accepted.
 func (a *Agent) withOutage(do func(*dockerd.Outage) error) error {
 	cfg, options := *a.config(), a.host().Options()
 	cfg.Host = options.DockerHost // a change needs a restart of the agent
@@ -99,7 +99,8 @@ func (a *Agent) withOutage(do func(*dockerd.Outage) error) error {
 	return do(o)
 }
 
-// keepHeld stops a held engine that somebody started, and finishes an interrupted release.
+// keepHeld stops dockerd again if it was started while a recovery keeps it stopped. It also finishes
+// an interrupted release.
 func (a *Agent) keepHeld(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if err := a.enforceHold(ctx); err != nil && ctx.Err() == nil {

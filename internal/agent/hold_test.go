@@ -17,8 +17,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 )
 
-// fakeControl stands for the commands that stop and start dockerd. It is a fake so that they
-// can fail; internal/dev/e2e has real daemons.
+// fakeControl replaces the commands that stop and start dockerd. It is a fake so that they can fail;
+// internal/dev/e2e uses a real dockerd.
 type fakeControl struct{ *rig }
 
 const controlFailure = "systemd does not answer"
@@ -59,7 +59,7 @@ func TestRestartEngine(t *testing.T) {
 	c := r.withControl()
 	c.listen(http.StatusOK)
 	c.fail()
-	// The process id is in use, but by a process with another start time.
+	// The process ID is in use, but by a process with another start time.
 	record := fmt.Sprintf(`{"pid": %d, "start_time": 1, "since": "2026-01-01T00:00:00Z"}`, os.Getpid())
 	require.WriteFile(t, filepath.Join(r.cfg.StateDir, "engine-down.json"), record)
 	a := r.agent()
@@ -107,8 +107,8 @@ func TestHold(t *testing.T) {
 	}
 }
 
-// An agent that starts after a release was cut off goes on with it.
-func TestReleaseIsCutOff(t *testing.T) {
+// An agent resumes an interrupted release when it starts.
+func TestInterruptedRelease(t *testing.T) {
 	r := newRig(t)
 	c := r.withControl()
 	a := r.agent()
@@ -121,7 +121,7 @@ func TestReleaseIsCutOff(t *testing.T) {
 	}
 	c.repair()
 	r.start()
-	require.Until(r, "the engine is started", func() bool { return r.calls("start") > 1 && r.calls("stop") == 1 })
+	require.Until(r, "dockerd is started", func() bool { return r.calls("start") > 1 && r.calls("stop") == 1 })
 }
 
 func TestEvidence(t *testing.T) {
@@ -137,7 +137,7 @@ func TestEvidence(t *testing.T) {
 	}
 }
 
-// An agent that starts while its engine is held keeps it stopped.
+// An agent that starts while a recovery keeps dockerd stopped enforces the stop.
 func TestKeepHeld(t *testing.T) {
 	r := newRig(t)
 	c := r.withControl()
@@ -152,7 +152,7 @@ func TestKeepHeld(t *testing.T) {
 	})
 }
 
-// Neither a hold nor the autopilot stops a dockerd that would not start again.
+// Neither a Hold request nor the autopilot stops a dockerd that would not start again.
 func TestStopIsRefused(t *testing.T) {
 	r := newRig(t)
 	c := r.withControl()

@@ -26,8 +26,9 @@ const (
 	claimInterval = 5 * time.Second
 )
 
-// concurrencyGroup returns the group of a command. Two commands of one group never run at the
-// same time. One group stops the engine or locks this manager, and the others may take hours.
+// concurrencyGroup returns the group of a command. Two commands of one group never run at the same
+// time. Commands of the group "manager" stop dockerd or lock this manager, and the other commands may
+// take hours.
 func concurrencyGroup(run []string) string {
 	if slices.Contains([]string{"backup", "drill"}, run[0]) {
 		return "manager"
@@ -215,7 +216,7 @@ func (a *Agent) lastDrill() *health.Drill {
 	return health.LastDrill(left, result)
 }
 
-// recordDrill records a drill that left no report, such as a killed one.
+// recordDrill records a drill that left no report, such as a drill that was killed.
 func (a *Agent) recordDrill(begin time.Time, e childResult) {
 	left, err := drill.Last(a.config().StateDir)
 	if err == nil && left != nil && left.At.After(begin) {

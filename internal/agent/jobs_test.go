@@ -21,7 +21,7 @@ func TestWaitingForOwn(t *testing.T) {
 	w.deliver("hot", schedule.Run{Slot: time.Now().Round(0), Manual: true, Exit: 3})
 	w.deliver("hot", schedule.Run{Slot: time.Now().Round(0), Manual: true, Exit: 4})
 	if run := <-ended; run.Exit != 3 {
-		t.Errorf("it was told of run %d", run.Exit)
+		t.Errorf("the waiter received run %d", run.Exit)
 	}
 }
 
@@ -35,7 +35,7 @@ func TestWarningsOfAScheduleAreLogged(t *testing.T) {
 	}
 }
 
-// The shipped schedules have a timeout, and a long verification does not delay a backup.
+// The built-in schedules have a timeout, and a long verification does not delay a backup.
 func TestSchedulesOf(t *testing.T) {
 	cfg, err := config.Parse("config.yaml", []byte(schedules.Of(schedules.Names()...)))
 	require.NoError(t, err)

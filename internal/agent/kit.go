@@ -24,7 +24,7 @@ const (
 	inspectTimeout = 3 * time.Second
 )
 
-// unlockKey first saves a rotated key if follow_unlock_key is set. So no check, peer or shipper
+// unlockKey first saves a rotated key if follow_unlock_key is set, so that no check, peer or shipper
 // ever sees the old key fail.
 func (a *Agent) unlockKey(ctx context.Context) (unlock.Key, error) {
 	h := a.host()
@@ -94,7 +94,7 @@ func (a *Agent) kitIsIncomplete() bool {
 	return a.config().Kit.Anchor != "" && !a.kitHealth().IsComplete(key)
 }
 
-// afterJob looks at the stores again, which the job may have changed.
+// afterJob rereads the stores, because the job may have changed them.
 func (a *Agent) afterJob() {
 	a.store.wake()
 	if a.kitIsIncomplete() {

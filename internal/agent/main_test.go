@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-var streams terminal.Streams // of a child
+var streams terminal.Streams // used when this binary runs as a child
 
 func childMain(args []string) int {
 	streams.OpenErrorFile()
@@ -57,7 +57,7 @@ func childMain(args []string) int {
 	case "backup":
 		return childBackup(args[1:])
 	case "env":
-		// It shows what its own children inherit.
+		// Print the environment and descriptors that a grandchild inherits.
 		out, _ := exec.Command("sh", "-c", "env; ls -l /proc/self/fd/").Output()
 		fmt.Print(string(out))
 	case "fail":
@@ -87,7 +87,7 @@ func childAnswer(topic string) int {
 		note.Close()
 	}
 	if os.Getenv(fakeEnv+"SLOW") != "" {
-		time.Sleep(time.Hour) // SIGTERM ends it
+		time.Sleep(time.Hour) // until SIGTERM
 	}
 	data, err := os.ReadFile(filepath.Join(dir, topic))
 	switch {
@@ -135,7 +135,7 @@ func childEvidence(args []string) int {
 	return 0
 }
 
-// childWait says that it runs, and ends orderly when it is told to.
+// childWait signals that it is running, and exits cleanly on SIGTERM.
 func childWait(file string) int {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGTERM)
@@ -151,7 +151,7 @@ func childWait(file string) int {
 	return 130
 }
 
-// rig is an agent without an engine.
+// rig is an agent without dockerd.
 type rig struct {
 	*testing.T
 	cfg     config.Config
@@ -191,7 +191,7 @@ func (r *rig) writeConfig(text string) {
 	require.WriteFile(r.T, r.options.ConfigFile, fmt.Sprintf("state_dir: %s\nswarm_dir: %s\n%s", r.cfg.StateDir, r.cfg.SwarmDir, text))
 }
 
-// yearly is a schedule that runs when it is asked to.
+// yearly returns a schedule that, during a test, runs only on request.
 func yearly(name string, run ...string) config.Schedule {
 	return config.Schedule{Name: name, Cron: "@yearly", Run: run, Timeout: config.Duration(time.Hour)}
 }
@@ -218,7 +218,7 @@ func (r *rig) start() *rpc.Socket {
 	return s
 }
 
-// wait returns how the agent ended.
+// wait returns the agent's result once it has exited.
 func (r *rig) wait() error {
 	r.Helper()
 	select {
@@ -226,7 +226,7 @@ func (r *rig) wait() error {
 		r.ended <- err
 		return err
 	case <-time.After(time.Minute):
-		r.Fatal("the agent does not end")
+		r.Fatal("the agent does not exit")
 		return errors.New("unreachable")
 	}
 }

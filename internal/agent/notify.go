@@ -45,7 +45,7 @@ func (t *notifier) update(r *health.Report) {
 	}
 }
 
-// failing says whom notifications do not reach, and why.
+// failing lists the destinations that notifications do not reach, with the reasons.
 func (t *notifier) failing() []string {
 	t.mu.Lock()
 	n, unread := t.current, t.unread

@@ -14,13 +14,13 @@ import (
 const (
 	storeInterval   = 5 * time.Minute
 	changesInterval = 10 * time.Minute
-	// recheckInterval lets a finding about a timeline end soon after a recovery or a backup.
+	// recheckInterval lets a finding about a timeline clear soon after a recovery or a backup.
 	recheckInterval = time.Minute
 	// maxAnswer limits the output of a child, in bytes.
 	maxAnswer      = 1 << 20
 	observeTimeout = 5 * time.Minute
-	// After each child, an observer pauses for idleFactor times the child's processor time.
-	// Both observers together then use 0.1 % of a core.
+	// After each child, an observer pauses for idleFactor times the child's CPU time. Both observers
+	// together then use 0.1 % of a core.
 	idleFactor  = 2000
 	maxInterval = 6 * time.Hour
 )
@@ -47,7 +47,7 @@ func (o Observed) mergeOlder(old Observed) Observed {
 	return o
 }
 
-// observation may hold old data if err is set.
+// observation may contain stale data if err is set.
 type observation struct {
 	Observed
 	err error
@@ -65,8 +65,8 @@ type observer struct {
 	a           *Agent
 	minInterval time.Duration
 	maxInterval time.Duration
-	// isOff says that there is nothing to observe, and isUrgent that something must be seen to
-	// change within recheckInterval. Both may be nil.
+	// isOff reports that there is nothing to observe. isUrgent reports that a change must be detected
+	// within recheckInterval. Both may be nil.
 	isOff, isUrgent func() bool
 	topic           string
 	timeout         time.Duration
@@ -109,7 +109,7 @@ func (o *observer) run(ctx context.Context) error {
 	return nil
 }
 
-// interval returns the pause after a child that used this much processor time.
+// interval returns the pause after a child that used this much CPU time.
 func (o *observer) interval(cpu time.Duration) time.Duration {
 	if o.last().err != nil {
 		return o.minInterval
@@ -124,7 +124,7 @@ func (o *observer) interval(cpu time.Duration) time.Duration {
 	return max(least, min(idleFactor*cpu, o.maxInterval))
 }
 
-// refresh returns the child's processor time. After a failure it keeps the old data.
+// refresh returns the child's CPU time. After a failure it keeps the old data.
 func (o *observer) refresh(ctx context.Context) time.Duration {
 	if o.isOff != nil && o.isOff() || o.a.isPlainWorker() {
 		o.latest.Store(nil)

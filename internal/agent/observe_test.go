@@ -9,7 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 )
 
-// While a store fails, its last listing stays, so that an old backup still counts as old.
+// While a store fails, its last listing is kept, so that an old backup still counts as old.
 func TestStoreFails(t *testing.T) {
 	r := newRig(t)
 	a := r.ready()

@@ -23,8 +23,8 @@ const (
 	topicChanges = "changes" // the latest changes in the log
 	topicRoots   = "roots"   // the CA certificates in the log
 	topicVoters  = "voters"  // the voters in the log
-	topicKit     = "kit"     // it updates the records of the recovery kit, and reports them
-	topicRestart = "restart" // no question: it restarts a dockerd without overlay networks
+	topicKit     = "kit"     // updates and reports the records of the recovery kit
+	topicRestart = "restart" // not a query: restarts a dockerd without overlay networks
 	// TopicRuns asks for the problems in the command lines of schedules. The command line
 	// interface answers it, not Query.
 	TopicRuns = "runs"
@@ -46,13 +46,13 @@ type Observed struct {
 	Members  savedMembers     `json:"members,omitzero"`
 	Problems []config.Problem `json:"problems,omitempty"`
 	Kit      *quorum.Kit      `json:"kit,omitempty"`
-	// Drill is the last one in the records of the kit.
+	// Drill is the last drill in the records of the kit.
 	Drill *health.Drill `json:"drill,omitempty"`
-	// Error says why the query failed.
+	// Error explains why the query failed.
 	Error string `json:"error,omitempty"`
 }
 
-// query runs `swarmdr agent query`, and returns its answer and its processor time.
+// query runs `swarmdr agent query`, and returns its output and its CPU time.
 func (p program) query(ctx context.Context, timeout time.Duration, args ...string) (Observed, time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

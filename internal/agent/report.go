@@ -27,7 +27,8 @@ func (w *watcher) report() *health.Report {
 	return r
 }
 
-// drill returns the latest drill of any manager, or with the kit: one host may drill for all.
+// drill returns the latest drill, whether it ran on any manager or with the kit: one host may run the
+// drills for the whole swarm.
 func (w *watcher) drill() *health.Drill {
 	drills := []*health.Drill{w.a.kit.last().Drill, w.a.lastDrill()}
 	for _, m := range w.result.Quorum.Managers {

@@ -18,8 +18,8 @@ func (a *Agent) isRetired() bool {
 }
 
 // idleWhileRetired waits until the retirement is undone. Meanwhile the agent listens on no port and
-// runs no schedule. It does not exit, because its unit would start it again. If ctx ends
-// first, it returns dockerd.ErrRetired.
+// runs no schedule. It does not exit, because its unit would start it again. If ctx is done first, it
+// returns dockerd.ErrRetired.
 func (a *Agent) idleWhileRetired(ctx context.Context) error {
 	if !a.isRetired() {
 		return nil
@@ -36,7 +36,7 @@ func (a *Agent) idleWhileRetired(ctx context.Context) error {
 	return nil
 }
 
-// stopWhenRetired ends Serve.
+// stopWhenRetired makes Serve return once this manager is being retired.
 func (a *Agent) stopWhenRetired(ctx context.Context) error {
 	if err := await.Until(ctx, retiredInterval, func() (bool, error) { return a.isRetired(), nil }); err != nil {
 		return ctx.Err()

@@ -12,17 +12,17 @@ import (
 
 const (
 	rootsInterval = 15 * time.Second
-	// rootsReadInterval is the least time between two reads of the log.
+	// rootsReadInterval is the minimum time between two reads of the log.
 	rootsReadInterval = time.Minute
 	rootsTimeout      = 5 * time.Second
 )
 
-// roots tracks the swarm's CA certificates; a node's own files may lag behind a rotation.
-// The API shows the current one, the log also the next.
+// roots tracks the swarm's CA certificates; a node's own files may lag behind a rotation. The API
+// shows the current certificate, and the log also has the next.
 type roots struct {
 	a       *Agent
 	known   atomic.Pointer[[]*x509.Certificate]
-	readAt  time.Time // of the log
+	readAt  time.Time // when the log was last read
 	settled bool      // the log was read, and cannot change without a leader
 }
 

@@ -57,8 +57,8 @@ func (a *Agent) learnSigner(nodeID, signer string) error {
 	return err
 }
 
-// syncSigners exchanges signers once with each manager. That covers those that were down
-// during a setup, or were set up at the same time.
+// syncSigners exchanges signers once with each manager. This covers the managers that were down during
+// a setup, or were set up at the same time.
 func (a *Agent) syncSigners(ctx context.Context) error {
 	done := map[string]bool{}
 	for {
@@ -87,6 +87,6 @@ func (a *Agent) exchangeWith(ctx context.Context, voter rpc.Peer) error {
 
 // agentOfVoter replaces the raft port in an entry of the roster with the agent port.
 func (a *Agent) agentOfVoter(voter rpc.Peer) rpc.Peer {
-	_, port, _ := net.SplitHostPort(a.initial.Agent.Listen) // empty: the usual one
+	_, port, _ := net.SplitHostPort(a.initial.Agent.Listen) // empty means the default port
 	return rpc.PeersOf([]rpc.Member{{NodeID: voter.NodeID, Hostname: voter.Hostname, Addr: voter.Addr}}, port)[0]
 }

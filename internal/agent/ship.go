@@ -27,20 +27,20 @@ import (
 var _ rpc.Shipper = (*Agent)(nil)
 
 const (
-	// shippingRetryInterval is the pause before stores or keys that did not open are tried again.
+	// shippingRetryInterval is the delay before a retry if the stores or keys could not be opened.
 	shippingRetryInterval = 10 * time.Second
 	// rosterTimeout is how long shipping waits for the first check to find the other managers.
 	rosterTimeout = 2 * time.Second
 )
 
-// shipping runs the shipper of the current configuration. It is part of the agent's
-// process: it holds a few MiB of the log at most.
+// shipping runs the shipper of the current configuration. It is part of the agent's process: it
+// buffers a few MiB of the log at most.
 type shipping struct {
 	changed chan struct{}
 	status  atomic.Pointer[func() rpc.ShippingStatus] // nil while shipping is off
 }
 
-// reload restarts the shipper if a setting changed that it uses.
+// reload restarts the shipper if one of its settings has changed.
 func (s *shipping) reload(before, after *config.Config) {
 	used := func(c *config.Config) []any {
 		return []any{c.Shipping.Every, c.Stores, c.Spool, c.Recipients, c.TrustedSigners, c.UnlockKeyFile, c.UnlockKeyCommand}
@@ -91,12 +91,12 @@ func (a *Agent) shipWith(ctx context.Context, h *host.Host) {
 	a.shipping.status.Store(new(s.Status))
 	soon, cancel := context.WithTimeout(ctx, rosterTimeout)
 	defer cancel()
-	// If the time runs out, two managers ship for a while.
+	// After a timeout, two managers ship for a while.
 	_ = await.Done(soon, func() (bool, error) { return len(a.roster.Peers()) > 0, nil })
 	s.Run(ctx)
 }
 
-// failedShipping names no URL: one that does not open may hold a password.
+// failedShipping omits the URLs, because a URL that cannot be opened may contain a password.
 func failedShipping(c *config.Config, err error, since time.Time) func() rpc.ShippingStatus {
 	return func() rpc.ShippingStatus {
 		all := rpc.ShippingStore{URL: "all stores", Unshipped: time.Since(since), Error: err.Error()}
@@ -199,9 +199,9 @@ func (p program) hotSnapshot(ctx context.Context, barrier bool, flags ...string)
 	return cmp.Or(result.Timeline.ID, snapshot.InitialTimeline), stored, err
 }
 
-// ShipAlone ships until ctx ends, with no other part of an agent and without peers. It
-// sets Leader and Snapshot of the options; `swarmdr backup` gets backupFlags. It returns
-// what keeps it from starting, or what was failing at the end.
+// ShipAlone ships until ctx is done, with no other part of an agent and without peers. It sets Leader
+// and Snapshot of the options; `swarmdr backup` gets backupFlags. It returns the error that prevented
+// the start, or any failure that persisted at shutdown.
 func ShipAlone(ctx context.Context, h *host.Host, o ship.Options, backupFlags []string) error {
 	self, err := ownProgram()
 	if err != nil {

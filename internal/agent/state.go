@@ -12,8 +12,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
-// state survives a restart in a JSON file: without a quorum the API does not list the
-// voters.
+// state is saved in a JSON file across restarts, because the API does not list the voters without a
+// quorum.
 type state struct {
 	path string
 	log  *slog.Logger

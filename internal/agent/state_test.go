@@ -38,7 +38,7 @@ func TestState(t *testing.T) {
 	}
 }
 
-// TestStateWrites: what stays the same is not written again.
+// An unchanged state is not written again.
 func TestStateWrites(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "agent.json")
 	m := loadState(path, slog.New(slog.DiscardHandler))

@@ -13,7 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-// TestSystemd speaks to a real datagram socket, as systemd has it.
+// TestSystemd uses a real datagram socket, as systemd does.
 func TestSystemd(t *testing.T) {
 	dir, err := os.MkdirTemp("", "sd-")
 	require.NoError(t, err)

@@ -27,10 +27,10 @@ const (
 	votersTimeout = 3 * time.Second
 )
 
-// unlockAtStart unlocks this manager whenever its engine has started locked.
+// unlockAtStart unlocks this manager whenever its dockerd has started locked.
 //
-// An engine that is unlocked and finds no leader hangs: it neither leaves the swarm nor
-// obeys SIGTERM. So a manager that has no majority, or was replaced, stays locked.
+// A dockerd that is unlocked and finds no leader hangs: it neither leaves the swarm nor exits on
+// SIGTERM. So a manager that has no majority, or was replaced, stays locked.
 func (a *Agent) unlockAtStart(ctx context.Context) error {
 	logged := ""
 	for await.Sleep(ctx, unlockInterval) == nil {
@@ -48,7 +48,7 @@ func (a *Agent) unlockAtStart(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// needsUnlock sends no request while the last report says that all is well.
+// needsUnlock sends no request while the last report shows no problem.
 func (a *Agent) needsUnlock(ctx context.Context) bool {
 	r := a.Newest()
 	if !a.config().UnlockAtStart || r == nil || !r.Local.Autolock || r.Local.State == string(engine.StateActive) {
@@ -136,7 +136,7 @@ func (a *Agent) UnlockVote(ctx context.Context, caller string) rpc.UnlockVote {
 // ballot holds another voter's reply and state.
 type ballot struct {
 	name    string
-	vote    rpc.UnlockVote // empty if its agent gave none
+	vote    rpc.UnlockVote // empty if its agent did not vote
 	foreign bool           // its agent refuses this manager, or belongs to another node
 	running bool           // an unlocked manager answers at its raft port
 }
@@ -160,9 +160,9 @@ func (a *Agent) collectBallots(ctx context.Context) []ballot {
 	return ballots
 }
 
-// checkBallots returns nil if this manager would find a leader once unlocked. Unless a
-// leader confirms that, any doubt means waiting: a majority of old managers must not
-// start a second swarm beside a recovered one.
+// checkBallots returns nil if this manager would find a leader once unlocked. Unless a leader confirms
+// that, the manager waits if any reply is inconclusive: a majority of old managers must not start a
+// second swarm beside a recovered one.
 func checkBallots(others []ballot) error {
 	var doubt error
 	ready, member := 1, false

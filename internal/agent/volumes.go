@@ -18,7 +18,7 @@ const resumeInterval = 5 * time.Second
 
 // TrustsWithVolumes implements rpc.Volumes. It accepts the managers that dockerd knows.
 func (a *Agent) TrustsWithVolumes(nodeID string) bool {
-	remotes, _ := recovery.ReadRemotes(a.dir) // without the file it knows none
+	remotes, _ := recovery.ReadRemotes(a.dir) // a missing file means no known managers
 	return slices.ContainsFunc(remotes, func(r recovery.Remote) bool { return r.NodeID == nodeID })
 }
 

@@ -24,10 +24,10 @@ type watcher struct {
 	sd      *systemd
 
 	result    health.Result
-	at        time.Time // of the last check
-	failure   error     // of the last check
+	at        time.Time // time of the last check
+	failure   error     // error of the last check
 	kitInputs string    // see noteKitInputs
-	textfile  string    // the last one written
+	textfile  string    // the last file written
 }
 
 func newWatcher(a *Agent) *watcher {
@@ -54,10 +54,10 @@ func (w *watcher) run(ctx context.Context) error {
 	return nil
 }
 
-// startupChecks is the number of checks that count as the start.
+// startupChecks is the number of checks that count as startup.
 const startupChecks = 1
 
-// shrinkHeap frees the garbage of the start, and makes the collector keep the heap small.
+// shrinkHeap frees the garbage from startup, and makes the collector keep the heap small.
 func shrinkHeap() {
 	debug.SetGCPercent(50)
 	debug.FreeOSMemory()
@@ -172,7 +172,8 @@ func (w *watcher) publish() {
 	}
 }
 
-// moveTextfile removes the file of an earlier configuration, which node_exporter would go on serving.
+// moveTextfile removes the file of an earlier configuration, which node_exporter would continue to
+// serve.
 func (w *watcher) moveTextfile(path string) {
 	if w.textfile != "" && w.textfile != path {
 		if err := os.Remove(w.textfile); err != nil && !errors.Is(err, fs.ErrNotExist) {

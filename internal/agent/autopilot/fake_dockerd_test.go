@@ -27,8 +27,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// fakeDockerd is the dockerd below a real Spare, with real swarm and state directories. It is
-// a fake because a real one cannot be made to hang or fail at a chosen call.
+// fakeDockerd is the dockerd behind a real Spare, with real swarm and state directories. It is a fake
+// because a real one cannot be made to hang or fail at a chosen call.
 //
 // It is not safe for concurrent use: change it only while the Spare does not run.
 type fakeDockerd struct {
@@ -56,7 +56,7 @@ func newDockerd(t *testing.T) *fakeDockerd {
 	return d
 }
 
-// startAgent replaces the Spare by a new one, which knows only what is on disk.
+// startAgent replaces the Spare with a new instance, which has only the state on disk.
 func (d *fakeDockerd) startAgent() {
 	d.spare = NewSpare(SpareOptions{
 		Config: func() *config.Config { return &d.config }, Dir: d.dir, Engine: d, Restart: d.restart,
@@ -81,7 +81,8 @@ func newReplacedManager(t *testing.T) (*fakeDockerd, membership.Request) {
 	return newManagerWithLog(t, nil)
 }
 
-// newManagerWithLog is newReplacedManager with the further entries that write makes, unless it is nil.
+// newManagerWithLog is like newReplacedManager, but calls write, if it is not nil, to append further
+// entries.
 func newManagerWithLog(t *testing.T, write func(s *swarmgen.Swarm, m2 api.RaftMember)) (*fakeDockerd, membership.Request) {
 	d := newDockerd(t)
 	s := swarmgen.New(t, d.dir, swarmgen.Options{Autolock: true})

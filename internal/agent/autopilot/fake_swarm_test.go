@@ -33,20 +33,20 @@ const (
 
 var errInjected = errors.New("injected fault")
 
-// fakeSwarm is a swarm in memory, with a real Pilot on every host. It is a fake because real
-// engines need minutes for a replacement, and cannot be made to fail at a chosen call.
+// fakeSwarm is a swarm in memory, with a real Pilot on every host. It is a fake because a real swarm
+// needs minutes for a replacement, and cannot be made to fail at a chosen call.
 //
-// Its fields may be set before start. Afterwards, change them through its methods, and read
-// them after wait. fakeView is how a Pilot sees it.
+// Its fields may be set before start. Afterwards, change them through its methods, and read them after
+// wait. fakeView is how a Pilot sees it.
 type fakeSwarm struct {
 	t        *testing.T
 	mu       sync.Mutex
 	hosts    []*fakeHost
 	leader   *fakeHost
 	configs  map[string]lease.Object
-	index    uint64         // of the raft log
+	index    uint64         // index of the raft log
 	key      unlock.Key     // zero without autolock
-	rotating bool           // the CA
+	rotating bool           // a CA rotation is in progress
 	cluster  engine.Cluster // its ID, version and labels
 	// services has services and tasks, which no scheduler moves.
 	services workload.Swarm
@@ -54,7 +54,7 @@ type fakeSwarm struct {
 	// changes lists the changes of nodes and hosts in order, such as "demote m3".
 	changes []string
 
-	// The rest is for the simulation. cut has the directed links that are down.
+	// The remaining fields are for the simulation. cut has the directed links that are down.
 	cut map[[2]*fakeHost]bool
 	// downDelay is how long a node stays ready after its last heartbeat.
 	electionTime, downDelay time.Duration
@@ -81,9 +81,9 @@ type fakeHost struct {
 	key       unlock.Key
 	joinAddr  string
 	port      membership.PortCheck
-	portAt    time.Time // of that check
-	nonce     string    // that its open manager port expects
-	// invitation is the last one that its agent received.
+	portAt    time.Time // time of the port check
+	nonce     string    // expected on its open manager port
+	// invitation is the last invitation that its agent received.
 	invitation *membership.Invitation
 
 	firewalled  bool // the leader cannot reach its manager port
@@ -93,12 +93,13 @@ type fakeHost struct {
 	heartbeat   time.Time
 	advertised  string // a closed address that it advertises
 	joinStuck   bool   // it accepts an invitation, but does not join
-	// promoted is what follows its promotion, with the swarm locked. By default it gets a vote.
+	// promoted runs after the host's promotion, with the swarm locked. By default the host becomes a
+	// voter.
 	promoted func()
 }
 
-// swarmTest runs test in virtual time. Hosts whose names begin with m are managers, and the
-// others are spares. The first host leads. Every agent acts, and wants three managers.
+// swarmTest runs test in virtual time. Hosts whose names begin with m are managers, and the others are
+// spares. The first host is the leader. Every agent is in act mode, with a target of three managers.
 func swarmTest(t *testing.T, names string, test func(*testing.T, *fakeSwarm)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeSwarm(t)
@@ -148,14 +149,14 @@ func (s *fakeSwarm) start() {
 	var wg sync.WaitGroup
 	s.t.Cleanup(wg.Wait)
 	for _, h := range s.hosts {
-		wg.Go(func() { _ = h.pilot.Run(s.t.Context()) }) // it returns only nil
+		wg.Go(func() { _ = h.pilot.Run(s.t.Context()) }) // always returns nil
 	}
 	s.wait(10 * time.Second)
 }
 
 func (s *fakeSwarm) wait(d time.Duration) {
-	// Virtual time orders nothing for the race detector. The lock orders what the test has read
-	// and written before what the pilots do next.
+	// Virtual time creates no happens-before edges for the race detector. The lock orders the test's
+	// reads and writes before the pilots' next accesses.
 	s.mu.Lock()
 	s.mu.Unlock() //nolint:staticcheck // see above
 	time.Sleep(d)
@@ -193,7 +194,7 @@ func (s *fakeSwarm) dials(from, to *fakeHost) bool {
 	return from != nil && to != nil && !from.down && !to.down && !s.cut[[2]*fakeHost{from, to}]
 }
 
-// linked reports whether two hosts can dial each other, as raft needs it.
+// linked reports whether two hosts can dial each other, as raft requires.
 func (s *fakeSwarm) linked(a, b *fakeHost) bool { return s.dials(a, b) && s.dials(b, a) }
 
 func (s *fakeSwarm) canLead(h *fakeHost) bool {
@@ -232,15 +233,15 @@ func (s *fakeSwarm) names(match func(*fakeHost) bool) (names []string) {
 
 func (s *fakeSwarm) voters() []string { return s.names(func(h *fakeHost) bool { return h.voter }) }
 
-// on runs hook before each call of that name, with the swarm unlocked. An error of hook fails
-// the call. A nil hook removes the previous one. fakeView names the calls.
+// on runs hook before each call of that name, with the swarm unlocked. An error from hook fails the
+// call. A nil hook removes the previous one. fakeView names the calls.
 func (s *fakeSwarm) on(call string, hook func() error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.hooks[call] = hook
 }
 
-// once is on for the next call only.
+// once is like on, but applies only to the next call.
 func (s *fakeSwarm) once(call string, hook func() error) {
 	s.on(call, func() error {
 		s.on(call, nil)
@@ -250,7 +251,7 @@ func (s *fakeSwarm) once(call string, hook func() error) {
 
 func fail() error { return errInjected }
 
-// record notes a change that the pilot of a host has made, and checks what holds for all of them.
+// record notes a change that the pilot of a host has made, and checks the invariants of all changes.
 func (s *fakeSwarm) record(by *fakeHost, verb string, target *fakeHost) {
 	change := verb + " " + target.name
 	s.changes = append(s.changes, change)
@@ -282,7 +283,7 @@ func (s *fakeSwarm) holder() lease.Holder { return lease.ParseHolder(s.configs[l
 // store returns the swarm as the command line on a host sees it.
 func (s *fakeSwarm) store(name string) JournalStore { return fakeView{s, s.host(name)} }
 
-// setPause is `swarmdr autopilot pause 1h`.
+// setPause acts like `swarmdr autopilot pause 1h`.
 func (s *fakeSwarm) setPause() error {
 	return UpdateJournal(context.Background(), s.store("m2"), func(j *membership.Journal) error {
 		j.Pause = &membership.Pause{Until: time.Now().Add(time.Hour).UTC(), By: "m2"}

@@ -23,7 +23,7 @@ import (
 
 const (
 	workerToken = "SWMTKN-1-worker"
-	// maxIndex ends a loop of steps, during which virtual time would stand still.
+	// maxIndex breaks an endless loop of steps, during which virtual time would stand still.
 	maxIndex = 2000
 )
 
@@ -164,7 +164,7 @@ func (v fakeView) Workloads(ctx context.Context) (w workload.Swarm, err error) {
 func (v fakeView) UpdateNode(ctx context.Context, id string, change func(*swarm.NodeSpec)) error {
 	return v.callNode(ctx, "update", id, func(h *fakeHost) error {
 		before, verb := h.spec.Role, "label"
-		h.spec.Labels = maps.Clone(h.spec.Labels) // earlier answers share the old map
+		h.spec.Labels = maps.Clone(h.spec.Labels) // earlier responses share the old map
 		switch change(&h.spec); h.spec.Role {
 		case before:
 		case swarm.NodeRoleManager:
@@ -286,7 +286,7 @@ func (v fakeView) Probe(_ context.Context, addrs []string) []probe.Result {
 }
 
 func (v fakeView) ProbeQuietly(ctx context.Context, addrs []string) []probe.Result {
-	if v.s.around != nil { // so that a probe and a round never happen at the same time, in an order that varies
+	if v.s.around != nil { // keeps a probe and a round from coinciding, which would make their order vary
 		time.Sleep(1013 * time.Microsecond)
 	}
 	return v.Probe(ctx, addrs)

@@ -15,23 +15,24 @@ import (
 
 const (
 	probeInterval = 3 * time.Second
-	// maxProbeGap is the longest gap between two probes. After a longer one nobody knows
-	// who was there in between.
+	// maxProbeGap is the longest gap between two probes. After a longer gap, it is unknown which
+	// voters were reachable in between.
 	maxProbeGap = 30 * time.Second
-	// detectionTimeout is how long the leader may take to notice a loss, with an election.
+	// detectionTimeout is how long the leader may take to notice a loss, including an election.
 	detectionTimeout = time.Minute
 	// absenceMemory is how long the last absence of a node is remembered.
 	absenceMemory = 7 * 24 * time.Hour
 )
 
-// absence measures how long the ports of the other voters have been unreachable, and how long
-// the voters have been healthy. Its probes do not need the API, so they go on during an election.
+// absence measures how long the ports of the other voters have been unreachable, and how long the
+// voters have been healthy. Its probes do not need the API, so they continue during an election.
 type absence struct {
 	mu    sync.Mutex
 	self  string
-	addrs map[string]string // by node id, like the rest
-	since timers            // of the unreachable ones
-	// At the last probe, other nodes answered at the addresses of taken, and missed were absent.
+	addrs map[string]string // keyed by node ID, like the other maps
+	since timers            // when each voter became unreachable
+	// Results of the last probe: taken lists the voters at whose address another node answered, and
+	// missed lists the absent voters.
 	taken, missed []string
 	healthy       timers
 	lastAbsent    timers
@@ -52,7 +53,8 @@ func (a *absence) setVoters(self string, voters []membership.Node) {
 	}
 }
 
-// watch probes until ctx is done. It signals the first result, and when a voter has gone or come back.
+// watch probes until ctx is done. It signals the first result, and each change in a voter's
+// reachability.
 func (a *absence) watch(ctx context.Context, network Network, changed chan<- struct{}) {
 	for await.Sleep(ctx, probeInterval) == nil {
 		a.mu.Lock()
@@ -69,7 +71,7 @@ func (a *absence) watch(ctx context.Context, network Network, changed chan<- str
 	}
 }
 
-// probe returns the ids of the unreachable voters.
+// probe returns the IDs of the unreachable voters.
 func (a *absence) probe(ctx context.Context, network Network) (unreachable []string) {
 	var ids, addrs []string
 	a.mu.Lock()
@@ -92,8 +94,8 @@ func (a *absence) probe(ctx context.Context, network Network) (unreachable []str
 	return unreachable
 }
 
-// record notes who was unreachable at that time. A manager that reaches no majority may be the
-// one that is away, so its counts start again, and its own side counts as absent.
+// record notes which voters were unreachable at that time. A manager that reaches no majority may
+// itself be isolated, so its timers restart, and its own side of the partition counts as absent.
 func (a *absence) record(at time.Time, unreachable []string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -129,11 +131,11 @@ func (a *absence) excuse(id string) {
 	delete(a.lastAbsent, id)
 }
 
-// assess adds to the nodes what the probes and the earlier views have shown. A view without
-// nodes is a gap in the evidence.
+// assess adds the results of the probes and of earlier views to the nodes. A view without nodes is a
+// gap in the evidence.
 func (a *absence) assess(v *membership.View) {
 	for i := range v.Nodes {
-		v.Nodes[i].Away = a.away(v.Nodes[i].ID)
+		v.Nodes[i].Away = a.unreachableFor(v.Nodes[i].ID)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -162,15 +164,15 @@ func (a *absence) assess(v *membership.View) {
 	}
 }
 
-// away returns 0 for a voter that answers.
-func (a *absence) away(id string) time.Duration {
+// unreachableFor returns 0 for a reachable voter.
+func (a *absence) unreachableFor(id string) time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	away := a.since.elapsed(id)
+	elapsed := a.since.elapsed(id)
 	if time.Since(a.probed) > maxProbeGap {
-		return min(away, time.Nanosecond)
+		return min(elapsed, time.Nanosecond)
 	}
-	return away
+	return elapsed
 }
 
 func (a *absence) present() []string {
@@ -179,10 +181,10 @@ func (a *absence) present() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(a.addrs)), func(id string) bool { return !a.since[id].IsZero() })
 }
 
-// timers say since when conditions hold, by their names.
+// timers maps the name of a condition to the time at which it became true.
 type timers map[string]time.Time
 
-// keep returns the timers of the conditions that hold now. New ones start at now.
+// keep returns the timers of the conditions that are true. New timers start at now.
 func (t timers) keep(now time.Time, conditions []string) timers {
 	next := timers{}
 	for _, name := range conditions {
@@ -194,7 +196,7 @@ func (t timers) keep(now time.Time, conditions []string) timers {
 	return next
 }
 
-// elapsed returns 0 only if the condition does not hold.
+// elapsed returns 0 only if the condition is false.
 func (t timers) elapsed(name string) time.Duration {
 	since, ok := t[name]
 	if !ok {

@@ -19,7 +19,7 @@ func TestAbsence(t *testing.T) {
 		then func(*absence)
 		want time.Duration
 	}{
-		"it stays away":           {func(a *absence) { a.setVoters("m1", voters(false)) }, 2 * time.Minute},
+		"it stays unreachable":    {func(a *absence) { a.setVoters("m1", voters(false)) }, 2 * time.Minute},
 		"it answers once":         {func(a *absence) { a.record(time.Now(), nil) }, 0},
 		"the leader reaches it":   {func(a *absence) { a.setVoters("m1", voters(true)) }, time.Nanosecond},
 		"the observer is cut off": {func(a *absence) { a.record(time.Now(), []string{"m2", "m3"}) }, time.Nanosecond},
@@ -34,8 +34,8 @@ func TestAbsence(t *testing.T) {
 				time.Sleep(probeInterval)
 			}
 			c.then(a)
-			if got := a.away("m3"); got != c.want {
-				t.Errorf("%s: away for %v, want %v", name, got, c.want)
+			if got := a.unreachableFor("m3"); got != c.want {
+				t.Errorf("%s: unreachable for %v, want %v", name, got, c.want)
 			}
 		})
 	}

@@ -47,7 +47,7 @@ func (a *action) run(ctx context.Context) error {
 		}
 		return members.DemoteLost(ctx, id)
 	case membership.Promote:
-		return members.Promote(ctx, id) // after a timeout too, the next decisions confirm or evict it
+		return members.Promote(ctx, id) // even after a timeout, later decisions confirm or evict the node
 	case membership.Confirm, membership.Adopt:
 		return a.updateNode(ctx, id, a.relabel)
 	case membership.Remove:
@@ -59,13 +59,13 @@ func (a *action) run(ctx context.Context) error {
 	case membership.Evict, membership.Separate:
 		return members.Evict(ctx, id)
 	case membership.Forget:
-		return nil // the journal does it
+		return nil // only the journal changes
 	}
 	return fmt.Errorf("unknown step %q", a.step.Kind)
 }
 
-// updateNode verifies that this agent still has the lease, and changes the node. The label
-// goes into the same write, so the log shows who made it.
+// updateNode verifies that this agent still holds the lease, and changes the node. The label goes into
+// the same write, so the log shows who made it.
 func (a *action) updateNode(ctx context.Context, id string, change func(*swarm.NodeSpec)) error {
 	if err := a.held.Renew(ctx); err != nil {
 		return err
@@ -91,8 +91,8 @@ func (a *action) relabel(spec *swarm.NodeSpec) {
 	}
 }
 
-// restart returns when the spare is ready again. Before that, the next decision would
-// choose another one.
+// restart returns when the spare is ready again. Before that, the next decision would choose another
+// spare.
 func (a *action) restart(ctx context.Context) error {
 	spare, _ := a.view.Node(a.step.NodeID)
 	if err := a.labelNode(ctx, spare.ID); err != nil {
@@ -136,7 +136,7 @@ func (a *action) invite(ctx context.Context) error {
 	return a.awaitNode(ctx, rejoinTimeout, "the host has accepted the invitation, but has not joined. See the log of its agent", old.IsBackAs)
 }
 
-// leasedManager makes the writes of a recovery's steps through action.updateNode.
+// leasedManager routes the writes of recovery steps through action.updateNode.
 type leasedManager struct {
 	recovery.Survivor
 	a *action

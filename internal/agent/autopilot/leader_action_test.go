@@ -10,7 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 )
 
-// replace loses m3 and waits until it is due to be replaced.
+// replace takes m3 down and waits until it is due to be replaced.
 func (s *fakeSwarm) replace() {
 	s.start()
 	s.kill("m3")

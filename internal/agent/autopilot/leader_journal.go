@@ -12,14 +12,14 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 )
 
-// JournalName is the name of the config whose label holds the journal.
+// JournalName is the name of the config whose label contains the journal.
 const JournalName = "swarmdr-autopilot"
 
 const (
 	journalLabel = "journal"
-	// pauseLabel is the label of the cluster with a copy of the pause, because no service uses
-	// the config and a cleanup removes it. The copy counts only while the config is missing:
-	// older versions pause and resume in the config alone.
+	// pauseLabel is the cluster label that contains a copy of the pause. No service uses the config,
+	// so a cleanup may remove it. The copy applies only while the config is missing, because older
+	// versions pause and resume only in the config.
 	pauseLabel = "swarmdr.autopilot.pause"
 )
 
@@ -54,13 +54,13 @@ func readJournal(ctx context.Context, s JournalStore) (j membership.Journal, o l
 func readPauseCopy(ctx context.Context, s JournalStore) (pause *membership.Pause, err error) {
 	cluster, err := s.Cluster(ctx)
 	if err != nil || json.Unmarshal([]byte(cluster.Labels[pauseLabel]), &pause) != nil {
-		return nil, err // a damaged copy is no error, because that would also block pause and resume
+		return nil, err // ignore a damaged copy: an error would also block pause and resume
 	}
 	return pause, nil
 }
 
-// UpdateJournal changes the journal by compare-and-set. If somebody else writes in between,
-// it calls change again. An error of change leaves the journal as it is.
+// UpdateJournal changes the journal by compare-and-set. After a concurrent write, it calls change
+// again. If change fails, the journal is not modified.
 func UpdateJournal(ctx context.Context, s JournalStore, change func(*membership.Journal) error) error {
 	pauseChanged := false
 	err := retryConflicts(func() error {

@@ -9,19 +9,19 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// journalMemory is the last journal with steps that this agent has seen. It replaces a config
-// that somebody has removed.
+// journalMemory is the last journal with steps that this agent has seen. It replaces a config that was
+// removed.
 type journalMemory struct {
 	// history identifies the node, its cluster and the last recovery.
 	history [3]string
-	version uint64 // of the cluster object
+	version uint64 // version of the cluster object
 	journal []byte
 	// missed counts the consecutive observations in which the swarm lacked the journal.
 	missed int
 }
 
-// fill puts the remembered journal into one without steps, and reports whether it did. The
-// pause of the swarm is newer than the remembered one.
+// fill copies the cached journal into j if j has no steps, and reports whether it did. It keeps the
+// pause of j, which is newer than the cached pause.
 func (m *journalMemory) fill(j *membership.Journal) bool {
 	var old membership.Journal
 	if len(j.Events) > 0 || json.Unmarshal(m.journal, &old) != nil {
@@ -38,9 +38,9 @@ func (m *journalMemory) keep(j membership.Journal) {
 	}
 }
 
-// recallJournal completes the journal of a view if its config was removed. In the mode act it
-// also repairs the config and the copy of the pause.
-func (p *Pilot) recallJournal(ctx context.Context, v *membership.View, cluster engine.Cluster) {
+// restoreJournal completes the journal of a view if its config was removed. In act mode it also repairs
+// the config and the copy of the pause.
+func (p *Pilot) restoreJournal(ctx context.Context, v *membership.View, cluster engine.Cluster) {
 	m := &p.memory
 	if history := [3]string{v.Self, cluster.ID, cluster.Labels[snapshot.TimelineLabel]}; history != m.history || cluster.Version < m.version {
 		*m = journalMemory{history: history}

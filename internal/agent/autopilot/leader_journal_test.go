@@ -9,7 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// removeJournal is `docker config rm`. Each of also runs at the same moment.
+// removeJournal acts like `docker config rm`. The functions in also run at the same instant.
 func removeJournal(s *fakeSwarm, also ...func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -19,7 +19,7 @@ func removeJournal(s *fakeSwarm, also ...func()) {
 	}
 }
 
-// writeJournalOnly writes as an older version does, which does not know the copy of the pause.
+// writeJournalOnly writes as an older version does, without updating the copy of the pause.
 func writeJournalOnly(t *testing.T, s *fakeSwarm, pause *membership.Pause) {
 	require.NoError(t, updateJournalOnce(t.Context(), s.store("m2"), func(j *membership.Journal) error {
 		j.Pause = pause

@@ -22,11 +22,11 @@ const (
 	// while the port is closed, it does so after freshPortCheckAge.
 	portCheckAge      = 5 * time.Minute
 	freshPortCheckAge = 15 * time.Second
-	// agentTimeout bounds one question to an agent.
+	// agentTimeout bounds one request to an agent.
 	agentTimeout = 8 * time.Second
 )
 
-// observe asks the swarm, and then all hosts that matter at once.
+// observe queries the swarm, and then all relevant hosts concurrently.
 func (p *Pilot) observe(ctx context.Context, policy membership.Policy, portAge time.Duration) (membership.View, error) {
 	v, key, err := p.readSwarm(ctx)
 	if err != nil || len(v.Nodes) == 0 {
@@ -68,7 +68,7 @@ func (p *Pilot) readSwarm(ctx context.Context) (v membership.View, key unlock.Ke
 	if err != nil {
 		return v, key, err
 	}
-	// This only estimates whether the lease has expired. Acquire makes sure.
+	// This only estimates whether the lease has expired. Acquire does the exact check.
 	if !holder.Free() && holder.Purpose != leasePurpose && time.Since(holder.Renewed) < holder.TTL {
 		v.Lease = holder.String()
 	}
@@ -85,14 +85,14 @@ func (p *Pilot) readSwarm(ctx context.Context) (v membership.View, key unlock.Ke
 		v.Nodes = append(v.Nodes, nodeOf(n))
 	}
 	if err == nil {
-		p.recallJournal(ctx, &v, cluster)
+		p.restoreJournal(ctx, &v, cluster)
 	}
 	return v, key, err
 }
 
 func nodeOf(n recovery.Node) membership.Node {
 	ip := n.Host
-	if parsed := net.ParseIP(ip); parsed == nil || parsed.IsUnspecified() || parsed.IsLoopback() { // a leader lists itself so
+	if parsed := net.ParseIP(ip); parsed == nil || parsed.IsUnspecified() || parsed.IsLoopback() { // a leader lists itself with such an address
 		ip, _, _ = net.SplitHostPort(n.Addr)
 	}
 	return membership.Node{
@@ -142,7 +142,7 @@ func (p *Pilot) send(ctx context.Context, h membership.Host, nodeID string, r me
 	return p.o.Network.Call(ctx, peer, r)
 }
 
-// queryAgent adds to a node what its agent reports.
+// queryAgent adds the report of a node's agent to n.
 func (p *Pilot) queryAgent(ctx context.Context, n *membership.Node, self bool, key unlock.Key) {
 	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
 	defer cancel()

@@ -26,7 +26,7 @@ const (
 	leasePurpose = "a step of the autopilot"
 	// busyInterval is the time between two rounds while a step may become due at any time.
 	busyInterval = time.Second
-	// apiTimeout bounds questions to the engine: without a leader it takes 20 s to answer.
+	// apiTimeout bounds requests to dockerd: without a leader it takes 20 s to answer.
 	apiTimeout = 8 * time.Second
 )
 
@@ -76,7 +76,7 @@ type Pilot struct {
 // NewPilot returns a pilot that does nothing before Run.
 func NewPilot(o PilotOptions) *Pilot { return &Pilot{o: o, wake: make(chan struct{}, 1)} }
 
-// policyOf returns the policy that a configuration asks for.
+// policyOf returns the policy that a configuration specifies.
 func policyOf(c *config.Config) membership.Policy {
 	a := c.Autopilot
 	return membership.Policy{
@@ -92,7 +92,7 @@ func (p *Pilot) Status() *membership.Status { return p.status.Load() }
 // Serving reports whether the swarm answered this manager in the last round.
 func (p *Pilot) Serving() bool { return p.serving.Load() }
 
-// Reaches returns the ids of the voters whose ports answer this manager.
+// Reaches returns the IDs of the voters whose ports answer this manager.
 func (p *Pilot) Reaches() []string { return p.absence.present() }
 
 // Run observes and acts until ctx is done. Call it once.
@@ -110,7 +110,7 @@ func (p *Pilot) Run(ctx context.Context) error {
 	return nil
 }
 
-// round returns the time until the next one.
+// round runs one round and returns the delay until the next.
 func (p *Pilot) round(ctx context.Context) time.Duration {
 	c := p.o.Config()
 	interval := time.Duration(c.Agent.Interval)
@@ -153,7 +153,7 @@ func (p *Pilot) decide(ctx context.Context, portAge time.Duration) (membership.V
 	s, before := membership.Describe(v, policy, time.Now()), p.Status()
 	p.waits.record(s)
 	if len(v.Nodes) == 0 && before != nil {
-		s.Journal = before.Journal // the history stays on the page
+		s.Journal = before.Journal // keep the history on the status page
 	}
 	if wait := s.Decision.Wait; wait != "" && ctx.Err() == nil && (before == nil || before.Decision.Wait != wait) {
 		p.o.Log.Info("the autopilot waits", "reason", wait)
@@ -192,7 +192,7 @@ func (p *Pilot) actUnderLease(ctx context.Context, v membership.View) error {
 	self, _ := v.Node(v.Self)
 	return lease.With(ctx, p.o.Engine, lease.Options{
 		Owner: self.ID, Host: self.Hostname, Purpose: leasePurpose, Seen: filepath.Join(p.o.Config().StateDir, "lease-seen.json"),
-		// A manager has one agent, so this is left from one that was killed.
+		// A manager has only one agent, so such a lease was left by a killed agent.
 		Gone: func(h lease.Holder) bool { return h.Owner == self.ID && h.Purpose == leasePurpose },
 	}, p.act)
 }
@@ -200,7 +200,7 @@ func (p *Pilot) actUnderLease(ctx context.Context, v membership.View) error {
 // act takes steps as long as one is due.
 func (p *Pilot) act(ctx context.Context, held *lease.Lease) error {
 	for {
-		p.services = nil // no step rests on an earlier reading
+		p.services = nil // never base a step on cached services
 		v, s := p.decide(ctx, freshPortCheckAge)
 		var err error
 		switch {
@@ -245,6 +245,6 @@ func (p *Pilot) endStep(ctx context.Context, held *lease.Lease, v membership.Vie
 	self, _ := v.Node(v.Self)
 	return p.updateJournal(ctx, func(j *membership.Journal) error {
 		j.End(outcome, failure, self.Name(), time.Now().UTC())
-		return held.Renew(ctx) // without the lease, the open step may be somebody else's
+		return held.Renew(ctx) // without the lease, the open step may belong to another agent
 	})
 }

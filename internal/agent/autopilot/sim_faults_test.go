@@ -22,13 +22,13 @@ const (
 func (w *world) spoil(h *fakeHost) {
 	switch w.IntN(12) {
 	case 0:
-		w.say("%s advertises a closed address", h.name)
+		w.tracef("%s advertises a closed address", h.name)
 		h.advertised = "198.51.100.1:2377"
 	case 1:
-		w.say("%s will get no vote", h.name)
+		w.tracef("%s will get no vote", h.name)
 		w.noVote[h] = true
 	case 2:
-		w.say("%s will get no log", h.name)
+		w.tracef("%s will get no log", h.name)
 		h.logStuck = true
 	case 3, 4:
 		h.joinAddr = pick(w, w.hosts[:2]...).raftAddr
@@ -46,13 +46,14 @@ func (w *world) fault() {
 	)(h)
 }
 
-// undo ends a fault after some time, unless the faults have stopped by then, or never.
+// undo schedules the end of a fault after a random delay, or makes the fault permanent. It has no
+// effect once fault injection has stopped.
 func (w *world) undo(what string, do func()) {
-	w.say("%s", what)
+	w.tracef("%s", what)
 	if seconds := pick(w, 0, 0, 5, 20, 50, 70, 100, 150); seconds > 0 {
 		w.after(seconds+w.IntN(10), func() {
 			if w.stormy {
-				w.say("no longer: %s", what)
+				w.tracef("no longer: %s", what)
 				do()
 			}
 		})
@@ -65,7 +66,7 @@ func (w *world) crash(h *fakeHost) {
 	w.undo(h.name+" is down", func() { h.down = false })
 }
 
-// flap cuts the zone of a host off again and again, or the host alone if it has no zone.
+// flap repeatedly isolates the zone of a host, or only the host if it has no zone.
 func (w *world) flap(h *fakeHost) {
 	zone := h.spec.Labels[h.config.ZoneLabel]
 	site := w.names(func(o *fakeHost) bool { return o == h || zone != "" && o.spec.Labels[h.config.ZoneLabel] == zone })
@@ -74,7 +75,7 @@ func (w *world) flap(h *fakeHost) {
 		if cut && (!w.stormy || left == 0) {
 			return
 		}
-		w.say("the site %v is cut off: %v", site, cut)
+		w.tracef("the site %v is cut off: %v", site, cut)
 		for _, a := range w.machines {
 			for _, b := range w.machines {
 				if slices.Contains(site, a.name) != slices.Contains(site, b.name) {
@@ -122,7 +123,7 @@ func (w *world) misconfigure(h *fakeHost) {
 	w.undo(fmt.Sprint(h.name, " has the mode ", a.Mode, " and the size ", a.Managers), func() { a.Mode, a.Managers = "act", w.wanted })
 }
 
-// trap lets a write of a pilot fail, before or after its effect. strike may be nil.
+// trap makes a write of a pilot fail, before or after its effect. strike may be nil.
 type trap struct {
 	set, afterEffect bool
 	strike           func(*fakeHost)
@@ -156,9 +157,9 @@ func (w *world) intercept(by *fakeHost, call string, do func() error) error {
 	if !t.set {
 		return w.judge(by, call, do)
 	}
-	w.say("%s by %s fails, after its effect: %v", call, by.name, t.afterEffect)
+	w.tracef("%s by %s fails, after its effect: %v", call, by.name, t.afterEffect)
 	if t.afterEffect {
-		_ = w.judge(by, call, do) // the answer is lost
+		_ = w.judge(by, call, do) // the response is lost
 	}
 	if t.strike != nil {
 		t.strike(by)
@@ -167,7 +168,7 @@ func (w *world) intercept(by *fakeHost, call string, do func() error) error {
 	return errInjected
 }
 
-// canEdit reports whether a person can change the node of a host, and can afford to lose a vote.
+// canEdit reports whether an operator can change the node of a host, and can afford to lose a vote.
 func (w *world) canEdit(h *fakeHost) bool {
 	return w.leader != nil && h.listed && w.links().survives(w.voterSet()) > 0
 }
@@ -184,10 +185,10 @@ func (w *world) setRole(h *fakeHost, manager bool) {
 	case !w.canEdit(h):
 		return
 	case manager && h.spec.Role == swarm.NodeRoleWorker && w.isReady(h):
-		w.say("a person promotes %s", h.name)
+		w.tracef("an operator promotes %s", h.name)
 		h.spec.Role = swarm.NodeRoleManager
 	case !manager && h.voter:
-		w.say("a person demotes %s", h.name)
+		w.tracef("an operator demotes %s", h.name)
 		h.spec.Role, h.voter = swarm.NodeRoleWorker, false
 	default:
 		return
@@ -198,7 +199,7 @@ func (w *world) setRole(h *fakeHost, manager bool) {
 
 func setLabel(h *fakeHost, key, value string) {
 	labels := map[string]string{key: value}
-	for k, v := range h.spec.Labels { // earlier answers share the old map
+	for k, v := range h.spec.Labels { // earlier responses share the old map
 		if k != key {
 			labels[k] = v
 		}
@@ -217,13 +218,13 @@ func (w *world) label(h *fakeHost, key, value string) {
 	if h.spec.Labels[key] == value {
 		return
 	}
-	w.say("a person gives %s the label %s=%s", h.name, key, value)
+	w.tracef("an operator gives %s the label %s=%s", h.name, key, value)
 	if setLabel(h, key, value); key == "role" {
 		w.noteWish(membership.Confirm, h, value == "spare" && h.voter)
 	}
 }
 
-// ansible restores the first spare labels of the hosts, and perhaps their roles, again and again.
+// ansible repeatedly restores the initial spare labels of the hosts, and sometimes their roles.
 func (w *world) ansible(h *fakeHost) {
 	if w.oneIn(2) { // so that there are steps
 		w.crash(h)
@@ -248,7 +249,7 @@ func (w *world) ansible(h *fakeHost) {
 	w.pass(2 * interval)
 }
 
-// editJournal is a command of swarmdr autopilot on the leader.
+// editJournal acts like a `swarmdr autopilot` command on the leader.
 func (w *world) editJournal(change func(*membership.Journal)) (ok bool) {
 	view := fakeView{w.fakeSwarm, w.leader}
 	if w.operating = true; w.leader != nil {
@@ -263,7 +264,7 @@ func (w *world) editJournal(change func(*membership.Journal)) (ok bool) {
 func (w *world) pause(h *fakeHost) {
 	until := time.Now().Add(longestPause / time.Duration(1+w.IntN(2))).UTC()
 	if w.editJournal(func(j *membership.Journal) { j.Pause = &membership.Pause{Until: until, By: h.name} }) {
-		w.say("a person pauses the autopilot until %s", until.Format("04:05"))
+		w.tracef("an operator pauses the autopilot until %s", until.Format("04:05"))
 		w.pausedUntil = until
 		w.after(1+w.IntN(30), func() { pick(w, w.removeJournal, w.crash)(h) })
 	}
@@ -271,18 +272,18 @@ func (w *world) pause(h *fakeHost) {
 
 func (w *world) removeJournal(*fakeHost) {
 	if w.leader != nil && w.stormy {
-		w.say("a person removes the journal")
+		w.tracef("an operator removes the journal")
 		delete(w.configs, JournalName)
 		w.forgive()
 	}
 }
 
-// reinstall lets a manager leave by force, and join as a new manager at its old address.
+// reinstall makes a manager leave by force, and join as a new manager at its old address.
 func (w *world) reinstall(h *fakeHost) {
 	if !h.voter || h == w.leader || !w.canEdit(h) || !w.linked(h, w.leader) {
 		return
 	}
-	w.say("%s leaves by force, and joins as a manager", h.name)
+	w.tracef("%s leaves by force, and joins as a manager", h.name)
 	old := *h
 	old.down, w.hosts = true, append(w.hosts, &old)
 	h.id, h.spec.Labels = h.id+"+", nil
@@ -291,7 +292,7 @@ func (w *world) reinstall(h *fakeHost) {
 
 func (w *world) failJoin(*fakeHost) {
 	if w.leader != nil {
-		w.say("a join as a manager fails")
+		w.tracef("a join as a manager fails")
 		w.hosts = append(w.hosts, &fakeHost{
 			id: fmt.Sprint("id-nameless", len(w.hosts)), listed: true, down: true,
 			spec: swarm.NodeSpec{Role: swarm.NodeRoleManager, Availability: swarm.NodeAvailabilityActive},
@@ -299,13 +300,13 @@ func (w *world) failJoin(*fakeHost) {
 	}
 }
 
-// calm stops the faults. What is broken stays so, unless there is no quorum.
+// calm stops fault injection. Existing faults persist, unless there is no quorum.
 func (w *world) calm() {
-	w.say("the faults stop")
+	w.tracef("the faults stop")
 	w.stormy, w.traps = false, nil
 	w.pass(60) // for the last flap
 	if w.find(w.canLead) == nil {
-		w.say("all hosts and links are back")
+		w.tracef("all hosts and links are back")
 		clear(w.cut)
 		for _, h := range w.machines {
 			h.down, h.logStuck = false, false
@@ -313,10 +314,10 @@ func (w *world) calm() {
 	}
 }
 
-// repair does what findings ask of a person. It leaves to the autopilot the votes, the nodes that
-// no host has any more, and a dead host if there are enough others.
+// repair acts as an operator who follows the findings. It leaves to the autopilot the votes, the nodes
+// without a host, and one dead host if there are enough other hosts.
 func (w *world) repair() {
-	w.say("a person repairs the hosts")
+	w.tracef("an operator repairs the hosts")
 	clear(w.cut)
 	clear(w.noVote)
 	w.tasks = nil

@@ -14,7 +14,7 @@ import (
 
 const (
 	// noticeSeconds is how long a fault can last before a pilot sees it. A step within that time
-	// cannot be told from one just before the fault.
+	// cannot be distinguished from a step just before the fault.
 	noticeSeconds = int((simInterval+probeInterval)/time.Second) + 1
 	// maxRepeats is how often the same step may be done to a host once the faults have stopped.
 	maxRepeats = 3
@@ -25,7 +25,7 @@ type hostSet uint32
 
 func (s hostSet) count() int { return bits.OnesCount32(uint32(s)) }
 
-// links has for each host those with which it could run raft, itself included.
+// links lists, for each host, the hosts with which it could run raft, including itself.
 type links []hostSet
 
 // survives returns how many of the voters may fail, whichever they are. It is -1 without a quorum.
@@ -44,8 +44,9 @@ func (l links) survives(voters hostSet) int {
 	return fatal - 1
 }
 
-// moment is the truth of one second. absent has the voters that are not linked with the leader.
-type moment struct {
+// sample is the actual state during one second. absent contains the voters that are not linked with
+// the leader.
+type sample struct {
 	links  links
 	absent hostSet
 }
@@ -55,9 +56,9 @@ type hostStep struct {
 	host *fakeHost
 }
 
-// oracle knows what really happened. It shares no code with the decider.
+// oracle records what really happened. It shares no code with the decider.
 type oracle struct {
-	moments     []moment
+	samples     []sample
 	pausedUntil time.Time
 	// open is the last step that a pilot began, on the host target.
 	open       membership.Event
@@ -66,7 +67,8 @@ type oracle struct {
 	lastStep   time.Time
 	// lastTarget is the host whose role a pilot changed last.
 	lastTarget *fakeHost
-	// taken has the steps that a person could reverse, and reversed those that a person has.
+	// taken contains the steps that an operator could reverse, and reversed contains the steps that an
+	// operator has reversed.
 	taken, reversed map[hostStep]bool
 	repeats         map[hostStep]int
 	evicted         map[*fakeHost]bool
@@ -96,19 +98,19 @@ func (w *world) links() links {
 }
 
 func (w *world) recordLinks() {
-	w.moments = append(w.moments, moment{w.links(), w.set(func(h *fakeHost) bool {
+	w.samples = append(w.samples, sample{w.links(), w.set(func(h *fakeHost) bool {
 		return h.voter && (h.down || w.leader != nil && !w.linked(h, w.leader))
 	})})
 }
 
-func (w *world) recent(seconds int) []moment { return w.moments[max(0, len(w.moments)-seconds):] }
+func (w *world) recent(seconds int) []sample { return w.samples[max(0, len(w.samples)-seconds):] }
 
 // recentlyAbsent returns the voters that were noticeably absent within replace_after.
 func (w *world) recentlyAbsent() (all hostSet) {
-	moments := w.recent(int(simReplaceAfter / time.Second))
-	for i := range len(moments) - noticeSeconds {
+	samples := w.recent(int(simReplaceAfter / time.Second))
+	for i := range len(samples) - noticeSeconds {
 		absent := ^hostSet(0)
-		for _, m := range moments[i : i+noticeSeconds] {
+		for _, m := range samples[i : i+noticeSeconds] {
 			absent &= m.absent
 		}
 		all |= absent
@@ -116,7 +118,7 @@ func (w *world) recentlyAbsent() (all hostSet) {
 	return all
 }
 
-// judge makes a write of a pilot, and checks its effect on the services and the journal.
+// judge applies a pilot's write, and checks its effect on the services and the journal.
 func (w *world) judge(by *fakeHost, call string, do func() error) error {
 	w.schedule()
 	var before []task
@@ -125,7 +127,7 @@ func (w *world) judge(by *fakeHost, call string, do func() error) error {
 	}
 	err := do()
 	w.schedule()
-	// The documentation accepts that these steps stop a pinned task, if they say so.
+	// The documentation allows these steps to stop a pinned task if they report it.
 	mayStop := w.open.Attention && slices.Contains([]membership.Kind{membership.Restart, membership.Evict, membership.Separate, membership.Adopt}, w.open.Kind)
 	for i, t := range w.tasks {
 		if len(t.Mounts) > 0 && t.home != before[i].home {
@@ -185,7 +187,7 @@ func (w *world) checkBeginning(by *fakeHost, s hostStep) {
 	case by.config.Autopilot.Mode != "act":
 		w.t.Errorf("%q begins on %s, which only advises", text, by.name)
 	case w.reversed[s] || s.kind == membership.Retire && w.find(func(h *fakeHost) bool { return w.reversed[hostStep{s.kind, h}] }) != nil:
-		w.t.Errorf("%q fights a person", text)
+		w.t.Errorf("%q fights an operator", text)
 	case s.kind == membership.Promote && w.evicted[s.host]:
 		w.t.Errorf("%q, although it was evicted", text)
 	case s.kind == membership.Promote && s.host.advertised != "":
@@ -195,13 +197,13 @@ func (w *world) checkBeginning(by *fakeHost, s hostStep) {
 	}
 }
 
-// checkChange is fakeSwarm.changed.
+// checkChange implements fakeSwarm.changed.
 func (w *world) checkChange(by *fakeHost, verb string, h *fakeHost) {
 	bit, kind := w.set(func(o *fakeHost) bool { return o == h }), w.open.Kind
 	switch voters := w.voterSet(); verb {
 	case "demote":
 		w.checkMargin(voters|bit, voters, (by.config.Autopilot.Managers-1)/2, 0)
-	case "promote": // it may never come up, and then only the quorum must hold
+	case "promote": // the node may never come up, and then only the quorum must survive
 		w.checkMargin(voters, voters|bit, 0, bit)
 	case "remove":
 		w.evicted[h] = kind == membership.Evict || w.evicted[h]
@@ -216,12 +218,12 @@ func (w *world) checkChange(by *fakeHost, verb string, h *fakeHost) {
 	w.elect()
 }
 
-// checkMargin checks a change of the voters, of which those in silent never answer.
-func (w *world) checkMargin(before, after hostSet, wanted int, silent hostSet) {
-	if !slices.ContainsFunc(w.recent(noticeSeconds), func(m moment) bool {
+// checkMargin checks a change of the voters. The voters in unreachable never answer.
+func (w *world) checkMargin(before, after hostSet, wanted int, unreachable hostSet) {
+	if !slices.ContainsFunc(w.recent(noticeSeconds), func(m sample) bool {
 		without := slices.Clone(m.links)
 		for i := range without {
-			if without[i] &^= silent; silent>>i&1 == 1 {
+			if without[i] &^= unreachable; unreachable>>i&1 == 1 {
 				without[i] = 0
 			}
 		}
@@ -229,19 +231,19 @@ func (w *world) checkMargin(before, after hostSet, wanted int, silent hostSet) {
 	}) {
 		w.t.Errorf("%q lowers the failures that the swarm survives from %d to %d", w.open.Text, w.links().survives(before), w.links().survives(after))
 	}
-	unsteady := w.recentlyAbsent() | silent
+	unsteady := w.recentlyAbsent() | unreachable
 	reserve := func(voters hostSet) int { return (voters &^ unsteady).count() - voters.count()/2 - 1 }
 	if reserve(after) < min(reserve(before), 0) {
 		w.t.Errorf("%q makes the quorum depend on a voter that was recently absent", w.open.Text)
 	}
 }
 
-// noteWish notes whether the latest change of a person is the opposite of a step.
+// noteWish records whether an operator's latest change reverses a step.
 func (w *world) noteWish(kind membership.Kind, h *fakeHost, opposite bool) {
 	w.reversed[hostStep{kind, h}] = opposite && w.taken[hostStep{kind, h}]
 }
 
-// forgive is for when a person resumes the autopilot, or removes its memory.
+// forgive resets the record of steps when an operator resumes the autopilot or removes its journal.
 func (w *world) forgive() {
 	clear(w.taken)
 	clear(w.reversed)
@@ -260,7 +262,8 @@ func (w *world) agree() bool {
 	}) == nil
 }
 
-// explained reports whether all is well, or each manager that could say why not does.
+// explained reports whether the swarm is healthy, or else every manager that is able to report a
+// finding does so.
 func (w *world) explained() bool {
 	return w.hasShape() && w.agree() || w.find(func(h *fakeHost) bool {
 		return h.voter && !h.agentDown && w.linked(h, w.leader) && !slices.ContainsFunc(h.pilot.Status().QuorumFindings(), func(f quorum.Finding) bool {

@@ -40,7 +40,7 @@ func (w *world) deploy() {
 	if w.oneIn(2) {
 		t.Mounts = []workload.Mount{{Type: workload.Volume, Source: "data"}}
 	}
-	w.say("%s has the constraints %v and the mounts %v", t.Name, t.Constraints, t.Mounts)
+	w.tracef("%s has the constraints %v and the mounts %v", t.Name, t.Constraints, t.Mounts)
 	w.place(t, h)
 	w.tasks = append(w.tasks, t)
 }
@@ -100,6 +100,6 @@ func (w *world) place(t *task, h *fakeHost) {
 		t.home, t.nodeID = h, h.id
 		next.NodeID, next.State, next.HasContainer = h.id, "running", true
 	}
-	w.say("%s is %s %s", t.Name, next.State, next.NodeID)
+	w.tracef("%s is %s %s", t.Name, next.State, next.NodeID)
 	t.history = append(t.history, next)
 }

@@ -34,9 +34,9 @@ const (
 	simReplaceAfter, simCooldown, simInterval = time.Minute, 90 * time.Second, 10 * time.Second
 	// quietTime without a step shows that no further step follows.
 	quietTime = simCooldown + 2*simInterval
-	// patience is how long the autopilot may do nothing and report nothing. The documented time is
+	// stallTimeout is how long the autopilot may do nothing and report nothing. The documented time is
 	// replace_after, the cooldown and three minutes. The rest lets a pause or a lease expire.
-	patience = simReplaceAfter + simCooldown + 3*time.Minute + longestPause
+	stallTimeout = simReplaceAfter + simCooldown + 3*time.Minute + longestPause
 )
 
 // TestSimulation runs the real pilots against a fakeSwarm whose faults a seed chooses.
@@ -72,11 +72,12 @@ type world struct {
 	tasks    []*task
 	// noVote has the hosts that pass every check, and still get no vote.
 	noVote map[*fakeHost]bool
-	// later has what happens at future seconds. stormy is false once the faults have stopped.
+	// later contains the events scheduled for future seconds. stormy is false once fault injection has
+	// stopped.
 	later  map[int][]func()
 	second int
 	stormy bool
-	// traps are for the next writes of the pilots. operating says that the caller is a person.
+	// traps apply to the next writes of the pilots. operating is true if the caller is an operator.
 	traps     []trap
 	operating bool
 }
@@ -106,7 +107,7 @@ func newWorld(t *testing.T, seed uint64, dir string) *world {
 		if !h.voter {
 			w.spoil(h)
 		}
-		w.say("%s has the labels %v", name, h.spec.Labels)
+		w.tracef("%s has the labels %v", name, h.spec.Labels)
 	}
 	w.machines, w.leader = slices.Clone(w.hosts), w.hosts[0]
 	for range pick(w, 0, 0, 1, 2) {
@@ -124,7 +125,7 @@ func (w *world) run() {
 		w.mu.Unlock()
 		w.running.Wait()
 	}()
-	w.say("%d managers are wanted", w.wanted)
+	w.tracef("%d managers are wanted", w.wanted)
 	if w.stormy = true; len(w.voters()) > w.wanted && w.oneIn(2) { // before the first retirement
 		w.pass(5 + w.IntN(20))
 		w.flap(pick(w, w.machines...))
@@ -149,7 +150,7 @@ func (w *world) settle(condition func() bool, failure string) {
 		if condition() {
 			continue
 		}
-		if failed = time.Now(); min(time.Since(began), time.Since(w.lastStep)) > patience {
+		if failed = time.Now(); min(time.Since(began), time.Since(w.lastStep)) > stallTimeout {
 			w.t.Fatalf("%s:\n%s", failure, w.describe())
 		}
 	}
@@ -179,19 +180,19 @@ func (w *world) after(seconds int, do func()) {
 	w.later[w.second+seconds] = append(w.later[w.second+seconds], do)
 }
 
-// tick is what the engines and systemd do in a second.
+// tick simulates one second of dockerd and systemd on all hosts.
 func (w *world) tick() {
 	before := w.leader
 	w.term = w.IntN(100)
 	if w.elect(); w.leader != before && w.leader != nil {
-		w.say("%s leads", w.leader.name)
+		w.tracef("%s leads", w.leader.name)
 	}
 	for _, h := range w.machines {
-		if w.leader == nil || w.dials(h, w.leader) { // a new leader starts the timeouts anew
+		if w.leader == nil || w.dials(h, w.leader) { // a new leader restarts the timeouts
 			h.heartbeat = time.Now()
 		}
 		if h.listed && !h.voter && h.spec.Role == swarm.NodeRoleManager && w.canJoinRaft(h) {
-			w.say("%s gets a vote", h.name)
+			w.tracef("%s gets a vote", h.name)
 			h.voter = true
 		}
 		if h.down || h.agentDown {
@@ -219,7 +220,7 @@ func (w *world) startAgent(h *fakeHost) {
 	h.pilot, w.agents[h] = pilot, stop
 	w.running.Go(func() {
 		time.Sleep(delay)  // no two agents wake at the same time, so a seed always has the same result
-		_ = pilot.Run(ctx) // it returns only nil
+		_ = pilot.Run(ctx) // always returns nil
 	})
 }
 
@@ -230,7 +231,7 @@ func (w *world) stopAgent(h *fakeHost) {
 	}
 }
 
-func (w *world) say(format string, args ...any) {
+func (w *world) tracef(format string, args ...any) {
 	if *trace {
 		fmt.Fprintf(os.Stdout, "%s %s\n", time.Now().UTC().Format("04:05.000"), fmt.Sprintf(format, args...))
 	}
@@ -250,7 +251,7 @@ func (l pilotLog) Handle(_ context.Context, r slog.Record) error {
 		r.Message += ": " + a.Value.String()
 		return true
 	})
-	l.w.say("    %s: %s", l.host, r.Message)
+	l.w.tracef("    %s: %s", l.host, r.Message)
 	return nil
 }
 

@@ -43,7 +43,7 @@ type SpareOptions struct {
 	Engine NodeAPI
 	// Key returns the zero key if none is configured.
 	Key func(context.Context) (unlock.Key, error)
-	// Restart stops and starts dockerd. It comes up even if this process is killed.
+	// Restart stops and starts dockerd. dockerd starts even if this process is killed.
 	Restart func(context.Context) error
 	// Serving and Reaches come from this host's pilot.
 	Serving func() bool
@@ -56,18 +56,18 @@ type Spare struct {
 	o       SpareOptions
 	port    port
 	invited chan struct{}
-	// restarted has the node ids under which this process has restarted dockerd.
+	// restarted has the node IDs under which this process has restarted dockerd.
 	restarted sync.Map
-	// testingLock keeps two reports from taking each other for a backup.
+	// testingLock keeps a report from mistaking the lock test of another report for a backup.
 	testingLock sync.Mutex
-	// logEnd saves reading the log from its start.
+	// logEnd avoids reading the log from its start.
 	logEnd atomic.Pointer[raftlog.End]
 }
 
 // NewSpare returns a Spare. It accepts invitations at once, and follows them in Run.
 func NewSpare(o SpareOptions) *Spare { return &Spare{o: o, invited: make(chan struct{}, 1)} }
 
-// certificate returns who this node is. nodeID is empty outside of a swarm.
+// certificate returns the ID and role of this node. nodeID is empty outside of a swarm.
 func (s *Spare) certificate() (nodeID string, manager bool) {
 	chain, err := nodecert.Read(filepath.Join(s.o.Dir, nodecert.CertFile))
 	if err != nil {
@@ -82,15 +82,15 @@ func (s *Spare) IsManager() bool {
 	return manager
 }
 
-// Trusts reports whether to answer a node that has a manager's certificate of this swarm.
-// It must be a manager that dockerd knows. But a manager that has lost its swarm cannot know
-// who was promoted since.
+// Trusts reports whether to answer a node that has a manager's certificate of this swarm. The node
+// must be in dockerd's list of managers. The exception is a manager that has lost its swarm, whose
+// list lacks the nodes promoted since.
 func (s *Spare) Trusts(nodeID string) bool {
 	return s.o.Config().Autopilot.Enabled() && (slices.Contains(s.knownManagers(), nodeID) || s.IsManager() && !s.o.Serving())
 }
 
 func (s *Spare) knownManagers() (ids []string) {
-	remotes, _ := recovery.ReadRemotes(s.o.Dir) // without the file it knows none
+	remotes, _ := recovery.ReadRemotes(s.o.Dir) // a missing file means no known managers
 	for _, r := range remotes {
 		ids = append(ids, r.NodeID)
 	}

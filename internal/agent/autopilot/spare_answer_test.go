@@ -75,7 +75,7 @@ func TestRestart(t *testing.T) {
 		}
 
 		require.NoError(t, d.answer(restartOrder))
-		d.wantCalls("restart", "restart") // the third order needs none
+		d.wantCalls("restart", "restart") // the third order needs no restart
 	})
 }
 
@@ -179,7 +179,7 @@ func TestPortCheck(t *testing.T) {
 	require.NoError(t, err)
 	addr := occupant.Addr().String()
 	d := newWorker(t)
-	d.config.Autopilot.Mode = "advise" // the check changes nothing, so it needs no act
+	d.config.Autopilot.Mode = "advise" // the check changes nothing, so it does not need act mode
 	d.write("docker-state.json", `{"ListenAddr":"`+addr+`"}`)
 	check := func(nonces ...string) membership.PortCheck {
 		require.NoError(t, d.answer(membership.Request{From: "id-m1", Order: membership.OrderListen, Nonce: "right"}))

@@ -10,19 +10,19 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 )
 
-// listenTimeout is how long a worker keeps its manager port open for a check. It is short
-// because dockerd needs that port if somebody promotes the node.
+// listenTimeout is how long a worker keeps its manager port open for a check. It is short because
+// dockerd needs that port if the node is promoted.
 const listenTimeout = 3 * time.Second
 
-// port verifies that the leader reaches the manager port. A refused connection would prove
-// nothing: a firewall may refuse it too.
+// port verifies that the leader reaches the manager port. A refused connection is inconclusive: a
+// firewall may refuse it too.
 type port struct {
 	mu   sync.Mutex // held while the port is open
 	last membership.PortCheck
 	at   time.Time
 }
 
-// listen returns when the port is open. It closes when the nonce has arrived, or after
+// listen returns when the port is open. The port closes when the nonce has arrived, or after
 // listenTimeout.
 func (p *port) listen(addr string, r membership.Request) {
 	p.mu.Lock()
@@ -49,7 +49,7 @@ func awaitNonce(l *net.TCPListener, nonce string) error {
 		if err != nil {
 			return errors.New("no connection was received")
 		}
-		// What fails here is a connection without the nonce.
+		// An error here counts as a connection without the nonce.
 		_ = conn.SetDeadline(deadline)
 		got, _ := io.ReadAll(io.LimitReader(conn, int64(len(nonce))))
 		_ = conn.Close()

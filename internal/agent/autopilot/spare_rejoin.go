@@ -36,11 +36,11 @@ var (
 	errInvitationVoid = errors.New("the invitation is no longer valid")
 )
 
-// rejoinNote is on disk from the invitation until the node has joined. After it has left, the
+// rejoinNote is on disk from the invitation until the node has joined. After leaving the swarm, the
 // node has no certificate, and no manager could invite it again.
 type rejoinNote struct {
 	membership.Invitation
-	// Inviter is Invitation.From, which is no part of a request's JSON.
+	// Inviter is Invitation.From, which is not part of a request's JSON.
 	Inviter  string    `json:"inviter,omitempty"`
 	Settings settings  `json:"settings"`
 	At       time.Time `json:"at"`
@@ -48,8 +48,8 @@ type rejoinNote struct {
 
 func notePath(stateDir string) string { return filepath.Join(stateDir, "rejoin.json") }
 
-// Rejoining reports whether the host of that state directory is about to leave and join as
-// a worker. Nobody should unlock its manager then: the call would hang, and block the rest.
+// Rejoining reports whether the host of that state directory is about to leave and join as a worker.
+// Do not unlock its manager meanwhile: the call would hang, and block the rejoin.
 func Rejoining(stateDir string) bool {
 	_, err := os.Stat(notePath(stateDir))
 	return err == nil
@@ -72,8 +72,8 @@ func (s *Spare) accept(ctx context.Context, i membership.Invitation) error {
 	return nil
 }
 
-// refuseLoss returns errKeepsLog unless this host's log is only an old copy of the swarm's.
-// It reads the log itself, because a locked manager says nothing.
+// refuseLoss returns errKeepsLog unless this host's log is only an old copy of the swarm's. It reads
+// the log itself, because a locked manager does not report its state.
 func (s *Spare) refuseLoss(ctx context.Context, i membership.Invitation) error {
 	state, err := s.loggedState(ctx)
 	switch {
@@ -114,9 +114,9 @@ func refuseByLog(state *raftlog.State, i membership.Invitation) error {
 }
 
 // refuseWithoutKey replaces refuseByLog on a manager that missed a rotation of the unlock key and no
-// longer has the old one. It takes the voters from dockerd's list of managers. That list follows a
-// forced cluster only with a delay, which the unencrypted part of the log covers. It cannot tell a
-// removed inviter from one that was promoted since, so it refuses both.
+// longer has the old key. It takes the voters from dockerd's list of managers. That list follows a
+// forced cluster only with a delay, which the unencrypted part of the log covers. The function cannot
+// distinguish a removed inviter from an inviter that was promoted since, so it refuses both.
 func (s *Spare) refuseWithoutKey(i membership.Invitation) error {
 	log, err := raftlog.Open(os.DirFS(s.o.Dir), nil)
 	if err != nil {
@@ -139,8 +139,8 @@ func isWitness(i membership.Invitation, nodeID string) bool {
 	return nodeID != i.NodeID && slices.Contains(i.Witnesses, nodeID)
 }
 
-// loggedState returns nil if there is no log, or an empty one. dockerd deletes it when it
-// learns that it was removed.
+// loggedState returns nil if the log is missing or empty. dockerd deletes the log when it detects that
+// its node was removed.
 func (s *Spare) loggedState(ctx context.Context) (*raftlog.State, error) {
 	end, err := raftlog.ReadEnd(os.DirFS(s.o.Dir), raftlog.End{})
 	if errors.Is(err, raftlog.ErrWorkerDir) || errors.Is(err, raftlog.ErrNotSwarmDir) || err == nil && end.Index == 0 {
@@ -157,14 +157,14 @@ func (s *Spare) loggedState(ctx context.Context) (*raftlog.State, error) {
 	return proof.State, nil
 }
 
-// Run follows invitations until ctx is done, first one that a killed agent left.
+// Run follows invitations until ctx is done, starting with any invitation saved by a killed agent.
 func (s *Spare) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		for try := 0; ctx.Err() == nil && Rejoining(s.o.Config().StateDir); try++ {
 			err := s.withLock(ctx, func(ctx context.Context) error { return s.followNote(ctx, try) })
 			if err != nil && ctx.Err() == nil {
 				s.o.Log.Error("this host has not joined as a worker", "err", err)
-				_ = await.Sleep(ctx, rejoinInterval) // the loop ends with ctx
+				_ = await.Sleep(ctx, rejoinInterval) // the loop checks ctx
 			}
 		}
 		select {
@@ -199,7 +199,7 @@ func (s *Spare) followNote(ctx context.Context, try int) error {
 func (s *Spare) rejoin(ctx context.Context, note rejoinNote, manager string) error {
 	nodeID, _ := s.certificate()
 	switch expired := time.Since(note.At) > membership.InvitationTTL; {
-	case nodeID != "" && nodeID != note.NodeID: // it has joined
+	case nodeID != "" && nodeID != note.NodeID: // already joined
 		return s.o.Engine.RemoveTaskContainers(ctx, note.NodeID)
 	case expired && nodeID == "":
 		return cmp.Or(s.o.Engine.RemoveTaskContainers(ctx, note.NodeID), errInvitationVoid)
@@ -223,8 +223,8 @@ func (s *Spare) rejoin(ctx context.Context, note rejoinNote, manager string) err
 	})
 }
 
-// leave restarts a dockerd that does not obey. One that was unlocked and finds no leader
-// hangs in that call for good.
+// leave restarts dockerd if the request to leave fails. A dockerd that was unlocked and finds no
+// leader hangs in that request forever.
 func (s *Spare) leave(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()

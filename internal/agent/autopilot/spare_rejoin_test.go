@@ -171,7 +171,7 @@ func TestOldContainersAreRemoved(t *testing.T) {
 				d.inject("remove", refuse, hang)
 				require.NoError(t, d.answer(invitation))
 				d.run()
-				d.wantCalls("leave", "leave") // it does not join beside them
+				d.wantCalls("leave", "leave") // no join while the old containers exist
 
 				c.meanwhile(d)
 				d.startAgent()
@@ -185,7 +185,7 @@ func TestOldContainersAreRemoved(t *testing.T) {
 	}
 }
 
-// The log can learn of the removal between the invitation and the agent's next start.
+// The removal can reach the log between the invitation and the agent's next start.
 func TestSavedInvitationNamesItsSender(t *testing.T) {
 	rejoinTest(t, func(t *testing.T, d *fakeDockerd, invitation membership.Request) {
 		require.NoError(t, d.answer(invitation))

@@ -25,17 +25,18 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// reportTimeout bounds the questions to dockerd and to the source of the key.
+// reportTimeout bounds the requests to dockerd and to the source of the key.
 const reportTimeout = 4 * time.Second
 
-// keyProof returns what only a node with the unlock key can answer to a nonce.
+// keyProof returns a response to the nonce that only a node with the unlock key can compute.
 func keyProof(key unlock.Key, nodeID, nonce string) string {
 	mac := hmac.New(sha256.New, []byte(key.Reveal()))
 	fmt.Fprintf(mac, "swarmdr-spare-v1:%s:%s", nodeID, nonce)
 	return hex.EncodeToString(mac.Sum(nil))
 }
 
-// report leaves out what cannot be found out. The leader takes that as a reason not to promote.
+// report omits the values that cannot be determined. The leader treats a missing value as a reason not
+// to promote.
 func (s *Spare) report(ctx context.Context, nonce string) membership.Report {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
@@ -47,7 +48,7 @@ func (s *Spare) report(ctx context.Context, nonce string) membership.Report {
 	} else {
 		s.addEligibility(ctx, &r, nodeID, nonce)
 	}
-	if !r.Busy { // under systemd a question would wait for the stopped dockerd
+	if !r.Busy { // under systemd a request would wait for the stopped dockerd
 		r.Engine, _ = s.o.Engine.EngineVersion(ctx)
 	}
 	r.Port = s.port.result(s.settings().listenAddr())
@@ -100,7 +101,8 @@ func isLocked(ctx context.Context, path string) bool {
 // settings are the addresses in dockerd's docker-state.json.
 type settings struct{ RemoteAddr, ListenAddr, AdvertiseAddr, DataPathAddr string }
 
-// settings returns none if the file is missing or damaged. Then dockerd chooses.
+// settings returns the zero value if the file is missing or damaged. dockerd then chooses the
+// addresses.
 func (s *Spare) settings() (saved settings) {
 	if data, err := textfile.Read(filepath.Join(s.o.Dir, "docker-state.json")); err == nil {
 		_ = json.Unmarshal(data, &saved)
@@ -124,15 +126,15 @@ func (s *Spare) joinAddr(ctx context.Context, nodeID string) string {
 	return addr
 }
 
-// startedAfterJoin reports whether dockerd was surely started after it joined. Its API does
-// not say. But each start recreates tmp in the data root (moby daemon.go,
-// prepareTempDir), and each join the directory of the certificates.
+// startedAfterJoin reports whether dockerd was definitely started after it joined. Its API does not
+// report this, but each start recreates tmp in the data root (moby daemon.go, prepareTempDir), and
+// each join recreates the certificate directory.
 func startedAfterJoin(dir string) bool {
 	joined := birthTime(filepath.Join(dir, nodecert.Dir))
 	return !joined.IsZero() && birthTime(filepath.Join(filepath.Dir(dir), "tmp")).After(joined)
 }
 
-// birthTime returns zero if the file system keeps none.
+// birthTime returns zero if the file system does not record birth times.
 func birthTime(path string) time.Time {
 	var st unix.Statx_t
 	if unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_BTIME, &st) != nil || st.Mask&unix.STATX_BTIME == 0 {

@@ -1,8 +1,8 @@
-// Package configcheck has the checks of a configuration that need the packages which use it:
-// cron lines, stores, keys and the URLs of notifications.
+// Package configcheck contains the configuration checks that depend on other packages: cron lines,
+// stores, keys and the URLs of notifications.
 //
-// Only the agent, setup and "config check" run them. Other commands skip them, because a
-// wrong cron line must not prevent a recovery.
+// Only the agent, setup and "config check" run them. Other commands skip them, because an invalid cron
+// line must not prevent a recovery.
 package configcheck
 
 import (
@@ -19,7 +19,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// Values returns the checks that read no file. An agent refuses a configuration that fails one.
+// Values returns the checks that read no file. An agent refuses a configuration that fails any of
+// them.
 func Values() []config.Check {
 	return []config.Check{Schedules, checkStores, checkRetention, Keys, Notify}
 }

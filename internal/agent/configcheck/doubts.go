@@ -12,11 +12,12 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 )
 
-// Doubts is a check for config.Warnings. It finds the files and programs that this host lacks. They
-// are no errors, because a file may be checked before they are installed, or on another host.
+// Doubts is a check for config.Warnings. It finds the files and programs that this host lacks. These
+// are not errors, because a configuration may be checked before they are installed, or on another
+// host.
 func Doubts(c *config.Config, warn func(field, text string)) {
 	checkFile := func(field, path string) {
-		if text := doubtOfFile(path); text != "" {
+		if text := fileWarning(path); text != "" {
 			warn(field, text)
 		}
 	}
@@ -30,7 +31,7 @@ func Doubts(c *config.Config, warn func(field, text string)) {
 		checkFile(fmt.Sprintf("notify.heartbeats[%d].url_file", i), h.URLFile)
 	}
 	for field, argv := range c.Commands() {
-		if text := doubtOfProgram(argv[0]); text != "" {
+		if text := programWarning(argv[0]); text != "" {
 			warn(field, text)
 		}
 	}
@@ -52,8 +53,8 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// doubtOfFile leaves relative paths to config.Warnings.
-func doubtOfFile(path string) string {
+// fileWarning leaves relative paths to config.Warnings.
+func fileWarning(path string) string {
 	if !filepath.IsAbs(path) {
 		return ""
 	}
@@ -68,8 +69,8 @@ func doubtOfFile(path string) string {
 	return ""
 }
 
-// doubtOfProgram does not quote the name: if it is a whole command line, it may hold a secret.
-func doubtOfProgram(name string) string {
+// programWarning does not quote the name: if it is a whole command line, it may contain a secret.
+func programWarning(name string) string {
 	_, err := exec.LookPath(name)
 	switch {
 	case err != nil && strings.ContainsAny(name, " \t"):

@@ -31,8 +31,8 @@ func Plugins(c *config.Config, wrong func(field, text string)) {
 	}
 }
 
-// checkFiles reads the files that a configuration names. It writes a note for each one
-// that only the agent can read.
+// checkFiles reads the files that a configuration names. It writes a note for each file that only the
+// agent can read.
 func checkFiles(notes io.Writer) config.Check {
 	return func(c *config.Config, wrong func(field, text string)) {
 		check := func(field, file string, parse func([]byte) error) {

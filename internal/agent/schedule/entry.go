@@ -7,27 +7,26 @@ import (
 )
 
 const (
-	// grace is how late a run may begin without counting as a late one. The runner
-	// sleeps at most maxSleep.
+	// grace is how late a run may begin without counting as late. The runner sleeps at most maxSleep.
 	grace = time.Minute
 	// maxClockSetback is how far the last slot may be in the future. If it is further, the
 	// clock was set back. Otherwise the runner waits, so that no slot runs twice.
 	maxClockSetback = 10 * time.Minute
 )
 
-// entry is a schedule with its state. All slots up to state.Slot are decided;
-// the waiting one is later.
+// entry is a schedule with its state. All slots up to state.Slot are decided; the waiting slot is
+// later.
 type entry struct {
 	Schedule
 	state   State
 	waits   *Slot
 	running bool
-	group   string // of the current run
+	group   string // concurrency group of the current run
 	gone    bool   // no longer configured
 }
 
-// decide decides the slots that are due: the newest one waits for its concurrency group, the
-// others are missed. It decides at most MaxMissed slots at once.
+// decide processes the slots that are due: the newest waits for its concurrency group, and the others
+// are missed. It decides at most MaxMissed slots at once.
 func (e *entry) decide(node string, now time.Time) (missed int) {
 	line := e.Line.String()
 	if e.state.Slot.IsZero() || e.state.Line != line || e.state.Slot.Sub(now) > maxClockSetback {
@@ -50,9 +49,8 @@ func (e *entry) seen() time.Time {
 	return e.state.Slot
 }
 
-// addSlot adds the next slot, and returns how many slots are missed because of
-// that. A run that somebody requested keeps its place, because somebody waits
-// for it.
+// addSlot adds the next slot, and returns how many slots are missed because of that. A manual run
+// keeps its place, because a caller is waiting for it.
 func (e *entry) addSlot(node string, slot, now time.Time) (missed int) {
 	late := now.Sub(due(node, e.Schedule, slot)) > max(e.CatchUp, grace)
 	asked := e.waits != nil && e.waits.Manual
@@ -83,8 +81,8 @@ func (e *entry) begin(now time.Time) *work {
 	return w
 }
 
-// resume restores the saved state. An interrupted run has failed and is not
-// repeated: if it ended the agent, it might do so again.
+// resume restores the saved state. An interrupted run has failed and is not repeated: if it crashed
+// the agent, it might do so again.
 func (e *entry) resume(s State) (interrupted *Run) {
 	e.state = s
 	if s.Open == nil {

@@ -39,8 +39,8 @@ func markStar(bits uint64, field string) uint64 {
 	return bits &^ starBit
 }
 
-// sundayAsZero spells out the parts of a weekday field that end in 7, which the library
-// refuses: 5-7 becomes 5,6,0. It leaves wrong parts for the library to report.
+// sundayAsZero expands the parts of a weekday field that end in 7, which the library refuses: 5-7
+// becomes 5,6,0. It leaves invalid parts for the library to report.
 func sundayAsZero(field string) string {
 	endsIn7 := regexp.MustCompile(`^(?:(\w+)-)?0?7(?:/([1-9]\d?))?$`)
 	parts := strings.Split(field, ",")
@@ -72,8 +72,8 @@ func firstWeekday(text string) int {
 	return slices.Index([]string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"}, strings.ToLower(text))
 }
 
-// nextMatch returns the zero time if no day matches. The library gives up after five
-// years, but a date may need forty to fall on a given weekday.
+// nextMatch returns the zero time if no day matches. The library stops searching after five years, but
+// a date may need forty to fall on a given weekday.
 func nextMatch(fields cron.Schedule, after time.Time) time.Time {
 	for years := 0; years < 40; years += 4 {
 		if next := fields.Next(after.AddDate(years, 0, 0)); !next.IsZero() {

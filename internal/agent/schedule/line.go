@@ -12,19 +12,18 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
-// Line says when slots come. It is a cron line of five fields or a word such as
-// @daily, in a time zone; or "@every 90s", whose slots are the multiples of that
-// time since 0001-01-01 00:00 UTC, so that all hosts agree on them.
+// Line defines the times of slots. It is a cron line of five fields or a word such as @daily, in a
+// time zone; or "@every 90s", whose slots are the multiples of that interval since 0001-01-01 00:00
+// UTC, so that all hosts agree on them.
 //
-// When the clocks are put forward, slots in the skipped hour run once, at the
-// instant of the change. If another slot is at that instant, they run as one.
+// When the clocks are put forward, slots in the skipped hour run once, at the instant of the change.
+// If another slot is at that instant, they run as one.
 //
-// When the clocks are put back, a slot in the repeated hour runs only the first
-// time. But a line for every hour (* in the hour field, @hourly) runs in both
-// hours: a job for every 15 minutes must not pause for an hour.
+// When the clocks are put back, a slot in the repeated hour runs only the first time. But a line for
+// every hour (* in the hour field, @hourly) runs in both hours: a job for every 15 minutes must not
+// pause for an hour.
 //
-// Slots are strictly increasing. A Line is immutable and safe for concurrent
-// use.
+// Slots are strictly increasing. A Line is immutable and safe for concurrent use.
 type Line struct {
 	spec, zone string
 	loc        *time.Location
@@ -47,7 +46,7 @@ func Parse(spec, zone string) (*Line, error) {
 		return nil, err
 	}
 	l := &Line{spec: strings.Join(strings.Fields(spec), " "), zone: loc.String(), loc: loc}
-	// The library reads TZ= and CRON_TZ=, and panics on odd ones: robfig/cron#554.
+	// The library reads TZ= and CRON_TZ=, and panics on malformed values: robfig/cron#554.
 	if strings.Contains(spec, "=") {
 		return nil, fmt.Errorf("cron line %q: the time zone belongs in a field of its own", spec)
 	}

@@ -21,7 +21,7 @@ func TestLine(t *testing.T) {
 	})
 }
 
-// slots answers "LINE in ZONE after TIME, N slots".
+// slots evaluates "LINE in ZONE after TIME, N slots".
 func slots(t *testing.T, input string) string {
 	spec, rest, _ := strings.Cut(input, " in ")
 	zone, rest, _ := strings.Cut(rest, " after ")

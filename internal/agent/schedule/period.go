@@ -7,7 +7,7 @@ import "time"
 type period struct {
 	start, end time.Time
 	loc        *time.Location
-	// offset belongs to this period, before to the previous one.
+	// offset is the UTC offset of this period, and before is the offset of the previous period.
 	offset, before time.Duration
 }
 

@@ -26,15 +26,15 @@ type Store interface {
 type Event struct {
 	Schedule string
 	State    State
-	// One of these is set: Ended is a run that ended, Began one that began, Missed
-	// the number of slots without a run.
+	// One of these is set: Ended is a run that ended, Began is a run that began, and Missed is the
+	// number of slots without a run.
 	Ended, Began *Run
 	Missed       int
 }
 
 // Options configure a runner. Only Notice is optional.
 type Options struct {
-	// Node is the node id of this host. The jitter depends on it.
+	// Node is the node ID of this host. The jitter depends on it.
 	Node  string
 	Store Store
 	Job   Job
@@ -85,9 +85,8 @@ func NewRunner(o Options) *Runner {
 // that the host was suspended.
 const maxSleep = 30 * time.Second
 
-// Run runs the schedules until ctx is done, and returns when the last job has
-// ended. It returns an error only if the states could not be read. Call it only
-// once.
+// Run runs the schedules until ctx is done, and returns when the last job has returned. It returns an
+// error only if the states could not be read. Call it only once.
 func (r *Runner) Run(ctx context.Context) error {
 	states, err := r.Store.Load()
 	if err != nil {
@@ -190,10 +189,9 @@ func (r *Runner) wakeUp() {
 type Status struct {
 	Schedule
 	State
-	// Next is the time of the next run with its jitter, the zero time if there is
-	// none.
+	// Next is the time of the next run with its jitter, or the zero time if there is none.
 	Next time.Time
-	// Running is true during a run, Waiting while a run waits for its concurrency group.
+	// Running is true during a run. Waiting is true while a run waits for its concurrency group.
 	Running, Waiting bool
 }
 

@@ -58,7 +58,7 @@ type bench struct {
 	*testing.T
 	store  *memory
 	node   string
-	offset atomic.Int64 // of the wall clock, in ns
+	offset atomic.Int64 // wall clock offset in ns
 	takes  func(schedule.Slot) time.Duration
 	ends   schedule.Run // the result of each run
 	runs   []schedule.Slot
@@ -230,7 +230,7 @@ func TestTimeout(t *testing.T) {
 	})
 }
 
-// If another manager has the slot now, this one no longer counts as failing.
+// If another manager has the slot now, this manager no longer counts as failing.
 func TestAnotherManagerEndsTheFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBench(t)
@@ -272,8 +272,8 @@ func TestStart(t *testing.T) {
 	})
 }
 
-// TestStartWaits checks that a slot does not replace a requested run that waits
-// for its concurrency group, because somebody waits for the result.
+// TestStartWaits checks that a slot does not replace a requested run that waits for its concurrency
+// group, because a caller is waiting for the result.
 func TestStartWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBench(t)

@@ -1,9 +1,9 @@
-// Package schedule runs jobs at given times: cron lines in time zones, jitter,
-// no overlap, late runs after downtime.
+// Package schedule runs jobs at given times: cron lines in time zones, jitter, no overlap, late runs
+// after downtime.
 //
-// A [Line] computes the slots, also when the clocks change. A [Runner] runs a
-// job for each slot or counts the slot as missed, never both and never twice,
-// even after restarts. A [Store] keeps its state.
+// A [Line] computes the slots, even when the clocks change. A [Runner] runs a job for each slot or
+// counts the slot as missed, never both and never twice, even after restarts. A [Store] keeps its
+// state.
 package schedule
 
 import (
@@ -22,7 +22,7 @@ type Schedule struct {
 	// CatchUp is how late a slot may still run after downtime. A minute is always
 	// allowed.
 	CatchUp time.Duration
-	// Timeout limits a run; 0: no limit.
+	// Timeout limits a run. Zero means no timeout.
 	Timeout time.Duration
 	// Group names the concurrency group. Schedules of one group never run at the same time.
 	Group string
@@ -32,8 +32,7 @@ type Schedule struct {
 type Slot struct {
 	Schedule string
 	At       time.Time
-	// Manual means that somebody started the run. At is then the time of the
-	// request.
+	// Manual means that the run was started on request. At is then the time of the request.
 	Manual bool
 }
 
@@ -50,7 +49,7 @@ type Run struct {
 	Took   time.Duration `json:"took_ns"`
 	Exit   int           `json:"exit"`
 	Error  string        `json:"error,omitempty"`
-	// Skipped says why there was nothing to do: another manager had the slot.
+	// Skipped explains why there was nothing to do: another manager had the slot.
 	Skipped string `json:"skipped,omitempty"`
 }
 
@@ -64,7 +63,7 @@ type State struct {
 	Line string `json:"line"`
 	// Slot is the last decided slot: it was run, or counted as missed.
 	Slot time.Time `json:"slot"`
-	// Open is the current run, or one that ended with the process.
+	// Open is the current run, or a run that was interrupted when the process exited.
 	Open *Run `json:"open,omitempty"`
 	// Last is the last run that ended.
 	Last        *Run      `json:"last,omitempty"`

@@ -35,14 +35,15 @@ type Options struct {
 	AllowOutage bool
 	// NoWriteBarrier makes a hot backup write nothing to the swarm.
 	NoWriteBarrier bool
-	// Retiring marks the last backup of a manager that is being retired. Any other one is refused there.
+	// Retiring marks the last backup of a manager that is being retired. Such a manager refuses all
+	// other backups.
 	Retiring bool
 	// Lease is OWNER:NONCE of the lease that a rolling backup holds for this backup.
 	Lease string
 	// LockWait is how long to wait for this manager's lock, a leader and the lease.
 	LockWait time.Duration
-	// Progress receives the steps until the snapshot is made, and DeliveryProgress those
-	// after it. By default the steps are logged.
+	// Progress receives the steps until the snapshot is made, and DeliveryProgress receives the later
+	// steps. By default the steps are logged.
 	Progress, DeliveryProgress func(step string)
 }
 
@@ -71,7 +72,7 @@ type Result struct {
 
 // Run backs up this manager. It calls host.SaveMemory, which affects the whole process. If it returns
 // both a result and an error, some store does not have the snapshot yet, or dockerd did not start
-// after an earlier run had stopped it. Run starts no dockerd that somebody else has stopped.
+// after an earlier run had stopped it. Run does not start a dockerd that was stopped by someone else.
 func Run(ctx context.Context, h *host.Host, o Options) (*Result, error) {
 	o.setDefaults()
 	r, err := newRun(ctx, h, o)
@@ -86,7 +87,7 @@ func Run(ctx context.Context, h *host.Host, o Options) (*Result, error) {
 		return nil, err
 	}
 	defer wait.unlock()                        //nolint:errcheck // closing a lock file loses nothing
-	if err := o.refuseRetired(h); err != nil { // it may have begun during the wait
+	if err := o.refuseRetired(h); err != nil { // a retirement may have begun during the wait
 		return nil, err
 	}
 	// A run that was killed may have left files in the spool, and dockerd stopped.
@@ -138,7 +139,7 @@ func (r *run) backUp(ctx context.Context, o Options, wait *leaseWait) (*Result, 
 // run is one backup of this manager.
 type run struct {
 	snapshot.BackupOptions
-	host    *host.Host // without its engine while that must get no request
+	host    *host.Host // has no API client while dockerd must not receive requests
 	to      *destination
 	trusted []string
 	outage  *dockerd.Outage
@@ -232,8 +233,8 @@ func (r *run) makeSnapshot(ctx context.Context) (*Result, error) {
 	return &Result{m, delivery, r.decision}, err
 }
 
-// chooseMode checks the engine and the services before a cold backup. It runs under the lease, because the
-// previous holder may have moved tasks. If the voters could not be counted, no stop is allowed
+// chooseMode checks dockerd and the services before a cold backup. It runs under the lease, because
+// the previous holder may have moved tasks. If the voters could not be counted, no stop is allowed
 // anyway.
 func (r *run) chooseMode(ctx context.Context) (err error) {
 	if r.Mode != snapshot.Cold || r.leased.countErr != nil {

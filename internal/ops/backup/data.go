@@ -16,7 +16,7 @@ var ErrDataMove = errors.New("a cold backup could separate a service from its da
 // DataPolicy specifies what a cold backup does if it could separate a service from its data. By
 // default it fails with ErrDataMove.
 type DataPolicy struct {
-	// HotFallback takes a hot backup instead. It also does if dockerd would not start again.
+	// HotFallback takes a hot backup instead. It also applies if dockerd would not start again.
 	HotFallback bool
 	// AllowDataMove stops the manager anyway. It overrides HotFallback.
 	AllowDataMove bool
@@ -24,12 +24,12 @@ type DataPolicy struct {
 
 // Decision is the result of checking the services before a cold backup.
 type Decision struct {
-	// HotReason explains why a hot backup is taken instead. It is empty for a cold one.
+	// HotReason explains why a hot backup is taken instead. It is empty for a cold backup.
 	HotReason string `json:"hot_reason,omitempty"`
 	// Impact is what a stop of the manager does, or would have done, to the services.
 	Impact workload.Impact `json:"impact,omitzero"`
 
-	acceptedRisk string // that AllowDataMove overrode
+	acceptedRisk string // the risk that AllowDataMove overrode
 }
 
 // services is the state of the swarm, or why it could not be read.
@@ -57,7 +57,8 @@ func (s services) ifStopped(nodeID string) (impact workload.Impact, risk string)
 	return impact, workload.Impact{Separated: impact.Separated}.String()
 }
 
-// decide reports whether a manager is stopped. Services that only wait for it are no obstacle.
+// decide reports whether a manager may be stopped. Services that only wait for it do not prevent the
+// stop.
 func (p DataPolicy) decide(s services, nodeID, hostname string) (Decision, error) {
 	impact, risk := s.ifStopped(nodeID)
 	d := Decision{Impact: impact}
@@ -73,7 +74,7 @@ func (p DataPolicy) decide(s services, nodeID, hostname string) (Decision, error
 	return d, nil
 }
 
-// check decides by the current state of the swarm.
+// check calls decide with the current state of the swarm.
 func (p DataPolicy) check(ctx context.Context, swarm Swarm, nodeID, hostname string) (Decision, error) {
 	s, err := readServices(ctx, swarm)
 	if err != nil {

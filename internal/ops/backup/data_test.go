@@ -17,15 +17,15 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// TestDataScenarios runs testdata/*.txt on the managers m1, m2 and m3, which leads. A line is
+// TestDataScenarios runs testdata/*.txt on the managers m1, m2 and m3 (the leader). A line is
 // one of
 //
 //	service NAME KIND NODE...   see fakeSwarm.deploy
 //	unreadable                  listing the services fails
 //	unlisted                    the swarm lists no nodes
 //	during NODE LINE            LINE happens while a roll backs up that manager
-//	agent-falls-back NODE       the agent there finds a risk that the roll did not
-//	backup POLICY...            of m1; a policy is fallback or allow
+//	agent-falls-back NODE       that node's agent finds a risk that the roll did not
+//	backup POLICY...            backs up m1; a policy is fallback or allow
 //	roll POLICY...
 func TestDataScenarios(t *testing.T) {
 	scenario.Run(t, "testdata/*.txt", func(t *testing.T, input string) string {
@@ -140,7 +140,7 @@ func TestSecondStopChecksTheServicesAgain(t *testing.T) {
 	}
 }
 
-// Without a leader, the backup is refused for the quorum's sake, and does not turn hot.
+// Without a leader, the backup is refused to protect the quorum, and does not fall back to hot mode.
 func TestNoLeaderIsNoReasonForAHotBackup(t *testing.T) {
 	w := &dataWorld{fakeSwarm: newFakeSwarm("m1 m2 m3")}
 	w.view, w.servicesErr = func() error { return engine.ErrNoLeader }, engine.ErrNoLeader

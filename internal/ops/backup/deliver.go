@@ -17,14 +17,14 @@ var ErrDelivery = errors.New("the snapshot is not in every store")
 
 // destination is where a backup goes: to the first place, and from there to the others.
 type destination struct {
-	spool    *file.Store // nil: none
-	max      int64       // of the spool, in bytes
+	spool    *file.Store // nil without a spool
+	max      int64       // size limit of the spool in bytes
 	stores   []snapshot.Store
 	direct   bool // the first place is a store
 	progress func(step string)
 }
 
-// sweep removes what a killed run left in the spool. If that fails, the backup continues:
+// sweep removes the files that a killed run left in the spool. If that fails, the backup continues:
 // the stores matter more.
 func (d *destination) sweep(ctx context.Context) {
 	if d.spool == nil {
@@ -51,8 +51,8 @@ type StoreResult struct {
 	Error string `json:"error,omitempty"`
 }
 
-// deliver copies the new snapshot, and what the spool still holds, to all stores. Its
-// errors are ErrStore and ErrDelivery.
+// deliver copies the new snapshot, and any snapshots still in the spool, to all stores. Its errors are
+// ErrStore and ErrDelivery.
 func (d *destination) deliver(ctx context.Context, name snapshot.Name, trusted []string) (Delivery, error) {
 	if d.direct {
 		result, err := d.copy(ctx, name, trusted)
@@ -76,8 +76,8 @@ func (d *destination) deliver(ctx context.Context, name snapshot.Name, trusted [
 	return result, errors.Join(failed, err)
 }
 
-// emptySpool delivers what the spool still holds, although the backup did not use it.
-// An unreadable spool was logged before.
+// emptySpool delivers the snapshots in a spool that this backup did not use. An unreadable spool was
+// logged before.
 func (d *destination) emptySpool(ctx context.Context, trusted []string) error {
 	if d.spool == nil {
 		return nil

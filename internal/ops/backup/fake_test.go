@@ -18,8 +18,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// fakeSwarm is a swarm with its agents in memory. internal/dev/e2e uses real ones, but
-// cannot make them fail at a chosen time.
+// fakeSwarm is a swarm with its agents in memory. internal/dev/e2e uses real managers, but cannot make
+// them fail at a chosen time.
 type fakeSwarm struct {
 	mu      sync.Mutex
 	voters  []quorum.Voter
@@ -28,19 +28,19 @@ type fakeSwarm struct {
 	commits map[string]uint64 // on the disks of managers that lag
 	asked   []string
 	held    []lease.Holder // for each request
-	// backup replaces the backup of a manager, nil for a good one.
+	// backup replaces the backup of a manager. If it is nil, the backup succeeds.
 	backup   map[string]func(ctx context.Context) (rpc.BackupResult, error)
 	noAgent  string       // the manager whose agent does not answer
 	view     func() error // returns nil if the managers can be counted
-	writeErr error        // of each change to the lease
+	writeErr error        // returned by each write to the lease
 
 	requests    []rpc.BackupRequest
 	workloads   workload.Swarm
 	servicesErr error
 }
 
-// newFakeSwarm creates managers from words such as m1 m2* m3!: the star marks the
-// leader, ! one that is down.
+// newFakeSwarm creates managers from words such as m1 m2* m3!: * marks the leader, and ! marks a
+// manager that is down.
 func newFakeSwarm(words string) *fakeSwarm {
 	f := &fakeSwarm{commit: 100, commits: map[string]uint64{}, backup: map[string]func(context.Context) (rpc.BackupResult, error){}}
 	for word := range strings.FieldsSeq(words) {

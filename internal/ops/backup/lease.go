@@ -22,22 +22,22 @@ const (
 	leaderInterval = time.Second
 )
 
-// leasedEngine is an engine that may be stopped only under the lease of the swarm. It
-// implements snapshot.Engine. The embedded engine must call checkLease before it stops.
+// leasedEngine is a dockerd that may be stopped only under the lease of the swarm. It implements
+// snapshot.Engine. The embedded implementation must call checkLease before it stops dockerd.
 type leasedEngine struct {
 	snapshot.Engine
 	swarm Swarm
 
 	// At most one of these three is set. None is set if no lease is needed.
-	token    *lease.Token // of the rolling backup that holds the lease
+	token    *lease.Token // from the rolling backup that holds the lease
 	lease    *lease.Lease // held by this backup
 	countErr error        // why the voters could not be counted
 
 	finished bool // the lease was released, or left to expire
 }
 
-// useToken makes the engine rely on the lease of a rolling backup. text is OWNER:NONCE, or
-// empty for no such lease.
+// useToken makes e rely on the lease of a rolling backup. text is OWNER:NONCE, or empty for no such
+// lease.
 func (e *leasedEngine) useToken(text string) error {
 	if text == "" {
 		return nil
@@ -109,8 +109,8 @@ func (e *leasedEngine) checkLease(ctx context.Context, nodeID string) error {
 	return nil
 }
 
-// Start releases the lease once the engine is up. If the engine does not start, the lease
-// is left to expire, so that no second manager is stopped meanwhile.
+// Start releases the lease once dockerd is up. If dockerd does not start, the lease is left to expire,
+// so that no second manager is stopped meanwhile.
 func (e *leasedEngine) Start(ctx context.Context) error {
 	err := e.Engine.Start(ctx)
 	if err == nil {
@@ -131,8 +131,8 @@ func (e *leasedEngine) release(ctx context.Context) {
 	}
 }
 
-// leaseWait holds this manager's lock, and gives it up while it waits for the lease: the
-// holder of the lease may want to back up this manager.
+// leaseWait holds this manager's lock, and releases it while it waits for the lease: the holder of the
+// lease may need to back up this manager.
 type leaseWait struct {
 	takeLock func(context.Context) (io.Closer, error)
 	deadline time.Time

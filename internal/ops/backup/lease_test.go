@@ -98,7 +98,7 @@ func TestColdBackupHoldsTheLeaseUntilTheEngineIsUp(t *testing.T) {
 	wantError(t, b.begin(t.Context()), nil)
 	wantError(t, b.Stop(t.Context()), nil)
 	if h := f.holder(); h.Owner != "m1" || h.Host != "host1" || h.Node != "m1" || h.TTL != lease.TTLRaised {
-		t.Errorf("while the engine is down, the lease is %+v", h)
+		t.Errorf("while dockerd is down, the lease is %+v", h)
 	}
 	wantError(t, b.Start(t.Context()), nil)
 	wantOwner(t, f, "")
@@ -178,7 +178,7 @@ func TestOnlyTheLeaseOfAKilledColdBackupIsTakenOverAtOnce(t *testing.T) {
 	}
 }
 
-// The holder of the lease may want to back up this manager, and needs its lock for that.
+// The holder of the lease may have to back up this manager, and needs its lock for that.
 func TestLockIsFreeWhileWaitingForTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeSwarm("m1 m2 m3*")
@@ -248,7 +248,7 @@ func TestVotersThatCannotBeCounted(t *testing.T) {
 				if waited := time.Since(begin); waited != c.waits || (len(b.progress) == 1) != (waited > 0) {
 					t.Errorf("waited %v, want %v; progress %q", waited, c.waits, b.progress)
 				}
-				f.view = nil // a leader that comes now must not allow a stop without the lease
+				f.view = nil // a leader elected now must not allow a stop without the lease
 				if err := b.Stop(t.Context()); c.stops {
 					wantError(t, err, nil)
 					wantOwner(t, f, "m1")

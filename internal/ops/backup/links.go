@@ -17,12 +17,12 @@ import (
 
 const (
 	askTimeout = 2 * time.Second
-	// linkTimeout is how long a broken link delays a stop before it forbids it. By default the
-	// agents probe every 15 s, and their last probe may have met a manager that was restarting.
+	// linkTimeout is how long a broken link delays a stop before the stop is refused. By default the
+	// agents probe every 15 s, and their last probe may have hit a manager that was restarting.
 	linkTimeout = 20 * time.Second
 )
 
-// AskAgents returns the replies of the managers' agents by node ID, without those that fail.
+// AskAgents returns the replies of the managers' agents by node ID, omitting the agents that fail.
 func AskAgents(ctx context.Context, h *host.Host) map[string]health.Local {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -48,8 +48,8 @@ func AskAgents(ctx context.Context, h *host.Host) map[string]health.Local {
 	return replies
 }
 
-// checkLinks returns dockerd.ErrUnsafe if the agents' probes show that no manager could lead
-// without this one. The API shows only the links of the current leader.
+// checkLinks returns dockerd.ErrUnsafe if the agents' probes show that no manager could lead without
+// this manager. The API shows only the links of the current leader.
 func checkLinks(ctx context.Context, swarm Swarm, ask func(context.Context) map[string]health.Local, nodeID string) error {
 	for deadline := time.Now().Add(linkTimeout); ; {
 		replies := ask(ctx)

@@ -38,7 +38,7 @@ func TestCheckLinks(t *testing.T) {
 	}
 }
 
-// m2 comes first and may be stopped, but the run could not go on after it.
+// m2 comes first and may be stopped, but the run could not continue after it.
 func TestRefusesBeforeTheFirstStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeSwarm("m1* m2 m3")

@@ -12,7 +12,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// withoutActivation returns h, or h without its engine if a request would make systemd start dockerd.
+// withoutActivation returns h, or h without its API client if a request would make systemd start
+// dockerd.
 func withoutActivation(ctx context.Context, h *host.Host) *host.Host {
 	if u := h.EngineSettings(ctx).Unit; u.OnDemand() {
 		return h.WithoutEngine(fmt.Errorf("%s is %s", u.Name, u.ActiveState))
@@ -21,7 +22,7 @@ func withoutActivation(ctx context.Context, h *host.Host) *host.Host {
 }
 
 // readStatus also explains why dockerd is not running as a manager, if it is not. The rest of the
-// backup then sends it no request, each of which might wait for its timeout.
+// backup then sends dockerd no requests, because each might time out.
 func (r *run) readStatus(ctx context.Context) (st engine.Status, offline string, err error) {
 	client, err := r.host.Engine()
 	if err != nil {
@@ -42,8 +43,8 @@ func (r *run) readStatus(ctx context.Context) (st engine.Status, offline string,
 	return st, offline, nil
 }
 
-// goOffline prepares a copy of the directory as it is. That is a hot copy, which stays
-// consistent if somebody starts dockerd meanwhile.
+// goOffline prepares a copy of the directory as it is. That is a hot copy, which stays consistent if
+// dockerd is started meanwhile.
 func (r *run) goOffline(reason string) {
 	r.warn(fmt.Sprintf("%s. Copying %s as it is: it lacks any changes that other managers have made since", reason, r.Dir))
 	if r.Mode == snapshot.Cold {

@@ -22,8 +22,8 @@ var (
 	ErrSpoolMax = errors.New("larger than spool.max")
 )
 
-// minFreeSpace is how many bytes must stay free beside snapshots: the engine's log may lie
-// on the same disk, and allocates segments of 64 MB in advance.
+// minFreeSpace is how many bytes must stay free beside snapshots: the raft log may be on the same
+// disk, and allocates segments of 64 MB in advance.
 const minFreeSpace = 256 << 20
 
 // chooseFirst returns the spool, or the first store that can take the snapshot now, and moves
@@ -56,8 +56,8 @@ func placeError(s snapshot.Store, err error) error {
 	return fmt.Errorf("%w %s: %w", snapshot.ErrStore, s.URL(), err)
 }
 
-// checkSpool checks the space in the spool. It does not count older snapshots: Trim
-// drops them once the new one is verified.
+// checkSpool checks the space in the spool. It does not count older snapshots: Trim drops them once
+// the new snapshot is verified.
 func (d *destination) checkSpool(ctx context.Context, need snapshot.DiskSpace) error {
 	if need.Archive > uint64(d.max) {
 		return fmt.Errorf("the snapshot needs %s: %w (%s)", neededMiB(need.Archive), ErrSpoolMax, units.SizeWords(d.max))
@@ -65,8 +65,8 @@ func (d *destination) checkSpool(ctx context.Context, need snapshot.DiskSpace) e
 	return checkSpace(ctx, d.spool, need)
 }
 
-// checkSpace returns why a store cannot take a snapshot now. A directory needs space for the
-// working copy too, which may lie on the same disk.
+// checkSpace returns why a store cannot take a snapshot now. A directory needs space for the working
+// copy too, which may be on the same disk.
 func checkSpace(ctx context.Context, s snapshot.Store, need snapshot.DiskSpace) error {
 	if err := s.Ready(ctx); err != nil {
 		return err

@@ -16,12 +16,12 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot/snapshottest"
 )
 
-// mebibytes is what the snapshot of these tests needs.
+// mebibytes returns the disk space that a test snapshot needs.
 func mebibytes(n uint64) snapshot.DiskSpace {
 	return snapshot.DiskSpace{Copy: 1 << 20, Archive: n << 20}
 }
 
-// fullDisk is a directory on a file system with less room than is to stay free.
+// fullDisk returns a directory on a file system with less than minFreeSpace free.
 func fullDisk(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -41,8 +41,7 @@ func unwritable(t *testing.T) string {
 	return filepath.Join(path, "spool")
 }
 
-// TestFirstPlace: a snapshot goes into the spool if it has room there, else into the
-// first store that takes it.
+// A snapshot goes into the spool if it fits, and otherwise into the first store that accepts it.
 func TestFirstPlace(t *testing.T) {
 	spool, bucket := t.TempDir(), snapshottest.NewMem()
 	for _, c := range []struct {
@@ -65,7 +64,7 @@ func TestFirstPlace(t *testing.T) {
 	}
 }
 
-// TestNoPlace: the error names the place, the cause, and what is free and needed.
+// The error names the location, the cause, and the free and required space.
 func TestNoPlace(t *testing.T) {
 	broken := file.New(unwritable(t))
 	full := fullDisk(t)
@@ -83,16 +82,16 @@ func TestNoPlace(t *testing.T) {
 		if !errors.Is(err, snapshot.ErrStore) || !errors.Is(err, c.cause) {
 			t.Fatalf("error %v, want ErrStore and %v", err, c.cause)
 		}
-		for _, words := range append(c.want, broken.URL()) {
-			if !strings.Contains(err.Error(), words) {
-				t.Errorf("no %q in: %v", words, err)
+		for _, fragment := range append(c.want, broken.URL()) {
+			if !strings.Contains(err.Error(), fragment) {
+				t.Errorf("no %q in: %v", fragment, err)
 			}
 		}
 	}
 }
 
-// TestPassedOverSpoolIsEmptied: what waits in a spool without room is delivered beside
-// the new snapshot, so that there is room again. One that cannot be read is no failure.
+// The snapshots in a full spool are delivered along with the new snapshot, which frees their space. An
+// unreadable spool is not an error.
 func TestPassedOverSpoolIsEmptied(t *testing.T) {
 	waits, taken := vectorStore(t, "x25519"), vectorStore(t, "x25519-autolock")
 	store := file.New(taken)

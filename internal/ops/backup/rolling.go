@@ -15,14 +15,14 @@ import (
 )
 
 var (
-	// ErrUnsafe is in the tree of Roll's error if stopping a manager would cost
-	// the quorum. Nothing was done to that manager.
+	// ErrUnsafe is wrapped in Roll's error if stopping a manager would cost the quorum. Nothing was
+	// done to that manager.
 	ErrUnsafe = errors.New("not safe to stop")
 	// ErrNoAgent is returned by Roll, before it begins, if the agent of a manager
 	// to be backed up does not answer.
 	ErrNoAgent = errors.New("the agent is unreachable")
-	// ErrNotUp is in the tree of Roll's error if a manager was not seen reachable
-	// and caught up after its backup.
+	// ErrNotUp is wrapped in Roll's error if a manager was not seen reachable and caught up after its
+	// backup.
 	ErrNotUp = errors.New("the manager was not seen to recover")
 	// ErrIncomplete is returned by Roll if some managers were not reachable from
 	// the beginning. All others were backed up.
@@ -40,10 +40,10 @@ type Swarm interface {
 
 // Agent sends requests to the managers.
 type Agent interface {
-	// Backup makes the manager back itself up and returns when that has ended. The
-	// manager confirms the lease before it stops anything. If ctx ends while its
-	// engine is down, it continues. Unless the result reports a failure, an error
-	// means that the backup did not begin, or that its result is unknown.
+	// Backup makes the manager back itself up and returns when the backup has finished. The manager
+	// confirms the lease before it stops anything. If ctx is done while its dockerd is down, the
+	// manager continues. Unless the result reports a failure, an error means that the backup did not
+	// begin, or that its result is unknown.
 	Backup(ctx context.Context, nodeID string, r rpc.BackupRequest, onStep func(rpc.Step)) (rpc.BackupResult, error)
 	// Local returns what the manager reports about itself.
 	Local(ctx context.Context, nodeID string) (health.Local, error)
@@ -53,8 +53,7 @@ type Agent interface {
 type RollOptions struct {
 	Swarm Swarm
 	Agent Agent
-	// Lease identifies who wants the lease. Owner is the node id of the manager behind
-	// Swarm.
+	// Lease identifies the requester of the lease. Owner is the node ID of the manager behind Swarm.
 	Lease lease.Options
 	Mode  snapshot.Mode
 	DataPolicy
@@ -66,16 +65,15 @@ type RollOptions struct {
 	Progress, Warn func(text string)
 }
 
-// Roll backs up all managers, one after another, under the lease of the swarm: followers
-// first, the leader last.
+// Roll backs up all managers, one after another, under the lease of the swarm: followers first, the
+// leader last.
 //
-// Before each stop it checks the quorum, the services, and that the lease is still held.
-// Afterwards the manager must be reachable again and have received everything that the swarm
-// acknowledged meanwhile. Roll ends as soon as anything is wrong or unclear, and stops no
-// further manager.
+// Before each stop it checks the quorum, the services, and that the lease is still held. Afterwards
+// the manager must be reachable again and have received everything that the swarm acknowledged
+// meanwhile. Roll returns as soon as anything is wrong or unclear, and stops no further manager.
 //
-// The result has the state of each manager, whatever the error. A lease.HeldError means that
-// nothing was begun. If Roll ended in the middle, StoppedError is in the tree of its error.
+// The result has the state of each manager, whatever the error. A lease.HeldError means that nothing
+// was begun. If Roll stopped partway, StoppedError is wrapped in its error.
 func Roll(ctx context.Context, o RollOptions) (RollResult, error) {
 	if o.Progress == nil {
 		o.Progress = func(string) {}

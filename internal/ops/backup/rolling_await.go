@@ -38,8 +38,8 @@ func (r *rollingRun) awaitAfter(ctx context.Context, m *ManagerResult, failed er
 	return err
 }
 
-// awaitUp waits until the leader sees the manager and its own log has what the
-// swarm acknowledged before.
+// awaitUp waits until the leader sees the manager and its own log has all writes that the swarm had
+// acknowledged.
 func (r *rollingRun) awaitUp(ctx context.Context, nodeID string) error {
 	ctx, cancel := context.WithTimeout(ctx, upTimeout)
 	defer cancel()
@@ -93,8 +93,8 @@ func (r *rollingRun) awaitCommit(ctx context.Context, nodeID string) error {
 	})
 }
 
-// poll repeats try until it succeeds. It returns the last error when ctx ends,
-// the lease is lost or the manager was removed.
+// poll repeats try until it succeeds. It returns the last error when ctx is done, the lease is lost or
+// the manager was removed.
 func poll(ctx context.Context, try func() error) error {
 	for {
 		err := try()

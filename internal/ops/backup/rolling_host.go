@@ -13,9 +13,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// RunAll is [Roll] through the engine of this host and the agents of all managers. Each
-// manager uses its own configuration, so only Mode, DataPolicy, LockWait and Progress of o
-// apply. If newerThan is not zero, a manager with a younger snapshot is skipped.
+// RunAll is [Roll] through this host's dockerd and the agents of all managers. Each manager uses its
+// own configuration, so only Mode, DataPolicy, LockWait and Progress of o apply. If newerThan is not
+// zero, a manager with a younger snapshot is skipped.
 //
 // The result is nil if the agents cannot be found.
 func RunAll(ctx context.Context, h *host.Host, o Options, newerThan time.Duration) (*RollResult, error) {

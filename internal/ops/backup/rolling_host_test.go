@@ -15,7 +15,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// storeOf has a snapshot of manager n for each signer and age; one below 0 is dated ahead.
+// storeOf returns a store with a snapshot of manager n for each signer and age. A negative age dates
+// the snapshot in the future.
 func storeOf(t *testing.T, snapshots map[time.Duration]string) snapshot.Store {
 	t.Helper()
 	store := file.New(t.TempDir())

@@ -44,7 +44,7 @@ func TestALostLeaseEndsIt(t *testing.T) {
 	})
 }
 
-// The engine that a dead holder had stopped must be up first.
+// The dockerd that a dead holder had stopped must be up first.
 func TestTheManagerOfADeadHolderIsWaitedFor(t *testing.T) {
 	for _, comes := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
@@ -71,7 +71,7 @@ func TestTheManagerOfADeadHolderIsWaitedFor(t *testing.T) {
 	}
 }
 
-// If a manager was removed while its engine was down, nobody waits for it.
+// If a manager was removed while its dockerd was down, the backup does not wait for it.
 func TestARemovedManagerOfADeadHolderIsNotWaitedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeSwarm("m1 m2 m3! m4*")

@@ -13,8 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// begin lists the managers, and refuses now what would otherwise fail in the
-// middle.
+// begin lists the managers, and rejects a run early if it would fail partway.
 func (r *rollingRun) begin(ctx context.Context) error {
 	verdict, err := r.countManagers(ctx)
 	if err != nil {

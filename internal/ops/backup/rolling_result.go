@@ -35,9 +35,9 @@ type ManagerResult struct {
 	State    State         `json:"state"`
 	Mode     snapshot.Mode `json:"mode,omitempty"` // empty until its backup begins
 	Snapshot string        `json:"snapshot,omitempty"`
-	Down     time.Duration `json:"down_ns,omitempty"` // how long its engine was down
-	Took     time.Duration `json:"took_ns,omitempty"` // until the next one could begin
-	// Up is true if it was seen reachable and caught up after its backup.
+	Down     time.Duration `json:"down_ns,omitempty"` // how long its dockerd was down
+	Took     time.Duration `json:"took_ns,omitempty"` // until the next backup could begin
+	// Up is true if the manager was seen reachable and caught up after its backup.
 	Up    bool   `json:"up,omitempty"`
 	Error string `json:"error,omitempty"`
 	Decision
@@ -48,7 +48,7 @@ type ManagerResult struct {
 type StoppedError struct {
 	Hostname string
 	NotBegun []string // host names
-	Exit     int      // exit code of the backup there, 0 if unknown
+	Exit     int      // exit code of that manager's backup, 0 if unknown
 	Err      error
 }
 

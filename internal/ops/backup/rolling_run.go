@@ -40,9 +40,8 @@ func (r *rollingRun) checkSafe(d quorum.Verdict, m *ManagerResult) error {
 	return nil
 }
 
-// next returns the next manager to back up, nil if all are done. The current
-// leader comes last, because each stop of a leader causes an election. Nodes
-// that are no longer managers are skipped.
+// next returns the next manager to back up, or nil if all are done. The current leader comes last,
+// because each stop of a leader causes an election. Nodes that are no longer managers are skipped.
 func (r *rollingRun) next(d quorum.Verdict) (m *ManagerResult, isLeader bool) {
 	for _, id := range d.StopOrder() {
 		for i := range r.result.Managers {
@@ -103,9 +102,9 @@ func (r *rollingRun) announceMode(m *ManagerResult) {
 	m.warn(m.Hostname, r.Warn)
 }
 
-// awaitFormer waits for the manager that an expired holder of the lease was
-// backing up. Its engine may still be down, and a second one must not be. If
-// that manager was removed since, there is nothing to wait for.
+// awaitFormer waits for the manager that an expired holder of the lease was backing up. Its dockerd
+// may still be down, and two managers must never be down at once. If that manager was removed since,
+// there is nothing to wait for.
 func (r *rollingRun) awaitFormer(ctx context.Context) error {
 	former := r.lease.Former()
 	if former.Node == "" {
@@ -118,12 +117,12 @@ func (r *rollingRun) awaitFormer(ctx context.Context) error {
 	return nil
 }
 
-// backUpOne backs up one manager, and returns when the next one may be stopped.
+// backUpOne backs up one manager, and returns when the next manager may be stopped.
 func (r *rollingRun) backUpOne(ctx context.Context, m *ManagerResult, isLeader bool) error {
 	begin := time.Now()
 	err := r.backUp(ctx, m, isLeader)
 	if errors.Is(err, context.Canceled) && ctx.Err() != nil {
-		err = context.Cause(ctx) // for example that the lease is lost
+		err = context.Cause(ctx) // for example, a lost lease
 	}
 	m.Took = time.Since(begin)
 	if err == nil {
@@ -140,7 +139,7 @@ func (r *rollingRun) backUp(ctx context.Context, m *ManagerResult, isLeader bool
 	}
 	ttl := r.ttl()
 	if isLeader || m.NodeID == r.Lease.Owner {
-		ttl = max(ttl, lease.TTLRaised) // renewing it may be impossible for a while
+		ttl = max(ttl, lease.TTLRaised) // renewing the lease may be impossible for a while
 	}
 	if err := r.lease.Raise(ctx, m.NodeID, ttl); err != nil {
 		return err

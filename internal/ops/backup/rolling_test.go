@@ -107,7 +107,7 @@ func TestItStopsWhereABackupFails(t *testing.T) {
 			t.Errorf("%+v", m)
 		}
 		if want := "stopped at m2: the store cannot be written (exit code 6); not started: m3, m4, m5"; err.Error() != want {
-			t.Errorf("it says %q, want %q", err, want)
+			t.Errorf("error %q, want %q", err, want)
 		}
 	})
 }

@@ -42,7 +42,7 @@ func (r *run) readHistory(ctx context.Context) *delta.History {
 	return h
 }
 
-// noteTimeline remembers a new snapshot, and warns if it has begun a timeline without a recovery.
+// noteTimeline records a new snapshot, and warns if it has begun a timeline without a recovery.
 func (r *run) noteTimeline(before *delta.History, m *snapshot.Manifest) {
 	if t := m.Timeline; t != nil && t.ID != t.Recovery && t.Cause != delta.CauseForced && before.Get(t.ID) == nil {
 		text := "this manager's log does not continue the stored log, so this snapshot starts timeline " + t.ID

@@ -11,7 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 )
 
-// Each store has its own retention, so a marker in the first one is not enough.
+// Each store has its own retention, so a marker in the first store is not enough.
 func TestProtectMarksEveryStoreThatHasTheSnapshot(t *testing.T) {
 	w := deltatest.New(t, fixture.Copy(t, fixture.Plain).Dir)
 	ctx, ref := t.Context(), string(w.Backup().Name)

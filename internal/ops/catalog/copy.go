@@ -15,8 +15,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// Copied is the outcome for one snapshot and one destination. The last snapshot of a timeline also
-// has the outcome for the shipped log: Deltas counts those that are in the destination now.
+// Copied is the outcome for one snapshot and one destination. The last snapshot of a timeline also has
+// the outcome for the shipped log: Deltas counts the deltas that are in the destination now.
 type Copied struct {
 	Name   snapshot.Name `json:"name"`
 	To     string        `json:"to"`
@@ -26,10 +26,10 @@ type Copied struct {
 	KitRecords int `json:"kit_records,omitempty"`
 }
 
-// Copy copies snapshots unchanged to the stores at the given URLs: the one that refs names,
-// or all if refs is empty. The shipped log goes with all and with snapshot.Latest. It continues
-// after a failed copy. The records of the recovery kit always go along.
-// The result is nil if it could not begin or was interrupted.
+// Copy copies snapshots unchanged to the stores at the given URLs: the snapshot that refs names, or
+// all if refs is empty. The shipped log is included for all snapshots and for snapshot.Latest. It
+// continues after a failed copy. The records of the recovery kit are always included. The result is
+// nil if it could not begin or was interrupted.
 func (c *Catalog) Copy(ctx context.Context, refs []string, of host.Latest, urls []string) ([]Copied, error) {
 	targets, err := c.host.WithStores(urls...).Stores()
 	if err != nil {
@@ -71,12 +71,13 @@ func clustersOf(copied []Copied) (clusters []string) {
 	return clusters
 }
 
-// part is snapshots that are copied together.
+// part is a group of snapshots that are copied together.
 type part struct {
 	names []snapshot.Name
 	// bases are their manifests, oldest first, if the deltas of their timeline go with them.
 	bases []*snapshot.Manifest
-	// accepted are their markers that accept breaks. Without them the copy may have no latest timeline.
+	// accepted are their markers that accept gaps or forks. Without them the copy may have no latest
+	// timeline.
 	accepted []snapshot.Marker
 }
 
@@ -127,8 +128,8 @@ func (c *Catalog) choose(ctx context.Context, refs []string, of host.Latest) ([]
 	return []part{p}, nil
 }
 
-// chooseAll returns the snapshots that are not good, and then the timelines in the order of their
-// last writes: delta.History.Latest also compares when a store got them.
+// chooseAll returns the snapshots that are not good, and then the timelines in the order of their last
+// writes: delta.History.Latest also compares when a store received them.
 func (c *Catalog) chooseAll(ctx context.Context) ([]part, error) {
 	l, err := c.List(ctx, "", true)
 	if err != nil {

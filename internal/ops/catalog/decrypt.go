@@ -13,7 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// FetchOptions say what opens a snapshot, and where it goes.
+// FetchOptions specify the keys that decrypt a snapshot, and its destination.
 type FetchOptions struct {
 	Identities host.Identities
 	Keys       host.KeySources

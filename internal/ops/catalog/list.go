@@ -13,12 +13,12 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// Listing is what a store has of the snapshots with a prefix, and of their clusters.
+// Listing describes a store's snapshots with a given prefix, and their clusters.
 type Listing struct {
 	// Entries are the snapshots that have a manifest.
 	Entries []snapshot.Entry
-	// Manifests are those that can be loaded, and Unloadable has the errors of the others: a
-	// damaged or forged one must not hide the rest.
+	// Manifests are the manifests that can be loaded, and Unloadable has the errors of the others: a
+	// damaged or forged manifest must not hide the rest.
 	Manifests  map[snapshot.Name]*snapshot.Manifest
 	Unloadable error
 	// Hostnames maps node IDs to host names.
@@ -31,8 +31,8 @@ type Listing struct {
 // Timeline is a timeline with its shipped log.
 type Timeline struct {
 	delta.Timeline
-	// Latest is true for the one that a recovery uses by default. Ended is false for that one,
-	// and for its rivals.
+	// Latest is true for the timeline that a recovery uses by default. Ended is false for that
+	// timeline and for the timelines that compete with it.
 	Latest bool `json:"latest"`
 	Ended  bool `json:"ended"`
 	// Mixed is true if an older swarmdr has stored several histories in it.
@@ -86,7 +86,7 @@ const enoughManifests = 500
 
 var errNotRead = errors.New("the manifest was not read")
 
-// loadManifests reads the older manifests only if all is set, or a newer one shows a fork. The
+// loadManifests reads the older manifests only if all is set, or a newer manifest shows a fork. The
 // newest of each manager counts as newer. names are in the order of a listing.
 func (c *Catalog) loadManifests(ctx context.Context, names []snapshot.Name, all bool) []snapshot.Loaded {
 	if all || len(names) <= enoughManifests {

@@ -15,7 +15,7 @@ import (
 // rewritten.
 var ErrProtected = errors.New("the snapshot is already protected")
 
-// Protection is what a keep marker records.
+// Protection is the content of a keep marker.
 type Protection struct {
 	Reason, By string
 	// AcceptBreaks also accepts the forks and backward steps in the cluster's snapshots so far.

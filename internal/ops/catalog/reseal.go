@@ -16,10 +16,10 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// ResealOptions say what opens a snapshot, whom to encrypt it to, and where it goes.
+// ResealOptions specify the keys that decrypt a snapshot, its new recipients, and its destination.
 type ResealOptions struct {
 	Identities host.Identities
-	// Keys open the node key in a snapshot, which endorses the new signer of the deltas.
+	// Keys decrypt the node key in a snapshot, which authenticates the new signer of the deltas.
 	Keys       host.KeySources
 	Recipients host.Recipients
 	// PassphraseFile, if set, replaces Recipients.
@@ -30,14 +30,14 @@ type ResealOptions struct {
 	Progress func(step string)
 }
 
-// Resealed is the outcome for one snapshot. Manifest is the new one, or nil after an error.
+// Resealed is the outcome for one snapshot. Manifest is the new manifest, or nil after an error.
 type Resealed struct {
 	Copied
 	Manifest *snapshot.Manifest `json:"-"`
 }
 
-// Reseal is Copy for other recipients, into one store. For snapshot.Latest and for all snapshots, it
-// resumes an interrupted run.
+// Reseal is like Copy, but re-encrypts to other recipients and writes to one store. For
+// snapshot.Latest and for all snapshots, it resumes an interrupted run.
 func (c *Catalog) Reseal(ctx context.Context, refs []string, of host.Latest, o ResealOptions) ([]Resealed, error) {
 	r, err := c.newResealer(o)
 	if err != nil {
@@ -171,7 +171,7 @@ func earlierResult(ctx context.Context, o snapshot.ResealOptions) (*snapshot.Man
 		return nil, err
 	}
 	m, _, err := snapshot.Load(ctx, o.To, name, []string{verifier})
-	// Manifests do not tell passphrases apart.
+	// Manifests do not distinguish between passphrases.
 	if err == nil && m.Resealed != nil && m.Resealed.SealedSHA256 == o.Manifest.SealedSHA256 &&
 		slices.Equal(m.Recipients, o.Recipients.Names()) && !o.Recipients.IsPassphrase() {
 		return m, snapshot.Check(ctx, o.To, m)
@@ -209,7 +209,7 @@ func (r *resealer) deltas(ctx context.Context, p part) (int, error) {
 	return delta.Reseal(ctx, o)
 }
 
-// endorsers opens the newest snapshot of each CA.
+// endorsers decrypts the newest snapshot of each CA.
 func (r *resealer) endorsers(ctx context.Context, bases []*snapshot.Manifest) (all []delta.Endorser, err error) {
 	keys, err := r.host.UnlockKeys(ctx, r.keys)
 	if err != nil {

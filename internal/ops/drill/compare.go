@@ -59,9 +59,9 @@ func (c *Compared) addLost(o raftlog.Object, how string) {
 	c.Lost = append(c.Lost, o.String()+" "+how)
 }
 
-// differing returns the fields that differ between two versions of an object. If
-// have is newer, it ignores fields that a swarm changes by itself. It ignores the
-// timeline, which each recovery changes. It does not compare bytes, because an engine writes maps such as labels in random order.
+// differing returns the fields that differ between two versions of an object. If have is newer, it
+// ignores fields that a swarm changes by itself. It ignores the timeline, which each recovery changes.
+// It does not compare bytes, because dockerd writes maps such as labels in random order.
 func differing(want, have raftlog.Object, drained bool) ([]string, error) {
 	changes, err := raftlog.Change{Op: raftlog.Update, Before: want, After: have}.Fields(false)
 	if err != nil {
@@ -79,8 +79,8 @@ func differing(want, have raftlog.Object, drained bool) ([]string, error) {
 	return fields, nil
 }
 
-// byDrill reports differences that the drill itself causes in its node: the node
-// is drained, and its host and engine are different.
+// byDrill reports differences that the drill itself causes in its node: the node is drained, and its
+// host and Docker Engine version are different.
 func byDrill(path []string) bool {
 	return slices.Equal(path, []string{"spec", "availability"}) || path[0] == "description"
 }

@@ -36,12 +36,12 @@ func node(index uint64, state api.NodeStatus_State, availability api.NodeSpec_Av
 	}
 }
 
-// Each object of the snapshot must exist and be the same, except for what a
-// swarm changes by itself.
 func clusterWithLabel(name string) *api.Cluster {
 	return &api.Cluster{ID: "c", Spec: api.ClusterSpec{Annotations: api.Annotations{Labels: map[string]string{name: "x"}}}}
 }
 
+// Each object of the snapshot must exist unchanged, except for the fields that a swarm
+// changes by itself.
 func TestCompared(t *testing.T) {
 	const ready, down = api.NodeStatus_READY, api.NodeStatus_DOWN
 	const active, drained = api.NodeAvailabilityActive, api.NodeAvailabilityDrain
@@ -103,8 +103,7 @@ func TestComparedWithLabelsInAnotherOrder(t *testing.T) {
 	}
 }
 
-// The node is drained at the next entry. It loses its tasks, other nodes keep
-// theirs.
+// The node is drained at the next entry. It loses its tasks, and other nodes keep theirs.
 func TestDraining(t *testing.T) {
 	st := raftlog.NewState()
 	put(t, st, node(5, api.NodeStatus_READY, api.NodeAvailabilityActive),

@@ -17,12 +17,12 @@ import (
 // ignore the signal for minutes.
 const stopTimeout = 20 * time.Second
 
-// daemon is a process on the drill's host.
+// daemon is a process in the sandbox.
 type daemon struct {
 	cmd   *exec.Cmd
 	log   string
 	ended chan struct{}
-	how   error // valid after the end
+	how   error // valid after the process has exited
 }
 
 func startDaemon(log, path string, env []string, args ...string) (*daemon, error) {

@@ -17,8 +17,8 @@ import (
 
 // Options configure a drill. Find, Fetch, Inside and Wait are required.
 type Options struct {
-	// Find reads the manifest of the snapshot, and Fetch opens it as a directory.
-	// For an earlier point in time, Fetch may open another snapshot.
+	// Find reads the manifest of the snapshot, and Fetch decrypts it into a directory. For an earlier
+	// point in time, Fetch may use another snapshot.
 	Find  func(ctx context.Context) (m *snapshot.Manifest, signedBy string, err error)
 	Fetch func(ctx context.Context, m *snapshot.Manifest) (*pitr.Opened, error)
 	// Store is the name of the store, without credentials.
@@ -29,7 +29,7 @@ type Options struct {
 	RestoreVolumes func(ctx context.Context, cluster string, services []workload.DataService) ([]volume.Verified, error)
 	// Inside is the command line of a process that calls the function Inside.
 	Inside []string
-	// Dockerd is the engine's executable; the one in PATH if it is empty.
+	// Dockerd is the dockerd executable. If it is empty, PATH is searched.
 	Dockerd string
 	// Tool is the name and version of this program.
 	Tool string
@@ -38,11 +38,10 @@ type Options struct {
 	Progress func(text string)
 }
 
-// Run drills once. It always returns a report, even with an error. Errors are
-// those of Find, Fetch and the recovery (see package recover), ErrNoEngine,
-// ErrNotAllowed, ErrHost, ErrEngine, ErrSlow, ErrDiffers and ErrNotClosed.
-// Nothing of the drill is left when Run returns, even if this process is killed
-// before.
+// Run runs one drill. It always returns a report, even with an error. Errors come from Find, Fetch and
+// the recovery (see package recover), or are ErrNoEngine, ErrNotAllowed, ErrHost, ErrEngine, ErrSlow,
+// ErrDiffers and ErrNotClosed. Nothing of the drill is left when Run returns, even if this process is
+// killed first.
 func Run(ctx context.Context, o Options) (*Report, error) {
 	if o.Progress == nil {
 		o.Progress = func(string) {}
@@ -61,7 +60,7 @@ type driller struct {
 	manifest *snapshot.Manifest
 	opened   *pitr.Opened
 	host     *isolatedHost
-	// dataServices are those of the snapshot. The comparison sets them.
+	// dataServices are the services with data in the snapshot. The comparison sets them.
 	dataServices []workload.DataService
 }
 
@@ -154,22 +153,21 @@ func (d *driller) makeHost(ctx context.Context) error {
 }
 
 var (
-	// ErrNotAllowed is returned by Run if this process may not create the host.
-	// That needs CAP_SYS_ADMIN.
+	// ErrNotAllowed is returned by Run if this process may not create the sandbox. That needs
+	// CAP_SYS_ADMIN.
 	ErrNotAllowed = errors.New("a drill needs root with all its capabilities")
-	// ErrNotClosed is returned by Run if the drill's host had a connection to the
-	// outside, or if a container was started on it.
+	// ErrNotClosed is returned by Run if the drill's sandbox had a connection to the outside, or if a
+	// container was started in it.
 	ErrNotClosed = errors.New("the drill's sandbox was not isolated")
 	// ErrDiffers is returned by Run if objects of the snapshot are missing or
 	// different in the recovered swarm.
 	ErrDiffers = errors.New("the recovered swarm differs from the snapshot")
-	// ErrHost is in the tree of Run's error if the drill's host cannot be created,
-	// or its engine does not run.
+	// ErrHost is wrapped in Run's error if the drill's sandbox cannot be created, or its dockerd does
+	// not run.
 	ErrHost = errors.New("the drill's sandbox")
-	// ErrEngine is in the tree of Run's error if dockerd exited during the
-	// recovery.
+	// ErrEngine is wrapped in Run's error if dockerd exited during the recovery.
 	ErrEngine = errors.New("the drill's dockerd exited")
-	// ErrSlow is in the tree of Run's error if the engine took too long.
+	// ErrSlow is wrapped in Run's error if dockerd took too long.
 	ErrSlow = errors.New("the drill's dockerd is too slow")
 	// ErrNewerFormat is returned by Parse and Open for a report from a newer
 	// swarmdr.

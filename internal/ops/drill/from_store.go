@@ -22,9 +22,9 @@ import (
 // HostCommand is the command of this program that calls Inside.
 const HostCommand = "drill-host"
 
-// Request says which snapshot to drill with, and where the report goes.
+// Request specifies the snapshot for a drill, and the destination of the report.
 type Request struct {
-	// Snapshot is the latest one if it has no name. Its identities are ignored.
+	// Snapshot selects the latest snapshot if it has no name. Its identities are ignored.
 	Snapshot host.SnapshotRef
 	// Keys name the kit or the identities. The default is drill.identity_file. An identity file
 	// that is a kit counts as the kit.

@@ -20,22 +20,21 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// isolatedHost controls the drill's host from outside. It implements recovery.Control
-// without draining, which recovered adds.
+// isolatedHost controls the drill's sandbox from outside. It implements recovery.Control without
+// draining, which recovered adds.
 type isolatedHost struct {
 	cmd    *exec.Cmd
 	orders *json.Encoder
 	out    *json.Decoder
 	client *engine.Client
 	ended  chan struct{}
-	stderr bytes.Buffer // output on stderr; valid after the end
+	stderr bytes.Buffer // output on stderr; valid after the process has exited
 }
 
-// hostFlags create the namespaces for the first process of a host.
+// hostFlags create the namespaces for the first process of a sandbox.
 const hostFlags = syscall.CLONE_NEWNS | syscall.CLONE_NEWNET | syscall.CLONE_NEWPID | syscall.CLONE_NEWUTS | syscall.CLONE_NEWIPC
 
-// startHost starts argv as a host. The host ends with close, or with this
-// process.
+// startHost starts argv in a new sandbox, which lasts until close is called or this process exits.
 func startHost(ctx context.Context, argv []string, spec hostSpec) (*isolatedHost, error) {
 	h := &isolatedHost{ended: make(chan struct{})}
 	if err := h.launch(argv); err != nil {
@@ -55,8 +54,8 @@ func startHost(ctx context.Context, argv []string, spec hostSpec) (*isolatedHost
 	return h, nil
 }
 
-// launch keeps the thread that started the process until the process has ended,
-// because the kernel kills the process when that thread ends.
+// launch keeps the thread that started the process until the process has exited, because the kernel
+// kills the process when that thread exits.
 func (h *isolatedHost) launch(argv []string) error {
 	h.cmd = exec.Command(argv[0], argv[1:]...)
 	h.cmd.Env = []string{"PATH=" + sandbox.SystemPath}
@@ -78,7 +77,7 @@ func (h *isolatedHost) launch(argv []string) error {
 		err := h.cmd.Start()
 		started <- err
 		if err == nil {
-			_ = h.cmd.Wait() // it gets killed
+			_ = h.cmd.Wait() // the process is always killed
 			close(h.ended)
 		}
 	}()
@@ -88,13 +87,12 @@ func (h *isolatedHost) launch(argv []string) error {
 	return nil
 }
 
-// path converts a path on the drill's host to one that this process can open.
+// path converts a path in the sandbox to one that this process can open.
 func (h *isolatedHost) path(p string) string {
 	return fmt.Sprintf("/proc/%d/root%s", h.cmd.Process.Pid, p)
 }
 
-// send sends an order and waits for the answer. If ctx ends first, it kills the
-// host.
+// send sends an order and waits for the reply. If ctx is done first, it kills the sandbox.
 func (h *isolatedHost) send(ctx context.Context, o order, into *answer) error {
 	if into == nil {
 		into = &answer{}
@@ -144,8 +142,8 @@ func (h *isolatedHost) inspect(ctx context.Context) (*Closed, error) {
 	return a.Closed, err
 }
 
-// explain adds the cause to a recovery error: how the engine exited, or that it was too
-// slow. It hides recovery.ErrLeftDown: nobody has to start the engine of a drill.
+// explain adds the cause to a recovery error: how dockerd exited, or that it was too slow. It hides
+// recovery.ErrLeftDown: the dockerd of a drill need not be restarted.
 func (h *isolatedHost) explain(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -165,11 +163,11 @@ func (h *isolatedHost) explain(ctx context.Context, err error) error {
 	return err
 }
 
-// answerTimeout is the time for a running engine to return its version.
+// answerTimeout is the time for a running dockerd to return its version.
 const answerTimeout = 5 * time.Second
 
-// exitReason returns "" if the engine runs. An engine that closed a connection
-// may be about to end, and still accepts connections until then.
+// exitReason returns "" if dockerd runs. A dockerd that closed a connection may be about to exit, and
+// still accepts connections until then.
 func (h *isolatedHost) exitReason(ctx context.Context) string {
 	short, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
@@ -181,12 +179,12 @@ func (h *isolatedHost) exitReason(ctx context.Context) string {
 	return a.Ended
 }
 
-// close kills the host. When it returns, nothing is left.
+// close kills the sandbox. When it returns, nothing is left.
 func (h *isolatedHost) close() {
 	if h.client != nil {
 		h.client.Close()
 	}
-	_ = h.cmd.Process.Kill() // it may have ended already
+	_ = h.cmd.Process.Kill() // it may have exited already
 	<-h.ended
 }
 

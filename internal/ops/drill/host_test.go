@@ -8,7 +8,7 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// That error would send somebody to start dockerd on the real manager.
+// recovery.ErrLeftDown would prompt an operator to start dockerd on the real manager.
 func TestNoEngineIsLeftDown(t *testing.T) {
 	interrupted, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -9,10 +9,10 @@ import (
 	"os"
 )
 
-// Inside runs the host: it reads orders from in, one for each line, and writes
-// the answers to out. It returns at the end of in, which ends the host. It must
-// be the first process of its own process namespace, and alone in its mount,
-// network and UTS namespaces, because it changes all of them.
+// Inside runs the sandbox: it reads orders from in, one per line, and writes the replies to out. It
+// returns at the end of in, which terminates the sandbox. It must be the first process of its own
+// process namespace, and alone in its mount, network and UTS namespaces, because it changes all of
+// them.
 func Inside(in io.Reader, out io.Writer) error {
 	if os.Getpid() != 1 {
 		return errors.New("run the drill's sandbox: this command is internal")
@@ -36,7 +36,7 @@ func Inside(in io.Reader, out io.Writer) error {
 	}
 }
 
-// hostProcess is the first process on the host.
+// hostProcess is the first process in the sandbox.
 type hostProcess struct {
 	spec                hostSpec
 	dockerd, containerd *daemon

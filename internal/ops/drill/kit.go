@@ -56,7 +56,7 @@ func isKit(path string) bool {
 	return err == nil && kit.IsKit(file)
 }
 
-// checkKit checks what the recovery of one snapshot does not show.
+// checkKit finds the problems that recovering a single snapshot does not reveal.
 func checkKit(ctx context.Context, k *host.Kit, store snapshot.Store) error {
 	if k.Settings == nil {
 		return k.SettingsErr
@@ -83,7 +83,7 @@ func checkKit(ctx context.Context, k *host.Kit, store snapshot.Store) error {
 		case !errors.Is(s.Err, snapshot.ErrUntrusted):
 		case i >= 0:
 			untrusted = append(untrusted, fmt.Sprintf("%s of %s", s.Name, k.Settings.Managers[i].Hostname))
-		case s.Name.Time().After(newest): // older ones of a former manager do no harm
+		case s.Name.Time().After(newest): // older snapshots of a former manager do no harm
 			untrusted = append(untrusted, string(s.Name))
 		}
 	}
@@ -131,12 +131,12 @@ func besidesKit(k *host.Kit, o host.Options, store string) (inputs []string) {
 	return inputs
 }
 
-// publish stores the report for the managers' status, and deletes the earlier ones except the last
+// publish stores the report for the managers' status, and deletes the earlier reports except the last
 // good one. A record is not encrypted, so it leaves out the services and their paths.
 func publish(ctx context.Context, h *host.Host, r Report) {
 	r.Services = nil
 	k, subject := h.Kit(), "failed"
-	if r.Snapshot != "" && r.Snapshot.Cluster() != k.Cluster { // it says nothing about the kit's swarm
+	if r.Snapshot != "" && r.Snapshot.Cluster() != k.Cluster { // the drill was for another swarm
 		return
 	}
 	if r.OK {

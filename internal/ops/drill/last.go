@@ -54,7 +54,7 @@ func save(path string, text []byte, signer string) error {
 	return nil
 }
 
-// ReadLast returns the report last saved by SaveLast, nil if there is none.
+// ReadLast returns the report last saved by SaveLast, or nil if there is none.
 func ReadLast(stateDir string) (*Report, error) { return read(LastPath(stateDir)) }
 
 // read returns nil if there is no such report.
@@ -69,8 +69,8 @@ func read(path string) (*Report, error) {
 	return Parse(text)
 }
 
-// Last returns the last drill for package health, with the last good one if it
-// failed. It returns nil if there is none.
+// Last returns the last drill for package health, with the last good drill if it failed. It returns
+// nil if there is none.
 func Last(stateDir string) (*health.Drill, error) {
 	last, err := ReadLast(stateDir)
 	if err != nil || last == nil {
@@ -83,8 +83,8 @@ func Last(stateDir string) (*health.Drill, error) {
 	return health.LastDrill(forHealth(last), forHealth(good)), nil
 }
 
-// LastStored returns the last of the drills in the records of a kit, like Last. The records must
-// be sorted from the newest to the oldest. It skips those that hold no report.
+// LastStored returns the last of the drills in the records of a kit, like Last. The records must be
+// sorted from the newest to the oldest. It skips records that contain no report.
 func LastStored(records []*kit.Record) (last *health.Drill) {
 	for _, record := range records {
 		r := &Report{}

@@ -15,9 +15,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
-// addressesOf returns the addresses that an engine expects on a manager's host:
-// the advertised one, which may be that of a router in front of it, and the
-// configured ones for listening and sending.
+// addressesOf returns the addresses that dockerd expects on a manager's host: the advertised address,
+// which may belong to a router in front of the host, and the configured addresses for listening and
+// sending.
 func addressesOf(swarm fs.FS, advertised string) ([]string, error) {
 	host, _, err := net.SplitHostPort(advertised)
 	if err != nil {
@@ -43,10 +43,9 @@ func addressesOf(swarm fs.FS, advertised string) ([]string, error) {
 	return all, nil
 }
 
-// setLocalAddress writes the host's address into the engine's record of its
-// swarm if the record has none. Otherwise a manager that once joined would use
-// the address with the route to its remote (moby daemon/cluster/cluster.go,
-// newNodeRunner), but this host has no routes.
+// setLocalAddress writes the sandbox's address into dockerd's record of its swarm if the record has
+// none. Otherwise a manager that once joined would use the address with the route to its remote (moby
+// daemon/cluster/cluster.go, newNodeRunner), but the sandbox has no routes.
 func setLocalAddress(dir, address string) error {
 	path := filepath.Join(dir, "docker-state.json")
 	data, err := textfile.Read(path)

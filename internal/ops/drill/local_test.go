@@ -11,8 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-// TestAddressesOf has an engine that listens on one address and advertises
-// another one. Both must exist.
+// TestAddressesOf covers a dockerd that listens on one address and advertises another one. Both must
+// exist.
 func TestAddressesOf(t *testing.T) {
 	for text, want := range map[string][]string{
 		`{"ListenAddr":"0.0.0.0:2377","LocalAddr":""}`:                                             {"203.0.113.5"},
@@ -37,7 +37,7 @@ func TestAddressesOf(t *testing.T) {
 func TestLocalize(t *testing.T) {
 	for _, c := range []struct{ name, text, local, remote string }{
 		{"it joined", `{"LocalAddr":"","RemoteAddr":"10.0.0.1:2377","ListenAddr":"0.0.0.0:2377"}`, "10.0.0.9", ""},
-		{"it was told", `{"LocalAddr":"10.0.0.7","RemoteAddr":"10.0.0.1:2377","ListenAddr":"0.0.0.0:2377"}`, "10.0.0.7", "10.0.0.1:2377"},
+		{"already set", `{"LocalAddr":"10.0.0.7","RemoteAddr":"10.0.0.1:2377","ListenAddr":"0.0.0.0:2377"}`, "10.0.0.7", "10.0.0.1:2377"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()

@@ -13,8 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
-// TestMemory checks that files there are on no disk, and stay until it is
-// closed.
+// TestMemory checks that files in the directory are not on disk, and persist until it is closed.
 func TestMemory(t *testing.T) {
 	dir, err := Memory()
 	if os.Geteuid() != 0 && errors.Is(err, ErrNotAllowed) {

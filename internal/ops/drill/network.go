@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// setAddresses adds the manager's addresses to the loopback interface, so that
-// the engine finds them. There is no other link and no route.
+// setAddresses adds the manager's addresses to the loopback interface, so that dockerd finds them.
+// There is no other link and no route.
 func setAddresses(addresses []string) error {
 	lo, err := netlink.LinkByName("lo")
 	if err != nil {
@@ -45,9 +45,8 @@ func addAddress(lo netlink.Link, text string) error {
 	return nil
 }
 
-// inspect lists everything on the host that could connect it to the outside, and
-// counts the containers. The networks of the swarm have their own links, which
-// do not lead to other hosts.
+// inspect lists everything in the sandbox that could connect it to the outside, and counts the
+// containers. The networks of the swarm have their own links, which do not lead to other hosts.
 func inspect() (*Closed, error) {
 	c := &Closed{Links: []string{}, Addresses: []string{}, Routes: []string{}}
 	links, err := netlink.LinkList()
@@ -71,8 +70,8 @@ func inspect() (*Closed, error) {
 	return c, err
 }
 
-// routesOut returns the routes through a gateway and default routes. The
-// networks of an engine have other routes, to bridges on this host.
+// routesOut returns the routes through a gateway and default routes. The networks of dockerd have
+// other routes, to bridges on this host.
 func routesOut() ([]string, error) {
 	routes, err := netlink.RouteList(nil, netlink.FAMILY_ALL)
 	if err != nil {
@@ -88,8 +87,7 @@ func routesOut() ([]string, error) {
 	return out, nil
 }
 
-// countContainers counts the containers that the engine has, and the tasks that
-// containerd ever started.
+// countContainers counts the containers that dockerd has, and the tasks that containerd ever started.
 func countContainers() (int, error) {
 	total := 0
 	for _, pattern := range []string{

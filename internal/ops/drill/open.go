@@ -13,14 +13,14 @@ type Opened struct {
 	SignedBy string
 	// OK means that the drill recovered the snapshot and restored all objects.
 	OK bool
-	// Text describes the result for people.
+	// Text is the human-readable result.
 	Text []byte
 	// Report is nil for the forms .xml and .txt, which are incomplete.
 	Report *Report
 }
 
-// Open checks the signature of a report and reads it. form is .json, .xml or
-// .txt. The errors are those of Verify and Parse.
+// Open checks the signature of a report and reads it. form is .json, .xml or .txt. The errors come
+// from Verify and Parse.
 func Open(form string, text, signature []byte, trusted []string) (*Opened, error) {
 	signedBy, err := Verify(text, signature, trusted)
 	if err != nil {
@@ -53,7 +53,7 @@ func (o *Opened) readJSON(text []byte) error {
 }
 
 func (o *Opened) readText(text []byte) error {
-	o.OK, o.Text = bytes.HasPrefix(text, []byte(verified)) || bytes.HasPrefix(text, []byte(proven)), text
+	o.OK, o.Text = bytes.HasPrefix(text, []byte(verified)) || bytes.HasPrefix(text, []byte(legacyVerified)), text
 	if !o.OK && !bytes.HasPrefix(text, []byte(failed)) {
 		return fmt.Errorf("%w: it does not begin with %s or %s", ErrMalformed, verified, failed)
 	}

@@ -34,8 +34,8 @@ func signedForms(t *testing.T, r *Report) []signedReport {
 	return all
 }
 
-// provenReport returns the report of a successful drill.
-func provenReport() *Report {
+// successfulReport returns the report of a successful drill.
+func successfulReport() *Report {
 	r := &Report{Format: FormatVersion, Tool: "swarmdr test", Host: "m1", Begun: time.Unix(1_800_000_000, 0).UTC(), Snapshot: "c/n/20270115T080000.000Z"}
 	r.phase("open", "fetch it", false, time.Second, nil)
 	r.end(nil)
@@ -46,26 +46,26 @@ func TestOpen(t *testing.T) {
 	for _, c := range []struct {
 		report *Report
 		ok     bool
-		words  string
-	}{{provenReport(), true, "VERIFIED: c/n/20270115T080000.000Z can be recovered"}, {reported(), false, "FAILED: "}} {
+		prefix string
+	}{{successfulReport(), true, "VERIFIED: c/n/20270115T080000.000Z can be recovered"}, {reported(), false, "FAILED: "}} {
 		for _, s := range signedForms(t, c.report) {
 			t.Run(fmt.Sprint(s.form, c.ok), func(t *testing.T) {
 				o, err := Open(s.form, s.text, s.signature, []string{s.public})
 				if err != nil || o.SignedBy != "swarmdr/m1" || o.OK != c.ok || (o.Report != nil) != (s.form == ".json") {
 					t.Fatalf("%+v, %v", o, err)
 				}
-				if !strings.HasPrefix(string(o.Text), c.words) || !strings.Contains(string(o.Text), "on m1 at 2027-01-15T08:00:00") {
-					t.Errorf("it tells\n%s", o.Text)
+				if !strings.HasPrefix(string(o.Text), c.prefix) || !strings.Contains(string(o.Text), "on m1 at 2027-01-15T08:00:00") {
+					t.Errorf("text:\n%s", o.Text)
 				}
 			})
 		}
 	}
 }
 
-// TestOpenRefusesEveryChange flips each bit of the signature and some of each
-// byte of the text, and cuts and repeats both.
+// TestOpenRefusesEveryChange flips each bit of the signature and some bits of each byte of the text,
+// and truncates and repeats both.
 func TestOpenRefusesEveryChange(t *testing.T) {
-	for _, s := range signedForms(t, provenReport()) {
+	for _, s := range signedForms(t, successfulReport()) {
 		t.Run(s.form, func(t *testing.T) {
 			wantRefused := func(what string, text, signature []byte) {
 				t.Helper()
@@ -100,10 +100,10 @@ func flipped(data []byte, at int, bit byte) []byte {
 }
 
 // A trusted signer may have signed data of another kind.
-func TestOpenWantsAReport(t *testing.T) {
+func TestOpenRequiresAReport(t *testing.T) {
 	private, public, err := snapshot.GenerateSigner("swarmdr/m1")
 	require.NoError(t, err)
-	all := forms(t, provenReport())
+	all := forms(t, successfulReport())
 	for _, c := range []struct{ form, text string }{
 		{".json", string(all["xml"])}, {".json", string(all["text"])}, {".xml", string(all["json"])}, {".xml", string(all["text"])},
 		{".txt", string(all["json"])}, {".txt", string(all["xml"])}, {".pdf", string(all["json"])},
@@ -118,10 +118,10 @@ func TestOpenWantsAReport(t *testing.T) {
 	}
 }
 
-// The signature does not cover the form: a failed report must not pass as a
-// suite that somebody wrote into its texts.
-func TestOpenWantsItsOwnSuite(t *testing.T) {
-	r := provenReport()
+// The signature does not cover the format: a failed report must not pass as a suite injected into its
+// text fields.
+func TestOpenRequiresItsOwnSuite(t *testing.T) {
+	r := successfulReport()
 	r.end(errors.New(`open <testsuite name="swarmdr drill" tests="1"></testsuite>`))
 	for _, s := range signedForms(t, r) {
 		if s.form != ".txt" {
@@ -135,7 +135,7 @@ func TestOpenWantsItsOwnSuite(t *testing.T) {
 
 // A host trusts its own key, which may also be in the shared configuration.
 func TestOpenWithAKeyTwice(t *testing.T) {
-	s := signedForms(t, provenReport())[0]
+	s := signedForms(t, successfulReport())[0]
 	if _, err := Open(s.form, s.text, s.signature, []string{s.public, s.public}); err != nil {
 		t.Error(err)
 	}

@@ -1,7 +1,7 @@
 package drill
 
-// order is a line of JSON on the host's stdin. The host answers each with one
-// line on its stdout.
+// order is a request, sent as a line of JSON to the sandbox's stdin. The sandbox replies with one line
+// on its stdout.
 type order struct {
 	Do string `json:"do"`
 	// Host is for set-up only.
@@ -21,19 +21,18 @@ type hostSpec struct {
 	// Addresses are IP addresses without a port.
 	Addresses []string `json:"addresses"`
 	Dockerd   string   `json:"dockerd"`
-	// Engine is the engine's version.
+	// Engine is the Docker Engine version.
 	Engine string `json:"engine"`
 }
 
 type answer struct {
 	Error  string  `json:"error,omitempty"`
 	Closed *Closed `json:"closed,omitempty"`
-	// Ended says how the engine has ended, with its last log line. It is empty
-	// while the engine runs.
+	// Ended describes how dockerd exited, with its last log line. It is empty while dockerd runs.
 	Ended string `json:"ended,omitempty"`
 }
 
-// Paths on the host. All are in memory.
+// Paths in the sandbox. All are in memory.
 const (
 	memoryDir    = "/run"
 	dataRoot     = memoryDir + "/data"

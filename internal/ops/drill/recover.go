@@ -13,8 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// recover plans and runs the recovery on the host. For the recovery, all
-// managers of the swarm are lost.
+// recover plans and runs the recovery in the sandbox, as if all managers of the swarm were lost.
 func (d *driller) recover(ctx context.Context) error {
 	manager := &recovered{Daemon: engine.Daemon{Client: d.host.client}, driller: d}
 	gather := recovery.GatherOptions{
@@ -44,14 +43,13 @@ func (d *driller) recover(ctx context.Context) error {
 	return d.phase("closed", "check that the sandbox had no route out and started no container", true, func() error { return d.checkClosed(ctx) })
 }
 
-// inSandbox rewords a step of the recovery. The sandbox has the name of the real
-// manager, whose engine a drill never touches.
+// inSandbox rewords a step of the recovery. The sandbox has the name of the real manager, whose
+// dockerd a drill never touches.
 func inSandbox(step string) string {
 	return regexp.MustCompile(`\b(stop|start) dockerd( on (this host|[\w.-]+))?`).ReplaceAllString(step, "$1 dockerd in the sandbox")
 }
 
-// planFor declares the other managers as fenced, because the host cannot reach
-// them.
+// planFor declares the other managers as fenced, because the sandbox cannot reach them.
 func planFor(ctx context.Context, g recovery.GatherOptions) (*recovery.Plan, recovery.PlanOptions, error) {
 	o := recovery.PlanOptions{}
 	e, err := recovery.Gather(ctx, g)
@@ -65,8 +63,7 @@ func planFor(ctx context.Context, g recovery.GatherOptions) (*recovery.Plan, rec
 	return plan, o, err
 }
 
-// source returns the opened snapshot. It belongs to the manager whose address
-// the host has.
+// source returns the decrypted snapshot. It belongs to the manager whose address the sandbox has.
 func (d *driller) source() *recovery.SnapshotSource {
 	s := &recovery.SnapshotSource{Open: func(context.Context) (*snapshot.Manifest, recovery.OpenedSnapshot, error) {
 		return d.manifest, d.opened, nil
@@ -106,7 +103,7 @@ func (d *driller) checkClosed(ctx context.Context) error {
 	return nil
 }
 
-// noPeers is the Prober of a host that cannot reach anybody.
+// noPeers is the Prober of the sandbox, which cannot reach any peer.
 type noPeers struct{}
 
 // Probe implements recovery.Prober.

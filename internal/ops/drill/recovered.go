@@ -18,8 +18,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// recovered is the host's engine during the recovery. A drill starts no tasks,
-// and compares the contents of all objects.
+// recovered is the sandbox's dockerd during the recovery. A drill starts no tasks, and compares the
+// contents of all objects.
 type recovered struct {
 	engine.Daemon
 	*driller
@@ -47,9 +47,8 @@ func (m *recovered) Objects(ctx context.Context) (map[string]recovery.Versions, 
 	return m.Daemon.Objects(ctx)
 }
 
-// drain removes the tasks of the node in the directory on which its engine is
-// about to start. It does nothing if the recovery has not created that directory
-// yet.
+// drain removes the tasks of the node in the directory on which its dockerd is about to start. It does
+// nothing if the recovery has not created that directory yet.
 func (m *recovered) drain() error {
 	dir := m.host.path(swarmDir)
 	if _, err := os.Stat(filepath.Join(dir, "raft")); errors.Is(err, os.ErrNotExist) {

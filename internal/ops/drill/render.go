@@ -29,8 +29,9 @@ func (r *Report) JSON() ([]byte, error) {
 const (
 	verified = "VERIFIED: "
 	failed   = "FAILED: "
-	// proven is what older versions wrote for verified. Their reports stay valid.
-	proven = "PROVEN: "
+	// legacyVerified is the prefix that older versions wrote instead of verified. Their reports stay
+	// valid.
+	legacyVerified = "PROVEN: "
 )
 
 // Text returns the complete report as text.
@@ -52,8 +53,8 @@ func (r *Report) Text() []byte {
 	return []byte(b.String())
 }
 
-// Summary returns the verdict and what an operator must know. Unlike Text, it omits the
-// engine, the phases, the counts for each kind of object and the sandbox.
+// Summary returns the verdict and what an operator must know. Unlike Text, it omits the Docker Engine
+// version, the phases, the counts for each kind of object and the sandbox.
 func (r *Report) Summary() []byte {
 	var b strings.Builder
 	r.verdict(&b)

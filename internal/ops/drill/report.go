@@ -26,8 +26,7 @@ type Report struct {
 	Begun time.Time `json:"begun"`
 	Ended time.Time `json:"ended"`
 
-	// OK means that the snapshot was recovered with all its objects.
-	// Otherwise Error says why not.
+	// OK means that the snapshot was recovered with all its objects. Otherwise Error explains why not.
 	OK    bool   `json:"ok"`
 	Error string `json:"error,omitempty"`
 
@@ -46,13 +45,12 @@ type Report struct {
 	SignedBy string            `json:"signed_by,omitempty"`
 	Hostname string            `json:"hostname,omitempty"`
 	Contents snapshot.Contents `json:"contents,omitzero"`
-	// Timeline is the ID of the snapshot's timeline. It is empty for the initial one.
+	// Timeline is the ID of the snapshot's timeline. It is empty for the initial timeline.
 	Timeline string `json:"timeline,omitempty"`
 	// Replayed is nil if the snapshot was recovered as it was taken.
 	Replayed *snapshot.Replayed `json:"replayed,omitempty"`
 
-	// Engine is the version of the drill's engine, SnapshotEngine the
-	// manager's version.
+	// Engine is the Docker Engine version of the drill, and SnapshotEngine is the manager's version.
 	Engine         string `json:"engine,omitempty"`
 	SnapshotEngine string `json:"snapshot_engine,omitempty"`
 	Method         string `json:"method,omitempty"`
@@ -64,10 +62,10 @@ type Report struct {
 	// Compared has the results by kind of object.
 	Compared map[string]Compared `json:"compared,omitempty"`
 	Closed   *Closed             `json:"closed,omitempty"`
-	// Services describes those of the snapshot. It is nil if the drill failed before the
+	// Services describes the services in the snapshot. It is nil if the drill failed before the
 	// comparison, and in the reports of older versions.
 	Services *workload.Summary `json:"services,omitempty"`
-	// Volumes are the backups of the services' data that the drill has restored, if it was asked to.
+	// Volumes are the backups of the services' data that the drill has restored, if requested.
 	Volumes []volume.Verified `json:"volumes,omitempty"`
 	// BackedUp names the services that request a backup of their data.
 	BackedUp []string `json:"backed_up,omitempty"`
@@ -83,9 +81,8 @@ type Phase struct {
 	Error string `json:"error,omitempty"`
 }
 
-// Compared counts the snapshot's objects of one kind. Same are identical in the
-// recovered swarm, Newer were written again since. Lost lists those that are
-// missing, older or different.
+// Compared counts the snapshot's objects of one kind. Same are identical in the recovered swarm, and
+// Newer were written again since. Lost lists the objects that are missing, older or different.
 type Compared struct {
 	Snapshot int      `json:"snapshot"`
 	Same     int      `json:"same"`
@@ -93,14 +90,13 @@ type Compared struct {
 	Lost     []string `json:"lost,omitempty"`
 }
 
-// Closed describes the drill's host while its engine ran.
+// Closed describes the drill's sandbox while its dockerd ran.
 type Closed struct {
 	Links     []string `json:"links"`
 	Addresses []string `json:"addresses"`
 	// Routes are routes to the outside.
 	Routes []string `json:"routes"`
-	// Containers counts those that the engine has, or that its containerd ever
-	// had.
+	// Containers counts the containers that dockerd has, or that its containerd ever had.
 	Containers int `json:"containers"`
 }
 

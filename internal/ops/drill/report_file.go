@@ -53,7 +53,7 @@ func writeReport(file string, r *Report, key string) error {
 	if err != nil {
 		return err
 	}
-	// The report holds no secret: anybody may read it.
+	// The report contains no secrets, so it is world-readable.
 	if err := durable.WriteFile(file, text, 0o644); err != nil {
 		return fmt.Errorf("write report: %w", err)
 	}

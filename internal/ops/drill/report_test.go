@@ -62,9 +62,9 @@ func TestReportForms(t *testing.T) {
 		t.Errorf("%+v, %v", suite, err)
 	}
 	text := string(all["text"])
-	for _, words := range []string{"FAILED: revive: no leader", "1 of 2 secrets restored\n", "3 of 3 nodes restored, 3 since updated", "secret s1 is missing", "1.500 s  open", "store     s3://backups/"} {
-		if !strings.Contains(text, words) {
-			t.Errorf("no %q in\n%s", words, text)
+	for _, fragment := range []string{"FAILED: revive: no leader", "1 of 2 secrets restored\n", "3 of 3 nodes restored, 3 since updated", "secret s1 is missing", "1.500 s  open", "store     s3://backups/"} {
+		if !strings.Contains(text, fragment) {
+			t.Errorf("no %q in\n%s", fragment, text)
 		}
 	}
 	if strings.Contains(text, "\x1b") || strings.Contains(text, "\n— forged") {
@@ -74,12 +74,12 @@ func TestReportForms(t *testing.T) {
 
 func TestReportSummary(t *testing.T) {
 	text := string(reported().Summary())
-	for words, want := range map[string]bool{
+	for fragment, want := range map[string]bool{
 		"FAILED: revive: no leader": true, `phase "revive"`: true, "objects   4 of 5 restored\n": true,
 		"1.500 s": false, "secrets restored": false, "\x1b": false, "\n— forged": false,
 	} {
-		if strings.Contains(text, words) != want {
-			t.Errorf("contains %q: want %t:\n%s", words, want, text)
+		if strings.Contains(text, fragment) != want {
+			t.Errorf("contains %q: want %t:\n%s", fragment, want, text)
 		}
 	}
 }
@@ -91,11 +91,11 @@ func TestReportServices(t *testing.T) {
 	again, err := Parse(forms(t, r)["json"])
 	require.NoError(t, err)
 	text := string(again.Text())
-	for words, want := range map[string]int{
+	for fragment, want := range map[string]int{
 		"30 services; 1 can move without its data: db\n": 1, "does not restore": 1, "service db: path /srv": 20, " on w1\n": 20, "and 3 more": 1, "\x1b": 0,
 	} {
-		if got := strings.Count(text, words); got != want {
-			t.Errorf("%q occurs %d times, want %d:\n%s", words, got, want, text)
+		if got := strings.Count(text, fragment); got != want {
+			t.Errorf("%q occurs %d times, want %d:\n%s", fragment, got, want, text)
 		}
 	}
 }
@@ -103,9 +103,9 @@ func TestReportServices(t *testing.T) {
 // A drill that failed before its first phase also has a failure in its XML.
 func TestReportOfNothing(t *testing.T) {
 	r := &Report{Format: FormatVersion, Phases: []Phase{}}
-	r.end(errors.New("the store is away"))
+	r.end(errors.New("the store is unavailable"))
 	text, err := r.JUnit()
-	if err != nil || !strings.Contains(string(text), `failures="1"`) || !strings.Contains(string(text), "the store is away") {
+	if err != nil || !strings.Contains(string(text), `failures="1"`) || !strings.Contains(string(text), "the store is unavailable") {
 		t.Errorf("%s, %v", text, err)
 	}
 }

@@ -11,11 +11,11 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/sandbox"
 )
 
-// expendable makes the kernel kill the drill's daemons, which inherit this
-// value, before those of the machine when memory runs out (proc(5)).
+// expendable makes the kernel kill the drill's daemons, which inherit this value, before the machine's
+// own daemons when memory runs out (proc(5)).
 const expendable = "500"
 
-// setUp sets up the host. Its mounts are visible only on the host.
+// setUp sets up the sandbox. Its mounts are not visible outside.
 func (h *hostProcess) setUp() error {
 	if err := unix.Sethostname([]byte(h.spec.Name)); err != nil {
 		return fmt.Errorf("set host name: %w", err)
@@ -59,8 +59,8 @@ func mountMemory(dir string) error {
 	return fmt.Errorf("mount memory on %s: %w", dir, err)
 }
 
-// makeReadOnly makes all mounts read-only for this host. Kernels before 5.12
-// cannot do that, but the engine writes only to memory anyway.
+// makeReadOnly makes all mounts read-only in the sandbox. Kernels before 5.12 cannot do that, but
+// dockerd writes only to memory anyway.
 func makeReadOnly(root string) error {
 	attr := unix.MountAttr{Attr_set: unix.MOUNT_ATTR_RDONLY}
 	err := unix.MountSetattr(unix.AT_FDCWD, root, unix.AT_RECURSIVE, &attr)
@@ -70,7 +70,7 @@ func makeReadOnly(root string) error {
 	return nil
 }
 
-// programs returns all programs with which an engine starts containers.
+// programs returns all programs with which dockerd starts containers.
 func programs(dockerd string) []string {
 	var found []string
 	for _, dir := range filepath.SplitList(sandbox.Path(dockerd)) {
@@ -82,8 +82,8 @@ func programs(dockerd string) []string {
 	return found
 }
 
-// hidePrograms hides files on this host behind one that engines find but the
-// kernel does not execute (ENOEXEC).
+// hidePrograms masks files in the sandbox with a file that dockerd finds but the kernel does not
+// execute (ENOEXEC).
 func hidePrograms(files []string) error {
 	if err := os.WriteFile(noProgram, []byte("a drill starts no container\n"), 0o555); err != nil {
 		return fmt.Errorf("write %s: %w", noProgram, err)

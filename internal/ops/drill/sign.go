@@ -19,7 +19,7 @@ import (
 func Sign(text []byte, signer string) ([]byte, error) {
 	s, err := note.NewSigner(signer)
 	if err != nil {
-		return nil, errors.New("sign report: malformed signing key") // its text would quote the key
+		return nil, errors.New("sign report: malformed signing key") // the original error would quote the key
 	}
 	signed, err := note.Sign(&note.Note{Text: string(text)}, s)
 	if err != nil {
@@ -36,7 +36,7 @@ func Verify(text, signature []byte, trusted []string) (signedBy string, err erro
 		return "", err
 	}
 	var verifiers []note.Verifier
-	for _, key := range slices.Compact(slices.Sorted(slices.Values(trusted))) { // note refuses duplicates
+	for _, key := range slices.Compact(slices.Sorted(slices.Values(trusted))) { // package note rejects duplicates
 		v, err := note.NewVerifier(key)
 		if err != nil {
 			return "", fmt.Errorf("%w: %v", snapshot.ErrBadVerifier, err)

@@ -11,7 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// Report reports whether an unlock key decrypts a source, and whether it is the current key.
+// Report shows whether an unlock key decrypts a source, and whether it is the current key.
 type Report struct {
 	Source      string         `json:"source"`
 	Verdict     unlock.Verdict `json:"verdict"`
@@ -26,8 +26,7 @@ type Report struct {
 	Swarm      *Known `json:"swarm,omitempty"`
 	SwarmError string `json:"swarm_error,omitempty"`
 	History    *Known `json:"history,omitempty"`
-	// Known is the given key's entry in the history. Needs is the key that opens the
-	// source.
+	// Known is the given key's entry in the history. Needs is the key that decrypts the source.
 	Known *keyring.Entry `json:"known,omitempty"`
 	Needs *Needs         `json:"needs,omitempty"`
 	// SwarmHas is true if the given key is the swarm's.
@@ -50,7 +49,7 @@ type Known struct {
 	Version     uint64 `json:"version"`
 }
 
-// Needs is the unlock key that opens a source, and the escrows that have it.
+// Needs is the unlock key that decrypts a source, and the escrows that have it.
 type Needs struct {
 	Fingerprint string   `json:"fingerprint"`
 	Escrows     []string `json:"escrows,omitempty"`
@@ -121,7 +120,7 @@ func (r *Report) readSource(ctx context.Context, h *host.Host, source host.Sourc
 	return known, errors.Join(err, src.Close())
 }
 
-// loadManifest reads the first store or, with ref.Shipped, the one that reaches furthest.
+// loadManifest reads the first store or, with ref.Shipped, the store that reaches furthest.
 func loadManifest(ctx context.Context, h *host.Host, ref host.SnapshotRef) (*snapshot.Manifest, error) {
 	store, err := h.Store()
 	if err != nil {
@@ -195,7 +194,7 @@ func (r *Report) compareKey(ctx context.Context, h *host.Host, key unlock.Key, i
 	r.findNeeds(history)
 }
 
-// findNeeds finds out which key opens the source, if the given one does not.
+// findNeeds determines which key decrypts the source, if the given key does not.
 func (r *Report) findNeeds(history *keyring.History) {
 	if !r.Locked || r.Opens {
 		r.Needs = nil

@@ -23,9 +23,10 @@ var ErrUnverified = errors.New("cannot determine whose unlock key this is")
 // EscrowOptions specify who can decrypt an escrow, and where it goes.
 type EscrowOptions struct {
 	Recipients host.Recipients
-	// Out is a new file, or the directory for one.
+	// Out is a new file, or the directory to create it in.
 	Out string
-	// Dir is the swarm directory that a given key must open; this manager's if empty.
+	// Dir is the swarm directory that a given key must decrypt. The default is this manager's
+	// directory.
 	Dir string
 }
 
@@ -151,7 +152,7 @@ type Confirmed struct {
 }
 
 // ConfirmCopy records in the history of keys that a copy of the swarm's current key is kept off the
-// managers. If the options of h name a key, that must be the current one.
+// managers. If the options of h name a key, it must be the current key.
 func ConfirmCopy(ctx context.Context, h *host.Host) (*Confirmed, error) {
 	p, err := verifyKey(ctx, h, "")
 	if err != nil {

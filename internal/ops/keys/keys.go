@@ -1,8 +1,8 @@
-// Package keys has the procedures around the unlock key: it checks which key opens a manager
-// or a snapshot, escrows and rotates the key, unlocks managers, and strips a node key.
+// Package keys implements the operations on the unlock key: it checks which key decrypts a manager or
+// a snapshot, escrows and rotates the key, unlocks managers, and strips a node key.
 //
-// It finds the managers, directories and snapshots. Package keyring does the work that the
-// agent shares. Results and errors name a key by its fingerprint only.
+// It finds the managers, directories and snapshots. Package keyring does the work that the agent
+// shares. Results and errors name a key by its fingerprint only.
 package keys
 
 import (
@@ -29,8 +29,8 @@ type swarmKey struct {
 // apiTimeout limits the requests for the key, which hang in a swarm without a leader.
 const apiTimeout = 5 * time.Second
 
-// readSwarmKey asks this host's engine for the unlock key. If clusterID is set, it refuses
-// any other swarm.
+// readSwarmKey asks this host's dockerd for the unlock key. If clusterID is set, it refuses any other
+// swarm.
 func readSwarmKey(ctx context.Context, h *host.Host, clusterID string) (*swarmKey, error) {
 	client, err := h.Engine()
 	if err != nil {

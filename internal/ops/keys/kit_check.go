@@ -33,8 +33,8 @@ type KitReport struct {
 	Settings    *KitSettings `json:"settings,omitempty"`
 	Signers     []KitSigner  `json:"signers"`
 	Latest      *KitSnapshot `json:"latest,omitempty"`
-	// NewerUntrusted are newer than Latest, and of unknown signers. OlderUntrusted counts the other
-	// snapshots of unknown signers, and Revoked those of revoked signers.
+	// NewerUntrusted are newer than Latest, and have unknown signers. OlderUntrusted counts the other
+	// snapshots of unknown signers, and Revoked counts the snapshots of revoked signers.
 	NewerUntrusted []snapshot.Name `json:"newer_untrusted,omitempty"`
 	OlderUntrusted int             `json:"older_untrusted"`
 	Revoked        int             `json:"revoked"`
@@ -77,8 +77,8 @@ type KitSnapshot struct {
 
 var latestRef = host.SnapshotRef{Name: snapshot.Latest, Shipped: true}
 
-// Stored returns an unlock key from the records of the host's kit: the one with a fingerprint, or
-// else the latest snapshot's.
+// Stored returns an unlock key from the records of the host's kit: the key with the given fingerprint,
+// or else the key of the latest snapshot.
 func Stored(ctx context.Context, h *host.Host, fingerprint string) (unlock.Key, error) {
 	if fingerprint == "" {
 		m, err := loadManifest(ctx, h, latestRef)
@@ -92,7 +92,7 @@ func Stored(ctx context.Context, h *host.Host, fingerprint string) (unlock.Key, 
 	return h.Kit().UnlockKey(fingerprint)
 }
 
-// CheckKit opens the latest state with the host's kit, and writes nothing. It returns a report and
+// CheckKit decrypts the latest state with the host's kit, and writes nothing. It returns a report and
 // its problems as an error, or only an error if it was interrupted.
 func CheckKit(ctx context.Context, h *host.Host) (*KitReport, error) {
 	k := h.Kit()
@@ -177,7 +177,7 @@ func (r *KitReport) addSnapshots(ctx context.Context, h *host.Host, all map[snap
 			if s := describeSnapshot(k, one.Manifest); s.KeyFingerprint != "" && !s.KeyStored && k.Identities != nil {
 				r.MissingKeys[s.KeyFingerprint] = append(r.MissingKeys[s.KeyFingerprint], name)
 			}
-		case !errors.Is(one.Err, snapshot.ErrUntrusted): // damage is for snapshot verify
+		case !errors.Is(one.Err, snapshot.ErrUntrusted): // `snapshot verify` reports damage
 		case revoked[name].Manifest != nil:
 			r.Revoked++
 		case r.Latest == nil || name.Time().After(r.Latest.Name.Time()):
@@ -192,8 +192,8 @@ func sortedByTime(all map[snapshot.Name]snapshot.Loaded) []snapshot.Name {
 	return slices.SortedFunc(maps.Keys(all), func(a, b snapshot.Name) int { return cmp.Or(a.Time().Compare(b.Time()), cmp.Compare(a, b)) })
 }
 
-// loadSnapshots reads the manifests of the kit's cluster. One counts as loaded if any store has it
-// with the signature of one of the signers.
+// loadSnapshots reads the manifests of the kit's cluster. A manifest counts as loaded if any store has
+// it with the signature of one of the signers.
 func loadSnapshots(ctx context.Context, h *host.Host, signers []string) (all map[snapshot.Name]snapshot.Loaded, stores []KitStore) {
 	all, k := map[snapshot.Name]snapshot.Loaded{}, h.Kit()
 	for _, c := range h.StoreConfigs() {

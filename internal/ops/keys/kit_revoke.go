@@ -23,13 +23,13 @@ var (
 
 // RevokeOptions name signers by their verifier, by NAME+HASH, or by their host name.
 type RevokeOptions struct {
-	// Keep are endorsed by the anchor.
+	// The anchor signs the keys of the signers in Keep.
 	Revoke, Keep []string
 	// Token confirms the plan. Without it nothing is written.
 	Token string
 }
 
-// Revocation is a plan, or what was done.
+// Revocation is a plan, or its outcome.
 type Revocation struct {
 	Revoke []string `json:"revoke"`
 	Keep   []string `json:"keep,omitempty"`
@@ -43,7 +43,7 @@ type Revocation struct {
 	Done          bool   `json:"done"`
 }
 
-// Revoke ends the trust of the host's kit in signers. It can be repeated with the same token.
+// Revoke makes the host's kit stop trusting the named signers. It can be repeated with the same token.
 func Revoke(ctx context.Context, h *host.Host, o RevokeOptions) (*Revocation, error) {
 	l, r := h.Kit().Ledger, &Revocation{Untrusted: []snapshot.Name{}}
 	var keepErr, err error
@@ -78,7 +78,7 @@ func Revoke(ctx context.Context, h *host.Host, o RevokeOptions) (*Revocation, er
 }
 
 // plan returns the records to store, and the ledger with them. Their order is safe to interrupt: a
-// signer is kept or revoked before the one through which it is trusted.
+// signer is kept or revoked before the signer through which it is trusted.
 func (r *Revocation) plan(k *host.Kit) (records []*kit.Record, after *kit.Ledger, err error) {
 	if i := slices.IndexFunc(r.Keep, func(s string) bool { return slices.Contains(r.Revoke, s) }); i >= 0 {
 		return nil, nil, host.Usagef("%s cannot be both revoked and kept", kit.Label(r.Keep[i]))
@@ -123,7 +123,7 @@ func signWithAnchor(k *host.Kit, kind kit.Kind, signers []string) (records []*ki
 	return records, nil
 }
 
-// findSigners returns the verifiers among known that the names mean, sorted.
+// findSigners returns the verifiers among known that the names refer to, sorted.
 func findSigners(names, known []string) (signers []string, err error) {
 	for _, name := range names {
 		var labels []string

@@ -16,7 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 )
 
-// Managers are the managers to talk to: this one or all of a lab, and others by name.
+// Managers selects the managers to contact: this manager or all managers of a lab, and others by name.
 type Managers struct {
 	Lab    string // the directory of a lab
 	Others host.OtherManagers
@@ -50,12 +50,12 @@ func (o Managers) connect(h *host.Host) ([]host.Manager, error) {
 const (
 	// statusTimeout limits /info, which is slow on a manager without a quorum.
 	statusTimeout = 8 * time.Second
-	// promotionTimeout is how long a promotion may take: the engine of the new manager learns
-	// of it after the leader.
+	// promotionTimeout is how long a promotion may take: dockerd on the new manager sees it after the
+	// leader.
 	promotionTimeout = 10 * time.Second
 )
 
-// managerStatus is the answer of a manager, or why there is none.
+// managerStatus is the status of a manager, or the error of the request.
 type managerStatus struct {
 	host.Manager
 	engine.Status
@@ -70,12 +70,12 @@ func (m managerStatus) isBeingPromoted() bool {
 	return m.err == nil && (m.State == engine.StatePending || m.State == engine.StateActive && !m.ControlAvailable)
 }
 
-// awaitPromotions asks all managers, and asks again while one is being promoted. After the
-// timeout it returns the last answers.
+// awaitPromotions queries all managers, and repeats that while any of them is being promoted. After
+// the timeout it returns the last results.
 func awaitPromotions(ctx context.Context, all []host.Manager) []managerStatus {
 	answers := make([]managerStatus, len(all))
 	deadline := time.Now().Add(promotionTimeout)
-	_ = await.Until(ctx, time.Second/2, func() (bool, error) { // the next request reports an ended ctx
+	_ = await.Until(ctx, time.Second/2, func() (bool, error) { // the next request fails if ctx is done
 		for i, m := range all {
 			limited, cancel := context.WithTimeout(ctx, statusTimeout)
 			st, err := m.Client.Status(limited)

@@ -14,20 +14,20 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// RotateOptions specify where the new key is saved. One of Recipients (or those of the
-// configuration), Out and ReplaceKeyFile is needed. See keyring.Rotation for the rest.
+// RotateOptions specify where the new key is saved. One of Recipients (or the configured recipients),
+// Out and ReplaceKeyFile is needed. See keyring.Rotation for the rest.
 type RotateOptions struct {
 	Managers   Managers
 	Recipients host.Recipients
 	Out        string
-	// ReplaceKeyFile puts the new key into the file that holds this host's key.
+	// ReplaceKeyFile puts the new key into the file that contains this host's key.
 	ReplaceKeyFile     bool
 	AllowMissed, Again bool
 	Progress           func(string)
 }
 
-// Rotate gives the swarm another unlock key, saves it, and waits until the managers have it.
-// With both a result and an error, the swarm has the new key.
+// Rotate gives the swarm a new unlock key, saves it, and waits until the managers have it. If it
+// returns both a result and an error, the swarm has the new key.
 func Rotate(ctx context.Context, h *host.Host, o RotateOptions) (*keyring.Result, error) {
 	r, err := newRotation(h, o)
 	if err != nil {
@@ -102,9 +102,9 @@ func chooseManager(ctx context.Context, cfg config.Config, r *keyring.Rotation, 
 	return err
 }
 
-// correctedSwarm corrects the leader's list of managers, which shows dead ones as
-// reachable for some seconds. It marks a manager unreachable if its API does not
-// answer. On a manager it also probes the others' ports.
+// correctedSwarm corrects the leader's list of managers, which shows dead managers as reachable for
+// some seconds. It marks a manager unreachable if its API does not answer. On a manager it also probes
+// the others' ports.
 type correctedSwarm struct {
 	*engine.Client
 	self     string

@@ -12,7 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// Stripped describes a node key that was written without its lock.
+// Stripped describes a node key that was written unencrypted.
 type Stripped struct {
 	File       string `json:"file"`
 	WasLocked  bool   `json:"was_locked"`

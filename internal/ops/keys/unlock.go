@@ -12,8 +12,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// Unlock sends this host's unlock key to all managers at once, and waits for them until the
-// timeout. It returns the outcomes also if some managers stay locked, and then an error too.
+// Unlock sends this host's unlock key to all managers at once, and waits for them until the timeout.
+// If some managers stay locked, it returns both the outcomes and an error.
 func Unlock(ctx context.Context, h *host.Host, managers Managers, timeout time.Duration) ([]keyring.Outcome, error) {
 	key, err := h.UnlockKey(ctx)
 	if err != nil {

@@ -19,8 +19,8 @@ import (
 // agentsTimeout is how long a plan waits for the agents.
 const agentsTimeout = 10 * time.Second
 
-// agents are the agents of the managers in the log. Requests use the node
-// certificate of the manager being recovered. An agent that cannot help returns the reason.
+// agents are the agents of the managers in the log. Requests use the node certificate of the manager
+// being recovered. An agent that cannot serve a request returns the reason.
 type agents struct {
 	client *rpc.Client
 	port   string
@@ -75,7 +75,7 @@ func (a *agents) Ask(ctx context.Context, peers []recovery.Peer) []recovery.Agen
 }
 
 // isFromAgent reports whether an agent that may belong to this swarm caused the error. The agent of a
-// locked manager ends the handshake with an internal error if it has no unlock key.
+// locked manager aborts the handshake with an internal error if it has no unlock key.
 func isFromAgent(err error) bool {
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" {
 		return op.Err.Error() == "tls: internal error"

@@ -18,8 +18,9 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// Evidence returns who this manager is, how far its log goes, and what its dockerd reports
-// until ctx ends. It needs no unlock key. An empty dir means this manager's swarm directory.
+// Evidence returns this manager's identity, the position of its log, and any status that dockerd
+// reports before ctx is done. It needs no unlock key. An empty dir means this manager's swarm
+// directory.
 func Evidence(ctx context.Context, h *host.Host, dir string) (*recovery.Position, error) {
 	client, err := h.Engine()
 	if err != nil {
@@ -62,7 +63,7 @@ func hostAddrs() ([]netip.Addr, error) {
 	return addrs, nil
 }
 
-// namedDaemon adapts the engine of another manager. Over ssh it can also read that manager's
+// namedDaemon adapts the dockerd of another manager. Over ssh it can also read that manager's
 // evidence.
 func namedDaemon(m host.Manager) recovery.NamedDaemon {
 	d := recovery.NamedDaemon{Name: m.Name, Host: m.Target, Daemon: engine.Daemon{Client: m.Client}}

@@ -29,8 +29,8 @@ func (t *Target) useStoredKey(ctx context.Context, ref host.SnapshotRef, token s
 	return err
 }
 
-// journalKey returns the unlock key of the snapshot that a recovery has begun with: the given one,
-// or else the one that the kit finds.
+// journalKey returns the unlock key of the snapshot that a recovery has begun with: the given key, or
+// else the key from the kit's records.
 func journalKey(h *host.Host, j *recovery.Journal, given unlock.Key) (unlock.Key, error) {
 	e := &j.Plan.Evidence
 	if e.Snapshot == nil || !h.HasStoredKeys() {

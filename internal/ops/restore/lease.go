@@ -17,8 +17,8 @@ type swarmLease struct {
 	seenFile string
 }
 
-// Hold implements recovery.Lease. It uses the same long TTL as for a stopped manager: a
-// join may force an election, and nobody can renew the lease without a leader.
+// Hold implements recovery.Lease. It uses the same long TTL as for a stopped manager: a join may force
+// an election, and the lease cannot be renewed without a leader.
 func (l swarmLease) Hold(ctx context.Context, through recovery.Daemon, host string, work func(context.Context) error) error {
 	keeper, ok := through.(interface{ LeaseStore() lease.Store })
 	if !ok {

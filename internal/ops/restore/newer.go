@@ -16,9 +16,9 @@ import (
 // storesTimeout is how long a plan waits for the stores.
 const storesTimeout = 10 * time.Second
 
-// warnOfNewer warns if a snapshot is ahead of the survivor's log: it may hold the only
-// copy of a lost manager's last writes. The token ignores this check, so an unreachable
-// store cannot block a recovery.
+// warnOfNewer warns if a snapshot is ahead of the survivor's log: it may contain the only copy of a
+// lost manager's last writes. The token ignores this check, so an unreachable store cannot block a
+// recovery.
 func warnOfNewer(ctx context.Context, h *host.Host, p *recovery.Plan) {
 	if p.Situation != recovery.QuorumLost || p.Evidence.Snapshot != nil {
 		return

@@ -13,7 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// onlySnapshot returns a recorded store with one snapshot. Do not write there.
+// onlySnapshot returns a recorded store with one snapshot. Do not write to it.
 func onlySnapshot(t *testing.T) (dir string, m *snapshot.Manifest) {
 	t.Helper()
 	dir, err := filepath.Abs("../../../testfixtures/vectors/x25519/store")
@@ -50,8 +50,8 @@ func TestNewerSnapshot(t *testing.T) {
 	}
 }
 
-// The warnings are part of the plan, so its JSON has them too. A store that cannot be read
-// also gets one.
+// The warnings are part of the plan, so its JSON has them too. A store that cannot be read also causes
+// a warning.
 func TestPlanWarnsOfNewerSnapshot(t *testing.T) {
 	dir, m := onlySnapshot(t)
 	p := &recovery.Plan{Situation: recovery.QuorumLost, Evidence: recovery.Evidence{Contents: m.Contents}}

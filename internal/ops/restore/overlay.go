@@ -35,7 +35,7 @@ func (o overlay) Restart(ctx context.Context, n recovery.Node, token string) err
 	return err
 }
 
-// restartByAgent uses the certificate that this manager has now, not the one in a snapshot.
+// restartByAgent uses the certificate that this manager has now, not the certificate in a snapshot.
 func (o overlay) restartByAgent(ctx context.Context, n recovery.Node, token string) error {
 	a := newAgents(o.target.host.Config, o.target.gather.Dir, nil, o.target.gather.Key)
 	if a == nil {

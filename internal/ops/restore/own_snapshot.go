@@ -12,7 +12,7 @@ import (
 )
 
 // suggestOwnSnapshot names the snapshot of the manager that this host was, if the host cannot keep
-// that node ID with the chosen one. It is only advice, so it returns "" after an error.
+// that node ID with the chosen snapshot. It is only advice, so it returns "" after an error.
 func (t *Target) suggestOwnSnapshot(ctx context.Context, e *recovery.Evidence, ref host.SnapshotRef) string {
 	if e.Snapshot == nil || e.Snapshot.OtherHost == nil || e.Snapshot.OtherHost.NodeID == "" {
 		return ""

@@ -1,6 +1,6 @@
-// Package restore connects package recover to real hosts: this host's dockerd, swarm
-// directory and stores, the engines and agents of the other managers, and the lease of the
-// swarm. Package recover makes the decisions.
+// Package restore connects package recover to real hosts: this host's dockerd, swarm directory and
+// stores, dockerd and the agent on each other manager, and the lease of the swarm. Package recover
+// makes the decisions.
 package restore
 
 import (
@@ -20,7 +20,7 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// Options describe a recovery. Plan and Run need the same ones to arrive at the same token.
+// Options describe a recovery. Plan and Run need the same options to arrive at the same token.
 type Options struct {
 	Plan     recovery.PlanOptions
 	Managers host.OtherManagers
@@ -32,7 +32,7 @@ type Options struct {
 	Stdin     io.Reader
 	// Snapshot, if it has a name, is recovered from instead of this host's directory.
 	Snapshot host.SnapshotRef
-	// RewindTo, if set, is the last entry of this host's log that counts.
+	// RewindTo, if set, is the last entry of this host's log to keep.
 	RewindTo delta.PointInTime
 }
 
@@ -91,7 +91,7 @@ func (t *Target) Close() {
 	}
 }
 
-// configure reads no snapshot or survivor for the recovery with that token: a resumed one may no
+// configure reads no snapshot or survivor for the recovery with that token: a resumed recovery may no
 // longer need them, and they may be gone.
 func (t *Target) configure(ctx context.Context, o Options, token string) (err error) {
 	if err := t.useStoredKey(ctx, o.Snapshot, token); err != nil {
@@ -172,7 +172,8 @@ func (t *Target) Plan(ctx context.Context, o Options) (*recovery.Plan, error) {
 }
 
 // Source returns the store that Plan has chosen, or the zero value if it has read no snapshot. Run
-// arrives at the same token if it is given that store, whichever others answer by then.
+// arrives at the same token if it is given that store, regardless of which other stores are reachable
+// by then.
 func (t *Target) Source() host.Candidate {
 	if t.snapshot == nil {
 		return host.Candidate{}
@@ -186,19 +187,19 @@ func (t *Target) Kit() *host.Kit { return t.host.Kit() }
 // Config returns the configuration of this host.
 func (t *Target) Config() config.Config { return t.host.Config }
 
-// RunOptions are what Run needs besides the options of the plan.
+// RunOptions are the options that Run needs besides Options.
 type RunOptions struct {
 	// Token confirms the plan.
 	Token string
-	// Wait limits the wait for one manager, and for the lease.
+	// Wait limits the wait for each manager, and for the lease.
 	Wait time.Duration
 	// Progress receives a line for each step. It must not be nil.
 	Progress func(text string)
 }
 
-// Run carries out or resumes a plan. The journal of a recovery that has begun is returned
-// even with an error. Run returns recovery.ErrHeld if this manager is kept stopped for the
-// recovery of another one.
+// Run carries out or resumes a plan. The journal of a recovery that has begun is returned even with an
+// error. Run returns recovery.ErrHeld if this manager is kept stopped for the recovery of another
+// manager.
 func (t *Target) Run(ctx context.Context, o Options, run RunOptions) (*recovery.Journal, error) {
 	if err := t.configure(ctx, o, run.Token); err != nil {
 		return nil, err
@@ -232,7 +233,7 @@ func (t *Target) Run(ctx context.Context, o Options, run RunOptions) (*recovery.
 	}
 	changed, failed := t.restoreVolumes(ctx, j, o, run)
 	if changed && ctx.Err() == nil {
-		j, err = recovery.Run(ctx, run.Token, options) // it checks the services again
+		j, err = recovery.Run(ctx, run.Token, options) // checks the services again
 	}
 	return j, cmp.Or(failed, err)
 }

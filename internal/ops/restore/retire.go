@@ -54,8 +54,9 @@ func lockRecovery(ctx context.Context, h *host.Host) (*dockerd.Outage, *os.File,
 	return outage, lock, err
 }
 
-// Retire stops the only manager for good. It stops dockerd, backs the swarm directory up, and renames
-// it. After an error it starts dockerd again. After a kill the same call continues.
+// Retire stops the only manager permanently. It stops dockerd, backs the swarm directory up, and
+// renames it. After an error it starts dockerd again. If the process is killed, repeating the call
+// resumes the retirement.
 func Retire(ctx context.Context, h *host.Host, token string, o RetireOptions) (*dockerd.Retirement, error) {
 	outage, lock, err := lockRecovery(ctx, h)
 	if err != nil {
@@ -85,7 +86,7 @@ func Retire(ctx context.Context, h *host.Host, token string, o RetireOptions) (*
 	return r.Retirement, r.Save(outage.StateDir)
 }
 
-// begin writes the journal while no backup runs. From then on other backups refuse.
+// begin writes the journal while no backup runs. From then on other backups are refused.
 func (r retirer) begin(ctx context.Context) error {
 	lock, err := r.host.Lock(ctx, retireLockWait)
 	if err != nil {
@@ -128,7 +129,7 @@ func (r retirer) stopAndRename(ctx context.Context, recipients host.Recipients) 
 		return err
 	}
 	r.progress("[3/3] rename the swarm directory")
-	if err := r.outage.Control.Stop(ctx); err != nil { // somebody may have started it
+	if err := r.outage.Control.Stop(ctx); err != nil { // dockerd may have been started meanwhile
 		return err
 	}
 	now, err := recovery.ReadPosition(r.Dir)
@@ -191,7 +192,7 @@ func Unretire(ctx context.Context, h *host.Host, o UnretireOptions) (*dockerd.Re
 	return r.Retirement, r.undo(ctx)
 }
 
-// refuseMoved also asks the stores, because a locked or unreachable manager does not answer.
+// refuseMoved also checks the stores, because a locked or unreachable manager does not answer.
 func (r retirer) refuseMoved(ctx context.Context, force bool) error {
 	if a := probe.Peers(ctx, []string{r.To}, 0)[0].Answer; a.ClusterID == r.ClusterID {
 		return fmt.Errorf("%w: its manager answers at %s", ErrMoved, r.To)
@@ -233,14 +234,14 @@ func (r retirer) renameBack(ctx context.Context) error {
 	if err := r.checkStop(ctx); err != nil {
 		return err
 	}
-	r.Finished = time.Time{} // or the journal would be void after the rename
+	r.Finished = time.Time{} // otherwise the rename would invalidate the journal
 	if err := r.Save(r.outage.StateDir); err != nil {
 		return err
 	}
 	if err := r.outage.Control.Stop(ctx); err != nil {
 		return err
 	}
-	if err := durable.Remove(r.Dir); err != nil { // dockerd creates an empty one
+	if err := durable.Remove(r.Dir); err != nil { // dockerd creates an empty directory
 		return err
 	}
 	return durable.Rename(r.Kept, r.Dir)

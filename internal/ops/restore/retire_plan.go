@@ -112,8 +112,8 @@ func joinAddress(ip, port, old string) string {
 	return net.JoinHostPort(ip, cmp.Or(port, oldPort))
 }
 
-// localData lists what the services need on this host, and then the other volumes. Those belong to
-// plain containers, to VOLUME lines of images, or to services without a task.
+// localData lists the data that the services need on this host, and then the other volumes. Those
+// belong to plain containers, to VOLUME lines of images, or to services without a task.
 func localData(e *recovery.Evidence) ([]dockerd.LocalData, error) {
 	needs, err := e.Requirements()
 	if err != nil {

@@ -13,8 +13,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 )
 
-// A retirement and its undoing write no journal if dockerd would not start again. The fake dockerd
-// only has to run.
+// Retire and Unretire write no journal if dockerd would not start again. The fake dockerd only has to
+// run.
 func TestRetirementChecksTheStop(t *testing.T) {
 	dir := require.TempDir(t)
 	l, err := net.Listen("unix", filepath.Join(dir, "sock"))

@@ -10,8 +10,8 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// Rollback puts back the directory that the recovery with this token renamed, and asks the
-// agents to start the daemons that they stopped for it.
+// Rollback puts back the directory that the recovery with this token renamed, and asks the agents to
+// start dockerd where they stopped it for that recovery.
 func Rollback(ctx context.Context, h *host.Host, token string) (*recovery.Journal, error) {
 	outage, err := uncheckedOutage(h)
 	if err != nil {
@@ -29,19 +29,19 @@ func Rollback(ctx context.Context, h *host.Host, token string) (*recovery.Journa
 		return nil, err
 	}
 	outage.Dir, outage.ReplacesDir = j.Plan.Evidence.Dir, true
-	if key, err := journalKey(h, j, o.Key); err == nil { // most rollbacks need none
+	if key, err := journalKey(h, j, o.Key); err == nil { // most rollbacks need no key
 		o.Key = key
 	}
-	if a := newAgents(h.Config, j.Plan.Evidence.Dir, func() fs.FS { return setAside(o.StateDir) }, o.Key); a != nil {
+	if a := newAgents(h.Config, j.Plan.Evidence.Dir, func() fs.FS { return renamedDir(o.StateDir) }, o.Key); a != nil {
 		defer a.close()
 		o.Agents = a
 	}
 	return recovery.Rollback(ctx, token, o)
 }
 
-// setAside returns the recovered directory once the rollback has renamed it, and nil
+// renamedDir returns the recovered directory once the rollback has renamed it, and nil
 // before. The directory that replaces it may belong to no swarm.
-func setAside(stateDir string) fs.FS {
+func renamedDir(stateDir string) fs.FS {
 	j, err := recovery.OpenJournal(stateDir)
 	if err != nil || j.Undo == nil || j.Undo.Kept == "" {
 		return nil
@@ -49,8 +49,8 @@ func setAside(stateDir string) fs.FS {
 	return os.DirFS(j.Undo.Kept)
 }
 
-// Release starts the dockerd that is kept stopped for the recovery of another manager. It
-// returns the hold that it ended, or nil if there was none.
+// Release starts the dockerd that is kept stopped for the recovery of another manager. It returns the
+// Hold record that it released, or nil if there was none.
 func Release(ctx context.Context, h *host.Host) (*recovery.Hold, error) {
 	outage, err := h.Outage()
 	if err != nil {

@@ -9,9 +9,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-// Agents are shown the certificate of the recovered directory once that has been
-// set aside, and until then the one that is in place.
-func TestSetAside(t *testing.T) {
+// Requests to agents use the certificate of the recovered directory once it has been renamed. Until
+// then, they use the certificate in the swarm directory.
+func TestRenamedDir(t *testing.T) {
 	stateDir := t.TempDir()
 	kept := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(kept, "its"), nil, 0o600))
@@ -24,7 +24,7 @@ func TestSetAside(t *testing.T) {
 		{"set aside", `{"undo": {"kept": "` + kept + `"}}`, true},
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(stateDir, "recover.json"), []byte(c.journal), 0o600))
-		dir := setAside(stateDir)
+		dir := renamedDir(stateDir)
 		if (dir != nil) != c.want {
 			t.Errorf("%s: %v", c.name, dir)
 		}

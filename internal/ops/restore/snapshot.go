@@ -44,7 +44,7 @@ func resumesAsSnapshotManager(stateDir string) bool {
 	return s != nil && !s.Here && s.TakenFrom == nil && s.OtherHost == nil
 }
 
-// fetch opens the snapshot as a directory that holds the shipped entries too.
+// fetch decrypts the snapshot into a directory that contains the shipped entries too.
 func (t *Target) fetch(ctx context.Context, ref host.SnapshotRef) (*host.OpenedSnapshot, error) {
 	ref.Latest.Dir, ref.Key, ref.Shipped, ref.Directory = t.gather.Dir, t.gather.Key, true, true
 	opened, err := t.host.OpenSnapshot(ctx, ref)
@@ -66,8 +66,8 @@ func (t *Target) fetch(ctx context.Context, ref host.SnapshotRef) (*host.OpenedS
 	return opened, nil
 }
 
-// snapshotFiles returns the snapshot with the certificate of the node that this host becomes.
-// It returns nil until the snapshot is open.
+// snapshotFiles returns the snapshot with the certificate of the node that this host becomes. It
+// returns nil until the snapshot is decrypted.
 func (t *Target) snapshotFiles() fs.FS {
 	if t.snapshot == nil {
 		return nil

@@ -34,7 +34,7 @@ func (t *Target) volumeOptions(p *recovery.Plan, o Options) volume.RestoreOption
 }
 
 // Forecasts returns which backups of volumes Run will restore. It adds a warning to the plan if the
-// stores cannot be read, and for each doubtful replacement of a worker.
+// stores cannot be read, and for each questionable replacement of a worker.
 func (t *Target) Forecasts(ctx context.Context, p *recovery.Plan, o Options) []volume.Forecast {
 	for _, w := range t.workers {
 		if err := checkWorker(ctx, p, w); err != nil {

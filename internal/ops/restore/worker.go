@@ -11,7 +11,7 @@ import (
 
 // WorkerOptions specify where the managers of a worker are now.
 type WorkerOptions struct {
-	// Dir is the swarm directory of the worker. The default is the one its dockerd uses.
+	// Dir is the swarm directory of the worker. The default is the directory that its dockerd uses.
 	Dir string
 	// Managers are addresses, IP or IP:PORT.
 	Managers []string

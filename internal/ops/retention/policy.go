@@ -8,9 +8,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// knownPolicies holds the last retention policy applied to each manager in a store. A
-// daily expiry may rightly remove most snapshots, so the user confirms only a policy
-// that is new for a manager.
+// knownPolicies holds the last retention policy applied to each manager in a store. A daily expiry may
+// legitimately remove most snapshots, so the user confirms only a policy that is new for a manager.
 type knownPolicies struct {
 	path  string
 	store string // URL
@@ -40,8 +39,8 @@ func (k *knownPolicies) matches(key string, p snapshot.Policy) bool {
 	return ok && last == p
 }
 
-// save records the policy for each manager of the plan. It replaces the one for all
-// names with that prefix.
+// save records the policy for each manager of the plan. It replaces the legacy entry for all names
+// with that prefix.
 func (k *knownPolicies) save(plan *snapshot.Plan, p snapshot.Policy, prefix string) error {
 	_, changed := k.known[k.legacyKey(prefix)]
 	delete(k.known, k.legacyKey(prefix))

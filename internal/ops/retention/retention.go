@@ -1,8 +1,7 @@
-// Package retention removes the snapshots and deltas that the retention policy does not
-// keep.
+// Package retention removes the snapshots and deltas that the retention policy does not keep.
 //
-// It adds one rule to snapshot.PlanExpiry and delta.PlanRetention: a policy may remove more
-// than half of a manager's snapshots if it is the one that was last applied to that manager.
+// It adds one rule to snapshot.PlanExpiry and delta.PlanRetention: a policy may remove more than half
+// of a manager's snapshots if the same policy was last applied to that manager.
 package retention
 
 import (
@@ -20,21 +19,21 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// Options say what to expire.
+// Options specify what to expire.
 type Options struct {
-	// Keep is the policy. If it is zero, the configured one applies.
+	// Keep is the policy. If it is zero, the configured policy applies.
 	Keep config.Retention
 	// AllowShrink lets a new policy remove more than half of a manager's snapshots.
 	AllowShrink bool
-	// Prefix limits the expiry to the names that begin with it, and Cluster to one cluster.
-	// The default is this host's cluster, or else the only one in the store.
+	// Prefix limits the expiry to the names that begin with it, and Cluster limits it to one cluster.
+	// The default is this host's cluster, or else the only cluster in the store.
 	Prefix, Cluster string
 	// Delete carries out the plans. Without it, nothing changes.
 	Delete bool
 }
 
-// Result is the plan for one store, and what came of it. Plan is nil if no plan could be
-// made, and Done is nil if it was not carried out.
+// Result is the plan for one store, and its outcome. Plan is nil if no plan could be made, and Done is
+// nil if it was not carried out.
 type Result struct {
 	Store string `json:"store,omitempty"`
 	*snapshot.Plan

@@ -10,8 +10,8 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// Release is recovery.Release through this host's engine. o.On may have host names, and o.Self
-// is ignored. It returns a host.UsageError for an unknown service or node.
+// Release is recovery.Release through this host's dockerd. o.On may have host names, and o.Self is
+// ignored. It returns a host.UsageError for an unknown service or node.
 func Release(ctx context.Context, h *host.Host, service string, o recovery.ReleaseOptions) error {
 	client, err := h.Engine()
 	if err != nil {

@@ -1,6 +1,5 @@
-// Package services reads what the services of a swarm need from their nodes, from the running
-// swarm or from a raft log. Package workload draws the conclusions. Only Release changes
-// the swarm.
+// Package services reads what the services of a swarm need from their nodes, from the running swarm or
+// from a raft log. Package workload does the analysis. Only Release changes the swarm.
 package services
 
 import (
@@ -20,15 +19,15 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-// Options specify what to read, and what to find out.
+// Options specify what to read, and what to analyze.
 type Options struct {
-	// Source is a snapshot or a swarm directory. If it names neither, the running swarm is asked.
+	// Source is a snapshot or a swarm directory. If it names neither, the running swarm is queried.
 	Source host.Source
 	// Names restrict the report to these services.
 	Names []string
 	// Stopped and Drained are host names or IDs of nodes. Report.Impact assumes all these changes.
 	Stopped, Drained []string
-	// CheckImages has this host's engine ask the registry of each image. The credentials come
+	// CheckImages makes this host's dockerd query the registry of each image. The credentials come
 	// from the raft log, because the API does not show them.
 	CheckImages bool
 }
@@ -169,7 +168,8 @@ func (r *Report) restrict(names []string) error {
 	return nil
 }
 
-// checkImages asks once for each image and credentials, because registries limit requests.
+// checkImages sends one request for each pair of image and credentials, because registries limit
+// requests.
 func (r *Report) checkImages(ctx context.Context, h *host.Host, state *raftlog.State) error {
 	client, err := h.Engine()
 	if err != nil {
@@ -199,7 +199,8 @@ func (r *Report) checkImages(ctx context.Context, h *host.Host, state *raftlog.S
 	return nil
 }
 
-// registryCredentials returns what `docker service create --with-registry-auth` stored.
+// registryCredentials returns the credentials that `docker service create --with-registry-auth`
+// stored.
 func registryCredentials(state *raftlog.State, serviceID string) (string, error) {
 	object, ok := state.Object(raftlog.KindService, serviceID)
 	if !ok {

@@ -24,8 +24,8 @@ import (
 // has accepted.
 const AgentConfigCopy = "agent.yaml"
 
-// claimFirst drops the new kit if another manager was faster. Unless a recipient was given, it takes
-// that manager's settings.
+// claimFirst drops the new kit if another manager wrote the claim first. Unless a recipient was given,
+// it takes that manager's settings.
 func (r *run) claimFirst(ctx context.Context) error {
 	if !r.isFirst() {
 		return nil
@@ -42,7 +42,7 @@ func (r *run) claimFirst(ctx context.Context) error {
 	return r.awaitSettings(ctx, first)
 }
 
-// exchangeSigners comes before the first backup, so that the others trust it at once.
+// exchangeSigners runs before the first backup, so that the other managers trust that backup at once.
 func (r *run) exchangeSigners(ctx context.Context) error {
 	own, err := r.host.WithConfig(r.plan.Config).OwnSigner()
 	if err != nil || !r.plan.Config.TrustManagers {
@@ -91,7 +91,7 @@ func (r *run) startAgent(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	accepted, _ := textfile.Read(filepath.Join(cfg.StateDir, AgentConfigCopy)) // missing before its first start
+	accepted, _ := textfile.Read(filepath.Join(cfg.StateDir, AgentConfigCopy)) // missing before the agent's first start
 	started, err := r.systemd.startAgent(ctx, cfg, r.result.Changed || !bytes.Equal(accepted, wanted))
 	if err != nil {
 		return err
@@ -168,8 +168,8 @@ func purposeOf(kind Kind) string {
 	return ""
 }
 
-// reviewConfig warns of doubtful settings, with their lines in the new configuration. A dry run has
-// neither written the files that the configuration names nor created this manager's signer.
+// reviewConfig warns of questionable settings, with their lines in the new configuration. A dry run
+// has neither written the files that the configuration names nor created this manager's signer.
 func (r *run) reviewConfig(context.Context) error {
 	r.reviewed = true
 	checks := r.Doubts
@@ -185,7 +185,7 @@ func (r *run) reviewConfig(context.Context) error {
 	return nil
 }
 
-// finish completes the result, and warns of what the setup does not protect against.
+// finish completes the result, and warns of the risks that the setup does not protect against.
 func (r *run) finish(context.Context) error {
 	cfg := r.plan.Config
 	if !slices.ContainsFunc(cfg.Stores, config.Store.IsBucket) {

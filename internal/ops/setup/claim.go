@@ -7,11 +7,11 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 )
 
-// ClaimName is the config of the swarm that names the manager which was set up first.
-// Only that one may make an identity, even if all are set up at the same time.
+// ClaimName is the config of the swarm that names the manager which was set up first. Only that
+// manager may create an identity, even if all are set up at the same time.
 const ClaimName = "swarmdr-setup"
 
-// claim names the manager that was set up first. It is zero if none was.
+// claim names the manager that was set up first. It is zero if no manager is set up.
 type claim struct{ NodeID, Hostname string }
 
 // readClaim reads the claim. It needs a leader.
@@ -23,7 +23,7 @@ func readClaim(ctx context.Context, swarm lease.Store) (claim, error) {
 	return claim{o.Labels["node"], o.Labels["host"]}, err
 }
 
-// writeClaim makes self the first manager unless there is one, and returns who is.
+// writeClaim records self as the first manager unless a claim exists. It returns the claim in effect.
 func writeClaim(ctx context.Context, swarm lease.Store, self claim) (claim, error) {
 	err := swarm.CreateLabels(ctx, ClaimName, map[string]string{"node": self.NodeID, "host": self.Hostname})
 	if errors.Is(err, lease.ErrConflict) {

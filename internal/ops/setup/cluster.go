@@ -20,7 +20,7 @@ type Accepted struct {
 	NeedsKit bool `json:"needs_kit"`
 }
 
-// AcceptSwarm makes the swarm that this host is in the expected one.
+// AcceptSwarm records this host's current swarm as the expected swarm.
 func AcceptSwarm(ctx context.Context, h *host.Host) (*Accepted, error) {
 	dir, err := h.SwarmDir(ctx)
 	if err != nil {
@@ -40,8 +40,8 @@ func AcceptSwarm(ctx context.Context, h *host.Host) (*Accepted, error) {
 	return a, h.AcceptCluster(old, a.Cluster)
 }
 
-// checkCluster refuses to set up a swarm that has replaced the expected one. A kit confirms the
-// swarm: useKit refuses one of another swarm.
+// checkCluster refuses to set up a swarm that has replaced the expected swarm. A kit confirms the
+// swarm: useKit rejects the kit of another swarm.
 func (r *run) checkCluster(ctx context.Context) error {
 	old, err := r.host.ExpectedCluster(ctx, r.node.ClusterID)
 	if err != nil { // this run may be about to repair the store
@@ -53,8 +53,8 @@ func (r *run) checkCluster(ctx context.Context) error {
 	return nil
 }
 
-// chooseShape decides on single_manager. Only the first setup of a swarm takes one manager as
-// intended by itself: later, the others may have been lost.
+// chooseShape decides on single_manager. Only the first setup of a swarm assumes that a single manager
+// is intended: later, the others may have been lost.
 func (r *run) chooseShape(ctx context.Context) error {
 	a, alone := &r.Answers, r.node.Managers == 1
 	switch {
@@ -80,13 +80,13 @@ func (r *run) chooseShape(ctx context.Context) error {
 	return nil
 }
 
-// acceptCluster comes before the files are written, while the configuration still names the old kit.
+// acceptCluster runs before the files are written, while the configuration still names the old kit.
 func (r *run) acceptCluster(context.Context) error {
 	return r.host.AcceptCluster(r.expected, r.node.ClusterID)
 }
 
-// recordCluster comes after the files are written, so that an interrupted run cannot revive an
-// earlier single_manager.
+// recordCluster runs after the files are written, so that an interrupted run cannot revive an earlier
+// single_manager.
 func (r *run) recordCluster(ctx context.Context) error {
 	h := r.host.WithConfig(r.plan.Config)
 	if _, err := h.RememberCluster(ctx, r.node.ClusterID); err != nil {

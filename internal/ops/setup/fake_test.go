@@ -39,14 +39,14 @@ type fakeSwarm struct {
 	services  []workload.DataService
 }
 
-// fakeManager is the engine, systemd and agent of one manager, and its connection to the
-// other agents.
+// fakeManager fakes the dockerd, systemd and agent of one manager, and its connection to the other
+// agents.
 type fakeManager struct {
 	*fakeSwarm
 	name, root string
 	// before has functions that run before the call of that name. Their error fails the call.
 	before map[string]func() error
-	calls  []string // of the last run
+	calls  []string // calls of the last run
 	steps  []string // progress of the last run
 	// agentRuns is true once systemd has started the agent.
 	agentRuns bool
@@ -237,7 +237,7 @@ func (m *fakeManager) Report(context.Context) (health.Report, error) {
 
 func (m *fakeManager) Close() {}
 
-// wantCalls checks which of the calls that change the manager the last run made.
+// wantCalls checks the calls of the last run that change the manager.
 func (m *fakeManager) wantCalls(want ...string) {
 	m.t.Helper()
 	got := slices.DeleteFunc(slices.Clone(m.calls), func(call string) bool {

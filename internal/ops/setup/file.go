@@ -15,7 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// Kind is what a file holds.
+// Kind is the type of a file's content.
 type Kind string
 
 // The kinds of files. Only a Unit can be read by users other than root.
@@ -27,13 +27,13 @@ const (
 	Secret        Kind = "credentials"
 )
 
-// File is a file as it should be.
+// File is the desired state of a file.
 type File struct {
 	Path string
 	Kind Kind
 	data []byte
 	key  unlock.Key
-	// replaces lets a kit replace one with the same identity and anchor.
+	// replaces lets a kit replace an existing kit with the same identity and anchor.
 	replaces bool
 }
 
@@ -45,8 +45,8 @@ func (k Kind) Mode() fs.FileMode {
 	return 0o600
 }
 
-// Preview returns the content without secrets: nothing of a key, and a configuration
-// without the fields that may hold a token or a password.
+// Preview returns the content without secrets: nothing for a key, and a configuration without the
+// fields that may contain a token or a password.
 func (f File) Preview() (string, error) {
 	if f.Kind == Unit {
 		return string(f.data), nil
@@ -69,7 +69,7 @@ func (f File) Preview() (string, error) {
 	return string(text), err
 }
 
-// IsCurrent reports whether the disk has the file as it should be.
+// IsCurrent reports whether the file on disk is in the desired state.
 func (f File) IsCurrent() bool {
 	info, err := os.Stat(f.Path)
 	return err == nil && info.Mode().Perm()&^f.Kind.Mode() == 0 && f.hasContent()
@@ -84,8 +84,8 @@ func (f File) hasContent() bool {
 	return err == nil && bytes.Equal(old, f.data)
 }
 
-// Write writes the file durably. If it replaces a configuration, credentials or an unlock
-// key, it returns where it has kept them. It never replaces an identity.
+// Write writes the file durably. If it replaces a configuration, credentials or an unlock key, it
+// returns the path at which it has kept the old file. It never replaces an identity.
 func (f File) Write() (kept string, err error) {
 	if f.hasContent() {
 		return "", os.Chmod(f.Path, f.Kind.Mode())

@@ -17,11 +17,11 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
-// endorseTimeout is how long another manager's agent may take to endorse this one's signer.
+// endorseTimeout is how long another manager's agent may take to sign this manager's verifier.
 const endorseTimeout = 30 * time.Second
 
-// ownKit returns the kit of this swarm that is where a new one would go, or nil. An interrupted run
-// has left it there, or the operator has brought it for a recovery.
+// ownKit returns this swarm's kit if it is at the path for a new kit, or nil. Such a kit was left by
+// an interrupted run, or supplied by the operator for a recovery.
 func (r *run) ownKit() (k *kit.Kit, path string) {
 	for _, name := range []string{DefaultIdentityName, DefaultKitName} {
 		path, _ = r.NewKit.path(name)
@@ -52,7 +52,7 @@ func (r *run) useKit() error {
 	if k.Cluster != r.node.ClusterID {
 		return host.Usagef("the recovery kit %s is for the swarm %s, but this manager is in the swarm %s", k.Path, k.Cluster, r.node.ClusterID)
 	}
-	stored := r.host.Config // for a manager that is set up, if the revoked signers have signed all settings
+	stored := r.host.Config // fallback for a configured manager, if only revoked signers have stored settings
 	if k.Settings != nil {
 		var err error
 		if stored, err = config.Parse("the stored settings", k.Settings.Config); err != nil {
@@ -73,8 +73,8 @@ func (r *run) useKit() error {
 	return nil
 }
 
-// adoptKit connects a configured manager to the kit of another one. If it has a kit whose stores
-// are out of date, it takes the digests of a manager where that kit was reissued.
+// adoptKit connects a configured manager to the kit of another manager. If this manager has a kit
+// whose stores are out of date, it takes the digests of a manager where that kit was reissued.
 func (r *run) adoptKit(ctx context.Context) {
 	own, stores := r.host.Config.Kit, r.host.Config.Stores
 	if plan, err := NewPlan(r.manager, r.Answers); err == nil { // a later step reports the error
@@ -127,7 +127,7 @@ func (r *run) kitOf(ctx context.Context, p rpc.Peer) (config.Kit, []config.Store
 }
 
 // updateKit stores the records that the kit needs. Without the kit's anchor, it waits for another
-// manager to endorse this one's signer.
+// manager to sign this manager's verifier.
 func (r *run) updateKit(ctx context.Context) error {
 	o := kitsync.Options{Cluster: r.node.ClusterID, Key: r.manager.UnlockKey}
 	if r.Kit != nil {
@@ -167,7 +167,7 @@ func (r *run) updateKit(ctx context.Context) error {
 	return nil
 }
 
-// replaceSigner is for a revocation that this manager did not know of when the run began.
+// replaceSigner handles a revocation that this manager did not know of when the run began.
 func (r *run) replaceSigner(ctx context.Context) error {
 	replaced, err := r.host.WithConfig(r.plan.Config).ReplaceRevokedSigner()
 	if err != nil || !replaced {

@@ -37,15 +37,15 @@ type KitOptions struct {
 	Old *kit.Kit
 	// Identities name the identity to put into the kit.
 	Identities host.Identities
-	// SeparateUnlockKey is by default as configured, and false for the first kit.
+	// SeparateUnlockKey defaults to the configured value, or to false for the first kit.
 	SeparateUnlockKey *bool
-	// Replace allows another anchor than the one that the managers have.
+	// Replace allows an anchor that differs from the managers' current anchor.
 	Replace  bool
 	Progress func(label, text string)
 	Warn     func(text string)
 }
 
-// KitResult is what CreateKit did.
+// KitResult is the result of CreateKit.
 type KitResult struct {
 	Kit         string `json:"kit"`
 	Anchor      string `json:"anchor"`
@@ -58,15 +58,15 @@ type KitResult struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// kitRun is one CreateKit.
+// kitRun is one call of CreateKit.
 type kitRun struct {
 	*run
 	o       KitOptions
 	created KitResult
 }
 
-// CreateKit writes a recovery kit, connects this manager to it, and stores its records. Of the
-// configuration it changes only the section kit. An interrupted call can be repeated.
+// CreateKit writes a recovery kit, connects this manager to it, and stores its records. It changes
+// only the kit section of the configuration. An interrupted call can be repeated.
 func CreateKit(ctx context.Context, at host.Options, o KitOptions) (*KitResult, error) {
 	r, err := newKitRun(at, o)
 	if err != nil {
@@ -102,7 +102,7 @@ func (r *kitRun) create(ctx context.Context) (*KitResult, error) {
 	return &r.created, nil
 }
 
-// chooseKit continues with the old kit, or with the one that an interrupted run has written.
+// chooseKit continues with the old kit, or with the kit that an interrupted run has written.
 func (r *kitRun) chooseKit(context.Context) (err error) {
 	k := &newKit{}
 	if k.path, err = r.o.path(DefaultKitName); err != nil {
@@ -285,7 +285,8 @@ func (r *kitRun) storeRecords(ctx context.Context) error {
 	return nil
 }
 
-// reloadAgent starts no agent. One of an earlier release refuses the new section, and needs a restart.
+// reloadAgent never starts the agent. An agent of an earlier release rejects the new section, and
+// needs a restart.
 func (r *kitRun) reloadAgent(ctx context.Context) error {
 	wanted := r.plan.Files[1].data
 	accepted := func() (bool, error) {
@@ -293,7 +294,7 @@ func (r *kitRun) reloadAgent(ctx context.Context) error {
 		return bytes.Equal(text, wanted), err
 	}
 	done, err := accepted()
-	if errors.Is(err, fs.ErrNotExist) { // no agent has ever run here, so the others cannot ask it
+	if errors.Is(err, fs.ErrNotExist) { // no agent has ever run here, so other managers cannot fetch the kit settings
 		r.created.NeedKit = r.created.Others
 	}
 	if done || errors.Is(err, fs.ErrNotExist) {

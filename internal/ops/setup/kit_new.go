@@ -23,7 +23,7 @@ import (
 
 const (
 	// DefaultIdentityName is the name of a new kit in the home directory, if it has a new identity.
-	// Scripts know that name from when the file had only the identity.
+	// Scripts rely on that name, which dates from when the file contained only the identity.
 	DefaultIdentityName = "swarmdr-identity.txt"
 	// DefaultKitName is the name of any other new kit.
 	DefaultKitName = "swarmdr-kit.txt"
@@ -34,7 +34,7 @@ const (
 // NewKit specifies how to write a recovery kit. All fields are optional.
 type NewKit struct {
 	Path string
-	// Passphrase encrypts it.
+	// Passphrase encrypts the kit.
 	Passphrase []byte
 	// CredentialsFile has the keys of the buckets for the kit, or is NoCredentials. By default the
 	// kit gets the keys of the managers.
@@ -89,8 +89,8 @@ func (r *run) makeKit(context.Context) (err error) {
 	return nil
 }
 
-// open reads the kit of this cluster at k.path, or makes a new one. If that file is another
-// identity, it returns its content, and the kit goes beside it.
+// open reads the kit of this cluster at k.path, or makes a new one. If that file is another identity,
+// open returns its content, and the kit is written beside it.
 func (k *newKit) open(o NewKit, cluster string) (identity []byte, err error) {
 	for _, path := range []string{k.path, filepath.Join(filepath.Dir(k.path), DefaultKitName)} {
 		data, err := textfile.Read(path)
@@ -164,8 +164,8 @@ func (k *newKit) file(o NewKit, stores []config.Store) (f File, digests []string
 	return f, digests, err
 }
 
-// addKit plans again, with the kit as the first file: nothing must be encrypted to an identity that
-// is not saved yet.
+// addKit plans again, with the kit as the first file: nothing may be encrypted to an identity that is
+// not saved yet.
 func (r *run) addKit() error {
 	stores, err := r.plan.stores()
 	if err != nil {

@@ -20,11 +20,12 @@ import (
 //go:embed defaults.yaml
 var defaults []byte
 
-// Answers are the choices of the operator, from flags or prompts. An empty one changes nothing.
+// Answers are the choices of the operator, from flags or prompts. An empty answer changes nothing.
 type Answers struct {
 	Host   string
 	Stores []string // URLs
-	// Endpoint, Region, Profile and Credentials, the content of such a file, are for every bucket.
+	// Endpoint, Region, Profile and Credentials (the content of a credentials file) apply to every
+	// bucket.
 	Endpoint, Region, Profile string
 	Credentials               []byte
 	Recipients                []string
@@ -34,20 +35,21 @@ type Answers struct {
 	SingleManager             *bool
 	Textfile                  string
 	NotifyURLs                []byte   // the content of a file for notify.urls_file
-	Schedules                 []string // of schedules.Names
+	Schedules                 []string // a subset of schedules.Names
 	BindPaths                 []string
-	// Kit replaces the configured one if it has an anchor. SeparateUnlockKey overrides its StoreUnlockKey.
+	// Kit replaces the configured kit if it has an anchor. SeparateUnlockKey overrides its
+	// StoreUnlockKey.
 	Kit               config.Kit
 	SeparateUnlockKey *bool
 }
 
-// Manager is what is known of the manager to set up.
+// Manager describes the manager to set up.
 type Manager struct {
 	ConfigPath string        // absolute
-	Config     []byte        // what that file holds now
-	Shared     *rpc.Settings // of another manager; nil for the first one
+	Config     []byte        // current content of that file
+	Shared     *rpc.Settings // from another manager; nil for the first manager
 	UnlockKey  unlock.Key    // zero without autolock
-	Signers    []string      // its own, and those that it has learned
+	Signers    []string      // its own signer, and the signers received from others
 	IsWorker   bool
 	HasVolumes bool // a service of the swarm has backup labels
 }
@@ -117,7 +119,7 @@ func (e *editor) besideConfig(name string) string {
 // workerStores is the comment on stores whose credentials may be too limited for a manager.
 const workerStores = "# For this worker. After a promotion, `swarmdr setup` takes the managers' stores instead."
 
-// markWorkerStores leaves a spare's configuration alone that is ready for a manager.
+// markWorkerStores does not mark a spare's configuration that is already suitable for a manager.
 func (e *editor) markWorkerStores() error {
 	if e.IsNew() && !e.Has("stores") {
 		key := slices.Index(e.root.Content, document.Get(e.root, "stores")) - 1
@@ -274,8 +276,8 @@ func (e *editor) setKit() error {
 	return nil
 }
 
-// addDefaults leaves a configuration alone that is in use: a retention or signers that
-// nobody asked for would remove or refuse snapshots.
+// addDefaults does not change a configuration that is in use: an unrequested retention policy or list
+// of signers would remove or reject snapshots.
 func (e *editor) addDefaults() error {
 	if e.IsNew() && e.Shared == nil {
 		doc, err := document.Parse(defaults)
@@ -283,7 +285,7 @@ func (e *editor) addDefaults() error {
 			return err
 		}
 		if document.Get(e.root, "agent.listen").Tag == "!!str" && !e.Has("agent.listen") {
-			document.Remove(doc.Root(), "agent.share_settings") // no other manager can ask for them
+			document.Remove(doc.Root(), "agent.share_settings") // no other manager can request the settings
 		}
 		document.AddMissing(e.root, doc.Root())
 	}
@@ -311,7 +313,7 @@ func (e *editor) setSchedules() error {
 	list := document.Get(doc.Root(), "schedules")
 	onlyBuckets := len(e.buckets()) > 0 && len(e.buckets()) == len(document.Get(e.root, "stores").Content)
 	for i, s := range list.Content {
-		// A directory may be on this disk alone, and so is the identity of a drill.
+		// A directory store may exist only on this host, as does the identity for a drill.
 		if names[i] == "drill" || !onlyBuckets && names[i] != "cold" && names[i] != "volumes" {
 			document.Remove(s, "once")
 		}

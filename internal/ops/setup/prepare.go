@@ -128,8 +128,8 @@ func (r *run) awaitSettings(ctx context.Context, first claim) error {
 	})
 }
 
-// recovered reports whether the swarm was recovered on this host from a snapshot. The claim in it is
-// then that of a manager whose settings are lost.
+// recovered reports whether the swarm was recovered on this host from a snapshot. The swarm's claim
+// then belongs to a manager whose settings are lost.
 func (r *run) recovered() bool { return !r.recoveredAt().IsZero() }
 
 // recoveredAt returns when that recovery finished, or the zero time.
@@ -163,7 +163,7 @@ func (r *run) makePlan(context.Context) (err error) {
 	return nil
 }
 
-// checkShellVariables refuses a bucket that works in this shell and would not for the agent.
+// checkShellVariables refuses a bucket that works in this shell but would not work for the agent.
 func checkShellVariables(cfg config.Config) error {
 	for _, s := range cfg.Stores {
 		switch {
@@ -176,8 +176,8 @@ func checkShellVariables(cfg config.Config) error {
 	return nil
 }
 
-// checkKeySource refuses a command that prints the wrong key, and a file that holds
-// anything but a key. A systemd credential exists only once the agent runs.
+// checkKeySource refuses a command that prints the wrong key, and a file that contains anything but a
+// key. A systemd credential exists only once the agent runs.
 func (r *run) checkKeySource(ctx context.Context) error {
 	cfg, want := r.plan.Config, r.manager.UnlockKey
 	if config.IsCredential(cfg.UnlockKeyFile) {
@@ -200,8 +200,8 @@ func (r *run) checkSystemd(context.Context) error {
 	return r.systemd.check()
 }
 
-// checkRestart refuses a mistake in swarmdr's own configuration. For an obstacle in dockerd's it
-// only warns: that manager needs its backups most.
+// checkRestart rejects a mistake in swarmdr's own configuration. For a problem in dockerd's
+// configuration it only warns, because such a manager needs its backups most.
 func (r *run) checkRestart(ctx context.Context) error {
 	err := r.preflight(ctx, r.node)
 	if errors.Is(err, dockerd.ErrBadCommand) {
@@ -213,8 +213,8 @@ func (r *run) checkRestart(ctx context.Context) error {
 	return nil
 }
 
-// tryStores does what `store check` does. A dry run only checks the URLs, and so does a
-// run that changes no file.
+// tryStores runs the checks of `store check`. A dry run only checks the URLs, and so does a run that
+// changes no file.
 func (r *run) tryStores(ctx context.Context) error {
 	changes := slices.ContainsFunc(r.plan.Files, func(f File) bool { return !f.IsCurrent() })
 	stores, err := r.plan.stores()
@@ -262,7 +262,7 @@ func (r *run) previewFiles(context.Context) error {
 		if err != nil {
 			return err
 		}
-		if r.kit != nil && !r.kit.exists { // nobody must use a key that is thrown away
+		if r.kit != nil && !r.kit.exists { // the key will be discarded, so it must not be used
 			preview = strings.ReplaceAll(preview, r.kit.Verifier(), "(from the new kit)")
 			if r.kit.hasIdentity {
 				preview = strings.ReplaceAll(preview, r.Answers.Recipients[0], "(from the new kit)")

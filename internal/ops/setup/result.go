@@ -12,7 +12,7 @@ type Result struct {
 	Changed      bool          `json:"changed"`
 	Files        []FileResult  `json:"files"`
 	Recipients   []string      `json:"recipients,omitempty"`
-	Identity     string        `json:"identity,omitempty"` // its file, if this run made one
+	Identity     string        `json:"identity,omitempty"` // the identity file, if this run created it
 	SettingsFrom string        `json:"settings_from,omitempty"`
 	Snapshot     snapshot.Name `json:"snapshot,omitempty"`
 	WithoutAgent []string      `json:"without_agent,omitempty"` // host names of managers

@@ -36,7 +36,7 @@ type Options struct {
 	Ask func(ctx context.Context, m Manager, localStore string, a *Answers) error
 	// Checks validate the new configuration.
 	Checks []config.Check
-	// Doubts add warnings about the new configuration once its files are written.
+	// Doubts are checks that add warnings about the new configuration once its files are written.
 	Doubts []config.Check
 	// NewKit applies if this run creates a recovery kit.
 	NewKit NewKit
@@ -48,13 +48,13 @@ type Options struct {
 	SettingsWait time.Duration
 	// NoAgent leaves systemd alone. DryRun changes nothing, and lists the files.
 	NoAgent, DryRun bool
-	// Progress receives each finished step. An empty label continues the step before.
+	// Progress receives each finished step. An empty label continues the previous step.
 	Progress func(label, text string)
 	// Warn receives each of Result.Warnings as it arises.
 	Warn func(text string)
 }
 
-// dockerEngine is the engine of this manager.
+// dockerEngine is this manager's dockerd.
 type dockerEngine interface {
 	lease.Store
 	Status(ctx context.Context) (engine.Status, error)
@@ -75,7 +75,7 @@ type localAgent interface {
 	Close()
 }
 
-// system is what a run works with, apart from files and stores.
+// system contains the dependencies of a run, apart from files and stores.
 type system struct {
 	engine  dockerEngine
 	systemd systemd
@@ -98,7 +98,7 @@ type run struct {
 	expected host.ClusterRecord
 	agents   remoteAgents // nil if agents do not listen
 	others   []rpc.Peer
-	kit      *newKit // nil unless this run creates one
+	kit      *newKit // nil unless this run creates a kit
 	plan     *Plan
 	reviewed bool // the configuration's warnings were reported
 	result   Result
@@ -117,7 +117,7 @@ func Run(ctx context.Context, at host.Options, o Options) (*Result, error) {
 	if r.system, err = systemOf(r.host); err == nil {
 		result, err = r.execute(ctx)
 	}
-	if err != nil && !r.reviewed { // a doubtful setting may be the cause
+	if err != nil && !r.reviewed { // a questionable setting may be the cause
 		for _, p := range config.Warnings(r.manager.ConfigPath, r.manager.Config, r.Doubts...) {
 			r.warnf("%s", p)
 		}

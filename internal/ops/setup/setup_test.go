@@ -239,7 +239,7 @@ func TestAnswersFromPrompts(t *testing.T) {
 	if cfg := m.host().Config; !cfg.UnlockAtStart || cfg.Stores[0].URL != m.store {
 		t.Errorf("the answers are not in the configuration:\n%s", m.read(configFile))
 	}
-	answer = errFault // a manager that is set up asks nothing
+	answer = errFault // a configured manager shows no prompts
 	m.mustSetUp(o)
 }
 
@@ -270,7 +270,7 @@ func TestRefusalsChangeNothing(t *testing.T) {
 		name    string
 		prepare func(m *fakeManager, o *Options)
 		is      error  // nil for a usage error
-		text    string // in the error
+		text    string // expected in the error message
 	}{
 		{"no systemd", func(m *fakeManager, _ *Options) { os.Remove(m.path("run/systemd/system")) }, ErrNoSystemd, ""},
 		{"not installed", func(m *fakeManager, _ *Options) { os.Remove(m.path("usr/bin/swarmdr")) }, ErrNotInstalled, ""},

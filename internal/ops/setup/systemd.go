@@ -36,7 +36,7 @@ var (
 
 // systemd installs and starts the agent's unit.
 type systemd struct {
-	root      string // of the file system
+	root      string // root of the file system
 	systemctl func(ctx context.Context, args ...string) (output string, err error)
 }
 
@@ -61,8 +61,8 @@ func (s systemd) existsIn(name string, dirs ...string) bool {
 	})
 }
 
-// addUnits adds the agent's unit if no package has brought it, and a drop-in if the
-// sandbox must be opened for this configuration. It refuses paths that the sandbox hides.
+// addUnits adds the agent's unit if no package has installed it, and a drop-in if the sandbox must be
+// relaxed for this configuration. It refuses paths that the sandbox hides.
 func (s systemd) addUnits(p *Plan, configPath, dataRoot string) error {
 	if err := s.checkVisible(p.Config, configPath); err != nil {
 		return err
@@ -137,8 +137,8 @@ func belongsToOtherUser(dir string) bool {
 	return unix.Stat(dir, &st) == nil && st.Uid != 0
 }
 
-// startAgent enables the agent and returns when it is ready. One that runs is restarted
-// if it is outdated, or its unit has changed. It reports whether there was anything to do.
+// startAgent enables the agent and returns when it is ready. A running agent is restarted if it is
+// outdated, or its unit has changed. It reports whether there was anything to do.
 func (s systemd) startAgent(ctx context.Context, cfg config.Config, outdated bool) (changed bool, err error) {
 	state, err := s.systemctl(ctx, "show", "--property=ActiveState,UnitFileState,NeedDaemonReload", unitName)
 	if err != nil {
@@ -148,7 +148,7 @@ func (s systemd) startAgent(ctx context.Context, cfg config.Config, outdated boo
 	if !outdated && slices.Equal(slices.Sorted(strings.FieldsSeq(state)), wanted) {
 		return false, nil
 	}
-	for _, dir := range writableDirs(cfg) { // the sandbox opens only what exists
+	for _, dir := range writableDirs(cfg) { // the sandbox grants access only to existing directories
 		if err := makePublicDir(dir); err != nil {
 			return false, err
 		}

@@ -14,28 +14,28 @@ import (
 const (
 	// auditInterval is how often the active shipper checks that a recovery would work.
 	auditInterval = time.Minute
-	// maxRepairDelay limits the delay between snapshots that do not end a problem, as in a
-	// store that deletes each object at once.
+	// maxRepairDelay limits the delay between snapshots that do not fix a problem, as in a store that
+	// deletes each object at once.
 	maxRepairDelay = time.Hour
 	// rivalAlarm is how long another timeline counts as live after its last write.
 	rivalAlarm = time.Hour
 )
 
-// audit is the state of the periodic check of one store. It runs beside the uploads.
+// audit is the state of the periodic check of one store. It runs concurrently with the uploads.
 type audit struct {
 	next      time.Time
 	running   bool
 	checked   bool          // see checkManager
 	repair    time.Duration // the delay after the next repair
-	merge     backoff       // of snapshots that end duplicates of the timeline
-	trusted   []string      // by which the manifests were loaded
+	merge     backoff       // for snapshots that resolve duplicates of the timeline
+	trusted   []string      // the verifiers that the manifests were checked against
 	manifests map[snapshot.Name]*snapshot.Manifest
-	// err is why the last check failed, and conflict what it found.
+	// err is the error of the last check, and conflict is the conflict that it found.
 	err      error
 	conflict *rpc.TimelineConflict
 }
 
-// startAudit compares the store with what the uploader believes it to have.
+// startAudit compares the store with the uploader's position.
 func (s *session) startAudit(u *uploader) {
 	a := &u.audit
 	if !u.active {
@@ -82,7 +82,7 @@ func (s *session) endAudit(u *uploader, h *delta.History, at position) {
 		u.at, u.timeline, u.gap, s.snapshots.requested = s.log.chainStart(), "", time.Now(), time.Now()
 		a.repair = min(max(2*a.repair, auditInterval), maxRepairDelay)
 		s.snapshots.retry.until = time.Now().Add(a.repair - auditInterval)
-		a.next = time.Now().Add(auditInterval / 6) // the snapshot may begin a timeline that has a rival
+		a.next = time.Now().Add(auditInterval / 6) // the snapshot may begin a timeline that competes with another
 		return
 	}
 	a.repair = 0
@@ -98,14 +98,15 @@ func (s *session) endAudit(u *uploader, h *delta.History, at position) {
 	if conflict != nil && a.conflict == nil {
 		s.Log.Warn("another swarm with this cluster ID writes to the store", "store", u.store.URL(), "timeline", conflict.Timeline)
 	}
-	// A log that is behind its own timeline either lags, or is quiet while a copy continues it.
+	// A log that is behind its own timeline either lags, or is idle while a copy of the swarm
+	// continues that timeline.
 	if a.conflict = conflict; overtaken || t.Compare(own) == delta.Behind {
 		s.touch()
 	}
 }
 
-// checkManager asks for a snapshot if the manager of the newest one may have been removed. It does
-// so once for each takeover, because a shipper sees later removals in its log.
+// checkManager requests a snapshot if the manager of the newest snapshot may have been removed. It
+// does so once for each takeover, because a shipper sees later removals in its log.
 func (s *session) checkManager(a *audit, newest *snapshot.Manifest) {
 	node, checked := newest.Contents.NodeID, a.checked
 	if a.checked = true; checked || s.Peers == nil || node == s.nodeID() {
@@ -137,7 +138,7 @@ func (s *session) whyUnrecoverable(t *delta.Timeline, own delta.OwnLog, at posit
 }
 
 // findConflict looks for another timeline that is live, or that keeps t from being the latest.
-// overtaken says that t needs a new write to show that it is live.
+// overtaken means that t needs a new write to show that it is live.
 func findConflict(h *delta.History, t *delta.Timeline) (conflict *rpc.TimelineConflict, overtaken bool) {
 	live := h.Unended()
 	latest, _ := h.Latest() // nil if that is ambiguous
@@ -153,7 +154,8 @@ func findConflict(h *delta.History, t *delta.Timeline) (conflict *rpc.TimelineCo
 	return conflict, overtaken
 }
 
-// touch writes to the swarm. Only a swarm with a quorum can, so the shipped write shows it live.
+// touch writes to the swarm. A write needs a quorum, so the shipped entry shows that the timeline is
+// live.
 func (s *session) touch() {
 	if s.Touch == nil {
 		return
@@ -175,8 +177,8 @@ func (s *session) ownLog(point func(uint64) (delta.Point, bool)) delta.OwnLog {
 	}
 }
 
-// timelineIn returns the ID of the timeline that the log continues. It returns "" if only a
-// snapshot can tell: that reads the whole state, and with it the label of a recovery.
+// timelineIn returns the ID of the timeline that the log continues. It returns "" if only a snapshot
+// can determine the ID: a snapshot reads the whole state, including the label of a recovery.
 func (s *session) timelineIn(h *delta.History) string {
 	own := s.ownLog(s.log.point)
 	s.snapshots.barrier = slices.ContainsFunc(h.Timelines, func(t *delta.Timeline) bool { return t.Compare(own) == delta.Behind })

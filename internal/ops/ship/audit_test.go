@@ -14,7 +14,7 @@ import (
 
 const afterAudit = 90 * time.Second
 
-// unwatched leaves it to the idle interval to read the log, so that minutes pass quickly.
+// unwatched makes the shipper read the log only at the idle interval, so that minutes pass quickly.
 func unwatched(o *ship.Options) { o.Watch = func(context.Context, string, chan<- struct{}) {} }
 
 func TestAuditRepairs(t *testing.T) {

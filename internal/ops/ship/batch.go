@@ -6,40 +6,40 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/delta"
 )
 
-// Small deltas are merged when they reach one of these.
+// Small deltas are merged when they reach one of these thresholds.
 const (
 	mergeEntries = 5000
 	mergeBytes   = delta.BatchSize
 	mergeAge     = time.Hour
 )
 
-// sealedDelta is an encrypted delta, and the position of a store that has taken it.
-type sealedDelta struct {
+// encryptedDelta is an encrypted delta, and the position of a store after its upload.
+type encryptedDelta struct {
 	name delta.Name
 	data []byte
 	end  *position
 }
 
-// maxBatchBytes is how many bytes of new entries one upload takes. It grows with the
-// interval, so that a long one keeps up with the log.
+// maxBatchBytes is how many bytes of new entries one upload takes. It grows with the interval, so that
+// a long interval keeps up with the log.
 func (s *session) maxBatchBytes() int {
 	return delta.BatchSize * min(max(int(s.Every/time.Second), 1), 8)
 }
 
-// sealNext encrypts the next upload. To a store that has just failed it offers little:
-// encrypting the whole backlog for each try would cost more and more.
-func (s *session) sealNext(u *uploader, from position) (sealedDelta, error) {
+// encryptNext encrypts the next upload. It keeps the upload small for a store that has just failed:
+// encrypting the whole backlog for each attempt would become increasingly expensive.
+func (s *session) encryptNext(u *uploader, from position) (encryptedDelta, error) {
 	const probeBytes = 256 << 10
 	switch {
 	case u.err != nil:
-		return s.seal(u, from, false, probeBytes)
+		return s.encrypt(u, from, false, probeBytes)
 	case s.mergeIsDue(from) && s.mergeDelaysNothing(from):
-		if p, err := s.seal(u, from, true, min(from.Unmerged, mergeBytes)+s.maxBatchBytes()); err == nil {
+		if p, err := s.encrypt(u, from, true, min(from.Unmerged, mergeBytes)+s.maxBatchBytes()); err == nil {
 			return p, nil
 		}
 		from.Merged, from.Unmerged = from.Last.Index, 0 // the small deltas stay as they are
 	}
-	return s.seal(u, from, false, s.maxBatchBytes())
+	return s.encrypt(u, from, false, s.maxBatchBytes())
 }
 
 func (s *session) mergeIsDue(p position) bool {
@@ -48,8 +48,8 @@ func (s *session) mergeIsDue(p position) bool {
 		time.Since(s.log.seen(p.Merged+1)) >= mergeAge || removed > 0 && p.Merged < kept
 }
 
-// mergeDelaysNothing reports whether a merged delta can take the place of a small one.
-// It holds committed entries only, so the others must be young enough to wait.
+// mergeDelaysNothing reports whether a merged delta can take the place of a small one. A merged delta
+// contains only committed entries, so the uncommitted entries must be recent enough to wait.
 func (s *session) mergeDelaysNothing(p position) bool {
 	commit := s.log.commit()
 	if s.ending || commit < p.Last.Index || commit == p.Merged {
@@ -58,8 +58,9 @@ func (s *session) mergeDelaysNothing(p position) bool {
 	return commit == s.log.last() || time.Since(s.log.seen(commit+1)) < min(s.Every/4, time.Second)
 }
 
-// seal encrypts about limit bytes of the entries that follow a position. There must be one.
-func (s *session) seal(u *uploader, from position, merged bool, limit int) (p sealedDelta, err error) {
+// encrypt encrypts about limit bytes of the entries that follow a position. At least one such entry must
+// exist.
+func (s *session) encrypt(u *uploader, from position, merged bool, limit int) (p encryptedDelta, err error) {
 	batch, last := delta.Batch{Prev: from.Last, Leadership: s.log.leadership(), Merged: merged, Timeline: u.timeline}, s.log.last()
 	if merged {
 		s.freeMemory(from.Unmerged)

@@ -6,9 +6,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 )
 
-// HostOptions returns the options that follow from a host and its configuration. If
-// recipients is zero, the configured ones are used. The caller sets Dir, Leader, Snapshot
-// and Log.
+// HostOptions returns the options that follow from a host and its configuration. If recipients is
+// zero, the configured recipients are used. The caller sets Dir, Leader, Snapshot and Log.
 func HostOptions(h *host.Host, recipients host.Recipients) (o Options, err error) {
 	cfg := h.Config
 	o = Options{

@@ -19,32 +19,32 @@ import (
 
 const (
 	keyTimeout = 30 * time.Second
-	// keptDEKs is how many earlier sets still open entries that wait for a store.
+	// keptDEKs is how many earlier key sets are kept to decrypt entries that are not shipped yet.
 	keptDEKs = 8
 )
 
-// keys is what the session knows of the node's keys. A new unlock key leaves the key
-// of the log as it is, so shipping goes on while the configured one is stale.
+// keys caches the node's keys. A new unlock key does not change the key of the log, so shipping
+// continues while the configured unlock key is stale.
 type keys struct {
 	cluster string
 	sealer  *delta.Sealer
-	written time.Time // of the files that are in use
+	written time.Time // modification time of the files in use
 	trust   string    // see credentials
 	loading bool
 	retry   backoff
 	err     error // why newer files are not in use
 }
 
-// credentials are the files of the node, opened.
+// credentials are the node's certificates and decrypted keys.
 type credentials struct {
 	written time.Time
 	key     *unlock.NodeKey
 	cert    []byte
-	// trust changes with the unlock key and the CA. It holds no secret.
+	// trust changes with the unlock key and the CA. It contains no secret.
 	trust string
 }
 
-// Check returns why the log cannot be shipped with these options. It asks no store.
+// Check returns why the log cannot be shipped with these options. It contacts no store.
 func (s *Shipper) Check(ctx context.Context) error {
 	log, err := openTail(s.Dir)
 	if err != nil {
@@ -68,8 +68,8 @@ func (s *session) openKeys(ctx context.Context) error {
 
 func (s *session) nodeID() string { return s.log.End().Self.NodeID }
 
-// keysWritten returns when the engine last wrote key, certificate or CA. It renames
-// each into place, which changes the directory.
+// keysWritten returns when dockerd last wrote key, certificate or CA. It renames each into place,
+// which changes the directory.
 func (s *Shipper) keysWritten() time.Time {
 	info, err := fs.Stat(os.DirFS(s.Dir), nodecert.Dir)
 	if err != nil {
@@ -78,8 +78,8 @@ func (s *Shipper) keysWritten() time.Time {
 	return info.ModTime()
 }
 
-// timeGrain is longer than the resolution of file times. Files that changed within it
-// may change again without a new time.
+// timeGrain is longer than the resolution of file times. Files that changed within it may change again
+// without a new timestamp.
 const timeGrain = 20 * time.Millisecond
 
 func (s *Shipper) readCredentials(ctx context.Context) (c credentials, err error) {

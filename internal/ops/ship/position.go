@@ -4,7 +4,7 @@ import "github.com/swarmdr/swarmdr/internal/cluster/rpc"
 
 type position = rpc.ShippingPosition
 
-// reaches compares as raft does: the later leadership counts, then the longer log.
+// reaches compares as raft does: the later leadership wins, then the longer log.
 func reaches(p *position, leadership, index uint64) bool {
 	return p.Leadership > leadership || p.Leadership == leadership && p.Last.Index >= index
 }
@@ -18,8 +18,9 @@ func (t *tail) positionAt(index uint64) *position {
 	return p
 }
 
-// chainStart returns where deltas begin that a snapshot made from now on overlaps. It
-// leaves at least one entry to ship if it can: the next shipper finds its place by a delta.
+// chainStart returns the start of a new chain of deltas, which overlaps any snapshot taken from now
+// on. If possible, it leaves at least one entry to ship, because the next shipper finds its position
+// from a delta.
 func (t *tail) chainStart() *position {
 	if _, ok := t.point(t.commit() - 1); ok {
 		return t.positionAt(t.commit() - 1)
@@ -27,10 +28,10 @@ func (t *tail) chainStart() *position {
 	return t.positionAt(max(t.commit(), t.FirstIndex()-1))
 }
 
-// resume returns the position from which this log continues p, nil if it does not.
+// resume returns the position from which this log continues p, or nil if it does not.
 //
-// A new leadership ships the uncommitted tail again even if it kept it: the store may
-// hold another tail from a leader in between (figure 8 of the raft paper).
+// After a change of leader, the uncommitted tail is shipped again even if it is unchanged: the store
+// may contain another tail from a leader in between (figure 8 of the raft paper).
 func (t *tail) resume(p position) *position {
 	if p.Leadership != t.leadership() {
 		p.Last, p.Leadership, p.Merged = p.Committed, t.leadership(), min(p.Merged, p.Committed.Index)
@@ -38,13 +39,13 @@ func (t *tail) resume(p position) *position {
 	if !t.continues(p.Last) {
 		return nil
 	}
-	// A merge needs the entry before it, and the times of its own.
+	// A merged delta needs the preceding entry, and the times of its own entries.
 	p.Merged = min(max(p.Merged, t.FirstIndex(), t.initial), p.Last.Index)
 	return &p
 }
 
-// adopt is resume for the position of a peer, whose log may be ahead. That cannot be
-// checked against this log, so it counts only if both are known to be one history.
+// adopt is like resume, for the position of a peer whose log may be ahead. A position beyond this log
+// cannot be checked, so it is accepted only if both logs are known to share a history.
 func (t *tail) adopt(p position, sameHistory bool) *position {
 	switch {
 	case p.Leadership > t.leadership():

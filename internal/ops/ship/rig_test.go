@@ -27,8 +27,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// rig has a log that swarmkit's own code writes, in segments of 1 MiB, without an engine:
-// an engine does not replace a tail or drop a segment on demand.
+// rig has a log that swarmkit's own code writes, in segments of 1 MiB, without dockerd, which does not
+// replace a tail or drop a segment on demand.
 type rig struct {
 	*testing.T
 	swarm     *swarmgen.Swarm
@@ -104,7 +104,7 @@ type flakyStore struct {
 
 func (s *flakyStore) Put(ctx context.Context, name string, fill func(io.Writer) error) error {
 	if s.requests.Add(1); s.down.Load() {
-		return errors.New("away")
+		return errors.New("injected outage")
 	}
 	return s.Store.Put(ctx, name, fill)
 }
@@ -112,7 +112,7 @@ func (s *flakyStore) Put(ctx context.Context, name string, fill func(io.Writer) 
 func (s *flakyStore) List(ctx context.Context, prefix string) iter.Seq2[snapshot.Object, error] {
 	if s.requests.Add(1); s.down.Load() {
 		time.Sleep(10 * time.Millisecond) // Otherwise a retry without a delay would stop the fake clock.
-		return func(yield func(snapshot.Object, error) bool) { yield(snapshot.Object{}, errors.New("away")) }
+		return func(yield func(snapshot.Object, error) bool) { yield(snapshot.Object{}, errors.New("injected outage")) }
 	}
 	return s.Store.List(ctx, prefix)
 }
@@ -153,7 +153,8 @@ func (r *rig) start(changes ...func(*ship.Options)) running {
 	return s
 }
 
-// standbyOf makes a shipper that of a follower. It hears the leader until cut is set.
+// standbyOf configures a shipper as a follower's standby. It receives the leader's status until cut is
+// set.
 func standbyOf(leader running, cut *atomic.Bool) func(*ship.Options) {
 	return func(o *ship.Options) {
 		o.Leader = func(context.Context) (string, error) { return "another", nil }
@@ -186,7 +187,7 @@ func (r *rig) awaitRead(s running) {
 	r.waitFor("the log is read", func() bool { return s.Status().Last == r.swarm.Index() })
 }
 
-// bulk writes about so many MiB that do not pack.
+// bulk writes about mib MiB of incompressible data.
 func (r *rig) bulk(mib int) {
 	for range 4 * mib {
 		data := make([]byte, 256<<10)
@@ -206,8 +207,8 @@ func (r *rig) base() delta.Base {
 	return delta.Base{Cluster: r.swarm.ClusterID(), Time: time.Now(), Tail: tail}
 }
 
-// wantChain checks that a reader gets from a base to the end of the log, and that there
-// were so many snapshots.
+// wantChain checks that a reader gets from a base to the end of the log, and that the number of
+// snapshots is as expected.
 func (r *rig) wantChain(from delta.Base, snapshots int32) {
 	r.Helper()
 	chain, err := delta.Resolve(r.Context(), r.dir, delta.ResolveOptions{Base: from, With: r.identity, ScratchDir: r.TempDir()})

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// A standby asks its peers every peerInterval while a store lacks something, and
-	// waits peerTimeout for them. Their sum is the time of a takeover.
+	// A standby polls its peers every peerInterval while a store lacks entries, and waits peerTimeout
+	// for them. Their sum is the time of a takeover.
 	peerInterval = 400 * time.Millisecond
 	peerTimeout  = 500 * time.Millisecond
 	// peerLag is how long a peer may take to see an entry that this manager has.
@@ -23,17 +23,17 @@ const (
 	leaderTimeout = 5 * time.Second
 )
 
-// role is what decides whether this manager ships.
+// role is the state that decides whether this manager ships.
 type role struct {
-	checkedTerm uint64 // the last term for which the engine was asked who leads
+	checkedTerm uint64 // the last term in which dockerd was queried for the leader
 	lostTerm    uint64 // a term in which this manager stood for election and lost
 	peers       []peer
 	polled      time.Time // when the last poll began
-	answered    time.Time // when the last poll began that has ended
+	answered    time.Time // when the last completed poll began
 	polling     bool
 }
 
-// peer is another shipper, with its stores by the uploaders that lead to the same ones.
+// peer is another shipper. Its stores are keyed by the local uploader that ships to the same store.
 type peer struct {
 	rpc.ShippingStatus
 	stores map[*uploader]rpc.ShippingStore
@@ -43,8 +43,8 @@ func (s Store) address() string { return s.Endpoint + " " + s.URL() }
 
 func (s Store) config() config.Store { return config.Store{URL: s.URL(), Endpoint: s.Endpoint} }
 
-// id names a store to peers. The path of a directory does not say whether they share
-// it, the mark in it does.
+// id identifies a store to peers. The path of a directory does not show whether they share it, but its
+// mount marker does.
 func (s Store) id() string {
 	if dir, ok := s.Store.(*file.Store); ok && dir.Mark() != "" {
 		return dir.Mark()
@@ -67,8 +67,8 @@ func (s *session) leads() bool {
 	return end.HardState.Vote == end.Self.RaftID && end.HardState.Term == end.Term && end.Term != s.role.lostTerm
 }
 
-// confirmLeadership asks the engine once a term: the log of a candidate that lost looks
-// like that of the winner.
+// confirmLeadership queries dockerd once per term: the log of a candidate that lost looks like the
+// winner's log.
 func (s *session) confirmLeadership() {
 	term := s.log.leadership()
 	if s.Peers == nil || !s.leads() || s.role.checkedTerm == term {
@@ -111,7 +111,7 @@ func matchStores(status rpc.ShippingStatus, uploaders []*uploader) peer {
 	p := peer{status, map[*uploader]rpc.ShippingStore{}}
 	for _, u := range uploaders {
 		for _, theirs := range status.Stores {
-			// A peer that is still connecting knows only the URL.
+			// A peer that is still connecting reports only the URL.
 			if u.store.hasID(theirs.ID) || theirs.ID == "" && u.store.config().SameAs(config.Store{URL: theirs.URL}) {
 				p.stores[u] = theirs
 			}
@@ -137,21 +137,21 @@ func (s *session) adoptPosition(u *uploader, theirs rpc.ShippingStore) {
 		return
 	}
 	if u.timeline != timeline {
-		// The peer's engine may have been down since before a recovery, or the peer may be a
-		// standby that has not heard of the new timeline yet.
+		// The peer's dockerd may have been down since before a recovery, or the peer may be a standby
+		// that has not seen the new timeline yet.
 		if u.at != nil && (!theirs.Active || u.active && s.leads()) || s.log.recoveredAfter(at.Last.Index, timeline) {
 			return
 		}
 		u.at, u.timeline, s.timeline = nil, timeline, timeline
 	}
-	// Only a position that is used says something about this uploader's gap.
+	// The peer's position affects this uploader's gap only if it is adopted.
 	if u.moveTo(at); u.at == at {
 		u.gap = time.Time{}
 	}
 }
 
-// storeIsAhead reports whether a peer has shipped more than this log has, as when the
-// engine here is stopped.
+// storeIsAhead reports whether a peer has shipped more than this log has, as when dockerd here is
+// stopped.
 func (s *session) storeIsAhead(u *uploader) bool {
 	return slices.ContainsFunc(s.role.peers, func(p peer) bool {
 		at := p.stores[u].Position
@@ -166,7 +166,7 @@ func (s *session) awaitsPeers() bool {
 	return r.polling && !s.ending && (r.answered.IsZero() || !s.leads() && r.polled.Sub(r.answered) > 4*peerTimeout)
 }
 
-// assignRole makes an uploader active unless a peer before this manager ships to its store.
+// assignRole makes an uploader active unless a peer with higher priority ships to its store.
 func (s *session) assignRole(u *uploader) {
 	active := s.Peers == nil || s.leads() ||
 		!s.role.answered.IsZero() && !slices.ContainsFunc(s.role.peers, func(p peer) bool { return s.yieldsTo(p, u) })

@@ -8,10 +8,10 @@ import (
 )
 
 const (
-	// idleInterval is how often the log is read although no change was reported: a
-	// directory that is swapped reports none.
+	// idleInterval is how often the log is read even if no change was reported: swapping the directory
+	// causes no event.
 	idleInterval = 2 * time.Second
-	// flushTimeout is how long the last upload may delay the end.
+	// flushTimeout is how long the last upload may delay shutdown.
 	flushTimeout = 3 * time.Second
 )
 
@@ -21,7 +21,7 @@ type session struct {
 	ctx     context.Context
 	tasks   sync.WaitGroup
 	results chan func()
-	wake    time.Time // of the next step
+	wake    time.Time // time of the next step
 	ending  bool
 
 	log       *tail
@@ -91,7 +91,7 @@ func (s *session) loop(stop context.Context, changed <-chan struct{}) error {
 	}
 }
 
-// flush makes one more upload to each store that lacks something.
+// flush makes one more upload to each store that lacks entries.
 func (s *session) flush() error {
 	s.ending = true
 	for _, u := range s.uploaders {
@@ -102,7 +102,7 @@ func (s *session) flush() error {
 	return s.loop(ctx, nil)
 }
 
-// step reads what is new, and starts all that is due.
+// step reads new entries, and starts all work that is due.
 func (s *session) step() error {
 	s.wake = time.Now().Add(idleInterval)
 	if err := s.log.update(); err != nil {
@@ -121,7 +121,7 @@ func (s *session) step() error {
 	return nil
 }
 
-// due reports whether a time has come. If not, there will be a step then.
+// due reports whether at has passed. If not, it schedules a step for that time.
 func (s *session) due(at time.Time) bool {
 	if !time.Now().Before(at) {
 		return true
@@ -132,8 +132,8 @@ func (s *session) due(at time.Time) bool {
 	return false
 }
 
-// start runs work in a goroutine, for at most timeout. work must not touch the state
-// of the session; the function that it returns may, and is followed by a step.
+// start runs work in a goroutine, for at most timeout. work must not touch the state of the session.
+// The function that it returns may do so, and is followed by a step.
 func (s *session) start(timeout time.Duration, work func(context.Context) (apply func())) {
 	s.tasks.Go(func() {
 		ctx, cancel := context.WithTimeout(s.ctx, timeout)

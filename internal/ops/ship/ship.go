@@ -1,14 +1,13 @@
-// Package ship sends the raft log of a running manager to stores as it is written,
-// in the deltas of package delta.
+// Package ship sends the raft log of a running manager to stores as it is written, in the deltas of
+// package delta.
 //
-// A [Shipper] runs on each manager. All of them follow their own log, but for each
-// store only the first one that is able to ships: the leader's, then the others by
-// node id. The standbys learn from it how far the store is, so they take over
-// without asking the store. This needs no agreement: two at once store the same
-// entries twice.
+// A [Shipper] runs on each manager. All of them follow their own log, but for each store only the
+// first working shipper uploads: the leader's comes first, then the others by node ID. The standbys
+// get the store's position from that shipper, so they take over without querying the store. This needs
+// no consensus: two active shippers only store the same entries twice.
 //
-// One goroutine owns all state. Whatever can wait, such as a store, a peer or a
-// snapshot, runs beside it and hands its result back: see session.start.
+// One goroutine owns all state. Work that can block, such as a snapshot or a request to a store or a
+// peer, runs in another goroutine and hands its result back: see session.start.
 package ship
 
 import (
@@ -26,8 +25,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// Options are what a shipper needs. Touch, Watch, Peers and FreeMemory are optional. The
-// functions may be called at the same time, and must end with their context.
+// Options configure a shipper. Touch, Watch, Peers and FreeMemory are optional. The functions may be
+// called concurrently, and must return when their context is done.
 type Options struct {
 	Dir      string // the swarm directory
 	StateDir string
@@ -36,22 +35,22 @@ type Options struct {
 	Stores     []Store
 	Recipients *snapshot.Recipients
 	Signer     string
-	// Trusted returns the verifiers of the other managers, none to check no signature.
+	// Trusted returns the verifiers of the other managers. An empty list disables signature checks.
 	Trusted func() ([]string, error)
 	// SpoolDir keeps at most SpoolMax bytes of deltas for stores that are unavailable.
 	SpoolDir string
 	SpoolMax int64
-	// Key returns the unlock key, the zero key if none is configured.
+	// Key returns the unlock key, or the zero key if none is configured.
 	Key func(context.Context) (unlock.Key, error)
-	// Leader returns the node id of the leader, or an error if this manager knows none.
+	// Leader returns the node ID of the leader, or an error if this manager knows none.
 	Leader func(context.Context) (string, error)
-	// Snapshot makes a hot snapshot. It returns the ID of its timeline, and the URLs of the
-	// stores that have it. With barrier, it writes to the swarm first, which tells a log that
-	// has lost entries from one that lags.
+	// Snapshot makes a hot snapshot. It returns the ID of its timeline, and the URLs of the stores
+	// that have it. With barrier, it writes to the swarm first, which distinguishes a log that has
+	// lost entries from one that lags.
 	Snapshot func(ctx context.Context, barrier bool) (timeline string, stored []string, err error)
 	// Touch makes a write to the swarm that leaves nothing behind.
 	Touch func(context.Context) error
-	// Watch sends to changed when the files in dir may have changed, until ctx ends. The default
+	// Watch sends to changed when the files in dir may have changed, until ctx is done. The default
 	// uses inotify, on which a simulation in virtual time cannot wait.
 	Watch func(ctx context.Context, dir string, changed chan<- struct{})
 	// Peers returns the status of the other shippers that answer in time.
@@ -64,7 +63,7 @@ type Options struct {
 // Store is a store to ship to.
 type Store struct {
 	snapshot.Store
-	// Endpoint tells buckets of one name on different servers apart.
+	// Endpoint distinguishes buckets with the same name on different servers.
 	Endpoint string
 }
 
@@ -86,8 +85,8 @@ func New(o Options) *Shipper {
 	return s
 }
 
-// Run ships until ctx is done, and then what is left, for a few seconds. It outlasts
-// every failure: the log and Status report them.
+// Run ships until ctx is done, and then flushes the remaining entries for a few seconds. It continues
+// after any failure, which it logs and reports in Status.
 func (s *Shipper) Run(ctx context.Context) {
 	for retry := (backoff{}); ctx.Err() == nil; {
 		begin := time.Now()
@@ -111,7 +110,7 @@ func (s *Shipper) Run(ctx context.Context) {
 	}
 }
 
-// maxRetryDelay is the longest delay before something cheap is tried again.
+// maxRetryDelay is the longest delay before a cheap operation is retried.
 const maxRetryDelay = 5 * time.Second
 
 // backoff doubles the delay after each failure. The zero value has no delay.

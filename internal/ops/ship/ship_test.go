@@ -104,7 +104,7 @@ func TestMergedDeltasReplaceSmallOnes(t *testing.T) {
 	})
 }
 
-// compact makes the engine drop segments that the shipper has read.
+// compact simulates a compaction that drops segments that the shipper has read.
 func (r *rig) compact(s running) {
 	r.bulk(3)
 	r.awaitRead(s)
@@ -118,7 +118,7 @@ func TestSpoolOutlastsCompactionAndRestart(t *testing.T) {
 		s, base := r.start(), r.base()
 		s.store.down.Store(true)
 		r.compact(s)
-		r.waitFor("the store is missed", func() bool { return r.spooledBytes() > 2<<20 && strings.Contains(s.first().Error, "away") })
+		r.waitFor("the outage is reported", func() bool { return r.spooledBytes() > 2<<20 && strings.Contains(s.first().Error, "injected outage") })
 		if store := s.first(); store.Position != nil || store.Unshipped == 0 {
 			t.Errorf("what is in the spool counts as shipped: %+v", store)
 		}
@@ -159,7 +159,7 @@ func TestSpoolNeverCountsAsShipped(t *testing.T) {
 		stored := r.swarm.Index()
 		s.store.down.Store(true)
 		r.bulk(3)
-		r.waitFor("the store is missed", func() bool { return s.first().Error != "" })
+		r.waitFor("the outage is reported", func() bool { return s.first().Error != "" })
 		r.swarm.Snapshot(0)
 		r.waitFor("the spool is written", func() bool { return seen.Load() != nil })
 		during := seen.Load()
@@ -213,7 +213,7 @@ func (r *rig) wantNewChain(s running) {
 
 func TestGapsLeadToASnapshot(t *testing.T) {
 	t.Parallel()
-	t.Run("the shipper was away", func(t *testing.T) {
+	t.Run("the shipper was down", func(t *testing.T) {
 		withRig(t, swarmgen.Options{}, func(t *testing.T, r *rig) {
 			r.start().stop()
 			r.bulk(3)
@@ -231,7 +231,7 @@ func TestGapsLeadToASnapshot(t *testing.T) {
 			r.wantNewChain(r.launch())
 		})
 	})
-	t.Run("the manager was away", func(t *testing.T) {
+	t.Run("the manager was down", func(t *testing.T) {
 		withRig(t, swarmgen.Options{}, func(t *testing.T, r *rig) {
 			s := r.start()
 			r.swarm.Miss(func() { r.swarm.Secrets("missed", 5) })
@@ -274,7 +274,7 @@ func TestNewKeyOfTheLogWaitsForTheUnlockKey(t *testing.T) {
 		s, base := r.start(), r.base()
 		r.swarm.Rotate()
 		r.swarm.Secrets("later", 2)
-		r.waitFor("it misses the key", func() bool { return strings.Contains(s.first().Error, "the log has a new key") })
+		r.waitFor("the missing key is reported", func() bool { return strings.Contains(s.first().Error, "the log has a new key") })
 		r.saveKey()
 		r.awaitShipped(s)
 		r.waitFor("a snapshot has the new key", func() bool { return r.snapshots.Load() == 2 })
@@ -351,7 +351,7 @@ func TestStandbyStepsInForALeaderWithoutTheStore(t *testing.T) {
 	})
 }
 
-// The same path on another manager is another store, unless it has that manager's mark.
+// The same path on another manager is another store, unless it has that manager's mount marker.
 func TestStandbyShipsToItsOwnDirectory(t *testing.T) {
 	withRig(t, swarmgen.Options{}, func(t *testing.T, r *rig) {
 		r.dir.RememberIn(t.TempDir())
@@ -372,7 +372,7 @@ func TestStandbyShipsToItsOwnDirectory(t *testing.T) {
 	})
 }
 
-func TestAStoreThatIsAwayHoldsUpNoOther(t *testing.T) {
+func TestUnavailableStoreDoesNotDelayOthers(t *testing.T) {
 	withRig(t, swarmgen.Options{}, func(t *testing.T, r *rig) {
 		other := &flakyStore{Store: file.New(t.TempDir())}
 		other.down.Store(true)

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// A chain gets a new snapshot after so many entries, which bounds a replay, or with
-	// the first write after so long, which lets old deltas expire.
+	// A chain gets a new snapshot after chainEntries entries, which bounds a replay, or with the first
+	// write after a maximum age, which lets old deltas expire.
 	chainEntries = 100_000
 	chainAge     = 24 * time.Hour
 
@@ -24,19 +24,20 @@ const (
 	maxSnapshotRetryDelay = 5 * time.Minute
 )
 
-// snapshots is what decides when a hot snapshot is due.
+// snapshots is the state that decides when a hot snapshot is due.
 type snapshots struct {
-	// index and at are those of the last one, or of the start of the session.
+	// index and at refer to the last snapshot, or to the start of the session.
 	index uint64
 	at    time.Time
-	// trust is that of the last one: a recovery takes the node's keys from a snapshot.
+	// trust is the value of credentials.trust at the last snapshot: a recovery takes the node's keys
+	// from a snapshot.
 	trust string
-	// readers is a digest of the recipients and the trusted signers at the last one, and
-	// wanted that of the current ones. Older deltas may be unusable with these.
+	// readers is a digest of the recipients and trusted signers at the last snapshot, and wanted is
+	// their current digest. Older deltas may be unusable after a change.
 	readers, wanted string
-	requested       time.Time // one that began before does not close a gap
+	requested       time.Time // a snapshot that began earlier does not close a gap
 	barrier         bool      // the store has entries beyond this log
-	reason          string    // why an audit wants one
+	reason          string    // why an audit requested a snapshot
 	running         bool
 	retry           backoff
 	err             error
@@ -44,7 +45,7 @@ type snapshots struct {
 
 func (s *session) trustFile() string { return filepath.Join(s.StateDir, "shipping-trust") }
 
-// openSnapshots remembers unlock key and CA, which may change while no shipper runs.
+// openSnapshots keeps track of the unlock key and the CA, which may change while no shipper runs.
 func (s *session) openSnapshots() error {
 	trust, err := textfile.Read(s.trustFile())
 	if errors.Is(err, fs.ErrNotExist) {
@@ -70,7 +71,7 @@ func (s *session) noteTrust(trusted []string) {
 	}
 }
 
-// snapshotReason returns why a snapshot is due, "" if none is.
+// snapshotReason returns why a snapshot is due, or "" if none is.
 func (s *session) snapshotReason() string {
 	n := &s.snapshots
 	since := max(n.index, s.log.initial)
@@ -93,7 +94,7 @@ func (s *session) snapshotReason() string {
 	return ""
 }
 
-// works reports whether this manager ships to the store, and can.
+// works reports whether this manager ships to the store without errors.
 func (u *uploader) works() bool { return u.active && u.at != nil && u.err == nil }
 
 func (s *session) startSnapshot() {
@@ -105,7 +106,7 @@ func (s *session) startSnapshot() {
 	made := snapshots{index: s.log.last(), at: time.Now(), trust: s.keys.trust, readers: n.wanted}
 	begin, barrier := s.log.chainStart(), n.barrier
 	s.start(snapshotTimeout, func(ctx context.Context) func() {
-		// The log of a manager that is cut off must not become the latest snapshot.
+		// The log of an isolated manager must not become the latest snapshot.
 		if _, err := s.Leader(ctx); err != nil {
 			return func() { s.endSnapshot(err, maxRetryDelay) }
 		}

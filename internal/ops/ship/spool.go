@@ -14,14 +14,13 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/delta"
 )
 
-// diskReserve is how many bytes the spool leaves free: the engine's log may lie on the
-// same disk.
+// diskReserve is how many bytes the spool leaves free: the raft log may be on the same disk.
 const diskReserve = 256 << 20
 
 var errSpoolFull = errors.New("the spool is full")
 
-// spool keeps encrypted deltas for one store. While a store is unavailable, entries wait in the
-// log itself; only those that the engine removes from it come here.
+// spool keeps encrypted deltas for one store. While a store is unavailable, entries wait in the log
+// itself; only the entries that dockerd removes from the log are spooled.
 type spool struct {
 	dir       *file.Store
 	waiting   []delta.Stored // the oldest first
@@ -42,7 +41,7 @@ func openSpool(ctx context.Context, root string, to Store, freeBytes int64) (*sp
 	return s, nil
 }
 
-func (s *spool) push(ctx context.Context, p sealedDelta) error {
+func (s *spool) push(ctx context.Context, p encryptedDelta) error {
 	size := int64(len(p.data))
 	if size > s.freeBytes {
 		return errSpoolFull
@@ -92,8 +91,8 @@ func (s *session) uploadSpooled(u *uploader) {
 	s.put(u, u.spool.waiting[0].Name, data, drop)
 }
 
-// releaseSegments closes the segments that the engine has removed. One stays open until
-// each store that works has merged it: no more, because they fill the engine's disk.
+// releaseSegments closes the segments that dockerd has removed. At most one segment stays open until
+// each working store has merged it, because open segments fill dockerd's disk.
 func (s *session) releaseSegments() {
 	removed, kept := s.log.Removed()
 	oldest, needed := s.log.commit(), false
@@ -122,7 +121,7 @@ func (s *session) releaseSegments() {
 
 func (s *session) spoolUpTo(u *uploader, index uint64) {
 	for from := s.log.resume(*u.at); from != nil && from.Merged < min(index, s.log.commit()); from = u.at {
-		p, err := s.seal(u, *from, true, s.maxBatchBytes())
+		p, err := s.encrypt(u, *from, true, s.maxBatchBytes())
 		if err == nil {
 			err = u.spool.push(s.ctx, p)
 		}

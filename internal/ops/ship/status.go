@@ -7,29 +7,29 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 )
 
-// A request that takes longer counts as a failure, so that a standby steps in.
+// A request that takes longer counts as a failure, so that a standby takes over.
 const (
 	putStall     = 2 * time.Second
 	connectStall = 10 * time.Second
 )
 
-// published is the status after the last step. What depends on the clock is computed
-// when it is read, from the times of each store.
+// published is the status after the last step. Values that depend on the clock are computed when the
+// status is read, from the times of each store.
 type published struct {
 	rpc.ShippingStatus
 	times []storeTimes
 }
 
 type storeTimes struct {
-	waiting time.Time // when the oldest write appeared that the store lacks
-	stalls  time.Time // when the request under way has taken too long
+	waiting time.Time // when the oldest unshipped write appeared
+	stalls  time.Time // when the request in flight counts as stalled
 }
 
 func (p *published) add(store rpc.ShippingStore, times storeTimes) {
 	p.Stores, p.times = append(p.Stores, store), append(p.times, times)
 }
 
-// Status returns the state of the shipper. It never waits.
+// Status returns the state of the shipper. It never blocks.
 func (s *Shipper) Status() rpc.ShippingStatus {
 	status := *s.status.Load()
 	status.Stores = slices.Clone(status.Stores)
@@ -77,7 +77,8 @@ func (s *session) storeStatus(u *uploader) (rpc.ShippingStore, storeTimes) {
 	return store, times
 }
 
-// publishStopped publishes that no session runs, and why if that is known. Ages go on.
+// publishStopped publishes that no session runs, and why if that is known. The reported ages keep
+// growing.
 func (s *Shipper) publishStopped(why string) {
 	status := &published{ShippingStatus: rpc.ShippingStatus{Every: s.Every, Error: why}}
 	for i, store := range s.Stores {

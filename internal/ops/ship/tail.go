@@ -24,11 +24,11 @@ type tail struct {
 	arrivals []arrival       // ascending, never empty
 	initial  uint64          // the last entry that was there before the tail began
 	elected  time.Time       // when the last leadership was first seen
-	// removal is the last entry that removed a manager, whose snapshots no longer serve.
+	// removal is the last entry that removed a manager, whose snapshots are then no longer usable.
 	removal uint64
 }
 
-// arrival says when the entries from index on were first seen.
+// arrival records when the entries from index on were first seen.
 type arrival struct {
 	index uint64
 	at    time.Time
@@ -53,7 +53,7 @@ func (t *tail) update() error {
 		t.arrivals = append(t.arrivals[:t.arrivalsBefore(changed)], arrival{changed, time.Now()})
 		t.removal = min(t.removal, t.last())
 		t.findRemoval(changed, t.last())
-		// --force-new-cluster appends to the log of a running engine, and begins another timeline.
+		// --force-new-cluster appends to the log of a running dockerd, and begins another timeline.
 		if t.removal >= changed && err == nil {
 			if e, failed := t.entry(t.removal); failed == nil && delta.IsForced(e) {
 				return raftlog.ErrReplaced
@@ -92,8 +92,8 @@ func (t *tail) forget(index uint64) {
 
 func (t *tail) last() uint64 { return t.End().Index }
 
-// leadership is the term of the last leader that wrote to this log. The term of the
-// hard state will not do: a manager that is cut off raises it with each election.
+// leadership is the term of the last leader that wrote to this log. The term of the hard state is
+// unsuitable: an isolated manager raises it with each election.
 func (t *tail) leadership() uint64 { return t.End().Term }
 
 // commit is the last entry that no leader can replace.
@@ -113,7 +113,7 @@ func (t *tail) entry(index uint64) (delta.Entry, error) {
 	return e, fmt.Errorf("decrypt entry %d: %w", index, err)
 }
 
-// entries returns those from first to last, or fewer if they reach limit bytes.
+// entries returns the entries from first to last, or fewer if they reach limit bytes.
 func (t *tail) entries(first, last uint64, limit int) (all []delta.Entry, size int, err error) {
 	for index := first; index <= last && size < limit; index++ {
 		e, err := t.entry(index)
@@ -125,8 +125,8 @@ func (t *tail) entries(first, last uint64, limit int) (all []delta.Entry, size i
 	return all, size, nil
 }
 
-// point returns the point of an entry. If that cannot be read, it has no digest and
-// ok is false.
+// point returns the point of an entry. If the entry cannot be read, the point has no digest and ok is
+// false.
 func (t *tail) point(index uint64) (p delta.Point, ok bool) {
 	e, err := t.entry(index)
 	if err != nil {
@@ -135,13 +135,13 @@ func (t *tail) point(index uint64) (p delta.Point, ok bool) {
 	return delta.PointOf(e), true
 }
 
-// continues reports whether the log goes on from p.
+// continues reports whether the log continues from p.
 func (t *tail) continues(p delta.Point) bool {
 	own, _ := t.point(p.Index)
 	return own == p && p.Index+1 >= t.FirstIndex() && p.Index <= t.last()
 }
 
-// written returns the time of the newest committed write, if one of the last entries has one.
+// written returns the time of the newest committed write, if any of the last entries has a timestamp.
 func (t *tail) written() time.Time {
 	const lookBack = 16 // entries
 	for back := range min(lookBack, t.commit()) {
@@ -152,8 +152,8 @@ func (t *tail) written() time.Time {
 	return time.Time{}
 }
 
-// recoveredAfter reports whether an entry after index has the label of a recovery whose timeline
-// is none of known, or is of --force-new-cluster. Later updates of the cluster repeat the label.
+// recoveredAfter reports whether an entry after index has the label of a recovery whose timeline is
+// not in known, or was written by --force-new-cluster. Later updates of the cluster repeat the label.
 func (t *tail) recoveredAfter(index uint64, known ...string) bool {
 	for index = max(index+1, t.FirstIndex()); index <= t.last(); index++ {
 		e, err := t.entry(index)

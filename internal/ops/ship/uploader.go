@@ -12,27 +12,27 @@ import (
 
 const (
 	connectTimeout = 2 * time.Minute
-	// An upload has putTimeout, and a second more for each minUploadRate bytes.
+	// The timeout of an upload is putTimeout, plus one second for each minUploadRate bytes.
 	putTimeout    = 10 * time.Second
 	minUploadRate = 32 << 10
 )
 
-// uploader ships to one store. It has one request under way at most.
+// uploader ships to one store. It has at most one request in flight.
 type uploader struct {
 	store Store
-	id    string // names the store to peers; empty until it is ready
+	id    string // identifies the store to peers; empty until it is ready
 	spool *spool
-	// at counts what is in the spool as stored. It is nil while it is not known.
+	// at is the store's position, counting spooled deltas as stored. It is nil while unknown.
 	at     *position
 	active bool
 	// timeline is the ID of the timeline of at. While it is empty, uploads wait for a snapshot.
 	timeline string
 	audit    audit
-	// gap is since when the deltas may follow from no snapshot, zero if they do.
+	// gap is the time since which the deltas may lack a base snapshot. It is zero if they have a base.
 	gap     time.Time
-	next    time.Time // of the next upload, at the earliest
-	retry   backoff   // of everything but uploads
-	started time.Time // of the request under way
+	next    time.Time // earliest time of the next upload
+	retry   backoff   // for all requests except uploads
+	started time.Time // start of the request in flight
 	err     error
 }
 
@@ -66,7 +66,7 @@ func (s *session) advance(u *uploader) {
 	}
 }
 
-// request runs work beside the session, and then done within it if work succeeded.
+// request runs work in another goroutine. If work succeeds, done runs in the session's goroutine.
 func (s *session) request(u *uploader, timeout time.Duration, work func(context.Context) error, done func()) {
 	u.started = time.Now()
 	s.start(timeout, func(ctx context.Context) func() {
@@ -92,7 +92,7 @@ func (s *session) setError(u *uploader, err error) {
 	case err == nil:
 		u.retry = backoff{}
 	case !time.Now().Before(u.next), u.at == nil && len(u.spool.waiting) == 0:
-		// Only an upload waits for u.next, and findHead is none.
+		// Only uploads wait for u.next, so findHead needs its own backoff.
 		u.retry.fail(maxRetryDelay)
 	}
 }
@@ -107,7 +107,7 @@ func (s *session) connect(u *uploader) {
 	}, func() { u.id = id })
 }
 
-// findHead asks the store which timeline the log continues, and how far it has the log.
+// findHead reads from the store which timeline the log continues, and how much of the log is stored.
 func (s *session) findHead(u *uploader) {
 	cluster, begin := s.keys.cluster, s.log.chainStart()
 	var own delta.OwnLog
@@ -158,14 +158,14 @@ func (s *session) upload(u *uploader) {
 		return
 	}
 	begin := time.Now()
-	p, err := s.sealNext(u, *from)
+	p, err := s.encryptNext(u, *from)
 	if errors.Is(err, unlock.ErrCannotDecrypt) {
 		if s.keys.loading {
 			return
 		}
 		if s.keys.err != nil {
 			err = fmt.Errorf("the log has a new key: %w", s.keys.err)
-		} else { // the key is gone for good: only a snapshot leads past the entry
+		} else { // the key is permanently lost: only a snapshot can cover the entry
 			u.at, u.gap, s.snapshots.requested = s.log.chainStart(), s.waitingSince(u), begin
 		}
 	}
@@ -199,8 +199,8 @@ func (u *uploader) moveTo(p *position) {
 	}
 }
 
-// waitingSince returns when the oldest write appeared that cannot be recovered from
-// the store, the zero time if there is none.
+// waitingSince returns the time of the oldest write that cannot be recovered from the store, or the
+// zero time if there is none.
 func (s *session) waitingSince(u *uploader) time.Time {
 	since := u.gap
 	if len(u.spool.waiting) > 0 {

@@ -10,12 +10,12 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
-// watchInterval limits how often a busy log is read. A removal has no time of its own,
-// so this is also how exact its time is.
+// watchInterval limits how often a busy log is read. A removal has no timestamp, so this is also the
+// precision of its recorded time.
 const watchInterval = 25 * time.Millisecond
 
-// watch reports changes of the files in dir until ctx is done. If the host has no
-// inotify instance left, it reports one after each interval.
+// watch reports changes of the files in dir until ctx is done. If the host has no inotify instance
+// left, it reports a change after each interval.
 func (s *Shipper) watch(ctx context.Context, dir string, changed chan<- struct{}) {
 	events, err := s.openEvents(dir)
 	if err == nil {

@@ -1,6 +1,6 @@
-// Package undo takes back a mistake with the help of a raft log. [Undelete] recreates removed
-// objects in the running swarm. [Rewind] writes a swarm directory with an earlier state.
-// Neither stops a manager, and both only read their source.
+// Package undo reverts a mistake by using a raft log. [Undelete] recreates removed objects in the
+// running swarm. [Rewind] writes a swarm directory with an earlier state. Neither stops a manager, and
+// both only read their source.
 package undo
 
 import (
@@ -35,7 +35,7 @@ type Rewound struct {
 	recovery.Changes
 
 	OtherManagers []string `json:"-"` // by host name
-	SwarmDir      string   `json:"-"` // where the engine expects the directory
+	SwarmDir      string   `json:"-"` // where dockerd expects the directory
 }
 
 // Rewind writes the state of a source at a point in time to the new directory out.

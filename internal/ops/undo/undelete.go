@@ -40,8 +40,8 @@ type Origin struct {
 	Timeline string `json:"timeline,omitempty"`
 }
 
-// Undelete plans which objects to recreate in this host's swarm and, with a token, recreates
-// them. With both a result and an error, it created only some, or a service stays held.
+// Undelete plans which objects to recreate in this host's swarm and, with a token, recreates them. If
+// it returns both a result and an error, it created only some, or a service stays held.
 func Undelete(ctx context.Context, h *host.Host, o UndeleteOptions) (*Undeleted, error) {
 	state, origin, err := readState(ctx, h, o)
 	if err != nil {

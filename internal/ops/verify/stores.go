@@ -18,19 +18,19 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// ErrBreaks reports a fork, a log that went backwards, or a gap in the shipped log, that nobody has
+// ErrBreaks reports a fork, a log that went backwards, or a gap in the shipped log, that has not been
 // accepted.
 var ErrBreaks = errors.New("the snapshot history has gaps or forks")
 
-// StoreResult is the outcome for a whole store. Skipped counts the snapshots outside the
-// sample, NeedKey those without their unlock key. Breaks is nil if the store could not
-// be listed.
+// StoreResult is the outcome for a whole store. Skipped counts the snapshots outside the sample, and
+// NeedKey counts the snapshots without their unlock key. Breaks is nil if the store could not be
+// listed.
 type StoreResult struct {
 	Store     string   `json:"store,omitempty"`
 	Snapshots []Result `json:"snapshots"`
 	Skipped   int      `json:"skipped"`
 	NeedKey   int      `json:"need_key"`
-	// Deltas counts the deltas that were read, DeltasSkipped those outside the sample.
+	// Deltas counts the deltas that were read, and DeltasSkipped counts the deltas outside the sample.
 	Deltas        int              `json:"deltas"`
 	DeltasSkipped int              `json:"deltas_skipped"`
 	Breaks        []snapshot.Break `json:"breaks"`
@@ -120,7 +120,7 @@ func (v *verifier) verifyHistory(ctx context.Context, cluster string, loaded []s
 }
 
 // rootsOf returns the CAs under which a recovery would accept deltas. It returns none if signers are
-// trusted instead, or a snapshot was not opened: that one may have another CA.
+// trusted instead, or a snapshot was not decrypted: that snapshot may have another CA.
 func (v *verifier) rootsOf(h *delta.History) (roots []*x509.Certificate) {
 	for _, t := range h.Timelines {
 		for _, m := range t.Snapshots {
@@ -159,7 +159,7 @@ func newestNames(names []snapshot.Name) map[string]snapshot.Name {
 	return newest
 }
 
-// accept marks the breaks that were accepted, and returns ErrBreaks for the other grave ones.
+// accept marks the accepted gaps and forks, and returns ErrBreaks if any other is severe.
 func (v *verifier) accept(ctx context.Context, breaks []snapshot.Break) error {
 	if countUnaccepted(breaks) == 0 {
 		return nil
@@ -176,7 +176,7 @@ func (v *verifier) accept(ctx context.Context, breaks []snapshot.Break) error {
 	return err
 }
 
-// countUnaccepted counts the grave breaks that nobody has accepted.
+// countUnaccepted counts the severe gaps and forks that have not been accepted.
 func countUnaccepted(breaks []snapshot.Break) int {
 	n := 0
 	for _, b := range breaks {

@@ -1,7 +1,7 @@
-// Package verify checks that stored snapshots, and the deltas after them, can be restored
-// from, as far as the given keys allow.
+// Package verify checks that stored snapshots, and the deltas after them, can be restored from, as far
+// as the given keys allow.
 //
-// Without an identity it checks manifests, signatures and digests. With one, and with the
+// Without an identity it checks manifests, signatures and digests. With an identity, and with the
 // unlock key of an autolocked swarm, it also decrypts each snapshot and replays its log.
 package verify
 
@@ -29,22 +29,21 @@ type Options struct {
 	By   string
 }
 
-// Result is the outcome for one snapshot. Replayed is true if its log was decrypted and
-// replayed, Marked if it is marked as bad. NeedsKey is the fingerprint of a missing
-// unlock key.
+// Result is the outcome for one snapshot. Replayed is true if its log was decrypted and replayed.
+// Marked is true if it is marked as bad. NeedsKey is the fingerprint of a missing unlock key.
 type Result struct {
 	Name     snapshot.Name `json:"name"`
 	Created  time.Time     `json:"created,omitzero"`
 	SignedBy string        `json:"signed_by,omitempty"`
-	// Timeline is the ID of its timeline. It is empty for the initial one.
+	// Timeline is the ID of its timeline. It is empty for the initial timeline.
 	Timeline string            `json:"timeline,omitempty"`
 	Replayed bool              `json:"replayed"`
 	Contents snapshot.Contents `json:"contents,omitzero"`
 	Error    string            `json:"error,omitempty"`
 	Marked   bool              `json:"marked,omitempty"`
 	NeedsKey string            `json:"needs_key,omitempty"`
-	// ReplayedTo is how far the shipped log was replayed. Deltas counts those that were
-	// checked without an identity.
+	// ReplayedTo is how far the shipped log was replayed. Deltas counts the deltas that were checked
+	// without an identity.
 	ReplayedTo *snapshot.Replayed `json:"replayed_to,omitempty"`
 	Deltas     int                `json:"deltas,omitempty"`
 	err        error
@@ -85,7 +84,7 @@ type verifier struct {
 	keys    host.UnlockKeys
 	store   snapshot.Store
 	newest  map[string]snapshot.Name              // by cluster; nil unless the whole store is checked
-	roots   map[snapshot.Name][]*x509.Certificate // of the opened snapshots; nil like newest
+	roots   map[snapshot.Name][]*x509.Certificate // CAs of the decrypted snapshots; nil if newest is nil
 }
 
 func newVerifier(ctx context.Context, h *host.Host, o Options) (v *verifier, err error) {
@@ -165,9 +164,9 @@ func (v *verifier) checkArchive(ctx context.Context, r *Result, m *snapshot.Mani
 	return snapshot.VerifyContents(opened, m, key)
 }
 
-// checkUnopened checks a snapshot without its unlock key. For a whole store, a missing key is an
-// error only for the newest of a cluster, which a recovery would use: older ones may
-// need a key from before a rotation.
+// checkUnopened checks a snapshot without its unlock key. For a whole store, a missing key is an error
+// only for the newest snapshot of a cluster, which a recovery would use: older snapshots may need a
+// key from before a rotation.
 func (v *verifier) checkUnopened(ctx context.Context, m *snapshot.Manifest, missing error) error {
 	if v.newest == nil {
 		return missing

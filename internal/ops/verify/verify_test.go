@@ -16,7 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// rig is an autolocked swarm with one snapshot, and the options that open it.
+// rig is an autolocked swarm with one snapshot, and the options that decrypt it.
 type rig struct {
 	*deltatest.Writer
 	t       *testing.T

@@ -10,15 +10,15 @@ import (
 	"github.com/swarmdr/swarmdr/internal/agent/schedule"
 )
 
-// life is one lifetime of a runner: it is up, ends or is killed, and is down.
+// life is one lifetime of a runner: it runs, exits or is killed, and then stays down.
 type life struct {
 	up, down time.Duration
 	killed   bool
 }
 
-// TestRunnerLaw checks for any lines, jobs and restarts that each slot is run or
+// TestRunnerProperties checks for any lines, jobs and restarts that each slot is run or
 // counted as missed, none twice, and all in order.
-func TestRunnerLaw(t *testing.T) {
+func TestRunnerProperties(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		schedules, lives, takes := drawSchedules(rt), drawLives(rt), drawTakes(rt)
 		var first map[string]schedule.State

@@ -38,9 +38,9 @@ func drawField(t *rapid.T, name string, low, high int) field {
 	return field{strings.Trim(strings.ReplaceAll(fmt.Sprint(in), " ", ","), "[]"), in}
 }
 
-// TestLineLaw compares Next with a simple version that checks every minute,
+// TestLineProperties compares Next with a simple version that checks every minute,
 // around clock changes.
-func TestLineLaw(t *testing.T) {
+func TestLineProperties(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		minute, hour, day := drawField(t, "minute", 0, 59), drawField(t, "hour", 0, 23), drawField(t, "weekday", 0, 6)
 		zone := rapid.SampledFrom([]string{"Europe/Berlin", "America/New_York", "Australia/Lord_Howe", "America/Sao_Paulo", "Antarctica/Troll", "UTC"}).Draw(t, "zone")
@@ -48,12 +48,12 @@ func TestLineLaw(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		begin := drawMoment(t, loc)
+		begin := drawTime(t, loc)
 		line := drawnLine(t, fmt.Sprintf("%s %s * * %s", minute.text, hour.text, day.text), zone)
 		fits := func(wall time.Time) bool {
 			return slices.Contains(minute.in, wall.Minute()) && slices.Contains(hour.in, wall.Hour()) && slices.Contains(day.in, int(wall.Weekday()))
 		}
-		want := dumbSlots(begin, begin.Add(48*time.Hour), loc, fits, len(hour.in) == 24)
+		want := naiveSlots(begin, begin.Add(48*time.Hour), loc, fits, len(hour.in) == 24)
 		at := begin
 		for _, slot := range want {
 			if at = line.Next(at); !at.Equal(slot) {
@@ -66,8 +66,8 @@ func TestLineLaw(t *testing.T) {
 	})
 }
 
-// drawMoment mostly draws times within some hours of a clock change.
-func drawMoment(t *rapid.T, loc *time.Location) time.Time {
+// drawTime usually draws times within some hours of a clock change.
+func drawTime(t *rapid.T, loc *time.Location) time.Time {
 	at := time.Date(rapid.IntRange(2015, 2027).Draw(t, "year"), time.Month(rapid.IntRange(1, 12).Draw(t, "month")), 5, 0, 0, 0, 0, loc)
 	if _, change := at.ZoneBounds(); !change.IsZero() && change.Before(at.AddDate(1, 0, 0)) {
 		at = change
@@ -75,8 +75,8 @@ func drawMoment(t *rapid.T, loc *time.Location) time.Time {
 	return at.Add(-time.Duration(rapid.IntRange(-3*60, 40*60).Draw(t, "minutes before")) * time.Minute).In(loc)
 }
 
-// dumbSlots returns the slots after begin, up to end.
-func dumbSlots(begin, end time.Time, loc *time.Location, fits func(time.Time) bool, hourly bool) []time.Time {
+// naiveSlots returns the slots after begin, up to end.
+func naiveSlots(begin, end time.Time, loc *time.Location, fits func(time.Time) bool, hourly bool) []time.Time {
 	seen, slots := map[time.Time]bool{}, []time.Time{}
 	before := time.Time{}
 	for at := begin.Add(-72 * time.Hour); !at.After(end); at = at.Add(time.Minute) {
