@@ -192,7 +192,7 @@ func TestBackup(t *testing.T) {
 	s := r.start()
 	var steps []rpc.Step
 	onStep := func(step rpc.Step) { steps = append(steps, step) }
-	if _, err := s.Backup(t.Context(), rpc.BackupRequest{Mode: "cold"}, onStep); err == nil || !strings.Contains(err.Error(), "lease") {
+	if _, err := s.Backup(t.Context(), rpc.BackupRequest{Mode: "cold"}, onStep); err == nil || !strings.Contains(err.Error(), errNoLease.Error()) {
 		t.Errorf("a cold backup without a lease: %v", err)
 	}
 	result, err := s.Backup(t.Context(), rpc.BackupRequest{Mode: "cold", LeaseOwner: "n1", LeaseNonce: "abc"}, onStep)

@@ -160,24 +160,37 @@ func (a *Agent) collectBallots(ctx context.Context) []ballot {
 	return ballots
 }
 
+// Errors of checkBallots. Each follows the name of another manager.
+var (
+	errNotCounted     = errors.New("does not count it as a manager")
+	errPeerRecovering = errors.New("is involved in a recovery")
+	errNoVote         = errors.New("runs, and its agent does not report whether this node is still a manager")
+)
+
+type noMajorityError struct{ ready, needed int }
+
+func (e noMajorityError) Error() string {
+	return fmt.Sprintf("waiting for a majority: %d ready, %d needed", e.ready, e.needed)
+}
+
 // checkBallots returns nil if this manager would find a leader once unlocked. Unless a leader confirms
 // that, the manager waits if any reply is inconclusive: a majority of old managers must not start a
 // second swarm beside a recovered one.
 func checkBallots(others []ballot) error {
-	var doubt error
+	var inconclusive error
 	ready, member := 1, false
 	for _, b := range others {
 		switch {
 		case b.vote == rpc.VoteRemoved:
-			return fmt.Errorf("%s does not count it as a manager", b.name)
+			return fmt.Errorf("%s %w", b.name, errNotCounted)
 		case b.vote == rpc.VoteMember:
 			member = true
 		case b.vote == rpc.VoteRecovering:
-			doubt = fmt.Errorf("%s is involved in a recovery", b.name)
+			inconclusive = fmt.Errorf("%s %w", b.name, errPeerRecovering)
 		case b.foreign:
-			doubt = fmt.Errorf("%s does not count it as a manager", b.name)
+			inconclusive = fmt.Errorf("%s %w", b.name, errNotCounted)
 		case b.vote == "" && b.running:
-			doubt = fmt.Errorf("%s runs, and its agent does not report whether this node is still a manager", b.name)
+			inconclusive = fmt.Errorf("%s %w", b.name, errNoVote)
 		case b.vote == rpc.VoteReady, b.running:
 			ready++
 		}
@@ -185,8 +198,8 @@ func checkBallots(others []ballot) error {
 	if member {
 		return nil
 	}
-	if needed := quorum.Majority(len(others) + 1); doubt == nil && ready < needed {
-		return fmt.Errorf("waiting for a majority: %d ready, %d needed", ready, needed)
+	if needed := quorum.Majority(len(others) + 1); inconclusive == nil && ready < needed {
+		return noMajorityError{ready, needed}
 	}
-	return doubt
+	return inconclusive
 }

@@ -1,10 +1,9 @@
 package agent
 
 import (
-	"fmt"
+	"errors"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
@@ -12,7 +11,6 @@ import (
 )
 
 func TestCheckBallots(t *testing.T) {
-	const unlocks = "<nil>"
 	var (
 		off        = ballot{}
 		ready      = ballot{vote: rpc.VoteReady}
@@ -22,23 +20,23 @@ func TestCheckBallots(t *testing.T) {
 	)
 	for name, c := range map[string]struct {
 		others []ballot
-		want   string
+		want   error
 	}{
-		"the only manager":                  {nil, unlocks},
-		"a power cut":                       {[]ballot{ready, ready}, unlocks},
-		"one does not come back":            {[]ballot{ready, off}, unlocks},
-		"one was unlocked before":           {[]ballot{leaderless, off}, unlocks},
-		"the leader outweighs an old list":  {[]ballot{serving, {foreign: true}}, unlocks},
-		"alone":                             {[]ballot{off, off}, "1 ready, 2 needed"},
-		"the others wait for a person":      {[]ballot{locked, locked}, "1 ready, 2 needed"},
-		"two of five":                       {[]ballot{ready, off, off, off}, "2 ready, 3 needed"},
-		"just replaced":                     {[]ballot{serving, {vote: rpc.VoteRemoved}}, "does not count it"},
-		"an old majority during a recovery": {[]ballot{ready, {vote: rpc.VoteRecovering}}, "recovery"},
-		"an old majority after a recovery":  {[]ballot{ready, {foreign: true}}, "does not count it"},
-		"the recovered one has no agent":    {[]ballot{ready, {running: true}}, "does not report"},
+		"the only manager":                  {nil, nil},
+		"a power cut":                       {[]ballot{ready, ready}, nil},
+		"one does not come back":            {[]ballot{ready, off}, nil},
+		"one was unlocked before":           {[]ballot{leaderless, off}, nil},
+		"the leader outweighs an old list":  {[]ballot{serving, {foreign: true}}, nil},
+		"alone":                             {[]ballot{off, off}, noMajorityError{1, 2}},
+		"the others wait for an operator":   {[]ballot{locked, locked}, noMajorityError{1, 2}},
+		"two of five":                       {[]ballot{ready, off, off, off}, noMajorityError{2, 3}},
+		"just replaced":                     {[]ballot{serving, {vote: rpc.VoteRemoved}}, errNotCounted},
+		"an old majority during a recovery": {[]ballot{ready, {vote: rpc.VoteRecovering}}, errPeerRecovering},
+		"an old majority after a recovery":  {[]ballot{ready, {foreign: true}}, errNotCounted},
+		"the recovered one has no agent":    {[]ballot{ready, {running: true}}, errNoVote},
 	} {
-		if got := fmt.Sprint(checkBallots(c.others)); !strings.Contains(got, c.want) {
-			t.Errorf("%s: %s, want %s", name, got, c.want)
+		if got := checkBallots(c.others); !errors.Is(got, c.want) {
+			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
 	}
 }

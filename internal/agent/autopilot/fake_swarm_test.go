@@ -351,6 +351,13 @@ func (s *fakeSwarm) wantLabels(name string, want ...string) {
 	wantList(s.t, "labels of "+name, got, want...)
 }
 
+func wantError(t *testing.T, got, want error) {
+	t.Helper()
+	if !errors.Is(got, want) {
+		t.Errorf("error %v, want %v", got, want)
+	}
+}
+
 func wantText(t *testing.T, got any, part string) {
 	t.Helper()
 	if !strings.Contains(fmt.Sprint(got), part) {

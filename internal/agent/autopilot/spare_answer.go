@@ -26,6 +26,12 @@ import (
 // orderTimeout bounds a restart, and one attempt to join.
 const orderTimeout = 4 * time.Minute
 
+var (
+	errNotWorker   = errors.New("this node is not a worker")
+	errNotActMode  = errors.New("autopilot.mode is not act on this host")
+	errKeptStopped = errors.New("dockerd on this host is kept stopped for a recovery")
+)
+
 // NodeAPI is the part of [engine.Client] that a Spare uses.
 type NodeAPI interface {
 	EngineVersion(ctx context.Context) (string, error)
@@ -103,12 +109,12 @@ func (s *Spare) Answer(ctx context.Context, r membership.Request) (none membersh
 	case r.Order == "":
 		return s.report(ctx, r.Nonce), nil
 	case r.Order != membership.OrderRejoin && s.IsManager():
-		return none, errors.New("this node is not a worker")
+		return none, errNotWorker
 	case r.Order == membership.OrderListen:
 		s.port.listen(s.settings().listenAddr(), r)
 		return none, nil
 	case !s.o.Config().Autopilot.Acts():
-		return none, errors.New("autopilot.mode is not act on this host")
+		return none, errNotActMode
 	}
 	return none, s.withLock(context.WithoutCancel(ctx), func(ctx context.Context) error {
 		if r.Order == membership.OrderRejoin {
@@ -129,7 +135,7 @@ func (s *Spare) withLock(ctx context.Context, work func(context.Context) error) 
 	}
 	defer lock.Close()
 	if s.isHeld() {
-		return errors.New("dockerd on this host is kept stopped for a recovery")
+		return errKeptStopped
 	}
 	return work(ctx)
 }

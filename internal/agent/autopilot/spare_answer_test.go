@@ -26,19 +26,19 @@ func (d *fakeDockerd) lock(name string) {
 func TestOrdersAreRefused(t *testing.T) {
 	for name, c := range map[string]struct {
 		prepare func(*fakeDockerd)
-		err     string
+		err     error
 	}{
-		"the mode is advise":  {func(d *fakeDockerd) { d.config.Autopilot.Mode = "advise" }, "autopilot.mode is not act"},
-		"a backup runs":       {func(d *fakeDockerd) { d.lock("lock") }, durable.ErrLocked.Error()},
-		"a recovery holds it": {func(d *fakeDockerd) { d.writeState("held.json", "{}") }, "kept stopped for a recovery"},
-		"the hold is damaged": {func(d *fakeDockerd) { d.writeState("held.json", "{") }, "kept stopped for a recovery"},
+		"the mode is advise":  {func(d *fakeDockerd) { d.config.Autopilot.Mode = "advise" }, errNotActMode},
+		"a backup runs":       {func(d *fakeDockerd) { d.lock("lock") }, durable.ErrLocked},
+		"a recovery holds it": {func(d *fakeDockerd) { d.writeState("held.json", "{}") }, errKeptStopped},
+		"the hold is damaged": {func(d *fakeDockerd) { d.writeState("held.json", "{") }, errKeptStopped},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newWorker(t)
 			d.bubble(func(t *testing.T) {
 				c.prepare(d)
-				wantText(t, d.answer(restartOrder), c.err)
-				wantText(t, d.answer(membership.Request{Order: membership.OrderRejoin, Invitation: &membership.Invitation{NodeID: "id-w1"}}), c.err)
+				wantError(t, d.answer(restartOrder), c.err)
+				wantError(t, d.answer(membership.Request{Order: membership.OrderRejoin, Invitation: &membership.Invitation{NodeID: "id-w1"}}), c.err)
 				d.wantRejoining(false)
 				d.wantCalls()
 			})
@@ -50,8 +50,8 @@ func TestManagerRefusesTheOrdersForWorkers(t *testing.T) {
 	d := newWorker(t)
 	d.writeCertificate("id-w1", nodecert.ManagerRole)
 	d.write("docker-state.json", `{"RemoteAddr":"192.0.2.1:2377","ListenAddr":"127.0.0.1:0"}`)
-	wantText(t, d.answer(restartOrder), "not a worker")
-	wantText(t, d.answer(membership.Request{Order: membership.OrderListen}), "not a worker")
+	wantError(t, d.answer(restartOrder), errNotWorker)
+	wantError(t, d.answer(membership.Request{Order: membership.OrderListen}), errNotWorker)
 	d.wantCalls()
 }
 
@@ -59,7 +59,7 @@ func TestRestart(t *testing.T) {
 	d := newWorker(t)
 	d.bubble(func(t *testing.T) {
 		d.inject("restart", refuse)
-		wantText(t, d.answer(restartOrder), "restart dockerd: "+errInjected.Error())
+		wantError(t, d.answer(restartOrder), errInjected)
 		wantText(t, d.report().JoinAddr, "192.0.2.1:2377")
 
 		d.restartTime = 10 * time.Second

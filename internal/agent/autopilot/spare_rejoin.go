@@ -36,6 +36,16 @@ var (
 	errInvitationVoid = errors.New("the invitation is no longer valid")
 )
 
+// The reasons for errKeepsLog.
+var (
+	errLogUnreadable  = errors.New("it cannot be read")
+	errHasLeader      = errors.New("it has a leader")
+	errForced         = errors.New("it was forced into a cluster of its own")
+	errMaybeForced    = errors.New("it may have been forced into a cluster of its own")
+	errInviterRemoved = errors.New("the node that invites it was removed")
+	errInviterUnknown = errors.New("the node that invites it may have been removed")
+)
+
 // rejoinNote is on disk from the invitation until the node has joined. After leaving the swarm, the
 // node has no certificate, and no manager could invite it again.
 type rejoinNote struct {
@@ -80,7 +90,7 @@ func (s *Spare) refuseLoss(ctx context.Context, i membership.Invitation) error {
 	case errors.Is(err, unlock.ErrWrongKey):
 		err = s.refuseWithoutKey(i)
 	case err != nil:
-		err = fmt.Errorf("%w, as it cannot be read: %v", errKeepsLog, err)
+		err = fmt.Errorf("%w, as %w: %v", errKeepsLog, errLogUnreadable, err)
 	default:
 		err = refuseByLog(state, i)
 	}
@@ -91,7 +101,7 @@ func (s *Spare) refuseLoss(ctx context.Context, i membership.Invitation) error {
 	defer cancel()
 	managers, _ := s.o.Engine.Managers(ctx) // without a leader there are none
 	if slices.ContainsFunc(managers, func(m engine.Node) bool { return m.Leader }) {
-		return fmt.Errorf("%w, as it has a leader", errKeepsLog)
+		return fmt.Errorf("%w, as %w", errKeepsLog, errHasLeader)
 	}
 	return nil
 }
@@ -101,14 +111,14 @@ func refuseByLog(state *raftlog.State, i membership.Invitation) error {
 		return nil
 	}
 	if !slices.ContainsFunc(state.Members, func(m raftlog.Member) bool { return isWitness(i, m.NodeID) }) {
-		return fmt.Errorf("%w, as it was forced into a cluster of its own", errKeepsLog)
+		return fmt.Errorf("%w, as %w", errKeepsLog, errForced)
 	}
 	cluster, err := state.Cluster()
 	if err != nil {
-		return fmt.Errorf("%w, as it cannot be read: %v", errKeepsLog, err)
+		return fmt.Errorf("%w, as %w: %v", errKeepsLog, errLogUnreadable, err)
 	}
 	if _, removed := cluster.BlacklistedCertificates[i.From]; removed {
-		return fmt.Errorf("%w, as the node that invites it was removed", errKeepsLog)
+		return fmt.Errorf("%w, as %w", errKeepsLog, errInviterRemoved)
 	}
 	return nil
 }
@@ -120,19 +130,19 @@ func refuseByLog(state *raftlog.State, i membership.Invitation) error {
 func (s *Spare) refuseWithoutKey(i membership.Invitation) error {
 	log, err := raftlog.Open(os.DirFS(s.o.Dir), nil)
 	if err != nil {
-		return fmt.Errorf("%w, as it cannot be read: %v", errKeepsLog, err)
+		return fmt.Errorf("%w, as %w: %v", errKeepsLog, errLogUnreadable, err)
 	}
 	known := s.knownManagers()
-	var doubt string
+	var risk error
 	switch {
 	case log.MayBeForced() || !slices.ContainsFunc(known, func(id string) bool { return isWitness(i, id) }):
-		doubt = "it may have been forced into a cluster of its own"
+		risk = errMaybeForced
 	case !slices.Contains(known, i.From):
-		doubt = "the node that invites it may have been removed"
+		risk = errInviterUnknown
 	default:
 		return nil
 	}
-	return fmt.Errorf("%w, as it cannot be read with the host's unlock key, and %s. Give the host its old key until it has joined", errKeepsLog, doubt)
+	return fmt.Errorf("%w, as %w with the host's unlock key, and %w. Give the host its old key until it has joined", errKeepsLog, errLogUnreadable, risk)
 }
 
 func isWitness(i membership.Invitation, nodeID string) bool {

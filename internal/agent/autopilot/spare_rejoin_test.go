@@ -3,7 +3,6 @@ package autopilot
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -35,16 +34,19 @@ func TestWhoMayInvite(t *testing.T) {
 	proof, err := snapshot.VerifyDir(os.DirFS(s.Dir), unlock.Key{})
 	require.NoError(t, err)
 
-	for name, c := range map[string]struct{ from, witness, refusal string }{
-		"a manager of its log":         {m2, m2, ""},
-		"a manager promoted since":     {"new", m2, ""},
-		"a removed manager":            {"stolen", m2, "the node that invites it was removed"},
-		"managers that its log lacks":  {"new", "new", "a cluster of its own"},
-		"nobody but itself as witness": {m2, s.NodeID(), "a cluster of its own"},
+	for name, c := range map[string]struct {
+		from, witness string
+		refusal       error
+	}{
+		"a manager of its log":         {m2, m2, nil},
+		"a manager promoted since":     {"new", m2, nil},
+		"a removed manager":            {"stolen", m2, errInviterRemoved},
+		"managers that its log lacks":  {"new", "new", errForced},
+		"nobody but itself as witness": {m2, s.NodeID(), errForced},
 	} {
 		err := refuseByLog(proof.State, membership.Invitation{NodeID: s.NodeID(), From: c.from, Witnesses: []string{c.witness}})
-		if errors.Is(err, errKeepsLog) != (c.refusal != "") || !strings.Contains(fmt.Sprint(err), c.refusal) {
-			t.Errorf("%s: %v; want %q", name, err, c.refusal)
+		if errors.Is(err, errKeepsLog) != (c.refusal != nil) || !errors.Is(err, c.refusal) {
+			t.Errorf("%s: %v; want %v", name, err, c.refusal)
 		}
 	}
 }
@@ -73,19 +75,23 @@ func TestInvitedManagerRejoinsAsAWorker(t *testing.T) {
 func TestInvitationIsRefused(t *testing.T) {
 	for name, c := range map[string]struct {
 		prepare func(*fakeDockerd, *membership.Request)
-		err     string
+		err     error // nil: the error names the other node
 	}{
-		"it is for another node":    {func(_ *fakeDockerd, r *membership.Request) { r.Invitation.NodeID = "id-other" }, "is for node id-other"},
-		"its sender was removed":    {func(_ *fakeDockerd, r *membership.Request) { r.From = "id-removed" }, "was removed"},
-		"the log has no witness":    {func(_ *fakeDockerd, r *membership.Request) { r.Invitation.Witnesses = nil }, "a cluster of its own"},
-		"the manager has a leader":  {func(d *fakeDockerd, _ *membership.Request) { d.serving = true }, "it has a leader"},
-		"the unlock key is wrong":   {func(d *fakeDockerd, _ *membership.Request) { d.key = newKey(d.t) }, "cannot be read"},
-		"the key source is failing": {func(d *fakeDockerd, _ *membership.Request) { d.inject("key", refuse) }, "cannot be read"},
+		"it is for another node":    {func(_ *fakeDockerd, r *membership.Request) { r.Invitation.NodeID = "id-other" }, nil},
+		"its sender was removed":    {func(_ *fakeDockerd, r *membership.Request) { r.From = "id-removed" }, errInviterRemoved},
+		"the log has no witness":    {func(_ *fakeDockerd, r *membership.Request) { r.Invitation.Witnesses = nil }, errForced},
+		"the manager has a leader":  {func(d *fakeDockerd, _ *membership.Request) { d.serving = true }, errHasLeader},
+		"the unlock key is wrong":   {func(d *fakeDockerd, _ *membership.Request) { d.key = newKey(d.t) }, errLogUnreadable},
+		"the key source is failing": {func(d *fakeDockerd, _ *membership.Request) { d.inject("key", refuse) }, errLogUnreadable},
 	} {
 		t.Run(name, func(t *testing.T) {
 			rejoinTest(t, func(t *testing.T, d *fakeDockerd, invitation membership.Request) {
 				c.prepare(d, &invitation)
-				wantText(t, d.answer(invitation), c.err)
+				if err := d.answer(invitation); c.err != nil {
+					wantError(t, err, c.err)
+				} else {
+					wantText(t, err, "id-other")
+				}
 				d.wantRejoining(false)
 				d.run()
 				d.wantCalls()
@@ -199,24 +205,24 @@ func TestSavedInvitationNamesItsSender(t *testing.T) {
 }
 
 func TestRejoinAfterAMissedRotation(t *testing.T) {
-	const forced = "may have been forced"
 	type swarm = *swarmgen.Swarm
 	force := func(s swarm, m2 api.RaftMember) { s.RemoveMember(m2.RaftID); s.Elect(); s.Secrets("own", 1) }
 	for name, c := range map[string]struct {
-		write               func(swarm, api.RaftMember)
-		from, knows, refuse string
-		keptKey             bool
+		write       func(swarm, api.RaftMember)
+		from, knows string
+		refuse      error
+		keptKey     bool
 	}{
 		"an old copy":               {write: func(s swarm, _ api.RaftMember) { s.Elect() }},
 		"an old copy, compacted":    {write: func(s swarm, _ api.RaftMember) { s.Snapshot(0) }},
-		"forced":                    {write: force, refuse: forced},
-		"forced, not yet elected":   {write: func(s swarm, m2 api.RaftMember) { s.RemoveMember(m2.RaftID) }, refuse: forced},
-		"forced, and joined":        {write: func(s swarm, m2 api.RaftMember) { force(s, m2); s.Join("m9", "192.0.2.9:2377"); s.Secrets("more", 1) }, refuse: forced},
-		"alone in a raft snapshot":  {write: func(s swarm, m2 api.RaftMember) { s.RemoveMember(m2.RaftID); s.Secrets("own", 1); s.Snapshot(0) }, refuse: forced},
-		"dockerd knows no witness":  {knows: "id-m9", from: "id-m9", refuse: forced},
-		"an unknown inviter":        {from: "id-new", refuse: "may have been removed"},
+		"forced":                    {write: force, refuse: errMaybeForced},
+		"forced, not yet elected":   {write: func(s swarm, m2 api.RaftMember) { s.RemoveMember(m2.RaftID) }, refuse: errMaybeForced},
+		"forced, and joined":        {write: func(s swarm, m2 api.RaftMember) { force(s, m2); s.Join("m9", "192.0.2.9:2377"); s.Secrets("more", 1) }, refuse: errMaybeForced},
+		"alone in a raft snapshot":  {write: func(s swarm, m2 api.RaftMember) { s.RemoveMember(m2.RaftID); s.Secrets("own", 1); s.Snapshot(0) }, refuse: errMaybeForced},
+		"dockerd knows no witness":  {knows: "id-m9", from: "id-m9", refuse: errMaybeForced},
+		"an unknown inviter":        {from: "id-new", refuse: errInviterUnknown},
 		"a kept key, a new inviter": {keptKey: true, from: "id-new"},
-		"a kept key, forced":        {keptKey: true, write: force, refuse: "it was forced"},
+		"a kept key, forced":        {keptKey: true, write: force, refuse: errForced},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d, invitation := newManagerWithLog(t, c.write)
@@ -232,8 +238,8 @@ func TestRejoinAfterAMissedRotation(t *testing.T) {
 			d.bubble(func(t *testing.T) {
 				err := d.answer(invitation)
 				d.run()
-				if c.refuse != "" {
-					wantText(t, err, c.refuse)
+				if c.refuse != nil {
+					wantError(t, err, c.refuse)
 					d.wantCalls()
 					return
 				}

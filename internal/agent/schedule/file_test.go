@@ -38,7 +38,7 @@ func TestFile(t *testing.T) {
 		t.Errorf("of a damaged file: %v", err)
 	}
 	r := schedule.NewRunner(schedule.Options{Store: file})
-	if err := r.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "read the state of the schedules") {
+	if err := r.Run(t.Context()); err == nil || !strings.Contains(err.Error(), path) {
 		t.Errorf("a runner with a damaged file: %v", err)
 	}
 }

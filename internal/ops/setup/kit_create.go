@@ -110,7 +110,7 @@ func (r *kitRun) chooseKit(context.Context) (err error) {
 	}
 	written, err := host.ReadKit(r.o.options(k.path))
 	if k.exists = !errors.Is(err, fs.ErrNotExist); k.exists && (err != nil || written.Cluster != r.node.ClusterID) {
-		return errKitExists(k.path)
+		return fmt.Errorf("%s %w", k.path, errKitExists)
 	}
 	switch {
 	case r.o.Old != nil && r.o.Old.Cluster != r.node.ClusterID:
@@ -134,9 +134,7 @@ func (r *kitRun) chooseKit(context.Context) (err error) {
 	return err
 }
 
-func errKitExists(path string) error {
-	return fmt.Errorf("%s already exists. Choose another file with --out", path)
-}
+var errKitExists = errors.New("already exists. Choose another file with --out")
 
 // checkAnchor refuses to split the managers between two kits by accident.
 func (r *kitRun) checkAnchor(ctx context.Context) error {
@@ -215,7 +213,7 @@ func (r *kitRun) writtenKit(want File) ([]byte, error) {
 	}
 	_, err = kit.Parse(there, nil)
 	if !bytes.Equal(plain[0], plain[1]) || err == nil && r.o.Passphrase != nil {
-		return nil, errKitExists(want.Path)
+		return nil, fmt.Errorf("%s %w", want.Path, errKitExists)
 	}
 	return there, nil
 }

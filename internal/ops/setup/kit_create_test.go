@@ -116,9 +116,8 @@ func TestCreateKitRefuses(t *testing.T) {
 	m, before := all[0], all[0].read(configFile)
 	onIdentity := o
 	onIdentity.Path = m.path(identityFile)
-	if _, err := m.createKit(onIdentity); err == nil || !strings.Contains(err.Error(), "already exists") {
-		t.Errorf("error %v", err)
-	}
+	_, err := m.createKit(onIdentity)
+	wantError(t, err, errKitExists)
 	other, _, err := snapshot.GenerateIdentity()
 	require.NoError(t, err)
 	require.WriteFile(t, m.path(identityFile), other)

@@ -276,21 +276,21 @@ func TestRefusalsChangeNothing(t *testing.T) {
 		{"not installed", func(m *fakeManager, _ *Options) { os.Remove(m.path("usr/bin/swarmdr")) }, ErrNotInstalled, ""},
 		{"wrong key", func(_ *fakeManager, o *Options) { o.Answers.UnlockKeyCommand = "echo " + keyText("Q") }, unlock.ErrWrongKey, ""},
 		{"unwritable store", func(m *fakeManager, o *Options) { o.Answers.Stores = []string{"file://" + m.path(configFile+"/store")} }, snapshot.ErrStore, "/store: sync: "},
-		{"no store", func(_ *fakeManager, o *Options) { o.Answers.Stores = nil }, nil, "the first manager needs a store"},
+		{"no store", func(_ *fakeManager, o *Options) { o.Answers.Stores = nil }, nil, "--store s3://"},
 		{"invalid configuration", func(m *fakeManager, _ *Options) { require.WriteFile(m.t, m.path(configFile), "unknown: 1\n") }, nil, "unknown"},
 		{"failed check", func(_ *fakeManager, o *Options) {
 			o.Checks = []config.Check{func(_ *config.Config, wrong func(string, string)) { wrong("stores", "checked") }}
 		}, nil, "checked"},
 		{"hidden store", func(m *fakeManager, o *Options) { o.Answers.Stores = []string{"file://" + m.path("home/store")} }, nil, "sandbox hides /home"},
-		{"drill", func(_ *fakeManager, o *Options) { o.Answers.Schedules = []string{"drill"} }, nil, "needs an identity"},
+		{"drill", func(_ *fakeManager, o *Options) { o.Answers.Schedules = []string{"drill"} }, nil, "drill.identity_file"},
 		{"credentials of the shell", func(m *fakeManager, o *Options) {
 			m.t.Setenv("AWS_ACCESS_KEY_ID", "id")
 			o.Answers.Stores, o.DryRun = bucket, true
-		}, nil, "does not inherit AWS_ACCESS_KEY_ID"},
+		}, nil, "AWS_ACCESS_KEY_ID"},
 		{"endpoint of the shell", func(m *fakeManager, o *Options) {
 			m.t.Setenv("AWS_ENDPOINT_URL", "http://127.0.0.1:1")
 			o.Answers.Stores, o.DryRun = bucket, true
-		}, nil, "does not inherit AWS_ENDPOINT_URL"},
+		}, nil, "AWS_ENDPOINT_URL"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m := newFakeSwarm(t, 1)[0]
