@@ -107,7 +107,7 @@ func (a *Agent) Serve(ctx context.Context, reload <-chan os.Signal) error {
 			return nil
 		})
 	}
-	start("answer others", server.Serve)
+	start("serve requests", server.Serve)
 	start("run schedules", a.runner.Run)
 	start("notify", a.notifier.run)
 	start("ship the log", a.ship)

@@ -85,7 +85,7 @@ func backupResult(e childResult) (rpc.BackupResult, error) {
 	}
 	err := json.Unmarshal(e.stdout, &m)
 	if err != nil && e.exit == 0 {
-		return rpc.BackupResult{}, fmt.Errorf("read the answer of the backup: %v", err)
+		return rpc.BackupResult{}, fmt.Errorf("read the result of the backup: %v", err)
 	}
 	result.Snapshot, result.Down, result.HotReason = m.Name, time.Duration(m.DownMS)*time.Millisecond, m.HotReason
 	return result, nil

@@ -58,7 +58,7 @@ func schedulesOf(cfg config.Config) ([]schedule.Schedule, error) {
 func (a *Agent) job(ctx context.Context, slot schedule.Slot) schedule.Run {
 	s, found := scheduleOf(a.config(), slot.Schedule)
 	if !found {
-		return schedule.Run{Exit: exitLost, Error: "it is no longer configured"}
+		return schedule.Run{Exit: exitLost, Error: "the schedule is no longer configured"}
 	}
 	if a.watcher.checker.demoted(ctx) && !slot.Manual {
 		return schedule.Run{Skipped: errDemoted.Error()}
@@ -66,7 +66,7 @@ func (a *Agent) job(ctx context.Context, slot schedule.Slot) schedule.Run {
 	if s.Once && !slot.Manual {
 		mine, by, err := a.claim(ctx, slot)
 		if err != nil {
-			return schedule.Run{Exit: exitLost, Error: fmt.Sprintf("agree with the other agents: %v", err)}
+			return schedule.Run{Exit: exitLost, Error: fmt.Sprintf("coordinate with the other agents: %v", err)}
 		}
 		if !mine {
 			return schedule.Run{Skipped: a.hostOf(by) + " has this slot"}

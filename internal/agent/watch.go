@@ -131,7 +131,7 @@ func (w *watcher) logFailure(err error) {
 }
 
 func unknownQuorum(err error) health.Quorum {
-	sentence := "it is not known: " + err.Error()
+	sentence := "the state of the quorum is unknown: " + err.Error()
 	if errors.Is(err, errDemoted) || errors.Is(err, errWorker) {
 		sentence = err.Error()
 	}

@@ -32,18 +32,18 @@ const (
 
 var (
 	// errKeepsLog means that leaving could destroy writes that exist nowhere else.
-	errKeepsLog       = errors.New("its log is left alone")
+	errKeepsLog       = errors.New("the host keeps its raft log")
 	errInvitationVoid = errors.New("the invitation is no longer valid")
 )
 
 // The reasons for errKeepsLog.
 var (
-	errLogUnreadable  = errors.New("it cannot be read")
-	errHasLeader      = errors.New("it has a leader")
-	errForced         = errors.New("it was forced into a cluster of its own")
-	errMaybeForced    = errors.New("it may have been forced into a cluster of its own")
-	errInviterRemoved = errors.New("the node that invites it was removed")
-	errInviterUnknown = errors.New("the node that invites it may have been removed")
+	errLogUnreadable  = errors.New("the log cannot be read")
+	errHasLeader      = errors.New("its manager has a leader")
+	errForced         = errors.New("its manager was forced into a cluster of its own")
+	errMaybeForced    = errors.New("its manager may have been forced into a cluster of its own")
+	errInviterRemoved = errors.New("the inviting node was removed")
+	errInviterUnknown = errors.New("the inviting node may have been removed")
 )
 
 // rejoinNote is on disk from the invitation until the node has joined. After leaving the swarm, the
@@ -90,7 +90,7 @@ func (s *Spare) refuseLoss(ctx context.Context, i membership.Invitation) error {
 	case errors.Is(err, unlock.ErrWrongKey):
 		err = s.refuseWithoutKey(i)
 	case err != nil:
-		err = fmt.Errorf("%w, as %w: %v", errKeepsLog, errLogUnreadable, err)
+		err = fmt.Errorf("%w, because %w: %v", errKeepsLog, errLogUnreadable, err)
 	default:
 		err = refuseByLog(state, i)
 	}
@@ -101,7 +101,7 @@ func (s *Spare) refuseLoss(ctx context.Context, i membership.Invitation) error {
 	defer cancel()
 	managers, _ := s.o.Engine.Managers(ctx) // without a leader there are none
 	if slices.ContainsFunc(managers, func(m engine.Node) bool { return m.Leader }) {
-		return fmt.Errorf("%w, as %w", errKeepsLog, errHasLeader)
+		return fmt.Errorf("%w, because %w", errKeepsLog, errHasLeader)
 	}
 	return nil
 }
@@ -111,14 +111,14 @@ func refuseByLog(state *raftlog.State, i membership.Invitation) error {
 		return nil
 	}
 	if !slices.ContainsFunc(state.Members, func(m raftlog.Member) bool { return isWitness(i, m.NodeID) }) {
-		return fmt.Errorf("%w, as %w", errKeepsLog, errForced)
+		return fmt.Errorf("%w, because %w", errKeepsLog, errForced)
 	}
 	cluster, err := state.Cluster()
 	if err != nil {
-		return fmt.Errorf("%w, as %w: %v", errKeepsLog, errLogUnreadable, err)
+		return fmt.Errorf("%w, because %w: %v", errKeepsLog, errLogUnreadable, err)
 	}
 	if _, removed := cluster.BlacklistedCertificates[i.From]; removed {
-		return fmt.Errorf("%w, as %w", errKeepsLog, errInviterRemoved)
+		return fmt.Errorf("%w, because %w", errKeepsLog, errInviterRemoved)
 	}
 	return nil
 }
@@ -130,7 +130,7 @@ func refuseByLog(state *raftlog.State, i membership.Invitation) error {
 func (s *Spare) refuseWithoutKey(i membership.Invitation) error {
 	log, err := raftlog.Open(os.DirFS(s.o.Dir), nil)
 	if err != nil {
-		return fmt.Errorf("%w, as %w: %v", errKeepsLog, errLogUnreadable, err)
+		return fmt.Errorf("%w, because %w: %v", errKeepsLog, errLogUnreadable, err)
 	}
 	known := s.knownManagers()
 	var risk error
@@ -142,7 +142,7 @@ func (s *Spare) refuseWithoutKey(i membership.Invitation) error {
 	default:
 		return nil
 	}
-	return fmt.Errorf("%w, as %w with the host's unlock key, and %w. Give the host its old key until it has joined", errKeepsLog, errLogUnreadable, risk)
+	return fmt.Errorf("%w, because %w with the host's unlock key, and %w. Give the host its old key until it has joined", errKeepsLog, errLogUnreadable, risk)
 }
 
 func isWitness(i membership.Invitation, nodeID string) bool {
