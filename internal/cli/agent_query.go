@@ -17,9 +17,9 @@ type agentQueryOptions struct {
 	dir, runs string
 }
 
-// newAgentQueryCommand answers a query of the agent in JSON, errors included. An older agent
-// runs this program between an upgrade and its restart. It names the topic as an alias, and
-// expects errors as from any other command.
+// newAgentQueryCommand answers a query of the agent in JSON, errors included. An older agent runs this
+// program between an upgrade and its restart. That agent passes the topic as an alias, and expects
+// errors as from any other command.
 func newAgentQueryCommand(s *terminal.Streams) *cobra.Command {
 	o := agentQueryOptions{}
 	c := &cobra.Command{

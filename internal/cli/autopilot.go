@@ -154,7 +154,7 @@ update autopilot.managers or the labels.
 	return c
 }
 
-// setPause ends the pause if it is nil.
+// setPause resumes the autopilot if pause is nil.
 func setPause(ctx context.Context, s *terminal.Streams, o *autopilotOptions, pause *membership.Pause) error {
 	if err := o.Validate(); err != nil {
 		return err

@@ -14,7 +14,7 @@ import (
 
 type backupOptions struct {
 	hostOptions
-	sealOptions
+	encryptOptions
 	outputOptions
 	backup     backup.Options
 	all, quiet bool
@@ -24,7 +24,7 @@ type backupOptions struct {
 
 func (o *backupOptions) AddFlags(c *cobra.Command) {
 	o.hostOptions.AddFlags(c, withEngine|withKey|withStores)
-	addFlags(c, &o.sealOptions, &o.outputOptions)
+	addFlags(c, &o.encryptOptions, &o.outputOptions)
 	f := c.Flags()
 	f.BoolVar(&o.all, "all", false, "back up all managers, one at a time, through their agents")
 	durationVar(f, &o.newerThan, "newer-than", 0, "with --all, skip managers whose newest snapshot is younger than this")
@@ -162,8 +162,8 @@ func runBackup(ctx context.Context, s *terminal.Streams, o *backupOptions) (err 
 	return errors.Join(printBackup(s, result, o.json()), err)
 }
 
-// stoppedExit returns the exit code of the failed backup that ended a rolling one. An
-// engine that is still down takes precedence.
+// stoppedExit returns the exit code of the failed backup that aborted a rolling backup. A dockerd that
+// is still down takes precedence.
 func stoppedExit(err error) (int, bool) {
 	stopped := (*backup.StoppedError)(nil)
 	if !errors.As(err, &stopped) || stopped.Exit == 0 || errors.Is(err, backup.ErrNotUp) {

@@ -11,7 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// The hint for a snapshot that fits nowhere wins over the general one for stores.
+// The hint for a snapshot that could not be stored anywhere takes precedence over the general store
+// hint.
 func TestHintWhenNoPlaceTakesTheSnapshot(t *testing.T) {
 	for want, cause := range map[string]error{"spool.dir": errors.Join(backup.ErrNoSpace, unix.ENOSPC), "raise spool.max": backup.ErrSpoolMax} {
 		err := errors.Join(snapshot.ErrStore, cause)

@@ -17,7 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
-// configOptions are those of `config check` and `config show`.
+// configOptions are the flags of `config check` and `config show`.
 type configOptions struct {
 	hostOptions
 	outputOptions
@@ -38,7 +38,8 @@ func (o *configOptions) command(c *cobra.Command, s *terminal.Streams, run func(
 	return c
 }
 
-// untilSignal abandons work that only reads. The file may be a pipe, or have thousands of items to check.
+// untilSignal runs read-only work, and abandons it on a signal. The file may be a pipe, or have
+// thousands of items to check.
 func untilSignal(ctx context.Context, work func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- work() }()

@@ -17,7 +17,7 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "rewrite docs/cli.md and docs/config.md from the code")
 
-// TestDocuments: docs/cli.md and docs/config.md are what the code says.
+// TestDocuments checks that docs/cli.md and docs/config.md match the code.
 func TestDocuments(t *testing.T) {
 	for path, want := range map[string]string{
 		"../../docs/cli.md":    cliDocument(testTree(t)),
@@ -28,7 +28,7 @@ func TestDocuments(t *testing.T) {
 		}
 		got, err := os.ReadFile(path)
 		if err != nil || string(got) != want {
-			t.Errorf("%s is not what the code says (%v): go test ./internal/cli -run TestDocuments -rewrite", path, err)
+			t.Errorf("%s is out of date (%v): go test ./internal/cli -run TestDocuments -rewrite", path, err)
 		}
 	}
 }
@@ -86,7 +86,7 @@ func writeCommand(b *strings.Builder, c *cobra.Command) {
 	writeBlock(b, "sh", examples.String())
 }
 
-// codesOf leaves out the line above the codes.
+// codesOf returns the exit codes in a help text, without their heading.
 func codesOf(help string) string {
 	_, codes, _ := strings.Cut(strings.TrimSpace(help), "\n")
 	return codes

@@ -22,8 +22,8 @@ func newDrillHostCommand(s *terminal.Streams) *cobra.Command {
 	}
 }
 
-// drillInUnit runs the same command in its own unit, without the restrictions of the agent's, with the
-// same variables and streams. It returns that command's exit code.
+// drillInUnit runs the same command with the same environment and streams in its own unit, outside the
+// agent's sandbox. It returns that command's exit code.
 func drillInUnit(c *cobra.Command, s *terminal.Streams) error {
 	self, err := os.Executable()
 	if err != nil {
@@ -52,8 +52,8 @@ func drillInUnit(c *cobra.Command, s *terminal.Streams) error {
 	return nil
 }
 
-// changedFlags returns the flags of the command line. They name files and commands, and
-// hold no secret.
+// changedFlags returns the flags of the command line. They name files and commands, and contain no
+// secrets.
 func changedFlags(c *cobra.Command) []string {
 	var args []string
 	c.Flags().Visit(func(f *pflag.Flag) {

@@ -55,8 +55,8 @@ Exit codes:
   130  interrupted
 `
 
-// verifiedReport is the output of `drill verify`. Report is nil if the file's format
-// holds only part of the report.
+// verifiedReport is the output of `drill verify`. Report is nil if the file's format contains only
+// part of the report.
 type verifiedReport struct {
 	File     string        `json:"file"`
 	SignedBy string        `json:"signed_by"`

@@ -43,14 +43,14 @@ Exit codes:
   130  interrupted
 `
 
-// nagiosCodes marks a command whose exit codes are those of Nagios plugins: 2 is
-// critical, and any failure to get an answer is 3, unknown.
+// nagiosCodes marks a command that uses Nagios exit codes: 2 is critical, and any failure to get a
+// result is 3, unknown.
 const (
 	nagiosCodes   = "nagios-codes"
 	nagiosUnknown = 3
 )
 
-// exitCodeOf returns the exit code of command c, which ended with err.
+// exitCodeOf returns the exit code of command c, which returned err.
 func exitCodeOf(c *cobra.Command, err error) int {
 	status := exitStatus{}
 	if !errors.As(err, &status) && c.Annotations[nagiosCodes] != "" {
@@ -62,8 +62,8 @@ func exitCodeOf(c *cobra.Command, err error) int {
 // usagef returns an error about a command line that cannot be carried out as written.
 func usagef(format string, args ...any) error { return host.Usagef(format, args...) }
 
-// exitStatus makes the process exit with Code and prints nothing: the command has printed its
-// answer, or passes on the code of a child.
+// exitStatus makes the process exit with Code and prints nothing: the command has printed its result,
+// or passes on the exit code of a child process.
 type exitStatus struct{ Code int }
 
 func (e exitStatus) Error() string { return fmt.Sprintf("exit status %d", e.Code) }
@@ -74,7 +74,7 @@ func report(s *terminal.Streams, err error) {
 		return
 	}
 	s.ReportError(err)
-	// Indent further lines, so that foreign text cannot pass for our own output.
+	// Indent continuation lines, so that untrusted text cannot imitate our own output.
 	fmt.Fprintf(s.Err, "swarmdr: %s\n", strings.ReplaceAll(err.Error(), "\n", "\n  "))
 	if h := hint(err); h != "" {
 		fmt.Fprintf(s.Err, "hint: %s\n", h)
@@ -90,8 +90,8 @@ type interruptedError struct{ err error }
 func (e interruptedError) Error() string { return e.err.Error() }
 func (e interruptedError) Unwrap() error { return errInterrupted }
 
-// interrupted returns the error of a command that was interrupted and ended with err.
-// A dockerd that is left stopped takes precedence over the interruption.
+// interrupted returns the error of a command that was interrupted and returned err. A dockerd that is
+// left stopped takes precedence over the interruption.
 func interrupted(err error) error {
 	others := otherErrors(err)
 	if len(others) == 0 {
@@ -105,8 +105,8 @@ func interrupted(err error) error {
 	return interruptedError{err}
 }
 
-// otherErrors returns the errors joined in err that the interruption did not cause. What
-// fmt.Errorf wraps counts as one error.
+// otherErrors returns the errors joined in err that the interruption did not cause. The result of
+// fmt.Errorf counts as one error.
 func otherErrors(err error) []error {
 	if inner := errors.Unwrap(err); inner != nil {
 		return otherErrors(inner)

@@ -17,14 +17,13 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// TestInterrupted: the end that somebody asked for does not hide an engine that is
-// left down, nor what else failed.
+// An interruption must not hide a dockerd that is left stopped, or any other failure.
 func TestInterrupted(t *testing.T) {
 	stop := fmt.Errorf("stop the engine: %w", context.Canceled)
 	for name, c := range map[string]struct {
-		err  error
-		code int
-		said string
+		err     error
+		code    int
+		printed string
 	}{
 		"and no more":          {fmt.Errorf("hold: %w", stop), exitInterrupted, "swarmdr: interrupted\n"},
 		"with its kind":        {fmt.Errorf("back up m1: %w: %w", dockerd.ErrUnsafe, stop), exitInterrupted, "swarmdr: interrupted\n"},
@@ -43,14 +42,14 @@ func TestInterrupted(t *testing.T) {
 			if code := exitCode(err); code != c.code {
 				t.Errorf("exit code %d, want %d", code, c.code)
 			}
-			if !strings.Contains(out.String(), c.said) || (c.code == exitInterrupted) == strings.Contains(out.String(), "hint:") {
-				t.Errorf("said\n%s", out.String())
+			if !strings.Contains(out.String(), c.printed) || (c.code == exitInterrupted) == strings.Contains(out.String(), "hint:") {
+				t.Errorf("printed\n%s", out.String())
 			}
 		})
 	}
 }
 
-// Whoever can write to a store can make any number of errors.
+// Anyone with write access to a store can cause any number of errors.
 func TestFailures(t *testing.T) {
 	var f errlist.List
 	f.Add(nil)
@@ -74,7 +73,7 @@ func TestFailures(t *testing.T) {
 	if exitCode(err) != exitDamaged || hint(err) == "" {
 		t.Errorf("exit code %d", exitCode(err))
 	}
-	if took := time.Since(began); took > 30*time.Second { // nested in a loop they took minutes
+	if took := time.Since(began); took > 30*time.Second { // nesting the errors in a loop takes minutes
 		t.Errorf("it took %v", took)
 	}
 }

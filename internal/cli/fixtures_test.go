@@ -20,8 +20,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
-// managers are the recorded directories that hold a log, and the flags that
-// open them. In make test they are those of the newest engine.
+// managers returns the recorded directories that contain a log, and the flags to read them. make test
+// uses only the newest Docker Engine version.
 func managers(t *testing.T) map[string][]string {
 	t.Helper()
 	dirs, err := filepath.Glob(filepath.Join(fixtures, "*/swarm/raft"))
@@ -42,7 +42,7 @@ func managers(t *testing.T) map[string][]string {
 	return all
 }
 
-// run is one command line in this process; its answer and its other words.
+// run runs a command line in this process, and returns stdout and stderr.
 func run(t *testing.T, args ...string) (out, errs string) {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
@@ -60,21 +60,21 @@ func emptyConfig(t *testing.T) {
 	t.Setenv("SWARMDR_CONFIG", path)
 }
 
-// TestFixturesAgree compares what is read from the log of each recorded manager
-// with what its engine said at the time.
+// TestFixturesAgree compares the log of each recorded manager with the objects that its dockerd
+// reported at the time.
 func TestFixturesAgree(t *testing.T) {
 	emptyConfig(t)
 	for name, flags := range managers(t) {
 		t.Run(name, func(t *testing.T) {
-			said := engineSaid(t, name)
-			for kind, want := range said {
+			printed := recordedObjects(t, name)
+			for kind, want := range printed {
 				got := objectsOf(t, kind, flags)
 				if !slices.EqualFunc(got, want, sameObject) {
-					t.Errorf("%s: the log holds %v, the engine said %v", kind, got, want)
+					t.Errorf("%s: the log contains %v, dockerd reported %v", kind, got, want)
 				}
 			}
-			if len(said) != 5 || len(said["secret"]) != 2 {
-				t.Errorf("the engine said no more than %v", said)
+			if len(printed) != 5 || len(printed["secret"]) != 2 {
+				t.Errorf("dockerd reported only %v", printed)
 			}
 		})
 	}
@@ -82,26 +82,26 @@ func TestFixturesAgree(t *testing.T) {
 
 type object struct{ ID, Name string }
 
-// sameObject takes the short ids that Docker prints for ids.
+// sameObject also accepts the short IDs that Docker prints.
 func sameObject(got, want object) bool {
 	return strings.HasPrefix(got.ID, want.ID) && got.Name == want.Name
 }
 
 func byName(a, b object) int { return strings.Compare(a.Name, b.Name) }
 
-func engineSaid(t *testing.T, name string) map[string][]object {
+func recordedObjects(t *testing.T, name string) map[string][]object {
 	t.Helper()
 	data, err := os.ReadFile(filepath.Join(fixtures, name, "objects.txt"))
 	require.NoError(t, err)
-	said := map[string][]object{}
+	printed := map[string][]object{}
 	for line := range strings.Lines(string(data)) {
 		f := strings.Fields(line)
-		said[f[0]] = append(said[f[0]], object{f[1], f[2]})
+		printed[f[0]] = append(printed[f[0]], object{f[1], f[2]})
 	}
-	for _, objects := range said {
+	for _, objects := range printed {
 		slices.SortFunc(objects, byName)
 	}
-	return said
+	return printed
 }
 
 func objectsOf(t *testing.T, kind string, flags []string) []object {
@@ -109,7 +109,7 @@ func objectsOf(t *testing.T, kind string, flags []string) []object {
 	out, _ := run(t, append([]string{"log", "state", kind, "-o", "json"}, flags...)...)
 	var all []object
 	require.NoError(t, json.Unmarshal([]byte(out), &all))
-	// Networks of the engine itself, in the log since 17.12.
+	// Docker's predefined networks are in the log since 17.12.
 	all = slices.DeleteFunc(all, func(o object) bool {
 		return kind == "network" && (o.Name == "host" || o.Name == "bridge")
 	})
@@ -117,8 +117,8 @@ func objectsOf(t *testing.T, kind string, flags []string) []object {
 	return all
 }
 
-// TestFixturesRedacted looks for secrets in every answer about every recorded
-// manager: none is there unless asked for, and then they are.
+// TestFixturesRedacted checks for every recorded manager that the output contains secrets if and only
+// if they are requested.
 func TestFixturesRedacted(t *testing.T) {
 	emptyConfig(t)
 	commands := [][]string{{"log", "show"}, {"log", "state"}}
@@ -144,8 +144,8 @@ func TestFixturesRedacted(t *testing.T) {
 	}
 }
 
-// wantSecrets counts those of secretsIn that a log holds: an unlock key is in
-// that of an autolocked swarm alone.
+// wantSecrets returns how many secrets secretsIn should find in a log. Only the log of an autolocked
+// swarm contains an unlock key.
 func wantSecrets(flags []string) int {
 	if slices.Contains(flags, "--unlock-key-file") {
 		return 8
@@ -153,7 +153,7 @@ func wantSecrets(flags []string) int {
 	return 7
 }
 
-// secretsIn names the secrets that occur in a text, in clear or in base64.
+// secretsIn names the secrets that occur in a text, as plaintext or in base64.
 func secretsIn(t *testing.T, fixture, text string) []string {
 	t.Helper()
 	secrets := []string{
@@ -179,8 +179,8 @@ func secretsIn(t *testing.T, fixture, text string) []string {
 	return found
 }
 
-// firstMoment is the first index from 5 on whose state the log still tells.
-func firstMoment(t *testing.T, flags []string) string {
+// firstIndex returns the first index, starting at 5, whose state can still be replayed.
+func firstIndex(t *testing.T, flags []string) string {
 	t.Helper()
 	for index := 5; index < 100; index++ {
 		args := append([]string{"log", "state", "--at", fmt.Sprint(index)}, flags...)
@@ -188,17 +188,17 @@ func firstMoment(t *testing.T, flags []string) string {
 			return fmt.Sprint(index)
 		}
 	}
-	t.Fatal("the log tells no earlier state")
+	t.Fatal("the log has no earlier state")
 	return ""
 }
 
-// TestFixturesRedactedInStates looks for secrets in what is told of states and
-// of their differences, and for those that are asked for.
+// TestFixturesRedactedInStates checks that states and diffs contain secrets if and only if they are
+// requested.
 func TestFixturesRedactedInStates(t *testing.T) {
 	emptyConfig(t)
 	for name, flags := range managers(t) {
 		t.Run(name, func(t *testing.T) {
-			first := firstMoment(t, flags)
+			first := firstIndex(t, flags)
 			diff := []string{"log", "diff", first}
 			for _, command := range [][]string{
 				{"log", "state", "all", "-o", "json"}, {"log", "state", "all", "-o", "yaml"}, {"log", "state", "-o", "yaml"},

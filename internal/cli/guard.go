@@ -12,13 +12,13 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
-// newGuardCommand returns the watchdog of a cold backup. It starts the engine if the
-// backup dies and leaves its record of a stopped engine behind.
+// newGuardCommand returns the watchdog of a cold backup. It starts dockerd if the backup dies and
+// leaves its record of a stopped dockerd behind.
 func newGuardCommand(s *terminal.Streams) *cobra.Command {
 	o, once, inUnit := hostOptions{}, false, false
 	c := &cobra.Command{
 		Use:    "guard",
-		Short:  "Start the engine again if the backup that stopped it was killed",
+		Short:  "Start dockerd again if the backup that stopped it was killed",
 		Hidden: true,
 		Args:   cobra.NoArgs,
 		PreRun: func(*cobra.Command, []string) {
@@ -26,7 +26,7 @@ func newGuardCommand(s *terminal.Streams) *cobra.Command {
 				return
 			}
 			if err := dockerd.ImportEnvironment(s.In); err != nil {
-				fmt.Fprintln(s.Err, err) // the engine can start without it
+				fmt.Fprintln(s.Err, err) // dockerd can start without the environment
 			}
 			_ = os.Chdir(os.Getenv("PWD")) // it may exist only in the sandbox of the backup
 		},

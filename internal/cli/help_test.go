@@ -17,7 +17,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
-// commands are all that a person can run, without cobra's own and the hidden.
+// commands returns the commands that a user can run, except cobra's own and hidden commands.
 func commands(c *cobra.Command) []*cobra.Command {
 	var all []*cobra.Command
 	if isRunnable(c) || !c.HasSubCommands() {
@@ -53,8 +53,8 @@ var allCommands = []string{
 	"snapshot unprotect", "snapshot verify", "status", "store check", "version", "volume backup", "volume list", "volume restore",
 }
 
-// TestHelpIsComplete: the help of every command ends in its exit codes and shows
-// an example; every flag says what it is for.
+// TestHelpIsComplete checks that every command's help has exit codes and an example, and that every
+// flag has a description.
 func TestHelpIsComplete(t *testing.T) {
 	all := commands(testTree(t))
 	var names []string
@@ -83,7 +83,7 @@ func TestHelpIsComplete(t *testing.T) {
 	}
 }
 
-// checkExample: each line of the example is this command, and cobra takes it.
+// checkExample checks that each line of the example is a valid call of this command.
 func checkExample(t *testing.T, c *cobra.Command) {
 	t.Helper()
 	if c.Example == "" {
@@ -91,7 +91,7 @@ func checkExample(t *testing.T, c *cobra.Command) {
 	}
 	own := false
 	for line := range strings.Lines(c.Example) {
-		words := shellWords(line)
+		words := splitShellLine(line)
 		if len(words) == 0 || words[0] != "swarmdr" {
 			t.Errorf("example %q is no swarmdr command", line)
 			continue
@@ -116,7 +116,7 @@ func checkExample(t *testing.T, c *cobra.Command) {
 }
 
 // shellWords splits a line at spaces outside of double quotes.
-func shellWords(line string) []string {
+func splitShellLine(line string) []string {
 	quoted := false
 	words := strings.FieldsFunc(line, func(r rune) bool {
 		if r == '"' {
@@ -185,19 +185,18 @@ func TestFlagsMeanTheSame(t *testing.T) {
 	}
 }
 
-// TestExitCodesAreTold: each code that the table of errors leads to is in the
-// help.
-func TestExitCodesAreTold(t *testing.T) {
+// TestExitCodesAreDocumented checks that the help lists each exit code in the hint table.
+func TestExitCodesAreDocumented(t *testing.T) {
 	for _, a := range hints() {
 		if got := exitCode(a.err); got != a.code {
 			t.Errorf("%v: exit code %d, want %d: an earlier line of the table hides it", a.err, got, a.code)
 		}
-		told := false
+		documented := false
 		for line := range strings.Lines(exitHelp + newSnapshotVerifyCommand(&terminal.Streams{}).Long + newRecoverRunCommand(&terminal.Streams{}).Long) {
 			words := strings.Fields(line)
-			told = told || len(words) > 1 && words[0] == strconv.Itoa(a.code)
+			documented = documented || len(words) > 1 && words[0] == strconv.Itoa(a.code)
 		}
-		if !told {
+		if !documented {
 			t.Errorf("%v: exit code %d is not in the help", a.err, a.code)
 		}
 	}

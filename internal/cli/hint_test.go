@@ -22,7 +22,7 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// Another token than that of the plan: the plan of an undelete is its own.
+// The hint for a wrong token must refer to undelete's own plan.
 func TestHintOfUndeleteWithAnotherToken(t *testing.T) {
 	log, err := host.New(config.Default(), host.Options{}).OpenLog(t.Context(), host.Source{Dir: fixture.Copy(t, fixture.Plain).Dir})
 	require.NoError(t, err)
@@ -39,7 +39,7 @@ func TestHintOfUndeleteWithAnotherToken(t *testing.T) {
 	}
 }
 
-// emptySwarm has nothing but its id.
+// emptySwarm has only an ID.
 type emptySwarm struct {
 	recovery.UndeleteTarget
 	id string
@@ -53,8 +53,8 @@ func (emptySwarm) List(context.Context, raftlog.Kind) ([]recovery.TargetObject, 
 
 func (emptySwarm) Unsaid(api.StoreObject) ([]string, error) { return nil, nil }
 
-// While the manager of the snapshot is there, to give its log up is no way.
-func TestHintOfALivingManagerOfTheSnapshot(t *testing.T) {
+// Discarding the log is no remedy while the snapshot's manager is running.
+func TestHintWhenTheSnapshotsManagerIsRunning(t *testing.T) {
 	refused := fmt.Errorf("m1 runs: %w", recovery.ErrRevivable)
 	err := errors.Join(refused, restore.ErrManagerAlive)
 	if got, code := hint(err), exitCode(err); got != "recover on that manager, without --snapshot" || code != exitRefused {
@@ -65,8 +65,8 @@ func TestHintOfALivingManagerOfTheSnapshot(t *testing.T) {
 	}
 }
 
-// TestHintTable: each entry gives its error its own exit code and hint, also when the error
-// is wrapped. It fails if an earlier entry hides a later one.
+// TestHintTable checks that each entry's error gets that entry's exit code and hint, even if it is
+// wrapped. It fails if an earlier entry shadows a later one.
 func TestHintTable(t *testing.T) {
 	for _, a := range hints() {
 		err := fmt.Errorf("m1: %w", a.err)
@@ -76,7 +76,7 @@ func TestHintTable(t *testing.T) {
 	}
 }
 
-// TestHintsNameWhatExists: each command, flag and runbook in a hint exists.
+// TestHintsNameWhatExists checks that each command, flag and runbook in a hint exists.
 func TestHintsNameWhatExists(t *testing.T) {
 	root, commandLines := testTree(t), 0
 	flags, dockerCommand := map[string]bool{}, regexp.MustCompile("`docker [^`]+`")

@@ -108,8 +108,7 @@ func describeTaken(state string) string {
 	return "no: the new key does not decrypt its node key"
 }
 
-// warnOfOldKey warns of places that still hold the old key. The managers of a lab share one
-// file.
+// warnOfOldKey warns of places that still contain the old key. The managers of a lab share one file.
 func (o *keyRotateOptions) warnOfOldKey(h *host.Host, done *keyring.Result) {
 	file, replace := h.UnlockKeyFile(), o.rotate.ReplaceKeyFile
 	if replace && slices.Contains(done.Saved, file) && len(done.Managers) > 1 && o.lab == "" {

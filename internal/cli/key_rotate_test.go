@@ -10,8 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
-// TestRemindOfKeyFiles: a rotation replaces the key file of one host, and the other
-// managers have their own.
+// A rotation replaces the key file on one host only. The other managers have their own files.
 func TestRemindOfKeyFiles(t *testing.T) {
 	for _, c := range []struct {
 		managers int
@@ -24,23 +23,23 @@ func TestRemindOfKeyFiles(t *testing.T) {
 		{3, "/lab", []string{"/key"}, false},
 		{3, "", nil, false},
 	} {
-		var said strings.Builder
+		var printed strings.Builder
 		o := keyRotateOptions{}
 		o.lab, o.rotate.ReplaceKeyFile = c.lab, true
-		o.warnOfOldKey(host.New(config.Config{UnlockKeyFile: "/key"}, host.Options{Notice: notice(&terminal.Streams{Err: &said})}),
+		o.warnOfOldKey(host.New(config.Config{UnlockKeyFile: "/key"}, host.Options{Notice: notice(&terminal.Streams{Err: &printed})}),
 			&keyring.Result{Saved: c.saved, Managers: make([]keyring.Taken, c.managers)})
-		if got := strings.Contains(said.String(), "to each manager"); got != c.want {
-			t.Errorf("%+v: %q", c, said.String())
+		if got := strings.Contains(printed.String(), "to each manager"); got != c.want {
+			t.Errorf("%+v: %q", c, printed.String())
 		}
 	}
 }
 
-// TestRemindOfCredentials: systemd has copied the key when the agent's unit started.
+// systemd copies the key when the agent's unit starts.
 func TestRemindOfCredentials(t *testing.T) {
-	var said strings.Builder
+	var printed strings.Builder
 	o := keyRotateOptions{}
-	o.warnOfOldKey(host.New(config.Config{UnlockKeyFile: "credential:unlock-key"}, host.Options{Notice: notice(&terminal.Streams{Err: &said})}), &keyring.Result{})
-	if got := said.String(); !strings.Contains(got, "systemctl restart swarmdr") || strings.Contains(got, "--replace-key-file") {
+	o.warnOfOldKey(host.New(config.Config{UnlockKeyFile: "credential:unlock-key"}, host.Options{Notice: notice(&terminal.Streams{Err: &printed})}), &keyring.Result{})
+	if got := printed.String(); !strings.Contains(got, "systemctl restart swarmdr") || strings.Contains(got, "--replace-key-file") {
 		t.Errorf("%q", got)
 	}
 }

@@ -87,13 +87,13 @@ func (r *kitRig) endorse(by, signer kit.Author) {
 // want runs a command with the kit.
 func (r *kitRig) want(code int, line string, words ...string) string {
 	r.Helper()
-	got, said := (&planted{}).run(r.T, append(strings.Fields(line), "--kit", r.path)...)
+	got, printed := (&canarySwarm{}).run(r.T, append(strings.Fields(line), "--kit", r.path)...)
 	for _, word := range append(words, "") {
-		if got != code || !strings.Contains(strings.Join(strings.Fields(said), " "), word) {
-			r.Fatalf("swarmdr %s: exit %d, want %d and %q:\n%s", line, got, code, word, said)
+		if got != code || !strings.Contains(strings.Join(strings.Fields(printed), " "), word) {
+			r.Fatalf("swarmdr %s: exit %d, want %d and %q:\n%s", line, got, code, word, printed)
 		}
 	}
-	return said
+	return printed
 }
 
 func (r *kitRig) confirm(line string, words ...string) {
@@ -136,10 +136,10 @@ func TestKitTrustsNothingForged(t *testing.T) {
 	r.backUp(forger)
 
 	var report keys.KitReport
-	said := r.want(exitDamaged, "kit check -o json", "does not trust the newest snapshots")
-	require.NoError(t, json.NewDecoder(strings.NewReader(said)).Decode(&report))
+	printed := r.want(exitDamaged, "kit check -o json", "does not trust the newest snapshots")
+	require.NoError(t, json.NewDecoder(strings.NewReader(printed)).Decode(&report))
 	if report.OK || len(report.Signers) != 1 || report.Signers[0].Revoked || report.Settings.Hostname != "m1" || len(report.NewerUntrusted) != 1 || !report.Latest.Opens {
-		t.Errorf("report %s", said)
+		t.Errorf("report %s", printed)
 	}
 	r.want(exitDamaged, "log state --snapshot "+string(report.NewerUntrusted[0]))
 	r.want(0, "key open", r.swarm.Key.Reveal())
@@ -177,8 +177,8 @@ func TestKitRevoke(t *testing.T) {
 	r.want(exitRefused, "kit revoke m2 --keep m3", "swarmdr/m4+")
 	r.want(exitRefused, "kit revoke m2 m3 m4 --confirm wrong")
 	r.want(0, "kit revoke m2 m3 m4", "Nothing was revoked yet")
-	if said := r.want(0, "kit check"); strings.Contains(said, "revoked") {
-		t.Errorf("a plan has revoked:\n%s", said)
+	if printed := r.want(0, "kit check"); strings.Contains(printed, "revoked") {
+		t.Errorf("a plan has revoked:\n%s", printed)
 	}
 	r.confirm("kit revoke m2 m4 --keep m3", "1 snapshot loses trust")
 	r.want(0, "kit check", "a revoked signer has signed 1 snapshot", "trusted the kit")
@@ -220,7 +220,8 @@ func TestStoredSettingsRunNoProgram(t *testing.T) {
 	}
 }
 
-// TestKitWithReadOnlyCredentials revokes with the managers' credentials, at the kit's endpoint.
+// TestKitWithReadOnlyCredentials revokes a signer with the managers' credentials, at the kit's
+// endpoint.
 func TestKitWithReadOnlyCredentials(t *testing.T) {
 	r := newKitRig(t)
 	server := s3test.MinIO(t)
@@ -236,7 +237,7 @@ func TestKitWithReadOnlyCredentials(t *testing.T) {
 	}, r.to))
 	r.kit.Stores = []kit.Store{{URL: url, Endpoint: server.Endpoint, AccessKey: "expired", SecretKey: "expired-secret"}}
 	r.writeKit()
-	if said := r.want(exitStore, "kit check"); strings.Contains(said, "expired-secret") {
+	if printed := r.want(exitStore, "kit check"); strings.Contains(printed, "expired-secret") {
 		t.Error("the error shows the secret key")
 	}
 	reader := " --credentials-file " + server.ReadOnlyCredentials(t, bucket)

@@ -11,8 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestLabRefused has `lab up` say in a line what is missing, and what to do,
-// before anything is made.
+// TestLabRefused checks that `lab up` reports a missing prerequisite and its remedy before it creates
+// anything.
 func TestLabRefused(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	labtest.Need(t)

@@ -38,7 +38,7 @@ and containers keep running. It is not an error if dockerd is already stopped.
 }
 
 func newLabStopCommand(s *terminal.Streams) *cobra.Command {
-	limit := time.Duration(0)
+	timeout := time.Duration(0)
 	c := &cobra.Command{
 		Use:   "stop NODE...",
 		Short: "Stop dockerd on hosts",
@@ -49,9 +49,9 @@ if dockerd is already stopped.
 		Example: "  swarmdr lab stop m1",
 		Args:    minArgs(1, "NODE..."),
 	}
-	durationVar(c.Flags(), &limit, "timeout", lab.StopTimeout, "how long to wait before killing dockerd")
+	durationVar(c.Flags(), &timeout, "timeout", lab.StopTimeout, "how long to wait before killing dockerd")
 	return newLabVerb(s, c, func(ctx context.Context, l *lab.Lab, names []string) error {
-		return l.Stop(ctx, limit, names...)
+		return l.Stop(ctx, timeout, names...)
 	})
 }
 

@@ -37,7 +37,7 @@ func runLab(t *testing.T, exe string, args ...string) labRun {
 	return labRun{out.String(), errs.String(), cmd.ProcessState.ExitCode()}
 }
 
-// TestLab takes a lab through its life by the commands alone.
+// TestLab runs the whole life cycle of a lab through the command line.
 func TestLab(t *testing.T) {
 	labtest.Need(t)
 	exe, dir := labtest.Build(t, labtest.Command), labtest.Dir(t)
@@ -58,7 +58,7 @@ func TestLab(t *testing.T) {
 		}
 		return r.out
 	}
-	// become waits: without a leader an engine is silent, and an election takes a while.
+	// become polls, because dockerd does not respond without a leader, and an election takes a while.
 	become := func(want ...string) {
 		t.Helper()
 		var got []string
@@ -117,7 +117,7 @@ func statesOf(t *testing.T, listing string) []string {
 	return states
 }
 
-// TestLabRefusals: what is missing is one line, and its remedy another.
+// TestLabRefusals expects one line for the missing prerequisite, and one for the remedy.
 func TestLabRefusals(t *testing.T) {
 	exe := labtest.Build(t, labtest.Command)
 	full := t.TempDir()

@@ -13,8 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
-// BenchmarkShow shows 100,000 task updates, a WAL of about 250 MB; the bytes are
-// those of the WAL.
+// BenchmarkShow shows 100,000 task updates, a WAL of about 250 MB. Throughput is in bytes of the WAL.
 func BenchmarkShow(b *testing.B) {
 	dir := filepath.Join(b.TempDir(), "swarm")
 	swarmgen.TaskUpdates(b, dir, 100_000, 2400)
@@ -38,7 +37,7 @@ func BenchmarkShow(b *testing.B) {
 	}
 }
 
-// walBytes leaves out what is allocated and not written.
+// walBytes excludes preallocated space.
 func walBytes(b *testing.B, dir string) int64 {
 	files, err := filepath.Glob(filepath.Join(dir, "raft/wal-v3-encrypted/*.wal"))
 	if err != nil || len(files) == 0 {
@@ -55,8 +54,8 @@ func walBytes(b *testing.B, dir string) int64 {
 	return size
 }
 
-// benchmarkRun measures command lines, on a swarm of
-// 2,384 nodes, 96,287 tasks and 500 services, and on what became of it.
+// benchmarkRun measures command lines on a swarm of 2,384 nodes, 96,287 tasks and 500 services, and on
+// a later state of that swarm.
 func benchmarkRun(b *testing.B, commands map[string][]string) {
 	dir := b.TempDir()
 	before, after := filepath.Join(dir, "before"), filepath.Join(dir, "after")

@@ -144,10 +144,11 @@ func runLogDiff(ctx context.Context, s *terminal.Streams, args []string, o *logD
 	return nil
 }
 
-// neverDirectory matches what means an index or a time even if a directory has that name.
+// neverDirectory matches arguments that are an index or a time even if a directory has that name.
 var neverDirectory = regexp.MustCompile(`^(\d+d?|(\d+[hms])+|\d{4}-\d\d-\d\d( [\d:.]+|T[\d:.]+Z)?)$`)
 
-// parsePoint treats anything but an index or a time as a source. So is the name of a snapshot.
+// parsePoint treats anything but an index or a time as a source. The name of a snapshot is a source
+// too.
 func parsePoint(text string, now time.Time) (logview.Point, error) {
 	isSource := strings.Contains(text, "/") || isDir(text) && !neverDirectory.MatchString(text)
 	if m, err := parsePointInTime(text, now); !isSource && (err == nil || errors.Is(err, errFuture)) {

@@ -30,7 +30,7 @@ type shownLine struct {
 	Refused   string           `json:"refused"`
 }
 
-// showArgs read a directory that was generated.
+// showArgs returns the arguments to read a generated directory.
 func showArgs(t *testing.T, dir, unlockKey string, more ...string) []string {
 	t.Helper()
 	args := []string{"log", "show", "--dir", dir}
@@ -56,8 +56,8 @@ func showJSON(t *testing.T, args []string) []shownLine {
 	return all
 }
 
-// TestShowCases shows what every engine may have left, in all forms: entry after
-// entry up to the last, in words, and without a secret.
+// TestShowCases shows each kind of log that dockerd may leave, in all formats. Every entry must be
+// described, in order and without secrets.
 func TestShowCases(t *testing.T) {
 	emptyConfig(t)
 	for _, c := range swarmgen.Cases() {
@@ -85,7 +85,7 @@ func TestShowCases(t *testing.T) {
 
 func wantNoCanary(t *testing.T, text string) {
 	t.Helper()
-	for _, lead := range []string{"", "x", "xx"} { // for each place in base64
+	for _, lead := range []string{"", "x", "xx"} { // each base64 alignment
 		encoded := base64.StdEncoding.EncodeToString([]byte(lead + "swarmdr-canary"))
 		for _, form := range []string{"swarmdr-canary", encoded[4:16]} {
 			if at := strings.Index(text, form); at >= 0 {
@@ -114,8 +114,8 @@ func TestShowMembers(t *testing.T) {
 	}
 }
 
-// TestShowBehindASnapshot: where the log begins behind a raft snapshot, the first
-// update of an object cannot be told from what was, until the raft snapshot.
+// If the log begins after a raft snapshot, the first update of an object has no known previous state
+// until the replay reaches the retained raft snapshot.
 func TestShowBehindASnapshot(t *testing.T) {
 	emptyConfig(t)
 	dir := filepath.Join(t.TempDir(), "swarm")
@@ -158,8 +158,8 @@ func limit(s *swarmgen.Swarm, n int64) {
 	})
 }
 
-// TestShowSeveralActions: an entry may change an object twice, and an entry
-// whose actions do not fit has no effect.
+// An entry may change an object twice, and an entry whose actions conflict with the state has no
+// effect.
 func TestShowSeveralActions(t *testing.T) {
 	emptyConfig(t)
 	dir := filepath.Join(t.TempDir(), "swarm")
@@ -182,7 +182,7 @@ func TestShowSeveralActions(t *testing.T) {
 	}
 	for _, form := range []string{"table", "text"} {
 		if out, _ := run(t, showArgs(t, dir, "", "--kind", "secret", "-o", form)...); !strings.Contains(out, "(had no effect: create x: object exists)") {
-			t.Errorf("-o %s does not tell:\n%s", form, out)
+			t.Errorf("-o %s lacks the expected text:\n%s", form, out)
 		}
 	}
 }

@@ -37,7 +37,7 @@ docs/metrics.md explains each metric.
 				return checkErr
 			}
 			if textfile != "" {
-				// The metrics hold no secret: anybody may read them.
+				// The metrics contain no secrets, so the file is world-readable.
 				return errors.Join(checkErr, durable.WriteFile(textfile, text, 0o644))
 			}
 			_, err := s.Out.Write(text)

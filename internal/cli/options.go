@@ -13,7 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
-// hostOptions are the flags that package host opens. They override the configuration.
+// hostOptions are the flags that are passed to package host. They override the configuration.
 type hostOptions struct {
 	knowsRetirement bool // the command itself reports a retirement
 	host.Options
@@ -123,13 +123,13 @@ func (o *recipientOptions) AddFlags(c *cobra.Command) {
 	c.Flags().StringVarP(&o.File, "recipients-file", "R", "", "`FILE` of public keys to encrypt to, one per line")
 }
 
-// sealOptions choose public keys, or a passphrase, to encrypt a snapshot with.
-type sealOptions struct {
+// encryptOptions choose public keys, or a passphrase, to encrypt a snapshot with.
+type encryptOptions struct {
 	recipientOptions
 	passphrase string
 }
 
-func (o *sealOptions) AddFlags(c *cobra.Command) {
+func (o *encryptOptions) AddFlags(c *cobra.Command) {
 	o.recipientOptions.AddFlags(c)
 	c.Flags().StringVar(&o.passphrase, "recipient-passphrase-file", "", "`FILE` that contains a passphrase to encrypt with, instead of keys")
 	c.MarkFlagsMutuallyExclusive("recipient-passphrase-file", "recipient")
@@ -142,8 +142,8 @@ func (o *outOption) AddFlags(c *cobra.Command) {
 	c.Flags().StringVar(&o.out, "out", "", "new `FILE` to write to")
 }
 
-// outputOptions choose the output format on stdout: a table, JSON, or another form
-// of the command.
+// outputOptions choose the output format on stdout: a table, JSON, or a format specific to the
+// command.
 type outputOptions struct {
 	format string
 	more   []string

@@ -11,8 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
-// perfItem is one of the performance data, by the Monitoring Plugins
-// development guidelines.
+// perfItem matches one item of performance data, as the Monitoring Plugins development guidelines
+// define it.
 var perfItem = regexp.MustCompile(`^[a-z_]+=-?[0-9.]+(s|%|B|c)?(;(@?-?[0-9.]*:?-?[0-9.]*)?){0,2}(;-?[0-9.]*){0,2}$`)
 
 func TestNagiosLine(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
-// watchQuorum redraws the screen until ctx ends. Without a terminal it prints each change.
+// watchQuorum redraws the screen until ctx is done. Without a terminal it prints each change.
 func watchQuorum(ctx context.Context, s *terminal.Streams, every time.Duration, check func(context.Context) (health.Result, error)) error {
 	if s.CanWatch() {
 		return s.Watch(ctx, every, func(ctx context.Context) string {

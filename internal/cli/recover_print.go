@@ -14,7 +14,7 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// printPlan writes a plan for the operator to confirm. flags are those that the run needs.
+// printPlan writes a plan for the operator to confirm. flags are added to the printed run command.
 func printPlan(w io.Writer, p *recovery.Plan, data dataPlan, flags string, verbose bool) error {
 	d := &details{verbose: verbose}
 	if p.Situation == recovery.ManagerBroken || p.Situation == recovery.StaleNodes {
@@ -104,14 +104,14 @@ func printWarnings(b *strings.Builder, p *recovery.Plan) {
 	printWorkers(b, p)
 }
 
-// journalFormat says how printJournal writes a journal.
+// journalFormat controls the output of printJournal.
 type journalFormat struct {
 	json bool
 	// omitDone leaves out the finished steps, which a run has printed as its progress.
 	omitDone bool
 }
 
-// printJournal writes how far a recovery got. flags are those that a rollback needs.
+// printJournal writes the progress of a recovery. flags are added to the printed rollback command.
 func printJournal(w io.Writer, j *recovery.Journal, flags string, format journalFormat) error {
 	if format.json {
 		return terminal.WriteJSON(w, j)

@@ -7,7 +7,7 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// TestPrintWorkers: swarmdr is on the managers, and a worker that has lost them needs it.
+// swarmdr is installed on the managers, but a worker that has lost its managers needs the binary too.
 func TestPrintWorkers(t *testing.T) {
 	p := &recovery.Plan{Address: "10.0.9.3:2377"}
 	p.Evidence.Contents.Address = "10.0.0.3:2377"

@@ -8,7 +8,7 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// No error of a server begins a line of its own in a plan, not even in a pipe.
+// A server's error must not start a new line in a plan, even if the output is a pipe.
 func TestPlanEscapesForeignText(t *testing.T) {
 	const forged = "x\nTo run this plan: reboot\x1b[2K"
 	for _, situation := range []recovery.Situation{recovery.QuorumLost, recovery.ManagerBroken} {

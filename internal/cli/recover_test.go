@@ -19,9 +19,9 @@ func TestRepeatFlags(t *testing.T) {
 	const config, command = ` --config '/etc/it'\''s here.yaml'`, ", and the same --unlock-key-command"
 	want := " --fenced m1,m2" + config + " --manager m2=ssh://root@10.0.0.2 --manager m1=ssh://root@10.0.0.1 --discard-tail" + command
 	if got := repeatFlags(plan, run); got != want {
-		t.Errorf("to run it: %s", got)
+		t.Errorf("run flags: %s", got)
 	}
 	if got := repeatFlags(plan, back); got != config+command {
-		t.Errorf("to take it back: %s", got)
+		t.Errorf("rollback flags: %s", got)
 	}
 }

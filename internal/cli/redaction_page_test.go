@@ -18,7 +18,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/report/web"
 )
 
-// typedService has a canary in each of the six places where people type freely.
+// typedService has a canary in each of the six free-text fields.
 func (c *canaries) typedService() *api.Service {
 	return &api.Service{ID: "typed", Spec: api.ServiceSpec{
 		Annotations: api.Annotations{Name: "typed", Labels: map[string]string{"basicauth": c.text()}},
@@ -34,7 +34,7 @@ func (c *canaries) typedService() *api.Service {
 // Labels, commands, arguments and health checks reach neither the status page nor the
 // views of the log. An exported Compose file keeps them.
 func TestTypedValuesAreRedacted(t *testing.T) {
-	p, c := &planted{work: t.TempDir()}, &canaries{}
+	p, c := &canarySwarm{work: t.TempDir()}, &canaries{}
 	s := swarmgen.New(t, filepath.Join(p.work, "swarm"), swarmgen.Options{})
 	s.Update(func(tx store.Tx) error { return create(tx, c.typedService()) })
 	s.Update(func(tx store.Tx) error { return update(tx, c.typedService()) })
@@ -42,11 +42,11 @@ func TestTypedValuesAreRedacted(t *testing.T) {
 	t.Setenv("SWARMDR_CONFIG", os.DevNull)
 	run := func(line string) string {
 		t.Helper()
-		code, said, written := p.runInto(t, append(strings.Fields(line), "--dir", s.Dir))
+		code, printed, written := p.runInto(t, append(strings.Fields(line), "--dir", s.Dir))
 		if code != exitOK {
-			t.Fatalf("%s: exit %d: %s", line, code, said)
+			t.Fatalf("%s: exit %d: %s", line, code, printed)
 		}
-		return said + written
+		return printed + written
 	}
 	for line, want := range map[string]int{
 		"log show": 0, "log show -o json": 0, "log state service typed": 0, "log state service -o json": 0, "agent query changes": 0,

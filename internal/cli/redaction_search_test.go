@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// secretsIn names the secrets that a text shows in any form.
-func (p *planted) secretsIn(text string) []string {
+// secretsIn names the secrets that a text contains in any encoding.
+func (p *canarySwarm) secretsIn(text string) []string {
 	seen := newSeen(text)
 	var found []string
 	for name, secret := range p.secrets {
@@ -37,7 +37,7 @@ func (p *planted) secretsIn(text string) []string {
 	return append(found, "a part of a canary")
 }
 
-// seen is a text in which a secret may stand in several forms.
+// seen is a text that may contain a secret in several encodings.
 type seen struct{ text, lower, numbers string }
 
 var notDigits = regexp.MustCompile(`[^0-9]+`)
@@ -56,8 +56,8 @@ func (s seen) has(secret []byte) bool {
 		slices.ContainsFunc(inBase64(secret), func(form string) bool { return strings.Contains(s.text, form) })
 }
 
-// inBase64 is how a secret looks that begins at any byte of what was encoded,
-// without the digits that it shares with what stands beside it.
+// inBase64 returns the encoding of a secret at each alignment, without the characters that depend on
+// adjacent bytes.
 func inBase64(secret []byte) []string {
 	var all []string
 	for _, encoding := range []*base64.Encoding{base64.RawStdEncoding, base64.RawURLEncoding} {
@@ -69,9 +69,9 @@ func inBase64(secret []byte) []string {
 	return all
 }
 
-// TestSecretsAreFound: the search above finds what it looks for.
+// TestSecretsAreFound tests secretsIn itself.
 func TestSecretsAreFound(t *testing.T) {
-	p := &planted{canaries: 7, secrets: map[string][]byte{"DEK": {0, 1, 2, 250, 251, 252, 253, 254, 255, 16}}}
+	p := &canarySwarm{canaries: 7, secrets: map[string][]byte{"DEK": {0, 1, 2, 250, 251, 252, 253, 254, 255, 16}}}
 	word := canary(5)
 	for name, text := range map[string]string{
 		"clear":         "x" + word + "y",

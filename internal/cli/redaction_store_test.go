@@ -29,7 +29,7 @@ func create(tx store.Tx, o api.StoreObject) error {
 	return fmt.Errorf("create %T", o)
 }
 
-// update replaces what the store has. An extension cannot be changed.
+// update replaces an object in the store. An extension cannot be changed.
 func update(tx store.Tx, o api.StoreObject) error {
 	switch v := o.(type) {
 	case *api.Secret:

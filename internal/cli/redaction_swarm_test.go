@@ -25,10 +25,10 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// canaryStem is what all canaries begin with.
+// canaryStem is the prefix of all canaries.
 const canaryStem = "swarmdr-canary"
 
-// canaries hands out secrets, each with a number.
+// canaries generates numbered secrets.
 type canaries struct{ n int }
 
 func canary(n int) string { return fmt.Sprintf("%s-%03d-canary", canaryStem, n) }
@@ -70,7 +70,7 @@ func (o ids) notes(kind string) api.Annotations {
 	return api.Annotations{Name: o.name(kind), Labels: map[string]string{"com.docker.stack.namespace": string(o)}}
 }
 
-// objects is one of each kind that a stack can have, full of canaries.
+// objects returns one object of each kind that a stack can have, filled with canaries.
 func (c *canaries) objects(o ids) []api.StoreObject {
 	volume := &api.Volume{
 		ID: o.id("volume"),
@@ -107,7 +107,7 @@ func (c *canaries) objects(o ids) []api.StoreObject {
 	}
 }
 
-// cluster fills what a cluster object can hide.
+// cluster fills the secret fields of a cluster object.
 func (c *canaries) cluster(cluster *api.Cluster) {
 	secret := &api.AcceptancePolicy_RoleAdmissionPolicy_Secret{Data: c.bytes()}
 	cluster.Spec.AcceptancePolicy = api.AcceptancePolicy{Policies: []*api.AcceptancePolicy_RoleAdmissionPolicy{{Secret: secret}}}
@@ -120,12 +120,11 @@ func (c *canaries) cluster(cluster *api.Cluster) {
 	cluster.NetworkBootstrapKeys = []*api.EncryptionKey{{Subsystem: "networking:gossip", Key: c.bytes()}, {Subsystem: "networking:ipsec", Key: c.bytes()}}
 }
 
-// planted is an autolocked manager whose log is full of canaries, and what lies
-// beside it.
-type planted struct {
+// canarySwarm is an autolocked manager whose log is full of canaries, and its related files.
+type canarySwarm struct {
 	work, dir, damaged      string
 	keyFile, wrongKey       string
-	malformed, failing      string // a key with more behind it; a command that shows it and fails
+	malformed, failing      string // a key with trailing text; a command that prints the key and fails
 	identity, escrow, token string
 	kit                     string
 	canaries                int
@@ -133,9 +132,9 @@ type planted struct {
 	secrets                 map[string][]byte
 }
 
-func plant(t *testing.T) *planted {
+func newCanarySwarm(t *testing.T) *canarySwarm {
 	t.Helper()
-	p := &planted{work: t.TempDir()}
+	p := &canarySwarm{work: t.TempDir()}
 	p.dir, p.damaged = filepath.Join(p.work, "swarm"), filepath.Join(p.work, "damaged")
 	s := swarmgen.New(t, p.dir, swarmgen.Options{Autolock: true})
 	c := &canaries{}
@@ -156,7 +155,7 @@ func plant(t *testing.T) *planted {
 	s.Update(fillCluster)
 	all("shop", update)
 	p.canaries = c.n
-	for _, object := range slices.Backward(c.objects("gone")) { // its canaries are nowhere
+	for _, object := range slices.Backward(c.objects("gone")) { // these canaries never reach the log
 		s.Update(func(tx store.Tx) error { return remove(tx, object) })
 	}
 	s.Close()
@@ -166,7 +165,7 @@ func plant(t *testing.T) *planted {
 }
 
 // damage flips a byte in the middle of a copy.
-func (p *planted) damage(t *testing.T, s *swarmgen.Swarm) {
+func (p *canarySwarm) damage(t *testing.T, s *swarmgen.Swarm) {
 	t.Helper()
 	require.NoError(t, os.CopyFS(p.damaged, os.DirFS(p.dir)))
 	names, err := filepath.Glob(filepath.Join(strings.Replace(s.WALDir(), p.dir, p.damaged, 1), "*.wal"))
@@ -177,8 +176,8 @@ func (p *planted) damage(t *testing.T, s *swarmgen.Swarm) {
 	require.NoError(t, os.WriteFile(names[0], data, 0o600))
 }
 
-// keys writes the files that open all of it, and takes a snapshot.
-func (p *planted) keys(t *testing.T, s *swarmgen.Swarm) {
+// keys writes the key files, and takes a snapshot.
+func (p *canarySwarm) keys(t *testing.T, s *swarmgen.Swarm) {
 	t.Helper()
 	key, err := unlock.ParseKey(s.UnlockKey())
 	require.NoError(t, err)
@@ -241,8 +240,7 @@ func storeKit(t *testing.T, dir string, manager kit.Author, key unlock.Key, to *
 	return k
 }
 
-// nodeSecrets are what the bytes of the unlock key, the DEK and the private key
-// of the node are.
+// nodeSecrets returns the bytes of the unlock key, the DEK and the node's private key.
 func nodeSecrets(t *testing.T, dir string, key unlock.Key) map[string][]byte {
 	t.Helper()
 	locked, err := os.ReadFile(filepath.Join(dir, "certificates/swarm-node.key"))

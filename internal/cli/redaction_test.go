@@ -17,22 +17,20 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/terminal"
 )
 
-// use is how a command is run on the planted swarm. OUT stands for a path that
-// does not exist yet, SOURCE for each of the sources that a command reads, KEY
-// for the unlock key.
+// use is one way to run a command on a canarySwarm. OUT stands for a path that does not exist yet,
+// SOURCE for each of the sources that a command reads, KEY for the unlock key.
 type use struct {
 	args string
-	// code is what it ends with; -1 where it needs an engine, which there is not.
+	// code is the exit code, or -1 if the command needs dockerd, which does not run here.
 	code int
-	// prints and writes name the secrets that are its very answer, on stdout or in
-	// a file.
+	// prints and writes name the secrets that are the intended output, on stdout or in a file.
 	prints, writes []string
-	// reveals tells that with --reveal something is shown.
+	// reveals is true if --reveal shows a secret.
 	reveals bool
 }
 
 // uses is the table of all commands that read a log, a snapshot or a key.
-func uses(p *planted) map[string][]use {
+func uses(p *canarySwarm) map[string][]use {
 	return map[string][]use{
 		"log verify": {{args: "SOURCE KEY"}, {args: "SOURCE --no-key"}},
 		"log show": {
@@ -105,17 +103,17 @@ func stateUses() []use {
 	return all
 }
 
-// readNothing are the commands that read neither log nor snapshot nor key; and
-// agent and ship, which do not end: TestAgent and TestShipCommand read what they say.
+// readNothing lists the commands that read no log, snapshot or key. It includes agent and ship, which
+// do not exit: TestAgent and TestShipCommand check their output.
 func readNothing() []string {
 	return []string{
 		"version", "agent", "ship", "agent run", "autopilot", "autopilot pause", "autopilot resume", "drill verify", "services release", "notify test", "config check", "config reference", "config show", "lab up", "lab down", "lab ls", "lab exec", "lab kill", "lab stop", "lab start", "lab partition", "lab heal",
 	}
 }
 
-// TestEveryCommandIsInTheTable fails for a new command until it is looked at.
+// TestEveryCommandIsInTheTable fails until a new command is added to uses or readNothing.
 func TestEveryCommandIsInTheTable(t *testing.T) {
-	table := uses(&planted{})
+	table := uses(&canarySwarm{})
 	for _, c := range commands(testTree(t)) {
 		name := strings.TrimPrefix(c.CommandPath(), "swarmdr ")
 		if _, listed := table[name]; listed == slices.Contains(readNothing(), name) {
@@ -127,17 +125,16 @@ func TestEveryCommandIsInTheTable(t *testing.T) {
 	}
 }
 
-// TestNoCommandShowsSecrets runs every command in every form, well and with a
-// wrong key, without one and on a damaged log, and looks for every secret in what
-// it prints and writes.
+// TestNoCommandShowsSecrets runs every command in every format: correctly, with a wrong key, without a
+// key, and on a damaged log. It searches the output and the written files for every secret.
 func TestNoCommandShowsSecrets(t *testing.T) {
-	p := plant(t)
+	p := newCanarySwarm(t)
 	p.run(t, "key", "escrow", "--unlock-key-file", p.keyFile, "--dir", p.dir, "-r", p.token, "--out", p.escrow)
 	for name, all := range uses(p) {
 		t.Run(name, func(t *testing.T) {
 			forms := formsOf(t, name)
 			for i, u := range all {
-				if tier.Now() < tier.E2E { // each use in one form, the forms in turn
+				if tier.Now() < tier.E2E { // one format for each use, in rotation
 					p.checkRedacted(t, u, name, forms[(len(name)+i)%len(forms)])
 					continue
 				}
@@ -149,11 +146,11 @@ func TestNoCommandShowsSecrets(t *testing.T) {
 	}
 }
 
-// formsOf are the forms of output that a command says it has.
+// formsOf returns the output formats that a command documents.
 func formsOf(t *testing.T, name string) []string {
 	t.Helper()
 	if name == "metrics" {
-		return []string{""} // that of Prometheus
+		return []string{""} // only the Prometheus format
 	}
 	flag := commandOf(t, name).Flags().Lookup("output")
 	if flag == nil {
@@ -174,8 +171,8 @@ func commandOf(t *testing.T, name string) *cobra.Command {
 	return c
 }
 
-// checkRedacted runs a use from each source: as it should be, and in some ways wrong.
-func (p *planted) checkRedacted(t *testing.T, u use, name, form string) {
+// checkRedacted runs a use on each source, with valid and with invalid input.
+func (p *canarySwarm) checkRedacted(t *testing.T, u use, name, form string) {
 	t.Helper()
 	key, wrong := "--unlock-key-file "+p.keyFile, "--unlock-key-file "+p.wrongKey
 	dir, damaged := "--dir "+p.dir, "--dir "+p.damaged
@@ -188,29 +185,29 @@ func (p *planted) checkRedacted(t *testing.T, u use, name, form string) {
 		{dir, "--unlock-key-file " + p.malformed, false}, {dir, "--unlock-key-command " + p.failing, false},
 	} {
 		if with.source == damaged && form != "json" && name != "log verify" {
-			continue // each is read again for a while, and ends in the same error
+			continue // each would be retried for a while, and fail with the same error
 		}
 		line := name + " " + u.args + " -v"
 		if form != "" {
 			line += " -o " + form
 		}
 		args := strings.Fields(strings.NewReplacer("SOURCE", with.source, "KEY", with.key).Replace(line))
-		code, said, written := p.runInto(t, args)
+		code, printed, written := p.runInto(t, args)
 		if with.good && u.code >= 0 && code != u.code {
-			t.Errorf("swarmdr %s: exit %d: %s", strings.Join(args, " "), code, said)
+			t.Errorf("swarmdr %s: exit %d: %s", strings.Join(args, " "), code, printed)
 		}
-		p.mayShow(t, args, said, u.prints)
+		p.mayShow(t, args, printed, u.prints)
 		p.mayShow(t, args, written, u.writes)
 		if with.good && u.reveals && form == "json" {
-			_, said, written = p.runInto(t, append(args, "--reveal"))
-			if !strings.Contains(strings.Join(p.secretsIn(said+written), " "), canaryStem) {
+			_, printed, written = p.runInto(t, append(args, "--reveal"))
+			if !strings.Contains(strings.Join(p.secretsIn(printed+written), " "), canaryStem) {
 				t.Errorf("swarmdr %s --reveal reveals nothing", strings.Join(args, " "))
 			}
 		}
 	}
 }
 
-func (p *planted) mayShow(t *testing.T, args []string, text string, allowed []string) {
+func (p *canarySwarm) mayShow(t *testing.T, args []string, text string, allowed []string) {
 	t.Helper()
 	for _, secret := range p.secretsIn(text) {
 		if !slices.Contains(allowed, secret) {
@@ -221,7 +218,7 @@ func (p *planted) mayShow(t *testing.T, args []string, text string, allowed []st
 
 // runInto runs a command with a new path in place of OUT, and returns the
 // content of all it wrote there.
-func (p *planted) runInto(t *testing.T, args []string) (code int, said, written string) {
+func (p *canarySwarm) runInto(t *testing.T, args []string) (code int, printed, written string) {
 	t.Helper()
 	dir, err := os.MkdirTemp(p.work, "out")
 	require.NoError(t, err)
@@ -232,7 +229,7 @@ func (p *planted) runInto(t *testing.T, args []string) (code int, said, written 
 			args[i] = path + out
 		}
 	}
-	code, said = p.run(t, args...)
+	code, printed = p.run(t, args...)
 	require.NoError(t, fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
@@ -242,21 +239,21 @@ func (p *planted) runInto(t *testing.T, args []string) (code int, said, written 
 		return err
 	}))
 	require.NoError(t, os.RemoveAll(dir))
-	return code, said, written
+	return code, printed, written
 }
 
-func (p *planted) run(t *testing.T, args ...string) (code int, said string) {
+func (p *canarySwarm) run(t *testing.T, args ...string) (code int, printed string) {
 	t.Helper()
 	var out, errs bytes.Buffer
 	code = Main(args, &terminal.Streams{In: strings.NewReader(""), Out: &out, Err: &errs})
 	return code, out.String() + errs.String()
 }
 
-// TestEveryCanaryIsPlanted: with --reveal the log shows every one.
-func TestEveryCanaryIsPlanted(t *testing.T) {
-	p := plant(t)
-	_, said := p.run(t, "log", "show", "--dir", p.dir, "--unlock-key-file", p.keyFile, "-o", "json", "--reveal")
-	found := p.secretsIn(said)
+// TestEveryCanaryIsInTheLog checks that --reveal shows every canary.
+func TestEveryCanaryIsInTheLog(t *testing.T) {
+	p := newCanarySwarm(t)
+	_, printed := p.run(t, "log", "show", "--dir", p.dir, "--unlock-key-file", p.keyFile, "-o", "json", "--reveal")
+	found := p.secretsIn(printed)
 	for n := 1; n <= p.canaries; n++ {
 		if !slices.Contains(found, canary(n)) {
 			t.Errorf("%s is not shown", canary(n))

@@ -12,8 +12,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-// TestRunbookCommands: what stands in backquotes and begins with swarmdr is a
-// command of ours with flags that it has, in sentences too, which no test runs.
+// TestRunbookCommands checks that each swarmdr command in backquotes exists, with its flags. This
+// includes commands in prose, which no test runs.
 func TestRunbookCommands(t *testing.T) {
 	code := regexp.MustCompile("`(swarmdr [^`]+)`")
 	block := regexp.MustCompile("(?s)```sh\n(.*?)```")
@@ -48,7 +48,7 @@ func checkRunbookCommand(t *testing.T, runbook, line string) {
 	line, _, _ = strings.Cut(line, " # ")
 	line, _, _ = strings.Cut(line, " | ")
 	line, _, _ = strings.Cut(line, " > ")
-	c, rest, err := testTree(t).Find(shellWords(line)[1:])
+	c, rest, err := testTree(t).Find(splitShellLine(line)[1:])
 	if err == nil {
 		err = c.ParseFlags(rest)
 	}

@@ -14,8 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/schedules"
 )
 
-// TestSchedules: cron takes each line of the schedule, and its command is one
-// of ours with flags that exist.
+// TestSchedules checks that each line is valid for cron, and that its command and flags exist.
 func TestSchedules(t *testing.T) {
 	text, err := os.ReadFile("../../schedules/cron.d/swarmdr")
 	require.NoError(t, err)
@@ -46,8 +45,7 @@ func TestSchedules(t *testing.T) {
 	}
 }
 
-// TestReadySchedules: each file, and all of them together, load as an agent's
-// configuration.
+// TestReadySchedules loads each file, and all of them together, as an agent's configuration.
 func TestReadySchedules(t *testing.T) {
 	files, err := filepath.Glob("../../schedules/*.yaml")
 	if err != nil || len(files) != len(schedules.Names()) {

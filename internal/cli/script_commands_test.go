@@ -18,14 +18,14 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// want ends the script unless it calls a command as the usage says.
+// want fails the script unless the arguments match the usage.
 func want(ts *testscript.TestScript, neg bool, args []string, usage string) {
 	if neg || len(args) != len(strings.Fields(usage))-1 {
 		ts.Fatalf("usage: %s", usage)
 	}
 }
 
-// fixture copies a recorded swarm directory and what lies beside it.
+// fixture copies a recorded swarm directory and the files next to it.
 func fixture(ts *testscript.TestScript, neg bool, args []string) {
 	want(ts, neg, args, "fixture NAME DIR")
 	ts.Check(os.CopyFS(ts.MkAbs(args[1]), os.DirFS(filepath.Join(fixtures, args[0]))))
@@ -40,11 +40,11 @@ func configure(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(f.Close())
 }
 
-// backup makes a snapshot of a fixture's copy in $WORK/store, without an
-// engine as a hot one can be, and puts its name into $NAME.
+// backup takes a hot snapshot of a fixture's copy, without dockerd. It stores the snapshot in
+// $WORK/store, and its name in $NAME.
 func backup(ts *testscript.TestScript, neg bool, args []string) {
 	want(ts, neg, args, "backup DIR")
-	with, ok := ts.Value("sealing").(sealing)
+	with, ok := ts.Value("keys").(scriptKeys)
 	if !ok {
 		ts.Fatalf("no recipient and no signer")
 	}
@@ -70,8 +70,7 @@ func unlockKey(ts *testscript.TestScript, dir string) unlock.Key {
 	return key
 }
 
-// listing writes names, modes, times and digests of all that is in a directory
-// to a file.
+// listing writes the names, modes, times and digests of a directory's contents to a file.
 func listing(ts *testscript.TestScript, neg bool, args []string) {
 	want(ts, neg, args, "listing DIR FILE")
 	var out bytes.Buffer
@@ -95,7 +94,7 @@ func listing(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(os.WriteFile(ts.MkAbs(args[1]), out.Bytes(), 0o600))
 }
 
-// flip turns over the bits of one byte of a file.
+// flip inverts one byte of a file.
 func flip(ts *testscript.TestScript, neg bool, args []string) {
 	want(ts, neg, args, "flip FILE OFFSET")
 	path := ts.MkAbs(args[0])
@@ -123,7 +122,7 @@ func tear(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(os.WriteFile(path, data[:len(data)-count], 0o600))
 }
 
-// await returns when a file is there.
+// await waits until a file exists.
 func await(ts *testscript.TestScript, neg bool, args []string) {
 	want(ts, neg, args, "await FILE")
 	limit := time.Now().Add(time.Minute)

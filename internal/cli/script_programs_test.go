@@ -23,11 +23,11 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
 )
 
-// exitsLimit is many times what any command in a script takes.
-const exitsLimit = 50 * time.Second
+// exitsTimeout is far longer than any command in a script takes.
+const exitsTimeout = 50 * time.Second
 
-// exits is the program `exits CODE COMMAND [ARG...]`: it passes signals on to
-// the command and succeeds if the command ends with that code within the limit.
+// exits is the program `exits CODE COMMAND [ARG...]`. It forwards signals to the command, and succeeds
+// if the command exits with that code within exitsTimeout.
 func exits() {
 	code, err := strconv.Atoi(os.Args[1])
 	if err != nil {
@@ -44,15 +44,14 @@ func exits() {
 			cmd.Process.Signal(s)
 		}
 	}()
-	time.AfterFunc(exitsLimit, func() { cmd.Process.Kill() })
+	time.AfterFunc(exitsTimeout, func() { cmd.Process.Kill() })
 	if got := exitCode(cmd.Wait()); got != code {
 		fatal(fmt.Errorf("exit code %d, want %d", got, code))
 	}
 }
 
-// isolated is the program `isolated COMMAND [ARG...]`: it runs the command in a
-// network of its own that has no link, and passes its exit code on. Root is not
-// needed where user namespaces are allowed.
+// isolated is the program `isolated COMMAND [ARG...]`. It runs the command in a network namespace
+// without links, and passes its exit code on. Root is not needed if user namespaces are allowed.
 func isolated() {
 	cmd := command(os.Args[1:])
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
@@ -84,11 +83,11 @@ func fatal(err error) {
 	os.Exit(99)
 }
 
-// report writes that of a drill, which ended well or with an error, in all its forms
-// beside their signatures: NAME.json, NAME.json.sig and so on.
+// report writes the report of a successful or failed drill in all formats, with signatures: NAME.json,
+// NAME.json.sig and so on.
 func report(ts *testscript.TestScript, neg bool, args []string) {
 	want(ts, neg, args, "report NAME ERROR")
-	with, ok := ts.Value("sealing").(sealing)
+	with, ok := ts.Value("keys").(scriptKeys)
 	if !ok {
 		ts.Fatalf("no signer")
 	}
@@ -110,15 +109,15 @@ func report(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// segments writes the log of a fixture's copy anew, by the engine's own
-// package, into segments of 8 KiB instead of 64 MB, and names them $SEGMENT1,
-// $SEGMENT2 and $SEGMENT3. There must be three at least.
+// segments rewrites the log of a fixture's copy with the WAL package that dockerd uses, in segments of
+// 8 KiB instead of 64 MB. It names them $SEGMENT1, $SEGMENT2 and $SEGMENT3. There must be at least
+// three.
 func segments(ts *testscript.TestScript, neg bool, args []string) {
 	want(ts, neg, args, "segments DIR")
 	dir := ts.MkAbs(args[0] + "/swarm/raft/wal-v3-encrypted")
 	whole, err := wal.OpenForRead(zap.NewNop(), dir, walpb.Snapshot{})
 	ts.Check(err)
-	metadata, state, entries, err := whole.ReadAll() // closes what it reads
+	metadata, state, entries, err := whole.ReadAll() // also closes the files
 	ts.Check(err)
 	ts.Check(os.RemoveAll(dir))
 	ts.Check(writeSegments(dir, metadata, state, entries))
@@ -148,8 +147,8 @@ func writeSegments(dir string, metadata []byte, state raftpb.HardState, entries 
 	return w.Close()
 }
 
-// webhook starts a server, puts its HOST:PORT into $WEBHOOK, and adds a line to a
-// file for each request that it takes. Below /full it takes none.
+// webhook starts a server, puts its HOST:PORT into $WEBHOOK, and adds a line to a file for each
+// accepted request. It rejects requests below /full.
 func webhook(ts *testscript.TestScript, neg bool, args []string) {
 	want(ts, neg, args, "webhook FILE")
 	path := ts.MkAbs(args[0])

@@ -22,8 +22,8 @@ func TestMain(m *testing.M) {
 	})
 }
 
-// TestScripts runs the command line as a person would. No script reaches an
-// engine, a network, or a file outside of its own directory.
+// TestScripts runs the command line as a user would. No script accesses dockerd, a network, or a file
+// outside its own directory.
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir:   "testdata/script",
@@ -49,11 +49,11 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// sealing is what a script's snapshots are sealed to and signed with.
-type sealing struct{ recipient, signer string }
+// scriptKeys are the keys that encrypt and sign a script's snapshots.
+type scriptKeys struct{ recipient, signer string }
 
-// setup gives a script a home, a configuration whose daemon does not exist, and
-// the identity and the verifier of the snapshots that it will make.
+// setup gives a script a home directory, a configuration whose Docker host does not exist, and the
+// identity and the verifier for its snapshots.
 func setup(env *testscript.Env) error {
 	identity, recipient, err := snapshot.GenerateIdentity()
 	if err != nil {
@@ -63,14 +63,14 @@ func setup(env *testscript.Env) error {
 	if err != nil {
 		return err
 	}
-	env.Values["sealing"] = sealing{recipient, signer}
+	env.Values["keys"] = scriptKeys{recipient, signer}
 	for name, value := range map[string]string{
 		"HOME":           filepath.Join(env.WorkDir, "home"),
 		"SWARMDR_CONFIG": filepath.Join(env.WorkDir, "config.yaml"),
 		"RECIPIENT":      recipient,
 		"VERIFIER":       verifier,
 		"GORACE":         "atexit_sleep_ms=0",
-		"GOGC":           "off", // they are short
+		"GOGC":           "off", // the processes are short-lived
 	} {
 		env.Setenv(name, value)
 	}

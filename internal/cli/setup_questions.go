@@ -76,7 +76,7 @@ func (p *prompter) prompt(ctx context.Context, question, label string) string {
 	}
 	fmt.Fprintf(p.s.Err, "%s%s: ", p.s.Screen.Field("", 0, terminal.Plain, question), label)
 	lines := make(chan string, 1)
-	go func() { // a read cannot be interrupted: after Ctrl-C it ends with the process
+	go func() { // a read cannot be interrupted: after Ctrl-C it blocks until the process exits
 		defer close(lines)
 		if line, err := p.in.ReadString('\n'); err == nil {
 			lines <- line

@@ -82,7 +82,7 @@ type namedOptions struct {
 
 func (o *namedOptions) AddFlags(c *cobra.Command) { addFlags(c, &o.snapshotOptions, &o.latestOptions) }
 
-// keysOptions choose the unlock keys of snapshots from several days.
+// keysOptions choose several unlock keys, for snapshots from before and after a rotation.
 type keysOptions struct{ host.KeySources }
 
 func (o *keysOptions) AddFlags(c *cobra.Command) {

@@ -15,7 +15,7 @@ import (
 type snapshotResealOptions struct {
 	namedOptions
 	identityOptions
-	sealOptions
+	encryptOptions
 	keysOptions
 	to  []string
 	all bool
@@ -54,7 +54,7 @@ unlock keys of the re-encrypted snapshots are encrypted to the new recipients.
 			return errors.Join(o.print(s, results), err)
 		}),
 	}
-	addFlags(c, &o.namedOptions, &o.identityOptions, &o.sealOptions, &o.keysOptions)
+	addFlags(c, &o.namedOptions, &o.identityOptions, &o.encryptOptions, &o.keysOptions)
 	c.Flags().BoolVar(&o.all, "all", false, "re-encrypt every snapshot")
 	c.Flags().StringArrayVar(&o.to, "to", nil, "`URL` of the store for the re-encrypted snapshots")
 	must(c.MarkFlagRequired("to"))

@@ -16,7 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// exitBroken is the exit code for snapshots that do not follow from each other.
+// exitBroken is the exit code for a gap or fork in the history.
 const exitBroken = 8
 
 type snapshotVerifyOptions struct {

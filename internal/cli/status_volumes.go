@@ -49,7 +49,8 @@ func isWorker(ctx context.Context, h *host.Host) bool {
 	return err == nil && st.State == engine.StateActive && !st.ControlAvailable && len(st.Remotes) > 0 && st.Remotes[st.NodeID] == ""
 }
 
-// printWorker exits with 3 unless the host is set up as a worker: the check of a demoted manager must not pass.
+// printWorker exits with code 3 unless the host is set up as a worker: the check of a demoted manager
+// must not pass.
 func (o *statusOptions) printWorker(ctx context.Context, s *terminal.Streams, h *host.Host) error {
 	w := struct {
 		Status      quorum.Status `json:"status"`

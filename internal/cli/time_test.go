@@ -10,7 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/delta"
 )
 
-// noon is a moment in a zone that is not UTC.
+// noon returns a time in a zone other than UTC.
 func noon() time.Time {
 	return time.Date(2026, 11, 21, 12, 0, 0, 0, time.FixedZone("", 3600))
 }

@@ -69,8 +69,8 @@ func (r *shippedRig) write(secret string) delta.Name {
 	return name
 }
 
-// recoverOnce ships the secrets old-1 and old-2, takes them back, and continues in timeline
-// recovery with the secret new. $BOTH is the index of old-2 and of new.
+// recoverOnce ships the secrets old-1 and old-2, rewinds them, and continues in timeline recovery with
+// the secret new. $BOTH is the index of old-2 and of new.
 func (r *shippedRig) recoverOnce() {
 	fork := r.shipped
 	r.swarm.Uncommitted(func() { r.write("old-1"); r.write("old-2") })
@@ -185,7 +185,7 @@ func TestVerifyAllChecksTheShippedLog(t *testing.T) {
 	r.want(0, "snapshot verify --all --sample 1/2000000000", "^shipped log: 5 deltas read, 2 skipped$")
 }
 
-// forge ships a secret under a signer that no manager has endorsed.
+// forge ships a secret with a signer that no manager has signed.
 func (r *shippedRig) forge(secret string) delta.Name {
 	r.swarm.Secret(secret, []byte("forged"))
 	sealer, err := delta.NewSealer(r.swarm.ClusterID(), "node", r.Recipients, r.Signer)
