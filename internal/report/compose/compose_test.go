@@ -58,7 +58,7 @@ func TestRedacted(t *testing.T) {
 		t.Errorf("a value is shown in\n%s", all)
 	}
 	shown := export(t, true)
-	if strings.Contains(string(shown.YAML), canary+"registry") || strings.Contains(words(shown), canary) {
+	if strings.Contains(string(shown.YAML), canary+"registry") || strings.Contains(printable(shown), canary) {
 		t.Errorf("registry auth or a value in words:\n%s", everything(shown))
 	}
 	for _, value := range []string{"env", "$$path", "bare", "volume", "log", "driver"} {
@@ -76,10 +76,10 @@ func export(t *testing.T, reveal bool) *compose.Project {
 }
 
 // everything returns everything in p except the content of its files.
-func everything(p *compose.Project) string { return string(p.YAML) + words(p) }
+func everything(p *compose.Project) string { return string(p.YAML) + printable(p) }
 
-// words returns texts that may always be printed.
-func words(p *compose.Project) string {
+// printable returns the texts that may always be printed.
+func printable(p *compose.Project) string {
 	return strings.Join(slices.Concat(p.NotExported, p.Notes, p.Variables), "\n") + fmt.Sprintf("%v %+v %#v", p.Files, p.Files, p.Files)
 }
 
@@ -127,8 +127,8 @@ func TestSwarmUnchanged(t *testing.T) {
 	}
 }
 
-// TestNames checks that objects with similar names remain separate, and that
-// names which the engine would change are reported.
+// TestNames checks that objects with similar names remain separate, and that names which Docker would
+// change are reported.
 func TestNames(t *testing.T) {
 	s := shop()
 	s.Networks[1].Spec.Annotations.Name = "default" // in addition to shop_default
@@ -151,8 +151,7 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// TestOldNetworks has a service from before Docker 17.06, which holds its
-// networks itself.
+// TestOldNetworks uses a service from before Docker 17.06, whose networks are not in its task spec.
 func TestOldNetworks(t *testing.T) {
 	s := shop()
 	spec := &s.Services[0].Spec

@@ -19,8 +19,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/report/compose"
 )
 
-// clients returns Docker's command lines that check a Compose file without a
-// daemon, which 20.10 does not. internal/dev/e2e deploys with all of them.
+// clients returns the Docker CLIs that can check a Compose file without dockerd, which 20.10 cannot.
+// internal/dev/e2e deploys with all versions.
 func clients(t *testing.T) []string {
 	t.Helper()
 	var found []string

@@ -9,8 +9,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/report/compose"
 )
 
-// TestWriteProjectWhole: an export that fails in the middle leaves nothing, and
-// what is there stays. The fault is a file that is written twice.
+// An export that fails midway must leave nothing behind, and keep existing files. The fault is a file
+// that is written twice.
 func TestWriteProjectWhole(t *testing.T) {
 	parent := t.TempDir()
 	twice := compose.File{Path: "secrets/twice", Data: []byte("swarmdr-canary")}

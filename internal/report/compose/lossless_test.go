@@ -95,7 +95,7 @@ func wantMissed(t *testing.T, atLeast int, fresh func() (spec any, export func()
 			break
 		}
 		if export() == whole && !slices.ContainsFunc(notMissed(), func(part string) bool { return strings.Contains(path, part) }) {
-			t.Errorf("%s is lost: nothing tells when it is gone", path)
+			t.Errorf("%s is lost: removing it does not change the export", path)
 		}
 	}
 	if count < atLeast {

@@ -15,7 +15,7 @@ type Diff struct {
 	Before, After Side
 	Kinds         []raftlog.Kind
 	Stack         string // only objects of this stack, if it is not empty
-	All           bool   // also what a swarm changes by itself
+	All           bool   // include changes that the swarm makes automatically
 	Form
 }
 

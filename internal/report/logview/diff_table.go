@@ -100,8 +100,7 @@ func valueText(f raftlog.FieldChange, value, other string) string {
 // digestDigits is how many digits of a digest Docker shows.
 const digestDigits = 12
 
-// zero returns the text for a value that is missing or zero: protobuf does not tell
-// them apart.
+// zero returns the text for a value that is missing or zero: protobuf does not distinguish them.
 func zero(f raftlog.FieldChange, other string) string {
 	switch f.Path[len(f.Path)-1] {
 	case "replicas", "maxConcurrent", "totalCompletions":

@@ -1,8 +1,8 @@
-// Package logview shows a raft log to a user or a program: its entries, the
-// state after replaying it, and the difference between two states.
+// Package logview shows a raft log to a user or a program: its entries, the state after replaying it,
+// and the difference between two states.
 //
-// Show and Follow write entries; WriteSummary and WriteObjects a state; Diff.Write
-// a difference. All of them redact secrets unless told otherwise.
+// Show and Follow write entries, WriteSummary and WriteObjects write a state, and Diff.Write writes a
+// difference. All of them redact secrets by default.
 package logview
 
 import (
@@ -46,7 +46,7 @@ func Show(ctx context.Context, s *terminal.Streams, log *raftlog.Log, f *Filter,
 // outputBytes is the size of one write.
 const outputBytes = 256 << 10
 
-// WarnOfDamage lists unreadable parts of the log that the engine does not need.
+// WarnOfDamage lists unreadable parts of the log that dockerd does not need.
 func WarnOfDamage(s *terminal.Streams, log *raftlog.Log) {
 	if d := log.Unread(); d != nil {
 		fmt.Fprintf(s.Err, "the log before entry %d is damaged, but dockerd does not read that part: %s at byte %d: %s\n", log.FirstIndex(), d.File, d.Offset, d.What)
@@ -63,13 +63,13 @@ type entry struct {
 	show   bool
 	text   *[]byte // what the printer has rendered so far
 
-	// These need the entries before this one.
+	// The fields below depend on the preceding entries.
 
-	time time.Time // its own, when a shipper saw it, or that of the entry before
+	time time.Time // its timestamp, when a shipper saw it, or the previous entry's time
 	// undated entries have no time of their own, and lie between after and before. Zero is unknown.
 	undated       bool
 	after, before time.Time
-	styles        []terminal.Style // for each of what
+	styles        []terminal.Style // parallel to what
 	what          []string         // a sentence for each of passed, or one for an entry without actions
 	refused       string           // why the entry had no effect
 }
@@ -94,16 +94,16 @@ func newPrinter(out *bufio.Writer, log *raftlog.Log, form Form, screen terminal.
 	return newTablePrinter(out, log, form.timeline, screen)
 }
 
-// viewer replays a log and prints its entries. It needs the state before each
-// entry to tell what an update changed.
+// viewer replays a log and prints its entries. It needs the state before each entry to show what an
+// update changed.
 type viewer struct {
 	filter  *Filter
 	printer printer
 	replay  *replay
 	next    uint64 // the expected index
 	time    time.Time
-	written time.Time // the last time that an entry had of its own
-	pending []*entry  // undated, and described; they wait for the end of their interval
+	written time.Time // the last timestamp found in an entry
+	pending []*entry  // undated entries, already described, whose interval is still open
 	notes   []string
 	tail    bool // an entry beyond the commit index was shown
 }
@@ -117,8 +117,8 @@ func (v *viewer) startAt(log *raftlog.Log, index uint64) (err error) {
 	return err
 }
 
-// walk calls do for the entries from an index on, in the order of the log. It ends
-// with the last one that the filter may show.
+// walk calls do for each entry in log order, starting at from. It stops after the last entry that the
+// filter may show.
 func (v *viewer) walk(ctx context.Context, log *raftlog.Log, from uint64, do func(*raftlog.Log, *entry) error) error {
 	for e, err := range raftlog.Walk(log, from, v.prepare) {
 		if err == nil {

@@ -32,7 +32,7 @@ type Filter struct {
 	Since, Until time.Time // when it was written
 	Kinds        []string  // KindNames, KindMember
 	Name         string    // a pattern of path.Match
-	ID           string    // the beginning of an ID
+	ID           string    // an ID prefix
 	Stack        string
 	Op           raftlog.Op
 }

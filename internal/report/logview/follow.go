@@ -24,7 +24,7 @@ const (
 	keyInterval = 30 * time.Second
 )
 
-// Following is a log that Follow reads again and again.
+// Following is the log that Follow polls.
 type Following struct {
 	Source *swarmdir.Source
 	Log    *raftlog.Log
@@ -54,11 +54,11 @@ type follower struct {
 	uncommitted []position // shown, beyond the commit index of that time
 	expected    []position // uncommitted entries that this pass has not found yet
 	keys        raftlog.Decrypter
-	keyErr      error // why the node key no longer opens
+	keyErr      error // why the node key can no longer be decrypted
 	keyRead     time.Time
 }
 
-// position identifies an entry. One that replaces it has another term.
+// position identifies an entry. A replacement at the same index has another term.
 type position struct{ index, term uint64 }
 
 func newFollower(ctx context.Context, s *terminal.Streams, l Following, flt *Filter, form Form) (*follower, error) {
@@ -76,8 +76,7 @@ func newFollower(ctx context.Context, s *terminal.Streams, l Following, flt *Fil
 	return f, errors.Join(f.printer.header(), f.startAt(l.Log, start))
 }
 
-// run reads the log after each change, and retries what fails while the engine
-// writes.
+// run reads the log after each change, and retries reads that fail while dockerd writes.
 func (f *follower) run(ctx context.Context) error {
 	w := watch{fsys: f.Source}
 	for failures := 0; ; {
@@ -104,8 +103,8 @@ func (f *follower) run(ctx context.Context) error {
 	}
 }
 
-// transient reports whether a later reading may succeed. A manager that was demoted
-// may be promoted again.
+// transient reports whether a later read may succeed. A manager that was demoted may be promoted
+// again.
 func transient(err error) bool {
 	return swarmdir.HalfWritten(err) || errors.Is(err, raftlog.ErrNotSwarmDir) ||
 		errors.Is(err, raftlog.ErrWorkerDir) || errors.Is(err, raftlog.ErrNotInLog)
@@ -166,8 +165,8 @@ func (f *follower) moveTo(log *raftlog.Log, index uint64) error {
 	return nil
 }
 
-// rewind drops the entries from an index on: a new leader has replaced them, or the
-// directory holds another log.
+// rewind drops the entries starting at index: a new leader has replaced them, or the directory
+// contains another log.
 func (f *follower) rewind(log *raftlog.Log, index uint64) error {
 	fmt.Fprintf(f.s.Err, "entries %d to %d were replaced or dropped by a new leader, term %d\n", index, f.next-1, log.HardState().Term)
 	for n := len(f.uncommitted); n > 0 && f.uncommitted[n-1].index >= index; n-- {
@@ -177,15 +176,14 @@ func (f *follower) rewind(log *raftlog.Log, index uint64) error {
 	return f.startAt(log, index)
 }
 
-// forgetCommitted drops what no leader can replace any more.
+// forgetCommitted drops the positions that no leader can replace any more.
 func (f *follower) forgetCommitted(commit uint64) {
 	for len(f.uncommitted) > 0 && f.uncommitted[0].index <= commit {
 		f.uncommitted = f.uncommitted[1:]
 	}
 }
 
-// open reads the node key too: the engine changes the DEK when autolock is switched
-// on.
+// open reads the node key too, because dockerd changes the DEK when autolock is enabled.
 func (f *follower) open(ctx context.Context) (*raftlog.Log, error) {
 	log, err := raftlog.Open(f.Source, nil)
 	if err != nil || log.Unencrypted() {
@@ -198,8 +196,8 @@ func (f *follower) open(ctx context.Context) (*raftlog.Log, error) {
 	return log, f.explain(err)
 }
 
-// openNodeKey keeps the old DEKs if the unlock key no longer opens the node key: a
-// rotation of the unlock key does not change them.
+// openNodeKey keeps the old DEKs if the unlock key no longer decrypts the node key: a rotation of the
+// unlock key does not change them.
 func (f *follower) openNodeKey(ctx context.Context) error {
 	key, err := snapshot.OpenNodeKey(f.Source, f.Source.Key)
 	locked := errors.Is(err, unlock.ErrLocked) || errors.Is(err, unlock.ErrWrongKey)

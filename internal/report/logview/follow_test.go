@@ -30,7 +30,7 @@ type following struct {
 	out, errs bytes.Buffer
 }
 
-// follow begins at the end of what the swarm has written.
+// follow starts at the end of the swarm's log.
 func follow(t *testing.T, swarm *swarmgen.Swarm) *following {
 	t.Helper()
 	return followDir(t, os.DirFS(swarm.Dir), swarm.UnlockKey())
@@ -75,7 +75,7 @@ func (f *following) write(path, text string) {
 	}
 }
 
-// wantNew reads once and wants these words, one an entry, and nothing else.
+// wantNew reads once and expects exactly these descriptions, one per entry.
 func (f *following) wantNew(notes string, words ...string) {
 	f.t.Helper()
 	f.errs.Reset()
@@ -92,8 +92,7 @@ func (f *following) wantNew(notes string, words ...string) {
 
 func equal(a, b []string) bool { return strings.Join(a, "\n") == strings.Join(b, "\n") }
 
-// shown takes what was written, without the header and all columns but the mark
-// of the tail and the words.
+// shown consumes the output, and returns only the tail marker and the description of each row.
 func (f *following) shown() []string {
 	f.t.Helper()
 	if err := f.follower.out.Flush(); err != nil {
@@ -127,7 +126,7 @@ func TestFollowShowsWhatIsNew(t *testing.T) {
 	swarm.RemoveSecret(id)
 	swarm.Secret("two", nil)
 	f.wantNew("", "secret one: removed", "*secret two: created")
-	swarm.Secrets("segments", 100) // of which several are filled
+	swarm.Secrets("segments", 100) // fills several segments
 	require.NoError(t, f.read(t.Context()))
 	if got := f.shown(); len(got) != 100 {
 		t.Errorf("%d entries shown, want 100", len(got))
@@ -137,7 +136,7 @@ func TestFollowShowsWhatIsNew(t *testing.T) {
 	f.wantNew("", "*secret behind: created")
 }
 
-// TestFollowShowsReplacedEntries: a new leader replaced what was shown.
+// A new leader replaces entries that were already shown.
 func TestFollowShowsReplacedEntries(t *testing.T) {
 	swarm := newSwarm(t, swarmgen.Options{})
 	f := follow(t, swarm)
@@ -151,8 +150,7 @@ func TestFollowShowsReplacedEntries(t *testing.T) {
 	f.wantNew("", "*secret lost-01: created")
 }
 
-// TestFollowPassesOverASnapshotOfTheLeader: a manager that was away gets a raft
-// snapshot instead of entries.
+// A manager that was unreachable gets a raft snapshot instead of entries.
 func TestFollowPassesOverASnapshotOfTheLeader(t *testing.T) {
 	swarm := newSwarm(t, swarmgen.Options{})
 	f := follow(t, swarm)
@@ -163,7 +161,7 @@ func TestFollowPassesOverASnapshotOfTheLeader(t *testing.T) {
 	f.wantNew("", "*secret seen: created")
 }
 
-// TestFollowHalfWrittenRecord: it is shown when all of it is there.
+// A partly written record is shown once it is complete.
 func TestFollowHalfWrittenRecord(t *testing.T) {
 	swarm := newSwarm(t, swarmgen.Options{})
 	copied := filepath.Join(t.TempDir(), "copy")
@@ -185,8 +183,8 @@ func TestFollowHalfWrittenRecord(t *testing.T) {
 	f.wantNew("", "*secret one: created")
 }
 
-// TestFollowRotation: turning autolock on locks the node key and changes the
-// DEK; a rotation of the unlock key changes neither the DEK nor what is shown.
+// Enabling autolock encrypts the node key and changes the DEK. A rotation of the unlock key changes
+// neither the DEK nor the output.
 func TestFollowRotation(t *testing.T) {
 	swarm := newSwarm(t, swarmgen.Options{Autolock: true})
 	f := follow(t, swarm)
@@ -251,7 +249,7 @@ func TestFollowUntilInterrupted(t *testing.T) {
 	}
 	cancel()
 	if err := <-done; !errors.Is(err, context.Canceled) {
-		t.Errorf("ended with %v", err)
+		t.Errorf("returned %v", err)
 	}
 }
 
@@ -264,18 +262,18 @@ func within(t *testing.T, timeout time.Duration, what string, ok func() bool) {
 	}
 }
 
-// TestFollowEndsWithTheDirectory: a node that leaves the swarm loses its log.
+// A node that leaves the swarm loses its log.
 func TestFollowEndsWithTheDirectory(t *testing.T) {
 	swarm := newSwarm(t, swarmgen.Options{})
 	swarm.Close()
 	f := follow(t, swarm)
 	require.NoError(t, os.RemoveAll(swarm.Dir))
 	if err := f.run(t.Context()); !errors.Is(err, raftlog.ErrNotSwarmDir) {
-		t.Errorf("ended with %v", err)
+		t.Errorf("returned %v", err)
 	}
 }
 
-// TestWatch: nothing that is written may be missed, also under one time stamp.
+// No write may be missed, even if the modification time stays the same.
 func TestWatch(t *testing.T) {
 	swarm := newSwarm(t, swarmgen.Options{})
 	w := watch{fsys: os.DirFS(swarm.Dir)}
@@ -291,7 +289,7 @@ func TestWatch(t *testing.T) {
 		begin := time.Now()
 		swarm.Secret(fmt.Sprint("secret-", n), nil)
 		first, again := w.changed(), w.changed()
-		quick = time.Since(begin) < mtimeResolution/2 // else nothing is known of again
+		quick = time.Since(begin) < mtimeResolution/2 // otherwise the value of again is inconclusive
 		if !first || quick && !again {
 			t.Error("not read again within the grain of time stamps")
 		}

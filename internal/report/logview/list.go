@@ -52,7 +52,7 @@ func appendObject(dst []byte, o raftlog.Object, reveal bool) ([]byte, error) {
 	return append(dst, '}'), nil
 }
 
-// list writes an array element by element. The result is that of terminal.WriteJSON
+// list writes an array element by element. The output matches terminal.WriteJSON
 // or terminal.WriteYAML.
 type list struct {
 	w       *bufio.Writer

@@ -36,7 +36,7 @@ type pointReader struct {
 	host          *host.Host
 	defaultSource host.Source
 	kinds         []raftlog.Kind
-	name          string // of the source of log
+	name          string // the source that log was opened from
 	log           *host.Log
 }
 
@@ -72,7 +72,7 @@ func (r *pointReader) open(ctx context.Context, p Point) error {
 	return err
 }
 
-// resolve takes a source for a snapshot unless it exists or looks like a path.
+// resolve treats a source as a snapshot unless it exists or looks like a path.
 func (r *pointReader) resolve(p Point) (host.Source, error) {
 	source := r.defaultSource
 	source.At = p.At

@@ -10,8 +10,8 @@ import (
 // replay holds the state of the swarm before the next entry.
 type replay struct {
 	state *raftlog.State
-	// whole says that state holds every object, and not only those of the
-	// entries so far.
+	// whole is true if state contains every object, and not only the objects of the entries read so
+	// far.
 	whole   bool
 	members map[uint64]raftlog.Member
 }
@@ -119,7 +119,7 @@ func (r *replay) describeMember(c *raftlog.ConfChange) string {
 	return name + " joins at " + c.Member.Addr
 }
 
-// apply adds the entry to the state. refused says why it had no effect.
+// apply adds the entry to the state. refused is the reason if it had no effect.
 func (r *replay) apply(e raftlog.Entry) (refused string, err error) {
 	if c := e.ConfChange; c != nil && c.Op != raftlog.Remove {
 		r.members[c.Member.RaftID] = c.Member

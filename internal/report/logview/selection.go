@@ -16,7 +16,7 @@ type Selection struct {
 	Name  string // all objects of these kinds if empty
 }
 
-// Find finds objects by name, by ID, or by the beginning of an ID.
+// Find finds objects by name, ID or ID prefix.
 func (of Selection) Find(state *raftlog.State) ([]raftlog.Object, error) {
 	var objects []raftlog.Object
 	for _, kind := range of.Kinds {
@@ -44,8 +44,7 @@ func (of Selection) kindName() string {
 // ErrNoObject is returned by FindObject if no object matches. Its text ends the message.
 var ErrNoObject = errors.New("in the log")
 
-// FindObject finds an object by its name, or by the beginning of its ID if only one
-// matches.
+// FindObject finds an object by name or by a unique ID prefix.
 func FindObject(state *raftlog.State, kind raftlog.Kind, name string) (raftlog.Object, error) {
 	all := state.OfKind(kind)
 	if i := slices.IndexFunc(all, func(o raftlog.Object) bool { return o.Name == name }); i >= 0 {

@@ -80,7 +80,7 @@ func (p *tablePrinter) row(index, timeline, term, at, what string, s terminal.St
 // wraps the lines.
 const minWhatWidth = 24
 
-// draw wraps and paints the column WHAT, which begins at the byte before.
+// draw wraps and colours the WHAT column. before is its byte offset in line.
 func (p *tablePrinter) draw(line string, before int, s terminal.Style) error {
 	parts := []string{line}
 	if p.screen.Columns >= before+minWhatWidth {

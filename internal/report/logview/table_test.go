@@ -10,7 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-// TestTableOnAScreen: what is broken stays in its column, however narrow it is.
+// Wrapped text must stay in its column, however narrow the column is.
 func TestTableOnAScreen(t *testing.T) {
 	before := strings.Index(tableRow(t, terminal.Screen{}, "what"), "what")
 	for _, what := range []string{"service web: env A added, replicas 3 -> 4, and more of that until it does not fit", strings.Repeat("x", 200)} {

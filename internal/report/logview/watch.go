@@ -9,8 +9,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 )
 
-// watch detects changes to a log's files by name, size and time. Size is not enough:
-// the engine preallocates segments.
+// watch detects changes to a log's files by name, size and time. Size is not enough, because dockerd
+// preallocates segments.
 type watch struct {
 	fsys fs.FS
 	seen string // the last listing

@@ -21,9 +21,9 @@ func autopilotMetrics() []metric {
 			name: "swarmdr_autopilot_spares", labels: []string{"state"}, agent: true,
 			help: "Number of spares by state: fit (eligible) or unfit (ineligible). Absent while the Docker API is unavailable.",
 			collect: ofAutopilot(func(s *membership.Status, emit series) {
-				if fit, unfit := s.Spares(); len(s.Members) > 0 {
-					emit(float64(fit), "fit")
-					emit(float64(unfit), "unfit")
+				if eligible, ineligible := s.Spares(); len(s.Members) > 0 {
+					emit(float64(eligible), "fit")
+					emit(float64(ineligible), "unfit")
 				}
 			}),
 		},

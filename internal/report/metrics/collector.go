@@ -88,7 +88,7 @@ func cleanLabel(label string) string {
 	return strings.ToValidUTF8(label, "\uFFFD")
 }
 
-// Handler serves the agent's metrics, including those of its process.
+// Handler serves the agent's metrics, including its process metrics.
 func Handler(report func() *health.Report) http.Handler {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(New(report), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))

@@ -43,8 +43,8 @@ func dashboard(t *testing.T) []panel {
 	return d.Panels
 }
 
-// TestDashboard: each panel asks for metrics that exist, from the data source
-// that was chosen, in PromQL that promtool takes.
+// TestDashboard checks that each panel queries existing metrics from the selected data source, in
+// PromQL that promtool accepts.
 func TestDashboard(t *testing.T) {
 	type recording struct {
 		Record string `yaml:"record"`
@@ -71,7 +71,7 @@ func TestDashboard(t *testing.T) {
 	promtool(t, "check", "rules", path)
 }
 
-// TestDashboardLayout: no panel covers another or leaves the 24 columns.
+// No panel may overlap another or exceed the 24 columns.
 func TestDashboardLayout(t *testing.T) {
 	taken, ids := map[[2]int]string{}, map[int]bool{}
 	for _, p := range dashboard(t) {

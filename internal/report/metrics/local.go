@@ -160,7 +160,7 @@ func ofLocal(collect func(health.Local, series)) func(*health.Report, series) {
 	}
 }
 
-// ofActive skips a metric unless the engine is active.
+// ofActive skips a metric unless dockerd's swarm state is active.
 func ofActive(collect func(health.Local, series)) func(*health.Report, series) {
 	return ofLocal(func(l health.Local, emit series) {
 		if l.State == "active" {

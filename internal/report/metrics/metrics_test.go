@@ -27,7 +27,7 @@ var rewrite = flag.Bool("rewrite", false, "rewrite docs/metrics.md from the code
 
 const noted = "swarmdr-canary"
 
-// full is a report in which all is known. What must never be a label is noted.
+// full returns a report without unknown values. Texts that must never become a label are marked.
 func full() *health.Report {
 	at := time.Unix(1_800_000_000, 0)
 	local := health.Local{
@@ -119,18 +119,18 @@ func TestAReportInFull(t *testing.T) {
 		`swarmdr_drill_succeeded 1`, `swarmdr_drill_recovery_seconds 9`, `swarmdr_drill_phase_seconds{phase="revive"} 2`, `swarmdr_lease_held 1`, `swarmdr_lease_expiry_timestamp_seconds 1.80000006e+09`,
 	)
 	if strings.Contains(text, noted) {
-		t.Error("a text that is no label is told")
+		t.Error("a text that must not be a label is exported")
 	}
 	if strings.Contains(text, `swarmdr_peer_reachable{node_id="id4"}`) {
-		t.Error("a peer that nobody could ask is told")
+		t.Error("a peer that could not be checked is exported")
 	}
 	if !strings.Contains(text, "process_resident_memory_bytes") {
 		t.Error("nothing of the process")
 	}
 }
 
-// TestFailedDrill: the time of the last good one, and how long a recovery takes by it,
-// are told still.
+// After a failed drill, the timestamp and the recovery time of the last successful drill are still
+// exported.
 func TestFailedDrill(t *testing.T) {
 	r := full()
 	good := *r.Drill
@@ -151,8 +151,8 @@ func TestConventions(t *testing.T) {
 	}
 }
 
-// TestEveryMetricIsTold: full has all there is, so each documented name shows.
-func TestEveryMetricIsTold(t *testing.T) {
+// A full report must yield every documented metric.
+func TestEveryMetricIsExported(t *testing.T) {
 	text, exported := scrape(t, full()), 0
 	for _, line := range strings.Split(metrics.Document(), "\n") {
 		name, found := strings.CutPrefix(line, "| `")
@@ -161,7 +161,7 @@ func TestEveryMetricIsTold(t *testing.T) {
 		}
 		name, _, _ = strings.Cut(name, "`")
 		if !strings.Contains(text, "\n"+name+" ") && !strings.Contains(text, "\n"+name+"{") {
-			t.Errorf("%s is not told", name)
+			t.Errorf("%s is not exported", name)
 		}
 		exported++
 	}
@@ -170,17 +170,17 @@ func TestEveryMetricIsTold(t *testing.T) {
 	}
 }
 
-// TestUnknownIsLeftOut: the first look has not ended, or it saw nothing.
+// TestUnknownIsLeftOut covers a first check that has not finished, or that found nothing.
 func TestUnknownIsLeftOut(t *testing.T) {
 	if text := scrape(t, nil); strings.Contains(text, "swarmdr_") {
-		t.Error("something is told without a report")
+		t.Error("something is exported without a report")
 	}
 	text := scrape(t, &health.Report{Version: "1.0", Quorum: health.Quorum{Status: "unknown"}})
 	wantLines(t, text, `swarmdr_quorum_status{status="unknown"} 1`)
 	for _, line := range strings.Split(text, "\n") {
 		name, _, _ := strings.Cut(line, "{")
 		if strings.HasPrefix(line, "swarmdr_") && name != "swarmdr_build_info" && name != "swarmdr_quorum_status" && name != "swarmdr_quorum_source" {
-			t.Errorf("told although it is not known: %s", line)
+			t.Errorf("exported although it is not known: %s", line)
 		}
 	}
 }
@@ -194,7 +194,7 @@ func TestWithoutQuorum(t *testing.T) {
 		`swarmdr_quorum_margin -1`, `swarmdr_quorum_voters{reach="reachable"} 1`)
 	for _, unknown := range []string{"swarmdr_manager_leader{", "swarmdr_lease_held "} {
 		if strings.Contains(text, "\n"+unknown) {
-			t.Errorf("%s is told although only the API knows", unknown)
+			t.Errorf("%s is exported although only the API knows", unknown)
 		}
 	}
 }
@@ -211,12 +211,12 @@ func TestAnEngineThatIsNotHeld(t *testing.T) {
 	text := scrape(t, r)
 	wantLines(t, text, `swarmdr_engine_held 0`)
 	if strings.Contains(text, "\nswarmdr_engine_held_timestamp_seconds ") {
-		t.Error("a time is told")
+		t.Error("a time is exported")
 	}
 }
 
-// TestHostileReport: what stands in a report may come from nodes that nobody
-// trusts, and must not fail a scrape nor fill a Prometheus.
+// A report may contain data from untrusted nodes, which must neither fail a scrape nor flood
+// Prometheus.
 func TestHostileReport(t *testing.T) {
 	r := full()
 	for i := range 5000 {
@@ -251,7 +251,7 @@ func TestText(t *testing.T) {
 		wantLines(t, string(data), `swarmdr_quorum_margin 0`, `swarmdr_raft_term 3`, `# TYPE swarmdr_quorum_margin gauge`)
 		for _, name := range []string{"swarmdr_schedule", "swarmdr_lease", "swarmdr_drill", "swarmdr_backup"} {
 			if strings.Contains(string(data), "\n"+name) != c.agent {
-				t.Errorf("%s is told with an agent alone", name)
+				t.Errorf("%s is exported with an agent alone", name)
 			}
 		}
 	}
@@ -264,6 +264,6 @@ func TestDocument(t *testing.T) {
 	}
 	got, err := os.ReadFile(path)
 	if err != nil || string(got) != metrics.Document() {
-		t.Errorf("%s is not what the code says (%v): go test ./internal/report/metrics -rewrite", path, err)
+		t.Errorf("%s is out of date (%v): go test ./internal/report/metrics -rewrite", path, err)
 	}
 }

@@ -58,7 +58,7 @@ func TestRules(t *testing.T) {
 	promtool(t, "test", "rules", "swarmdr.test.yaml", "swarmdr.days.test.yaml")
 }
 
-// TestEveryAlertIsTested: each alert fires in a test.
+// Each alert must fire in a test.
 func TestEveryAlertIsTested(t *testing.T) {
 	files, err := filepath.Glob(rulesDir + "*.test.yaml")
 	require.NoError(t, err)
@@ -84,7 +84,7 @@ func TestEveryAlertHasARunbook(t *testing.T) {
 	for _, r := range rules(t) {
 		a := r.Annotations
 		if a.Summary == "" || a.Description == "" || r.Labels["severity"] == "" {
-			t.Errorf("%s says too little", r.Alert)
+			t.Errorf("%s is not fully described", r.Alert)
 		}
 		if a.URL != "https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/"+a.Runbook+".md" {
 			t.Errorf("%s: runbook_url %q, runbook %q", r.Alert, a.URL, a.Runbook)
@@ -95,7 +95,7 @@ func TestEveryAlertHasARunbook(t *testing.T) {
 	}
 }
 
-// wantOurs fails for a metric of ours that does not exist.
+// wantOurs fails if expr uses a swarmdr metric that does not exist.
 func wantOurs(t *testing.T, where, expr string) {
 	t.Helper()
 	known := metrics.Document()
@@ -117,7 +117,7 @@ func TestRulesNameOurMetrics(t *testing.T) {
 	}
 }
 
-// codes are those of the findings that a rule asks for.
+// codes returns the finding codes that a rule selects.
 func codes(r rule) []string {
 	var all []string
 	for _, m := range regexp.MustCompile(`code=~?"([^"]+)"`).FindAllStringSubmatch(r.Expr, -1) {
@@ -126,7 +126,7 @@ func codes(r rule) []string {
 	return all
 }
 
-// TestEveryFindingAlerts: a code is in a rule, or another metric alerts of it.
+// Each finding code must be in a rule, or be covered by an alert on another metric.
 func TestEveryFindingAlerts(t *testing.T) {
 	otherwise := []string{
 		quorum.CodeUnknown, quorum.CodeLost, quorum.CodeNoLeader, quorum.CodeLeader, // status

@@ -56,7 +56,7 @@ func snapshotMetrics() []metric {
 	}
 }
 
-// eachSnapshot uses only the newest of each manager and mode.
+// eachSnapshot uses only the newest snapshot of each manager and mode.
 func eachSnapshot(collect func(health.Snapshot, series)) func(*health.Report, series) {
 	return func(r *health.Report, emit series) {
 		newest := map[[2]string]health.Snapshot{}

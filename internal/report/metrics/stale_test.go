@@ -17,7 +17,7 @@ import (
 // NAME{LABELS} VALUE without the prefix swarmdr_.
 type staleCase struct {
 	alert, bad, good string
-	// lasting means that the alert goes on if the bad report is the outdated one.
+	// lasting means that the alert keeps firing if the bad report is the outdated one.
 	lasting bool
 }
 
@@ -30,11 +30,11 @@ func staleCases() []staleCase {
 	backup, sameBackup := age("backup_last_success_timestamp_seconds", "backup")
 	drill, sameDrill := age("schedule_last_success_timestamp_seconds", "drill")
 	const (
-		lost, well = `quorum_status{status="critical"} 1`, `quorum_status{status="critical"} 0;manager_leader{} 1`
-		root, exit = `certificate_expiry_timestamp_seconds{certificate="root"} `, `schedule_last_exit_code{command="snapshot verify"} `
+		lost, healthy = `quorum_status{status="critical"} 1`, `quorum_status{status="critical"} 0;manager_leader{} 1`
+		root, exit    = `certificate_expiry_timestamp_seconds{certificate="root"} `, `schedule_last_exit_code{command="snapshot verify"} `
 	)
 	return []staleCase{
-		{"QuorumLost", lost, well, false},
+		{"QuorumLost", lost, healthy, false},
 		{"QuorumUnknown", `quorum_status{status="unknown"} 1`, `quorum_status{status="unknown"} 0`, false},
 		{"QuorumMarginZero", "quorum_margin{} 0;quorum_majority{} 2", "quorum_margin{} 1;quorum_majority{} 2", false},
 		{"ManagerUnreachable", "manager_reachable{} 0", "manager_reachable{} 1", false},
@@ -80,11 +80,11 @@ func staleCases() []staleCase {
 
 type object = map[string]any
 
-// staleTest is a test for promtool, with a swarm for each question. It takes 27 hours, the
-// longest that an alert waits, with one sample an hour.
+// staleTest is a test for promtool, with a swarm for each check. It simulates 27 hours, the longest
+// that an alert waits, with one sample an hour.
 type staleTest struct{ series, checks []object }
 
-// manager adds the series of one manager. Its report is current, or stands still.
+// manager adds the series of one manager. Its report is either current or frozen.
 func (s *staleTest) manager(cluster, instance, series string, current bool) {
 	labels := fmt.Sprintf(`{cluster=%q,job="swarmdr",instance=%q,`, cluster, instance)
 	series += ";build_info{} 1;report_timestamp_seconds{} 0"

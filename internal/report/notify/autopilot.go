@@ -8,11 +8,11 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
-// autopilotKey begins the key of an advice; its topic follows.
+// autopilotKey is the key prefix for the autopilot's advice. The topic follows.
 const autopilotKey = critical + quorum.CodeAutopilot + " "
 
-// newSteps returns a message for each step of the autopilot that has ended since the last
-// report. The host that noted its end reports it.
+// newSteps returns a message for each step of the autopilot that has finished since the last report.
+// The host that recorded the outcome reports it.
 func (s *State) newSteps(r *health.Report) []event {
 	if r.Autopilot == nil {
 		return nil
@@ -31,11 +31,11 @@ func (s *State) newSteps(r *health.Report) []event {
 	return events
 }
 
-// autopilotFindings returns what waits for an operator. Unlike other warnings these are reported:
-// in the mode advise that is all the autopilot does.
+// autopilotFindings returns the findings that need an operator. Unlike other warnings these are sent,
+// because in advise mode the autopilot does nothing else.
 func autopilotFindings(r *health.Report) (all []finding) {
 	found := r.Autopilot.QuorumFindings()
-	if r.Autopilot == nil { // it is off here, and the verdict has the findings of the other managers
+	if r.Autopilot == nil { // disabled here; the verdict has the findings of the other managers
 		found = r.Quorum.Findings
 	}
 	for _, f := range found {
@@ -52,7 +52,7 @@ func autopilotFindings(r *health.Report) (all []finding) {
 // topic returns the part of a finding's text that stays the same while its problem lasts: the
 // first sentence without its cause, the details of an error, and numbers.
 func topic(text string) string {
-	const clauses = 3 // who speaks, the problem, and the step
+	const clauses = 3 // the source, the problem, and the step
 	text, _, _ = strings.Cut(text, ". ")
 	text, _, _ = strings.Cut(text, " because ")
 	parts := strings.Split(text, ": ")

@@ -48,7 +48,7 @@ func TestCheckURL(t *testing.T) {
 }
 
 // The library logs in when it parses a matrix URL. CheckURL prevents that.
-func TestCheckURLAsksNobody(t *testing.T) {
+func TestCheckURLSendsNoRequest(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -24,14 +24,14 @@ var ErrNotTaken = errors.New("not delivered")
 // ErrRefused is wrapped too if the target has refused the message permanently.
 var ErrRefused = errors.New(refusal)
 
-// Deliver sends one message to one target. It returns when the target has
-// accepted it, when that failed, or when ctx ends.
+// Deliver sends one message to one target. It returns when the target has accepted the message, the
+// delivery has failed, or ctx is done.
 type Deliver func(ctx context.Context, t Target, m Message) error
 
-// deliverTimeout is the time for one message.
+// deliverTimeout applies to each message.
 const deliverTimeout = 30 * time.Second
 
-// maxResponse limits how much of an answer is read, in bytes.
+// maxResponse limits how much of a response is read, in bytes.
 const maxResponse = 1 << 20
 
 // order is the input of the child process.
@@ -39,13 +39,12 @@ type order struct {
 	URL string `json:"url"`
 	Message
 
-	status *int // of the last HTTP answer, 0 without one
+	status *int // of the last HTTP response, or 0
 }
 
-// Child returns a Deliver that runs argv as a child process for each message,
-// which must call Serve. The library ignores contexts, reads answers of any size
-// and can wait forever; a process can be killed. The URL is passed through a
-// pipe.
+// Child returns a Deliver that runs argv as a child process for each message. The child must call
+// Serve. The library ignores contexts, reads responses of any size and can block forever, but a
+// process can be killed. The URL is passed through a pipe.
 func Child(argv ...string) Deliver {
 	return func(ctx context.Context, t Target, m Message) error {
 		input, err := json.Marshal(order{URL: t.url(), Message: m})
@@ -169,8 +168,8 @@ func sendWithLibrary(o order) (why string) {
 
 var errRedirect = errors.New("a redirect drops the message")
 
-// bounded reads at most maxResponse of an answer. It refuses a redirect that drops the
-// message: the login page behind it would answer 200.
+// bounded reads at most maxResponse bytes of a response. It refuses a redirect that drops the message,
+// because the login page behind it would return 200.
 type bounded struct {
 	http.RoundTripper
 	status *int

@@ -40,7 +40,7 @@ func findings(r *health.Report) []finding {
 		all = append(all, finding{lostQuorum, Quorum, true, "critical: " + r.Quorum.Sentence, quorumRunbook(r)})
 	}
 	for _, f := range r.Quorum.Findings {
-		if f.Code == quorum.CodeDataStale || f.Code == quorum.CodeDataUnscheduled { // no failing schedule need report these
+		if f.Code == quorum.CodeDataStale || f.Code == quorum.CodeDataUnscheduled { // these can occur without a failing schedule
 			all = append(all, finding{critical + f.Code + " " + f.Subject, Missed, true, "warning: " + f.Text, f.Runbook})
 		}
 		if f.Status == quorum.StatusCritical && !aboutQuorum(f.Code) {
@@ -96,11 +96,10 @@ func failure(s health.Schedule) string {
 	return text
 }
 
-// ended checks a condition that the report no longer shows. known means that it
-// has really ended. gone means that its subject no longer exists, which is no
-// recovery.
+// ended checks a condition that the report no longer shows. known means that it has really ended. gone
+// means that its subject no longer exists, which does not count as resolved.
 func ended(r *health.Report, key string) (gone, known bool) {
-	if r.Local.ReplacedCluster != "" { // the health of the new swarm says nothing about the old one
+	if r.Local.ReplacedCluster != "" { // a healthy new swarm does not resolve the old swarm's problems
 		return false, false
 	}
 	for _, prefix := range []string{failing, missing} {
@@ -144,9 +143,8 @@ func isEndKnown(r *health.Report, code string) bool {
 	return true
 }
 
-// reportsItself reports whether the data about a manager comes from itself,
-// because silence does not end a problem. A node that is no longer a manager
-// has no problems.
+// reportsItself reports whether a manager has supplied its own data, because a missing report does not
+// resolve a problem. A node that is no longer a manager has no problems.
 func reportsItself(r *health.Report, hostname string) bool {
 	for _, m := range r.Quorum.Managers {
 		if hostname != "" && m.Hostname == hostname {

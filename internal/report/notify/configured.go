@@ -45,7 +45,7 @@ func ReadTargets(ctx context.Context, cfg config.Notify) ([]Target, []Ping, erro
 	return targets, pings, nil
 }
 
-// TestResult says whether a target or a heartbeat accepted a test.
+// TestResult reports whether a target or a heartbeat accepted a test.
 type TestResult struct {
 	Target string `json:"target"`
 	Taken  bool   `json:"taken"`
@@ -68,7 +68,7 @@ func SendTests(ctx context.Context, cfg config.Notify) ([]TestResult, error) {
 	}
 	hostname, err := os.Hostname()
 	if err != nil {
-		return nil, fmt.Errorf("name this host: %w", err)
+		return nil, fmt.Errorf("get the host name: %w", err)
 	}
 	var all []TestResult
 	add := func(name string, err error) {

@@ -95,7 +95,7 @@ func wantFailure(t *testing.T, err error, want string) {
 	}
 }
 
-// A login page answers 200 to whoever follows the redirect to it.
+// A login page returns 200 to a client that follows the redirect.
 func TestRedirectIsNoDelivery(t *testing.T) {
 	for _, url := range []string{
 		"generic+http://HOST/hook",
@@ -146,7 +146,7 @@ func TestDeliverFails(t *testing.T) {
 		{"refused", "generic+http://127.0.0.1:" + freePort(t) + "/" + canary, "the connection was refused"},
 		{"unknown certificate", strings.Replace(tls.URL, "https", "generic+https", 1) + "/" + canary, "its certificate is not trusted"},
 		{"unknown certificate of ntfy", strings.Replace(tls.URL, "https", "ntfy", 1) + "/" + canary, "its certificate is not trusted"},
-		{"ntfy told to trust it", strings.Replace(tls.URL, "https", "ntfy", 1) + "/" + canary + "?disabletlsverification=yes", "it answered 404"},
+		{"ntfy without TLS verification", strings.Replace(tls.URL, "https", "ntfy", 1) + "/" + canary + "?disabletlsverification=yes", "it answered 404"},
 		{"no TLS", strings.Replace(answers(200), "http:", "https:", 1), "it does not support TLS"},
 		{"closes", closesAfter(""), "it closed the connection"},
 		{"no HTTP", closesAfter(canary + "\r\n"), "the cause is unknown: check the URL"},
@@ -160,17 +160,17 @@ func TestDeliverFails(t *testing.T) {
 	}
 }
 
-// TestDeliverIsEnded checks that a server that never answers does not block.
-func TestDeliverIsEnded(t *testing.T) {
-	silent, err := net.Listen("tcp", "127.0.0.1:0")
+// TestDeliverTimesOut checks that a server that never responds does not block the delivery.
+func TestDeliverTimesOut(t *testing.T) {
+	unresponsive, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { silent.Close() })
+	t.Cleanup(func() { unresponsive.Close() })
 	for _, scheme := range []string{"smtp://%s/?from=a@b.c&to=d@e.f&timeout=1h", "generic+http://%s/" + canary} {
 		ctx, cancel := context.WithTimeout(limited(t), 500*time.Millisecond)
 		begin := time.Now()
-		err := child(t)(ctx, target(t, fmt.Sprintf(scheme, silent.Addr())), message())
+		err := child(t)(ctx, target(t, fmt.Sprintf(scheme, unresponsive.Addr())), message())
 		cancel()
 		wantFailure(t, err, context.DeadlineExceeded.Error())
 		if took := time.Since(begin); took > tier.Patience {

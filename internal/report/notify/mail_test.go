@@ -112,7 +112,7 @@ func certificate(t *testing.T) (certFile, keyFile string) {
 	return certFile, keyFile
 }
 
-// TestMailURLs has the parameters of shoutrrr's URLs.
+// TestMailURLs covers the parameters of shoutrrr's URLs.
 func TestMailURLs(t *testing.T) {
 	cert, key := certificate(t)
 	ports, dirs := map[string]string{}, map[string]string{}

@@ -49,7 +49,7 @@ func (r *recorder) fail(err error) {
 
 func quiet() *slog.Logger { return slog.New(slog.NewTextHandler(io.Discard, nil)) }
 
-// start runs a notifier in a bubble. Call the returned function to end it.
+// start runs a notifier in a synctest bubble. Call the returned function to stop it.
 func start(t *testing.T, o notify.Options) (*notify.Notifier, func()) {
 	t.Helper()
 	if o.Log == nil {
@@ -85,7 +85,7 @@ func TestRetries(t *testing.T) {
 		to.fail(nil)
 		time.Sleep(11 * time.Minute)
 		if titles := to.messages(); len(titles) != 1 {
-			t.Errorf("told %q", titles)
+			t.Errorf("sent %q", titles)
 		}
 		stop()
 	})
@@ -127,7 +127,7 @@ func TestGivesUp(t *testing.T) {
 		n.Update(report(t, []string{"1s", "runs=hot"}))
 		synctest.Wait()
 		if titles := to.messages(); len(titles) != 1 || !strings.Contains(titles[0], "resolved") {
-			t.Errorf("told %q", titles)
+			t.Errorf("sent %q", titles)
 		}
 		stop()
 		if !strings.Contains(log.String(), "notification abandoned") || strings.Contains(log.String(), canary) {
@@ -136,7 +136,7 @@ func TestGivesUp(t *testing.T) {
 	})
 }
 
-// TestHostileTexts has names and errors from nodes that nobody trusts.
+// TestHostileTexts uses names and errors from untrusted nodes.
 func TestHostileTexts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		to := &recorder{}

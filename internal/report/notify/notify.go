@@ -1,13 +1,12 @@
-// Package notify tells people about problems, and when they are over: by mail,
-// chat or webhook, each given as a URL of the shoutrrr library. It also pings
-// dead-man switches after successful runs.
+// Package notify reports problems and their resolution by mail, chat or webhook. Each target is a URL
+// of the shoutrrr library. The package also pings dead-man switches after successful runs.
 //
-// [New] returns a [Notifier]. Its Run delivers the messages; Update takes each
-// new report and never waits. There is one message when a problem begins, one
-// when it ends, and a daily reminder in between; condition.go decides.
+// [New] returns a [Notifier]. Its Run delivers the messages; Update takes each new report and never
+// blocks. There is one message when a problem begins, one when it is resolved, and a daily reminder in
+// between. condition.go defines the problems.
 //
-// URLs are secrets: errors, logs and messages contain only the scheme, the name
-// of the server if there is one, and the addresses of mail recipients.
+// URLs are secrets: errors, logs and messages contain only the scheme, the name of the server if there
+// is one, and the addresses of mail recipients.
 package notify
 
 import (
@@ -29,8 +28,8 @@ type Kind string
 const (
 	Failure  Kind = "failure"  // a schedule fails
 	Missed   Kind = "missed"   // a slot of a schedule passed without a run
-	Quorum   Kind = "quorum"   // the quorum is lost or something else in the swarm is critical; also the end of that
-	Recovery Kind = "recovery" // the end of one of these
+	Quorum   Kind = "quorum"   // a lost quorum or another critical problem of the swarm, and its resolution
+	Recovery Kind = "recovery" // one of the above is resolved
 )
 
 // Message is short and contains no secrets.
@@ -68,7 +67,7 @@ type Notifier struct {
 	mutex    sync.Mutex // guards the fields below
 	state    State
 	hostname string
-	failing  map[string]string // why, by the name of the recipient or heartbeat
+	failing  map[string]string // the reason, by the name of the recipient or heartbeat
 }
 
 // New returns a notifier. It delivers nothing before Run.
@@ -115,8 +114,7 @@ func (n *Notifier) Update(r *health.Report) {
 
 func (o Options) wants(k Kind) bool { return len(o.On) == 0 || slices.Contains(o.On, k) }
 
-// Run delivers messages until ctx ends, and returns when no delivery is in
-// progress.
+// Run delivers messages until ctx is done, and returns when no delivery is in progress.
 func (n *Notifier) Run(ctx context.Context) {
 	var all sync.WaitGroup
 	for _, q := range n.queues {
@@ -128,8 +126,8 @@ func (n *Notifier) Run(ctx context.Context) {
 	all.Wait()
 }
 
-// Failing says which recipients and heartbeats get nothing, and why. An entry lasts until a
-// delivery succeeds.
+// Failing lists the recipients and heartbeats whose deliveries fail, with the reasons. An entry lasts
+// until a delivery succeeds.
 func (n *Notifier) Failing() []string {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()

@@ -16,7 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
-// pingTimeout is the time for one ping.
+// pingTimeout applies to each ping.
 const pingTimeout = 10 * time.Second
 
 // ErrPing is returned by ParsePing for a URL that cannot be pinged.
@@ -57,7 +57,7 @@ func (p Ping) Send(ctx context.Context) error {
 		return fmt.Errorf("%s: %s", p, reason(err))
 	}
 	defer resp.Body.Close()
-	// The connection can be reused only if the answer was read completely.
+	// The connection can be reused only if the response was read completely.
 	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, maxResponse))
 	if isPermanent(resp.StatusCode) {
 		return fmt.Errorf("%s: %s (%w)", p, answered(resp.StatusCode), ErrRefused)
@@ -72,7 +72,7 @@ func (p Ping) Send(ctx context.Context) error {
 type pinger struct {
 	ping Ping
 	log  *slog.Logger
-	due  chan time.Time // holds one
+	due  chan time.Time // capacity 1
 	// last is the success of the last requested ping; only update uses it.
 	last time.Time
 }

@@ -17,13 +17,13 @@ const (
 	minBackoff   = 5 * time.Second
 	maxBackoff   = 10 * time.Minute
 	retryTimeout = 24 * time.Hour
-	// A message that is older than lateAfter says so. After failingAfter, its recipient is
+	// A message older than lateAfter is marked as delayed. After failingAfter, its recipient is
 	// reported as failing.
 	lateAfter    = time.Minute
 	failingAfter = 15 * time.Minute
 )
 
-// undelivered begins the key of a message about a failing recipient; its name follows.
+// undelivered is the key prefix of a message about a failing recipient. The recipient's name follows.
 const undelivered = "undelivered "
 
 // Waiting is a message that one recipient has not accepted yet.
@@ -42,7 +42,7 @@ type queue struct {
 	target  Target
 	name    string // unique
 	waiting []*Waiting
-	wake    chan struct{} // holds one; signals a new message
+	wake    chan struct{} // capacity 1; signals a new message
 }
 
 // add replaces a waiting message about the same thing, which would mislead if it came later.
@@ -85,7 +85,7 @@ func (w *Waiting) message() Message {
 	return m
 }
 
-// serve delivers the messages of q until ctx ends.
+// serve delivers the messages of q until ctx is done.
 func (n *Notifier) serve(ctx context.Context, q *queue) {
 	for ctx.Err() == nil {
 		n.mutex.Lock()
@@ -138,8 +138,8 @@ func (n *Notifier) attempted(q *queue, w *Waiting, err error) {
 	}
 }
 
-// fails records that a recipient or heartbeat gets nothing, and notifies the others once.
-// err begins with prefix. The mutex must be held.
+// fails records that deliveries to a recipient or heartbeat fail, and notifies the other recipients
+// once. err begins with prefix. The mutex must be held.
 func (n *Notifier) fails(name, prefix string, err error) {
 	_, known := n.failing[name]
 	n.failing[name] = name + strings.TrimPrefix(err.Error(), prefix)
@@ -157,7 +157,7 @@ func (n *Notifier) fails(name, prefix string, err error) {
 	}
 }
 
-// works undoes fails. The mutex must be held.
+// works clears a failure that fails has recorded. The mutex must be held.
 func (n *Notifier) works(name string) {
 	delete(n.failing, name)
 	for _, q := range n.queues {

@@ -21,7 +21,7 @@ import (
 // postOffice is a fake for hours of failures in virtual time. Its recipients are "ntfy a" and "ntfy b".
 type postOffice struct {
 	mutex    sync.Mutex
-	errs     map[string]error // by a part of "RECIPIENT: TITLE"
+	errs     map[string]error // by a substring of "RECIPIENT: TITLE"
 	attempts int
 	got      []string
 	saved    notify.State
@@ -57,7 +57,8 @@ func (p *postOffice) repair() {
 	p.errs = nil
 }
 
-// want expects exactly these messages since the last call, in any order, each by a part of it.
+// want expects exactly these messages since the last call, in any order, each identified by a
+// substring.
 func (p *postOffice) want(t *testing.T, parts ...string) {
 	t.Helper()
 	synctest.Wait()

@@ -42,7 +42,7 @@ func reason(err error) string {
 const (
 	timedOut  = "it did not answer in time"
 	wrongForm = "its service needs another form of URL, see shoutrrr.nickfedor.com"
-	// permanently ends the reason of a refusal that a retry would not change.
+	// permanently is appended to the reason if a retry would be refused too.
 	permanently = " (" + refusal + ")"
 	refusal     = "a permanent refusal"
 )

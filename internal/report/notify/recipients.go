@@ -32,7 +32,7 @@ func listOf(scheme string) (list, bool) {
 	return l, ok
 }
 
-// splitter returns a parser of lists. A plus sign that is no separator belongs to the item.
+// splitter returns a list parser. A plus sign that is not a separator belongs to the item.
 func splitter(separators string) func(string) []string {
 	return func(value string) (items []string) {
 		for _, item := range strings.FieldsFunc(value, func(r rune) bool { return strings.ContainsRune(separators, r) }) {
@@ -128,8 +128,8 @@ func splitPushbullet(u *url.URL) (urls, names []string) {
 	return urls, names
 }
 
-// Recipients returns a target for each recipient of t, so that one who fails does not affect
-// the others. Only mail addresses are shown: other identifiers can be secret.
+// Recipients returns a target for each recipient of t, so that a failing recipient does not affect the
+// others. Only mail addresses are shown: other identifiers can be secret.
 func (t Target) Recipients() []Target {
 	urls, names := splitURL(t.url())
 	all := make([]Target, len(urls))
@@ -188,7 +188,7 @@ func mailboxes(value string) (all []mailbox) {
 	return all
 }
 
-// isSurname tells `Doe, Jane <jane@example.net>` from `root, Jane <jane@example.net>`.
+// isSurname distinguishes `Doe, Jane <jane@example.net>` from `root, Jane <jane@example.net>`.
 func isSurname(words, following []string) bool {
 	end := slices.IndexFunc(following, func(token string) bool { return strings.ContainsAny(token, "<,;@") })
 	return end > 0 && following[end][0] == '<' && strings.ContainsFunc(strings.Join(words, ""), unicode.IsUpper)

@@ -65,7 +65,7 @@ func play(t *testing.T, input string) string {
 	return notified
 }
 
-// copyState is what a state file does.
+// copyState simulates saving and loading a state file.
 func copyState(to *notify.State, from notify.State) error {
 	data, err := json.Marshal(from)
 	if err != nil {
@@ -158,9 +158,9 @@ func count(t *testing.T, text string) int {
 
 func member(id string) health.Member {
 	name, self := strings.CutSuffix(id, "*")
-	name, silent := strings.CutSuffix(name, "!")
+	name, unresponsive := strings.CutSuffix(name, "!")
 	m := health.Member{NodeID: name, Hostname: name, Self: self}
-	if !self && !silent {
+	if !self && !unresponsive {
 		m.Local = &health.Local{}
 	}
 	return m

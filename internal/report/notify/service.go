@@ -24,8 +24,8 @@ import (
 	"github.com/nicholas-fedor/shoutrrr/pkg/types"
 )
 
-// This file, transport.go, priority.go and teams.go correct shoutrrr 0.13 where it differs from
-// what the services want. Later releases need Go 1.27.
+// This file, transport.go, priority.go and teams.go correct shoutrrr 0.13 where it deviates from the
+// services' APIs. Later releases need Go 1.27.
 
 // CheckService returns an error for a URL at which no message can arrive, although it
 // may be well formed. It sends no request, and the error quotes nothing.
@@ -39,7 +39,7 @@ func CheckService(raw string) error {
 		return errors.New("a zulip URL needs ?stream=NAME")
 	case u.Scheme == "zulip" && cmp.Or(u.Port(), "443") != "443":
 		return errors.New("zulip is only reached on port 443")
-	case u.Scheme == "slack" && strings.HasPrefix(u.User.Username(), "xoxp"): // the library takes it for a webhook
+	case u.Scheme == "slack" && strings.HasPrefix(u.User.Username(), "xoxp"): // the library treats it as a webhook
 		return errors.New("slack needs a bot token or a webhook, not a user token")
 	case u.Scheme == "notifiarr" && u.Query().Get("channel") == "":
 		return errors.New("a notifiarr URL needs ?channel=ID")
@@ -60,7 +60,7 @@ func sendBy(service types.Service, o order) error {
 		}
 	case *zulip.Service: // Zulip refuses a message without a topic
 		s.Config.Topic = cmp.Or(s.Config.Topic, "swarmdr")
-	case *pagerduty.Service: // the library forgets its own defaults
+	case *pagerduty.Service: // the library does not apply its own defaults
 		s.Config.Host, s.Config.Port = cmp.Or(s.Config.Host, "events.pagerduty.com"), cmp.Or(s.Config.Port, 443)
 	case *mattermost.Service:
 		s.GetHTTPClient().Transport = o.bound(s.GetHTTPClient().Transport)

@@ -13,9 +13,8 @@ import (
 	"testing"
 )
 
-// fakeService stands for the services on the internet, which no test may reach. It
-// replaces the transport of the process, and serves on loopback the services that bring
-// their own.
+// fakeService replaces the services on the internet, which no test may reach. It replaces the
+// transport of the process, and listens on loopback for the services that have their own transport.
 type fakeService struct {
 	status   int // 0: the connection fails
 	answer   string
@@ -65,8 +64,8 @@ const (
 	workflow = "https://flow.example.net/workflows/1/invoke?sp=%2Frun&sig=s"
 )
 
-// TestServices: each service gets the text in the request that it expects, and a refusal
-// does not count as delivered.
+// TestServices checks that each service gets the text in the request that it expects, and that a
+// refusal does not count as delivered.
 func TestServices(t *testing.T) {
 	card := "POST " + regexp.QuoteMeta(workflow) + ` .*"AdaptiveCard".*vnd.microsoft.card.adaptive.*"type":"message"`
 	for _, c := range []struct {

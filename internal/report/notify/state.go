@@ -32,8 +32,8 @@ type Condition struct {
 	Delivered bool `json:"delivered"`
 }
 
-// clone copies s without Waiting. A condition that no target knows of does not count as
-// notified in the copy: the next process reports it if it still lasts.
+// clone copies s without Waiting. A condition whose message no target has received does not count as
+// notified in the copy, so the next process reports it if it persists.
 func (s State) clone() State {
 	c := State{Conditions: map[string]Condition{}, Pinged: map[string]time.Time{}, Step: s.Step}
 	maps.Copy(c.Pinged, s.Pinged)
@@ -78,7 +78,7 @@ const (
 	resolveDelay = time.Minute
 	// reminderInterval is the time between two messages about a problem that lasts.
 	reminderInterval = 24 * time.Hour
-	// maxConditions limits how much a report can make us remember.
+	// maxConditions limits the state that a report can create.
 	maxConditions = 256
 )
 
@@ -136,8 +136,8 @@ func (s *State) end(r *health.Report, now []finding, key string, c Condition) *e
 	return &event{key, Recovery, recoveryMessage(r, key, c)}
 }
 
-// reportsForSwarm reports whether this agent reports problems of the whole
-// swarm: it is the first of those that answer each other.
+// reportsForSwarm reports whether this agent reports problems of the whole swarm. The first of the
+// agents that can reach each other does so.
 func reportsForSwarm(r *health.Report) bool {
 	self, first := "", ""
 	for _, m := range r.Quorum.Managers {

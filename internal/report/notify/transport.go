@@ -22,7 +22,7 @@ func sendMatrix(o order) (why string) {
 	return why
 }
 
-// matrixTransport turns the library's requests into those of the Matrix specification:
+// matrixTransport adapts the library's requests to the Matrix specification:
 // version 3, the token in a header, and PUT with a transaction ID for a message. Conduit
 // and its forks refuse the library's POST.
 type matrixTransport struct {
@@ -37,7 +37,7 @@ func (m *matrixTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		r.Header.Set("Authorization", "Bearer "+token)
 		r.URL.RawQuery = ""
 	}
-	if strings.Contains(r.URL.Path, "/v3/join/") { // the library sends null, which is no object
+	if strings.Contains(r.URL.Path, "/v3/join/") { // the library sends null instead of an object
 		r.Body, r.ContentLength, r.GetBody = io.NopCloser(strings.NewReader("{}")), 2, nil
 	}
 	if r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/send/m.room.message") {
@@ -73,9 +73,9 @@ func (f *failureRecorder) RoundTrip(r *http.Request) (*http.Response, error) {
 	return response, err
 }
 
-// discordTransport asks Discord to answer after it has saved the message. Otherwise it
-// reports no failure. It hides a server error from the library, whose own retries would hold
-// up the queue.
+// discordTransport makes Discord respond only after it has saved the message. Otherwise Discord
+// reports no failure. The transport hides server errors from the library, whose own retries would
+// block the queue.
 type discordTransport struct{ http.RoundTripper }
 
 func (d discordTransport) RoundTrip(r *http.Request) (*http.Response, error) {

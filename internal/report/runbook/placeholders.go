@@ -11,9 +11,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
-// placeholders holds this host's values for runbook placeholders, the source of the
-// managers' names, and the managers that do not answer. LOST is never set to those: the
-// user must first confirm that they are lost.
+// placeholders holds this host's values for runbook placeholders, the source of the managers' names,
+// and the unreachable managers. LOST is never set to those managers: the user must first confirm that
+// they are lost.
 type placeholders struct {
 	values      map[string]string
 	from        string
@@ -66,7 +66,7 @@ func formatRecipients(recipients []string) string {
 	return strings.Join(quoted, " --recipient ")
 }
 
-// addManagers fills in the managers that do not answer, and one that does.
+// addManagers fills in the unreachable managers, and one reachable manager.
 func (p *placeholders) addManagers(managers []health.Member) {
 	var flags, others []string
 	count := map[string]int{}
@@ -112,7 +112,7 @@ func (p *placeholders) forRunbook(name string) {
 		wrong = []string{"MANAGERS", "OTHERS", "SERVING", "ADDRESS"}
 	case "ransomware": // it continues on clean hosts, with a copy of the store
 		wrong = []string{"MANAGERS", "OTHERS", "SERVING", "ADDRESS", "STORE"}
-	case "snapshot-bad": // STORE is another one than the first
+	case "snapshot-bad": // STORE is not the first store
 		wrong = []string{"STORE", "ADDRESS"}
 	case "replace-host": // ADDRESS belongs to a manager that works
 		if !p.isReachable {

@@ -20,7 +20,7 @@ type Runbook struct {
 	// Filled holds the values of this swarm, and Left the placeholders that remain in Text.
 	Filled map[string]string `json:"filled,omitempty"`
 	Left   []runbooks.Word   `json:"left,omitempty"`
-	// Header says where the values come from, and lists Left.
+	// Header names the source of the values, and lists Left.
 	Header string `json:"-"`
 }
 

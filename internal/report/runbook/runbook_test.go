@@ -9,8 +9,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-// TestPlaceholders: what is put into commands is what a shell and ssh take, and no
-// manager is called lost because it does not answer.
+// The values must be valid for a shell and for ssh, and an unreachable manager must not be called
+// lost.
 func TestPlaceholders(t *testing.T) {
 	p := placeholders{values: configuredValues(config.Config{
 		Recipients: []string{"age1abc", "ssh-ed25519 AAAA me"}, Drill: config.Drill{IdentityFile: "/root/identity.txt"},

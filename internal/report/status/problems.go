@@ -48,7 +48,7 @@ func Summarize(r health.Report, agent, scheduled bool) Summary {
 	return s
 }
 
-// SetServices summarizes the services, and puts each held one before the other warnings.
+// SetServices summarizes the services, and lists held services before the other warnings.
 func (s *Summary) SetServices(m *workload.Model) {
 	services := m.Summary()
 	s.Services = &services
@@ -59,7 +59,8 @@ func (s *Summary) SetServices(m *workload.Model) {
 	s.rank()
 }
 
-// WarnOfNode adds why a node cannot back up its data. That comes before the warnings that it causes.
+// WarnOfNode adds a warning that a node cannot back up its data. It precedes the warnings that result
+// from it.
 func (s *Summary) WarnOfNode(code, hostname, text string) {
 	s.Problems = slices.Insert(s.Problems, 0, quorum.Finding{Code: code, Status: quorum.StatusWarning, Subject: hostname, Text: text, Runbook: "backup-failing"})
 	s.rank()

@@ -18,17 +18,17 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
-// Summary is a report with all that is wrong in it.
+// Summary is a report and its problems.
 type Summary struct {
 	Status   quorum.Status    `json:"status"`   // of the worst problem
 	Agent    bool             `json:"agent"`    // whether this manager's agent responds
 	Problems []quorum.Finding `json:"problems"` // the worst first, advice last
 	// Causes explain why this manager is down, or would be after a restart.
 	Causes []cause.Cause `json:"causes,omitempty"`
-	// Only held services affect Status. If the services are not known, ServicesError says why.
+	// Only held services affect Status. If the services are not known, ServicesError explains why.
 	Services      *workload.Summary `json:"services,omitempty"`
 	ServicesError string            `json:"services_error,omitempty"`
-	// ConfigWarnings are those of this manager's configuration file. They do not affect Status.
+	// ConfigWarnings concern this manager's configuration file. They do not affect Status.
 	ConfigWarnings []config.Problem `json:"config_warnings,omitempty"`
 	health.Report
 }
@@ -39,10 +39,10 @@ type row struct {
 	style       terminal.Style
 }
 
-// labelWidth has room for "critical".
+// labelWidth is wide enough for "critical".
 const labelWidth = 10
 
-// Text returns the summary for a person. Ages count from the time of the report.
+// Text returns the human-readable summary. Ages count from the time of the report.
 func (s Summary) Text(screen terminal.Screen) string {
 	var blocks []string
 	if len(s.Causes) > 0 {

@@ -19,7 +19,7 @@ type answer struct {
 	Runbooks        []link
 }
 
-// fault is what the banner headlines.
+// fault is the problem that the banner shows.
 type fault struct {
 	code     string
 	grade    string

@@ -37,7 +37,7 @@ func TestBannerAnswers(t *testing.T) {
 		"stale":    {stale(), []string{"safe? Unknown.", "when? Unknown.", "runbook agent-down"}},
 		"unasked":  {fromLog(), []string{"safe? Unknown.", "when? Probably,", "The last drill failed"}},
 		"single":   {one(), []string{"when? Not from a backup."}},
-		"no store": {silent(), []string{"warning : manager-2 is locked.", "when? Unknown. A store cannot be read."}},
+		"no store": {unreachable(), []string{"warning : manager-2 is locked.", "when? Unknown. A store cannot be read."}},
 		"remedy": {
 			changed(three(), finds(quorum.Finding{Code: quorum.CodeKeyWrong, Status: quorum.StatusCritical, Subject: "m1", Text: "m1's key is out of date. Run `swarmdr setup` on m1"})),
 			[]string{"critical : m1's key is out of date. Is the quorum safe? Yes.", "do? Run swarmdr setup on m1."},
@@ -57,7 +57,7 @@ func TestBannerAnswers(t *testing.T) {
 		_, body := get(t, c.report)
 		_, banner, _ := strings.Cut(body, "<h1")
 		banner, _, _ = strings.Cut(banner, "</dl>")
-		banner = strings.NewReplacer(" ,", ",", " .", ".").Replace(words(banner))
+		banner = strings.NewReplacer(" ,", ",", " .", ".").Replace(pageText(banner))
 		for _, want := range c.want {
 			if !strings.Contains(banner, want) {
 				t.Errorf("%s: no %q in\n%s", name, want, banner)
@@ -72,7 +72,7 @@ func TestSharedFindingIsOneLine(t *testing.T) {
 		t.Errorf("the finding is listed %d times", n)
 	}
 	for _, detail := range []string{"takes 33 ms", "takes 34 ms", "takes 35 ms"} {
-		if !strings.Contains(words(body), detail) {
+		if !strings.Contains(pageText(body), detail) {
 			t.Errorf("no %q in the details", detail)
 		}
 	}

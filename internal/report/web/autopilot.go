@@ -17,8 +17,8 @@ func (c clock) autopilot(s *membership.Status) (v autopilotView) {
 		return v
 	}
 	v.Lines = []line{{Text: fmt.Sprintf("Mode %s, %d managers. Next: %s.", s.Mode(), s.Policy.Managers, text(s.Next))}}
-	if fit, unfit := s.Spares(); len(s.Members) > 0 {
-		v.Lines = append(v.Lines, line{Text: fmt.Sprintf("Eligible spares: %d of %d.", fit, fit+unfit)})
+	if eligible, ineligible := s.Spares(); len(s.Members) > 0 {
+		v.Lines = append(v.Lines, line{Text: fmt.Sprintf("Eligible spares: %d of %d.", eligible, eligible+ineligible)})
 	}
 	events := s.Journal.Events
 	v.Steps.Columns = []string{"By", "When", "Step"}

@@ -34,12 +34,12 @@ var look string
 // widths are a phone, a tablet upright, a small window and a screen, in pixels.
 var widths = []int64{360, 768, 1000, 1280}
 
-// tab is one of the browser, with all that it asked for and complained about.
+// tab is a browser tab that records its requests and errors.
 type tab struct {
 	context.Context
 	t  *testing.T
 	mu sync.Mutex
-	// requests are the addresses, complaints the errors of its console.
+	// requests are the requested URLs, and complaints are the console errors.
 	requests, complaints []string
 }
 
@@ -80,7 +80,7 @@ func (b *tab) do(steps ...chromedp.Action[chromedp.Void]) {
 	}
 }
 
-// media is the kind of media, empty for a screen, and the scheme of colours.
+// media emulates a media type, empty for a screen, and a colour scheme.
 func media(kind, scheme string) chromedp.Action[chromedp.Void] {
 	return chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
 		_, err := cdp.Call(ctx, t, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
@@ -90,8 +90,8 @@ func media(kind, scheme string) chromedp.Action[chromedp.Void] {
 	})
 }
 
-// wantWell reports all that is wrong with the page as it is laid out now.
-func (b *tab) wantWell(how string) {
+// checkLayout reports all problems of the page's current layout.
+func (b *tab) checkLayout(how string) {
 	b.t.Helper()
 	for _, wrong := range ask[[]string](b, look) {
 		b.t.Errorf("%s: %s", how, wrong)
@@ -113,7 +113,7 @@ func serve(t *testing.T, look func() *health.Report) *httptest.Server {
 	return s
 }
 
-func TestLooksWell(t *testing.T) {
+func TestLayout(t *testing.T) {
 	for name, r := range states() {
 		t.Run(name, func(t *testing.T) {
 			s, b := serve(t, func() *health.Report { return r }), newTab(t)
@@ -121,12 +121,12 @@ func TestLooksWell(t *testing.T) {
 			for _, wide := range widths {
 				for _, scheme := range []string{"light", "dark"} {
 					b.do(chromedp.EmulateViewport(wide, 900), media("", scheme))
-					b.wantWell(fmt.Sprintf("%d %s", wide, scheme))
+					b.checkLayout(fmt.Sprintf("%d %s", wide, scheme))
 				}
 			}
-			// Paper of A4 without its margins, and it is white whatever the screen is.
+			// A4 paper without its margins. It is white even with a dark colour scheme.
 			b.do(chromedp.EmulateViewport(718, 1046), media("print", "dark"))
-			b.wantWell("print")
+			b.checkLayout("print")
 			if ground := ask[string](b, "getComputedStyle(document.querySelector('section:last-of-type')).backgroundColor"); name != "nothing" && ground != "rgb(255, 255, 255)" {
 				t.Errorf("print: on %s", ground)
 			}
@@ -135,8 +135,8 @@ func TestLooksWell(t *testing.T) {
 	}
 }
 
-// wantQuiet wants no request but to our server and nothing in the console, but
-// for the status of a page without a report.
+// wantQuiet expects requests only to the test server, and no console errors except the HTTP status of
+// a page without a report.
 func (b *tab) wantQuiet(url string, unavailable bool) {
 	b.t.Helper()
 	b.mu.Lock()
@@ -156,19 +156,19 @@ func (b *tab) wantQuiet(url string, unavailable bool) {
 	}
 }
 
-// heard is what a screen reader finds: role and name.
-type heard struct{ role, name string }
+// accessibleNode is an element as a screen reader presents it.
+type accessibleNode struct{ role, name string }
 
-func (b *tab) hear() []heard {
+func (b *tab) hear() []accessibleNode {
 	b.t.Helper()
 	tree, err := chromedp.Call(b, accessibility.GetFullAXTree, accessibility.GetFullAXTreeParams{})
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	var all []heard
+	var all []accessibleNode
 	for _, n := range tree.Nodes {
 		if !n.Ignored {
-			all = append(all, heard{word(b.t, n.Role), word(b.t, n.Name)})
+			all = append(all, accessibleNode{word(b.t, n.Role), word(b.t, n.Name)})
 		}
 	}
 	return all
@@ -194,7 +194,7 @@ func TestScreenReader(t *testing.T) {
 		all := b.hear()
 		want := func(role string, parts ...string) {
 			t.Helper()
-			if !slices.ContainsFunc(all, func(h heard) bool {
+			if !slices.ContainsFunc(all, func(h accessibleNode) bool {
 				return h.role == role && !slices.ContainsFunc(parts, func(p string) bool { return !strings.Contains(h.name, p) })
 			}) {
 				t.Errorf("%d: no %s with %q", wide, role, parts)
@@ -222,15 +222,15 @@ func TestScreenReader(t *testing.T) {
 	}
 }
 
-// TestFirstScreen: the headline and the three answers fit on a small phone. With -screenshots it
-// also saves each state as an image.
+// TestFirstScreen checks that the headline and the three answers fit on a small phone. With
+// -screenshots it also saves each state as an image.
 func TestFirstScreen(t *testing.T) {
 	for name, r := range states() {
 		if r == nil || name == "hostile" || name == "crowd" {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
-			r := states()[name] // a new one, which cannot have become stale
+			r := states()[name] // a new report, which cannot be stale yet
 			s, b := serve(t, func() *health.Report { return r }), newTab(t)
 			b.do(chromedp.EmulateViewport(360, 640), media("", "light"), chromedp.Navigate(s.URL))
 			if bottom := ask[float64](b, `document.querySelector(".answers > div:nth-child(3)").getBoundingClientRect().bottom`); bottom > 640 {

@@ -48,7 +48,7 @@ var groupTitles = map[string]string{
 // problem is one finding, or the same finding on several managers.
 type problem struct {
 	quorum.Finding
-	members []quorum.Finding // empty unless it stands for several
+	members []quorum.Finding // empty unless the problem groups several findings
 }
 
 // problemsOf returns what `swarmdr status` reports, the worst first, with one entry for a finding

@@ -14,7 +14,7 @@ import (
 const (
 	maxName = 80
 	maxText = 400
-	maxWord = 20 // that is never broken
+	maxWord = 20 // the longest word that is never wrapped
 )
 
 // when is a formatted time, empty if unknown.

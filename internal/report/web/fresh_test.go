@@ -9,7 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 )
 
-// back is what a browser says when its reader comes back to the page.
+// back simulates the user's return to the page.
 const back = `document.dispatchEvent(new Event("visibilitychange"))`
 
 func (b *tab) await(expression string) {
@@ -38,23 +38,23 @@ func TestStaysFresh(t *testing.T) {
 	b.wantQuiet(s.URL, false)
 }
 
-func TestSaysThatTheAgentIsGone(t *testing.T) {
+func TestShowsUnreachableAgent(t *testing.T) {
 	r := three()
 	s, b := serve(t, func() *health.Report { return r }), newTab(t)
 	b.do(chromedp.EmulateViewport(360, 740), chromedp.Navigate(s.URL))
 	if ask[bool](b, `document.getElementById("lost").checkVisibility()`) {
-		t.Error("the page says so at once")
+		t.Error("the notice appears too early")
 	}
 	s.Close()
 	b.do(chromedp.Evaluate[chromedp.Void](back))
 	b.await(`document.getElementById("lost").checkVisibility()`)
-	b.wantWell("gone")
+	b.checkLayout("gone")
 	if text := ask[string](b, `document.getElementById("lost").innerText`); len(text) < 60 {
-		t.Errorf("it says %q", text)
+		t.Errorf("the page shows %q", text)
 	}
 }
 
-func TestReadsNoMoreWhenToldSo(t *testing.T) {
+func TestRefreshCanBePaused(t *testing.T) {
 	var asked atomic.Int32
 	r := three()
 	s, b := serve(t, func() *health.Report { asked.Add(1); return r }), newTab(t)

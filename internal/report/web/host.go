@@ -47,14 +47,14 @@ func fsyncOf(l health.Local, found string) cell {
 }
 
 func (c clock) certificate(m health.Member, l health.Local, found string) cell {
-	ends := l.CertificateNotAfter
-	if ends.IsZero() {
-		ends = m.CertificateNotAfter
+	notAfter := l.CertificateNotAfter
+	if notAfter.IsZero() {
+		notAfter = m.CertificateNotAfter
 	}
-	if ends.IsZero() {
+	if notAfter.IsZero() {
 		return unknownCell()
 	}
-	rows := cell{{Text: c.until(ends), Grade: found, When: c.date(ends)}}
+	rows := cell{{Text: c.until(notAfter), Grade: found, When: c.date(notAfter)}}
 	if !l.RootNotAfter.IsZero() {
 		rows = append(rows, line{Text: "CA " + c.until(l.RootNotAfter), Quiet: true, When: c.date(l.RootNotAfter)})
 	}

@@ -13,30 +13,30 @@ import (
 
 const chromium = "/usr/bin/chromium"
 
-// endBrowser ends what startBrowser has started, if it has.
-var endBrowser = func() {}
+// stopBrowser stops the browser, if startBrowser has started it.
+var stopBrowser = func() {}
 
 func TestMain(m *testing.M) {
 	code := m.Run()
-	endBrowser()
+	stopBrowser()
 	os.Exit(code)
 }
 
-// startBrowser starts the one Chromium of all tests; each has a tab of its own.
+// startBrowser starts the Chromium that all tests share. Each test has its own tab.
 var startBrowser = sync.OnceValues(func() (context.Context, error) {
 	profile, err := os.MkdirTemp("", "swarmdr-page")
 	if err != nil {
 		return nil, err
 	}
-	// The proxy that nobody listens at ends whatever is not for loopback.
+	// Nothing listens at the proxy's address, so only requests to loopback succeed.
 	options := append(
 		chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(chromium), chromedp.NoSandbox, chromedp.UserDataDir(profile),
 		chromedp.ProxyServer("127.0.0.1:9"), chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-domain-reliability", true),
-		chromedp.Env("TMPDIR="+profile), // it leaves its socket there
+		chromedp.Env("TMPDIR="+profile), // Chromium leaves its socket there
 	)
 	ctx, end := chromedp.NewExecAllocator(context.Background(), options...)
 	ctx, quit := chromedp.NewContext(ctx)
-	endBrowser = func() {
+	stopBrowser = func() {
 		quit()
 		end()
 		os.RemoveAll(profile)
@@ -44,7 +44,7 @@ var startBrowser = sync.OnceValues(func() (context.Context, error) {
 	return ctx, chromedp.Do(ctx)
 })
 
-// browser is that of make e2e.
+// browser returns the shared browser. It is available only in make e2e.
 func browser(t *testing.T) context.Context {
 	t.Helper()
 	tier.Need(t, tier.E2E)

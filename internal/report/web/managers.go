@@ -24,7 +24,7 @@ type table struct {
 
 type cell []line
 
-// labelled is a table with the id of the heading that names it.
+// labelled is a table with the ID of the heading that names it.
 type labelled struct {
 	table
 	ID string

@@ -8,7 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 )
 
-// TestOldChanges: those of a look before the last one are not shown as new.
+// Changes from an earlier check must not be shown as current.
 func TestOldChanges(t *testing.T) {
 	r := &health.Report{At: time.Now(), Changes: []health.Change{{Index: 7, Text: "service web was made"}}}
 	if v := show(r, r.At); v.Old != nil {

@@ -30,12 +30,12 @@ var (
 	spaces = regexp.MustCompile(`\s+`)
 )
 
-// words is what a page tells, without its tags.
-func words(body string) string {
+// pageText returns the text of a page without its tags.
+func pageText(body string) string {
 	return spaces.ReplaceAllString(html.UnescapeString(tags.ReplaceAllString(body, " ")), " ")
 }
 
-func TestTells(t *testing.T) {
+func TestPageText(t *testing.T) {
 	all := states()
 	for name, want := range map[string][]string{
 		"seven": {
@@ -67,7 +67,7 @@ func TestTells(t *testing.T) {
 	} {
 		_, body := get(t, all[name])
 		for _, w := range want {
-			if text := words(body); !strings.Contains(text, w) {
+			if text := pageText(body); !strings.Contains(text, w) {
 				t.Errorf("%s: no %q in\n%s", name, w, text)
 			}
 		}
@@ -81,8 +81,8 @@ func TestHostileTextsStayTexts(t *testing.T) {
 			t.Errorf("the page holds %q", bad)
 		}
 	}
-	if !strings.Contains(words(body), evil) {
-		t.Error("the text itself is not told")
+	if !strings.Contains(pageText(body), evil) {
+		t.Error("the text itself is not shown")
 	}
 }
 
@@ -151,8 +151,8 @@ func TestHostNamesInsteadOfNodeIDs(t *testing.T) {
 	r.Drill = &health.Drill{OK: true, Snapshot: "cluster/" + m.NodeID + "/time"}
 	_, body := get(t, r)
 	for _, want := range []string{"manager " + m.Hostname + " joins", "a snapshot of " + m.Hostname} {
-		if !strings.Contains(words(body), want) {
-			t.Errorf("the page does not say %q", want)
+		if !strings.Contains(pageText(body), want) {
+			t.Errorf("the page does not contain %q", want)
 		}
 	}
 }

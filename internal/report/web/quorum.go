@@ -89,7 +89,7 @@ func zones(q health.Quorum) []line {
 	var lines []line
 	for i, z := range q.Zones {
 		if i == maxZones {
-			return append(lines, line{Text: fmt.Sprintf("and %d more zones", len(q.Zones)-i), Quiet: true})
+			return append(lines, line{Text: "and " + count(len(q.Zones)-i, "more zone"), Quiet: true})
 		}
 		l := line{Grade: ok, Text: fmt.Sprintf("without %s: %d of %d left, quorum kept", name(z.Name), z.LeftNow, q.Voters)}
 		if !z.HoldsNow {
@@ -100,7 +100,7 @@ func zones(q health.Quorum) []line {
 	return lines
 }
 
-// nameOf returns a manager's name, or its node id if it is unknown.
+// nameOf returns a manager's name, or its node ID if it is unknown.
 func nameOf(q health.Quorum, nodeID string) string {
 	for _, m := range q.Managers {
 		if m.NodeID == nodeID {

@@ -26,12 +26,12 @@ const (
 // ring draws the quorum. The managers form a ring, grouped by zone. Their votes form a
 // bar, with a line at the majority.
 type ring struct {
-	Alt   string // the drawing in words
+	Alt   string // the alternative text
 	Nodes []node
 	Zones []arc
 	Slots []slot
 	Line  float64 // x of the line of the majority
-	// LineX and LineText are the words below it.
+	// LineX and LineText are the caption below that line.
 	LineX       float64
 	LineText    string
 	Count, Much string
@@ -83,7 +83,7 @@ func byZone(all []health.Member) []health.Member {
 	})
 }
 
-// angleOf is the angle of the i-th of n, from the top, clockwise.
+// angleOf returns the angle of node i of n, clockwise from the top.
 func angleOf(i float64, n int) float64 { return 2*math.Pi*i/float64(n) - math.Pi/2 }
 
 // ringPoint returns a point on the ring, to a tenth of a unit.

@@ -14,12 +14,12 @@ import (
 // evil is what a hostile node, store or log may send.
 const evil = `"><script>window.owned=1</script><img src=x onerror="window.owned=1">{{.}}`
 
-// states are those that the page must show well, by name.
+// states returns the reports that the page must render correctly, by name.
 func states() map[string]*health.Report {
 	return map[string]*health.Report{
 		"seven": seven(), "three": three(), "one": one(), "lost": lost(), "leaderless": leaderless(), "log": fromLog(),
 		"pinned": pinned(), "stale": stale(), "bare": {At: time.Now(), Quorum: health.Quorum{Status: "unknown", Sentence: "no manager is known"}},
-		"silent": silent(), "held": held(), "crowd": crowd(), "hostile": hostile(), "piloted": piloted(), "nothing": nil,
+		"silent": unreachable(), "held": held(), "crowd": crowd(), "hostile": hostile(), "piloted": piloted(), "nothing": nil,
 		"slow": slow(), "degraded": degraded(),
 	}
 }
@@ -36,7 +36,7 @@ func local(i int) *health.Local {
 func id(i int) string   { return fmt.Sprintf("n%d4kq0xw9vtn2m7rj", i) }
 func host(i int) string { return fmt.Sprintf("manager-%d", i) }
 
-// swarm is n managers, spread over zones, all well.
+// swarm has n healthy managers, spread over zones.
 func swarm(n, zones int) *health.Report {
 	now := time.Now()
 	r := &health.Report{
@@ -106,7 +106,7 @@ func changes(now time.Time, n int) []health.Change {
 	return all
 }
 
-// found adds findings and the grade of the worst.
+// found adds findings, and sets the status from the worst finding.
 func found(r *health.Report, all ...quorum.Finding) {
 	for _, f := range all {
 		r.Quorum.Status = max(f.Status, statusOf(r)).String()
@@ -213,7 +213,7 @@ func leaderless() *health.Report {
 	return r
 }
 
-// fromLog is what is known while some managers could not be asked.
+// fromLog is a report in which some managers could not be checked.
 func fromLog() *health.Report {
 	r := swarm(4, 2)
 	q := &r.Quorum
@@ -238,8 +238,8 @@ func stale() *health.Report {
 	return r
 }
 
-// silent has an agent without its engine's API and a store that does not answer.
-func silent() *health.Report {
+// unreachable has an agent that can reach neither the Docker API nor the store.
+func unreachable() *health.Report {
 	r := swarm(2, 0)
 	r.Local.State, r.Local.StateError, r.Local.Errors = "", "Get http://docker/info: context deadline exceeded", []string{"try the disk: input/output error", "a", "b", "c"}
 	r.Quorum.Managers[0].Local = nil
@@ -250,8 +250,8 @@ func silent() *health.Report {
 	return r
 }
 
-// held has two engines that a recovery keeps stopped: its own, and that of
-// manager-3, as the agent there says.
+// held has a recovery that keeps dockerd stopped on this manager and, according to its agent, on
+// manager-3.
 func held() *health.Report {
 	r := lost()
 	q := &r.Quorum
@@ -275,7 +275,7 @@ func held() *health.Report {
 	return r
 }
 
-// crowd is far more of everything than a page should hold.
+// crowd has far more of everything than a page should show.
 func crowd() *health.Report {
 	r := swarm(60, 26)
 	r.Changes = changes(time.Now(), 5000)
@@ -287,7 +287,7 @@ func crowd() *health.Report {
 	return r
 }
 
-// hostile has in each text what should break the page.
+// hostile has malicious content in each text.
 func hostile() *health.Report {
 	r := swarm(3, 3)
 	long := strings.Repeat("W", 300) + "\u202e\n" + evil
@@ -310,7 +310,7 @@ func hostile() *health.Report {
 	return r
 }
 
-// piloted ships its log, and its autopilot is amid a replacement.
+// piloted ships its log, and its autopilot is replacing a manager.
 func piloted() *health.Report {
 	r := three()
 	r.Local.Shipping = &health.Shipping{Every: time.Second, Stores: []health.ShippingStore{

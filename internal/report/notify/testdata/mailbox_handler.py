@@ -1,4 +1,4 @@
-# A handler for aiosmtpd. It refuses gone@ for good and full@ for now, and takes one login.
+# A handler for aiosmtpd. It refuses gone@ permanently and full@ temporarily, and accepts one login.
 import base64
 import hmac
 

@@ -1,5 +1,5 @@
-// What is wrong with the page as it is laid out now, as a list of sentences.
-// Contrast is that of WCAG 2.2: 4.5 for text, 3 for icons.
+// Returns the problems of the page's current layout as a list of sentences.
+// Contrast follows WCAG 2.2: 4.5 for text, 3 for icons.
 (() => {
 	const wrong = [];
 	const root = document.documentElement;

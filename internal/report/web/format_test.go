@@ -11,7 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
-func TestWords(t *testing.T) {
+func TestFormat(t *testing.T) {
 	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	c := clock{now}
 	for got, want := range map[string]string{
@@ -67,8 +67,8 @@ func TestStale(t *testing.T) {
 	}
 }
 
-// TestDraw draws swarms of all sizes and spreads: nothing may lie outside, and
-// each manager is drawn once.
+// TestDraw draws swarms of all sizes and zone layouts. Nothing may lie outside the drawing, and each
+// manager is drawn once.
 func TestDraw(t *testing.T) {
 	for n := range maxNodes + 2 {
 		for zones := range 4 {
