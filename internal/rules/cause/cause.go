@@ -1,4 +1,4 @@
-// Package cause decides why this manager does not serve, or will not after its next restart,
+// Package cause determines why this manager is not working, or will not work after its next restart,
 // and what the least invasive fix is.
 //
 // It is pure: callers collect [Evidence] and pass it to [Diagnose].
@@ -17,7 +17,8 @@ import (
 type Cause struct {
 	// Code is stable. The runbook engine-down lists all codes.
 	Code string `json:"code"`
-	// Status is StatusCritical if this cause keeps the manager from serving now, otherwise StatusWarning.
+	// Status is StatusCritical if this cause keeps the manager from working now, otherwise
+	// StatusWarning.
 	Status   quorum.Status `json:"status"`
 	Text     string        `json:"text"`
 	Evidence []string      `json:"evidence,omitempty"`
@@ -25,9 +26,9 @@ type Cause struct {
 	Fixes   []Fix  `json:"fixes"`
 	Runbook string `json:"runbook"`
 
-	// harmless says that dockerd starts despite this cause, so it does not explain an error.
+	// harmless means that dockerd starts despite this cause, so it does not explain an error.
 	harmless bool
-	// later says that this cause has not stopped the manager yet.
+	// later means that this cause has not stopped the manager yet.
 	later bool
 }
 
@@ -60,10 +61,10 @@ type Evidence struct {
 	// Verdict is zero if the voters are unknown. Self is this manager's node ID.
 	Verdict quorum.Verdict
 	Self    string
-	// Planned says that swarmdr has stopped dockerd, and will start it again.
+	// Planned means that swarmdr has stopped dockerd, and will start it again.
 	Planned bool
 
-	// Log is the end of dockerd's log. LogCommand shows it, and LogError says why it is missing.
+	// Log is the end of dockerd's log. LogCommand shows it, and LogError explains why it is missing.
 	Log                  []string
 	LogCommand, LogError string
 	Control              Control
@@ -110,8 +111,8 @@ type TasksDB struct {
 type WAL struct {
 	// Problem describes a torn or damaged record.
 	Problem string
-	// Damaged says that acknowledged writes may be lost. Refused says that no engine starts on
-	// the log; most engines repair a torn last record.
+	// Damaged means that acknowledged writes may be lost. Refused means that no Docker Engine version
+	// starts with this log; most versions repair a torn last record.
 	Damaged, Refused bool
 }
 
@@ -120,7 +121,7 @@ type Disk struct {
 	Size, Free int64
 	NoInodes   bool
 	// Largest are its largest files outside the swarm directory, if Evidence.DiskFull.
-	// Partial says that the search ran out of time.
+	// Partial means that the search ran out of time.
 	Largest []File
 	Partial bool
 }
@@ -196,7 +197,7 @@ func Diagnose(e Evidence) []Cause {
 	return causes
 }
 
-// Runbook returns the runbook for what keeps the manager from serving now, or "".
+// Runbook returns the runbook for the cause that keeps the manager from working now, or "".
 func Runbook(causes []Cause) string {
 	if len(causes) == 0 || causes[0].Status != quorum.StatusCritical {
 		return ""

@@ -12,7 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
-// stopped returns a manager whose dockerd is down, and the others of its swarm.
+// stopped returns the evidence of a manager whose dockerd is down. others are the remaining managers.
 func stopped(others ...quorum.Reach) Evidence {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	view := quorum.View{Voters: []quorum.Voter{{ID: "id", Hostname: "m1", Reach: quorum.Unreachable}}}

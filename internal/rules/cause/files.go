@@ -14,8 +14,8 @@ const (
 	plan    = "swarmdr recover plan"
 )
 
-// DiskFull reports whether the manager has no space for the next segments of its log. It may
-// still serve, but its tasks fail.
+// DiskFull reports whether the manager has no space for the next segments of its log. It may still be
+// running, but its tasks fail.
 func (e Evidence) DiskFull() bool {
 	return e.Disk.NoInodes || e.Disk.Size > 0 && e.Disk.Free < quorum.DiskCritical
 }
@@ -101,7 +101,7 @@ func (e Evidence) recoverBy(c *Cause, text string, commands ...string) *Cause {
 	return c
 }
 
-// walError returns dockerd's complaint about the log. It words a full disk as one too.
+// walError returns dockerd's error about the log. dockerd also reports a full disk as such an error.
 func (e Evidence) walError() []string {
 	if len(e.quote(noSpace)) > 0 {
 		return nil

@@ -11,7 +11,7 @@ import (
 // fatalLine matches what dockerd prints last when it cannot start, or crashes.
 var fatalLine = regexp.MustCompile(`^(panic:|fatal error:|failed to (start|load)|unable to configure|Error starting|unknown flag|invalid argument)|level=(fatal|panic)|"level":"(fatal|panic)"`)
 
-// lastError returns the error of the swarm node, or the one that ended dockerd's last run.
+// lastError returns the error of the swarm node, or the error with which dockerd last exited.
 func (e Evidence) lastError() (last string) {
 	if e.answers() {
 		return e.Error
@@ -23,7 +23,7 @@ func (e Evidence) lastError() (last string) {
 		case !fatalLine.MatchString(line):
 		case !strings.HasPrefix(line, "panic:"):
 			return line
-		case last == "": // it may only follow from a logged panic, also in another goroutine
+		case last == "": // it may be a mere consequence of a logged panic, even in another goroutine
 			last = line
 		}
 	}
@@ -65,7 +65,7 @@ var secrets = regexp.MustCompile(`(SWM(?:TKN|KEY)-|AGE-SECRET-KEY-)[\w+/=-]+` +
 	`|(?i:\b(bearer |basic )[\w+/=.~-]{8,})` +
 	`|(?i:((?:token|password|passwd|secret|key|auth)\\?"?(?:=|:\\?"|": ?")\\?"?)[^\s",\\]+)`)
 
-// clean makes a line of foreign text safe to print and to paste into a report.
+// clean makes a line of untrusted text safe to print and to paste into a report.
 func clean(text string) string {
 	const maxRunes = 400
 	runes := []rune(secrets.ReplaceAllString(text, "$1$2$3$4$5[redacted]"))

@@ -39,10 +39,10 @@ func (e Evidence) addressGone() *Cause {
 		c.Evidence = append(c.Evidence, "If a NAT forwards that address to this host, this is not the cause.")
 	}
 	back := fmt.Sprintf("If %s still belongs to this host, bring up its interface or VPN, or add the address, also to the network configuration.", e.LostAddr)
-	c.Fixes = []Fix{e.thenRestart(back, add...), {Text: "If the address has changed for good, follow the runbook."}}
+	c.Fixes = []Fix{e.thenRestart(back, add...), {Text: "If the address has changed permanently, follow the runbook."}}
 	if e.Verdict.Voters == 1 {
 		c.Fixes[1] = Fix{
-			"If the address has changed for good and no other copy of this host runs, plan the move. Run the command that the plan prints.",
+			"If the address has changed permanently and no other copy of this host runs, plan the move. Run the command that the plan prints.",
 			[]string{fmt.Sprintf("%s --advertise-addr %s --fenced %s", plan, next, sanitize.NameOrID(e.Verdict.View.Voters[0].Hostname, e.Self, 1))},
 		}
 	}

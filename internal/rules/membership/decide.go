@@ -10,7 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
-// maintenanceTimeout is how long a drained manager may be away before it counts as lost.
+// maintenanceTimeout is how long a drained manager may be unreachable before it counts as lost.
 const maintenanceTimeout = 24 * time.Hour
 
 // decider holds the input of one decision.
@@ -34,8 +34,8 @@ func newDecider(v View, p Policy, now time.Time) *decider {
 	return &decider{View: v, Policy: p, now: now, voters: v.Voters(), alive: v.filter(Node.alive)}
 }
 
-// Decide returns the next step towards the wanted shape, or the reason to wait. No step
-// costs the quorum, even if a new manager never comes up. The mode makes no difference.
+// Decide returns the next step towards the desired state, or the reason to wait. No step loses the
+// quorum, even if a new manager never starts. The mode makes no difference.
 func Decide(v View, p Policy, now time.Time) Decision { return newDecider(v, p, now).decide() }
 
 func (d *decider) decide() Decision {
@@ -71,8 +71,8 @@ func (d *decider) checkQuorum() Decision {
 	return Decision{}
 }
 
-// next puts votes first. While they have to wait, it looks after the replaced hosts: one
-// of them may be the spare that is missing.
+// next prefers changes to the voters. While those have to wait, it handles the replaced hosts, because
+// one of them may be the missing spare.
 func (d *decider) next() Decision {
 	if promotion := d.followPromotion(); !promotion.Idle() {
 		return d.backOff(promotion)
@@ -98,7 +98,8 @@ func (d *decider) next() Decision {
 	return votes
 }
 
-// doubt says where the leader, the ports and the other agents disagree on who is alive.
+// doubt describes any disagreement between the leader, the port probes and the other agents on which
+// managers are alive.
 func (d *decider) doubt() string {
 	for _, n := range d.voters {
 		witness, reached := d.find(func(o Node) bool { return o.alive() && o.reaches(n) })
@@ -124,11 +125,11 @@ func (d *decider) doubt() string {
 	return ""
 }
 
-// failedToJoin holds for the node that a failed `docker swarm join` leaves. It never reports
+// failedToJoin is true for the node that a failed `docker swarm join` leaves. That node never reports
 // its name, and goes down only after a change of leader. Package quorum has the finding.
 func (n Node) failedToJoin() bool { return n.Hostname == "" && !n.Ready && n.Joining >= voteTimeout }
 
-// otherWork says what must end before any step.
+// otherWork describes an operation that must finish before any step.
 func (d *decider) otherWork() string {
 	switch {
 	case d.Lease != "":
@@ -149,8 +150,8 @@ func (d *decider) otherWork() string {
 	return ""
 }
 
-// inMaintenance reports whether a voter was just drained, or is drained and away. Where
-// all managers are drained, a drain means nothing.
+// inMaintenance reports whether a voter was just drained, or is drained and unreachable. If all
+// managers are drained, a drain does not indicate maintenance.
 func (d *decider) inMaintenance(n Node) bool {
 	if !n.drained() || allDrained(d.voters, d.Journal.promotes) {
 		return false

@@ -11,14 +11,14 @@ const (
 	maxReplaced = 16
 )
 
-// Journal is what the autopilot keeps in the swarm. Its times are by the clock of the
+// Journal is the state that the autopilot keeps in the swarm. Its times come from the clock of the
 // host that wrote them.
 type Journal struct {
 	Pause *Pause `json:"pause,omitempty"`
 	// LastReplacement starts the cooldown.
 	LastReplacement time.Time `json:"last_replacement,omitzero"`
-	// Unfinished is when a step left another number of voters than the wanted one. The
-	// next step then follows at once.
+	// Unfinished is the time at which a step left too many or too few voters. The next step then
+	// follows at once.
 	Unfinished time.Time  `json:"unfinished,omitzero"`
 	Promotion  *Promotion `json:"promotion,omitempty"`
 	Replaced   []Replaced `json:"replaced,omitempty"`
@@ -28,14 +28,14 @@ type Journal struct {
 	Failed int          `json:"failed,omitempty"`
 }
 
-// Pause holds the autopilot of the whole swarm.
+// Pause suspends the autopilot of the whole swarm.
 type Pause struct {
 	Until  time.Time `json:"until"`
 	Reason string    `json:"reason,omitempty"`
 	By     string    `json:"by"` // host name
 }
 
-// Active reports whether the pause lasts. p may be nil.
+// Active reports whether the pause is in effect. p may be nil.
 func (p *Pause) Active(now time.Time) bool { return p != nil && now.Before(p.Until) }
 
 func (p *Pause) hold(next Decision) Decision {
@@ -46,28 +46,28 @@ func (p *Pause) hold(next Decision) Decision {
 	return Decision{Step: next.Step, Wait: why, Until: p.Until}
 }
 
-// Promotion is one that is not confirmed yet.
+// Promotion is a promotion that is not confirmed yet.
 type Promotion struct {
 	Host
-	// Index is where the leader's log ended before. The new manager must get that far.
+	// Index is the leader's last index before the promotion. The new manager must reach it.
 	Index uint64 `json:"index"`
-	// Voters are the managers before it. A worker that gets the certificate of one of them
-	// overwrites that one's name and address in the swarm.
+	// Voters are the managers before the promotion. A worker that gets a manager's certificate
+	// overwrites that manager's name and address in the swarm.
 	Voters []Host `json:"voters"`
 }
 
-// Replaced is a host that lost its place and is not a spare yet.
+// Replaced is a host that was replaced and is not a spare yet.
 type Replaced struct {
 	Host
 	At time.Time `json:"at"`
-	// Witnesses are the ids of the voters that stayed. If the host's own log has none of
+	// Witnesses are the IDs of the voters that stayed. If the host's own log has none of
 	// them, somebody forced it into a cluster of its own.
 	Witnesses []string `json:"witnesses"`
-	// Evicted says that its node must go even if it is alive.
+	// Evicted means that its node must be removed even if it is alive.
 	Evicted bool `json:"evicted,omitempty"`
-	// Ineligible says that its own promotion failed.
+	// Ineligible means that its own promotion failed.
 	Ineligible bool `json:"ineligible,omitempty"`
-	// DuplicateID is the id of the manager whose certificate it got.
+	// DuplicateID is the ID of the manager whose certificate it got.
 	DuplicateID string `json:"twin,omitempty"`
 }
 
@@ -82,17 +82,17 @@ const (
 	Interrupted Outcome = "interrupted"
 )
 
-// Event is a step that was taken. At and By say when and on which host its outcome was
-// noted.
+// Event is a step that was taken. At and By are the time and the host at which its outcome was
+// recorded.
 type Event struct {
 	Step
 	At      time.Time `json:"at"`
 	By      string    `json:"by"`
 	Outcome Outcome   `json:"outcome"`
 	Error   string    `json:"error,omitempty"`
-	// Voters is their number before the step.
+	// Voters is the number of voters before the step.
 	Voters int `json:"voters,omitempty"`
-	// Acknowledged says that an operator has resumed the autopilot since.
+	// Acknowledged means that an operator has resumed the autopilot since.
 	Acknowledged bool `json:"acknowledged,omitempty"`
 }
 
@@ -114,7 +114,7 @@ func (j *Journal) Resume() {
 	}
 }
 
-// Begin notes a step before it is taken, with all that another leader needs to continue.
+// Begin records a step before it is taken, with everything that another leader needs to continue.
 func (j *Journal) Begin(s Step, v View, p Policy, now time.Time) {
 	self, _ := v.Node(v.Self)
 	j.End(Interrupted, "", self.Name(), now)
@@ -127,7 +127,7 @@ func (j *Journal) Begin(s Step, v View, p Policy, now time.Time) {
 		j.addReplaced(Replaced{Host: n.Host, At: now}, v)
 		j.setUnfinished(voters-1 != p.Managers, now)
 	case Promote:
-		if voters >= p.Managers { // for the sake of the zones
+		if voters >= p.Managers { // to balance the zones
 			j.LastReplacement = now
 		}
 		j.Promotion = newPromotion(n, self, v)
@@ -182,7 +182,7 @@ func (j *Journal) beforePromotion(n Node) Host {
 // Open reports whether the last step has no outcome yet.
 func (j *Journal) Open() bool { return len(j.Events) > 0 && j.Events[len(j.Events)-1].Outcome == Begun }
 
-// End notes the outcome of the open step, if there is one. by is a host name.
+// End records the outcome of the open step, if there is one. by is a host name.
 func (j *Journal) End(outcome Outcome, failure, by string, now time.Time) {
 	if !j.Open() {
 		return
@@ -221,7 +221,7 @@ func (j *Journal) setUnfinished(unfinished bool, now time.Time) {
 	}
 }
 
-// FindReplaced returns the replaced host that had this node id.
+// FindReplaced returns the replaced host that had this node ID.
 func (j *Journal) FindReplaced(id string) (Replaced, bool) {
 	if i := slices.IndexFunc(j.Replaced, func(r Replaced) bool { return r.ID == id }); i >= 0 {
 		return j.Replaced[i], true

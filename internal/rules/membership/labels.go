@@ -60,8 +60,8 @@ func (s *Step) labelChange(n Node) workload.Change {
 	return workload.SetLabels(n.ID, s.Relabel(n.Labels))
 }
 
-// markSpare adds a label to the step that makes n a spare, and returns the impact of the step.
-// The label is the configured one, unless n uses its key or a service would suffer.
+// markSpare adds a label to the step that makes n a spare, and returns the impact of the step. It uses
+// the configured label, unless n already uses that key or a service would be affected.
 func (d *decider) markSpare(s *Step, n Node, impactOf func(labels workload.Change) workload.Impact) workload.Impact {
 	others := s.AddLabels
 	try := func(key, value string) workload.Impact {

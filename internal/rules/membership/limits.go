@@ -13,7 +13,7 @@ const (
 	maxDeadline = 15 * time.Minute
 	// agentTimeout is how long the agent of a manager may take to restart.
 	agentTimeout = time.Minute
-	// A failed step is tried again after minRetryDelay, then ever more rarely.
+	// A failed step is retried after minRetryDelay, then with increasing delays.
 	minRetryDelay = 10 * time.Second
 	maxRetryDelay = 24 * time.Hour
 	// maxAttempts is how often a step may fail, or be repeated, before it is reported.
@@ -66,7 +66,7 @@ func modeName(acts bool) string {
 	return "advise"
 }
 
-// backOff delays a step that has failed before, and stops one that is done again and again.
+// backOff delays a step that has failed before, and stops a step that keeps being repeated.
 func (d *decider) backOff(next Decision) Decision {
 	s := next.Step
 	if s == nil {
@@ -105,7 +105,8 @@ func (d *decider) failures(kind Kind, nodeID string) (n int, newest Event) {
 
 const reversalRemedy = "If that was intended, change autopilot.managers or the labels to match. Otherwise " + resumeRemedy
 
-// tookEffect also holds for a change of role whose outcome was lost: the same write has set the label.
+// tookEffect is also true for a change of role whose outcome was lost, because the same write has set
+// the label.
 func (d *decider) tookEffect(e Event) bool {
 	n, _ := d.Node(e.NodeID)
 	confirmed, _ := d.Journal.count(func(c Event) bool { return c.Kind == Confirm && c.NodeID == e.NodeID && !c.At.Before(e.At) })

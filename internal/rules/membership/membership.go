@@ -18,7 +18,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
-// Policy is the wanted shape of the swarm.
+// Policy is the desired state of the swarm.
 type Policy struct {
 	Act          bool          `json:"act"` // false: only advise
 	Managers     int           `json:"managers"`
@@ -33,12 +33,12 @@ type Policy struct {
 type View struct {
 	// Err is why the swarm did not answer. Then the rest is empty.
 	Err     error
-	Self    string // node id
+	Self    string // node ID
 	Nodes   []Node
 	Journal Journal
-	// Returned has the hosts of Journal.Replaced that answer, by their old node id.
+	// Returned has the hosts of Journal.Replaced that answer, by their old node ID.
 	Returned map[string]Returned
-	// Lease describes who else holds the lease, empty for nobody.
+	// Lease describes another holder of the lease, if there is one.
 	Lease      string
 	RotatingCA bool
 	Autolock   bool
@@ -49,8 +49,8 @@ type View struct {
 	// Pending is how long the decisions have not been idle, and Blocked how long they have had no
 	// end time either. Both start again when a step is done, and after a pause.
 	Pending, Blocked time.Duration
-	// Workloads returns the model of the services. That is expensive in a large swarm, so a
-	// decision calls it at most once, and only if a step is in view.
+	// Workloads returns the model of the services. That is expensive in a large swarm, so a decision
+	// calls it at most once, and only if it considers a step.
 	Workloads func() (*workload.Model, error)
 }
 
@@ -63,7 +63,7 @@ type Host struct {
 	Labels       map[string]string `json:"labels,omitempty"`
 }
 
-// Name returns the host name, or else the node id.
+// Name returns the host name, or else the node ID.
 func (h Host) Name() string { return cmp.Or(h.Hostname, h.ID) }
 
 func (h Host) drained() bool { return h.Availability == "drain" }
@@ -72,26 +72,26 @@ func (h Host) drained() bool { return h.Availability == "drain" }
 type Node struct {
 	Host
 	Addr string // of its raft member, HOST:PORT
-	// Manager is the role that it should have. Voter says that it is a raft member.
+	// Manager is the desired role. Voter means that the node is a raft member.
 	Manager, Voter, Leader, Reachable bool
 	// After an election a node is neither Ready nor Down for a while.
 	Ready, Down bool
 	// Away is how long a voter's port has been unreachable, 0 if it answers. Drained is how
 	// long the voter has been drained.
 	Away, Drained time.Duration
-	// Healthy is how long View.IsHealthy has held without a gap in the evidence. LastAbsent is
+	// Healthy is how long View.IsHealthy has been true without a gap in the evidence. LastAbsent is
 	// how long ago the node was last absent, 0 if the observer has never seen that.
 	Healthy, LastAbsent time.Duration
 	// Joining is how long the node has had the role manager without a vote. NoAgent is how
 	// long the agent of a manager has not answered.
 	Joining, NoAgent time.Duration
-	// Displaced says that another node answers at Addr, and that this one is down. The leader
+	// Displaced means that another node answers at Addr, and that this one is down. The leader
 	// lists such a voter as reachable (swarmkit#891), but Reachable is false.
 	Displaced bool
-	// Agent is nil if its agent did not answer, and AgentError says why.
+	// Agent is nil if its agent did not answer, and AgentError explains why.
 	Agent      *Report
 	AgentError string
-	HasKey     bool // its agent proved that it has the unlock key
+	HasKey     bool // its agent is verified to have the unlock key
 }
 
 func (n Node) alive() bool { return n.Voter && n.Reachable && n.Away == 0 }
@@ -99,7 +99,7 @@ func (n Node) alive() bool { return n.Voter && n.Reachable && n.Away == 0 }
 // Returned is a replaced host that answers.
 type Returned struct {
 	Agent *Report // nil if only its manager answers
-	// Refuses says that its agent does not accept this manager.
+	// Refuses means that its agent does not accept this manager.
 	Refuses bool
 }
 
@@ -114,7 +114,7 @@ func (v View) find(match func(Node) bool) (Node, bool) {
 	return Node{}, false
 }
 
-// Node returns the node with that id.
+// Node returns the node with that ID.
 func (v View) Node(id string) (Node, bool) { return v.find(func(n Node) bool { return n.ID == id }) }
 
 // Voters returns the raft members.

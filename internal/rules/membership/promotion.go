@@ -17,7 +17,7 @@ const (
 	minSendRate = 2 << 20
 )
 
-// followPromotion sees a promotion through, or clears up after it. Nothing else happens
+// followPromotion completes a promotion, or cleans up after its failure. Nothing else happens
 // meanwhile.
 func (d *decider) followPromotion() Decision {
 	for _, r := range d.Journal.Replaced {
@@ -56,13 +56,13 @@ func (d *decider) awaitPromoted(n Node) Decision {
 	return d.ifDispensable(n, step(Evict, n.ID, "remove %s, whose manager did not start", n.Name()))
 }
 
-// confirm takes the spare label off a new manager and drains it like the others, each only if no
-// service suffers.
+// confirm removes the spare label from a new manager and drains it like the others, each only if no
+// service is affected.
 func (d *decider) confirm(n Node) Decision {
 	next := step(Confirm, n.ID, "confirm %s as a manager", n.Name())
 	s := next.Step
 	if s.DropLabels = d.spareLabels(n); !d.impact(n, s.labelChange(n)).IsZero() {
-		clear(s.DropLabels) // a chore says why
+		clear(s.DropLabels) // a chore reports the reason
 	}
 	s.Unlabel = len(s.DropLabels) > 0
 	s.DropLabels[undrainedLabel] = labelSet
@@ -81,14 +81,14 @@ func (d *decider) confirm(n Node) Decision {
 
 // findDuplicateID finds a manager whose vote has moved to the address of a promoted worker.
 //
-// If the leader dies while it issues the worker's certificate, the worker may get that of
-// the manager which forwarded the request (swarmkit ca/forward.go). Then it takes that
+// If the leader dies while it issues the worker's certificate, the worker may get the certificate of
+// the manager that forwarded the request (swarmkit ca/forward.go). The worker then takes that
 // manager's place in raft.
 func (d *decider) findDuplicateID() (manager, worker Node, found bool) {
 	for _, m := range d.voters {
 		ip, _, _ := net.SplitHostPort(m.Addr)
 		if d.Journal.beforePromotion(m).IP == ip {
-			continue // an old node of the same host is no duplicate
+			continue // an old node of the same host is not a duplicate
 		}
 		if w, ok := d.find(func(w Node) bool { return w.Manager && !w.Voter && !w.Ready && w.IP == ip }); ok {
 			return m, w, true

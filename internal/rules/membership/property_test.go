@@ -11,8 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 )
 
-// TestAnySwarmGetsItsShape follows the decisions on a model of a swarm. No step may cost the
-// quorum, even if the new manager stays away, and the zones end as 1-1-1, 2-2-1 or 3-2-2.
+// TestAnySwarmGetsItsShape applies the decisions to a model of a swarm. No step may lose the quorum,
+// even if the new manager stays unreachable, and the zones must converge to 1-1-1, 2-2-1 or 3-2-2.
 func TestAnySwarmGetsItsShape(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld()

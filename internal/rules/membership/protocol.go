@@ -9,19 +9,19 @@ import (
 	"time"
 )
 
-// Report is what an agent says about its own host. Nothing in it is secret.
+// Report is an agent's description of its own host. Nothing in it is secret.
 type Report struct {
 	// NodeID and Worker come from the certificate that the agent presented.
 	NodeID string `json:"-"`
 	Worker bool   `json:"-"`
 
 	Acts     bool `json:"acts"`     // its mode is act
-	Managers int  `json:"managers"` // that its configuration specifies
-	// Busy says that a backup, a recovery or an order of the autopilot runs there.
+	Managers int  `json:"managers"` // the configured number
+	// Busy means that a backup, a recovery or an order of the autopilot runs there.
 	Busy   bool   `json:"busy"`
 	Engine string `json:"engine"` // version; empty if dockerd does not answer
 
-	// Index is the end of a manager's log. Reaches has the ids of the voters whose ports
+	// Index is the end of a manager's log. Reaches has the IDs of the voters whose ports
 	// answer it.
 	Index   uint64   `json:"index,omitempty"`
 	Reaches []string `json:"reaches,omitempty"`
@@ -29,12 +29,12 @@ type Report struct {
 	// The rest is about a worker.
 	DiskFree int64  `json:"disk_free,omitempty"` // bytes
 	KeyProof string `json:"key_proof,omitempty"`
-	// Knows has the ids of the managers that its dockerd knows.
+	// Knows has the IDs of the managers that its dockerd knows.
 	Knows []string `json:"knows,omitempty"`
 	// JoinAddr is the only address that its dockerd dials when it is promoted: the one
 	// through which it joined (swarmkit node.go, runManager). A restart clears it.
 	JoinAddr string `json:"join_addr,omitempty"`
-	// AdvertiseAddr is the IP:PORT that dockerd made of --advertise-addr when it joined. It is
+	// AdvertiseAddr is the IP:PORT that dockerd derived from --advertise-addr when it joined. It is
 	// empty without that flag, and from agents that predate the field.
 	AdvertiseAddr string    `json:"advertise_addr,omitempty"`
 	Port          PortCheck `json:"port,omitzero"`
@@ -57,7 +57,7 @@ func (r Report) RaftAddr(source string) string {
 // PortCheck is the last attempt of a leader to reach the manager port of a worker.
 type PortCheck struct {
 	Number string        `json:"number"`
-	By     string        `json:"by,omitempty"` // node id; empty if there was no attempt
+	By     string        `json:"by,omitempty"` // node ID; empty if there was no attempt
 	Age    time.Duration `json:"age_ns,omitempty"`
 	Error  string        `json:"error,omitempty"`
 }
@@ -78,20 +78,20 @@ const (
 
 // Request goes from a manager to the agent of another host.
 type Request struct {
-	From  string `json:"-"` // node id in the caller's certificate
+	From  string `json:"-"` // node ID in the caller's certificate
 	Order Order  `json:"order,omitempty"`
 	Nonce string `json:"nonce,omitempty"`
 	// Invitation belongs to OrderRejoin.
 	Invitation *Invitation `json:"invitation,omitempty"`
 }
 
-// InvitationTTL is how long an invitation counts. Later, somebody may have other plans for the host.
+// InvitationTTL is how long an invitation is valid. After that, the host may have been repurposed.
 const InvitationTTL = time.Hour
 
 // Invitation lets a removed node join as a worker.
 type Invitation struct {
 	From         string   `json:"-"`        // as in Request
-	NodeID       string   `json:"node_id"`  // that is to leave
+	NodeID       string   `json:"node_id"`  // the node that must leave
 	Token        string   `json:"token"`    // for workers; secret
 	Managers     []string `json:"managers"` // HOST:PORT
 	Availability string   `json:"availability"`

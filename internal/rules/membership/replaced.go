@@ -71,7 +71,7 @@ func (d *decider) remove(r Replaced, joined bool) Decision {
 	return d.accept(next, pinned, unpinRemedy(r.Name())+", once you have checked that the host still has the data")
 }
 
-// rejoin asks about a node without labels, because adopt restores them only afterwards.
+// rejoin computes the impact for a node without labels, because adopt restores them only afterwards.
 func (d *decider) rejoin(r Replaced) Decision {
 	model := d.services().WithRemoved(workload.Node{ID: r.ID, Hostname: r.Hostname, Addr: r.IP, Availability: r.Availability}, d.Self)
 	if impact := separation(model.If(newID(r.ID))); !impact.IsZero() {
@@ -136,14 +136,14 @@ func (r Replaced) IsBackAs(n Node) bool {
 	return n.Ready && (n.ID == r.ID || n.Hostname == r.Hostname && n.IP == r.IP)
 }
 
-// canRejoin is false while dockerd is down there: somebody may have stopped it on purpose.
-// After a failed promotion it has more likely crashed.
+// canRejoin is false while the host's dockerd is down: somebody may have stopped it on purpose. After
+// a failed promotion it has more likely crashed.
 func (r Replaced) canRejoin(agent *Report) bool {
 	return agent != nil && agent.Acts && !agent.Busy && (agent.Engine != "" || r.Evicted)
 }
 
-// AnswersAs reports whether a certificate with that node id at the host's address shows
-// that the host is back. After a failed promotion it may have that of any manager.
+// AnswersAs reports whether a certificate with that node ID at the host's address shows that the host
+// is back. After a failed promotion the host may have any manager's certificate.
 func (r Replaced) AnswersAs(nodeID string) bool {
 	return nodeID != "" && (nodeID == r.ID || nodeID == r.DuplicateID || r.Evicted && slices.Contains(r.Witnesses, nodeID))
 }

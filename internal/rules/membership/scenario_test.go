@@ -19,7 +19,7 @@ var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
 // TestScenarios runs testdata/*.txt. Each case is seen at noon by m1, which leads. A line is
 //
-//	NAMES WORD...              nodes; mN is a healthy manager, wN a fit spare, in zones a, b, c in turn
+//	NAMES WORD...              nodes; mN is a healthy manager, wN an eligible spare, in zones a, b, c in turn
 //	swarm WORD...              the swarm and the policy
 //	OUTCOME KIND NAME AGO      a step in the journal, taken on the nodes as they are so far
 //	service NAME WORD...       a service; the answer then also has the labels after the step

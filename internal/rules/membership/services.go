@@ -21,19 +21,19 @@ func (d *decider) services() *workload.Model {
 	return d.model
 }
 
-// impact returns what changes do to the services. It counts n as ready: after an election no
-// node is for a while, and yet its tasks stay.
+// impact returns the effect of changes on the services. It counts n as ready, because after an
+// election no node is ready for a while, although its tasks stay.
 func (d *decider) impact(n Node, changes ...workload.Change) workload.Impact {
 	return d.services().If(append([]workload.Change{workload.Return(n.ID, "", "")}, changes...)...)
 }
 
-// newID is a host that joins as a new node.
+// newID returns the change in which a host rejoins as a new node.
 func newID(nodeID string) workload.Change { return workload.Return(nodeID, "new", "") }
 
 // separation leaves out the tasks that only stop.
 func separation(i workload.Impact) workload.Impact { return workload.Impact{Separated: i.Separated} }
 
-// explain says what would happen to the services.
+// explain describes what would happen to the services.
 func (d *decider) explain(i workload.Impact) string {
 	more := 0
 	shorten := func(all []workload.Affected) (named []workload.Affected) {

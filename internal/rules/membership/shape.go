@@ -20,18 +20,18 @@ const (
 	maxEvictions = 3
 )
 
-// safeToAdd reports whether the quorum holds if one more voter is added and never comes up.
+// safeToAdd reports whether the quorum survives if one more voter is added and never starts.
 func safeToAdd(voters, alive int) bool { return alive >= quorum.Majority(voters+1) }
 
 // reshape returns the next change of the voters.
 func (d *decider) reshape() Decision {
-	away := d.filter(func(n Node) bool { return n.Voter && !n.alive() })
+	unreachable := d.filter(func(n Node) bool { return n.Voter && !n.alive() })
 	switch have := len(d.voters); {
 	case have < d.Managers && safeToAdd(have, len(d.alive)):
 		grow := d.grow(d.eligibleSpares(), fmt.Sprintf("there are %d of %d managers", have, d.Managers))
 		return d.unlessDemoted(d.whenSteady(d.whenStable(grow)))
-	case len(away) > 0:
-		return d.replace(slices.MaxFunc(away, func(a, b Node) int { return cmp.Compare(a.Away, b.Away) }))
+	case len(unreachable) > 0:
+		return d.replace(slices.MaxFunc(unreachable, func(a, b Node) int { return cmp.Compare(a.Away, b.Away) }))
 	case have < d.Managers:
 		return d.adviseSecond()
 	case have > d.Managers:
@@ -40,7 +40,7 @@ func (d *decider) reshape() Decision {
 	return d.unlessAdded(d.unlessDemoted(d.balance()))
 }
 
-// whenSteady leaves people the time to finish what they do to the managers.
+// whenSteady gives operators time to finish their own changes to the managers.
 func (d *decider) whenSteady(next Decision) Decision {
 	if d.now.Sub(d.Journal.Unfinished) < unfinishedTimeout {
 		return next
@@ -48,17 +48,17 @@ func (d *decider) whenSteady(next Decision) Decision {
 	return d.notBefore(next, d.now.Add(d.ReplaceAfter-d.Steady), "the managers must stay the same for replace_after")
 }
 
-const cooldownText = "the cooldown after the last replacement lasts"
+const cooldownText = "the cooldown after the last replacement has not expired"
 
-// replace takes the vote of a lost manager before a spare gets one. The other way round,
-// two running managers of three would need the new one for their quorum.
+// replace demotes a lost manager before a spare is promoted. In the reverse order, two running
+// managers of three would need the new manager for their quorum.
 func (d *decider) replace(lost Node) Decision {
 	next := step(Demote, lost.ID, "demote %s, which is unreachable", lost.Name())
 	if lost.Displaced {
 		next.Step.Text = fmt.Sprintf("demote the old node %s of %s, as another node answers at its address", lost.ID, lost.Name())
 	}
 	roles, lead := []workload.Change{workload.SetRole(lost.ID, false)}, time.Duration(0)
-	if len(d.voters) <= d.Managers { // without a spare it is better to let it come back
+	if len(d.voters) <= d.Managers { // without a spare it is better to wait for the manager
 		switch grow := d.grow(d.eligibleSpares(), ""); {
 		case !grow.Due():
 			next = grow
@@ -87,8 +87,8 @@ func (d *decider) replace(lost Node) Decision {
 
 // grow returns the next step that makes the best of some eligible spares a manager.
 //
-// Running tasks do not need the quorum, so its margin is not worth a service that stops for good.
-// It is worth the seconds that a restart takes.
+// Running tasks do not need the quorum, so the margin does not justify stopping a service permanently.
+// It does justify the seconds that a restart takes.
 func (d *decider) grow(spares []Node, why string) Decision {
 	evicted, _ := d.Journal.count(func(e Event) bool {
 		return e.Kind == Evict && e.Outcome == Done && !e.Acknowledged && d.now.Sub(e.At) < time.Hour
@@ -130,14 +130,14 @@ func (d *decider) adviseSecond() Decision {
 func (d *decider) shrink() Decision {
 	followers := d.filter(func(n Node) bool { return n.Voter && !n.Leader })
 	next := d.whenStable(d.retire(followers, fmt.Sprintf("there are %d managers instead of %d", len(d.voters), d.Managers)))
-	// A step that is not noted as done may have had its effect all the same.
+	// A step that is not recorded as done may still have taken effect.
 	_, e := d.Journal.count(func(e Event) bool { return e.Kind == Retire && e.Voters > len(d.voters) })
-	return d.notBefore(next, e.At.Add(d.Cooldown), "the cooldown after the last retirement lasts")
+	return d.notBefore(next, e.At.Add(d.Cooldown), "the cooldown after the last retirement has not expired")
 }
 
-// retire makes one of some followers a spare, if no service suffers from that and from the
-// earlier changes. It prefers one that was absent recently, then one that leaves the fewest zones
-// on which the quorum depends, then the fullest zone, then one that is drained or labelled as a spare.
+// retire makes one of the followers a spare, if that and the earlier changes affect no service. It
+// prefers a follower that was absent recently, then one that leaves the fewest zones on which the
+// quorum depends, then the fullest zone, then one that is drained or labelled as a spare.
 func (d *decider) retire(followers []Node, why string, earlier ...workload.Change) Decision {
 	slices.SortStableFunc(followers, func(a, b Node) int {
 		return -cmp.Or(
@@ -165,7 +165,7 @@ func (d *decider) retire(followers []Node, why string, earlier ...workload.Chang
 	return refusal
 }
 
-// balance adds a manager in a zone that has two less than another. shrink does the rest.
+// balance adds a manager in a zone that has two fewer managers than another. shrink does the rest.
 func (d *decider) balance() Decision {
 	spares := slices.DeleteFunc(d.eligibleSpares(), d.wasAbsent)
 	if len(spares) == 0 || slices.ContainsFunc(d.voters, func(n Node) bool { return d.zone(n) == "" }) {
@@ -182,8 +182,9 @@ func (d *decider) balance() Decision {
 	return d.notBefore(d.whenSteady(d.whenStable(d.swap(spares, full))), d.Journal.LastReplacement.Add(d.Cooldown), cooldownText)
 }
 
-// swap begins to put a spare in the place of a manager of a zone as full as that of full. Zones
-// are not worth any impact. If no such manager could retire, shrink would undo the promotion.
+// swap begins to replace a manager with a spare. The manager's zone is as crowded as the zone of full.
+// Balancing zones justifies no impact on services. If no such manager could retire, shrink would undo
+// the promotion.
 func (d *decider) swap(spares []Node, full Node) Decision {
 	spare := d.bestSpare(spares)
 	why := fmt.Sprintf("zone %s has %d managers and zone %s has %d", d.zone(full), d.crowding(full), d.zone(spare.Node), d.crowding(spare.Node))
@@ -203,8 +204,8 @@ func (d *decider) swap(spares []Node, full Node) Decision {
 
 func (d *decider) zone(n Node) string { return n.Labels[d.ZoneLabel] }
 
-// crowding counts the running voters in a node's zone. A node without a zone may be beside
-// any of them.
+// crowding counts the running voters in a node's zone. A node without a zone label may share a zone
+// with any voter.
 func (d *decider) crowding(n Node) (count int) {
 	for _, other := range d.alive {
 		if d.zone(n) == "" || d.zone(other) == d.zone(n) {

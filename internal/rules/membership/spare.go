@@ -31,8 +31,9 @@ type candidate struct {
 
 func (c candidate) isHarmful() bool { return !c.promotion.IsZero() || len(c.restart.Separated) > 0 }
 
-// bestSpare returns the spare that disturbs the services least, then one of the emptiest zone, if
-// possible one that needs no restart. One whose restart has failed comes last of the harmless ones.
+// bestSpare returns the spare that affects the services least. It then prefers the emptiest zone, and
+// then a spare that needs no restart. A spare whose restart has failed comes last among the harmless
+// spares.
 func (d *decider) bestSpare(spares []Node) candidate {
 	var all []candidate
 	for _, n := range spares {
@@ -53,10 +54,10 @@ func (d *decider) bestSpare(spares []Node) candidate {
 	})
 }
 
-// ineligibility returns why a spare must not be promoted, empty if it may.
+// ineligibility returns why a spare must not be promoted, or "" if it is eligible.
 func (d *decider) ineligibility(n Node) string {
 	a := n.Agent
-	// The log, a raft snapshot of it, and segments to grow.
+	// Disk space for the log, a raft snapshot of it, and new segments.
 	needed := 2*d.LogBytes + 2*quorum.DiskCritical
 	switch {
 	case n.Down:
@@ -89,7 +90,7 @@ func (d *decider) ineligibility(n Node) string {
 	return ""
 }
 
-// isOlder reports whether all managers that name their engine run a newer major version.
+// isOlder reports whether all managers with a known Docker Engine version run a newer major version.
 func (d *decider) isOlder(engine string) bool {
 	var majors []int
 	for _, n := range d.alive {
@@ -100,7 +101,7 @@ func (d *decider) isOlder(engine string) bool {
 	return len(majors) > 0 && major(engine) > 0 && major(engine) < slices.Min(majors)
 }
 
-// major returns 0 for a version that is no release.
+// major returns 0 for a version that is not a release.
 func major(version string) int {
 	text, _, _ := strings.Cut(version, ".")
 	n, _ := strconv.Atoi(text)

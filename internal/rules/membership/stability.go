@@ -8,11 +8,11 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
-// minAbsenceAge is how long an absence is recent at least. The return of a site can leave the
-// swarm without a leader for a minute (Docker 28.5.2).
+// minAbsenceAge is the minimum time for which an absence counts as recent. The return of a site can
+// leave the swarm without a leader for a minute (Docker 28.5.2).
 const minAbsenceAge = 5 * time.Minute
 
-// IsHealthy reports whether all evidence says that a voter works, has a log, and has a link in both
+// IsHealthy reports whether all evidence shows that a voter works, has a log, and has a link in both
 // directions to the other running voters. Without its agent, its links are unknown.
 func (v View) IsHealthy(n Node) bool {
 	if !n.alive() || n.Down || n.Agent == nil || n.Agent.Index == 0 {

@@ -15,8 +15,8 @@ const Runbook = "manager-replaced"
 // attentionTime is how long a step that concerns services is a warning.
 const attentionTime = time.Hour
 
-// Status is what the autopilot sees, would do and did. Names and errors in it come from
-// other hosts: make them plain before you print them.
+// Status has the autopilot's view, its next step and its past steps. Names and errors in it come from
+// other hosts: sanitize them before you print them.
 type Status struct {
 	At       time.Time `json:"at"`
 	Policy   Policy    `json:"policy"`
@@ -41,12 +41,12 @@ type Member struct {
 	NodeID   string `json:"node_id"`
 	Role     string `json:"role"`
 	Zone     string `json:"zone,omitempty"`
-	// Fit says that a manager is alive, or that a spare may be promoted.
+	// Fit means that a manager is alive, or that a spare may be promoted.
 	Fit   bool   `json:"fit"`
 	State string `json:"state"`
 }
 
-// Describe decides, and returns the decision with what it rests on.
+// Describe returns the decision and the facts that it is based on.
 func Describe(v View, p Policy, now time.Time) *Status {
 	d := newDecider(v, p, now)
 	next := d.decide()
@@ -107,17 +107,17 @@ func (s *Status) SetPause(pause *Pause, now time.Time) {
 func (s *Status) Mode() string { return modeName(s.Policy.Act) }
 
 // Spares counts the spares that may be promoted, and the others.
-func (s *Status) Spares() (fit, unfit int) {
+func (s *Status) Spares() (eligible, ineligible int) {
 	for _, m := range s.Members {
 		switch {
 		case m.Role != RoleSpare:
 		case m.Fit:
-			fit++
+			eligible++
 		default:
-			unfit++
+			ineligible++
 		}
 	}
-	return fit, unfit
+	return eligible, ineligible
 }
 
 // QuorumFindings returns the findings. s may be nil.
@@ -166,7 +166,7 @@ func (s *Status) addReplaced(d *decider, r Replaced) {
 	failed, e := d.failures(Rejoin, r.ID)
 	state := "back"
 	switch {
-	case listed && d.model != nil && d.followReplaced(r).Stuck: // to leave would cost it the node ID
+	case listed && d.model != nil && d.followReplaced(r).Stuck: // the host would lose its node ID by leaving
 		state = "its node is kept for a service"
 	case !answers: // a locked manager does not answer either
 		state = "away"
@@ -183,8 +183,8 @@ func (s *Status) addReplaced(d *decider, r Replaced) {
 	s.addMember(r.Host, RoleReplaced, false, state)
 }
 
-func (s *Status) addMember(h Host, role string, fit bool, state string) {
-	s.Members = append(s.Members, Member{Hostname: h.Name(), NodeID: h.ID, Role: role, Zone: h.Labels[s.Policy.ZoneLabel], Fit: fit, State: state})
+func (s *Status) addMember(h Host, role string, eligible bool, state string) {
+	s.Members = append(s.Members, Member{Hostname: h.Name(), NodeID: h.ID, Role: role, Zone: h.Labels[s.Policy.ZoneLabel], Fit: eligible, State: state})
 }
 
 func (s *Status) addFinding(status quorum.Status, code, subject, format string, args ...any) {

@@ -7,20 +7,20 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
-// Kind says what a step does. The names are stable: metrics and labels have them.
+// Kind is the type of a step. The names are stable, because metrics and labels use them.
 type Kind string
 
 // The kinds of steps. A replacement has the first seven, in this order.
 const (
 	Restart Kind = "restart" // the dockerd of a spare that would dial a lost manager
-	Demote  Kind = "demote"  // a voter that is away
+	Demote  Kind = "demote"  // an unreachable voter
 	Promote Kind = "promote" // a spare
-	Confirm Kind = "confirm" // a manager is no spare any more
+	Confirm Kind = "confirm" // a new manager, which is no longer a spare
 	Remove  Kind = "remove"  // the node object of a replaced manager
 	Rejoin  Kind = "rejoin"  // a replaced host that is back
 	Adopt   Kind = "adopt"   // that host as a spare
 
-	Retire   Kind = "retire"   // a running voter that is one too many becomes a spare
+	Retire   Kind = "retire"   // a surplus running voter becomes a spare
 	Evict    Kind = "evict"    // a node whose promotion failed
 	Separate Kind = "separate" // a manager and the worker that got its certificate
 	Forget   Kind = "forget"   // a replaced host that needs nothing more
@@ -31,18 +31,18 @@ func Kinds() []Kind {
 	return []Kind{Restart, Demote, Promote, Confirm, Remove, Rejoin, Adopt, Retire, Evict, Separate, Forget}
 }
 
-// Step is one change. Each can run twice.
+// Step is one change. Steps are idempotent.
 type Step struct {
 	Kind   Kind   `json:"kind"`
 	NodeID string `json:"node_id"`
-	// Other is the old node id for Adopt, and the worker's for Separate.
+	// Other is the old node ID for Adopt, and the worker's for Separate.
 	Other string `json:"other,omitempty"`
-	// Drain says that Confirm drains the node, as all other managers are drained.
+	// Drain means that Confirm drains the node, as all other managers are drained.
 	Drain bool   `json:"drain,omitempty"`
 	Text  string `json:"text"`
-	// Unlabel says that Confirm removes a spare label.
+	// Unlabel means that Confirm removes a spare label.
 	Unlabel bool `json:"unlabel,omitempty"`
-	// Attention says that Text names services that an operator should look after.
+	// Attention means that Text names services that an operator should look after.
 	Attention bool `json:"attention,omitempty"`
 	// AddLabels and DropLabels are for Relabel. The journal does not need them, as an
 	// interrupted step is decided again.
@@ -50,14 +50,14 @@ type Step struct {
 	DropLabels map[string]string `json:"-"`
 }
 
-// Decision is the next step, or why there is none. The zero value means that the swarm
-// has the wanted shape.
+// Decision is the next step, or why there is none. The zero value means that the swarm is in the
+// desired state.
 type Decision struct {
 	Step *Step `json:"step,omitempty"`
-	// Wait is why nothing happens now. Until is when that ends, zero if nobody knows.
+	// Wait is why nothing happens now. Until is the end of the wait, or zero if it is unknown.
 	Wait  string    `json:"wait,omitempty"`
 	Until time.Time `json:"until,omitzero"`
-	// Stuck says that waiting does not help: an operator has to act.
+	// Stuck means that waiting does not help: an operator has to act.
 	Stuck bool `json:"stuck,omitempty"`
 }
 

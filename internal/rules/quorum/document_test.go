@@ -58,7 +58,7 @@ type codeSection struct {
 	rows  []codeRow
 }
 
-// otherRunbooks are those of the codes that other packages report.
+// otherRunbooks has the runbooks for the codes that other packages report.
 var otherRunbooks = map[string]string{
 	CodeAutopilot: "manager-replaced", CodeSpare: "manager-replaced", CodeReplaced: "manager-replaced",
 	"agent-down": "agent-down", "store-error": "backup-failing", "spooled": "backup-failing", "snapshot-bad": "snapshot-bad",

@@ -10,7 +10,7 @@ import (
 // DataBackup describes the data of a service on one node, for which a backup is requested.
 type DataBackup struct {
 	Service, Hostname string
-	// Problem says what is wrong with the labels, and Missing names the mounts that are in no backup.
+	// Problem describes invalid labels, and Missing names the mounts that are in no backup.
 	Problem, Missing string
 	// Age is 0 if no backup is known. Every is the expected interval.
 	Age, Every  time.Duration

@@ -63,33 +63,33 @@ func findDisk(f *findings, name string, h Facts) {
 
 // findCertificate prefers the manager's own report to the certificate on its port.
 func (v View) findCertificate(f *findings, m Voter) {
-	begins, ends := m.Begins, m.Ends
+	notBefore, notAfter := m.Begins, m.Ends
 	if m.Facts != nil && !m.Facts.CertificateNotAfter.IsZero() {
-		begins, ends = m.Facts.CertificateNotBefore, m.Facts.CertificateNotAfter
+		notBefore, notAfter = m.Facts.CertificateNotBefore, m.Facts.CertificateNotAfter
 	}
 	if v.At.IsZero() {
 		return
 	}
-	left := ends.Sub(v.At)
+	left := notAfter.Sub(v.At)
 	switch {
-	case ends.IsZero():
+	case notAfter.IsZero():
 	case left <= 0:
 		f.add(StatusCritical, CodeCertificate, m.name(), "the certificate of %s expired %s ago", m.name(), units.AgeWords(-left))
-	case v.At.Before(begins):
-		f.add(StatusCritical, CodeCertificate, m.name(), "the certificate of %s becomes valid in %s. Check the clock of %[1]s", m.name(), units.AgeWords(begins.Sub(v.At)))
-	case lifetimeUsed(begins, ends, v.At) >= overdue:
-		f.add(severity(lifetimeUsed(begins, ends, v.At) >= nearlyExpired), CodeCertificate, m.name(), "the certificate of %s expires in %s and should have been renewed", m.name(), units.AgeWords(left))
+	case v.At.Before(notBefore):
+		f.add(StatusCritical, CodeCertificate, m.name(), "the certificate of %s becomes valid in %s. Check the clock of %[1]s", m.name(), units.AgeWords(notBefore.Sub(v.At)))
+	case lifetimeUsed(notBefore, notAfter, v.At) >= overdue:
+		f.add(severity(lifetimeUsed(notBefore, notAfter, v.At) >= nearlyExpired), CodeCertificate, m.name(), "the certificate of %s expires in %s and should have been renewed", m.name(), units.AgeWords(left))
 	}
 	v.findRoot(f, m)
 }
 
-// lifetimeUsed returns the elapsed share of a certificate's life. Without a beginning it
-// assumes 90 days.
-func lifetimeUsed(begins, ends, now time.Time) float64 {
-	if !begins.IsZero() && ends.After(begins) {
-		return float64(now.Sub(begins)) / float64(ends.Sub(begins))
+// lifetimeUsed returns the elapsed share of a certificate's lifetime. Without notBefore it assumes 90
+// days.
+func lifetimeUsed(notBefore, notAfter, now time.Time) float64 {
+	if !notBefore.IsZero() && notAfter.After(notBefore) {
+		return float64(now.Sub(notBefore)) / float64(notAfter.Sub(notBefore))
 	}
-	switch left := ends.Sub(now); {
+	switch left := notAfter.Sub(now); {
 	case left < certificateCritical:
 		return nearlyExpired
 	case left < certificateWarn:

@@ -39,7 +39,8 @@ func findWrongKey(f *findings, name string, h Facts) {
 	}
 }
 
-// remedy says how to save the swarm's current key. Its commands keep the old key for older snapshots.
+// remedy explains how to save the swarm's current key. Its commands keep the old key for older
+// snapshots.
 func (s KeySource) remedy(host string) string {
 	const printKey, restart = "docker swarm unlock-key -q", "systemctl restart swarmdr"
 	switch {
@@ -57,10 +58,10 @@ func (s KeySource) remedy(host string) string {
 	return fmt.Sprintf("Run `%s && mv --backup=numbered %s.new %[2]s && %s` on %s", write, s.Path, restart, host)
 }
 
-// findEscrow reports an unlock key that may be lost with the managers. An escrow file does not
-// count until the operator confirms that it has left them. Only the manager on which that was done
-// knows of it. The finding is advice unless the key has changed since the last escrow, so that the
-// exit code of the quorum stays; the status raises it to a warning.
+// findEscrow reports an unlock key that may be lost with the managers. An escrow file does not count
+// until the operator confirms that it is stored elsewhere. Only one manager records that confirmation.
+// The finding is advice unless the key has changed since the last escrow, so that it does not change
+// the exit code of `quorum`. `status` raises it to a warning.
 func (v View) findEscrow(f *findings) {
 	with := func(state EscrowState) string { return v.first(func(h *Facts) bool { return h.Escrow == state }) }
 	host := v.first(func(h *Facts) bool { return h.Escrow != "" })
@@ -95,7 +96,7 @@ func (v View) findKit(f *findings) {
 	}
 }
 
-// findAnchors cannot tell which kit the operator keeps, so it names all.
+// findAnchors names all kits, because it is unknown which one the operator keeps.
 func (v View) findAnchors(f *findings) {
 	var anchors []string
 	hosts := map[string][]string{}

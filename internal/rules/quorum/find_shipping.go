@@ -23,9 +23,9 @@ type Shipping struct {
 	// Unshipped is the age of the oldest write that the store lacks, 0 without one.
 	Unshipped time.Duration `json:"unshipped_ns"`
 	Error     string        `json:"error,omitempty"`
-	// Unverified says that Error is about what was uploaded before.
+	// Unverified means that Error is about what was uploaded before.
 	Unverified bool `json:"unverified,omitempty"`
-	// Displaced says that a recovery needs to be told the timeline.
+	// Displaced means that a recovery needs an explicit timeline.
 	Displaced bool `json:"displaced,omitempty"`
 }
 
@@ -53,7 +53,7 @@ func (s Shipping) delayStatus() Status {
 // isUnverified reports whether there is an error that will not show as a growing delay.
 func (s Shipping) isUnverified() bool { return s.Unverified || s.Error != "" && s.Unshipped == 0 }
 
-// Worse returns the one with the worse status, or else with the longer delay. Each may be nil.
+// Worse returns whichever has the worse status, or else the longer delay. Either may be nil.
 func (s *Shipping) Worse(other *Shipping) *Shipping {
 	if s == nil || other != nil && cmp.Or(cmp.Compare(other.Status(), s.Status()), cmp.Compare(other.Unshipped, s.Unshipped)) > 0 {
 		return other
@@ -61,7 +61,7 @@ func (s *Shipping) Worse(other *Shipping) *Shipping {
 	return s
 }
 
-// Sentence says how far a recovery reaches, and why no further if that is known.
+// Sentence describes how far a recovery reaches, and what limits it, if known.
 func (s Shipping) Sentence() string {
 	switch {
 	case s.isUnverified():

@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// singleBackupInterval applies to an only manager that has no backup schedule.
+// singleBackupInterval applies to a sole manager that has no backup schedule.
 const singleBackupInterval = 24 * time.Hour
 
-// IsSingle reports whether the swarm has one manager, and is intended to.
+// IsSingle reports whether the swarm intentionally has only one manager.
 func (v View) IsSingle() bool { return v.SingleManager && len(v.Voters) == 1 }
 
 func (v View) findSingle(f *findings) {
@@ -25,7 +25,7 @@ func (v View) findSingle(f *findings) {
 	}
 }
 
-// backupAge makes the backups of an only manager expire even if nothing schedules them.
+// backupAge lets the backups of a sole manager become stale even if nothing schedules them.
 func (v View) backupAge() Age {
 	a := v.Backup
 	if v.IsSingle() {

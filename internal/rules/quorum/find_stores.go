@@ -15,17 +15,17 @@ const forkWarning = 24 * time.Hour
 // Store is what a recovery would find in one store, compared with the log of this manager.
 type Store struct {
 	URL string `json:"url"`
-	// Timeline is that of this manager. It is empty if the store has no snapshot of it, or if the
+	// Timeline is this manager's timeline. It is empty if the store has no snapshot of it, or if the
 	// log cannot be read.
 	Timeline string `json:"timeline,omitempty"`
 	// Index is the last entry that a recovery reaches, and Until the time of that write, if known.
 	Index uint64    `json:"index,omitempty"`
 	Until time.Time `json:"until,omitzero"`
-	// Empty says that the store has no good snapshot of the cluster.
+	// Empty means that the store has no good snapshot of the cluster.
 	Empty bool `json:"empty,omitempty"`
-	// OnHost says that it is a directory on the disk of this manager.
+	// OnHost means that the store is a directory on this manager's disk.
 	OnHost bool `json:"on_host,omitempty"`
-	// Recovered says that it has none since the swarm was recovered.
+	// Recovered means that the store has no snapshot since the swarm was recovered.
 	Recovered bool `json:"recovered,omitempty"`
 	// OldKey is the fingerprint of the unlock key of the newest snapshot, if that is not the current key
 	// and is not stored for the recovery kit.
@@ -47,22 +47,22 @@ func (s Store) IsDisplaced() bool {
 type Conflict struct {
 	Store    string `json:"store"`
 	Timeline string `json:"timeline"`
-	// Hostname is that of its newest snapshot, and Until the time of its last write.
+	// Hostname is the host of the timeline's newest snapshot. Until is the time of its last write.
 	Hostname string    `json:"hostname,omitempty"`
 	Until    time.Time `json:"until"`
-	// Displaces says that the latest snapshot is not that of this swarm, or is ambiguous.
+	// Displaces means that the latest snapshot does not belong to this swarm, or is ambiguous.
 	Displaces bool `json:"displaces,omitempty"`
 }
 
-// Fork says that the log has left a stored timeline without a recovery.
+// Fork means that the log has left a stored timeline without a recovery.
 type Fork struct {
 	At time.Time `json:"at"`
-	// Emptied says that the log began again at index 1.
+	// Emptied means that the log began again at index 1.
 	Emptied bool `json:"emptied,omitempty"`
-	// Timeline is the one that the log has left, and Snapshot its newest.
+	// Timeline is the timeline that the log has left. Snapshot is its newest snapshot.
 	Timeline string `json:"timeline"`
 	Snapshot string `json:"snapshot"`
-	// Settled says that the new timeline is stored, and is the latest.
+	// Settled means that the new timeline is stored, and is the latest.
 	Settled bool `json:"settled,omitempty"`
 }
 
@@ -99,7 +99,7 @@ func (v View) findConflict(f *findings) {
 	f.add(StatusWarning, CodeConflict, "", "another swarm with this cluster ID writes to %s, as %s). Stop that swarm, or give it a store of its own", c.Store, other)
 }
 
-// findFork reports the first store that shows one.
+// findFork reports the first store that shows a fork.
 func (v View) findFork(f *findings) {
 	for _, s := range v.Stores {
 		fork := s.Fork

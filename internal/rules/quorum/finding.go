@@ -103,7 +103,7 @@ func Codes() []string {
 	}
 }
 
-// isHeadline reports whether Verdict.Sentence already says this.
+// isHeadline reports whether Verdict.Sentence already covers the finding.
 func (f Finding) isHeadline() bool {
 	return slices.Contains([]string{CodeUnknown, CodeLost, CodeNoLeader, CodeNoMargin}, f.Code)
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
-// Who is told of several things is told where to begin.
+// With several findings, the verdict names the runbook to start with.
 func TestRunbookOfVerdict(t *testing.T) {
 	for view, want := range map[string]string{
 		"find\nm1 reachable leader\nm2 reachable\nm3 reachable":                       "",

@@ -12,7 +12,7 @@ const maxExactVoters = 16
 // network is the reachable voters and the links between them.
 type network struct {
 	voters   []*Voter
-	broken   [][]int // for each voter, the indexes of those that it has no link to
+	broken   [][]int // for each voter, the indexes of the voters that it has no link to
 	majority int
 }
 
@@ -133,7 +133,7 @@ func (n network) sureMargin() int {
 // limitedByLinks reports whether the margin is smaller than the count of managers suggests.
 func (d Verdict) limitedByLinks() bool { return d.MayFail < d.Reachable-d.Majority }
 
-// onlyRestarts reports whether a planned or recent restart explains all that the swarm lacks.
+// onlyRestarts reports whether a planned or recent restart explains every missing manager and link.
 func (d Verdict) onlyRestarts() bool {
 	n := d.network
 	for i, broken := range n.broken {

@@ -13,7 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
-// world is the truth about a swarm. Its first manager is the leader.
+// world is the actual state of a swarm. Its first manager is the leader.
 type world struct {
 	dead  []bool
 	mute  [][]bool // mute[a][b]: a cannot connect to b

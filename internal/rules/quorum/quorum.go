@@ -41,15 +41,15 @@ func ParseReach(word string) Reach {
 	return Unknown
 }
 
-// Combine returns the worse of the leader's opinion and a probe, ignoring Unknown. The
-// leader notices a dead host late, and an open port does not prove a working member.
+// Combine returns the worse of the leader's view and a probe, ignoring Unknown. The leader detects a
+// dead host late, and an open port does not imply a working member.
 func Combine(a, b Reach) Reach {
 	return max(a, b)
 }
 
 // Voter is a raft member. Zero values mean unknown, except in ID and Reach.
 type Voter struct {
-	ID       string // node id
+	ID       string // node ID
 	Hostname string
 	Addr     string // host:port of its raft member
 	Reach    Reach
@@ -69,13 +69,13 @@ type Voter struct {
 	UnexpectedNode string
 	// Begins and Ends are the validity of the certificate on its port.
 	Begins, Ends time.Time
-	// Facts come from its agent. If they are nil, AgentError may say why.
+	// Facts come from its agent. If they are nil, AgentError may have the reason.
 	Facts      *Facts
 	AgentError string
-	// PeerFacts replace Facts for an observer that is no agent and has none to ask. Only the links
-	// and the autopilot's findings count.
+	// PeerFacts replace Facts for an observer that is not an agent and has no local agent to query.
+	// Only the links and the autopilot's findings count.
 	PeerFacts *Facts
-	// NotSetUp says that no agent listens there, and that there is no sign of an earlier one.
+	// NotSetUp means that no agent listens there, and that there is no sign of an earlier one.
 	NotSetUp bool
 }
 
@@ -89,7 +89,7 @@ type View struct {
 	// LeaderKnown is true if the source shows the leader: the API does, probes do not. If
 	// no voter is then marked, there is no leader.
 	LeaderKnown bool
-	// APIFailure says why the API names no leader. It is empty after a timeout.
+	// APIFailure explains why the API names no leader. It is empty after a timeout.
 	APIFailure string
 	Work       *Work
 	// Down names the nodes that are down. They block the CA's rotation, if it is Rotating.
@@ -97,23 +97,23 @@ type View struct {
 	Rotating bool
 	// Failing are the observer's own schedules.
 	Failing []Failing
-	// Autopilot has what the observer's autopilot found. It is nil if the observer runs none.
+	// Autopilot has the findings of the observer's autopilot. It is nil if the observer runs none.
 	Autopilot []Finding
 
-	// SingleManager says that the observer is intended to be the only manager.
+	// SingleManager means that the observer is intended to be the only manager.
 	SingleManager bool
 
 	// At is the time of the view. If it is zero, nothing counts as expired.
 	At time.Time
 	// Workers counts the nodes that are ready to take the tasks of managers.
 	Workers int
-	// Movable counts, by node id, the tasks that a drain would move to workers. It omits the
+	// Movable counts, by node ID, the tasks that a drain would move to workers. It omits the
 	// managers whose drain could harm a service, and is nil if that is not known.
 	Movable map[string]int
 	Rates   Rates
 	// Backup and Drill are the newest that are known to be good.
 	Backup, Drill Age
-	// Stores are those that the observer could read.
+	// Stores lists the stores that the observer could read.
 	Stores []Store
 	Data   []DataBackup
 }
@@ -131,12 +131,12 @@ type Ghost struct {
 
 // changedWithin reports whether a node changed so recently that its ports may not be open
 // yet.
-func (v View) changedWithin(limit time.Duration, changed time.Time) bool {
-	return !changed.IsZero() && v.At.Sub(changed).Abs() < limit
+func (v View) changedWithin(window time.Duration, changed time.Time) bool {
+	return !changed.IsZero() && v.At.Sub(changed).Abs() < window
 }
 
-// Settling reports whether raft and a node's session disagree about a manager, as they do
-// for some seconds after it comes or goes.
+// Settling reports whether raft and a node's session disagree about a manager, as they do for some
+// seconds after it starts or stops.
 func (v View) Settling() bool {
 	return slices.ContainsFunc(v.Voters, func(m Voter) bool {
 		return m.State == "down" && m.Reach == Reachable || m.State == "ready" && m.Reach == Unreachable
@@ -152,7 +152,7 @@ type Work struct {
 // Failing is a schedule whose last run failed.
 type Failing struct {
 	Name    string `json:"name"`
-	Runs    int    `json:"runs"` // that failed in a row
+	Runs    int    `json:"runs"` // consecutive failures
 	Error   string `json:"error,omitempty"`
 	Runbook string `json:"runbook"`
 }

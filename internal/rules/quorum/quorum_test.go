@@ -42,7 +42,7 @@ func TestStatusIsTheExitCode(t *testing.T) {
 	}
 }
 
-// Names come from nodes that nobody trusts.
+// Names come from untrusted nodes.
 func TestNamesMoveNoCursor(t *testing.T) {
 	d := quorum.Judge(quorum.View{
 		Voters: []quorum.Voter{{ID: "a", Hostname: "m1\x1b[2J\n", Addr: "\r", Zone: "z\a", AgentError: "x\ny", UnexpectedNode: "\x9b"}, {ID: "b"}},
@@ -102,17 +102,17 @@ func TestMarginAgainstCounting(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		v := drawView(t)
 		d := quorum.Judge(v)
-		alive, silent := 0, 0
+		alive, unknown := 0, 0
 		for _, m := range v.Voters {
 			switch m.Reach {
 			case quorum.Reachable:
 				alive++
 			case quorum.Unknown:
-				silent++
+				unknown++
 			}
 		}
 		led := v.LeaderKnown && d.Leader != ""
-		if got, want := d.HasQuorum, outvotes(alive, len(v.Voters)) || led && outvotes(alive+silent, len(v.Voters)); got != want {
+		if got, want := d.HasQuorum, outvotes(alive, len(v.Voters)) || led && outvotes(alive+unknown, len(v.Voters)); got != want {
 			t.Fatalf("quorum %v, want %v", got, want)
 		}
 		want := countMayFail(alive, len(v.Voters))

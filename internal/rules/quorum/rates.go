@@ -8,7 +8,7 @@ import (
 // RateWindow is the span over which rates are measured.
 const RateWindow = time.Hour
 
-// Sample is the position of a log at one moment.
+// Sample is the position of a log at one point in time.
 type Sample struct {
 	At       time.Time `json:"at"`
 	Term     uint64    `json:"term"`
@@ -41,7 +41,7 @@ type Rates struct {
 	Bytes int64 `json:"bytes"`
 }
 
-// EntriesPerSecond is 0 where there is no span.
+// EntriesPerSecond returns 0 for an empty span.
 func (r Rates) EntriesPerSecond() float64 {
 	if r.Span <= 0 {
 		return 0

@@ -31,8 +31,7 @@ func TestMeasure(t *testing.T) {
 	}
 }
 
-// However often somebody looks, the samples are few, reach back an hour, and
-// count every term and entry within.
+// At any sampling rate, few samples are kept. They span an hour, and count every term and entry in it.
 func TestKeepIsBounded(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var kept, all []quorum.Sample

@@ -6,11 +6,11 @@ import "fmt"
 //
 //	ok        0  a leader, an odd number of managers, all reachable, one or more
 //	             may fail or one is intended, and nothing worse than advice
-//	warning   1  a quorum, but a finding: a manager unreachable or not asked, an
+//	warning   1  a quorum, but a finding: a manager unreachable or unchecked, an
 //	             even number or a single one, a stale node, the leader not known, …
 //	critical  2  no quorum, a quorum without a leader, or a finding that soon
 //	             costs a manager or a recovery
-//	unknown   3  no manager known, or those that could not be asked decide
+//	unknown   3  no manager known, or the quorum depends on unchecked managers
 type Status int
 
 // The first three are ordered from best to worst.

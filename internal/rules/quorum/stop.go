@@ -38,7 +38,7 @@ func (d Verdict) SafeToStop(id string) (safe bool, reason string) {
 	}
 }
 
-// StopOrder returns the node ids with the leader last, because each stop of a leader costs
+// StopOrder returns the node IDs with the leader last, because each stop of a leader costs
 // an election.
 func (d Verdict) StopOrder() []string {
 	var order, leaders []string

@@ -32,11 +32,11 @@ import (
 //	rates SPAN TERMS ENTRIES
 //	backup|drill AGE EVERY | never
 //	----
-//	the drawing, then a line a manager: may it be stopped
+//	the rendered verdict, then for each manager whether it may be stopped
 //
 // With find instead of judge the answer is the findings, each with its code,
-// status and subject. Node ids are the host names with id- before them; what
-// NAME may be is in attribute.
+// status and subject. Node IDs are the host names with id- before them.
+// attribute defines the values of NAME.
 func TestScenarios(t *testing.T) {
 	scenario.Run(t, "testdata/*.txt", func(t *testing.T, input string) string {
 		if strings.HasPrefix(input, "find") {
@@ -67,7 +67,7 @@ func draw(v quorum.View) string {
 	return strings.TrimRight(text, "\n")
 }
 
-// now is when all views are seen.
+// now is the time of all views.
 func now() time.Time { return time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC) }
 
 func parseView(t *testing.T, input string) quorum.View {
@@ -172,7 +172,7 @@ func attribute(t *testing.T, v *quorum.Voter, name, value string) {
 	case "not-set-up":
 		v.NotSetUp = true
 	case "port-cert":
-		v.Begins, v.Ends = life(t, value)
+		v.Begins, v.Ends = parseValidity(t, value)
 	default:
 		if v.Facts == nil {
 			v.Facts = &quorum.Facts{Sees: map[string]quorum.Reach{}, Closed: map[string][]string{}}
@@ -216,7 +216,7 @@ func fact(t *testing.T, f *quorum.Facts, name, value string) {
 		fastest, worst, _ := strings.Cut(value, "..")
 		f.FsyncMin, f.FsyncMax = span(t, fastest), span(t, worst)
 	case "cert":
-		f.CertificateNotBefore, f.CertificateNotAfter = life(t, value)
+		f.CertificateNotBefore, f.CertificateNotAfter = parseValidity(t, value)
 	case "root":
 		f.RootNotAfter = now().Add(span(t, value))
 	case "conflict":
@@ -225,7 +225,7 @@ func fact(t *testing.T, f *quorum.Facts, name, value string) {
 		f.Moved = true
 	case "key-error":
 		f.KeyError = value
-	case "saw": // how long ago it looked at the others
+	case "saw": // how long ago it probed the others
 		f.SeenAt = now().Add(-span(t, value))
 	case "up":
 		f.UpSince = now().Add(-span(t, value))
@@ -243,16 +243,16 @@ func fact(t *testing.T, f *quorum.Facts, name, value string) {
 	}
 }
 
-// life is BEGIN..END, counted from now; BEGIN may be missing.
-func life(t *testing.T, s string) (begins, ends time.Time) {
+// parseValidity parses BEGIN..END, relative to now. BEGIN may be missing.
+func parseValidity(t *testing.T, s string) (notBefore, notAfter time.Time) {
 	from, to, _ := strings.Cut(s, "..")
 	if from != "" {
-		begins = now().Add(span(t, from))
+		notBefore = now().Add(span(t, from))
 	}
-	return begins, now().Add(span(t, to))
+	return notBefore, now().Add(span(t, to))
 }
 
-// span also takes days.
+// span parses a duration, and also accepts days.
 func span(t *testing.T, s string) time.Duration {
 	t.Helper()
 	if days, ok := strings.CutSuffix(s, "d"); ok {

@@ -17,13 +17,13 @@ const (
 	DiskWarn     = 1 << 30
 	DiskCritical = 128_000_000
 
-	// A node renews its certificate after 50 to 80 % of its life (swarmkit ca/config.go,
-	// CertLowerRotationRange). The durations are the same shares of the usual 90 days.
+	// A node renews its certificate after 50 to 80 % of its lifetime (swarmkit ca/config.go,
+	// CertLowerRotationRange). The durations are the same shares of the default 90 days.
 	overdue, nearlyExpired = 0.85, 0.95
 	certificateWarn        = 14 * 24 * time.Hour
 	certificateCritical    = 4 * 24 * time.Hour
 
-	// The CA lives for 20 years, and nothing renews it by itself.
+	// The CA is valid for 20 years, and is not renewed automatically.
 	rootWarn     = 180 * 24 * time.Hour
 	rootCritical = 30 * 24 * time.Hour
 

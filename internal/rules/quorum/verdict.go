@@ -16,15 +16,15 @@ type Verdict struct {
 	Reachable int // voters known to be reachable
 	Unasked   int // voters of unknown reach
 	Majority  int // reachable ones needed, Voters/2+1
-	// MayFail is how many more managers you can lose, whichever they are, and still have a
-	// leader. Those that could not be asked count as failed already.
+	// MayFail is how many more managers you can lose, whichever they are, and still have a leader.
+	// Managers that could not be checked count as failed already.
 	MayFail   int
-	HasQuorum bool   // a majority is surely reachable
-	Leader    string // node id, empty if none was seen
+	HasQuorum bool   // a majority is known to be reachable
+	Leader    string // node ID, empty if none was seen
 
 	Status   Status
 	Findings []Finding
-	// Warnings are the texts of the findings, except advice and what Sentence says.
+	// Warnings are the texts of the findings, except advice and findings that Sentence covers.
 	Warnings []string
 
 	network network
@@ -64,12 +64,12 @@ func (d Verdict) undecided() bool {
 	return d.Voters == 0 || !d.HasQuorum && d.Reachable+d.Unasked >= d.Majority
 }
 
-// leaderProvesQuorum holds even if some voters did not answer in time.
+// leaderProvesQuorum is true even if some voters timed out.
 func (d Verdict) leaderProvesQuorum() bool {
 	return d.View.LeaderKnown && d.Leader != "" && d.Reachable+d.Unasked >= d.Majority
 }
 
-// leaderless reports whether nobody leads or can lead: open ports alone are no quorum.
+// leaderless reports whether no manager leads or can lead. Open ports alone are not a quorum.
 func (d Verdict) leaderless() bool {
 	return d.View.LeaderKnown && d.Leader == "" || !d.View.LeaderKnown && d.HasQuorum && !d.network.canLead(func(*Voter) bool { return false })
 }
@@ -118,7 +118,7 @@ func (d Verdict) allFindings() []Finding {
 	return append(f, d.View.autopilotFindings()...)
 }
 
-// autopilotFindings returns those of the observer's autopilot. If it runs none, they come from
+// autopilotFindings returns the findings of the observer's autopilot. If it runs none, they come from
 // one other manager, preferably the leader: all report the same problems, in words that may differ.
 func (v View) autopilotFindings() []Finding {
 	if v.Autopilot != nil {
@@ -213,11 +213,11 @@ func (d Verdict) findVoters(f *findings) {
 		f.add(missing, CodeLeader, "", "the leader is unknown: %s. The list of voters comes from the raft log", cmp.Or(d.View.APIFailure, "the API did not answer in time"))
 	}
 	for _, g := range d.View.Ghosts {
-		d.View.findGhost(f, g)
+		d.View.findStaleNode(f, g)
 	}
 }
 
-func (v View) findGhost(f *findings, g Ghost) {
+func (v View) findStaleNode(f *findings, g Ghost) {
 	switch name, recent := cmp.Or(g.Name, g.ID), v.changedWithin(joinTimeout, g.Changed); {
 	case recent && (g.Ready || g.Name == ""):
 		f.add(StatusOK, CodeGhost, name, "%s is becoming a manager", name)

@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// WithRemoved returns a model that also has n, a node that was removed from the swarm and whose
-// host may return. The swarm no longer knows its platform and resources, so it gets those of the
-// node with the ID like.
+// WithRemoved returns a model that also has n, a node that was removed from the swarm and whose host
+// may return. The swarm no longer has n's platform and resources, so they are copied from the node
+// whose ID is like.
 func (m *Model) WithRemoved(n Node, like string) *Model {
 	if i, ok := m.byID[like]; ok {
 		n.Platform, n.Resources = m.nodes[i].Platform, m.nodes[i].Resources

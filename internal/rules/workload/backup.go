@@ -41,7 +41,7 @@ type BackupPolicy struct {
 	// Dump and Restore are commands for the task's container. They may contain passwords.
 	Dump, Restore []string
 	MaxPause      time.Duration
-	// mounts are the chosen ones among all.
+	// mounts is the selected subset of all.
 	mounts, all []Mount
 }
 
@@ -84,7 +84,7 @@ func backupLabels(labels map[string]string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(labels)), func(key string) bool { return !strings.HasPrefix(key+".", BackupLabel+".") })
 }
 
-// HasBackupLabel reports whether a label is one of those for backups.
+// HasBackupLabel reports whether labels contains a backup label.
 func HasBackupLabel(labels map[string]string) bool { return len(backupLabels(labels)) > 0 }
 
 func (p *BackupPolicy) set(key, value string) (err error) {
@@ -193,12 +193,13 @@ var placeholder = regexp.MustCompile(`\{\{.*?\}\}`)
 type DataService struct {
 	Service
 	Homes []Home
-	// Policy is nil if the service requests no backup, or if Err says what is wrong with its labels.
+	// Policy is nil if the service requests no backup, or if its labels are invalid, which Err
+	// reports.
 	Policy *BackupPolicy
 	Err    error
 }
 
-// DataServices returns those services, ordered by name.
+// DataServices returns the services that have local data or request a backup, ordered by name.
 func (m *Model) DataServices() (all []DataService) {
 	for _, s := range m.services {
 		d := DataService{Service: s.Service, Homes: m.homes(s)}

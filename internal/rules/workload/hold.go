@@ -21,13 +21,13 @@ const (
 	DataLabelValue = "present"
 )
 
-// Hold is what a release must know about a held service. Later versions must read it.
+// Hold is the state needed to release a held service. Later versions must be able to read it.
 type Hold struct {
 	NodeLabel string `json:"node_label"`
 	// Missing are the nodes that did not get the label when the hold began.
 	Missing []Home `json:"missing,omitempty"`
-	// Limit, if not 0, is the number of replicas per node while the service is held. It keeps
-	// a replica whose node is away from using the volume of another replica.
+	// Limit, if not 0, is the number of replicas per node while the service is held. It keeps a
+	// replica whose node is unavailable from using the volume of another replica.
 	Limit int `json:"limit,omitempty"`
 	// MaxPerNode is the service's own limit, which Limit replaces. [Guard.Apply] sets it.
 	MaxPerNode int `json:"max_replicas_per_node,omitempty"`
@@ -45,7 +45,7 @@ type Home struct {
 	Data []Data `json:"data"`
 	// Tasks is the number of the service's tasks that belong here.
 	Tasks int `json:"tasks"`
-	// Awaited says that the service already waits for this data, or that the node is gone.
+	// Awaited means that the service already waits for this data, or that the node is gone.
 	Awaited bool `json:"-"`
 }
 
@@ -59,7 +59,7 @@ func (s Service) Hold() (h Hold, held bool) {
 
 func (h Hold) constraint() string { return "node.labels." + h.NodeLabel + "==" + DataLabelValue }
 
-// counter begins a constraint that every node meets. See [Service.Reschedule].
+// counter returns the prefix of a constraint that every node meets. See [Service.Reschedule].
 func (h Hold) counter() string { return "node.labels." + h.NodeLabel + "!=" }
 
 // Reschedule changes the placement of a held service without changing which nodes match it, so
@@ -94,7 +94,7 @@ type Guard struct {
 // Homes returns all nodes on which the service has kept data.
 func (g Guard) Homes() []Home { return slices.Concat(g.Present, g.Missing) }
 
-// Apply changes the labels, the constraints and the limit per node. It can be repeated.
+// Apply changes the labels, the constraints and the limit per node. It is idempotent.
 func (g Guard) Apply(s *Service) {
 	s.Unpin()
 	if g.Limit > 0 {
@@ -135,8 +135,8 @@ func (s *Service) Unpin() {
 }
 
 // Guards returns the services that must be held while their nodes restart: those whose data
-// is missing on a node, those that could move, and those that are held already. hasData says
-// whether a node is known to have the data. grows says that nodes will join or change roles.
+// is missing on a node, those that could move, and those that are held already. hasData reports
+// whether a node is known to have the data. grows means that nodes will join or change roles.
 //
 // Jobs are never held, because every update of a job runs it again.
 func (m *Model) Guards(hasData func(Home) bool, grows bool) []Guard {
@@ -253,7 +253,7 @@ type Held struct {
 	Awaited []Home
 	// Text and Remedy come from the risk IsHeld.
 	Text, Remedy string
-	// Pending says that a task has no node yet.
+	// Pending means that a task has no node yet.
 	Pending bool
 }
 

@@ -34,7 +34,7 @@ func SetLabels(nodeID string, labels map[string]string) Change {
 	return Change{nodeID, func(n *Node) { n.Labels = labels }}
 }
 
-// Remove is a node that leaves the swarm for good.
+// Remove is a node that leaves the swarm permanently.
 func Remove(nodeID string) Change { return Change{nodeID, func(n *Node) { *n = Node{} }} }
 
 // Return is a host that is ready again, with its disk and its labels. An empty ID or host name
@@ -65,7 +65,7 @@ type Affected struct {
 // IsZero reports whether every task keeps running, or moves and loses nothing.
 func (i Impact) IsZero() bool { return len(i.Stranded)+len(i.Separated) == 0 }
 
-// String says what would happen, in clauses that start with the name of a service.
+// String describes the impact, in clauses that start with the name of a service.
 func (i Impact) String() string {
 	var clauses []string
 	for _, a := range i.Separated {

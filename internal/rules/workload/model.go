@@ -108,14 +108,14 @@ func newService(spec Service, tasks []*Task) *service {
 }
 
 func parseConstraints(texts []string) []constraint.Constraint {
-	parsed, _ := constraint.Parse(texts) // the API refuses those that do not parse, and the scheduler would ignore them
+	parsed, _ := constraint.Parse(texts) // the API refuses invalid constraints, and the scheduler would ignore them
 	return parsed
 }
 
 // NodeIDs returns the IDs of all nodes.
 func (m *Model) NodeIDs() []string { return slices.Sorted(maps.Keys(m.byID)) }
 
-// nodeName returns the ID of a node that is no longer in the swarm.
+// nodeName falls back to the ID for a node that is no longer in the swarm.
 func (m *Model) nodeName(id string) string {
 	if i, ok := m.byID[id]; ok {
 		return m.nodes[i].Name()

@@ -13,7 +13,7 @@ type Mount struct {
 	// Target is the path in the container.
 	Target   string
 	ReadOnly bool
-	// Driver and Options describe a volume. An empty driver is "local". The options may hold a
+	// Driver and Options describe a volume. An empty driver is "local". The options may contain a
 	// password, so no result of the model includes them.
 	Driver  string
 	Options map[string]string
@@ -61,13 +61,13 @@ func (m Mount) isLocalData() bool {
 	case Bind:
 		return !isSystemPath(m.Source)
 	case Volume:
-		// Each new task gets a new anonymous volume, also on the same node.
+		// Each new task gets a new anonymous volume, even on the same node.
 		return m.Source != "" && (m.Driver == "" || m.Driver == "local") && isLocalDevice(m.Options)
 	}
 	return false
 }
 
-// isLocalDevice reads the options of the local driver, which are those of mount(8).
+// isLocalDevice reads the options of the local driver, which are mount(8) options.
 func isLocalDevice(options map[string]string) bool {
 	switch kind, _, _ := strings.Cut(strings.ToLower(options["type"]), "."); kind {
 	case "tmpfs", "nfs", "nfs4", "cifs", "smb3", "smbfs", "ceph", "glusterfs", "lustre", "fuse":

@@ -27,7 +27,7 @@ func (m *Model) Movable() map[string]int {
 		for _, t := range s.slots {
 			switch i, ok := m.byID[t.NodeID]; {
 			case !ok || !m.nodes[i].Manager:
-			case s.Global && len(s.data)+len(s.HostPorts) == 0: // it stops, and other nodes have their own
+			case s.Global && len(s.data)+len(s.HostPorts) == 0: // the task stops, and other nodes have their own tasks
 			case s.Global, !strings.Contains(s.Image, "@") && !onWorkers[s.Image]: // the image may be in no registry
 				harmed[m.nodes[i].Name()] = true
 			case t.State == "running":

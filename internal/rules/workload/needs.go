@@ -48,9 +48,9 @@ const (
 	DataLeftBehind = "data-left-behind"
 	// DataNotPinned means that a task can move to a node without its data.
 	DataNotPinned = "data-not-pinned"
-	// PinnedByID means that the service stops for good if its host rejoins as a new node.
+	// PinnedByID means that the service stops permanently if its host rejoins as a new node.
 	PinnedByID = "pinned-by-id"
-	// SingleNode means that the service is down while one node is.
+	// SingleNode means that the service is down whenever one particular node is down.
 	SingleNode = "single-node"
 	// ImageNotPullable means that the registry did not supply the image when it was asked.
 	ImageNotPullable = "image-not-pullable"

@@ -9,7 +9,7 @@ import (
 	"github.com/moby/swarmkit/v2/api"
 )
 
-// Revival is what a removed service finds in today's swarm if it is created again.
+// Revival describes the nodes and data available to a removed service if it is recreated.
 type Revival struct {
 	// Present are the nodes that had its data and are still in the swarm. Missing are the
 	// others, and those that are known to have lost the data.
@@ -23,8 +23,8 @@ type Revival struct {
 	Guard *Guard `json:"-"`
 }
 
-// Revivals returns, by ID, what the services of an earlier state find among the nodes of m.
-// lost reports whether a node that is still in the swarm is known to have lost its data.
+// Revivals returns, by ID, the Revival of the services of an earlier state on the nodes of m. lost
+// reports whether a node that is still in the swarm is known to have lost its data.
 func (m *Model) Revivals(earlier Swarm, lost func(Home) bool) map[string]Revival {
 	earlier.Tasks = slices.Clone(earlier.Tasks)
 	for i, t := range earlier.Tasks {
@@ -88,7 +88,7 @@ func (s *service) revivalWarnings(homes []Home) (warnings []string) {
 	return warnings
 }
 
-// Unhold gives a held service its own labels and placement.
+// Unhold restores the original labels and placement of a held service.
 func (s *Service) Unhold() {
 	if _, held := s.Hold(); !held {
 		return

@@ -143,8 +143,8 @@ func parseMount(kind, text string) workload.Mount {
 	return m
 }
 
-// addSlot takes NODE or NODE:STATE for each task. Only the last task is wanted, unless its
-// state is "left": then the swarm has given it up, and still lists it as running.
+// addSlot takes NODE or NODE:STATE for each task. Only the last task should be running, unless its
+// state is "left": then the swarm has abandoned it, but still lists it as running.
 func (w *world) addSlot(service string, history []string) {
 	s := w.service(service)
 	s.Replicas++

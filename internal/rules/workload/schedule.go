@@ -8,7 +8,7 @@ type cluster struct {
 	used  []usage
 }
 
-// usage is what the tasks of a node take from it.
+// usage is the resource usage of a node's tasks.
 type usage struct {
 	reserved Resources
 	ports    []string

@@ -70,17 +70,17 @@ type Shortfall struct {
 	Expected  int    `json:"expected"`
 	Reason    string `json:"reason"`
 	Remedy    string `json:"remedy"`
-	// Starting says that a task is on its way. Waits says that no task can start before a
-	// person acts.
+	// Starting means that a task is starting. Waits means that no task can start until an operator
+	// acts.
 	Starting, Waits bool `json:"-"`
 }
 
-// Shortfalls compares the running tasks with expected, which is in the form of [Model.Running].
-// A service is not expected to run more tasks than it specifies now. A task counts only if its node
-// is ready, because the swarm lists the tasks of a node that is away as it last saw them.
+// Shortfalls compares the running tasks with expected, which is in the form of [Model.Running]. A
+// service is not expected to run more tasks than it specifies now. A task counts only if its node is
+// ready, because the swarm lists the tasks of an unreachable node in their last known state.
 //
-// A held service also falls short during an update, because after a release the remaining tasks
-// could be replaced on any node.
+// A held service also falls short during an update, because after a release the remaining tasks could
+// be replaced on any node.
 func (m *Model) Shortfalls(expected map[string]int) []Shortfall {
 	var all []Shortfall
 	for _, s := range m.services {
@@ -157,11 +157,11 @@ func (m *Model) explain(s *service, f *Shortfall, state string) {
 }
 
 func (s *service) remedyForTask() string {
-	says := func(text string) bool { return strings.Contains(strings.ToLower(s.lastError), text) }
+	errorContains := func(text string) bool { return strings.Contains(strings.ToLower(s.lastError), text) }
 	switch {
-	case says("bind source path does not exist"):
+	case errorContains("bind source path does not exist"):
 		return "Copy that path to the node. Swarm then starts the task again."
-	case slices.ContainsFunc([]string{"no such image", "pull access denied", "failed to resolve reference"}, says):
+	case slices.ContainsFunc([]string{"no such image", "pull access denied", "failed to resolve reference"}, errorContains):
 		return "Load or build image " + s.Image + " on the node, or push it to a registry. Swarm then starts the task again."
 	}
 	return "See `docker service ps --no-trunc " + s.Name + "` and `docker service logs " + s.Name + "`."

@@ -41,7 +41,7 @@ func (m *Model) Summary() Summary {
 	return s
 }
 
-// seriousRisks are those that a Summary's text names, in the singular and the plural.
+// seriousRisks are the risks that a Summary's text names, in the singular and the plural.
 var seriousRisks = []struct{ code, one, many string }{
 	{IsHeld, "is held", "are held"},
 	{NotRunning, "is not running all its tasks", "are not running all their tasks"},

@@ -22,8 +22,8 @@ import (
 type Swarm struct {
 	Nodes    []Node
 	Services []Service
-	// Tasks must include those that have ended for each service with local data: they show
-	// where that data is. Other services need only the tasks that should run.
+	// Tasks must include the finished tasks of each service with local data, because they show where
+	// that data is. Other services need only the tasks that should run.
 	Tasks []Task
 }
 
@@ -43,7 +43,7 @@ type Node struct {
 	Labels, EngineLabels map[string]string
 	Platform             Platform
 	Resources            Resources
-	// Expected says that the node ran tasks of global services, and should run them again. The
+	// Expected means that the node ran tasks of global services, and should run them again. The
 	// swarm abandons those tasks when the node is down, so the caller must remember this.
 	Expected bool
 }
@@ -63,13 +63,13 @@ type Resources struct{ NanoCPUs, MemoryBytes int64 }
 // Service is what a service's spec demands of a node.
 type Service struct {
 	ID, Name string
-	// Labels may hold secrets, so no result of the model includes them.
+	// Labels may contain secrets, so no result of the model includes them.
 	Labels map[string]string
-	// MisplacedLabels says that the containers have labels for backups, where they have no effect.
+	// MisplacedLabels means that the containers have labels for backups, where they have no effect.
 	MisplacedLabels bool
 	// Global services have a task on each matching node, and their tasks never move.
 	Global bool
-	// Job says that the tasks are meant to complete.
+	// Job means that the tasks are meant to complete.
 	Job         bool
 	Replicas    int // of a replicated service
 	Image       string
@@ -80,7 +80,7 @@ type Service struct {
 	Mounts      []Mount
 	// HostPorts are the fixed ports that are published in host mode, such as "80/tcp".
 	HostPorts []string
-	// Updating says that the swarm is replacing the tasks, for an update or a rollback.
+	// Updating means that the swarm is replacing the tasks, for an update or a rollback.
 	Updating bool
 }
 
@@ -89,11 +89,11 @@ type Task struct {
 	ID, ServiceID string
 	Slot          int
 	NodeID        string // empty until it is scheduled
-	// State and Desired are in the words of the Docker API, such as "running".
+	// State and Desired use the values of the Docker API, such as "running".
 	State, Desired string
 	Created        time.Time
 	Error          string
-	// HasContainer says that the node created a container for the task.
+	// HasContainer means that the node created a container for the task.
 	HasContainer bool
 }
 

@@ -9,8 +9,8 @@ import (
 	"github.com/moby/swarmkit/v2/api"
 )
 
-// Decode returns the swarm that swarmkit's nodes, services and tasks describe, as a raft log
-// holds them. It ignores other objects.
+// Decode returns the swarm that swarmkit's nodes, services and tasks describe, as a raft log stores
+// them. It ignores other objects.
 func Decode[O interface {
 	Value() (api.StoreObject, error)
 }](lists ...[]O) (Swarm, error) {
