@@ -10,9 +10,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestAgentsFirstStartedWithoutQuorum: agents that are first started when the quorum is
-// lost let each other in by the logs on their disks, and help with the recovery. The daemons
-// of two were killed, and have left their sockets behind.
+// TestAgentsFirstStartedWithoutQuorum: agents that first start after the quorum is lost authenticate
+// each other from the raft logs on disk, and assist the recovery. On two managers dockerd was killed
+// and has left its socket behind.
 func TestAgentsFirstStartedWithoutQuorum(t *testing.T) {
 	tier.Need(t, tier.Matrix)
 	onSwarms(t, installedFirst(t), autolockFirst, testAgentsFirst)
@@ -20,7 +20,7 @@ func TestAgentsFirstStartedWithoutQuorum(t *testing.T) {
 
 func testAgentsFirst(t *testing.T, c swarmCase) {
 	f := newFixture(t, c.lab(3, 0))
-	survivor := f.leader() // nobody's log is ahead of its own
+	survivor := f.leader() // no log is ahead of the leader's
 	lost := f.others(survivor)
 	acked := f.secrets(survivor, "acked", 3)
 	f.awaitLogs()
@@ -50,8 +50,8 @@ func testAgentsFirst(t *testing.T, c swarmCase) {
 	}
 }
 
-// recoverByFirst wants that nobody gives his word: the agents say that the daemons
-// are stopped, how far their logs go, and keep them stopped.
+// recoverByFirst recovers without --fenced: the agents report that dockerd is stopped and where each
+// log ends, and keep dockerd stopped.
 func (a *agents) recoverByFirst(survivor string) {
 	a.Helper()
 	plan := a.on(survivor, "recover", "plan")
@@ -65,8 +65,7 @@ func (a *agents) recoverByFirst(survivor string) {
 	a.on(survivor, "recover", "run", "--confirm", a.plan(survivor, nil).Token)
 }
 
-// toldByAll says whether the command has, by the agent beside it, what the agents of
-// all say of themselves.
+// toldByAll reports whether the command gets the reports of all agents through the local agent.
 func (a *agents) toldByAll(name string) bool {
 	a.Helper()
 	var q health.Quorum

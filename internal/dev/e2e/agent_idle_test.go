@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// idleFor has two looks at the store and one at the log in it.
+	// idleFor covers two checks of the store and one of the log.
 	idleFor = 11 * time.Minute
 	// ticks of /proc/PID/stat are 10 ms: sysconf(_SC_CLK_TCK) is 100 on Linux.
 	tick = 10 * time.Millisecond
@@ -24,8 +24,8 @@ const (
 	idleShare  = 0.002    // of a core
 )
 
-// TestAgentIdle measures agents that have nothing to do but to look. What
-// their children need counts too: those look at the store and at the log.
+// TestAgentIdle measures agents that only monitor. It includes their child processes, which check the
+// store and the log.
 func TestAgentIdle(t *testing.T) {
 	tier.Need(t, tier.Matrix)
 	f := newLoneFixture(t, lab.Options{Managers: 3, Autolock: true})
@@ -37,7 +37,7 @@ func TestAgentIdle(t *testing.T) {
 	for _, name := range a.managers() {
 		first[name] = a.report(name).At
 	}
-	for _, name := range a.managers() { // the start is over
+	for _, name := range a.managers() { // startup is over
 		a.reportOf(name, "three looks", func(r health.Report) bool { return r.At.Sub(first[name]) > 30*time.Second })
 	}
 	begin := time.Now()
@@ -61,8 +61,7 @@ func TestAgentIdle(t *testing.T) {
 	}
 }
 
-// cpu is what the agent and its children that have ended used: proc(5), fields 14
-// to 17 of stat.
+// cpu returns the CPU time of the agent and its exited children: proc(5), fields 14 to 17 of stat.
 func (a *agents) cpu(name string) time.Duration {
 	a.Helper()
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", a.running[name].cmd.Process.Pid))

@@ -20,7 +20,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// agents are those of a lab's managers.
+// agents controls the agents of a lab's managers.
 type agents struct {
 	*fixture
 	running map[string]*runningAgent
@@ -44,7 +44,7 @@ func (f *fixture) agents() *agents {
 	return a
 }
 
-// configure writes the configurations of all; schedules are in YAML.
+// configure writes the configuration of every agent. The schedules are in YAML.
 func (a *agents) configure(schedules string) {
 	a.Helper()
 	for name := range a.base {
@@ -94,7 +94,7 @@ func (a *agents) endAll() {
 	}
 }
 
-// endAgent ends one with a signal and returns its exit code, -1 for SIGKILL.
+// endAgent stops an agent with a signal and returns its exit code, -1 for SIGKILL.
 func (a *agents) endAgent(name string, by syscall.Signal) int {
 	a.Helper()
 	r := a.running[name]
@@ -133,7 +133,7 @@ func (a *agents) report(name string) health.Report {
 	return r
 }
 
-// reportOf waits for one that is so.
+// reportOf waits for a report that satisfies ok.
 func (a *agents) reportOf(name, what string, ok func(health.Report) bool) health.Report {
 	a.Helper()
 	var r health.Report
@@ -157,7 +157,7 @@ func (a *agents) runSchedule(name, schedule string) (health.Run, error) {
 	return run, nil
 }
 
-// get is what the socket answers to a browser.
+// get returns the response to an HTTP GET on the agent's socket.
 func (a *agents) get(name, path string) string {
 	a.Helper()
 	c := http.Client{Timeout: waitTimeout, Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -186,7 +186,7 @@ func (a *agents) children(name string) []int {
 	for _, file := range files {
 		data, err := os.ReadFile(file)
 		if errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ESRCH) {
-			continue // a thread that has ended
+			continue // the thread has exited
 		}
 		a.check(err)
 		for _, field := range strings.Fields(string(data)) {

@@ -16,8 +16,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestAgentRoots: agents talk while the CA is rotated and after, also those of nodes
-// whose files lag behind.
+// TestAgentRoots: agents reach each other during and after a CA rotation, even on nodes whose
+// certificate files are out of date.
 func TestAgentRoots(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, installedFirst(t), autolockFirst, testAgentRoots)
@@ -36,10 +36,10 @@ func testAgentRoots(t *testing.T, c swarmCase) {
 	defer ended()
 	f.hangRotation("m1")
 	a.hearEachOther("m3")
-	leaf := f.withoutChain("m2") // only who knows the CA that is to come believes it
+	leaf := f.withoutChain("m2") // only the new CA verifies it
 	a.restartAgent("m2")
 	a.hearEachOther("m2")
-	// They reach each other; m2's own backup does not like what was done to its files.
+	// The agents reach each other, but m2's backup rejects the edited files.
 	if _, stderr, _ := a.try("m3", "backup", "--all", "--mode", "hot"); !strings.Contains(stderr, "stopped at m2: verify the copy") {
 		t.Errorf("backup --all while the CA is rotated:\n%s", stderr)
 	}
@@ -76,7 +76,7 @@ func (f *fixture) rootFile(name string) []byte {
 	return file
 }
 
-// withoutChain leaves the certificate of the node alone in its file.
+// withoutChain removes the intermediate certificates from the node's certificate file.
 func (f *fixture) withoutChain(name string) []byte {
 	f.Helper()
 	leaf, _, found := bytes.Cut(f.certFile(name), []byte("-----END CERTIFICATE-----"))
@@ -96,7 +96,7 @@ func (a *agents) restartAgent(names ...string) {
 	a.startAgent(names...)
 }
 
-// hears waits until an agent has the words of others from now on.
+// hears waits until an agent has new reports from the others.
 func (a *agents) hears(name string, others ...string) {
 	a.Helper()
 	a.hearsSince(time.Now(), name, others...)
@@ -146,7 +146,7 @@ func (a *agents) watchForRefusals() (end func()) {
 					switch {
 					case m.Hostname == "m2" || m.Local != nil:
 					case strings.Contains(m.AgentError, context.DeadlineExceeded.Error()):
-						late++ // on a busy machine an answer may take longer than an agent waits
+						late++ // a request may time out on a busy machine
 					default:
 						a.Errorf("%s does not hear %s: %s", name, m.Hostname, m.AgentError)
 					}

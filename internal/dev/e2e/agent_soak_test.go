@@ -22,15 +22,14 @@ import (
 
 const soakTime = 30 * time.Minute
 
-// soakSchedules are those of a day in a minute.
+// soakSchedules compresses the schedules of a day into a minute.
 const soakSchedules = "  - {name: hot, cron: '@every 20s', jitter: 5s, run: [backup, --mode, hot, --lock-wait, 1m]}\n" +
 	"  - {name: cold, cron: '@every 1m', jitter: 5s, once: true, run: [backup, --all, --lock-wait, 30s], timeout: 5m}\n" +
 	"  - {name: check, cron: '@every 30s', once: true, run: [store, check]}\n"
 
-// TestSoakAgents lets five managers and their agents live for half an hour while services
-// and secrets come and go, agents are killed, and leaders. We stop one manager at a time at
-// most, beside those that are killed here; each snapshot is good; the lease is free in the
-// end.
+// TestSoakAgents runs five managers and their agents for half an hour, while services and secrets
+// change and agents and leaders are killed. swarmdr must stop at most one manager at a time, each
+// snapshot must be valid, and the lease must be free at the end.
 func TestSoakAgents(t *testing.T) {
 	tier.Need(t, tier.Soak)
 	f := newLoneFixture(t, lab.Options{Managers: 5, Workers: 1, Autolock: true})
@@ -47,7 +46,7 @@ func TestSoakAgents(t *testing.T) {
 	s.disturb(ctx)
 	churning.Wait()
 	s.calm()
-	// One that is killed here, and one that is stopped for its backup.
+	// The test kills one manager, and a backup stops another.
 	w.end(2, f.managers()...)
 	s.wantGood()
 }
@@ -56,10 +55,10 @@ type soak struct {
 	*agents
 	seed                int64
 	written, kills, led int
-	amid                int // leaders killed while another engine was down for its backup
+	amid                int // leaders killed while another manager was down for its backup
 }
 
-// churn goes on over elections: a write that fails is tried on another manager.
+// churn keeps writing through elections: a failed write is retried on another manager.
 func (s *soak) churn(ctx context.Context) {
 	random := rand.New(rand.NewPCG(uint64(s.seed), 1))
 	for n := 0; ctx.Err() == nil; n++ {
@@ -95,7 +94,7 @@ func (s *soak) churn(ctx context.Context) {
 	}
 }
 
-// disturb kills an agent, or the leader's engine, and has it back.
+// disturb kills an agent or the leader's dockerd, and restarts it.
 func (s *soak) disturb(ctx context.Context) {
 	random := rand.New(rand.NewPCG(uint64(s.seed), 2))
 	for {
@@ -116,8 +115,8 @@ func (s *soak) disturb(ctx context.Context) {
 	}
 }
 
-// killAgent kills its children too, if asked, as systemd does: among them may be
-// the holder of the lease, or a backup that has the engine down.
+// killAgent optionally kills the agent's children too, as systemd does. They may include the holder of
+// the lease, or a backup that has stopped dockerd.
 func (s *soak) killAgent(name string, children bool) {
 	var victims []int
 	if children {
@@ -125,13 +124,13 @@ func (s *soak) killAgent(name string, children bool) {
 	}
 	s.endAgent(name, syscall.SIGKILL)
 	for _, pid := range victims {
-		_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
+		_ = syscall.Kill(pid, syscall.SIGKILL) // it may have exited
 	}
 }
 
-// killLeader strikes at any moment, also while another engine is down for its backup,
-// but not at a leader that is being backed up: its guard would start it. It stays dead
-// for up to that long, while backups go on.
+// killLeader kills the leader, even while another manager is down for its backup. It spares a leader
+// that is being backed up, because the guard would restart it. The leader stays down for the given
+// time, while backups continue.
 func (s *soak) killLeader(dead time.Duration) {
 	var leader string
 	s.waitFor("one leads, and is not stopped for a backup", func() bool {
@@ -162,14 +161,14 @@ func (s *soak) anyDown() bool {
 	return slices.ContainsFunc(s.managers(), s.backedUp)
 }
 
-// backedUp says that a manager is stopped for a backup, or about to be.
+// backedUp reports whether a manager is stopped for a backup, or about to be.
 func (s *soak) backedUp(name string) bool {
 	_, err := os.Stat(s.record(name))
 	return err == nil
 }
 
-// calm waits until what goes on has ended. The lease may be that of a holder that was
-// killed: whoever wants it has it in no more than its five minutes.
+// calm waits until all operations have finished. The lease of a killed holder expires within five
+// minutes.
 func (s *soak) calm() {
 	s.configure("  - {name: later, cron: '@yearly', run: [store, check]}\n")
 	for _, name := range s.managers() {

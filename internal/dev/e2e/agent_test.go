@@ -21,7 +21,7 @@ const (
 		"  - {name: hot, cron: '@yearly', run: [backup, --mode, hot]}\n"
 )
 
-// TestAgent is a day of the agents of three managers.
+// TestAgent tests the everyday work of the agents of three managers.
 func TestAgent(t *testing.T) { onSwarms(t, installedFirst(t), autolockFirst, testAgent) }
 
 func testAgent(t *testing.T, c swarmCase) {
@@ -55,7 +55,7 @@ func (a *agents) with(t *testing.T) agents {
 	return b
 }
 
-// testSchedules: each manager backs itself up, and what is to run once does.
+// testSchedules: each manager backs itself up, and a schedule for the whole swarm runs only once.
 func (a agents) testSchedules() {
 	for _, name := range a.managers() {
 		r := a.reportOf(name, "two backups", func(r health.Report) bool { return r.Schedules[0].Successes >= 2 })
@@ -82,7 +82,7 @@ func (a agents) testSchedules() {
 	}
 }
 
-// testProfiles: those of an agent that has read keys hold no secret.
+// testProfiles: the profiles of an agent that has read keys contain no secret.
 func (a agents) testProfiles() {
 	for _, name := range []string{"heap", "allocs", "goroutine", "block", "mutex", "threadcreate"} {
 		if text := a.get("m1", "/debug/pprof/"+name+"?debug=1"); !strings.Contains(text, "profile") && !strings.Contains(text, "sampling") && !strings.Contains(text, "---") {
@@ -94,7 +94,7 @@ func (a agents) testProfiles() {
 	}
 }
 
-// testTogether: the agents ask each other.
+// testTogether: the agents query each other.
 func (a agents) testTogether() {
 	for _, name := range a.managers() {
 		r := a.reportOf(name, "the words of all agents", func(r health.Report) bool {
@@ -120,7 +120,7 @@ func (a agents) testTogether() {
 	}
 }
 
-// testReload: a bad file is refused, also for the commands of the schedules.
+// testReload: an invalid file is rejected, and the scheduled commands do not use it either.
 func (a agents) testReload() {
 	a.configureOne("m1", "  - {name: hot, cron: '@every 5s', run: [recover, run]}\n")
 	a.check(a.running["m1"].cmd.Process.Signal(syscall.SIGHUP))
@@ -145,7 +145,7 @@ func (a agents) testReload() {
 	a.startAgent("m1")
 }
 
-// testBackupAll rolls over all managers by their agents.
+// testBackupAll runs a rolling backup of all managers through their agents.
 func (a agents) testBackupAll() {
 	w := a.watch()
 	out, steps, code := a.try("m2", "backup", "--all", "--lock-wait", "30s", "-v")
@@ -159,13 +159,13 @@ func (a agents) testBackupAll() {
 	}
 }
 
-// testKilledCold kills the agent, its backup and the guard of that while the
-// engine is down: the next agent starts the engine, and says so.
+// testKilledCold kills the agent, its backup and the backup's guard while dockerd is down. The next
+// agent starts dockerd and reports the restart.
 func (a agents) testKilledCold() {
 	tier.Need(a, tier.E2E)
 	name := a.others(a.leader())[0]
 	release := a.blockStart(name)
-	go func() { _, _ = a.runSchedule(name, "cold") }() // it ends with the agent
+	go func() { _, _ = a.runSchedule(name, "cold") }() // returns when the agent is killed
 	a.awaitStopped(name)
 	victims := a.children(name)
 	a.signal(victims, syscall.SIGSTOP)
@@ -189,7 +189,7 @@ func (a agents) testKilledCold() {
 	}
 }
 
-// signal passes over those that have ended: a look at the store is a child too.
+// signal ignores processes that have exited, such as a short check of the store.
 func (a agents) signal(pids []int, by syscall.Signal) {
 	a.Helper()
 	for _, pid := range pids {
@@ -199,8 +199,8 @@ func (a agents) signal(pids []int, by syscall.Signal) {
 	}
 }
 
-// testAgentWithoutQuorum: an agent tells the truth without a quorum, also one
-// that starts then.
+// testAgentWithoutQuorum: an agent reports correctly without a quorum, even if it starts after the
+// loss.
 func (a agents) testAgentWithoutQuorum() {
 	a.wantAllUp()
 	a.reportOf("m1", "all managers", func(r health.Report) bool { return r.Quorum.Reachable == 3 })

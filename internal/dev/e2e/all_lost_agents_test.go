@@ -9,9 +9,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestAllLostByAgents recovers a swarm from a snapshot on a host that was never a
-// manager, while the old managers run and hear nobody. Their agents take the
-// certificate of the snapshot: they tell of newer logs, and stop the daemons.
+// TestAllLostByAgents recovers a swarm from a snapshot on a host that was never a manager, while the
+// old managers run in isolation. Their agents accept the snapshot's certificate, report their newer
+// logs, and stop dockerd.
 func TestAllLostByAgents(t *testing.T) {
 	tier.Need(t, tier.Matrix)
 	onSwarms(t, installedFirst(t), autolockFirst, allLostByAgents)
@@ -32,10 +32,10 @@ func allLostByAgents(t *testing.T, c swarmCase) {
 
 	addr := f.node("w1").Address.String()
 	flags := append(f.snapshotFlags(), "--advertise-addr", addr, "--manager", "m2="+f.node("m2").DockerHost())
-	if !c.autolock { // no unlock key vouches for the snapshot
+	if !c.autolock { // no unlock key authenticates the snapshot
 		flags = append(flags, "--any-signer")
 	}
-	for _, name := range f.managers() { // now the agents alone tell w1 of the leader
+	for _, name := range f.managers() { // now w1 learns of the leader only from the agents
 		f.filter(name, "-I", "INPUT", "-s", addr, "-p", "tcp", "--dport", "2377", "-j", "DROP")
 	}
 	f.wantExit(3, " a leader", "w1", append([]string{"recover", "plan"}, flags...)...)
@@ -61,7 +61,7 @@ func allLostByAgents(t *testing.T, c swarmCase) {
 }
 
 // TestAllLostOnOtherManagerByAgents restores a snapshot of m1 on m2, which has lost its disk. The
-// agents of m1 and m3 release their daemons only to the node that asked them for the hold.
+// agents of m1 and m3 keep dockerd stopped, and release it only to the node that requested the stop.
 func TestAllLostOnOtherManagerByAgents(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, installedFirst(t), autolockOnly, func(t *testing.T, c swarmCase) { // the key verifies the snapshot

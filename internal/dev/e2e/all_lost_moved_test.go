@@ -17,8 +17,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// loseAndMove brings the swarm back on three hosts of other names and addresses,
-// and its worker to them. w2 to w4 are those hosts: they leave the swarm first.
+// loseAndMove recovers the swarm on three hosts with new names and addresses, and redirects its
+// worker. The hosts are w2 to w4, which leave the swarm first.
 func loseAndMove(t *testing.T, c swarmCase) {
 	f := newFixture(t, c.lab(3, 4))
 	saved := f.leader()
@@ -76,8 +76,8 @@ func loseAndMove(t *testing.T, c swarmCase) {
 	f.waitFor("another manager leads", func() bool { return slices.ContainsFunc(others, f.leads) })
 }
 
-// rotateKey rotates the unlock key and returns the escrow of the old one, which the
-// snapshots until then need.
+// rotateKey rotates the unlock key and returns the escrow of the old key, which earlier snapshots
+// need.
 func (f *fixture) rotateKey(node string) string {
 	f.Helper()
 	old, err := unlock.ParseKey(f.unlockKey())
@@ -90,7 +90,7 @@ func (f *fixture) rotateKey(node string) string {
 	return filepath.Join(f.node(node).Dir(), "swarmdr", keyring.EscrowName(old))
 }
 
-// leave makes fresh hosts of nodes.
+// leave makes the nodes leave the swarm, so that they can serve as fresh hosts.
 func (f *fixture) leave(names ...string) {
 	f.Helper()
 	for _, name := range names {
@@ -128,8 +128,8 @@ func (f *fixture) leads(node string) bool {
 	})
 }
 
-// bringWorker leads w1 to the new managers, and wants it back under its old id
-// with its container.
+// bringWorker redirects w1 to the new managers, and checks that it keeps its node ID and its
+// container.
 func (f *fixture) bringWorker(manager, addr string, l lost) {
 	f.Helper()
 	lead := []string{"recover", "worker", "--managers", addr}
@@ -147,7 +147,7 @@ func (f *fixture) bringWorker(manager, addr string, l lost) {
 	}
 }
 
-// bringRestarted does it by a restart: the node stays, its container does not.
+// bringRestarted redirects w1 with a restart, which keeps the node but not its container.
 func (f *fixture) bringRestarted(manager, addr string, l lost) {
 	f.Helper()
 	lead := []string{"recover", "worker", "--restart", "--managers", addr}
@@ -166,8 +166,7 @@ func (f *fixture) bringRestarted(manager, addr string, l lost) {
 	}
 }
 
-// TestNewerEngine restores a snapshot of the oldest engine on each newer
-// one.
+// TestNewerEngine restores a snapshot of the oldest Docker Engine on each newer version.
 func TestNewerEngine(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	engines := installedFirst(t)
@@ -182,8 +181,8 @@ func upgrade(t *testing.T, from string, c swarmCase) {
 	f.wantSecrets("m1", acked)
 }
 
-// inherit makes fresh hosts of all managers, and returns the flags by which they become
-// the swarm of another engine, which has left a snapshot and nothing else.
+// inherit resets all managers to fresh hosts. It returns the flags that restore on them a snapshot
+// from another Docker Engine version.
 func (f *fixture) inherit(from string, autolock bool) (flags, acked []string) {
 	f.Helper()
 	old := newLoneFixture(f.T, lab.Options{Managers: 1, Autolock: autolock, Dockerd: from})

@@ -11,13 +11,13 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestAllLost loses all managers with their disks and brings the swarm
-// back from a snapshot, onto fresh hosts.
+// TestAllLost loses all managers with their disks, and recovers the swarm from a snapshot on fresh
+// hosts.
 func TestAllLost(t *testing.T) {
 	onSwarms(t, installedFirst(t), openFirst, loseAndStay, "rebuild", "force-new-cluster")
 }
 
-// TestAllLostAndMoved has the fresh hosts at other addresses.
+// TestAllLostAndMoved gives the fresh hosts new addresses.
 func TestAllLostAndMoved(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, installedFirst(t), autolockFirst, loseAndMove)
@@ -47,15 +47,15 @@ func loseAndStay(t *testing.T, c swarmCase) {
 	f.wantNothingBeside(saved)
 }
 
-// lost is what was there when the snapshot was taken.
+// lost describes the swarm at the time of the snapshot.
 type lost struct {
-	acked, late []string // secrets before and after it
+	acked, late []string // secrets from before and after the snapshot
 	container   string
 	worker      string    // node id of w1
 	at          time.Time // after the snapshot
 }
 
-// loseAll takes a snapshot of a manager, writes on, and loses them all.
+// loseAll takes a snapshot of a manager, makes more writes, and loses all managers.
 func (f *fixture) loseAll(saved string) lost {
 	f.Helper()
 	l := f.save(saved)
@@ -63,7 +63,7 @@ func (f *fixture) loseAll(saved string) lost {
 	return l
 }
 
-// loseManagers kills all managers and takes their disks away.
+// loseManagers kills all managers and wipes their disks.
 func (f *fixture) loseManagers() {
 	f.Helper()
 	all := f.others("")
@@ -85,7 +85,7 @@ func (f *fixture) save(saved string) lost {
 	return l
 }
 
-// w1 is the node id of the worker, as a manager tells it.
+// w1 asks a manager for the node ID of the worker.
 func (f *fixture) w1(node string) string {
 	f.Helper()
 	for _, n := range f.nodes(node) {
@@ -101,8 +101,7 @@ func (f *fixture) snapshotFlags() []string {
 	return []string{"--snapshot", "latest", "--store", f.store(), "--identity", f.identity()}
 }
 
-// wantRestored is that what the snapshot holds is there, and what came after is
-// not, as was told.
+// wantRestored checks that the swarm has the contents of the snapshot and none of the later writes.
 func (f *fixture) wantRestored(node string, l lost, autolock bool) {
 	f.Helper()
 	f.wantSecrets(node, l.acked)
@@ -113,8 +112,8 @@ func (f *fixture) wantRestored(node string, l lost, autolock bool) {
 	}
 	configs, err := f.client(node).ConfigList(f.Context(), client.ConfigListOptions{})
 	f.check(err)
-	for _, c := range configs.Items { // a cold snapshot has the lease by which it was taken
-		// The recovery takes a lease of its own if it must restart an engine for its overlay networks.
+	for _, c := range configs.Items { // a cold snapshot contains the lease under which it was taken
+		// The recovery takes its own lease if it must restart dockerd to repair overlay networks.
 		if strings.HasPrefix(c.Spec.Name, "swarmdr-") && (c.Spec.Name != "swarmdr-lease" || l.at.IsZero() || c.CreatedAt.Before(l.at)) {
 			f.Errorf("the config %s came back", c.Spec.Name)
 		}
@@ -129,7 +128,7 @@ func (f *fixture) wantRestored(node string, l lost, autolock bool) {
 	}
 }
 
-// wantContainer is that the container on the worker ran on.
+// wantContainer checks that the worker's container kept running.
 func (f *fixture) wantContainer(id string) {
 	f.Helper()
 	if got := f.container("w1"); got != id {
@@ -137,8 +136,8 @@ func (f *fixture) wantContainer(id string) {
 	}
 }
 
-// wantNothingBeside is that neither the opened snapshot nor what was prepared is
-// left beside the swarm directory.
+// wantNothingBeside checks that neither the decrypted snapshot nor the prepared directory is left next
+// to the swarm directory.
 func (f *fixture) wantNothingBeside(node string) {
 	f.Helper()
 	entries, err := os.ReadDir(f.node(node).DataRoot())
@@ -150,7 +149,7 @@ func (f *fixture) wantNothingBeside(node string) {
 	}
 }
 
-// count is how many secrets have that name.
+// count returns the number of secrets with that name.
 func (f *fixture) count(node, name string) (n int) {
 	f.Helper()
 	r, err := f.client(node).SecretList(f.Context(), client.SecretListOptions{})

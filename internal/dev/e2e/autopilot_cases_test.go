@@ -15,7 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 )
 
-// logNodes logs what the engine lists, which the model of the simulation must match.
+// logNodes logs the nodes that dockerd lists, which the simulation's model must match.
 func (p *piloted) logNodes(when string) {
 	p.Helper()
 	text := when + ":"
@@ -45,8 +45,8 @@ func (p *piloted) joinAsManager() string {
 	return "docker swarm join --token $(docker --host " + p.node("m1").DockerHost() + " swarm join-token -q manager) " + p.node("m1").Address.String() + ":2377"
 }
 
-// TestAutopilotFlappingSite has five managers and wants three. The smaller site has just been
-// cut off, so its managers are retired. Then an operator promotes one of them again.
+// TestAutopilotFlappingSite has five managers and a target of three. The smaller site has just been
+// partitioned, so its managers are retired. Then an operator promotes one of them again.
 func TestAutopilotFlappingSite(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onBothEnginesAndLocks(t, func(t *testing.T, c swarmCase) {
@@ -65,7 +65,7 @@ func TestAutopilotFlappingSite(t *testing.T) {
 		cut()
 		p.awaitReachable(5, 3)
 		p.secrets("m1", "first-cut", 1) // so that no manager of site b can win an election
-		time.Sleep(25 * time.Second)    // every agent sees the cut
+		time.Sleep(25 * time.Second)    // every agent detects the partition
 		p.logNodes("site b is cut off")
 		p.check(p.lab.Heal())
 		p.awaitReachable(5, 5)
@@ -100,8 +100,8 @@ func TestAutopilotFlappingSite(t *testing.T) {
 	})
 }
 
-// TestAutopilotSameAddress has a manager leave by force and join again at its address, so the
-// engine lists its old vote as reachable (swarmkit#891). Then the leader loses its agent.
+// TestAutopilotSameAddress has a manager leave by force and rejoin at the same address, so dockerd
+// lists the stale voter as reachable (swarmkit#891). Then the leader loses its agent.
 func TestAutopilotSameAddress(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onBothEnginesAndLocks(t, func(t *testing.T, c swarmCase) {

@@ -12,8 +12,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 )
 
-// interruptEachStep loses the manager through which the spare has joined, so that the
-// replacement has all its steps. It calls interrupt with the host that has just begun one.
+// interruptEachStep loses the manager through which the spare joined, so that the replacement needs
+// all its steps. It calls interrupt with the host that has just begun a step.
 func (p *piloted) interruptEachStep(interrupt func(host string)) {
 	p.Helper()
 	acked := p.secrets("m1", "acked", 3)
@@ -34,7 +34,7 @@ func (p *piloted) interruptEachStep(interrupt func(host string)) {
 // TestAutopilotAgentKilled kills the leader's agent in each step.
 func TestAutopilotAgentKilled(t *testing.T) {
 	tier.Need(t, tier.Matrix)
-	onSwarms(t, installedFirst(t), autolockOnly, func(t *testing.T, m swarmCase) { // the lock only adds to what can fail
+	onSwarms(t, installedFirst(t), autolockOnly, func(t *testing.T, m swarmCase) { // autolock only adds ways to fail
 		p := newFixture(t, m.lab(3, 1)).withAutopilot(briskPilot)
 		p.interruptEachStep(func(host string) {
 			p.endAgent(host, syscall.SIGKILL)
@@ -43,8 +43,8 @@ func TestAutopilotAgentKilled(t *testing.T) {
 	})
 }
 
-// TestAutopilotLeaderKilled kills the leader's dockerd and agent in each step. They start
-// again, as two managers have no quorum without either.
+// TestAutopilotLeaderKilled kills the leader's dockerd and agent in each step. It restarts them,
+// because a quorum of two managers needs both managers.
 func TestAutopilotLeaderKilled(t *testing.T) {
 	tier.Need(t, tier.Matrix)
 	onSwarms(t, installedFirst(t), autolockOnly, func(t *testing.T, m swarmCase) { // as above
@@ -73,7 +73,7 @@ func TestAutopilotStandbyKilled(t *testing.T) {
 
 	p.check(p.lab.Heal("m1"))
 	p.start("m1")
-	p.tryUnlock("m1") // it hangs, and dockerd with it
+	p.tryUnlock("m1") // the unlock hangs, and so does dockerd
 	p.startAgent("m1")
 	for _, words := range []string{"it leaves the swarm", "joins as a worker"} {
 		p.soon("the agent of m1 logs "+words, func() bool { return strings.Contains(p.log("m1"), words) })
@@ -83,9 +83,9 @@ func TestAutopilotStandbyKilled(t *testing.T) {
 	p.awaitWhole()
 }
 
-// TestAutopilotTwoLeaders freezes the leader's agent when it has the lease and has decided to
-// promote a spare. Another manager takes the lead and promotes another spare. The first agent
-// wakes up in the belief that it leads, beside a dockerd that would take its write.
+// TestAutopilotTwoLeaders freezes the leader's agent when it holds the lease and has decided to
+// promote a spare. Another manager becomes the leader and promotes another spare. The first agent then
+// resumes with a stale view of the leadership, and its dockerd would accept the write.
 func TestAutopilotTwoLeaders(t *testing.T) {
 	tier.Need(t, tier.Matrix)
 	p := newFixture(t, lab.Options{Managers: 4, Workers: 2}).withAutopilot("managers: 5, replace_after: 1h")
@@ -121,8 +121,8 @@ func TestAutopilotTwoLeaders(t *testing.T) {
 	}
 }
 
-// TestAutopilotSpareDies loses the spare as it is promoted. The quorum holds, and the next spare
-// is promoted. The first one is ineligible until a person clears it.
+// TestAutopilotSpareDies loses the spare during its promotion. The quorum survives, and the next spare
+// is promoted. The first spare is ineligible until an operator clears it.
 func TestAutopilotSpareDies(t *testing.T) {
 	tier.Need(t, tier.Matrix)
 	p := newFixture(t, lab.Options{Managers: 3, Workers: 2, Autolock: true}).withAutopilot(briskPilot)
@@ -140,11 +140,11 @@ func TestAutopilotSpareDies(t *testing.T) {
 	p.wantSecrets(p.awaitWhole(), acked)
 }
 
-// TestAutopilotTwin has a promoted worker come up with the certificate of a manager. That is
-// imitated as in TestTwin, since engines only do it by chance.
+// TestAutopilotTwin starts a promoted worker with the certificate of a manager. The fault is simulated
+// as in TestTwin, because it only occurs by chance.
 func TestAutopilotTwin(t *testing.T) {
 	tier.Need(t, tier.Matrix)
-	onSwarms(t, installedFirst(t), openOnly, func(t *testing.T, m swarmCase) { // a locked twin would take no vote
+	onSwarms(t, installedFirst(t), openOnly, func(t *testing.T, m swarmCase) { // a locked duplicate would take no vote
 		p := newFixture(t, m.lab(3, 1)).withAutopilot(briskPilot)
 		acked, voters := p.secrets("m1", "acked", 3), p.awaitVoters()
 		leader, manager := voters[0], voters[1]

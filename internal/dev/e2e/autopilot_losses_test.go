@@ -16,11 +16,11 @@ var lossEvery = flag.Duration("autopilot.loss-every", 3*time.Minute, "the time b
 const (
 	// lossReplaceAfter leaves the time for an election, and for the spares to find the new leader.
 	lossReplaceAfter = 90 * time.Second
-	// maxMargin is the promise: so long after replace_after the margin is back.
+	// maxMargin is the promised time from the end of replace_after until the margin is restored.
 	maxMargin = 20 * time.Second
 )
 
-// TestAutopilotLosses loses four managers for good, the leader and a follower in turn.
+// TestAutopilotLosses permanently loses four managers, the leader and a follower in turn.
 func TestAutopilotLosses(t *testing.T) {
 	tier.Need(t, tier.Matrix)
 	onSwarms(t, installedFirst(t), autolockFirst, func(t *testing.T, m swarmCase) {
@@ -53,7 +53,8 @@ func TestAutopilotLosses(t *testing.T) {
 	})
 }
 
-// TestLossesWithoutAutopilot is the same swarm left alone: the second loss takes the quorum.
+// TestLossesWithoutAutopilot is the control: without the autopilot, the second failure loses the
+// quorum.
 func TestLossesWithoutAutopilot(t *testing.T) {
 	tier.Need(t, tier.Matrix)
 	p := newFixture(t, lab.Options{Managers: 3, Workers: 4, Autolock: true}).withSpares("")

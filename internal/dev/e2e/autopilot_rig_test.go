@@ -15,8 +15,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
 )
 
-// briskPilot replaces as soon as its configuration allows. The cooldown keeps it from evening
-// out the zones afterwards.
+// briskPilot replaces a manager as early as the configuration allows. The cooldown keeps the autopilot
+// from rebalancing the zones afterwards.
 const briskPilot = "mode: act, managers: 3, replace_after: 10s"
 
 // piloted is a swarm whose workers are spares, with an agent on each host.
@@ -51,7 +51,7 @@ func (f *fixture) withSpares(settings string) *piloted {
 	return p
 }
 
-// withAutopilot returns when all managers find all spares fit.
+// withAutopilot returns when all managers report all spares as eligible.
 func (f *fixture) withAutopilot(settings string) *piloted {
 	f.Helper()
 	p := f.withSpares(settings)
@@ -101,7 +101,7 @@ func (p *piloted) mails(words string) (n int) {
 	return n
 }
 
-// loseHost is a power cut: the host does not even refuse connections.
+// loseHost simulates a power cut: the host does not even refuse connections.
 func (p *piloted) loseHost(name string) {
 	p.Helper()
 	p.check(p.lab.Partition(name))
@@ -188,8 +188,8 @@ func (p *piloted) awaitBegun(kind membership.Kind) (host string) {
 	return host
 }
 
-// awaitWhole waits until three managers and all other hosts as fit spares are left, and the
-// autopilot rests. It returns the leader.
+// awaitWhole waits until there are three managers, all other hosts are eligible spares, and the
+// autopilot is idle. It returns the leader.
 func (p *piloted) awaitWhole() (leader string) {
 	p.Helper()
 	p.waitFor("the autopilot rests", func() bool {

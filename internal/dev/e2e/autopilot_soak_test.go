@@ -19,9 +19,9 @@ import (
 
 var soakMinute = flag.Duration("autopilot.minute", time.Minute, "how long a minute of the autopilot's hour of trouble lasts")
 
-// TestAutopilotAmidTrouble is an hour of trouble that passes. The autopilot takes no step,
-// though links flap and a disk is slow for longer than replace_after. At the end it replaces a
-// manager that is really lost, so it was awake.
+// TestAutopilotAmidTrouble injects transient faults for an hour. The autopilot must not act, although
+// links flap and a disk is slow for longer than replace_after. Finally it must replace a manager that
+// is really lost, which shows that it was active.
 func TestAutopilotAmidTrouble(t *testing.T) {
 	tier.Need(t, tier.Soak)
 	engines, minute := labtest.Engines(t), *soakMinute
@@ -56,7 +56,7 @@ func TestAutopilotAmidTrouble(t *testing.T) {
 	}
 }
 
-// flap cuts a manager off again and again. In between it is back for some seconds.
+// flap repeatedly partitions a manager, and reconnects it for a few seconds in between.
 func (p *piloted) flap(name string, away, total time.Duration) {
 	for end := time.Now().Add(total); time.Now().Before(end); {
 		p.check(p.lab.Partition(name))
@@ -77,7 +77,7 @@ func (p *piloted) slowDisk(name string, total time.Duration) {
 		_, _ = p.secret(name, fmt.Sprint("slow-", time.Now().UnixNano())) // it may time out
 	}
 	p.check(cmd.Process.Signal(syscall.SIGINT))
-	_ = cmd.Wait() // it ends by that signal
+	_ = cmd.Wait() // the signal terminates it
 	if p.read(trace) == "" {
 		p.Error("no sync was delayed")
 	}

@@ -37,7 +37,7 @@ func (p *piloted) awaitSpareState(name string, fit bool, words string) *membersh
 // but no TLS, so that the promotion fails.
 func TestAutopilotSpareAddress(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	onSwarms(t, installedFirst(t), openOnly, func(t *testing.T, c swarmCase) { // the key plays no part
+	onSwarms(t, installedFirst(t), openOnly, func(t *testing.T, c swarmCase) { // autolock is irrelevant
 		f := newFixture(t, c.lab(3, 1))
 		advertised := f.rejoinWithSecondAddress("w1")
 		port := []string{"INPUT", "-d", advertised, "-p", "tcp", "--dport", "2377"}
@@ -78,14 +78,14 @@ func TestAutopilotSpareAddress(t *testing.T) {
 	})
 }
 
-// taskFlags makes a container look like that of a task on a node.
+// taskFlags makes a container look like a task's container on a node.
 func taskFlags(name, nodeID string) string {
 	return "--name " + name + " --label com.docker.swarm.task.name=" + name + " --label com.docker.swarm.node.id=" + nodeID + " "
 }
 
 func TestOnlyOldTaskContainersAreRemoved(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	onSwarms(t, installedFirst(t), openOnly, func(t *testing.T, c swarmCase) { // the key plays no part
+	onSwarms(t, installedFirst(t), openOnly, func(t *testing.T, c swarmCase) { // autolock is irrelevant
 		f := newFixture(t, c.lab(1, 0))
 		for _, line := range []string{
 			"docker run --detach --network none --volume /data " + taskFlags("running", "old") + lab.TaskImage,
@@ -130,8 +130,8 @@ func (f *fixture) rejoinWithSecondAddress(name string) (advertised string) {
 	return advertised
 }
 
-// TestAutopilotMissedRotation rotates the unlock key while a replaced manager is away. The host
-// returns with the old key, the new one, or both.
+// TestAutopilotMissedRotation rotates the unlock key while a replaced manager is unreachable. The host
+// returns with the old key, the new key, or both.
 func TestAutopilotMissedRotation(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
@@ -177,11 +177,11 @@ func TestAutopilotMissedRotation(t *testing.T) {
 	}
 }
 
-// TestForcedClusterShowsWithoutKey pins the two signs on which a manager relies that cannot
-// decrypt its log.
+// TestForcedClusterShowsWithoutKey checks the two signs of a forced cluster that a manager can read
+// without decrypting its log.
 func TestForcedClusterShowsWithoutKey(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	onSwarms(t, installedFirst(t), openOnly, func(t *testing.T, c swarmCase) { // docker forces no locked manager
+	onSwarms(t, installedFirst(t), openOnly, func(t *testing.T, c swarmCase) { // --force-new-cluster fails on a locked manager
 		f := newFixture(t, c.lab(2, 0))
 		f.secrets("m1", "before", 1)
 		f.awaitLogs()

@@ -16,15 +16,15 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// TestAutopilot loses a manager. A spare takes its place, each step is told, and the host
-// comes back as a spare.
+// TestAutopilot loses a manager. A spare replaces it, each step is reported, and the host returns as a
+// spare.
 func TestAutopilot(t *testing.T) {
 	p := newFixture(t, lab.Options{Managers: 3, Workers: 1, Autolock: true}).withAutopilot(briskPilot)
 	acked, dockerd := p.secrets("m1", "acked", 3), p.node("w1").PID()
 	p.loseHost("m3")
 	p.awaitVoters()
 	config := p.node("m3").ConfigFile()
-	p.write(config, p.read(config)+"unlock_at_start: true\n") // it must not get in the way
+	p.write(config, p.read(config)+"unlock_at_start: true\n") // this setting must not interfere
 	p.bootHost("m3")
 	p.awaitSpare("m3")
 
@@ -48,8 +48,8 @@ func TestAutopilot(t *testing.T) {
 	}
 }
 
-// TestAutopilotPartition cuts off the leader, through which the spare has joined. For a while
-// it still believes that it leads. The majority first only advises, then replaces it.
+// TestAutopilotPartition partitions the leader, through which the spare joined. For a while it still
+// reports itself as the leader. The majority first only advises, and then replaces it.
 func TestAutopilotPartition(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, installedFirst(t), autolockFirst, func(t *testing.T, m swarmCase) {
@@ -74,11 +74,11 @@ func TestAutopilotPartition(t *testing.T) {
 	})
 }
 
-// TestAutopilotKeepsOwnCluster: somebody forced the manager that was cut off into a cluster of
-// its own, and wrote to it. That is never wiped.
+// TestAutopilotKeepsOwnCluster: an operator forced a new cluster on the partitioned manager, and wrote
+// to it. The autopilot never wipes that cluster.
 func TestAutopilotKeepsOwnCluster(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	p := newFixture(t, lab.Options{Managers: 3, Workers: 1}).withAutopilot(briskPilot) // docker forces no locked manager
+	p := newFixture(t, lab.Options{Managers: 3, Workers: 1}).withAutopilot(briskPilot) // --force-new-cluster fails on a locked manager
 	p.check(p.lab.Partition("m3"))
 	p.lost["m3"] = true
 	_, err := p.client("m3").SwarmInit(t.Context(), client.SwarmInitOptions{
@@ -90,7 +90,7 @@ func TestAutopilotKeepsOwnCluster(t *testing.T) {
 	p.check(p.lab.Heal())
 	p.awaitFinding("m1", "it has a cluster of its own")
 
-	// Once it is locked, only its log shows that.
+	// Once m3 is locked, only its log shows the forced cluster.
 	keyFile, config := filepath.Join(p.dir, "own.key"), p.node("m3").ConfigFile()
 	p.endAgent("m3", syscall.SIGTERM)
 	p.shell("m3", "umask 077; docker swarm update --autolock > /dev/null && docker swarm unlock-key -q > "+keyFile)
@@ -107,8 +107,8 @@ func TestAutopilotKeepsOwnCluster(t *testing.T) {
 	p.awaitVoters()
 }
 
-// TestAutopilotDocument follows docs/autopilot.md and the examples of the help. On the way the
-// spare has each flaw that only a real host shows. Then it evens out the zones.
+// TestAutopilotDocument follows docs/autopilot.md and the examples in the help. It gives the spare
+// each defect that needs a real host. Then the autopilot rebalances the zones.
 func TestAutopilotDocument(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	p := newFixture(t, lab.Options{Managers: 3, Workers: 1, Autolock: true}).withSpares(briskPilot)
@@ -146,7 +146,7 @@ func TestAutopilotDocument(t *testing.T) {
 	}
 }
 
-// runbookManagerReplaced brings a replaced host back that has no agent.
+// runbookManagerReplaced rejoins a replaced host that has no agent.
 func runbookManagerReplaced(t *testing.T) {
 	r := newRunbook(t, "manager-replaced", "m1", lab.Options{Managers: 3, Workers: 1})
 	p := r.withAutopilot(briskPilot)

@@ -18,8 +18,8 @@ func TestBackupKeepsData(t *testing.T) {
 	onBothEnginesAndLocks(t, testBackupKeepsData)
 }
 
-// onBothEnginesAndLocks runs a test on the oldest engine with autolock and the newest without;
-// make matrix adds the others.
+// onBothEnginesAndLocks runs a test on the oldest Docker Engine with autolock and on the newest
+// without. make matrix adds the other cases.
 func onBothEnginesAndLocks(t *testing.T, test func(*testing.T, swarmCase)) {
 	t.Helper()
 	engines := installedFirst(t)
@@ -50,7 +50,7 @@ func TestBackupAllowsDataMove(t *testing.T) {
 func testBackupKeepsData(t *testing.T, c swarmCase) {
 	f := newFixture(t, c.lab(3, 0))
 	leader := f.leader()
-	home := f.others(leader)[1] // a roll comes to it after another manager
+	home := f.others(leader)[1] // not the first manager of a rolling backup
 	app := f.deployApplication(leader, home, "web", "db", "byid", "byname", "bylabel", "panel", "monitor")
 	agents := f.agents()
 	agents.configure(onDemand)
@@ -124,7 +124,7 @@ func affected(all []workload.Affected) string {
 	return strings.Join(names, " ")
 }
 
-// dockerdPIDs returns the process IDs of the managers' daemons.
+// dockerdPIDs returns the process ID of each manager's dockerd.
 func (f *fixture) dockerdPIDs() (pids []int) {
 	f.Helper()
 	for _, name := range f.managers() {

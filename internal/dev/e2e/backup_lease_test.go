@@ -12,7 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 )
 
-// TestBackupLease: cold backups that nobody rolls take the lease of the swarm too.
+// TestBackupLease: a cold backup takes the swarm's lease even outside a rolling backup.
 func TestBackupLease(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, installedFirst(t), autolockFirst, func(t *testing.T, c swarmCase) {
@@ -65,8 +65,8 @@ func (f *fixture) takeLease(node, purpose string) *lease.Lease {
 	return l
 }
 
-// testColdWhileHeld: who does not wait is told who holds it; a hot backup needs
-// none.
+// testColdWhileHeld: a backup that does not wait names the holder of the lease. A hot backup needs no
+// lease.
 func (f *fixture) testColdWhileHeld() {
 	f.wantAllUp()
 	w := f.watch()
@@ -80,8 +80,8 @@ func (f *fixture) testColdWhileHeld() {
 	f.backup("m1")
 }
 
-// testColdGivesWay: one that waits for the lease does not keep its holder from
-// backing up this manager.
+// testColdGivesWay: a backup that waits for the lease does not block the holder from backing up the
+// same manager.
 func (f *fixture) testColdGivesWay() {
 	f.wantAllUp()
 	l := f.takeLease("m3", "a test")
@@ -93,8 +93,8 @@ func (f *fixture) testColdGivesWay() {
 	waiting.wantDone()
 }
 
-// testColdKilled kills one while its engine is down: others are told, and the next
-// one on the same manager does not wait.
+// testColdKilled kills a backup while dockerd is down. Backups on other managers report its lease, and
+// the next backup on the same manager does not wait.
 func (f *fixture) testColdKilled() {
 	f.wantAllUp()
 	f.killBackup("m2", 500*time.Millisecond, false)
@@ -110,7 +110,7 @@ func (f *fixture) testColdKilled() {
 	}
 }
 
-// testColdAfterDeath: the lease of one that was killed is free after its time.
+// testColdAfterDeath: the lease of a killed backup expires.
 func (f *fixture) testColdAfterDeath() {
 	tier.Need(f, tier.Matrix) // it waits for five minutes
 	f.wantAllUp()
@@ -123,7 +123,7 @@ func (f *fixture) testColdAfterDeath() {
 	}
 }
 
-// TestBackupOfTheOnlyManager writes nothing into the swarm.
+// TestBackupOfTheOnlyManager checks that the backup writes nothing to the swarm.
 func TestBackupOfTheOnlyManager(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newFixture(t, lab.Options{Managers: 1, Autolock: true})

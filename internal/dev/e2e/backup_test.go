@@ -41,8 +41,7 @@ func (f *fixture) backup(node string, more ...string) manifest {
 	return m
 }
 
-// TestBackup takes every kind of backup of one autolocked swarm, and everything
-// that may be refused or fail.
+// TestBackup takes every kind of backup of one autolocked swarm, and tests every refusal and failure.
 func TestBackup(t *testing.T) {
 	f := newFixture(t, lab.Options{Managers: 3, Workers: 1, Autolock: true})
 	leader := f.leader()
@@ -73,7 +72,7 @@ func (f *fixture) testGood(node, mode string) {
 	if mode == "cold" && m.DownMS == 0 || mode == "hot" && m.DownMS != 0 {
 		f.Errorf("%s: down for %d ms", mode, m.DownMS)
 	}
-	// The configs are that of populate and, since the first cold copy, the lease.
+	// One config comes from populate. The first cold backup adds the lease.
 	if m.Contents.Objects["secret"] != 3 || m.Contents.Objects["service"] != 1 || m.Contents.Objects["config"] != 2 {
 		f.Errorf("objects %v", m.Contents.Objects)
 	}
@@ -101,7 +100,7 @@ func (f *fixture) wantNothingLeft(node string) {
 		"agent.json": true, "agent.yaml": true, "notify.json": true, "schedules.json": true, "last-manifest.json": true, "swarm-dir": true,
 		"volume.key": true, "volume.lock": true, "volume-paused.json": true, "volume-paused.lock": true, "volume-restores.json": true, "restic-cache": true}
 	entries, err := os.ReadDir(state)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) { // nothing was done there
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // an unused node has no state directory
 		f.Fatal(err)
 	}
 	for _, e := range entries {
@@ -127,8 +126,8 @@ func (f *fixture) wantNothingLeft(node string) {
 	}
 }
 
-// testByHand opens a snapshot without swarmdr, with Debian's age, zstd and tar
-// as the README says, and reads the log in it.
+// testByHand extracts a snapshot without swarmdr, using Debian's age, zstd and tar as the README
+// describes, and reads its log.
 func (f *fixture) testByHand(node string) {
 	archives, err := filepath.Glob(filepath.Join(f.storeDir(), "*/*/*.age"))
 	if err != nil || len(archives) == 0 {
@@ -162,8 +161,8 @@ func (f *fixture) testLog(node string) {
 	}
 }
 
-// testReadOnly compares a live directory before and after it was read; only
-// its own engine may have written to the log and to the task database.
+// testReadOnly compares a live directory before and after it is read. Only dockerd may have written to
+// the log and the task database.
 func (f *fixture) testReadOnly(node string) {
 	before := f.snapshotOfTree(f.node(node).SwarmDir())
 	f.on(node, "log", "show")
@@ -220,8 +219,8 @@ func (f *fixture) testRefusals(node string) {
 	f.wantManagers(node)
 }
 
-// testDiskFull has no room for the copy from the start, in the store, and once
-// the engine is down: there the stop command fills the disk.
+// testDiskFull runs out of disk space for the copy at the start, in the store, and after dockerd has
+// stopped. In the last case the stop command fills the disk.
 func (f *fixture) testDiskFull(node string) {
 	tier.Need(f, tier.E2E)
 	small := f.tmpfs("64k")
@@ -243,7 +242,7 @@ func (f *fixture) tmpfs(size string) string {
 	dir, err := os.MkdirTemp(f.dir, "tmpfs-")
 	f.check(err)
 	f.check(unix.Mount("tmpfs", dir, "tmpfs", 0, "size="+size))
-	f.Cleanup(func() { // the guard of a backup may end after it, and writes a log there
+	f.Cleanup(func() { // the guard may outlive the backup, and writes its log there
 		f.waitFor("nobody uses the file system", func() bool {
 			err := unix.Unmount(dir, 0)
 			if err != nil && !errors.Is(err, unix.EBUSY) {
@@ -255,8 +254,8 @@ func (f *fixture) tmpfs(size string) string {
 	return dir
 }
 
-// config is a node's configuration with another state directory, and a shell
-// command that runs before the engine is stopped.
+// config returns a node's configuration with another state directory, and with a shell command that
+// runs before dockerd is stopped.
 func (f *fixture) config(node, stateDir, before string) string {
 	f.Helper()
 	data, err := os.ReadFile(f.node(node).ConfigFile())

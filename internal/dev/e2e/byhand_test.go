@@ -10,10 +10,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// TestRestoreByHand follows docs/restore-by-hand.md word by word after the only
-// manager, autolocked, has lost its disk: from a snapshot to a swarm that
-// answers, without swarmdr. Only systemctl is the lab's own. That the commands
-// work on every kind of key is tested in package snapshot.
+// TestRestoreByHand follows docs/restore-by-hand.md verbatim after the only manager, which is
+// autolocked, has lost its disk. It restores a working swarm from a snapshot without swarmdr. Only
+// systemctl is a fake. Package snapshot tests the commands with every kind of key.
 func TestRestoreByHand(t *testing.T) {
 	f := newFixture(t, lab.Options{Managers: 1, Autolock: true})
 	f.populate("m1")
@@ -39,8 +38,8 @@ func TestRestoreByHand(t *testing.T) {
 	}
 }
 
-// followByHand runs the commands one script after the other: the engine starts
-// and stops in between. The first lines, up to the next cd, set the shell up.
+// followByHand runs the commands as separate scripts, because dockerd starts and stops in between. The
+// first lines, up to the next cd, set up the shell.
 func (f *fixture) followByHand(own *strings.Replacer) {
 	f.Helper()
 	setup, script := "", ""

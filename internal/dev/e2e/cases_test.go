@@ -35,7 +35,7 @@ func (c swarmCase) lock() string {
 	return "open"
 }
 
-// engineName is the version of an unpacked engine, or "installed".
+// engineName returns the version of an unpacked Docker Engine, or "installed".
 func engineName(dockerd string) string {
 	parts := strings.Split(dockerd, "/")
 	if i := slices.Index(parts, "engines"); i >= 0 && i+1 < len(parts) {
@@ -44,8 +44,8 @@ func engineName(dockerd string) string {
 	return "installed"
 }
 
-// The states of a swarm's lock to test in; the first is that of the one case that runs
-// outside of make matrix. A test with one state says why.
+// The autolock settings to test with. Only the first runs outside make matrix. A test that uses a
+// single setting gives the reason.
 var (
 	autolockFirst = []bool{true, false}
 	openFirst     = []bool{false, true}
@@ -55,8 +55,8 @@ var (
 
 func inMatrix() bool { return tier.Now() >= tier.Matrix }
 
-// onSwarms runs a test with the first engine, lock and method, and in make matrix with
-// each of them. Most tests have no method.
+// onSwarms runs a test with the first Docker Engine, autolock setting and method, and in make matrix
+// with all of them. Most tests have no method.
 func onSwarms(t *testing.T, engines []string, locks []bool, test func(t *testing.T, c swarmCase), methods ...string) {
 	t.Helper()
 	if len(methods) == 0 {
@@ -76,7 +76,7 @@ func onSwarms(t *testing.T, engines []string, locks []bool, test func(t *testing
 	onEach(t, cases, test)
 }
 
-// onEngines runs a test with each engine, and an autolocked swarm.
+// onEngines runs a test on an autolocked swarm of each Docker Engine version.
 func onEngines(t *testing.T, test func(t *testing.T, c swarmCase)) {
 	t.Helper()
 	var cases []swarmCase
@@ -86,7 +86,7 @@ func onEngines(t *testing.T, test func(t *testing.T, c swarmCase)) {
 	onEach(t, cases, test)
 }
 
-// onEach runs cases side by side, and beside other tests.
+// onEach runs the cases in parallel with each other and with other tests.
 func onEach(t *testing.T, cases []swarmCase, test func(t *testing.T, c swarmCase)) {
 	t.Helper()
 	t.Parallel()
@@ -95,7 +95,7 @@ func onEach(t *testing.T, cases []swarmCase, test func(t *testing.T, c swarmCase
 	}
 }
 
-// installedFirst are the engines with the installed one before the others.
+// installedFirst returns the Docker Engine versions, the installed version first.
 func installedFirst(t *testing.T) []string {
 	t.Helper()
 	engines := labtest.Engines(t)

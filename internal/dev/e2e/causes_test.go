@@ -24,7 +24,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/tasksdb"
 )
 
-// fault is something that keeps the only manager from serving.
+// fault is a condition that takes the only manager out of service.
 type fault struct {
 	name, code string
 	// make runs while dockerd is stopped. The test then tries to start dockerd, unless stopped is set.
@@ -56,7 +56,7 @@ func faults() []fault {
 	}
 }
 
-// TestCauses makes each fault on the oldest and the newest engine, and repairs it with nothing but
+// TestCauses injects each fault on the oldest and the newest Docker Engine, and repairs it with only
 // the commands that status prints.
 func TestCauses(t *testing.T) {
 	tier.Need(t, tier.E2E)
@@ -104,7 +104,8 @@ func TestQuorumCauses(t *testing.T) {
 	}
 }
 
-// testQuorumLostCause follows the text to the other managers, whose own cause is another one.
+// testQuorumLostCause follows the printed advice to the other managers, which report a different
+// cause.
 func (f *fixture) testQuorumLostCause() {
 	f.stop("m2")
 	f.stop("m3")
@@ -199,12 +200,12 @@ func (f *fixture) daemonJSON() string { return filepath.Join(f.node("m1").Dir(),
 
 func (f *fixture) swarmFile(name string) string { return filepath.Join(f.node("m1").SwarmDir(), name) }
 
-// fakeProgram is for the steps that need a person, or would change the test machine.
+// fakeProgram replaces a program that is interactive, or would change the test machine.
 func (f *fixture) fakeProgram(name, script string) {
 	f.check(os.WriteFile(filepath.Join(f.dir, name), []byte("#!/bin/sh\n"+script+"\n"), 0o700))
 }
 
-// breakDaemonJSON provides an editor that stands for the person who corrects the file.
+// breakDaemonJSON also installs a fake editor that corrects the file.
 func (f *fixture) breakDaemonJSON(text string) {
 	f.fakeProgram("editor", fmt.Sprintf("echo '%s' >\"$1\"", f.read(f.daemonJSON())))
 	f.env = []string{"EDITOR=editor"}
@@ -274,8 +275,8 @@ func (f *fixture) readdress(addr string) {
 	f.succeed("m1", "ip -4 address flush dev eth0 && ip address add "+addr+"/24 dev eth0")
 }
 
-// postdate stands for a clock that is behind, since a test must not set the machine's clock.
-// Its timedatectl waits until the certificate is valid.
+// postdate simulates a clock that is behind, since a test must not set the machine's clock. Its fake
+// timedatectl waits until the certificate is valid.
 func (f *fixture) postdate() {
 	valid := time.Now().Add(12 * time.Second)
 	f.date("m1", f.clusterOf("m1"), valid.Add(90*24*time.Hour))
@@ -295,8 +296,8 @@ func (f *fixture) fillWithLog() {
 	f.fill(filepath.Join(dir, id+"-json.log"))
 }
 
-// testTornWAL needs a generated log. These engines repair a torn last record themselves, but not
-// a log that ends before the commit index of its raft snapshot.
+// testTornWAL needs a generated log. These Docker Engine versions repair a torn last record
+// themselves, but not a log that ends before the commit index of its raft snapshot.
 func (f *fixture) testTornWAL() {
 	var e swarmgen.Expect
 	f.testCause(fault{code: "wal-torn", says: "is out of range", make: func(f *fixture) { e = f.plant(mendCase{damage: commitBehind}, false) }})

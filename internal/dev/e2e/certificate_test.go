@@ -20,8 +20,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// TestExpired is a swarm that was off for longer than its certificates are
-// valid: no engine serves any more.
+// TestExpired recovers a swarm that was off until its certificates expired, so that no manager works.
 func TestExpired(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, labtest.Engines(t), openFirst, expireAndRecover, "rebuild", "force-new-cluster")
@@ -38,7 +37,7 @@ func expireAndRecover(t *testing.T, c swarmCase) {
 	others := f.others(survivor)
 	cluster := f.clusterOf(survivor)
 	flags := f.recoverFlags(c, others)
-	f.date(survivor, cluster, time.Now().Add(91*24*time.Hour)) // so it begins tomorrow
+	f.date(survivor, cluster, time.Now().Add(91*24*time.Hour)) // so it becomes valid tomorrow
 	f.wantExit(3, "the host's clock is behind", survivor, append([]string{"recover", "plan"}, flags...)...)
 
 	until := time.Now().Add(-time.Minute) // the CA is younger than an hour
@@ -67,7 +66,7 @@ func expireAndRecover(t *testing.T, c swarmCase) {
 	f.wantManagers(survivor)
 }
 
-// newest is the manager whose log goes furthest; nothing runs.
+// newest returns the manager with the most recent log. All managers must be stopped.
 func (f *fixture) newest() string {
 	f.Helper()
 	best, index := "", uint64(0)
@@ -99,14 +98,13 @@ func (f *fixture) clusterOf(name string) *api.Cluster {
 	return cluster
 }
 
-// date signs the certificate of a node anew, with the key of the CA, as if it
-// had been made 90 days before.
+// date reissues a node's certificate with the CA key, valid for the 90 days before until.
 func (f *fixture) date(name string, cluster *api.Cluster, until time.Time) {
 	f.Helper()
 	f.dateBy(name, cluster.RootCA.CACert, cluster.RootCA.CAKey, until)
 }
 
-// dateBy is date for a CA of which both files are at hand.
+// dateBy is like date, but takes the CA's certificate and key.
 func (f *fixture) dateBy(name string, cert, key []byte, until time.Time) {
 	f.Helper()
 	path := filepath.Join(f.node(name).SwarmDir(), "certificates/swarm-node.crt")
@@ -132,7 +130,7 @@ func (f *fixture) parse(file []byte) *x509.Certificate {
 	return cert
 }
 
-// wantOff: the engine itself does not get anywhere with that.
+// wantOff checks that dockerd cannot recover from the expired certificate by itself.
 func (f *fixture) wantOff(name string, autolock bool) {
 	f.Helper()
 	if autolock {
@@ -154,7 +152,7 @@ func (f *fixture) wantOff(name string, autolock bool) {
 	}
 }
 
-// workerAgain does to a worker what the plan says of those that have expired.
+// workerAgain follows the plan's instructions for a worker with an expired certificate.
 func (f *fixture) workerAgain(manager, worker string) {
 	f.Helper()
 	r, err := f.client(manager).SwarmInspect(f.Context(), client.SwarmInspectOptions{})

@@ -45,8 +45,8 @@ func TestClonedManager(t *testing.T) {
 	})
 }
 
-// TestStoppedManager recovers an only manager whose daemon is down, and so cannot name its
-// directory: not from a copy, not on another host, and at last at a new address.
+// TestStoppedManager recovers a sole manager whose dockerd is down, and so cannot report its
+// directory. The recovery is refused from a copy and on another host, and succeeds at a new address.
 func TestStoppedManager(t *testing.T) {
 	onOldestAndNewest(t, true, func(t *testing.T, c swarmCase) {
 		f := newFixture(t, c.lab(1, 0))

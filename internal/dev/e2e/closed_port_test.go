@@ -8,8 +8,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// TestPortClosedToOneManager: one that does not reach the leader's port 2377 takes part,
-// until another one is stopped. Then all ports answer that can, and nobody leads.
+// TestPortClosedToOneManager: a manager that cannot reach the leader's port 2377 participates in raft
+// until another manager is stopped. Then the ports of all running managers respond, but there is no
+// leader.
 func TestPortClosedToOneManager(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onEngines(t, func(t *testing.T, c swarmCase) {

@@ -16,8 +16,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// TestColdSnapshotRestored restores objects, and then the swarm, from a cold snapshot. That
-// holds the lease under which it was taken.
+// TestColdSnapshotRestored restores objects, and then the swarm, from a cold snapshot, which contains
+// the lease under which it was taken.
 func TestColdSnapshotRestored(t *testing.T) {
 	onOldestAndNewest(t, true, func(t *testing.T, c swarmCase) {
 		f := newFixture(t, c.lab(3, 0))
@@ -64,7 +64,7 @@ func (f *fixture) createSubnet(api *client.Client, name string) {
 	f.check(err)
 }
 
-// createModernObjects creates what Docker 20.10 does not know. The volume stays pending, as
+// createModernObjects creates objects that Docker 20.10 does not support. The volume stays pending, as
 // no plugin serves it.
 func (f *fixture) createModernObjects(api *client.Client) {
 	f.Helper()
@@ -85,8 +85,8 @@ func (f *fixture) createModernObjects(api *client.Client) {
 	}
 }
 
-// testModernObjects removes them, and restores them into their swarm and into one of the
-// installed engine.
+// testModernObjects removes those objects, and restores them into their own swarm and into a swarm of
+// the installed Docker Engine.
 func (f *fixture) testModernObjects(leader string) {
 	api := f.client(leader)
 	for _, name := range []string{"db", "cache"} {
@@ -106,7 +106,7 @@ func (f *fixture) testModernObjects(leader string) {
 		var plan undeleted
 		out := into.on("m1", undelete...)
 		f.decode(out, &plan)
-		for range 2 { // the second run finds it as wanted
+		for range 2 { // the second run has nothing to change
 			into.on("m1", slices.Concat(undelete, []string{"--confirm", plan.Token})...)
 		}
 		r, err := into.client("m1").ServiceInspect(f.Context(), "cache", client.ServiceInspectOptions{})

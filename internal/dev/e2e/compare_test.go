@@ -15,21 +15,21 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
-// dockerTimeout is how long docker may take to name a leader. Without one it takes 20 s to
-// say so.
+// dockerTimeout is how long docker may take to report a leader. Without a leader it fails only after
+// 20 s.
 const dockerTimeout = 5 * time.Second
 
-// comparison asks docker and swarmdr on each manager again and again, and adds up for how
-// long they disagree, by what went on then.
+// comparison polls docker and swarmdr on each manager, and sums the duration of their disagreements by
+// current fault.
 type comparison struct {
 	*fixture
-	now   func() (what, alone string) // what goes on, and which manager cannot have a quorum by it
+	now   func() (what, alone string) // the current fault, and the manager that it leaves without a quorum
 	stop  context.CancelFunc
 	tasks sync.WaitGroup
 
 	mu      sync.Mutex
 	seconds map[string]float64 // by disagreement
-	first   map[string]string  // the first one of each, in full
+	first   map[string]string  // the first example of each, in full
 	looks   int
 }
 
@@ -48,8 +48,8 @@ func (f *fixture) compareVerdicts(now func() (what, alone string)) *comparison {
 	return c
 }
 
-// compare counts what docker said both before and after: what changed meanwhile is no
-// disagreement.
+// compare queries docker before and after swarmdr, and ignores the sample if docker's answer has
+// changed.
 func (c *comparison) compare(ctx context.Context, name string) {
 	begin := time.Now()
 	what, alone := c.now()
@@ -67,7 +67,7 @@ func (c *comparison) compare(ctx context.Context, name string) {
 		return
 	}
 	if alone == name && before == "led" {
-		return // a leader that lost the others goes on calling itself one for up to 17 s
+		return // an isolated leader reports itself as the leader for up to 17 s
 	}
 	key := fmt.Sprintf("%-18s docker: %-10s  swarmdr: %s", what, before, said)
 	c.seconds[key] += time.Since(begin).Seconds()
@@ -77,7 +77,7 @@ func (c *comparison) compare(ctx context.Context, name string) {
 	}
 }
 
-// dockerSays returns led, leaderless or silent, and who leads.
+// dockerSays returns "led", "leaderless" or "silent", and the leader.
 func (c *comparison) dockerSays(ctx context.Context, name string) (word, leader string) {
 	ctx, cancel := context.WithTimeout(ctx, dockerTimeout)
 	defer cancel()
@@ -91,7 +91,7 @@ func (c *comparison) dockerSays(ctx context.Context, name string) (word, leader 
 	}
 	info, err := api.Info(ctx, client.InfoOptions{})
 	if err == nil && !info.Info.Swarm.ControlAvailable {
-		return "silent", "" // it is locked, or no manager
+		return "silent", "" // locked, or not a manager
 	}
 	list, err := api.NodeList(ctx, client.NodeListOptions{})
 	if err != nil {
@@ -116,10 +116,10 @@ func (c *comparison) dockerSays(ctx context.Context, name string) (word, leader 
 	return "leaderless", ""
 }
 
-// swarmdrSays tells well, lost, or unknown.
+// swarmdrSays returns "well", "lost" or "unknown".
 func (c *comparison) swarmdrSays(ctx context.Context, name string) (word, text string) {
 	cmd := c.node(name).Command(ctx, exe, "quorum", "-o", "json")
-	out, _ := cmd.Output() // the exit code tells the status again
+	out, _ := cmd.Output() // the exit code only repeats the status
 	var q health.Quorum
 	if err := json.Unmarshal(out, &q); err != nil {
 		return "unknown", ""
@@ -134,7 +134,7 @@ func (c *comparison) swarmdrSays(ctx context.Context, name string) (word, text s
 	return "unknown", string(out)
 }
 
-// end tells the table.
+// end reports the table of disagreements.
 func (c *comparison) end() {
 	c.Helper()
 	c.stop()

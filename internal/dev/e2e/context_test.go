@@ -15,8 +15,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// TestRecoverByContext joins the lost managers again through docker contexts,
-// made by docker itself: one by ssh, one by TCP with TLS.
+// TestRecoverByContext rejoins the lost managers through contexts that docker has created: one over
+// SSH, one over TCP with TLS.
 func TestRecoverByContext(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, labtest.Engines(t), autolockOnly, recoverByContext)
@@ -39,7 +39,7 @@ func recoverByContext(t *testing.T, c swarmCase) {
 
 	f.wantExit(2, `"third": neither a docker host URL nor the name of a docker context`, "m3", "recover", "plan", "--manager", "m2=third")
 	f.wantDenied("stranger", "certificate signed by unknown authority")
-	f.wantDenied("nobody", "certificate") // which side says so first is a matter of chance
+	f.wantDenied("nobody", "certificate") // either side may report the error first
 
 	const flags = " --manager m1=first --manager m2=second"
 	var p planJSON
@@ -60,8 +60,8 @@ func (f *fixture) putContext(name, endpoint string) {
 	f.run(cmd)
 }
 
-// wantDenied is that a context with the wrong certificates is evidence of a
-// daemon that does not answer, told in its own words.
+// wantDenied checks that a context with the wrong certificates counts as an unreachable dockerd, and
+// that the original error is shown.
 func (f *fixture) wantDenied(name, words string) {
 	f.Helper()
 	var p struct {
@@ -81,8 +81,7 @@ func (f *fixture) tlsEndpoint(name string, files pki.Files) string {
 	return fmt.Sprintf("host=tcp://%s:2376,ca=%s,cert=%s,key=%s", f.node(name).Address, files.CA, files.Cert, files.Key)
 }
 
-// tlsDockerd is an engine that listens with TLS as well: where dockerd is looked
-// for stands a script that gives it more flags.
+// tlsDockerd returns a wrapper script that makes dockerd listen with TLS as well.
 func tlsDockerd(t *testing.T, engine string, files pki.Files) string {
 	t.Helper()
 	tree, dir := filepath.Dir(filepath.Dir(engine)), t.TempDir()

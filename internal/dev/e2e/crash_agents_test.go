@@ -10,14 +10,14 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// agentScenarios are recovered from with the help of agents.
+// agentScenarios are the scenarios in which agents assist the recovery.
 var agentScenarios = []scenario{
 	{"quorum lost, held by agents", lab.Options{Managers: 3, Autolock: true}, holding},
 	{"quorum lost, held by agents, open", lab.Options{Managers: 3}, holding},
 }
 
-// agentsKilled ends the recovery and the agents of the others, whatever they are
-// at; these are started again, as systemd would.
+// agentsKilled kills the recovery and the other managers' agents, and restarts the agents as systemd
+// would.
 var agentsKilled = strike{"run and agents killed", true, func(c *crash, run *os.Process) error {
 	err := run.Kill()
 	for _, name := range c.helpers.names {
@@ -27,15 +27,14 @@ var agentsKilled = strike{"run and agents killed", true, func(c *crash, run *os.
 	return err
 }}
 
-// helpers are the agents that stop the daemons of the others.
+// helpers are the agents that stop dockerd on the other managers.
 type helpers struct {
 	*agents
 	names []string
 }
 
-// holding cuts the managers' port between three managers that run: none has a
-// leader, and their agents hear each other. The recovery stops the others by their
-// agents and joins both again.
+// holding blocks the raft port between three running managers. None has a leader, but their agents
+// reach each other. The recovery stops the other two through their agents and rejoins both.
 func holding(f *fixture) situation {
 	founder := f.leader()
 	f.populate(founder)
@@ -61,9 +60,8 @@ func holding(f *fixture) situation {
 	}}
 }
 
-// mendsOnStop has the managers' port of a host open again once the daemon there is
-// stopped, by its agent or by the recovery: whoever is joined again is heard, and
-// the old managers never hear each other.
+// mendsOnStop reopens a host's raft port once its agent or the recovery has stopped dockerd. A
+// rejoined manager is then reachable, while the old managers never reach each other.
 func (a *agents) mendsOnStop() {
 	a.Helper()
 	script := filepath.Join(a.dir, "stop-and-mend")
@@ -73,8 +71,8 @@ func (a *agents) mendsOnStop() {
 	}
 }
 
-// electable is the manager that an election would prefer, or one of several: a plan
-// on another names it.
+// electable returns a manager that an election would prefer. A plan on a manager with an older log
+// names it.
 func (f *fixture) electable() string {
 	f.Helper()
 	_, stderr, _ := f.try("m1", "recover", "plan")

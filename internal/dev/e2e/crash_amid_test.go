@@ -12,16 +12,15 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// TestKillAmidJoin ends an engine in the midst of a joining, and starts it again, as
-// systemd would: that of a host that joins, and that of the survivor while a worker
-// is promoted. The recovery goes on by itself.
+// TestKillAmidJoin kills dockerd during a join, and restarts it as systemd would: on a joining host,
+// and on the survivor during the promotion of a worker. The recovery continues unaided.
 func TestKillAmidJoin(t *testing.T) {
 	tier.Need(t, tier.Matrix)
 	onSwarms(t, installedFirst(t), autolockFirst, func(t *testing.T, m swarmCase) {
 		o := lab.Options{Managers: 3, Workers: 1, Autolock: m.autolock}
 		c := newCrash(t, scenario{"quorum lost, a worker promoted", o, promotingOne}, m.engine)
 		c.killAmidJoins()
-		c.unlock(c.host) // it may have ended after the last step
+		c.unlock(c.host) // dockerd may have been killed after the last step
 		c.end()
 	})
 }
@@ -50,8 +49,8 @@ func (c *crash) killAmidJoins() {
 	}
 }
 
-// awaitMoment is for the survivor any time, and for one that joins when it has been given
-// a vote, and has neither a log nor a name.
+// awaitMoment waits a random time for the survivor. For a joining manager it waits until that has a
+// vote, but neither a log nor a name.
 func (c *crash) awaitMoment(name string) {
 	c.Helper()
 	if name == c.host {
@@ -63,7 +62,7 @@ func (c *crash) awaitMoment(name string) {
 	c.soon(name+" has a vote", func() bool { return began() > before })
 }
 
-// joining is whose engine a step of the recovery needs that lets a manager in.
+// joining returns the host whose dockerd is needed by the join or promotion in a progress line.
 func (c *crash) joining(progress string) string {
 	step, of, name := 0, 0, ""
 	if _, err := fmt.Sscanf(progress, "[%d/%d] join %s again", &step, &of, &name); err == nil {

@@ -8,15 +8,13 @@ import (
 	"strings"
 )
 
-// restartHint is what an operator is told whose run cannot free a port by
-// itself.
+// restartHint is printed when a run cannot free a port by itself.
 const restartHint = "hint: the port is usually in use by dockerd itself. Restart dockerd on that host, and run the same command again"
 
-// maxHints bounds how often the operator is believed to follow a hint.
+// maxHints limits how often the simulated operator follows a hint.
 const maxHints = 3
 
-// finish runs the recovery to its end, as the operator does who is told what to
-// do first.
+// finish runs the recovery to completion, following its hints as an operator would.
 func (c *crash) finish() string {
 	c.Helper()
 	out, stderr, code := c.try(c.host, c.run...)
@@ -29,7 +27,7 @@ func (c *crash) finish() string {
 	return out
 }
 
-// doAsTold restarts the engine that the run cannot, if that is what it says.
+// doAsTold restarts a dockerd that the run cannot restart, if the hint asks for it.
 func (c *crash) doAsTold(stderr string) bool {
 	c.Helper()
 	if c.away == "" || c.told == maxHints || !strings.Contains(stderr, restartHint) {
@@ -42,8 +40,8 @@ func (c *crash) doAsTold(stderr string) bool {
 	return true
 }
 
-// heard are the lines that a run says. What it wants from other hosts is done at once: it
-// may wait for that while it is waited for.
+// heard returns the lines that a run prints. It follows instructions for other hosts at once, because
+// the run may block on them while the test waits for the run.
 func (c *crash) heard(stderr io.Reader) <-chan string {
 	lines := make(chan string, 1000)
 	go func() {
@@ -65,8 +63,8 @@ func (c *crash) unlockAsTold(progress string) {
 	}
 }
 
-// wantNothingPrepared is that of all that was struck nothing is left but what
-// was set aside, once, and that no key lies in clear.
+// wantNothingPrepared checks that the interrupted runs left only one renamed old directory, and no
+// plaintext key.
 func (c *crash) wantNothingPrepared() {
 	c.Helper()
 	found, err := filepath.Glob(c.node(c.host).SwarmDir() + ".*")

@@ -8,7 +8,7 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// struck are the kinds of steps that a plan of each scenario has.
+// struck returns the step kinds in the plan of each scenario.
 func struck() map[string][]recovery.StepKind {
 	lost := []recovery.StepKind{
 		recovery.StepStop, recovery.StepPrepare, recovery.StepSwap, recovery.StepStart, recovery.StepRevive,
@@ -47,7 +47,7 @@ func struck() map[string][]recovery.StepKind {
 	}
 }
 
-// Each kind of step there is has a scenario that is struck at it.
+// Every step kind must be interrupted in some scenario.
 func TestCrashStrikesEachKind(t *testing.T) {
 	var all []recovery.StepKind
 	kinds := struck()
@@ -67,7 +67,7 @@ func TestCrashStrikesEachKind(t *testing.T) {
 	}
 }
 
-// wantStruck is that the plan has the kinds that it is counted for.
+// wantStruck checks that the plan has the step kinds listed for its scenario.
 func (c *crash) wantStruck(scenario string, planned []recovery.Step) {
 	c.Helper()
 	for _, kind := range struck()[scenario] {

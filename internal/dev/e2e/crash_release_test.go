@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// testReleaseKilled kills a release where it starts the daemon, before and after:
-// its agent brings up what was released, and does not stop it again.
+// testReleaseKilled kills a release just before and just after it starts dockerd. The agent starts the
+// released dockerd, and does not stop it again.
 func (h *heldSwarm) testReleaseKilled(record []byte) {
 	name := h.held
 	for _, start := range []string{"kill -9 $PPID", "\"$@\"; kill -9 $PPID"} {
@@ -24,8 +24,8 @@ func (h *heldSwarm) testReleaseKilled(record []byte) {
 	}
 }
 
-// startsBy has the command that starts the daemon of a node, given as arguments,
-// run by these words of a shell; the agent keeps the configuration that it has.
+// startsBy wraps the command that starts a node's dockerd in a shell script, which gets the command as
+// its arguments. The running agent keeps its configuration.
 func (a *agents) startsBy(name, words string, during func()) {
 	a.Helper()
 	was := a.base[name]

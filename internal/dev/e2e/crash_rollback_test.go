@@ -8,9 +8,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// TestRollbackOfWhatDoesNotStart takes a recovery back whose directory dockerd does
-// not start on. The command that starts it plays that: which log an engine dies of is
-// a matter of its version.
+// TestRollbackOfWhatDoesNotStart rolls back a recovery after dockerd fails to start on the new
+// directory. The start command simulates the failure, because the logs that crash dockerd differ
+// between versions.
 func TestRollbackOfWhatDoesNotStart(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newFixture(t, lab.Options{})

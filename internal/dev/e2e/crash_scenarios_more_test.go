@@ -10,8 +10,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
 )
 
-// losingAllMoved loses all managers; their swarm goes on at hosts of other names
-// and addresses, and its worker is led there.
+// losingAllMoved loses all managers. The swarm is recovered on hosts with new names and addresses, and
+// its worker is redirected.
 func losingAllMoved(f *fixture) situation {
 	saved := f.leader()
 	first, others := "w2", []string{"w3", "w4"}
@@ -33,7 +33,7 @@ func losingAllMoved(f *fixture) situation {
 	}}
 }
 
-// movingOne is losing, and the survivor has another address from then on.
+// movingOne is like losing, but the survivor gets a new address.
 func movingOne(f *fixture) situation {
 	s := losing("readdress")(f)
 	f.addAddress(s.host, "10.99.0.200/24")
@@ -61,7 +61,7 @@ func promotingOne(f *fixture) situation {
 	}}
 }
 
-// expiring has the certificates of all managers end; the worker's is valid.
+// expiring expires the certificates of all managers. The worker's stays valid.
 func expiring(f *fixture) situation {
 	f.populate("m1")
 	acked := f.secrets("m1", "acked", 3)
@@ -81,8 +81,8 @@ func expiring(f *fixture) situation {
 	}}
 }
 
-// damaging loses two of three managers, and in the log of the third a byte has
-// flipped: what was written from there on is given up.
+// damaging loses two of three managers, and flips a byte in the log of the third. All entries from
+// that byte on are discarded.
 func damaging(f *fixture) situation {
 	survivor, others, acked := f.establish()
 	f.label(survivor, others[0])
@@ -103,8 +103,7 @@ func damaging(f *fixture) situation {
 	}}
 }
 
-// mending has an only manager whose log no engine starts on, though nothing of it
-// is lost.
+// mending has a sole manager whose log is complete, but keeps every dockerd version from starting.
 func mending(f *fixture) situation {
 	e := f.plant(mendCase{damage: commitBehind}, false)
 	if f.starts("") {
@@ -120,7 +119,7 @@ func leavingTwo(f *fixture) situation {
 	return situation{host: "m3", flags: f.fromNewest(gone), end: func() { f.wantRecoveredNewest(acked) }}
 }
 
-// halfDead is losing, after somebody has tried Docker's own way.
+// halfDead is like losing, but follows a failed attempt at Docker's own procedure.
 func halfDead(f *fixture) situation {
 	survivor, others, acked := f.establish()
 	f.destroy(others...)
@@ -131,7 +130,7 @@ func halfDead(f *fixture) situation {
 	}}
 }
 
-// inheriting has a snapshot of the oldest engine.
+// inheriting restores a snapshot of the oldest Docker Engine.
 func inheriting(f *fixture) situation {
 	engines := labtest.Engines(f.T)
 	flags, acked := f.inherit(engines[len(engines)-1], false)

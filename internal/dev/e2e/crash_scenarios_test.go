@@ -4,17 +4,17 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// scenario is something that is recovered from.
+// scenario is a failure to recover from.
 type scenario struct {
 	name string
 	lab  lab.Options
 	make func(f *fixture) situation
 }
 
-// situation is a host to run the recovery on, the flags of plan and run, and
-// what has to be in the end, however often it was cut off. The engine of the host
-// away is out of the recovery's reach: where it has to be restarted, the operator
-// is told. The helpers stop the others' daemons, without a word of the operator's.
+// situation has the host that runs the recovery, the flags of plan and run, and the result that is
+// expected however often the run is interrupted. The recovery cannot restart dockerd on the host named
+// by away, and asks the operator instead. The helpers stop dockerd on the other managers, so no
+// --fenced is needed.
 type situation struct {
 	host    string
 	flags   []string
@@ -23,7 +23,7 @@ type situation struct {
 	helpers helpers
 }
 
-// scenarios: outside of make matrix one of the first two is taken.
+// Outside make matrix, only one of the first two scenarios runs.
 var scenarios = []scenario{
 	{"quorum lost, force-new-cluster", lab.Options{Managers: 3, Autolock: true}, losing("force-new-cluster")},
 	{"quorum lost, rebuild", lab.Options{Managers: 3}, losing("rebuild")},
@@ -48,7 +48,7 @@ var scenarios = []scenario{
 	{"all lost, onto a newer engine", lab.Options{Managers: 3}, inheriting},
 }
 
-// losing loses two of three managers, whose hosts come back new.
+// losing loses two of three managers, whose hosts return with empty disks.
 func losing(method string) func(*fixture) situation {
 	return func(f *fixture) situation {
 		survivor, others, acked := f.establish()
@@ -82,7 +82,7 @@ func losingAll(method string) func(*fixture) situation {
 	}
 }
 
-// breaking damages the log of one manager; the others serve.
+// breaking damages the log of one manager. The others keep the quorum.
 func breaking(f *fixture) situation {
 	leader, others, acked := f.establish()
 	f.label(leader, others[0])
@@ -94,15 +94,15 @@ func breaking(f *fixture) situation {
 	}}
 }
 
-// breakingElsewhere is breaking, seen from the leader.
+// breakingElsewhere is like breaking, but runs the recovery on the leader.
 func breakingElsewhere(f *fixture) situation {
 	leader := f.leader()
 	s := breaking(f)
-	f.unlock(s.host) // it finds out that it cannot
+	f.unlock(s.host) // only now does dockerd find the damage
 	return situation{host: leader, flags: f.managerFlags([]string{s.host}), end: s.end, away: s.host}
 }
 
-// haunting loses a manager for good; a worker takes its place.
+// haunting permanently loses a manager, which a worker replaces.
 func haunting(f *fixture) situation {
 	leader, others, acked := f.establish()
 	gone := others[1]
@@ -118,7 +118,7 @@ func haunting(f *fixture) situation {
 	}}
 }
 
-// rewinding takes the swarm back to before a mistake.
+// rewinding rewinds the swarm to before a mistake.
 func rewinding(f *fixture) situation {
 	then, flags := f.mistake()
 	return situation{host: "m1", flags: flags, end: func() { f.wantRewound("m1", then, true) }}

@@ -16,9 +16,9 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// The crash matrix strikes at a recovery right before and right after every
-// step of its plan, and goes on with the same command each time. The points
-// come out of the plan, so that a new step is struck without a word here.
+// The crash matrix injects a fault right before and right after every step of a recovery, and resumes
+// with the same command each time. The points come from the plan, so new steps are covered
+// automatically.
 
 // crashPoint is right before a step of the plan, or right after it. Steps are
 // counted from 1, as the progress is.
@@ -34,7 +34,7 @@ func (p crashPoint) String() string {
 	return fmt.Sprintf("before step %d", p.step)
 }
 
-// strike is what happens at a point. Ends says that it ends the recovery.
+// strike is the fault that is injected at a point. The field ends is set if it kills the recovery.
 type strike struct {
 	name string
 	ends bool
@@ -47,16 +47,15 @@ var strikes = []strike{
 	{"engine killed", false, (*crash).engineKilled},
 }
 
-// powerLoss ends the recovery and the engine at once; the host boots, and the
-// engine comes up with what it finds.
+// powerLoss kills the recovery and dockerd together, and then starts dockerd on whatever is on disk.
 func (c *crash) powerLoss(run *os.Process) error {
 	err := errors.Join(run.Kill(), c.lab.Kill(c.host))
 	c.boot()
 	return err
 }
 
-// engineKilled ends the engine if it runs, and starts it again, as systemd
-// would; the recovery goes on if it can.
+// engineKilled kills dockerd if it runs, and restarts it as systemd would. The recovery continues if
+// it can.
 func (c *crash) engineKilled(*os.Process) error {
 	if c.node(c.host).PID() == 0 {
 		return nil
@@ -66,15 +65,15 @@ func (c *crash) engineKilled(*os.Process) error {
 	return err
 }
 
-// boot starts the engine, unless the recovery stops it, or what it finds is not
-// whole: the recovery has to bear that.
+// boot starts dockerd. That fails if the recovery stops dockerd or the directory is incomplete, which
+// the recovery must tolerate.
 func (c *crash) boot() {
 	if err := c.lab.Start(c.Context(), c.host); err != nil {
 		c.Logf("the engine does not start: %v", err)
 	}
 }
 
-// crash is a recovery that is struck.
+// crash is a recovery under fault injection.
 type crash struct {
 	*fixture
 	situation
@@ -84,9 +83,8 @@ type crash struct {
 	told    int // how often a dockerd had to be restarted
 }
 
-// TestKillCrash is the crash matrix: with make matrix all engines, scenarios,
-// strikes and points, and otherwise one scenario with three points chosen at
-// random.
+// TestKillCrash is the crash matrix. make matrix runs all Docker Engine versions, scenarios, faults
+// and points. Other tiers run one scenario with three random points.
 func TestKillCrash(t *testing.T) {
 	t.Parallel()
 	if !inMatrix() {
@@ -108,7 +106,7 @@ func strikeEach(t *testing.T, engine string, scenarios []scenario, strikes []str
 	}
 }
 
-// newCrash makes the situation and plans. No engine is the installed one.
+// newCrash sets up the situation and plans the recovery. An empty engine means the installed version.
 func newCrash(t *testing.T, s scenario, engine string) *crash {
 	t.Helper()
 	o := s.lab
@@ -134,7 +132,7 @@ func newCrash(t *testing.T, s scenario, engine string) *crash {
 	return c
 }
 
-// points are those of the plan, or some of them at random.
+// points returns the crash points of the plan, or a random sample.
 func (c *crash) points(some int) []crashPoint {
 	var all []crashPoint
 	for step := 1; step <= c.steps; step++ {
@@ -154,7 +152,7 @@ func (c *crash) points(some int) []crashPoint {
 func (c *crash) strikeAll(k strike, some int) {
 	points := c.points(some)
 	if !k.ends && some == 0 {
-		points = points[:len(points)-1] // after the last step it is over: tasks that an engine's death moves then stay there
+		points = points[:len(points)-1] // nothing rebalances the tasks that a crash moves after the last step
 	}
 	for left := points; len(left) > 0; {
 		left = c.strikeNext(k, left)
@@ -167,7 +165,7 @@ func (c *crash) strikeAll(k strike, some int) {
 		c.Errorf("a second run said\n%s\nafter\n%s", again, out)
 	}
 	c.wantNothingPrepared()
-	c.unlock(c.host) // what boots after the last step is the operator's to unlock
+	c.unlock(c.host) // after the last step, unlocking is up to the operator
 	c.end()
 	c.wantNames(c.host)
 	c.Logf("struck at %d of %d points", len(c.reached), len(points))
@@ -176,8 +174,8 @@ func (c *crash) strikeAll(k strike, some int) {
 	}
 }
 
-// strikeNext runs the recovery and strikes at the points that it comes to, until
-// it ends; it returns those that are left.
+// strikeNext runs the recovery until it exits, and injects the fault at each point that it reaches. It
+// returns the remaining points.
 func (c *crash) strikeNext(k strike, left []crashPoint) []crashPoint {
 	c.Helper()
 	cmd := c.command(c.host, c.run...)
@@ -209,7 +207,7 @@ func (c *crash) strikeNext(k strike, left []crashPoint) []crashPoint {
 	case err != nil:
 		c.Fatalf("on the way to %v: %v\n%s", left, err, said)
 	}
-	return nil // it has passed them
+	return nil // the run has passed the remaining points
 }
 
 func (c *crash) strikeAt(k strike, p crashPoint, run *os.Process) {
@@ -223,15 +221,14 @@ func (c *crash) strikeAt(k strike, p crashPoint, run *os.Process) {
 	c.reached = append(c.reached, p)
 }
 
-// awaitDone returns when the journal says that the step is done, or when the
-// recovery has ended.
+// awaitDone returns when the journal records the step as done, or when the recovery has exited.
 func (c *crash) awaitDone(run *os.Process, step int) {
 	for !c.journalSays(step) && !ended(run) {
 		time.Sleep(time.Millisecond)
 	}
 }
 
-// ended says whether a child has, before anybody waits for it.
+// ended reports whether a child has exited, without reaping it.
 func ended(child *os.Process) bool {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", child.Pid))
 	return err != nil || strings.Contains(string(stat), ") Z ")

@@ -14,14 +14,14 @@ import (
 	"github.com/swarmdr/swarmdr/schedules"
 )
 
-// TestDayOfSchedules runs all that the shipped schedules do in a day within twelve minutes:
-// no agent has anything to complain of, and nobody is called.
+// TestDayOfSchedules runs a day of the shipped schedules in twelve minutes. No agent may report a
+// finding or send a notification.
 func TestDayOfSchedules(t *testing.T) {
 	tier.Need(t, tier.Soak)
 	f := newLoneFixture(t, lab.Options{Managers: 3, Workers: 1, Autolock: true})
 	f.populate("m1")
 	a := f.agents()
-	// What `swarmdr backup` and `swarmdr drill` say on the day before is known.
+	// The agents start with earlier results of `swarmdr backup` and `swarmdr drill`.
 	text := hurried(time.Now()) + "drill: {identity_file: " + f.identity() + "}\nretention: {last: 4, hourly: 24, daily: 7}\n"
 	calls := map[string]*mailbox{}
 	for _, name := range f.managers() {
@@ -60,8 +60,8 @@ func TestDayOfSchedules(t *testing.T) {
 	}
 }
 
-// hurried are the shipped schedules: those of each quarter of an hour once a minute, those
-// of each day and each week once, two minutes apart.
+// hurried returns the shipped schedules, accelerated. The quarter-hourly schedules run every minute.
+// The daily and weekly schedules run once, two minutes apart.
 func hurried(now time.Time) string {
 	text := regexp.MustCompile(`(?m)^ +(jitter|catch_up):.*\n`).ReplaceAllString(schedules.Of(schedules.Names()...), "")
 	text = strings.TrimPrefix(text, "schedules:\n")
@@ -75,8 +75,8 @@ func hurried(now time.Time) string {
 	})
 }
 
-// complaints are the findings of a report, but what is of this machine, and the election
-// after the leader was stopped for its backup.
+// complaints returns the findings of a report, except those caused by the test machine or by the
+// election after the leader's cold backup.
 func complaints(r health.Report) []quorum.Finding {
 	return slices.DeleteFunc(slices.Clone(r.Quorum.Findings), func(f quorum.Finding) bool {
 		election := f.Code == quorum.CodeNoLeader && f.Status == quorum.StatusWarning

@@ -15,8 +15,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// TestDemotedJustBefore loses the quorum before a manager that was demoted has learned that
-// it is a worker. It would join the recovered swarm uninvited, stop, and take the quorum along.
+// TestDemotedJustBefore loses the quorum before a demoted manager has learned that it is a worker.
+// That manager would join the recovered swarm by itself and then stop, which would lose the quorum
+// again.
 func TestDemotedJustBefore(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onEngines(t, func(t *testing.T, c swarmCase) {
@@ -35,8 +36,8 @@ func TestDemotedJustBefore(t *testing.T) {
 	})
 }
 
-// unlocks does as the run says. An engine that asked a dead manager to let it in must be
-// restarted before it takes the key again.
+// unlocks follows the run's instructions. A dockerd that tried to join through a dead manager must be
+// restarted before it accepts the key again.
 func (f *fixture) unlocks(name string) bool {
 	_, err := f.client(name).SwarmUnlock(f.Context(), client.SwarmUnlockOptions{Key: f.unlockKey()})
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// deployment is a stack as the engine tells it, without what is made anew each
-// time: IDs, versions and times.
+// deployment is a stack as dockerd reports it, without the fields that change with each deployment:
+// IDs, versions and times.
 type deployment struct {
 	Services map[string]swarm.ServiceSpec
 	Networks map[string]network.Network
@@ -54,7 +54,7 @@ func (x *exportTest) deployed(stack string) deployment {
 	return d
 }
 
-// requestedFields is a network without what the engine chose.
+// requestedFields returns a network without the values that dockerd chose.
 func requestedFields(n network.Network) network.Network {
 	n.ID, n.Created = "", time.Time{}
 	delete(n.Options, "com.docker.network.driver.overlay.vxlanid_list")
@@ -64,7 +64,7 @@ func requestedFields(n network.Network) network.Network {
 	return n
 }
 
-// named puts names in the place of IDs.
+// named replaces IDs with names.
 func (x *exportTest) named(spec *swarm.ServiceSpec) {
 	x.Helper()
 	for i, a := range spec.TaskTemplate.Networks {
@@ -94,8 +94,7 @@ func (x *exportTest) tree(v any) any {
 	return tree
 }
 
-// prune takes out what has no value: the two ways to make a service differ in
-// that.
+// prune removes empty values, in which the two ways to create a service differ.
 func prune(tree any) any {
 	if list, ok := tree.([]any); ok {
 		for i := range list {
@@ -124,8 +123,8 @@ func (x *exportTest) service(name string) swarm.ServiceSpec {
 	return r.Service.Spec
 }
 
-// remove waits until all is gone, containers and the node's part of networks
-// too: a deployment would take them for its own.
+// remove waits until everything is gone, including containers and the node's local networks, which a
+// deployment would reuse.
 func (x *exportTest) remove(args ...string) {
 	x.Helper()
 	x.run1(0, args...)

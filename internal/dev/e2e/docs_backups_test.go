@@ -12,9 +12,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// TestBackupsDocument runs the configuration and the commands of docs/backups.md
-// on a manager with a directory and a real bucket. What is particular to a
-// reader's place is replaced.
+// TestBackupsDocument runs the configuration and the commands of docs/backups.md on a manager with a
+// directory and a real bucket. Site-specific values are replaced.
 func TestBackupsDocument(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	b := newBucket(t)

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// claim says which test runs lines of a document: those of a section, or of all
-// for "", that begin so. The last claim that fits a line counts.
+// claim names the test that runs a document's lines with a given prefix. An empty section means all
+// sections. The last matching claim wins.
 type claim struct{ document, section, begins, test string }
 
 func claims() []claim {
@@ -47,7 +47,7 @@ func claims() []claim {
 	return all
 }
 
-// exampleClaims are those of the examples in docs/cli.md.
+// exampleClaims returns the claims for the examples in docs/cli.md.
 func exampleClaims() [][2]string {
 	return [][2]string{
 		{"", "TestExamples"},

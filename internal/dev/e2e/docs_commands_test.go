@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// docLine is a command in a document. The host is what a line "# on" of its block
-// says, as "the manager".
+// docLine is a command in a document. The host comes from the "# on" line of its block, for example
+// "the manager".
 type docLine struct{ document, section, host, line string }
 
 func docLines(text, path string) []docLine {
@@ -43,8 +43,8 @@ func blockLines(block string, l docLine) []docLine {
 	return all
 }
 
-// documents are those for people, of this repository. testfixtures/README.md tells
-// how fixtures were once made.
+// documents returns the repository's documentation. testfixtures/README.md only records how the
+// fixtures were made.
 func documents(t *testing.T) []string {
 	t.Helper()
 	var found []string
@@ -83,8 +83,8 @@ func sources(t *testing.T) string {
 	return all.String()
 }
 
-// TestEveryCommandIsRun: each command of each document is claimed by a test that
-// there is; each claim is of use; and no command hides in another kind of block.
+// TestEveryCommandIsRun: an existing test claims each command of each document, each claim is used,
+// and no command is in another kind of block.
 func TestEveryCommandIsRun(t *testing.T) {
 	tests, claiming := sources(t), map[string]bool{}
 	for _, path := range documents(t) {
@@ -109,9 +109,8 @@ func TestEveryCommandIsRun(t *testing.T) {
 	}
 }
 
-// hiddenCommands are lines of other blocks, fenced or indented, that look like
-// commands. What a recording shows begins with $, what usage tells ends in
-// [flags], and comments in YAML with #.
+// hiddenCommands returns the lines of other blocks, fenced or indented, that look like commands. It
+// skips recordings (which begin with $), usage lines (which end in [flags]) and YAML comments.
 func hiddenCommands(text string) []string {
 	var hidden []string
 	language, fenced := "", false
@@ -130,7 +129,7 @@ func hiddenCommands(text string) []string {
 
 var aCommand = regexp.MustCompile(`^\s*(sudo )?(swarmdr|docker|make|go|apt|apt-get|dpkg|install|systemctl|curl|ssh) `)
 
-// TestEveryTestIsThere: a document names no test that is gone.
+// TestEveryTestIsThere: every test that a document names exists.
 func TestEveryTestIsThere(t *testing.T) {
 	tests := sources(t)
 	for _, path := range documents(t) {
@@ -142,7 +141,7 @@ func TestEveryTestIsThere(t *testing.T) {
 	}
 }
 
-// TestLinks: what a document links to in this repository is there, a heading too.
+// TestLinks: every link to a file or heading in this repository resolves.
 func TestLinks(t *testing.T) {
 	for _, path := range documents(t) {
 		for _, found := range regexp.MustCompile(`\]\(([^)\s]+)\)`).FindAllStringSubmatch(document(t, path), -1) {
@@ -172,8 +171,8 @@ func anchors(text string) []string {
 	return all
 }
 
-// TestMakeTargets: make knows each target that a document names. What they run
-// is this test too, so none is carried out.
+// TestMakeTargets: every make target that a document names exists. None is run, because the targets
+// would run this test again.
 func TestMakeTargets(t *testing.T) {
 	makefile := document(t, "Makefile")
 	for _, c := range claimedBy(t, "TestMakeTargets") {
@@ -191,8 +190,8 @@ func TestMakeTargets(t *testing.T) {
 	}
 }
 
-// TestRewriteCommands: the tests that write references know the flag, and are
-// where a document says. The rest of them is run with every go test.
+// TestRewriteCommands: the tests that write the references have the -rewrite flag, and are in the
+// documented package. Every go test runs them without the flag.
 func TestRewriteCommands(t *testing.T) {
 	form := regexp.MustCompile(`^go test \./(\S+) -run (\w+) -rewrite$`)
 	for _, c := range claimedBy(t, "TestRewriteCommands") {

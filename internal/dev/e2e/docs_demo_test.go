@@ -13,8 +13,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestDemo runs what make demo runs. It shows what docs/demo.txt has of every run, but
-// for numbers and names.
+// TestDemo runs the same demo as make demo. Its output must have the stable lines of docs/demo.txt,
+// apart from numbers and names.
 func TestDemo(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
@@ -27,7 +27,7 @@ func TestDemo(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	shown := strings.ReplaceAll(anonymous(string(out)), "warning: N more", "ok: N more") // of a busy disk
+	shown := strings.ReplaceAll(anonymous(string(out)), "warning: N more", "ok: N more") // a busy disk causes a warning
 	for _, line := range everyRun(t, document(t, "docs/demo.txt")) {
 		line, _ := strings.CutSuffix(line, "...")
 		if !strings.Contains(shown, anonymous(line)) {
@@ -58,7 +58,7 @@ func everyRun(t *testing.T, recording string) []string {
 	return lines
 }
 
-// anonymous text has no numbers, tokens and keys.
+// anonymous masks numbers, tokens and keys.
 func anonymous(text string) string {
 	text = regexp.MustCompile(`age1[a-z0-9]*`).ReplaceAllString(text, "KEY")
 	text = regexp.MustCompile(`--confirm \w+`).ReplaceAllString(text, "--confirm TOKEN")

@@ -11,8 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// TestExamplesOfWork runs the examples that change the swarm, wait for something
-// to happen in it, or want the agents of its managers.
+// TestExamplesOfWork runs the examples that change the swarm, wait for an event, or need the managers'
+// agents.
 func TestExamplesOfWork(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	r := newReader(t, lab.Options{Managers: 3, Autolock: true}, "m1")
@@ -23,7 +23,7 @@ func TestExamplesOfWork(t *testing.T) {
 	r.endSoon("swarmdr ship", 0)
 	a := r.agents()
 	a.configure(onDemand + "  - {name: drill, cron: '@yearly', run: [drill, --identity, " + r.identity() + "]}\n")
-	r.words["swarmdr agent run"] = "swarmdr agent run" // it ends by itself
+	r.words["swarmdr agent run"] = "swarmdr agent run" // it exits by itself
 	r.befores["swarmdr agent run hot"] = func() { a.startAgent("m1", "m2", "m3") }
 	r.befores["swarmdr recover undelete --stack"] = r.removeShop
 	r.befores["swarmdr recover undelete --all-missing"] = func() { r.first("swarmdr recover undelete --all-missing --at 4711") }
@@ -46,13 +46,13 @@ func TestExamplesOfWork(t *testing.T) {
 	))
 }
 
-// endSoon interrupts what begins so after a few seconds, and wants that exit code.
+// endSoon interrupts commands with this prefix after a few seconds, and expects the given exit code.
 func (r *reader) endSoon(begins string, code int) {
 	r.words[begins] = "timeout --preserve-status --signal INT 5 " + begins
 	r.codes[begins] = code
 }
 
-// first runs a line that an example needs before it.
+// first runs a prerequisite of an example.
 func (r *reader) first(line string) {
 	r.Helper()
 	out, code := r.shell(r.here, r.fill(line))
@@ -62,10 +62,10 @@ func (r *reader) first(line string) {
 	r.learnToken(out)
 }
 
-// wayTo goes to another host, with the configuration that the lab gave it.
+// wayTo switches to another host and its lab configuration.
 func (r *reader) wayTo(host string) { r.here, r.config = host, r.node(host).ConfigFile() }
 
-// saveUnlockKey does what an operator does with the key of a swarm.
+// saveUnlockKey saves the swarm's unlock key as an operator would.
 func (r *reader) saveUnlockKey() {
 	r.Helper()
 	key, err := r.client(r.here).SwarmGetUnlockKey(r.Context())
@@ -73,7 +73,7 @@ func (r *reader) saveUnlockKey() {
 	r.write(r.lab.UnlockKeyFile(), key.Key+"\n")
 }
 
-// removeShop is the accident that an undelete is for.
+// removeShop simulates the accidental removal that undelete reverses.
 func (r *reader) removeShop() {
 	r.Helper()
 	r.backup(r.here, "--mode", "hot")
@@ -84,9 +84,8 @@ func (r *reader) removeShop() {
 	r.check(err)
 }
 
-// TestExamplesOfRecovery runs the examples of a recovery, on the survivor of three
-// managers: first at a new address and alone, which is taken back, then with the
-// others.
+// TestExamplesOfRecovery runs the recovery examples on the survivor of three managers. It recovers the
+// survivor alone at a new address, rolls that back, and then recovers with the others.
 func TestExamplesOfRecovery(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	r := newReader(t, lab.Options{Managers: 3, Workers: 1, Autolock: true}, "m3")

@@ -13,9 +13,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// TestExamples runs the examples of docs/cli.md, which are those of the help, on
-// a manager of a swarm that is well. Paths, moments and names of buckets are the
-// test's own.
+// TestExamples runs the examples of docs/cli.md, which come from the help, on a manager of a healthy
+// swarm. It substitutes paths, times and bucket names.
 func TestExamples(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	r := newReader(t, lab.Options{Managers: 3, Autolock: true}, "m2")
@@ -35,7 +34,7 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// prepareExamples makes what the examples speak of.
+// prepareExamples creates the files and objects that the examples refer to.
 func (r *reader) prepareExamples() {
 	r.Helper()
 	r.populate("m1")
@@ -67,8 +66,7 @@ func (r *reader) prepareExamples() {
 	}
 }
 
-// TestLabExamples runs the examples of the lab's commands, in the order in which
-// they are of use.
+// TestLabExamples runs the examples of the lab commands, in their order of use.
 func TestLabExamples(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	r := newReader(t, lab.Options{Managers: 1}, "m1")

@@ -21,11 +21,11 @@ type reader struct {
 	here      string
 	home      string // where its commands run
 	config    string
-	move      func(host string) // goes to the host that a document names
+	move      func(host string) // switches to the host that a document names
 	rehearsal string            // the lab that a document makes
-	words     map[string]string // what stands for something else here
-	befores   map[string]func() // what happens before a line that begins so
-	codes     map[string]int    // of a line that begins so, if not 0
+	words     map[string]string // substitutions
+	befores   map[string]func() // hooks that run before a line, by prefix
+	codes     map[string]int    // nonzero exit codes, by prefix of the line
 }
 
 func newReader(t *testing.T, o lab.Options, here string) *reader {
@@ -54,8 +54,8 @@ func newReader(t *testing.T, o lab.Options, here string) *reader {
 	return r
 }
 
-// awaitWell waits until the reader's host says that the quorum is well: a busy one
-// may not have heard its API in time.
+// awaitWell waits until the reader's host reports a healthy quorum. On a busy host the API may time
+// out.
 func (r *reader) awaitWell() {
 	r.Helper()
 	r.waitFor("the quorum is well", func() bool {
@@ -64,7 +64,7 @@ func (r *reader) awaitWell() {
 	})
 }
 
-// follow runs lines of documents, and learns from what they print.
+// follow runs lines of documents, and keeps values from their output for later lines.
 func (r *reader) follow(lines []docLine) {
 	r.Helper()
 	for _, l := range lines {
@@ -93,14 +93,14 @@ func (r *reader) follow(lines []docLine) {
 	}
 }
 
-// learnToken takes the token of a plan for the next command that wants one.
+// learnToken saves a plan's token for the next command that needs it.
 func (r *reader) learnToken(out string) {
 	if token := regexp.MustCompile(`--confirm (\w+)`).FindStringSubmatch(out); token != nil {
 		r.words["TOKEN"], r.words["k3jx7wq2ma"] = token[1], token[1]
 	}
 }
 
-// fill makes a line what a person would write on this host.
+// fill substitutes this host's values into a line.
 func (r *reader) fill(line string) string {
 	longest := slices.SortedFunc(maps.Keys(r.words), func(a, b string) int {
 		return cmp.Or(cmp.Compare(len(b), len(a)), cmp.Compare(a, b))

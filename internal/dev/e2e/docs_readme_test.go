@@ -36,9 +36,8 @@ func TestBackupByHand(t *testing.T) {
 	r.follow(claimedBy(t, "TestBackupByHand"))
 }
 
-// newcomer has nothing but what the document told so far: no key or store in any
-// configuration, and no host sees the files of the other. A directory for each host
-// is both its /root and its /var/lib/swarmdr.
+// newcomer provides only what the document has set up so far: no configuration has a key or store, and
+// the hosts share no files. Each host has one directory as both its /root and its /var/lib/swarmdr.
 func (r *reader) newcomer() {
 	r.Helper()
 	hosts := map[string]string{"": "m3", "the manager": "m3", "the machine with the identity": "w1"}

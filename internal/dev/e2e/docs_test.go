@@ -17,7 +17,7 @@ func document(t *testing.T, path string) string {
 	return string(text)
 }
 
-// blocks are the contents of those of one language.
+// blocks returns the contents of the code blocks in one language.
 func blocks(text, language string) []string {
 	var all []string
 	for _, block := range regexp.MustCompile("(?s)\n```"+language+"\n(.*?)```").FindAllStringSubmatch(text, -1) {
@@ -26,8 +26,7 @@ func blocks(text, language string) []string {
 	return all
 }
 
-// shell runs a line as on that host, in the directory of the fixture, and
-// returns what it said on stdout, and its exit code.
+// shell runs a line on a host, in the fixture's directory, and returns its stdout and exit code.
 func (f *fixture) shell(node, line string) (string, int) {
 	f.Helper()
 	cmd := f.node(node).Command(f.Context(), "bash", "-c", line)

@@ -16,8 +16,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
 )
 
-// TestDrillEngineEnds kills the engine of a drill while it comes up on the log, as
-// the kernel does when memory is short: the drill says that it was killed, and where.
+// TestDrillEngineEnds kills a drill's dockerd while it loads the log, as the OOM killer would. The
+// drill must report the kill and the step.
 func TestDrillEngineEnds(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newFixture(t, lab.Options{Managers: 1, Autolock: true})
@@ -31,7 +31,7 @@ func TestDrillEngineEnds(t *testing.T) {
 		}
 		return host != 0 && exists(fmt.Sprintf("/proc/%d/root/run/exec/swarm/control.sock", host))
 	})
-	f.check(b.cmd.Process.Signal(syscall.SIGSTOP)) // until it is dead
+	f.check(b.cmd.Process.Signal(syscall.SIGSTOP)) // until dockerd is dead
 	f.wantExpendable(f.dockerdOf(host))
 	f.wantInMemory(b.cmd.Process.Pid)
 	f.check(syscall.Kill(f.dockerdOf(host), syscall.SIGKILL))
@@ -48,7 +48,7 @@ func TestDrillEngineEnds(t *testing.T) {
 	f.wantNoDrill(host)
 }
 
-// wantExpendable is that the kernel ends a process before those of the machine.
+// wantExpendable checks that the OOM killer prefers this process to the machine's other processes.
 func (f *fixture) wantExpendable(pid int) {
 	f.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid))
@@ -58,8 +58,7 @@ func (f *fixture) wantExpendable(pid int) {
 	}
 }
 
-// wantInMemory is that no file without a name, as the opened snapshot is one, is on a
-// disk.
+// wantInMemory checks that no unnamed file, such as the decrypted snapshot, is on a disk.
 func (f *fixture) wantInMemory(pid int) {
 	f.Helper()
 	files, err := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
@@ -83,7 +82,7 @@ func (f *fixture) wantInMemory(pid int) {
 	}
 }
 
-// dockerdOf is the one on the host of a drill.
+// dockerdOf returns the PID of dockerd in a drill's sandbox.
 func (f *fixture) dockerdOf(host int) int {
 	f.Helper()
 	for _, p := range f.processesOf(fmt.Sprintf("/proc/%d", host)) {

@@ -13,7 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
 )
 
-// processesOf are all in the process namespace of a host.
+// processesOf returns all processes in a sandbox's PID namespace.
 func (f *fixture) processesOf(host string) []string {
 	f.Helper()
 	own, err := os.Readlink(filepath.Join(host, "ns/pid"))
@@ -29,8 +29,7 @@ func (f *fixture) processesOf(host string) []string {
 	return found
 }
 
-// testDrillKilled kills a drill in its midst, and interrupts another: nothing is
-// left of either.
+// testDrillKilled kills one running drill and interrupts another. Neither may leave anything behind.
 func (f *fixture) testDrillKilled(node, engine string) {
 	f.Helper()
 	for _, c := range []struct {
@@ -56,7 +55,7 @@ func (f *fixture) testDrillKilled(node, engine string) {
 	}
 }
 
-// testDrillRefused has drills that prove nothing. Each says so in its report.
+// testDrillRefused runs drills that verify nothing. Each report must state that.
 func (f *fixture) testDrillRefused(node, engine string, autolock bool) {
 	f.Helper()
 	empty := "file://" + filepath.Join(f.dir, "empty")
@@ -101,8 +100,8 @@ func (f *fixture) damageArchive() {
 	}
 }
 
-// TestDrillByAgent has the agent of a manager drill by its schedule: report, metrics
-// and page tell what came of it.
+// TestDrillByAgent has a manager's agent run a scheduled drill. The report, the metrics and the page
+// show the result.
 func TestDrillByAgent(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newFixture(t, lab.Options{Managers: 1, Autolock: true})
@@ -133,9 +132,9 @@ func TestDrillByAgent(t *testing.T) {
 	a.reportOf("m1", "the drill that failed", func(r health.Report) bool { return !r.Drill.OK && r.Drill.Error != "" })
 }
 
-// TestDrillExternalCA drills the snapshot of a manager that has joined, of a swarm
-// whose CA is outside and cannot be asked from the host of a drill: it takes the
-// other way of a recovery, and there the engine looks for a route that is not there.
+// TestDrillExternalCA drills the snapshot of a joined manager, in a swarm whose external CA is
+// unreachable from the sandbox. The drill uses the other recovery method, in which dockerd looks for a
+// route that the sandbox lacks.
 func TestDrillExternalCA(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newFixture(t, lab.Options{Managers: 3, Autolock: true})

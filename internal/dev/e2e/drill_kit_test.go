@@ -54,7 +54,7 @@ func TestDrillWithKit(t *testing.T) {
 	}
 }
 
-// wantDrillRecords takes their subjects, the newest first.
+// wantDrillRecords compares the subjects of the drill records, newest first.
 func (f *fixture) wantDrillRecords(k *kit.Kit, want string) {
 	f.Helper()
 	ledger, err := kit.Read(f.Context(), file.New(f.storeDir()), k.Cluster, k.Verifier())

@@ -15,8 +15,8 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// testDrillMeddled stops a drill for a moment and gives its engine an image and a
-// container: even so none can be started, and the drill is not proven.
+// testDrillMeddled pauses a drill and creates an image and a container in its dockerd. The container
+// must not start, and the drill must not count as verified.
 func (f *fixture) testDrillMeddled(node, engine string) {
 	f.Helper()
 	b := f.begin(node, f.drillArgs(engine)...)
@@ -38,7 +38,7 @@ func (f *fixture) testDrillMeddled(node, engine string) {
 	f.wantNoDrill(host)
 }
 
-// startAnyhow makes a container of an image of one file and starts it.
+// startAnyhow creates a container from a single-file image and starts it.
 func (f *fixture) startAnyhow(socket string) error {
 	c, err := client.New(client.WithHost("unix://" + socket))
 	if err != nil {

@@ -9,9 +9,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
 )
 
-// testDrillUnreached kills a manager and drills a snapshot of it, by its name, on
-// the host of another one: while its engine listens on the host of the drill, whoever
-// dials the manager's address meets nobody.
+// testDrillUnreached kills a manager and drills its snapshot, selected by name, on another manager.
+// While dockerd listens in the sandbox, the dead manager's address must stay unreachable.
 func (f *fixture) testDrillUnreached(gone, node, engine, snapshot string) {
 	f.Helper()
 	f.kill(gone)
@@ -39,8 +38,8 @@ func (f *fixture) testDrillUnreached(gone, node, engine, snapshot string) {
 	f.unlock(gone)
 }
 
-// dialAsLongAs dials from each host of the swarm whenever the host of the drill
-// itself was just seen to answer; it returns how often that was.
+// dialAsLongAs dials from each host of the swarm whenever the address has just responded inside the
+// sandbox. It returns the number of such rounds.
 func (f *fixture) dialAsLongAs(stop chan struct{}, host int, addr string) int {
 	listened := 0
 	for {

@@ -21,8 +21,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
 )
 
-// TestDrill drills the snapshot of a swarm that goes on, on the host of one of
-// its managers.
+// TestDrill drills the snapshot of a running swarm on one of its managers.
 func TestDrill(t *testing.T) {
 	onSwarms(t, installedFirst(t), autolockFirst, func(t *testing.T, c swarmCase) {
 		f := newSharedFixture(t, c)
@@ -58,8 +57,7 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// testDrill drills on a host, watches from outside, and wants the swarm to be as it
-// was before.
+// testDrill runs a drill on a host, watches it from outside, and checks that the swarm is unchanged.
 func (f *fixture) testDrill(node, engine string) {
 	f.Helper()
 	before := f.swarmNow("m1")
@@ -68,7 +66,7 @@ func (f *fixture) testDrill(node, engine string) {
 		r       drill.Report
 		w       *drillWatch
 	)
-	f.waitFor("the engine of a drill is seen while it leads", func() bool { // it leads for a moment only
+	f.waitFor("the engine of a drill is seen while it leads", func() bool { // it is the leader only briefly
 		reports = filepath.Join(f.TempDir(), "report")
 		r, w = f.watchedDrill(node, f.drillArgs(engine, "-o", "json", "--report", reports+".json", "--report", reports+".xml", "--report", reports+".txt"))
 		return w.led > 0
@@ -91,7 +89,7 @@ func (f *fixture) testDrill(node, engine string) {
 	f.wantNoDrill(w.host)
 }
 
-// watchedDrill runs a drill that prints JSON, and wants it to succeed.
+// watchedDrill runs a drill with JSON output, which must succeed.
 func (f *fixture) watchedDrill(node string, args []string) (r drill.Report, w *drillWatch) {
 	f.Helper()
 	begun := f.begin(node, args...)
@@ -106,7 +104,7 @@ func (f *fixture) watchedDrill(node string, args []string) (r drill.Report, w *d
 	return r, w
 }
 
-// swarmNow is what must not change by a drill.
+// swarmNow describes the state that a drill must not change.
 func (f *fixture) swarmNow(node string) string {
 	f.Helper()
 	var lines []string
@@ -128,8 +126,8 @@ func (f *fixture) swarmNow(node string) string {
 	return strings.Join(lines, "\n")
 }
 
-// wantUnharmed: the same nodes, the same leader and the same raft term, which any
-// election would have raised, and the same containers.
+// wantUnharmed checks that the nodes, the leader, the containers and the raft term are unchanged. Any
+// election would have raised the term.
 func (f *fixture) wantUnharmed(before string) {
 	f.Helper()
 	if after := f.swarmNow("m1"); after != before {
@@ -158,18 +156,18 @@ func (f *fixture) wantSigned(node, reports string) {
 	}
 }
 
-// drillWatch looks at the host of a drill, from outside, as often as it can.
+// drillWatch polls a drill's sandbox from outside, as often as it can.
 type drillWatch struct {
 	*fixture
 	peers []string
 	host  int // pid of its first process
-	looks int // at the engine
-	led   int // at one that leads its swarm
+	looks int // polls of dockerd
+	led   int // polls while dockerd was the leader
 	stop  chan struct{}
 	done  chan error
 }
 
-// watchDrill waits until the host is there.
+// watchDrill waits until the sandbox exists.
 func (f *fixture) watchDrill(pid int, node string) *drillWatch {
 	f.Helper()
 	w := &drillWatch{fixture: f, stop: make(chan struct{}), done: make(chan error, 1)}
@@ -184,7 +182,7 @@ func (f *fixture) watchDrill(pid int, node string) *drillWatch {
 	return w
 }
 
-// hostOfDrill is the child of a drill that is the first of a process namespace.
+// hostOfDrill returns the drill's child that is the first process of a PID namespace.
 func hostOfDrill(pid int) int {
 	own, _ := os.Readlink("/proc/self/ns/pid")
 	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
@@ -221,8 +219,8 @@ func (w *drillWatch) watch() error {
 	}
 }
 
-// checkHost wants no way out, no container and no image. An engine that is down, or a
-// host that is gone, is no answer.
+// checkHost checks that the sandbox has no route out, no container and no image. A stopped dockerd or
+// a removed sandbox gives no result.
 func (w *drillWatch) checkHost(c *client.Client) error {
 	if err := w.wantNoWay(); err != nil {
 		return err
@@ -244,7 +242,7 @@ func (w *drillWatch) checkHost(c *client.Client) error {
 	return w.wantDrained(ctx, c)
 }
 
-// wantDrained is that the swarm of the drill, once it has a leader, gives it no task.
+// wantDrained checks that the drill's swarm, once it has a leader, assigns no task to the sandbox.
 func (w *drillWatch) wantDrained(ctx context.Context, c *client.Client) error {
 	nodes, err := c.NodeList(ctx, client.NodeListOptions{})
 	if err != nil {
@@ -266,12 +264,12 @@ func (w *drillWatch) wantDrained(ctx context.Context, c *client.Client) error {
 	return nil
 }
 
-// wantNoWay dials the real managers from the host's network: their ports are open,
-// and the kernel must know no way to them.
+// wantNoWay dials the real managers from the sandbox's network. Their ports are open, but there must
+// be no route to them.
 func (w *drillWatch) wantNoWay() error {
 	err := lab.InNetwork(fmt.Sprintf("/proc/%d/ns/net", w.host), w.dialPeers)
 	if errors.Is(err, os.ErrNotExist) {
-		return nil // it has ended
+		return nil // the sandbox is gone
 	}
 	return err
 }

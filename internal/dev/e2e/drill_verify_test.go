@@ -9,15 +9,14 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/drill"
 )
 
-// wantVerified has swarmdr itself check the reports of a drill: on the host that
-// drilled, on another one that is told whom to trust, on one that is told nothing,
-// and after a byte was changed.
+// wantVerified has swarmdr verify a drill's reports: on the host that ran the drill, on another host
+// with and without a trusted signer, and after a byte is changed.
 func (f *fixture) wantVerified(node, reports string, r drill.Report) {
 	f.Helper()
 	other := f.others(node)[0]
 	public := filepath.Join(f.node(node).Dir(), "swarmdr/signing.pub")
-	f.verifyDrill(0, "VERIFIED: "+string(r.Snapshot), node)   // the last one
-	f.verifyDrill(1, "drill.json", other, "--signer", public) // which has none
+	f.verifyDrill(0, "VERIFIED: "+string(r.Snapshot), node)   // the latest report
+	f.verifyDrill(1, "drill.json", other, "--signer", public) // that host has no report
 	for _, form := range []string{".json", ".xml", ".txt"} {
 		f.verifyDrill(0, "VERIFIED: "+string(r.Snapshot), node, reports+form)
 		f.verifyDrill(0, "VERIFIED: "+string(r.Snapshot), other, reports+form, "--signer", public)

@@ -6,13 +6,13 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// lab is a lab of that kind.
+// lab returns the lab options for this case.
 func (c swarmCase) lab(managers, workers int) lab.Options {
 	return lab.Options{Managers: managers, Workers: workers, Autolock: c.autolock, Dockerd: c.engine}
 }
 
-// establish makes a swarm at work: it has one of each object, and its leader has
-// acknowledged secrets.
+// establish creates a swarm with one object of each kind, and with secrets that its leader has
+// acknowledged.
 func establish(t *testing.T, o lab.Options) (f *fixture, leader string, others, acked []string) {
 	t.Helper()
 	f = newFixture(t, o)
@@ -27,14 +27,14 @@ func (f *fixture) establish() (leader string, others, acked []string) {
 	return leader, f.others(leader), f.secrets(leader, "acked", 3)
 }
 
-// destroy kills managers and takes their disks away.
+// destroy kills managers and wipes their disks.
 func (f *fixture) destroy(names ...string) {
 	f.Helper()
 	f.kill(names...)
 	f.lose(names)
 }
 
-// restartWorker has a worker forget whom it joined through.
+// restartWorker restarts a worker, so that it no longer depends on the manager that it joined through.
 func (f *fixture) restartWorker(manager, worker string) {
 	f.Helper()
 	f.kill(worker)
@@ -49,8 +49,8 @@ func (f *fixture) bringBack(survivor string, flags, others []string) {
 	f.runRecovery(survivor, f.plan(survivor, flags).Token, flags, others)
 }
 
-// wantSame is what a recovery ends in: as many nodes as there were, three managers,
-// every acknowledged secret, and the key as it was.
+// wantSame checks the result of a recovery: the same number of nodes, three managers, every
+// acknowledged secret, and the same unlock key.
 func (f *fixture) wantSame(node string, acked []string) {
 	f.Helper()
 	f.wantRecovered(node, acked)

@@ -7,9 +7,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestEvenNumbers loses half of an even number of managers: that is no
-// quorum, and who is left is no majority either. One of the four is a ghost once,
-// the old self of a host that was reinstalled.
+// TestEvenNumbers loses half of an even number of managers, so that neither half is a majority. In one
+// case a voter of the four is stale, left by a reinstalled host.
 func TestEvenNumbers(t *testing.T) {
 	tier.Need(t, tier.Matrix)
 	t.Parallel()
@@ -18,7 +17,7 @@ func TestEvenNumbers(t *testing.T) {
 	t.Run("a ghost, and 1 of 3 lost", func(t *testing.T) { onSwarms(t, installedFirst(t), autolockFirst, loseBesideGhost) })
 }
 
-// loseTwoOfFour has one of the two that are lost come back as a new host.
+// loseTwoOfFour has one of the two lost managers return as a new host.
 func loseTwoOfFour(t *testing.T, c swarmCase) {
 	f, survivor, others, _ := establish(t, c.lab(4, 0))
 	left, back, gone := others[0], others[1], others[2]
@@ -36,7 +35,7 @@ func loseTwoOfFour(t *testing.T, c swarmCase) {
 	f.wantWhole(survivor, 3, acked)
 }
 
-// loseOneOfTwo makes a manager of a worker, so that the loss of one is borne.
+// loseOneOfTwo promotes a worker, so that the recovered swarm tolerates the loss of a manager.
 func loseOneOfTwo(t *testing.T, c swarmCase) {
 	f, survivor, others, acked := establish(t, c.lab(2, 1))
 	f.restartWorker(survivor, "w1")

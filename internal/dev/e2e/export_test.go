@@ -14,8 +14,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestExport exports a stack from each engine, removes it, and deploys what was
-// exported with the command line of that engine: all is as before.
+// TestExport exports a stack on each Docker Engine version, removes it, and deploys the export with
+// that version's CLI. The stack must be unchanged.
 func TestExport(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onEngines(t, func(t *testing.T, c swarmCase) {
@@ -30,7 +30,7 @@ func TestExport(t *testing.T) {
 	})
 }
 
-// exportTest is a lab with one manager, and the command line of its engine.
+// exportTest is a lab with one manager, and the docker CLI of the same version.
 type exportTest struct {
 	*fixture
 	docker string
@@ -41,7 +41,7 @@ func newExportTest(t *testing.T, c swarmCase) *exportTest {
 	return &exportTest{newFixture(t, c.lab(1, 0)), filepath.Join(filepath.Dir(filepath.Dir(c.engine)), "bin/docker")}
 }
 
-// allBytes is what a secret can hold, and no text can.
+// allBytes returns binary data that is valid in a secret but not as text.
 func allBytes() []byte {
 	var all []byte
 	for b := range 256 {
@@ -65,7 +65,7 @@ func (x *exportTest) prepare() {
 
 func (x *exportTest) path(name string) string { return filepath.Join(x.dir, name) }
 
-// run1 runs docker and wants an exit code.
+// run1 runs docker and checks its exit code.
 func (x *exportTest) run1(want int, args ...string) string {
 	x.Helper()
 	return x.runWith(want, nil, args...)
@@ -82,8 +82,8 @@ func (x *exportTest) runWith(want int, env []string, args ...string) string {
 	return string(out)
 }
 
-// deployAgain deploys what was removed. A network that none is listed of any more may
-// still be going (26.1.5, seen once): docker did not make it, and then did not find it.
+// deployAgain redeploys a removed stack. A network that is no longer listed may still be shutting down
+// (26.1.5). docker then skips its creation, and fails to find it.
 func (x *exportTest) deployAgain(file, stack string) {
 	x.Helper()
 	args := []string{"stack", "deploy", "-c", file, stack}
@@ -98,20 +98,20 @@ func (x *exportTest) deployAgain(file, stack string) {
 	x.run1(0, args...)
 }
 
-// export is of the live manager.
+// export exports from the live manager.
 func (x *exportTest) export(out string, args ...string) string {
 	x.Helper()
 	return x.on("m1", append([]string{"log", "export"}, append(args, "--out", out)...)...)
 }
 
-// testRoundTrip also exports what it deployed: it is the same file.
+// testRoundTrip also exports the redeployed stack, which must give the same file.
 func (x *exportTest) testRoundTrip() {
 	first := x.path("first")
 	before := x.deployed("shop")
 	x.export(first, "stack", "shop", "--reveal")
 	index := x.index()
 	x.remove("stack", "rm", "shop")
-	undone := x.path("undone") // of what is no more
+	undone := x.path("undone") // export of the removed stack
 	x.export(undone, "stack", "shop", "--reveal", "--at", index)
 	x.wantSameFiles(first, undone)
 	x.deployAgain(filepath.Join(undone, "compose.yaml"), "shop")
@@ -136,7 +136,7 @@ func (x *exportTest) wantSameFiles(a, b string) {
 	}
 }
 
-// index is that of the last entry in the log.
+// index returns the index of the last log entry.
 func (x *exportTest) index() string {
 	x.Helper()
 	var state struct {
@@ -146,7 +146,7 @@ func (x *exportTest) index() string {
 	return state.Index.String()
 }
 
-// wantSecretInTask looks at what the task of web sees.
+// wantSecretInTask checks the secret inside the task of web.
 func (x *exportTest) wantSecretInTask() {
 	x.Helper()
 	var pid string
@@ -174,8 +174,8 @@ func (x *exportTest) wantSecretInTask() {
 	}
 }
 
-// testHidden deploys an export without values over the stack: with them in the
-// environment nothing changes, without them docker refuses.
+// testHidden deploys an export without values over the stack. With the values in the environment
+// nothing changes. Without them docker fails.
 func (x *exportTest) testHidden() {
 	dir := x.path("hidden")
 	before := x.deployed("shop")
@@ -195,7 +195,7 @@ func (x *exportTest) testHidden() {
 	}
 }
 
-// values are those of the variables of an export.
+// values returns the values for the variables of an export.
 func (x *exportTest) values(d deployment, variables []string) []string {
 	x.Helper()
 	known := map[string]string{
@@ -220,7 +220,7 @@ func (x *exportTest) values(d deployment, variables []string) []string {
 	return env
 }
 
-// testLone exports a service of no stack.
+// testLone exports a service that belongs to no stack.
 func (x *exportTest) testLone() {
 	x.run1(0, "secret", "create", "lone", x.path("shared"))
 	x.run1(0, "service", "create", "--detach", "--name", "one_lone", "--replicas", "0", "--network", "proxy", "--secret", "lone",
@@ -234,7 +234,7 @@ func (x *exportTest) testLone() {
 	x.run1(0, "service", "rm", "one_lone")
 	x.run1(0, "stack", "deploy", "-c", x.path("lone/compose.yaml"), "one")
 	after := x.service("one_lone")
-	// What a stack adds, and what Compose does not know.
+	// Ignore the fields that a stack adds or that Compose does not support.
 	for _, labels := range []map[string]string{after.Labels, after.TaskTemplate.ContainerSpec.Labels} {
 		delete(labels, "com.docker.stack.namespace")
 		delete(labels, "com.docker.stack.image")
@@ -247,8 +247,8 @@ func (x *exportTest) testLone() {
 	x.remove("stack", "rm", "one")
 }
 
-// testStack is a round trip where the command line knows the version of the
-// file; where it does not, it has to refuse it.
+// testStack does a round trip if the CLI supports the file's version. Otherwise the CLI must reject
+// the file.
 func (x *exportTest) testStack(stack, version string) {
 	file := "testdata/" + stack + ".yaml"
 	cmd := x.node("m1").Command(x.Context(), x.docker, "stack", "deploy", "-c", file, stack)

@@ -19,8 +19,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// TestExternalCA is a swarm whose CA lies outside of it: no log can renew a
-// certificate, and nobody joins without that CA.
+// TestExternalCA uses an external CA. The log has no key to renew a certificate with, and no node can
+// join without the CA.
 func TestExternalCA(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, labtest.Engines(t), autolockFirst, expireOutside, "rebuild", "force-new-cluster")
@@ -58,10 +58,9 @@ func expireOutside(t *testing.T, c swarmCase) {
 	}
 }
 
-// TestExternalCASetAtInit is a swarm whose engine made the root itself and has
-// another CA sign with it, as `docker swarm init --external-ca` does: the log
-// holds the key, so an expired certificate is renewed without that CA. The lab
-// does not know that swarm, and would not know its unlock key.
+// TestExternalCASetAtInit has dockerd create the root and an external CA sign with it, as `docker
+// swarm init --external-ca` does. The log contains the key, so an expired certificate is renewed
+// without the CA. The lab did not create this swarm, and would not have its unlock key.
 func TestExternalCASetAtInit(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, installedFirst(t), openOnly, expireSetAtInit)
@@ -96,7 +95,7 @@ func expireSetAtInit(t *testing.T, c swarmCase) {
 	f.wantReady("m1", "m1")
 }
 
-// cutOff runs a recovery that ends where it needs the CA: the survivor is back.
+// cutOff runs a recovery that restores the survivor, and then fails at the step that needs the CA.
 func (f *fixture) cutOff(node, token string, flags []string) {
 	f.Helper()
 	_, stderr, code := f.try(node, append([]string{"recover", "run", "--wait", "15s", "--confirm", token}, flags...)...)
@@ -106,8 +105,7 @@ func (f *fixture) cutOff(node, token string, flags []string) {
 	f.Logf("without the CA: exit %d\n%s", code, stderr)
 }
 
-// outsideCA is a running CA of its own, on the host of one manager, and what it
-// signs with.
+// outsideCA is an external CA that runs on a manager's host, with its signing credentials.
 type outsideCA struct {
 	*fixture
 	cert, key []byte
@@ -158,13 +156,13 @@ func (f *fixture) startCA(name string) *outsideCA {
 	return ca
 }
 
-// sign has the CA sign another certificate for a node's key, valid until then.
+// sign has the CA issue a new certificate for a node's key, with the given expiry.
 func (ca *outsideCA) sign(name string, until time.Time) {
 	ca.Helper()
 	ca.dateBy(name, ca.cert, ca.key, until)
 }
 
-// silent runs something while the CA does not answer.
+// silent calls during while the CA is unreachable.
 func (ca *outsideCA) silent(during func()) {
 	ca.Helper()
 	ca.check(ca.process.Signal(syscall.SIGSTOP))
@@ -172,8 +170,7 @@ func (ca *outsideCA) silent(during func()) {
 	ca.check(ca.process.Signal(syscall.SIGCONT))
 }
 
-// signed wants that the CA signed a node's certificate, and that the node trusts
-// no other.
+// signed checks that the CA signed a node's certificate, and that the node trusts no other CA.
 func (ca *outsideCA) signed(name string) {
 	ca.Helper()
 	dir := filepath.Join(ca.node(name).SwarmDir(), "certificates")
@@ -189,7 +186,8 @@ func (ca *outsideCA) signed(name string) {
 	}
 }
 
-// TestExternalCANamesOwnSnapshot plans on m2 with a snapshot of m1. No certificate can make that m2's.
+// TestExternalCANamesOwnSnapshot plans on m2 with a snapshot of m1. No certificate can turn it into a
+// snapshot of m2.
 func TestExternalCANamesOwnSnapshot(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newFixture(t, lab.Options{Managers: 2})

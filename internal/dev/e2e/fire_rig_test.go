@@ -65,11 +65,11 @@ func newShippers(t *testing.T, c swarmCase, every string) *shippers {
 	return s
 }
 
-// bucketGate stands before the S3 server. It notes requests, and cuts them off.
+// bucketGate is a proxy for the S3 server that records requests and can drop them.
 type bucketGate struct {
 	proxy *httputil.ReverseProxy
 	away  atomic.Bool
-	// trap sees each request before and after the server does, and drops it with true.
+	// trap is called before and after the server handles a request. Returning true drops the request.
 	trap atomic.Pointer[func(r gateRequest, served bool) bool]
 
 	mu   sync.Mutex
@@ -139,7 +139,7 @@ func (s *shippers) awaitWrites(n int) {
 	s.poll(20*time.Millisecond, "writes are acknowledged", func() bool { return s.acknowledged() >= want })
 }
 
-// shipping returns what the agent of a manager says of the bucket now.
+// shipping returns the bucket's current status from a manager's agent.
 func (s *shippers) shipping(node string) health.ShippingStore {
 	var answer struct {
 		Shipping struct {
@@ -157,8 +157,8 @@ func (s *shippers) shipping(node string) health.ShippingStore {
 	return health.ShippingStore{}
 }
 
-// awaitShipped waits until these agents say that the bucket has all that is acknowledged
-// now, and returns how many writes that are.
+// awaitShipped waits until these agents report that all writes acknowledged so far are in the bucket.
+// It returns the number of those writes.
 func (s *shippers) awaitShipped(nodes ...string) int {
 	s.Helper()
 	acked, newest := s.acknowledged(), raftlog.End{}
@@ -177,8 +177,8 @@ func (s *shippers) awaitShipped(nodes ...string) int {
 	return acked
 }
 
-// burn kills agents and engines, removes all that they stored, and returns when it began.
-// From that moment nothing reaches the bucket.
+// burn kills each agent and dockerd, and removes their data. It returns its start time, after which
+// nothing reaches the bucket.
 func (s *shippers) burn() time.Time {
 	s.Helper()
 	s.gate.away.Store(true)
@@ -224,8 +224,8 @@ func (s *shippers) recoverFromBucket() string {
 	return here
 }
 
-// measureLoss returns how long before the fire the oldest missing write was acknowledged.
-// The first writes, so many, must be there, and none may follow a missing one.
+// measureLoss returns how long before the failure the oldest missing write was acknowledged. The given
+// number of initial writes must exist, and no write may follow a missing one.
 func (s *shippers) measureLoss(node string, fire time.Time, first int) time.Duration {
 	s.Helper()
 	c := s.client(node)

@@ -11,8 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// maxLost is the promise of `every: 1s`. Only make soak holds the fires to it: other
-// tiers share the processors.
+// maxLost is the RPO of `every: 1s`. Only make soak enforces it, because tests in other tiers share
+// the processors.
 const maxLost = 2 * time.Second
 
 // TestFire kills three managers under a writer, removes their disks, and recovers from the
@@ -23,8 +23,8 @@ func TestFire(t *testing.T) {
 	})
 }
 
-// TestFires has a hundred of them, shared among the engines. Each recovered swarm is the
-// next victim, so one bucket holds many histories of one cluster.
+// TestFires runs a hundred such trials, divided among the Docker Engine versions. Each trial destroys
+// the swarm that the last one recovered, so one bucket contains many timelines of one cluster.
 func TestFires(t *testing.T) {
 	tier.Need(t, tier.Soak)
 	engines := labtest.Engines(t)
@@ -52,8 +52,8 @@ func logLosses(t *testing.T, losses []time.Duration) {
 	}
 }
 
-// fire runs one round and returns what was lost. trouble, if not nil, happens under the
-// writer, which goes through the follower.
+// fire runs one trial and returns the span of lost writes. If trouble is not nil, it runs while the
+// writer writes through the follower.
 func (s *shippers) fire(trouble func(s *shippers, leader, follower string)) time.Duration {
 	s.Helper()
 	leader := s.leader()
@@ -71,7 +71,7 @@ func (s *shippers) fire(trouble func(s *shippers, leader, follower string)) time
 	if tier.Now() < tier.Soak {
 		shipped = s.awaitShipped(follower)
 	} else {
-		time.Sleep(maxLost) // so that more than that can be lost
+		time.Sleep(maxLost) // so that a loss above maxLost is possible
 	}
 	time.Sleep(rand.N(time.Second))
 	fire := s.burn()

@@ -74,7 +74,7 @@ func (s *shippers) rotateKeys(leader, _ string) {
 	}
 }
 
-// compactLog writes until the engine has removed the segment that the chain began in.
+// compactLog writes until dockerd has removed the segment in which the chain began.
 func (s *shippers) compactLog(leader string) {
 	c, first := s.client(leader), s.segments(leader)[0]
 	defer c.Close()
@@ -89,8 +89,8 @@ func (s *shippers) compactLog(leader string) {
 	})
 }
 
-// loseBucket keeps the bucket away until the log is compacted and people are told; in make
-// soak for three minutes. The chain must go on without a new snapshot.
+// loseBucket keeps the bucket unreachable until the log is compacted and a notification is sent, and
+// in make soak for three minutes. The chain must continue without a new snapshot.
 func (s *shippers) loseBucket(leader, follower string) {
 	s.gate.away.Store(true)
 	begin := time.Now()
@@ -147,7 +147,7 @@ func (s *shippers) killAtNewStep(node string, steps *sync.Map) (found bool) {
 		}
 		return trapped.Load()
 	}))
-	s.write(filepath.Join(s.node(node).Dir(), "swarmdr", "shipping-trust"), "another key") // so it owes a snapshot
+	s.write(filepath.Join(s.node(node).Dir(), "swarmdr", "shipping-trust"), "another key") // forces a new snapshot
 	r := &runningAgent{cmd: s.command(node, "ship"), log: &lockedText{}, ended: make(chan error, 1)}
 	r.cmd.Stderr = r.log
 	s.check(r.cmd.Start())
@@ -191,8 +191,8 @@ func TestShippersTakeTurns(t *testing.T) {
 	})
 }
 
-// TestShippingCost counts what three agents ask of the bucket. It needs a quiet machine: a
-// standby steps in for a leader that is slow.
+// TestShippingCost counts the requests of three agents to the bucket. It needs an idle machine,
+// because a standby takes over from a slow leader.
 func TestShippingCost(t *testing.T) {
 	tier.Need(t, tier.Matrix)
 	s := newShippers(t, swarmCase{engine: installedFirst(t)[0]}, "1s")
@@ -201,7 +201,7 @@ func TestShippingCost(t *testing.T) {
 	s.awaitShipped(s.managers()...)
 	time.Sleep(20 * time.Second) // the agents list the snapshots, and the new swarm settles
 	s.gate.drain()
-	const idleFor = 50 * time.Second // the first audit falls into it
+	const idleFor = 50 * time.Second // includes the first audit
 	time.Sleep(idleFor)
 	// withoutAudit removes the leader's reads, after checking that its audits account for them.
 	withoutAudit := func(all []gateRequest, took time.Duration) []gateRequest {

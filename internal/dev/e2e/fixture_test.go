@@ -16,29 +16,27 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// fixture is a lab and what the tests keep beside it.
+// fixture is a lab with a test's files and settings.
 type fixture struct {
 	*testing.T
 	lab       *lab.Lab
 	dir       string // identity, store
 	recipient string
-	env       []string // of its commands, besides that of the lab
+	env       []string // added to the lab's environment for commands
 	story     *labtest.Story
 	// awayWorker has a task and does not know the managers' new addresses. While it is set, a
 	// recovery must report that worker and nothing else, which then counts as exit code 0.
 	awayWorker string
 }
 
-// newFixture runs the test beside others. One that measures time or load calls
-// newLoneFixture.
+// newFixture makes the test parallel. A test that measures time or load calls newLoneFixture.
 func newFixture(t *testing.T, o lab.Options) *fixture {
 	t.Helper()
 	t.Parallel()
 	return newLoneFixture(t, o)
 }
 
-// newLoneFixture is for a test that runs before all those that run side by side, and
-// for one more lab in a test that has one.
+// newLoneFixture is for a test that runs before the parallel tests, and for a test's second lab.
 func newLoneFixture(t *testing.T, o lab.Options) *fixture {
 	t.Helper()
 	o.Swarmdr = exe
@@ -52,7 +50,7 @@ func newFixtureOn(t *testing.T, l *lab.Lab) *fixture {
 	return f
 }
 
-// with is the fixture in a part of the test.
+// with returns a copy of the fixture for a subtest.
 func (f *fixture) with(t *testing.T) *fixture {
 	g := *f
 	g.T = t
@@ -77,7 +75,7 @@ func (f *fixture) client(node string) *client.Client {
 	return c
 }
 
-// command is swarmdr as on that host.
+// command returns a swarmdr command that runs on a host.
 func (f *fixture) command(node string, args ...string) *lab.Cmd {
 	f.Helper()
 	cmd := f.node(node).Command(f.Context(), exe, args...)
@@ -85,8 +83,7 @@ func (f *fixture) command(node string, args ...string) *lab.Cmd {
 	return cmd
 }
 
-// on runs swarmdr as on that host; it returns stdout and fails the test unless
-// the exit code is 0.
+// on runs swarmdr on a host and returns stdout. It fails the test unless the exit code is 0.
 func (f *fixture) on(node string, args ...string) string {
 	f.Helper()
 	out, stderr, code := f.try(node, args...)
@@ -96,7 +93,7 @@ func (f *fixture) on(node string, args ...string) string {
 	return out
 }
 
-// try is on with any exit code.
+// try is like on, but accepts any exit code.
 func (f *fixture) try(node string, args ...string) (stdout, stderr string, code int) {
 	f.Helper()
 	cmd := f.command(node, args...)
@@ -124,10 +121,10 @@ func (f *fixture) try(node string, args ...string) (stdout, stderr string, code 
 	return out.String(), errs.String(), code
 }
 
-// isEngineFault recognizes a recovery whose only complaint is that Docker 20.10 came up without
-// overlay networks. That engine does so by chance, after about one unlock in three on a busy host,
-// and a manager without an agent cannot be restarted. wantVoters accepts the closed port for the
-// same reason. TestRecoveryRestoresOverlay tests the repair.
+// isEngineFault recognizes a recovery whose only problem is that Docker 20.10 started without overlay
+// networks. That version does so after about one unlock in three on a busy host, and a manager without
+// an agent cannot be restarted. wantVoters accepts the closed port for the same reason.
+// TestRecoveryRestoresOverlay tests the repair.
 func (f *fixture) isEngineFault(code int, stdout string) bool {
 	_, problems, _ := strings.Cut(stdout, "\nNEEDS ATTENTION\n")
 	nodes := strings.Count(problems, ": Overlay networks do not work on this node")
@@ -148,7 +145,7 @@ func (f *fixture) run(cmd *exec.Cmd) string {
 	return string(out)
 }
 
-// wantExit runs swarmdr and wants this exit code and these words on stderr.
+// wantExit runs swarmdr and expects this exit code and this text on stderr.
 func (f *fixture) wantExit(code int, words, node string, args ...string) {
 	f.Helper()
 	out, stderr, got := f.try(node, args...)
@@ -160,7 +157,7 @@ func (f *fixture) wantExit(code int, words, node string, args ...string) {
 	}
 }
 
-// wantSaid wants these words on stdout.
+// wantSaid runs swarmdr and expects these texts on stdout.
 func (f *fixture) wantSaid(node string, args []string, words ...string) {
 	f.Helper()
 	out := f.on(node, args...)
@@ -195,7 +192,7 @@ func (f *fixture) read(path string) string {
 	return string(data)
 }
 
-// succeed runs a line of the shell on a host, wants exit code 0, and returns stdout.
+// succeed runs a shell line on a host, expects exit code 0, and returns stdout.
 func (f *fixture) succeed(node, line string) string {
 	f.Helper()
 	out, code := f.shell(node, line)

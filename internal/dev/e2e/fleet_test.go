@@ -32,8 +32,8 @@ func (s fleetStory) with(t *testing.T) fleetStory {
 	return s
 }
 
-// TestFleet is one story on three managers and a worker, each part on what
-// the one before left: agents speak by the certificates that the engines made.
+// TestFleet checks that agents authenticate with the certificates that dockerd issued. It has three
+// managers and a worker, and each subtest builds on the previous one.
 func TestFleet(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, installedFirst(t), autolockFirst, testFleet)
@@ -101,7 +101,7 @@ func (s fleetStory) serve(name string) {
 	cmd.Stdout, cmd.Stderr = log, log
 	s.check(cmd.Start())
 	s.Cleanup(func() {
-		_ = cmd.Process.Kill() // it runs until then
+		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 	})
 	s.logs[name] = log
@@ -123,7 +123,7 @@ func (s fleetStory) wantAnswer(from, to string) {
 	}
 }
 
-// nodeID is by the certificate: it needs no quorum.
+// nodeID reads the ID from the certificate, which needs no quorum.
 func (s fleetStory) nodeID(name string) string {
 	s.Helper()
 	return s.certificate(name).Subject.CommonName
@@ -147,7 +147,7 @@ func (s fleetStory) testAsk() {
 	}
 }
 
-// raw is what the holder of a node's certificate gets without package fleet.
+// raw returns the response to a client that has a node's certificate but does not use package fleet.
 func (s fleetStory) raw(from, to string) string {
 	out, _ := s.command(from, "raw", s.addr(to)).Output()
 	return string(out)
@@ -163,7 +163,7 @@ func (s fleetStory) testWorker() {
 	}
 }
 
-// testRotation: at no moment of the rotation do managers lose each other.
+// testRotation: the managers reach each other throughout the rotation.
 func (s fleetStory) testRotation() {
 	before := s.certificate("m1")
 	done, asked := make(chan bool), 0
@@ -186,7 +186,7 @@ func (s fleetStory) testRotation() {
 	c := s.client("m1")
 	defer c.Close()
 	s.rotateCA(c)
-	time.Sleep(time.Second) // the last files are written after the API says so
+	time.Sleep(time.Second) // the last files are written after the API reports completion
 	close(done)
 	wg.Wait()
 	after := s.certificate("m1")
@@ -196,8 +196,7 @@ func (s fleetStory) testRotation() {
 	s.Logf("asked %d times while the CA was rotated", asked)
 }
 
-// testDemoted: a manager that was demoted keeps its certificate for a while, and
-// is refused all the same.
+// testDemoted: a demoted manager is rejected, although it keeps its certificate for a while.
 func (s fleetStory) testDemoted() {
 	id := s.nodeID("m3")
 	kept := filepath.Join(s.dir, "kept")
@@ -224,8 +223,8 @@ func (s fleetStory) testDemoted() {
 	})
 }
 
-// testQuorumLost: agents go on when the engines do not, and one that is started
-// then finds the others in the log.
+// testQuorumLost: agents keep working without a quorum, and an agent that starts then finds its peers
+// in the log.
 func (s fleetStory) testQuorumLost() {
 	s.kill("m2")
 	s.wantAnswer("m1", "m2")

@@ -16,8 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// TestFollow follows the log of live managers, one of them a follower of the
-// leader, while their swarm is worked with.
+// TestFollow follows the logs of live managers, including a raft follower, while the swarm changes.
 func TestFollow(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newSharedFixture(t, swarmCase{autolock: true})
@@ -54,7 +53,7 @@ func webSpec(replicas uint64) swarm.ServiceSpec {
 	}
 }
 
-// scale tries again where the orchestrator has just changed the service.
+// scale retries if the orchestrator has just changed the service.
 func (f *fixture) scale(node, service string, replicas uint64) {
 	f.Helper()
 	f.waitFor(fmt.Sprintf("%d replicas", replicas), func() bool {
@@ -77,7 +76,7 @@ func (f *fixture) drain(node, name string) {
 	})
 }
 
-// showing is a log show --follow that runs.
+// showing is a running `log show --follow`.
 type showing struct {
 	*fixture
 	node string
@@ -88,7 +87,7 @@ type showing struct {
 	all strings.Builder // of both streams
 }
 
-// follow returns when it waits for what comes.
+// follow returns once the command is waiting for new entries.
 func (f *fixture) follow(node string) *showing {
 	f.Helper()
 	s := &showing{fixture: f, node: node}
@@ -121,7 +120,7 @@ func (s *showing) text() string {
 	return s.all.String()
 }
 
-// shows waits for words, and logs how long that took: it is some 0.1 s.
+// shows waits for a text, and logs the delay, which is about 0.1 s.
 func (s *showing) shows(words string) {
 	s.Helper()
 	begin := time.Now()
@@ -129,7 +128,7 @@ func (s *showing) shows(words string) {
 	s.Logf("%s: %q after %v", s.node, words, time.Since(begin).Round(time.Millisecond))
 }
 
-// interrupt is Ctrl-C, and ends it at once.
+// interrupt sends Ctrl-C, on which the command must exit at once.
 func (s *showing) interrupt() {
 	s.Helper()
 	s.check(s.cmd.Process.Signal(syscall.SIGINT))

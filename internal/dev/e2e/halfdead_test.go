@@ -11,7 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestHalfDead recovers survivors on which somebody has already tried.
+// TestHalfDead recovers survivors after a failed manual recovery.
 func TestHalfDead(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, labtest.Engines(t), autolockFirst, func(t *testing.T, c swarmCase) { recoverHalfDead(t, c, (*fixture).failForce) })
@@ -32,8 +32,8 @@ func recoverHalfDead(t *testing.T, c swarmCase, try func(f *fixture, survivor st
 	f.wantRecovered(survivor, acked)
 }
 
-// failForce is what Docker's guide advises. It stops the node before it finds
-// that it is locked, or that the address is none (engine-facts 0.8).
+// failForce follows Docker's guide. dockerd stops the node before it detects that the node is locked,
+// or that the address is invalid (engine-facts 0.8).
 func (f *fixture) failForce(survivor string, autolock bool) {
 	f.Helper()
 	c := f.client(survivor)

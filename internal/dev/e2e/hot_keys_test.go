@@ -16,8 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// hotRaft lets raft snapshots be taken often, and keeps as little of the log as
-// there can be.
+// hotRaft configures frequent raft snapshots and the shortest possible log.
 func hotRaft(spec *swarm.Spec) {
 	none := uint64(0)
 	spec.Raft.SnapshotInterval, spec.Raft.KeepOldSnapshots, spec.Raft.LogEntriesForSlowFollowers = 100, &none, 50
@@ -30,7 +29,7 @@ func (f *fixture) setRaft(node string, change func(*swarm.Spec)) {
 	f.check(updateSwarm(f.Context(), c, false, change))
 }
 
-// updateSwarm tries again where the swarm has just changed its cluster object.
+// updateSwarm retries if the swarm has just changed its cluster object.
 func updateSwarm(ctx context.Context, c *client.Client, rotate bool, change func(*swarm.Spec)) error {
 	for {
 		err := updateSwarmOnce(ctx, c, rotate, change)
@@ -50,8 +49,8 @@ func updateSwarmOnce(ctx context.Context, c *client.Client, rotate bool, change 
 	return err
 }
 
-// rotator rotates the KEK again and again, and now and then the DEK: autolock
-// is switched off and on.
+// rotator rotates the KEK continuously. It occasionally rotates the DEK by switching autolock off and
+// on.
 type rotator struct {
 	*client.Client
 	host, last string // last is a file with the newest key
@@ -76,8 +75,8 @@ func (f *fixture) rotateKeys(node string) *rotator {
 	return r
 }
 
-// command prints the unlock key that the swarm tells. Without autolock there is
-// none, and the manager is opened without.
+// command returns a command that prints the swarm's unlock key. Without autolock there is no key, and
+// none is needed.
 func (r *rotator) command() string {
 	return fmt.Sprintf("docker -H %s swarm unlock-key -q 2>/dev/null || cat %s", r.host, r.last)
 }
@@ -88,7 +87,7 @@ func (r *rotator) run(ctx context.Context) {
 			r.rotateDEK(ctx)
 		} else {
 			err := updateSwarm(ctx, r.Client, true, func(*swarm.Spec) {})
-			if r.noted(ctx) && err == nil { // one that failed may have rotated it all the same
+			if r.noted(ctx) && err == nil { // a failed update may still have rotated the key
 				r.count(&r.keks)
 			}
 		}
@@ -96,7 +95,7 @@ func (r *rotator) run(ctx context.Context) {
 	}
 }
 
-// rotateDEK goes on until autolock is on again: the next step needs it.
+// rotateDEK retries until autolock is on again, which the next step needs.
 func (r *rotator) rotateDEK(ctx context.Context) {
 	for _, on := range []bool{false, true} {
 		for ctx.Err() == nil && updateSwarm(ctx, r.Client, false, func(s *swarm.Spec) { s.EncryptionConfig.AutoLockManagers = on }) != nil {
@@ -111,7 +110,7 @@ func (r *rotator) rotateDEK(ctx context.Context) {
 	}
 }
 
-// noted waits for a swarm that tells its key: a copy may have been made with it.
+// noted retries until it has recorded the swarm's key, which a copy may already use.
 func (r *rotator) noted(ctx context.Context) bool {
 	for ctx.Err() == nil {
 		if r.note(ctx) == nil {
@@ -134,7 +133,7 @@ func (r *rotator) counts() (keks, deks int) {
 	return r.keks, r.deks
 }
 
-// note keeps the key of the moment.
+// note records the current key.
 func (r *rotator) note(ctx context.Context) error {
 	told, err := r.SwarmGetUnlockKey(ctx)
 	if err != nil {

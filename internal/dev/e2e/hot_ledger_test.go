@@ -12,15 +12,15 @@ import (
 
 const turnLabel = "turn"
 
-// life is what the swarm acknowledged of an object.
+// life is the acknowledged state of an object.
 type life struct {
 	kind     raftlog.Kind
-	turn     int  // its label at least
-	removing bool // its removal was asked for
+	turn     int  // lower bound of its label
+	removing bool // its removal was requested
 	removed  bool
 }
 
-// ledger holds what was acknowledged, by object ID.
+// ledger records the acknowledged writes, by object ID.
 type ledger struct {
 	mu             sync.Mutex
 	lives          map[string]life
@@ -29,8 +29,8 @@ type ledger struct {
 
 func newLedger() *ledger { return &ledger{lives: map[string]life{}} }
 
-// count takes note of one answer. What was asked for when the load was stopped
-// is neither acknowledged nor refused.
+// count records one response. A request that was in flight when the load stopped counts as neither
+// acknowledged nor refused.
 func (l *ledger) count(ctx context.Context, err error) bool {
 	switch {
 	case err == nil:
@@ -97,9 +97,9 @@ func inState(st *raftlog.State) func(raftlog.Kind, string) (string, bool) {
 	}
 }
 
-// missing tells what was acknowledged before a capture and is not in what it
-// holds, where find looks for the label of an object. After the capture an
-// object may have been removed that the copy still has, or has no more.
+// missing reports the writes that were acknowledged before a capture but are not in the copy. find
+// looks up an object's label in the copy. An object that has since been removed may or may not be in
+// the copy.
 func missing(before, after map[string]life, find func(raftlog.Kind, string) (string, bool)) []string {
 	var lost []string
 	for id, was := range before {

@@ -13,8 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// hotSeen counts what happened during the captures: a soak in which nothing
-// did shows nothing.
+// hotSeen counts the events during the captures. A soak without any would test nothing.
 type hotSeen struct {
 	captures, retries int
 	leader            int // captures of the leader
@@ -26,7 +25,7 @@ type hotSeen struct {
 	pending           int // captures in the middle of a DEK rotation
 	plain             int // captures of a manager that was not autolocked then
 	fingerprints      map[string]bool
-	why               map[string]int // of the retries
+	why               map[string]int // reasons for retries
 	took              []time.Duration
 }
 
@@ -74,12 +73,12 @@ func (s *hotSeen) add(before, after glance, stderr string, took time.Duration) {
 	}
 }
 
-// errorCause leaves out the name of a file.
+// errorCause strips the file name from an error.
 func errorCause(err string) string {
 	return strings.Trim(err[strings.LastIndex(err, ": ")+1:], " \"\n")
 }
 
-// gone says whether a file of that kind is in a and not in b.
+// gone reports whether a file with that extension is in a but not in b.
 func gone(a, b []string, ext string) bool {
 	return slices.ContainsFunc(a, func(name string) bool { return path.Ext(name) == ext && !slices.Contains(b, name) })
 }

@@ -13,14 +13,14 @@ import (
 )
 
 const (
-	hotSample      = 40 * time.Second // captures go on for this long at least
+	hotSample      = 40 * time.Second // minimum duration of the captures
 	sampleCaptures = 6                // at least, however slow the machine is
-	soakCaptures   = 501              // in make soak, of all engines together
+	soakCaptures   = 501              // total for all Docker Engine versions in make soak
 )
 
-// TestHot copies managers of a swarm under load, while raft snapshots are taken,
-// the log is collected, and KEK and DEK are rotated. Each copy proves, and holds
-// every write that was acknowledged before it began, also that of a follower.
+// TestHot copies managers of a swarm under load, while raft snapshots are taken, the log is compacted,
+// and the KEK and DEK are rotated. Each copy, even of a follower, must pass verification and contain
+// every write that was acknowledged before it began.
 func TestHot(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	engines := installedFirst(t)
@@ -33,7 +33,7 @@ func TestHot(t *testing.T) {
 	}
 }
 
-// hotRun is a swarm under load and what was seen of its captures.
+// hotRun is a swarm under load, with the statistics of its captures.
 type hotRun struct {
 	*fixture
 	store    snapshot.Store
@@ -43,7 +43,7 @@ type hotRun struct {
 	seen     hotSeen
 }
 
-// testHot takes at least that many captures, by turns of the leader and of another.
+// testHot takes at least that many captures, alternating between the leader and a follower.
 func testHot(t *testing.T, dockerd string, captures int) {
 	f := newLoneFixture(t, lab.Options{Managers: 3, Autolock: true, Dockerd: dockerd})
 	h := &hotRun{fixture: f, store: file.New(f.storeDir()), identity: f.identities(), ledger: newLedger()}
@@ -69,8 +69,7 @@ func testHot(t *testing.T, dockerd string, captures int) {
 	}
 }
 
-// capture takes a hot copy of a manager, proves it, and compares it with what
-// was acknowledged.
+// capture takes a hot copy of a manager, verifies it, and compares it with the acknowledged writes.
 func (h *hotRun) capture(node string) {
 	h.Helper()
 	leads, dir := h.leader() == node, h.node(node).SwarmDir()
@@ -104,8 +103,8 @@ func (h *hotRun) capture(node string) {
 	}
 }
 
-// prove opens the stored snapshot with the unlock key that its manifest names,
-// finds in it what the manifest says, and removes it.
+// prove decrypts the stored snapshot with the unlock key that its manifest names, verifies it against
+// the manifest, and removes it.
 func (h *hotRun) prove(node string, name snapshot.Name) *snapshot.VerifiedDir {
 	h.Helper()
 	m, _, err := snapshot.Load(h.Context(), h.store, name, []string{h.verifier(node)})

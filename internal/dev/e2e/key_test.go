@@ -25,8 +25,7 @@ func (k keyStory) with(t *testing.T) keyStory {
 	return k
 }
 
-// key runs `swarmdr key` on m1 and wants this exit code; it returns stdout and
-// stderr.
+// key runs `swarmdr key` on m1, expects this exit code, and returns stdout and stderr.
 func (k keyStory) key(code int, args ...string) string {
 	k.Helper()
 	begin := time.Now()
@@ -49,7 +48,7 @@ func (k keyStory) wantSaid(text string, lines ...string) {
 	}
 }
 
-// readKey remembers the key in a file as one that nobody may see.
+// readKey reads a key file, and adds the key to those that must not leak.
 func (k keyStory) readKey(path string) unlock.Key {
 	k.Helper()
 	data, err := os.ReadFile(path)
@@ -60,7 +59,7 @@ func (k keyStory) readKey(path string) unlock.Key {
 	return key
 }
 
-// opens tells whether the key opens the node key of a manager.
+// opens reports whether the key decrypts a manager's node key.
 func (k keyStory) opens(name string, key unlock.Key) bool {
 	k.Helper()
 	file, err := os.ReadFile(filepath.Join(k.node(name).SwarmDir(), "certificates/swarm-node.key"))
@@ -91,8 +90,8 @@ func (k keyStory) wantStates(want string) {
 
 func (k keyStory) stateDir(name string) string { return filepath.Join(k.node(name).Dir(), "swarmdr") }
 
-// TestKeys is one story on three autolocked managers, each part on what
-// the one before left. In no output, log, command line or state file is a key.
+// TestKeys has three autolocked managers, and each subtest builds on the previous one. No key may
+// appear in any output, log, command line or state file.
 func TestKeys(t *testing.T) {
 	onSwarms(t, installedFirst(t), autolockOnly, testKeys)
 }
@@ -213,8 +212,8 @@ func (k keyStory) testRotate(first unlock.Key) {
 	k.write(k.lab.UnlockKeyFile(), second.Reveal()+"\n")
 }
 
-// wantEscrows: the state directory of m1 holds each key sealed, age opens it,
-// and the history names both.
+// wantEscrows checks that m1's state directory has an escrow of each key, that age decrypts it, and
+// that the history names both.
 func (k keyStory) wantEscrows(keys ...unlock.Key) {
 	k.Helper()
 	history, err := os.ReadFile(filepath.Join(k.stateDir("m1"), "unlock-keys.json"))
@@ -232,13 +231,12 @@ func (k keyStory) wantEscrows(keys ...unlock.Key) {
 	}
 }
 
-// testRotateMissed: m3 is down during a rotation and needs the key of before,
-// once.
+// testRotateMissed: m3 is down during a rotation, and needs the previous key once.
 func (k keyStory) testRotateMissed(unlock.Key) {
 	tier.Need(k, tier.E2E)
 	second := k.readKey(k.lab.UnlockKeyFile())
 	k.check(k.lab.Stop(k.Context(), 10*time.Second, "m3"))
-	k.awaitReachable(2) // m3 is missed, and another one leads if it did
+	k.awaitReachable(2) // m3 is unreachable, and is no longer the leader
 	rotate := append([]string{"rotate", "--again", "--replace-key-file"}, k.managerFlags([]string{"m2", "m3"})...)
 	k.wantSaid(k.key(3, rotate...), "not all managers are reachable: m3", "hint: start those managers")
 	if !k.opens("m1", second) {
@@ -285,8 +283,8 @@ func (k keyStory) testRotateLab(unlock.Key) {
 	}
 }
 
-// testRotateKilled kills rotations at moments from before the beginning to
-// after the end. Each key that the swarm ever had is sealed after the next run.
+// testRotateKilled kills rotations at times from before their start to after their end. After the next
+// run, every key that the swarm ever had must have an escrow.
 func (k keyStory) testRotateKilled(unlock.Key) {
 	tier.Need(k, tier.E2E)
 	rotate := []string{"rotate", "--again", "-r", k.recipient, "--lab", k.lab.Dir()}
@@ -298,12 +296,12 @@ func (k keyStory) testRotateKilled(unlock.Key) {
 		time.Sleep(after)
 		cmd.Process.Kill()
 		if cmd.Wait() == nil {
-			break // it was done before it was killed
+			break // the rotation finished before the kill
 		}
 		between := k.swarmKey()
 		if said := k.key(0, rotate...); strings.Contains(said, "was rotated by an interrupted run") {
 			finished++
-			// between is the key of before if the engine was still at it.
+			// between is the previous key if dockerd was still rotating.
 			if !between.Equal(before) && !k.swarmKey().Equal(between) {
 				k.Errorf("killed after %s: it was rotated once more", after)
 			}
@@ -314,7 +312,7 @@ func (k keyStory) testRotateKilled(unlock.Key) {
 	k.write(k.lab.UnlockKeyFile(), k.swarmKey().Reveal()+"\n")
 }
 
-// swarmKey is what the engine says.
+// swarmKey asks dockerd for the unlock key.
 func (k keyStory) swarmKey() unlock.Key {
 	k.Helper()
 	r, err := k.client("m1").SwarmGetUnlockKey(k.Context())
@@ -325,8 +323,7 @@ func (k keyStory) swarmKey() unlock.Key {
 	return key
 }
 
-// testUnlockHangs: without a quorum the engine never answers, and this command
-// does, in time.
+// testUnlockHangs: without a quorum dockerd never responds, so the command must time out.
 func (k keyStory) testUnlockHangs(unlock.Key) {
 	tier.Need(k, tier.E2E)
 	k.kill("m1", "m2", "m3")
@@ -334,11 +331,11 @@ func (k keyStory) testUnlockHangs(unlock.Key) {
 	k.wantStates("locked down down")
 	begin := time.Now()
 	said := k.key(1, "unlock", "--timeout", "3s")
-	if took := time.Since(begin); took < 3*time.Second || took >= time.Minute { // the limit without the flag
+	if took := time.Since(begin); took < 3*time.Second || took >= time.Minute { // the default timeout
 		k.Errorf("it took %s with a limit of 3 s", took)
 	}
 	k.wantSaid(said, "m1 timed out", "1 of 1 managers are not unlocked", "hint: the quorum may be lost. Check `swarmdr quorum`")
-	// From now on the engine needs 20 s to tell its own state.
+	// From now on dockerd takes 20 s to report its own state.
 	said = k.key(1, append([]string{"unlock", "--timeout", "2s"}, k.managerFlags([]string{"m2"})...)...)
 	k.wantSaid(said, "this manager timed out", "m2 failed", "2 of 2 managers are not unlocked", "hint: the quorum may be lost")
 }

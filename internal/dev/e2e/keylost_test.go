@@ -9,9 +9,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestKeyLost: nobody has the unlock key any more, and one manager still runs
-// unlocked: its key opens another one, and recovers it when the first is gone. An
-// open swarm has no key to lose.
+// TestKeyLost: the unlock key is lost, but one manager still runs unlocked. Its key unlocks a second
+// manager, and recovers it after the first is gone. A swarm without autolock has no key to lose.
 func TestKeyLost(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, installedFirst(t), autolockOnly, loseKey)

@@ -12,8 +12,8 @@ import (
 
 func (k *killRig) stateDir() string { return filepath.Join(k.node("m1").Dir(), "swarmdr") }
 
-// wantSound is what a killed backup may leave: a manager that is well, no
-// plaintext, and in the store nothing that passes for a snapshot and is none.
+// wantSound checks the state after a killed backup: a healthy manager, no plaintext, and no partial
+// snapshot that looks complete.
 func (k *killRig) wantSound(url string) {
 	k.Helper()
 	k.waitFor("the engine is up and its record gone", func() bool {
@@ -22,7 +22,7 @@ func (k *killRig) wantSound(url string) {
 			return false
 		}
 		var q struct{ Reachable int }
-		out, _ := k.command([]string{"quorum", "-o", "json"}).Output() // it exits with 1: the loss of one is that of the swarm
+		out, _ := k.command([]string{"quorum", "-o", "json"}).Output() // exits with code 1, because a single manager has no margin
 		return json.Unmarshal(out, &q) == nil && q.Reachable == 1
 	})
 	for _, dir := range []string{k.stateDir(), k.storeDir(), k.server.Dir} {
@@ -31,7 +31,7 @@ func (k *killRig) wantSound(url string) {
 	k.swarmdr(0, "snapshot", "verify", "--all", "-i", k.identity(), "--store", url)
 }
 
-// wantNoPlaintext looks into every file.
+// wantNoPlaintext searches every file.
 func (k *killRig) wantNoPlaintext(dir string) {
 	k.Helper()
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
@@ -49,8 +49,8 @@ func (k *killRig) wantNoPlaintext(dir string) {
 	}
 }
 
-// wantAll finds the snapshots that were reported as stored. What a killed run
-// had completed but for its report may be there too.
+// wantAll finds the snapshots that were reported as stored. A killed run may have stored another
+// without reporting it.
 func (k *killRig) wantAll(url string, names []string) {
 	k.Helper()
 	out, _ := k.swarmdr(0, "snapshot", "list", "-o", "json", "--store", url)
@@ -61,12 +61,12 @@ func (k *killRig) wantAll(url string, names []string) {
 	}
 }
 
-// wantClean looks for what the last run, which was not killed, should have
-// taken away: in the spool, in the state directory, in the bucket.
+// wantClean checks that the last run, which was not killed, has cleaned up the spool, the state
+// directory and the bucket.
 func (k *killRig) wantClean(url string) {
 	k.Helper()
 	k.wantNoFiles(filepath.Join(k.stateDir(), "spool"))
-	k.wantNoFiles(filepath.Join(k.server.Dir, ".minio.sys", "multipart")) // its listing tells of no prefix
+	k.wantNoFiles(filepath.Join(k.server.Dir, ".minio.sys", "multipart")) // MinIO does not list uploads by prefix
 	out, _ := k.swarmdr(0, "snapshot", "verify", "--all", "-i", k.identity(), "--store", url)
 	k.Logf("in the end:\n%s", out)
 }

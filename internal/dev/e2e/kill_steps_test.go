@@ -17,9 +17,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// TestKillBackupSteps kills a backup in every step, hot and cold, on its way
-// into a directory and into a real S3 server. make matrix kills each step at
-// several moments; otherwise of the cold ones, which take long, some steps do.
+// TestKillBackupSteps kills hot and cold backups to a directory and to a real S3 server in every step.
+// make matrix kills each step at several points. Other tiers only sample the steps of the slow cold
+// backups.
 func TestKillBackupSteps(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	k := newKillRig(t)
@@ -59,8 +59,8 @@ func (k *killRig) with(t *testing.T) *killRig {
 	return &killRig{&b, k.server}
 }
 
-// killEverywhere kills one run after another, each a little later, and after
-// each looks at what is left and lets a run pass.
+// killEverywhere kills a series of runs, each a little later. After each kill it checks the leftovers
+// and lets a run complete.
 func (k *killRig) killEverywhere(mode, url string) {
 	args := []string{"backup", "-v", "-o", "json", "--mode", mode, "--allow-outage", "--store", url}
 	stored := []string{k.pass(args)}
@@ -77,8 +77,7 @@ func (k *killRig) killEverywhere(mode, url string) {
 	k.wantClean(url)
 }
 
-// killParts are the moments of a step, as parts of its length. The last step is
-// the way to the store.
+// killParts returns when to kill a step, as fractions of its duration. The last step is the upload.
 func killParts(mode string, step, steps int) []float64 {
 	switch {
 	case inMatrix() && mode == "hot":
@@ -105,7 +104,7 @@ func (k *killRig) command(args []string) *exec.Cmd {
 	return c
 }
 
-// pass runs a backup that is left alone, and returns its name.
+// pass runs an undisturbed backup and returns its name.
 func (k *killRig) pass(args []string) string {
 	k.Helper()
 	var d delivery
@@ -117,7 +116,7 @@ func (k *killRig) pass(args []string) string {
 	return d.Name
 }
 
-// watch runs a backup and tells begun of each step that begins, by number.
+// watch runs a backup and calls begun with the number of each step as it begins.
 func (k *killRig) watch(args []string, begun func(int), started func(*exec.Cmd)) []step {
 	k.Helper()
 	cmd := k.command(args)
@@ -155,7 +154,7 @@ func readSteps(stderr io.Reader, begun func(int)) []step {
 	return steps
 }
 
-// killIn kills a backup so long after the step of that number began.
+// killIn kills a backup at the given delay after the given step begins.
 func (k *killRig) killIn(args []string, at int, after time.Duration) {
 	k.Helper()
 	var run *exec.Cmd

@@ -15,8 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// killRounds spreads the kills over a cold backup, from the moment that the
-// engine is about to be stopped.
+// killRounds spreads the kills over a cold backup, starting just before dockerd is stopped.
 func killRounds() []time.Duration {
 	step, n := 900*time.Millisecond, 4
 	if inMatrix() {
@@ -29,22 +28,22 @@ func killRounds() []time.Duration {
 	return after
 }
 
-// TestKillBackup kills cold backups at many moments; TestBackup takes a sample.
+// TestKillBackup kills cold backups at many points. TestBackup runs a sample.
 func TestKillBackup(t *testing.T) {
 	tier.Need(t, tier.Matrix)
 	f := newFixture(t, lab.Options{Managers: 3, Autolock: true})
 	f.testKilled(f.others(f.leader())[0])
 }
 
-// testKilled kills a cold backup at one moment after another: the engine comes
-// up again without a person, unlocked, and nothing is left.
+// testKilled kills cold backups at successive points. dockerd must be restarted and unlocked
+// automatically, with no files left behind.
 func (f *fixture) testKilled(node string) {
 	for _, after := range killRounds() {
 		f.killBackup(node, after, false)
 		f.wantRecalled(node)
 	}
 	f.killBackup(node, 500*time.Millisecond, true)
-	f.on(node, f.backupArgs()...) // the next run brings the engine up
+	f.on(node, f.backupArgs()...) // the next run starts dockerd
 	f.wantRecalled(node)
 }
 
@@ -62,8 +61,8 @@ func (f *fixture) record(node string) string {
 	return filepath.Join(f.node(node).Dir(), "swarmdr", "engine-down.json")
 }
 
-// killBackup starts a cold backup and kills it so long after the record of a
-// stopped engine is there; its guard too, if asked.
+// killBackup starts a cold backup, and kills it at the given delay after it records the stop of
+// dockerd. It optionally kills the guard too.
 func (f *fixture) killBackup(node string, after time.Duration, guard bool) {
 	f.Helper()
 	cmd := f.command(node, f.backupArgs()...)
@@ -100,7 +99,7 @@ func (f *fixture) guards(parent int) []int {
 	return pids
 }
 
-// guardsOf are those that run now.
+// guardsOf returns the guards that are running now.
 func (f *fixture) guardsOf(parent int) (pids []int) {
 	f.Helper()
 	stats, err := filepath.Glob("/proc/[0-9]*/stat")

@@ -24,8 +24,8 @@ func loseFour(t *testing.T, c swarmCase) {
 	f.wantWhole(leader, 7, acked)
 }
 
-// loseZone loses the zone of m1 and m2, which the others bear, and then m3,
-// which they do not. The zone does not come back.
+// loseZone loses the zone of m1 and m2, which keeps the quorum, and then m3, which loses it. The zone
+// does not return.
 func loseZone(t *testing.T, c swarmCase) {
 	f := newFixture(t, c.lab(5, 0))
 	zones := map[string]string{"m1": "a", "m2": "a", "m3": "b", "m4": "b", "m5": "c"}
@@ -53,8 +53,8 @@ func loseZone(t *testing.T, c swarmCase) {
 	f.wantWhole(survivor, 3, acked)
 }
 
-// recoverAs recovers the swarm from one manager: the others join again, and
-// those that are gone do not come back.
+// recoverAs recovers the swarm from one manager. The managers in others rejoin, and those in gone do
+// not.
 func (f *fixture) recoverAs(survivor string, others, gone []string) {
 	f.Helper()
 	flags := f.leftFlags(others)
@@ -64,7 +64,7 @@ func (f *fixture) recoverAs(survivor string, others, gone []string) {
 	f.on(survivor, append([]string{"recover", "run", "--confirm", f.plan(survivor, flags).Token}, flags...)...)
 }
 
-// leftFlags name managers, and tell of the logs of those that have one.
+// leftFlags returns the flags that name these managers, and their logs if they have any.
 func (f *fixture) leftFlags(names []string) []string {
 	f.Helper()
 	flags := f.managerFlags(names)
@@ -76,8 +76,8 @@ func (f *fixture) leftFlags(names []string) []string {
 	return flags
 }
 
-// wantWhole wants that many managers, no rest of others, every acknowledged
-// secret, and a swarm that does not need this manager.
+// wantWhole expects that many managers, no stale nodes, every acknowledged secret, and a swarm that
+// works without the survivor.
 func (f *fixture) wantWhole(survivor string, managers int, acked []string) {
 	f.Helper()
 	f.wantVoters(survivor, managers)

@@ -11,9 +11,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// TestLatestOfACutOffManager: a manager that is cut off from its leader is backed
-// up all the same. Its snapshot is the newest by name, and lacks what the swarm
-// acknowledged meanwhile: it is not the latest, and is named.
+// TestLatestOfACutOffManager: a manager that is partitioned from its leader is still backed up. Its
+// snapshot is the newest by name, but lacks the writes since the partition. It is reported, and not
+// chosen as the latest.
 func TestLatestOfACutOffManager(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newFixture(t, lab.Options{Managers: 3})

@@ -8,7 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 )
 
-// TestLeaseFence has a manager asked to stop by those who may not: it does not.
+// TestLeaseFence: a backup without a valid lease for a manager does not stop that manager.
 func TestLeaseFence(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newSharedFixture(t, swarmCase{autolock: true})

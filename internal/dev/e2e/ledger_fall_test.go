@@ -5,16 +5,15 @@ import (
 	"slices"
 )
 
-// fall is a way in which managers die under load. Of names the survivor, whose
-// log has to hold all that was acknowledged. Up says that it still runs.
+// fall is a way in which managers fail under load. The function of returns the survivor, whose log
+// must contain all acknowledged writes. If up is set, the survivor is still running.
 type fall struct {
 	name string
 	of   func(r *ledgerRun, leader string) (survivor string)
 	up   bool
 }
 
-// The leader first comes once in these: the others then take up to 20 s for an
-// election.
+// Only one entry kills the leader first, because the election then takes up to 20 s.
 var falls = []fall{
 	{"both followers at once", (*ledgerRun).followers, true},
 	{"all in a row", (*ledgerRun).all, false},
@@ -32,8 +31,8 @@ var falls = []fall{
 	{"all in a row", (*ledgerRun).all, false},
 }
 
-// followers kills both followers. The leader has written all that it
-// acknowledged; if another was elected at that very moment, its log is ahead.
+// followers kills both followers. The leader has written everything that it acknowledged. If a new
+// leader was elected just then, that leader's log is ahead.
 func (r *ledgerRun) followers(leader string) string {
 	r.Helper()
 	r.kill(r.others(leader)...)
@@ -45,8 +44,8 @@ func (r *ledgerRun) followers(leader string) string {
 	return best
 }
 
-// row kills one, waits for a write that began after it, and kills another. The
-// one that is left was needed for that write, and had to have all before it.
+// row kills a manager, waits for a write that began afterwards, and kills a second manager. That write
+// needed the survivor, which therefore has all earlier writes.
 func (r *ledgerRun) row(first string, second func() string) string {
 	r.Helper()
 	before := r.writes()
@@ -58,8 +57,8 @@ func (r *ledgerRun) row(first string, second func() string) string {
 	return without(r.others(first), then)[0]
 }
 
-// all kills all three, and one disk is lost. Two of three are a majority: the
-// log that is ahead in it has all that was acknowledged.
+// all kills all three managers and loses one disk. The other two are a majority, so the more recent of
+// their logs has all acknowledged writes.
 func (r *ledgerRun) all(string) string {
 	r.Helper()
 	left := []string{"m1", "m2", "m3"}
@@ -79,7 +78,7 @@ func (e logEnd) compare(other logEnd) int {
 	return cmp.Or(cmp.Compare(e.Term, other.Term), cmp.Compare(e.Index, other.Index))
 }
 
-// ahead is the one of them whose last entry has the highest term and index.
+// ahead returns the manager whose last entry has the highest term and index.
 func (f *fixture) ahead(names ...string) string {
 	f.Helper()
 	ends := map[string]logEnd{}

@@ -11,17 +11,17 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-// ledgerKinds are what the writers make; each writes through a manager of its
-// own, one call at a time.
+// ledgerKinds are the kinds of objects that the writers create. Each writer uses its own manager, one
+// call at a time.
 var ledgerKinds = []raftlog.Kind{raftlog.KindSecret, raftlog.KindConfig, raftlog.KindService}
 
 const (
-	ledgerKeep    = 8               // objects that each writer leaves of a round
-	ledgerTimeout = 2 * time.Second // of one call: without a quorum they hang
+	ledgerKeep    = 8               // objects that each writer keeps per round
+	ledgerTimeout = 2 * time.Second // per call, since calls hang without a quorum
 	ledgerPause   = 20 * time.Millisecond
 )
 
-// writers write until they are stopped. They go on when a call fails.
+// writers starts writers that run until they are stopped, even if calls fail.
 func (r *ledgerRun) writers() (stop func()) {
 	r.Helper()
 	ctx, cancel := context.WithCancel(r.Context())
@@ -40,7 +40,7 @@ func (r *ledgerRun) writers() (stop func()) {
 	}
 }
 
-// paced is run for a swarm that falls.
+// paced is like run, for a swarm that is about to fail.
 func (w *writer) paced(ctx context.Context) {
 	defer w.Close()
 	var live []string

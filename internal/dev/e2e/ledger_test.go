@@ -13,17 +13,16 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-// TestNoWriteIsLost kills managers under load at random moments, and recovers
-// the swarm from what is left, again and again, with both methods by turns. No
-// write that was acknowledged is lost. Each fall leaves a log that has to hold
-// all of them: because raft says so, and not because we read it that way.
+// TestNoWriteIsLost repeatedly kills managers under load at random times, and recovers the swarm with
+// each method in turn. No acknowledged write may be lost. Each failure leaves a log that must contain
+// all such writes by raft's guarantees, regardless of how swarmdr reads it.
 func TestNoWriteIsLost(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	cases, rounds := ledgerSwarms(labtest.Engines(t))
 	onEach(t, cases, func(t *testing.T, c swarmCase) { fallAndRecover(t, c, (rounds+len(cases)-1)/len(cases)) })
 }
 
-// ledgerSwarms are the swarms, and how many rounds there are for all of them.
+// ledgerSwarms returns the swarms and their total number of rounds.
 func ledgerSwarms(engines []string) (swarms []swarmCase, rounds int) {
 	for i, engine := range engines {
 		for _, autolock := range []bool{true, false} {
@@ -38,7 +37,7 @@ func ledgerSwarms(engines []string) (swarms []swarmCase, rounds int) {
 	return swarms, 10
 }
 
-// ledgerRun is a swarm that falls again and again.
+// ledgerRun is a swarm that fails repeatedly.
 type ledgerRun struct {
 	*fixture
 	ledger *ledger
@@ -47,7 +46,7 @@ type ledgerRun struct {
 	seen   ledgerSeen
 }
 
-// ledgerSeen is what the rounds put to the test.
+// ledgerSeen counts the cases that the rounds covered.
 type ledgerSeen struct {
 	falls               map[string]int
 	leaders, others, up int // survivors
@@ -72,8 +71,8 @@ func fallAndRecover(t *testing.T, c swarmCase, rounds int) {
 	}
 }
 
-// one lets the swarm fall under load, recovers it, and asks for everything that
-// was acknowledged since the first round.
+// one runs a round: it fails the swarm under load, recovers it, and checks every write that was
+// acknowledged since the first round.
 func (r *ledgerRun) one() {
 	r.Helper()
 	leader := r.leader()
@@ -85,7 +84,7 @@ func (r *ledgerRun) one() {
 	survivor := fall.of(r, leader)
 	stop()
 	r.count(fall.name, survivor == leader)
-	if fall.up && r.rand.IntN(8) > 0 { // a leader takes half a minute to give up
+	if fall.up && r.rand.IntN(8) > 0 { // a leader takes half a minute to step down
 		r.kill(survivor)
 	} else if fall.up {
 		r.seen.up++
@@ -110,8 +109,7 @@ func (r *ledgerRun) count(fall string, led bool) {
 	}
 }
 
-// recover brings back three managers, from that one, whose others have lost
-// their disks.
+// recover restores three managers from the survivor. The others have lost their disks.
 func (r *ledgerRun) recover(survivor string) {
 	r.Helper()
 	others := r.others(survivor)
@@ -129,7 +127,7 @@ func (r *ledgerRun) recover(survivor string) {
 	}
 }
 
-// labels asks the engine what turn an object is at.
+// labels looks up the turn label of objects through dockerd.
 func (r *ledgerRun) labels(node string) func(raftlog.Kind, string) (string, bool) {
 	all := r.toldByEngine(node)
 	return func(kind raftlog.Kind, id string) (string, bool) {
@@ -149,10 +147,10 @@ func (r *ledgerRun) acknowledged(since, more int) {
 	r.waitFor(fmt.Sprintf("%d more writes are acknowledged", more), func() bool { return r.writes() >= since+more })
 }
 
-// pause is a random time of at most that many milliseconds.
+// pause sleeps for a random time of at most maxMillis milliseconds.
 func (r *ledgerRun) pause(maxMillis int) {
 	time.Sleep(time.Duration(r.rand.IntN(maxMillis+1)) * time.Millisecond)
 }
 
-// oneOf picks one at random.
+// oneOf returns a random name.
 func (r *ledgerRun) oneOf(names []string) string { return names[r.rand.IntN(len(names))] }

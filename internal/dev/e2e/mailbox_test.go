@@ -12,7 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
-// mailbox takes the notifications of one host, which reaches it on its loopback address.
+// mailbox receives the notifications of one host, on that host's loopback address.
 type mailbox struct {
 	url string
 
@@ -47,7 +47,7 @@ func (f *fixture) notified(node string, kinds ...string) *mailbox {
 // ServeHTTP implements http.Handler.
 func (m *mailbox) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	var message struct{ Title string }
-	_ = json.NewDecoder(r.Body).Decode(&message) // an empty title is none of those that count
+	_ = json.NewDecoder(r.Body).Decode(&message) // an empty title is never counted
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.titles = append(m.titles, time.Now().Format("15:04:05")+"  "+message.Title)
@@ -57,7 +57,7 @@ func (m *mailbox) count(words string) (n int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, title := range m.titles {
-		hour := strings.Contains(title, "elections within") || strings.Contains(title, quorum.CodeChurn) // it lasts for an hour
+		hour := strings.Contains(title, "elections within") || strings.Contains(title, quorum.CodeChurn) // this finding lasts for an hour
 		if strings.Contains(title, words) && !hour && !strings.Contains(title, ": still: ") {
 			n++
 		}

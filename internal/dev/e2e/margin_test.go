@@ -69,7 +69,7 @@ func TestMarginIsTrue(t *testing.T) {
 }
 
 func (f *fixture) joinCommand(manager string) string {
-	f.succeed(manager, "docker swarm join-token -q manager >token") // the test's log must not have it
+	f.succeed(manager, "docker swarm join-token -q manager >token") // keep the token out of the test's log
 	return "docker swarm join --token $(cat token) " + f.node(manager).Address.String() + ":2377"
 }
 

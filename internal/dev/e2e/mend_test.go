@@ -16,8 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// mendCase is a directory as an engine can have left it, and which engines do
-// not start on it.
+// mendCase is a directory that dockerd may leave behind, and the versions that fail to start on it.
 type mendCase struct {
 	name    string
 	refuses func(engine string) bool
@@ -25,8 +24,8 @@ type mendCase struct {
 	flags   []string // of the recovery
 }
 
-// Seen on 20.10.24, 26.1.5 and 28.5.2. Whatever else may be half written, all
-// three start on it.
+// These cases were observed on 20.10.24, 26.1.5 and 28.5.2. All three start after any other partial
+// write.
 func mendCases() []mendCase {
 	all := func(string) bool { return true }
 	return []mendCase{
@@ -46,7 +45,7 @@ func tornFile(s *swarmgen.Swarm) swarmgen.Expect {
 	return s.Expect()
 }
 
-// commitBehind: killed after a raft snapshot of the leader came.
+// commitBehind: dockerd was killed after it received a raft snapshot from the leader.
 func commitBehind(s *swarmgen.Swarm) swarmgen.Expect {
 	s.Miss(func() { s.Secrets("missed", 30) })
 	s.Receive(true)
@@ -74,7 +73,7 @@ func segmentOf(s *swarmgen.Swarm) string {
 	return filepath.Join(s.WALDir(), "0000000000000000-0000000000000000.wal")
 }
 
-// logOf is the segment as far as it was written.
+// logOf returns the written part of the segment.
 func logOf(s *swarmgen.Swarm) []byte {
 	data, err := os.ReadFile(segmentOf(s))
 	if err != nil {
@@ -83,10 +82,10 @@ func logOf(s *swarmgen.Swarm) []byte {
 	return bytes.TrimRight(data, "\x00")
 }
 
-// TestMend recovers an only manager from logs that engines do not start on.
+// TestMend recovers a sole manager from logs on which dockerd fails to start.
 func TestMend(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	onSwarms(t, labtest.Engines(t), openOnly, func(t *testing.T, c swarmCase) { // the logs are planted, some of them locked
+	onSwarms(t, labtest.Engines(t), openOnly, func(t *testing.T, c swarmCase) { // the logs are generated, some with autolock
 		f := newFixture(t, c.lab(1, 0))
 		version := f.node("m1").EngineVersion
 		for i, m := range mendCases() {
@@ -131,7 +130,7 @@ func (f *fixture) testMend(c mendCase, version string, autolock bool) {
 	}
 }
 
-// plant puts a directory in the place of that of m1.
+// plant replaces m1's swarm directory with a generated directory.
 func (f *fixture) plant(c mendCase, autolock bool) swarmgen.Expect {
 	f.Helper()
 	n := f.node("m1")
@@ -147,10 +146,10 @@ func (f *fixture) plant(c mendCase, autolock bool) swarmgen.Expect {
 	return c.damage(s)
 }
 
-// patience is for an engine that is known not to start.
+// patience is how long to wait for a dockerd that is expected not to start.
 const patience = 10 * time.Second
 
-// starts starts m1 and says whether it leads within ten seconds.
+// starts starts m1 and reports whether it becomes the leader within ten seconds.
 func (f *fixture) starts(unlockKey string) bool {
 	f.Helper()
 	return f.startsWithin(patience, unlockKey)
@@ -180,8 +179,7 @@ func (f *fixture) startsWithin(limit time.Duration, unlockKey string) bool {
 	return false
 }
 
-// wantListed: the engine lists the secrets and services of before, and has the
-// key of before.
+// wantListed checks that dockerd has the original secrets, services and unlock key.
 func (f *fixture) wantListed(e swarmgen.Expect) {
 	f.Helper()
 	c := f.client("m1")

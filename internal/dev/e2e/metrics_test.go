@@ -12,8 +12,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// TestMetrics writes the metrics of a manager without an agent while its swarm is
-// well, and tells the truth when the quorum is lost.
+// TestMetrics checks the metrics of a manager without an agent, in a healthy swarm and after the loss
+// of the quorum.
 func TestMetrics(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newFixture(t, lab.Options{Managers: 3, Autolock: true})
@@ -46,7 +46,7 @@ func TestMetrics(t *testing.T) {
 		`swarmdr_store_readable 1`)
 }
 
-// metrics are those of a file that the command wrote, which promtool takes.
+// metrics returns the file that the command wrote, which promtool must accept.
 func (f *fixture) metrics(node string) string {
 	f.Helper()
 	path := filepath.Join(f.dir, "swarm.prom")
@@ -62,7 +62,7 @@ func (f *fixture) metrics(node string) string {
 	return string(data)
 }
 
-// wantNo fails for a secret.
+// wantNo fails the test if the text contains a secret.
 func (f *fixture) wantNo(text string) {
 	f.Helper()
 	if strings.Contains(text, canary) || strings.Contains(text, "SWMKEY") || strings.Contains(text, "SWMTKN") {

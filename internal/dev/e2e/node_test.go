@@ -20,8 +20,7 @@ func (f *fixture) nodes(node string) []swarm.Node {
 	return r.Items
 }
 
-// updateNode changes what an operator wants of a node, and tries again where the
-// engine has just changed the node itself.
+// updateNode changes a node's spec, and retries if dockerd has just changed the node.
 func (f *fixture) updateNode(manager, id string, change func(*swarm.NodeSpec)) {
 	f.Helper()
 	c := f.client(manager)
@@ -51,10 +50,9 @@ func (f *fixture) addAddress(node, cidr string) {
 	f.check(h.AddrAdd(link, addr))
 }
 
-// awaitLogs waits until every manager has the whole log and has committed it. One
-// that is killed right after it joined, before it has committed who the others
-// are, never comes back (seen on 26.1.5: "ignored message to unknown peer",
-// without end).
+// awaitLogs waits until every manager has committed the whole log. A manager that is killed right
+// after it joined, before it has committed the membership, never recovers (26.1.5 logs "ignored
+// message to unknown peer" forever).
 func (f *fixture) awaitLogs() {
 	f.Helper()
 	f.waitFor("every manager has the whole log", func() bool {
@@ -76,8 +74,8 @@ func (f *fixture) move(node, addr string) {
 	f.succeed(node, fmt.Sprintf("ip address del %s/24 dev eth0 && ip address add %s/24 dev eth0", f.node(node).Address, addr))
 }
 
-// blockStart keeps the lab from starting a host's engine until release is called. So no
-// cold backup is over before the test has seen the engine down.
+// blockStart keeps the lab from starting a host's dockerd until release is called, so that a cold
+// backup cannot finish before the test has seen dockerd down.
 func (f *fixture) blockStart(node string) (release func()) {
 	f.Helper()
 	lock, err := durable.LockFile(f.Context(), filepath.Join(f.node(node).Dir(), "start.lock"))

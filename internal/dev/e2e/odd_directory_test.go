@@ -15,8 +15,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-// TestFilesLeftEmpty recovers an only manager whose small files a full disk has left empty,
-// cut short and full of zeros: its engine does not come back by itself.
+// TestFilesLeftEmpty recovers a sole manager whose small files a full disk has left empty, truncated
+// or zeroed. dockerd does not recover from that by itself.
 func TestFilesLeftEmpty(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onEngines(t, func(t *testing.T, c swarmCase) {
@@ -42,8 +42,8 @@ func TestFilesLeftEmpty(t *testing.T) {
 	})
 }
 
-// TestBoundDirectory refuses before anything is stopped to exchange a directory that is
-// mounted on its place, and does it once that was mended as the hint says.
+// TestBoundDirectory: a recovery refuses to swap a directory that is a mount point, before it stops
+// anything. It succeeds after the hint is followed.
 func TestBoundDirectory(t *testing.T) {
 	onOldestAndNewest(t, true, recoverBoundDirectory)
 }
@@ -75,8 +75,8 @@ func recoverBoundDirectory(t *testing.T, c swarmCase) {
 	f.wantSame(survivor, acked)
 }
 
-// TestUnreadSegmentDamaged damages a segment that --max-snapshots has kept. The engine starts
-// without reading it, so a backup must work too.
+// TestUnreadSegmentDamaged damages a segment that --max-snapshots has kept. dockerd starts without
+// reading it, so a backup must work too.
 func TestUnreadSegmentDamaged(t *testing.T) {
 	onOldestAndNewest(t, true, func(t *testing.T, c swarmCase) {
 		f := newFixture(t, c.lab(1, 0))

@@ -9,9 +9,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// revivePanicked starts engines that a fault of their own ends, as systemd would, until
-// the returned func is called. 20.10.24 may panic when a host joins right after it
-// left: once in some hundred joins on a loaded machine.
+// revivePanicked restarts any dockerd that panics, as systemd would, until stop is called. 20.10.24
+// may panic when a host joins right after it left, once in a few hundred joins on a loaded machine.
 func (f *fixture) revivePanicked() (stop func()) {
 	done := make(chan struct{})
 	var watching sync.WaitGroup

@@ -14,15 +14,13 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// splitFor is how long the two halves are watched after the partition healed:
-// longer than an election, and than all that the engine retries after (the
-// agents' backoff ends at 8 s).
+// splitFor is how long the two halves are watched after the partition heals. It exceeds an election
+// and all of dockerd's retry intervals (the agents' backoff is capped at 8 s).
 const splitFor = 30 * time.Second
 
-// TestPartition recovers a minority while the majority lives on behind a
-// partition, on the operator's wrong word. Nothing tells a silent majority from
-// a dead one; so the plan says what will happen on its return, and just that
-// happens.
+// TestPartition recovers a minority after the operator has wrongly confirmed a partitioned majority as
+// fenced. An unreachable majority is indistinguishable from a dead one, so the plan must predict
+// exactly what happens when it returns.
 func TestPartition(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, labtest.Engines(t), autolockFirst, testPartition)
@@ -53,8 +51,7 @@ func testPartition(t *testing.T, c swarmCase) {
 	t.Run("out of it", func(t *testing.T) { f.with(t).testLeave(ours) })
 }
 
-// wantNotFenced looks at the plans before the word is given, and at the words
-// that the evidence contradicts.
+// wantNotFenced checks the plans without --fenced, and with a --fenced that the evidence contradicts.
 func (f *fixture) wantNotFenced() {
 	f.Helper()
 	text := f.on("m1", "recover", "plan")
@@ -83,7 +80,7 @@ func (f *fixture) recoverMinority() fencesJSON {
 	return p
 }
 
-// wantInEither restarts a worker and sees that one of the swarms gets it.
+// wantInEither restarts a worker and checks that it connects to one of the swarms.
 func (f *fixture) wantInEither(worker string) {
 	f.Helper()
 	had := func() (managers []string) {
@@ -154,7 +151,7 @@ func (f *fixture) secretIDs(node string) []string {
 	return ids
 }
 
-// managersOf lists the raft members as a node tells them, by host name.
+// managersOf returns the host names of the raft members that a node lists.
 func (f *fixture) managersOf(node string) []string {
 	f.Helper()
 	var names []string
@@ -171,8 +168,7 @@ func (f *fixture) managersOf(node string) []string {
 	return names
 }
 
-// testAlone: one of the old managers, without the other, finds no leader, and
-// the recovered swarm does not take it in.
+// testAlone: a single old manager finds no leader, and the recovered swarm rejects it.
 func (f *fixture) testAlone(ours []string) {
 	f.kill("m3")
 	f.waitFor("m2 has no leader", func() bool {
@@ -190,7 +186,7 @@ func (f *fixture) testAlone(ours []string) {
 	}
 }
 
-// testLeave is what the plan says ends it: the old managers leave, and join.
+// testLeave ends the split brain as the plan advises: the old managers leave and rejoin.
 func (f *fixture) testLeave(ours []string) {
 	c := f.client("m2")
 	if _, err := c.SwarmLeave(f.Context(), client.SwarmLeaveOptions{Force: true}); err != nil {

@@ -12,9 +12,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// TestPortHeld mends a manager from elsewhere whose port is held, as its own
-// dockerd does now and then after it could not come up. The run says what to do,
-// and what the join that failed has left is gone in the end.
+// TestPortHeld remotely repairs a manager whose port is in use, as dockerd sometimes leaves it after a
+// failed start. The run prints a hint, and finally removes the leftovers of the failed join.
 func TestPortHeld(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, labtest.Engines(t), openFirst, testPortHeld)
@@ -26,12 +25,12 @@ func testPortHeld(t *testing.T, c swarmCase) {
 	broken := f.others(leader)[0]
 	acked := f.secrets(leader, "acked", 3)
 	f.corruptWAL(broken, leader)
-	f.unlock(broken) // it finds out that it cannot
+	f.unlock(broken) // only now does dockerd find the damage
 	f.awaitUnreachable(leader)
 	free := f.hold(broken)
 	flags := []string{"--manager", broken + "=" + f.node(broken).DockerHost(), "--new-id", broken} // a failed join under the old ID leaves nothing
 	run := append([]string{"recover", "run", "--confirm", f.plan(leader, flags).Token}, flags...)
-	for range 2 { // in the leave, if the engine says it by then, and in the join
+	for range 2 { // in the leave, if dockerd reports the error by then, and in the join
 		f.wantExit(1, restartHint, leader, run...)
 	}
 	if nodes := f.nodes(leader); !slices.ContainsFunc(nodes, nameless) {
@@ -49,7 +48,7 @@ func testPortHeld(t *testing.T, c swarmCase) {
 
 func nameless(n swarm.Node) bool { return n.Description.Hostname == "" }
 
-// wantNames is that no join has left a node object without a name.
+// wantNames checks that no join has left a node object without a name.
 func (f *fixture) wantNames(node string) {
 	f.Helper()
 	for _, n := range f.nodes(node) {

@@ -45,8 +45,8 @@ func (f *fixture) zeroTasks(node string) {
 	f.write(path, string(data))
 }
 
-// TestPreflight puts one obstacle after another in the way of the next start. None may cost the
-// running engine.
+// TestPreflight sets up a series of obstacles to the next start of dockerd. None may lead to the loss
+// of the running dockerd.
 func TestPreflight(t *testing.T) {
 	onOldestAndNewest(t, false, func(t *testing.T, c swarmCase) {
 		f := newFixture(t, c.lab(1, 0))
@@ -98,7 +98,7 @@ func TestPreflight(t *testing.T) {
 			t.Errorf("after the fixes: %+v", m)
 		}
 
-		// A recovery refuses too, also if the obstacle is younger than its plan.
+		// A recovery refuses too, even if the obstacle appeared after its plan.
 		f.stop("m1")
 		token := f.plan("m1", plan[2:]).Token
 		defer f.edit(daemonJSON, withSetting(`"live-restore": true`))()

@@ -8,9 +8,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestPromotedAway promotes a worker whose manager is away from then on, while
-// its host serves as a node: nobody gets to its port. The recovery demotes it, and
-// promotes it anew.
+// TestPromotedAway promotes a worker whose raft port is unreachable, although it works as a node. The
+// recovery demotes it and promotes it again.
 func TestPromotedAway(t *testing.T) {
 	tier.Need(t, tier.Matrix)
 	onSwarms(t, installedFirst(t), autolockFirst, func(t *testing.T, m swarmCase) {

@@ -21,11 +21,11 @@ import (
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
-// asker does not lead: m1 founded the swarm.
+// asker is not the leader, because m1 created the swarm.
 const asker = "m3"
 
-// TestQuorum asks for the quorum of seven managers in three zones: all well,
-// three of them hanging, the leader among those, and the quorum lost.
+// TestQuorum checks the quorum of seven managers in three zones: all healthy, three hanging, the
+// leader among those, and the quorum lost.
 func TestQuorum(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, labtest.Engines(t), autolockFirst, testQuorum)
@@ -56,7 +56,7 @@ func (f *fixture) labelZones(zones map[string][]string) {
 	}
 }
 
-// signal goes to the daemons of these managers.
+// signal sends a signal to dockerd on these managers.
 func (f *fixture) signal(s syscall.Signal, names ...string) {
 	f.Helper()
 	for _, name := range names {
@@ -123,9 +123,9 @@ func (f *fixture) testQuorumWell() {
 
 func (f *fixture) testQuorumHangs(names []string) {
 	f.signal(syscall.SIGSTOP, names...)
-	for range 5 { // the API of an engine tells of the moment before
+	for range 5 { // dockerd's API lags slightly
 		q, code := f.quorum()
-		want := 2 // until another one is elected
+		want := 2 // until a new leader is elected
 		if slices.ContainsFunc(q.Managers, func(m health.Member) bool { return m.Leader }) {
 			want = 1
 		}
@@ -168,8 +168,8 @@ func (f *fixture) testPortRefused() {
 	})
 }
 
-// testQuorumLost goes on while the survivors still take themselves for a swarm
-// with a leader, and until the API is dead.
+// testQuorumLost covers the time from when the survivors still report a leader until the API stops
+// responding.
 func (f *fixture) testQuorumLost() {
 	f.kill("m4", "m5", "m6", "m7")
 	f.poll(time.Second, "the API does not tell any more", func() bool {
@@ -191,7 +191,7 @@ func (f *fixture) testQuorumLost() {
 	f.Log(fmt.Sprint(out))
 }
 
-// testQuorumWatched looks at what a person would see.
+// testQuorumWatched checks the output on a terminal.
 func (f *fixture) testQuorumWatched() {
 	for _, key := range []byte{'q', 3} {
 		t := openTerminal(f.T)
@@ -225,8 +225,8 @@ func (f *fixture) testQuorumWatched() {
 	}
 }
 
-// watchPiped is what the command says into a pipe until three seconds after its
-// first line, when it is interrupted.
+// watchPiped returns the command's output to a pipe. It interrupts the command three seconds after the
+// first line.
 func (f *fixture) watchPiped(node string, args ...string) (stdout string, code int) {
 	f.Helper()
 	cmd := f.command(node, args...)

@@ -34,7 +34,7 @@ func (f *fixture) randomChange(r *rand.Rand, name string) {
 	f.check(err)
 }
 
-// randomService changes the service there is, or makes it.
+// randomService updates the service, or creates it.
 func (f *fixture) randomService(c *client.Client, r *rand.Rand, notes swarm.Annotations) {
 	f.Helper()
 	replicas := uint64(r.IntN(3))

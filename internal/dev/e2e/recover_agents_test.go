@@ -18,8 +18,8 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// TestRecoverByAgents recovers a swarm whose managers run and do not hear each
-// other: their agents say how far the logs go, and stop the daemons.
+// TestRecoverByAgents recovers a swarm whose managers run but cannot reach each other. Their agents
+// report the log positions and stop dockerd.
 func TestRecoverByAgents(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, installedFirst(t), autolockFirst, testRecoverByAgents)
@@ -54,12 +54,12 @@ func testRecoverByAgents(t *testing.T, c swarmCase) {
 	}
 }
 
-// heldSwarm has a survivor; the daemons of the others are held.
+// heldSwarm has a survivor. dockerd is kept stopped on the other managers.
 type heldSwarm struct {
 	*agents
 	survivor string
 	acked    []string
-	held     string // who is held in the end
+	held     string // the manager that stays stopped
 	token    string
 }
 
@@ -79,8 +79,7 @@ func (a *agents) awaitAgents() {
 	}
 }
 
-// cutPort drops what comes from other hosts to the managers' port of a node; the
-// agents' port stays open.
+// cutPort drops traffic from other hosts to a node's raft port. The agents' port stays open.
 func (f *fixture) cutPort(names ...string) {
 	f.Helper()
 	for _, name := range names {
@@ -96,8 +95,8 @@ func (f *fixture) filter(node string, args ...string) {
 	}
 }
 
-// testMajority: the other two go on where the survivor does not hear them. Its
-// agents say so, to it and to whoever would have one of them stopped.
+// testMajority: the other two managers keep the quorum behind a partition. Their agents report that to
+// the survivor, and refuse a request to stop dockerd.
 func (h *heldSwarm) testMajority() {
 	h.isolate(h.survivor)
 	h.waitFor("the others take writes", func() bool {
@@ -126,7 +125,7 @@ func (h *heldSwarm) testMajority() {
 	}
 }
 
-// isolate cuts the managers' port between a node and the others.
+// isolate blocks the raft port between a node and the others.
 func (h *heldSwarm) isolate(name string) {
 	h.Helper()
 	h.cutPort(name)
@@ -143,7 +142,7 @@ func (f *fixture) hasLeader(name string) bool {
 	return err == nil
 }
 
-// isDown says that nobody listens for the API.
+// isDown reports whether nothing listens on the API socket.
 func (f *fixture) isDown(name string) bool {
 	out, _, _ := f.try(name, "recover", "evidence", "-o", "json", "--limit", "2s")
 	var p recovery.Position
@@ -151,9 +150,8 @@ func (f *fixture) isDown(name string) bool {
 	return p.Stopped
 }
 
-// testNoMajority: now nobody hears anybody. The agents say who has the newest log,
-// and there the daemons of the others are stopped before anything is done. One of
-// them is joined again.
+// testNoMajority: now all managers are isolated. The agents identify the newest log. The recovery on
+// that manager first stops dockerd on the others, and later rejoins one of them.
 func (h *heldSwarm) testNoMajority() {
 	h.cutPort("m1", "m2")
 	for _, name := range h.managers() {
@@ -184,8 +182,7 @@ func (h *heldSwarm) testNoMajority() {
 	h.held, h.token = others[1], token
 }
 
-// planHolds wants a plan with a token, though nobody gave a word, and nothing to
-// be stopped for it.
+// planHolds checks that the plan has a token without --fenced, and that planning stops nothing.
 func (h *heldSwarm) planHolds(others, flags []string) (token string) {
 	h.Helper()
 	out := h.on(h.survivor, append([]string{"recover", "plan"}, flags...)...)
@@ -207,7 +204,7 @@ func (h *heldSwarm) planHolds(others, flags []string) (token string) {
 	return token
 }
 
-// heal takes all rules away.
+// heal removes all firewall rules.
 func (h *heldSwarm) heal() {
 	h.Helper()
 	for _, name := range h.managers() {
@@ -215,8 +212,8 @@ func (h *heldSwarm) heal() {
 	}
 }
 
-// wantHeldFirst wants the others' daemons to have ended before the first step of
-// the survivor's own.
+// wantHeldFirst checks that dockerd exited on the other managers before the first step on the
+// survivor.
 func (h *heldSwarm) wantHeldFirst(others []string) {
 	h.Helper()
 	var j recovery.Journal
@@ -237,8 +234,8 @@ func (h *heldSwarm) wantHeldFirst(others []string) {
 	}
 }
 
-// testHeld: who is not joined again stays stopped, whatever is done to its agent
-// and whoever starts its daemon, until a person says so.
+// testHeld: a manager that was not rejoined stays stopped until an operator releases it, whatever
+// happens to its agent and whatever starts dockerd.
 func (h *heldSwarm) testHeld() {
 	name := h.held
 	h.wantSaid(name, []string{"recover", "evidence"}, "held ", h.token)
@@ -247,7 +244,7 @@ func (h *heldSwarm) testHeld() {
 	h.wantLog(name, "the agent stopped it again")
 	h.waitFor(name+" is down", func() bool { return h.isDown(name) })
 	h.endAgent(name, syscall.SIGKILL)
-	h.start(name) // as a host that boots
+	h.start(name) // as after a reboot
 	h.startAgent(name)
 	h.waitFor(name+" is down again", func() bool { return h.isDown(name) })
 
@@ -265,7 +262,7 @@ func (h *heldSwarm) testHeld() {
 	h.wantKey(h.survivor, h.lab.Autolock())
 }
 
-// followUnfence lets a manager go as the runbook of a lost quorum tells.
+// followUnfence releases a manager as the runbook for a lost quorum describes.
 func (h *heldSwarm) followUnfence(name string) {
 	h.Helper()
 	const section = "To go back/A manager that its agent keeps stopped"
@@ -274,7 +271,7 @@ func (h *heldSwarm) followUnfence(name string) {
 	r.follow(section)
 }
 
-// startHeld starts the daemon that is held; its agent may stop it before it answers.
+// startHeld starts the dockerd that is kept stopped. The agent may stop it before it responds.
 func (h *heldSwarm) startHeld() {
 	if err := h.lab.Start(h.Context(), h.held); err != nil {
 		h.Logf("start %s: %v", h.held, err)

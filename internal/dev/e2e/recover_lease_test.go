@@ -6,8 +6,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestRecoverLease has a manager mended while another one may stop managers: it
-// waits, and touches nothing. What is in the swarm in the end is a free lease.
+// TestRecoverLease repairs a manager while another process holds the lease. The repair waits and
+// changes nothing meanwhile. The lease is free at the end.
 func TestRecoverLease(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, installedFirst(t), openFirst, mendUnderLease)

@@ -13,11 +13,11 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// TestRecoveryRestoresOverlay has the survivor and a rejoined manager start without overlay
-// networks. The real fault comes by chance, so the test holds their port 7946/udp until the
-// restart, and the engine then gives up the TCP port too. On the third manager a firewall
-// refuses the port, which is no reason for a restart. There is no autolock, because each unlock
-// may cause the real fault and use up the restarts.
+// TestRecoveryRestoresOverlay has the survivor and a rejoined manager start without overlay networks.
+// The real fault is random, so the test occupies their port 7946/udp until the restart, and dockerd
+// then closes the TCP port too. On the third manager a firewall rejects the port, which is no reason
+// for a restart. There is no autolock, because each unlock may cause the real fault and use up the
+// restarts.
 func TestRecoveryRestoresOverlay(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, installedFirst(t), openOnly, func(t *testing.T, c swarmCase) {

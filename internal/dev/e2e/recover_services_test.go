@@ -163,7 +163,7 @@ func recoverRun(token string, flags []string) []string {
 	return append([]string{"recover", "run", "--confirm", token}, flags...)
 }
 
-// wantProblems wants a run to finish with the exit code for services that need attention.
+// wantProblems expects a run to finish with the exit code for services that need attention.
 func (f *fixture) wantProblems(node string, run []string, texts ...string) {
 	f.Helper()
 	out, stderr, code := f.try(node, run...)
@@ -193,7 +193,7 @@ func (f *fixture) loseVolumes(node string) {
 	}
 }
 
-// specs returns the spec of each service, and the ID and the spec of each node, in the engine's words.
+// specs returns the spec of each service, and the ID and spec of each node, as dockerd reports them.
 func (f *fixture) specs() map[string]string {
 	f.Helper()
 	const manager = "m1"

@@ -25,8 +25,8 @@ func TestQuorumLost(t *testing.T) {
 	onEach(t, lostCases(labtest.Engines(t)), loseAndRecover)
 }
 
-// lostCases are each method once on the installed engine, in make e2e a sample in which
-// every engine, method and kind occurs, and in make matrix all.
+// lostCases returns each method once on the installed Docker Engine. In make e2e it returns a sample
+// that covers every version, method and kind, and in make matrix all cases.
 func lostCases(engines []string) []swarmCase {
 	methods := []string{"force-new-cluster", "rebuild", "readdress"}
 	if tier.Now() == tier.Quick {
@@ -65,7 +65,7 @@ func loseAndRecover(t *testing.T, c swarmCase) {
 	f.wantGoesOnWithout(survivor, others[0])
 }
 
-// wantGoesOnWithout kills a manager, and wants two others to go on.
+// wantGoesOnWithout kills a manager, and checks that the other two keep working.
 func (f *fixture) wantGoesOnWithout(name, other string) {
 	f.Helper()
 	f.kill(name)
@@ -78,7 +78,7 @@ func (f *fixture) wantGoesOnWithout(name, other string) {
 type planJSON struct {
 	Token  string `json:"token"`
 	Method string `json:"method"`
-	// Evidence has the moment of a rewind.
+	// Evidence has the point in time of a rewind.
 	Evidence struct {
 		Rewind struct{ Index uint64 }
 	}
@@ -127,20 +127,19 @@ func (f *fixture) runRecovery(node, token string, flags, others []string) {
 	}
 }
 
-// wantManagers waits until all three managers are well.
+// wantManagers waits until all three managers are healthy.
 func (f *fixture) wantManagers(node string, expected ...string) {
 	f.Helper()
 	f.wantVoters(node, 3, expected...)
 }
 
-// wantVoters waits until there are so many managers, all of them well. What is
-// amiss with their hosts, as a disk that is nearly full, does not count, nor do the
-// expected findings.
+// wantVoters waits until there are n managers, all healthy. It ignores the expected findings, and
+// findings about hosts, such as a nearly full disk.
 func (f *fixture) wantVoters(node string, n int, expected ...string) {
 	f.Helper()
 	hosts := []string{
 		quorum.CodeZone, quorum.CodeZoneNow, quorum.CodeZoneless, quorum.CodeTasks, quorum.CodeEngines, quorum.CodeDynamic, quorum.CodeKeyWrong, quorum.CodeKeyUnknown,
-		quorum.CodeChurn, // those of before the recovery are remembered
+		quorum.CodeChurn, // elections from before the recovery still count
 		quorum.CodePort,  // on 20.10.24 a manager that was unlocked may take minutes until it listens on 7946
 		quorum.CodeDisk, quorum.CodeFsync, quorum.CodeCertificate, quorum.CodeRoot, quorum.CodeClock, quorum.CodeBackup, quorum.CodeNoBackup,
 	}
@@ -191,7 +190,7 @@ func (f *fixture) wantKey(node string, autolock bool) {
 	}
 }
 
-// wantUnlockKey wants the swarm to have the unlock key of before, or none.
+// wantUnlockKey checks that the swarm has its original unlock key, or none.
 func (f *fixture) wantUnlockKey(node string, autolock bool) {
 	f.Helper()
 	r, err := f.client(node).SwarmGetUnlockKey(f.Context())
@@ -238,7 +237,7 @@ func (f *fixture) wantReady(node, worker string) {
 	})
 }
 
-// label marks a node as an operator does; it has to survive the recovery.
+// label sets a node label, which must survive the recovery.
 func (f *fixture) label(node, target string) {
 	f.Helper()
 	for _, n := range f.nodes(node) {

@@ -13,10 +13,10 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// TestRecordedMoments notes what the API tells while a swarm changes, for an hour in
-// `make soak`. Meanwhile the log is compacted, snapshots are taken and expired, and the
-// shipper is killed. Then the manager is lost. The store alone must give the same objects
-// for random moments, by time and by index.
+// TestRecordedMoments records the API's objects while a swarm changes, for an hour in `make soak`.
+// Meanwhile the log is compacted, snapshots are taken and expired, and the shipper is killed. Then the
+// manager is lost. The store alone must give the same objects at random points, selected by time and
+// by index.
 func TestRecordedMoments(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	rounds, picks, length := 8, 8, time.Duration(0)
@@ -50,7 +50,7 @@ func (f *fixture) compactEvery(node string, entries uint64) {
 	f.check(err)
 }
 
-// recordMoments waits for the shipper before each moment: a removal counts from when the
+// recordMoments waits for the shipper before each point in time, because a removal dates from when the
 // shipper saw it.
 func (f *fixture) recordMoments(rounds int, length time.Duration) (moments []moment) {
 	f.Helper()

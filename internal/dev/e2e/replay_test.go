@@ -29,7 +29,7 @@ func (f *fixture) startShipper() *running {
 	return r
 }
 
-// awaitReplay waits until the store leads to the end of m1's log.
+// awaitReplay waits until the store can be replayed to the end of m1's log.
 func (f *fixture) awaitReplay() {
 	f.Helper()
 	f.waitFor("the store has the whole log", func() bool {
@@ -109,8 +109,8 @@ func TestRecoverAcrossRotations(t *testing.T) {
 	}
 }
 
-// TestRecoverAfterDemotion loses all managers right after the one with the latest snapshot
-// was demoted. The snapshot of another one leads to the same last write.
+// TestRecoverAfterDemotion loses all managers right after the manager with the latest snapshot was
+// demoted. Another manager's snapshot replays to the same last write.
 func TestRecoverAfterDemotion(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newFixture(t, lab.Options{Managers: 3, Autolock: true})

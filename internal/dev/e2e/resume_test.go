@@ -12,8 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestKillRecovery kills a recovery in every one of its steps, and goes on with
-// the same command each time.
+// TestKillRecovery kills a recovery in each step, and resumes it with the same command each time.
 func TestKillRecovery(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	if inMatrix() {
@@ -33,8 +32,8 @@ func killEveryStep(t *testing.T, c swarmCase) {
 	f.wantNoPlainKey(survivor, c.autolock)
 }
 
-// killFrom runs the command and kills it within the first step that is not
-// before from. It returns that step, or 0 when the command ended first.
+// killFrom runs the command and kills it in the first step at or after from. It returns that step, or
+// 0 if the command exited first.
 func (f *fixture) killFrom(node string, from int, args []string) int {
 	f.Helper()
 	killed := 0
@@ -56,7 +55,7 @@ func (f *fixture) killFrom(node string, from int, args []string) int {
 	return killed
 }
 
-// wantNoPlainKey looks for a node key in clear beside the swarm directory.
+// wantNoPlainKey looks for a plaintext node key next to the swarm directory.
 func (f *fixture) wantNoPlainKey(node string, autolock bool) {
 	f.Helper()
 	if !autolock {
@@ -73,8 +72,8 @@ func (f *fixture) wantNoPlainKey(node string, autolock bool) {
 	}
 }
 
-// TestRecoverRefuses looks at the states in which a recovery would destroy
-// something. One is that of managers that wait for the unlock key.
+// TestRecoverRefuses tests the states in which a recovery would destroy data, such as managers that
+// only wait for the unlock key.
 func TestRecoverRefuses(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, installedFirst(t), autolockOnly, refuseAll)

@@ -9,9 +9,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestRewindTakenBack cuts a rewind off once the others have left, and takes it
-// back: who has left is told, and the command that is told brings them back with
-// all that the swarm had.
+// TestRewindTakenBack interrupts a rewind after the other managers have left, and rolls it back. The
+// output names those managers, and a command that rejoins them without any loss.
 func TestRewindTakenBack(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, labtest.Engines(t), autolockFirst, takeRewindBack)
@@ -49,7 +48,7 @@ func takeRewindBack(t *testing.T, c swarmCase) {
 	}
 }
 
-// lineWith is what follows the words in their line, with them.
+// lineWith returns the text from the match to the end of its line.
 func lineWith(text, words string) string {
 	_, rest, found := strings.Cut(text, words)
 	if !found {

@@ -40,8 +40,8 @@ func rewindSwarm(t *testing.T, c swarmCase) {
 	f.wantGoesOnWithout("m1", "m2")
 }
 
-// mistake writes a secret, and removes a service and another secret; it returns the
-// moment before, and the flags that lead back to it.
+// mistake writes a secret, and removes a service and another secret. It returns the preceding point in
+// time, and the flags that rewind to it.
 func (f *fixture) mistake() (moment, []string) {
 	f.Helper()
 	const node = "m1"
@@ -65,7 +65,7 @@ func (f *fixture) mistake() (moment, []string) {
 	return then, slices.Concat([]string{"--rewind-to", fmt.Sprint(then.index)}, f.managerFlags([]string{"m2", "m3"}), key)
 }
 
-// wantRewound wants three managers, the workers, and the objects of then.
+// wantRewound expects three managers, the workers, and the objects of that point in time.
 func (f *fixture) wantRewound(node string, then moment, autolock bool) {
 	f.Helper()
 	f.wantManagers(node)
@@ -85,8 +85,7 @@ func (f *fixture) wantRewound(node string, then moment, autolock bool) {
 	f.waitFor("the tasks run again", func() bool { return f.tasks("m1") == 1 && f.tasks("w1") == 1 })
 }
 
-// TestKillRewind kills a rewind in every one of its steps, and goes on with the
-// same command each time.
+// TestKillRewind kills a rewind in each step, and resumes it with the same command each time.
 func TestKillRewind(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, installedFirst(t), autolockFirst, killRewind)

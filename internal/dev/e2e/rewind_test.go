@@ -19,15 +19,15 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// moment is a place in the log of a live manager, and what its engine said
-// there.
+// moment is a position in a live manager's log, with the objects that dockerd reported at that
+// position.
 type moment struct {
 	index   uint64
 	at      time.Time
 	objects objects
 }
 
-// moment is that of m1. It waits until nothing is written while the engine answers.
+// moment returns m1's current position. It retries until no write occurs while it queries dockerd.
 func (f *fixture) moment(flags ...string) moment {
 	f.Helper()
 	m := moment{}
@@ -50,8 +50,7 @@ func (f *fixture) index(flags []string) uint64 {
 	return st.Index
 }
 
-// replace puts a directory into the place of a manager's, which is kept beside
-// it, by the lines that rewind printed.
+// replace runs the commands that rewind printed, which swap in a directory and keep the old one.
 func (f *fixture) replace(node, printed string) {
 	f.Helper()
 	done := 0
@@ -84,8 +83,8 @@ func (f *fixture) startAs(node, key string) {
 	})
 }
 
-// TestRewind undoes what was removed by accident, on each engine. The unlock key
-// was rotated and the CA too since the moment that comes back.
+// TestRewind undoes an accidental removal on each Docker Engine version. The unlock key and the CA
+// were both rotated after the restored point in time.
 func TestRewind(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onEngines(t, removeAndRewind)
@@ -130,7 +129,7 @@ func removeAndRewind(t *testing.T, c swarmCase) {
 	}
 }
 
-// promote makes a worker a manager, and waits until it takes part.
+// promote promotes a worker, and waits until it participates in raft.
 func (f *fixture) promote(node, worker string) {
 	f.Helper()
 	c := f.client(node)
@@ -148,8 +147,8 @@ func (f *fixture) promote(node, worker string) {
 	})
 }
 
-// removeAll is a slip of the hand, and what else happens in an hour; it returns
-// the new unlock key.
+// removeAll simulates an accidental removal and the other changes of the next hour. It returns the new
+// unlock key.
 func (f *fixture) removeAll(node string) string {
 	f.Helper()
 	c, ctx := f.client(node), f.Context()
@@ -205,9 +204,9 @@ func (f *fixture) rotateCA(c *client.Client) {
 	})
 }
 
-// TestReplayAgreesWithTheEngine: at several moments of a churning swarm its
-// engine, the replay of its log until then, and an engine that is started on
-// what was rewound until then tell the same, object by object.
+// TestReplayAgreesWithTheEngine compares three views of a changing swarm at several points in time,
+// object by object: the live dockerd, a replay of its log, and a dockerd started on the rewound
+// directory.
 func TestReplayAgreesWithTheEngine(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newFixture(t, lab.Options{Managers: 1})
@@ -239,8 +238,8 @@ func TestReplayAgreesWithTheEngine(t *testing.T) {
 	}
 }
 
-// agreedMoment is one up to which the live log was read before anything else was
-// written: the end of an update comes seconds after all is quiet.
+// agreedMoment returns a point up to which the live log was read before any further write. An update's
+// last write comes seconds after the swarm looks idle.
 func (f *fixture) agreedMoment(live string) (m moment) {
 	f.Helper()
 	var log objects

@@ -18,9 +18,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/backup"
 )
 
-// testHolderKilled kills a roller while a manager is down for it. Another one,
-// which waited all the while, takes over after the time to live, no earlier, and
-// finishes.
+// testHolderKilled kills a roller while it has a manager stopped. A second, waiting roller takes over
+// only after the lease expires, and finishes.
 func (f *fixture) testHolderKilled(ttl time.Duration) {
 	f.wantAllUp()
 	leader := f.leader()
@@ -47,9 +46,8 @@ func (f *fixture) testHolderKilled(ttl time.Duration) {
 	f.wantAllUp()
 }
 
-// testRollPartition cuts off the manager that the roller talks to while another
-// one is down: the roller stops there, and all engines are up. Another one goes
-// on when the lease has expired.
+// testRollPartition partitions the roller's manager while another manager is down. The roller aborts,
+// with dockerd running everywhere. A second roller continues after the lease expires.
 func (f *fixture) testRollPartition() {
 	f.wantAllUp()
 	leader := f.leader()
@@ -78,9 +76,8 @@ func (f *fixture) testRollPartition() {
 	w.end(1, f.managers()...)
 }
 
-// testLeaseLostMidUpload takes the lease away while a manager's snapshot is on its way
-// into the store: no other manager is stopped, the upload ends whole, and the next roll
-// passes.
+// testLeaseLostMidUpload takes the lease away during the upload of a snapshot. No other manager is
+// stopped, the upload completes, and the next rolling backup succeeds.
 func (f *fixture) testLeaseLostMidUpload() {
 	f.wantAllUp()
 	f.bulk(24 << 20)
@@ -103,15 +100,15 @@ func (f *fixture) testLeaseLostMidUpload() {
 	f.on("w1", "snapshot", "verify", "--all", "--store", f.store())
 }
 
-// pauseUpload stops the process that writes into the store as soon as there is one.
+// pauseUpload waits for a process that writes to the store, and suspends it.
 func (f *fixture) pauseUpload() *os.Process {
 	f.Helper()
 	var uploader *os.Process
 	f.soon("a snapshot is on its way into the store", func() bool {
-		open, _ := filepath.Glob("/proc/[0-9]*/fd/*") // processes end meanwhile
+		open, _ := filepath.Glob("/proc/[0-9]*/fd/*") // processes may exit meanwhile
 		for _, fd := range open {
 			info, err := os.Stat(fd)
-			if err != nil || info.Size() < 1<<20 { // the store is tried out before
+			if err != nil || info.Size() < 1<<20 { // skip the test write to the store
 				continue
 			}
 			if file, _ := os.Readlink(fd); strings.HasPrefix(file, f.storeDir()+"/") {
@@ -127,7 +124,7 @@ func (f *fixture) pauseUpload() *os.Process {
 	return uploader
 }
 
-// testOneOfThreeDown wants it to refuse without having touched anything.
+// testOneOfThreeDown expects the roller to refuse without changing anything.
 func (f *fixture) testOneOfThreeDown() {
 	f.wantAllUp()
 	f.kill("m3")
@@ -141,8 +138,8 @@ func (f *fixture) testOneOfThreeDown() {
 	f.revive("m3")
 }
 
-// testOneOfManyDown wants it to back up the others, and to say that one is
-// missing.
+// testOneOfManyDown expects the roller to back up the other managers, and to report the missing
+// manager.
 func (f *fixture) testOneOfManyDown() {
 	f.wantAllUp()
 	f.kill("m3")

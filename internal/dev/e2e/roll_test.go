@@ -20,7 +20,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// TestRoll rolls over the managers of one swarm, as it should go and as it may.
+// TestRoll tests rolling backups of one swarm, with and without faults.
 func TestRoll(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newSharedFixture(t, swarmCase{autolock: true})
@@ -33,7 +33,7 @@ func TestRoll(t *testing.T) {
 	t.Run("Trap10LeaseLostMidUpload", func(t *testing.T) { f.with(t).testLeaseLostMidUpload() })
 }
 
-// TestRollOverMany does so with more managers.
+// TestRollOverMany tests rolling backups with more managers.
 func TestRollOverMany(t *testing.T) {
 	tier.Need(t, tier.Matrix)
 	onSwarms(t, installedFirst(t), autolockFirst, func(t *testing.T, c swarmCase) {
@@ -51,7 +51,7 @@ func TestRollOverMany(t *testing.T) {
 	})
 }
 
-// rolling is a roller under way.
+// rolling is a running roller.
 type rolling struct {
 	*fixture
 	cmd       *exec.Cmd
@@ -77,7 +77,7 @@ func (f *fixture) roll(r roller) *rolling {
 	return p
 }
 
-// end leaves no roller behind, and shows what each said when the test failed.
+// end stops the roller, and logs its output if the test failed.
 func (p *rolling) end() {
 	if p.cmd.ProcessState == nil {
 		_ = p.cmd.Process.Kill()
@@ -88,7 +88,7 @@ func (p *rolling) end() {
 	}
 }
 
-// wait returns what the roller said, and its exit code.
+// wait returns the roller's output and exit code.
 func (p *rolling) wait() (backup.RollResult, string, int) {
 	p.Helper()
 	if err := p.cmd.Wait(); err != nil && p.cmd.ProcessState == nil {
@@ -113,7 +113,7 @@ func (p *rolling) wantDone() {
 	}
 }
 
-// held is the lease as the swarm has it; it waits for a leader.
+// held returns the holder of the swarm's lease. It waits for a leader.
 func (f *fixture) held(node string) (h lease.Holder) {
 	f.Helper()
 	c, err := engine.Connect(f.node(node).DockerHost(), engine.Options{})
@@ -130,7 +130,7 @@ func (f *fixture) wantAllUp() {
 	f.Helper()
 	f.waitFor("all managers are reachable and one leads", func() bool {
 		return !slices.ContainsFunc(f.managers(), func(name string) bool {
-			d := f.verdict(name) // one that was cut off may still depose the leader
+			d := f.verdict(name) // a reconnected manager may still depose the leader
 			return d.Reachable != len(f.managers()) || d.Leader == ""
 		})
 	})
@@ -142,19 +142,18 @@ func (f *fixture) verdict(node string) quorum.Verdict {
 	c, err := engine.Connect(f.node(node).DockerHost(), engine.Options{})
 	f.check(err)
 	defer c.Close()
-	view, _ := c.Quorum(context.WithoutCancel(f.Context())) // also in a clean-up
+	view, _ := c.Quorum(context.WithoutCancel(f.Context())) // also called during cleanup
 	return quorum.Judge(view)
 }
 
-// wantOneDown waits until the swarm knows that one is.
+// wantOneDown waits until the swarm reports one manager as down.
 func (f *fixture) wantOneDown() {
 	f.Helper()
 	f.awaitReachable(len(f.managers()) - 1)
 }
 
-// awaitReachable waits until the API of m1 says that so many managers are
-// reachable, and names a leader. Exit code 0 of `quorum` asks for more: 20.10.24 may
-// leave 7946 closed for minutes after an unlock.
+// awaitReachable waits until m1's API reports that many reachable managers and a leader. Exit code 0
+// of `quorum` would be too strict: 20.10.24 may leave 7946 closed for minutes after an unlock.
 func (f *fixture) awaitReachable(managers int) {
 	f.Helper()
 	f.waitFor(fmt.Sprintf("%d managers are reachable", managers), func() bool {
@@ -163,9 +162,9 @@ func (f *fixture) awaitReachable(managers int) {
 	})
 }
 
-// testTwoRollers starts two at the same second: one rolls, the leader last, the
-// other says who does. Neither asks the engine that is stopped first, which may
-// be down before it has asked.
+// testTwoRollers starts two rollers at once. One backs up all managers, the leader last, and the other
+// names the holder of the lease. Neither uses the manager that is stopped first, which may be down
+// before the first request.
 func (f *fixture) testTwoRollers() {
 	f.wantAllUp()
 	order := f.stopOrder()
@@ -200,7 +199,7 @@ func (f *fixture) testTwoRollers() {
 	}
 }
 
-// stopOrder names the managers as a roller takes them.
+// stopOrder returns the managers in the order in which a roller stops them.
 func (f *fixture) stopOrder() (names []string) {
 	f.Helper()
 	d := f.verdict("m1")

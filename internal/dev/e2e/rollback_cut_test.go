@@ -14,9 +14,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestRollbackOfWhatWasCutOff kills a recovery in one step after another, until a
-// manager has joined, and takes it back each time. The swarm is as it was in the
-// end: the others come back, and go on with it.
+// TestRollbackOfWhatWasCutOff kills a recovery in each step until a manager has joined, and rolls it
+// back each time. At the end the swarm is unchanged, and works when the other managers return.
 func TestRollbackOfWhatWasCutOff(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, labtest.Engines(t), autolockFirst, takeBackCut, "force-new-cluster", "rebuild")
@@ -47,8 +46,8 @@ func takeBackCut(t *testing.T, c swarmCase) {
 	f.wantSecrets(survivor, acked)
 }
 
-// TestRollbackOntoAFreshHost takes back what was brought to a fresh host from a
-// snapshot: the host is as fresh as it was.
+// TestRollbackOntoAFreshHost rolls back the restore of a snapshot on a fresh host, which must be empty
+// again.
 func TestRollbackOntoAFreshHost(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, labtest.Engines(t), autolockFirst, takeBackAllLost, "force-new-cluster", "rebuild")
@@ -79,15 +78,14 @@ func takeBackAllLost(t *testing.T, c swarmCase) {
 	f.wantRecovered(saved, acked)
 }
 
-// rollbackCut is a recovery that is cut off on a host, and taken back.
+// rollbackCut is a recovery that is interrupted and rolled back.
 type rollbackCut struct {
 	*fixture
 	host  string
 	flags []string
 }
 
-// takeBackAt cuts the recovery off when it comes to a step, does what is asked
-// with its token, and takes it back, twice.
+// takeBackAt interrupts the recovery at a step, passes its token to then, and rolls it back twice.
 func (r rollbackCut) takeBackAt(kind, target string, then func(token string)) {
 	r.Helper()
 	token := r.cutAt(kind, target)
@@ -112,7 +110,7 @@ func (r rollbackCut) takeBackAt(kind, target string, then func(token string)) {
 	}
 }
 
-// cutAt plans, runs, and kills the run when it says that it begins that step.
+// cutAt plans and runs a recovery, and kills it when it announces that step.
 func (r rollbackCut) cutAt(kind, target string) (token string) {
 	r.Helper()
 	var p struct {
@@ -136,8 +134,8 @@ func (r rollbackCut) cutAt(kind, target string) (token string) {
 	return p.Token
 }
 
-// refuseWithoutOld damages what was set aside, takes it away, and puts it back:
-// meanwhile there is no way back, and dockerd is left alone.
+// refuseWithoutOld damages, removes and restores the old directory. Meanwhile the rollback must be
+// refused without touching dockerd.
 func (r rollbackCut) refuseWithoutOld(token string) {
 	r.Helper()
 	found, err := filepath.Glob(r.node(r.host).SwarmDir() + ".swarmdr-old-*")
@@ -158,8 +156,8 @@ func (r rollbackCut) refuseWithoutOld(token string) {
 	r.check(os.Rename(saved, aside))
 }
 
-// refuseAfter cuts the recovery off when it comes to the second manager: there is
-// no way back any more, and it goes on to its end.
+// refuseAfter interrupts the recovery at the second manager. The rollback must be refused, and the
+// recovery must then complete.
 func (r rollbackCut) refuseAfter(second string) {
 	r.Helper()
 	token := r.cutAt("rejoin", second)
@@ -176,7 +174,7 @@ func (r rollbackCut) refuseAfter(second string) {
 	r.wantExit(3, "cannot roll back", r.host, "recover", "rollback", "--confirm", token)
 }
 
-// swarmState is what dockerd says of itself.
+// swarmState returns the swarm state that dockerd reports.
 func (r rollbackCut) swarmState() string {
 	r.Helper()
 	info, err := r.client(r.host).Info(r.Context(), client.InfoOptions{})

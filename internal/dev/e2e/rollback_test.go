@@ -12,9 +12,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestRollback recovers a survivor, takes it back, and then the others
-// turn out to be well: the swarm goes on as if nothing had happened. In the end
-// it is lost for good, and there is no way back once a manager has joined.
+// TestRollback recovers a survivor and rolls back. The other managers then return, and the swarm
+// continues unchanged. Finally the quorum is lost permanently, and a rollback is refused once a
+// manager has joined.
 func TestRollback(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, labtest.Engines(t), autolockFirst, takeBack, "force-new-cluster", "rebuild")
@@ -57,8 +57,8 @@ func takeBack(t *testing.T, c swarmCase) {
 	}
 }
 
-// oneOfThree is a swarm of which the leader alone is up again; acked are secrets
-// that it has acknowledged.
+// oneOfThree returns a swarm in which only the leader is running again, and the secrets that it
+// acknowledged.
 func oneOfThree(t *testing.T, c swarmCase) (f *fixture, survivor string, others, acked []string) {
 	t.Helper()
 	f, survivor, others, acked = establish(t, c.lab(3, 0))

@@ -16,14 +16,14 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// rollerEnv makes this test binary a process that rolls over a lab, so that it
-// can be killed, and two of them can run at once.
+// rollerEnv makes this test binary run a rolling backup of a lab. As a separate process it can be
+// killed, and two can run at once.
 const rollerEnv = "SWARMDR_E2E_ROLLER"
 
 // roller is that process.
 type roller struct {
 	Lab       string
-	Through   string // the manager whose engine it talks to
+	Through   string // the manager whose dockerd it connects to
 	Mode      snapshot.Mode
 	Backup    []string // arguments of swarmdr
 	TTL, Wait time.Duration

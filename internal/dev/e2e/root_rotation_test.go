@@ -16,8 +16,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestRootRotation loses the quorum while the swarm changes its CA and waits for
-// a worker that is down; with certificates that are valid, or have expired.
+// TestRootRotation loses the quorum while a CA rotation waits for a worker that is down. It runs with
+// valid and with expired certificates.
 func TestRootRotation(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, labtest.Engines(t), autolockFirst, func(t *testing.T, c swarmCase) {
@@ -90,8 +90,7 @@ func (f *fixture) rotating(manager string) bool {
 	return r.Swarm.RootRotationInProgress
 }
 
-// dateRotated is date for a certificate of the CA that is to come, with that
-// which the old CA signed for it.
+// dateRotated is like date, for a certificate from the new CA with its cross-signed intermediate.
 func (f *fixture) dateRotated(name string, root *api.RootCA, until time.Time) {
 	f.Helper()
 	next := root.RootRotation
@@ -115,8 +114,8 @@ func (f *fixture) endRotation(manager string, root []byte) {
 	}
 }
 
-// TestRewindPastRotation takes the swarm back to before a rotation of the CA that
-// has ended: objects as they were, certificates of today.
+// TestRewindPastRotation rewinds the swarm to before a completed CA rotation. It expects the old
+// objects and the current certificates.
 func TestRewindPastRotation(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, labtest.Engines(t), autolockFirst, rewindPastRotation)

@@ -11,9 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// runbookAccidentalRemoval: the service web and its secret were removed. They
-// come back twice, for the runbook has two ways: by an undelete, and by a
-// rewind, which makes that undone.
+// runbookAccidentalRemoval removes the service web and its secret, and restores them in both ways of
+// the runbook: by an undelete, and then by a rewind, which undoes the undelete.
 func runbookAccidentalRemoval(t *testing.T) {
 	r := newRunbook(t, "accidental-removal", "m1", lab.Options{Managers: 3, Workers: 1})
 	shipper := r.startShipper()

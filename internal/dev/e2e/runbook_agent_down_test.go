@@ -9,9 +9,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// runbookAgentDown has the agent of m2 end for good by a configuration that is
-// bad. systemctl and journalctl are fakes for its unit here; what a real systemd
-// says in this state is tested in package engine.
+// runbookAgentDown keeps m2's agent down with an invalid configuration. systemctl and journalctl are
+// fakes. TestRunbookAgentDown in package systemd uses a real systemd.
 func runbookAgentDown(t *testing.T) {
 	r := newRunbook(t, "agent-down", "m1", lab.Options{Managers: 3, Autolock: true})
 	r.write(r.dir+"/systemctl", "#!/bin/sh\ncase $1 in status) exit 3;; is-active) echo active;; esac\n")
@@ -41,7 +40,7 @@ func runbookAgentDown(t *testing.T) {
 
 const noBackups = "  - {name: check, cron: '@yearly', run: [store, check]}\n"
 
-// heardAll says that a report has the words of all agents.
+// heardAll reports whether all agents contributed to a report.
 func heardAll(r health.Report) bool {
 	for _, m := range r.Quorum.Managers {
 		if m.Local == nil {

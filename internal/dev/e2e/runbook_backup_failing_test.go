@@ -9,8 +9,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 )
 
-// runbookBackupFailing has the bucket out of reach until the runbook has found
-// that, and a lease whose holder is dead.
+// runbookBackupFailing has a bucket that is unreachable until the runbook diagnoses it, and a lease
+// whose holder is dead.
 func runbookBackupFailing(t *testing.T) {
 	r := newRunbook(t, "backup-failing", "m1", lab.Options{Managers: 3, Autolock: true})
 	s := r.s3("m1")
@@ -43,7 +43,7 @@ func runbookBackupFailing(t *testing.T) {
 	}
 }
 
-// deadLease takes the lease for a host that is not there, and renews it never.
+// deadLease takes the lease for a nonexistent host, and never renews it.
 func (r *runbook) deadLease(host string) {
 	r.Helper()
 	c, err := engine.Connect(r.node(host).DockerHost(), engine.Options{})

@@ -13,17 +13,17 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
 )
 
-// s3Stores are a real bucket with object lock, which can be cut off.
+// s3Stores is a real bucket with object lock, behind a proxy that can be disconnected.
 type s3Stores struct {
-	server   *s3test.Server // past the cable
+	server   *s3test.Server // bypasses the proxy
 	bucket   string
 	url      string
 	cable    *toxiproxy.Proxy
-	endpoint string // at the end of the cable
+	endpoint string // through the proxy
 	yaml     string // the bucket in a configuration
 }
 
-// s3 starts a server and leads these hosts there: the lab has no way out.
+// s3 starts a server and forwards these hosts to it, because the lab has no route out.
 func (r *runbook) s3(hosts ...string) s3Stores {
 	r.Helper()
 	s := s3Stores{server: s3test.MinIO(r.T)}
@@ -48,7 +48,7 @@ func (r *runbook) configure(host, more string) {
 	r.write(path, string(text)+more)
 }
 
-// lead has a host reach an address of this machine's loopback as its own.
+// lead forwards a loopback address of a host to the same address on this machine.
 func (r *runbook) lead(host, address string) {
 	r.Helper()
 	l, err := listenIn(r.node(host).NetNS(), address)
@@ -58,7 +58,7 @@ func (r *runbook) lead(host, address string) {
 		for {
 			c, err := l.Accept()
 			if err != nil {
-				return // it is closed
+				return // the listener is closed
 			}
 			open.Go(func() { pipe(c, address) })
 		}

@@ -7,8 +7,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// runbookCACertificate has a rotation wait for a worker that is dead, and then makes
-// another one that goes through.
+// runbookCACertificate has a rotation wait for a dead worker, and then runs a second rotation that
+// completes.
 func runbookCACertificate(t *testing.T) {
 	r := newRunbook(t, "ca-certificate", "m1", lab.Options{Managers: 3, Workers: 1})
 	r.backups()

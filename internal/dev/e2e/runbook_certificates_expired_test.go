@@ -9,8 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// runbookCertificatesExpired: nothing ran for longer than the certificates of
-// the managers and of w1 are valid.
+// runbookCertificatesExpired: the swarm was off until the certificates of the managers and w1 expired.
 func runbookCertificatesExpired(t *testing.T) {
 	r := newRunbook(t, "certificates-expired", "", lab.Options{Managers: 3, Workers: 1})
 	r.populate("m1")
@@ -57,7 +56,7 @@ func (r *runbook) recoverAlone(lost string) string {
 	return token
 }
 
-// takeBack follows the section To go back of a recovery.
+// takeBack follows the section "To go back" of a recovery runbook.
 func (r *runbook) takeBack(token string) {
 	r.Helper()
 	r.words["TOKEN"] = token
@@ -65,7 +64,7 @@ func (r *runbook) takeBack(token string) {
 	delete(r.words, "TOKEN")
 }
 
-// states are those of all nodes that have this host name.
+// states returns the states of all nodes with this host name.
 func (r *runbook) states(hostname string) string {
 	r.Helper()
 	var states []string
@@ -78,7 +77,7 @@ func (r *runbook) states(hostname string) string {
 	return strings.Join(states, " ")
 }
 
-// join gives the command on a worker that a manager told.
+// join runs on a worker the join command that a manager printed.
 func (r *runbook) join(worker, told string) {
 	r.Helper()
 	_, flags, found := strings.Cut(told, "docker swarm join ")

@@ -9,8 +9,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// runbookDiskFull has an image without a name on the full disk, and on its host a
-// store with one snapshot more than is to be kept.
+// runbookDiskFull has a dangling image on the full disk, and a local store with one snapshot more than
+// the retention keeps.
 func runbookDiskFull(t *testing.T) {
 	r := newRunbook(t, "disk-full", "", lab.Options{Managers: 3, Autolock: true})
 	r.here = r.leader()
@@ -47,7 +47,7 @@ func runbookDiskFull(t *testing.T) {
 	r.wantManagers(r.here)
 }
 
-// nameless makes an image of 10 MB without a name.
+// nameless creates a dangling image of 10 MB.
 func (r *runbook) nameless(node string) {
 	r.Helper()
 	line := "head -c 10000000 /dev/urandom > blob && tar c blob | docker import -"

@@ -10,8 +10,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// runbookEngineUpgrade takes three managers from the oldest engine to the
-// newest, the leader last.
+// runbookEngineUpgrade upgrades three managers from the oldest Docker Engine to the newest, the leader
+// last.
 func runbookEngineUpgrade(t *testing.T) {
 	engines := labtest.Engines(t)
 	from, to := engines[len(engines)-1], engines[len(engines)-2]
@@ -19,7 +19,7 @@ func runbookEngineUpgrade(t *testing.T) {
 	r.populate("m1")
 	acked := r.secrets("m1", "acked", 3)
 	r.backups()
-	// The test itself changes the engine: there is no package to install.
+	// The test switches the dockerd binary itself, so there is no package to install.
 	r.check(os.WriteFile(filepath.Join(r.dir, "apt-get"), []byte("#!/bin/sh\ntest $1 = install\n"), 0o700))
 	r.loseLeader()
 	managers := r.leaderLast()
@@ -45,8 +45,7 @@ func runbookEngineUpgrade(t *testing.T) {
 	r.wantKey("m1", true)
 }
 
-// newEngine has the next start of a host start another engine, on the data of
-// the old one.
+// newEngine makes a host use another dockerd binary, with the same data, from its next start.
 func (f *fixture) newEngine(name, dockerd string) {
 	f.Helper()
 	path := filepath.Join(f.lab.Dir(), "lab.json")

@@ -11,7 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 )
 
-// follow runs the commands of these sections, by default of all but To go back.
+// follow runs the commands of these sections, by default of all except "To go back".
 func (r *runbook) follow(sections ...string) {
 	r.Helper()
 	if len(sections) == 0 {
@@ -29,7 +29,7 @@ func (r *runbook) follow(sections ...string) {
 	}
 }
 
-// block runs one, on the host that its first line names: "# on m2".
+// block runs a code block on the host that its first line names: "# on m2".
 func (r *runbook) block(section, block string) {
 	r.Helper()
 	hosts := []string{r.here}
@@ -56,8 +56,7 @@ func (r *runbook) hostsOf(on string) []string {
 	return []string{r.filled(on)}
 }
 
-// filled puts the values of the words into a line. SWARMDIR is another one on each
-// host of a lab.
+// filled replaces the placeholders in a line. SWARMDIR differs between the hosts of a lab.
 func (r *runbook) filled(line string) string {
 	r.Helper()
 	filled, left := runbooks.Runbook{Text: "`" + line + "`"}.Fill(r.words)
@@ -122,7 +121,7 @@ func (r *runbook) awaitQuorumLine(what string, run func() (out string, ok bool))
 	})
 }
 
-// restartUnlocked asks the engine for the unlock key, because a runbook may have rotated it.
+// restartUnlocked asks dockerd for the unlock key, because a runbook may have rotated it.
 func (f *fixture) restartUnlocked(name string) {
 	f.Helper()
 	c := f.client(name)
@@ -143,7 +142,7 @@ func (r *runbook) setsUp() *note {
 	return n
 }
 
-// wantManagers waits until the three of them have a quorum and are reachable.
+// wantManagers waits until the three managers are reachable and have a quorum.
 func (r *runbook) wantManagers(node string) {
 	r.Helper()
 	r.wantReachable(node, 3)

@@ -63,7 +63,7 @@ func (r *runbook) checksAndPins(app *application) {
 	}
 }
 
-// loseLeader stops more managers than may be, and starts them again.
+// loseLeader stops enough managers to lose the quorum, and restarts them.
 func (r *runbook) loseLeader() {
 	r.Helper()
 	r.kill("m2", "m3")
@@ -81,7 +81,7 @@ func (r *runbook) leaderLast() []string {
 	return append(r.others(leader), leader)
 }
 
-// maintained is the manager that is next.
+// maintained selects the next manager for maintenance.
 func (r *runbook) maintained(name string) {
 	r.here, r.words["MANAGER"], r.notes = name, name, nil
 	r.at("What to do", "docker node ps").after = func() {
@@ -93,7 +93,7 @@ func (r *runbook) maintained(name string) {
 	r.at("See that it worked", "docker node inspect").said = []string{"reachable"}
 }
 
-// wantWrites: within a minute somebody leads, and takes a secret.
+// wantWrites checks that the swarm has a leader and accepts a secret within a minute.
 func (r *runbook) wantWrites(node, name string) {
 	r.Helper()
 	begin := time.Now()

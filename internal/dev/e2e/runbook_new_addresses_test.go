@@ -48,7 +48,7 @@ func severalHaveNewAddresses(t *testing.T) {
 	}
 }
 
-// runsTwice expects exit code 8 while the worker is away, and 0 from the repeated run.
+// runsTwice expects exit code 8 while the worker is disconnected, and 0 from the repeated run.
 func (r *runbook) runsTwice(section string) *note {
 	run := r.at(section, "swarmdr recover run")
 	run.code, run.after = 8, func() { run.code = 0 }

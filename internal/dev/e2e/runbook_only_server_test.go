@@ -149,7 +149,7 @@ func testReplacedSwarm(t *testing.T, dockerd string) {
 	}
 	r.succeed("w1", "docker swarm leave --force")
 	r.succeed("m1", "docker node rm --force $(docker node ls -q --filter role=worker)")
-	for range 2 { // the second time, the token is that of the finished recovery
+	for range 2 { // the second plan has the token of the finished recovery
 		r.succeed("m1", regexp.MustCompile(`swarmdr recover run --confirm .*`).FindString(r.succeed("m1", plan)))
 		r.waitFor("only the old service runs", func() bool {
 			out, _ := r.shell("m1", "docker ps --format '{{.Names}}'")
@@ -161,7 +161,7 @@ func testReplacedSwarm(t *testing.T, dockerd string) {
 	}
 }
 
-// TestShrunkSwarmWarns: single_manager ends when a second manager has been seen.
+// TestShrunkSwarmWarns: single_manager no longer applies once a second manager has been seen.
 func TestShrunkSwarmWarns(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newFixture(t, lab.Options{Managers: 1, Workers: 1})

@@ -67,8 +67,8 @@ func recoverSeveralLeft(t *testing.T) {
 	r.wantKey("m3", true)
 }
 
-// goBackQuorumLost recovers m3 without the others, so that none has joined, and
-// takes it back. A manager that is kept stopped is let go in TestRecoverByAgents.
+// goBackQuorumLost recovers m3 alone, so that no manager has joined, and rolls back.
+// TestRecoverByAgents tests the release of a manager that is kept stopped.
 func goBackQuorumLost(t *testing.T) {
 	const back = "To go back/The manager that was recovered"
 	r := newRunbook(t, "quorum-lost", "m3", lab.Options{Managers: 3, Autolock: true})

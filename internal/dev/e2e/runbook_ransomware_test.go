@@ -13,9 +13,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// runbookRansomware has the manager's directory encrypted, one snapshot deleted
-// and the newest overwritten by somebody who may do everything in the bucket but
-// remove locked versions. w1 has left the swarm before: it is the clean machine.
+// runbookRansomware simulates an attacker who can do everything in the bucket except remove locked
+// versions. The manager's directory is encrypted, one snapshot is deleted, and the newest is
+// overwritten. w1 left the swarm earlier, and is the clean machine.
 func runbookRansomware(t *testing.T) {
 	r := newRunbook(t, "ransomware", "w1", lab.Options{Managers: 1, Workers: 1, Autolock: true})
 	r.leave("w1")
@@ -68,8 +68,8 @@ func runbookRansomware(t *testing.T) {
 	wantKitAccepts(false)
 }
 
-// aSecondPasses returns a time, in seconds, after all that was and before all
-// that comes.
+// aSecondPasses returns a time, in whole seconds, that separates all earlier events from all later
+// events.
 func aSecondPasses() string {
 	moment := time.Now().Add(time.Second).Truncate(time.Second)
 	time.Sleep(time.Until(moment.Add(100 * time.Millisecond)))

@@ -11,8 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// runbookRehearsal has a schedule of drills that has never run. The lab of the
-// rehearsal is made in a directory of its own, beside that of the test.
+// runbookRehearsal has a drill schedule that has never run. The rehearsal's lab has its own directory,
+// next to the test's lab.
 func runbookRehearsal(t *testing.T) {
 	r := newRunbook(t, "rehearsal", "m1", lab.Options{Managers: 1, Autolock: true})
 	dir := r.labElsewhere()
@@ -27,7 +27,7 @@ func runbookRehearsal(t *testing.T) {
 	r.words["LOST"] = "m1,m2"
 	r.words["MANAGERS"] = fmt.Sprintf("--manager m1=unix://%s/m1/docker.sock --manager m2=unix://%s/m2/docker.sock", dir, dir)
 	seen := r.at("What to do", "swarmdr lab exec m1 -- swarmdr quorum")
-	seen.codes(0, 1, 0) // well, m2 cut off, well again
+	seen.codes(0, 1, 0) // healthy, m2 partitioned, healthy again
 	r.at("What to do", "swarmdr lab exec m3 -- swarmdr quorum").codes(2, 0, 0)
 	r.at("What to do", "swarmdr lab exec m3 -- swarmdr runbook").said = []string{"# Quorum lost", "m1,m2"}
 	r.at("What to do", "swarmdr lab exec m3 -- docker service ls").said = []string{"web"}
@@ -42,7 +42,7 @@ func runbookRehearsal(t *testing.T) {
 	}
 }
 
-// codes are the exit codes of a line that comes several times.
+// codes sets the exit codes of a line that occurs several times.
 func (n *note) codes(each ...int) {
 	n.code = each[0]
 	n.after = func() {
@@ -52,8 +52,8 @@ func (n *note) codes(each ...int) {
 	}
 }
 
-// labElsewhere has `swarmdr lab` of the runbook keep it in a directory of the
-// test, which is returned, not where it usually is.
+// labElsewhere makes the runbook's `swarmdr lab` use a test directory instead of the default, and
+// returns that directory.
 func (r *runbook) labElsewhere() string {
 	r.Helper()
 	dir := filepath.Join(filepath.Dir(r.lab.Dir()), "rehearsal")

@@ -67,13 +67,13 @@ func runbookReplaceHost(t *testing.T) {
 	r.waitFor("m3 is no manager", func() bool { return strings.Join(r.managersOf("m1"), " ") == "m1 w1" })
 }
 
-// replaces says which host is replaced, and by which.
+// replaces sets the host to replace and its replacement.
 func (r *runbook) replaces(old, fresh string) {
 	r.words["MANAGER"], r.words["WORKER"] = old, fresh
 	r.hosts["the new machine"] = []string{fresh}
 }
 
-// awaitWorker waits until a manager that was demoted knows it.
+// awaitWorker waits until a demoted manager reports itself as a worker.
 func (r *runbook) awaitWorker(host string) {
 	r.Helper()
 	r.waitFor(host+" is a worker", func() bool {

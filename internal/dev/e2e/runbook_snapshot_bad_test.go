@@ -9,8 +9,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// runbookSnapshotBad has snapshots from before and after a recovery from an older
-// one; the newest is damaged in the first store and whole in the second.
+// runbookSnapshotBad has snapshots from before and after a return to an older state. The newest is
+// damaged in the first store and intact in the second.
 func runbookSnapshotBad(t *testing.T) {
 	r := newRunbook(t, "snapshot-bad", "m1", lab.Options{Managers: 1, Autolock: true})
 	second := "file://" + r.dir + "/second"
@@ -37,7 +37,7 @@ func runbookSnapshotBad(t *testing.T) {
 	sure.code, sure.said = 8, []string{"backwards: ", "found 1 gap or fork", bad}
 	r.at("What to do", "swarmdr snapshot verify --all").code = 8
 	r.at("What to do", "swarmdr quorum").code = 1         // a single manager
-	r.at("What to do", "swarmdr recover status").code = 1 // no recovery explains the break
+	r.at("What to do", "swarmdr recover status").code = 1 // no recovery explains the fork
 	r.at("See that it worked", "swarmdr snapshot verify --all").said = []string{"backwards: ", "accepted: restored"}
 	list := r.at("See that it worked", "swarmdr snapshot list")
 	list.said = []string{bad}
@@ -91,7 +91,7 @@ func (r *runbook) flip(path string) {
 	r.replace(path, data)
 }
 
-// replace writes a file of a store, which are read-only.
+// replace overwrites a read-only file in a store.
 func (r *runbook) replace(path string, data []byte) {
 	r.Helper()
 	r.check(os.Chmod(path, 0o600))

@@ -10,12 +10,11 @@ import (
 	"github.com/swarmdr/swarmdr/docs/runbooks"
 )
 
-// seenSymptoms are the quotations that commands printed, each behind the name of its
-// runbook.
+// seenSymptoms has the quotations that commands printed, each prefixed with the name of its runbook.
 var seenSymptoms sync.Map
 
-// symptom runs a command and wants it to print one of the quotations of the
-// section Symptom, or those that are named.
+// symptom expects a command to print one of the named quotations, by default those in the section
+// "Symptom".
 func (r *runbook) symptom(node, line string, named ...string) {
 	r.Helper()
 	told := quotations(r.T, r.name)
@@ -32,8 +31,7 @@ func (r *runbook) symptom(node, line string, named ...string) {
 	})
 }
 
-// wantAllSeen is that each quotation was printed, but those of which is said who
-// reported them.
+// wantAllSeen checks that each quotation was printed, except those that link to their source.
 func wantAllSeen(t *testing.T) {
 	for _, name := range runbooks.Names() {
 		for _, quote := range quotations(t, name) {
@@ -57,7 +55,7 @@ func quotations(t *testing.T, runbook string) []string {
 
 var numbers = regexp.MustCompile(`\d+`)
 
-// normalizeText has neither line breaks nor numbers.
+// normalizeText removes line breaks and masks numbers.
 func normalizeText(text string) string {
 	return numbers.ReplaceAllString(strings.Join(strings.Fields(text), " "), "N")
 }
@@ -67,8 +65,8 @@ func (r *runbook) section(title string) string {
 	return sectionOf(r.T, r.name, title)
 }
 
-// sectionOf is the text of one, as "What to do", or of a part of it, as
-// "What to do/Ghosts".
+// sectionOf returns the text of a section, such as "What to do", or of a subsection, whose title
+// follows a slash.
 func sectionOf(t *testing.T, runbook, title string) string {
 	t.Helper()
 	book, err := runbooks.Read(runbook)

@@ -67,25 +67,24 @@ func TestRunbook(t *testing.T) {
 	}
 }
 
-// runbook follows a runbook word by word on the hosts of a lab. Two things are
-// replaced: the words in capitals, among them TOKEN by what the newest plan
-// printed; and systemctl, for the hosts have no systemd. As they have no sshd,
-// MANAGERS and SERVING name the sockets of their engines (ssh:// is tested in
-// package engine).
+// runbook follows a runbook verbatim on the hosts of a lab. It replaces the placeholders in capitals,
+// such as TOKEN with the token of the latest plan. It also replaces systemctl, because the hosts have
+// no systemd. They have no sshd either, so MANAGERS and SERVING name dockerd sockets (ssh:// is tested
+// in package engine).
 type runbook struct {
 	*fixture
 	name  string
-	here  string              // where a block runs that names no host
-	words map[string]string   // values of the words in capitals
-	hosts map[string][]string // by what stands behind "# on"
+	here  string              // the default host for a block
+	words map[string]string   // values of the placeholders
+	hosts map[string][]string // by the text after "# on"
 	notes []*note
 }
 
-// note is what a test has to say of the lines of a section that begin so.
+// note has a test's settings for the lines of a section that have a given prefix.
 type note struct {
 	section, line string
-	code          int    // the exit code that is right
-	before, after func() // what a person does just then, or nil
+	code          int    // the expected exit code
+	before, after func() // the operator's manual steps, or nil
 	said          []string
 	flags         string // appended to the line
 	skip          bool   // the runbook says that the line does not apply
@@ -93,7 +92,7 @@ type note struct {
 	out           string // what it printed
 }
 
-// newRunbook makes a lab, whose host here the runbook is followed on.
+// newRunbook creates a lab. The runbook is followed on the host named by here.
 func newRunbook(t *testing.T, name, here string, o lab.Options) *runbook {
 	t.Helper()
 	f := newFixture(t, o)
@@ -135,8 +134,7 @@ func (r *runbook) flags(names ...string) string {
 	return strings.Join(flags, " ")
 }
 
-// at is for what is particular about the lines of a section that begin so: set
-// its fields.
+// at returns the note for the lines of a section with this prefix. The caller sets its fields.
 func (r *runbook) at(section, line string) *note {
 	n := &note{section: section, line: line}
 	r.notes = append(r.notes, n)

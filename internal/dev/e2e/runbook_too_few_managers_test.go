@@ -8,7 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// runbookTooFewManagers makes three managers of two, and goes back.
+// runbookTooFewManagers grows the swarm from two managers to three, and reverts that.
 func runbookTooFewManagers(t *testing.T) {
 	r := newRunbook(t, "too-few-managers", "m1", lab.Options{Managers: 2, Workers: 1})
 	r.words["WORKER"] = "w1"

@@ -12,7 +12,7 @@ import (
 )
 
 func runbookTornWAL(t *testing.T) {
-	oldest := labtest.Engines(t)[0] // 26: newer and older ones mend a torn file by themselves
+	oldest := labtest.Engines(t)[0] // 26: newer and older versions repair a torn file themselves
 	t.Run("repairable", func(t *testing.T) { followTornWAL(t, oldest, "What to do/Repairable", tornFile, 8) })
 	t.Run("a commit too far", func(t *testing.T) { followTornWAL(t, "", "What to do/Repairable", commitBehind, 8) })
 	t.Run("damaged", func(t *testing.T) {
@@ -35,8 +35,7 @@ func followTornWAL(t *testing.T, dockerd, section string, damage func(*swarmgen.
 	r.takeBackTorn(before)
 }
 
-// followBehindSnapshot: the log of m1 is damaged in the middle of an entry that a
-// snapshot holds.
+// followBehindSnapshot: m1's log is damaged in the middle of an entry that a snapshot contains.
 func followBehindSnapshot(t *testing.T) {
 	r := newRunbook(t, "torn-wal", "m1", lab.Options{Autolock: true})
 	r.backups()
@@ -59,7 +58,7 @@ func followBehindSnapshot(t *testing.T) {
 	r.takeBackTorn(5)
 }
 
-// followTorn follows what is said of a log of that exit code.
+// followTorn follows the instructions for a log whose check gives that exit code.
 func (r *runbook) followTorn(section string, before int) {
 	r.Helper()
 	r.symptom("m1", "docker info; cat "+r.node("m1").LogFile())
@@ -75,7 +74,7 @@ func (r *runbook) followTorn(section string, before int) {
 	r.follow(sections...)
 }
 
-// takeBackTorn wants the old log to be as it was.
+// takeBackTorn rolls back, and checks that the old log is unchanged.
 func (r *runbook) takeBackTorn(before int) {
 	r.Helper()
 	r.follow("To go back")
@@ -85,7 +84,7 @@ func (r *runbook) takeBackTorn(before int) {
 	}
 }
 
-// segment is the only one that m1 has written.
+// segment returns m1's only WAL segment.
 func (r *runbook) segment() string {
 	r.Helper()
 	found, err := filepath.Glob(filepath.Join(r.node("m1").SwarmDir(), "raft", "wal-v3-encrypted", "*.wal"))
@@ -96,7 +95,7 @@ func (r *runbook) segment() string {
 	return found[0]
 }
 
-// written is the segment as far as it was written.
+// written returns the written part of the segment.
 func (r *runbook) written() []byte {
 	r.Helper()
 	data, err := os.ReadFile(r.segment())

@@ -9,8 +9,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// runbookUnlockKeyLost: m3 was restarted and is locked, the key at hand is
-// another one, m1 and m2 run.
+// runbookUnlockKeyLost: m3 is locked after a restart, the saved key is wrong, and m1 and m2 are
+// running.
 func runbookUnlockKeyLost(t *testing.T) {
 	r := newRunbook(t, "unlock-key-lost", "m1", lab.Options{Managers: 3, Autolock: true})
 	r.populate("m1")

@@ -54,7 +54,7 @@ func runbookUnlockKeyRotated(t *testing.T) {
 	r.wantKey("m3", true)
 }
 
-// bringSealed brings the old key as the manager has sealed it that rotated.
+// bringSealed fetches the escrow of the old key from the manager that rotated it.
 func (r *runbook) bringSealed(manager, keyFile string) {
 	r.Helper()
 	text, err := os.ReadFile(keyFile)

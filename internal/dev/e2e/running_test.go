@@ -11,12 +11,12 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// running is a command that runs beside the test.
+// running is a command that runs in the background.
 type running struct {
 	*fixture
 	cmd       *lab.Cmd
 	out, errs lockedText
-	said      lockedText // both, in their order
+	said      lockedText // stdout and stderr, interleaved
 	ended     chan error
 }
 
@@ -30,8 +30,8 @@ func (f *fixture) begin(node string, args ...string) *running {
 	return r
 }
 
-// hear runs swarmdr to its end. It hands each line of its progress to heard as it comes,
-// with the process, and returns all of them.
+// hear runs swarmdr to completion. It passes each progress line and the process to the callback as the
+// line arrives, and returns all lines.
 func (f *fixture) hear(node string, args []string, heard func(line string, run *os.Process)) (said string, err error) {
 	f.Helper()
 	cmd := f.command(node, args...)
@@ -47,11 +47,11 @@ func (f *fixture) hear(node string, args []string, heard func(line string, run *
 	return said, err
 }
 
-// end waits for it, and returns what it said and its exit code, -1 for a signal.
+// end waits for the command, and returns its output and exit code, -1 for a signal.
 func (r *running) end() (stdout, stderr string, code int) {
 	r.Helper()
 	select {
-	case <-r.ended: // the exit code tells
+	case <-r.ended: // the exit code reports any error
 	case <-time.After(runTimeout):
 		r.Fatalf("%v does not end\n%s", r.cmd.Args, &r.said)
 	}
@@ -65,7 +65,7 @@ func (r *running) wantDone() {
 	}
 }
 
-// wantFinished wants the last line of a recovery.
+// wantFinished expects the last line of a finished recovery.
 func (r *running) wantFinished() {
 	r.Helper()
 	if _, _, code := r.end(); code != 0 || !strings.Contains(r.said.String(), "finished") {
@@ -73,20 +73,20 @@ func (r *running) wantFinished() {
 	}
 }
 
-// says waits for words on stderr.
+// says waits for a text on stderr.
 func (r *running) says(words string) {
 	r.Helper()
 	r.soon("it says "+words, func() bool { return strings.Contains(r.errs.String(), words) })
 }
 
-// killed ends it as the kernel would.
+// killed kills the command with SIGKILL.
 func (r *running) killed() {
 	r.Helper()
 	r.check(r.cmd.Process.Kill())
 	r.end()
 }
 
-// lockedText may be written and read at once.
+// lockedText is safe for concurrent use.
 type lockedText struct {
 	mu sync.Mutex
 	b  strings.Builder

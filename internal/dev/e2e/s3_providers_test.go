@@ -13,8 +13,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// TestBackupToEveryProvider backs up a real manager of 20 MiB to the imitation of each
-// provider, and gets it back. The store has a URL and credentials, and no other setting.
+// TestBackupToEveryProvider backs up a real manager of 20 MiB to a fake of each provider, and reads
+// the backup. The store has only a URL and credentials.
 func TestBackupToEveryProvider(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newFixture(t, lab.Options{Managers: 1, Autolock: true})

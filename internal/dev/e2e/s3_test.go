@@ -106,7 +106,7 @@ func TestBackupToS3(t *testing.T) {
 	b.wantRestorable(cold.Name)
 }
 
-// TestBucketOutOfReach loses the bucket, and delivers later what it did not take.
+// TestBucketOutOfReach makes the bucket unreachable, and later uploads the spooled backups.
 func TestBucketOutOfReach(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	b := newBucket(t)
@@ -156,8 +156,8 @@ func (b *bucket) wantRestorable(name string) {
 	b.swarmdr(0, "snapshot", "copy", name, "--to", "file://"+filepath.Join(b.dir, "copy"))
 }
 
-// wantLocked finds that the bucket does not let go of a snapshot, which is no
-// failure.
+// wantLocked checks that object lock prevents the removal of a snapshot, and that this is not an
+// error.
 func (b *bucket) wantLocked(name string) {
 	b.Helper()
 	out, _ := b.swarmdr(0, "snapshot", "expire", "--store", b.url, "--keep-last", "1", "--delete", "--allow-shrink")

@@ -8,8 +8,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// TestScreen looks at quorum and log show on a terminal of 80 columns: no line is
-// longer, and there are colours unless they are unwanted.
+// TestScreen runs quorum and log show on a terminal of 80 columns. No line may be longer, and the
+// output has colours unless they are disabled.
 func TestScreen(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newFixture(t, lab.Options{Managers: 1})
@@ -38,7 +38,7 @@ func (f *fixture) wantOnScreen(name string, env []string, colours bool, args ...
 	cmd := f.command("m1", args...)
 	cmd.Env = append(cmd.Env, env...)
 	cmd.Stdout = t.tty
-	_ = cmd.Run() // a single manager is worth a warning
+	_ = cmd.Run() // a single manager causes a warning
 	const end = "END"
 	_, err := t.tty.WriteString(end)
 	f.check(err)

@@ -16,7 +16,7 @@ func TestServiceReports(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newFixture(t, lab.Options{Managers: 1, Workers: 1})
 	app := f.deployApplication("m1", "m1", "web", "db", "byid", "monitor")
-	// wantSays repeats a command, because each of them gives up on a busy engine.
+	// wantSays retries, because each command may time out on a busy dockerd.
 	wantSays := func(command string, words ...string) (said string) {
 		t.Helper()
 		f.waitFor(fmt.Sprintf("%s says %q", command, words), func() bool {

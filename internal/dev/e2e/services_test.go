@@ -77,8 +77,8 @@ func (f *fixture) services(args ...string) (r services.Report) {
 	return r
 }
 
-// testCheckImages has the real engine ask a fake registry on its loopback, which knows one
-// image and one password.
+// testCheckImages has the real dockerd query a fake registry on its loopback, which has one image and
+// one password.
 func (f *fixture) testCheckImages() {
 	const password = "swarmdr-canary"
 	manifest := fmt.Sprintf(`{"schemaVersion":2,"mediaType":%q,"manifests":[]}`, "application/vnd.docker.distribution.manifest.list.v2+json")
@@ -121,8 +121,8 @@ func (f *fixture) testCheckImages() {
 	}
 }
 
-// settledTasks waits until each wanted task runs or has no suitable node, and no update is
-// under way. It returns the wanted tasks by service name.
+// settledTasks waits until each desired task runs or has no suitable node, and no update is in
+// progress. It returns the desired tasks by service name.
 func (f *fixture) settledTasks() (byService map[string][]swarm.Task) {
 	f.Helper()
 	var last string

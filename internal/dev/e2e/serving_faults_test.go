@@ -9,8 +9,7 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// corruptWAL turns bytes in the middle of the log over and starts the engine,
-// which refuses it.
+// corruptWAL flips bytes in the middle of the log and starts dockerd, which rejects the log.
 func (f *fixture) corruptWAL(broken, _ string) {
 	f.Helper()
 	f.kill(broken)
@@ -42,17 +41,17 @@ func (f *fixture) flip(path string, offset int64, n int) {
 	f.check(err)
 }
 
-// loseRaft removes the log. What the engine makes of it once it is unlocked is
-// an end in panic: the others remember what it once acknowledged.
+// loseRaft removes the log. dockerd panics once it is unlocked, because the other managers have
+// recorded the entries that it acknowledged.
 func (f *fixture) loseRaft(broken, _ string) {
 	f.Helper()
 	f.kill(broken)
 	f.check(os.RemoveAll(filepath.Join(f.node(broken).SwarmDir(), "raft")))
 }
 
-// rollBack puts an older copy of the whole directory back, as a snapshot of the
-// virtual machine would. Mostly that ends in a panic; sometimes the leader finds
-// out in time how far the log goes, and all is well: then it is done again.
+// rollBack restores an older copy of the whole directory, as a VM snapshot would. dockerd usually
+// panics. If the leader detects the shorter log in time, the manager recovers, and rollBack tries
+// again.
 func (f *fixture) rollBack(broken, leader string) {
 	f.Helper()
 	f.stop(broken)
@@ -79,12 +78,11 @@ func (f *fixture) rollBack(broken, leader string) {
 	f.Fatalf("%s has come back each time", broken)
 }
 
-// ends starts the engine, unlocks it, and says whether it ends in a panic: it
-// does, or writes what the leader has. The leader may need some seconds to find
-// out that it is there.
+// ends starts and unlocks dockerd, and reports whether it panics instead of catching up with the
+// leader. The leader may take a few seconds to notice the manager.
 func (f *fixture) ends(broken, leader string) (ended bool) {
 	f.Helper()
-	_ = f.lab.Start(f.Context(), broken) // it may end before its API answers
+	_ = f.lab.Start(f.Context(), broken) // dockerd may crash before its API responds
 	want, err := recovery.ReadPosition(f.node(leader).SwarmDir())
 	f.check(err)
 	f.unlock(broken)

@@ -15,9 +15,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestDiskFull fills the file system of one manager until its engine gives its
-// log up: the plan asks for room first. Then nothing is left to do, or the engine
-// does not take its torn log and the manager joins anew.
+// TestDiskFull fills a manager's file system until dockerd stops writing its log. The plan first asks
+// for disk space. Then either nothing is left to do, or dockerd rejects its torn log and the manager
+// rejoins.
 func TestDiskFull(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, installedFirst(t), autolockFirst, fillDisk)

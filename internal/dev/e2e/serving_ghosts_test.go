@@ -11,8 +11,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestGhosts has a host reinstalled and joined again while its old self is
-// still a voter, and then loses another for good and makes a manager of a worker.
+// TestGhosts reinstalls and rejoins a host, which leaves a stale voter. Then it permanently loses
+// another manager and promotes a worker.
 func TestGhosts(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, installedFirst(t), openFirst, cleanGhosts)
@@ -44,7 +44,7 @@ func cleanGhosts(t *testing.T, c swarmCase) {
 	}
 }
 
-// demote makes a manager a worker, and waits until it takes no part.
+// demote demotes a manager, and waits until it has left raft.
 func (f *fixture) demote(leader, name string) {
 	f.Helper()
 	id := f.nodeID(name)
@@ -68,8 +68,8 @@ func (f *fixture) clean(node string, flags ...string) {
 	f.Log(out)
 }
 
-// awaitUnreachable waits until the leader itself has lost sight of a voter; a
-// probe of its port sees that earlier.
+// awaitUnreachable waits until the leader itself reports a voter as unreachable. A probe of the port
+// detects that earlier.
 func (f *fixture) awaitUnreachable(leader string) {
 	f.Helper()
 	f.waitFor("a voter is unreachable", func() bool {
@@ -82,8 +82,7 @@ func (f *fixture) awaitUnreachable(leader string) {
 	})
 }
 
-// reinstall loses a manager's disk and joins it again, as who does not remove
-// the old node first.
+// reinstall wipes a manager's disk and rejoins it without removing the old node first.
 func (f *fixture) reinstall(node, leader string) {
 	f.Helper()
 	f.renew(node)
@@ -96,8 +95,8 @@ func (f *fixture) reinstall(node, leader string) {
 	f.check(err)
 }
 
-// TestManagerBrokenElsewhere mends a manager from a healthy one, through its API,
-// and is killed in every step of it.
+// TestManagerBrokenElsewhere repairs a manager through its API from a healthy manager, and kills the
+// run in every step.
 func TestManagerBrokenElsewhere(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, installedFirst(t), autolockFirst, mendFromElsewhere)
@@ -111,7 +110,7 @@ func mendFromElsewhere(t *testing.T, c swarmCase) {
 	there := []string{"--manager", broken + "=" + f.node(broken).DockerHost()}
 	if c.autolock {
 		f.wantExit(3, "may come back by itself", leader, append([]string{"recover", "plan"}, there...)...)
-		f.unlock(broken) // it finds out that it cannot
+		f.unlock(broken) // only now does dockerd find the damage
 	}
 	f.awaitUnreachable(leader)
 	f.killEach(leader, there)
@@ -124,8 +123,8 @@ func mendFromElsewhere(t *testing.T, c swarmCase) {
 	f.wantExit(3, "cannot be repaired from this host", leader, append([]string{"recover", "plan"}, there...)...)
 }
 
-// TestKillManagerBroken kills the recovery of a manager that lost its whole
-// directory in every step.
+// TestKillManagerBroken recovers a manager that lost its whole directory, and kills the run in every
+// step.
 func TestKillManagerBroken(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, installedFirst(t), autolockFirst, killMending)
@@ -143,8 +142,7 @@ func killMending(t *testing.T, c swarmCase) {
 	}
 }
 
-// killEach plans with these flags, and runs until it is through, killed in each
-// step on the way.
+// killEach plans with these flags, and kills and resumes the run in each step until it completes.
 func (f *fixture) killEach(node string, flags []string) {
 	f.Helper()
 	plan := f.plan(node, flags)

@@ -10,7 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// TestManagerBrokenMoved joins one of three managers anew at another address.
+// TestManagerBrokenMoved rejoins one of three managers at a new address.
 func TestManagerBrokenMoved(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newFixture(t, lab.Options{Managers: 3, Autolock: true})

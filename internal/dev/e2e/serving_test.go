@@ -11,8 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// servingFault breaks one manager of a swarm that goes on serving. Its flags are
-// what the operator has to add.
+// servingFault breaks one manager of a swarm that keeps its quorum. The operator has to add its flags.
 type servingFault struct {
 	name  string
 	flags []string
@@ -25,8 +24,8 @@ var servingFaults = []servingFault{
 	{"rolled-back", []string{"--replace"}, (*fixture).rollBack},
 }
 
-// TestManagerBroken breaks one of three managers in every way and joins it
-// anew, while a writer goes on writing to the others.
+// TestManagerBroken breaks one of three managers in every way and rejoins it, while a writer keeps
+// writing to the others.
 func TestManagerBroken(t *testing.T) {
 	t.Parallel()
 	engines := installedFirst(t)
@@ -36,7 +35,7 @@ func TestManagerBroken(t *testing.T) {
 				tier.Need(t, tier.E2E)
 			}
 			on := engines
-			if !inMatrix() { // each on another one
+			if !inMatrix() { // each fault on a different Docker Engine
 				on = engines[i%len(engines):]
 			}
 			onSwarms(t, on, autolockFirst, func(t *testing.T, c swarmCase) { breakAndReplace(t, c, fault) })

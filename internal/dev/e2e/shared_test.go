@@ -13,7 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// healthy are the swarms that tests have left so.
+// healthy has the swarms that tests have left healthy.
 var healthy struct {
 	sync.Mutex
 	labs map[swarmCase][]*lab.Lab
@@ -85,7 +85,7 @@ func endShared(l *lab.Lab) error {
 	return errors.Join(l.Down(context.Background()), os.RemoveAll(filepath.Dir(l.Dir())))
 }
 
-// endAllShared takes down what no test wants any more.
+// endAllShared shuts down the shared swarms that are no longer needed.
 func endAllShared() error {
 	var failed []error
 	for _, labs := range healthy.labs {
@@ -109,7 +109,7 @@ for i in $(seq 60); do
 done
 exit 1`
 
-// tidied takes away what the test has made, and says whether the swarm is whole.
+// tidied removes the test's objects, and reports whether the swarm is healthy.
 func (f *fixture) tidied() bool {
 	d := f.verdict("m1")
 	if d.Reachable != len(f.managers()) || d.Leader == "" {

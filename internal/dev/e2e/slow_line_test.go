@@ -8,8 +8,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestSlowLine: raft bears a long line, and so does the verdict, on both of its ends, with
-// and without agents.
+// TestSlowLine: raft tolerates a high-latency link, and so does the verdict at both ends, with and
+// without agents.
 func TestSlowLine(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onEngines(t, func(t *testing.T, c swarmCase) {
@@ -26,7 +26,7 @@ func TestSlowLine(t *testing.T) {
 	})
 }
 
-// testSlow has a line that takes so long each way.
+// testSlow adds the given latency in each direction.
 func (f *fixture) testSlow(far string, each time.Duration) {
 	f.Helper()
 	mend, err := f.lab.Slow(far, each)

@@ -13,8 +13,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// TestRecoverOverSSH joins the lost managers again through a real sshd on each
-// of their hosts, as docker's own tools reach them.
+// TestRecoverOverSSH rejoins the lost managers through a real sshd on each host, as docker's own tools
+// would connect.
 func TestRecoverOverSSH(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newFixture(t, lab.Options{Managers: 3, Autolock: true})
@@ -48,8 +48,8 @@ func (f *fixture) sshKeys() {
 	f.check(os.WriteFile(filepath.Join(f.dir, "ssh"), []byte(wrapper), 0o755))
 }
 
-// sshd lets root in on a host, whose docker talks to the host's own engine. Programs are
-// looked for in these directories first. It runs until stop is called or the test ends.
+// sshd accepts root logins on a host, where docker connects to the host's own dockerd. The given
+// directories come first in PATH. It runs until stop is called or the test ends.
 func (f *fixture) sshd(name string, programs ...string) (stop func()) {
 	f.Helper()
 	f.check(os.MkdirAll("/run/sshd", 0o755))
@@ -72,7 +72,7 @@ func (f *fixture) sshd(name string, programs ...string) (stop func()) {
 	return stop
 }
 
-// TestRebuiltHostOverSSH: a new host key is told in one line, and that line mends it.
+// TestRebuiltHostOverSSH: a changed host key is reported in one line, which includes the fix.
 func TestRebuiltHostOverSSH(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newFixture(t, lab.Options{Managers: 2, Autolock: true})

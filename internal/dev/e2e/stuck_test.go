@@ -21,11 +21,11 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// TestStuckVoter makes a voter that never takes part: the survivor dies once it
-// has let the last manager in, the one that leads then sends a raft snapshot from
-// before its own time, and the answer to that is lost. With the survivor back and the
-// network whole it stays so: Docker 26.1.5 calls it active all the while. The
-// recovery, which died with its host, goes on, takes its vote away and joins it again.
+// TestStuckVoter creates a voter that never participates in raft. The survivor crashes right after it
+// admits the last manager. The new leader sends a raft snapshot from before its own time, and the
+// response is lost. The voter stays stuck after the survivor and the network are restored, although
+// Docker 26.1.5 reports it as active. The recovery, which crashed with its host, resumes, removes the
+// voter and rejoins it.
 func TestStuckVoter(t *testing.T) {
 	tier.Need(t, tier.Matrix)
 	f, survivor, others, acked := largeAndLost(t)
@@ -53,7 +53,7 @@ func TestStuckVoter(t *testing.T) {
 	f.wantNoProofs(survivor)
 }
 
-// largeAndLost is a swarm with a config of 400 kB of which one manager has its log.
+// largeAndLost returns a swarm with a config of 400 kB, in which only one manager still has its log.
 func largeAndLost(t *testing.T) (f *fixture, survivor string, others, acked []string) {
 	f = newFixture(t, lab.Options{Managers: 3, Dockerd: labtest.Engines(t)[0]})
 	survivor = f.leader()
@@ -69,8 +69,8 @@ func largeAndLost(t *testing.T) (f *fixture, survivor string, others, acked []st
 	return f, survivor, others, acked
 }
 
-// loseAnswer has last answer nothing any more as soon as a large message comes from
-// leader, which can only be a raft snapshot: its connections there are reset.
+// loseAnswer resets the connections from last to leader as soon as leader sends a large message, which
+// can only be a raft snapshot.
 func (f *fixture) loseAnswer(leader, last string) {
 	f.Helper()
 	address := f.node(leader).Address.String()
@@ -81,10 +81,10 @@ func (f *fixture) loseAnswer(leader, last string) {
 		"-m", "recent", "--name", "snapshot", "--rcheck", "--rdest", "-j", "REJECT", "--reject-with", "tcp-reset")
 }
 
-// strand has the survivor die in the moment in which it has let last in. What it
-// calls last back by is held until last waits for its vote; the vote is held by
-// stopping other, whom it takes; and when it is given nothing gets from the survivor
-// to last but the answer to its own call.
+// strand kills the survivor just as it has admitted last. It blocks the survivor's connection back to
+// last until last waits for its vote. It delays the commit of that vote by suspending other, which the
+// quorum needs. After the commit, only the response to the join request gets from the survivor to
+// last.
 func (f *fixture) strand(b *running, survivor, other, last string) {
 	f.Helper()
 	address := f.node(last).Address.String()
@@ -110,7 +110,7 @@ func (f *fixture) strand(b *running, survivor, other, last string) {
 	f.filter(survivor, "-F")
 }
 
-// dropped says that the first rule of OUTPUT has dropped a packet.
+// dropped reports whether the first rule of OUTPUT has dropped a packet.
 func (f *fixture) dropped(node string) bool {
 	f.Helper()
 	out, err := f.node(node).Command(f.Context(), "iptables", "-w", "-nvxL", "OUTPUT", "1").Output()
@@ -119,8 +119,8 @@ func (f *fixture) dropped(node string) bool {
 	return len(packets) > 0 && packets[0] != "0"
 }
 
-// isMember says that the log of a node, which is not locked, has a member there,
-// committed or not.
+// isMember reports whether the log of a node without autolock has a member at that address, committed
+// or not.
 func (f *fixture) isMember(node, address string) bool {
 	p, err := snapshot.VerifyDir(os.DirFS(f.node(node).SwarmDir()), unlock.Key{})
 	return err == nil && slices.ContainsFunc(p.State.Members, func(m raftlog.Member) bool { return m.Addr == address+":2377" })
@@ -133,8 +133,8 @@ func (f *fixture) daemonLog(node string) string {
 	return string(log)
 }
 
-// wantStuck wants the leader to count a manager that hears it, answers nothing, and
-// has no more than the raft snapshot.
+// wantStuck checks that the leader counts a manager that receives its messages, never responds, and
+// has only the raft snapshot.
 func (f *fixture) wantStuck(leader, name string) {
 	f.Helper()
 	lost := func() int {

@@ -66,7 +66,7 @@ func (f *fixture) loseThreeOfFive() (gone, acked []string) {
 	return []string{"--fenced", strings.Join(lost, ",")}, acked
 }
 
-// fromNewest are the flags of the recovery on m3 that does all that can be asked.
+// fromNewest returns the flags for a recovery on m3 with all optional steps.
 func (f *fixture) fromNewest(gone []string) []string {
 	f.Helper()
 	return append(slices.Clone(gone), "--manager", "m2="+f.node("m2").DockerHost(), "--survivor", "m2="+f.node("m2").SwarmDir(),
@@ -95,7 +95,7 @@ func (f *fixture) replicas(node, name string, n uint64) {
 	f.check(err)
 }
 
-// wantSpread wants the tasks of a service on that many nodes, as many on each.
+// wantSpread checks that a service's tasks are spread evenly over that many nodes.
 func (f *fixture) wantSpread(node, service string, nodes int) {
 	f.Helper()
 	f.waitFor(service+" is spread", func() bool {
@@ -127,9 +127,8 @@ func (f *fixture) wantNoProofs(node string) {
 	}
 }
 
-// TestEvidenceOverSSH has a manager that is named by ssh:// tell how far its log
-// goes, over the connection that its daemon is reached by, and says so where
-// swarmdr is not installed.
+// TestEvidenceOverSSH reads the log position of an ssh:// manager over the connection to its dockerd.
+// The plan reports a host on which swarmdr is not installed.
 func TestEvidenceOverSSH(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newFixture(t, lab.Options{Managers: 3, Autolock: true})

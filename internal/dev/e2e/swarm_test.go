@@ -35,8 +35,8 @@ func (f *fixture) populate(node string) {
 	f.check(err)
 }
 
-// secrets creates n secrets and returns the ids of those that the engine
-// acknowledged; the first that it does not acknowledge ends it.
+// secrets creates n secrets and returns the IDs that dockerd acknowledged. It stops at the first
+// failure.
 func (f *fixture) secrets(node, prefix string, n int) []string {
 	f.Helper()
 	var ids []string
@@ -59,7 +59,7 @@ func (f *fixture) secret(node, name string) (string, error) {
 	return r.ID, err
 }
 
-// bulk brings that many bytes into the log.
+// bulk writes that many bytes to the log.
 func (f *fixture) bulk(size int) {
 	f.Helper()
 	c := f.client("m1")
@@ -73,7 +73,7 @@ func (f *fixture) bulk(size int) {
 	}
 }
 
-// leader is the name of the manager that leads.
+// leader returns the name of the leader.
 func (f *fixture) leader() (name string) {
 	f.Helper()
 	f.waitFor("a manager leads", func() bool {
@@ -83,7 +83,7 @@ func (f *fixture) leader() (name string) {
 	return name
 }
 
-// toldLeader is empty while the engine does not tell who leads, or not in time.
+// toldLeader returns "" if dockerd reports no leader or times out.
 func (f *fixture) toldLeader() string {
 	f.Helper()
 	var q struct {
@@ -92,7 +92,7 @@ func (f *fixture) toldLeader() string {
 			Leader   bool   `json:"leader"`
 		} `json:"managers"`
 	}
-	out, _, _ := f.try("m1", "quorum", "-o", "json") // a disk or a zone may be worth a warning
+	out, _, _ := f.try("m1", "quorum", "-o", "json") // a disk or a zone may cause a warning
 	f.decode(out, &q)
 	for _, m := range q.Managers {
 		if m.Leader {
@@ -104,7 +104,7 @@ func (f *fixture) toldLeader() string {
 
 func (f *fixture) managers() []string { return f.others("") }
 
-// others are the managers but one.
+// others returns all managers except the named one.
 func (f *fixture) others(name string) []string {
 	var names []string
 	for _, n := range f.lab.Nodes() {
@@ -137,7 +137,7 @@ func (f *fixture) stop(node string) {
 	f.check(f.lab.Stop(f.Context(), stopTimeout, node))
 }
 
-// lose takes the disks of killed managers away: their hosts come back new.
+// lose wipes the disks of killed managers, so that they return as new hosts.
 func (f *fixture) lose(names []string) {
 	f.Helper()
 	f.story.Tell("lost: the swarm directories of %s", strings.Join(names, ", "))
@@ -159,7 +159,7 @@ func (f *fixture) unlockKey() string {
 	return strings.TrimSpace(f.read(f.lab.UnlockKeyFile()))
 }
 
-// unlock hands the key to the engine, which may not survive it.
+// unlock sends the unlock key to dockerd, which may then crash.
 func (f *fixture) unlock(node string) {
 	f.Helper()
 	if f.lab.Autolock() {

@@ -59,7 +59,7 @@ func (t *terminal) read() {
 	for {
 		n, err := t.master.Read(buf)
 		if err != nil {
-			return // nobody has the other end open
+			return // the other end is closed
 		}
 		t.mu.Lock()
 		t.raw.Write(buf[:n])
@@ -85,8 +85,8 @@ func (t *terminal) written() string {
 	return t.raw.String()
 }
 
-// screen understands what swarmdr sends. What it does not, and what leaves it
-// at an edge, becomes a mistake.
+// screen emulates the escape sequences that swarmdr sends. It records unknown sequences and output
+// beyond its edges as mistakes.
 type screen struct {
 	cells    [rows][columns]rune
 	row, col int

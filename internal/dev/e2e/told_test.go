@@ -11,8 +11,8 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// told is what the engine and the log both tell of an object. Zero is what the
-// API does not tell of its kind.
+// told has the fields of an object that both dockerd and the log provide. A field is zero if the API
+// omits it for that kind.
 type told struct {
 	Name             string
 	Version          uint64
@@ -21,7 +21,7 @@ type told struct {
 	Spec             string
 }
 
-// objects are those of some kinds, by "kind id".
+// objects is keyed by "kind id".
 type objects map[string]told
 
 func (all objects) add(kind, id string, t told) {
@@ -45,7 +45,7 @@ func (f *fixture) toldByEngine(node string) objects {
 	configs, err := c.ConfigList(ctx, client.ConfigListOptions{})
 	f.check(err)
 	for _, s := range configs.Items {
-		if s.Spec.Name != "swarmdr-lease" { // a recovery takes it to restart an engine for its overlay networks
+		if s.Spec.Name != "swarmdr-lease" { // a recovery takes the lease to restart dockerd for its overlay networks
 			all.add("config", s.ID, ofMeta(s.Meta, s.Spec.Annotations, base64.StdEncoding.EncodeToString(s.Spec.Data)))
 		}
 	}
@@ -171,14 +171,14 @@ func (f *fixture) toldByLog(flags ...string) objects {
 			continue
 		}
 		if o.Kind == "network" && slices.Contains([]string{"host", "bridge"}, o.Object.DriverState.Name) {
-			continue // of each node, in the log since 17.12
+			continue // node-local networks, in the log since 17.12
 		}
 		all.add(o.Kind, o.ID, t)
 	}
 	return all
 }
 
-// nodeSpec leaves nothing out that is zero in protobuf.
+// nodeSpec fills in the values that protobuf omits as zero.
 func (o logged) nodeSpec() string {
 	role, availability := strings.ToLower(o.Object.Spec.DesiredRole), strings.ToLower(o.Object.Spec.Availability)
 	if role == "" {
@@ -219,7 +219,7 @@ func (o logged) serviceSpec() string {
 	return strings.Join(append(words, mode), " ")
 }
 
-// settled leaves out what an engine writes when it starts.
+// settled omits the changes that dockerd makes at startup.
 func (all objects) settled() objects {
 	left := objects{}
 	for key, t := range all {

@@ -18,8 +18,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// trapLab is a manager that backs up to a real bucket. All that commands said
-// is kept.
+// trapLab is a manager that backs up to a real bucket. It keeps the output of all commands.
 type trapLab struct {
 	*bucket
 	said *strings.Builder
@@ -40,8 +39,8 @@ func (l trapLab) say(code int, args ...string) string {
 	return out + stderr
 }
 
-// TestTraps are ways in which other tools lost backups, those that need an
-// engine; the others are in pkg/snapshot and internal/store/s3.
+// TestTraps covers ways in which other tools have lost backups. The cases that need no dockerd are in
+// pkg/snapshot and internal/store/s3.
 func TestTraps(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	l := trapLab{bucket: newBucket(t), said: &strings.Builder{}}
@@ -57,8 +56,8 @@ func TestTraps(t *testing.T) {
 	t.Run("Trap16SecretsInCommandLinesAndOutput", func(t *testing.T) { l.with(t).testSecrets(then, lines) })
 }
 
-// labDo stops and starts the engine from another process: a lab throws threads
-// away that the S3 server may have been started on, and it would end with them.
+// labDo stops or starts dockerd from another process. A lab discards OS threads, and the S3 server
+// would exit with the thread that started it.
 func (l trapLab) labDo(verb string) {
 	l.Helper()
 	l.say(0, "lab", verb, "--dir", l.lab.Dir(), "m1")
@@ -77,8 +76,8 @@ func (l trapLab) cold() []string {
 	return []string{"backup", "--mode", "cold", "--allow-outage", "-r", l.recipient}
 }
 
-// The documented cold backup ends in an engine that answers `docker info` and
-// is locked (trifo13/mcr-swarm-backup).
+// The documented cold backup leaves a dockerd that responds to `docker info` but is locked
+// (trifo13/mcr-swarm-backup).
 func (l trapLab) testComesUpUnlocked() {
 	l.labDo("stop")
 	l.labDo("start")
@@ -89,7 +88,7 @@ func (l trapLab) testComesUpUnlocked() {
 	l.wantSecrets("m1", l.ids)
 }
 
-// startCold returns when the engine is about to be stopped.
+// startCold returns when dockerd is about to be stopped.
 func (l trapLab) startCold() *exec.Cmd {
 	l.Helper()
 	cmd := exec.CommandContext(l.Context(), exe, l.cold()...)
@@ -104,7 +103,7 @@ func (l trapLab) startCold() *exec.Cmd {
 
 func (l trapLab) testTwoAtOnce() {
 	first := l.startCold()
-	l.check(first.Process.Signal(syscall.SIGSTOP)) // it may be done within a second
+	l.check(first.Process.Signal(syscall.SIGSTOP)) // the backup may finish within a second
 	if said := l.say(3, "backup", "--mode", "hot"); !strings.Contains(said, "another swarmdr process is working on this manager") {
 		l.Errorf("the second said\n%s", said)
 	}
@@ -116,7 +115,7 @@ func (l trapLab) testTwoAtOnce() {
 	l.wantCount(2)
 }
 
-// wantCount counts the snapshots in the bucket, and finds each good.
+// wantCount counts the snapshots in the bucket, and verifies each.
 func (l trapLab) wantCount(want int) {
 	l.Helper()
 	if n := strings.Count(l.say(0, "snapshot", "list", "-o", "json", "--store", l.url), `"name"`); n != want {
@@ -161,9 +160,9 @@ func (l trapLab) readText(path string) string {
 	return strings.TrimSpace(string(text))
 }
 
-// k3s says the same of its Secret: a configuration that is kept in the cluster
-// is gone with it. Here the engine is down, its directory and swarmdr's own are
-// gone, and there are the environment, the identity and the key of that day.
+// A configuration that is kept in the cluster is lost with it, as k3s notes of its Secret. Here
+// dockerd is down, and its directory and swarmdr's are gone. Only the environment, the identity and
+// the backup's unlock key are left.
 func (l trapLab) testSwarmGone(then string) {
 	l.check(l.lab.Kill("m1"))
 	swarm := l.node("m1").SwarmDir()
@@ -190,8 +189,7 @@ func (l trapLab) testSwarmGone(then string) {
 	l.wantSecrets("m1", l.ids)
 }
 
-// Keys of the swarm, of the bucket and of the recipient, and what a secret
-// holds.
+// The keys of the swarm, the bucket and the recipient must not leak, nor may the data of a secret.
 func (l trapLab) testSecrets(then, commandLines string) {
 	credentials := regexp.MustCompile(`(?m)^aws_secret_access_key = (.+)$`).FindStringSubmatch(l.readText(l.configured("credentials_file")))
 	if credentials == nil {
@@ -215,9 +213,8 @@ func (l trapLab) testSecrets(then, commandLines string) {
 	}
 }
 
-// watchCommandLines collects those of all processes until the returned
-// function is called. A command may be done within 20 ms, so it looks often; a
-// process that it has seen for a while is left alone.
+// watchCommandLines collects the command lines of all processes until the returned function is called.
+// It polls often, because a command may finish within 20 ms, and skips long-running processes.
 func watchCommandLines(t *testing.T) func() string {
 	t.Helper()
 	seen, looks, done := map[string]bool{}, map[string]int{}, make(chan struct{})

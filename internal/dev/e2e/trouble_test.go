@@ -18,10 +18,9 @@ import (
 
 const troubleTime = time.Hour
 
-// TestVerdictAmidTrouble gives three managers an hour of random trouble, and compares what
-// `swarmdr quorum` says on each of them, second by second, with what docker answers there.
-// It never says that all is well without a leader, nor that the quorum is lost with one, and
-// each alarm has its all-clear.
+// TestVerdictAmidTrouble injects random faults into three managers for an hour, and compares `swarmdr
+// quorum` with docker on each manager every second. swarmdr must never report a healthy swarm without
+// a leader, or a lost quorum with a leader. Every alert must be resolved.
 func TestVerdictAmidTrouble(t *testing.T) {
 	tier.Need(t, tier.Soak)
 	engines := labtest.Engines(t)
@@ -47,13 +46,13 @@ func TestVerdictAmidTrouble(t *testing.T) {
 	tr.wantAllClear()
 }
 
-// trouble is what happens to the managers, one thing at a time.
+// trouble injects faults into the managers, one at a time.
 type trouble struct {
 	*agents
 	seed    uint64
 	calls   map[string]*mailbox
-	newer   []string       // engines than the installed one, the oldest first
-	engines map[string]int // how many of them a manager has had
+	newer   []string       // Docker Engine versions newer than the installed one, oldest first
+	engines map[string]int // number of upgrades, by manager
 
 	mu          sync.Mutex
 	what, alone string
@@ -65,14 +64,15 @@ func (tr *trouble) now() (what, alone string) {
 	return tr.what, tr.alone
 }
 
-// begin notes what goes on, and who cannot have a quorum by it.
+// begin records the current fault, and the manager that it leaves without a quorum.
 func (tr *trouble) begin(what, alone string) {
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
 	tr.what, tr.alone = what, alone
 }
 
-// kinds are in words; each function brings one manager into trouble, and out of it.
+// kinds returns the faults by description. Each function injects its fault into one manager, and then
+// removes it.
 func (tr *trouble) kinds() map[string]func(name string, long time.Duration) {
 	return map[string]func(string, time.Duration){
 		"frozen":      func(name string, long time.Duration) { tr.freeze(long, name) },
@@ -119,7 +119,7 @@ func (tr *trouble) until(end time.Time) {
 	}
 }
 
-// rest waits until docker calls all managers well.
+// rest waits until docker reports all managers as healthy.
 func (tr *trouble) rest() {
 	tr.wantAllUp()
 	time.Sleep(5 * time.Second)
@@ -157,7 +157,7 @@ func (tr *trouble) restart(name string, long time.Duration) {
 	tr.startAsNow(name)
 }
 
-// upgrade takes a manager to the next engine, if there is one.
+// upgrade upgrades a manager to the next Docker Engine version, if there is one.
 func (tr *trouble) upgrade(name string, long time.Duration) {
 	if tr.engines[name] < len(tr.newer) {
 		tr.stop(name)
@@ -167,13 +167,13 @@ func (tr *trouble) upgrade(name string, long time.Duration) {
 	tr.restart(name, long)
 }
 
-// startAsNow starts the engine that the host has now.
+// startAsNow starts the host's current dockerd version.
 func (tr *trouble) startAsNow(name string) {
 	tr.run(exec.Command(exe, "lab", "start", "--dir", tr.lab.Dir(), name))
 	tr.unlock(name)
 }
 
-// wantAllClear wants an end of each alarm that was told.
+// wantAllClear checks that every alert was resolved.
 func (tr *trouble) wantAllClear() {
 	tr.Helper()
 	alarms := 0

@@ -11,10 +11,10 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestTwin has a worker that is promoted come up with the certificate of a manager,
-// as engines may hand it out when the leader dies in that moment. That is imitated: its
-// dockerd ends, and finds the other's certificate. Where that manager leads, the worker
-// takes its place in raft; under another leader its dockerd ends in a panic.
+// TestTwin starts a promoted worker with the certificate of a manager, which Docker may issue if the
+// leader crashes during the promotion. The test simulates that by replacing the certificate while
+// dockerd is down. If that manager is the leader, the worker takes its place in raft. Otherwise the
+// worker's dockerd panics.
 func TestTwin(t *testing.T) {
 	tier.Need(t, tier.Matrix)
 	onSwarms(t, installedFirst(t), autolockFirst, func(t *testing.T, m swarmCase) {
@@ -41,8 +41,8 @@ func testTwin(t *testing.T, m swarmCase, leads bool) {
 	s.end()
 }
 
-// testTwinServing: the manager whose certificate the worker has cannot take part any more,
-// and is joined anew.
+// testTwinServing: the manager whose certificate the worker has can no longer participate in raft, and
+// is rejoined.
 func testTwinServing(t *testing.T, m swarmCase) {
 	f := newFixture(t, m.lab(3, 1))
 	acked := f.secrets("m1", "acked", 3)
@@ -83,8 +83,8 @@ func (f *fixture) copyCertificate(from, to string) {
 	}
 }
 
-// workOn does on a worker what the recovery says, until it ends, and starts its dockerd
-// as systemd would.
+// workOn follows the recovery's instructions on a worker until the run exits, and restarts the
+// worker's dockerd as systemd would.
 func (f *fixture) workOn(worker, manager string, b *running) {
 	f.Helper()
 	joined, told := false, 0
@@ -114,7 +114,7 @@ func (f *fixture) workOn(worker, manager string, b *running) {
 	f.Fatalf("it does not end\n%s", &b.said)
 }
 
-// tryUnlock gives up soon: an engine without a leader hangs in that.
+// tryUnlock has a short timeout, because an unlock hangs without a leader.
 func (f *fixture) tryUnlock(name string) {
 	f.Helper()
 	ctx, cancel := context.WithTimeout(f.Context(), 15*time.Second)

@@ -17,7 +17,7 @@ func TestUndelete(t *testing.T) {
 	onSwarms(t, labtest.Engines(t), autolockFirst, removeAndUndelete)
 }
 
-// undeleted is the answer of recover undelete.
+// undeleted is the output of recover undelete.
 type undeleted struct {
 	Token   string
 	Objects []struct{ Kind, Name, Fate, Why, ID string }
@@ -91,7 +91,7 @@ func removeAndUndelete(t *testing.T, c swarmCase) {
 	x.testFromSnapshot()
 }
 
-// undeleteJobs finds that jobs were left out, and names them.
+// undeleteJobs checks that jobs were skipped, and then undeletes them by name.
 func (x *exportTest) undeleteJobs(args []string, plan undeleted) {
 	x.Helper()
 	if now := x.deployed("jobs"); len(now.Services) > 0 {
@@ -107,7 +107,7 @@ func (x *exportTest) undeleteJobs(args []string, plan undeleted) {
 	x.undelete(append(named, "--confirm", plan.Token)...)
 }
 
-// deployIfKnown deploys stacks that the command line of this engine can read.
+// deployIfKnown deploys the stacks that this version of the docker CLI can read.
 func (x *exportTest) deployIfKnown(stacks ...string) {
 	x.Helper()
 	for _, stack := range stacks {
@@ -129,7 +129,7 @@ func (x *exportTest) undelete(args ...string) undeleted {
 	return u
 }
 
-// killAmid kills a run when it has said that it creates the first of these.
+// killAmid kills a run when it announces the creation of the first matching object.
 func (x *exportTest) killAmid(words string, args []string, token string) {
 	x.Helper()
 	killed := false
@@ -143,7 +143,7 @@ func (x *exportTest) killAmid(words string, args []string, token string) {
 	}
 }
 
-// testConflict has another secret under the name of one that is missing.
+// testConflict creates a different secret with the name of a removed secret.
 func (x *exportTest) testConflict(index string) {
 	x.Helper()
 	x.run1(0, "secret", "rm", "shop_unused")
@@ -164,7 +164,7 @@ func (x *exportTest) backupHere() {
 	x.on("m1", "backup", "--mode", "hot", "--store", x.store(), "--recipient", x.recipient)
 }
 
-// testFromSnapshot puts back a secret that a snapshot holds.
+// testFromSnapshot undeletes a secret from a snapshot.
 func (x *exportTest) testFromSnapshot() {
 	x.Helper()
 	args := []string{"--secret", "shop_unused", "--snapshot", "latest", "--store", x.store(), "--identity", x.identity()}

@@ -14,7 +14,7 @@ import (
 func TestUnlockAtStart(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newFixture(t, lab.Options{Managers: 3, Autolock: true})
-	survivor := f.leader() // no log is ahead of its own
+	survivor := f.leader() // no log is ahead of the leader's
 	lost, a := f.others(survivor), f.agents()
 	f.awaitLogs()
 	a.configure("  []\nunlock_at_start: true\n")
@@ -37,7 +37,8 @@ func TestUnlockAtStart(t *testing.T) {
 	a.wantLog(survivor, "waiting for a majority: 1 ready, 2 needed")
 	f.wantLocked(survivor)
 
-	// The agents hold both. One is released and joins: that would hang had it been unlocked.
+	// The agents keep both managers stopped. One is released and joins, which would hang if it had
+	// been unlocked.
 	flags := f.managerFlags(lost[:1])
 	f.on(survivor, append([]string{"recover", "run", "--confirm", f.plan(survivor, flags).Token}, flags...)...)
 	if managers := f.managersOf(survivor); len(managers) != 2 || !a.isHeld(lost[1]) {

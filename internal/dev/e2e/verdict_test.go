@@ -12,7 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// onOldestAndNewest runs a story with those two engines, and in make matrix with all.
+// onOldestAndNewest runs a test on those two Docker Engine versions, and in make matrix on all.
 func onOldestAndNewest(t *testing.T, autolock bool, test func(t *testing.T, c swarmCase)) {
 	t.Helper()
 	tier.Need(t, tier.E2E)
@@ -25,8 +25,8 @@ func onOldestAndNewest(t *testing.T, autolock bool, test func(t *testing.T, c sw
 	onEach(t, cases, test)
 }
 
-// TestVerdictNamesTheCause gives a swarm one trouble after another. The verdict names each,
-// and the runbook that mends it.
+// TestVerdictNamesTheCause injects a series of faults. The verdict must name each fault and its
+// runbook.
 func TestVerdictNamesTheCause(t *testing.T) {
 	onOldestAndNewest(t, false, func(t *testing.T, c swarmCase) {
 		f := newFixture(t, c.lab(3, 1))
@@ -70,8 +70,8 @@ func TestVerdictNamesLostAddresses(t *testing.T) {
 	})
 }
 
-// TestAlarmHasItsAllClear cuts off the manager whose agent speaks last. It raises the alarm and
-// ends it. Once it is demoted, its agent rests.
+// TestAlarmHasItsAllClear partitions the manager whose agent is last in line to notify. That agent
+// raises the alert and resolves it. After the manager is demoted, the agent is idle.
 func TestAlarmHasItsAllClear(t *testing.T) {
 	onOldestAndNewest(t, false, func(t *testing.T, c swarmCase) {
 		f := newFixture(t, c.lab(3, 0))
@@ -119,9 +119,8 @@ func TestOwnWorkIsNoAlarm(t *testing.T) {
 	})
 }
 
-// TestColdBackupRestoresOverlay imitates an engine that comes back without overlay networks,
-// because the real fault comes by chance: a firewall closes port 7946 from the first stop to
-// the second.
+// TestColdBackupRestoresOverlay simulates a dockerd that restarts without overlay networks, because
+// the real fault is random. A firewall closes port 7946 from the first stop to the second.
 func TestColdBackupRestoresOverlay(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	for name, autolock := range map[string]bool{"autolock": true, "open": false} {
@@ -148,7 +147,7 @@ func restoreOverlay(t *testing.T, c swarmCase) {
 	}
 }
 
-// awaitVerdict waits until `swarmdr quorum` on a host says all these words.
+// awaitVerdict waits until `swarmdr quorum` on a host prints all these texts.
 func (f *fixture) awaitVerdict(node string, words ...string) {
 	f.Helper()
 	last := ""

@@ -7,13 +7,13 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// Timeouts that only keep a test from hanging. After a partition the manager that was
-// alone may call one election after another, of 10 to 20 s each, that it cannot win:
-// 60 s without a leader were seen, on a machine with nothing else to do.
+// Timeouts that only keep a test from hanging. After a partition, the isolated manager may start a
+// series of elections that it cannot win, of 10 to 20 s each. Even on an idle machine there may be no
+// leader for 60 s.
 const (
-	waitTimeout = tier.Patience    // for what has to come
+	waitTimeout = tier.Patience    // for an expected condition
 	runTimeout  = 10 * time.Minute // of a recovery or a rolling backup
-	stopTimeout = 30 * time.Second // until dockerd is killed that was asked to end
+	stopTimeout = 30 * time.Second // until a stopping dockerd is killed
 )
 
 // waitFor polls slowly, because most conditions run commands and other tests need the processors.
@@ -22,7 +22,7 @@ func (f *fixture) waitFor(what string, ok func() bool) {
 	require.Poll(f, 100*time.Millisecond, time.Second, what, ok)
 }
 
-// soon is for what may be over in the blink of an eye.
+// soon polls quickly, for short-lived conditions.
 func (f *fixture) soon(what string, ok func() bool) {
 	f.Helper()
 	f.poll(time.Millisecond, what, ok)

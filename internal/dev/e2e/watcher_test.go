@@ -20,7 +20,7 @@ const watchEvery = 50 * time.Millisecond
 type watcher struct {
 	*testing.T
 	addrs map[string]string // by name
-	first chan struct{}     // closed when all were looked at once
+	first chan struct{}     // closed after the first round of probes
 	stop  chan struct{}
 	done  chan error
 
@@ -30,7 +30,7 @@ type watcher struct {
 	wrong    []string
 }
 
-// watch begins to look at the managers from within the network of a worker.
+// watch starts probing the managers from a worker's network namespace.
 func (f *fixture) watch() *watcher {
 	f.Helper()
 	w := &watcher{T: f.T, addrs: map[string]string{}, first: make(chan struct{}), stop: make(chan struct{}), done: make(chan error, 1), seen: map[string]bool{}}
@@ -41,7 +41,7 @@ func (f *fixture) watch() *watcher {
 	}
 	go func() { w.done <- lab.InNetwork(f.node("w1").NetNS(), w.run) }()
 	select {
-	case <-w.first: // what is watched may be over in a moment
+	case <-w.first: // the watched operation may be brief
 	case err := <-w.done:
 		f.Fatal(err)
 	}
@@ -76,7 +76,7 @@ func (w *watcher) sample() {
 	}
 }
 
-// isUp takes no slow answer of a busy machine for none.
+// isUp does not count a slow response on a busy machine as down.
 func isUp(addr string) bool {
 	for _, limit := range []time.Duration{time.Second, 3 * time.Second} {
 		conn, err := net.DialTimeout("tcp", addr, limit)
@@ -91,8 +91,8 @@ func isUp(addr string) bool {
 	return false
 }
 
-// end wants that there always was a majority, that no more than maxDown were down
-// at once, and that each of wasDown was.
+// end checks that a majority was always up, that at most maxDown managers were down at once, and that
+// each of wasDown was down at some time.
 func (w *watcher) end(maxDown int, wasDown ...string) {
 	w.Helper()
 	close(w.stop)

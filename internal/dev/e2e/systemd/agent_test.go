@@ -29,13 +29,13 @@ schedules:
   - {name: hot, cron: "@yearly", run: [backup, --mode, hot]}
 `
 	quickEnd = "[Service]\nTimeoutAbortSec=3s\nRestartSec=1s\n"
-	// The watchdog of the unit has two minutes: too long for a test of it, and no
-	// more than a busy machine needs elsewhere.
+	// The unit's watchdog timeout of two minutes is too long for the watchdog test. The other tests
+	// need it on a busy machine.
 	quickWatchdog = "WatchdogSec=6s\n"
 )
 
-// TestAgentUnderSystemd runs the agent by the unit that is shipped, on an autolocked
-// swarm of one manager: it makes a hot and a cold backup, and unlocks the engine.
+// TestAgentUnderSystemd runs the agent in the shipped unit, on an autolocked swarm of one manager. The
+// agent makes a hot and a cold backup, and unlocks dockerd.
 func TestAgentUnderSystemd(t *testing.T) {
 	t.Parallel()
 	h := startAgentHost(t)
@@ -45,7 +45,7 @@ func TestAgentUnderSystemd(t *testing.T) {
 	h.wantNoKeyInJournal(t)
 }
 
-// TestAgentUnits is what else the units have to do.
+// TestAgentUnits tests the remaining features of the units.
 func TestAgentUnits(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
@@ -57,8 +57,8 @@ func TestAgentUnits(t *testing.T) {
 	h.wantNoKeyInJournal(t)
 }
 
-// TestAgentWithTheEngineDown: whatever becomes of the agent, the engine is up again, or
-// stays down if a recovery holds it.
+// TestAgentWithTheEngineDown: whatever happens to the agent, dockerd is restarted, unless a recovery
+// keeps it stopped.
 func TestAgentWithTheEngineDown(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
@@ -71,7 +71,7 @@ func TestAgentWithTheEngineDown(t *testing.T) {
 
 type agentHost struct{ *host }
 
-// startAgentHost has the agent run on one.
+// startAgentHost starts a host with a running agent.
 func startAgentHost(t *testing.T) agentHost {
 	t.Helper()
 	h := agentHost{startHost(t)}
@@ -140,7 +140,7 @@ func (h agentHost) testReady(t *testing.T) {
 	if err := h.wantState(agentUnit, "active"); err != nil {
 		t.Error(err)
 	}
-	// On a busy machine a look may end before it has seen everything.
+	// On a busy machine a poll may time out with a partial result.
 	require.Eventually(t, "in its sandbox it sees all", func() error {
 		status, r := h.show(t, "StatusText"), h.report(t)
 		if !strings.Contains(status, "1 manager") || !r.Quorum.HasQuorum || !r.Local.KeyOpens || r.Local.Fsync == 0 || len(r.Local.Errors) > 0 {
@@ -148,7 +148,7 @@ func (h agentHost) testReady(t *testing.T) {
 		}
 		return nil
 	})
-	// A person at a shell has the credential of the unit too.
+	// A command in a shell can use the unit's credential too.
 	if out := h.must(t, "swarmdr", "key", "check"); !strings.Contains(out, "current") {
 		t.Errorf("key check by hand: %s", out)
 	}
@@ -178,8 +178,7 @@ func (h agentHost) runSchedule(ctx context.Context, name string) (health.Run, er
 	return s.Run(ctx, name)
 }
 
-// testSchedules: in the sandbox of the unit backups succeed, and the engine is
-// unlocked again.
+// testSchedules: backups succeed in the unit's sandbox, and dockerd is unlocked again.
 func (h agentHost) testSchedules(t *testing.T) {
 	for _, name := range []string{"hot", "cold"} {
 		run, err := h.runSchedule(t.Context(), name)
@@ -223,7 +222,7 @@ func (h agentHost) testReload(t *testing.T) {
 	})
 }
 
-// testWatchdog: an agent that hangs is ended and started again.
+// testWatchdog: a hanging agent is killed and restarted.
 func (h agentHost) testWatchdog(t *testing.T) {
 	h.dropIn(t, quickEnd+quickWatchdog)
 	h.must(t, "systemctl", "restart", agentUnit)
@@ -242,8 +241,8 @@ func (h agentHost) testWatchdog(t *testing.T) {
 	h.must(t, "systemctl", "restart", agentUnit)
 }
 
-// down begins a cold backup and returns when the engine is down. There the backup stands
-// still until it gets SIGCONT: otherwise it could be through before the test goes on.
+// down starts a cold backup and returns when dockerd is down. The backup stays suspended until it gets
+// SIGCONT, so that it cannot finish before the test continues.
 func (h agentHost) down(t *testing.T) (backup int) {
 	t.Helper()
 	require.WriteFile(t, h.path("/run/hold"), "")
@@ -252,7 +251,7 @@ func (h agentHost) down(t *testing.T) (backup int) {
 	h.must(t, "systemctl", "daemon-reload")
 	s := h.socket()
 	t.Cleanup(s.Close)
-	go func() { _, _ = s.Run(context.WithoutCancel(t.Context()), "cold") }() // it is cut off
+	go func() { _, _ = s.Run(context.WithoutCancel(t.Context()), "cold") }() // the test interrupts it
 	require.Eventually(t, "dockerd is being stopped", func() error { return h.wantState("docker.service", "deactivating") })
 	backup = h.stopBackup(t)
 	require.NoError(t, os.Remove(h.path("/run/hold")))
@@ -268,7 +267,7 @@ func (h agentHost) stopBackup(t *testing.T) int {
 	commands, err := filepath.Glob("/proc/[0-9]*/cmdline")
 	require.NoError(t, err)
 	for _, file := range commands {
-		command, _ := os.ReadFile(file) // it may have ended
+		command, _ := os.ReadFile(file) // the process may have exited
 		if !strings.Contains(string(command), "\x00backup\x00--allow-outage") {
 			continue
 		}
@@ -298,9 +297,9 @@ func (h agentHost) wantRecalled(t *testing.T) {
 	}
 }
 
-// testKilled kills the agent and all it has started, the guard in its unit of its
-// own too: the unit starts dockerd again when the agent is gone, and the next agent
-// unlocks it. That comes when dockerd is up: it cannot be what starts it.
+// testKilled kills the agent and all its children, including the guard in its separate unit. The
+// agent's unit restarts dockerd, and the next agent unlocks it. That agent starts only after dockerd
+// is up, so it cannot have started dockerd.
 func (h agentHost) testKilled(t *testing.T) {
 	h.dropIn(t, quickEnd+"Restart=no\n")
 	h.down(t)

@@ -66,7 +66,7 @@ func TestBackupUnderSystemd(t *testing.T) {
 	}
 }
 
-// must runs a command on the host and returns what it said.
+// must runs a command on the host and returns its output.
 func (h *host) must(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := h.run(args...)

@@ -83,8 +83,8 @@ func (h agentHost) testStoppedService(t *testing.T) {
 	h.repair(t, "Cause +dockerd is not running")
 }
 
-// testSnapAndPackage installs each engine over the other. The snap has the newest Docker Engine,
-// as it usually does.
+// testSnapAndPackage installs the snap over the package, and the reverse. The snap has the newest
+// Docker Engine, as it usually does.
 func (h agentHost) testSnapAndPackage(t *testing.T) {
 	engines := labtest.Engines(t)
 	h.must(t, "sh", "-ec", "mkdir -p /snap/bin "+snapRoot+` /var/snap/docker/x1/config; ln -s x1 /var/snap/docker/current

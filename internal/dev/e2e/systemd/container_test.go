@@ -16,8 +16,8 @@ func here(t *testing.T, args ...string) {
 	}
 }
 
-// testContainer builds the image with the host's engine, and runs in it what its
-// comments say that it can do.
+// testContainer builds the image with the host's dockerd, and runs the commands that the image's
+// comments list as supported.
 func (h packageHost) testContainer(t *testing.T, dist string) {
 	h.must(t, "mkdir", "-p", "/root/dist/linux/amd64")
 	for _, name := range []string{"licenses.txt", "linux/amd64/swarmdr"} {

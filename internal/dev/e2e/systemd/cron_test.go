@@ -16,9 +16,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestRealCron installs the shipped crontab under its own name on a host with Debian's
-// cron. Each command must arrive whole, and cron must choose the same days as the agent.
-// A script that notes its arguments stands for swarmdr; TestSchedules checks their sense.
+// TestRealCron installs the shipped crontab under its own name on a host with Debian's cron. Each
+// command must arrive intact, and cron must choose the same days as the agent. A script that records
+// its arguments replaces swarmdr. TestSchedules checks that they are valid.
 func TestRealCron(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()

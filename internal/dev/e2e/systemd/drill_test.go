@@ -23,9 +23,8 @@ drill: {identity_file: credential:drill-identity}
 
 const drillCredential = "[Service]\nLoadCredential=drill-identity:/root/identity.txt\n"
 
-// TestDrillUnderSystemd has the agent in the sandbox of its unit drill on a host
-// with systemd, where dockerd and containerd are those of the machine: the drill
-// leaves the sandbox, and nothing of the machine's is touched.
+// TestDrillUnderSystemd has the agent run a drill on a systemd host with its own dockerd and
+// containerd. The drill runs outside the sandbox of the agent's unit, and must not affect the host.
 func TestDrillUnderSystemd(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
@@ -61,7 +60,7 @@ func (h agentHost) testDrill(t *testing.T) {
 		return nil
 	})
 	text := h.must(t, "cat", "/var/lib/swarmdr/drill.txt", "/var/lib/swarmdr/drill.txt.sig")
-	// A slow engine has made its own bridge by then, which leads nowhere.
+	// In a slow drill, dockerd has by then created its own bridge, which has no route out.
 	if !strings.HasPrefix(text, "VERIFIED: ") || !strings.Contains(text, "stop dockerd in the sandbox") || !strings.Contains(text, "; routes out: 0; containers: 0") || !strings.Contains(text, "\n— swarmdr/") {
 		t.Errorf("report\n%s", text)
 	}
@@ -87,8 +86,8 @@ func (h agentHost) testDrillWithoutFiles(t *testing.T) {
 	h.must(t, "systemctl", "reload", "dbus")
 }
 
-// ofTheMachine is what a drill must not touch: the daemons, their containers and
-// cgroups, the links, the units.
+// ofTheMachine describes the state that a drill must not change: dockerd and containerd, their
+// containers and cgroups, the links and the units.
 func (h agentHost) ofTheMachine(t *testing.T) string {
 	t.Helper()
 	return h.must(t, "sh", "-c", `
@@ -116,12 +115,11 @@ func (h agentHost) testDrillFails(t *testing.T) {
 	})
 }
 
-// testDrillStopped: with the agent ends the drill that it has begun, and all that
-// was started for that.
+// testDrillStopped: stopping the agent stops its drill and all the drill's processes.
 func (h agentHost) testDrillStopped(t *testing.T) {
 	s := h.socket()
 	t.Cleanup(s.Close)
-	go func() { _, _ = s.Run(context.WithoutCancel(t.Context()), "drill") }() // it is cut off
+	go func() { _, _ = s.Run(context.WithoutCancel(t.Context()), "drill") }() // the test interrupts it
 	require.Eventually(t, "a drill runs", func() error {
 		out, err := h.run("pgrep", "-f", "drill-host")
 		if err == nil && out == "" {

@@ -12,9 +12,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestGuardEnvironment kills a cold backup whose unlock key command needs a secret
-// variable and the working directory. The guard must unlock the engine, and show the
-// variable to nobody.
+// TestGuardEnvironment kills a cold backup whose unlock key command needs a secret variable and the
+// working directory. The guard must unlock dockerd without exposing the variable.
 func TestGuardEnvironment(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()

@@ -13,12 +13,12 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// As of a backup that was killed while it had the engine down: no process has a
-// pid as high as that.
+// orphanRecord is the record of a backup that was killed while dockerd was down. No process has such a
+// high PID.
 const orphanRecord = `{"pid":4194304,"start_time":1,"node_id":"","since":"2026-01-01T00:00:00Z"}`
 
-// testHeld: an engine that a recovery holds stays stopped, whoever starts it and
-// whatever becomes of the agent, until a person lifts it.
+// testHeld: a dockerd that a recovery keeps stopped stays stopped until an operator releases it,
+// whatever starts it and whatever happens to the agent.
 func (h agentHost) testHeld(t *testing.T) {
 	h.hold(t)
 	if out, err := h.docker(t, "start"); err != nil {
@@ -28,7 +28,7 @@ func (h agentHost) testHeld(t *testing.T) {
 	h.wantHeldIsTold(t)
 
 	require.WriteFile(t, h.path(downRecord), orphanRecord)
-	h.must(t, "systemctl", "stop", agentUnit) // and ExecStopPost
+	h.must(t, "systemctl", "stop", agentUnit) // also runs ExecStopPost
 	if err := h.wantNotActive("docker.service"); err != nil {
 		t.Errorf("ExecStopPost: %v", err)
 	}
@@ -58,14 +58,14 @@ func (h agentHost) testHeld(t *testing.T) {
 	})
 }
 
-// docker has systemd start docker.service once more than it allows: 3 in a minute.
+// docker runs systemctl on docker.service, after resetting its limit of 3 starts a minute.
 func (h agentHost) docker(t *testing.T, verb string) (string, error) {
 	t.Helper()
 	h.must(t, "systemctl", "reset-failed", "docker.service")
 	return h.run("systemctl", verb, "docker.service")
 }
 
-// hold locks the engine first: one that follows a leader is not held.
+// hold locks dockerd first, because the agent refuses to stop a manager that follows a leader.
 func (h agentHost) hold(t *testing.T) {
 	t.Helper()
 	if out, err := h.docker(t, "restart"); err != nil {
@@ -88,10 +88,10 @@ func (h agentHost) hold(t *testing.T) {
 	if out := h.must(t, "swarmdr", "recover", "evidence"); !strings.Contains(out, "engine   stopped") {
 		t.Errorf("the socket that systemd leaves behind is taken for that of a daemon:\n%s", out)
 	}
-	h.must(t, "swarmdr", "log", "verify", "--unlock-key-file", "/etc/swarmdr/unlock-key") // of a stopped engine
+	h.must(t, "swarmdr", "log", "verify", "--unlock-key-file", "/etc/swarmdr/unlock-key") // while dockerd is stopped
 }
 
-// wantStoppedAgain waits until the agent has done so for the nth time.
+// wantStoppedAgain waits until the agent has stopped dockerd for the nth time.
 func (h agentHost) wantStoppedAgain(t *testing.T, n int) {
 	t.Helper()
 	require.Eventually(t, "the agent stops it again", func() error {
@@ -110,7 +110,7 @@ func (h agentHost) wantHeldIsTold(t *testing.T) {
 		}
 		return nil
 	})
-	// An agent that takes long to answer is not asked: then they look by themselves.
+	// If the agent is slow to respond, the commands collect the state themselves.
 	if out, err := h.run("swarmdr", "metrics", "--unlock-key-file", "/etc/swarmdr/unlock-key"); !strings.Contains(out, "\nswarmdr_engine_held 1\n") {
 		t.Errorf("metrics: %v\n%s", err, out)
 	}

@@ -22,14 +22,14 @@ import (
 // host is a Debian machine with a real systemd and a real docker.service, in
 // a container of systemd-nspawn.
 type host struct {
-	pid    int // of its init, seen from here
+	pid    int // of its init, in the test's PID namespace
 	story  *labtest.Story
 	dir    string // has its disks
 	nspawn *exec.Cmd
 }
 
-// startHost boots one in a network namespace, a cgroup and an overlay of its
-// own, and takes all of it away at the end.
+// startHost boots a host with its own network namespace, cgroup and overlay, and removes them when the
+// test ends.
 func startHost(t *testing.T) *host {
 	t.Helper()
 	h := newHost(t)
@@ -38,7 +38,7 @@ func startHost(t *testing.T) *host {
 	return h
 }
 
-// newHost returns one that is switched off.
+// newHost returns a host that is switched off.
 func newHost(t *testing.T) *host {
 	t.Helper()
 	tier.NeedRoot(t)
@@ -114,7 +114,7 @@ func bootCommand(t *testing.T, root, dockerDir string) *exec.Cmd {
 	return cmd
 }
 
-// hostCgroup makes the cgroup that the container's tree hangs below.
+// hostCgroup creates the parent cgroup of the container.
 func hostCgroup(t *testing.T) (dir, unified string) {
 	t.Helper()
 	base, unified := "/sys/fs/cgroup/systemd", "0"
@@ -127,7 +127,7 @@ func hostCgroup(t *testing.T) (dir, unified string) {
 	require.NoError(t, os.Mkdir(dir, 0o755))
 	t.Cleanup(func() {
 		removeCgroup(t, dir)
-		// systemd-nspawn makes the same below the hierarchy of systemd, if that is another.
+		// systemd-nspawn also creates this cgroup in systemd's hierarchy, if that is separate.
 		removeCgroup(t, filepath.Join("/sys/fs/cgroup/systemd", filepath.Base(dir)))
 	})
 	return dir, unified
@@ -165,7 +165,7 @@ func (h *host) find(nspawn int) error {
 	return fmt.Errorf("no init among the children %q", data)
 }
 
-// off kills the init, and with it all there is in its pid namespace.
+// off kills the host's init, and so every process in its PID namespace.
 func (h *host) off(t *testing.T, nspawn *exec.Cmd) {
 	if nspawn.Process == nil || nspawn.ProcessState != nil {
 		return
@@ -184,7 +184,7 @@ func (h *host) off(t *testing.T, nspawn *exec.Cmd) {
 	}
 }
 
-// path is where a path of the host is seen from here.
+// path translates a path on the host to a path that the test can open.
 func (h *host) path(p string) string { return fmt.Sprintf("/proc/%d/root%s", h.pid, p) }
 
 func (h *host) bus() string { return "unix:path=" + h.path("/run/dbus/system_bus_socket") }
@@ -196,14 +196,13 @@ func (h *host) run(args ...string) (string, error) {
 	defer cancel()
 	enter := append([]string{"-t", fmt.Sprint(h.pid), "-m", "-p", "-n", "-u", "-i"}, args...)
 	cmd := exec.CommandContext(ctx, "nsenter", enter...)
-	cmd.Env = []string{"HOME=/root", "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"} // nothing of this machine
+	cmd.Env = []string{"HOME=/root", "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"} // inherit nothing from this machine
 	out, err := cmd.CombinedOutput()
 	h.story.Ran("host", strings.Join(args, " "), cmd.ProcessState.ExitCode(), string(out))
 	return string(bytes.TrimSpace(out)), err
 }
 
-// showJournal has the last lines of what the engine and the agent said, if the test
-// has failed.
+// showJournal logs the last journal lines of dockerd and the agent if the test has failed.
 func (h *host) showJournal(t *testing.T) {
 	if t.Failed() && h.pid != 0 {
 		out, err := h.run("journalctl", "--no-pager", "-n", "80", "-u", "docker", "-u", "swarmdr*")
@@ -212,14 +211,14 @@ func (h *host) showJournal(t *testing.T) {
 }
 
 func (h *host) wantState(unit, want string) error {
-	// is-active exits 3 for a unit that is not.
+	// is-active exits with code 3 for an inactive unit.
 	if got, _ := h.run("systemctl", "is-active", unit); got != want {
 		return fmt.Errorf("%s is %s, want %s", unit, got, want)
 	}
 	return nil
 }
 
-// addUnit installs a unit file and tells systemd.
+// addUnit installs a unit file and reloads systemd.
 func (h *host) addUnit(t *testing.T, name, text string) {
 	t.Helper()
 	require.WriteFile(t, h.path("/etc/systemd/system/"+name), text)

@@ -80,12 +80,12 @@ func (s *kitStory) replaceManagers(t *testing.T) {
 	}
 }
 
-// drillOutside drills on a bare host named m2, and wants a manager's status to show that.
+// drillOutside runs a drill on a bare host named m2, and checks that a manager's status shows it.
 func (s *kitStory) drillOutside(t *testing.T, bare, manager agentHost) {
 	copyFile(t, filepath.Join(s.dist, deb), bare.path("/root/"+deb))
 	require.WriteFile(t, bare.path(kitPath), s.kit)
 	bare.follow(t, "dpkg --install "+deb, "swarmdr kit check --kit "+kitPath, "swarmdr drill --kit "+kitPath)
-	manager.follow(t, "systemctl reload swarmdr") // or it reads the store in five minutes
+	manager.follow(t, "systemctl reload swarmdr") // otherwise the agent reads the store only in five minutes
 	manager.await(t, "status shows the drill", "swarmdr status | grep '^Drill .* on m2'")
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 )
 
-// testOneShot: the number of a signal is no exit code. 6 would be a store's.
+// testOneShot: a signal number must not be reported as an exit code, where 6 means a store error.
 func testOneShot(t *testing.T, h *host) {
 	here, err := os.Getwd()
 	require.NoError(t, err)
@@ -25,7 +25,7 @@ func testOneShot(t *testing.T, h *host) {
 		"done":               {"exit 0", 0, ""},
 		"failed":             {"exit 6", 6, ""},
 		"reads":              {`read -r n; exit "$n"`, 9, ""},
-		"no core":            {`exit "$(ulimit -Hc)"`, 0, ""}, // "unlimited" is no code
+		"no core":            {`exit "$(ulimit -Hc)"`, 0, ""}, // "unlimited" is not a valid exit code
 		"first to be killed": {`test "$(cat /proc/self/oom_score_adj)" -gt 0`, 0, ""},
 		"ABRT":               {"kill -ABRT $$", 0, "was killed by SIGABRT ("},
 		"KILL":               {"kill -KILL $$", 0, "was killed by SIGKILL (signal)"},

@@ -12,11 +12,11 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// verifierFile is what the snapshots that a purge leaves are checked with.
+// verifierFile verifies the snapshots that remain after a purge.
 const verifierFile = "/var/lib/swarmdr/state/signing.pub"
 
-// TestPackage installs the deb on a Debian host with a manager on it, upgrades,
-// removes and purges it. What it does to dockerd is nothing, all the time.
+// TestPackage installs, upgrades, removes and purges the deb on a Debian manager. None of that may
+// affect dockerd.
 func TestPackage(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
@@ -64,8 +64,7 @@ func (h packageHost) dpkg(t *testing.T, args ...string) {
 	}
 }
 
-// wantUnits: the state of the agent and of the timer, as is-enabled and is-active
-// tell it.
+// wantUnits checks the output of is-enabled and is-active for the agent and the timer.
 func (h packageHost) wantUnits(t *testing.T, agent, timer string) {
 	t.Helper()
 	for unit, want := range map[string]string{agentUnit: agent, "swarmdr-backup.timer": timer} {
@@ -119,8 +118,7 @@ func (h packageHost) testUpgrade(t *testing.T) {
 	}
 }
 
-// testUnfinished: neither a recovery nor a way back that was cut off is left
-// without its program.
+// testUnfinished: the program cannot be removed while a recovery or rollback is unfinished.
 func (h packageHost) testUnfinished(t *testing.T) {
 	now := time.Now().UTC()
 	for _, j := range []recovery.Journal{
@@ -145,7 +143,7 @@ func (h packageHost) testDown(t *testing.T) {
 	require.WriteFile(t, h.path(downRecord), "{}")
 	h.wantKept(t, "has stopped the engine")
 	h.must(t, "rm", downRecord)
-	// The agent, which runs, would stop the engine by a record that it can read.
+	// The record is malformed, because a valid record would make the running agent stop dockerd.
 	const heldRecord = "/var/lib/swarmdr/state/held.json"
 	require.WriteFile(t, h.path(heldRecord), "{")
 	h.wantKept(t, "swarmdr recover unfence")
@@ -172,7 +170,7 @@ func (h packageHost) testRemove(t *testing.T) {
 	h.must(t, "cat", "/etc/swarmdr/config.yaml", "/var/lib/swarmdr/state/signing.key")
 }
 
-// testPurge: what is the only one of its kind stays.
+// testPurge: irreplaceable files are kept.
 func (h packageHost) testPurge(t *testing.T) {
 	aside := "/var/lib/docker/swarm.swarmdr-old-token"
 	h.must(t, "mkdir", aside)

@@ -24,7 +24,7 @@ type rack struct {
 	hosts    []agentHost
 	managers int // the hosts after them are the workers w1 and so on
 	netns    string
-	sshKey   string // lets root in on each host whose ssh.service runs
+	sshKey   string // for root logins on each host whose ssh.service runs
 }
 
 const switchAddr = "10.0.0.254"
@@ -32,7 +32,7 @@ const switchAddr = "10.0.0.254"
 func startRack(t *testing.T, managers int) *rack {
 	t.Helper()
 	tier.NeedRoot(t)
-	holder := exec.Command("cat") // it ends when its input does
+	holder := exec.Command("cat") // exits when its stdin is closed
 	holder.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
 	input, err := holder.StdinPipe()
 	require.NoError(t, err)

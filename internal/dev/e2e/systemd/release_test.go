@@ -76,7 +76,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// release makes one of this machine's architecture, unless another test has.
+// release builds a release for this machine's architecture, unless another test has built it.
 func release(t *testing.T) string {
 	t.Helper()
 	found, err := filepath.Glob("../../../../bin/nfpm-*")
@@ -109,7 +109,7 @@ func makeRelease(nfpm string) (dir string, err error) {
 	return dir, err
 }
 
-// olderDeb is the same package, but for its version.
+// olderDeb returns the same package with an older version number.
 func olderDeb(t *testing.T, dist string) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "deb")

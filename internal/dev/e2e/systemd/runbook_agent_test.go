@@ -13,9 +13,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestRunbookAgentDown runs the commands of the runbook that are for the host of
-// the agent, on a real systemd whose agent has a bad configuration. Package e2e
-// follows all of it, among three managers without systemd.
+// TestRunbookAgentDown runs the runbook's commands for the agent's host under a real systemd, with an
+// invalid agent configuration. Package e2e follows the whole runbook on three managers without
+// systemd.
 func TestRunbookAgentDown(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
@@ -42,7 +42,7 @@ func TestRunbookAgentDown(t *testing.T) {
 			want, codes[command] = each[0], each[min(1, len(each)-1):]
 		}
 		if command == "swarmdr config check" && want == 0 {
-			h.configure(t, string(good)) // it is repaired
+			h.configure(t, string(good)) // the repair
 		}
 		out, err := h.run("sh", "-c", line)
 		if got := exitCode(t, err); got != want {

@@ -15,8 +15,9 @@ import (
 
 const spareSettings = "autopilot: {mode: act, managers: 3, replace_after: 10s, cooldown: 1s}\n"
 
-// TestSpareUnderSystemd has the agent do all that the autopilot asks of a host, in the sandbox of
-// the shipped unit: it proves that it is fit, restarts dockerd, and joins anew when it was replaced.
+// TestSpareUnderSystemd runs all of the autopilot's host operations in the sandbox of the shipped
+// unit. The agent verifies that the host is eligible, restarts dockerd, and rejoins after the host was
+// replaced.
 func TestSpareUnderSystemd(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
@@ -48,7 +49,7 @@ func TestSpareUnderSystemd(t *testing.T) {
 	awaitAutopilot(t, m1, "done: confirm "+name)
 	require.NoError(t, l.Start(t.Context(), "m3"))
 	awaitAutopilot(t, m1, "done: make m3 a spare")
-	_, err := h.docker(t, "restart") // and nobody unlocks it
+	_, err := h.docker(t, "restart") // and it stays locked
 	require.NoError(t, err)
 	awaitAutopilot(t, m1, "done: demote "+name)
 	awaitAutopilot(t, m1, "done: make "+name+" a spare")

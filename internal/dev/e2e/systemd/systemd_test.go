@@ -34,7 +34,7 @@ func TestSystemd(t *testing.T) {
 	t.Run("a command as a unit", func(t *testing.T) { testOneShot(t, h) })
 }
 
-// The trap that Stop avoids comes first, so that the test can fail.
+// The test first reproduces the problem that Stop avoids, to show that it can fail.
 func testStaysDown(t *testing.T, h *host) {
 	if out, err := h.run("systemctl", "stop", "docker.service"); err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -153,8 +153,8 @@ Restart=always
 	require.NoError(t, s.Stop(t.Context()))
 }
 
-// A daemon that waits for its containers is given what its unit allows, and one that does
-// not stop at all is killed by systemd then.
+// A dockerd that waits for its containers gets the full stop timeout of its unit. systemd then kills a
+// dockerd that has not stopped.
 func testPatience(t *testing.T, h *host) {
 	const unit = "[Service]\nType=notify\nNotifyAccess=all\nKillMode=process\nTimeoutStopSec=%d\n" +
 		`ExecStart=/bin/sh -c 'trap "%s" TERM; systemd-notify --ready; while :; do sleep 0.1; done'` + "\n"
@@ -171,8 +171,8 @@ func testPatience(t *testing.T, h *host) {
 	}
 }
 
-// One stops for longer than the daemon may, one needs that one alone, and one does not
-// start twice.
+// One dependent unit takes longer to stop than dockerd's timeout, a second depends only on the first,
+// and a third fails to restart.
 func testDependents(t *testing.T, h *host) {
 	const unit = "[Unit]\nRequires=%[1]s\nAfter=%[1]s\n[Service]\nType=exec\nExecStart=sleep 1001\n%[2]s"
 	h.addUnit(t, "slow.service", fmt.Sprintf(unit, "docker.service", "ExecStop=sleep 3\n"))

@@ -1,4 +1,4 @@
-# Jobs, which wait for a node that there is not. Docker 20.10 does not know them.
+# Jobs that wait for a nonexistent node. Docker 20.10 does not support jobs.
 version: "3.10"
 services:
   ten:

@@ -1,4 +1,4 @@
-# What Compose 3.13 added.
+# Fields that Compose 3.13 added.
 version: "3.13"
 services:
   late:

@@ -1,5 +1,5 @@
-# All that docker stack deploy of 20.10 can say to a service. The services
-# without replicas have what no task here could run with.
+# Every service option that docker stack deploy 20.10 supports. The services
+# without replicas have the options that no task could run with in a lab.
 version: "3.9"
 services:
   web:

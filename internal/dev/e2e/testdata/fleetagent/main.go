@@ -6,8 +6,8 @@
 //	fleetagent raw   DIR KEYFILE ADDR
 //	fleetagent hold  DIR KEYFILE DOCKERHOST NODE ADDR TOKEN
 //
-// DIR is the swarm directory whose certificate it shows, KEYFILE holds the unlock
-// key or is empty. raw speaks by itself and prints what it got.
+// DIR is the swarm directory whose certificate it presents. KEYFILE contains the unlock
+// key or is empty. raw sends its own request and prints the response.
 package main
 
 import (
@@ -66,7 +66,7 @@ func (n *node) key() (unlock.Key, error) {
 	return unlock.ParseKey(string(text))
 }
 
-// identity finds the managers before anybody is spoken to.
+// identity looks up the managers before any connection is made.
 func (n *node) identity(host string) (*rpc.Identity, error) {
 	var err error
 	if n.client, err = engine.Connect(host, engine.Options{}); err != nil {
@@ -124,7 +124,7 @@ func (n *node) log() (*raftlog.State, []rpc.Member, error) {
 	return st, members, nil
 }
 
-// roots are those that the log has now.
+// roots returns the root certificates that are currently in the log.
 func (n *node) roots() []*x509.Certificate {
 	st, _, err := n.log()
 	if err != nil {
