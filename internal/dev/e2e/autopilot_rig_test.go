@@ -179,7 +179,7 @@ func (p *piloted) awaitBegun(kind membership.Kind) (host string) {
 	p.Helper()
 	p.poll(5*time.Millisecond, "an agent begins to "+string(kind), func() bool {
 		for host = range p.running {
-			if strings.Contains(p.log(host), `begins" step=`+string(kind)) {
+			if strings.Contains(p.log(host), `the autopilot starts a step" step=`+string(kind)) {
 				return true
 			}
 		}

@@ -37,7 +37,7 @@ func (c *crash) killAmidJoins() {
 			killed++
 		}
 	})
-	if _, hangs, told := strings.Cut(said, "swarmdr: rejoin: "); err != nil && told && strings.Contains(hangs, "dockerd is not responding") {
+	if _, hangs, told := strings.Cut(said, "swarmdr: rejoin: make "); err != nil && told && strings.Contains(hangs, "dockerd is not responding") {
 		name, _, _ := strings.Cut(hangs, " ")
 		c.kill(name)
 		c.start(name)

@@ -27,7 +27,7 @@ func TestDemo(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	shown := strings.ReplaceAll(anonymous(string(out)), "warning: N more", "ok: N more") // a busy disk causes a warning
+	shown := strings.ReplaceAll(anonymous(string(out)), "warning: you can lose N more", "ok: you can lose N more") // a busy disk causes a warning
 	for _, line := range everyRun(t, document(t, "docs/demo.txt")) {
 		line, _ := strings.CutSuffix(line, "...")
 		if !strings.Contains(shown, anonymous(line)) {

@@ -110,7 +110,7 @@ func (f *fixture) runStarting(survivor string, flags []string, start func(name s
 	run := append([]string{"recover", "run", "--confirm", f.plan(survivor, flags).Token}, flags...)
 	said, err := f.hear(survivor, run, func(line string, _ *os.Process) {
 		if rest, asked := strings.CutPrefix(line, "waiting for dockerd on "); asked {
-			name, _, _ := strings.Cut(rest, ":")
+			name, _, _ := strings.Cut(rest, ". ")
 			start(name)
 		}
 	})

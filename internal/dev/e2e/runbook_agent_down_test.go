@@ -55,7 +55,7 @@ func (r *runbook) reportOfAll(a *agents) {
 	for _, name := range r.managers() {
 		a.reportOf(name, "the words of all agents", heardAll)
 	}
-	if out, _ := r.shell("m1", "swarmdr quorum"); strings.Contains(out, "does not answer") {
+	if out, _ := r.shell("m1", "swarmdr quorum"); strings.Contains(out, "is unreachable") || strings.Contains(out, "does not answer") {
 		r.Errorf("an agent is still told of:\n%s", out)
 	}
 }
