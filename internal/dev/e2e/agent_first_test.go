@@ -40,12 +40,12 @@ func testAgentsFirst(t *testing.T, c swarmCase) {
 			t.Errorf("the agent of %s: %+v", name, q)
 		}
 	}
-	a.waitFor("the command has what the agents of all say", func() bool { return a.toldByAll(survivor) })
+	a.waitFor("the command has what the agents of all say", func() bool { return a.hasAllReports(survivor) })
 	a.recoverByFirst(survivor)
 	a.wantSecrets(survivor, acked)
 	for _, name := range lost {
 		if !a.isHeld(name) {
-			t.Errorf("the agent of %s does not hold its daemon", name)
+			t.Errorf("the agent of %s does not keep dockerd stopped", name)
 		}
 	}
 }
@@ -65,8 +65,8 @@ func (a *agents) recoverByFirst(survivor string) {
 	a.on(survivor, "recover", "run", "--confirm", a.plan(survivor, nil).Token)
 }
 
-// toldByAll reports whether the command gets the reports of all agents through the local agent.
-func (a *agents) toldByAll(name string) bool {
+// hasAllReports reports whether the command gets the reports of all agents through the local agent.
+func (a *agents) hasAllReports(name string) bool {
 	a.Helper()
 	var q health.Quorum
 	out, _, code := a.try(name, "quorum", "-o", "json")

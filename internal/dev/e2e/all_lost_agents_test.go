@@ -87,7 +87,7 @@ func TestAllLostOnOtherManagerByAgents(t *testing.T) {
 
 		f.wantManagers("m2")
 		if now := f.nodeID("m2"); now != id || f.isHeld("m1") || f.isHeld("m3") {
-			f.Errorf("m2 was node %s and is %s, or a daemon is still held:\n%s", id, now, &run.said)
+			f.Errorf("m2 was node %s and is %s, or a dockerd is still kept stopped:\n%s", id, now, &run.said)
 		}
 	})
 }

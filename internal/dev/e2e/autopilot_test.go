@@ -40,7 +40,7 @@ func TestAutopilot(t *testing.T) {
 	for _, step := range steps {
 		p.waitFor("a message tells: "+step, func() bool { return p.mails(step) > 0 })
 		if !strings.Contains(page, step) {
-			t.Errorf("the page does not tell: %s", step)
+			t.Errorf("the page does not show: %s", step)
 		}
 	}
 	if metric := `swarmdr_autopilot_steps_total{step="adopt"} 1`; !strings.Contains(p.get("m1", "/metrics"), metric) {

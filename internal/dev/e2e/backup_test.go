@@ -233,7 +233,7 @@ func (f *fixture) testDiskFull(node string) {
 	f.wantManagers(node)
 	f.wantNothingLeft(node)
 	if _, err := os.Stat(filepath.Join(full, "fill")); err != nil {
-		f.Error("the engine was not stopped before the disk was full")
+		f.Error("dockerd was not stopped before the disk was full")
 	}
 }
 

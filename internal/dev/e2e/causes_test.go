@@ -300,6 +300,6 @@ func (f *fixture) fillWithLog() {
 // themselves, but not a log that ends before the commit index of its raft snapshot.
 func (f *fixture) testTornWAL() {
 	var e swarmgen.Expect
-	f.testCause(fault{code: "wal-torn", says: "is out of range", make: func(f *fixture) { e = f.plant(mendCase{damage: commitBehind}, false) }})
+	f.testCause(fault{code: "wal-torn", says: "is out of range", make: func(f *fixture) { e = f.plant(repairCase{damage: commitBehind}, false) }})
 	f.wantListed(e)
 }

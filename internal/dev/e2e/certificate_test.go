@@ -146,9 +146,9 @@ func (f *fixture) wantOff(name string, autolock bool) {
 	c := f.client(name)
 	defer c.Close()
 	r, err := c.Info(f.Context(), client.InfoOptions{})
-	f.Logf("an engine with an expired certificate says %q", r.Info.Swarm.Error)
+	f.Logf("dockerd with an expired certificate says %q", r.Info.Swarm.Error)
 	if s := r.Info.Swarm; err != nil || s.LocalNodeState != "error" || !strings.Contains(s.Error, "expired") {
-		f.Errorf("an engine with an expired certificate is %q: %q, %v", s.LocalNodeState, s.Error, err)
+		f.Errorf("dockerd with an expired certificate is %q: %q, %v", s.LocalNodeState, s.Error, err)
 	}
 }
 

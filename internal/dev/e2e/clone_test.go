@@ -33,7 +33,7 @@ func TestClonedManager(t *testing.T) {
 		f.check(os.RemoveAll(filepath.Join(noLog, "raft")))
 		f.wantExit(2, "uses another swarm directory", original, append(plan, "--dir", noLog)...)
 
-		f.joinAnew(original, flags)
+		f.rejoinBroken(original, flags)
 		f.wantDrainedAndLabeled(leader, original, drained)
 		f.wantListenAddr(original, addr)
 

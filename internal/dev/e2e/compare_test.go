@@ -53,9 +53,9 @@ func (f *fixture) compareVerdicts(now func() (what, alone string)) *comparison {
 func (c *comparison) compare(ctx context.Context, name string) {
 	begin := time.Now()
 	what, alone := c.now()
-	before, leader := c.dockerSays(ctx, name)
-	said, text := c.swarmdrSays(ctx, name)
-	after, nextLeader := c.dockerSays(ctx, name)
+	before, leader := c.askDocker(ctx, name)
+	said, text := c.askSwarmdr(ctx, name)
+	after, nextLeader := c.askDocker(ctx, name)
 	if ctx.Err() != nil {
 		return
 	}
@@ -77,8 +77,8 @@ func (c *comparison) compare(ctx context.Context, name string) {
 	}
 }
 
-// dockerSays returns "led", "leaderless" or "silent", and the leader.
-func (c *comparison) dockerSays(ctx context.Context, name string) (word, leader string) {
+// askDocker returns "led", "leaderless" or "silent", and the leader.
+func (c *comparison) askDocker(ctx context.Context, name string) (word, leader string) {
 	ctx, cancel := context.WithTimeout(ctx, dockerTimeout)
 	defer cancel()
 	api, err := c.node(name).Client()
@@ -116,8 +116,8 @@ func (c *comparison) dockerSays(ctx context.Context, name string) (word, leader 
 	return "leaderless", ""
 }
 
-// swarmdrSays returns "well", "lost" or "unknown".
-func (c *comparison) swarmdrSays(ctx context.Context, name string) (word, text string) {
+// askSwarmdr returns "well", "lost" or "unknown".
+func (c *comparison) askSwarmdr(ctx context.Context, name string) (word, text string) {
 	cmd := c.node(name).Command(ctx, exe, "quorum", "-o", "json")
 	out, _ := cmd.Output() // the exit code only repeats the status
 	var q health.Quorum

@@ -41,7 +41,7 @@ func holding(f *fixture) situation {
 	f.label(founder, "m2")
 	acked := f.secrets(founder, "acked", 3)
 	a := f.agents()
-	a.mendsOnStop()
+	a.reopenPortOnStop()
 	a.configure("  []\n")
 	a.startAgent(a.managers()...)
 	a.awaitAgents()
@@ -60,9 +60,9 @@ func holding(f *fixture) situation {
 	}}
 }
 
-// mendsOnStop reopens a host's raft port once its agent or the recovery has stopped dockerd. A
+// reopenPortOnStop reopens a host's raft port once its agent or the recovery has stopped dockerd. A
 // rejoined manager is then reachable, while the old managers never reach each other.
-func (a *agents) mendsOnStop() {
+func (a *agents) reopenPortOnStop() {
 	a.Helper()
 	script := filepath.Join(a.dir, "stop-and-mend")
 	a.write(script, "\"$@\" && iptables -w -F INPUT\n")

@@ -29,7 +29,7 @@ func (c *crash) killAmidJoins() {
 	c.Helper()
 	killed := 0
 	said, err := c.hear(c.host, c.run, func(line string, _ *os.Process) {
-		c.unlockAsTold(line)
+		c.unlockIfAsked(line)
 		if name := c.joining(line); name != "" {
 			c.awaitMoment(name)
 			c.kill(name)

@@ -18,7 +18,7 @@ const maxHints = 3
 func (c *crash) finish() string {
 	c.Helper()
 	out, stderr, code := c.try(c.host, c.run...)
-	for code != 0 && c.doAsTold(stderr) {
+	for code != 0 && c.followRestartHint(stderr) {
 		out, stderr, code = c.try(c.host, c.run...)
 	}
 	if code != 0 {
@@ -27,14 +27,14 @@ func (c *crash) finish() string {
 	return out
 }
 
-// doAsTold restarts a dockerd that the run cannot restart, if the hint asks for it.
-func (c *crash) doAsTold(stderr string) bool {
+// followRestartHint restarts a dockerd that the run cannot restart, if the hint asks for it.
+func (c *crash) followRestartHint(stderr string) bool {
 	c.Helper()
 	if c.away == "" || c.told == maxHints || !strings.Contains(stderr, restartHint) {
 		return false
 	}
 	c.told++
-	c.Logf("restarting %s as told:\n%s", c.away, stderr)
+	c.Logf("restarting %s as the hint asks:\n%s", c.away, stderr)
 	c.kill(c.away)
 	c.start(c.away)
 	return true
@@ -47,15 +47,15 @@ func (c *crash) heard(stderr io.Reader) <-chan string {
 	go func() {
 		defer close(lines)
 		for s := bufio.NewScanner(stderr); s.Scan(); {
-			c.unlockAsTold(s.Text())
+			c.unlockIfAsked(s.Text())
 			lines <- s.Text()
 		}
 	}()
 	return lines
 }
 
-// unlockAsTold unlocks a promoted worker, which the run cannot reach.
-func (c *crash) unlockAsTold(progress string) {
+// unlockIfAsked unlocks a promoted worker, which the run cannot reach.
+func (c *crash) unlockIfAsked(progress string) {
 	c.Helper()
 	if name, _, down := strings.Cut(progress, " is down. Start dockerd on that host"); down {
 		c.Log(progress)

@@ -98,16 +98,16 @@ func damaging(f *fixture) situation {
 		f.wantSame(survivor, acked)
 		f.wantLabel(survivor, others[0])
 		if f.count(survivor, "behind-0") != 0 {
-			f.Error("nothing was given up: this scenario proves nothing")
+			f.Error("nothing was discarded: this scenario proves nothing")
 		}
 	}}
 }
 
-// mending has a sole manager whose log is complete, but keeps every dockerd version from starting.
-func mending(f *fixture) situation {
-	e := f.plant(mendCase{damage: commitBehind}, false)
+// repairingLog has a sole manager whose log is complete, but keeps every dockerd version from starting.
+func repairingLog(f *fixture) situation {
+	e := f.plant(repairCase{damage: commitBehind}, false)
 	if f.starts("") {
-		f.Fatal("the engine starts on it")
+		f.Fatal("dockerd starts on it")
 	}
 	return situation{host: "m1", end: func() { f.wantListed(e) }}
 }

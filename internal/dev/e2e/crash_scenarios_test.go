@@ -34,14 +34,14 @@ var scenarios = []scenario{
 	{"manager broken", lab.Options{Managers: 3, Autolock: true}, breaking},
 	{"manager broken, mended from elsewhere", lab.Options{Managers: 3, Autolock: true}, breakingElsewhere},
 	{"manager replaced, with data", lab.Options{Managers: 3}, replacingWithData},
-	{"ghosts", lab.Options{Managers: 3, Workers: 1}, haunting},
+	{"ghosts", lab.Options{Managers: 3, Workers: 1}, leavingStaleVoter},
 	{"rewind", lab.Options{Managers: 3, Workers: 1, Autolock: true}, rewinding},
 	{"all lost, moved", lab.Options{Managers: 3, Workers: 4, Autolock: true}, losingAllMoved},
 	{"quorum lost, at another address", lab.Options{Managers: 3, Autolock: true}, movingOne},
 	{"quorum lost, a worker promoted", lab.Options{Managers: 3, Workers: 1, Autolock: true}, promotingOne},
 	{"certificates expired", lab.Options{Managers: 3, Workers: 1, Autolock: true}, expiring},
 	{"log damaged", lab.Options{Managers: 3}, damaging},
-	{"log mended", lab.Options{Managers: 1}, mending},
+	{"log mended", lab.Options{Managers: 1}, repairingLog},
 	{"several survivors", lab.Options{Managers: 5, Workers: 1, Autolock: true}, leavingTwo},
 	{"half-dead", lab.Options{Managers: 3, Autolock: true}, halfDead},
 	{"quorum lost, a manager demoted", lab.Options{Managers: 3, Autolock: true}, demoting},
@@ -102,8 +102,8 @@ func breakingElsewhere(f *fixture) situation {
 	return situation{host: leader, flags: f.managerFlags([]string{s.host}), end: s.end, away: s.host}
 }
 
-// haunting permanently loses a manager, which a worker replaces.
-func haunting(f *fixture) situation {
+// leavingStaleVoter permanently loses a manager, which a worker replaces.
+func leavingStaleVoter(f *fixture) situation {
 	leader, others, acked := f.establish()
 	gone := others[1]
 	f.kill(gone)

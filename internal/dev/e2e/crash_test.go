@@ -69,7 +69,7 @@ func (c *crash) engineKilled(*os.Process) error {
 // the recovery must tolerate.
 func (c *crash) boot() {
 	if err := c.lab.Start(c.Context(), c.host); err != nil {
-		c.Logf("the engine does not start: %v", err)
+		c.Logf("dockerd does not start: %v", err)
 	}
 }
 
@@ -202,7 +202,7 @@ func (c *crash) strikeNext(k strike, left []crashPoint) []crashPoint {
 	case len(c.reached) > before:
 		c.Logf("%s %v: %v", k.name, c.reached[before:], cmd.ProcessState)
 		return left
-	case err != nil && c.doAsTold(said):
+	case err != nil && c.followRestartHint(said):
 		return c.strikeNext(k, left)
 	case err != nil:
 		c.Fatalf("on the way to %v: %v\n%s", left, err, said)

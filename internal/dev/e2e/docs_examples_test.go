@@ -19,10 +19,10 @@ func TestExamples(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	r := newReader(t, lab.Options{Managers: 3, Autolock: true}, "m2")
 	r.prepareExamples()
-	r.befores["swarmdr quorum"] = r.awaitWell
+	r.befores["swarmdr quorum"] = r.awaitHealthy
 	r.befores["swarmdr status"] = func() {
 		r.on(r.here, "key", "escrow", "--confirm-copy")
-		r.awaitWell()
+		r.awaitHealthy()
 	}
 	r.befores["swarmdr snapshot protect"] = func() { r.on(r.here, "snapshot", "unprotect", "latest", "--store", r.store()) }
 	for i, l := range claimedBy(t, "TestExamples") {

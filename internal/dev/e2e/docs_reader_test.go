@@ -54,9 +54,9 @@ func newReader(t *testing.T, o lab.Options, here string) *reader {
 	return r
 }
 
-// awaitWell waits until the reader's host reports a healthy quorum. On a busy host the API may time
+// awaitHealthy waits until the reader's host reports a healthy quorum. On a busy host the API may time
 // out.
-func (r *reader) awaitWell() {
+func (r *reader) awaitHealthy() {
 	r.Helper()
 	r.waitFor("the quorum is well", func() bool {
 		_, _, code := r.try(r.here, "quorum")

@@ -54,7 +54,7 @@ func (f *fixture) wantExpendable(pid int) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid))
 	f.check(err)
 	if score, err := strconv.Atoi(strings.TrimSpace(string(text))); err != nil || score <= 0 {
-		f.Errorf("oom_score_adj of the engine is %s, want more than 0", text)
+		f.Errorf("oom_score_adj of dockerd is %s, want more than 0", text)
 	}
 }
 

@@ -120,10 +120,10 @@ func TestDrillByAgent(t *testing.T) {
 		t.Errorf("drill %+v", d)
 	}
 	if text := a.get("m1", "/metrics"); !strings.Contains(text, "swarmdr_drill_succeeded 1") || !strings.Contains(text, "swarmdr_drill_recovery_seconds ") {
-		t.Error("the metrics do not tell of the drill")
+		t.Error("the metrics do not show the drill")
 	}
 	if text := a.get("m1", "/"); !strings.Contains(text, "The recovery itself took") {
-		t.Error("the page does not tell of the drill")
+		t.Error("the page does not show the drill")
 	}
 	f.damageArchive()
 	if run, err := a.runSchedule("m1", "drill"); err != nil || run.Exit != 5 {

@@ -23,7 +23,7 @@ func (f *fixture) testDrillUnreached(gone, node, engine, snapshot string) {
 	out, stderr, code := b.end()
 	close(stop)
 	if n := <-dialled; n == 0 {
-		f.Error("the engine of the drill was never seen to listen")
+		f.Error("the drill's dockerd was never seen to listen")
 	}
 	if code != 0 {
 		f.Fatalf("drill: exit %d\n%s%s", code, out, stderr)

@@ -14,7 +14,7 @@ func TestEvenNumbers(t *testing.T) {
 	t.Parallel()
 	t.Run("2 of 4 lost", func(t *testing.T) { onSwarms(t, installedFirst(t), autolockFirst, loseTwoOfFour) })
 	t.Run("1 of 2 lost", func(t *testing.T) { onSwarms(t, installedFirst(t), autolockFirst, loseOneOfTwo) })
-	t.Run("a ghost, and 1 of 3 lost", func(t *testing.T) { onSwarms(t, installedFirst(t), autolockFirst, loseBesideGhost) })
+	t.Run("a ghost, and 1 of 3 lost", func(t *testing.T) { onSwarms(t, installedFirst(t), autolockFirst, loseWithStaleVoter) })
 }
 
 // loseTwoOfFour has one of the two lost managers return as a new host.
@@ -48,8 +48,8 @@ func loseOneOfTwo(t *testing.T, c swarmCase) {
 	f.wantWhole(survivor, 3, acked)
 }
 
-// loseBesideGhost has four voters on three hosts, two of which are left.
-func loseBesideGhost(t *testing.T, c swarmCase) {
+// loseWithStaleVoter has four voters on three hosts, two of which are left.
+func loseWithStaleVoter(t *testing.T, c swarmCase) {
 	f, survivor, others, _ := establish(t, c.lab(3, 0))
 	f.reinstall(others[0], survivor)
 	f.waitFor("there are four voters, and a ghost is one", func() bool { return len(f.managersOf(survivor)) == 4 })

@@ -177,9 +177,9 @@ func (s *shippers) awaitShipped(nodes ...string) int {
 	return acked
 }
 
-// burn kills each agent and dockerd, and removes their data. It returns its start time, after which
+// destroyAll kills each agent and dockerd, and removes their data. It returns its start time, after which
 // nothing reaches the bucket.
-func (s *shippers) burn() time.Time {
+func (s *shippers) destroyAll() time.Time {
 	s.Helper()
 	s.gate.away.Store(true)
 	begin := time.Now()

@@ -36,7 +36,7 @@ func TestFires(t *testing.T) {
 		var losses []time.Duration
 		for len(losses)*len(engines) < 100 {
 			losses = append(losses, s.fire(nil))
-			t.Logf("fire %d: lost %v", len(losses), losses[len(losses)-1])
+			t.Logf("trial %d: lost %v", len(losses), losses[len(losses)-1])
 		}
 		logLosses(t, losses)
 		mu.Lock()
@@ -74,11 +74,11 @@ func (s *shippers) fire(trouble func(s *shippers, leader, follower string)) time
 		time.Sleep(maxLost) // so that a loss above maxLost is possible
 	}
 	time.Sleep(rand.N(time.Second))
-	fire := s.burn()
+	fire := s.destroyAll()
 	stop()
 	lost := s.measureLoss(s.recoverFromBucket(), fire, shipped)
 	if tier.Now() == tier.Soak && lost > maxLost {
-		s.Errorf("a write is missing that was acknowledged %v before the fire", lost)
+		s.Errorf("a write is missing that was acknowledged %v before the failure", lost)
 	}
 	return lost
 }

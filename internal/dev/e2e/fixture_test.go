@@ -132,7 +132,7 @@ func (f *fixture) isEngineFault(code int, stdout string) bool {
 		return false
 	}
 	version, err := f.client(f.lab.Nodes()[0].Name).ServerVersion(f.Context(), client.ServerVersionOptions{})
-	f.Logf("the engine's fault:\n%s", problems)
+	f.Logf("dockerd's fault:\n%s", problems)
 	return err == nil && strings.HasPrefix(version.Version, "20.10.")
 }
 

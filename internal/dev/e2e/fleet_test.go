@@ -19,15 +19,15 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// fleetStory is a swarm with agents on some managers.
-type fleetStory struct {
+// fleetRig is a swarm with agents on some managers.
+type fleetRig struct {
 	*fixture
 	agent string // the executable
 	key   string // file of the unlock key, or empty
 	logs  map[string]*lockedText
 }
 
-func (s fleetStory) with(t *testing.T) fleetStory {
+func (s fleetRig) with(t *testing.T) fleetRig {
 	s.fixture = s.fixture.with(t)
 	return s
 }
@@ -41,7 +41,7 @@ func TestFleet(t *testing.T) {
 
 func testFleet(t *testing.T, c swarmCase) {
 	f := newFixture(t, c.lab(3, 1))
-	s := fleetStory{fixture: f, agent: filepath.Join(f.dir, "fleetagent"), logs: map[string]*lockedText{}}
+	s := fleetRig{fixture: f, agent: filepath.Join(f.dir, "fleetagent"), logs: map[string]*lockedText{}}
 	build := exec.Command("go", "build", "-o", s.agent, "./testdata/fleetagent")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	f.run(build)
@@ -53,13 +53,13 @@ func testFleet(t *testing.T, c swarmCase) {
 	}
 	for _, part := range []struct {
 		name string
-		test func(fleetStory)
+		test func(fleetRig)
 	}{
-		{"managers ask", fleetStory.testAsk},
-		{"a worker is refused", fleetStory.testWorker},
-		{"the CA is rotated", fleetStory.testRotation},
-		{"a manager is demoted", fleetStory.testDemoted},
-		{"quorum lost", fleetStory.testQuorumLost},
+		{"managers ask", fleetRig.testAsk},
+		{"a worker is refused", fleetRig.testWorker},
+		{"the CA is rotated", fleetRig.testRotation},
+		{"a manager is demoted", fleetRig.testDemoted},
+		{"quorum lost", fleetRig.testQuorumLost},
 	} {
 		if !t.Run(part.name, func(t *testing.T) { part.test(s.with(t)) }) {
 			break
@@ -75,18 +75,18 @@ func testFleet(t *testing.T, c swarmCase) {
 	}
 }
 
-func (s fleetStory) addr(name string) string {
+func (s fleetRig) addr(name string) string {
 	return net.JoinHostPort(s.node(name).Address.String(), rpc.DefaultPort)
 }
 
-func (s fleetStory) command(name string, args ...string) *lab.Cmd {
+func (s fleetRig) command(name string, args ...string) *lab.Cmd {
 	n := s.node(name)
 	args = append([]string{args[0], n.SwarmDir(), s.keyOf(name)}, args[1:]...)
 	return n.Command(s.Context(), s.agent, args...)
 }
 
 // keyOf is empty for workers: their keys are never locked.
-func (s fleetStory) keyOf(name string) string {
+func (s fleetRig) keyOf(name string) string {
 	if s.node(name).Role == lab.Worker {
 		return ""
 	}
@@ -94,7 +94,7 @@ func (s fleetStory) keyOf(name string) string {
 }
 
 // serve runs an agent until the test ends.
-func (s fleetStory) serve(name string) {
+func (s fleetRig) serve(name string) {
 	s.Helper()
 	cmd := s.command(name, "serve", s.node(name).DockerHost(), s.addr(name))
 	log := &lockedText{}
@@ -109,13 +109,13 @@ func (s fleetStory) serve(name string) {
 }
 
 // query has one manager ask another one's agent.
-func (s fleetStory) query(from, to string) (string, error) {
+func (s fleetRig) query(from, to string) (string, error) {
 	s.Helper()
 	out, err := s.command(from, "ask", s.node(from).DockerHost(), s.nodeID(to), s.addr(to)).CombinedOutput()
 	return string(out), err
 }
 
-func (s fleetStory) wantAnswer(from, to string) {
+func (s fleetRig) wantAnswer(from, to string) {
 	s.Helper()
 	out, err := s.query(from, to)
 	if err != nil || !strings.Contains(out, `"node_id":"`+s.nodeID(to)+`"`) {
@@ -124,19 +124,19 @@ func (s fleetStory) wantAnswer(from, to string) {
 }
 
 // nodeID reads the ID from the certificate, which needs no quorum.
-func (s fleetStory) nodeID(name string) string {
+func (s fleetRig) nodeID(name string) string {
 	s.Helper()
 	return s.certificate(name).Subject.CommonName
 }
 
-func (s fleetStory) certificate(name string) *x509.Certificate {
+func (s fleetRig) certificate(name string) *x509.Certificate {
 	s.Helper()
 	file, err := os.ReadFile(filepath.Join(s.node(name).SwarmDir(), "certificates/swarm-node.crt"))
 	s.check(err)
 	return s.parse(file)
 }
 
-func (s fleetStory) testAsk() {
+func (s fleetRig) testAsk() {
 	for _, from := range []string{"m1", "m2", "m3"} {
 		for _, to := range []string{"m1", "m2"} {
 			s.wantAnswer(from, to)
@@ -148,12 +148,12 @@ func (s fleetStory) testAsk() {
 }
 
 // raw returns the response to a client that has a node's certificate but does not use package fleet.
-func (s fleetStory) raw(from, to string) string {
+func (s fleetRig) raw(from, to string) string {
 	out, _ := s.command(from, "raw", s.addr(to)).Output()
 	return string(out)
 }
 
-func (s fleetStory) testWorker() {
+func (s fleetRig) testWorker() {
 	if out := s.raw("w1", "m1"); out != "" {
 		s.Errorf("a worker is answered\n%s", out)
 	}
@@ -164,7 +164,7 @@ func (s fleetStory) testWorker() {
 }
 
 // testRotation: the managers reach each other throughout the rotation.
-func (s fleetStory) testRotation() {
+func (s fleetRig) testRotation() {
 	before := s.certificate("m1")
 	done, asked := make(chan bool), 0
 	var wg sync.WaitGroup
@@ -197,7 +197,7 @@ func (s fleetStory) testRotation() {
 }
 
 // testDemoted: a demoted manager is rejected, although it keeps its certificate for a while.
-func (s fleetStory) testDemoted() {
+func (s fleetRig) testDemoted() {
 	id := s.nodeID("m3")
 	kept := filepath.Join(s.dir, "kept")
 	s.check(os.CopyFS(kept, os.DirFS(filepath.Join(s.node("m3").SwarmDir(), "certificates"))))
@@ -225,7 +225,7 @@ func (s fleetStory) testDemoted() {
 
 // testQuorumLost: agents keep working without a quorum, and an agent that starts then finds its peers
 // in the log.
-func (s fleetStory) testQuorumLost() {
+func (s fleetRig) testQuorumLost() {
 	s.kill("m2")
 	s.wantAnswer("m1", "m2")
 	s.kill("m1")

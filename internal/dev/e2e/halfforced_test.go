@@ -54,7 +54,7 @@ func (f *fixture) dieForcing(survivor string, run []string) {
 		f.kill(survivor)
 	})
 	if err == nil {
-		f.Fatalf("it ended well\n%s", said)
+		f.Fatalf("the run succeeded\n%s", said)
 	}
 	for _, part := range []string{"raft", "certificates"} {
 		f.check(os.RemoveAll(filepath.Join(dir, part)))

@@ -12,21 +12,21 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// keyStory is a fixture that keeps the output of commands and the command lines of all
+// keyRig is a fixture that keeps the output of commands and the command lines of all
 // programs that they start, to look for keys in them at the end.
-type keyStory struct {
+type keyRig struct {
 	*fixture
 	said, commandLines *strings.Builder
 	keys               map[string]bool // all texts of keys that the swarm ever had
 }
 
-func (k keyStory) with(t *testing.T) keyStory {
+func (k keyRig) with(t *testing.T) keyRig {
 	k.fixture = k.fixture.with(t)
 	return k
 }
 
 // key runs `swarmdr key` on m1, expects this exit code, and returns stdout and stderr.
-func (k keyStory) key(code int, args ...string) string {
+func (k keyRig) key(code int, args ...string) string {
 	k.Helper()
 	begin := time.Now()
 	out, stderr, got := k.traced(append([]string{"-v", "key"}, args...)...)
@@ -38,7 +38,7 @@ func (k keyStory) key(code int, args ...string) string {
 	return out + stderr
 }
 
-func (k keyStory) wantSaid(text string, lines ...string) {
+func (k keyRig) wantSaid(text string, lines ...string) {
 	k.Helper()
 	flat := strings.Join(strings.Fields(text), " ")
 	for _, line := range lines {
@@ -49,7 +49,7 @@ func (k keyStory) wantSaid(text string, lines ...string) {
 }
 
 // readKey reads a key file, and adds the key to those that must not leak.
-func (k keyStory) readKey(path string) unlock.Key {
+func (k keyRig) readKey(path string) unlock.Key {
 	k.Helper()
 	data, err := os.ReadFile(path)
 	k.check(err)
@@ -60,7 +60,7 @@ func (k keyStory) readKey(path string) unlock.Key {
 }
 
 // opens reports whether the key decrypts a manager's node key.
-func (k keyStory) opens(name string, key unlock.Key) bool {
+func (k keyRig) opens(name string, key unlock.Key) bool {
 	k.Helper()
 	file, err := os.ReadFile(filepath.Join(k.node(name).SwarmDir(), "certificates/swarm-node.key"))
 	k.check(err)
@@ -68,14 +68,14 @@ func (k keyStory) opens(name string, key unlock.Key) bool {
 	return err == nil && n.Locked()
 }
 
-func (k keyStory) wantOpens(name string, key, not unlock.Key) {
+func (k keyRig) wantOpens(name string, key, not unlock.Key) {
 	k.Helper()
 	if !k.opens(name, key) || k.opens(name, not) {
 		k.Errorf("%s: opened by the one key %v, by the other %v", name, k.opens(name, key), k.opens(name, not))
 	}
 }
 
-func (k keyStory) states() string {
+func (k keyRig) states() string {
 	var states []string
 	for _, s := range k.lab.List(k.Context()) {
 		states = append(states, s.State)
@@ -83,12 +83,12 @@ func (k keyStory) states() string {
 	return strings.Join(states, " ")
 }
 
-func (k keyStory) wantStates(want string) {
+func (k keyRig) wantStates(want string) {
 	k.Helper()
 	k.waitFor("the managers are "+want, func() bool { return k.states() == want })
 }
 
-func (k keyStory) stateDir(name string) string { return filepath.Join(k.node(name).Dir(), "swarmdr") }
+func (k keyRig) stateDir(name string) string { return filepath.Join(k.node(name).Dir(), "swarmdr") }
 
 // TestKeys has three autolocked managers, and each subtest builds on the previous one. No key may
 // appear in any output, log, command line or state file.
@@ -100,20 +100,20 @@ func testKeys(t *testing.T, c swarmCase) {
 	if _, err := exec.LookPath("strace"); err != nil {
 		tier.Missing(t, "strace")
 	}
-	k := keyStory{
+	k := keyRig{
 		newFixture(t, c.lab(3, 0)), &strings.Builder{}, &strings.Builder{}, map[string]bool{},
 	}
 	first := k.readKey(k.lab.UnlockKeyFile())
 	for _, part := range []struct {
 		name string
-		test func(keyStory, unlock.Key)
+		test func(keyRig, unlock.Key)
 	}{
-		{"unlock", keyStory.testUnlock},
-		{"rotate", keyStory.testRotate},
-		{"rotate while one is down", keyStory.testRotateMissed},
-		{"rotate with all node keys at hand", keyStory.testRotateLab},
-		{"rotate and be killed", keyStory.testRotateKilled},
-		{"quorum lost", keyStory.testUnlockHangs},
+		{"unlock", keyRig.testUnlock},
+		{"rotate", keyRig.testRotate},
+		{"rotate while one is down", keyRig.testRotateMissed},
+		{"rotate with all node keys at hand", keyRig.testRotateLab},
+		{"rotate and be killed", keyRig.testRotateKilled},
+		{"quorum lost", keyRig.testUnlockHangs},
 	} {
 		if !t.Run(part.name, func(t *testing.T) { part.test(k.with(t), first) }) {
 			break
@@ -128,7 +128,7 @@ func testKeys(t *testing.T, c swarmCase) {
 	}
 }
 
-func (k keyStory) wantNoKey(where, text string) {
+func (k keyRig) wantNoKey(where, text string) {
 	k.Helper()
 	for key := range k.keys {
 		if strings.Contains(text, strings.TrimPrefix(key, "SWMKEY-1-")) {
@@ -157,7 +157,7 @@ func treeOf(t *testing.T, dir string) map[string]string {
 
 // traced runs swarmdr on m1 under strace, which records the arguments of every program
 // that it starts, however briefly that runs.
-func (k keyStory) traced(args ...string) (stdout, stderr string, code int) {
+func (k keyRig) traced(args ...string) (stdout, stderr string, code int) {
 	k.Helper()
 	trace := filepath.Join(k.TempDir(), "trace")
 	strace := []string{"-f", "--seccomp-bpf", "-qq", "-s", "131072", "-e", "trace=execve,execveat", "-e", "signal=none", "-o", trace, exe}
@@ -175,7 +175,7 @@ func (k keyStory) traced(args ...string) (stdout, stderr string, code int) {
 	return out.String(), errs.String(), cmd.ProcessState.ExitCode()
 }
 
-func (k keyStory) testUnlock(unlock.Key) {
+func (k keyRig) testUnlock(unlock.Key) {
 	k.awaitLogs()
 	k.kill("m1", "m2", "m3")
 	k.start("m1", "m2", "m3")
@@ -192,7 +192,7 @@ func (k keyStory) testUnlock(unlock.Key) {
 	k.wantSaid(k.key(0, "unlock", "--lab", k.lab.Dir()), "m1 was not locked", "m2 was not locked", "m3 was not locked")
 }
 
-func (k keyStory) testRotate(first unlock.Key) {
+func (k keyRig) testRotate(first unlock.Key) {
 	k.wantSaid(k.key(0, "check"), "m1/data/swarm: current", "result this is the swarm's current unlock key")
 	out := filepath.Join(k.dir, "second.key")
 	k.awaitReachable(3)
@@ -214,7 +214,7 @@ func (k keyStory) testRotate(first unlock.Key) {
 
 // wantEscrows checks that m1's state directory has an escrow of each key, that age decrypts it, and
 // that the history names both.
-func (k keyStory) wantEscrows(keys ...unlock.Key) {
+func (k keyRig) wantEscrows(keys ...unlock.Key) {
 	k.Helper()
 	history, err := os.ReadFile(filepath.Join(k.stateDir("m1"), "unlock-keys.json"))
 	k.check(err)
@@ -232,7 +232,7 @@ func (k keyStory) wantEscrows(keys ...unlock.Key) {
 }
 
 // testRotateMissed: m3 is down during a rotation, and needs the previous key once.
-func (k keyStory) testRotateMissed(unlock.Key) {
+func (k keyRig) testRotateMissed(unlock.Key) {
 	tier.Need(k, tier.E2E)
 	second := k.readKey(k.lab.UnlockKeyFile())
 	k.check(k.lab.Stop(k.Context(), 10*time.Second, "m3"))
@@ -264,13 +264,13 @@ func (k keyStory) testRotateMissed(unlock.Key) {
 	k.wantSaid(k.key(0, "check", "--dir", dir), "m3/data/swarm: current")
 }
 
-func (k keyStory) testRotateLab(unlock.Key) {
+func (k keyRig) testRotateLab(unlock.Key) {
 	tier.Need(k, tier.E2E)
 	third := k.readKey(k.lab.UnlockKeyFile())
 	k.awaitReachable(3)
 	said := k.key(0, "rotate", "--again", "--replace-key-file", "--lab", k.lab.Dir(), "-o", "json")
 	if n := strings.Count(said, `"state": "proven"`); n != 3 {
-		k.Errorf("%d managers proved that they took the key, want 3", n)
+		k.Errorf("%d managers verified that they have the key, want 3", n)
 	}
 	fourth := k.readKey(k.lab.UnlockKeyFile())
 	for _, name := range []string{"m1", "m2", "m3"} {
@@ -285,7 +285,7 @@ func (k keyStory) testRotateLab(unlock.Key) {
 
 // testRotateKilled kills rotations at times from before their start to after their end. After the next
 // run, every key that the swarm ever had must have an escrow.
-func (k keyStory) testRotateKilled(unlock.Key) {
+func (k keyRig) testRotateKilled(unlock.Key) {
 	tier.Need(k, tier.E2E)
 	rotate := []string{"rotate", "--again", "-r", k.recipient, "--lab", k.lab.Dir()}
 	finished := 0
@@ -313,7 +313,7 @@ func (k keyStory) testRotateKilled(unlock.Key) {
 }
 
 // swarmKey asks dockerd for the unlock key.
-func (k keyStory) swarmKey() unlock.Key {
+func (k keyRig) swarmKey() unlock.Key {
 	k.Helper()
 	r, err := k.client("m1").SwarmGetUnlockKey(k.Context())
 	k.check(err)
@@ -324,7 +324,7 @@ func (k keyStory) swarmKey() unlock.Key {
 }
 
 // testUnlockHangs: without a quorum dockerd never responds, so the command must time out.
-func (k keyStory) testUnlockHangs(unlock.Key) {
+func (k keyRig) testUnlockHangs(unlock.Key) {
 	tier.Need(k, tier.E2E)
 	k.kill("m1", "m2", "m3")
 	k.start("m1")

@@ -129,7 +129,7 @@ func (r *ledgerRun) recover(survivor string) {
 
 // labels looks up the turn label of objects through dockerd.
 func (r *ledgerRun) labels(node string) func(raftlog.Kind, string) (string, bool) {
-	all := r.toldByEngine(node)
+	all := r.objectsFromAPI(node)
 	return func(kind raftlog.Kind, id string) (string, bool) {
 		o, ok := all[fmt.Sprintf("%s %s", kind, id)]
 		return o.Labels[turnLabel], ok

@@ -16,8 +16,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// mendCase is a directory that dockerd may leave behind, and the versions that fail to start on it.
-type mendCase struct {
+// repairCase is a directory that dockerd may leave behind, and the versions that fail to start on it.
+type repairCase struct {
 	name    string
 	refuses func(engine string) bool
 	damage  func(s *swarmgen.Swarm) swarmgen.Expect
@@ -26,9 +26,9 @@ type mendCase struct {
 
 // These cases were observed on 20.10.24, 26.1.5 and 28.5.2. All three start after any other partial
 // write.
-func mendCases() []mendCase {
+func repairCases() []repairCase {
 	all := func(string) bool { return true }
-	return []mendCase{
+	return []repairCase{
 		// "wal: max entry size limit exceeded", moby#46390
 		{"torn-file", func(engine string) bool { return strings.HasPrefix(engine, "26.") }, tornFile, nil},
 		// "state.commit 14 is out of range [44, 44]", moby#46825
@@ -88,27 +88,27 @@ func TestMend(t *testing.T) {
 	onSwarms(t, labtest.Engines(t), openOnly, func(t *testing.T, c swarmCase) { // the logs are generated, some with autolock
 		f := newFixture(t, c.lab(1, 0))
 		version := f.node("m1").EngineVersion
-		for i, m := range mendCases() {
+		for i, m := range repairCases() {
 			for j, lock := range []string{"open", "autolock"} {
 				if inMatrix() || (i+j)%2 == 1 {
-					t.Run(m.name+"/"+lock, func(t *testing.T) { f.with(t).testMend(m, version, j == 1) })
+					t.Run(m.name+"/"+lock, func(t *testing.T) { f.with(t).testLogRepair(m, version, j == 1) })
 				}
 			}
 		}
 	})
 }
 
-func (f *fixture) testMend(c mendCase, version string, autolock bool) {
+func (f *fixture) testLogRepair(c repairCase, version string, autolock bool) {
 	e := f.plant(c, autolock)
 	key := filepath.Join(f.TempDir(), "unlock.key")
 	f.write(key, e.UnlockKey+"\n")
 	limit := waitTimeout
 	if c.refuses(version) {
-		limit = patience
+		limit = failedStartTimeout
 	}
 	started := f.startsWithin(limit, e.UnlockKey)
 	if started == c.refuses(version) {
-		f.Errorf("the engine started: %t", started)
+		f.Errorf("dockerd started: %t", started)
 	}
 	if started {
 		f.wantListed(e)
@@ -126,12 +126,12 @@ func (f *fixture) testMend(c mendCase, version string, autolock bool) {
 	f.wantListed(e)
 	f.check(f.lab.Kill("m1"))
 	if !f.startsWithin(waitTimeout, e.UnlockKey) {
-		f.Error("the engine does not start once more")
+		f.Error("dockerd does not start once more")
 	}
 }
 
 // plant replaces m1's swarm directory with a generated directory.
-func (f *fixture) plant(c mendCase, autolock bool) swarmgen.Expect {
+func (f *fixture) plant(c repairCase, autolock bool) swarmgen.Expect {
 	f.Helper()
 	n := f.node("m1")
 	f.check(f.lab.Kill("m1"))
@@ -146,13 +146,13 @@ func (f *fixture) plant(c mendCase, autolock bool) swarmgen.Expect {
 	return c.damage(s)
 }
 
-// patience is how long to wait for a dockerd that is expected not to start.
-const patience = 10 * time.Second
+// failedStartTimeout is how long to wait for a dockerd that is expected not to start.
+const failedStartTimeout = 10 * time.Second
 
 // starts starts m1 and reports whether it becomes the leader within ten seconds.
 func (f *fixture) starts(unlockKey string) bool {
 	f.Helper()
-	return f.startsWithin(patience, unlockKey)
+	return f.startsWithin(failedStartTimeout, unlockKey)
 }
 
 func (f *fixture) startsWithin(limit time.Duration, unlockKey string) bool {

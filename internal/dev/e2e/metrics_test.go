@@ -66,7 +66,7 @@ func (f *fixture) metrics(node string) string {
 func (f *fixture) wantNo(text string) {
 	f.Helper()
 	if strings.Contains(text, canary) || strings.Contains(text, "SWMKEY") || strings.Contains(text, "SWMTKN") {
-		f.Error("a secret is told")
+		f.Error("the output contains a secret")
 	}
 }
 

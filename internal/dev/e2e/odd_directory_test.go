@@ -33,7 +33,7 @@ func TestFilesLeftEmpty(t *testing.T) {
 			os.Truncate(file("worker/tasks.db"), tasks.Size()/2),
 		))
 		if err := f.lab.Start(f.Context(), "m1"); err == nil && f.hasLeader("m1") {
-			t.Fatal("the engine comes back by itself")
+			t.Fatal("dockerd comes back by itself")
 		}
 		flags := []string{"--method", "auto"}
 		f.bringBack("m1", flags, nil)

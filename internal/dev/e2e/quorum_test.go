@@ -35,7 +35,7 @@ func testQuorum(t *testing.T, c swarmCase) {
 	f := newFixture(t, c.lab(7, 1))
 	t.Cleanup(func() { f.signal(syscall.SIGCONT, f.others("")...) })
 	f.labelZones(map[string][]string{"a": {"m1", "m2", "m3"}, "b": {"m4", "m5"}, "c": {"m6", "m7"}})
-	t.Run("well", func(t *testing.T) { f.with(t).testQuorumWell() })
+	t.Run("well", func(t *testing.T) { f.with(t).testQuorumHealthy() })
 	leader := f.leader()
 	others := slices.DeleteFunc(f.others(leader), func(name string) bool { return name == asker })
 	t.Run("three hang", func(t *testing.T) { f.with(t).testQuorumHangs(others[:3]) })
@@ -85,7 +85,7 @@ func (f *fixture) quorum() (seenQuorum, int) {
 	return q, code
 }
 
-func (f *fixture) testQuorumWell() {
+func (f *fixture) testQuorumHealthy() {
 	var q seenQuorum
 	f.waitFor("all are reachable", func() bool {
 		code := 0

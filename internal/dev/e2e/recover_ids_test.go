@@ -44,7 +44,7 @@ func TestRecoveryKeepsNodeIDs(t *testing.T) {
 		f.wantPinnedRun(survivor, others...)
 
 		f.corruptWAL(withDisk, survivor)
-		f.joinAnew(withDisk, append(f.managerFlags([]string{survivor}), "--dir", f.node(withDisk).SwarmDir()))
+		f.rejoinBroken(withDisk, append(f.managerFlags([]string{survivor}), "--dir", f.node(withDisk).SwarmDir()))
 		f.wantSame(survivor, acked)
 		f.wantNodeIDs(ids)
 		f.wantPinnedRun(survivor, others...)
@@ -77,7 +77,7 @@ func TestRecoveryWithNewID(t *testing.T) {
 
 		f.renew(kept)
 		f.awaitUnreachable(survivor)
-		f.joinAnew(survivor, f.managerFlags([]string{kept}))
+		f.rejoinBroken(survivor, f.managerFlags([]string{kept}))
 		f.wantSame(survivor, acked)
 		f.wantNodeIDs(ids)
 		f.wantPinnedRun(survivor, others...)

@@ -10,10 +10,10 @@ import (
 // changes nothing meanwhile. The lease is free at the end.
 func TestRecoverLease(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	onSwarms(t, installedFirst(t), openFirst, mendUnderLease)
+	onSwarms(t, installedFirst(t), openFirst, repairUnderLease)
 }
 
-func mendUnderLease(t *testing.T, c swarmCase) {
+func repairUnderLease(t *testing.T, c swarmCase) {
 	f := newFixture(t, c.lab(3, 0))
 	leader := f.leader()
 	broken, third := f.others(leader)[0], f.others(leader)[1]

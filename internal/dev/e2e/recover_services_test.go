@@ -46,7 +46,7 @@ func testRecoveryKeepsData(t *testing.T, c swarmCase) {
 	f.recoverStarting("m1", recoverRun(f.plan("m1", flags).Token, flags), func(string) {})
 	wantAsBefore("the loss of the quorum")
 
-	f.joinAnew("m2", append(f.managerFlags([]string{"m1"}), "--replace", "m2"))
+	f.rejoinBroken("m2", append(f.managerFlags([]string{"m1"}), "--replace", "m2"))
 	wantAsBefore("the replacement of a manager")
 
 	index := f.index([]string{"--dir", f.node("m1").SwarmDir()})
@@ -242,7 +242,7 @@ func TestPromotionKeepsData(t *testing.T) {
 		f.awaitUnreachable("m1")
 		flags := []string{"--remove", "m3", "--promote", "w1"}
 		f.wantSaid("m1", recoverPlan(flags), "service db may start only where its data is")
-		f.joinAnew("m1", flags)
+		f.rejoinBroken("m1", flags)
 		app.wantData("m1")
 		if after := f.specs()["service db"]; after != before {
 			f.Errorf("the spec was\n%s\nand is\n%s", before, after)

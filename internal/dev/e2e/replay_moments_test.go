@@ -33,7 +33,7 @@ func TestRecordedMoments(t *testing.T) {
 	for _, i := range rand.Perm(rounds)[:picks] {
 		m := moments[i]
 		for _, at := range []string{m.at.Format(time.RFC3339Nano), fmt.Sprint(m.index)} {
-			f.wantAgreement("the store at "+at, m, f.toldByLog(append(f.snapshotFlags(), "--at", at)...))
+			f.wantAgreement("the store at "+at, m, f.objectsFromLog(append(f.snapshotFlags(), "--at", at)...))
 		}
 	}
 	t.Logf("compared %d of %d moments in %s, up to index %d", picks, rounds, moments[rounds-1].at.Sub(moments[0].at).Round(time.Second), moments[rounds-1].index)

@@ -25,12 +25,12 @@ func takeRewindBack(t *testing.T, c swarmCase) {
 
 	const told = "m2 and m3 have left the swarm. With its old directory, m1 has no quorum: at most 1 of 3 managers remain, and the quorum is 2"
 	if status := f.on("m1", "recover", "status"); !strings.Contains(status, told) {
-		t.Errorf("not told before it:\n%s", status)
+		t.Errorf("not reported before the rollback:\n%s", status)
 	}
 	out := f.on("m1", "recover", "rollback", "--confirm", token)
 	next := lineWith(out, "swarmdr recover plan ")
 	if !strings.Contains(out, told) || next == "" {
-		t.Fatalf("not told after it:\n%s", out)
+		t.Fatalf("not reported after the rollback:\n%s", out)
 	}
 	again := strings.Fields(next)[3:]
 	if c.autolock {

@@ -72,7 +72,7 @@ func (f *fixture) wantRewound(node string, then moment, autolock bool) {
 	f.wantKey(node, autolock)
 	f.wantReady(node, "w1")
 	isNode := func(key string, _ told) bool { return strings.HasPrefix(key, "node ") }
-	want, got := then.objects.settled(), f.toldByEngine(node).settled()
+	want, got := then.objects.settled(), f.objectsFromAPI(node).settled()
 	nodes := len(got)
 	maps.DeleteFunc(want, isNode)
 	maps.DeleteFunc(got, isNode)

@@ -32,8 +32,8 @@ func (f *fixture) moment(flags ...string) moment {
 	f.Helper()
 	m := moment{}
 	f.waitFor("nothing is written", func() bool {
-		before, again := f.index(flags), f.toldByEngine("m1")
-		m.objects = f.toldByEngine("m1")
+		before, again := f.index(flags), f.objectsFromAPI("m1")
+		m.objects = f.objectsFromAPI("m1")
 		m.index = f.index(flags)
 		return before == m.index && reflect.DeepEqual(again, m.objects)
 	})
@@ -115,7 +115,7 @@ func removeAndRewind(t *testing.T, c swarmCase) {
 	}
 	f.replace("m1", printed)
 	f.startAs("m1", key)
-	if diff := cmp.Diff(then.objects.settled(), f.toldByEngine("m1").settled()); diff != "" {
+	if diff := cmp.Diff(then.objects.settled(), f.objectsFromAPI("m1").settled()); diff != "" {
 		t.Errorf("other objects than then (-then +now)\n%s", diff)
 	}
 	f.waitFor("the tasks run again", func() bool { return f.tasks("m1") == 1 && f.tasks("w1") == 1 })
@@ -153,7 +153,7 @@ func (f *fixture) removeAll(node string) string {
 	f.Helper()
 	c, ctx := f.client(node), f.Context()
 	defer c.Close()
-	for key := range f.toldByEngine(node) {
+	for key := range f.objectsFromAPI(node) {
 		kind, id, _ := strings.Cut(key, " ")
 		var err error
 		switch kind {
@@ -221,7 +221,7 @@ func TestReplayAgreesWithTheEngine(t *testing.T) {
 		moments = append(moments, f.agreedMoment(live))
 	}
 	for _, m := range moments {
-		f.wantAgreement("the live log, later", m, f.toldByLog("--dir", live, "--at", fmt.Sprint(m.index)))
+		f.wantAgreement("the live log, later", m, f.objectsFromLog("--dir", live, "--at", fmt.Sprint(m.index)))
 	}
 	f.stop("m1")
 	kept := filepath.Join(f.dir, "kept")
@@ -229,9 +229,9 @@ func TestReplayAgreesWithTheEngine(t *testing.T) {
 	for _, m := range []moment{moments[1], moments[3]} {
 		f.check(os.RemoveAll(live))
 		f.on("m1", "log", "rewind", "--dir", kept, "--out", live, "--to", fmt.Sprint(m.index))
-		f.wantAgreement("what was rewound", m, f.toldByLog("--dir", live))
+		f.wantAgreement("what was rewound", m, f.objectsFromLog("--dir", live))
 		f.startAs("m1", "")
-		if diff := cmp.Diff(m.objects.settled(), f.toldByEngine("m1").settled()); diff != "" {
+		if diff := cmp.Diff(m.objects.settled(), f.objectsFromAPI("m1").settled()); diff != "" {
 			t.Errorf("at %d: an engine on what was rewound (-then +now)\n%s", m.index, diff)
 		}
 		f.stop("m1")
@@ -245,7 +245,7 @@ func (f *fixture) agreedMoment(live string) (m moment) {
 	var log objects
 	f.waitFor("nothing is written while the log is read", func() bool {
 		m = f.moment("--dir", live)
-		log = f.toldByLog("--dir", live)
+		log = f.objectsFromLog("--dir", live)
 		return f.index([]string{"--dir", live}) == m.index
 	})
 	f.wantAgreement("the live log", m, log)
@@ -255,9 +255,9 @@ func (f *fixture) agreedMoment(live string) (m moment) {
 func (f *fixture) wantAgreement(what string, m moment, log objects) {
 	f.Helper()
 	if len(m.objects) < 5 {
-		f.Fatalf("the engine told of %d objects", len(m.objects))
+		f.Fatalf("dockerd reported %d objects", len(m.objects))
 	}
 	if diff := cmp.Diff(m.objects, log); diff != "" {
-		f.Errorf("at %d: %s tells something else than the engine (-engine +log)\n%s", m.index, what, diff)
+		f.Errorf("at %d: %s differs from dockerd (-engine +log)\n%s", m.index, what, diff)
 	}
 }

@@ -47,7 +47,7 @@ func runbookAccidentalRemoval(t *testing.T) {
 	r.at("What to do", "swarmdr recover plan").said = []string{"restored  service  web", "lost      secret   late-0"}
 	r.follow()
 	r.wantManagers("m1")
-	now := r.toldByEngine("m1")
+	now := r.objectsFromAPI("m1")
 	for id, object := range then.objects {
 		if strings.HasPrefix(id, "node ") {
 			continue // the other managers have joined again

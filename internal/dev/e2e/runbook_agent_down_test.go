@@ -56,6 +56,6 @@ func (r *runbook) reportOfAll(a *agents) {
 		a.reportOf(name, "the words of all agents", heardAll)
 	}
 	if out, _ := r.shell("m1", "swarmdr quorum"); strings.Contains(out, "is unreachable") || strings.Contains(out, "does not answer") {
-		r.Errorf("an agent is still told of:\n%s", out)
+		r.Errorf("an agent is still reported:\n%s", out)
 	}
 }

@@ -38,7 +38,7 @@ func runbookRehearsal(t *testing.T) {
 	}
 	r.follow()
 	if out, _ := r.shell("m1", "swarmdr quorum"); strings.Contains(out, "drill") {
-		t.Errorf("a drill is still told of:\n%s", out)
+		t.Errorf("a drill is still reported:\n%s", out)
 	}
 }
 

@@ -25,10 +25,10 @@ func followTornWAL(t *testing.T, dockerd, section string, damage func(*swarmgen.
 	r := newRunbook(t, "torn-wal", "m1", lab.Options{Dockerd: dockerd})
 	r.backups()
 	r.backup("m1", "--mode", "hot")
-	e := r.plant(mendCase{damage: damage}, true)
+	e := r.plant(repairCase{damage: damage}, true)
 	r.unlockedBy(e.UnlockKey)
 	if r.starts(e.UnlockKey) {
-		t.Fatal("the engine starts on it")
+		t.Fatal("dockerd starts on it")
 	}
 	r.followTorn(section, before)
 	r.wantListed(e)
@@ -50,7 +50,7 @@ func followBehindSnapshot(t *testing.T) {
 	data[end+50_000] ^= 1
 	r.check(os.WriteFile(r.segment(), data, 0o600))
 	if r.starts(key) {
-		t.Fatal("the engine starts on it")
+		t.Fatal("dockerd starts on it")
 	}
 	r.followTorn("What to do/Damaged, and the snapshot goes further", 5)
 	r.wantSecrets("m1", acked)

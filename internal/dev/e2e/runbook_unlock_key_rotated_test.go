@@ -33,7 +33,7 @@ func runbookUnlockKeyRotated(t *testing.T) {
 		t.Fatalf("kept keys: %v", kept)
 	}
 	r.words["OLDKEYFILE"] = filepath.Join(r.dir, "old.key")
-	r.at("What to do", "(umask 077 && swarmdr key open").before = func() { r.bringSealed("m1", kept[0]) }
+	r.at("What to do", "(umask 077 && swarmdr key open").before = func() { r.fetchEscrow("m1", kept[0]) }
 	wrong := r.at("Be sure", "swarmdr key check")
 	wrong.code, wrong.said = 4, []string{"wrong"}
 	snapshot := r.at("What to do", "swarmdr key check --snapshot")
@@ -54,8 +54,8 @@ func runbookUnlockKeyRotated(t *testing.T) {
 	r.wantKey("m3", true)
 }
 
-// bringSealed fetches the escrow of the old key from the manager that rotated it.
-func (r *runbook) bringSealed(manager, keyFile string) {
+// fetchEscrow fetches the escrow of the old key from the manager that rotated it.
+func (r *runbook) fetchEscrow(manager, keyFile string) {
 	r.Helper()
 	text, err := os.ReadFile(keyFile)
 	r.check(err)

@@ -15,10 +15,10 @@ import (
 // another manager and promotes a worker.
 func TestGhosts(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	onSwarms(t, installedFirst(t), openFirst, cleanGhosts)
+	onSwarms(t, installedFirst(t), openFirst, removeStaleVoters)
 }
 
-func cleanGhosts(t *testing.T, c swarmCase) {
+func removeStaleVoters(t *testing.T, c swarmCase) {
 	f, leader, others, _ := establish(t, c.lab(3, 1))
 	f.reinstall(others[0], leader)
 	f.clean(leader)
@@ -99,10 +99,10 @@ func (f *fixture) reinstall(node, leader string) {
 // run in every step.
 func TestManagerBrokenElsewhere(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	onSwarms(t, installedFirst(t), autolockFirst, mendFromElsewhere)
+	onSwarms(t, installedFirst(t), autolockFirst, repairRemotely)
 }
 
-func mendFromElsewhere(t *testing.T, c swarmCase) {
+func repairRemotely(t *testing.T, c swarmCase) {
 	f, leader, others, _ := establish(t, c.lab(3, 0))
 	broken := others[0]
 	f.label(leader, broken)
@@ -127,10 +127,10 @@ func mendFromElsewhere(t *testing.T, c swarmCase) {
 // step.
 func TestKillManagerBroken(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	onSwarms(t, installedFirst(t), autolockFirst, killMending)
+	onSwarms(t, installedFirst(t), autolockFirst, killRepair)
 }
 
-func killMending(t *testing.T, c swarmCase) {
+func killRepair(t *testing.T, c swarmCase) {
 	f, leader, others, _ := establish(t, c.lab(3, 0))
 	f.renew(others[0])
 	f.awaitUnreachable(leader)

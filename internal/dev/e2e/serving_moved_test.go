@@ -18,7 +18,7 @@ func TestManagerBrokenMoved(t *testing.T) {
 	others := f.others(leader)
 	moved, steward := others[0], others[1]
 	acked := f.secrets(leader, "acked", 3)
-	f.joinAnew(moved, []string{
+	f.rejoinBroken(moved, []string{
 		"--dir", f.node(moved).SwarmDir(), "--manager", steward + "=" + f.node(steward).DockerHost(),
 		"--replace", moved, "--advertise-addr", "10.99.0.200",
 	})

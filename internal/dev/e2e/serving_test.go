@@ -55,7 +55,7 @@ func breakAndReplace(t *testing.T, c swarmCase, fault servingFault) {
 		f.wantExit(3, "may come back by itself", broken, append([]string{"recover", "plan"}, flags...)...)
 		flags = append(flags, fault.flags[0], broken)
 	}
-	f.joinAnew(broken, flags)
+	f.rejoinBroken(broken, flags)
 	acked = append(acked, w.stop()...)
 
 	f.wantManagers(leader)
@@ -69,8 +69,8 @@ func breakAndReplace(t *testing.T, c swarmCase, fault servingFault) {
 	f.wantAside(broken)
 }
 
-// joinAnew plans, runs, and runs again.
-func (f *fixture) joinAnew(broken string, flags []string) {
+// rejoinBroken plans, runs, and runs again.
+func (f *fixture) rejoinBroken(broken string, flags []string) {
 	f.Helper()
 	plan := f.plan(broken, flags)
 	run := append([]string{"recover", "run", "--confirm", plan.Token}, flags...)

@@ -77,14 +77,14 @@ func (f *fixture) bulk(size int) {
 func (f *fixture) leader() (name string) {
 	f.Helper()
 	f.waitFor("a manager leads", func() bool {
-		name = f.toldLeader()
+		name = f.reportedLeader()
 		return name != ""
 	})
 	return name
 }
 
-// toldLeader returns "" if dockerd reports no leader or times out.
-func (f *fixture) toldLeader() string {
+// reportedLeader returns "" if dockerd reports no leader or times out.
+func (f *fixture) reportedLeader() string {
 	f.Helper()
 	var q struct {
 		Managers []struct {

@@ -32,8 +32,8 @@ func (all objects) add(kind, id string, t told) {
 	all[kind+" "+id] = t
 }
 
-// toldByEngine asks the API of a live manager.
-func (f *fixture) toldByEngine(node string) objects {
+// objectsFromAPI asks the API of a live manager.
+func (f *fixture) objectsFromAPI(node string) objects {
 	f.Helper()
 	c, ctx, all := f.client(node), f.Context(), objects{}
 	defer c.Close()
@@ -148,8 +148,8 @@ type loggedTask struct {
 	Networks []struct{ Target string }
 }
 
-// toldByLog replays a log.
-func (f *fixture) toldByLog(flags ...string) objects {
+// objectsFromLog replays a log.
+func (f *fixture) objectsFromLog(flags ...string) objects {
 	f.Helper()
 	var list []logged
 	f.decode(f.on("m1", append([]string{"log", "state", "all", "-o", "json", "--reveal"}, flags...)...), &list)

@@ -179,7 +179,7 @@ func (tr *trouble) wantAllClear() {
 	alarms := 0
 	tr.Cleanup(func() {
 		for name, m := range tr.calls {
-			tr.Logf("%s was told:\n%s", name, m)
+			tr.Logf("%s was notified:\n%s", name, m)
 		}
 	})
 	for name, m := range tr.calls {

@@ -104,7 +104,7 @@ func (f *fixture) workOn(worker, manager string, b *running) {
 			}
 		}
 		f.tryUnlock(worker)
-		if !joined && time.Since(begin) > time.Minute && strings.Contains(said, worker+" is down. Start dockerd on that host") && f.toldLeader() != "" {
+		if !joined && time.Since(begin) > time.Minute && strings.Contains(said, worker+" is down. Start dockerd on that host") && f.reportedLeader() != "" {
 			joined = true
 			f.kill(worker)
 			f.start(worker)

@@ -188,7 +188,7 @@ func (h agentHost) testSchedules(t *testing.T) {
 	}
 	wantUp(t, h.host)
 	if out := h.must(t, "docker", "info", "--format", "{{.Swarm.LocalNodeState}}"); out != "active" {
-		t.Errorf("the engine is %s", out)
+		t.Errorf("dockerd is %s", out)
 	}
 	require.Eventually(t, "the agent has seen the snapshots", func() error {
 		if n := len(h.report(t).Snapshots); n != 1 {
@@ -293,7 +293,7 @@ func (h agentHost) wantRecalled(t *testing.T) {
 	})
 	wantUp(t, h.host)
 	if out := h.must(t, "docker", "info", "--format", "{{.Swarm.LocalNodeState}}"); out != "active" {
-		t.Errorf("the engine is %s", out)
+		t.Errorf("dockerd is %s", out)
 	}
 }
 

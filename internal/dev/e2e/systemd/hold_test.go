@@ -25,7 +25,7 @@ func (h agentHost) testHeld(t *testing.T) {
 		t.Logf("it was stopped before it was up: %v: %s", err, out)
 	}
 	h.wantStoppedAgain(t, 1)
-	h.wantHeldIsTold(t)
+	h.wantHoldReported(t)
 
 	require.WriteFile(t, h.path(downRecord), orphanRecord)
 	h.must(t, "systemctl", "stop", agentUnit) // also runs ExecStopPost
@@ -86,7 +86,7 @@ func (h agentHost) hold(t *testing.T) {
 		t.Error(err)
 	}
 	if out := h.must(t, "swarmdr", "recover", "evidence"); !strings.Contains(out, "engine   stopped") {
-		t.Errorf("the socket that systemd leaves behind is taken for that of a daemon:\n%s", out)
+		t.Errorf("the socket that systemd leaves behind is mistaken for a running dockerd:\n%s", out)
 	}
 	h.must(t, "swarmdr", "log", "verify", "--unlock-key-file", "/etc/swarmdr/unlock-key") // while dockerd is stopped
 }
@@ -102,7 +102,7 @@ func (h agentHost) wantStoppedAgain(t *testing.T, n int) {
 	})
 }
 
-func (h agentHost) wantHeldIsTold(t *testing.T) {
+func (h agentHost) wantHoldReported(t *testing.T) {
 	t.Helper()
 	require.Eventually(t, "the agent reports it", func() error {
 		if held := h.report(t).Local.Held; held == nil || held.Token != "7c1e9a02" {

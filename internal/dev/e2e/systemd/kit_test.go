@@ -18,8 +18,8 @@ const (
 	runbook = "docs/runbooks/all-managers-lost.md"
 )
 
-// kitStory is a swarm that was set up from the README, and whose operator has only the kit.
-type kitStory struct {
+// kitRig is a swarm that was set up from the README, and whose operator has only the kit.
+type kitRig struct {
 	*rack
 	kit        string            // the content of the file
 	dist       string            // has the package
@@ -27,15 +27,15 @@ type kitStory struct {
 	secrets    map[string]string // by name
 }
 
-func keepOnlyKit(t *testing.T, r *rack, dist, newManager string) *kitStory {
+func keepOnlyKit(t *testing.T, r *rack, dist, newManager string) *kitRig {
 	kit, err := os.ReadFile(r.hosts[0].path(kitPath))
 	require.NoError(t, err)
 	r.hosts[0].must(t, "rm", kitPath, "/root/s3-credentials")
-	return &kitStory{rack: r, kit: string(kit), dist: dist, newManager: commandLines(newManager), secrets: map[string]string{}}
+	return &kitRig{rack: r, kit: string(kit), dist: dist, newManager: commandLines(newManager), secrets: map[string]string{}}
 }
 
 // addSecret creates a secret, and has the agent on h back it up.
-func (s *kitStory) addSecret(t *testing.T, h agentHost) {
+func (s *kitRig) addSecret(t *testing.T, h agentHost) {
 	t.Helper()
 	name, content := fmt.Sprintf("secret-%d", len(s.secrets)), rand.Text()
 	s.secrets[name] = content
@@ -43,7 +43,7 @@ func (s *kitStory) addSecret(t *testing.T, h agentHost) {
 }
 
 // rotateKeys rotates the unlock key three times, and then the CA.
-func (s *kitStory) rotateKeys(t *testing.T) {
+func (s *kitRig) rotateKeys(t *testing.T) {
 	for i, rotate := range []string{
 		"swarmdr key rotate --replace-key-file",
 		"docker swarm unlock-key --rotate -q >/dev/null",
@@ -61,7 +61,7 @@ func (s *kitStory) rotateKeys(t *testing.T) {
 }
 
 // replaceManagers leaves no host that has seen the kit, or that the kit has signed for.
-func (s *kitStory) replaceManagers(t *testing.T) {
+func (s *kitRig) replaceManagers(t *testing.T) {
 	for i := range s.hosts {
 		via, name := (i+1)%3, fmt.Sprintf("m%d", i+1)
 		s.hosts[via].follow(t, "docker node demote "+name)
@@ -81,7 +81,7 @@ func (s *kitStory) replaceManagers(t *testing.T) {
 }
 
 // drillOutside runs a drill on a bare host named m2, and checks that a manager's status shows it.
-func (s *kitStory) drillOutside(t *testing.T, bare, manager agentHost) {
+func (s *kitRig) drillOutside(t *testing.T, bare, manager agentHost) {
 	copyFile(t, filepath.Join(s.dist, deb), bare.path("/root/"+deb))
 	require.WriteFile(t, bare.path(kitPath), s.kit)
 	bare.follow(t, "dpkg --install "+deb, "swarmdr kit check --kit "+kitPath, "swarmdr drill --kit "+kitPath)
@@ -90,14 +90,14 @@ func (s *kitStory) drillOutside(t *testing.T, bare, manager agentHost) {
 }
 
 // wantDisabledUnitReported disables the agent's unit on m3, and asks m1.
-func (s *kitStory) wantDisabledUnitReported(t *testing.T) {
+func (s *kitRig) wantDisabledUnitReported(t *testing.T) {
 	s.hosts[2].follow(t, "systemctl disable swarmdr")
 	s.hosts[0].await(t, "status names the unit", "swarmdr status | tr -s ' \\n' ' ' | grep 'agent of m3 will not start after a reboot'")
 	s.hosts[2].follow(t, "systemctl enable swarmdr")
 }
 
 // loseAllAndRecover follows the runbook on three new hosts.
-func (s *kitStory) loseAllAndRecover(t *testing.T) {
+func (s *kitRig) loseAllAndRecover(t *testing.T) {
 	s.destroy(t, 0, 1, 2)
 	for _, h := range s.hosts {
 		copyFile(t, filepath.Join(s.dist, deb), h.path("/root/"+deb))
@@ -137,7 +137,7 @@ func (s *kitStory) loseAllAndRecover(t *testing.T) {
 }
 
 // wantSecrets reads each secret in a container.
-func (s *kitStory) wantSecrets(t *testing.T) {
+func (s *kitRig) wantSecrets(t *testing.T) {
 	t.Helper()
 	h, create := s.hosts[1], "docker service create --detach --name reader --no-resolve-image --network host --constraint node.hostname==m2"
 	for name := range s.secrets {
@@ -157,7 +157,7 @@ func (s *kitStory) wantSecrets(t *testing.T) {
 var snapshotName = regexp.MustCompile(`\w{25}/\w{25}/\d{8}T[\d.]+Z`)
 
 // wantProtected checks that each manager makes backups, and trusts those from before the loss.
-func (s *kitStory) wantProtected(t *testing.T, before []string) {
+func (s *kitRig) wantProtected(t *testing.T, before []string) {
 	t.Helper()
 	if len(before) < len(s.secrets) {
 		t.Fatalf("the kit lists only these snapshots: %q", before)

@@ -44,7 +44,7 @@ func TestRPM(t *testing.T) {
 	here(t, "rm", filepath.Join(state, "recover.json"))
 	require.WriteFile(t, filepath.Join(state, "held.json"), `{"token":"7c1e9a02","from":"m3"}`)
 	if out, err := rpm("--erase", "swarmdr"); err == nil || !strings.Contains(out, "swarmdr recover unfence") {
-		t.Errorf("erased while the engine is held: %v\n%s", err, out)
+		t.Errorf("erased while dockerd is held: %v\n%s", err, out)
 	}
 	here(t, "chroot", root, "swarmdr", "version")
 	here(t, "rm", filepath.Join(state, "held.json"))

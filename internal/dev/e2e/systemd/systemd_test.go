@@ -26,7 +26,7 @@ func TestSystemd(t *testing.T) {
 	t.Run("a process that takes over starts both", func(t *testing.T) { testTakeOver(t, h) })
 	t.Run("more starts than systemd allows", func(t *testing.T) { testManyStarts(t, h) })
 	t.Run("a daemon that ignores SIGTERM is killed", func(t *testing.T) { testKill(t, h) })
-	t.Run("a daemon that waits for its containers is waited for", func(t *testing.T) { testPatience(t, h) })
+	t.Run("a daemon that waits for its containers is waited for", func(t *testing.T) { testUnitStopTimeout(t, h) })
 	t.Run("units that need the daemon", func(t *testing.T) { testDependents(t, h) })
 	t.Run("a daemon that does not start", func(t *testing.T) { testBroken(t, h) })
 	t.Run("no such unit", func(t *testing.T) { testNoUnit(t, h) })
@@ -155,7 +155,7 @@ Restart=always
 
 // A dockerd that waits for its containers gets the full stop timeout of its unit. systemd then kills a
 // dockerd that has not stopped.
-func testPatience(t *testing.T, h *host) {
+func testUnitStopTimeout(t *testing.T, h *host) {
 	const unit = "[Service]\nType=notify\nNotifyAccess=all\nKillMode=process\nTimeoutStopSec=%d\n" +
 		`ExecStart=/bin/sh -c 'trap "%s" TERM; systemd-notify --ready; while :; do sleep 0.1; done'` + "\n"
 	h.addUnit(t, "waits.service", fmt.Sprintf(unit, 60, "sleep 3; exit 0"))

@@ -22,14 +22,14 @@ func TestVolumesAllHostsLost(t *testing.T) {
 	t.Parallel()
 	r := startRack(t, 2)
 	r.addWorker(t)
-	s := startDataStory(t, r, 2, 1)
+	s := startDataRig(t, r, 2, 1)
 	s.loseAllAndRecover(t, "--manager m2=ssh://root@10.0.0.2 --worker w1=ssh://root@10.0.0.3")
 }
 
 func TestVolumesOnlyServerLost(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
-	startDataStory(t, startRack(t, 1), 0, 0).loseAllAndRecover(t, "")
+	startDataRig(t, startRack(t, 1), 0, 0).loseAllAndRecover(t, "")
 }
 
 // TestVolumesKilledInPause kills each systemd unit of a scheduled backup while the task is paused.
@@ -38,7 +38,7 @@ func TestVolumesKilledInPause(t *testing.T) {
 	t.Parallel()
 	r := startRack(t, 1)
 	r.addWorker(t)
-	startDataStory(t, r, 0, 1)
+	startDataRig(t, r, 0, 1)
 	manager, worker := r.hosts[0], r.hosts[1]
 	// This wrapper makes the pause last until the kill.
 	require.WriteFile(t, worker.path("/usr/local/bin/restic"),
@@ -113,8 +113,8 @@ const (
 	allRows = inDB + "psql -U postgres -Atc 'SELECT * FROM orders ORDER BY id' app"
 )
 
-// dataStory is a swarm that is set up with a bucket and runs shopStack under writes.
-type dataStory struct {
+// dataRig is a swarm that is set up with a bucket and runs shopStack under writes.
+type dataRig struct {
 	*rack
 	db, files  int // slots
 	image, kit string
@@ -123,13 +123,13 @@ type dataStory struct {
 	bucket     string
 }
 
-func startDataStory(t *testing.T, r *rack, db, files int) *dataStory {
+func startDataRig(t *testing.T, r *rack, db, files int) *dataRig {
 	tier.NeedCommands(t, "restic", "mmdebstrap")
 	script := exec.Command("../../../../testfixtures/postgres-image.sh")
 	script.Stderr = os.Stderr
 	image, err := script.Output()
 	require.NoError(t, err)
-	s := &dataStory{rack: r, db: db, files: files, image: strings.TrimSpace(string(image)), server: s3test.VersityGW(t)}
+	s := &dataRig{rack: r, db: db, files: files, image: strings.TrimSpace(string(image)), server: s3test.VersityGW(t)}
 	s.bucket, s.endpoint = s.server.Bucket(t), r.forward(t, s.server.Endpoint)
 	s.install(t)
 	first := r.hosts[0]
@@ -146,7 +146,7 @@ func startDataStory(t *testing.T, r *rack, db, files int) *dataStory {
 }
 
 // install gives each host the programs and the image.
-func (s *dataStory) install(t *testing.T) {
+func (s *dataRig) install(t *testing.T) {
 	restic, err := exec.LookPath("restic")
 	require.NoError(t, err)
 	program := labtest.Build(t, labtest.Command)
@@ -161,13 +161,13 @@ func (s *dataStory) install(t *testing.T) {
 	}
 }
 
-func (s *dataStory) setUp(t *testing.T, h agentHost, flags string) {
+func (s *dataRig) setUp(t *testing.T, h agentHost, flags string) {
 	require.WriteFile(t, h.path("/root/s3-credentials"),
 		fmt.Sprintf("[default]\naws_access_key_id = %s\naws_secret_access_key = %s\n", s.server.AccessKey, s.server.SecretKey))
 	h.follow(t, "swarmdr setup --store s3://"+s.bucket+"/prod --endpoint "+s.endpoint+" --credentials-file s3-credentials"+flags)
 }
 
-func (s *dataStory) setUpOthers(t *testing.T) {
+func (s *dataRig) setUpOthers(t *testing.T) {
 	for _, h := range s.hosts[1:s.managers] {
 		h.follow(t, "swarmdr setup")
 	}
@@ -177,7 +177,7 @@ func (s *dataStory) setUpOthers(t *testing.T) {
 }
 
 // startWrites fills both volumes, and starts writers that a new task does not have.
-func (s *dataStory) startWrites(t *testing.T) {
+func (s *dataRig) startWrites(t *testing.T) {
 	db, files := s.hosts[s.db], s.hosts[s.files]
 	db.await(t, "PostgreSQL is ready", inDB+"pg_isready -h 127.0.0.1")
 	db.follow(t, inDB+`psql -U postgres app -c 'CREATE TABLE orders (id serial PRIMARY KEY, item text DEFAULT md5(random()::text))' `+
@@ -196,7 +196,7 @@ func (s *dataStory) startWrites(t *testing.T) {
 // shopData has two texts that only grow, and a description of the files that never change.
 type shopData struct{ rows, log, static string }
 
-func (s *dataStory) read(t *testing.T) shopData {
+func (s *dataRig) read(t *testing.T) shopData {
 	t.Helper()
 	const archive = "tar --sort=name --xattrs --xattrs-include='*' --numeric-owner --pax-option=delete=atime,delete=ctime -c static"
 	return shopData{
@@ -220,7 +220,7 @@ func wantBetween(t *testing.T, what, before, got, after string) {
 	}
 }
 
-func (s *dataStory) loseAllAndRecover(t *testing.T, others string) {
+func (s *dataRig) loseAllAndRecover(t *testing.T, others string) {
 	s.hosts[0].follow(t, "swarmdr agent run hot", "swarmdr agent run volumes")
 	before := s.read(t)
 	s.hosts[0].follow(t, "swarmdr agent run volumes")
