@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The main job, end to end, on a real swarm. `make demo` runs it:
+# A backup and a recovery of a real swarm. `make demo` runs this script:
 # swarmdr is on PATH, and dockerd is installed. It exits non-zero unless every
 # sentence that begins with "ok" was checked.
 set -euo pipefail
@@ -41,7 +41,7 @@ healthy() { # one more manager may fail
 	done
 	on "$1" swarmdr quorum || die "the quorum is not healthy"
 }
-quorum() { # a slow disk is worth a warning: exit code 1
+quorum() { # a slow disk causes a warning: exit code 1
 	show on "$1" swarmdr quorum || [ $? = 1 ]
 }
 running() { [ "$(on "$1" docker service ls --format '{{.Replicas}}' | sort -u | tr '\n' ' ')" = "1/1 3/3 " ]; }
@@ -49,7 +49,7 @@ table() { printf '%s/orders' "$(on "$1" docker volume inspect --format '{{.Mount
 objects() { # IDs of all objects in the swarm
 	on "$1" docker service ls -q | sort
 	on "$1" docker secret ls -q | sort
-	on "$1" docker config ls --format '{{.ID}} {{.Name}}' | grep -v ' swarmdr-' | cut -d ' ' -f 1 | sort # not its lease
+	on "$1" docker config ls --format '{{.ID}} {{.Name}}' | grep -v ' swarmdr-' | cut -d ' ' -f 1 | sort # without swarmdr's lease
 	on "$1" docker network ls -q --no-trunc --filter scope=swarm | sort
 }
 

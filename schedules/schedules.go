@@ -1,4 +1,4 @@
-// Package schedules holds the schedules that are ready to use.
+// Package schedules embeds the predefined schedules.
 package schedules
 
 import (
@@ -9,7 +9,7 @@ import (
 //go:embed hot.yaml cold.yaml verify.yaml drill.yaml expire.yaml volumes.yaml
 var files embed.FS
 
-// AgentUnit is the unit of systemd that runs the agent.
+// AgentUnit is the systemd unit that runs the agent.
 //
 //go:embed systemd/swarmdr.service
 var AgentUnit string

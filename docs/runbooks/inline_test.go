@@ -7,11 +7,11 @@ import (
 	"testing"
 )
 
-// told are the commands in a line of text that are not there to be run, each with
-// the reason. What is there to be run stands in a block: a test runs those.
-func told() map[string]string {
+// exemptCommands returns the inline commands that the reader is not meant to run, each with the
+// reason. All other commands must be in a code block, which a test runs.
+func exemptCommands() map[string]string {
 	return map[string]string{
-		"accidental-removal: swarmdr recover rollback":         "it is said to be no way back",
+		"accidental-removal: swarmdr recover rollback":         "the text says that it does not work here",
 		"agent-down: swarmdr agent":                            "the unit runs it, this is its name",
 		"unlock-key-rotated: swarmdr key rotate":               "somebody has done it, that is the failure",
 		"unlock-key-rotated: docker swarm unlock-key --rotate": "somebody has done it, that is the failure",
@@ -19,28 +19,27 @@ func told() map[string]string {
 	}
 }
 
-// TestCommandsStandInBlocks: a command that the text names stands in a block of the
-// same runbook too, with more behind it perhaps.
-func TestCommandsStandInBlocks(t *testing.T) {
+// Each inline command must also be in a code block of the same runbook, possibly with more arguments.
+func TestCommandsAreInBlocks(t *testing.T) {
 	used := map[string]bool{}
 	for _, r := range all(t) {
 		named, lines := inline(r.Text), blockLines(r.Text)
 		for _, command := range named {
 			key := r.Name + ": " + command
 			used[key] = true
-			if told()[key] == "" && !stands(command, lines) {
+			if exemptCommands()[key] == "" && !containsCommand(command, lines) {
 				t.Errorf("%s: `%s` is in no block: no test runs it", r.Name, command)
 			}
 		}
 	}
-	for key := range told() {
+	for key := range exemptCommands() {
 		if !used[key] {
 			t.Errorf("%s: no runbook says that any more", key)
 		}
 	}
 }
 
-// TestInline: what the test above finds, and where it does not look.
+// TestInline checks which commands the test above finds, and which sections it skips.
 func TestInline(t *testing.T) {
 	text := "# A `docker ps`\n\n## Symptom\n\n`docker info` says\n\n## Be sure\n\n`log\nverify` and `quorum`:\n\n" +
 		"```sh\nx; swarmdr log verify --dir D\n```\n\n## What not to do\n\n- `docker swarm leave`\n\n" +
@@ -52,14 +51,14 @@ func TestInline(t *testing.T) {
 		"log verify": true, "swarmdr log verify": true, "log verify --dir": true,
 		"log ver": false, "og verify": false, "swarmdr backup --mode hot": false,
 	} {
-		if got := stands(command, blockLines(text)); got != want {
-			t.Errorf("`%s` stands in a block: %t", command, got)
+		if got := containsCommand(command, blockLines(text)); got != want {
+			t.Errorf("`%s` is in a block: %t", command, got)
 		}
 	}
 }
 
-// inline are the commands in the text, but for what docker prints and what is not
-// to be done. The word swarmdr may be missing.
+// inline returns the inline commands outside the sections "Symptom" and "What not to do". They may
+// omit the word swarmdr.
 func inline(text string) []string {
 	block := regexp.MustCompile("(?s)\n```.*?\n```")
 	quoted := regexp.MustCompile("`([^`]+)`")
@@ -88,8 +87,8 @@ func blockLines(text string) []string {
 	return lines
 }
 
-// stands says whether a line has these words, whole ones.
-func stands(command string, lines []string) bool {
+// containsCommand reports whether a line contains command as whole words.
+func containsCommand(command string, lines []string) bool {
 	whole := regexp.MustCompile(`(^|[\s(])` + regexp.QuoteMeta(command) + `($|[\s)])`)
 	return slices.ContainsFunc(lines, whole.MatchString)
 }

@@ -25,8 +25,8 @@ func all(t *testing.T) []Runbook {
 	return all
 }
 
-// TestForm: each runbook has a title, the same sections in the same order, and
-// commands to be sure, to act, and to see that it worked.
+// Each runbook has a title, the same sections in the same order, and commands for the diagnosis, the
+// fix and the verification.
 func TestForm(t *testing.T) {
 	want := []string{"Symptom", "Be sure", "What not to do", "What to do", "See that it worked"}
 	for _, r := range all(t) {
@@ -52,8 +52,7 @@ func TestForm(t *testing.T) {
 	}
 }
 
-// TestWordsAreKnown: what stands in capitals in a block of commands is one of
-// the words.
+// Each upper-case word in a code block must be a known placeholder.
 func TestWordsAreKnown(t *testing.T) {
 	block := regexp.MustCompile("(?s)\n```sh\n(.*?)```")
 	capitals := regexp.MustCompile(`\b[A-Z]{4,}\b`)
@@ -61,7 +60,7 @@ func TestWordsAreKnown(t *testing.T) {
 		for _, m := range block.FindAllStringSubmatch(r.Text, -1) {
 			for _, word := range capitals.FindAllString(m[1], -1) {
 				if !slices.ContainsFunc(Words(), func(w Word) bool { return w.Name == word }) {
-					t.Errorf("%s: nobody explains %s", r.Name, word)
+					t.Errorf("%s: unknown placeholder %s", r.Name, word)
 				}
 			}
 			if strings.Contains(m[1], "\\\n") {
@@ -71,7 +70,7 @@ func TestWordsAreKnown(t *testing.T) {
 	}
 }
 
-// TestReadme: it explains each word as we do, and names each runbook.
+// The README must explain each placeholder as Words does, and list each runbook.
 func TestReadme(t *testing.T) {
 	data, err := os.ReadFile("README.md")
 	require.NoError(t, err)

@@ -1,6 +1,6 @@
 # promtool test rules swarmdr.days.test.yaml
 #
-# What takes hours: looked at every five minutes, for it takes long.
+# Cases that span hours. They are evaluated every five minutes to keep the test fast.
 rule_files: [swarmdr.rules.yaml]
 evaluation_interval: 5m
 

@@ -1,6 +1,6 @@
 # promtool test rules swarmdr.test.yaml
 #
-# Each case asks which alerts fire, so that one that fires besides is noticed too.
+# Each case queries all firing alerts, so that an unexpected alert fails the test.
 rule_files: [swarmdr.rules.yaml]
 evaluation_interval: 1m
 
@@ -104,8 +104,8 @@ tests:
           - {labels: '{alertname="SwarmdrQuorumUnknown", severity="warning"}', value: 1}
           - {labels: '{alertname="SwarmdrEvenVoters", severity="info"}', value: 1}
 
-  # 900 s between two; the last that succeeded ended at 600 s, on the agent that
-  # had the slot.
+  # The interval is 900 s. The last successful backup finished at 600 s, on the agent that
+  # ran the slot.
   - name: backups stop
     interval: 1m
     input_series:
@@ -158,7 +158,7 @@ tests:
           - {labels: '{alertname="SwarmdrStoreUnreadable", severity="warning"}', value: 1}
           - {labels: '{alertname="SwarmdrSpoolNotEmpty", instance="m1", severity="warning"}', value: 1}
 
-  # m2 was retired: its old snapshots are nobody's concern.
+  # m2 was retired, so its old snapshots must not raise an alert.
   - name: snapshots that are old, or bad
     interval: 1m
     input_series:
@@ -183,8 +183,8 @@ tests:
           - {labels: '{alertname="SwarmdrManagerWithoutSnapshot", hostname="m1", severity="warning"}', value: 1}
           - {labels: '{alertname="SwarmdrSnapshotBad", hostname="m1", mode="cold", severity="critical"}', value: 1}
 
-  # m1 has the first slot and the third, m2 the second; it is accepted after that.
-  # Log verify has a code 8 of another meaning.
+  # m1 runs the first and third slots, and m2 the second. The gap or fork is then accepted.
+  # Exit code 8 of log verify has a different meaning.
   - name: the snapshots do not follow from each other
     interval: 1m
     input_series:
@@ -230,7 +230,7 @@ tests:
           - {labels: '{alertname="SwarmdrDrillStale", severity="warning"}', value: 1}
           - {labels: '{alertname="SwarmdrDrillFailed", severity="critical"}', value: 1}
 
-  # m2 takes part in a recovery that is soon over, m3 in one that was given up.
+  # m2 is kept stopped for a short recovery, and m3 for an abandoned one.
   - name: an engine stays stopped for a recovery
     interval: 1m
     input_series:
