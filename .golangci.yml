@@ -25,7 +25,7 @@ linters:
         - fmt.Fprint
         - fmt.Fprintf
         - fmt.Fprintln
-        # A close after reading, or on the way out of an error, has nothing left to say.
+        # An error from a close after reading, or on an error path, adds no information.
         - (*os.File).Close
         - (github.com/swarmdr/swarmdr/internal/sys/terminal.ErrorFile).Close
         - (io.Closer).Close
@@ -35,7 +35,7 @@ linters:
         - (*github.com/swarmdr/swarmdr/pkg/snapshot.Opened).Close
         - (*github.com/swarmdr/swarmdr/internal/store/pitr.Opened).Close
     errorlint:
-      errorf: false # a wrapped cause is a promise: %w only where a caller may branch on it
+      errorf: false # a wrapped error is part of the API: use %w only where a caller may branch on it
     importas:
       no-unaliased: true
       alias:
@@ -308,7 +308,7 @@ linters:
   exclusions:
     rules:
       - path: _test\.go
-        linters: [errcheck] # clean-ups; what a test asserts on is assigned
+        linters: [errcheck] # cleanups; tests assign the errors that they check
 
 formatters:
   enable:

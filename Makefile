@@ -1,5 +1,5 @@
-# swarmdr. Root, Debian 12 and Go are all that is needed: what is missing is
-# installed by the targets that need it.
+# The targets need root, Debian 12 and Go. Each target installs its other
+# dependencies.
 
 GO       ?= go
 BIN      := $(CURDIR)/bin
@@ -11,16 +11,16 @@ LINT     := $(BIN)/golangci-lint-2.15.0
 APIDIFF  := $(BIN)/apidiff-2c960c75c82f
 NFPM     := $(BIN)/nfpm-2.45.2
 
-# Where the tests find what make setup puts there.
+# Where make setup installs the tests' dependencies.
 RUN      := SWARMDR_ENGINES=$(ENGINES) SWARMDR_SERVERS=$(SERVERS)
 
-# Temporary files lie in memory where there is room, and programs may run from there: dozens
-# of engines wait for the disk.
+# Keep temporary files in memory if there is enough space and programs may run from there.
+# Otherwise dozens of dockerds wait for the disk.
 TMPDIR   ?= $(shell grep -q '^[^ ]* /dev/shm [^ ]* [^ ]*noexec' /proc/mounts || df --output=avail --block-size=G /dev/shm 2>/dev/null | awk 'NR == 2 && $$1 + 0 >= 12 { print "/dev/shm" }')
 
 export TMPDIR
 export CGO_ENABLED = 0
-# No test asks a cloud for the credentials of this machine.
+# Tests must not request credentials from a cloud metadata service.
 export AWS_EC2_METADATA_DISABLED = true
 
 .PHONY: build packages demo test race e2e lint api matrix soak fuzz bench pgo setup clean
@@ -29,31 +29,31 @@ build:
 	$(GO) build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN)/swarmdr ./cmd/swarmdr
 	@size=$$(stat -c %s $(BIN)/swarmdr); test $$size -le 47185920 || { echo "bin/swarmdr is $$size bytes, more than 45 MB"; exit 1; }
 
-# dist/: deb, rpm and tar.gz for amd64 and arm64, what is in them, checksums. The
+# dist/: deb, rpm and tar.gz for amd64 and arm64, with SBOMs and checksums. The
 # same commit and the same Go give the same bytes.
 packages: $(NFPM)
 	rm -rf dist
 	$(GO) run ./internal/dev/packaging/cmd --version '$(VERSION)' --epoch "$${SOURCE_DATE_EPOCH:-$$(git log -1 --format=%ct)}" --nfpm $(NFPM)
 
-# A program of its own: as a library it would bring forty modules. Later releases
+# nfpm runs as a separate program: as a library it would add forty modules. Later releases
 # need modules that the Go module proxy does not have.
 $(NFPM):
 	GOBIN=$(BIN) $(GO) install github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.2
 	mv $(BIN)/nfpm $@
 
-# The main job on a real swarm, as a story: three autolocked managers, a
+# A demonstration on a real swarm: three autolocked managers, a
 # backup, the loss of the quorum, the recovery.
 demo: build
 	@testfixtures/setup.sh engine
 	@PATH=$(BIN):$$PATH docs/demo.sh
 
-# Each capability once: unit tests, scripts of the command line, documents, and about
+# Each feature once: unit tests, command-line scripts, documents, and about
 # twenty swarms, three at a time. make lint runs go vet.
 test:
 	@$(RUN) GO=$(GO) testfixtures/setup.sh engine test
 	$(RUN) $(GO) test -vet=off -parallel 3 -timeout 60m ./...
 
-# The packages that start goroutines and whose quick tests need no real engine, under
+# The packages that start goroutines and whose quick tests need no real dockerd, under
 # the race detector. It needs cgo, so the first run compiles everything again. The
 # detector distorts allocation counts and slows scrypt down, so those tests are skipped.
 RACE := ./internal/agent/... ./internal/ops/... ./internal/cluster/... \
@@ -63,13 +63,13 @@ race:
 	@$(RUN) GO=$(GO) testfixtures/setup.sh test race
 	$(RUN) CGO_ENABLED=1 $(GO) test -race -vet=off -timeout 20m -skip 'TestSimulation|Allocates|Passphrase|EncryptedIdentities' $(RACE)
 
-# Every story, or those that ONLY and IN name.
+# Every end-to-end test, or those that ONLY and IN select.
 ONLY ?= .
 IN   ?= ./...
 e2e: build setup $(NFPM)
 	$(RUN) SWARMDR_TIER=e2e $(GO) test -vet=off -parallel 6 -timeout 120m -run '$(ONLY)' $(IN)
 
-# Every engine, every method, autolocked and not; kills at every step; packages for
+# Every Docker Engine version and method, with and without autolock; kills at every step; packages for
 # each architecture.
 matrix: build setup $(NFPM)
 	$(RUN) SWARMDR_TIER=matrix $(GO) test -count=1 -parallel 1 -timeout 600m -v ./internal/dev/e2e ./internal/dev/packaging
@@ -78,13 +78,13 @@ soak: build setup
 	SWARMDR_TIER=soak $(GO) test -count=1 -timeout 600m -run TestSimulation ./internal/dev/sim ./internal/agent/autopilot
 	$(RUN) SWARMDR_TIER=soak $(GO) test -count=1 -timeout 600m -v -run 'TestHot|TestFire|TestRecordedMoments|TestSoakAgents|TestVerdictAmidTrouble|TestAutopilotAmidTrouble|TestDayOfSchedules' ./internal/dev/e2e
 
-# The pairs of docs/performance.md, for benchstat. Takes some minutes and 5 GB
+# The benchmarks of docs/performance.md, for benchstat. Takes several minutes and 5 GB
 # below the directory for temporary files.
 bench: build
 	$(GO) test -run '^$$' -bench . -benchtime 5x -timeout 60m ./internal/dev/bench
 	$(GO) test -run '^$$' -bench . ./internal/report/web
 
-# What the compiler is told of the hot paths: cmd/swarmdr/default.pgo.
+# The profile for profile-guided optimization: cmd/swarmdr/default.pgo.
 pgo:
 	$(GO) test -run '^$$' -bench 'Verify$$|State$$' -benchtime 5x -cpuprofile $(BIN)/verify.prof -o $(BIN)/bench.test ./internal/dev/bench
 	$(GO) test -run '^$$' -bench 'Show$$' -benchtime 8x -cpuprofile $(BIN)/show.prof -o $(BIN)/cli.test ./internal/cli
@@ -114,7 +114,7 @@ $(LINT):
 	GOBIN=$(BIN) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 	mv $(BIN)/golangci-lint $@
 
-# What all tests need: from Debian, the further engines, S3 servers.
+# The dependencies of all tests: Debian packages, other Docker Engine versions, S3 servers.
 setup:
 	@$(RUN) GO=$(GO) testfixtures/setup.sh engine test e2e
 

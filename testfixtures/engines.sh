@@ -1,12 +1,12 @@
 #!/bin/bash
-# Unpacks further Docker engines beside the installed one, for the lab tests.
+# Unpacks other Docker Engine versions beside the installed one, for the lab tests.
 #
 #   testfixtures/engines.sh [DIR]
 #
-# Each lands in DIR/VERSION, VERSION being what its own dockerd says; the paths
-# of all dockerds are printed, one a line, for `swarmdr lab up --dockerd PATH`.
-# Nothing is installed: apt works on a state directory of its own. An engine
-# that is there already is not fetched again; remove DIR/.SUITE to renew it.
+# Each goes to DIR/VERSION, with the version that its dockerd reports. The paths
+# of all dockerds are printed, one per line, for `swarmdr lab up --dockerd PATH`.
+# Nothing is installed: apt uses a separate state directory. An existing version
+# is not fetched again; remove DIR/.SUITE to update it.
 set -euo pipefail
 
 suites=(trixie forky)
@@ -48,7 +48,7 @@ unpack() {
 	trap - EXIT
 }
 
-# present SUITE: the version that was unpacked from it, if it is still there.
+# present SUITE prints the version that was unpacked from SUITE, if it still exists.
 present() {
 	local version
 	version=$(cat "$dir/.$1" 2>/dev/null) && [ -x "$dir/$version/usr/sbin/dockerd" ] && echo "$version"

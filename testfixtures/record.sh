@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Records swarm directories of real engines into testfixtures/swarm and
-# testfixtures/states. README.md tells what is in them. Needs root, bin/swarmdr,
-# go, and the engines that setup.sh unpacks; takes about six minutes.
+# Records the swarm directories of real dockerds into testfixtures/swarm and
+# testfixtures/states. README.md describes their contents. Needs root, bin/swarmdr,
+# go, and the Docker Engine versions that setup.sh unpacks; takes about six minutes.
 #
 #	record.sh [NAME...]
 #
@@ -12,7 +12,7 @@ cd "$(dirname "$0")"
 swarmdr=$PWD/../bin/swarmdr
 engines=${SWARMDR_ENGINES:-${XDG_CACHE_HOME:-/var/cache}/swarmdr/engines}
 task=swarmdr/task:1
-lab= # the directory of the lab that is up, if one is
+lab= # the directory of the running lab, if any
 
 dockerd_of() { # VERSION
 	if [ -x "$engines/$1/usr/sbin/dockerd" ]; then
@@ -22,14 +22,14 @@ dockerd_of() { # VERSION
 	fi
 }
 
-# up VERSION FLAG...: a lab with that engine, or an error.
+# up VERSION FLAG... starts a lab with that Docker Engine version, or fails.
 up() {
 	local version=$1
 	shift
 	lab=$(mktemp -d /tmp/record.XXXX)/lab
 	"$swarmdr" lab up --dir "$lab" --dockerd "$(dockerd_of "$version")" "$@" >&2
 	[ "$(docker_on m1 version --format '{{.Server.Version}}' | cut -d+ -f1)" = "$version" ] ||
-		{ echo "record: no engine $version: run testfixtures/setup.sh engine tests" >&2; exit 1; }
+		{ echo "record: no Docker Engine $version: run testfixtures/setup.sh engine e2e" >&2; exit 1; }
 }
 
 down() {
@@ -44,7 +44,7 @@ docker_on() { # NODE ARG...
 }
 
 # fill: two secrets and one that is removed, a config, a network, a service.
-# The last write is a secret: it is the tail of a manager that is killed then.
+# The last write is a secret. If the manager is then killed, that entry is beyond its commit index.
 fill() {
 	docker_on m1 network create --driver overlay backend
 	printf swarmdr-canary-password | docker_on m1 secret create db-password -
@@ -54,10 +54,10 @@ fill() {
 		--env DB_TOKEN=swarmdr-canary-env $task
 	docker_on m1 secret rm old-token
 	printf swarmdr-canary-last | docker_on m1 secret create last-write -
-	sleep 1 # the other managers have it too
+	sleep 1 # wait for replication to the other managers
 }
 
-# objects: what the engine itself says there is: kind, id, name.
+# objects prints the objects that dockerd lists: kind, ID, name.
 objects() {
 	local kind
 	for kind in config network node secret service; do
@@ -70,7 +70,7 @@ name_of() { # KIND
 	if [ "$1" = node ]; then echo '{{.Hostname}}'; else echo '{{.Name}}'; fi
 }
 
-# keep NODE DIR: copies the swarm directory of a node whose engine is down.
+# keep NODE DIR copies the swarm directory of a node whose dockerd is down.
 keep() {
 	local to=$2
 	rm -rf "$to"
@@ -84,9 +84,9 @@ keep() {
 	fi
 }
 
-# The engine allocates 64 MB for each segment. One sector of zeros is kept
-# beyond that of the last record: a record may end in zeros. A torn record needs
-# as many more as it would have had.
+# dockerd preallocates 64 MB for each segment. One sector of zeros is kept
+# after the last record, because a record may end in zeros. A torn record needs
+# enough sectors for its full length.
 zeros=1
 cut='my $zeros = shift; for (@ARGV) {
 	open my $f, "+<:raw", $_ or die "$_: $!";
@@ -96,7 +96,7 @@ cut='my $zeros = shift; for (@ARGV) {
 	truncate $f, $end if $end < -s $f;
 }'
 
-# record VERSION SUFFIX: makes the swarm and keeps it.
+# record VERSION SUFFIX creates the swarm and saves its directory.
 record() {
 	local version=$1 name=$1-$2
 	case $2 in

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Installs what is missing, from Debian's packages and, for S3, by go install:
-#   engine   a docker engine, for the demo and the lab
-#   test     what make test needs besides: a systemd host, an S3 server, promtool, an
+# Installs missing dependencies from Debian's packages, and S3 servers with go install:
+#   engine   Docker Engine, for the demo and the lab
+#   test     also for make test: a systemd host, an S3 server, promtool, an
 #            SMTP server, readers of archives, man pages and completions
 #   race     a C compiler, for the race detector
-#   e2e      what make e2e needs besides: further engines, sshd, three more servers, a
+#   e2e      also for make e2e: other Docker Engine versions, sshd, three more servers, a
 #            browser, rclone, rpm
 set -euo pipefail
 cd "$(dirname "$0")"
@@ -24,7 +24,7 @@ install_missing() {
 	echo "setup: installing ${missing[*]}" >&2
 	export DEBIAN_FRONTEND=noninteractive
 	apt-get update -qq
-	# A package must not start a daemon on this machine: the lab has its own.
+	# Packages must not start services on this machine: the lab starts its own.
 	printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d.swarmdr
 	chmod +x /usr/sbin/policy-rc.d.swarmdr
 	if [ ! -e /usr/sbin/policy-rc.d ]; then
@@ -96,7 +96,7 @@ for what in "$@"; do
 done
 install_missing
 
-# Servers are programs of their own, never linked. The client of toxiproxy is in go.mod.
+# The servers run as separate programs, and are never linked. toxiproxy's client is in go.mod.
 for what in "$@"; do
 	case $what in
 	test)

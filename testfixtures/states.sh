@@ -1,10 +1,10 @@
-# Read by record.sh: managers in states that pass in a moment or come from a
-# fault. Each function has a lab that is up with one manager, m1, and leaves its
-# engine down.
+# Sourced by record.sh to put managers into transient or faulty states.
+# Each function starts with a running lab of one manager, m1, and leaves its
+# dockerd down.
 
 states=({20.10.24,26.1.5,28.5.2}-{raft-snapshots,rotating,torn}
 	28.5.2-{repaired,rotation-owed,rotated,external-ca,root-rotation})
-undoing=() # commands that undo what a state needed
+undoing=() # cleanup commands for the current state
 
 undo() {
 	local command
@@ -14,8 +14,8 @@ undo() {
 	undoing=()
 }
 
-# record_state VERSION STATE: makes it and keeps it, without worker/, which is
-# no part of it.
+# record_state VERSION STATE produces the state and saves it. It omits worker/,
+# which is not part of the state.
 record_state() {
 	local name=$1-$2 workers=0
 	declare -F "state_$2" >/dev/null || fail "unknown fixture $name"
@@ -38,7 +38,7 @@ kill_m1() { "$swarmdr" lab kill --dir "$lab" m1; }
 
 secret() { printf "swarmdr-canary-%s" "$1" | docker_on m1 secret create "$1" -; }
 
-# until_header TEXT: waits until the node key has it.
+# until_header TEXT waits until the node key file contains TEXT.
 until_header() {
 	local i
 	for i in $(seq 100); do
@@ -61,8 +61,8 @@ state_raft-snapshots() {
 	kill_m1
 }
 
-# The raft snapshot that would end the rotation cannot be written, and is tried
-# again with each entry: their markers stay without a file.
+# The raft snapshot that would complete the rotation cannot be written. dockerd
+# retries with each entry, and each attempt leaves a marker without a file.
 state_rotating() {
 	docker_on m1 network create --driver overlay early
 	undoing+=("chattr -i $swarm/raft/snap-v3-encrypted")
@@ -90,7 +90,7 @@ state_rotation-owed() {
 	find "$swarm" -type p -delete
 }
 
-# The whole rotation: what was written before is in the same segment.
+# A completed rotation. The earlier entries are in the same segment.
 state_rotated() {
 	fill
 	autolock
@@ -105,8 +105,8 @@ state_rotated() {
 	kill_m1
 }
 
-# A file system that allocates nothing in advance, and then is full: the last
-# record is written in part, and raft stops (ext2 has no fallocate).
+# A file system without preallocation fills up, so the last record is
+# partly written and raft stops (ext2 has no fallocate).
 state_torn() {
 	small_disk
 	fill && objects >"$lab/objects"
@@ -118,7 +118,7 @@ state_torn() {
 	kill_m1
 }
 
-# The same, after the disk had space again and the engine repaired its log.
+# The same, after disk space was freed and dockerd repaired its log.
 state_repaired() {
 	state_torn
 	rm "$disk/ballast"
@@ -128,7 +128,7 @@ state_repaired() {
 	kill_m1
 }
 
-# small_disk moves the swarm directory to one of 80 MB.
+# small_disk moves the swarm directory to an 80 MB file system.
 small_disk() {
 	disk=$(dirname "$lab")/disk
 	"$swarmdr" lab stop --dir "$lab" m1
@@ -144,7 +144,7 @@ small_disk() {
 	sleep 3
 }
 
-# take_back puts what is on the small disk where it was.
+# take_back moves the swarm directory from the small disk to its original place.
 take_back() {
 	"$swarmdr" lab kill --dir "$lab" m1
 	rm -f "$swarm" "$disk/ballast"
@@ -154,13 +154,13 @@ take_back() {
 	umount "$disk"
 }
 
-# fill_disk leaves some kilobytes.
+# fill_disk leaves only a few kilobytes free.
 fill_disk() {
 	dd if=/dev/zero of="$disk/ballast" bs=1024 status=none 2>/dev/null || true
 	truncate -s -6K "$disk/ballast"
 }
 
-# The root is replaced by one that only an authority outside can sign for.
+# The root CA is replaced by an external CA.
 state_external-ca() {
 	local ca
 	ca=$(dirname "$lab")/ca

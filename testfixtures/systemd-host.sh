@@ -22,13 +22,13 @@ if [[ -d $dir ]]; then
 fi
 
 suite=$(. /etc/os-release && echo "$VERSION_CODENAME")
-# "URI SUITE COMPONENT", a line for each that this machine installs from
+# "URI SUITE COMPONENT", one line for each apt source of this machine
 targets=$(apt-get indextargets --no-release-info \
 	--format '$(REPO_URI) $(RELEASE) $(COMPONENT)' 'Created-By: Packages' | sort -u)
 mirror=$(awk -v s="$suite" '$2 == s {print $1; exit}' <<<"$targets")
 components=$(awk -v s="$suite" '$2 == s {print $3}' <<<"$targets" | sort -u | paste -sd,)
 
-# Half a root must never be taken for a whole one: the rename comes last.
+# The rename comes last, so that an incomplete root directory is never used.
 rm -rf "$dir.part"
 mmdebstrap --variant=minbase --components="$components" \
 	--include="$packages" "$suite" "$dir.part" "$mirror" >&2

@@ -1,11 +1,11 @@
-// Command externalca is a certificate authority outside of a swarm, for
-// recordings of one: swarmkit's own test server behind a new root.
+// Command externalca is an external CA for recorded swarms. It runs
+// swarmkit's own test server with a new root certificate.
 //
 //	externalca DIR SWARMROOT
 //
-// It writes the root to DIR/root.pem and DIR/root-key.pem, prints the URL that
-// signs, on localhost, and serves until it is killed. SWARMROOT is the certificate
-// of the swarm's own root, whose managers may ask.
+// It writes the root to DIR/root.pem and DIR/root-key.pem, prints its signing
+// URL on localhost, and serves until it is killed. SWARMROOT is the certificate
+// of the swarm's own root, whose managers may request certificates.
 package main
 
 import (

@@ -1,5 +1,5 @@
-// Command generate writes swarm directories of internal/dev/test/swarmgen, to look at
-// and to measure with.
+// Command generate writes swarm directories of internal/dev/test/swarmgen, for inspection
+// and benchmarks.
 //
 //	go run ./testfixtures/generate                        list the cases
 //	go run ./testfixtures/generate CASE DIR               one of them

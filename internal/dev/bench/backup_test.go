@@ -14,8 +14,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// BenchmarkBackup pairs a whole backup to a local store, proof and reading back
-// included, with `tar | zstd -1 | age` on the same directory.
+// BenchmarkBackup compares a whole backup to a local store, including verification and read-back, with
+// `tar | zstd -1 | age` on the same directory.
 func BenchmarkBackup(b *testing.B) {
 	dir := updates(b, 200_000)
 	_, recipient, err := snapshot.GenerateIdentity()
@@ -30,7 +30,7 @@ func BenchmarkBackup(b *testing.B) {
 	b.ReportMetric(backup.cpu.Seconds()/float64(b.N), "backup-cpu-s")
 }
 
-// pipeline keeps what it wrote, as a backup does: both end on the disk.
+// pipeline syncs its output to disk, as a backup does.
 func pipeline(b *testing.B, dir, recipient string) {
 	out := filepath.Join(b.TempDir(), "swarm.tar.zst.age")
 	script := `tar -C "$0" -c . | zstd -1 -q | age -r "$1" > "$2" && sync "$2"`
@@ -40,7 +40,7 @@ func pipeline(b *testing.B, dir, recipient string) {
 	require.NoError(b, os.Remove(out))
 }
 
-// backUp takes a hot backup of a directory to a store in place, and removes it.
+// backUp takes a hot backup of dir to a store at the path place, and removes the backup.
 func backUp(ctx context.Context, dir, place, recipient string) error {
 	to, err := snapshot.ParseRecipients([]string{recipient})
 	if err != nil {
@@ -61,8 +61,8 @@ func backUp(ctx context.Context, dir, place, recipient string) error {
 	return os.RemoveAll(store)
 }
 
-// BenchmarkBackupMemory: ten times the log, the same memory. The 2,000 tasks in
-// both take about 5 MiB of it.
+// BenchmarkBackupMemory shows that a log ten times as large needs no more memory. The 2,000 tasks in
+// both logs take about 5 MiB.
 func BenchmarkBackupMemory(b *testing.B) {
 	_, recipient, err := snapshot.GenerateIdentity()
 	require.NoError(b, err)
@@ -74,7 +74,7 @@ func BenchmarkBackupMemory(b *testing.B) {
 			dir, peakMiB := updates(b, size.entries), 0.0
 			for b.Loop() {
 				c := exec.Command(os.Args[0])
-				c.Env = append(os.Environ(), alone+"="+dir, "RECIPIENT="+recipient)
+				c.Env = append(os.Environ(), backupDirEnv+"="+dir, "RECIPIENT="+recipient)
 				peakMiB = max(peakMiB, watch(b, c))
 			}
 			b.ReportMetric(peakMiB, "MiB-resident")
@@ -82,12 +82,11 @@ func BenchmarkBackupMemory(b *testing.B) {
 	}
 }
 
-// alone makes this program one that takes a backup of the directory it names,
-// and nothing else.
-const alone = "SWARMDR_BENCH_BACKUP"
+// If this variable is set, the test binary only backs up the directory that it names.
+const backupDirEnv = "SWARMDR_BENCH_BACKUP"
 
 func TestMain(m *testing.M) {
-	dir := os.Getenv(alone)
+	dir := os.Getenv(backupDirEnv)
 	if dir == "" {
 		os.Exit(m.Run())
 	}

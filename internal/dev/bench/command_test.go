@@ -7,7 +7,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
 )
 
-// command measures a whole command, its begin and end included.
+// command measures a whole command, including its startup and exit.
 func command(b *testing.B, args ...string) {
 	b.Helper()
 	peakMiB := 0.0
@@ -17,7 +17,7 @@ func command(b *testing.B, args ...string) {
 	b.ReportMetric(peakMiB, "MiB-resident")
 }
 
-// Ten times the log, the same memory.
+// A log ten times as large should need no more memory.
 func BenchmarkVerifyMemory(b *testing.B) {
 	for _, size := range []struct {
 		name    string
@@ -30,8 +30,8 @@ func BenchmarkVerifyMemory(b *testing.B) {
 	}
 }
 
-// BenchmarkShowJSON pairs `log show -o json` with the cipher, as BenchmarkVerify
-// does: 250 MB/s where one processor opens 0.8 GB/s and two 1.6 are 0.156 of it.
+// BenchmarkShowJSON compares `log show -o json` with decryption alone, as BenchmarkVerify does. If two
+// processors decrypt 0.8 GB/s each, the target of 250 MB/s is a ratio of 0.156.
 func BenchmarkShowJSON(b *testing.B) {
 	dir := updates(b, 100_000)
 	records, key := readBoxes(b, dir)

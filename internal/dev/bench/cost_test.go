@@ -1,5 +1,5 @@
-// Package bench holds the benchmarks that docs/performance.md reports: pairs,
-// measured in turns in one run, since machines differ and are noisy.
+// Package bench contains the benchmarks that docs/performance.md reports. Each operation alternates
+// with its baseline in one run, because machines differ and are noisy.
 package bench
 
 import (
@@ -14,12 +14,12 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-// cost is the time that something has taken: by the clock, and on all processors.
+// cost is the wall time and CPU time of an operation.
 type cost struct{ wall, cpu time.Duration }
 
 func (c *cost) add(f func()) { c.measure(syscall.RUSAGE_SELF, f) }
 
-// addChildren is add for what other processes do.
+// addChildren is like add, but counts the CPU time of child processes.
 func (c *cost) addChildren(f func()) { c.measure(syscall.RUSAGE_CHILDREN, f) }
 
 func (c *cost) measure(who int, f func()) {
@@ -29,8 +29,8 @@ func (c *cost) measure(who int, f func()) {
 	c.cpu += processors(who) - used
 }
 
-// report gives the part that other is of c, by the clock and by processor time:
-// on a busy machine only the second means anything.
+// report reports the ratio of other to c, in wall time and CPU time. On a busy machine only the CPU
+// ratio is meaningful.
 func (c *cost) report(b *testing.B, other cost, unit string) {
 	b.ReportMetric(other.wall.Seconds()/c.wall.Seconds(), unit)
 	b.ReportMetric(other.cpu.Seconds()/c.cpu.Seconds(), unit+"-cpu")
@@ -44,9 +44,8 @@ func processors(who int) time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// run runs the program of this tree and returns the most memory it had resident,
-// in MiB, looked at every 5 ms: the kernel's own figure for a process that has
-// ended begins with that of the process it was forked from.
+// run runs this tree's swarmdr and returns its peak resident memory in MiB, sampled every 5 ms. The
+// kernel's figure for an exited process is unusable, because it starts at the parent's peak.
 func run(b *testing.B, args ...string) float64 {
 	b.Helper()
 	return watch(b, exec.Command("../../../bin/swarmdr", args...))
@@ -70,7 +69,7 @@ func watch(b *testing.B, c *exec.Cmd) float64 {
 	}
 }
 
-// peak is 0 for a process that has just ended.
+// peak returns 0 for a process that has just exited.
 func peak(pid int) float64 {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// BenchmarkQuorumHanging pairs `swarmdr quorum` on one of seven managers while three hang
-// with the same command while none does. A look waits 1.4 s for those that hang.
+// BenchmarkQuorumHanging compares `swarmdr quorum` while three of seven managers hang with the same
+// command on a healthy swarm. A check waits 1.4 s for hanging managers.
 func BenchmarkQuorumHanging(b *testing.B) {
 	l := labtest.Up(b, lab.Options{Managers: 7, Autolock: true})
 	asker, err := l.Node("m7")

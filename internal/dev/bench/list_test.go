@@ -25,7 +25,7 @@ func BenchmarkList(b *testing.B) {
 	}
 }
 
-// stock stores archives and manifests that are nonsense: a listing reads none.
+// stock stores archives and manifests with dummy contents, which are enough for a listing.
 func stock(b *testing.B, store snapshot.Store, many int) {
 	b.Helper()
 	begin, numbers := time.Now(), make(chan int)

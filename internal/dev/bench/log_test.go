@@ -22,7 +22,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// updates is a WAL of n task updates of about 2.4 KB.
+// updates writes a WAL of n task updates of about 2.4 KB each.
 func updates(b *testing.B, n int) string {
 	b.Helper()
 	dir := filepath.Join(b.TempDir(), "swarm")
@@ -30,9 +30,8 @@ func updates(b *testing.B, n int) string {
 	return dir
 }
 
-// BenchmarkVerify pairs what `log verify` does with what secretbox.Open alone
-// takes for the same records on the same processors. The target for of-cipher
-// is at least 0.55.
+// BenchmarkVerify compares `log verify` with secretbox.Open alone, on the same records and processors.
+// The target for of-cipher is at least 0.55.
 func BenchmarkVerify(b *testing.B) {
 	dir := updates(b, 100_000)
 	records, key := readBoxes(b, dir)
@@ -56,7 +55,7 @@ func inspect(b *testing.B, dir string) {
 	}
 }
 
-// BenchmarkState pairs what `log verify` does with what `log state` does.
+// BenchmarkState compares `log state` with `log verify`.
 func BenchmarkState(b *testing.B) {
 	dir := updates(b, 100_000)
 	var state, verify cost
@@ -116,7 +115,7 @@ func dek(b *testing.B, dir string) *[32]byte {
 	return (*[32]byte)(record.Data)
 }
 
-// openAll opens all records on all processors, into a buffer of each.
+// openAll decrypts all records in parallel, with one buffer per processor.
 func (r boxes) openAll(b *testing.B, key *[32]byte) {
 	var group sync.WaitGroup
 	workers := runtime.GOMAXPROCS(0)
@@ -130,7 +129,7 @@ func (r boxes) openAll(b *testing.B, key *[32]byte) {
 					continue
 				}
 				if _, ok := secretbox.Open(buf, record[24:], (*[24]byte)(record), key); !ok {
-					b.Error("a record does not open")
+					b.Error("cannot decrypt a record")
 					return
 				}
 			}

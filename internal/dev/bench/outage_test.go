@@ -20,20 +20,20 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// Configs of half a MB, what an engine takes at most.
+// Each config has 0.5 MB, the maximum that dockerd accepts.
 const (
 	largeConfigs = 1000
 	largeConfig  = 500_000
 )
 
-// settleTime is how long an engine is up before it is stopped: one that has just
-// started takes twice as long to stop.
+// settleTime is how long dockerd runs before it is stopped. Right after its start, dockerd takes twice
+// as long to stop.
 const settleTime = 3 * time.Second
 
 const pollInterval = 20 * time.Millisecond
 
-// BenchmarkOutage pairs the time that a cold backup keeps the engine down with
-// a bare stop and start of the same daemon, on a state of 500 MB.
+// BenchmarkOutage compares dockerd's downtime in a cold backup with a bare stop and start, on a state
+// of 500 MB.
 func BenchmarkOutage(b *testing.B) {
 	l := labtest.Up(b, lab.Options{Managers: 1})
 	m1, err := l.Node("m1")

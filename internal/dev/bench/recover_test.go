@@ -22,10 +22,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// BenchmarkRecover pairs `swarmdr recover run`, all three managers lost and a
-// snapshot in a local store, until three of three are Reachable and all is
-// proven, with the same engine calls written down by hand, which prove nothing
-// but the three. The table tells where the time goes.
+// BenchmarkRecover compares `swarmdr recover run` with the equivalent manual Docker calls. Both
+// recover three lost managers from a snapshot in a local store, until all are Reachable. Only swarmdr
+// verifies the result. A table shows the duration of each step.
 func BenchmarkRecover(b *testing.B) {
 	for _, autolock := range []bool{true, false} {
 		b.Run(fmt.Sprintf("autolock=%v", autolock), func(b *testing.B) {
@@ -102,7 +101,7 @@ func (d *disaster) swarmdr(args ...string) string {
 	return d.command(args...)
 }
 
-// loseManagers takes all managers and their disks, and puts fresh hosts in their place.
+// loseManagers replaces all managers and their disks with fresh hosts.
 func (d *disaster) loseManagers() {
 	names := []string{}
 	for _, n := range d.nodes {
@@ -126,7 +125,7 @@ func (d *disaster) plan() string {
 	return p.Token
 }
 
-// byHand is the minimum: nothing is checked, compared, synced or set aside.
+// byHand does the minimum: it checks, compares and syncs nothing, and keeps no old directory.
 func (d *disaster) byHand() {
 	first := d.nodes[0]
 	d.command("lab", "stop", "--dir", d.lab.Dir(), first.Name)
@@ -155,8 +154,7 @@ func (d *disaster) byHand() {
 	d.awaitLocked(filepath.Join(first.SwarmDir(), "certificates/swarm-node.key"))
 }
 
-// awaitLocked waits until the engine has locked the key that was stripped: until
-// then it lies in clear.
+// awaitLocked waits until dockerd has encrypted the node key again, which is in plaintext until then.
 func (d *disaster) awaitLocked(key string) {
 	require.NoError(d.B, await.Until(d.Context(), pollInterval, func() (bool, error) {
 		pem, err := os.ReadFile(key)
@@ -194,7 +192,7 @@ func (d *disaster) reachable(ctx context.Context) (n int) {
 	return n
 }
 
-// table tells the time of each step.
+// table prints the duration of each step.
 func (d *disaster) table() {
 	j, err := recovery.OpenJournal(filepath.Join(d.nodes[0].Dir(), "swarmdr"))
 	require.NoError(d.B, err)

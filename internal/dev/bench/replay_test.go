@@ -17,11 +17,11 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// longestChain is after how many entries a shipper takes the next snapshot.
+// longestChain is the number of entries after which a shipper takes the next snapshot.
 const longestChain = 100_000
 
-// storeChain stores a snapshot of the beginning of a log, and the rest as a shipper leaves
-// it: merged, but for the last entries, which are in tens. It returns the last index.
+// storeChain stores a snapshot of the beginning of a log, and the rest as a shipper would: merged
+// deltas, followed by small deltas of ten entries. It returns the last index.
 func storeChain(b *testing.B, w *deltatest.Writer) (*snapshot.Manifest, uint64) {
 	b.Helper()
 	young, segments := *w, w.Log().Segments()
@@ -44,7 +44,7 @@ func storeChain(b *testing.B, w *deltatest.Writer) (*snapshot.Manifest, uint64) 
 	return m, rest.Prev.Index
 }
 
-// BenchmarkShippedReplay pairs `log state` on a log with the same on its deltas.
+// BenchmarkShippedReplay compares `log state` on a log and on its deltas.
 func BenchmarkShippedReplay(b *testing.B) {
 	w := deltatest.New(b, updates(b, longestChain))
 	_, last := storeChain(b, w)
@@ -61,8 +61,8 @@ func BenchmarkShippedReplay(b *testing.B) {
 	b.ReportMetric(peakMiB, "MiB-resident")
 }
 
-// BenchmarkShippedMonth has a month of 10 writes a second in a local MinIO. One chain of
-// the greatest length is real. The others are names alone, since none of them is read.
+// BenchmarkShippedMonth stores a month of 10 writes per second in a local MinIO. One chain of maximum
+// length is real. The others are only object names, because they are never read.
 func BenchmarkShippedMonth(b *testing.B) {
 	server := s3test.MinIO(b)
 	bucket := server.Bucket(b)

@@ -20,10 +20,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// BenchmarkRoll pairs a rolling cold backup of autolocked managers with the bare
-// stop, start, unlock and wait for Reachable of the same managers in the same
-// order: followers first, the leader last. SWARMDR_BENCH_MANAGERS says how many,
-// 7 unless set.
+// BenchmarkRoll compares a rolling cold backup of autolocked managers with a bare stop, start, unlock
+// and wait for Reachable, in the same order: followers first, the leader last. SWARMDR_BENCH_MANAGERS
+// sets the number of managers, 7 by default.
 func BenchmarkRoll(b *testing.B) {
 	managers := 7
 	if text := os.Getenv("SWARMDR_BENCH_MANAGERS"); text != "" {
@@ -73,7 +72,7 @@ func newRound(b *testing.B, managers int) *round {
 	return r
 }
 
-// bare writes down the times of each manager.
+// bare restarts each manager without a backup, and logs the durations.
 func (r *round) bare() {
 	view, err := r.engines["m1"].Quorum(r.Context())
 	require.NoError(r.B, err)
@@ -96,7 +95,7 @@ func (r *round) named(view quorum.View, id string) string {
 	return ""
 }
 
-// restart stops and starts as the backup does.
+// restart stops and starts dockerd as a backup does.
 func (r *round) restart(name, id string) {
 	ctx, cancel := context.WithTimeout(r.Context(), 3*time.Minute)
 	defer cancel()

@@ -59,8 +59,7 @@ func (s *shipping) start() (pid int, stop func()) {
 	}
 }
 
-// write creates secrets that do not pack, and returns when each was acknowledged and how
-// long that took.
+// write creates incompressible secrets, and returns the acknowledgement time and latency of each.
 func (s *shipping) write(perSecond, seconds, size int) (acked map[string]time.Time, took []time.Duration) {
 	acked, data, begin := map[string]time.Time{}, make([]byte, size), time.Now()
 	for i := range perSecond * seconds {
@@ -97,8 +96,8 @@ func quantileMS(all []time.Duration, q float64) float64 {
 	return all[int(q*float64(len(all)-1))].Seconds() * 1000
 }
 
-// BenchmarkShipLatency is the time from the acknowledgement to the time that MinIO gives
-// the object, at 100 writes a second.
+// BenchmarkShipLatency measures the delay from the acknowledgement to MinIO's timestamp of the object,
+// at 100 writes per second.
 func BenchmarkShipLatency(b *testing.B) {
 	for _, every := range []string{"1s", "200ms"} {
 		b.Run(every, func(b *testing.B) { shipLatency(b, every) })
@@ -133,8 +132,8 @@ func shipLatency(b *testing.B, every string) {
 	b.ReportMetric(quantileMS(delays, 0.99), "p99-ms")
 }
 
-// BenchmarkShipProcess is what the process needs at 10 writes a second, and idle. The
-// writes are so large that merges happen, which need the most memory.
+// BenchmarkShipProcess measures the shipper's resource use at 10 writes per second, and idle. The
+// writes are large enough to cause merges, which need the most memory.
 func BenchmarkShipProcess(b *testing.B) {
 	s := newShipping(b, "1s")
 	pid, stop := s.start()
@@ -165,8 +164,8 @@ func processTime(b *testing.B, pid int) time.Duration {
 	return time.Duration(used.Nano())
 }
 
-// BenchmarkShipWrites pairs the manager's own write latency with a shipper and without.
-// Two runs without one, before and after, tell the noise.
+// BenchmarkShipWrites compares the manager's write latency with and without a shipper. Two runs
+// without a shipper, before and after, show the noise.
 func BenchmarkShipWrites(b *testing.B) {
 	s := newShipping(b, "1s")
 	var before, with, after []time.Duration

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// writeTar archives dir below prefix, reproducibly: sorted, owned by root, one time.
+// writeTar archives dir below prefix, reproducibly: sorted, owned by root, and with a fixed timestamp.
 func writeTar(path, prefix, dir string, at time.Time) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {

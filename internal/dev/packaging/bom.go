@@ -110,7 +110,7 @@ func library(path, version, sum string) component {
 	return c
 }
 
-// purl escapes the one letter of versions that means something else in a URL.
+// purl returns a package URL. It escapes the only character in versions that is special in a URL.
 func purl(path, version string) string {
 	return "pkg:golang/" + path + "@" + strings.ReplaceAll(version, "+", "%2B")
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// document is what a reader of CycloneDX takes from it.
+// document has the fields that a CycloneDX reader uses.
 type document struct {
 	BOMFormat, SpecVersion, SerialNumber string
 	Metadata                             struct {
@@ -34,8 +34,7 @@ func bomOf(t *testing.T, dist string) (d document) {
 	return d
 }
 
-// testModules: each module that the linker noted is there once, and the checksum
-// is that of the program.
+// testModules checks that the SBOM lists each linked module once, and has the binary's checksum.
 func testModules(t *testing.T, dist string) {
 	d := bomOf(t, dist)
 	program := filepath.Join(dist, "linux/amd64/swarmdr")

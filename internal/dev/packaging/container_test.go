@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// testContainer looks at the Containerfile alone: what it copies is in a release,
-// and what it calls is in the image. An engine builds it in internal/docker/engine.
+// testContainer checks, without building the image, that the Containerfile copies only files of a
+// release and runs only programs in the image.
 func testContainer(t *testing.T, dist string) {
 	text := read(t, "Containerfile")
 	copied := 0

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// installed are files below /usr that every form has.
+// installed lists the files below /usr that every package format contains.
 var installed = []string{
 	"bin/swarmdr",
 	"lib/systemd/system/swarmdr.service",
@@ -48,18 +48,18 @@ func testContents(t *testing.T, dist string) {
 		wantPlain(t, line)
 	}
 	if got := list(t, "rpm", "-qp", "--queryformat", "%{NAME} %{VERSION} %{RELEASE} %{ARCH} %{OS} %{BUILDTIME}", rpm); got[0] != "swarmdr 1.2.3 1 x86_64 linux "+epoch {
-		t.Errorf("the rpm calls itself %q", got)
+		t.Errorf("the rpm identifies itself as %q", got)
 	}
 	if got := list(t, "dpkg-deb", "--show", "--showformat", "${Package} ${Version} ${Architecture}", deb); got[0] != "swarmdr 1.2.3 amd64" {
-		t.Errorf("the deb calls itself %q", got)
+		t.Errorf("the deb identifies itself as %q", got)
 	}
 	if got := list(t, filepath.Join(dist, "linux/amd64/swarmdr"), "version"); !strings.HasPrefix(got[0], "swarmdr v1.2.3 ") {
-		t.Errorf("the program calls itself %q", got)
+		t.Errorf("the program identifies itself as %q", got)
 	}
 	wantNotice(t, dist)
 }
 
-// paths are the names in a listing as of ls -l.
+// paths returns the names in a listing in the format of ls -l.
 func paths(lines []string) []string {
 	var names []string
 	for _, line := range lines {
@@ -86,7 +86,7 @@ func want(t *testing.T, form string, got []string, prefix, zsh string) {
 	}
 }
 
-// wantPlain: all belongs to root, and nobody else may write.
+// wantPlain checks that a file belongs to root, and that only root can write it.
 func wantPlain(t *testing.T, line string) {
 	t.Helper()
 	fields := strings.Fields(line)
@@ -103,7 +103,7 @@ func wantPlain(t *testing.T, line string) {
 	}
 }
 
-// wantNotice: the licences of what is linked go with it.
+// wantNotice checks that the release includes the licences of the linked modules.
 func wantNotice(t *testing.T, dist string) {
 	t.Helper()
 	text := read(t, dist, "licenses.txt")

@@ -49,7 +49,7 @@ func TestGoInstall(t *testing.T) {
 		t.Fatalf("%s: %v\n%s", line, err, out)
 	}
 	if got := list(t, filepath.Join(bin, "swarmdr"), "version")[0]; !strings.HasPrefix(got, "swarmdr "+release.Version+" ") {
-		t.Errorf("the program calls itself %q", got)
+		t.Errorf("the program identifies itself as %q", got)
 	}
 }
 

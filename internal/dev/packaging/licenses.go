@@ -17,8 +17,7 @@ var licenseName = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice|copyright|
 
 type module struct{ Path, Version, Dir string }
 
-// collectLicenses returns the texts of all modules that are in the program on
-// any of the architectures, and that of Go.
+// collectLicenses returns the licences of Go and of every module that is linked on any architecture.
 func (r *Release) collectLicenses(ctx context.Context) ([]byte, error) {
 	root, err := r.run(ctx, r.Source, nil, "go", "env", "GOROOT")
 	if err != nil {

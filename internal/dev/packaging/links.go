@@ -10,11 +10,11 @@ import (
 	"strings"
 )
 
-// relativeLink matches the file of a link in Markdown, and what ends it.
+// relativeLink matches the path of a Markdown link, and the character after it.
 var relativeLink = regexp.MustCompile(`\]\(([^)\s#:]+)([)#])`)
 
-// readLinked reads files of the checkout, and all that their documents link to. places
-// maps a path in the checkout to that in the package; the links are changed to fit.
+// readLinked reads files of the checkout, and every file that they link to. places maps paths in the
+// checkout to paths in the package, and links are rewritten accordingly.
 func (r *Release) readLinked(places map[string]string, files map[string][]byte) error {
 	for queue := slices.Sorted(maps.Keys(places)); len(queue) > 0; queue = queue[1:] {
 		source := queue[0]

@@ -9,7 +9,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-// TestPackagedLinks: the package holds every file that its documents link to.
+// The package must contain every file that its documents link to.
 func TestPackagedLinks(t *testing.T) {
 	files, links := map[string][]byte{}, 0
 	require.NoError(t, (&Release{Source: "../../.."}).fromCheckout(files))

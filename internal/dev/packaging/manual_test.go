@@ -34,7 +34,7 @@ func tempFile(t *testing.T, name, text string) string {
 	return path
 }
 
-// render shows a page as man does, and fails on what mandoc complains about.
+// render formats a page as man does, and fails on mandoc's warnings.
 func render(t *testing.T, name, page string) string {
 	t.Helper()
 	path := tempFile(t, name, page)
@@ -57,7 +57,7 @@ func render(t *testing.T, name, page string) string {
 	return string(bytes.TrimSpace(plain))
 }
 
-// commands are those that are not hidden.
+// commands returns the commands that are not hidden.
 func commands(c *cobra.Command) []*cobra.Command {
 	all := []*cobra.Command{c}
 	for _, sub := range c.Commands() {
@@ -68,7 +68,7 @@ func commands(c *cobra.Command) []*cobra.Command {
 	return all
 }
 
-// TestManual: each command has a page, and it says all that the help says.
+// Each command has a man page that contains its whole help text.
 func TestManual(t *testing.T) {
 	files := testManual(t)
 	for _, c := range commands(cli.Command()) {
@@ -110,7 +110,7 @@ func TestManualOfAll(t *testing.T) {
 	}
 }
 
-// TestCompletions: each shell takes its file.
+// Each shell must accept its completion file.
 func TestCompletions(t *testing.T) {
 	files := testManual(t)
 	for shell, path := range map[string]string{

@@ -12,7 +12,7 @@ license: see copyright
 description: |-
   Keeps the control plane of a Docker Swarm recoverable
   It watches the quorum of a Docker Swarm, takes backups of its managers without
-  endangering it, proves each backup by decrypting and replaying it, and rebuilds
+  endangering it, verifies each backup by decrypting and replaying it, and rebuilds
   the managers from what is left, autolocked or not. Its agent is installed and
   not enabled.
 

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// TestPurge: it removes what swarmdr can make anew, and says of the rest that it stays.
-// Snapshots that stay are of use only with the verifier.
+// A purge removes the files that swarmdr can recreate, and reports the files that it keeps. Kept
+// snapshots are useful only with their verifier.
 func TestPurge(t *testing.T) {
 	made := []string{
 		"etc/swarmdr/config.yaml", "state/agent.json", "state/drill.json", "state/drill.json.sig", "state/drill-good.json",
@@ -19,7 +19,7 @@ func TestPurge(t *testing.T) {
 		"state/store-ab12", "snapshots/.swarmdr-store-AB12", "state/kit/recovery-kit/c1/record",
 		"state/volume.lock", "state/volume-paused.lock", "state/volume-paused.json", "state/volume-restores.json", "state/restic-cache/ab/index",
 	}
-	if left, output := purge(t, append(made, "state/signers/m2+1d8a3c2f.pub", "state/revoked-signers")); len(left) > 0 || strings.Contains(output, "only one") || !strings.Contains(output, "docker config ls") {
+	if left, output := purge(t, append(made, "state/signers/m2+1d8a3c2f.pub", "state/revoked-signers")); len(left) > 0 || strings.Contains(output, "irreplaceable") || !strings.Contains(output, "docker config ls") {
 		t.Errorf("left: %q\n%s", left, output)
 	}
 	for _, c := range []struct{ more, kept []string }{
@@ -29,7 +29,7 @@ func TestPurge(t *testing.T) {
 		{[]string{"state/unlock-key-ab12.age"}, []string{"state/unlock-key-ab12.age"}},
 	} {
 		left, output := purge(t, slices.Concat(made, c.more))
-		if !slices.Equal(left, c.kept) || !strings.Contains(output, "only one of its kind") {
+		if !slices.Equal(left, c.kept) || !strings.Contains(output, "may be irreplaceable") {
 			t.Errorf("left: %q, want %q\n%s", left, c.kept, output)
 		}
 	}

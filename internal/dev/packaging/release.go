@@ -11,17 +11,17 @@ import (
 	"time"
 )
 
-// Release is one version of swarmdr, to be made.
+// Release describes a version of swarmdr to build.
 type Release struct {
 	Source  string // the checkout
-	Out     string // an empty directory, or none yet
+	Out     string // an empty or nonexistent directory
 	Version string // the output of git describe
 	Date    time.Time
 	Arches  []string // as Go names them
 	NFPM    string   // the program that writes deb and rpm
-	// Program is packaged instead of a new build, for one architecture. Empty: it is built.
+	// Program, if set, is packaged instead of a new build, for one architecture.
 	Program string
-	// Share are files by their paths below /usr/share: man pages, completions.
+	// Share contains the man pages and completions, by their paths below /usr/share.
 	Share map[string]string
 
 	packageVersion string
@@ -35,8 +35,8 @@ type Release struct {
 //	swarmdr_VERSION_ARCH.deb
 //	swarmdr-VERSION-1.ARCH.rpm
 //	swarmdr_VERSION_linux_ARCH.cdx.json     its modules, as CycloneDX
-//	licenses.txt                            those of all modules
-//	SHA256SUMS                              of all of these
+//	licenses.txt                            the licences of all modules
+//	SHA256SUMS                              the checksums of these files
 func (r *Release) Make(ctx context.Context) error {
 	version, err := PackageVersion(r.Version, r.Date)
 	if err != nil {

@@ -14,9 +14,8 @@ import (
 
 const epoch = "1795316983" // 2026-11-22
 
-// TestRelease makes a release twice, from checkouts in two directories, and looks
-// at what is in it. In make matrix it is that of all architectures, and
-// the second one is compiled anew.
+// TestRelease builds a release twice, from checkouts in two directories, and checks its contents. In
+// make matrix it builds all architectures, and compiles the second release from scratch.
 func TestRelease(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	all := tier.Now() == tier.Matrix
@@ -63,7 +62,7 @@ func root(t *testing.T) string {
 	return dir
 }
 
-// checkout is a copy of what git knows of the source, and of what it would add.
+// checkout copies the tracked files, and the untracked files that git does not ignore.
 func checkout(t *testing.T) string {
 	t.Helper()
 	cmd := exec.Command("git", "ls-files", "-z", "--cached", "--others", "--exclude-standard")
@@ -92,8 +91,8 @@ func checkout(t *testing.T) string {
 	return dir
 }
 
-// release runs the program as make packages does. It is compiled here, where the
-// compiler has done so for other tests, and not in each source.
+// release runs the packaging command as make packages does. The command is compiled in this checkout
+// instead of in source, to reuse the build cache.
 func release(t *testing.T, source, arches string) string {
 	t.Helper()
 	out := filepath.Join(t.TempDir(), "dist")
@@ -123,7 +122,7 @@ func read(t *testing.T, elem ...string) string {
 	return string(data)
 }
 
-// list is what a program prints, by lines.
+// list runs a program and returns the lines of its output.
 func list(t *testing.T, name string, args ...string) []string {
 	t.Helper()
 	cmd := exec.Command(name, args...)

@@ -38,7 +38,7 @@ var staged = []struct{ pattern, dir string }{
 	{"docs/runbooks/*.md", docDir + "/runbooks"},
 }
 
-// stage lays out, in dir, what is below /usr on a host.
+// stage writes to dir the files that a package installs below /usr.
 func (r *Release) stage(dir, program string) error {
 	binary, err := os.ReadFile(program)
 	if err != nil {
@@ -77,7 +77,7 @@ func (r *Release) fromCheckout(files map[string][]byte) error {
 	return r.readLinked(places, files)
 }
 
-// fromShare compresses man pages, as both distributions want them.
+// fromShare compresses man pages, as both distributions require.
 func (r *Release) fromShare(files map[string][]byte) error {
 	for name, text := range r.Share {
 		data := []byte(text)

@@ -25,7 +25,7 @@ type agent struct {
 	*ship.Shipper
 	cancel  func()
 	running sync.WaitGroup
-	seen    *state // its position when the oracle last looked, nil if it had none or took a snapshot since
+	seen    *state // its position at the oracle's last check; nil if it had none or took a snapshot since
 }
 
 func (h *host) startAgent() {
@@ -59,7 +59,7 @@ func (h *host) startAgent() {
 	synctest.Wait()
 }
 
-// killAgent leaves the shipper no last upload: its link to the store ends first.
+// killAgent cuts the link to the store first, so that the shipper cannot make a final upload.
 func (h *host) killAgent() {
 	if a := h.agent; a != nil {
 		h.agent = nil
@@ -139,7 +139,8 @@ func (h *host) backup(ctx context.Context, store snapshot.Store, mark func(conte
 	return m, errors.Join(err, os.WriteFile(file, data, 0o600))
 }
 
-// link is the store as one agent reaches it. It is a fake, because no real one fails in virtual time.
+// link is one agent's connection to the store. It is a fake, because a real store cannot fail in
+// virtual time.
 type link struct {
 	snapshot.Store
 	host  *host

@@ -15,7 +15,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// create starts the engine on an empty log.
+// create starts the model dockerd on an empty log.
 func (h *host) create() {
 	metadata, err := h.self.Marshal()
 	h.log, h.memory = h.openKeys(), raft.NewMemoryStorage()
@@ -23,7 +23,7 @@ func (h *host) create() {
 	h.startRaft()
 }
 
-// boot starts the engine on its log. With force it does what --force-new-cluster does.
+// boot starts the model dockerd on its log. force imitates --force-new-cluster.
 func (h *host) boot(force bool) {
 	base, data := h.readLog()
 	entries, hard := data.Entries, data.HardState

@@ -16,7 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// fault does something that leaves the swarm in its history.
+// fault injects a fault that does not fork the swarm's history.
 func (s *swarm) fault(h *host) {
 	type fault struct {
 		name string
@@ -110,7 +110,7 @@ func setUnlockKey(cluster *api.Cluster, kek []byte) {
 	cluster.UnlockKeys = []*api.EncryptionKey{{Subsystem: ca.ManagerRole, Key: kek}}
 }
 
-// expire keeps as little as a policy can.
+// expire applies the shortest possible retention policy.
 func (w *world) expire() {
 	ctx := w.Context()
 	plan, err := snapshot.PlanExpiry(ctx, w.store, w.cluster+"/", snapshot.Policy{Last: 1, AllowShrink: true}, nil, time.Now())

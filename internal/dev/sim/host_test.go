@@ -23,18 +23,18 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// host is a manager: its disk, its engine and its agent.
+// host is a manager: its disk, its dockerd and its agent.
 type host struct {
 	*world
 	swarm      *swarm
-	id         string // unlike the node ID, no other host has it
+	id         string // unique among hosts, unlike the node ID
 	number     int
 	self       api.RaftMember
 	kek        []byte
 	clockError time.Duration
 	tip        *state // the end of its log
 
-	// The engine. raft is nil while it is down.
+	// The model dockerd. raft is nil while it is down.
 	raft               *raft.RawNode
 	memory             *raft.MemoryStorage
 	log                *storage.EncryptedRaftLogger
@@ -60,7 +60,7 @@ func (w *world) emptyHost(nodeID string, kek []byte) *host {
 	return h
 }
 
-// newHost has a certificate and no log.
+// newHost returns a host with a certificate and no log.
 func (w *world) newHost(nodeID string, kek []byte) *host {
 	h := w.emptyHost(nodeID, kek)
 	keys := h.keyFile()
@@ -127,7 +127,7 @@ func (h *host) readLog() (raftpb.Snapshot, storage.WALData) {
 		base = &raftpb.Snapshot{}
 	}
 	log := h.log
-	h.Cleanup(func() { log.Close(context.Background()) }) // for a failure before the engine runs
+	h.Cleanup(func() { log.Close(context.Background()) }) // for a failure before dockerd runs
 	// etcd returns replaced entries as long as no later one follows the raft snapshot. Raft then
 	// replaces them again.
 	if len(theirs.Entries) > 0 && theirs.Entries[0].Term < base.Metadata.Term {
@@ -150,7 +150,7 @@ func (h *host) readLog() (raftpb.Snapshot, storage.WALData) {
 	return *base, theirs
 }
 
-// crash cuts the power, perhaps while the engine writes an entry.
+// crash simulates a power cut. If torn is set, it may interrupt the write of an entry.
 func (h *host) crash(torn bool) {
 	h.killAgent()
 	if h.raft == nil {

@@ -93,7 +93,7 @@ func (w *world) restoreHost(at *state) (*host, string) {
 	return h, r.Manifest.TimelineID()
 }
 
-// rewind cuts the log of a manager.
+// rewind truncates the log of a manager.
 func (w *world) rewind() {
 	old := w.real.survivor()
 	if old == nil || old.tip.index <= old.compacted+1 {
@@ -180,7 +180,8 @@ func (w *world) cloneByHand() {
 	s.forceNewCluster(h)
 }
 
-// emptyLog starts a manager without its raft directory. It founds a swarm under the same IDs.
+// emptyLog starts a manager without its raft directory. The manager initializes a swarm with the same
+// IDs.
 func (w *world) emptyLog() {
 	h := pick(w, w.real.hosts...).image()
 	w.must(os.RemoveAll(filepath.Join(h.dir(), "raft")))

@@ -29,8 +29,8 @@ type promise struct {
 	manager bool
 }
 
-// observe notes the positions of the active shippers. Each is a promise, and so is what a shipper
-// has passed since the last one, unless it needed a snapshot.
+// observe records the positions of the active shippers. Each position is a promise: a state that must
+// be restorable. So is every state since the previous position, unless the shipper needed a snapshot.
 func (w *world) observe() {
 	for _, s := range w.swarms {
 		for _, h := range s.where(func(h *host) bool { return h.agent != nil }) {
@@ -73,8 +73,8 @@ func (w *world) shared(at *state) bool {
 	})
 }
 
-// noteTimeline records that a swarm stores objects in a timeline. If it is a fork by hand, the
-// product must notice that unless the store has at most one entry that the fork lacks.
+// noteTimeline records that a swarm stores objects in a timeline. swarmdr must detect a manual fork,
+// unless the store has at most one entry that the fork lacks.
 func (s *swarm) noteTimeline(id string) {
 	if s.timelines[id] {
 		return
@@ -120,7 +120,7 @@ func (r restored) String() string {
 	return fmt.Sprintf("index %d of timeline %s from %s, with the warnings %q", r.index, r.Manifest.TimelineID(), r.Manifest.Name, r.Warnings())
 }
 
-// restore does what `recover --from latest` does.
+// restore does what `recover --snapshot latest` does.
 func (w *world) restore(at delta.PointInTime, timeline string) (r restored, err error) {
 	ctx := w.Context()
 	found, err := delta.FindPoint(ctx, w.store, snapshot.Latest, at, snapshot.FindOptions{Timeline: timeline, Now: time.Now()})
@@ -184,7 +184,7 @@ func (w *world) checkPoints() {
 	for i := 0; i < 3 && len(all) > 0; i++ {
 		at := pick(w, all...)
 		if i == 0 && w.oneIn(2) {
-			at = all[0] // expiry endangers it most
+			at = all[0] // the oldest state is most at risk from expiry
 		} else if w.oneIn(4) && w.owes(at.of.head) {
 			at = at.of.head // a quiet period follows
 		}
@@ -271,7 +271,8 @@ func (w *world) checkTime(at *state, timeline string) {
 	defer r.Close()
 	for _, other := range w.swarms {
 		for _, candidate := range other.states {
-			// A recovery keeps the uncommitted entries of a survivor, and its own have no timestamp.
+			// A recovery keeps the uncommitted entries of a survivor, and the entries that it adds
+			// have no timestamp.
 			continues := !other.clone && s.head == at && s.mayHaveHad(candidate, t) && other.born.After(s.born)
 			if r.is(candidate) && other.mayHaveHad(candidate, t) && (continues || slices.Contains(live, other)) {
 				w.checkManager(candidate, r)
@@ -351,8 +352,9 @@ func (w *world) checkLatest() {
 	}
 }
 
-// rivals reports whether a clone may make the latest ambiguous: it has run beside the real swarm,
-// and still does, or was not made from it, or has not been outlived by a write.
+// rivals reports whether a clone may make "latest" ambiguous. The clone must have run beside the real
+// swarm. It must also be still running, or not derived from the real swarm, or not followed by a write
+// of the real swarm.
 func (w *world) rivals(c *swarm) bool {
 	if c == w.real { // compaction can remove the evidence that two timelines are one history
 		return c.split() && (c.byHand || w.autolock || w.compactAfter < 100)

@@ -35,8 +35,8 @@ var (
 const (
 	quickSeeds, soakSeeds = 70, 5000
 
-	// An episode has a storm before and after its incident. The calm that follows is long enough
-	// for an audit, a repair and a write that shows a timeline to be live.
+	// An episode has a period of faults (storm) before and after its incident. The quiet period (calm)
+	// that follows is long enough for an audit, a repair and a write that shows a timeline to be live.
 	storm, calm = 20 * time.Second, 130 * time.Second
 	keep        = 5 * time.Minute
 	segmentSize = 4 << 10
@@ -72,7 +72,7 @@ func TestSimulation(t *testing.T) {
 	}
 }
 
-// world is one run. Its goroutine changes it only while those of the agents are blocked.
+// world is one run. Its goroutine changes it only while the agents' goroutines are blocked.
 type world struct {
 	*testing.T
 	*rand.Rand
@@ -87,11 +87,11 @@ type world struct {
 	swarms []*swarm // in the order of their creation
 	real   *swarm
 	serial int
-	// damaged says that objects were deleted, and the shippers have not had the time to notice.
+	// damaged is true if objects were deleted, and the shippers have not had time to detect that.
 	damaged bool
 
 	// The seed chooses these.
-	skew         time.Duration // the most by which a clock is wrong
+	skew         time.Duration // the maximum clock error
 	compactAfter uint64        // entries
 	autolock     bool
 }
@@ -139,7 +139,7 @@ func (w *world) run() {
 	}
 }
 
-// pass lets time pass, with writes and faults if it is stormy.
+// pass advances the time, with writes and faults if stormy is set.
 func (w *world) pass(d time.Duration, stormy bool) {
 	for end := time.Now().Add(d); time.Now().Before(end); {
 		time.Sleep(time.Duration(400+w.IntN(1200)) * time.Millisecond)

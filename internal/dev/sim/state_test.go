@@ -10,11 +10,11 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// state is what a swarm has after one entry. States form a tree, and never change once they exist.
+// state is a swarm's state after one entry. States are immutable and form a tree.
 type state struct {
 	parent      *state
 	index, term uint64
-	of          *swarm    // which wrote the entry
+	of          *swarm    // the swarm that wrote the entry
 	at          time.Time // when, by the true clock
 	timed       bool      // the entry has a timestamp, unlike a removal or an election
 	objects     map[string]api.StoreObject

@@ -25,7 +25,7 @@ type swarm struct {
 	born, died time.Time
 	hosts      []*host
 	states     map[position]*state
-	head       *state // the last committed one
+	head       *state // the last committed state
 	forced     uint64 // the index of the last removal by --force-new-cluster
 	wrote      bool
 	touch      atomic.Bool // a shipper has asked for a write
@@ -55,7 +55,7 @@ func (s *swarm) forget(after uint64) {
 	maps.DeleteFunc(s.states, func(at position, _ *state) bool { return at.index > after })
 }
 
-// found begins a swarm at index 1.
+// found initializes a swarm at index 1.
 func (w *world) found(h *host, name string) *swarm {
 	s := w.newSwarm(name, h)
 	h.create()
@@ -119,7 +119,7 @@ func (h *host) hasQuorum() bool {
 	return 2*len(reached) > len(h.tip.members)
 }
 
-// settle delivers messages until no engine has anything to do.
+// settle delivers messages until all raft nodes are idle.
 func (s *swarm) settle() {
 	for again, rounds := true, 0; again; rounds++ {
 		if again = false; rounds > 1000 {
@@ -227,7 +227,8 @@ func (h *host) mark() snapshot.WriteBarrier {
 	return snapshot.WriteBarrier{ID: secret.ID, Index: index}
 }
 
-// keepThreeManagers removes a demoted manager or adds one, one change at a time. Clones stay alone.
+// keepThreeManagers removes a demoted manager or adds a manager, one change at a time. Clones get no
+// new managers.
 func (s *swarm) keepThreeManagers(leader *host) {
 	if len(s.where((*host).connected)) < len(s.hosts) || !s.oneIn(3) {
 		return

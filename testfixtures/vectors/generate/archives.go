@@ -8,7 +8,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// chunk is what age encrypts at once, with its tag, in bytes.
+// chunk is the size of an encrypted age chunk in bytes, including its tag.
 const chunk = 64<<10 + 16
 
 // archives wraps the same tar in other envelopes. The manifests are signed, so the reader
@@ -36,7 +36,7 @@ func (g *generator) archives(whole, t taken) {
 	g.frames(whole, t)
 }
 
-// frames writes what zstd allows, and what it does not.
+// frames writes vectors with valid and invalid zstd frames.
 func (g *generator) frames(whole, t taken) {
 	half := len(whole.plain) / 2
 	two := bytes.Join([][]byte{compress(whole.plain[:half]), compress(whole.plain[half:])}, nil)

@@ -24,7 +24,7 @@ type taken struct {
 	manifest []byte
 	archive  []byte
 	plain    []byte // the tar
-	seals    vector // how it opens
+	seals    vector // the keys that decrypt it
 }
 
 func (g *generator) good() {
@@ -43,8 +43,8 @@ func (g *generator) good() {
 	g.resealed()
 }
 
-// backup takes a hot snapshot of a recording. to names the keys, if there are
-// others than open.
+// backup takes a hot snapshot of a recording. open names the key that decrypts it, and to names the
+// recipients if there are others.
 func (g *generator) backup(open, recording, to string) taken {
 	to = cmp.Or(to, open)
 	dir := filepath.Join(g.dir, "..", "swarm", recording)
@@ -91,7 +91,7 @@ func (g *generator) newStore() snapshot.Store {
 	return file.New(dir)
 }
 
-// resealed is a snapshot that was sealed to another key later.
+// resealed writes a snapshot that was re-encrypted to another key.
 func (g *generator) resealed() {
 	t := g.backup("ssh-ed25519", plain, "")
 	from, to := g.newStore(), g.newStore()

@@ -14,8 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// key is who can open a snapshot. These keys were made for the vectors and open
-// nothing else.
+// key decrypts a snapshot. These keys were generated for the vectors and protect nothing else.
 type key struct {
 	file      string
 	recipient string // empty for a passphrase

@@ -1,9 +1,9 @@
-// Command generate writes the test vectors of the snapshot format anew:
+// Command generate regenerates the test vectors of the snapshot format:
 //
 //	go run ./testfixtures/vectors/generate testfixtures/vectors
 //
 // It reads the recordings in testfixtures/swarm. Keys, nonces and times are new
-// each time; what each vector shows is not. Broken archives are written here
+// each time, but the scenarios stay the same. Broken archives are written here
 // with age, zstd and tar alone, not by package snapshot.
 package main
 
@@ -38,17 +38,17 @@ func main() {
 // vector is the file vector.json. Paths are below the directory of vectors.
 type vector struct {
 	What string        `json:"what"`
-	Name snapshot.Name `json:"name"` // that of its objects in the store
-	// Identity or Passphrase opens it, UnlockKey what is in it, Verifier its
-	// signature.
+	Name snapshot.Name `json:"name"` // the snapshot's name in the store
+	// Identity or Passphrase decrypts the archive, UnlockKey decrypts its log, and Verifier verifies
+	// the signature.
 	Identity   string `json:"identity,omitempty"`
 	Passphrase string `json:"passphrase,omitempty"`
 	UnlockKey  string `json:"unlock_key,omitempty"`
 	Verifier   string `json:"verifier"`
-	// Error is the error that a reader must end with, by its name in package
-	// snapshot; empty for a good snapshot.
+	// Error is the error that a reader must return, by its name in package snapshot. It is empty for a
+	// good snapshot.
 	Error string `json:"error,omitempty"`
-	// AgeSince is the first version of age that opens it.
+	// AgeSince is the first version of age that can decrypt the archive.
 	AgeSince string `json:"age_since,omitempty"`
 }
 
@@ -61,8 +61,7 @@ type generator struct {
 	keys    map[string]key
 }
 
-// add writes one vector: its description, and its objects as they lie in a
-// store.
+// add writes one vector: its description, and its objects in the layout of a store.
 func (g *generator) add(name string, v vector, manifest, archive []byte) {
 	dir := filepath.Join(g.dir, name)
 	check(os.RemoveAll(dir))
@@ -75,7 +74,7 @@ func (g *generator) add(name string, v vector, manifest, archive []byte) {
 	g.count++
 }
 
-// variant is add for a snapshot that opens as t does, if it opens.
+// variant is add for a snapshot with the same keys as t.
 func (g *generator) variant(name, what, wantErr string, t taken, manifest, archive []byte) {
 	v := t.seals
 	v.What, v.Error = what, wantErr

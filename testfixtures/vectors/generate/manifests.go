@@ -11,7 +11,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// manifests writes good archives with manifests that say something else.
+// manifests writes good archives with altered manifests.
 func (g *generator) manifests(whole, t taken) {
 	lies := whole.m
 	lies.Contents.Index++
@@ -54,7 +54,7 @@ func (g *generator) signedBy(t taken, signer string) []byte {
 	return text
 }
 
-// edited is the manifest with other JSON, signed.
+// edited returns the manifest with change applied to its JSON, signed again.
 func (g *generator) edited(t taken, change func(map[string]any)) []byte {
 	text, err := json.Marshal(t.m)
 	check(err)

@@ -7,7 +7,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// entry is one of a tar; content is that of a file.
+// entry is a tar entry. content is set for a file.
 type entry struct {
 	kind    byte
 	name    string
@@ -19,8 +19,8 @@ func dir(name string) entry           { return entry{kind: tar.TypeDir, name: na
 func regular(name string) entry       { return entry{kind: tar.TypeReg, name: name, content: "{}"} }
 func link(kind byte, to string) entry { return entry{kind: kind, name: "swarm/link", link: to} }
 
-// tars writes archives that hold what Backup never writes. Each is sealed and
-// described well.
+// tars writes archives with entries that Backup never writes. Each is correctly encrypted and has a
+// valid manifest.
 func (g *generator) tars(t taken) {
 	root, state := dir("swarm/"), regular("swarm/state.json")
 	for _, v := range []struct {
@@ -46,7 +46,7 @@ func (g *generator) tars(t taken) {
 	}
 }
 
-// small is a snapshot of one file, for readers that never come to its log.
+// small returns a snapshot of one file, for vectors that fail before the log is read.
 func (g *generator) small(t taken) taken {
 	t.plain = tarOf([]entry{dir("swarm/"), regular("swarm/state.json")})
 	t.m.Files = []snapshot.File{{Path: "state.json", Mode: "0600", Size: 2, SHA256: sum([]byte("{}"))}}

@@ -1,5 +1,5 @@
-// Package deltatest stores snapshots and deltas of a swarm directory exactly where a
-// test wants them, which a shipper would not.
+// Package deltatest stores snapshots and deltas of a swarm directory at exact log positions, which a
+// test cannot choose with a shipper.
 package deltatest
 
 import (
@@ -20,7 +20,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// Writer writes for one manager. Every error ends the test.
+// Writer writes for one manager. Any error fails the test.
 type Writer struct {
 	Dir          string
 	Key          unlock.Key
@@ -30,7 +30,7 @@ type Writer struct {
 	Recipients   *snapshot.Recipients
 	Signer       string
 	Verifier     string
-	// Timeline, if set, is that of further snapshots and deltas.
+	// Timeline, if set, is the timeline of subsequent snapshots and deltas.
 	Timeline *snapshot.Timeline
 
 	t testing.TB
@@ -77,7 +77,7 @@ func (w *Writer) Log() *raftlog.Log {
 	return log
 }
 
-// Sealer returns one that the manager has endorsed.
+// Sealer returns a delta.Sealer whose signer the manager's node key has signed.
 func (w *Writer) Sealer(cluster string) *delta.Sealer {
 	w.t.Helper()
 	s, err := delta.NewSealer(cluster, "node", w.Recipients, w.Signer)

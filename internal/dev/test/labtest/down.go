@@ -12,12 +12,12 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// lastLines is how many lines of each daemon's log a failed test prints.
+// lastLines is how many lines of each dockerd log a failed test prints.
 const lastLines = 15
 
-// noise matches what every engine of a lab logs: clients that only read the certificate,
-// as our probes do, the states of gRPC channels, settings that a network namespace lacks,
-// and the VXLAN port at each change of the swarm.
+// noise matches the routine messages of dockerd in a lab: clients that only read the certificate, as
+// our probes do, the states of gRPC channels, settings that a network namespace lacks, and the VXLAN
+// port at each change of the swarm.
 var noise = regexp.MustCompile(`level=info .*module=grpc|failed to receive the preface from client|error reading the kernel parameter|default vlan|initialized VXLAN UDP port`)
 
 func down(t testing.TB, l *lab.Lab) {
@@ -29,7 +29,7 @@ func down(t testing.TB, l *lab.Lab) {
 	if _, err := lab.Load(l.Dir()); errors.Is(err, lab.ErrNoLab) {
 		return // the test has removed it itself
 	}
-	// The context of the test has ended.
+	// The test's context is already canceled.
 	if err := l.Down(context.Background()); err != nil {
 		t.Errorf("lab down: %v", err)
 	}
@@ -45,7 +45,7 @@ func logTail(t testing.TB, n *lab.Node) {
 	t.Logf("%s of %s:\n%s", n.LogFile(), n.Name, strings.Join(lines, "\n"))
 }
 
-// Show logs the last lines of each engine's log. Up does that for failed tests.
+// Show logs the last lines of each dockerd log. Up does that for failed tests.
 func Show(t testing.TB, l *lab.Lab) {
 	t.Helper()
 	for _, n := range l.Nodes() {

@@ -9,8 +9,7 @@ import (
 	"time"
 )
 
-// Story records what a test did until it failed: its commands with their exit
-// codes, and other notes.
+// Story is the transcript of a test: its commands with their exit codes, and other notes.
 type Story struct {
 	begin time.Time
 	mu    sync.Mutex
@@ -22,8 +21,7 @@ const (
 	maxOutputBytes = 300 // of the output of a failed command
 )
 
-// NewStory begins a story. Its times count from now. It is shown if the test
-// fails.
+// NewStory starts a transcript with times relative to now. It is printed if the test fails.
 func NewStory(t testing.TB) *Story {
 	s := &Story{begin: time.Now()}
 	t.Cleanup(func() { s.show(t) })
@@ -69,5 +67,5 @@ func (s *Story) show(t testing.TB) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	last := s.lines[max(0, len(s.lines)-storyLines):]
-	t.Logf("the story so far, the last %d of %d lines:\n%s", len(last), len(s.lines), secretText.ReplaceAllString(strings.Join(last, "\n"), "(a secret)"))
+	t.Logf("transcript, the last %d of %d lines:\n%s", len(last), len(s.lines), secretText.ReplaceAllString(strings.Join(last, "\n"), "(a secret)"))
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 )
 
-// Files are the paths of a CA certificate, and of a certificate that it signed with its
-// key. That one is good for a server and for a client.
+// Files are the paths of a CA certificate, a leaf certificate and the leaf's key. The leaf is valid
+// for servers and clients.
 type Files struct{ CA, Cert, Key string }
 
 // New makes a CA, and a certificate for 127.0.0.1 and the further addresses. The files

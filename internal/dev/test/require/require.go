@@ -1,9 +1,9 @@
-// Package require ends a test that cannot go on.
+// Package require has assertions and helpers that stop a test on failure.
 package require
 
 import "testing"
 
-// NoError ends the test if err is not nil.
+// NoError fails and stops the test if err is not nil.
 func NoError(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {

@@ -21,9 +21,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// Lab implements backup.Agent like a real agent: it runs `swarmdr backup` as a
-// process on the manager's host, which waits for an earlier backup there, and
-// continues if this process ends.
+// Lab implements backup.Agent like a real agent: it runs `swarmdr backup` on the manager's host. That
+// process waits for an earlier backup on the host, and continues if the caller exits.
 type Lab struct {
 	nodes map[string]*lab.Node // by node id
 	args  []string

@@ -161,7 +161,7 @@ func (m *imitation) putPart(w http.ResponseWriter, r *http.Request, body []byte)
 }
 
 func partNumber(r *http.Request) int {
-	n, _ := strconv.Atoi(r.URL.Query().Get("partNumber")) // 0 is no part
+	n, _ := strconv.Atoi(r.URL.Query().Get("partNumber")) // 0 is not a valid part number
 	return n
 }
 

@@ -34,7 +34,7 @@ var providers = map[string]provider{
 	"ceph":        {completeCondition: ignores, putChecksum: ignores, partChecksum: ignores},
 	"garage":      {putCondition: ignores, completeCondition: ignores, bareComposite: true, noVersions: true, region: "garage"},
 	"google":      {putCondition: ignores, completeCondition: ignores, putChecksum: ignores, partChecksum: 403},
-	"hetzner":     {putCondition: 412, completeCondition: 412}, // with versions; the answer is not documented, so it is the worst one
+	"hetzner":     {putCondition: 412, completeCondition: 412}, // with versioning; the response is undocumented, so assume the worst
 	"ovh":         {},
 	"r2":          {partChecksum: 501, noVersions: true},
 	"scaleway":    {},

@@ -1,5 +1,5 @@
-// Package s3test starts real S3 servers for tests, on loopback and with their
-// own directories and credentials. They end with the test.
+// Package s3test starts real S3 servers for tests, on loopback and with their own directories and
+// credentials. They stop when the test ends.
 package s3test
 
 import (
@@ -95,8 +95,7 @@ func minIO(t testing.TB, s *Server) *Server {
 	s.start(t, "minio", []string{"server", "--quiet", "--address", s.address(), "--certs-dir", certs, s.Dir},
 		"MINIO_ROOT_USER="+s.AccessKey, "MINIO_ROOT_PASSWORD="+s.SecretKey, "MINIO_UPDATE=off", "MINIO_BROWSER=off",
 		"MINIO_KMS_SECRET_KEY=test:"+kmsKey, "HOME="+t.TempDir())
-	// MinIO answers its owner before it knows its other users. Until then the
-	// others get 503.
+	// MinIO serves its root user before it has loaded the other users, who get 503 until then.
 	unknownUser := *s
 	unknownUser.AccessKey = "nobody"
 	unknownUser.wait(t, func(err error) bool { return minio.ToErrorResponse(err).Code == "InvalidAccessKeyId" })
@@ -251,8 +250,8 @@ func start(t testing.TB, name string, args []string, env ...string) {
 	})
 }
 
-// startOnThread keeps the thread that started the process. The kernel kills the
-// process when that thread ends, and Go ends threads that were in a namespace.
+// startOnThread keeps the thread that started the process alive. The kernel kills the process when
+// that thread exits, and Go terminates threads that were in a namespace.
 func startOnThread(cmd *exec.Cmd) (ended chan struct{}, err error) {
 	started, ended := make(chan error), make(chan struct{})
 	go func() {

@@ -15,9 +15,8 @@ import (
 // batch is how many entries are encrypted at a time.
 const batch = 1024
 
-// bulk appends to the log of a swarm that is closed: with etcd's writer, but
-// encrypted on all cores and without an fsync for each entry. It keeps no entry
-// in memory.
+// bulk appends to the log of a closed swarm with etcd's writer. It encrypts on all cores, does not
+// fsync each entry, and keeps no entry in memory.
 type bulk struct {
 	t         TB
 	wal       *wal.WAL
@@ -70,7 +69,7 @@ func (b *bulk) flush() {
 	b.queue = b.queue[:0]
 }
 
-// save writes entry and commit in turns, as raft does.
+// save writes entries and commits alternately, as raft does.
 func (b *bulk) save() error {
 	for _, e := range b.queue {
 		if err := b.wal.Save(raftpb.HardState{}, []raftpb.Entry{e}); err != nil {

@@ -2,11 +2,11 @@ package swarmgen
 
 import "slices"
 
-// Case is a directory that an engine can have left.
+// Case is a swarm directory that dockerd can leave behind.
 type Case struct {
 	Name   string
-	What   string // what is in it
-	Source string // where it is known from
+	What   string // a description of the contents
+	Source string // where the case is documented or was observed
 	build  func(t TB, dir string) *Swarm
 }
 
@@ -21,7 +21,7 @@ func Cases() []Case {
 	return slices.Concat(keyCases(), plaintextCases(), rotationCases(), snapshotCases(), logCases(), tornCases())
 }
 
-// Named is the case of that name.
+// Named returns the case with that name.
 func Named(t TB, name string) Case {
 	t.Helper()
 	all := Cases()
@@ -32,7 +32,7 @@ func Named(t TB, name string) Case {
 	return all[i]
 }
 
-// filled writes a swarm with o, and more does the rest.
+// filled returns a builder that creates and fills a swarm with o, and then calls more.
 func filled(o Options, more func(s *Swarm)) func(t TB, dir string) *Swarm {
 	return func(t TB, dir string) *Swarm {
 		t.Helper()

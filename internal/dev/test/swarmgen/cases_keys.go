@@ -3,10 +3,10 @@ package swarmgen
 func keyCases() []Case {
 	const keyWriter = "swarmkit ca/keyreadwriter.go; "
 	return []Case{
-		{"pkcs8", "node key in PKCS#8, in clear", keyWriter + "engines from 18.03", filled(Options{}, nothing)},
+		{"pkcs8", "node key in PKCS#8, in plaintext", keyWriter + "Docker Engine from 18.03", filled(Options{}, nothing)},
 		{"pkcs8-locked", "node key in PKCS#8, encrypted with PBES2", keyWriter + "ca/pkcs8", filled(Options{Autolock: true}, nothing)},
-		{"pkcs1", "node key in PKCS#1 (SEC 1), in clear", keyWriter + "engines before 18.03", filled(Options{PKCS1: true}, nothing)},
-		{"pkcs1-locked", "node key in PKCS#1, encrypted as RFC 1423 has it", keyWriter + "engines before 18.03", filled(Options{PKCS1: true, Autolock: true}, nothing)},
+		{"pkcs1", "node key in PKCS#1 (SEC 1), in plaintext", keyWriter + "Docker Engine before 18.03", filled(Options{PKCS1: true}, nothing)},
+		{"pkcs1-locked", "node key in PKCS#1, encrypted as RFC 1423 has it", keyWriter + "Docker Engine before 18.03", filled(Options{PKCS1: true, Autolock: true}, nothing)},
 		{"kek-rotated", "another unlock key than at first, with a kek-version; the DEK is the same", "swarmkit manager/deks.go, MaybeUpdateKEK",
 			filled(Options{Autolock: true}, func(s *Swarm) { s.RotateKEK() })},
 		{"fips", "a cluster that mandates FIPS: Fernet alone, PKCS#8, an ID that begins with FIPS.", "swarmkit node/node.go, generateFIPSClusterID; Enterprise Edition from 18.09",
@@ -34,7 +34,7 @@ func rotationCases() []Case {
 			filled(Options{}, func(s *Swarm) { s.Autolock(); s.BeginRotation(); s.Kill() })},
 		{"rotation-both-keys", "one segment holds entries of the current and of the pending DEK", source,
 			filled(Options{}, func(s *Swarm) { s.Autolock(); s.BeginRotation(); s.Secrets("pending", 4); s.Kill() })},
-		{"rotation-raft-snapshot-old", "both keys: the raft snapshot has the current DEK, the entries behind it the pending one", source,
+		{"rotation-raft-snapshot-old", "both keys: the raft snapshot has the current DEK, the entries after it the pending one", source,
 			filled(Options{}, func(s *Swarm) { s.Snapshot(0); s.Autolock(); s.BeginRotation(); s.Secrets("pending", 4); s.Kill() })},
 		{"rotation-unmarked", "the raft snapshot and all that follows have the pending DEK; the node key does not say so yet", source,
 			filled(Options{}, func(s *Swarm) {
@@ -46,9 +46,9 @@ func rotationCases() []Case {
 			})},
 		{"rotated", "the rotation is finished; entries before the raft snapshot in the same segment need a DEK that is gone", source,
 			filled(Options{}, func(s *Swarm) { s.Rotate(); s.Secrets("rotated", 3) })},
-		{"rotated-owed-again", "finished, autolock off and on again: a rotation is owed", source,
+		{"rotated-owed-again", "finished, autolock off and on again: a rotation is due", source,
 			filled(Options{}, func(s *Swarm) { s.Rotate(); s.Unlock(); s.Autolock(); s.Secrets("owed", 2) })},
-		{"autolock-off", "autolocked once and not any more: the node key is in clear and has a kek-version", source,
+		{"autolock-off", "autolocked once and not any more: the node key is in plaintext and has a kek-version", source,
 			filled(Options{}, func(s *Swarm) { s.Rotate(); s.Unlock() })},
 	}
 }

@@ -13,7 +13,7 @@ func logCases() []Case {
 				return s
 			}},
 		{"segments", "several segments", etcdWAL + "cut", filled(Options{SegmentBytes: 8 << 10}, func(s *Swarm) { s.Secrets("many", 150) })},
-		{"segments-collected", "several segments behind a raft snapshot; those before it are gone", "swarmkit storage.go, GC",
+		{"segments-collected", "several segments after a raft snapshot; those before it are gone", "swarmkit storage.go, GC",
 			filled(Options{SegmentBytes: 8 << 10}, func(s *Swarm) { s.Secrets("many", 150); s.Snapshot(0); s.Secrets("after", 60) })},
 		{"segments-rotated", "several segments, the DEK rotated in the middle of one", "swarmkit storage.go, RotateEncryptionKey",
 			filled(Options{SegmentBytes: 8 << 10}, func(s *Swarm) {
@@ -64,7 +64,7 @@ func tornCases() []Case {
 			s.Uncommitted(func() { s.Secrets("whole", 2); s.large("torn") })
 			s.Torn(TearEnd)
 		})},
-		{"torn-raft-snapshot", "a raft snapshot, and a torn entry behind it", source, filled(Options{Autolock: true}, func(s *Swarm) {
+		{"torn-raft-snapshot", "a raft snapshot, and a torn entry after it", source, filled(Options{Autolock: true}, func(s *Swarm) {
 			s.Snapshot(0)
 			s.Secrets("after", 2)
 			s.large("torn")

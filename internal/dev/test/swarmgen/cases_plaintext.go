@@ -48,8 +48,7 @@ func (s *Swarm) migrateTwice() {
 	s.migrate()
 }
 
-// movedAway: a manager that was removed set its log aside in plain text, then
-// joined again.
+// movedAway simulates a removed manager that renamed and kept its plaintext log, and then rejoined.
 func (s *Swarm) movedAway() {
 	old := New(s.t, s.Dir+"-old", Options{Layout: Development})
 	old.Fill()
@@ -61,7 +60,7 @@ func (s *Swarm) movedAway() {
 	s.expect.warn(PlaintextLeftover)
 }
 
-// copyDir copies the files of one that has no directories.
+// copyDir copies a directory that has no subdirectories.
 func copyDir(from, to string) error {
 	if err := os.Mkdir(to, 0o700); err != nil {
 		return err
@@ -82,9 +81,8 @@ func copyDir(from, to string) error {
 	return nil
 }
 
-// cutOffMigration migrates the raft snapshot, and of the log the first half.
-// The DEK is in the node key before the log is touched. Swarmkit makes the
-// temporary directory anew when it starts the next time.
+// cutOffMigration migrates the raft snapshot and the first half of the log. The DEK is written to the
+// node key before the log changes. Swarmkit recreates the temporary directory at its next start.
 func (s *Swarm) cutOffMigration() {
 	s.Close()
 	must(s.t, s.reopenKeys())

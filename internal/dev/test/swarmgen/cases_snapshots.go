@@ -13,15 +13,15 @@ func snapshotCases() []Case {
 	return []Case{
 		{"no-raft-snapshot", "as a swarm has none before its entry 10,000", "swarmkit manager/state/raft/raft.go, SnapshotInterval",
 			filled(Options{Autolock: true}, nothing)},
-		{"raft-snapshot", "one, and entries behind it", source + "SaveSnapshot",
+		{"raft-snapshot", "one, and entries after it", source + "SaveSnapshot",
 			filled(Options{}, func(s *Swarm) { s.Snapshot(0); s.Secrets("after", 3) })},
-		{"raft-snapshot-last", "one, and nothing behind it", source + "SaveSnapshot",
+		{"raft-snapshot-last", "one, and nothing after it", source + "SaveSnapshot",
 			filled(Options{}, func(s *Swarm) { s.Snapshot(0) })},
 		{"raft-snapshots", "four of five, as --max-snapshots 3 keeps them", source + "GC",
 			filled(Options{}, func(s *Swarm) { s.snapshots(5, 3) })},
-		{"old-markers", "markers without conf_state", "engines before 23.0: etcd before 3.5, walpb.Snapshot",
+		{"old-markers", "markers without conf_state", "Docker Engine before 23.0: etcd before 3.5, walpb.Snapshot",
 			filled(Options{OldMarkers: true, PKCS1: true}, func(s *Swarm) { s.snapshots(2, 1) })},
-		{"marker-without-file", "killed before the newest raft snapshot was written: the older one and the entries behind it", source + "SaveSnapshot",
+		{"marker-without-file", "killed before the newest raft snapshot was written: the older one and the entries after it", source + "SaveSnapshot",
 			filled(Options{}, func(s *Swarm) {
 				s.Snapshot(0)
 				s.Secrets("between", 3)
@@ -62,7 +62,7 @@ func (s *Swarm) fileWithoutMarker() {
 	s.expect.warn(FileWithoutMarker)
 }
 
-// addStrayFiles adds the remains of a repair, an unreadable raft snapshot, a preallocated
+// addStrayFiles adds the leftover files of a repair, an unreadable raft snapshot, a preallocated
 // segment and a rewritten node key.
 func (s *Swarm) addStrayFiles() {
 	names, err := segments(s.WALDir())

@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// Swarmkit itself starts from each directory and finds what the case says.
+// Swarmkit itself starts from each directory and finds the expected state.
 func TestEngineReadsCases(t *testing.T) {
 	for _, c := range swarmgen.Cases() {
 		t.Run(c.Name, func(t *testing.T) {
@@ -104,8 +104,8 @@ func checkIdentity(t *testing.T, dir string, s engine, e swarmgen.Expect) {
 	}
 }
 
-// checkFiles: modes are those of an engine (engine-facts: 0700, 0755 for
-// certificates, 0600 for keys and state).
+// checkFiles checks that the modes match dockerd's: 0700, 0755 for certificates, 0600 for keys and
+// state.
 func checkFiles(t *testing.T, dir string, e swarmgen.Expect) {
 	t.Helper()
 	for name, want := range map[string]os.FileMode{
@@ -124,7 +124,7 @@ func checkFiles(t *testing.T, dir string, e swarmgen.Expect) {
 	}
 }
 
-// overwritten counts the entries whose index comes again.
+// overwritten counts the entries whose index occurs again later.
 func overwritten(t *testing.T, dir string) int {
 	t.Helper()
 	var last uint64
@@ -143,7 +143,7 @@ func TestCaseNames(t *testing.T) {
 	var names []string
 	for _, c := range swarmgen.Cases() {
 		if c.What == "" || c.Source == "" {
-			t.Errorf("%s says nothing of itself", c.Name)
+			t.Errorf("%s has no description", c.Name)
 		}
 		names = append(names, c.Name)
 	}

@@ -8,8 +8,7 @@ import (
 	"github.com/moby/swarmkit/v2/manager/state/store"
 )
 
-// clone is a second directory of the same manager, with the log that the first
-// had when the swarm was founded.
+// clone writes a second directory of the same manager, with the log as of the swarm's initialization.
 func (s *Swarm) clone(t TB, dir string) *Swarm {
 	t.Helper()
 	must(t, os.Mkdir(dir, 0o700))
@@ -38,8 +37,8 @@ func (s *Swarm) openLog() {
 	s.t.Cleanup(s.release)
 }
 
-// receive takes a raft snapshot of state at index, as a manager that lagged
-// behind gets it from the leader.
+// receive installs a raft snapshot of state at index, as a lagging manager receives it from the
+// leader.
 func (s *Swarm) receive(state *api.StoreSnapshot, index uint64) {
 	s.t.Helper()
 	s.writeCommit()

@@ -1,13 +1,11 @@
-// Package swarmgen writes swarm directories for tests, with swarmkit's own
-// code: its logger writes the raft log, its store proposes the entries, its CA
-// the certificates, its key writer the node key. A directory holds what an
-// engine would have left, but for worker/, which an engine makes again.
+// Package swarmgen writes swarm directories for tests, with swarmkit's own logger, store, CA and key
+// writer. A directory contains the files that dockerd would have written, except for worker/, which
+// dockerd recreates.
 //
-// [Cases] is the table of what engines leave that cannot be recorded from the
-// engines at hand. Each case tells what a reader has to find. [TaskUpdates] and
-// [DockerSwarm2000] write logs of some hundred megabytes for benchmarks.
+// [Cases] lists the directories that cannot be recorded from the available Docker Engine versions.
+// Each case specifies what a reader must find. [TaskUpdates] and [DockerSwarm2000] write logs of
+// several hundred megabytes for benchmarks.
 //
-// The package is for tests alone. All secrets in it say that they are
-// canaries. A Swarm is for one goroutine; several of them may be written at a
-// time.
+// The package is only for tests, and all its secrets are canary values. A Swarm is not safe for
+// concurrent use, but different Swarms may be written concurrently.
 package swarmgen

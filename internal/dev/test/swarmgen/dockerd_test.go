@@ -17,10 +17,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// A real engine starts from generated directories, and lists what they hold.
-// Cases in which it opens the log twice are left out: a process that it starts
-// at that moment can hold the lock of the first time, and it then says "file
-// already locked" (seen on 26.1.5 and 28.5.2, once in ten starts).
+// A real dockerd starts from generated directories, and lists their objects. Cases in which dockerd
+// opens the log twice are omitted: a child process can inherit the first lock, and dockerd then fails
+// with "file already locked" (about one start in ten on 26.1.5 and 28.5.2).
 func TestDockerdStarts(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	engines := labtest.Engines(t)
@@ -51,11 +50,11 @@ func checkListed(t *testing.T, node *lab.Node, e swarmgen.Expect) {
 	}
 	got := listed(ctx, t, c)
 	if !slices.Equal(got, slices.Concat(e.Objects["service"], e.Objects["secret"])) {
-		t.Errorf("the engine lists %v, want %v", got, e.Objects)
+		t.Errorf("dockerd lists %v, want %v", got, e.Objects)
 	}
 }
 
-// listed are the ids of services and secrets, once there is a leader.
+// listed waits for a leader and returns the IDs of services and secrets.
 func listed(ctx context.Context, t *testing.T, c *client.Client) []string {
 	t.Helper()
 	for {

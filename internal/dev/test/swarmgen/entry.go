@@ -10,7 +10,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// Index is that of the last entry, or of the raft snapshot behind it.
+// Index returns the index of the last entry, or of a later raft snapshot.
 func (s *Swarm) Index() uint64 {
 	if len(s.log) == 0 {
 		return s.base
@@ -18,15 +18,14 @@ func (s *Swarm) Index() uint64 {
 	return max(s.base, s.log[len(s.log)-1].Index)
 }
 
-// Update makes one entry of what change does to swarmkit's store.
+// Update runs change on swarmkit's store, and writes the transaction as one entry.
 func (s *Swarm) Update(change func(tx store.Tx) error) {
 	s.t.Helper()
 	must(s.t, s.store.Update(change))
 }
 
-// entry writes the next entry as raft does: first the hard state that commits
-// what went before, then the entry; the commit of this one is written with the
-// next.
+// entry writes the next entry as raft does: first the hard state that commits the earlier entries,
+// then the entry. Its own commit is written with the next entry.
 func (s *Swarm) entry(kind raftpb.EntryType, data []byte) {
 	s.t.Helper()
 	e := raftpb.Entry{Index: s.Index() + 1, Term: s.term, Type: kind, Data: data}
@@ -75,7 +74,7 @@ func (s *Swarm) AddMember(m api.RaftMember) {
 	s.confChange(raftpb.ConfChange{Type: raftpb.ConfChangeAddNode, NodeID: m.RaftID, Context: context})
 }
 
-// RemoveMember takes the member out of the voters for good.
+// RemoveMember permanently removes a voter.
 func (s *Swarm) RemoveMember(raftID uint64) {
 	s.t.Helper()
 	delete(s.members, raftID)
@@ -99,8 +98,8 @@ func (s *Swarm) Uncommitted(write func()) {
 	s.hold = before
 }
 
-// Overwrite lets a new leader of the next term replace the entries from index
-// on, none of them committed, by what follows.
+// Overwrite simulates a new leader in the next term. Subsequent writes replace the entries from index
+// on, which must be uncommitted.
 func (s *Swarm) Overwrite(index uint64) {
 	s.t.Helper()
 	if index <= s.commit {
@@ -131,12 +130,12 @@ func (s *Swarm) ProposeValue(_ context.Context, actions []api.StoreAction, commi
 // GetVersion implements state.Proposer: the last index that was applied.
 func (s *Swarm) GetVersion() *api.Version { return &api.Version{Index: s.Index()} }
 
-// ChangesBetween implements state.Proposer; nobody watches here.
+// ChangesBetween implements state.Proposer. It is unused, because there are no watchers.
 func (s *Swarm) ChangesBetween(api.Version, api.Version) ([]state.Change, error) {
 	return nil, errors.New("changes are not kept")
 }
 
-// StateAt is what swarmkit's store holds after the entries up to index.
+// StateAt returns the contents of swarmkit's store after the entries up to index.
 func (s *Swarm) StateAt(index uint64) *api.StoreSnapshot {
 	s.t.Helper()
 	replayed := store.NewMemoryStore(nil)

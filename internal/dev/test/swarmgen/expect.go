@@ -14,15 +14,15 @@ type Warning string
 // The warnings.
 const (
 	PlaintextLog         Warning = "plaintext log"                   // the log itself is not encrypted
-	PlaintextLeftover    Warning = "plaintext leftover"              // an old log lies beside the encrypted one
+	PlaintextLeftover    Warning = "plaintext leftover"              // an old log remains beside the encrypted one
 	MigrationLeftover    Warning = "migration leftover"              // a *.tmp directory
 	CAKeyOnDisk          Warning = "CA key on disk"                  // certificates/swarm-root-ca.key, as 1.12 wrote it
 	ExternalCASigns      Warning = "external CA"                     // the cluster has no CA key
 	MarkerWithoutFile    Warning = "marker without its file"         // of a raft snapshot
-	TornSnapshotFile     Warning = "torn raft snapshot"              // its file was not written whole
+	TornSnapshotFile     Warning = "torn raft snapshot"              // its file is incomplete
 	FileWithoutMarker    Warning = "file without its marker"         // of a raft snapshot
 	CommitBeforeSnapshot Warning = "commit before the raft snapshot" // moby#46825
-	TornTail             Warning = "torn tail"                       // the last record was not written whole
+	TornTail             Warning = "torn tail"                       // the last record is incomplete
 	RotationPending      Warning = "DEK rotation pending"            // raft-dek-pending
 	RotationOwed         Warning = "DEK rotation owed"               // raft-dek-needs-rotation
 )
@@ -39,9 +39,9 @@ type Expect struct {
 	Last   uint64 // index of the last entry that can be read
 	Term   uint64 // of the last entry that can be read
 	Commit uint64 // the commit index on disk
-	Tail   int    // entries beyond it
-	// RaftSnapshot is the index of the raft snapshot that swarmkit begins
-	// with, 0 for none. RaftSnapshots and Segments are the files there are.
+	Tail   int    // the number of entries beyond Commit
+	// RaftSnapshot is the index of the raft snapshot that swarmkit begins with, or 0. RaftSnapshots
+	// and Segments describe the existing files.
 	RaftSnapshot  uint64
 	RaftSnapshots int
 	Segments      int
@@ -54,13 +54,13 @@ type Expect struct {
 	Self      api.RaftMember
 	Members   []uint64 // raft ids of the voters, sorted
 
-	// TornFile and TornAt are the segment and the offset of the record that was
-	// not written whole; TornFile is empty when none is torn.
+	// TornFile and TornAt are the segment and offset of the torn record. TornFile is empty if there is
+	// none.
 	TornFile string
 	TornAt   int64
 
 	Warnings []Warning
-	// EngineFails says that swarmkit cannot start from the directory as it is.
+	// EngineFails is true if swarmkit cannot start from the directory as it is.
 	EngineFails bool
 }
 
@@ -80,7 +80,7 @@ func (s *Swarm) Expect() Expect {
 		s.t.Fatal("the directory is still written to")
 	}
 	e := s.expect
-	// Last is already set if a torn record took its entry with it.
+	// Last is already set if the last entry was lost in a torn record.
 	e.Last, e.Commit, e.RaftSnapshot = cmp.Or(e.Last, s.Index()), s.written, s.base
 	e.Term = s.termOf(e.Last)
 	e.Tail = int(e.Last - min(e.Last, max(e.Commit, e.RaftSnapshot)))
@@ -95,7 +95,7 @@ func (s *Swarm) Expect() Expect {
 	return e
 }
 
-// expectByKeys adds what the headers of the node key and the options tell.
+// expectByKeys adds the expectations that follow from the node key's headers and the options.
 func (s *Swarm) expectByKeys(e *Expect) {
 	if s.o.ExternalCA {
 		e.warn(ExternalCASigns)

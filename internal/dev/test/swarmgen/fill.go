@@ -15,7 +15,7 @@ func notes(name string) api.Annotations {
 	return api.Annotations{Name: name, Labels: map[string]string{"swarmdr.example": name}}
 }
 
-// Secret creates one and returns its id.
+// Secret creates a secret and returns its ID.
 func (s *Swarm) Secret(name string, data []byte) string {
 	s.t.Helper()
 	id := identity.NewID()
@@ -25,13 +25,13 @@ func (s *Swarm) Secret(name string, data []byte) string {
 	return id
 }
 
-// RemoveSecret removes it.
+// RemoveSecret removes a secret.
 func (s *Swarm) RemoveSecret(id string) {
 	s.t.Helper()
 	s.Update(func(tx store.Tx) error { return store.DeleteSecret(tx, id) })
 }
 
-// Secrets creates n of them, each with its own entry.
+// Secrets creates n secrets, each in its own entry.
 func (s *Swarm) Secrets(prefix string, n int) {
 	s.t.Helper()
 	for i := range n {
@@ -39,9 +39,9 @@ func (s *Swarm) Secrets(prefix string, n int) {
 	}
 }
 
-// Fill writes what the swarms hold that were recorded from real engines: a
-// network, two secrets and one that is removed again, a service with its task,
-// and a config, but for 1.12, which had neither secrets nor configs.
+// Fill writes the same objects as in the recorded swarms: a network, two secrets and a removed one, a
+// service with its task, and a config. For Docker 1.12 it omits secrets and configs, which did not
+// exist yet.
 func (s *Swarm) Fill() {
 	s.t.Helper()
 	network := s.network("backend")
@@ -88,7 +88,7 @@ func secretRef(name, id string) *api.SecretReference {
 	return &api.SecretReference{SecretID: id, SecretName: name, Target: &api.SecretReference_File{File: &api.FileTarget{Name: name, UID: "0", GID: "0", Mode: 0o444}}}
 }
 
-// service creates one with a task, which then runs.
+// service creates a service with one running task.
 func (s *Swarm) service(name string, network *api.Network, secret *api.SecretReference, config *api.ConfigReference) {
 	s.t.Helper()
 	container := &api.ContainerSpec{Image: "swarmdr/task:1", Env: []string{"DB_TOKEN=swarmdr-canary-env"}}
@@ -117,7 +117,7 @@ func (s *Swarm) service(name string, network *api.Network, secret *api.SecretRef
 	})
 }
 
-// EveryKind creates, changes and removes an object of each kind that can be.
+// EveryKind creates, updates and removes an object of each kind that allows it.
 func (s *Swarm) EveryKind() {
 	s.t.Helper()
 	s.Fill()
@@ -156,7 +156,7 @@ func createPlain(tx store.Tx, name string) error {
 	)
 }
 
-// anyByte is every byte there is, behind a canary.
+// anyByte returns a canary followed by all 256 byte values.
 func anyByte() []byte {
 	data := bytes.NewBufferString("swarmdr-canary-binary")
 	for i := range 256 {

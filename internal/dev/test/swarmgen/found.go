@@ -52,8 +52,7 @@ func createNetworks(tx store.Tx) error {
 	return nil
 }
 
-// clusterObject is what swarmkit manager/manager.go, defaultClusterObject,
-// makes.
+// clusterObject mirrors defaultClusterObject in swarmkit's manager/manager.go.
 func (id *identityOf) clusterObject(o Options) *api.Cluster {
 	cluster := &api.Cluster{
 		ID: id.cluster,
@@ -83,8 +82,7 @@ func (id *identityOf) clusterObject(o Options) *api.Cluster {
 	return cluster
 }
 
-// setCA: with an external CA the cluster has no CA key, and an endpoint that
-// signs.
+// setCA configures the CA. With an external CA, the cluster has a signing endpoint and no CA key.
 func (id *identityOf) setCA(cluster *api.Cluster, o Options) {
 	if o.ExternalCA {
 		cluster.Spec.CAConfig.ExternalCAs = []*api.ExternalCA{{
@@ -130,7 +128,7 @@ func (id *identityOf) firstNodeReady(tx store.Tx) error {
 	return store.UpdateNode(tx, node)
 }
 
-// Join is a second manager: its node object and its raft member.
+// Join adds a manager: its node object and its raft member.
 func (s *Swarm) Join(hostname, addr string) api.RaftMember {
 	s.t.Helper()
 	member := api.RaftMember{RaftID: raftID(), NodeID: identity.NewID(), Addr: addr}
@@ -144,7 +142,7 @@ func (s *Swarm) Join(hostname, addr string) api.RaftMember {
 	return member
 }
 
-// Worker is the node object of a worker that the managers see come from addr.
+// Worker adds the node object of a worker that connects from addr.
 func (s *Swarm) Worker(hostname, addr string) {
 	s.t.Helper()
 	s.Update(func(tx store.Tx) error {

@@ -20,7 +20,7 @@ type frame struct {
 	rec         walpb.Record
 }
 
-// frames are those of a segment that was written whole.
+// frames parses a segment that has no torn record.
 func frames(data []byte) ([]frame, error) {
 	var all []frame
 	var at int64
@@ -43,24 +43,23 @@ func frames(data []byte) ([]frame, error) {
 	return all, nil
 }
 
-// segments are the segment files in the order of the log.
+// segments returns the segment files in log order.
 func segments(walDir string) ([]string, error) {
 	names, err := filepath.Glob(filepath.Join(walDir, "*.wal"))
 	slices.Sort(names)
 	return names, err
 }
 
-// generation describes how older engines wrote segments.
+// generation describes how older Docker Engine versions wrote segments.
 type generation struct {
-	// padded: etcd 3.0 began to align frames to eight bytes. Docker 1.12 had
-	// etcd 2.3: no padding, and no zeros behind the last record.
+	// padded: etcd 3.0 began to align frames to eight bytes. Docker 1.12 had etcd 2.3, with no padding
+	// and no zeros after the last record.
 	padded bool
 	// confState: etcd 3.5 (Docker 23.0) began to write it into markers.
 	confState bool
 }
 
-// age rewrites the segments of a closed log as that generation had written
-// them.
+// age rewrites the segments of a closed log in the format of generation g.
 func age(walDir string, g generation) error {
 	names, err := segments(walDir)
 	if err != nil {
@@ -146,8 +145,7 @@ func lastEntry(t TB, walDir string) (name string, f frame, entry raftpb.Entry) {
 	return name, f, entry
 }
 
-// engineSegment is what an engine allocates for each segment (etcd, package
-// wal, SegmentSizeBytes).
+// engineSegment is the size that dockerd preallocates for each segment (etcd's wal.SegmentSizeBytes).
 const engineSegment int64 = 64 * 1000 * 1000
 
 var segmentSize sync.Mutex

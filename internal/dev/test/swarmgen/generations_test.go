@@ -16,8 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
 )
 
-// Markers have a conf_state from 23.0 on, in recordings as in what is written
-// here.
+// Markers have a conf_state from 23.0 on, in both recorded and generated directories.
 func TestMarkers(t *testing.T) {
 	dirs := map[string]bool{
 		fixture.Dir(t, "20.10.24-raft-snapshots") + "/swarm/raft/wal-v3-encrypted": false,
@@ -41,7 +40,7 @@ func TestMarkers(t *testing.T) {
 			}
 			require.NoError(t, marker.Unmarshal(rec.Data))
 			if marker.Index == 0 {
-				return // the marker of an empty log has none anywhere
+				return // the marker of an empty log never has a conf_state
 			}
 			if count++; (marker.ConfState != nil) != want {
 				t.Errorf("%s: marker %d has conf_state %v", dir, marker.Index, marker.ConfState)
@@ -53,7 +52,7 @@ func TestMarkers(t *testing.T) {
 	}
 }
 
-// In 1.12 frames are not padded and nothing is behind the last one.
+// In 1.12, frames are not padded and nothing follows the last frame.
 func TestFrames(t *testing.T) {
 	for name, want := range map[string]bool{"docker-1.12/raft/wal": false, "development/raft/wal-v3": true} {
 		root := t.TempDir()

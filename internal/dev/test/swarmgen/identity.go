@@ -43,7 +43,7 @@ func newIdentity(t TB, dir string, o Options) *identityOf {
 	return id
 }
 
-// raftID is never 0, which raft takes for nobody.
+// raftID never returns 0, which means "no member" in raft.
 func raftID() uint64 {
 	key := encryption.GenerateSecretKey()
 	return uint64(key[0])<<40 | uint64(key[1])<<32 | uint64(key[2])<<24 | uint64(key[3])<<16 | uint64(key[4])<<8 | 1
@@ -67,8 +67,8 @@ func (id *identityOf) writeCertificates(t TB, o Options) {
 	must(t, id.writeDEK(o))
 }
 
-// writeDEK adds the headers, which swarmkit got with encryption. In 1.12 the CA
-// key lay beside its certificate and the node key had no header at all.
+// writeDEK adds the headers that swarmkit introduced with encryption. In 1.12 the CA key was stored
+// beside its certificate, and the node key had no headers.
 func (id *identityOf) writeDEK(o Options) error {
 	if o.Layout != Encrypted {
 		return id.writeLegacyKeys()

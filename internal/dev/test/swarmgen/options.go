@@ -23,24 +23,23 @@ func (l Layout) dirs() (wal, snap string) {
 	return "wal-v3-encrypted", "snap-v3-encrypted"
 }
 
-// Options describe the manager whose directory is written. The zero value is
-// the first manager of a swarm without autolock, on a current engine.
+// Options describe the manager whose directory is written. The zero value is the first manager of a
+// swarm without autolock, on a current Docker Engine.
 type Options struct {
 	Addr     string // of the raft member; default 10.0.0.1:2377
 	Layout   Layout
 	Autolock bool // locked from the first write on
-	PKCS1    bool // node key as engines before 18.03 wrote it
-	// FIPS is a cluster that mandates it: Fernet throughout, and an ID that
-	// begins with "FIPS.".
+	PKCS1    bool // the node key format before Docker Engine 18.03
+	// FIPS makes the cluster mandate FIPS mode: Fernet throughout, and an ID that begins with "FIPS.".
 	FIPS bool
 	// FIPSNode is a manager in FIPS mode of a cluster that does not mandate it.
 	FIPSNode   bool
 	ExternalCA bool
-	// OldMarkers are markers of raft snapshots without conf_state, as engines
-	// before 23.0 wrote them.
+	// OldMarkers omits conf_state from the markers of raft snapshots, as Docker Engine did before
+	// 23.0.
 	OldMarkers bool
-	// SegmentBytes is the size of a segment; default 1 MiB. An engine takes
-	// 64 MB, which would be zeros here.
+	// SegmentBytes is the size of a segment, 1 MiB by default. dockerd's 64 MB would be mostly zeros
+	// here.
 	SegmentBytes int64
 }
 
@@ -49,11 +48,11 @@ const (
 	defaultSegment = 1 << 20
 )
 
-// fernet tells whether this manager encrypts with Fernet alone.
+// fernet reports whether this manager encrypts only with Fernet.
 func (o Options) fernet() bool { return o.FIPS || o.FIPSNode }
 
-// writtenBy is the generation that segments are made to look like; today's is
-// what the writer writes.
+// writtenBy returns the generation that the segments imitate. today is true for the writer's native
+// format.
 func (o Options) writtenBy() (g generation, today bool) {
 	switch {
 	case o.Layout == Docker112:

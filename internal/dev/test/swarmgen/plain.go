@@ -12,9 +12,9 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// plainLogger writes as engines did before they encrypted: entries are not
-// wrapped in a MaybeEncryptedRecord at all. The markers have a conf_state,
-// which those engines did not write and etcd's writer of today insists on.
+// plainLogger writes as dockerd did before log encryption: entries are not wrapped in a
+// MaybeEncryptedRecord. The markers have a conf_state, which those versions did not write but etcd's
+// current writer requires.
 type plainLogger struct {
 	wal     storage.WAL
 	snap    storage.Snapshotter
@@ -45,10 +45,10 @@ func (p *plainLogger) SaveSnapshot(s raftpb.Snapshot) error {
 	return p.snap.SaveSnap(s)
 }
 
-// GC keeps what is old: nothing here needs it gone.
+// GC does nothing, because no test needs old files removed.
 func (p *plainLogger) GC(uint64, uint64, uint64) error { return nil }
 
-// Close closes once; as that of the engine's logger it has no error to give.
+// Close is idempotent. Like swarmkit's logger, it returns no error.
 func (p *plainLogger) Close(context.Context) {
 	if p.wal != nil {
 		_ = p.wal.Close()

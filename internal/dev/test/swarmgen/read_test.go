@@ -67,7 +67,7 @@ func (s *engine) readKeys(t *testing.T, dir string, e swarmgen.Expect) *ca.KeyRe
 	return krw
 }
 
-// readLog is what swarmkit manager/state/raft/storage.go, readFromDisk, does.
+// readLog mirrors readFromDisk in swarmkit's manager/state/raft/storage.go.
 func (s *engine) readLog(t *testing.T, logger *storage.EncryptedRaftLogger) error {
 	t.Helper()
 	logger.EncryptionKey = s.keys.CurrentDEK
@@ -120,7 +120,7 @@ func (s *engine) snapshotIndex() uint64 {
 	return s.snapshot.Metadata.Index
 }
 
-// voters follows the snapshot and the configuration changes behind it.
+// voters returns the voters of the raft snapshot, with the later configuration changes applied.
 func (s *engine) voters(t *testing.T) []uint64 {
 	t.Helper()
 	var ids []uint64

@@ -8,7 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
 )
 
-// Swarmkit reads in each recording what its engine listed at the time.
+// Swarmkit finds in each recording the objects that dockerd listed at the time.
 func TestEngineReadsRecordings(t *testing.T) {
 	for _, name := range slices.Concat(fixture.Managers(t), fixture.States(t)) {
 		t.Run(name, func(t *testing.T) {
@@ -30,7 +30,7 @@ func TestEngineReadsRecordings(t *testing.T) {
 			}
 			for kind, want := range recorded.Objects {
 				if got[kind] != want {
-					t.Errorf("%d %ss, the engine listed %d", got[kind], kind, want)
+					t.Errorf("%d %ss, dockerd listed %d", got[kind], kind, want)
 				}
 			}
 		})

@@ -8,8 +8,8 @@ import (
 	"github.com/moby/swarmkit/v2/manager/state/store"
 )
 
-// Autolock turns autolock on: the cluster gets an unlock key, the node key is
-// locked with it, and a rotation of the DEK is owed (raft-dek-needs-rotation).
+// Autolock turns autolock on: the cluster gets an unlock key, which encrypts the node key, and a DEK
+// rotation becomes due (raft-dek-needs-rotation).
 func (s *Swarm) Autolock() {
 	s.t.Helper()
 	s.setUnlockKey(encryption.GenerateSecretKey())
@@ -21,7 +21,7 @@ func (s *Swarm) RotateKEK() {
 	s.setUnlockKey(encryption.GenerateSecretKey())
 }
 
-// Unlock turns autolock off: the node key is written in clear.
+// Unlock turns autolock off: the node key is written in plaintext.
 func (s *Swarm) Unlock() {
 	s.t.Helper()
 	s.setUnlockKey(nil)
@@ -45,14 +45,13 @@ func (s *Swarm) setUnlockKey(kek []byte) {
 	}
 }
 
-// BeginRotation makes the DEK that is owed: it is written as raft-dek-pending,
-// and whatever is written from now on is encrypted with it (swarmkit raft.go,
-// needsSnapshot).
+// BeginRotation creates the new DEK and saves it as raft-dek-pending. All later writes are encrypted
+// with it (swarmkit raft.go, needsSnapshot).
 func (s *Swarm) BeginRotation() {
 	s.t.Helper()
 	keys := s.id.deks.GetKeys()
 	if keys.PendingDEK == nil {
-		s.t.Fatal("no rotation is owed")
+		s.t.Fatal("no rotation is due")
 	}
 	s.encrypted().RotateEncryptionKey(keys.PendingDEK)
 }
@@ -66,7 +65,7 @@ func (s *Swarm) FinishRotation() {
 	must(s.t, s.id.deks.UpdateKeys(raft.EncryptionKeys{CurrentDEK: s.id.dekData().PendingDEK}))
 }
 
-// Rotate is a whole rotation of the DEK, as turning autolock on brings it.
+// Rotate performs the whole DEK rotation that enabling autolock causes.
 func (s *Swarm) Rotate() {
 	s.t.Helper()
 	s.Autolock()

@@ -54,7 +54,7 @@ func TestDockerSwarm2000(t *testing.T) {
 	checkChanges(t, earlier, swarm.Expect, changes)
 }
 
-// checkBig compares by id: a big state is listed in the order it was made.
+// checkBig compares by ID, because a large state is listed in creation order.
 func checkBig(t *testing.T, got *api.StoreSnapshot, e swarmgen.Expect) {
 	t.Helper()
 	tasks := map[string]*api.Task{}
@@ -71,8 +71,7 @@ func checkBig(t *testing.T, got *api.StoreSnapshot, e swarmgen.Expect) {
 	}
 }
 
-// checkChanges: a service whose specification differs is one of the changes,
-// and each of those differs.
+// checkChanges checks that changes lists exactly the services whose specs differ.
 func checkChanges(t *testing.T, before, after swarmgen.Expect, changes []swarmgen.Change) {
 	t.Helper()
 	changed := map[string]bool{}
@@ -82,7 +81,7 @@ func checkChanges(t *testing.T, before, after swarmgen.Expect, changes []swarmge
 	for i, service := range before.State.Services {
 		same := proto.Equal(&service.Spec, &after.State.Services[i].Spec)
 		if same == changed[service.ID] {
-			t.Errorf("service %s: same %v, told as a change %v", service.ID, same, changed[service.ID])
+			t.Errorf("service %s: same %v, reported as a change %v", service.ID, same, changed[service.ID])
 		}
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// Snapshot takes a raft snapshot of all that was applied and collects garbage,
-// keeping keep older ones.
+// Snapshot takes a raft snapshot of the applied entries and collects garbage. keep is the number of
+// older raft snapshots to retain.
 func (s *Swarm) Snapshot(keep uint64) {
 	s.t.Helper()
 	meta := s.saveSnapshot()
@@ -18,9 +18,8 @@ func (s *Swarm) Snapshot(keep uint64) {
 	s.base = meta.Index
 }
 
-// SnapshotWithoutFile leaves what a crash leaves between the two writes of a
-// raft snapshot: its marker is in the log, its file is not there, and nothing
-// was collected (swarmkit storage.go, SaveSnapshot).
+// SnapshotWithoutFile simulates a crash between the two writes of a raft snapshot: its marker is in
+// the log, its file is missing, and no garbage was collected (swarmkit storage.go, SaveSnapshot).
 func (s *Swarm) SnapshotWithoutFile() {
 	s.t.Helper()
 	meta := s.saveSnapshot()
@@ -28,8 +27,8 @@ func (s *Swarm) SnapshotWithoutFile() {
 	s.expect.warn(MarkerWithoutFile)
 }
 
-// TornSnapshot leaves what a crash leaves while the file is written: half of
-// it. Swarmkit renames it to *.broken when it reads.
+// TornSnapshot simulates a crash that leaves half of a raft snapshot file. Swarmkit renames the file
+// to *.broken when it reads it.
 func (s *Swarm) TornSnapshot() {
 	s.t.Helper()
 	meta := s.saveSnapshot()
@@ -65,8 +64,7 @@ func (s *Swarm) raftSnapshot(content *api.StoreSnapshot) raftpb.Snapshot {
 	}
 }
 
-// Miss runs write while this manager is cut off: the swarm goes on, and none of
-// it reaches this log until Receive.
+// Miss runs write while this manager is partitioned. The writes do not reach its log until Receive.
 func (s *Swarm) Miss(write func()) {
 	s.t.Helper()
 	s.writeCommit()
@@ -75,9 +73,9 @@ func (s *Swarm) Miss(write func()) {
 	s.missed = false
 }
 
-// Receive takes the leader's snapshot of all that was missed: the log jumps.
-// The hard state that commits it follows; unless the manager crashes in
-// between, which crash says (moby#46825: raft then panics at every start).
+// Receive installs the leader's raft snapshot of the missed entries, and then writes the hard state
+// that commits it. If crash is set, the manager crashes in between (moby#46825: raft then panics at
+// every start).
 func (s *Swarm) Receive(crash bool) {
 	s.t.Helper()
 	s.Snapshot(0)

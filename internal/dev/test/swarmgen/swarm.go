@@ -14,9 +14,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// Swarm is a manager's swarm directory while it is written. It plays the raft
-// node between swarmkit's store and swarmkit's logger. What goes wrong ends the
-// test. End it with Close or Kill before the directory is read.
+// Swarm writes a manager's swarm directory. It acts as the raft node between swarmkit's store and
+// logger. Any error fails the test. Call Close or Kill before reading the directory.
 type Swarm struct {
 	Dir string
 
@@ -28,18 +27,18 @@ type Swarm struct {
 	closed bool
 
 	term    uint64
-	commit  uint64 // what is committed
+	commit  uint64 // the commit index in memory
 	written uint64 // the commit index that was written
 	hold    bool   // entries are not committed
 	missed  bool   // entries do not reach this manager
 	log     []raftpb.Entry
-	base    uint64 // the snapshot the reader begins with
+	base    uint64 // the raft snapshot that a reader begins with
 	members map[uint64]*api.RaftMember
 	removed []uint64
 	expect  Expect
 }
 
-// logger is what an EncryptedRaftLogger does for a running raft node.
+// logger is the part of EncryptedRaftLogger that a running raft node uses.
 type logger interface {
 	SaveEntries(raftpb.HardState, []raftpb.Entry) error
 	SaveSnapshot(raftpb.Snapshot) error
@@ -47,8 +46,7 @@ type logger interface {
 	Close(context.Context)
 }
 
-// New makes dir, which must not exist, and writes what an engine writes when a
-// swarm is founded.
+// New creates dir, which must not exist, and writes the files of a newly initialized swarm.
 func New(t TB, dir string, o Options) *Swarm {
 	t.Helper()
 	s := create(t, dir, o)
@@ -104,13 +102,13 @@ func (s *Swarm) UnlockKey() string {
 // NodeID returns the id in the certificate.
 func (s *Swarm) NodeID() string { return s.id.self.NodeID }
 
-// ClusterID is that of the certificate and of the cluster object.
+// ClusterID returns the cluster ID in the certificate and the cluster object.
 func (s *Swarm) ClusterID() string { return s.id.cluster }
 
 // Self is the raft member that the log's metadata names.
 func (s *Swarm) Self() api.RaftMember { return s.id.self }
 
-// Close stops the manager in order: what is committed is written.
+// Close stops the manager gracefully, and writes the commit index.
 func (s *Swarm) Close() {
 	s.t.Helper()
 	if !s.closed {
@@ -119,8 +117,7 @@ func (s *Swarm) Close() {
 	s.release()
 }
 
-// Kill stops it at once: the commit index on disk stays behind, and the file
-// that was allocated in advance stays.
+// Kill stops the manager abruptly: the commit index on disk lags, and the preallocated file remains.
 func (s *Swarm) Kill() {
 	s.t.Helper()
 	s.release()
@@ -156,9 +153,8 @@ func must(t TB, err error) {
 	}
 }
 
-// Restart stops the manager in order and goes on with the log that swarmkit's
-// own reader read, as an engine of today without FIPS mode does. A log of old
-// is migrated.
+// Restart stops the manager gracefully and reopens the log with swarmkit's reader, as a current
+// dockerd without FIPS mode does. A legacy log is migrated.
 func (s *Swarm) Restart() {
 	s.t.Helper()
 	s.Close()
@@ -172,8 +168,7 @@ func (s *Swarm) Restart() {
 	s.Elect()
 }
 
-// reopenKeys reads the node key as an engine without FIPS mode does, which
-// understands both ciphers.
+// reopenKeys reads the node key like a dockerd without FIPS mode, which supports both ciphers.
 func (s *Swarm) reopenKeys() error {
 	s.id.krw = ca.NewKeyReadWriter(s.id.paths.Node, s.id.kek, manager.RaftDEKData{})
 	if _, _, err := s.id.krw.Read(); err != nil {

@@ -6,7 +6,7 @@ import "github.com/moby/swarmkit/v2/api"
 // size that they have in production today.
 var swarm2000 = scale{nodes: 2384, tasks: 96287, services: 500, entries: 3000}
 
-// scale is the size of a swarm; entries are those behind the raft snapshot.
+// scale is the size of a swarm. entries counts the entries after the raft snapshot.
 type scale struct{ nodes, tasks, services, entries int }
 
 const (
@@ -15,7 +15,7 @@ const (
 	swarm2000Later = 60_000  // entries later
 )
 
-// Swarm2000 is a swarm of that size whose state at one moment was written.
+// Swarm2000 is a swarm of that size, written at one point in time.
 type Swarm2000 struct {
 	Expect Expect
 
@@ -27,15 +27,15 @@ type Swarm2000 struct {
 	of    map[string]int // number of a service by its id
 }
 
-// Change is a difference between two states that is no churn.
+// Change is a deliberate difference between two states, as opposed to task churn.
 type Change struct {
 	Kind, ID, Name string
 	What           string // "added", "removed" or the field that differs
 }
 
-// DockerSwarm2000 writes a swarm of 2,384 nodes, 96,287 tasks and 500 services
-// as one raft snapshot of about 240 MB and 3,000 entries behind it. The content
-// depends on the seed alone, but for the identity of the manager.
+// DockerSwarm2000 writes a swarm of 2,384 nodes, 96,287 tasks and 500 services as one raft snapshot of
+// about 240 MB, followed by 3,000 entries. The content depends only on the seed, except for the
+// manager's identity.
 func DockerSwarm2000(t TB, dir string, seed uint64) *Swarm2000 {
 	t.Helper()
 	return bigSwarm(t, dir, seed, swarm2000)
@@ -71,7 +71,7 @@ func (s *Swarm2000) state() *api.StoreSnapshot {
 	return &state
 }
 
-// write puts the state into a raft snapshot at index, and entries behind it.
+// write saves the state as a raft snapshot at index, and appends entries.
 func (s *Swarm2000) write(to *Swarm, index uint64) {
 	to.t.Helper()
 	to.receive(s.state(), index)
@@ -96,7 +96,7 @@ func (s *Swarm2000) write(to *Swarm, index uint64) {
 func (s *Swarm2000) Later(t TB, dir string) []Change {
 	t.Helper()
 	to := s.first.clone(t, dir)
-	s.tasks = copies(s.tasks) // the state of before stays as it is
+	s.tasks = copies(s.tasks) // leave the earlier state unchanged
 	changes := s.change()
 	index := s.Expect.Last + swarm2000Later
 	for i, task := range s.tasks {
@@ -112,7 +112,8 @@ func (s *Swarm2000) Later(t TB, dir string) []Change {
 	return changes
 }
 
-// copies of the tasks may be advanced: what they point to is never changed.
+// copies returns shallow copies of the tasks. They can be advanced, because the shared fields are
+// never modified.
 func copies(tasks []*api.Task) []*api.Task {
 	copied := make([]*api.Task, len(tasks))
 	for i, task := range tasks {
@@ -130,7 +131,7 @@ func (s *Swarm2000) replace(i int, index uint64) {
 	s.w.advance(s.tasks[i], index, api.TaskStateRunning)
 }
 
-// change does what an operator does in some hours.
+// change simulates a few hours of an operator's changes.
 func (s *Swarm2000) change() []Change {
 	var changes []Change
 	add := func(kind, id, name, what string) { changes = append(changes, Change{kind, id, name, what}) }

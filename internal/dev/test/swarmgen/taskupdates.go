@@ -8,10 +8,9 @@ const (
 	updatedNodes    = 50
 )
 
-// TaskUpdates writes a log of n task updates of about size bytes each, one an
-// entry, over 2,000 tasks, without a raft snapshot: 100,000 of 2,400 bytes make
-// a WAL of about 250 MB. Contents are the same each time; keys, certificates
-// and nonces are not. Memory does not grow with n.
+// TaskUpdates writes a log of n updates to 2,000 tasks, without a raft snapshot. Each update is one
+// entry of about size bytes: 100,000 of 2,400 bytes make a WAL of about 250 MB. The contents are
+// deterministic, except for keys, certificates and nonces. Memory does not grow with n.
 func TaskUpdates(t TB, dir string, n, size int) Expect {
 	t.Helper()
 	s := New(t, dir, Options{SegmentBytes: engineSegment})

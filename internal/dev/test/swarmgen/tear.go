@@ -4,10 +4,10 @@ import (
 	"os"
 )
 
-// sector is what a disk writes whole or not at all.
+// sector is the number of bytes that a disk writes atomically.
 const sector = 512
 
-// Tear is how the last record was not written whole.
+// Tear is the way in which the last record is incomplete.
 type Tear int
 
 // The tears. A frame begins at a multiple of eight bytes, so that no sector
@@ -15,19 +15,17 @@ type Tear int
 const (
 	// TearEnd: the last sectors are still the zeros that were allocated.
 	TearEnd Tear = iota
-	// TearMiddle: one sector in the middle is, and what follows was written.
+	// TearMiddle: one sector in the middle is still zero, and the rest was written.
 	TearMiddle
-	// TearBody: all but the sector with the length field is.
+	// TearBody: only the sector with the length field was written.
 	TearBody
-	// TearFile: the file ends within the record, as where nothing was allocated
-	// and the disk was full.
+	// TearFile: the file ends within the record, as on a full disk without preallocation.
 	TearFile
 	// TearLength: the file ends within the length field.
 	TearLength
 )
 
-// Torn kills the manager and leaves its last record, which must be an entry of
-// more than three sectors, not written whole.
+// Torn kills the manager and tears its last record, which must be an entry of more than three sectors.
 func (s *Swarm) Torn(how Tear) {
 	s.t.Helper()
 	s.Kill()

@@ -10,7 +10,7 @@ import (
 	"github.com/moby/swarmkit/v2/api"
 )
 
-// start is when the made-up swarms began: contents are the same in every run.
+// start is the creation time of generated swarms. It is fixed to keep their contents deterministic.
 var start = time.Date(2026, 3, 1, 6, 0, 0, 0, time.UTC)
 
 // Shape of a service as it is found in production.
@@ -23,7 +23,7 @@ const (
 // workload makes objects that depend on the seed alone.
 type workload struct {
 	r        *rand.Rand
-	bytes    int // size of a task's create or update action, about
+	bytes    int // approximate size of a task's create or update action
 	nodes    []*api.Node
 	networks []*api.Network
 	secrets  []*api.Secret
@@ -35,7 +35,7 @@ func newWorkload(seed uint64, bytes int) *workload {
 	return &workload{r: rand.New(rand.NewPCG(seed, 2)), bytes: bytes}
 }
 
-// id has the form of swarmkit's: 25 digits of base 36.
+// id returns an ID in swarmkit's format: 25 digits of base 36.
 func (w *workload) id() string {
 	return w.digits("0123456789abcdefghijklmnopqrstuvwxyz", 25)
 }
@@ -56,8 +56,8 @@ func stamp(index uint64) *gogotypes.Timestamp {
 	return &gogotypes.Timestamp{Seconds: at.Unix(), Nanos: int32(at.Nanosecond())}
 }
 
-// meta is that of an object which the entry at index created or changed; its
-// version is the index before.
+// meta returns the metadata of an object that the entry at index created or changed. Its version is
+// the previous index.
 func meta(created, index uint64) api.Meta {
 	return api.Meta{Version: api.Version{Index: index - 1}, CreatedAt: stamp(created), UpdatedAt: stamp(index)}
 }
@@ -198,8 +198,7 @@ func (w *workload) environment() []string {
 	return env
 }
 
-// pad lengthens the environment until a task of the service has the size that
-// is wanted.
+// pad extends the environment until a task of the service has the target size.
 func (w *workload) pad(s *api.Service) {
 	env := s.Spec.Task.GetContainer().Env
 	probe := w.task(s, 0, 1, 1)

@@ -6,14 +6,14 @@ import (
 	"github.com/moby/swarmkit/v2/api"
 )
 
-// taskStates are those that a task passes from creation to failure.
+// taskStates lists the states of a task from creation to failure.
 var taskStates = []api.TaskState{
 	api.TaskStatePending, api.TaskStateAssigned, api.TaskStateAccepted, api.TaskStatePreparing,
 	api.TaskStateReady, api.TaskStateStarting, api.TaskStateRunning, api.TaskStateFailed,
 }
 
-// task is one of service number i, as it was created by the entry at index.
-// Its specification is shared with the service: it is never changed.
+// task returns a task of service number i, created by the entry at index. Its spec is shared with the
+// service, and is never modified.
 func (w *workload) task(s *api.Service, i int, slot, index uint64) *api.Task {
 	network := w.networkOf(i)
 	return &api.Task{
@@ -28,8 +28,7 @@ func (w *workload) task(s *api.Service, i int, slot, index uint64) *api.Task {
 	}
 }
 
-// advance changes what an agent's report changes: the status, and with it the
-// version and the time.
+// advance updates the status, version and time of a task, as a node's status report does.
 func (w *workload) advance(task *api.Task, index uint64, state api.TaskState) {
 	created := task.Meta.CreatedAt
 	task.Meta = meta(index, index)
@@ -52,7 +51,7 @@ func updateTask(task *api.Task) api.StoreAction {
 	return api.StoreAction{Action: api.StoreActionKindUpdate, Target: &api.StoreAction_Task{Task: task}}
 }
 
-// creations are the actions that make all but the tasks.
+// creations returns the actions that create all objects except the tasks.
 func (w *workload) creations() []api.StoreAction {
 	var all []api.StoreAction
 	for _, o := range w.nodes {

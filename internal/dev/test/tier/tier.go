@@ -1,13 +1,13 @@
 // Package tier decides which tests run. Each tier is a target of the Makefile, and
-// holds the ones before it:
+// includes the ones before it:
 //
-//	make test    each capability once: what every change is tested with
-//	make e2e     every story
-//	make matrix  every story on each engine, autolocked and open, killed at every step
-//	make soak    hours under load; it names its tests itself
+//	make test    each feature once; run it for every change
+//	make e2e     every end-to-end test
+//	make matrix  the same on each Docker Engine version, with and without autolock, killed at every step
+//	make soak    hours under load; the target lists its tests
 //
-// A test that is not in a tier is skipped there, and says what runs it. What a test
-// misses on a machine is a failure in CI.
+// A test outside the current tier is skipped, and names the target that runs it. A missing
+// prerequisite is a failure in CI.
 package tier
 
 import (
@@ -19,7 +19,7 @@ import (
 	"time"
 )
 
-// Tier is one of them, the quickest first.
+// Tier is a set of tests. Tiers are ordered from the quickest to the slowest.
 type Tier int
 
 // The tiers.
@@ -36,10 +36,10 @@ const Variable = "SWARMDR_TIER"
 
 var targets = []string{"test", "e2e", "matrix", "soak"}
 
-// String is the target of the Makefile.
+// String returns the Makefile target.
 func (t Tier) String() string { return targets[t] }
 
-// Now is the tier that runs. It panics if the environment names none that there is.
+// Now returns the current tier. It panics if the environment names an unknown tier.
 func Now() Tier {
 	name := os.Getenv(Variable)
 	if name == "" {
@@ -52,7 +52,7 @@ func Now() Tier {
 	return Tier(i)
 }
 
-// Need skips a test that only this tier and those behind it run.
+// Need skips the test if the current tier is below minimum.
 func Need(t testing.TB, minimum Tier) {
 	t.Helper()
 	if Now() < minimum {
@@ -60,12 +60,12 @@ func Need(t testing.TB, minimum Tier) {
 	}
 }
 
-// Patience bounds what a test waits for only lest it hangs: no machine is so busy that
-// it would not do. What is about time is a benchmark.
+// Patience is the timeout that keeps a waiting test from hanging. It is long enough for a very busy
+// machine. Checks of speed belong in benchmarks.
 const Patience = 5 * time.Minute
 
-// Missing ends a test that needs what this machine does not have: it fails where CI is
-// set in the environment, and is skipped elsewhere, loudly.
+// Missing stops a test whose prerequisite is missing. The test fails if CI is set in the environment,
+// and is otherwise skipped with a message.
 func Missing(t testing.TB, what string) {
 	t.Helper()
 	if os.Getenv("CI") != "" {
