@@ -19,6 +19,50 @@ func TestVolumeBackupKilled(t *testing.T) {
 	v.importShellImage("m1")
 	v.part("pause", testPauseKilled)
 	v.part("dump", testDumpFails)
+	v.part("retention", testRetentionKilled)
+	v.part("creation", testCreationInterrupted)
+}
+
+// testRetentionKilled kills restic while it holds the exclusive lock of a prune.
+func testRetentionKilled(v *volumeRig) {
+	v.configure("retention: {last: 1}")
+	defer v.configure("")
+	v.createService("kept", lab.TaskImage)
+	dir := v.volumeDir("m1", "kept")
+	v.fill(dir)
+	v.must("volume", "backup")
+	locks := filepath.Join(v.storeDir(), v.backups("kept")[0].Repository, "locks", strings.Repeat("?", 64))
+	isLocked := func() bool { found, _ := filepath.Glob(locks); return len(found) > 0 }
+	backup := []string{"volume", "backup", "--allow-shrink"}
+	v.killAt("removing expired data", theCommand, backup...)
+	want := v.fill(dir)
+	v.killWhen("removing expired data", isLocked, theNode, backup...)
+	if !isLocked() {
+		v.Fatal("the killed restic has left no lock")
+	}
+	v.empty(dir)
+	v.must(v.confirmed("kept")...)
+	v.wantFiles(dir, want)
+	v.must(backup...)
+	v.wantBackups("kept", 1)
+}
+
+// testCreationInterrupted removes files to imitate a kill between the two writes of `restic init`,
+// the key and the config. A repository that has data and no config is refused instead.
+func testCreationInterrupted(v *volumeRig) {
+	v.createService("first", lab.TaskImage)
+	v.must("volume", "backup")
+	repository := filepath.Join(v.storeDir(), v.backups("first")[0].Repository)
+	v.succeed("m1", "rm "+repository+"/config")
+	before := v.listFiles(repository)
+	v.fails("has lost its file config", "volume", "backup")
+	v.wantFiles(repository, before)
+
+	v.succeed("m1", "cd "+repository+" && find data index snapshots -type f -delete")
+	v.must("volume", "backup")
+	if keys, _ := filepath.Glob(repository + "/keys/*"); len(keys) != 1 {
+		v.Errorf("the repository has %d keys, want 1", len(keys))
+	}
 }
 
 func testPauseKilled(v *volumeRig) {
@@ -132,6 +176,9 @@ func testRestoreKilled(v *volumeRig) {
 	v.must(restore...)
 	v.wantFiles(dir, want)
 	v.wantReleased("files", "m1")
+	if left, _ := filepath.Glob(dir + ".*"); len(left) > 0 {
+		v.Errorf("the restores have left %v", left)
+	}
 
 	v.write(filepath.Join(dir, "newer"), "newer")
 	newer, restore := v.listFiles(dir), v.confirmed("files", "--keep-old")

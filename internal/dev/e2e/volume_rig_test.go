@@ -12,10 +12,12 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/sys/unix"
 
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
@@ -255,6 +257,12 @@ const (
 // killAt runs a command, sends SIGKILL when it reports a step, and waits until its node process has exited.
 func (v *volumeRig) killAt(step string, who victim, args ...string) {
 	v.Helper()
+	v.killWhen(step, func() bool { return true }, who, args...)
+}
+
+// killWhen is like killAt, but kills the node only when ready returns true.
+func (v *volumeRig) killWhen(step string, ready func() bool, who victim, args ...string) {
+	v.Helper()
 	killed := false
 	said, err := v.hear("m1", args, func(line string, command *os.Process) {
 		if killed || !strings.Contains(line, step) {
@@ -265,6 +273,7 @@ func (v *volumeRig) killAt(step string, who victim, args ...string) {
 			v.check(command.Kill())
 		}
 		workers, guards := v.nodeProcesses()
+		require.Poll(v.T, time.Millisecond, time.Millisecond, "the condition for the kill", ready)
 		for _, pid := range map[victim][]int{theNode: workers, theNodeAndGuard: append(guards, workers...)}[who] {
 			v.check(syscall.Kill(pid, syscall.SIGKILL))
 		}

@@ -62,6 +62,55 @@ func TestVolumeOnOneNode(t *testing.T) {
 	v := newVolumeRig(t, lab.Options{Managers: 1})
 	v.part("keep old", testKeepOld)
 	v.part("bind paths", testBindPaths)
+	v.importShellImage("m1")
+	v.part("slow stop", testSlowStop)
+	v.part("damaged dump", testDamagedDump)
+}
+
+// testSlowStop restores the volume of a task that keeps running until the test lets it exit.
+func testSlowStop(v *volumeRig) {
+	v.createService("slow", "--stop-grace-period 10m swarmdr/shell:1 sleep infinity") // as process 1, it ignores SIGTERM
+	dir := v.volumeDir("m1", "slow")
+	want := v.fill(dir)
+	v.must("volume", "backup")
+	current, restore := v.fill(dir), v.confirmed("slow", "--keep-old")
+	defer v.shell("m1", "docker kill "+containerOf("slow"))
+
+	v.fails("still uses volume slow", append(restore, "--wait", "1s")...)
+	if left, _ := filepath.Glob(dir + ".*"); len(left) > 0 {
+		v.Errorf("the failed restore has left %v", left)
+	}
+	output, err := v.hear("m1", restore, func(line string, _ *os.Process) {
+		if strings.Contains(line, "waiting: container") {
+			v.wantFiles(dir, current)
+			v.wantFiles(dir+".swarmdr-restore"+dir, want)
+			v.succeed("m1", "docker kill "+containerOf("slow"))
+		}
+	})
+	if err != nil || strings.Count(output, "restoring volume slow\n") != 1 {
+		v.Fatalf("want one download and no error, got %v:\n%s", err, output)
+	}
+	v.wantFiles(dir, want)
+	v.wantReleased("slow", "m1")
+}
+
+// testDamagedDump loads a dump from the second store, because the copy in the first is damaged.
+func testDamagedDump(v *volumeRig) {
+	v.configure("", "file://"+filepath.Join(v.dir, "second"))
+	v.createService("db", dumpLabels+shellImage)
+	file := filepath.Join(v.volumeDir("m1", "db"), "rows")
+	v.succeed("m1", "head -c 5000000 /dev/urandom >"+file)
+	rows := v.read(file)
+	v.must("volume", "backup")
+	repository := filepath.Join(v.storeDir(), v.backups("db")[0].Repository)
+	v.succeed("m1", "printf damage | dd conv=notrunc bs=1 seek=4000000 of=$(ls -S "+repository+"/data/*/* | head -1)")
+	v.empty(filepath.Dir(file))
+	if _, stderr, code := v.try("m1", v.confirmed("db")...); code != 0 || !strings.Contains(stderr, "trying the copy in") {
+		v.Fatalf("exit %d, want a restore from the second store:\n%s", code, stderr)
+	}
+	if v.wantReleased("db", "m1"); v.read(file) != rows {
+		v.Error("the rows differ")
+	}
 }
 
 func testKeepOld(v *volumeRig) {

@@ -139,6 +139,15 @@ func (w *worker) initOnce(ctx context.Context, store snapshot.Store, r *restic.R
 		return fmt.Errorf("repository %s has lost its file config: put that back, or remove %s to begin a new repository", r.Path, statePath(w.Host, "volume.key"))
 	}
 	w.step("creating the repository in %s", store.URL())
+	// An interrupted creation leaves a key that would not match the new config.
+	for old, err := range store.List(ctx, r.Path+"/keys/") {
+		if err == nil {
+			err = store.Delete(ctx, old.Name)
+		}
+		if err != nil {
+			return err
+		}
+	}
 	err := r.Init(ctx)
 	if err != nil && strings.Contains(err.Error(), "BucketExists") {
 		return initByUpload(ctx, store, *r)
@@ -157,15 +166,6 @@ func initByUpload(ctx context.Context, store snapshot.Store, r restic.Repository
 	r.Backend = restic.Backend{URL: dir}
 	if err := r.Init(ctx); err != nil {
 		return err
-	}
-	// The key of an interrupted upload would not match the new config.
-	for old, err := range store.List(ctx, r.Path+"/keys/") {
-		if err == nil {
-			err = store.Delete(ctx, old.Name)
-		}
-		if err != nil {
-			return err
-		}
 	}
 	keys, _ := fs.Glob(os.DirFS(dir), r.Path+"/keys/*") // the pattern is valid
 	for _, name := range append(keys, r.Path+"/config") {

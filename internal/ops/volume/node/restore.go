@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,8 +43,9 @@ func (w *worker) readJournal() (journal, error) {
 type target struct {
 	Mount
 	location
-	// present says that it has other data, and resumed that this restore has taken it over.
-	present, resumed bool
+	present    bool // the mount has other data
+	resumed    bool // this restore has taken the mount over
+	prefetched bool // prefetchDir has the complete files
 }
 
 func (w *worker) findTargets(ctx context.Context, j journal) (all []target, err error) {
@@ -141,7 +141,17 @@ func (w *worker) restore(ctx context.Context) error {
 		return fmt.Errorf("%s is not empty: %w", w.result.Present[0], ErrHasData)
 	}
 	targets = slices.DeleteFunc(targets, w.skips)
-	// The manager has stopped the tasks, but they may take a while.
+	// The manager has stopped the tasks, but their containers may take a while to exit.
+	for i, t := range targets {
+		if !w.canPrefetch(t) {
+			continue
+		}
+		defer durable.Remove(t.prefetchDir()) //nolint:errcheck // it exists only after another error, and the next restore removes it
+		if err := w.download(ctx, t, t.prefetchDir()); err != nil {
+			return fmt.Errorf("restore %s: %w", t.Data, err)
+		}
+		targets[i].prefetched = true
+	}
 	if err := w.awaitContainers(ctx, func(all []engine.Container) error { return checkUnused(all, targets) }); err != nil {
 		return err
 	}
@@ -247,39 +257,6 @@ func (w *worker) keepOld(t target, j journal) error {
 	}
 	w.step("moving the old data to %s", old)
 	return moveAside(t.path, old)
-}
-
-func (w *worker) stage(ctx context.Context, t target) error {
-	r, err := w.source(ctx)
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(durable.Remove(t.stagingDir()), durable.MkdirAll(t.stagingDir())); err != nil {
-		return err
-	}
-	w.reportProgress(r, "restoring "+t.Data.String())
-	err = syncDuring(t.stagingDir(), func() error { return r.Restore(ctx, t.Snapshot, t.stagingDir(), false) })
-	if err != nil {
-		return remoteError{err.Error(), ErrUnreadable}
-	}
-	_, err = t.staged()
-	return err
-}
-
-// syncDuring makes what write creates below dir durable. It also syncs while write runs, so that the disk
-// works while restic decrypts.
-func syncDuring(dir string, write func() error) error {
-	done := make(chan error, 1)
-	go func() { done <- write() }()
-	var syncErr error // the kernel reports a failed write only once
-	for {
-		select {
-		case err := <-done:
-			return cmp.Or(err, syncErr, durable.SyncFileSystem(dir))
-		case <-time.After(250 * time.Millisecond):
-			syncErr = cmp.Or(syncErr, durable.SyncFileSystem(dir))
-		}
-	}
 }
 
 // load succeeds only if restic has delivered the whole dump, and the command has accepted it.
