@@ -8,6 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -74,6 +75,9 @@ func hint(err error) string {
 	}
 	if usage := (host.UsageError{}); errors.As(err, &usage) && !errors.Is(err, engine.ErrNoContext) {
 		return "see --help"
+	}
+	if failed := (*recovery.ReleaseError)(nil); errors.As(err, &failed) && failed.Remedy != "" {
+		return failed.Remedy
 	}
 	if a, ok := findHint(err); ok {
 		return a.hint

@@ -126,3 +126,11 @@ func checkHintedCommand(root *cobra.Command, words []string) error {
 	}
 	return nil
 }
+
+func TestHintOfFailedRelease(t *testing.T) {
+	const remedy = "Start dockerd on w1."
+	err := fmt.Errorf("restore: %w", &recovery.ReleaseError{Reason: "w1 is down.", Remedy: remedy})
+	if got, code := hint(err), exitCode(err); got != remedy || code != exitAtRisk {
+		t.Errorf("exit %d, hint %q", code, got)
+	}
+}
