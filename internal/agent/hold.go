@@ -55,7 +55,7 @@ func (a *Agent) Hold(ctx context.Context, r rpc.HoldRequest) (recovery.Position,
 	switch {
 	case errors.Is(err, recovery.ErrQuorumAlive):
 		log.Warn("dockerd was not stopped for the recovery of another manager", "err", err)
-		return recovery.Position{}, rpc.ErrLeads
+		return recovery.Position{}, rpc.ErrHasLeader
 	case errors.Is(err, recovery.ErrHeld):
 		return recovery.Position{}, fmt.Errorf("%w: %v", rpc.ErrHeld, err)
 	case err != nil:

@@ -173,7 +173,7 @@ func (a *Agent) leader(ctx context.Context) (nodeID string, err error) {
 
 // touch implements ship.Options.Touch.
 func (a *Agent) touch(ctx context.Context) error {
-	_, _, err := a.client.Mark(ctx, "swarmdr-mark-timeline")
+	_, _, err := a.client.WriteBarrier(ctx, "swarmdr-mark-timeline")
 	return err
 }
 

@@ -98,7 +98,7 @@ func runConfigCheck(s *terminal.Streams, o *configOptions) error {
 	if found, ok := errors.AsType[*config.Error](err); ok {
 		answer.Problems = found.Problems
 	} else {
-		answer.Warnings = append(answer.Warnings, config.Warnings(answer.File, text, configcheck.Doubts)...)
+		answer.Warnings = append(answer.Warnings, config.Warnings(answer.File, text, configcheck.HostWarnings)...)
 	}
 	if err := answer.print(s, o.json()); err != nil {
 		return err
@@ -143,7 +143,7 @@ func configWarnings(h *host.Host) []config.Problem {
 	if err != nil {
 		return nil
 	}
-	return config.Warnings(path, text, configcheck.Doubts)
+	return config.Warnings(path, text, configcheck.HostWarnings)
 }
 
 // configChecks are the checks of a configuration for an agent.

@@ -51,7 +51,7 @@ func runConfigShow(s *terminal.Streams, o *configOptions) error {
 	if shown.Settings, err = config.Settings(shown.File, text); err != nil {
 		return host.UsageError{Err: err}
 	}
-	shown.Warnings = append([]config.Problem{}, config.Warnings(shown.File, text, configcheck.Doubts)...)
+	shown.Warnings = append([]config.Problem{}, config.Warnings(shown.File, text, configcheck.HostWarnings)...)
 	if o.json() {
 		return terminal.WriteJSON(s.Out, shown)
 	}

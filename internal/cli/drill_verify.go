@@ -78,7 +78,7 @@ func (o *drillVerifyOptions) run(s *terminal.Streams, h *host.Host, args []strin
 		return err
 	}
 	if !v.Proven {
-		return fmt.Errorf("%s: %w", file, drill.ErrNotProven)
+		return fmt.Errorf("%s: %w", file, drill.ErrDrillFailed)
 	}
 	return nil
 }

@@ -244,7 +244,7 @@ func damageHints() []hintEntry {
 // engineHints are for requests that dockerd or the swarm refuses or does not answer.
 func engineHints() []hintEntry {
 	return []hintEntry{
-		{keyring.ErrNotTaken, exitFailed, "keep the old key. Run `swarmdr key check` on each manager to see which key it needs"},
+		{keyring.ErrNotDelivered, exitFailed, "keep the old key. Run `swarmdr key check` on each manager to see which key it needs"},
 		{engine.ErrNoAutolock, exitFailed, "enable autolock with docker swarm update --autolock=true"},
 		{engine.ErrUnlockHangs, exitFailed, quorumMayBeLost},
 		{keyring.ErrNoAnswer, exitFailed, quorumMayBeLost},
@@ -323,7 +323,7 @@ func drillHints() []hintEntry {
 	return []hintEntry{
 		{drill.ErrDiffers, exitDamaged, "the report lists the differences. Run the drill with an older snapshot from `swarmdr snapshot list`"},
 		{drill.ErrUntrustedBackups, exitDamaged, "run `swarmdr setup --kit FILE` on the manager that made the backups. If none of your managers did, see `swarmdr runbook ransomware`"},
-		{drill.ErrNotClosed, exitRefused, "do not trust this drill, because its sandbox was not isolated. The report shows what was found"},
+		{drill.ErrNotIsolated, exitRefused, "do not trust this drill, because its sandbox was not isolated. The report shows what was found"},
 		{drill.ErrNotAllowed, exitFailed, "run the drill as root. In a container or sandbox it needs CAP_SYS_ADMIN"},
 		{drill.ErrEngine, exitFailed, "see dockerd's output for the cause. If dockerd was killed, it ran out of memory. A real recovery may fail the same way. Run the drill with more memory and CPUs, or while the host is idle. --dockerd PATH selects another dockerd"},
 		{drill.ErrSlow, exitFailed, "a recovery on this host would be just as slow. Run the drill with more CPUs and memory, or while the host is idle"},
@@ -331,7 +331,7 @@ func drillHints() []hintEntry {
 		{drill.ErrUnsigned, exitDamaged, "the report was modified, or its signer is not trusted. Use --signer FILE with signing.pub of the host that ran the drill"},
 		{drill.ErrMalformed, exitDamaged, "name a file that `swarmdr drill --report` wrote"},
 		{drill.ErrNewerFormat, exitDamaged, "use a newer swarmdr"},
-		{drill.ErrNotProven, exitFailed, "see the report for the cause. Run the drill again, or with an older snapshot from `swarmdr snapshot list`"},
+		{drill.ErrDrillFailed, exitFailed, "see the report for the cause. Run the drill again, or with an older snapshot from `swarmdr snapshot list`"},
 	}
 }
 

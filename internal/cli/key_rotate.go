@@ -98,7 +98,7 @@ func (o *keyRotateOptions) print(s *terminal.Streams, r *keyring.Result) error {
 
 func describeTaken(state string) string {
 	switch state {
-	case keyring.TakenProven:
+	case keyring.TakenVerified:
 		return "yes: the new key decrypts its node key"
 	case keyring.TakenAssumed:
 		return "assumed: it stayed reachable; its node key is not available"

@@ -63,7 +63,7 @@ func TestLab(t *testing.T) {
 		t.Helper()
 		var got []string
 		for begin := time.Now(); !slices.Equal(got, want); time.Sleep(100 * time.Millisecond) {
-			if time.Since(begin) > tier.Patience {
+			if time.Since(begin) > tier.Timeout {
 				t.Fatalf("states %s, want %s", got, want)
 			}
 			got = statesOf(t, ok("ls", "-o", "json"))

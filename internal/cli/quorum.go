@@ -37,7 +37,7 @@ func newQuorumCommand(s *terminal.Streams) *cobra.Command {
 be stopped safely, and what is wrong.
 
 The voters come from the swarm's API or, without a leader, from the raft log on
-disk. If no unlock key opens the log, swarmdr uses dockerd's last list of managers,
+disk. If no unlock key decrypts the log, swarmdr uses dockerd's last list of managers,
 which has no names. It probes each manager's port, and checks the local log, disk,
 certificate and unlock key. A running agent adds the other agents' reports. Without
 one, swarmdr asks the other agents only for their probes and their autopilot's

@@ -38,7 +38,7 @@ func perfdata(seen health.Result) []string {
 	data := []string{
 		fmt.Sprintf("may_fail=%d;%s;;0;%d", q.MayFail, warnBelow, max(q.Voters-q.Majority, 0)),
 		fmt.Sprintf("reachable=%d;%d:;%d:;0;%d", q.Reachable, q.Voters, q.Majority, q.Voters),
-		fmt.Sprintf("unreachable=%d;;;0;%d", q.Voters-q.Reachable-q.Unasked, q.Voters),
+		fmt.Sprintf("unreachable=%d;;;0;%d", q.Voters-q.Reachable-q.Unchecked, q.Voters),
 		fmt.Sprintf("findings=%d;;;0", len(seen.Verdict.Warnings)),
 	}
 	if here.Index > 0 {

@@ -35,7 +35,7 @@ func dataBackupNotes(nodes []health.DataBackup) (notes []string) {
 		case len(b.Missing) > 0:
 			add("There is no backup of %s on %s. Run `swarmdr volume backup %s`.", health.ListData(b.Missing), b.Hostname, b.Service)
 		case len(nodes) > 1 && !b.Unknown:
-			add("The newest backup on %s is %s old.", b.Hostname, units.AgeWords(time.Since(b.At)))
+			add("The newest backup on %s is %s old.", b.Hostname, units.DescribeAge(time.Since(b.At)))
 		}
 		if len(b.Excluded) > 0 {
 			add("Its labels exclude %s from the backup.", health.ListData(b.Excluded))

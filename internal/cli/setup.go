@@ -133,7 +133,7 @@ func runSetup(ctx context.Context, s *terminal.Streams, o *setupOptions) error {
 	p := setupPrinter{s, o.json()}
 	o.setup.Progress, o.setup.Warn = p.field, p.warn
 	o.setup.Checks = []config.Check{configcheck.Schedules, checkRuns, configcheck.Keys, configcheck.Plugins, configcheck.Notify}
-	o.setup.Doubts = []config.Check{configcheck.Doubts}
+	o.setup.WarningChecks = []config.Check{configcheck.HostWarnings}
 	if o.kitFile != "" && o.setup.Kit == nil {
 		h, err := o.openHost(ctx, s)
 		if err != nil {

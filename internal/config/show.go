@@ -137,12 +137,12 @@ func (l *lister) add(path, name string, value any) {
 func describe(name string, value any) (shown any, unit, text string) {
 	switch v := value.(type) {
 	case Duration:
-		return time.Duration(v).Seconds(), "seconds", units.DurationWords(time.Duration(v))
+		return time.Duration(v).Seconds(), "seconds", units.DescribeDuration(time.Duration(v))
 	case Size:
 		if strings.HasSuffix(name, "_limit") {
-			return int64(v), "bytes per second", units.SizeWords(int64(v)) + " per second"
+			return int64(v), "bytes per second", units.DescribeSize(int64(v)) + " per second"
 		}
-		return int64(v), "bytes", units.SizeWords(int64(v))
+		return int64(v), "bytes", units.DescribeSize(int64(v))
 	case []string:
 		text = withoutArguments(name, v)
 	case string:

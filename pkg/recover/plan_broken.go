@@ -216,7 +216,7 @@ func (b Broken) steps(left *Serving, e *Evidence, keepsID bool) ([]Step, error) 
 			return nil, fmt.Errorf("no working manager other than %s is named: %w", e.Hostname, ErrManagerUnreachable)
 		}
 		if free := e.Serving.Free; free < logSpace {
-			return nil, fmt.Errorf("%s: %w: %s free, but a manager needs %s", e.Dir, ErrDiskFull, units.MiB(free), units.SizeWords(logSpace))
+			return nil, fmt.Errorf("%s: %w: %s free, but a manager needs %s", e.Dir, ErrDiskFull, units.MiB(free), units.DescribeSize(logSpace))
 		}
 		if err := left.refuseStop(n); err != nil {
 			return nil, err

@@ -135,7 +135,7 @@ func (a *absence) excuse(id string) {
 // gap in the evidence.
 func (a *absence) assess(v *membership.View) {
 	for i := range v.Nodes {
-		v.Nodes[i].Away = a.unreachableFor(v.Nodes[i].ID)
+		v.Nodes[i].UnreachableFor = a.unreachableFor(v.Nodes[i].ID)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -114,7 +114,7 @@ func (p *Pilot) addDurations(v *membership.View) {
 		if n.Manager && !n.Voter {
 			conditions = append(conditions, "joining "+n.ID)
 		}
-		if n.Manager && n.Agent == nil && n.Away == 0 {
+		if n.Manager && n.Agent == nil && n.UnreachableFor == 0 {
 			conditions = append(conditions, "no agent "+n.ID)
 		}
 		if open := v.Journal.Promotion; open != nil && open.ID == n.ID && n.Manager {

@@ -24,7 +24,7 @@ func (f *survey) probeAll(ctx context.Context, o *Options) {
 	var ports []probe.Result
 	var gossip, data []bool
 	var agents []agentReply
-	staleNodes := f.view.Ghosts
+	staleNodes := f.view.StaleNodes
 	var wg sync.WaitGroup
 	wg.Go(func() { ports = probe.Peers(ctx, addrs, time.Hour) })
 	wg.Go(func() { gossip = probe.Ports(ctx, addrs, probe.Gossip) })
@@ -74,7 +74,7 @@ func (f *survey) probeAll(ctx context.Context, o *Options) {
 	}
 }
 
-func probeStaleNodes(ctx context.Context, staleNodes []quorum.Ghost) {
+func probeStaleNodes(ctx context.Context, staleNodes []quorum.StaleNode) {
 	addrs := make([]string, len(staleNodes))
 	for i, g := range staleNodes {
 		addrs[i] = g.Addr

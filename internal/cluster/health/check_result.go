@@ -103,7 +103,7 @@ func (f *survey) applyProbe(v *quorum.Voter, port probe.Result) {
 	switch {
 	case port.Err != nil:
 	case port.Answer.NodeID == v.ID:
-		v.Begins, v.Ends = port.Answer.NotBefore, port.Answer.NotAfter
+		v.NotBefore, v.NotAfter = port.Answer.NotBefore, port.Answer.NotAfter
 	default:
 		v.UnexpectedNode = port.Answer.NodeID
 	}
@@ -160,7 +160,7 @@ func (f *survey) report(v quorum.Verdict) Quorum {
 		Status: v.Status.String(), Sentence: v.Sentence(), Source: f.source, Voters: v.Voters, Reachable: v.Reachable,
 		Majority: v.Majority, MayFail: v.MayFail, HasQuorum: v.HasQuorum, SafeToStop: safe, Why: why, StopImpact: f.stopImpact,
 		Findings: append([]quorum.Finding{}, v.Findings...), Managers: []Member{},
-		At: f.view.At, Unasked: v.Unasked, Zones: append([]quorum.Zone{}, v.Zones()...), Workers: f.view.Workers, Rates: f.view.Rates,
+		At: f.view.At, Unchecked: v.Unchecked, Zones: append([]quorum.Zone{}, v.Zones()...), Workers: f.view.Workers, Rates: f.view.Rates,
 		SingleManager: f.view.IsSingle(),
 	}
 	for _, m := range f.view.Voters {
@@ -174,7 +174,7 @@ func (f *survey) member(v quorum.Voter) Member {
 	m := Member{
 		NodeID: v.ID, Hostname: v.Hostname, Addr: v.Addr, Zone: v.Zone, Reach: v.Reach.String(), Leader: v.Leader,
 		Self: v.ID == f.self, AgentError: v.AgentError, NotSetUp: v.NotSetUp, Engine: v.Engine, Availability: v.Availability, Tasks: v.Tasks,
-		CertificateNotAfter: v.Ends, UnexpectedNode: v.UnexpectedNode, Skew: agent.skew,
+		CertificateNotAfter: v.NotAfter, UnexpectedNode: v.UnexpectedNode, Skew: agent.skew,
 	}
 	if v.Facts == nil {
 		return m

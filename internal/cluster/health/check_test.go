@@ -132,7 +132,7 @@ func TestCheckWithManagersThatHang(t *testing.T) {
 	if m3.AgentError != "no agent" || m3.Tasks != 2 || m3.CertificateNotAfter.IsZero() || m5.Reach != "unknown" || m5.AgentError == "" {
 		t.Errorf("%+v %+v", m3, m5)
 	}
-	for _, code := range []string{quorum.CodeClock, quorum.CodeAgent, quorum.CodeTasks, quorum.CodeNoMargin, quorum.CodeUnasked} {
+	for _, code := range []string{quorum.CodeClock, quorum.CodeAgent, quorum.CodeTasks, quorum.CodeNoMargin, quorum.CodeUnchecked} {
 		if !slices.ContainsFunc(q.Findings, func(f quorum.Finding) bool { return f.Code == code }) {
 			t.Errorf("no %s in %+v", code, q.Findings)
 		}

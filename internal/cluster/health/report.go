@@ -72,11 +72,11 @@ type Quorum struct {
 	// Causes are set by Collector.Diagnose. The commands print them at the top level of their JSON.
 	Causes []cause.Cause `json:"-"`
 
-	At      time.Time     `json:"at"`
-	Unasked int           `json:"unasked"` // neither reachable nor unreachable
-	Zones   []quorum.Zone `json:"zones"`
-	Workers int           `json:"workers"` // nodes that are ready for tasks
-	Rates   quorum.Rates  `json:"rates"`
+	At        time.Time     `json:"at"`
+	Unchecked int           `json:"unasked"` // neither reachable nor unreachable
+	Zones     []quorum.Zone `json:"zones"`
+	Workers   int           `json:"workers"` // nodes that are ready for tasks
+	Rates     quorum.Rates  `json:"rates"`
 	// SingleManager means that the swarm intentionally has only one manager.
 	SingleManager bool `json:"single_manager,omitempty"`
 }

@@ -18,8 +18,8 @@ import (
 
 // States of a manager after a rotation.
 const (
-	// TakenProven: the new key decrypts the manager's node key file.
-	TakenProven = "proven"
+	// TakenVerified: the new key decrypts the manager's node key file.
+	TakenVerified = "proven"
 	// TakenAssumed: the manager stayed reachable for longer than adopting a key takes. Its node key
 	// file is not on this host, and the API does not report which key it uses.
 	TakenAssumed = "assumed"
@@ -115,7 +115,7 @@ func (r *Rotation) waitDir(ctx context.Context, dir string) string {
 		n, err := openNodeKey(dir, r.key)
 		if err == nil && n.Locked() {
 			r.result.Version = n.KEKVersion()
-			return TakenProven
+			return TakenVerified
 		}
 		if await.Sleep(ctx, pollInterval) != nil {
 			return TakenNot
@@ -159,7 +159,7 @@ func (r *Rotation) checkTaken() error {
 		}
 	}
 	if len(names) > 0 {
-		return fmt.Errorf("%w: %v", ErrNotTaken, names)
+		return fmt.Errorf("%w: %v", ErrNotDelivered, names)
 	}
 	return nil
 }

@@ -28,9 +28,9 @@ var (
 	// ErrNotSaved is returned by Rotation.Run after the rotation: the swarm has
 	// the new key, but it is not saved in all the places.
 	ErrNotSaved = errors.New("the unlock key was rotated, but the new one is not saved everywhere")
-	// ErrNotTaken is returned by Rotation.Run after the rotation: a manager did
+	// ErrNotDelivered is returned by Rotation.Run after the rotation: a manager did
 	// not adopt the new key in time.
-	ErrNotTaken = errors.New("the unlock key was rotated and saved, but not every manager has it")
+	ErrNotDelivered = errors.New("the unlock key was rotated and saved, but not every manager has it")
 
 	errKeyUnchanged = errors.New("the swarm kept its unlock key")
 )
@@ -103,7 +103,7 @@ type Result struct {
 // have adopted it. After an interruption at any point, run it again: it then saves a key that was
 // already rotated instead of rotating again.
 //
-// After ErrNotSaved and ErrNotTaken the key was rotated, or may have been. The result, unless nil,
+// After ErrNotSaved and ErrNotDelivered the key was rotated, or may have been. The result, unless nil,
 // shows what was done. After other errors it was not rotated.
 func (r *Rotation) Run(ctx context.Context) (*Result, error) {
 	if err := r.readSwarm(ctx); err != nil {

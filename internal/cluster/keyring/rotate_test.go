@@ -178,7 +178,7 @@ func TestRotateAllowMissed(t *testing.T) {
 	r.AllowMissed = true
 	result, err := r.Run(t.Context())
 	require.NoError(t, err)
-	if result.Managers[0].State != keyring.TakenProven || result.Managers[1].State != keyring.TakenMissed {
+	if result.Managers[0].State != keyring.TakenVerified || result.Managers[1].State != keyring.TakenMissed {
 		t.Errorf("%+v", result.Managers)
 	}
 }
@@ -334,7 +334,7 @@ func TestRotateNotTaken(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
 		result, err := r.Run(ctx)
-		if !errors.Is(err, keyring.ErrNotTaken) || result.Managers[0].State != keyring.TakenNot {
+		if !errors.Is(err, keyring.ErrNotDelivered) || result.Managers[0].State != keyring.TakenNot {
 			t.Errorf("%+v, %v", result, err)
 		}
 		if h, err := keyring.Load(r.StateDir); err != nil || h.Newest(cluster).Fingerprint != r.swarm.key.Fingerprint() {

@@ -42,9 +42,9 @@ var (
 	// ErrUnknownSchedule is returned by Backend.Run and Socket.Run.
 	ErrUnknownSchedule = errors.New("no such schedule")
 
-	// ErrLeads is returned by a Holder, and by Client.Hold, for a manager that
+	// ErrHasLeader is returned by a Holder, and by Client.Hold, for a manager that
 	// must not be stopped because it follows a leader.
-	ErrLeads = errors.New("that manager follows a leader")
+	ErrHasLeader = errors.New("that manager follows a leader")
 
 	// ErrHeld is returned by a Holder, and by Client.Hold, for a manager that is
 	// already stopped for the recovery of another one.
@@ -78,7 +78,7 @@ type failure struct {
 var errorCodes = []struct {
 	code string
 	kind error
-}{{codeBusy, ErrBusy}, {codeSchedule, ErrUnknownSchedule}, {codeLeads, ErrLeads}, {codeHeld, ErrHeld}}
+}{{codeBusy, ErrBusy}, {codeSchedule, ErrUnknownSchedule}, {codeLeads, ErrHasLeader}, {codeHeld, ErrHeld}}
 
 func failureOf(err error) *failure {
 	for _, known := range errorCodes {

@@ -16,7 +16,7 @@ type Holder interface {
 	// Evidence returns the state of this manager's log and dockerd. It should not take longer than 8
 	// s.
 	Evidence(ctx context.Context) (recovery.Position, error)
-	// Hold stops dockerd, keeps it stopped, and returns the evidence after that. Errors are ErrLeads
+	// Hold stops dockerd, keeps it stopped, and returns the evidence after that. Errors are ErrHasLeader
 	// and ErrHeld. It continues if the caller disconnects.
 	Hold(ctx context.Context, r HoldRequest) (recovery.Position, error)
 	// Release starts dockerd if it is kept stopped for this caller, and does nothing otherwise.
@@ -99,7 +99,7 @@ func (c *Client) Evidence(ctx context.Context, p Peer) (recovery.Position, error
 }
 
 // Hold makes a manager stop its dockerd and keep it stopped, and returns its evidence after that.
-// Errors are ErrLeads, ErrHeld and ErrUnresponsive.
+// Errors are ErrHasLeader, ErrHeld and ErrUnresponsive.
 func (c *Client) Hold(ctx context.Context, p Peer, r HoldRequest) (recovery.Position, error) {
 	return c.hold(ctx, p, "/v1/hold", r)
 }

@@ -90,14 +90,14 @@ func TestHoldRefused(t *testing.T) {
 	var fails error
 	a := s.agent(holder{hold: func(context.Context, HoldRequest) (recovery.Position, error) { return recovery.Position{}, fails }})
 	c := s.client(s.identity(m2))
-	for _, want := range []error{ErrLeads, ErrHeld} {
+	for _, want := range []error{ErrHasLeader, ErrHeld} {
 		fails = fmt.Errorf("no: %w", want)
 		if _, err := c.Hold(t.Context(), a.Peer, HoldRequest{Token: "a"}); !errors.Is(err, want) {
 			t.Errorf("got %v", err)
 		}
 	}
 	s.setManagers(m1, m3) // m2 is no longer a manager
-	if _, err := s.client(s.identity(m2)).Hold(t.Context(), a.Peer, HoldRequest{Token: "a"}); err == nil || errors.Is(err, ErrLeads) || errors.Is(err, ErrHeld) {
+	if _, err := s.client(s.identity(m2)).Hold(t.Context(), a.Peer, HoldRequest{Token: "a"}); err == nil || errors.Is(err, ErrHasLeader) || errors.Is(err, ErrHeld) {
 		t.Errorf("got %v", err)
 	}
 }

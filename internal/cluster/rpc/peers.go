@@ -34,7 +34,7 @@ type Member struct {
 func MembersOf(managers []engine.Node) []Member {
 	var all []Member
 	for _, m := range managers {
-		if !m.Ghost {
+		if !m.Stale {
 			all = append(all, Member{NodeID: m.NodeID, Hostname: m.Hostname, Addr: m.Addr})
 		}
 	}

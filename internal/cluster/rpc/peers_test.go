@@ -56,7 +56,7 @@ func TestPeersOf(t *testing.T) {
 }
 
 func TestMembersOfOmitsStaleNodes(t *testing.T) {
-	got := MembersOf([]engine.Node{{NodeID: "a", Hostname: "m1", Addr: "10.0.0.1:2377"}, {NodeID: "b", Ghost: true}})
+	got := MembersOf([]engine.Node{{NodeID: "a", Hostname: "m1", Addr: "10.0.0.1:2377"}, {NodeID: "b", Stale: true}})
 	if want := []Member{{"a", "m1", "10.0.0.1:2377"}}; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v", got)
 	}

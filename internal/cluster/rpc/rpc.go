@@ -27,7 +27,9 @@
 //	GET  /v1/evidence          {"version":1,"evidence":{...}}  recovery.Position; agents only
 //	POST /v1/hold              {"token":"..."}; lines; agents only
 //	POST /v1/release           {"token":"..."}; lines; agents only
+//	POST /v1/restart           {"token":"..."}; lines; agents only
 //	POST /v1/standby           membership.Request; lines; see [CallStandby]: workers answer it too
+//	POST /v1/volumes           node.Request; lines; see [CallVolumes]: workers answer it too
 //
 // Lines are JSON objects, one per line, sent during the work: {"step":{...}}, an
 // empty one every 5 s as a heartbeat, and at the end {"backup":{...}},

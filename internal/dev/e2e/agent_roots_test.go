@@ -148,7 +148,7 @@ func (a *agents) watchForRefusals() (end func()) {
 					case strings.Contains(m.AgentError, context.DeadlineExceeded.Error()):
 						late++ // a request may time out on a busy machine
 					default:
-						a.Errorf("%s does not hear %s: %s", name, m.Hostname, m.AgentError)
+						a.Errorf("%s does not reach %s: %s", name, m.Hostname, m.AgentError)
 					}
 				}
 			}

@@ -52,12 +52,12 @@ func loseAndMove(t *testing.T, c swarmCase) {
 		f.Errorf("method %s", plan.Method)
 	}
 	command := fmt.Sprintf("swarmdr recover worker --managers %s:2377,%s:2377", addr, f.node(others[0]).Address)
-	f.wantSaid(first, append([]string{"recover", "plan"}, flags...), command)
+	f.wantPrinted(first, append([]string{"recover", "plan"}, flags...), command)
 	f.awayWorker = "w1"
 	f.runRecovery(first, plan.Token, flags, others)
-	f.wantSaid(first, []string{"recover", "status"}, command)
+	f.wantPrinted(first, []string{"recover", "status"}, command)
 	if c.autolock {
-		f.wantSaid(first, []string{"recover", "status"}, "The swarm uses the snapshot's unlock key")
+		f.wantPrinted(first, []string{"recover", "status"}, "The swarm uses the snapshot's unlock key")
 	}
 	f.wantManagers(first)
 	f.wantRestored(first, l, c.autolock)
@@ -135,13 +135,13 @@ func (f *fixture) bringWorker(manager, addr string, l lost) {
 	lead := []string{"recover", "worker", "--managers", addr}
 	f.wantExit(3, "not a worker's swarm directory", manager, lead...)
 	f.wantExit(1, "no manager of the swarm is reachable", "w1", "recover", "worker", "--managers", f.node("m1").Address.String())
-	f.wantSaid("w1", lead, "now knows its managers", addr)
+	f.wantPrinted("w1", lead, "now knows its managers", addr)
 	f.wantReady(manager, "w1")
 	f.wantContainer(l.container)
 	if id := f.w1(manager); id != l.worker {
 		f.Errorf("w1 was node %s and is %s", l.worker, id)
 	}
-	f.wantSaid("w1", lead, "already knows its managers")
+	f.wantPrinted("w1", lead, "already knows its managers")
 	if out, err := f.node("w1").Command(f.Context(), "ip", "addr", "show", "lo").Output(); err != nil || strings.Contains(string(out), "10.99.") {
 		f.Errorf("an old address is left: %s, %v", out, err)
 	}
@@ -151,7 +151,7 @@ func (f *fixture) bringWorker(manager, addr string, l lost) {
 func (f *fixture) bringRestarted(manager, addr string, l lost) {
 	f.Helper()
 	lead := []string{"recover", "worker", "--restart", "--managers", addr}
-	f.wantSaid("w1", lead, "now knows its managers", addr)
+	f.wantPrinted("w1", lead, "now knows its managers", addr)
 	f.wantReady(manager, "w1")
 	if id := f.w1(manager); id != l.worker {
 		f.Errorf("w1 was node %s and is %s", l.worker, id)
@@ -160,7 +160,7 @@ func (f *fixture) bringRestarted(manager, addr string, l lost) {
 	if f.container("w1") == l.container {
 		f.Error("the container ran on: say so in the help of the command")
 	}
-	f.wantSaid("w1", lead, "already knows its managers")
+	f.wantPrinted("w1", lead, "already knows its managers")
 	if _, err := os.Stat(f.node("w1").SwarmDir() + "/state.json.swarmdr-old"); err != nil {
 		f.Error(err)
 	}

@@ -49,7 +49,7 @@ func restoreOnOtherManager(t *testing.T, c swarmCase) {
 	if !c.autolock { // with the flags that are needed on any other host
 		flags = append(flags, "--any-signer", "--fenced", "m1,m2", "--advertise-addr", f.node("m2").Address.String())
 	}
-	f.wantSaid("m2", append([]string{"recover", "plan"}, flags...), "survivor  m2, node "+ids["m2"], "this host has the address of m2")
+	f.wantPrinted("m2", append([]string{"recover", "plan"}, flags...), "survivor  m2, node "+ids["m2"], "this host has the address of m2")
 	f.bringBack("m2", flags, others)
 
 	f.wantManagers("m2")
@@ -98,7 +98,7 @@ func TestAllLostOnNewHost(t *testing.T) {
 
 		flags := slices.Concat(f.snapshotFlags(), f.managerFlags([]string{"m1"}),
 			[]string{"--any-signer", "--fenced", "m1", "--advertise-addr", f.node("w1").Address.String()})
-		f.wantSaid("w1", recoverPlan(flags), "to the new ID of m1 in the constraints of service byid")
+		f.wantPrinted("w1", recoverPlan(flags), "to the new ID of m1 in the constraints of service byid")
 		f.bringBack("w1", flags, nil)
 		app.wantData("w1")
 		for _, n := range f.nodes("w1") {

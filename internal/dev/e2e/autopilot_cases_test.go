@@ -71,7 +71,7 @@ func TestAutopilotFlappingSite(t *testing.T) {
 		p.awaitReachable(5, 5)
 		p.logNodes("site b is back")
 		p.awaitStatus("m1", "all managers are alive", func(s *membership.Status) bool {
-			return !slices.ContainsFunc(s.Members, func(m membership.Member) bool { return !m.Fit })
+			return !slices.ContainsFunc(s.Members, func(m membership.Member) bool { return !m.Eligible })
 		})
 		p.waitFor("the pause ends after the election that site b has caused", func() bool {
 			_, _, code := p.try("m1", "autopilot", "resume")
@@ -92,7 +92,7 @@ func TestAutopilotFlappingSite(t *testing.T) {
 			p.awaitFinding(name, question)
 		}
 		p.waitFor("a message asks", func() bool { return p.mails(question) > 0 })
-		p.wantSaid("m2", []string{"autopilot"}, "warning: the autopilot needs help: "+question)
+		p.wantPrinted("m2", []string{"autopilot"}, "warning: the autopilot needs help: "+question)
 		p.awaitRetired(2)
 		p.on("m2", "autopilot", "resume")
 		p.awaitRetired(3)

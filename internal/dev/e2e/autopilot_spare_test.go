@@ -27,7 +27,7 @@ func (p *piloted) awaitSpareState(name string, fit bool, words string) *membersh
 	p.Helper()
 	return p.awaitStatus("m1", "the spare "+name+": "+words, func(s *membership.Status) bool {
 		return slices.ContainsFunc(s.Members, func(m membership.Member) bool {
-			return m.Hostname == name && m.Role == membership.RoleSpare && m.Fit == fit && strings.Contains(m.State, words)
+			return m.Hostname == name && m.Role == membership.RoleSpare && m.Eligible == fit && strings.Contains(m.State, words)
 		})
 	})
 }

@@ -34,8 +34,8 @@ func TestAutopilot(t *testing.T) {
 	}
 	p.awaitStatus("m1", "no replaced host", func(s *membership.Status) bool { return len(s.Journal.Replaced) == 0 && len(s.Journal.Events) > 0 })
 	steps := []string{"demote m3", "promote w1", "confirm w1", "remove the node of m3", "have m3, which is back, leave", "make m3 a spare"}
-	p.wantSaid("m1", []string{"autopilot"}, steps...)
-	p.wantSaid("m1", []string{"log", "show", "--kind", "node"}, membership.Label)
+	p.wantPrinted("m1", []string{"autopilot"}, steps...)
+	p.wantPrinted("m1", []string{"log", "show", "--kind", "node"}, membership.Label)
 	page := p.get("m1", "/")
 	for _, step := range steps {
 		p.waitFor("a message tells: "+step, func() bool { return p.mails(step) > 0 })
@@ -133,7 +133,7 @@ func TestAutopilotDocument(t *testing.T) {
 		}
 	}
 	p.on("m2", "autopilot", "pause", "1h", "--reason", "new racks")
-	p.wantSaid("m3", []string{"autopilot"}, "paused on m2 (new racks)")
+	p.wantPrinted("m3", []string{"autopilot"}, "paused on m2 (new racks)")
 	p.updateNode("m1", p.nodeID("m1"), func(s *swarm.NodeSpec) { s.Labels["zone"] = "b" })
 	if s := p.awaitNext(p.leader(), "(new racks); then promote w1, as zone b has 2 managers"); len(s.Journal.Events) > 0 {
 		t.Fatalf("it has acted in the pause: %v", s.Journal.Events)

@@ -29,7 +29,7 @@ func TestColdSnapshotRestored(t *testing.T) {
 			f.createModernObjects(api)
 		}
 		f.backup(saved)
-		f.wantSaid(leader, append([]string{"log", "state", "config"}, f.snapshotFlags()...), "swarmdr-lease")
+		f.wantPrinted(leader, append([]string{"log", "state", "config"}, f.snapshotFlags()...), "swarmdr-lease")
 
 		_, err := api.NetworkRemove(f.Context(), "back", client.NetworkRemoveOptions{})
 		f.check(err)
@@ -128,7 +128,7 @@ func TestDiscardedTail(t *testing.T) {
 		acked := f.secrets(leader, "acked", 3)
 		f.kill(f.others(leader)...)
 		f.shell(leader, "echo x | timeout 10 docker secret create never -")
-		f.wantSaid(leader, []string{"log", "state", "all"}, "swarmdr-lease", "never")
+		f.wantPrinted(leader, []string{"log", "state", "all"}, "swarmdr-lease", "never")
 
 		flags := []string{"--method", "force-new-cluster", "--discard-tail", "--fenced", strings.Join(f.others(leader), ",")}
 		f.runRecovery(leader, f.plan(leader, flags).Token, flags, nil)

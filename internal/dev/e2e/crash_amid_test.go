@@ -28,7 +28,7 @@ func TestKillAmidJoin(t *testing.T) {
 func (c *crash) killAmidJoins() {
 	c.Helper()
 	killed := 0
-	said, err := c.hear(c.host, c.run, func(line string, _ *os.Process) {
+	said, err := c.runWatching(c.host, c.run, func(line string, _ *os.Process) {
 		c.unlockIfAsked(line)
 		if name := c.joining(line); name != "" {
 			c.awaitMoment(name)

@@ -20,7 +20,7 @@ func (h *heldSwarm) testReleaseKilled(record []byte) {
 			}
 		})
 		h.waitFor(name+" is released by "+start, func() bool { return !h.isHeld(name) && !h.isDown(name) })
-		h.wantSaid(name, []string{"recover", "unfence"}, "is not kept stopped")
+		h.wantPrinted(name, []string{"recover", "unfence"}, "is not kept stopped")
 	}
 }
 

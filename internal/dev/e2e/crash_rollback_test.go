@@ -22,7 +22,7 @@ func TestRollbackOfWhatDoesNotStart(t *testing.T) {
 		for range 2 {
 			f.wantExit(7, ".swarmdr-old-"+token, "m1", "recover", "run", "--confirm", token)
 		}
-		f.wantSaid("m1", []string{"recover", "rollback", "--confirm", token}, "rolled back at ")
+		f.wantPrinted("m1", []string{"recover", "rollback", "--confirm", token}, "rolled back at ")
 	})
 	f.wantSecrets("m1", acked)
 }

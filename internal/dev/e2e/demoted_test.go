@@ -24,7 +24,7 @@ func TestDemotedJustBefore(t *testing.T) {
 		f := newFixture(t, lab.Options{Managers: 3, Autolock: c.autolock, Dockerd: c.engine})
 		s := demoting(f)
 		run := append([]string{"recover", "run", "--confirm", f.plan(s.host, s.flags).Token}, s.flags...)
-		said, err := f.hear(s.host, run, func(line string, _ *os.Process) {
+		said, err := f.runWatching(s.host, run, func(line string, _ *os.Process) {
 			if name, _, locked := strings.Cut(line, " is down. Start dockerd on that host"); locked { // Docker 26.1.5
 				f.waitFor(name+" is unlocked", func() bool { return f.unlocks(name) })
 			}

@@ -37,7 +37,7 @@ func (f *fixture) shell(node, line string) (string, int) {
 	if err := cmd.Run(); err != nil && cmd.ProcessState == nil {
 		f.Fatalf("%s: %v", line, err)
 	}
-	f.story.Ran(node, line, cmd.ProcessState.ExitCode(), stderr.String())
+	f.transcript.Ran(node, line, cmd.ProcessState.ExitCode(), stderr.String())
 	said := regexp.MustCompile(`(SWM(KEY|TKN)-1-)\S+`).ReplaceAllString(out.String()+stderr.String(), "${1}…")
 	f.Logf("[%s] %s: exit %d\n%s", node, line, cmd.ProcessState.ExitCode(), said)
 	return out.String(), cmd.ProcessState.ExitCode()

@@ -61,7 +61,7 @@ func (f *fixture) testDrillRefused(node, engine string, autolock bool) {
 	empty := "file://" + filepath.Join(f.dir, "empty")
 	args := f.drillArgs(engine)
 	f.wantExit(6, "is empty", node, "drill", "--store", empty, "--identity", f.identity())
-	f.wantExit(1, "engine not found", node, append(args, "--dockerd", "/nowhere/dockerd")...)
+	f.wantExit(1, "dockerd not found", node, append(args, "--dockerd", "/nowhere/dockerd")...)
 	f.wantExit(4, "identity", node, "drill", "--store", f.store())
 	f.wantExit(2, "the name must end in", node, append(args, "--report", "r.pdf")...)
 	if autolock {

@@ -28,10 +28,10 @@ func TestDrillWithKit(t *testing.T) {
 	k, err := host.ReadKit(host.KitOptions{File: path})
 	f.check(err)
 	f.write(f.identity(), string(k.Identity))
-	f.wantSaid("m1", []string{"drill", "-i", f.identity()}, "can be recovered if the unlock key of m1 survives", "swarmdr drill --kit FILE")
+	f.wantPrinted("m1", []string{"drill", "-i", f.identity()}, "can be recovered if the unlock key of m1 survives", "swarmdr drill --kit FILE")
 
 	f.write(bare, "state_dir: "+filepath.Join(f.dir, "state")+"\nhost: unix://"+f.dir+"/none.sock\n")
-	f.wantSaid("m1", []string{"drill", "--config", bare, "--kit", path}, "can be recovered with the kit", "used      the kit\n")
+	f.wantPrinted("m1", []string{"drill", "--config", bare, "--kit", path}, "can be recovered with the kit", "used      the kit\n")
 	f.write(bare, f.read(bare)+"drill: {identity_file: "+path+"}\n")
 	var r drill.Report
 	f.decode(f.on("m1", "drill", "--config", bare, "-o", "json"), &r)
@@ -98,7 +98,7 @@ func TestPluginEverywhere(t *testing.T) {
 	text, err := k.Encode(nil)
 	f.check(err)
 	f.write(path, string(text))
-	f.wantSaid("m1", []string{"drill", "--kit", path}, "can be recovered with the kit")
+	f.wantPrinted("m1", []string{"drill", "--kit", path}, "can be recovered with the kit")
 
 	f.env = nil
 	f.wantExit(4, "age-plugin-soft: it is not installed", "m1", "drill", "--kit", path)

@@ -42,7 +42,7 @@ func loseOneOfTwo(t *testing.T, c swarmCase) {
 	f.renew(others...)
 
 	flags := f.managerFlags(others)
-	f.wantSaid(survivor, append([]string{"recover", "plan"}, flags...), "there will be 2 managers, an even number, which tolerates no more failures than 1")
+	f.wantPrinted(survivor, append([]string{"recover", "plan"}, flags...), "there will be 2 managers, an even number, which tolerates no more failures than 1")
 	flags = append(flags, "--promote", "w1")
 	f.runRecovery(survivor, f.plan(survivor, flags).Token, flags, nil)
 	f.wantWhole(survivor, 3, acked)
@@ -56,7 +56,7 @@ func loseWithStaleVoter(t *testing.T, c swarmCase) {
 	acked := f.secrets(survivor, "later", 3)
 	f.renew(others[1])
 
-	f.wantSaid(survivor, append([]string{"recover", "plan"}, f.leftFlags(others)...), "fenced: another voter has its address")
+	f.wantPrinted(survivor, append([]string{"recover", "plan"}, f.leftFlags(others)...), "fenced: another voter has its address")
 	f.recoverAs(survivor, others, nil)
 	f.wantWhole(survivor, 3, acked)
 }

@@ -45,7 +45,7 @@ func expireOutside(t *testing.T, c swarmCase) {
 	outside.sign("m1", time.Now().Add(24*time.Hour)) // as the hint says
 	f.start("m1")
 	plan := f.plan("m1", flags)
-	f.wantSaid("m1", append([]string{"recover", "plan"}, flags...), "the swarm uses an external CA. No manager or worker can join")
+	f.wantPrinted("m1", append([]string{"recover", "plan"}, flags...), "the swarm uses an external CA. No manager or worker can join")
 	if c.method == "rebuild" {
 		outside.silent(func() { f.cutOff("m1", plan.Token, flags) })
 		f.wantSecrets("m1", acked)
@@ -86,7 +86,7 @@ func expireSetAtInit(t *testing.T, c swarmCase) {
 	f.wantOff("m1", false)
 
 	flags := []string{"--method", "force-new-cluster"}
-	f.wantSaid("m1", append([]string{"recover", "plan"}, flags...), "renew the node certificate (expired", "No manager or worker can join while the CA is unreachable")
+	f.wantPrinted("m1", append([]string{"recover", "plan"}, flags...), "renew the node certificate (expired", "No manager or worker can join while the CA is unreachable")
 	plan := f.plan("m1", flags)
 	f.runRecovery("m1", plan.Token, flags, nil)
 	f.wantSecrets("m1", acked)
@@ -202,5 +202,5 @@ func TestExternalCANamesOwnSnapshot(t *testing.T) {
 	if code != 2 || own == nil || !strings.Contains(stderr, "this host was m2") {
 		t.Fatalf("exit %d\n%s", code, stderr)
 	}
-	f.wantSaid("m2", append(plan, "--snapshot", own[1]), "survivor  m2, node "+id)
+	f.wantPrinted("m2", append(plan, "--snapshot", own[1]), "survivor  m2, node "+id)
 }

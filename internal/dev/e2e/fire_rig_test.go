@@ -203,7 +203,7 @@ func (s *shippers) killAgent(name string) {
 	for _, pid := range s.children(name) {
 		syscall.Kill(pid, syscall.SIGKILL)
 	}
-	s.story.Tell("killed: the agent of %s, which said\n%s", name, s.log(name))
+	s.transcript.Logf("killed: the agent of %s, which said\n%s", name, s.log(name))
 	s.endAgent(name, syscall.SIGKILL)
 }
 

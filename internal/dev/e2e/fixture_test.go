@@ -19,11 +19,11 @@ import (
 // fixture is a lab with a test's files and settings.
 type fixture struct {
 	*testing.T
-	lab       *lab.Lab
-	dir       string // identity, store
-	recipient string
-	env       []string // added to the lab's environment for commands
-	story     *labtest.Story
+	lab        *lab.Lab
+	dir        string // identity, store
+	recipient  string
+	env        []string // added to the lab's environment for commands
+	transcript *labtest.Transcript
 	// awayWorker has a task and does not know the managers' new addresses. While it is set, a
 	// recovery must report that worker and nothing else, which then counts as exit code 0.
 	awayWorker string
@@ -45,7 +45,7 @@ func newLoneFixture(t *testing.T, o lab.Options) *fixture {
 
 func newFixtureOn(t *testing.T, l *lab.Lab) *fixture {
 	t.Helper()
-	f := &fixture{T: t, lab: l, dir: t.TempDir(), story: labtest.NewStory(t)}
+	f := &fixture{T: t, lab: l, dir: t.TempDir(), transcript: labtest.NewTranscript(t)}
 	f.recipient = strings.TrimSpace(f.run(exec.Command(exe, "key", "new", f.identity())))
 	return f
 }
@@ -104,7 +104,7 @@ func (f *fixture) try(node string, args ...string) (stdout, stderr string, code 
 		f.Fatalf("on %s: swarmdr %s: %v", node, strings.Join(args, " "), err)
 	}
 	code = cmd.ProcessState.ExitCode()
-	f.story.Ran(node, "swarmdr "+strings.Join(args, " "), code, errs.String())
+	f.transcript.Ran(node, "swarmdr "+strings.Join(args, " "), code, errs.String())
 	report := out.String()
 	if f.awayWorker != "" && len(args) > 1 && args[0] == "recover" && args[1] == "run" && (code == 0 || code == 8) {
 		problem := regexp.MustCompile(`(?m)^  node ` + f.awayWorker + `: The node has not connected to the managers.*\n.*recover worker --managers.*\n`)
@@ -157,8 +157,8 @@ func (f *fixture) wantExit(code int, words, node string, args ...string) {
 	}
 }
 
-// wantSaid runs swarmdr and expects these texts on stdout.
-func (f *fixture) wantSaid(node string, args []string, words ...string) {
+// wantPrinted runs swarmdr and expects these texts on stdout.
+func (f *fixture) wantPrinted(node string, args []string, words ...string) {
 	f.Helper()
 	out := f.on(node, args...)
 	for _, w := range words {

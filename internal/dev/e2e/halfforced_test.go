@@ -44,7 +44,7 @@ func (f *fixture) dieForcing(survivor string, run []string) {
 	file := f.node(survivor).ConfigFile()
 	copyFirst := fmt.Sprintf(`start: [sh, -c, '[ -e %s ] || cp -a %s %[1]s; exec "$@"', sh, `, before, dir)
 	f.write(file, strings.Replace(f.read(file), "start: [", copyFirst, 1))
-	said, err := f.hear(survivor, run, func(line string, _ *os.Process) {
+	said, err := f.runWatching(survivor, run, func(line string, _ *os.Process) {
 		if !strings.Contains(line, "force a new cluster") {
 			return
 		}

@@ -29,7 +29,7 @@ func TestSharedHostNames(t *testing.T) {
 
 		f.wantExit(2, "several nodes have that host name", survivor, "recover", "plan", "--fenced", "ubuntu")
 		f.wantExit(2, "uses another swarm directory", survivor, "recover", "plan", "--dir", f.copySwarmDir(survivor), "--fenced", strings.Join(ids, ","))
-		f.wantSaid(survivor, []string{"runbook", "quorum-lost"}, "--manager "+ids[0]+"=", "--manager "+ids[1]+"=")
+		f.wantPrinted(survivor, []string{"runbook", "quorum-lost"}, "--manager "+ids[0]+"=", "--manager "+ids[1]+"=")
 		for _, line := range []string{"recover plan --advertise-addr 10.99.0.200", "log state node", "log show --kind node"} {
 			if out := f.on(survivor, strings.Fields(line)...); !strings.Contains(out, `w1\u000aFORGED`) || strings.Contains(out, "\nFORGED") || strings.Contains(out, "\x1b") {
 				t.Errorf("%s: %q", line, out)

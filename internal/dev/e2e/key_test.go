@@ -38,7 +38,7 @@ func (k keyRig) key(code int, args ...string) string {
 	return out + stderr
 }
 
-func (k keyRig) wantSaid(text string, lines ...string) {
+func (k keyRig) wantPrinted(text string, lines ...string) {
 	k.Helper()
 	flat := strings.Join(strings.Fields(text), " ")
 	for _, line := range lines {
@@ -183,31 +183,31 @@ func (k keyRig) testUnlock(unlock.Key) {
 	wrong := filepath.Join(k.dir, "wrong.key")
 	k.write(wrong, "SWMKEY-1-"+strings.Repeat("A", 43)+"\n")
 	said := k.key(4, "unlock", "--lab", k.lab.Dir(), "--unlock-key-file", wrong)
-	k.wantSaid(said, "m1 wrong key", "m3 wrong key", "3 of 3 managers are not unlocked", "hint: the key may have been rotated")
-	k.wantSaid(k.key(4, "escrow", "-r", k.recipient, "--out", filepath.Join(k.dir, "none.age")), "needs to be unlocked", "hint: `swarmdr key unlock`")
+	k.wantPrinted(said, "m1 wrong key", "m3 wrong key", "3 of 3 managers are not unlocked", "hint: the key may have been rotated")
+	k.wantPrinted(k.key(4, "escrow", "-r", k.recipient, "--out", filepath.Join(k.dir, "none.age")), "needs to be unlocked", "hint: `swarmdr key unlock`")
 
 	said = k.key(0, append([]string{"unlock"}, k.managerFlags([]string{"m2", "m3"})...)...)
-	k.wantSaid(said, "m1 unlocked", "m2 unlocked", "m3 unlocked")
+	k.wantPrinted(said, "m1 unlocked", "m2 unlocked", "m3 unlocked")
 	k.wantStates("active active active")
-	k.wantSaid(k.key(0, "unlock", "--lab", k.lab.Dir()), "m1 was not locked", "m2 was not locked", "m3 was not locked")
+	k.wantPrinted(k.key(0, "unlock", "--lab", k.lab.Dir()), "m1 was not locked", "m2 was not locked", "m3 was not locked")
 }
 
 func (k keyRig) testRotate(first unlock.Key) {
-	k.wantSaid(k.key(0, "check"), "m1/data/swarm: current", "result this is the swarm's current unlock key")
+	k.wantPrinted(k.key(0, "check"), "m1/data/swarm: current", "result this is the swarm's current unlock key")
 	out := filepath.Join(k.dir, "second.key")
 	k.awaitReachable(3)
 	said := k.key(0, "rotate", "-r", k.recipient, "--out", out)
-	k.wantSaid(said, "m1 yes", "m2 assumed", "m3 assumed", "still contains the old key")
+	k.wantPrinted(said, "m1 yes", "m2 assumed", "m3 assumed", "still contains the old key")
 	second := k.readKey(out)
 	k.wantOpens("m1", second, first)
 	for _, name := range []string{"m2", "m3"} {
 		k.waitFor("what was assumed is so on "+name, func() bool { return k.opens(name, second) && !k.opens(name, first) })
 	}
 	k.wantEscrows(first, second)
-	k.wantSaid(k.key(4, "check"), "m1/data/swarm: wrong", "rotated", "needs "+second.Fingerprint())
-	k.wantSaid(k.key(0, "check", "--unlock-key-file", out), "m1/data/swarm: current")
+	k.wantPrinted(k.key(4, "check"), "m1/data/swarm: wrong", "rotated", "needs "+second.Fingerprint())
+	k.wantPrinted(k.key(0, "check", "--unlock-key-file", out), "m1/data/swarm: current")
 
-	k.wantSaid(k.key(3, "rotate", "-r", k.recipient), "rotated just now", "hint: the rotation is complete. Use --again")
+	k.wantPrinted(k.key(3, "rotate", "-r", k.recipient), "rotated just now", "hint: the rotation is complete. Use --again")
 	k.wantOpens("m1", second, first)
 	k.write(k.lab.UnlockKeyFile(), second.Reveal()+"\n")
 }
@@ -219,9 +219,9 @@ func (k keyRig) wantEscrows(keys ...unlock.Key) {
 	history, err := os.ReadFile(filepath.Join(k.stateDir("m1"), "unlock-keys.json"))
 	k.check(err)
 	for _, key := range keys {
-		k.wantSaid(string(history), key.Fingerprint())
+		k.wantPrinted(string(history), key.Fingerprint())
 		path := filepath.Join(k.stateDir("m1"), "unlock-key-"+key.Fingerprint()[7:19]+".age")
-		k.wantSaid(string(history), path)
+		k.wantPrinted(string(history), path)
 		if got := k.run(exec.Command("age", "-d", "-i", k.identity(), path)); got != key.Reveal()+"\n" {
 			k.Errorf("%s does not hold its key", path)
 		}
@@ -238,12 +238,12 @@ func (k keyRig) testRotateMissed(unlock.Key) {
 	k.check(k.lab.Stop(k.Context(), 10*time.Second, "m3"))
 	k.awaitReachable(2) // m3 is unreachable, and is no longer the leader
 	rotate := append([]string{"rotate", "--again", "--replace-key-file"}, k.managerFlags([]string{"m2", "m3"})...)
-	k.wantSaid(k.key(3, rotate...), "not all managers are reachable: m3", "hint: start those managers")
+	k.wantPrinted(k.key(3, rotate...), "not all managers are reachable: m3", "hint: start those managers")
 	if !k.opens("m1", second) {
 		k.Fatal("a rotation that was refused was done")
 	}
 	said := k.key(0, append(rotate, "--allow-missed")...)
-	k.wantSaid(said, "m1 yes", "m2 yes", "m3 no: it is unreachable and needs the old key", "Copy the new file to each manager")
+	k.wantPrinted(said, "m1 yes", "m2 yes", "m3 no: it is unreachable and needs the old key", "Copy the new file to each manager")
 	third := k.readKey(k.lab.UnlockKeyFile())
 	kept := k.lab.UnlockKeyFile() + "." + second.Fingerprint()[7:19]
 	if !k.readKey(kept).Equal(second) {
@@ -253,15 +253,15 @@ func (k keyRig) testRotateMissed(unlock.Key) {
 	k.wantOpens("m3", second, third)
 
 	dir := k.node("m3").SwarmDir()
-	k.wantSaid(k.key(3, "check", "--dir", dir, "--unlock-key-file", kept), "m3/data/swarm: older", "swarm "+third.Fingerprint())
-	k.wantSaid(k.key(4, "check", "--dir", dir), "m3/data/swarm: wrong", "result this is the swarm's current key, but the source is locked with another key", "needs "+second.Fingerprint())
+	k.wantPrinted(k.key(3, "check", "--dir", dir, "--unlock-key-file", kept), "m3/data/swarm: older", "swarm "+third.Fingerprint())
+	k.wantPrinted(k.key(4, "check", "--dir", dir), "m3/data/swarm: wrong", "result this is the swarm's current key, but the source is locked with another key", "needs "+second.Fingerprint())
 
 	k.start("m3")
 	k.wantStates("active active locked")
-	k.wantSaid(k.key(4, "unlock", "--lab", k.lab.Dir()), "m1 was not locked", "m3 wrong key", "1 of 3 managers are not unlocked")
-	k.wantSaid(k.key(0, "unlock", "--lab", k.lab.Dir(), "--unlock-key-file", kept), "m3 unlocked")
+	k.wantPrinted(k.key(4, "unlock", "--lab", k.lab.Dir()), "m1 was not locked", "m3 wrong key", "1 of 3 managers are not unlocked")
+	k.wantPrinted(k.key(0, "unlock", "--lab", k.lab.Dir(), "--unlock-key-file", kept), "m3 unlocked")
 	k.waitFor("m3 takes the key that it missed", func() bool { return k.opens("m3", third) })
-	k.wantSaid(k.key(0, "check", "--dir", dir), "m3/data/swarm: current")
+	k.wantPrinted(k.key(0, "check", "--dir", dir), "m3/data/swarm: current")
 }
 
 func (k keyRig) testRotateLab(unlock.Key) {
@@ -277,7 +277,7 @@ func (k keyRig) testRotateLab(unlock.Key) {
 		k.wantOpens(name, fourth, third)
 	}
 	sealed := filepath.Join(k.dir, "fourth.age")
-	k.wantSaid(k.key(0, "escrow", "-r", k.recipient, "--out", sealed), fourth.Fingerprint(), "the swarm's current unlock key")
+	k.wantPrinted(k.key(0, "escrow", "-r", k.recipient, "--out", sealed), fourth.Fingerprint(), "the swarm's current unlock key")
 	if got := k.run(exec.Command("age", "-d", "-i", k.identity(), sealed)); got != fourth.Reveal()+"\n" {
 		k.Error("the escrow holds another key")
 	}
@@ -334,8 +334,8 @@ func (k keyRig) testUnlockHangs(unlock.Key) {
 	if took := time.Since(begin); took < 3*time.Second || took >= time.Minute { // the default timeout
 		k.Errorf("it took %s with a limit of 3 s", took)
 	}
-	k.wantSaid(said, "m1 timed out", "1 of 1 managers are not unlocked", "hint: the quorum may be lost. Check `swarmdr quorum`")
+	k.wantPrinted(said, "m1 timed out", "1 of 1 managers are not unlocked", "hint: the quorum may be lost. Check `swarmdr quorum`")
 	// From now on dockerd takes 20 s to report its own state.
 	said = k.key(1, append([]string{"unlock", "--timeout", "2s"}, k.managerFlags([]string{"m2"})...)...)
-	k.wantSaid(said, "this manager timed out", "m2 failed", "2 of 2 managers are not unlocked", "hint: the quorum may be lost")
+	k.wantPrinted(said, "this manager timed out", "m2 failed", "2 of 2 managers are not unlocked", "hint: the quorum may be lost")
 }

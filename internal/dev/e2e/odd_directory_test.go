@@ -95,7 +95,7 @@ func TestUnreadSegmentDamaged(t *testing.T) {
 		f.waitFor("m1 leads", func() bool { return f.hasLeader("m1") })
 		f.wantSecrets("m1", acked)
 
-		f.wantSaid("m1", []string{"log", "verify"}, "dockerd skips this part")
+		f.wantPrinted("m1", []string{"log", "verify"}, "dockerd skips this part")
 		f.backup("m1", "--mode", "hot")
 	})
 }

@@ -238,7 +238,7 @@ func (h *heldSwarm) wantHeldFirst(others []string) {
 // happens to its agent and whatever starts dockerd.
 func (h *heldSwarm) testHeld() {
 	name := h.held
-	h.wantSaid(name, []string{"recover", "evidence"}, "held ", h.token)
+	h.wantPrinted(name, []string{"recover", "evidence"}, "held ", h.token)
 	h.wantExit(3, "kept stopped for a recovery", name, "recover", "run", "--confirm", h.token)
 	h.startHeld()
 	h.wantLog(name, "the agent stopped it again")
@@ -251,7 +251,7 @@ func (h *heldSwarm) testHeld() {
 	record, err := os.ReadFile(h.heldPath(name))
 	h.check(err)
 	h.followUnfence(name)
-	h.wantSaid(name, []string{"recover", "unfence"}, "is not kept stopped")
+	h.wantPrinted(name, []string{"recover", "unfence"}, "is not kept stopped")
 	h.testReleaseKilled(record)
 	for end := time.Now().Add(12 * time.Second); time.Now().Before(end); time.Sleep(time.Second) {
 		if h.isDown(name) {

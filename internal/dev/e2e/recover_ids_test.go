@@ -65,7 +65,7 @@ func TestRecoveryWithNewID(t *testing.T) {
 		f.start(survivor)
 
 		flags := append(f.recoverFlags(swarmCase{method: "rebuild"}, others), "--new-id", stolen)
-		f.wantSaid(survivor, append([]string{"recover", "plan"}, flags...), stolen+" does not keep its node ID "+oldID, "constraints of on-"+stolen+".")
+		f.wantPrinted(survivor, append([]string{"recover", "plan"}, flags...), stolen+" does not keep its node ID "+oldID, "constraints of on-"+stolen+".")
 		f.bringBack(survivor, flags, others)
 		f.wantSame(survivor, acked)
 		f.wantLabel(survivor, stolen)
@@ -108,7 +108,7 @@ func (f *fixture) runStarting(survivor string, flags []string, start func(name s
 	f.Helper()
 	defer f.revivePanicked()()
 	run := append([]string{"recover", "run", "--confirm", f.plan(survivor, flags).Token}, flags...)
-	said, err := f.hear(survivor, run, func(line string, _ *os.Process) {
+	said, err := f.runWatching(survivor, run, func(line string, _ *os.Process) {
 		if rest, asked := strings.CutPrefix(line, "waiting for dockerd on "); asked {
 			name, _, _ := strings.Cut(rest, ". ")
 			start(name)

@@ -47,7 +47,7 @@ func TestKitRecoveryKilled(t *testing.T) {
 
 	f.wantExit(4, "passphrase", "m2", "recover", "plan", "--kit", path)
 	flags := []string{"--kit", path, "--kit-passphrase-file", passphrase}
-	f.wantSaid("m2", append([]string{"recover", "plan"}, flags...), "--manager m1=ssh://root@"+f.node("m1").Address.String())
+	f.wantPrinted("m2", append([]string{"recover", "plan"}, flags...), "--manager m1=ssh://root@"+f.node("m1").Address.String())
 	flags = append(flags, f.managerFlags([]string{"m1"})...)
 	var p planJSON
 	f.decode(f.on("m2", append([]string{"recover", "plan", "-o", "json"}, flags...)...), &p)
@@ -96,7 +96,7 @@ func TestKitRecoveryWithOwnKey(t *testing.T) {
 			flags = append(flags, "--at", strconv.Itoa(before.Contents.Index))
 			run := slices.Concat([]string{"recover", "run", "--confirm", f.plan("m1", flags).Token}, flags)
 			if name == "protected" {
-				f.wantSaid("m1", append([]string{"recover", "plan"}, flags...), "Add --unlock-key-command")
+				f.wantPrinted("m1", append([]string{"recover", "plan"}, flags...), "Add --unlock-key-command")
 				f.wantExit(1, "the swarm is recovered", "m1", run...)
 				f.kill("m1")
 				f.on("m1", "recover", "rollback", "--confirm", run[3], "--kit", path)
@@ -123,7 +123,7 @@ func TestKitRecoveryOnRenamedHosts(t *testing.T) {
 	for _, name := range f.managers() {
 		f.check(setHostname(filepath.Join(f.node(name).Dir(), "uts"), "new-"+name))
 	}
-	f.wantSaid("m2", []string{"recover", "plan", "--kit", path, "--manager", "new-m1=" + f.node("m1").DockerHost()}, "--manager m1=ssh://", "Keep a name")
+	f.wantPrinted("m2", []string{"recover", "plan", "--kit", path, "--manager", "new-m1=" + f.node("m1").DockerHost()}, "--manager m1=ssh://", "Keep a name")
 	flags := append(f.managerFlags([]string{"m1"}), "--kit", path)
 	if out := f.on("m2", append([]string{"recover", "run", "--confirm", f.plan("m2", flags).Token}, flags...)...); !strings.Contains(out, "run `swarmdr setup` on new-m1") {
 		t.Errorf("the next step is missing:\n%s", out)

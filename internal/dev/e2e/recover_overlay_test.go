@@ -62,7 +62,7 @@ func TestOverlayAndPathsOverSSH(t *testing.T) {
 	flags := append(f.managerFlags([]string{"m3"}), "--manager", fmt.Sprintf("m2=ssh://root@%s", f.node("m2").Address), "--fenced", "m2,m3")
 
 	f.check(os.Rename(app.dir, app.dir+".away"))
-	f.wantSaid("m1", recoverPlan(flags), "missing   on m2: path "+app.dir+" (service panel)", "HELD      service panel")
+	f.wantPrinted("m1", recoverPlan(flags), "missing   on m2: path "+app.dir+" (service panel)", "HELD      service panel")
 	f.check(os.Rename(app.dir+".away", app.dir))
 	if plan := f.on("m1", recoverPlan(flags)...); strings.Contains(plan, "on m2: path") {
 		t.Errorf("the path is back:\n%s", plan)

@@ -42,7 +42,7 @@ func testRecoveryKeepsData(t *testing.T, c swarmCase) {
 	f.awaitLogs()
 	f.kill(others...)
 	flags := append(f.recoverFlags(c, others), "--prove-failover")
-	f.wantSaid("m1", recoverPlan(flags), "service db starts when the run has found volume db on m2")
+	f.wantPrinted("m1", recoverPlan(flags), "service db starts when the run has found volume db on m2")
 	f.recoverStarting("m1", recoverRun(f.plan("m1", flags).Token, flags), func(string) {})
 	wantAsBefore("the loss of the quorum")
 
@@ -69,7 +69,7 @@ func (a *application) testHeldOnPeer(flags []string) {
 	for _, name := range held {
 		want = append(want, fmt.Sprintf("on m2: volume %s (service %[1]s)", name), fmt.Sprintf("service %s does not start without volume %[1]s on m2", name))
 	}
-	a.wantSaid("m1", recoverPlan(flags), want...)
+	a.wantPrinted("m1", recoverPlan(flags), want...)
 	a.wantProblems("m1", recoverRun(a.plan("m1", flags).Token, flags), "service db: It runs 0 of 1 tasks. It waits for its data: volume db on m2.")
 	a.wantNoVolumes(held...)
 	for _, name := range held {
@@ -101,10 +101,10 @@ func testHeldService(t *testing.T, c swarmCase) {
 	f.start("m1")
 
 	flags := f.snapshotFlags()
-	f.wantSaid("m1", recoverPlan(flags), "on fresh: volume db (service db)", "on fresh: image localhost:1/built:here (service built)",
+	f.wantPrinted("m1", recoverPlan(flags), "on fresh: volume db (service db)", "on fresh: image localhost:1/built:here (service built)",
 		"service db does not start without volume db on m1", "the constraints of service named match only m1")
 	run := recoverRun(f.plan("m1", flags).Token, flags)
-	if said, err := f.hear("m1", run, func(line string, p *os.Process) {
+	if said, err := f.runWatching("m1", run, func(line string, p *os.Process) {
 		if strings.Contains(line, "compare every object") {
 			_ = p.Kill()
 		}
@@ -144,7 +144,7 @@ func testHeldService(t *testing.T, c swarmCase) {
 // started earlier with their disks, the quorum would come back by itself.
 func (f *fixture) recoverStarting(node string, run []string, heard func(line string)) {
 	f.Helper()
-	said, err := f.hear(node, run, func(line string, _ *os.Process) {
+	said, err := f.runWatching(node, run, func(line string, _ *os.Process) {
 		heard(line)
 		for _, name := range f.others(node) {
 			if strings.HasPrefix(line, "waiting for dockerd on "+name) {
@@ -241,7 +241,7 @@ func TestPromotionKeepsData(t *testing.T) {
 		f.kill("m3")
 		f.awaitUnreachable("m1")
 		flags := []string{"--remove", "m3", "--promote", "w1"}
-		f.wantSaid("m1", recoverPlan(flags), "service db may start only where its data is")
+		f.wantPrinted("m1", recoverPlan(flags), "service db may start only where its data is")
 		f.rejoinBroken("m1", flags)
 		app.wantData("m1")
 		if after := f.specs()["service db"]; after != before {
@@ -270,9 +270,9 @@ func TestReplicasAndLostWorker(t *testing.T) {
 	f.kill("m2", "w1")
 
 	flags := append(f.managerFlags([]string{"m2"}), "--fenced", "m2")
-	f.wantSaid("m1", recoverPlan(flags), "service pair starts when the run has found volume pair on m2", "service job: A job cannot be held")
+	f.wantPrinted("m1", recoverPlan(flags), "service pair starts when the run has found volume pair on m2", "service job: A job cannot be held")
 	run := recoverRun(f.plan("m1", flags).Token, flags)
-	_, _ = f.hear("m1", run, func(line string, _ *os.Process) { // wantProblems checks the result
+	_, _ = f.runWatching("m1", run, func(line string, _ *os.Process) { // wantProblems checks the result
 		if strings.HasPrefix(line, "waiting for dockerd on m2") {
 			f.start("m2")
 		}

@@ -62,13 +62,13 @@ func TestRecoverToMoment(t *testing.T) {
 	bad := f.shippedSecret("bad")
 	f.secrets("m1", "more", 30)
 	f.awaitReplay()
-	f.wantSaid("m1", append([]string{"drill", "--verbose"}, f.snapshotFlags()...), "of the shipped log", "32 of 32 secrets restored\n")
+	f.wantPrinted("m1", append([]string{"drill", "--verbose"}, f.snapshotFlags()...), "of the shipped log", "32 of 32 secrets restored\n")
 	shipper.killed()
 	f.loseManagers()
 	f.start("m1")
 
 	flags := append(f.snapshotFlags(), "--at", good, "--method", "force-new-cluster")
-	f.wantSaid("m1", append([]string{"recover", "plan"}, flags...), "of the shipped log", "s ago)", " --at "+good)
+	f.wantPrinted("m1", append([]string{"recover", "plan"}, flags...), "of the shipped log", "s ago)", " --at "+good)
 	f.runRecovery("m1", f.plan("m1", flags).Token, flags, nil)
 	if f.count("m1", "good-0") != 1 || len(f.secretIDs("m1")) != 1 {
 		t.Errorf("%d secrets, want good-0 alone", len(f.secretIDs("m1")))
@@ -82,7 +82,7 @@ func TestRecoverToMoment(t *testing.T) {
 			t.Errorf("at %q: want %s without %s\n%s%s", at, want[0], want[1], out, warned)
 		}
 	}
-	f.wantSaid("m1", append([]string{"log", "show", "--since", "20d"}, f.snapshotFlags()...), "bad-0: created", "new-0: created")
+	f.wantPrinted("m1", append([]string{"log", "show", "--since", "20d"}, f.snapshotFlags()...), "bad-0: created", "new-0: created")
 }
 
 // TestRecoverAcrossRotations begins with a snapshot from before a new unlock key and a new
@@ -101,7 +101,7 @@ func TestRecoverAcrossRotations(t *testing.T) {
 
 	f.write(f.lab.UnlockKeyFile(), key)
 	flags := append(f.snapshotFlags(), "--snapshot", base, "--at", late, "--any-signer")
-	f.wantSaid("m1", append([]string{"recover", "plan"}, flags...), "the unlock key changed", "the CA changed")
+	f.wantPrinted("m1", append([]string{"recover", "plan"}, flags...), "the unlock key changed", "the CA changed")
 	f.runRecovery("m1", f.plan("m1", flags).Token, flags, nil)
 	f.wantKey("m1", true)
 	if f.count("m1", "late-0") != 1 {
@@ -136,7 +136,7 @@ func TestRecoverAfterDemotion(t *testing.T) {
 	f.on("m3", append(named, before[1])...)
 
 	flags := append(f.snapshotFlags(), "--fenced", "m1")
-	f.wantSaid("m2", append([]string{"recover", "plan"}, flags...), other, "demoted")
+	f.wantPrinted("m2", append([]string{"recover", "plan"}, flags...), other, "demoted")
 	f.runRecovery("m2", f.plan("m2", flags).Token, flags, nil)
 	if f.count("m2", "late-0") != 1 {
 		t.Error("the last secret is lost")

@@ -37,7 +37,7 @@ func killEveryStep(t *testing.T, c swarmCase) {
 func (f *fixture) killFrom(node string, from int, args []string) int {
 	f.Helper()
 	killed := 0
-	said, err := f.hear(node, args, func(line string, run *os.Process) {
+	said, err := f.runWatching(node, args, func(line string, run *os.Process) {
 		step := 0
 		if _, err := fmt.Sscanf(line, "[%d/", &step); err != nil || step < from || killed > 0 {
 			return

@@ -29,15 +29,15 @@ func TestRetirement(t *testing.T) {
 		f.wantExit(6, "Starting dockerd again", "m1", append(retire, "--store", "file://"+f.dir+"/file/store")...)
 		f.secrets("m1", "serves-again", 1)
 
-		if said, err := f.hear("m1", retire, func(line string, p *os.Process) {
+		if said, err := f.runWatching("m1", retire, func(line string, p *os.Process) {
 			if strings.Contains(line, "[2/3]") {
 				_ = p.Kill()
 			}
 		}); err == nil {
 			f.Fatalf("the retirement was not killed:\n%s", said)
 		}
-		f.wantSaid("m1", retire[:2], "is not finished")
-		f.wantSaid("m1", retire, "m1 was retired")
+		f.wantPrinted("m1", retire[:2], "is not finished")
+		f.wantPrinted("m1", retire, "m1 was retired")
 
 		log := &lockedText{}
 		agent := f.command("m1", "agent")
@@ -45,7 +45,7 @@ func TestRetirement(t *testing.T) {
 		f.check(agent.Start())
 		f.Cleanup(func() { _, _ = agent.Process.Kill(), agent.Wait() })
 		f.waitFor("the agent is idle", func() bool { return strings.Contains(log.String(), "the agent is idle") })
-		f.wantSaid("m1", []string{"recover", "retire", "--undo", "--confirm", plan.Token}, "is the manager again")
+		f.wantPrinted("m1", []string{"recover", "retire", "--undo", "--confirm", plan.Token}, "is the manager again")
 		f.waitFor("the agent works again", func() bool { _, err := a.tryReport("m1"); return err == nil })
 
 		acked := f.secrets("m1", "acked", 2)

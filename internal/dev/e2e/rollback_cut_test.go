@@ -123,7 +123,7 @@ func (r rollbackCut) cutAt(kind, target string) (token string) {
 		r.Fatalf("no step %s %s in %+v", kind, target, p)
 	}
 	killed := false
-	said, err := r.hear(r.host, append([]string{"recover", "run", "--confirm", p.Token}, r.flags...), func(line string, run *os.Process) {
+	said, err := r.runWatching(r.host, append([]string{"recover", "run", "--confirm", p.Token}, r.flags...), func(line string, run *os.Process) {
 		if strings.HasPrefix(line, fmt.Sprintf("[%d/", step)) {
 			killed = run.Kill() == nil
 		}

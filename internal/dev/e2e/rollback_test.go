@@ -27,10 +27,10 @@ func takeBack(t *testing.T, c swarmCase) {
 	token := f.plan(survivor, flags).Token
 	run := append([]string{"recover", "run", "--confirm", token}, flags...)
 	back := []string{"recover", "rollback", "--confirm", token}
-	f.wantSaid(survivor, run, "swarmdr recover rollback --confirm "+token)
+	f.wantPrinted(survivor, run, "swarmdr recover rollback --confirm "+token)
 	forked := f.secrets(survivor, "forked", 1)
-	f.wantSaid(survivor, back, "rolled back at ", "The recovered directory is kept as ")
-	f.wantSaid(survivor, back, "rolled back at ")
+	f.wantPrinted(survivor, back, "rolled back at ", "The recovered directory is kept as ")
+	f.wantPrinted(survivor, back, "rolled back at ")
 	f.wantNoPlainKey(survivor, c.autolock)
 
 	f.start(others...)

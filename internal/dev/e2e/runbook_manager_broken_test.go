@@ -16,7 +16,7 @@ func runbookManagerBroken(t *testing.T) {
 	r.corruptWAL(broken, r.here)
 	r.words["MANAGER"], r.words["SERVING"] = broken, r.flags(steward)
 	r.symptom(r.here, "docker node ls")
-	r.wantSaid(r.here, []string{"runbook", "manager-broken"}, "the current ones from the API", "# on "+broken+"\n",
+	r.wantPrinted(r.here, []string{"runbook", "manager-broken"}, "the current ones from the API", "# on "+broken+"\n",
 		"--manager "+steward+"=ssh://root@"+r.node(steward).Address.String())
 	r.symptom(broken, "docker info")
 	r.symptom(broken, "docker node ls")

@@ -79,7 +79,7 @@ func (r *runbook) copyVolume(name, from, to string) {
 
 func (r *runbook) wantMoved(app *application, acked []string) {
 	r.Helper()
-	r.wantSaid("w2", []string{"recover", "status"}, "finished")
+	r.wantPrinted("w2", []string{"recover", "status"}, "finished")
 	r.wantReady("w2", "w1")
 	r.wantSecrets("w2", acked)
 	r.waitFor("w1 runs a task", func() bool { return r.tasks("w1") == 1 })
@@ -126,7 +126,7 @@ func moveOnlyManager(t *testing.T, c swarmCase) {
 			r.Errorf("the retired dockerd is %s", state)
 		}
 		r.wantExit(3, "this manager is retired", "m1", "backup", "--mode", "hot")
-		r.wantSaid("w2", early[:len(early)-2], "Nothing answers there", "No token yet", "--fenced m1")
+		r.wantPrinted("w2", early[:len(early)-2], "Nothing answers there", "No token yet", "--fenced m1")
 	}
 	r.at(move, "swarmdr recover retire").said = []string{"volume db (service db): " + filepath.Dir(app.dataFile("m1", "db"))}
 	r.at(move, "swarmdr recover plan").flags = " --no-setup" // a lab has no systemd
@@ -164,7 +164,7 @@ func bootDiskImage(t *testing.T, c swarmCase) {
 	plan := recoverPlan([]string{"--advertise-addr", r.words["NEWADDRESS"]})
 	r.wantExit(3, "m1 still runs at its old address", "w2", plan...)
 	r.kill("m1")
-	r.wantSaid("w2", plan, "Nothing answers there", "No token yet", "--fenced m1")
+	r.wantPrinted("w2", plan, "Nothing answers there", "No token yet", "--fenced m1")
 
 	const image = "What to do/The only manager has a new address"
 	var acked []string

@@ -133,7 +133,7 @@ func testReplacedSwarm(t *testing.T, dockerd string) {
 	r.on("m1", "backup", "--mode", "hot")
 	r.succeed("m1", "swarmdr quorum | grep \"!! the swarm of m1 was replaced\"")
 	r.wantExit(3, "was replaced", "m1", "setup", "--no-agent")
-	r.wantSaid("m1", []string{"snapshot", "show", "latest"}, old)
+	r.wantPrinted("m1", []string{"snapshot", "show", "latest"}, old)
 	before := r.on("m1", "snapshot", "list", "-o", "json")
 	r.on("m1", "snapshot", "expire", "--keep-last", "1", "--allow-shrink", "--delete")
 	if after := r.on("m1", "snapshot", "list", "-o", "json"); after != before {

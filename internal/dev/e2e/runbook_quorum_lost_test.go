@@ -22,7 +22,7 @@ func recoverQuorumLost(t *testing.T) {
 	r.lose([]string{"m1", "m2"})
 	r.words["LOST"], r.words["MANAGERS"] = "m1,m2", r.flags("m1", "m2")
 	r.symptom("m3", "docker node ls")
-	r.wantSaid("m3", []string{"runbook", "quorum-lost"}, "in the raft log of this manager",
+	r.wantPrinted("m3", []string{"runbook", "quorum-lost"}, "in the raft log of this manager",
 		"no answer from m1,m2", "--fenced LOST --manager m1=ssh://root@10.99.0.11 --manager m2=ssh://root@10.99.0.12", "> - TOKEN: ")
 	r.at("Be sure", "swarmdr quorum").code = 2
 	r.at("What to do", "swarmdr recover run").before = func() { r.start("m1", "m2") }

@@ -66,7 +66,7 @@ func runbookGhosts(t *testing.T) {
 	r.reinstall(ghost, r.here)
 	r.symptom(r.here, "docker node ls", "Down")
 	r.at("Be sure", "swarmdr quorum").code = 1
-	r.follow("Be sure", "What to do/Ghosts", "See that it worked")
+	r.follow("Be sure", "What to do/Stale nodes and voters", "See that it worked")
 	r.wantManagers(r.here)
 	if n := len(r.nodes(r.here)); n != 3 {
 		t.Errorf("%d node objects", n)

@@ -78,7 +78,7 @@ func (r *runbook) followTorn(section string, before int) {
 func (r *runbook) takeBackTorn(before int) {
 	r.Helper()
 	r.follow("To go back")
-	r.wantSaid("m1", []string{"recover", "status"}, "rolled back")
+	r.wantPrinted("m1", []string{"recover", "status"}, "rolled back")
 	if out, code := r.shell("m1", "swarmdr log verify"); code != before {
 		r.Errorf("the old log is not back: exit %d\n%s", code, out)
 	}

@@ -25,14 +25,14 @@ func (f *fixture) begin(node string, args ...string) *running {
 	r := &running{fixture: f, cmd: f.command(node, args...), ended: make(chan error, 1)}
 	r.cmd.Stdout, r.cmd.Stderr = io.MultiWriter(&r.out, &r.said), io.MultiWriter(&r.errs, &r.said)
 	f.check(r.cmd.Start())
-	f.story.Tell("[%s] begun: swarmdr %s", node, strings.Join(args, " "))
+	f.transcript.Logf("[%s] begun: swarmdr %s", node, strings.Join(args, " "))
 	go func() { r.ended <- r.cmd.Wait() }()
 	return r
 }
 
-// hear runs swarmdr to completion. It passes each progress line and the process to the callback as the
+// runWatching runs swarmdr to completion. It passes each progress line and the process to the callback as the
 // line arrives, and returns all lines.
-func (f *fixture) hear(node string, args []string, heard func(line string, run *os.Process)) (said string, err error) {
+func (f *fixture) runWatching(node string, args []string, heard func(line string, run *os.Process)) (said string, err error) {
 	f.Helper()
 	cmd := f.command(node, args...)
 	stderr, err := cmd.StderrPipe()
@@ -43,7 +43,7 @@ func (f *fixture) hear(node string, args []string, heard func(line string, run *
 		heard(lines.Text(), cmd.Process)
 	}
 	err = cmd.Wait()
-	f.story.Ran(node, "swarmdr "+strings.Join(args, " "), cmd.ProcessState.ExitCode(), said)
+	f.transcript.Ran(node, "swarmdr "+strings.Join(args, " "), cmd.ProcessState.ExitCode(), said)
 	return said, err
 }
 

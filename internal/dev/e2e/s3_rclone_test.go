@@ -35,7 +35,7 @@ func TestThroughRclone(t *testing.T) {
 	f.decode(f.on("m1", "backup", "--mode", "hot", "-o", "json"), &first)
 	f.bulk(10 << 20) // for an upload in parts
 	f.decode(f.on("m1", "backup", "--mode", "hot", "-o", "json"), &second)
-	f.wantSaid("m1", []string{"snapshot", "list"}, first.Name, second.Name)
+	f.wantPrinted("m1", []string{"snapshot", "list"}, first.Name, second.Name)
 	f.on("m1", "snapshot", "expire", "--keep-last", "1", "--delete")
 	if list := f.on("m1", "snapshot", "list"); strings.Contains(list, first.Name) || !strings.Contains(list, second.Name) {
 		t.Errorf("after the expiry:\n%s", list)

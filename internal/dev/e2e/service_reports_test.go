@@ -52,7 +52,7 @@ func TestServiceReports(t *testing.T) {
 	}
 
 	f.backup("m1", "--mode", "hot")
-	f.wantSaid("m1", f.drillArgs(f.node("m1").Dockerd), summary+"\n", "service byid: volume byid on m1\n", "service db: volume db on m1\n")
+	f.wantPrinted("m1", f.drillArgs(f.node("m1").Dockerd), summary+"\n", "service byid: volume byid on m1\n", "service db: volume db on m1\n")
 	app.wantData("m1")
 
 	f.succeed("m1", "docker service rm db byid")

@@ -121,26 +121,26 @@ func without(names []string, name string) []string {
 
 func (f *fixture) kill(names ...string) {
 	f.Helper()
-	f.story.Tell("killed: dockerd of %s", strings.Join(names, ", "))
+	f.transcript.Logf("killed: dockerd of %s", strings.Join(names, ", "))
 	f.check(f.lab.Kill(names...))
 }
 
 func (f *fixture) start(names ...string) {
 	f.Helper()
-	f.story.Tell("started: dockerd of %s", strings.Join(names, ", "))
+	f.transcript.Logf("started: dockerd of %s", strings.Join(names, ", "))
 	f.check(f.lab.Start(f.Context(), names...))
 }
 
 func (f *fixture) stop(node string) {
 	f.Helper()
-	f.story.Tell("stopped: dockerd of %s", node)
+	f.transcript.Logf("stopped: dockerd of %s", node)
 	f.check(f.lab.Stop(f.Context(), stopTimeout, node))
 }
 
 // lose wipes the disks of killed managers, so that they return as new hosts.
 func (f *fixture) lose(names []string) {
 	f.Helper()
-	f.story.Tell("lost: the swarm directories of %s", strings.Join(names, ", "))
+	f.transcript.Logf("lost: the swarm directories of %s", strings.Join(names, ", "))
 	for _, name := range names {
 		f.check(os.RemoveAll(f.node(name).SwarmDir()))
 	}

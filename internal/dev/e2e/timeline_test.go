@@ -47,7 +47,7 @@ func testTimelinesOfRecoveries(t *testing.T, c swarmCase) {
 	if id, cause := s.timeline("m1"); cause != "all-lost" {
 		t.Errorf("the timeline %s has the cause %q", id, cause)
 	} else {
-		s.wantSaid("m1", []string{"snapshot", "list"}, id, "initial", "all-lost")
+		s.wantPrinted("m1", []string{"snapshot", "list"}, id, "initial", "all-lost")
 	}
 	s.create("m1", "s-fourth")
 
@@ -60,7 +60,7 @@ func testTimelinesOfRecoveries(t *testing.T, c swarmCase) {
 		s.wantStored("s-good s-second", "--at", inSecond)
 		s.wantAmbiguous("--at", index)
 		s.wantStored("s-good s-old-1 s-old-2 s-pass", "--at", index, "--timeline", "initial")
-		s.wantSaid("m1", append([]string{"log", "show", "--since", "1h", "--op", "remove"}, s.snapshotFlags()...), "s-pass")
+		s.wantPrinted("m1", append([]string{"log", "show", "--since", "1h", "--op", "remove"}, s.snapshotFlags()...), "s-pass")
 		s.on("m1", "snapshot", "verify", "--all", "--identity", s.identity())
 		s.expire("m1")
 	}

@@ -40,12 +40,12 @@ func TestTimeBeforeARemoval(t *testing.T) {
 		}
 	}
 	check()
-	f.wantSaid("m1", []string{"recover", "plan", "--rewind-to", before}, "dbpw", "no timestamp")
+	f.wantPrinted("m1", []string{"recover", "plan", "--rewind-to", before}, "dbpw", "no timestamp")
 	if out := f.on("m1", "log", "state", "secret", "--at", after) + f.on("m1", "log", "show", "--since", after); strings.Contains(out, "dbpw") {
 		t.Errorf("the log has not changed since before %s, but:\n%s", after, out)
 	}
 	f.on("m1", "backup", "--mode", "hot", "--store", f.store(), "--recipient", f.recipient)
 	check(f.snapshotFlags()...)
 	f.on("m1", "snapshot", "fetch", "latest", "--store", f.store(), "--identity", f.identity(), "--at", before, "--out", f.dir+"/then")
-	f.wantSaid("m1", []string{"log", "state", "secret", "--dir", f.dir + "/then"}, "dbpw")
+	f.wantPrinted("m1", []string{"log", "state", "secret", "--dir", f.dir + "/then"}, "dbpw")
 }

@@ -21,7 +21,7 @@ func TestUndeleteKeepsData(t *testing.T) {
 		args := []string{"recover", "undelete", "--service", "db", "--at", fmt.Sprint(f.index(nil))}
 		var plan undeleted
 		printPlan := func(words ...string) (confirm []string) {
-			f.wantSaid("m1", args, words...)
+			f.wantPrinted("m1", args, words...)
 			f.decode(f.on("m1", append(args, "-o", "json")...), &plan)
 			return append(args, "--confirm", plan.Token)
 		}
@@ -39,7 +39,7 @@ func TestUndeleteKeepsData(t *testing.T) {
 		f.succeed("m1", "docker node update --availability pause w1")
 		f.succeed("m1", "docker service rm db")
 		confirm := printPlan("It had volume db on w1.", "It will be held until it runs")
-		if _, err := f.hear("m1", confirm, func(line string, run *os.Process) {
+		if _, err := f.runWatching("m1", confirm, func(line string, run *os.Process) {
 			if strings.HasPrefix(line, "wait until service db") {
 				run.Kill()
 			}
@@ -49,7 +49,7 @@ func TestUndeleteKeepsData(t *testing.T) {
 		f.succeed("m1", "docker node update --availability active w1")
 		f.on("m1", confirm...)
 		wantReleased()
-		f.wantSaid("m1", confirm, "recreated")
+		f.wantPrinted("m1", confirm, "recreated")
 
 		old := f.nodeID("w1")
 		f.succeed("m1", "docker service rm db")

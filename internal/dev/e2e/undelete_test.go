@@ -133,7 +133,7 @@ func (x *exportTest) undelete(args ...string) undeleted {
 func (x *exportTest) killAmid(words string, args []string, token string) {
 	x.Helper()
 	killed := false
-	_, err := x.hear("m1", append([]string{"recover", "undelete", "--confirm", token}, args...), func(line string, run *os.Process) {
+	_, err := x.runWatching("m1", append([]string{"recover", "undelete", "--confirm", token}, args...), func(line string, run *os.Process) {
 		if !killed && strings.HasPrefix(line, words) {
 			killed = run.Kill() == nil
 		}

@@ -264,7 +264,7 @@ func (v *volumeRig) killAt(step string, who victim, args ...string) {
 func (v *volumeRig) killWhen(step string, ready func() bool, who victim, args ...string) {
 	v.Helper()
 	killed := false
-	said, err := v.hear("m1", args, func(line string, command *os.Process) {
+	said, err := v.runWatching("m1", args, func(line string, command *os.Process) {
 		if killed || !strings.Contains(line, step) {
 			return
 		}

@@ -27,7 +27,7 @@ func TestVolumeReturns(t *testing.T) {
 	v.succeed("m1", "docker swarm leave --force; docker ps --all --quiet | xargs -r docker rm --force; docker volume rm files")
 	v.loseWithSettings(configs)
 	flags := []string{"--kit", kit}
-	v.wantSaid("m1", recoverPlan(flags), "service files on m1 gets the live copy of volume files from ", " old, ")
+	v.wantPrinted("m1", recoverPlan(flags), "service files on m1 gets the live copy of volume files from ", " old, ")
 	v.must(recoverRun(v.plan("m1", flags).Token, flags)...)
 	v.wantFiles(dir, want)
 	v.wantReleased("files", "m1")
@@ -80,7 +80,7 @@ func testSlowStop(v *volumeRig) {
 	if left, _ := filepath.Glob(dir + ".*"); len(left) > 0 {
 		v.Errorf("the failed restore has left %v", left)
 	}
-	output, err := v.hear("m1", restore, func(line string, _ *os.Process) {
+	output, err := v.runWatching("m1", restore, func(line string, _ *os.Process) {
 		if strings.Contains(line, "waiting: container") {
 			v.wantFiles(dir, current)
 			v.wantFiles(dir+".swarmdr-restore"+dir, want)

@@ -11,7 +11,7 @@ import (
 // series of elections that it cannot win, of 10 to 20 s each. Even on an idle machine there may be no
 // leader for 60 s.
 const (
-	waitTimeout = tier.Patience    // for an expected condition
+	waitTimeout = tier.Timeout     // for an expected condition
 	runTimeout  = 10 * time.Minute // of a recovery or a rolling backup
 	stopTimeout = 30 * time.Second // until a stopping dockerd is killed
 )

@@ -59,7 +59,7 @@ func TestCommandTimeout(t *testing.T) {
 	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "waiting") {
 		t.Errorf("got %v", err)
 	}
-	if took := time.Since(start); took > tier.Patience {
+	if took := time.Since(start); took > tier.Timeout {
 		t.Errorf("took %v", took)
 	}
 }

@@ -47,8 +47,8 @@ type Outage struct {
 	// Guard starts a process that calls RestartAfterCrash once this process has exited.
 	Guard  func(ctx context.Context) error
 	Notice Notice
-	// Fence, if set, is the last check before the stop. An error forbids the stop.
-	Fence func(ctx context.Context, nodeID string) error
+	// LeaseCheck, if set, is the last check before the stop. An error forbids the stop.
+	LeaseCheck func(ctx context.Context, nodeID string) error
 	// AllowOutage lets the only manager of a swarm be stopped.
 	AllowOutage bool
 	// SkipQuorumCheck skips the quorum check, for a swarm that has no quorum.
@@ -113,10 +113,10 @@ func (o *Outage) mayStop(ctx context.Context) (nodeID string, err error) {
 	if !safe && !(o.AllowOutage && len(view.Voters) == 1) {
 		return "", fmt.Errorf("%w: %s", ErrUnsafe, reason)
 	}
-	if o.Fence == nil {
+	if o.LeaseCheck == nil {
 		return st.NodeID, nil
 	}
-	return st.NodeID, o.Fence(ctx, st.NodeID)
+	return st.NodeID, o.LeaseCheck(ctx, st.NodeID)
 }
 
 // settleTimeout bounds the wait for a manager that has just restarted. Docker lists it as down for

@@ -36,7 +36,7 @@ func TestWaitGone(t *testing.T) {
 				if err != nil {
 					t.Error(err)
 				}
-			case <-time.After(tier.Patience):
+			case <-time.After(tier.Timeout):
 				t.Error("not seen")
 			}
 		})

@@ -108,12 +108,12 @@ func TestUnlockAnswers(t *testing.T) {
 		timeout time.Duration
 		want    error
 	}{
-		{"done", func(http.ResponseWriter, *http.Request) {}, tier.Patience, nil},
-		{"unlocked already", answer(409, "swarm is not locked"), tier.Patience, nil},
-		{"wrong key", answer(401, "swarm could not be unlocked: invalid key provided"), tier.Patience, engine.ErrUnlockRefused},
-		{"no key at all", answer(400, "invalid key string"), tier.Patience, engine.ErrUnlockRefused},
+		{"done", func(http.ResponseWriter, *http.Request) {}, tier.Timeout, nil},
+		{"unlocked already", answer(409, "swarm is not locked"), tier.Timeout, nil},
+		{"wrong key", answer(401, "swarm could not be unlocked: invalid key provided"), tier.Timeout, engine.ErrUnlockRefused},
+		{"no key at all", answer(400, "invalid key string"), tier.Timeout, engine.ErrUnlockRefused},
 		{"hangs", hang, 300 * time.Millisecond, engine.ErrUnlockHangs},
-		{"no manager", answer(503, "This node is not a swarm manager."), tier.Patience, engine.ErrNotManager},
+		{"no manager", answer(503, "This node is not a swarm manager."), tier.Timeout, engine.ErrNotManager},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			manager := serveEngine(t, "1.41", c.handle)

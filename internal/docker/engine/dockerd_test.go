@@ -77,7 +77,7 @@ func (d *dockerd) stop(t *testing.T, cmd *exec.Cmd) {
 		t.Logf("log of dockerd:\n%s", log)
 	}
 	_ = cmd.Process.Signal(syscall.SIGTERM)
-	kill := time.AfterFunc(tier.Patience, func() { _ = cmd.Process.Kill() })
+	kill := time.AfterFunc(tier.Timeout, func() { _ = cmd.Process.Kill() })
 	defer kill.Stop()
 	// The exit status does not matter.
 	_ = cmd.Wait()

@@ -24,9 +24,9 @@ type Node struct {
 	Reachability string // reachable, unreachable, unknown
 	Leader       bool
 
-	// Ghost is true if the node has the role manager but is not a raft member: a dead manager
+	// Stale is true if the node has the role manager but is not a raft member: a dead manager
 	// after a recovery, or a promotion in progress.
-	Ghost bool
+	Stale bool
 }
 
 // Nodes lists all nodes. It needs a leader.
@@ -67,7 +67,7 @@ func nodeOf(n swarm.Node) Node {
 		Hostname:     sanitize.Text(n.Description.Hostname),
 		State:        string(n.Status.State),
 		Availability: string(n.Spec.Availability),
-		Ghost:        n.ManagerStatus == nil && n.Spec.Role == swarm.NodeRoleManager,
+		Stale:        n.ManagerStatus == nil && n.Spec.Role == swarm.NodeRoleManager,
 	}
 	if m := n.ManagerStatus; m != nil {
 		node.Addr, node.Reachability, node.Leader = m.Addr, string(m.Reachability), m.Leader

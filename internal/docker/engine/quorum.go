@@ -30,7 +30,7 @@ func (c *Client) Quorum(ctx context.Context) (quorum.View, error) {
 		case n.ManagerStatus != nil:
 			view.Voters = append(view.Voters, voter(n))
 		case n.Spec.Role == swarm.NodeRoleManager:
-			view.Ghosts = append(view.Ghosts, quorum.Ghost{
+			view.StaleNodes = append(view.StaleNodes, quorum.StaleNode{
 				ID: n.ID, Name: sanitize.Text(n.Description.Hostname), Addr: n.Status.Addr, Ready: n.Status.State == swarm.NodeStateReady, Changed: n.UpdatedAt,
 			})
 		case ready:

@@ -25,7 +25,7 @@ const witnessTimeout = 3 * time.Second
 func (d Daemon) WriteProof(ctx context.Context) (id string, err error) {
 	r, err := query(ctx, d.Client, "create config", d.Client.api.ConfigCreate, client.ConfigCreateOptions{Spec: swarm.ConfigSpec{
 		Annotations: swarm.Annotations{Name: "swarmdr-proof-" + rand.Text(), Labels: map[string]string{proofLabel: "1"}},
-		Data:        []byte("written to prove that writes are accepted; safe to remove\n"),
+		Data:        []byte("written to verify that writes are accepted; safe to remove\n"),
 	}})
 	return r.ID, err
 }

@@ -40,10 +40,10 @@ func TestOwnDaemonIsStopped(t *testing.T) {
 		timeout time.Duration
 		stopped bool
 	}{
-		{"unix://" + left, tier.Patience, true},
-		{"unix://" + filepath.Join(dir, "none"), tier.Patience, true},
+		{"unix://" + left, tier.Timeout, true},
+		{"unix://" + filepath.Join(dir, "none"), tier.Timeout, true},
 		{"unix://" + hung, 200 * time.Millisecond, false},
-		{"tcp://" + port.Addr().String(), tier.Patience, false},
+		{"tcp://" + port.Addr().String(), tier.Timeout, false},
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), c.timeout)
 		_, err := engine.OwnDaemon{Daemon: engine.Daemon{Client: connect(t, c.host, engine.Options{})}}.Status(ctx)

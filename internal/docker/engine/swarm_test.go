@@ -63,7 +63,7 @@ func limited(t *testing.T, timeout time.Duration) context.Context {
 	return ctx
 }
 
-func longContext(t *testing.T) context.Context { return limited(t, tier.Patience) }
+func longContext(t *testing.T) context.Context { return limited(t, tier.Timeout) }
 
 // TestSwarm is an end-to-end test on three autolocked managers. Each part continues from the previous
 // state: healthy, one locked, one replaced, quorum lost.
@@ -117,7 +117,7 @@ func testManagers(t *testing.T, _ *lab.Lab, ms []member) {
 		if m.Leader {
 			leaders++
 		}
-		if m.Ghost || m.Reachability != "reachable" || m.State != "ready" || m.Availability != "active" || !strings.HasSuffix(m.Addr, ":2377") {
+		if m.Stale || m.Reachability != "reachable" || m.State != "ready" || m.Availability != "active" || !strings.HasSuffix(m.Addr, ":2377") {
 			t.Errorf("%+v", m)
 		}
 	}
@@ -330,10 +330,10 @@ func testStaleNode(t *testing.T, m member, id string) {
 		t.Fatalf("%+v, %v", managers, err)
 	}
 	for _, g := range managers {
-		if g.Ghost != (g.NodeID != id) {
+		if g.Stale != (g.NodeID != id) {
 			t.Errorf("%+v", g)
 		}
-		if !g.Ghost {
+		if !g.Stale {
 			continue
 		}
 		if err := m.engine.RemoveNode(t.Context(), g.NodeID, true); err != nil {

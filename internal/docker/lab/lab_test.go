@@ -54,7 +54,7 @@ func testList(t *testing.T, l *lab.Lab) {
 	var all []lab.Status
 	require.Until(t, "all nodes answer within the time of a list", func() bool {
 		all = l.List(t.Context())
-		return !slices.ContainsFunc(all, func(s lab.Status) bool { return s.State == lab.StateSilent })
+		return !slices.ContainsFunc(all, func(s lab.Status) bool { return s.State == lab.StateUnresponsive })
 	})
 	if len(all) != 4 {
 		t.Fatalf("%d nodes listed, want 4", len(all))
@@ -228,11 +228,11 @@ func testUnresponsive(t *testing.T, l *lab.Lab) {
 	require.NoError(t, syscall.Kill(node(t, l, "w1").PID(), syscall.SIGSTOP))
 	begin := time.Now()
 	l.List(t.Context())
-	if took := time.Since(begin); took > tier.Patience {
+	if took := time.Since(begin); took > tier.Timeout {
 		t.Errorf("list took %v", took)
 	}
 	all := listed(t, l)
-	if w1 := all[3]; w1.State != lab.StateSilent || w1.PID == 0 || all[0].State != "active" {
+	if w1 := all[3]; w1.State != lab.StateUnresponsive || w1.PID == 0 || all[0].State != "active" {
 		t.Errorf("listed %+v", all)
 	}
 	defer func(report func(string)) { l.Report = report }(l.Report)

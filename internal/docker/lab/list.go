@@ -11,9 +11,9 @@ import (
 // Additional states of a node; the others come from dockerd (inactive, pending, active, error,
 // locked).
 const (
-	StateDown     = "down"   // dockerd does not run
-	StateSilent   = "silent" // dockerd runs, but its API does not answer
-	statusTimeout = 2 * time.Second
+	StateDown         = "down"   // dockerd does not run
+	StateUnresponsive = "silent" // dockerd runs, but its API does not answer
+	statusTimeout     = 2 * time.Second
 )
 
 // Status describes a node. EngineVersion is the version of the running dockerd, or of the executable
@@ -50,7 +50,7 @@ func (n *Node) status(ctx context.Context) Status {
 	if s.PID == 0 {
 		return s
 	}
-	s.State = StateSilent
+	s.State = StateUnresponsive
 	_ = n.withClient(func(c *client.Client) error {
 		res, err := c.Info(ctx, client.InfoOptions{})
 		if err == nil {

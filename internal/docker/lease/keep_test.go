@@ -154,7 +154,7 @@ func TestMarkIsAboveWhatWasWritten(t *testing.T) {
 		m := &memory{commit: 40}
 		l := acquire(t, m, "a")
 		m.commit += 10
-		index, err := l.Mark(t.Context())
+		index, err := l.WriteBarrier(t.Context())
 		want(t, "mark", err, nil)
 		if index < 51 {
 			t.Errorf("mark %d, written up to 51", index)

@@ -31,9 +31,9 @@ func (l *Lease) Lower(ctx context.Context, ttl time.Duration) error {
 	return l.put(ctx, func(h *Holder) { h.Node, h.TTL = "", ttl })
 }
 
-// Mark renews the lease and returns an index of the raft log. All writes that
+// WriteBarrier renews the lease and returns an index of the raft log. All writes that
 // the swarm acknowledged before the call are at or below it.
-func (l *Lease) Mark(ctx context.Context) (index uint64, err error) {
+func (l *Lease) WriteBarrier(ctx context.Context) (index uint64, err error) {
 	if err := l.Renew(ctx); err != nil {
 		return 0, err
 	}

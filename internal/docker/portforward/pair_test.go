@@ -57,13 +57,13 @@ func unresponsiveServer(t *testing.T) string {
 func dialSoon(t *testing.T, addr string) *net.TCPConn {
 	t.Helper()
 	for begun := time.Now(); ; time.Sleep(time.Millisecond) {
-		conn, err := net.DialTimeout("tcp", addr, tier.Patience)
+		conn, err := net.DialTimeout("tcp", addr, tier.Timeout)
 		if err == nil {
 			t.Cleanup(func() { _ = conn.Close() })
-			require.NoError(t, conn.SetDeadline(time.Now().Add(tier.Patience)))
+			require.NoError(t, conn.SetDeadline(time.Now().Add(tier.Timeout)))
 			return conn.(*net.TCPConn)
 		}
-		if time.Since(begun) > tier.Patience {
+		if time.Since(begun) > tier.Timeout {
 			t.Fatal(err)
 		}
 	}
@@ -78,7 +78,7 @@ type pair struct {
 func (r *running) connect(addr string, s *server) *pair {
 	r.t.Helper()
 	client := dialSoon(r.t, addr)
-	deadline := time.Now().Add(tier.Patience)
+	deadline := time.Now().Add(tier.Timeout)
 	if err := s.SetDeadline(deadline); err != nil {
 		r.t.Fatal(err)
 	}

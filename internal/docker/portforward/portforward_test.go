@@ -226,7 +226,7 @@ func (r *running) wait() error {
 	select {
 	case err := <-r.ended:
 		return err
-	case <-time.After(tier.Patience):
+	case <-time.After(tier.Timeout):
 		r.t.Fatal("it does not end")
 		return nil
 	}

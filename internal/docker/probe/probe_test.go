@@ -60,7 +60,7 @@ func TestPeersKeepTheOrderAndTheTimeout(t *testing.T) {
 	const timeout = 4 * time.Second // a busy machine needs a second for a handshake
 	start := time.Now()
 	got := probe.Peers(t.Context(), []string{unresponsive, alive, refusing, unresponsive, plain}, timeout)
-	if took := time.Since(start); took > tier.Patience {
+	if took := time.Since(start); took > tier.Timeout {
 		t.Errorf("took %v with a timeout of %v", took, timeout)
 	}
 	if !errors.Is(got[0].Err, context.DeadlineExceeded) || !errors.Is(got[3].Err, context.DeadlineExceeded) {

@@ -13,7 +13,7 @@ import (
 )
 
 // ErrNoEngine means that there is no dockerd, or no containerd for it.
-var ErrNoEngine = errors.New("engine not found")
+var ErrNoEngine = errors.New("dockerd not found")
 
 // SystemPath is a PATH that does not depend on the environment.
 const SystemPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"

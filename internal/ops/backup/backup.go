@@ -180,7 +180,7 @@ func newRun(ctx context.Context, h *host.Host, o Options) (*run, error) {
 	}
 	r.leased = &leasedEngine{Engine: r.outage, swarm: r.outage.Client}
 	r.askAgents = func(ctx context.Context) map[string]health.Local { return AskAgents(ctx, r.host) }
-	r.outage.AllowOutage, r.outage.Fence = o.AllowOutage, r.checkStop
+	r.outage.AllowOutage, r.outage.LeaseCheck = o.AllowOutage, r.checkStop
 	return r, r.leased.useToken(o.Lease)
 }
 
@@ -287,7 +287,7 @@ func warner(h *host.Host) func(string) {
 // without a leader acknowledges nothing, so the copy is then taken without a barrier.
 func writeBarrier(h *host.Host, c *engine.Client, nodeID string) func(context.Context) (snapshot.WriteBarrier, error) {
 	return func(ctx context.Context) (snapshot.WriteBarrier, error) {
-		id, index, err := c.Mark(ctx, "swarmdr-mark-"+nodeID)
+		id, index, err := c.WriteBarrier(ctx, "swarmdr-mark-"+nodeID)
 		if errors.Is(err, engine.ErrNoLeader) || errors.Is(err, engine.ErrLocked) || errors.Is(err, engine.ErrUnavailable) ||
 			errors.Is(err, context.DeadlineExceeded) {
 			h.Noticef("warning: this copy may be missing the latest acknowledged writes: %v", err)

@@ -60,7 +60,7 @@ func placeError(s snapshot.Store, err error) error {
 // the new snapshot is verified.
 func (d *destination) checkSpool(ctx context.Context, need snapshot.DiskSpace) error {
 	if need.Archive > uint64(d.max) {
-		return fmt.Errorf("the snapshot needs %s: %w (%s)", neededMiB(need.Archive), ErrSpoolMax, units.SizeWords(d.max))
+		return fmt.Errorf("the snapshot needs %s: %w (%s)", neededMiB(need.Archive), ErrSpoolMax, units.DescribeSize(d.max))
 	}
 	return checkSpace(ctx, d.spool, need)
 }
@@ -77,7 +77,7 @@ func checkSpace(ctx context.Context, s snapshot.Store, need snapshot.DiskSpace) 
 	}
 	free, err := dir.Free()
 	if all := need.Copy + need.Archive + minFreeSpace; err == nil && free < all {
-		err = fmt.Errorf("%w: %s free, %s needed (including a reserve of %s): %w", ErrNoSpace, units.MiB(free), neededMiB(all), units.SizeWords(minFreeSpace), unix.ENOSPC)
+		err = fmt.Errorf("%w: %s free, %s needed (including a reserve of %s): %w", ErrNoSpace, units.MiB(free), neededMiB(all), units.DescribeSize(minFreeSpace), unix.ENOSPC)
 	}
 	return err
 }

@@ -74,7 +74,7 @@ func (r *rollingRun) awaitReachable(ctx context.Context, nodeID string) error {
 // is safe there. Raft writes it with later entries, so each renewal of the lease
 // makes the previous index appear on disk.
 func (r *rollingRun) awaitCommit(ctx context.Context, nodeID string) error {
-	mark, err := r.lease.Mark(ctx)
+	mark, err := r.lease.WriteBarrier(ctx)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrNotUp, err)
 	}

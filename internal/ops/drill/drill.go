@@ -40,7 +40,7 @@ type Options struct {
 
 // Run runs one drill. It always returns a report, even with an error. Errors come from Find, Fetch and
 // the recovery (see package recover), or are ErrNoEngine, ErrNotAllowed, ErrHost, ErrEngine, ErrSlow,
-// ErrDiffers and ErrNotClosed. Nothing of the drill is left when Run returns, even if this process is
+// ErrDiffers and ErrNotIsolated. Nothing of the drill is left when Run returns, even if this process is
 // killed first.
 func Run(ctx context.Context, o Options) (*Report, error) {
 	if o.Progress == nil {
@@ -156,9 +156,9 @@ var (
 	// ErrNotAllowed is returned by Run if this process may not create the sandbox. That needs
 	// CAP_SYS_ADMIN.
 	ErrNotAllowed = errors.New("a drill needs root with all its capabilities")
-	// ErrNotClosed is returned by Run if the drill's sandbox had a connection to the outside, or if a
+	// ErrNotIsolated is returned by Run if the drill's sandbox had a connection to the outside, or if a
 	// container was started in it.
-	ErrNotClosed = errors.New("the drill's sandbox was not isolated")
+	ErrNotIsolated = errors.New("the drill's sandbox was not isolated")
 	// ErrDiffers is returned by Run if objects of the snapshot are missing or
 	// different in the recovered swarm.
 	ErrDiffers = errors.New("the recovered swarm differs from the snapshot")
@@ -175,8 +175,8 @@ var (
 	// ErrMalformed is returned by Parse and Open for data that is not a drill's
 	// report.
 	ErrMalformed = errors.New("not a drill report")
-	// ErrNotProven means that a report is genuine, but its drill has failed.
-	ErrNotProven = errors.New("the report records a failed drill")
+	// ErrDrillFailed means that a report is genuine, but its drill has failed.
+	ErrDrillFailed = errors.New("the report records a failed drill")
 	// ErrUnsigned is returned by Verify and Open if none of the verifiers has
 	// signed this text.
 	ErrUnsigned = errors.New("not signed by a trusted signer")

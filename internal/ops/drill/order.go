@@ -13,7 +13,7 @@ const (
 	doStart   = "start"
 	doStop    = "stop"
 	doInspect = "look"
-	doExplain = "ask how the engine has ended"
+	doExplain = "ask why dockerd has exited"
 )
 
 type hostSpec struct {

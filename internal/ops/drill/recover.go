@@ -98,7 +98,7 @@ func (d *driller) checkClosed(ctx context.Context) error {
 		return err
 	}
 	if len(c.Routes) > 0 || c.Containers > 0 {
-		return fmt.Errorf("%w: %s out, %s", ErrNotClosed, words.Count(len(c.Routes), "route", "routes"), words.Count(c.Containers, "container", "containers"))
+		return fmt.Errorf("%w: %s out, %s", ErrNotIsolated, words.Count(len(c.Routes), "route", "routes"), words.Count(c.Containers, "container", "containers"))
 	}
 	return nil
 }

@@ -87,7 +87,7 @@ func isFromAgent(err error) bool {
 func (a *agents) Hold(ctx context.Context, p recovery.Peer, token string) (recovery.Position, error) {
 	pos, err := a.client.Hold(ctx, a.peer(p), rpc.HoldRequest{Token: token})
 	switch {
-	case errors.Is(err, rpc.ErrLeads):
+	case errors.Is(err, rpc.ErrHasLeader):
 		err = fmt.Errorf("%w: %w", recovery.ErrQuorumAlive, err)
 	case errors.Is(err, rpc.ErrHeld):
 		err = fmt.Errorf("%w: %w", recovery.ErrHeld, err)

@@ -172,7 +172,7 @@ func purposeOf(kind Kind) string {
 // has neither written the files that the configuration names nor created this manager's signer.
 func (r *run) reviewConfig(context.Context) error {
 	r.reviewed = true
-	checks := r.Doubts
+	checks := r.WarningChecks
 	if r.DryRun {
 		checks = nil
 	}

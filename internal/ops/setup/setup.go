@@ -36,8 +36,8 @@ type Options struct {
 	Ask func(ctx context.Context, m Manager, localStore string, a *Answers) error
 	// Checks validate the new configuration.
 	Checks []config.Check
-	// Doubts are checks that add warnings about the new configuration once its files are written.
-	Doubts []config.Check
+	// WarningChecks are checks that add warnings about the new configuration once its files are written.
+	WarningChecks []config.Check
 	// NewKit applies if this run creates a recovery kit.
 	NewKit NewKit
 	// Kit, if set, supplies the settings of a new manager, and makes its signer trusted.
@@ -118,7 +118,7 @@ func Run(ctx context.Context, at host.Options, o Options) (*Result, error) {
 		result, err = r.execute(ctx)
 	}
 	if err != nil && !r.reviewed { // a questionable setting may be the cause
-		for _, p := range config.Warnings(r.manager.ConfigPath, r.manager.Config, r.Doubts...) {
+		for _, p := range config.Warnings(r.manager.ConfigPath, r.manager.Config, r.WarningChecks...) {
 			r.warnf("%s", p)
 		}
 	}

@@ -15,7 +15,7 @@ import (
 // TestWatchReportsWrites runs on the real clock, because it waits for inotify.
 func TestWatchReportsWrites(t *testing.T) {
 	dir, changed := t.TempDir(), make(chan struct{})
-	ctx, cancel := context.WithTimeout(t.Context(), tier.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), tier.Timeout)
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer cancel()

@@ -57,7 +57,7 @@ func Undelete(ctx context.Context, h *host.Host, o UndeleteOptions) (*Undeleted,
 	}
 	u := recovery.UndeleteOptions{
 		State: state, Select: o.Select, OtherSwarm: o.OtherSwarm, Self: status.NodeID,
-		Living: target{engine.Living{Client: client, SecretData: (&currentSecrets{host: h}).data}, engine.Daemon{Client: client}},
+		Living: target{engine.UndeleteTarget{Client: client, SecretData: (&currentSecrets{host: h}).data}, engine.Daemon{Client: client}},
 	}
 	var result *recovery.Undelete
 	if o.Token == "" {

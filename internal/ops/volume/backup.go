@@ -39,7 +39,7 @@ type Outcome struct {
 	Stores []string        `json:"stores,omitempty"`
 	// Expired counts the backups that the retention has removed.
 	Expired int `json:"expired"`
-	// Error says what has failed. Even with an error, there may be a Backup that lacks some mounts.
+	// Error describes what has failed. Even with an error, there may be a Backup that lacks some mounts.
 	Error string `json:"error,omitempty"`
 
 	service workload.DataService

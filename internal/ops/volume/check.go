@@ -14,7 +14,7 @@ import (
 
 const checkTimeout = 5 * time.Second
 
-// NodeProblem says why a node cannot back up its data.
+// NodeProblem describes why a node cannot back up its data.
 type NodeProblem struct {
 	Hostname string
 	Err      error

@@ -33,7 +33,7 @@ func ReadIndex(ctx context.Context, h *host.Host, cluster string) (*volumes.Inde
 	return volumes.Read(ctx, stores, cluster, trusted)
 }
 
-// Source says which backups are read, and with what.
+// Source describes which backups are read, and with what.
 type Source struct {
 	Identities host.Identities
 	// At, if set, chooses the newest backups that had finished by then.

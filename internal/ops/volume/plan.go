@@ -28,12 +28,12 @@ type Step struct {
 	// Hostname is the node that gets the data.
 	Hostname string          `json:"hostname"`
 	Backup   *volumes.Backup `json:"backup"`
-	// Stops says that the service's tasks on that node are stopped first.
+	// Stops means that the service's tasks on that node are stopped first.
 	Stops bool `json:"stops,omitempty"`
 	// Present is the data that exists there. It is renamed with RestoreOptions.KeepOld, and
 	// otherwise left as it is.
 	Present []workload.Data `json:"present,omitempty"`
-	// Done says that the data is restored. OldPaths are where the earlier data is kept.
+	// Done means that the data is restored. OldPaths are where the earlier data is kept.
 	Done     bool     `json:"done"`
 	OldPaths []string `json:"old_paths,omitempty"`
 
@@ -43,7 +43,7 @@ type Step struct {
 	request   node.Request
 }
 
-// String says which data the node gets.
+// String describes which data the node gets.
 func (s *Step) String() string {
 	if s.Done {
 		return fmt.Sprintf("Restored service %s on %s from %s.", s.Service, s.Hostname, s.Backup)

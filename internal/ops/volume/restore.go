@@ -305,7 +305,7 @@ func (r *restorer) restoreFromAnyStore(ctx context.Context, s workload.DataServi
 		return err
 	}
 	first := step.Backup
-	all, _ := r.index.All(ctx, s.Name) // the first error says more
+	all, _ := r.index.All(ctx, s.Name) // the first error is more useful
 	for _, b := range all {
 		if b.Name() != first.Name() || b.Store.URL() == first.Store.URL() || !errors.Is(err, node.ErrUnreadable) {
 			continue

@@ -130,7 +130,7 @@ func codes(r rule) []string {
 func TestEveryFindingAlerts(t *testing.T) {
 	otherwise := []string{
 		quorum.CodeUnknown, quorum.CodeLost, quorum.CodeNoLeader, quorum.CodeLeader, // status
-		quorum.CodeNoMargin, quorum.CodeUnreachable, quorum.CodeUnasked, quorum.CodeEven,
+		quorum.CodeNoMargin, quorum.CodeUnreachable, quorum.CodeUnchecked, quorum.CodeEven,
 		quorum.CodeLocked, quorum.CodeHeld, quorum.CodeKeyWrong, quorum.CodeDisk, quorum.CodeFsync, quorum.CodeRoot, quorum.CodeChurn,
 		quorum.CodeAgent, quorum.CodeNotSetUp, quorum.CodeBackup, quorum.CodeNoBackup, quorum.CodeDrill, quorum.CodeNoDrill,
 		quorum.CodeSchedule,

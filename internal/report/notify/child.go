@@ -18,8 +18,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 )
 
-// ErrNotTaken is wrapped by every error of a Deliver.
-var ErrNotTaken = errors.New("not delivered")
+// ErrNotDelivered is wrapped by every error of a Deliver.
+var ErrNotDelivered = errors.New("not delivered")
 
 // ErrRefused is wrapped too if the target has refused the message permanently.
 var ErrRefused = errors.New(refusal)
@@ -49,7 +49,7 @@ func Child(argv ...string) Deliver {
 	return func(ctx context.Context, t Target, m Message) error {
 		input, err := json.Marshal(order{URL: t.url(), Message: m})
 		if err != nil {
-			return fmt.Errorf("%s: %w: %v", t, ErrNotTaken, err)
+			return fmt.Errorf("%s: %w: %v", t, ErrNotDelivered, err)
 		}
 		limited, cancel := context.WithTimeout(ctx, deliverTimeout)
 		defer cancel()
@@ -61,17 +61,17 @@ func Child(argv ...string) Deliver {
 		case err == nil:
 			return nil
 		case ctx.Err() != nil:
-			return fmt.Errorf("%s: %w: %w", t, ErrNotTaken, ctx.Err())
+			return fmt.Errorf("%s: %w: %w", t, ErrNotDelivered, ctx.Err())
 		case limited.Err() != nil:
-			return fmt.Errorf("%s: %w: %s", t, ErrNotTaken, timedOut)
+			return fmt.Errorf("%s: %w: %s", t, ErrNotDelivered, timedOut)
 		case output.String() == "":
-			return fmt.Errorf("%s: %w: %v", t, ErrNotTaken, err)
+			return fmt.Errorf("%s: %w: %v", t, ErrNotDelivered, err)
 		}
 		why, refused := strings.CutSuffix(sanitize.Text(strings.TrimSpace(output.String())), permanently)
 		if refused {
-			return fmt.Errorf("%s: %w: %s (%w)", t, ErrNotTaken, why, ErrRefused)
+			return fmt.Errorf("%s: %w: %s (%w)", t, ErrNotDelivered, why, ErrRefused)
 		}
-		return fmt.Errorf("%s: %w: %s", t, ErrNotTaken, why)
+		return fmt.Errorf("%s: %w: %s", t, ErrNotDelivered, why)
 	}
 }
 

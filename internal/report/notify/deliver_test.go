@@ -87,7 +87,7 @@ func TestMailRefused(t *testing.T) {
 // wantFailure expects an error with the reason and nothing of the URL.
 func wantFailure(t *testing.T, err error, want string) {
 	t.Helper()
-	if !errors.Is(err, notify.ErrNotTaken) || !strings.Contains(err.Error(), want) {
+	if !errors.Is(err, notify.ErrNotDelivered) || !strings.Contains(err.Error(), want) {
 		t.Errorf("got %v, want %q", err, want)
 	}
 	if err != nil && (strings.Contains(err.Error(), canary) || strings.Contains(err.Error(), "://")) {
@@ -173,7 +173,7 @@ func TestDeliverTimesOut(t *testing.T) {
 		err := child(t)(ctx, target(t, fmt.Sprintf(scheme, unresponsive.Addr())), message())
 		cancel()
 		wantFailure(t, err, context.DeadlineExceeded.Error())
-		if took := time.Since(begin); took > tier.Patience {
+		if took := time.Since(begin); took > tier.Timeout {
 			t.Errorf("%s: %s", scheme, took)
 		}
 	}

@@ -75,7 +75,7 @@ func TestMailWithBadRecipients(t *testing.T) {
 	require.NoError(t, err)
 	n, stop := start(t, notify.Options{Targets: targets, Deliver: child(t)})
 	n.Update(report(t, []string{"0s", "fail=hot:1"}))
-	for begin := time.Now(); len(received(t, dir)) < 4 && time.Since(begin) < tier.Patience; {
+	for begin := time.Now(); len(received(t, dir)) < 4 && time.Since(begin) < tier.Timeout; {
 		time.Sleep(20 * time.Millisecond)
 	}
 	stop()

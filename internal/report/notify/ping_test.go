@@ -65,7 +65,7 @@ func receive[V any](t *testing.T, from chan V) (v V) {
 	t.Helper()
 	select {
 	case v = <-from:
-	case <-time.After(tier.Patience):
+	case <-time.After(tier.Timeout):
 		t.Fatal("nothing came")
 	}
 	return v

@@ -109,7 +109,7 @@ func quorumAnswer(q health.Quorum, f fault) answer {
 		return slices.ContainsFunc(q.Findings, func(f quorum.Finding) bool { return f.Code == code })
 	}
 	switch {
-	case q.Voters == 0 || !q.HasQuorum && q.Reachable+q.Unasked >= q.Majority:
+	case q.Voters == 0 || !q.HasQuorum && q.Reachable+q.Unchecked >= q.Majority:
 		a.Grade, a.Short = unknown, "Unknown."
 	case !q.HasQuorum || has(quorum.CodeNoLeader) && q.Status == critical:
 		a.Grade, a.Short = critical, "No."

@@ -49,7 +49,7 @@ func newTab(t *testing.T) *tab {
 	t.Cleanup(end)
 	b := &tab{Context: ctx, t: t}
 	b.do()
-	ctx, stop := context.WithTimeout(ctx, tier.Patience)
+	ctx, stop := context.WithTimeout(ctx, tier.Timeout)
 	t.Cleanup(stop)
 	b.Context = ctx
 	if err := chromedp.Listen(ctx, b.note); err != nil {

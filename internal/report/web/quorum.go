@@ -36,11 +36,11 @@ func workers(q health.Quorum) line {
 
 func votes(q health.Quorum) string {
 	parts := []string{fmt.Sprintf("%d of %d reachable", q.Reachable, q.Voters)}
-	if gone := q.Voters - q.Reachable - q.Unasked; gone > 0 {
+	if gone := q.Voters - q.Reachable - q.Unchecked; gone > 0 {
 		parts = append(parts, fmt.Sprintf("%d unreachable", gone))
 	}
-	if q.Unasked > 0 {
-		parts = append(parts, fmt.Sprintf("%d not checked", q.Unasked))
+	if q.Unchecked > 0 {
+		parts = append(parts, fmt.Sprintf("%d not checked", q.Unchecked))
 	}
 	return strings.Join(parts, ", ")
 }
@@ -49,7 +49,7 @@ func mayFail(q health.Quorum) line {
 	switch {
 	case q.Voters == 0:
 		return line{Grade: unknown, Text: "unknown"}
-	case !q.HasQuorum && q.Reachable+q.Unasked >= q.Majority:
+	case !q.HasQuorum && q.Reachable+q.Unchecked >= q.Majority:
 		return line{Grade: unknown, Text: "too few managers were checked"}
 	case !q.HasQuorum:
 		return line{Grade: critical, Text: "none: the quorum is lost"}

@@ -217,7 +217,7 @@ func leaderless() *health.Report {
 func fromLog() *health.Report {
 	r := swarm(4, 2)
 	q := &r.Quorum
-	q.Source, q.Status, q.Reachable, q.Unasked, q.MayFail, q.HasQuorum, q.SafeToStop = "log", "unknown", 1, 3, 0, false, false
+	q.Source, q.Status, q.Reachable, q.Unchecked, q.MayFail, q.HasQuorum, q.SafeToStop = "log", "unknown", 1, 3, 0, false, false
 	q.Sentence = "whether there is a quorum depends on 3 managers that could not be checked (4 managers, 1 reachable, 3 needed)"
 	for i := range q.Managers {
 		q.Managers[i].Leader = false
@@ -318,7 +318,7 @@ func piloted() *health.Report {
 	}}
 	r.Autopilot = &membership.Status{
 		Policy: membership.Policy{Act: true, Managers: 3}, Next: "promote worker-2, as there are 2 of 3 managers",
-		Members: []membership.Member{{Role: membership.RoleSpare}, {Role: membership.RoleSpare, Fit: true}},
+		Members: []membership.Member{{Role: membership.RoleSpare}, {Role: membership.RoleSpare, Eligible: true}},
 		Journal: membership.Journal{Events: []membership.Event{
 			{Step: membership.Step{Text: "demote manager-3, which is away"}, At: r.At.Add(-time.Minute), By: host(1), Outcome: membership.Done},
 			{Step: membership.Step{Text: "promote worker-1"}, At: r.At, By: host(1), Outcome: membership.Failed, Error: "<script>alert(1)</script>"},

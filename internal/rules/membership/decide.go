@@ -111,7 +111,7 @@ func (d *decider) doubt() string {
 		case n.alive():
 		case n.Reachable:
 			return "the leader lists " + n.Name() + " as reachable, but its port does not answer"
-		case n.Away == 0:
+		case n.UnreachableFor == 0:
 			return "the leader lists " + n.Name() + " as unreachable, but its port answers"
 		case n.Ready:
 			return n.Name() + " is unreachable, but its node is still ready"
@@ -159,7 +159,7 @@ func (d *decider) inMaintenance(n Node) bool {
 	if n.alive() {
 		return n.Drained < d.ReplaceAfter
 	}
-	return n.Away < maintenanceTimeout
+	return n.UnreachableFor < maintenanceTimeout
 }
 
 // allDrained also counts a manager as drained if only its tasks kept the autopilot from draining it.

@@ -76,9 +76,9 @@ type Node struct {
 	Manager, Voter, Leader, Reachable bool
 	// After an election a node is neither Ready nor Down for a while.
 	Ready, Down bool
-	// Away is how long a voter's port has been unreachable, 0 if it answers. Drained is how
+	// UnreachableFor is how long a voter's port has been unreachable, 0 if it answers. Drained is how
 	// long the voter has been drained.
-	Away, Drained time.Duration
+	UnreachableFor, Drained time.Duration
 	// Healthy is how long View.IsHealthy has been true without a gap in the evidence. LastAbsent is
 	// how long ago the node was last absent, 0 if the observer has never seen that.
 	Healthy, LastAbsent time.Duration
@@ -94,7 +94,7 @@ type Node struct {
 	HasKey     bool // its agent is verified to have the unlock key
 }
 
-func (n Node) alive() bool { return n.Voter && n.Reachable && n.Away == 0 }
+func (n Node) alive() bool { return n.Voter && n.Reachable && n.UnreachableFor == 0 }
 
 // Returned is a replaced host that answers.
 type Returned struct {

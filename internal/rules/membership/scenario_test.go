@@ -189,7 +189,7 @@ func (w *world) setNode(t *testing.T, n *membership.Node, word string) {
 		"unknown":      func() { n.Ready, n.Down = false, false },
 		"ready":        func() { n.Ready, n.Down = true, false },
 		"reachable":    func() { n.Reachable = true },
-		"answers":      func() { n.Away = 0 },
+		"answers":      func() { n.UnreachableFor = 0 },
 		"follower":     func() { n.Leader = false },
 		"worker":       func() { n.Manager, n.Voter, n.Reachable = false, false, false },
 		"promoted":     func() { n.Manager = true },
@@ -224,7 +224,7 @@ func (w *world) setNode(t *testing.T, n *membership.Node, word string) {
 }
 
 func lose(n *membership.Node, away time.Duration) {
-	n.Away, n.Healthy, n.Reachable, n.Ready, n.Down, n.Agent = away, 0, false, false, true, nil
+	n.UnreachableFor, n.Healthy, n.Reachable, n.Ready, n.Down, n.Agent = away, 0, false, false, true, nil
 }
 
 func choose(t *testing.T, word string, meanings map[string]func()) {

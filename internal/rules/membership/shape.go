@@ -31,7 +31,7 @@ func (d *decider) reshape() Decision {
 		grow := d.grow(d.eligibleSpares(), fmt.Sprintf("there are %d of %d managers", have, d.Managers))
 		return d.unlessDemoted(d.whenSteady(d.whenStable(grow)))
 	case len(unreachable) > 0:
-		return d.replace(slices.MaxFunc(unreachable, func(a, b Node) int { return cmp.Compare(a.Away, b.Away) }))
+		return d.replace(slices.MaxFunc(unreachable, func(a, b Node) int { return cmp.Compare(a.UnreachableFor, b.UnreachableFor) }))
 	case have < d.Managers:
 		return d.adviseSecond()
 	case have > d.Managers:
@@ -78,7 +78,7 @@ func (d *decider) replace(lost Node) Decision {
 	if d.inMaintenance(lost) {
 		timeout, lead, why = max(timeout, maintenanceTimeout), 0, lost.Name()+" is drained for maintenance"
 	}
-	next = d.notBefore(next, d.now.Add(timeout-lost.Away-lead), why)
+	next = d.notBefore(next, d.now.Add(timeout-lost.UnreachableFor-lead), why)
 	if _, begun := d.Journal.FindReplaced(lost.ID); begun {
 		return next
 	}

@@ -41,9 +41,9 @@ type Member struct {
 	NodeID   string `json:"node_id"`
 	Role     string `json:"role"`
 	Zone     string `json:"zone,omitempty"`
-	// Fit means that a manager is alive, or that a spare may be promoted.
-	Fit   bool   `json:"fit"`
-	State string `json:"state"`
+	// Eligible means that a manager is alive, or that a spare may be promoted.
+	Eligible bool   `json:"fit"`
+	State    string `json:"state"`
 }
 
 // Describe returns the decision and the facts that it is based on.
@@ -111,7 +111,7 @@ func (s *Status) Spares() (eligible, ineligible int) {
 	for _, m := range s.Members {
 		switch {
 		case m.Role != RoleSpare:
-		case m.Fit:
+		case m.Eligible:
 			eligible++
 		default:
 			ineligible++
@@ -132,8 +132,8 @@ func (n Node) state() string {
 	switch {
 	case n.Displaced:
 		return "dead: another node answers at its address"
-	case n.Away > 0:
-		return "away for " + n.Away.Round(time.Second).String()
+	case n.UnreachableFor > 0:
+		return "away for " + n.UnreachableFor.Round(time.Second).String()
 	case n.Leader:
 		return "leader"
 	case n.Reachable:
@@ -184,7 +184,7 @@ func (s *Status) addReplaced(d *decider, r Replaced) {
 }
 
 func (s *Status) addMember(h Host, role string, eligible bool, state string) {
-	s.Members = append(s.Members, Member{Hostname: h.Name(), NodeID: h.ID, Role: role, Zone: h.Labels[s.Policy.ZoneLabel], Fit: eligible, State: state})
+	s.Members = append(s.Members, Member{Hostname: h.Name(), NodeID: h.ID, Role: role, Zone: h.Labels[s.Policy.ZoneLabel], Eligible: eligible, State: state})
 }
 
 func (s *Status) addFinding(status quorum.Status, code, subject, format string, args ...any) {

@@ -73,7 +73,7 @@ func (d Verdict) Sentence() string {
 	case d.Voters == 0:
 		return "no manager is known"
 	case d.undecided():
-		return fmt.Sprintf("whether there is a quorum depends on %s that could not be checked %s", managers(d.Unasked), count)
+		return fmt.Sprintf("whether there is a quorum depends on %s that could not be checked %s", managers(d.Unchecked), count)
 	case !d.HasQuorum && d.View.IsSingle():
 		return "the only manager is down " + count
 	case !d.HasQuorum:

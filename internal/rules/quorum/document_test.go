@@ -68,7 +68,7 @@ var otherRunbooks = map[string]string{
 func codeSections() []codeSection {
 	const advice, warning, critical = "advice", "warning", "critical"
 	const mild, graded = advice + ", " + warning, warning + ", " + critical
-	f, age := fmt.Sprintf, units.DurationWords
+	f, age := fmt.Sprintf, units.DescribeDuration
 	overdueBy := func(what string) string {
 		return f("The last successful %s is older than %d intervals of its schedule. Critical after %d.", what, staleWarn, staleCritical)
 	}
@@ -79,12 +79,12 @@ func codeSections() []codeSection {
 			{CodeUnknown, "unknown", "No manager is known, or the quorum depends on managers that could not be checked."},
 			{CodeNoMargin, mild, "One more manager failure would lose the quorum. Advice during a planned restart."},
 			{CodeUnreachable, mild, "One or more managers are unreachable. Advice during a planned restart."},
-			{CodeUnasked, mild, "One or more managers could not be checked. Advice during a planned restart."},
+			{CodeUnchecked, mild, "One or more managers could not be checked. Advice during a planned restart."},
 			{CodeLeader, mild, "There is a quorum, but the Docker API did not report the leader. Advice during a planned restart."},
 			{CodeSingle, mild, "The swarm has one manager. Advice after `swarmdr setup --single-manager`."},
 			{CodeEven, warning, "The number of managers is even, which tolerates no more failures than one manager fewer."},
 			{CodeTooMany, warning, f("There are more than %d managers, which slows down every write.", TooManyVoters)},
-			{CodeGhost, mild, "A stale node has the manager role but is not a raft member, so it has no vote. Advice while it is joining."},
+			{CodeStaleNode, mild, "A stale node has the manager role but is not a raft member, so it has no vote. Advice while it is joining."},
 			{CodeStale, warning, "A raft member still has a vote, but another node responds at its address."},
 			{CodeZone, warning, "Losing one zone would lose the quorum, even with all managers running."},
 			{CodeZoneNow, mild, "With the current failures, losing one zone would lose the quorum. Advice during a planned restart."},
@@ -101,7 +101,7 @@ func codeSections() []codeSection {
 		{"Managers", []codeRow{
 			{CodeLocked, warning, "dockerd is waiting for the unlock key."},
 			{CodeHeld, warning, "The agent keeps dockerd stopped for a recovery on another manager."},
-			{CodeDisk, graded, f("Less than %s of disk space is left. Critical below %s.", units.SizeWords(DiskWarn), units.SizeWords(DiskCritical))},
+			{CodeDisk, graded, f("Less than %s of disk space is left. Critical below %s.", units.DescribeSize(DiskWarn), units.DescribeSize(DiskCritical))},
 			{CodeFsync, graded, f("The fastest fsync takes %s or more, or the slowest %s or more. Critical if the fastest takes %[2]s or more.", units.Latency(FsyncWarn), units.Age(FsyncCritical))},
 			{CodeClock, graded, f("A manager's clock is off by %s or more. Critical from %s.", age(SkewWarn), age(SkewCritical))},
 			{CodeLag, graded, f("A manager's raft log is %d or more entries behind. Critical from %d.", LagWarn, LagCritical)},

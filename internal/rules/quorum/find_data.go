@@ -29,7 +29,7 @@ func (v View) findData(f *findings) {
 		case b.Problem != "":
 			f.add(StatusWarning, CodeDataLabels, b.Service, "the backup labels of service %s are wrong: %s", b.Service, b.Problem)
 		case b.Age > staleWarn*b.Every:
-			f.add(StatusWarning, CodeDataStale, b.Service, "the newest data backup of service %s on %s is %s old, and one is due every %s. Run `swarmdr volume backup %[1]s`", b.Service, b.Hostname, units.AgeWords(b.Age), units.AgeWords(b.Every))
+			f.add(StatusWarning, CodeDataStale, b.Service, "the newest data backup of service %s on %s is %s old, and one is due every %s. Run `swarmdr volume backup %[1]s`", b.Service, b.Hostname, units.DescribeAge(b.Age), units.DescribeAge(b.Every))
 		case b.Missing != "":
 			f.add(StatusWarning, CodeNoDataBackup, b.Service, "service %s has no backup of %s on %s. Run `swarmdr volume backup %[1]s`", b.Service, b.Missing, b.Hostname)
 		default:

@@ -30,7 +30,7 @@ func findHost(f *findings, name string, h Facts) {
 	}
 	findDisk(f, name, h)
 	if skew := max(h.Skew, -h.Skew); skew >= SkewWarn {
-		f.add(severity(skew >= SkewCritical), CodeClock, name, "the clock of %s is %s %s", name, units.AgeWords(skew), direction(h.Skew))
+		f.add(severity(skew >= SkewCritical), CodeClock, name, "the clock of %s is %s %s", name, units.DescribeAge(skew), direction(h.Skew))
 	}
 }
 
@@ -63,7 +63,7 @@ func findDisk(f *findings, name string, h Facts) {
 
 // findCertificate prefers the manager's own report to the certificate on its port.
 func (v View) findCertificate(f *findings, m Voter) {
-	notBefore, notAfter := m.Begins, m.Ends
+	notBefore, notAfter := m.NotBefore, m.NotAfter
 	if m.Facts != nil && !m.Facts.CertificateNotAfter.IsZero() {
 		notBefore, notAfter = m.Facts.CertificateNotBefore, m.Facts.CertificateNotAfter
 	}
@@ -74,11 +74,11 @@ func (v View) findCertificate(f *findings, m Voter) {
 	switch {
 	case notAfter.IsZero():
 	case left <= 0:
-		f.add(StatusCritical, CodeCertificate, m.name(), "the certificate of %s expired %s ago", m.name(), units.AgeWords(-left))
+		f.add(StatusCritical, CodeCertificate, m.name(), "the certificate of %s expired %s ago", m.name(), units.DescribeAge(-left))
 	case v.At.Before(notBefore):
-		f.add(StatusCritical, CodeCertificate, m.name(), "the certificate of %s becomes valid in %s. Check the clock of %[1]s", m.name(), units.AgeWords(notBefore.Sub(v.At)))
+		f.add(StatusCritical, CodeCertificate, m.name(), "the certificate of %s becomes valid in %s. Check the clock of %[1]s", m.name(), units.DescribeAge(notBefore.Sub(v.At)))
 	case lifetimeUsed(notBefore, notAfter, v.At) >= overdue:
-		f.add(severity(lifetimeUsed(notBefore, notAfter, v.At) >= nearlyExpired), CodeCertificate, m.name(), "the certificate of %s expires in %s and should have been renewed", m.name(), units.AgeWords(left))
+		f.add(severity(lifetimeUsed(notBefore, notAfter, v.At) >= nearlyExpired), CodeCertificate, m.name(), "the certificate of %s expires in %s and should have been renewed", m.name(), units.DescribeAge(left))
 	}
 	v.findRoot(f, m)
 }
@@ -113,15 +113,15 @@ func (v View) findAge(f *findings, noun, stale, none string, a Age) {
 		f.add(StatusWarning, none, "", "no %s has succeeded yet", noun)
 	case a.Every <= 0 || a.At.IsZero() || v.At.IsZero():
 	case age > staleWarn*a.Every:
-		f.add(severity(age > staleCritical*a.Every), stale, "", "the last good %s is %s old, and one is due every %s", noun, units.AgeWords(age), units.AgeWords(a.Every))
+		f.add(severity(age > staleCritical*a.Every), stale, "", "the last good %s is %s old, and one is due every %s", noun, units.DescribeAge(age), units.DescribeAge(a.Every))
 	}
 }
 
 func describeExpiry(left time.Duration) string {
 	if left <= 0 {
-		return "expired " + units.AgeWords(-left) + " ago"
+		return "expired " + units.DescribeAge(-left) + " ago"
 	}
-	return "expires in " + units.AgeWords(left)
+	return "expires in " + units.DescribeAge(left)
 }
 
 func direction(skew time.Duration) string {

@@ -131,7 +131,7 @@ func (v View) findLag(f *findings) {
 func (v View) findRates(f *findings) {
 	r := v.Rates
 	if r.Terms >= ChurnWarn {
-		f.add(severity(r.Terms >= ChurnCritical), CodeChurn, "", "%d elections within %s%s", r.Terms, units.AgeWords(r.Span), v.absenceSuffix(r.Span))
+		f.add(severity(r.Terms >= ChurnCritical), CodeChurn, "", "%d elections within %s%s", r.Terms, units.DescribeAge(r.Span), v.absenceSuffix(r.Span))
 	}
 	if perSecond := r.EntriesPerSecond(); r.Span >= growthSpan && perSecond >= GrowthWarn {
 		f.add(StatusWarning, CodeGrowth, "", "the log grows by %.0f entries a second", perSecond)
@@ -146,7 +146,7 @@ func (v View) absenceSuffix(span time.Duration) string {
 		case m.Reach == Unreachable:
 			names = append(names, m.name()+" is unreachable")
 		case m.Facts != nil && v.At.Sub(m.Facts.UpSince) < span:
-			names = append(names, fmt.Sprintf("%s restarted %s ago", m.name(), units.AgeWords(v.At.Sub(m.Facts.UpSince))))
+			names = append(names, fmt.Sprintf("%s restarted %s ago", m.name(), units.DescribeAge(v.At.Sub(m.Facts.UpSince))))
 		}
 	}
 	if names == nil {

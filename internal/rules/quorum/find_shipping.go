@@ -77,7 +77,7 @@ func (s Shipping) Sentence() string {
 }
 
 func (s Shipping) describeDelay() string {
-	age := units.AgeWords(s.Unshipped)
+	age := units.DescribeAge(s.Unshipped)
 	if s.Unshipped < time.Minute {
 		age = units.Seconds(s.Unshipped)
 	}

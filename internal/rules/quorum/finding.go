@@ -27,12 +27,12 @@ const (
 	CodeNoLeader      = "no-leader"
 	CodeNoMargin      = "no-margin"
 	CodeUnreachable   = "unreachable"
-	CodeUnasked       = "unasked"
+	CodeUnchecked     = "unasked"
 	CodeSingle        = "single-manager"
 	CodeEven          = "even-voters"
 	CodeTooMany       = "too-many-voters"
 	CodeLeader        = "leader-unknown"
-	CodeGhost         = "ghost"
+	CodeStaleNode     = "ghost"
 	CodeStale         = "stale-voter"
 	CodeZone          = "zone-majority"
 	CodeZoneNow       = "zone-margin"
@@ -92,8 +92,8 @@ const (
 // Codes returns all codes.
 func Codes() []string {
 	return []string{
-		CodeUnknown, CodeLost, CodeNoLeader, CodeNoMargin, CodeUnreachable, CodeUnasked, CodeSingle, CodeEven,
-		CodeTooMany, CodeLeader, CodeGhost, CodeStale, CodeZone, CodeZoneNow, CodeZoneless, CodeTasks, CodeEngines,
+		CodeUnknown, CodeLost, CodeNoLeader, CodeNoMargin, CodeUnreachable, CodeUnchecked, CodeSingle, CodeEven,
+		CodeTooMany, CodeLeader, CodeStaleNode, CodeStale, CodeZone, CodeZoneNow, CodeZoneless, CodeTasks, CodeEngines,
 		CodeDynamic, CodeLocked, CodeHeld, CodeKeyWrong, CodeKeyUnknown, CodeNoEscrow, CodeDisk, CodeFsync, CodeCertificate, CodeRoot,
 		CodeClock, CodeLag, CodeChurn, CodeGrowth, CodePort, CodeOneWay, CodeCut, CodeAgent,
 		CodeBackup, CodeNoBackup, CodeShipping, CodeDrill, CodeNoDrill, CodeWork, CodeRotation, CodeSchedule,
@@ -130,7 +130,7 @@ func runbook(code string) string {
 		return "quorum-lost"
 	case CodeUnreachable, CodeNoMargin, CodeLag:
 		return "manager-broken"
-	case CodeGhost, CodeStale, CodeOneWay, CodeCut, CodePort, CodeConflict, CodeBackwards:
+	case CodeStaleNode, CodeStale, CodeOneWay, CodeCut, CodePort, CodeConflict, CodeBackwards:
 		return "split-brain"
 	case CodeLocked:
 		return "locked-after-reboot"

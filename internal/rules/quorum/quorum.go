@@ -67,8 +67,8 @@ type Voter struct {
 	Tasks   int
 	// UnexpectedNode is the node that answers at its address instead.
 	UnexpectedNode string
-	// Begins and Ends are the validity of the certificate on its port.
-	Begins, Ends time.Time
+	// NotBefore and NotAfter are the validity of the certificate on its port.
+	NotBefore, NotAfter time.Time
 	// Facts come from its agent. If they are nil, AgentError may have the reason.
 	Facts      *Facts
 	AgentError string
@@ -84,8 +84,8 @@ type View struct {
 	// Voters are the raft members, each once. Node objects are not voters: a
 	// removed manager may leave one behind.
 	Voters []Voter
-	// Ghosts are nodes of role manager that are not raft members.
-	Ghosts []Ghost
+	// StaleNodes are nodes of role manager that are not raft members.
+	StaleNodes []StaleNode
 	// LeaderKnown is true if the source shows the leader: the API does, probes do not. If
 	// no voter is then marked, there is no leader.
 	LeaderKnown bool
@@ -118,9 +118,9 @@ type View struct {
 	Data   []DataBackup
 }
 
-// Ghost is a stale node: it has the manager role but no vote. It is left by a dead manager or a
+// StaleNode is a stale node: it has the manager role but no vote. It is left by a dead manager or a
 // failed join, or is being promoted.
-type Ghost struct {
+type StaleNode struct {
 	ID   string
 	Name string // empty if the node has never connected
 	Addr string // of its host, an IP address

@@ -45,8 +45,8 @@ func TestStatusIsTheExitCode(t *testing.T) {
 // Names come from untrusted nodes.
 func TestNamesMoveNoCursor(t *testing.T) {
 	d := quorum.Judge(quorum.View{
-		Voters: []quorum.Voter{{ID: "a", Hostname: "m1\x1b[2J\n", Addr: "\r", Zone: "z\a", AgentError: "x\ny", UnexpectedNode: "\x9b"}, {ID: "b"}},
-		Ghosts: []quorum.Ghost{{Name: "\x1b]0;"}},
+		Voters:     []quorum.Voter{{ID: "a", Hostname: "m1\x1b[2J\n", Addr: "\r", Zone: "z\a", AgentError: "x\ny", UnexpectedNode: "\x9b"}, {ID: "b"}},
+		StaleNodes: []quorum.StaleNode{{Name: "\x1b]0;"}},
 	})
 	if text := d.Describe(); strings.ContainsAny(text, "\x1b\r\a\u009b") || strings.Contains(text, "x\ny") {
 		t.Errorf("%q", text)

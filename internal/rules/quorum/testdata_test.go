@@ -78,13 +78,13 @@ func parseView(t *testing.T, input string) quorum.View {
 		case "judge", "find":
 			v.LeaderKnown = len(f) == 1
 		case "ghost":
-			g := quorum.Ghost{Name: f[1], Ready: len(f) > 2, Closed: len(f) > 2}
+			g := quorum.StaleNode{Name: f[1], Ready: len(f) > 2, Closed: len(f) > 2}
 			if len(f) > 4 {
 				g.Changed = now().Add(-span(t, f[4]))
 			}
-			v.Ghosts = append(v.Ghosts, g)
+			v.StaleNodes = append(v.StaleNodes, g)
 		case "nameless":
-			v.Ghosts = append(v.Ghosts, quorum.Ghost{ID: f[1], Changed: now().Add(-span(t, f[2]))})
+			v.StaleNodes = append(v.StaleNodes, quorum.StaleNode{ID: f[1], Changed: now().Add(-span(t, f[2]))})
 		case "rotation":
 			v.Rotating, v.Down = true, f[1:]
 		case "failing":
@@ -172,7 +172,7 @@ func attribute(t *testing.T, v *quorum.Voter, name, value string) {
 	case "not-set-up":
 		v.NotSetUp = true
 	case "port-cert":
-		v.Begins, v.Ends = parseValidity(t, value)
+		v.NotBefore, v.NotAfter = parseValidity(t, value)
 	default:
 		if v.Facts == nil {
 			v.Facts = &quorum.Facts{Sees: map[string]quorum.Reach{}, Closed: map[string][]string{}}

@@ -14,7 +14,7 @@ type Verdict struct {
 
 	Voters    int // raft members
 	Reachable int // voters known to be reachable
-	Unasked   int // voters of unknown reach
+	Unchecked int // voters of unknown reach
 	Majority  int // reachable ones needed, Voters/2+1
 	// MayFail is how many more managers you can lose, whichever they are, and still have a leader.
 	// Managers that could not be checked count as failed already.
@@ -38,7 +38,7 @@ func Judge(v View) Verdict {
 		case Reachable:
 			d.Reachable++
 		case Unknown:
-			d.Unasked++
+			d.Unchecked++
 		}
 		if m.Leader {
 			d.Leader = m.ID
@@ -61,12 +61,12 @@ func Judge(v View) Verdict {
 
 // undecided reports whether the quorum depends on voters of unknown reach.
 func (d Verdict) undecided() bool {
-	return d.Voters == 0 || !d.HasQuorum && d.Reachable+d.Unasked >= d.Majority
+	return d.Voters == 0 || !d.HasQuorum && d.Reachable+d.Unchecked >= d.Majority
 }
 
 // leaderProvesQuorum is true even if some voters timed out.
 func (d Verdict) leaderProvesQuorum() bool {
-	return d.View.LeaderKnown && d.Leader != "" && d.Reachable+d.Unasked >= d.Majority
+	return d.View.LeaderKnown && d.Leader != "" && d.Reachable+d.Unchecked >= d.Majority
 }
 
 // leaderless reports whether no manager leads or can lead. Open ports alone are not a quorum.
@@ -194,11 +194,11 @@ func (d Verdict) findVoters(f *findings) {
 	if d.onlyPlannedOutage() || d.Reachable == d.Voters && slices.ContainsFunc(d.View.Voters, d.View.restarting) {
 		missing = StatusOK
 	}
-	if gone := d.Voters - d.Reachable - d.Unasked; gone > 0 && !d.View.IsSingle() {
+	if gone := d.Voters - d.Reachable - d.Unchecked; gone > 0 && !d.View.IsSingle() {
 		f.add(missing, CodeUnreachable, "", "%s unreachable", managers(gone))
 	}
-	if d.Unasked > 0 {
-		f.add(missing, CodeUnasked, "", "%s could not be checked", managers(d.Unasked))
+	if d.Unchecked > 0 {
+		f.add(missing, CodeUnchecked, "", "%s could not be checked", managers(d.Unchecked))
 	}
 	switch {
 	case d.Voters == 1:
@@ -212,20 +212,20 @@ func (d Verdict) findVoters(f *findings) {
 	if d.HasQuorum && !d.View.LeaderKnown {
 		f.add(missing, CodeLeader, "", "the leader is unknown: %s. The list of voters comes from the raft log", cmp.Or(d.View.APIFailure, "the API did not answer in time"))
 	}
-	for _, g := range d.View.Ghosts {
+	for _, g := range d.View.StaleNodes {
 		d.View.findStaleNode(f, g)
 	}
 }
 
-func (v View) findStaleNode(f *findings, g Ghost) {
+func (v View) findStaleNode(f *findings, g StaleNode) {
 	switch name, recent := cmp.Or(g.Name, g.ID), v.changedWithin(joinTimeout, g.Changed); {
 	case recent && (g.Ready || g.Name == ""):
-		f.add(StatusOK, CodeGhost, name, "%s is becoming a manager", name)
+		f.add(StatusOK, CodeStaleNode, name, "%s is becoming a manager", name)
 	case g.Name == "":
-		f.addFor("", StatusWarning, CodeGhost, name, "node %s has no host name and no vote: its `docker swarm join` as a manager has not finished. If that join failed, run `docker node rm %[1]s`", g.ID)
+		f.addFor("", StatusWarning, CodeStaleNode, name, "node %s has no host name and no vote: its `docker swarm join` as a manager has not finished. If that join failed, run `docker node rm %[1]s`", g.ID)
 	case g.Ready && g.Closed:
-		f.add(StatusWarning, CodeGhost, name, "%s has the manager role but is not a raft member, because the other managers cannot reach its port 2377", name)
+		f.add(StatusWarning, CodeStaleNode, name, "%s has the manager role but is not a raft member, because the other managers cannot reach its port 2377", name)
 	default:
-		f.add(StatusWarning, CodeGhost, name, "%s has the manager role but is not a raft member", name)
+		f.add(StatusWarning, CodeStaleNode, name, "%s has the manager role but is not a raft member", name)
 	}
 }

@@ -50,7 +50,7 @@ func Find(ctx context.Context, path string) (p Program, err error) {
 
 func (p Program) atLeast(version string) bool { return semver.Compare("v"+p.Version, "v"+version) >= 0 }
 
-// Backend says how restic reaches a store. It contains secrets, and prints as its URL.
+// Backend describes how restic reaches a store. It contains secrets, and prints as its URL.
 type Backend struct {
 	// URL is a directory, or s3:ENDPOINT/BUCKET/PREFIX.
 	URL   string   `json:"url"`

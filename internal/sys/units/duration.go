@@ -134,8 +134,8 @@ func Duration(d time.Duration) string {
 	return text
 }
 
-// DurationWords is exact: "6 minutes", "1 day 12 hours".
-func DurationWords(d time.Duration) string {
+// DescribeDuration is exact: "6 minutes", "1 day 12 hours".
+func DescribeDuration(d time.Duration) string {
 	if d == 0 {
 		return "0 seconds"
 	}
@@ -152,8 +152,8 @@ func DurationWords(d time.Duration) string {
 	return sign + strings.Join(terms, " ")
 }
 
-// AgeWords rounds down to one unit: "90 seconds", "5 hours", "3 days".
-func AgeWords(d time.Duration) string {
+// DescribeAge rounds down to one unit: "90 seconds", "5 hours", "3 days".
+func DescribeAge(d time.Duration) string {
 	for _, u := range durationUnits {
 		if u.length <= Day && d >= 2*u.length || u.length == time.Second {
 			return words.Count(int64(d/u.length), u.word, u.word+"s")

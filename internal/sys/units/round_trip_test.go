@@ -27,23 +27,23 @@ type printer[N ~int64] struct {
 }
 
 var durationPrinters = map[string]printer[time.Duration]{
-	"Duration":      {print: units.Duration},
-	"DurationWords": {print: units.DurationWords},
-	"%s":            {print: time.Duration.String},
-	"Age":           {units.Age, time.Second, 1.0 / 3},
-	"AgeWords":      {units.AgeWords, time.Second, 1.0 / 3},
-	"Latency":       {units.Latency, time.Microsecond, 1.0 / 3},
-	"Seconds":       {units.Seconds, 51 * time.Millisecond, 0},
-	"Milliseconds":  {units.Milliseconds, 501 * time.Microsecond, 0},
+	"Duration":         {print: units.Duration},
+	"DescribeDuration": {print: units.DescribeDuration},
+	"%s":               {print: time.Duration.String},
+	"Age":              {units.Age, time.Second, 1.0 / 3},
+	"DescribeAge":      {units.DescribeAge, time.Second, 1.0 / 3},
+	"Latency":          {units.Latency, time.Microsecond, 1.0 / 3},
+	"Seconds":          {units.Seconds, 51 * time.Millisecond, 0},
+	"Milliseconds":     {units.Milliseconds, 501 * time.Microsecond, 0},
 }
 
 var sizePrinters = map[string]printer[int64]{
-	"SizeWords":  {print: units.SizeWords},
-	"BinarySize": {print: units.BinarySize},
-	"%d bytes":   {print: func(n int64) string { return fmt.Sprintf("%d bytes", n) }},
-	"Size":       {units.Size[int64], 0, 0.05},
-	"KiB":        {units.KiB[int64], 1<<10 - 1, 0},
-	"MiB":        {units.MiB[int64], 1<<20 - 1, 0},
+	"DescribeSize": {print: units.DescribeSize},
+	"BinarySize":   {print: units.BinarySize},
+	"%d bytes":     {print: func(n int64) string { return fmt.Sprintf("%d bytes", n) }},
+	"Size":         {units.Size[int64], 0, 0.05},
+	"KiB":          {units.KiB[int64], 1<<10 - 1, 0},
+	"MiB":          {units.MiB[int64], 1<<20 - 1, 0},
 }
 
 // timePrinters lists each printer with its precision.
@@ -102,8 +102,8 @@ func TestRoundTripOfDurations(t *testing.T) {
 		if got, err := units.ParseTime(units.Age(d)+" ago", now); err != nil || now.Sub(got) != want {
 			t.Fatalf("%s ago: %v, %v", units.Age(d), got, err)
 		}
-		if got, err := units.ParseSignedDuration(units.DurationWords(-d)); err != nil || got != -d {
-			t.Fatalf("%s: %v, %v", units.DurationWords(-d), got, err)
+		if got, err := units.ParseSignedDuration(units.DescribeDuration(-d)); err != nil || got != -d {
+			t.Fatalf("%s: %v, %v", units.DescribeDuration(-d), got, err)
 		}
 	}
 }

@@ -33,8 +33,8 @@ func ParseSize(text string) (int64, error) {
 	return 0, fmt.Errorf("size %q: use bytes, or a number with a unit, such as 500kB, 10MB or 1.5GiB", text)
 }
 
-// SizeWords is exact, in the largest unit that divides the size: "10 MiB", "10 MB", "1025 bytes".
-func SizeWords(n int64) string {
+// DescribeSize is exact, in the largest unit that divides the size: "10 MiB", "10 MB", "1025 bytes".
+func DescribeSize(n int64) string {
 	for _, name := range []string{"TiB", "TB", "GiB", "GB", "MiB", "MB", "KiB", "kB"} {
 		if unit := sizeUnits[strings.ToLower(name)]; n != 0 && n%unit == 0 {
 			return fmt.Sprintf("%d %s", n/unit, name)

@@ -95,12 +95,12 @@ func TestParseTime(t *testing.T) {
 
 func TestWords(t *testing.T) {
 	for got, want := range map[string]string{
-		units.DurationWords(6 * time.Minute): "6 minutes",
-		units.DurationWords(36 * time.Hour):  "1 day 12 hours",
-		units.DurationWords(0):               "0 seconds",
-		units.SizeWords(10 << 20):            "10 MiB",
-		units.SizeWords(1e7):                 "10 MB",
-		units.SizeWords(1):                   "1 byte",
+		units.DescribeDuration(6 * time.Minute): "6 minutes",
+		units.DescribeDuration(36 * time.Hour):  "1 day 12 hours",
+		units.DescribeDuration(0):               "0 seconds",
+		units.DescribeSize(10 << 20):            "10 MiB",
+		units.DescribeSize(1e7):                 "10 MB",
+		units.DescribeSize(1):                   "1 byte",
 	} {
 		if got != want {
 			t.Errorf("%q, want %q", got, want)

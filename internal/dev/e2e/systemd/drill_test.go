@@ -101,7 +101,7 @@ func (h agentHost) ofTheMachine(t *testing.T) string {
 
 func (h agentHost) testDrillFails(t *testing.T) {
 	run, err := h.runSchedule(t.Context(), "wrong")
-	if err != nil || run.Exit != 1 || !strings.Contains(run.Error, "engine not found: /nowhere") {
+	if err != nil || run.Exit != 1 || !strings.Contains(run.Error, "dockerd not found: /nowhere") {
 		t.Errorf("%+v, %v", run, err)
 	}
 	if units := h.must(t, "systemctl", "list-units", "--all", "--no-legend", "swarmdr-drill-*"); units != "" {

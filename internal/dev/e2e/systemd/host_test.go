@@ -22,10 +22,10 @@ import (
 // host is a Debian machine with a real systemd and a real docker.service, in
 // a container of systemd-nspawn.
 type host struct {
-	pid    int // of its init, in the test's PID namespace
-	story  *labtest.Story
-	dir    string // has its disks
-	nspawn *exec.Cmd
+	pid        int // of its init, in the test's PID namespace
+	transcript *labtest.Transcript
+	dir        string // has its disks
+	nspawn     *exec.Cmd
 }
 
 // startHost boots a host with its own network namespace, cgroup and overlay, and removes them when the
@@ -46,7 +46,7 @@ func newHost(t *testing.T) *host {
 	dir := require.TempDir(t)
 	root := overlay(t, baseRoot(t), dir)
 	require.WriteFile(t, filepath.Join(root, "etc/docker/daemon.json"), `{"bridge":"none","iptables":false,"storage-driver":"vfs"}`)
-	return &host{story: labtest.NewStory(t), dir: dir}
+	return &host{transcript: labtest.NewTranscript(t), dir: dir}
 }
 
 func (h *host) boot(t *testing.T) {
@@ -176,7 +176,7 @@ func (h *host) off(t *testing.T, nspawn *exec.Cmd) {
 	} else {
 		_ = nspawn.Process.Kill()
 	}
-	last := time.AfterFunc(tier.Patience, func() { _ = nspawn.Process.Kill() })
+	last := time.AfterFunc(tier.Timeout, func() { _ = nspawn.Process.Kill() })
 	defer last.Stop()
 	var exit *exec.ExitError
 	if err := nspawn.Wait(); err != nil && !errors.As(err, &exit) {
@@ -192,13 +192,13 @@ func (h *host) bus() string { return "unix:path=" + h.path("/run/dbus/system_bus
 func (h *host) dockerHost() string { return "unix://" + h.path("/run/docker.sock") }
 
 func (h *host) run(args ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), tier.Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), tier.Timeout)
 	defer cancel()
 	enter := append([]string{"-t", fmt.Sprint(h.pid), "-m", "-p", "-n", "-u", "-i"}, args...)
 	cmd := exec.CommandContext(ctx, "nsenter", enter...)
 	cmd.Env = []string{"HOME=/root", "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"} // inherit nothing from this machine
 	out, err := cmd.CombinedOutput()
-	h.story.Ran("host", strings.Join(args, " "), cmd.ProcessState.ExitCode(), string(out))
+	h.transcript.Ran("host", strings.Join(args, " "), cmd.ProcessState.ExitCode(), string(out))
 	return string(bytes.TrimSpace(out)), err
 }
 

@@ -141,7 +141,7 @@ func (h packageHost) writeJournal(t *testing.T, j recovery.Journal) {
 
 func (h packageHost) testDown(t *testing.T) {
 	require.WriteFile(t, h.path(downRecord), "{}")
-	h.wantKept(t, "has stopped the engine")
+	h.wantKept(t, "has stopped dockerd")
 	h.must(t, "rm", downRecord)
 	// The record is malformed, because a valid record would make the running agent stop dockerd.
 	const heldRecord = "/var/lib/swarmdr/state/held.json"

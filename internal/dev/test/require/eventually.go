@@ -8,7 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// Eventually calls try until it returns nil. It fails the test after tier.Patience.
+// Eventually calls try until it returns nil. It fails the test after tier.Timeout.
 func Eventually(t testing.TB, what string, try func() error) {
 	t.Helper()
 	poll(t, 50*time.Millisecond, 50*time.Millisecond, what, try)
@@ -34,14 +34,14 @@ func Poll(t testing.TB, first, last time.Duration, what string, ok func() bool) 
 // poll ignores the context of the test, so that it also works in a cleanup.
 func poll(t testing.TB, first, last time.Duration, what string, try func() error) {
 	t.Helper()
-	deadline := time.Now().Add(tier.Patience)
+	deadline := time.Now().Add(tier.Timeout)
 	for interval := first; ; interval = min(interval*5/4, last) {
 		err := try()
 		if err == nil {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within %v: %v", what, tier.Patience, err)
+			t.Fatalf("%s: not within %v: %v", what, tier.Timeout, err)
 		}
 		time.Sleep(interval)
 	}

@@ -269,7 +269,7 @@ func startOnThread(cmd *exec.Cmd) (ended chan struct{}, err error) {
 // wait lists buckets until ready accepts the answer.
 func (s *Server) wait(t testing.TB, ready func(error) bool) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), tier.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), tier.Timeout)
 	defer cancel()
 	client := s.Client(t)
 	for {

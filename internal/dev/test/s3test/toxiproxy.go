@@ -27,7 +27,7 @@ func Toxiproxy(t testing.TB, s *Server) (*Server, *toxiproxy.Proxy) {
 			through.Endpoint = "http://" + proxy.Listen
 			return &through, proxy
 		}
-		if time.Since(begin) > tier.Patience {
+		if time.Since(begin) > tier.Timeout {
 			t.Fatal(err)
 		}
 	}

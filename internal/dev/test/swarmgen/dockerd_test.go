@@ -39,7 +39,7 @@ func TestDockerdStarts(t *testing.T) {
 
 func checkListed(t *testing.T, node *lab.Node, e swarmgen.Expect) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), tier.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), tier.Timeout)
 	defer cancel()
 	c, err := node.Client()
 	require.NoError(t, err)

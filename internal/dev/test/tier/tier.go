@@ -60,9 +60,9 @@ func Need(t testing.TB, minimum Tier) {
 	}
 }
 
-// Patience is the timeout that keeps a waiting test from hanging. It is long enough for a very busy
+// Timeout is the timeout that keeps a waiting test from hanging. It is long enough for a very busy
 // machine. Checks of speed belong in benchmarks.
-const Patience = 5 * time.Minute
+const Timeout = 5 * time.Minute
 
 // Missing stops a test whose prerequisite is missing. The test fails if CI is set in the environment,
 // and is otherwise skipped with a message.

@@ -55,7 +55,7 @@ func (w *worker) whilePaused(ctx context.Context, work func(context.Context) err
 		return fmt.Errorf("start the guard of the pause: %w", err)
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, w.Timeout,
-		fmt.Errorf("the copy took longer than the %s that the label %s allows", units.DurationWords(w.Timeout), workload.PauseLabel))
+		fmt.Errorf("the copy took longer than the %s that the label %s allows", units.DescribeDuration(w.Timeout), workload.PauseLabel))
 	defer cancel()
 	for _, id := range ids {
 		if err := w.engine.Pause(context.WithoutCancel(ctx), id); err != nil { // a cancelled request could still take effect
@@ -80,7 +80,7 @@ func (w *worker) checkStillPaused(ctx context.Context) error {
 	return err
 }
 
-// Arguments returns the arguments of `swarmdr volume node` for the configuration and the engine of h.
+// Arguments returns the arguments of `swarmdr volume node` for the configuration and the dockerd of h.
 func Arguments(h *host.Host, flags ...string) []string {
 	args := []string{"volume", "node", "--host", h.DockerHost()}
 	if file := h.Options().ConfigFile; file != "" {

@@ -73,7 +73,7 @@ type Mount struct {
 	volumes.Part
 	// Options are those with which a missing volume is created.
 	Options map[string]string `json:"options,omitempty"`
-	// Uncovered says that the backup does not have this mount. Only Check looks at it.
+	// Uncovered means that the backup does not have this mount. Only Check looks at it.
 	Uncovered bool `json:"uncovered,omitempty"`
 }
 
@@ -83,7 +83,7 @@ type Result struct {
 	Repository string             `json:"repository,omitempty"`
 	Key        string             `json:"key,omitempty"`
 	Copies     []volumes.Contents `json:"copies,omitempty"`
-	// Problems say which mounts and stores a backup has left out, and why.
+	// Problems describe which mounts and stores a backup has left out, and why.
 	Problems []string `json:"problems,omitempty"`
 	// Present are the mounts that have data, apart from what this restore has written.
 	Present []workload.Data `json:"present,omitempty"`
@@ -150,7 +150,7 @@ func Call(ctx context.Context, cmd *exec.Cmd, request []byte, onStep func(string
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	_, _ = fmt.Fprintf(in, "%s\n", request) // the exit status says more
+	_, _ = fmt.Fprintf(in, "%s\n", request) // the exit status is more useful
 	for lines := json.NewDecoder(out); result == nil; {
 		var l line
 		if lines.Decode(&l) != nil {

@@ -186,7 +186,7 @@ func (w *worker) awaitContainers(ctx context.Context, obstacle func([]engine.Con
 		case err == nil:
 			return true, nil
 		case time.Now().After(deadline):
-			return false, fmt.Errorf("%w after %s", err, units.DurationWords(w.Timeout))
+			return false, fmt.Errorf("%w after %s", err, units.DescribeDuration(w.Timeout))
 		case err.Error() != reported:
 			reported = err.Error()
 			w.step("waiting: %v", err)

@@ -25,7 +25,7 @@ import (
 // Options describe the host that serves a request.
 type Options struct {
 	Host *host.Host
-	// Restricted says that the caller has not logged in as root, so that volumes.bind_paths limits
+	// Restricted means that the caller has not logged in as root, so that volumes.bind_paths limits
 	// restores as well as backups.
 	Restricted bool
 }
@@ -127,9 +127,9 @@ func (w *worker) tasks(ctx context.Context) ([]engine.Container, error) {
 type location struct {
 	// path has no symbolic links. It is empty for a volume that does not exist.
 	path string
-	// onHost says that the path is not Docker's own: it is a bind mount, or a volume that binds a directory.
+	// onHost means that the path is not Docker's own: it is a bind mount, or a volume that binds a directory.
 	onHost bool
-	// onDevice says that Docker mounts a device on the path while a container uses the volume.
+	// onDevice means that Docker mounts a device on the path while a container uses the volume.
 	onDevice bool
 }
 

@@ -30,7 +30,7 @@ func TestDoubts(t *testing.T) {
 		"swarm_dir: DIR":       "Write DIR/swarm.",
 		"swarm_dir: DIR/swarm": "",
 	} {
-		got := config.Warnings("c", []byte(strings.ReplaceAll(text, "DIR", dir)), configcheck.Doubts)
+		got := config.Warnings("c", []byte(strings.ReplaceAll(text, "DIR", dir)), configcheck.HostWarnings)
 		if len(got) != min(len(want), 1) || want != "" && !strings.Contains(got[0].String(), strings.ReplaceAll(want, "DIR", dir)) {
 			t.Errorf("%q: got %v, want %q", text, got, want)
 		}

@@ -19,7 +19,7 @@ import (
 
 // Differs implements recovery.UndeleteTarget. For a network it compares the requested settings and
 // ignores the settings that dockerd chose.
-func (l Living) Differs(ctx context.Context, v api.StoreObject, id string) (fields []string, err error) {
+func (l UndeleteTarget) Differs(ctx context.Context, v api.StoreObject, id string) (fields []string, err error) {
 	err = l.Client.call(ctx, "inspect "+id, callTimeout, func(ctx context.Context) error {
 		want, have, err := l.bothForms(ctx, v, id)
 		if err != nil {
@@ -32,7 +32,7 @@ func (l Living) Differs(ctx context.Context, v api.StoreObject, id string) (fiel
 }
 
 // bothForms returns v and the live object as API types.
-func (l Living) bothForms(ctx context.Context, v api.StoreObject, id string) (want, have any, err error) {
+func (l UndeleteTarget) bothForms(ctx context.Context, v api.StoreObject, id string) (want, have any, err error) {
 	switch v := v.(type) {
 	case *api.Secret:
 		spec, _ := spec.Secret(&v.Spec)
@@ -61,7 +61,7 @@ func (l Living) bothForms(ctx context.Context, v api.StoreObject, id string) (wa
 	return nil, nil, fmt.Errorf("users cannot create a %T", v)
 }
 
-func (l Living) secret(ctx context.Context, id string) (any, error) {
+func (l UndeleteTarget) secret(ctx context.Context, id string) (any, error) {
 	r, err := l.Client.api.SecretInspect(ctx, id, client.SecretInspectOptions{})
 	if err != nil || r.Secret.Spec.Driver != nil {
 		return r.Secret.Spec, err

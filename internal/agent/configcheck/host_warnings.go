@@ -12,10 +12,10 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 )
 
-// Doubts is a check for config.Warnings. It finds the files and programs that this host lacks. These
+// HostWarnings is a check for config.Warnings. It finds the files and programs that this host lacks. These
 // are not errors, because a configuration may be checked before they are installed, or on another
 // host.
-func Doubts(c *config.Config, warn func(field, text string)) {
+func HostWarnings(c *config.Config, warn func(field, text string)) {
 	checkFile := func(field, path string) {
 		if text := fileWarning(path); text != "" {
 			warn(field, text)

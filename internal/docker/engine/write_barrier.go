@@ -8,13 +8,13 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// Mark creates a config and removes it again. It returns the config's ID and a raft index: every write
+// WriteBarrier creates a config and removes it again. It returns the config's ID and a raft index: every write
 // acknowledged before the call is at or below that index, and the config's entries are above it. It
 // needs a leader.
 //
 // An object's version is the leader's commit index at the time of the proposal (swarmkit
 // manager/state/raft/raft.go, GetVersion).
-func (c *Client) Mark(ctx context.Context, name string) (id string, index uint64, err error) {
+func (c *Client) WriteBarrier(ctx context.Context, name string) (id string, index uint64, err error) {
 	err = c.call(ctx, "create a write barrier", callTimeout, func(ctx context.Context) error {
 		if id, err = c.createMark(ctx, name); err != nil {
 			return err

@@ -12,23 +12,23 @@ import (
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
-// Living adapts a Client to recovery.UndeleteTarget.
-type Living struct {
+// UndeleteTarget adapts a Client to recovery.UndeleteTarget.
+type UndeleteTarget struct {
 	Client *Client
 	// SecretData returns a secret's content, which the API never reveals.
 	SecretData func(ctx context.Context, id string) ([]byte, error)
 }
 
-var _ recovery.UndeleteTarget = Living{}
+var _ recovery.UndeleteTarget = UndeleteTarget{}
 
 // ClusterID implements recovery.UndeleteTarget.
-func (l Living) ClusterID(ctx context.Context) (id string, err error) {
+func (l UndeleteTarget) ClusterID(ctx context.Context) (id string, err error) {
 	s, err := l.Client.swarm(ctx, "read swarm")
 	return s.Swarm.ID, err
 }
 
 // List implements recovery.UndeleteTarget.
-func (l Living) List(ctx context.Context, kind raftlog.Kind) (all []recovery.TargetObject, err error) {
+func (l UndeleteTarget) List(ctx context.Context, kind raftlog.Kind) (all []recovery.TargetObject, err error) {
 	list, ok := map[raftlog.Kind]func(context.Context) ([]recovery.TargetObject, error){
 		raftlog.KindSecret: l.secrets, raftlog.KindConfig: l.configs,
 		raftlog.KindNetwork: l.networks, raftlog.KindService: l.services,
@@ -44,7 +44,7 @@ func (l Living) List(ctx context.Context, kind raftlog.Kind) (all []recovery.Tar
 	return all, err
 }
 
-func (l Living) secrets(ctx context.Context) (all []recovery.TargetObject, _ error) {
+func (l UndeleteTarget) secrets(ctx context.Context) (all []recovery.TargetObject, _ error) {
 	r, err := l.Client.api.SecretList(ctx, client.SecretListOptions{})
 	for _, s := range r.Items {
 		all = append(all, recovery.TargetObject{ID: s.ID, Name: s.Spec.Name})
@@ -52,7 +52,7 @@ func (l Living) secrets(ctx context.Context) (all []recovery.TargetObject, _ err
 	return all, err
 }
 
-func (l Living) configs(ctx context.Context) (all []recovery.TargetObject, _ error) {
+func (l UndeleteTarget) configs(ctx context.Context) (all []recovery.TargetObject, _ error) {
 	r, err := l.Client.api.ConfigList(ctx, client.ConfigListOptions{})
 	for _, s := range r.Items {
 		all = append(all, recovery.TargetObject{ID: s.ID, Name: s.Spec.Name})
@@ -60,7 +60,7 @@ func (l Living) configs(ctx context.Context) (all []recovery.TargetObject, _ err
 	return all, err
 }
 
-func (l Living) services(ctx context.Context) (all []recovery.TargetObject, _ error) {
+func (l UndeleteTarget) services(ctx context.Context) (all []recovery.TargetObject, _ error) {
 	r, err := l.Client.api.ServiceList(ctx, client.ServiceListOptions{})
 	for _, s := range r.Items {
 		all = append(all, recovery.TargetObject{ID: s.ID, Name: s.Spec.Name})
@@ -68,7 +68,7 @@ func (l Living) services(ctx context.Context) (all []recovery.TargetObject, _ er
 	return all, err
 }
 
-func (l Living) networks(ctx context.Context) (all []recovery.TargetObject, _ error) {
+func (l UndeleteTarget) networks(ctx context.Context) (all []recovery.TargetObject, _ error) {
 	r, err := l.Client.api.NetworkList(ctx, client.NetworkListOptions{Filters: make(client.Filters).Add("scope", "swarm")})
 	for _, n := range r.Items {
 		o := recovery.TargetObject{ID: n.ID, Name: n.Name}
@@ -82,7 +82,7 @@ func (l Living) networks(ctx context.Context) (all []recovery.TargetObject, _ er
 	return all, err
 }
 
-func (l Living) volumes(ctx context.Context) (all []recovery.TargetObject, _ error) {
+func (l UndeleteTarget) volumes(ctx context.Context) (all []recovery.TargetObject, _ error) {
 	r, err := l.Client.api.VolumeList(ctx, client.VolumeListOptions{})
 	for _, v := range r.Items {
 		if v.ClusterVolume != nil {
@@ -93,7 +93,7 @@ func (l Living) volumes(ctx context.Context) (all []recovery.TargetObject, _ err
 }
 
 // Unsaid implements recovery.UndeleteTarget.
-func (l Living) Unsaid(v api.StoreObject) (fields []string, err error) {
+func (l UndeleteTarget) Unsaid(v api.StoreObject) (fields []string, err error) {
 	switch v := v.(type) {
 	case *api.Secret:
 		_, fields = spec.Secret(&v.Spec)
@@ -112,7 +112,7 @@ func (l Living) Unsaid(v api.StoreObject) (fields []string, err error) {
 }
 
 // Create implements recovery.UndeleteTarget.
-func (l Living) Create(ctx context.Context, v api.StoreObject) (id string, err error) {
+func (l UndeleteTarget) Create(ctx context.Context, v api.StoreObject) (id string, err error) {
 	verb := "create object"
 	if o, err := raftlog.NewObject(v); err == nil {
 		verb = fmt.Sprintf("create %s %s", o.Kind, o.Name)
@@ -124,7 +124,7 @@ func (l Living) Create(ctx context.Context, v api.StoreObject) (id string, err e
 	return id, err
 }
 
-func (l Living) create(ctx context.Context, v api.StoreObject) (string, error) {
+func (l UndeleteTarget) create(ctx context.Context, v api.StoreObject) (string, error) {
 	switch v := v.(type) {
 	case *api.Secret:
 		spec, _ := spec.Secret(&v.Spec)
