@@ -15,28 +15,28 @@ var ErrMissing = errors.New("a delta is missing")
 
 // Chain is the entries that deltas add to a snapshot. Close it when done.
 type Chain struct {
-	// Last is the last entry, and Time when it was written. If the deltas add
-	// nothing, they are those of the snapshot.
+	// Last is the last entry, and Time is when it was written. If the deltas add nothing, both come
+	// from the snapshot.
 	Last Point
 	Time time.Time
-	// Complete is true if the chain is known to reach the wanted point in time.
+	// Complete is true if the chain is known to reach the requested point in time.
 	Complete bool
-	// Break says why the chain ends although the store has later deltas. In its tree
-	// is ErrMissing, ErrNotEndorsed, or an error of Parse or Delta.Open.
+	// Break is the reason why the chain ends although the store has later deltas. It wraps ErrMissing,
+	// ErrNotEndorsed, or an error from Parse or Delta.Open.
 	Break error
-	// Ambiguous is true if deltas from before timelines existed continue the snapshot in another
-	// way too, so that the chain may be of the wrong history.
+	// Ambiguous is true if deltas that predate timelines continue the snapshot in more than one way,
+	// so that the chain may belong to the wrong history.
 	Ambiguous bool
 
 	leadership uint64 // under which Last was shipped
 	links      []*link
-	scratch    *os.File // packed records, without a name
+	scratch    *os.File // unnamed file with the compressed records
 }
 
 // Len returns how many deltas the chain has.
 func (c *Chain) Len() int { return len(c.links) }
 
-// After returns the last index of the snapshot that stays.
+// After returns the last index of the snapshot that the deltas do not replace.
 func (c *Chain) After() uint64 {
 	if len(c.links) == 0 {
 		return c.Last.Index
@@ -47,9 +47,9 @@ func (c *Chain) After() uint64 {
 // Close deletes the plaintext.
 func (c *Chain) Close() error { return c.scratch.Close() }
 
-// Entries yields the entries from an index on. Their data is valid until the next
-// one. It holds one delta in memory. Several goroutines may call it. Errors are
-// ErrDamaged and those of the scratch file.
+// Entries yields the entries starting at an index. An entry's data is valid until the next entry is
+// yielded. Entries keeps one delta in memory and is safe for concurrent use. It may yield ErrDamaged
+// or an error from the scratch file.
 func (c *Chain) Entries(from uint64) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		r := linkReader{scratch: c.scratch}
@@ -82,13 +82,13 @@ type link struct {
 	header Header
 	parent *link
 	from   uint64    // the first index that it adds to its parent
-	last   Point     // its last entry up to the wanted point in time
+	last   Point     // its last entry up to the requested point in time
 	time   time.Time // of that entry
-	offset int64     // of its packed records in the scratch file
+	offset int64     // of its compressed records in the scratch file
 	size   int
 }
 
-// linkReader reads links, and keeps the last one.
+// linkReader reads links, and caches the last link read.
 type linkReader struct {
 	unpacker
 	scratch *os.File

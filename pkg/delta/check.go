@@ -9,9 +9,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// Check reads the deltas since a snapshot, checks them like Load, and returns
-// their number. It needs no identity, so it cannot tell whether their entries
-// follow from each other. ErrMissing means that an index is in none of them.
+// Check reads the deltas since a snapshot, checks them like Load, and returns their number. It uses no
+// identity, so it cannot verify that their entries follow from each other. ErrMissing means that some
+// index is in no delta.
 func Check(ctx context.Context, s snapshot.Store, m *snapshot.Manifest, trusted []string) (int, error) {
 	all, err := listRange(ctx, s, LogOf(m), m.Contents.Index+1, PointInTime{})
 	if err != nil {

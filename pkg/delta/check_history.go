@@ -12,9 +12,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// CheckOptions say how History.Check checks the shipped log. All fields are optional.
+// CheckOptions configure History.Check. All fields are optional.
 type CheckOptions struct {
-	// Trusted and Roots are as in ResolveOptions. With With, each delta is decrypted too.
+	// Trusted and Roots are as in ResolveOptions. If With is set, each delta is also decrypted.
 	Trusted []string
 	Roots   []*x509.Certificate
 	With    *snapshot.Identities
@@ -30,12 +30,12 @@ type Checked struct {
 	Read, Skipped int
 	// Gaps are periods in which nothing was shipped, and after which a new chain began.
 	Gaps []snapshot.Break
-	// Faults has ErrMissing for each other hole, and the errors of the deltas that are not good.
+	// Faults contains ErrMissing for every other hole, and the errors of bad deltas.
 	Faults []error
 }
 
 // Check checks the deltas of all timelines that follow a snapshot. The history must have every
-// manifest. Errors are those of the store.
+// manifest. Errors come from the store.
 func (h *History) Check(ctx context.Context, o CheckOptions) (*Checked, error) {
 	c, live := &Checked{}, h.Unended()
 	for _, t := range h.Timelines {
@@ -142,7 +142,7 @@ func (o CheckOptions) check(ctx context.Context, s snapshot.Store, name Name) er
 }
 
 // endorsedUnder returns ErrNotEndorsed unless a manager with a certificate from the roots has
-// endorsed the signer.
+// authenticated the signer.
 func (d *Delta) endorsedUnder(cluster string, roots []*x509.Certificate) error {
 	if d.Endorsement == nil {
 		return ErrNotEndorsed
@@ -150,15 +150,16 @@ func (d *Delta) endorsedUnder(cluster string, roots []*x509.Certificate) error {
 	return d.Endorsement.check(d.Signer, cluster, roots)
 }
 
-// Overlaps returns a break for each two timelines that were live at the same time. Its Until
-// advances while both are written, so accepting it lasts only once one of them has stopped.
+// Overlaps returns a break for each pair of timelines that were live at the same time. The break's
+// Until advances while both are written, so it stays accepted only after one timeline has stopped.
 func (h *History) Overlaps() (breaks []snapshot.Break) {
 	begin := func(t *Timeline) time.Time { return later(t.Started, t.Follows) }
 	all := slices.SortedStableFunc(slices.Values(h.Timelines), func(a, b *Timeline) int { return begin(a).Compare(begin(b)) })
 	for i, b := range all {
 		for _, a := range all[:i] {
 			endA, endB := a.Until, b.Until
-			// After a recovery, the backups of an old manager without a quorum are no sign of life.
+			// After a recovery, backups of an old manager without a quorum do not make its timeline
+			// live.
 			if b.Parent == a.ID && b.Recovery != b.ID {
 				endA, endB = later(endA, a.Newest().Name.Time()), later(endB, b.Newest().Name.Time())
 			}

@@ -45,9 +45,9 @@ func (h *History) filter(keep func(*Timeline) bool) []*Timeline {
 	return slices.DeleteFunc(slices.Clone(h.Timelines), func(t *Timeline) bool { return !keep(t) })
 }
 
-// Unended returns the timelines that may still be live. A timeline has ended if it has no write
-// since another one began, or since the breaks were accepted for another one, or in the last
-// RivalPeriod of another one. It has also ended if another one includes all its entries.
+// Unended returns the timelines that may still be live. A timeline has ended if it has had no write
+// since another timeline began, or since the breaks were accepted for another timeline, or during
+// another timeline's last RivalPeriod. It has also ended if another timeline includes all its entries.
 func (h *History) Unended() []*Timeline {
 	distinct := h.filter(func(t *Timeline) bool { return !h.isIncluded(t) })
 	var rest []*Timeline
@@ -78,9 +78,9 @@ func byUntil(a, b *Timeline) int { return a.Until.Compare(b.Until) }
 
 // Latest returns the timeline that a recovery uses by default, or nil if there is none.
 //
-// Of several that have not ended, the one that existed first counts if it also has the last
-// write, and the others were made from it, as a rehearsal is. Otherwise the error is ErrSeveralTimelines,
-// because a copy that outlives the swarm looks the same as a recovery after a split brain.
+// If several timelines have not ended, the oldest is chosen if it also has the last write and the
+// others were copied from it, as in a rehearsal. Otherwise the error is ErrSeveralTimelines, because a
+// copy that outlives the swarm looks the same as a recovery after a split brain.
 func (h *History) Latest() (*Timeline, error) {
 	live := h.Unended()
 	if len(live) == 0 {
@@ -93,7 +93,7 @@ func (h *History) Latest() (*Timeline, error) {
 		}
 	}
 	for _, t := range live {
-		// Each clock alone can mislead: those of the managers differ, and an upload can be late.
+		// Neither clock is reliable alone: the managers' clocks differ, and an upload can be late.
 		if t != senior && (!senior.Until.After(t.Until) || senior.modified.Before(t.modified) || !h.isCopy(t, senior)) {
 			return nil, several("the latest", live)
 		}
@@ -109,7 +109,7 @@ func (h *History) isCopy(t, of *Timeline) bool {
 		return false
 	case t.Cause == CauseEmptyLog, of.Original && of.Parent == t.ID:
 		return true
-	case t.Cause == "" && t.Newest().Contents.Voters > 1: // it may be the real one, whose copy was stored first
+	case t.Cause == "" && t.Newest().Contents.Voters > 1: // t may be the real swarm, whose copy was stored first
 		return false
 	}
 	for range h.Timelines { // forged manifests could form a cycle
@@ -121,9 +121,9 @@ func (h *History) isCopy(t, of *Timeline) bool {
 	return t == of
 }
 
-// Choose returns the timeline that has a point in time. With an ID, it is that timeline, or for
-// an index before its fork, the ancestor. Otherwise a time means the timeline that was live then.
-// It returns nil for an empty history. Errors are ErrSeveralTimelines and ErrNoTimeline.
+// Choose returns the timeline that contains a point in time. If id is set, it returns that timeline,
+// or its ancestor for an index before the fork. Otherwise a time selects the timeline that was live
+// then. It returns nil for an empty history. Errors are ErrSeveralTimelines and ErrNoTimeline.
 func (h *History) Choose(id string, at PointInTime) (*Timeline, error) {
 	var matches []*Timeline
 	switch {
@@ -155,7 +155,7 @@ func (h *History) named(id string, at PointInTime) (*Timeline, error) {
 	return h.ancestorWith(t, at), nil
 }
 
-// ancestorWith goes back while the parent has the index too.
+// ancestorWith follows the parents of t as long as they also contain the index.
 func (h *History) ancestorWith(t *Timeline, at PointInTime) *Timeline {
 	for range h.Timelines { // forged manifests could form a cycle
 		if t == nil || at.Index == 0 || at.Index > t.ForkIndex {
@@ -168,7 +168,7 @@ func (h *History) ancestorWith(t *Timeline, at PointInTime) *Timeline {
 	return t
 }
 
-// liveAt returns none for a time after the last write of all timelines.
+// liveAt returns no timeline for a time after the last write of all timelines.
 func (h *History) liveAt(at time.Time) []*Timeline {
 	live := h.filter(func(t *Timeline) bool { return !at.Before(t.Started) && !at.After(t.Until) })
 	next := h.filter(func(t *Timeline) bool { return at.Before(t.Started) })
@@ -179,12 +179,12 @@ func (h *History) liveAt(at time.Time) []*Timeline {
 	if len(before) == 0 || h.hasUnstoredPast(next[0], at) {
 		return next[:1]
 	}
-	// The swarm was quiet or down.
+	// The swarm was idle or down.
 	return []*Timeline{slices.MaxFunc(before, byUntil)}
 }
 
-// hasUnstoredPast reports whether only the snapshots of t can have a time before its start: it
-// has kept entries of its parent that the parent never stored.
+// hasUnstoredPast reports whether a time before the start of t can be found only in t's snapshots,
+// because t inherited entries that its parent never stored.
 func (h *History) hasUnstoredPast(t *Timeline, at time.Time) bool {
 	parent := h.Get(t.Parent)
 	if parent == nil {

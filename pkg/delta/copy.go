@@ -14,7 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// CopyOptions say which deltas to copy. Trusted is optional.
+// CopyOptions select the deltas to copy. Trusted is optional.
 type CopyOptions struct {
 	From, To snapshot.Store
 	// Base is a snapshot. The deltas of its timeline that can continue it are copied.
@@ -22,12 +22,12 @@ type CopyOptions struct {
 	Trusted []string
 }
 
-// Copy copies deltas unchanged, oldest first, and reads them back. It checks those that the target
-// has and does not write them again, so it can complete an interrupted copy. If the target's log
-// ends before the base, the deltas between them are copied too. Copy the base first.
+// Copy copies deltas unchanged, oldest first, and reads them back. It verifies deltas that the target
+// already has instead of rewriting them, so it can complete an interrupted copy. If the target's log
+// ends before the base, the deltas in between are copied too. Copy the base first.
 //
-// It returns how many of the deltas the target now has. It ends when a store fails. After a bad
-// delta it continues, and returns the errors of Load.
+// It returns how many of the deltas the target now has. It stops when a store fails. After a bad delta
+// it continues, and returns the errors from Load.
 func Copy(ctx context.Context, o CopyOptions) (int, error) {
 	first := o.Base.Contents.Commit
 	there, err := Spans(ctx, o.To, LogOf(o.Base))
@@ -43,8 +43,8 @@ func Copy(ctx context.Context, o CopyOptions) (int, error) {
 // converter returns the object to store for a delta. It is called concurrently.
 type converter func(name Name, d *Delta, object []byte) ([]byte, error)
 
-// transfer stores the deltas that end at the index first or later. Those that the target has must
-// be signed by one of accepted, if there are any.
+// transfer stores the deltas that end at the index first or later. Unless accepted is empty, deltas
+// that the target already has must be signed by one of its signers.
 func (o CopyOptions) transfer(ctx context.Context, first uint64, accepted []string, convert converter) (stored int, err error) {
 	const maxReported = 10
 	all, err := listRange(ctx, o.From, LogOf(o.Base), first, PointInTime{})
@@ -98,8 +98,8 @@ func (o CopyOptions) transferOne(ctx context.Context, name Name, accepted []stri
 	return check()
 }
 
-// Endorser is the manager of a snapshot. With its node key it endorses the signer of resealed
-// deltas, so that a recovery accepts them without a list of trusted signers.
+// Endorser is the manager of a snapshot. Its node key authenticates the signer of resealed deltas, so
+// that a recovery accepts them without a list of trusted signers.
 type Endorser struct {
 	// Roots are the CAs in the snapshot, and Certificate is the content of swarm-node.crt.
 	Roots       []*x509.Certificate
@@ -108,22 +108,23 @@ type Endorser struct {
 	Key *unlock.NodeKey
 }
 
-// ResealOptions say which deltas to encrypt again, to whom, and who signs them.
+// ResealOptions select the deltas to re-encrypt, their recipients and their signer.
 type ResealOptions struct {
 	CopyOptions
 	With       *snapshot.Identities
 	Recipients *snapshot.Recipients
 	Signer     string
-	// Endorsers has one for each CA that the swarm had. A delta is endorsed under the same CA as
-	// before. Without Trusted, one that was not endorsed under any is refused: the new signature
-	// must not make a forged delta authentic.
+	// Endorsers has an element for each CA that the swarm has had. A delta is authenticated under the
+	// same CA as before. Without Trusted, a delta that no CA authenticates is rejected, because the
+	// new signature must not make a forged delta authentic.
 	Endorsers []Endorser
 }
 
-// Reseal is Copy for other recipients, from the base on. Names, links and the times of the entries
-// stay the same. Further errors are those of NewSealer and Delta.Open, and ErrNotEndorsed.
+// Reseal is like Copy, but re-encrypts the deltas for other recipients, starting at the base. Names,
+// links and the times of the entries stay the same. It may also return ErrNotEndorsed, or an error
+// from NewSealer or Delta.Open.
 func Reseal(ctx context.Context, o ResealOptions) (int, error) {
-	sealers := make([]*Sealer, len(o.Endorsers)+1) // the last one is not endorsed
+	sealers := make([]*Sealer, len(o.Endorsers)+1) // the last sealer has no Endorsement
 	for i := range sealers {
 		var err error
 		if sealers[i], err = NewSealer(o.Base.Name.Cluster(), "", o.Recipients, o.Signer); err != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// ErrNotEndorsed means that nothing shows that a manager of the swarm wrote a
-// delta: whoever can write to the store may have forged it.
+// ErrNotEndorsed means that no manager of the swarm has authenticated a delta, so anyone with write
+// access to the store may have forged it.
 var ErrNotEndorsed = errors.New("its signer is not authenticated by a manager of this swarm")
 
 // RootFile is the file in a snapshot with the certificates for ResolveOptions.Roots.
@@ -29,9 +29,8 @@ type Endorsement struct {
 
 func endorsedText(verifier string) []byte { return []byte("swarmdr-delta-signer-v1:" + verifier) }
 
-// Endorse lets the manager's node key authenticate the signer of all further
-// deltas. It fails if the certificate is not that of the key, which happens for a
-// moment while the engine renews both.
+// Endorse uses the manager's node key to authenticate the signer of all further deltas. It fails if
+// the certificate does not match the key, which happens briefly while dockerd renews both.
 func (s *Sealer) Endorse(certPEM []byte, key *unlock.NodeKey) error {
 	signature, err := key.Sign(sha256.Sum256(endorsedText(s.header.Signer)))
 	if err != nil {
@@ -54,8 +53,8 @@ func (e Endorsement) verify(verifier string) ([]*x509.Certificate, error) {
 	return chain, chain[0].CheckSignature(x509.ECDSAWithSHA256, endorsedText(verifier), e.Signature)
 }
 
-// check returns ErrNotEndorsed unless a manager of the cluster, with a
-// certificate from one of the roots, endorsed the signer.
+// check returns ErrNotEndorsed unless a manager of the cluster, with a certificate from one of the
+// roots, has authenticated the signer.
 func (e Endorsement) check(verifier, cluster string, roots []*x509.Certificate) error {
 	chain, err := e.verify(verifier)
 	if err != nil {

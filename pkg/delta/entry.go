@@ -31,15 +31,15 @@ func (d *Digest) UnmarshalText(text []byte) error {
 	return err
 }
 
-// Point identifies an entry. Index and term alone do not: they repeat after a
-// recovery. Digest is zero if only a raft snapshot is left of the entry.
+// Point identifies an entry. Index and term alone are not enough, because they repeat after a
+// recovery. Digest is zero if the entry was compacted into a raft snapshot.
 type Point struct {
 	Index  uint64 `json:"index"`
 	Term   uint64 `json:"term"`
 	Digest Digest `json:"sha256"`
 }
 
-// PointOf identifies e. Its time does not count.
+// PointOf identifies e, ignoring its time.
 func PointOf(e Entry) Point {
 	h := sha256.New()
 	h.Write(appendRecordHead(nil, e)[timeBytes:])

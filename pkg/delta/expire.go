@@ -31,16 +31,17 @@ var (
 	errBadMerge    = errors.New("its merged delta is bad")
 )
 
-// Expire carries out a plan. It reads each merged delta before it removes the
-// small ones. Without trusted verifiers both must have one signer, so that a
-// forged delta displaces no real one. It may be killed at any time.
+// Expire carries out a plan. It reads each merged delta before it removes the small deltas. Without
+// trusted verifiers both must have the same signer, so that a forged delta cannot displace a genuine
+// one. It may be killed at any time.
 //
-// The number of requests does not grow with the locked deltas. Locks usually end in the order of
-// upload, so Expire goes in that order and stops at the locked ones. A shortened lock period or a
-// legal hold breaks the order, so it also starts from samples of the rest, which differ each run.
+// The number of requests does not grow with the number of locked deltas. Locks usually expire in
+// upload order, so Expire proceeds in that order and stops at the locked deltas. A shortened lock
+// period or a legal hold breaks the order, so it also starts from samples of the rest, which differ
+// each run.
 //
-// It ends when the store fails. After a bad merged delta it continues, and returns
-// the errors of Load.
+// It stops when the store fails. After a bad merged delta it continues, and returns the errors from
+// Load.
 func Expire(ctx context.Context, s snapshot.Store, plan *Plan, trusted []string) (Expired, error) {
 	x := expiry{store: s, trusted: trusted, all: plan.inUploadOrder()}
 	for _, start := range startingPoints(len(x.all)) {
@@ -72,7 +73,7 @@ type removal struct {
 	locked   bool
 }
 
-// merge is a merged delta. It has a signer or is bad once it was read.
+// merge is a merged delta. Once it has been read, it either has a signer or is bad.
 type merge struct {
 	name   Name
 	signer string
@@ -186,7 +187,7 @@ func (x *expiry) remove(ctx context.Context, d *removal) error {
 			return storeError(x.store, err)
 		}
 	} else if !errors.Is(err, snapshot.ErrStore) && x.isLocked(ctx, d.name) {
-		return snapshot.ErrLocked // or its locked neighbors would all be tried
+		return snapshot.ErrLocked // otherwise its locked neighbors would all be tried
 	}
 	return err
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot/snapshottest"
 )
 
-// lockedStore is a store in memory, so that its locks end in virtual time. It counts requests.
+// lockedStore is an in-memory store, so that its locks expire in virtual time. It counts requests.
 type lockedStore struct {
 	*snapshottest.Mem
 	requests, mergedReads atomic.Int64
@@ -93,11 +93,11 @@ func TestExpireRequestsDoNotGrowWithLockedDeltas(t *testing.T) {
 		}
 		time.Sleep(time.Hour - 301*time.Second)
 		if done := r.expire(); done.Removed != 100 || done.Locked > 32 || r.store.mergedReads.Load() != 10 {
-			t.Errorf("after 100 locks have ended: %+v, %d merged deltas read", done, r.store.mergedReads.Load())
+			t.Errorf("after 100 locks have expired: %+v, %d merged deltas read", done, r.store.mergedReads.Load())
 		}
 		time.Sleep(time.Hour)
 		if done := r.expire(); done != (delta.Expired{Removed: 300}) {
-			t.Errorf("after all locks have ended: %+v", done)
+			t.Errorf("after all locks have expired: %+v", done)
 		}
 	})
 }

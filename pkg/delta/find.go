@@ -8,10 +8,10 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// FindPoint is snapshot.Find for a store that may have several timelines. For snapshot.Latest it
-// returns the latest snapshot of the timeline that [History.Choose] finds for o.Timeline and at.
-// A snapshot that ref names must be of o.Timeline, if that is set. Errors are those of
-// snapshot.Find, ReadHistory and Choose.
+// FindPoint is like snapshot.Find, for a store that may have several timelines. For snapshot.Latest it
+// returns the latest snapshot of the timeline that [History.Choose] finds for o.Timeline and at. A
+// snapshot that ref names must belong to o.Timeline, if that is set. Errors come from snapshot.Find,
+// ReadHistory and Choose.
 func FindPoint(ctx context.Context, s snapshot.Store, ref string, at PointInTime, o snapshot.FindOptions) (snapshot.Found, error) {
 	wanted := o.Timeline
 	o.Timeline = ""
@@ -58,7 +58,7 @@ func readHistoryFor(ctx context.Context, s snapshot.Store, o snapshot.FindOption
 	return ReadHistory(ctx, s, o.Cluster, options)
 }
 
-// notes explain a choice that the caller has not made.
+// notes explains an automatic choice of timeline.
 func (h *History) notes(chosen *Timeline, at PointInTime) (notes []string) {
 	live := h.Unended()
 	if !at.IsZero() {

@@ -12,8 +12,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// search looks for the timeline of a log. In doubt it begins a new one: one history in two
-// timelines loses nothing, whereas two histories in one timeline restore each other's entries.
+// search looks for the timeline of a log. When in doubt it begins a new timeline: splitting one
+// history into two timelines loses nothing, whereas two histories in one timeline would restore each
+// other's entries.
 type search struct {
 	*History
 	own OwnLog
@@ -33,7 +34,7 @@ type loggedEntry struct {
 // fork is the last entry that a log is known to share with a timeline. It is zero if there is none.
 type fork struct {
 	Point
-	// matching is like Index, but may be that of an entry that is not unique.
+	// matching is like Index, but may refer to an entry that is not unique.
 	matching uint64
 	parent   *Timeline
 	written  time.Time
@@ -105,7 +106,8 @@ func (s *search) recovered(ctx context.Context, t snapshot.Timeline) snapshot.Ti
 		s.readLog()
 		// The survivor may be a deposed leader, whose last entries the parent has replaced.
 		if f := s.forkFrom(ctx, parent); f.foreign != 0 && f.foreign <= t.ForkIndex {
-			// It shares what it had committed. Within one history, an election is an entry like any other.
+			// The survivor shares the entries that it had committed. Within one history, an election
+			// is an entry like any other.
 			if t.ForkIndex = f.matching; s.log.RaftSnapshot().Index < f.foreign {
 				t.ForkIndex = max(f.matching, s.log.RaftSnapshot().Index)
 			}
@@ -134,7 +136,7 @@ func (s *search) foreignFork(f fork, now time.Time) snapshot.Timeline {
 	_, whole := s.entries[1]
 	switch t.Follows = f.parent.Follows.Add(time.Millisecond); {
 	case whole && f.Index == 0 && len(s.times) > 0 && (s.times[0].After(f.parent.Until) || s.times[0].After(f.parent.Snapshots[0].Created)):
-		t.Cause, t.Started = CauseEmptyLog, s.times[0] // it must not end its parent, and so become the latest
+		t.Cause, t.Started = CauseEmptyLog, s.times[0] // ending its parent would make it the latest timeline
 	case s.own.forced > f.Index && f.parent.compareEnds(s.own) != Diverges && s.own.forced > f.parent.Last:
 		t.Cause, t.Follows = CauseForced, s.follows(t.Started)
 	case s.own.forced <= f.Index && f.Index > 0 && f.Term == s.own.Leadership && f.parent.hasLeadership(s.own.Leadership+1):
@@ -166,9 +168,9 @@ func (s *search) readLog() {
 	}
 }
 
-// nearest returns the fork from the candidate that shares the most with the log. Without evidence,
-// the parent is that of the manager's last backup, or the one with the last write, but not an
-// emptied swarm.
+// nearest returns the fork from the candidate that shares the most entries with the log. Without
+// evidence, the parent is the timeline of the manager's last backup, or the timeline with the last
+// write, but not an emptied swarm.
 func (s *search) nearest(ctx context.Context, candidates []*Timeline) fork {
 	s.readLog()
 	best := fork{parent: candidates[0]}
@@ -185,8 +187,8 @@ func (s *search) nearest(ctx context.Context, candidates []*Timeline) fork {
 	return best
 }
 
-// forkFrom returns the last entry that a snapshot or a delta of t shows to be in the log too. A
-// store that fails only makes that an earlier one.
+// forkFrom returns the last entry that the log shares with a snapshot or a delta of t. A store failure
+// only results in an earlier entry.
 func (s *search) forkFrom(ctx context.Context, t *Timeline) fork {
 	f := fork{parent: t}
 	for _, m := range t.Snapshots {

@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// Union returns what several stores together know of the timelines of one cluster. One store alone
-// can mislead [History.Choose]: it may have missed a recovery. The result has no store, so it is
-// only for choosing a timeline.
+// Union merges the histories of one cluster from several stores. A single store may have missed a
+// recovery, which can mislead [History.Choose]. The result has no store, so it is only for choosing a
+// timeline.
 func Union(all []*History) *History {
 	union := &History{}
 	for _, h := range all {
@@ -29,8 +29,8 @@ func Union(all []*History) *History {
 }
 
 // ReachTowards returns the last index that a recovery from this store reaches in a timeline, on its
-// way to a point in time. See [Reach]. It is 0 if no snapshot precedes the point. Errors are those
-// of the store.
+// way to a point in time. See [Reach]. It is 0 if no snapshot precedes the point. Errors come from the
+// store.
 func (h *History) ReachTowards(ctx context.Context, t *Timeline, at PointInTime) (reach uint64, err error) {
 	if at.IsZero() {
 		return t.Reach(), nil

@@ -10,7 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// OwnLog is the log of a manager that wants to ship.
+// OwnLog is the log of a manager that is about to ship deltas.
 type OwnLog struct {
 	// First and Last are indexes.
 	First, Last uint64
@@ -28,7 +28,7 @@ type OwnLog struct {
 	Leadership uint64
 	// Node is the manager's ID. RaftID is as in snapshot.Contents, and optional.
 	Node, RaftID string
-	// Current says that the log has every entry that was committed when the history was read.
+	// Current is true if the log has every entry that was committed when the history was read.
 	Current bool
 
 	forced uint64 // the last committed entry for which IsForced is true
@@ -41,10 +41,9 @@ func (l OwnLog) point(index uint64) (Point, bool) {
 	return l.Point(index)
 }
 
-// Head says where a manager continues.
+// Head is the position at which a manager continues shipping.
 type Head struct {
-	// After is an entry of the manager's log up to which the store has it. It is
-	// set if Found is true.
+	// After is the entry up to which the store has the manager's log. It is set if Found is true.
 	After Point
 	Found bool
 	// NeedSnapshot is true if deltas alone do not lead a reader to the end of this
@@ -53,9 +52,9 @@ type Head struct {
 	NeedSnapshot bool
 }
 
-// FindHead compares a store with a manager's log. It needs no identity. Usually
-// it lists only the deltas since the latest snapshot, and reads one of them.
-// Errors are those of the store and of trusted.
+// FindHead compares a store with a manager's log. It needs no identity. Usually it lists only the
+// deltas since the latest snapshot, and reads one of them. Errors come from the store and from parsing
+// trusted.
 func FindHead(ctx context.Context, s snapshot.Store, cluster string, trusted []string, own OwnLog) (Head, error) {
 	base, err := latestManifest(ctx, s, cluster, cmp.Or(own.Timeline, snapshot.InitialTimeline), trusted)
 	if err != nil || base == nil {
@@ -105,8 +104,8 @@ func lastShared(ctx context.Context, s snapshot.Store, all []Stored, trusted []s
 	return nil, Point{}, nil
 }
 
-// headAfter checks that the snapshot is of this log, and that the deltas lead from
-// it to last and no further.
+// headAfter checks that the snapshot belongs to this log, and that the deltas lead from it to last and
+// no further.
 func headAfter(last Stored, end Point, all []Stored, base snapshot.Contents, own OwnLog) Head {
 	h := Head{After: end, Found: true}
 	p, known := own.point(base.Index)

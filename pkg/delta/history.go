@@ -11,13 +11,13 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// Timeline is what a store has of one timeline.
+// Timeline describes a store's snapshots and deltas of one timeline.
 type Timeline struct {
 	snapshot.Timeline
 	// Last is its highest index, and Until the time of its last write.
 	Last  uint64    `json:"last_index"`
 	Until time.Time `json:"until"`
-	// Snapshots are the good ones that were read, oldest first. There is at least one.
+	// Snapshots are the good snapshots that were read, oldest first. There is at least one.
 	Snapshots []*snapshot.Manifest `json:"-"`
 
 	deltas    []Stored          // those after the newest snapshot, sorted byFirst
@@ -61,16 +61,16 @@ type History struct {
 	cluster string
 }
 
-// HistoryOptions say how much ReadHistory reads. All fields are optional.
+// HistoryOptions control how much ReadHistory reads. All fields are optional.
 type HistoryOptions struct {
 	Trusted []string
 	// Now excludes snapshots from the future.
 	Now time.Time
-	// Period is how long before the newest snapshot the manifests are read. The newest good one
-	// of each manager is always read. While a timeline is younger than RivalPeriod, at least that
-	// period is read, because a copy of a manager hides the newest snapshot of the original.
+	// Period is how far back from the newest snapshot manifests are read. The newest good manifest of
+	// each manager is always read. While a timeline is younger than RivalPeriod, at least that period
+	// is read, because a copy of a manager hides the newest snapshot of the original.
 	Period time.Duration
-	// Known are manifests that count even if the store lacks them.
+	// Known are manifests that are included even if the store lacks them.
 	Known []*snapshot.Manifest
 	// Cache keeps manifests from one call to the next, as long as the store has them. Calls that
 	// share it must not overlap, and must read the same cluster and trust the same signers.
@@ -82,16 +82,16 @@ type HistoryOptions struct {
 }
 
 const (
-	// RivalPeriod is how long a timeline must continue alone until one that was live at the
-	// same time no longer counts for [History.Latest].
+	// RivalPeriod is how long a timeline must continue alone before [History.Latest] ignores a
+	// timeline that was live at the same time.
 	RivalPeriod = 7 * 24 * time.Hour
 	// AllTime is the HistoryOptions.Period that reads every manifest.
 	AllTime time.Duration = 1<<63 - 1
 )
 
-// ReadHistory reads the manifests of a cluster, and the end of each timeline's shipped log. It
-// needs no identity. A nil store is an empty one. Errors are those of the store and of Trusted,
-// and snapshot.ErrNewerFormat.
+// ReadHistory reads the manifests of a cluster, and the end of each timeline's shipped log. It needs
+// no identity. A nil store is an empty one. It may return snapshot.ErrNewerFormat, or an error from
+// the store or from parsing Trusted.
 func ReadHistory(ctx context.Context, s snapshot.Store, cluster string, o HistoryOptions) (*History, error) {
 	h := &History{store: s, cluster: cluster}
 	entries := o.Listed
@@ -146,8 +146,8 @@ func (o HistoryOptions) readManifests(ctx context.Context, s snapshot.Store, ent
 		return !e.Manifest || !e.Archive || e.Bad || !o.Now.IsZero() && e.Name.Time().After(o.Now.Add(maxClockSkew))
 	})
 	slices.SortStableFunc(entries, func(a, b snapshot.Entry) int { return b.Name.Time().Compare(a.Name.Time()) })
-	// Each round reads the snapshots that are wanted given the good ones so far, so that forged
-	// ones do not hide them.
+	// Each round selects the snapshots to read based on the good snapshots found so far, so that
+	// forged snapshots cannot hide good ones.
 	var newest time.Time
 	for found, quota := map[string]bool{}, 1; ; quota = min(4*quota, maxRequests) {
 		var wanted []snapshot.Entry
@@ -225,7 +225,8 @@ func (t *Timeline) addSnapshots(entries []snapshot.Entry) {
 	t.Until, t.includes = t.Started, map[string]uint64{}
 	for i, m := range t.Snapshots {
 		t.Last = max(t.Last, m.Contents.Index)
-		// The time of the backup is no sign of life: a manager without a quorum is backed up too.
+		// A backup does not show that the timeline is live: a manager without a quorum is backed up
+		// too.
 		switch {
 		case m.Committed != nil:
 			t.Until = later(t.Until, m.Committed.Written)
@@ -235,7 +236,7 @@ func (t *Timeline) addSnapshots(entries []snapshot.Entry) {
 		case !m.Unmarked || i == 0:
 			t.Until = later(t.Until, m.Created)
 		}
-		// Older snapshots without a digest may be of several histories.
+		// Older snapshots without a digest may belong to several histories.
 		if newer := len(t.Snapshots) - 1 - i; newer == 0 || newer == 1 && m.Committed != nil {
 			t.ends = append(t.ends, snapshotWitness(m))
 		}
@@ -271,7 +272,7 @@ func (t *Timeline) addDeltas(ctx context.Context, s snapshot.Store, trusted []st
 	return t.addJunctions(ctx, s, trusted)
 }
 
-// addJunctions reads the entry before each delta that continues only those of earlier leaders.
+// addJunctions reads the entry before each delta that continues only the deltas of earlier leaders.
 func (t *Timeline) addJunctions(ctx context.Context, s snapshot.Store, trusted []string) error {
 	var reach, leadership uint64 // of the latest leadership so far
 	for _, d := range t.deltas {
@@ -293,8 +294,8 @@ func (t *Timeline) addJunctions(ctx context.Context, s snapshot.Store, trusted [
 	return nil
 }
 
-// listAfter lists the deltas that may continue a snapshot, sorted byFirst. It skips the small
-// ones that merged ones lead past.
+// listAfter lists the deltas that may continue a snapshot, sorted byFirst. It skips the small deltas
+// that merged deltas cover.
 func listAfter(ctx context.Context, s snapshot.Store, base *snapshot.Manifest, merged []Stored) ([]Stored, error) {
 	log, from := LogOf(base), base.Contents.Commit
 	slices.SortFunc(merged, byFirst)

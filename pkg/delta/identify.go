@@ -11,14 +11,14 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// maxClockSkew is by how much the clocks of two managers may differ.
+// maxClockSkew is the maximum difference between the clocks of two managers.
 const maxClockSkew = 5 * time.Minute
 
-// CauseEmptyLog is the cause of a timeline whose engine has lost its raft directory, and has
-// started an empty swarm under the same IDs.
+// CauseEmptyLog is the cause of a timeline in which dockerd lost its raft directory and started an
+// empty swarm under the same IDs.
 const CauseEmptyLog = "empty-log"
 
-// CauseForced is the cause of a timeline that --force-new-cluster has begun by hand, with every
+// CauseForced is the cause of a timeline that began with a manual --force-new-cluster and has every
 // stored entry of its parent.
 const CauseForced = "force-new-cluster"
 
@@ -55,18 +55,18 @@ func deltaWitnesses(name Name, h *Header) []witness {
 	return []witness{last, commit}
 }
 
-// Relation says how a manager's log relates to a timeline.
+// Relation describes how a manager's log relates to a timeline.
 type Relation int
 
 // The relations, from the weakest evidence to the strongest.
 const (
-	// Unknown means that they have no entry that can be compared.
+	// Unknown means that the log and the timeline have no comparable entry.
 	Unknown Relation = iota
 	// Continues means that the log has one of the timeline's newest entries.
 	Continues
-	// Behind means that the log ends before one of them.
+	// Behind means that the log ends before one of the timeline's newest entries.
 	Behind
-	// Diverges means that they cannot be one history.
+	// Diverges means that the log and the timeline cannot be the same history.
 	Diverges
 )
 
@@ -87,8 +87,8 @@ func (t *Timeline) compareEnds(own OwnLog) (r Relation) {
 	return r
 }
 
-// compare relies on what raft guarantees within one history: an index and a term name one entry,
-// terms do not fall, and every later leader has the committed entries.
+// compare relies on raft's guarantees within one history: an index and a term identify one entry,
+// terms never decrease, and every later leader has the committed entries.
 func (l OwnLog) compare(w witness) Relation {
 	own, known := l.point(w.Index)
 	switch {
@@ -116,8 +116,8 @@ func (l OwnLog) compare(w witness) Relation {
 	return Unknown // one of the two entries is in a tail that was replaced
 }
 
-// cannotReach reports whether a log that ends before a committed entry is more than a follower
-// that lags.
+// cannotReach reports whether follower lag is ruled out as the reason why the log ends before a
+// committed entry.
 func (l OwnLog) cannotReach(w witness) bool {
 	skew := maxClockSkew
 	if l.Committed.Term == w.Term || l.Node == w.node {
@@ -126,8 +126,9 @@ func (l OwnLog) cannotReach(w witness) bool {
 	return l.Current || l.Committed.Term > w.Term || l.RaftID != "" && l.RaftID == w.raftID || l.Written.After(w.written.Add(skew))
 }
 
-// Continued returns the timeline whose newest entries the log has, or nil. Of several, it is the
-// one that goes furthest. The log may also contain a recovery that began another timeline since.
+// Continued returns the timeline whose newest entries the log has, or nil. If several match, it
+// returns the timeline that reaches furthest. The log may also contain a later recovery that began
+// another timeline.
 func (h *History) Continued(own OwnLog) (furthest *Timeline) {
 	for _, t := range h.Timelines {
 		if (furthest == nil || t.Last >= furthest.Last) && t.Compare(own) == Continues {
@@ -145,7 +146,7 @@ func (h *History) Duplicates(t snapshot.Timeline, own OwnLog) []*Timeline {
 	})
 }
 
-// includes repeats what earlier snapshots have noted, because those expire.
+// includes carries over the timelines that earlier snapshots recorded, because those snapshots expire.
 func (h *History) includes(t snapshot.Timeline, own OwnLog) map[string]uint64 {
 	all := map[string]uint64{}
 	if stored := h.Get(t.ID); stored != nil {
@@ -160,9 +161,9 @@ func (h *History) includes(t snapshot.Timeline, own OwnLog) map[string]uint64 {
 	return all
 }
 
-// Identify implements snapshot.BackupOptions.Identify. It finds the timeline of the directory
-// by its content, or begins a new one. Read the history before the backup begins. Errors are
-// those of raftlog.Log.Entries.
+// Identify implements snapshot.BackupOptions.Identify. It finds the timeline of the directory by its
+// content, or begins a new one. Read the history before the backup begins. Errors come from
+// raftlog.Log.Entries.
 func (h *History) Identify(ctx context.Context, dir *snapshot.VerifiedDir, m *snapshot.Manifest) error {
 	own, err := ownLogOf(dir)
 	if err != nil {

@@ -6,19 +6,19 @@ import (
 	"time"
 )
 
-// maxSkew is by how much the times that two managers give one entry may differ.
+// maxSkew is the maximum difference between the times that two managers assign to one entry.
 const maxSkew = time.Minute
 
 // merges are merged deltas, sorted byFirst.
 type merges []Stored
 
-// newMerges picks those that end before a point in time. all is sorted byFirst.
+// newMerges selects the merged deltas that end before a point in time. all is sorted byFirst.
 func newMerges(all []Stored, before PointInTime) merges {
 	return slices.DeleteFunc(slices.Clone(all), func(d Stored) bool { return !d.Merged || !before.holdsAll(d.Name) })
 }
 
-// covering returns a merged delta that has the entries of a small one, as far as
-// their names tell, or nil.
+// covering returns a merged delta that contains the entries of a small delta, judging by their names,
+// or nil.
 func (m merges) covering(small Name) *Stored {
 	const maxCandidates = 8 // few merged deltas overlap
 	end := sort.Search(len(m), func(i int) bool { return m[i].First > small.First })

@@ -14,11 +14,11 @@ import (
 const (
 	suffix     = ".delta"
 	timeLayout = "20060102T150405.000Z"
-	// nameDigestBytes is how much of a digest a name has.
+	// nameDigestBytes is the length of the digest prefix in a name.
 	nameDigestBytes = 8
 )
 
-// Name is what a listing tells of a delta. Names sort by Last.
+// Name is the parsed object name of a delta. Names sort by Last.
 type Name struct {
 	Cluster string
 	// Timeline is the ID of its timeline. It is empty for snapshot.InitialTimeline.
@@ -27,8 +27,7 @@ type Name struct {
 	Merged bool
 	// First and Last are indexes. For Leadership see Batch.
 	First, Last, Leadership uint64
-	// From and Until are the times of the first and the last entry, cut to
-	// milliseconds.
+	// From and Until are the times of the first and the last entry, truncated to milliseconds.
 	From, Until time.Time
 	// Digest is the beginning of the last entry's digest, hexadecimal.
 	Digest string
@@ -76,7 +75,7 @@ func indexPrefix(log string, merged bool, last uint64) string {
 	return fmt.Sprintf("%s%020d", directory(log, merged), last)
 }
 
-// ParseName refuses what Name.String cannot have returned.
+// ParseName accepts only names that Name.String can produce.
 func ParseName(object string) (Name, error) {
 	dirs := strings.Split(strings.TrimSuffix(object, suffix), "/")
 	parts := strings.Split(dirs[len(dirs)-1], "-")

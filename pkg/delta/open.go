@@ -44,7 +44,7 @@ type Header struct {
 	Last Point `json:"last"`
 	// Committed is the last entry up to Last that the writer knew to be committed, if any.
 	Committed Point `json:"committed,omitzero"`
-	// Size counts the bytes of the records before they are packed.
+	// Size is the uncompressed size of the records in bytes.
 	Size         int    `json:"size"`
 	SealedSHA256 Digest `json:"sealed_sha256"`
 	// Signer is the verifier of the key that signed the header.
@@ -52,15 +52,15 @@ type Header struct {
 	Endorsement *Endorsement `json:"endorsement,omitempty"`
 }
 
-// Delta is a delta whose signature and digest are right. It is still encrypted.
+// Delta is a delta with a verified signature and digest. It is still encrypted.
 type Delta struct {
 	Header
 	sealed []byte
 }
 
-// Parse checks the object that is stored under name. Without trusted verifiers
-// any signer will do. The result refers to object. Errors are ErrDamaged, ErrTooLarge,
-// snapshot.ErrUntrusted and snapshot.ErrNewerFormat.
+// Parse checks the object that is stored under name. Without trusted verifiers, any signer is
+// accepted. The result refers to object. Errors are ErrDamaged, ErrTooLarge, snapshot.ErrUntrusted and
+// snapshot.ErrNewerFormat.
 func Parse(name Name, object []byte, trusted []string) (*Delta, error) {
 	if len(object) > MaxObject {
 		return nil, ErrTooLarge
@@ -104,7 +104,7 @@ func isSignedBy(signed []byte, verifier string) bool {
 	return err == nil
 }
 
-// Open returns the entries. Errors are ErrDamaged, snapshot.ErrNoIdentity and snapshot.ErrPlugin.
+// Open decrypts the entries. Errors are ErrDamaged, snapshot.ErrNoIdentity and snapshot.ErrPlugin.
 func (d *Delta) Open(with *snapshot.Identities) ([]Entry, error) {
 	packed, err := d.decrypt(with)
 	if err != nil {

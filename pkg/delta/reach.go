@@ -3,11 +3,11 @@ package delta
 import "github.com/swarmdr/swarmdr/pkg/snapshot"
 
 // Reach returns the last index that a recovery from a snapshot reaches through the listed deltas,
-// as far as their names tell. They must be in the order of their first indexes.
+// judging by their names. The deltas must be sorted by their first index.
 //
-// This is the rule for what is recoverable: a point is recoverable if it lies between a good
-// snapshot and that snapshot's reach, in the same timeline. Expiry keeps a base for each such
-// point, Check and the shipper report where it fails, and Resolve verifies it by the digests.
+// This defines recoverability: a point is recoverable if it lies between a good snapshot and that
+// snapshot's reach, in the same timeline. Expiry keeps a base for each such point, Check and the
+// shipper report the gaps, and Resolve verifies the chain by its digests.
 func Reach(base *snapshot.Manifest, deltas []Stored) uint64 {
 	index := base.Contents.Index
 	for _, d := range deltas {

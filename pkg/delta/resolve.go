@@ -25,8 +25,8 @@ type Base struct {
 	Tail []Point
 }
 
-// TailOf returns the last committed entry of a log and those after it. Errors are
-// those of raftlog.Log.Entries.
+// TailOf returns the last committed entry of a log and those after it. Errors come from
+// raftlog.Log.Entries.
 func TailOf(log *raftlog.Log) ([]Point, error) {
 	compacted := log.RaftSnapshot()
 	commit := max(min(log.HardState().Commit, log.LastIndex()), compacted.Index)
@@ -43,22 +43,23 @@ func TailOf(log *raftlog.Log) ([]Point, error) {
 	return tail, nil
 }
 
-// ResolveOptions say which chain to read. To, Trusted and Roots are optional.
+// ResolveOptions select the chain to read. To, Trusted and Roots are optional.
 type ResolveOptions struct {
 	Base Base
 	To   PointInTime
 	With *snapshot.Identities
-	// Trusted are the verifiers of which one must have signed each delta.
+	// Trusted lists verifiers. Each delta's signature must match one of them.
 	Trusted []string
-	// Roots are the CAs of which a manager must have endorsed each signer.
+	// Roots lists CAs. Each signer must be authenticated by a manager with a certificate from one of
+	// them.
 	Roots []*x509.Certificate
-	// ScratchDir holds the plaintext, in a file without a name.
+	// ScratchDir holds the plaintext, in an unnamed file.
 	ScratchDir string
 }
 
-// Resolve fetches the deltas that continue a snapshot. A delta that is missing,
-// forged or damaged is not an error: unless another has its entries, the chain ends
-// there with a Break. Errors are those of the store and of ScratchDir.
+// Resolve fetches the deltas that continue a snapshot. A delta that is missing, forged or damaged is
+// not an error: unless another has its entries, the chain ends there with a Break. Errors come from
+// the store and ScratchDir.
 func Resolve(ctx context.Context, s snapshot.Store, o ResolveOptions) (*Chain, error) {
 	if len(o.Base.Tail) == 0 {
 		return nil, errors.New("resolve deltas: the snapshot has no last entry")
@@ -78,7 +79,8 @@ func Resolve(ctx context.Context, s snapshot.Store, o ResolveOptions) (*Chain, e
 	if err != nil || len(few) == len(wanted) || !slices.ContainsFunc(wanted, isLater) {
 		return c, err
 	}
-	// Small deltas may lead there: a merged one may be bad, or of another history.
+	// Small deltas may reach the target, because a merged delta may be bad or belong to another
+	// history.
 	if err := c.Close(); err != nil {
 		return nil, err
 	}
@@ -179,8 +181,7 @@ func (r *resolver) checkEndorsement(d *Delta) error {
 	return err
 }
 
-// isComplete reports whether the entry after tip is known to come after the
-// wanted point in time.
+// isComplete reports whether the entry after tip is known to come after the requested point in time.
 func (r *resolver) isComplete(tip *link) bool {
 	next := tip.last.Index + 1
 	if r.To.Time.IsZero() {
@@ -199,8 +200,8 @@ func (r *resolver) isComplete(tip *link) bool {
 	return complete
 }
 
-// findBreak looks for deltas that are later than tip and could not be used. Those
-// of a deposed leader, or of a history that has ended, are not later.
+// findBreak looks for deltas that are later than tip and could not be used. Deltas of a deposed leader
+// or of an ended history do not count as later.
 func (r *resolver) findBreak(tip *link) error {
 	var why error
 	next := tip.last.Index + 1

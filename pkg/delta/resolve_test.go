@@ -52,7 +52,7 @@ func TestResolve(t *testing.T) {
 	}
 }
 
-func TestResolveToMoment(t *testing.T) {
+func TestResolveToPointInTime(t *testing.T) {
 	const recovered = "a1 [b1 c1]; a1 b1 c1 [d1]; a1 {b1 x2 y2}"
 	for _, c := range []struct {
 		deltas   string
@@ -90,7 +90,7 @@ func TestResolveNeedsSignerAndIdentity(t *testing.T) {
 	}
 }
 
-// A plugin that fails must not pass for a gap: a recovery would lose intact deltas.
+// A plugin failure must not be treated as a gap, or a recovery would lose intact deltas.
 func TestResolveFailsWithoutPlugin(t *testing.T) {
 	r := newRig(t)
 	r.ship("a1 [b1]")

@@ -11,29 +11,29 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// baseDistance is after how many entries another snapshot stays, so that no
-// replay takes long.
+// baseDistance is the number of entries after which another snapshot is kept, to limit the replay
+// time.
 const baseDistance = 100_000
 
-// Plan says which deltas of a cluster Expire removes, and which snapshots the
-// others need.
+// Plan lists the deltas of a cluster that Expire removes, and the snapshots that the remaining deltas
+// need.
 type Plan struct {
 	// Old deltas lead to no point in time that is kept.
 	Old []Name
-	// Merged has, for a merged delta, the small ones that it repeats.
+	// Merged maps each merged delta to the small deltas that it contains.
 	Merged map[Name][]Name
 	// Stay counts the other deltas.
 	Stay int
-	// Bases must stay, whatever the retention of snapshots says.
+	// Bases must be kept, regardless of the retention policy for snapshots.
 	Bases []snapshot.Name
 
 	listed []Stored // for the times of upload
 }
 
-// PlanRetention completes a plan of snapshot.PlanExpiry: it retains the snapshots that a point in
-// the period keep needs. It returns the plan for the deltas of each cluster that has any, unless
-// the snapshots' plan covers only a part of the cluster. It changes nothing in the store. Errors
-// are those of PlanExpiry.
+// PlanRetention completes a plan of snapshot.PlanExpiry: it retains the snapshots that a point in the
+// period keep needs. It returns the plan for the deltas of each cluster that has any, unless the
+// snapshots' plan covers only a part of the cluster. It changes nothing in the store. Errors come from
+// PlanExpiry.
 func PlanRetention(ctx context.Context, s snapshot.Store, snapshots *snapshot.Plan, keep time.Duration, now time.Time) ([]*Plan, error) {
 	verified := map[string][]snapshot.Name{}
 	add := func(c snapshot.Candidate) {
@@ -62,9 +62,8 @@ func PlanRetention(ctx context.Context, s snapshot.Store, snapshots *snapshot.Pl
 	return plans, nil
 }
 
-// PlanExpiry lists the deltas of all timelines of a cluster and decides like NewPlan. verified
-// are the cluster's good snapshots. It changes nothing. Errors are those of the store and of
-// snapshot.Load.
+// PlanExpiry lists the deltas of all timelines of a cluster and decides like NewPlan. verified are the
+// cluster's good snapshots. It changes nothing. Errors come from the store and snapshot.Load.
 func PlanExpiry(ctx context.Context, s snapshot.Store, cluster string, verified []snapshot.Name, keep time.Duration, now time.Time) (*Plan, error) {
 	var all []Stored
 	for o, err := range s.List(ctx, snapshot.DeltaPrefix+cluster+"/") {
@@ -89,14 +88,14 @@ func PlanExpiry(ctx context.Context, s snapshot.Store, cluster string, verified 
 	return NewPlan(all, manifests, keep, now), nil
 }
 
-// NewPlan keeps every point in the period keep before the newest snapshot: the last
-// snapshot before that time, and all deltas after it. So neither a clock that is
-// ahead nor a stop of the backups makes deltas old. It also keeps a snapshot after
-// each gap, election, new key, and 100,000 entries, and one for a manager that leaves.
+// NewPlan keeps every point in the period keep before the newest snapshot: the last snapshot before
+// that period, and all later deltas. So deltas do not expire because a clock is ahead or backups have
+// stopped. It also keeps a snapshot after each gap, election, new key, and 100,000 entries, and a
+// snapshot for a manager that leaves.
 //
-// Each timeline has bases of its own. The period is that of the timeline that has the
-// oldest newest snapshot among those that have not ended, so a copy of the swarm makes
-// nothing old. An ended timeline keeps its last snapshot and the deltas after it.
+// Each timeline has its own bases. Among the timelines that have not ended, the timeline whose newest
+// snapshot is oldest determines the period, so a copy of the swarm makes nothing expire. An ended
+// timeline keeps its last snapshot and the deltas after it.
 func NewPlan(deltas []Stored, verified []*snapshot.Manifest, keep time.Duration, now time.Time) *Plan {
 	byTimeline := map[string][]Stored{}
 	for _, d := range slices.SortedFunc(slices.Values(deltas), byFirst) {
@@ -117,7 +116,7 @@ func NewPlan(deltas []Stored, verified []*snapshot.Manifest, keep time.Duration,
 		p.addTimeline(byTimeline[storedID(t.ID)], t.Snapshots, end.Add(-keep))
 		delete(byTimeline, storedID(t.ID))
 	}
-	for _, orphans := range byTimeline { // their snapshot may be on its way
+	for _, orphans := range byTimeline { // their snapshot may not be uploaded yet
 		p.addTimeline(orphans, nil, time.Time{})
 	}
 	return p
@@ -133,9 +132,9 @@ func (p *Plan) addTimeline(deltas []Stored, verified []*snapshot.Manifest, begin
 	p.addBases(deltas, verified)
 }
 
-// oldestNeeded returns the position of the last snapshot before begin, or -1. If nothing
-// was shipped since then, it is the newest snapshot. If that snapshot's manager may have left,
-// it is an earlier one of a manager that has stayed.
+// oldestNeeded returns the position of the last snapshot before begin, or -1. If nothing was shipped
+// since then, it selects the newest snapshot. If that snapshot's manager may have left, it selects an
+// earlier snapshot of a remaining manager.
 func oldestNeeded(deltas []Stored, verified []*snapshot.Manifest, begin time.Time) int {
 	i := len(verified) - 1
 	if !slices.ContainsFunc(deltas, func(d Stored) bool { return d.Until.After(begin) }) {
@@ -162,15 +161,15 @@ func nextOfMember(verified []*snapshot.Manifest, i int) int {
 	return i + 1 + slices.IndexFunc(verified[i+1:], func(m *snapshot.Manifest) bool { return sameMember(m, verified[i]) })
 }
 
-// outlasts reports whether the manager of the snapshot base is known to be one for as long as
-// the snapshot other could be needed. A recovery can only begin with the snapshot of a node that
-// is still a manager at the wanted point.
+// outlasts reports whether the node of the snapshot base is known to remain a manager for as long as
+// the snapshot other could be needed. A recovery can only begin with the snapshot of a node that is
+// still a manager at the requested point.
 func outlasts(verified []*snapshot.Manifest, base, other int) bool {
 	return slices.ContainsFunc(verified[nextOfMember(verified, other):], func(m *snapshot.Manifest) bool { return sameMember(m, verified[base]) })
 }
 
-// addOld takes the deltas that cannot continue the snapshot, and returns the rest.
-// The time alone does not tell: its manager may have lagged.
+// addOld adds the deltas that cannot continue the snapshot to the plan, and returns the rest. Time
+// alone is not enough, because the snapshot's manager may have lagged.
 func (p *Plan) addOld(deltas []Stored, oldest *snapshot.Manifest) (rest []Stored) {
 	c := oldest.Contents
 	for _, d := range deltas {
@@ -183,8 +182,8 @@ func (p *Plan) addOld(deltas []Stored, oldest *snapshot.Manifest) (rest []Stored
 	return rest
 }
 
-// addMerged takes the small deltas that a merged one repeats, and returns the
-// rest. Small ones that overlap stay: they may be of two histories.
+// addMerged adds the small deltas that a merged delta contains to the plan, and returns the rest.
+// Overlapping small deltas are kept, because they may belong to two histories.
 func (p *Plan) addMerged(deltas []Stored) (rest []Stored) {
 	merged := newMerges(deltas, PointInTime{})
 	small := slices.DeleteFunc(deltas, func(d Stored) bool { return d.Merged })
@@ -201,7 +200,8 @@ func (p *Plan) addMerged(deltas []Stored) (rest []Stored) {
 	return slices.SortedFunc(slices.Values(append(rest, merged...)), byFirst)
 }
 
-// addBases keeps each snapshot that deltas continue or end at, unless an earlier one leads there.
+// addBases keeps each snapshot that deltas continue or end at, unless it is reachable from an earlier
+// snapshot.
 func (p *Plan) addBases(deltas []Stored, verified []*snapshot.Manifest) {
 	base, reach := -1, uint64(0)
 	for i, m := range verified {

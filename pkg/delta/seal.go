@@ -32,12 +32,12 @@ var ErrPassphrase = errors.New("log shipping requires public keys, not a passphr
 type Batch struct {
 	// Prev is the entry before the first.
 	Prev Point
-	// Entries have no gaps. Their Time is when the writer first saw them, zero for
-	// now. It counts only for entries without a time of their own.
+	// Entries have no gaps. Their Time is when the writer first saw them, and zero means now. It is
+	// used only for entries without their own timestamp.
 	Entries []Entry
-	// Leadership is the term of the last entry in the writer's whole log: that of
-	// the leader whose log it copies. The term of the hard state will not do,
-	// because a manager that is cut off raises it alone.
+	// Leadership is the term of the last entry in the writer's whole log, which is the term of the
+	// leader that it replicates. The term in the hard state is unsuitable, because an isolated manager
+	// increments it on its own.
 	Leadership uint64
 	Merged     bool
 	// Timeline is the ID of the timeline that the entries belong to; see History.Continued. Empty
@@ -57,8 +57,8 @@ type Sealer struct {
 	packer  *zstd.Encoder
 }
 
-// NewSealer takes a signer of snapshot.GenerateSigner. Errors are ErrPassphrase
-// and that of a malformed signer.
+// NewSealer takes a signer from snapshot.GenerateSigner. It may return ErrPassphrase, or an error for
+// a malformed signer.
 func NewSealer(cluster, node string, to *snapshot.Recipients, signer string) (*Sealer, error) {
 	if to.IsPassphrase() {
 		return nil, ErrPassphrase
@@ -105,8 +105,8 @@ func (s *Sealer) Seal(b Batch) (Name, []byte, error) {
 	return name, slices.Insert(sealed, 0, signed...), nil
 }
 
-// withTimes gives each entry its own time. One that has none was written before
-// it was seen, and before the next entry.
+// withTimes sets the time of each entry. An entry without its own timestamp was written before it was
+// seen, and before the next entry.
 func withTimes(entries []Entry, now time.Time) []Entry {
 	timed, next := slices.Clone(entries), now
 	for i, e := range slices.Backward(entries) {
@@ -130,7 +130,7 @@ func recordsSize(entries []Entry) int {
 
 func (s *Sealer) encrypt(entries []Entry) ([]byte, error) {
 	var out bytes.Buffer
-	out.Grow(recordsSize(entries) + 16<<10) // with room for the header: no copy is made
+	out.Grow(recordsSize(entries) + 16<<10) // include space for the header, to avoid a copy
 	sealed, err := s.to.Encrypt(&out)
 	if err != nil {
 		return nil, err

@@ -8,7 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// Span is a run of deltas without a gap, as far as their names tell.
+// Span is a run of deltas without a gap, judging by their names.
 type Span struct {
 	First uint64    `json:"first_index"`
 	Last  uint64    `json:"last_index"`
@@ -18,9 +18,9 @@ type Span struct {
 	Size int64 `json:"size"`
 }
 
-// Spans tells how far the deltas of a [Log] reach, oldest first. It reads no
-// object, and jumps over long runs of small deltas that are merged. Only Resolve
-// verifies that they follow from each other. Errors are those of the store.
+// Spans returns the ranges that the deltas of a [Log] cover, oldest first. It reads no object, and
+// skips long runs of small deltas that are merged. Only Resolve verifies that the deltas follow from
+// each other. Errors come from the store.
 func Spans(ctx context.Context, s snapshot.Store, log string) ([]Span, error) {
 	all, err := listKind(ctx, s, log, true, 0, PointInTime{})
 	if err != nil {
@@ -29,7 +29,7 @@ func Spans(ctx context.Context, s snapshot.Store, log string) ([]Span, error) {
 	return spansOf(ctx, s, log, all)
 }
 
-// Spans is the function [Spans] for a timeline of h. It does not list again what h has listed.
+// Spans is like the function [Spans], for a timeline of h. It reuses the listings of h.
 func (h *History) Spans(ctx context.Context, t *Timeline) ([]Span, error) {
 	base, all := t.Newest(), slices.Clone(t.merged)
 	for d, err := range List(ctx, h.store, LogOf(base), true, 0) {
@@ -96,8 +96,7 @@ func joinSpans(all []Stored) []Span {
 	return spans
 }
 
-// continuesWith tells histories apart by their times: indexes repeat after a
-// recovery.
+// continuesWith distinguishes histories by their times, because indexes repeat after a recovery.
 func (s Span) continuesWith(d Name) bool {
 	switch {
 	case d.First > s.Last+1, d.Until.Before(s.From.Add(-maxSkew)):

@@ -23,8 +23,8 @@ type Stored struct {
 	Modified time.Time // by the store's clock
 }
 
-// Put stores what Seal returned. A name that is taken is not an error: another
-// writer, or an earlier try, has stored the same entries.
+// Put stores the result of Seal. An existing name is not an error: another writer, or an earlier
+// attempt, has stored the same entries.
 func Put(ctx context.Context, s snapshot.Store, name Name, object []byte) error {
 	err := s.Put(ctx, name.String(), func(w io.Writer) error {
 		_, err := w.Write(object)
@@ -36,8 +36,8 @@ func Put(ctx context.Context, s snapshot.Store, name Name, object []byte) error 
 	return nil
 }
 
-// Load reads a delta. Errors are those of Parse, snapshot.ErrNotExist, and
-// snapshot.ErrStore if the store fails.
+// Load reads a delta. It may return an error from Parse, snapshot.ErrNotExist, or snapshot.ErrStore if
+// the store fails.
 func Load(ctx context.Context, s snapshot.Store, name Name, trusted []string) (*Delta, error) {
 	object, err := readObject(ctx, s, name, MaxObject+1)
 	if err != nil {
@@ -116,8 +116,8 @@ func listRange(ctx context.Context, s snapshot.Store, log string, from uint64, t
 	return slices.SortedStableFunc(slices.Values(append(merged, small...)), byFirst), err
 }
 
-// longRun is after how many useless names in a row a listing ends. One is not
-// enough, because the names of two histories mix.
+// longRun is the number of consecutive irrelevant names after which a listing stops. One name is not
+// enough, because the names of two histories interleave.
 const longRun = 500
 
 // listKind collects List until it is well beyond a point in time.

@@ -100,8 +100,8 @@ func (t *tree) point(l *link, index uint64) (Point, error) {
 	return PointOf(entries[index-l.name.First]), nil
 }
 
-// holds reports whether the log that ends with l has the entry p, whose index is
-// in that log. Of an entry in a raft snapshot only the term is known.
+// holds reports whether the log that ends with l contains the entry p, whose index is in that log. For
+// an entry in a raft snapshot, only the term is known.
 func (t *tree) holds(l *link, p Point) (bool, error) {
 	for p.Index < l.from {
 		l = l.parent
@@ -110,8 +110,8 @@ func (t *tree) holds(l *link, p Point) (bool, error) {
 	return own == p || own.Digest == Digest{} && own.Term == p.Term, err
 }
 
-// tip returns the end of the log that counts: that of the latest leadership, and
-// whatever continues it.
+// tip returns the end of the authoritative log: the log of the latest leadership, and any deltas that
+// continue it.
 func (t *tree) tip() (*link, error) {
 	ranked := slices.SortedStableFunc(slices.Values(t.links), func(a, b *link) int {
 		return cmp.Or(cmp.Compare(b.name.Leadership, a.name.Leadership), cmp.Compare(b.last.Index, a.last.Index))

@@ -32,7 +32,7 @@ func vectorIdentity(t testing.TB) *snapshot.Identities {
 	return ids
 }
 
-// vectorNames returns the deltas, the last one last.
+// vectorNames returns the names of the deltas, ending with the newest.
 func vectorNames(t testing.TB) (names []delta.Name) {
 	for o, err := range file.New(vectors+"store").List(t.Context(), snapshot.DeltaPrefix) {
 		require.NoError(t, err)
@@ -43,7 +43,7 @@ func vectorNames(t testing.TB) (names []delta.Name) {
 	return names
 }
 
-// followVectors returns what a reader adds to the snapshot, as in entries.txt.
+// followVectors returns the entries that a reader adds to the snapshot, as in entries.txt.
 func followVectors(t *testing.T, s snapshot.Store) (entries string, broken error) {
 	o := delta.ResolveOptions{With: vectorIdentity(t), Trusted: strings.Fields(string(readVector(t, "signing.pub"))), ScratchDir: t.TempDir()}
 	names, err := snapshot.List(t.Context(), s, "")
@@ -123,7 +123,7 @@ func TestOpenDeltaByHand(t *testing.T) {
 	}
 }
 
-// Whatever passes for a delta of a trusted signer has the entry that was signed.
+// Any input that is accepted as a trusted signer's delta contains the entry that was signed.
 func FuzzParse(f *testing.F) {
 	names, ids, trusted := vectorNames(f), vectorIdentity(f), strings.Fields(string(readVector(f, "signing.pub")))
 	name := names[len(names)-1]

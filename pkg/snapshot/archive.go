@@ -11,16 +11,14 @@ import (
 	"strings"
 )
 
-// ErrNotArchive is returned by OpenArchive for what is not a tar of a swarm
-// directory.
+// ErrNotArchive is returned by OpenArchive for data that is not a tar of a swarm directory.
 var ErrNotArchive = errors.New("not an archive of a swarm directory")
 
 // archiveRoot is the directory that all names in an archive begin with.
 const archiveRoot = "swarm"
 
-// Archive is an open archive: a read-only file system whose root is the swarm
-// directory. Its files implement io.ReaderAt. Several goroutines may read it if
-// they may read the reader below it.
+// Archive is an open archive: a read-only file system whose root is the swarm directory. Its files
+// implement io.ReaderAt. It is safe for concurrent use if the underlying reader is.
 type Archive struct {
 	nodes map[string]*archiveNode
 }
@@ -92,8 +90,8 @@ func nameInArchive(full string) (name string, ok bool) {
 	return name, ok && name != "." && fs.ValidPath(name)
 }
 
-// isPlain refuses links, devices and sparse files. A sparse file's bytes do not
-// lie in the archive as they are read.
+// isPlain rejects links, devices and sparse files. A sparse file is stored without its holes, so it
+// cannot be read in place.
 func isPlain(h *tar.Header) bool {
 	for key := range h.PAXRecords {
 		if strings.HasPrefix(key, "GNU.sparse.") {
@@ -175,7 +173,7 @@ func (d *archiveDir) ReadDir(n int) ([]fs.DirEntry, error) {
 	return entries, nil
 }
 
-// rootInfo names the root as fs.FS wants it.
+// rootInfo gives the root the name that fs.FS requires.
 type rootInfo struct{ fs.FileInfo }
 
 func (rootInfo) Name() string { return "." }

@@ -128,7 +128,7 @@ func sparse(t *testing.T) []byte {
 	return bytes.ReplaceAll(b.Bytes(), []byte("SWM.sparse."), []byte("GNU.sparse."))
 }
 
-// No input causes a panic, and what opens can be read to its end.
+// No input causes a panic, and an archive that opens can be read to its end.
 func FuzzOpenArchive(f *testing.F) {
 	f.Add(tarOf(f, dir("swarm"), dir("swarm/d"), file("swarm/d/a"), file("swarm/b")))
 	f.Add(tarOf(f, dir("swarm"), file("swarm/"+strings.Repeat("long/", 60)+"a")))

@@ -10,42 +10,39 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// Engine is the daemon whose swarm directory is copied.
+// Engine controls the dockerd whose swarm directory is copied.
 type Engine interface {
-	// Stop returns when the daemon is down. If that would cost the swarm its
-	// quorum, it refuses and stops nothing. The daemon comes up again even if this
-	// process is killed before Start.
+	// Stop returns when dockerd has stopped. If the swarm would lose its quorum, Stop fails and stops
+	// nothing. dockerd restarts even if this process is killed before Start.
 	Stop(ctx context.Context) error
-	// Start returns when the daemon is up, unlocked and a reachable manager again.
-	// After a failed Stop it does what is left to do.
+	// Start returns when dockerd is running, unlocked and a reachable manager again. After a failed
+	// Stop, it performs only the steps that are still needed.
 	Start(ctx context.Context) error
 }
 
 var (
-	// ErrEngineDown is in the error's tree when Backup could not bring the
-	// engine up again.
+	// ErrEngineDown is in the error's tree when Backup could not restart dockerd.
 	ErrEngineDown = errors.New("dockerd did not restart")
-	// ErrReadBack is returned by Backup when the store gave back other bytes
-	// than it was given.
+	// ErrReadBack is returned by Backup when the data read back from the store differs from the data
+	// written.
 	ErrReadBack = errors.New("the data read back from the store differs from what was written")
 	// ErrStore is in the error's tree when Backup could not use the store.
 	ErrStore = errors.New("store")
 )
 
-// BackupOptions say what to back up, how and where to. Optional are Engine for a
-// hot copy, Key for a manager without autolock, ReadKey, Identify, Hostname, EngineVer and
-// Progress.
+// BackupOptions configure Backup. ReadKey, Identify, Hostname, EngineVer and Progress are optional, as
+// are Engine for a hot copy and Key for a manager without autolock.
 type BackupOptions struct {
 	Dir        string // the swarm directory
-	ScratchDir string // holds the staged copy, in a file without a name
+	ScratchDir string // holds the staged copy, in an unnamed file
 	Mode       Mode
 	Engine     Engine // Cold only
 	Key        unlock.Key
-	// ReadKey returns the current unlock key. Backup calls it when Key does not
-	// open the node key: the swarm may have rotated it.
+	// ReadKey returns the current unlock key. Backup calls it when Key does not decrypt the node key,
+	// because the swarm may have rotated the unlock key.
 	ReadKey func(context.Context) (unlock.Key, error)
-	// Mark writes to the swarm before a hot capture. The capture must then contain
-	// that write.
+	// Mark sends a write barrier to the swarm before a hot capture. The capture must then contain that
+	// write.
 	Mark func(context.Context) (WriteBarrier, error)
 	// Identify sets Timeline and Committed in the manifest. Use delta.History.Identify: the
 	// default notices only the forks that package recover has made.
@@ -59,8 +56,7 @@ type BackupOptions struct {
 	Progress   func(step string)
 }
 
-// check finds mistakes that would otherwise show only after the engine was
-// stopped.
+// check finds invalid options that would otherwise fail only after dockerd was stopped.
 func (o BackupOptions) check() error {
 	if o.Mode != Hot && o.Mode != Cold {
 		return fmt.Errorf("unknown mode %q", o.Mode)
@@ -75,10 +71,9 @@ func (o BackupOptions) check() error {
 	return err
 }
 
-// Backup takes one snapshot and returns its manifest. When it returns nil the
-// snapshot was decrypted, replayed, stored and read back, and the engine is up.
-// On any error nothing is left in the store, and the engine is up unless
-// ErrEngineDown is in the error's tree.
+// Backup takes one snapshot and returns its manifest. On success, the snapshot has been decrypted,
+// replayed, stored and read back, and dockerd is running. On any error nothing is left in the store,
+// and dockerd is running unless ErrEngineDown is in the error's tree.
 func Backup(ctx context.Context, o BackupOptions) (*Manifest, error) {
 	if err := o.check(); err != nil {
 		return nil, err

@@ -11,15 +11,15 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// keyTimeout is how long a backup waits for a key that opens the node key: the
-// swarm publishes a new key up to 2 s before each manager locks with it.
+// keyTimeout is how long a backup waits for an unlock key that decrypts the node key. The swarm
+// publishes a new key up to 2 s before each manager starts to use it.
 const (
 	keyTimeout  = 4 * time.Second
 	keyInterval = 100 * time.Millisecond
 )
 
-// awaitKey waits until the unlock key opens the node key in the directory. It
-// reads the key again if the swarm may have rotated it.
+// awaitKey waits until the unlock key decrypts the node key in the directory. It rereads the unlock
+// key if the swarm may have rotated it.
 func (o *BackupOptions) awaitKey(ctx context.Context) error {
 	_, err := OpenNodeKey(os.DirFS(o.Dir), o.Key)
 	if !o.keyChanged(err) {

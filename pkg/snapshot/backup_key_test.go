@@ -22,8 +22,8 @@ func newUnlockKey(t *testing.T) unlock.Key {
 	return key
 }
 
-// rotate locks the node key in the directory with another key, as the engine
-// does some time after the swarm published that key.
+// rotate encrypts the node key in the directory with another unlock key, as dockerd does some time
+// after the swarm has published that key.
 func (r *rig) rotate(t *testing.T, from, to unlock.Key) {
 	t.Helper()
 	path := filepath.Join(r.Dir, keyFile)
@@ -96,9 +96,9 @@ func TestBackupWaitsForTheNewKey(t *testing.T) {
 	}
 }
 
-// The key is rotated twice during a hot copy, so that no key read fits. That may
-// happen more often than a copy may look damaged.
-func TestBackupHotCopiesAnewForANewerKey(t *testing.T) {
+// The key is rotated twice during a hot copy, so none of the keys read decrypts the copy. These
+// retries do not count towards the limit for damaged copies.
+func TestBackupHotRetriesAfterKeyRotation(t *testing.T) {
 	const spoiled = 2 * snapshot.MaxHotAttempts
 	r := newRig(t, fixture.Autolock, snapshot.Hot)
 	onDisk, published, copies := r.Key, r.Key, 0

@@ -38,7 +38,7 @@ func TestBackupCold(t *testing.T) {
 	}
 }
 
-// wantRestorable restores the snapshot and finds what was backed up.
+// wantRestorable restores the snapshot and checks its contents.
 func (r *rig) wantRestorable(t *testing.T, m *snapshot.Manifest) {
 	t.Helper()
 	found, err := snapshot.Find(t.Context(), r.store, snapshot.Latest, snapshot.FindOptions{Now: time.Now()})
@@ -84,7 +84,7 @@ func TestBackupManifest(t *testing.T) {
 		t.Errorf("%+v", m)
 	}
 	if took := time.Since(begin).Milliseconds(); m.DurationMS < m.DownMS || m.DurationMS > took {
-		t.Errorf("took %d ms of %d, the engine was down for %d", m.DurationMS, took, m.DownMS)
+		t.Errorf("took %d ms of %d, dockerd was down for %d", m.DurationMS, took, m.DownMS)
 	}
 	if m.Tool != r.Tool || m.Hostname != r.Hostname || m.Engine != r.EngineVer || !slices.Equal(m.Recipients, r.Recipients.Names()) {
 		t.Errorf("%+v", m)
@@ -94,8 +94,8 @@ func TestBackupManifest(t *testing.T) {
 	}
 }
 
-// The manifest contains no unlock key, secret or signing key, and the sealed
-// archive no plaintext.
+// The manifest contains no unlock key, secret or signing key, and the encrypted archive contains no
+// plaintext.
 func TestBackupKeepsSecrets(t *testing.T) {
 	r := newRig(t, fixture.Plain, snapshot.Cold)
 	if _, err := snapshot.Backup(t.Context(), r.BackupOptions); err != nil {
@@ -155,7 +155,7 @@ func TestBackupStoreFails(t *testing.T) {
 		"archive not read":       {faultyStore{suffix: ".age", get: errFault}, errFault, slices.Concat(gets, clean)},
 		"archive changed":        {faultyStore{suffix: ".age", read: flipLast}, snapshot.ErrReadBack, slices.Concat(gets, clean)},
 		"archive shorter":        {faultyStore{suffix: ".age", read: cut}, snapshot.ErrReadBack, slices.Concat(gets, clean)},
-		"archive not sealed":     {faultyStore{suffix: ".age", read: other}, snapshot.ErrNotSealed, slices.Concat(gets, clean)},
+		"archive not encrypted":  {faultyStore{suffix: ".age", read: other}, snapshot.ErrNotSealed, slices.Concat(gets, clean)},
 		"manifest refused":       {faultyStore{suffix: ".json", before: errFault}, errFault, slices.Concat(gets, []string{"put json"}, clean)},
 		"manifest answer lost":   {faultyStore{suffix: ".json", after: errFault}, errFault, slices.Concat(gets, []string{"put json"}, clean)},
 		"manifest there already": {faultyStore{suffix: ".json", before: snapshot.ErrExist}, snapshot.ErrExist, slices.Concat(gets, []string{"put json", "delete tar.zst.age"})},
@@ -173,7 +173,7 @@ func TestBackupStoreFails(t *testing.T) {
 	}
 }
 
-// After Ctrl-C during the upload, what was stored is deleted.
+// After Ctrl-C during the upload, the stored objects are deleted.
 func TestBackupCanceledInTheStore(t *testing.T) {
 	for name, cancelIn := range map[string]func(s *faultyStore, cancel func()){
 		"put":       func(s *faultyStore, cancel func()) { s.onPut = cancel },
@@ -213,9 +213,8 @@ func TestBackupReplacesNothing(t *testing.T) {
 	r.wantCalls(t, "ready", "stop", "start", "put tar.zst.age")
 }
 
-// Whatever fails after Stop, the engine is started again, with a context that is
-// not done.
-func TestBackupEngineComesUp(t *testing.T) {
+// After any failure that follows Stop, dockerd is restarted, with a context that is not done.
+func TestBackupRestartsDockerd(t *testing.T) {
 	down := []string{"ready", "stop", "start"}
 	cases := map[string]struct {
 		fail  func(r *rig, cancel func())
@@ -235,7 +234,7 @@ func TestBackupEngineComesUp(t *testing.T) {
 		}, snapshot.ErrNotManager, down},
 		"key rotated": {func(r *rig, _ func()) {
 			r.engine.onStop = func() { otherKey(r) }
-		}, unlock.ErrCannotDecrypt, append(down, takenBack...)},
+		}, unlock.ErrCannotDecrypt, append(down, rollbackCalls...)},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -255,7 +254,7 @@ func TestBackupEngineComesUp(t *testing.T) {
 	}
 }
 
-// otherKey replaces the node key with that of another manager.
+// otherKey replaces the node key with another manager's key.
 func otherKey(r *rig) {
 	s := "../../testfixtures/swarm/" + fixture.Plain + "/swarm/" + keyFile
 	data, err := os.ReadFile(s)
@@ -283,10 +282,10 @@ func TestBackupEngineStaysDown(t *testing.T) {
 	}
 }
 
-// takenBack are the calls when a copy does not prove while it is being stored.
-var takenBack = []string{"put tar.zst.age", "delete json", "delete tar.zst.age"}
+// rollbackCalls are the expected calls if a copy fails verification during its upload.
+var rollbackCalls = []string{"put tar.zst.age", "delete json", "delete tar.zst.age"}
 
-// A copy that does not prove is no backup, even if the engine is up again.
+// The backup fails if the copy fails verification, even though dockerd has restarted.
 func TestBackupOfADamagedLog(t *testing.T) {
 	r := newRig(t, fixture.Autolock, snapshot.Cold)
 	flip(t, segment(t, r.Dir), 4000)
@@ -295,11 +294,11 @@ func TestBackupOfADamagedLog(t *testing.T) {
 	if m != nil || !errors.As(err, &damage) {
 		t.Errorf("got %v, %v", m, err)
 	}
-	r.wantCalls(t, append([]string{"ready", "stop", "start"}, takenBack...)...)
+	r.wantCalls(t, append([]string{"ready", "stop", "start"}, rollbackCalls...)...)
 	r.wantNothing(t)
 }
 
-// Mistakes that can be found before the engine is stopped are found before.
+// Errors are reported before dockerd is stopped, where possible.
 func TestBackupRefusesFirst(t *testing.T) {
 	wrong, err := unlock.GenerateKey()
 	require.NoError(t, err)
@@ -361,8 +360,8 @@ func TestBackupHasNoName(t *testing.T) {
 	}
 }
 
-// A full scratch directory is reported before the engine is stopped.
-func TestBackupNeedsRoom(t *testing.T) {
+// A full scratch directory is reported before dockerd is stopped.
+func TestBackupNeedsDiskSpace(t *testing.T) {
 	r := newRig(t, fixture.Autolock, snapshot.Cold)
 	r.ScratchDir = tmpfs(t, "16k")
 	if _, err := snapshot.Backup(t.Context(), r.BackupOptions); err == nil || !strings.Contains(err.Error(), "KiB") {

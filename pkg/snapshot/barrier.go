@@ -8,7 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-// ErrBehind is returned by Backup when the manager did not receive in time what
+// ErrBehind is returned by Backup when it times out waiting for the manager to receive the writes that
 // the swarm had acknowledged before the capture.
 var ErrBehind = errors.New("the manager lags behind its leader")
 
@@ -25,9 +25,9 @@ type WriteBarrier struct {
 // tests, a follower on a busy machine was 5 s behind (Docker 20.10.24).
 const catchUpTimeout = 20 * time.Second
 
-// checkIn returns ErrBehind unless the log contains the removal of the mark. If
-// it does, it also has every entry before it, as the leader has them (raft, log
-// matching). A raft snapshot at or after Index contains them all.
+// checkIn returns ErrBehind unless the log contains the removal of the barrier. By raft's log matching
+// property, all earlier entries then match the leader's. A raft snapshot at or after Index contains
+// them all.
 func (k WriteBarrier) checkIn(log *raftlog.Log) error {
 	if k == (WriteBarrier{}) || log.RaftSnapshot().Index >= k.Index {
 		return nil

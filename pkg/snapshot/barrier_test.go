@@ -20,15 +20,15 @@ func create(s *swarmgen.Swarm, id string) {
 	})
 }
 
-// write adds and removes a mark, so that a restored swarm does not have it.
+// write adds and removes a write barrier, so that a restored swarm does not contain it.
 func write(s *swarmgen.Swarm, id string) {
 	create(s, id)
 	s.Update(func(tx store.Tx) error { return store.DeleteConfig(tx, id) })
 }
 
-// marks makes the swarm acknowledge a write before the capture. The manager has
-// its first entries only.
-func marks(r *rig, m snapshot.WriteBarrier) (copies *int) {
+// useBarrier makes the swarm acknowledge a write before the capture. The manager has only its first
+// entries.
+func useBarrier(r *rig, m snapshot.WriteBarrier) (copies *int) {
 	copies = new(int)
 	r.Mark = func(context.Context) (snapshot.WriteBarrier, error) { return m, nil }
 	r.Progress = func(step string) {
@@ -44,7 +44,7 @@ func TestBackupHoldsTheMark(t *testing.T) {
 	s.Secrets("before", 3)
 	index := s.Index()
 	write(s, "mark")
-	if copies := marks(r, snapshot.WriteBarrier{ID: "mark", Index: index}); r.backUp(t) == nil || *copies != 1 {
+	if copies := useBarrier(r, snapshot.WriteBarrier{ID: "mark", Index: index}); r.backUp(t) == nil || *copies != 1 {
 		t.Errorf("%d copies", *copies)
 	}
 }
@@ -52,7 +52,7 @@ func TestBackupHoldsTheMark(t *testing.T) {
 func TestBackupWaitsForTheMark(t *testing.T) {
 	r, s := liveRig(t, swarmgen.Options{})
 	s.Secrets("before", 3)
-	copies := marks(r, snapshot.WriteBarrier{ID: "mark", Index: s.Index()})
+	copies := useBarrier(r, snapshot.WriteBarrier{ID: "mark", Index: s.Index()})
 	create(s, "mark") // without its removal
 	count := r.Progress
 	r.Progress = func(step string) {
@@ -67,14 +67,14 @@ func TestBackupWaitsForTheMark(t *testing.T) {
 	}
 }
 
-// An entry about the object at or below the index belongs to an older mark.
+// An entry about the object at or below the index belongs to an older barrier.
 func TestBackupOfAManagerThatStaysBehind(t *testing.T) {
 	r, s := liveRig(t, swarmgen.Options{})
 	write(s, "mark")
 	mark := snapshot.WriteBarrier{ID: "mark", Index: s.Index()}
 	s.Secrets("later", 2)
 	synctest.Test(t, func(t *testing.T) {
-		copies := marks(r, mark)
+		copies := useBarrier(r, mark)
 		if _, err := snapshot.Backup(t.Context(), r.BackupOptions); !errors.Is(err, snapshot.ErrBehind) || *copies < 20 {
 			t.Errorf("%d copies, %v", *copies, err)
 		}
@@ -91,15 +91,15 @@ func TestBackupFailsWithTheMark(t *testing.T) {
 	r.wantNothing(t)
 }
 
-// The manifest of a hot copy says if nothing proves how far it goes.
-func TestBackupWithoutAMark(t *testing.T) {
+// The manifest of a hot copy records that there was no write barrier.
+func TestBackupWithoutABarrier(t *testing.T) {
 	r, s := liveRig(t, swarmgen.Options{})
-	if marks(r, snapshot.WriteBarrier{}); !r.backUp(t).Unmarked {
-		t.Error("the manifest does not tell that there was no mark")
+	if useBarrier(r, snapshot.WriteBarrier{}); !r.backUp(t).Unmarked {
+		t.Error("the manifest does not record the missing write barrier")
 	}
 	index := s.Index()
 	write(s, "mark")
-	if marks(r, snapshot.WriteBarrier{ID: "mark", Index: index}); r.backUp(t).Unmarked {
-		t.Error("the manifest tells that there was no mark")
+	if useBarrier(r, snapshot.WriteBarrier{ID: "mark", Index: index}); r.backUp(t).Unmarked {
+		t.Error("the manifest records a missing write barrier")
 	}
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// byHand returns the commands of docs/restore-by-hand.md that need no engine as
-// one script, with the paths of this test.
+// byHand returns the commands of docs/restore-by-hand.md that do not need dockerd as one script, with
+// the paths of this test.
 func byHand(t *testing.T, v vector, dir string) string {
 	t.Helper()
 	text, err := os.ReadFile("../../docs/restore-by-hand.md")
@@ -47,7 +47,7 @@ func byHand(t *testing.T, v vector, dir string) string {
 	return line
 }
 
-// TestRestoreByHand opens the vectors with Debian's packages and the commands of
+// TestRestoreByHand decrypts the vectors with Debian's packages and the commands of
 // docs/restore-by-hand.md. Debian 12 has age 1.1.1.
 func TestRestoreByHand(t *testing.T) {
 	opened := 0
@@ -87,7 +87,7 @@ func TestRestoreByHandWithPassphrase(t *testing.T) {
 		v.wantVerified(t, os.DirFS(filepath.Join(dir, "swarm")))
 		return
 	}
-	t.Error("no vector is sealed to a passphrase")
+	t.Error("no vector is encrypted to a passphrase")
 }
 
 func (v vector) wantVerified(t *testing.T, fsys fs.FS) {
@@ -99,7 +99,7 @@ func (v vector) wantVerified(t *testing.T, fsys fs.FS) {
 	}
 }
 
-// The commands refuse what swarmdr refuses, as far as they check it.
+// Within the scope of their checks, the commands reject the same snapshots as swarmdr.
 func TestRestoreByHandRefuses(t *testing.T) {
 	broken := []string{
 		"truncated", "flipped-byte", "appended", "empty", "wrong-digest", "changed-text", "other-signer", "flipped-byte-described",

@@ -16,23 +16,22 @@ import (
 )
 
 const (
-	// maxHotAttempts limits the hot copies that fail verification: a copy may catch
-	// a write half done, but damage stays.
+	// maxHotAttempts limits the number of hot copies that fail verification. A retry helps after a
+	// partial write, but not with real damage.
 	maxHotAttempts = 8
-	// changeTimeout is how long a hot copy is repeated because the directory or its key
-	// changed. A busy swarm on a busy machine spoils many copies in a row.
+	// changeTimeout is how long a hot copy is retried because the directory or its key changed. A busy
+	// swarm on a busy machine can invalidate many copies in a row.
 	changeTimeout = 2 * time.Minute
 )
 
-// StepStop is the step that BackupOptions.Progress gets before the engine is
-// stopped.
+// StepStop is the step that is passed to BackupOptions.Progress before dockerd is stopped.
 const StepStop = "stop the engine"
 
 type capture struct {
 	*BackupOptions
 	m       *Manifest
 	begin   time.Time
-	scratch *os.File // holds what Stage copies
+	scratch *os.File // holds the files that Stage copies
 	mark    WriteBarrier
 	faulty  int // hot copies that failed verification
 }
@@ -49,8 +48,8 @@ func (c *capture) cold(ctx context.Context) error {
 	return errors.Join(c.publish(ctx, staged), staged.Close())
 }
 
-// copyStopped copies the directory while the engine is down. It always starts
-// the engine again, even if ctx is done.
+// copyStopped copies the directory while dockerd is stopped. It always restarts dockerd, even if ctx
+// is done.
 func (c *capture) copyStopped(ctx context.Context) (staged *Staged, err error) {
 	defer func() {
 		if up := c.Engine.Start(context.WithoutCancel(ctx)); up != nil {
@@ -95,9 +94,9 @@ func (c *capture) hot(ctx context.Context) (err error) {
 	}
 }
 
-// shouldRetry limits by time what passes by itself, and counts the copies that may
-// show a real fault. The engine writes a new certificate shortly after its key, so a
-// copy can catch them apart.
+// shouldRetry retries transient errors until a timeout, and errors that may indicate a real fault a
+// limited number of times. dockerd writes a new certificate shortly after its key, so a copy can
+// contain a mismatched pair.
 func (c *capture) shouldRetry(err error, elapsed time.Duration) bool {
 	switch {
 	case errors.Is(err, ErrBehind):
@@ -120,8 +119,8 @@ func rewind(f *os.File) error {
 	return errors.Join(f.Truncate(0), err)
 }
 
-// publish encrypts the copy into the store while it is being verified. If that
-// fails, the store drops what was sent.
+// publish encrypts and uploads the copy while it is being verified. If verification fails, the store
+// discards the upload.
 func (c *capture) publish(ctx context.Context, staged *Staged) error {
 	archive, err := staged.Archive(c.scratch)
 	if err != nil {

@@ -9,13 +9,14 @@ import (
 	"time"
 )
 
-// Break is a place where the snapshots of one cluster do not follow from each
-// other.
+// Break is a gap or fork in the history: a place where the snapshots of one cluster do not follow from
+// each other.
 type Break struct {
 	Kind  BreakKind `json:"kind"`
 	Names []Name    `json:"names"` // the earlier one first
 	Words string    `json:"words"`
-	// Until is when a lasting break was last seen. Otherwise that is the time of the later snapshot.
+	// Until is when an ongoing break was last seen. For other breaks, the time of the later snapshot
+	// applies.
 	Until time.Time `json:"until,omitzero"`
 	// Accepted is the marker with which somebody accepted this break, see Accept.
 	Accepted *Marker `json:"accepted,omitempty"`
@@ -24,10 +25,9 @@ type Break struct {
 // BreakKind is the kind of a break.
 type BreakKind string
 
-// Backwards is a log that lost entries, or a manager that lags behind the
-// others: it was rolled back, restored or cut off. Fork is two histories under
-// one cluster id. Gap is an unusually long time without snapshots, LogGap a period
-// that the shipped log lacks.
+// Backwards is a log that lost entries, or a manager that lags behind the others: it was rolled back,
+// restored or cut off. Fork is two histories under one cluster ID. Gap is an unusually long time
+// without snapshots, LogGap a period that the shipped log lacks.
 const (
 	Backwards BreakKind = "backwards"
 	Fork      BreakKind = "fork"
@@ -39,14 +39,14 @@ const (
 // included.
 const maxLag = 10 * time.Minute
 
-// Chain finds breaks between the snapshots of each cluster, in order of time.
-// Pass all manifests of a cluster that retention has left.
+// Chain finds breaks between the snapshots of each cluster, in chronological order. Pass all manifests
+// of a cluster that retention has kept.
 //
-// It relies on what raft guarantees within one history: a term and an index name
-// one entry, entries committed in a term are in the logs of all later terms, and
-// no log loses committed entries. A restore breaks these rules on purpose, so each
-// timeline is checked alone. The start of one is a break unless a recovery began it.
-// After a break within a timeline, Chain follows the new history.
+// It relies on raft's guarantees within one history: a term and an index identify one entry, entries
+// committed in a term are in the logs of all later terms, and no log loses committed entries. A
+// restore violates these rules on purpose, so each timeline is checked separately. The start of a
+// timeline is a break unless a recovery began it. After a break within a timeline, Chain follows the
+// new history.
 func Chain(manifests []*Manifest) []Break {
 	clusters := map[string][]*Manifest{}
 	for _, m := range manifests {
@@ -121,7 +121,7 @@ func findBreaks(cluster []*Manifest) []Break {
 	return breaks
 }
 
-// comparePosition compares how far two logs are, as raft does.
+// comparePosition determines which of two logs is more up to date, as raft does.
 func comparePosition(a, b *Manifest) int {
 	return cmp.Or(cmp.Compare(a.Contents.Term, b.Contents.Term), cmp.Compare(a.Contents.Index, b.Contents.Index))
 }
@@ -135,11 +135,11 @@ func findRollback(before, m *Manifest) *Break {
 	return newBreak(Backwards, before, m, "the log of this manager lost entries: %s before, %s now", describeEnd(before), describeEnd(m))
 }
 
-// history is what the snapshots so far tell of the cluster's one log.
+// history describes the cluster's log according to the snapshots seen so far.
 type history struct {
 	head    *Manifest
 	entries map[uint64]*Manifest // by index
-	commits map[uint64]*Manifest // by term, the one with the highest commit index
+	commits map[uint64]*Manifest // by term: the manifest with the highest commit index
 }
 
 func newHistory() *history {
@@ -198,9 +198,8 @@ func newBreak(kind BreakKind, before, m *Manifest, format string, args ...any) *
 	return &Break{Kind: kind, Names: []Name{before.Name, m.Name}, Words: fmt.Sprintf(format, args...)}
 }
 
-// AcceptBreaks protects the snapshot as Protect does, and accepts all breaks of
-// its cluster between snapshots taken until now. reason says how they came
-// about. It returns the errors of Protect.
+// AcceptBreaks protects the snapshot as Protect does, and accepts all breaks of its cluster between
+// the snapshots taken so far. reason explains their cause. It returns the same errors as Protect.
 func AcceptBreaks(ctx context.Context, s Store, name Name, reason, by string) error {
 	return protect(ctx, s, Marker{Name: name, Reason: reason, By: by, AcceptsBreaks: true})
 }
@@ -225,16 +224,14 @@ func (m Marker) accepts(b *Break) bool {
 func (b Break) Grave() bool { return b.Kind != Gap && b.Accepted == nil }
 
 const (
-	// gapFactor is how many times longer than usual a gap is.
+	// gapFactor is the multiple of the median interval above which an interval is a gap.
 	gapFactor = 3
-	// gapHistory is how many intervals the median is taken of, gapNeeds how many
-	// it needs at least.
-	gapHistory, gapNeeds = 10, 3
+	// The median is computed from at most gapHistory and at least minGapHistory intervals.
+	gapHistory, minGapHistory = 10, 3
 )
 
-// findGaps finds intervals between snapshots of one manager that are much
-// longer than the median of those before. Retention only makes older intervals
-// longer, so it causes no gaps.
+// findGaps finds intervals between snapshots of one manager that are much longer than the median of
+// the preceding intervals. Retention only makes older intervals longer, so it causes no gaps.
 func findGaps(cluster []*Manifest) []Break {
 	var breaks []Break
 	previous, intervals := map[string]*Manifest{}, map[string][]time.Duration{}
@@ -258,7 +255,7 @@ func findGaps(cluster []*Manifest) []Break {
 // median returns the median of the last intervals.
 func median(intervals []time.Duration) (typical time.Duration, ok bool) {
 	last := intervals[max(0, len(intervals)-gapHistory):]
-	if len(last) < gapNeeds {
+	if len(last) < minGapHistory {
 		return 0, false
 	}
 	sorted := slices.Sorted(slices.Values(last))

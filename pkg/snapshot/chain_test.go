@@ -105,7 +105,7 @@ func drawHistory(t *rapid.T) []*snapshot.Manifest {
 	for range rapid.IntRange(1, 40).Draw(t, "snapshots") {
 		at = at.Add(time.Hour)
 		switch rapid.IntRange(0, 3).Draw(t, "event") {
-		case 0: // a leader with a new term replaces what was not committed
+		case 0: // a leader with a new term replaces the uncommitted entries
 			term++
 			index = commit + 1 + uint64(rapid.IntRange(0, 3).Draw(t, "first"))
 		default:

@@ -12,24 +12,23 @@ import (
 
 // Checker is a Store that can test everything a backup relies on.
 type Checker interface {
-	// Check removes what it wrote, or reports what is left. A store that cannot be
-	// reached is also a finding.
+	// Check removes its test objects, or reports any that remain. An unreachable store is also a
+	// finding.
 	Check(ctx context.Context) Report
 }
 
 // Verdict grades a finding.
 type Verdict string
 
-// CheckOK needs nothing, CheckWarn is worth knowing, and with CheckFail a backup
-// must not rely on the store.
+// CheckOK needs no action, CheckWarn deserves attention, and CheckFail means that backups must not
+// rely on the store.
 const (
 	CheckOK   Verdict = "ok"
 	CheckWarn Verdict = "warn"
 	CheckFail Verdict = "fail"
 )
 
-// Answer is the result of one test of the store. Do says how to fix it and is
-// empty when all is well.
+// Answer is the result of one test of the store. Do is the remedy, and is empty if the test passed.
 type Answer struct {
 	Name    string  `json:"name"`
 	Verdict Verdict `json:"verdict"`
@@ -43,7 +42,7 @@ type Report []Answer
 // Failed is true if the store must not be trusted with a backup.
 func (r Report) Failed() bool { return r.has(CheckFail) }
 
-// Warned is true when there is something to do.
+// Warned reports whether any test produced a warning.
 func (r Report) Warned() bool { return r.has(CheckWarn) }
 
 func (r Report) has(v Verdict) bool {
@@ -53,10 +52,10 @@ func (r Report) has(v Verdict) bool {
 // OK adds a test that passed.
 func (r *Report) OK(name, seen string) { r.add(name, CheckOK, seen, "") }
 
-// Warn adds something worth knowing, and what to do about it.
+// Warn adds a warning and its remedy.
 func (r *Report) Warn(name, seen, do string) { r.add(name, CheckWarn, seen, do) }
 
-// Fail adds a fault that a backup cannot live with, and what to do about it.
+// Fail adds a fault that makes the store unsuitable for backups, and its remedy.
 func (r *Report) Fail(name, seen, do string) { r.add(name, CheckFail, seen, do) }
 
 func (r *Report) add(name string, v Verdict, seen, do string) {

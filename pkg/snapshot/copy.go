@@ -8,13 +8,12 @@ import (
 	"io"
 )
 
-// Copy copies the snapshot name from one store to another in the order of
-// Backup: archive, read back, manifest. It compares objects that are already
-// there and does not write them again, so it can complete an interrupted copy.
+// Copy copies the named snapshot from one store to another in the same order as Backup: archive, read
+// back, manifest. It compares existing objects instead of rewriting them, so it can complete an
+// interrupted copy.
 //
-// ErrDigest means that the archive in from or to is not the one that the
-// manifest describes. ErrExist means that to has another manifest of that name.
-// Other errors are those of Load and of the stores.
+// ErrDigest means that the archive in either store does not match the manifest. ErrExist means that
+// the destination has a different manifest of that name. Other errors come from Load and the stores.
 func Copy(ctx context.Context, from, to Store, name Name, trusted []string) error {
 	signed, err := readManifest(ctx, from, name)
 	if err != nil {
@@ -38,8 +37,8 @@ func Copy(ctx context.Context, from, to Store, name Name, trusted []string) erro
 	return err
 }
 
-// copyArchive deletes its copy if it reads back wrong. It never deletes an
-// archive that was there before.
+// copyArchive deletes its copy if the read-back check fails. It never deletes an archive that already
+// existed.
 func copyArchive(ctx context.Context, from, to Store, m *Manifest) error {
 	err := to.Put(ctx, m.Name.Archive(), func(w io.Writer) error { return writeArchive(ctx, from, m, w) })
 	if errors.Is(err, ErrExist) {

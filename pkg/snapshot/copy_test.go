@@ -65,7 +65,7 @@ func TestCopyRefuses(t *testing.T) {
 		trust string
 		want  error
 	}{
-		"a stranger's":     {trust: untrusted, want: snapshot.ErrUntrusted},
+		"a forger's":       {trust: untrusted, want: snapshot.ErrUntrusted},
 		"what is not here": {name: other.Name, want: snapshot.ErrNotExist},
 		"another archive":  {spoil: func(r *rig, _ *faultyStore) { r.store.suffix, r.store.read = ".age", flipLast }, want: snapshot.ErrDigest},
 		"a short archive":  {spoil: func(r *rig, _ *faultyStore) { r.store.suffix, r.store.read = ".age", cutLast }, want: snapshot.ErrDigest},
@@ -102,8 +102,8 @@ func flipLast(data []byte) []byte {
 
 func cutLast(data []byte) []byte { return data[:len(data)-1] }
 
-// A copy completes what a killed copy left.
-func TestCopyGoesOn(t *testing.T) {
+// Copy completes an interrupted copy.
+func TestCopyResumes(t *testing.T) {
 	r, m := backedUp(t)
 	to := second()
 	put(t, to.Store, m.Name.Archive(), []byte(content(t, r.store, m.Name.Archive())))
@@ -170,7 +170,7 @@ func TestDrainToNobody(t *testing.T) {
 	wantStored(t, r.store, names...)
 }
 
-// What one store does not accept stays in the spool and is delivered next time.
+// A snapshot that one store does not accept stays in the spool and is delivered next time.
 func TestDrainLater(t *testing.T) {
 	r, names := spooled(t, 3)
 	down := errors.New("connection refused")

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// Entry is what a listing tells about the objects of one name. With a manifest
-// it is a snapshot. A manifest without an archive is a damaged snapshot; an
-// archive without a manifest is what a killed backup left.
+// Entry summarizes the listed objects of one snapshot name. An entry with a manifest is a snapshot. A
+// manifest without an archive is a damaged snapshot; an archive without a manifest is an orphan from a
+// killed backup.
 type Entry struct {
 	Name     Name `json:"name"`
 	Manifest bool `json:"manifest"`
@@ -48,8 +48,8 @@ func Entries(ctx context.Context, s Store, prefix string) ([]Entry, error) {
 	return entries, nil
 }
 
-// longerThanName reports whether prefix goes beyond a snapshot name. Listing by
-// it would show one object of a snapshot as if it were all of it.
+// longerThanName reports whether prefix goes beyond a snapshot name. A listing with such a prefix
+// would make one object look like the whole snapshot.
 func longerThanName(prefix string) bool {
 	parts := strings.SplitN(prefix, "/", 3)
 	return len(parts) == 3 && len(parts[2]) > len(timeLayout)

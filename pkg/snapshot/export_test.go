@@ -7,18 +7,18 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
-// For the tests of sealing, Fetch, Backup and Stage.
+// For the tests of encryption, Fetch, Backup and Stage.
 const MaxHotAttempts = maxHotAttempts
 
 var (
-	Unseal   = unseal
-	Download = download
-	DataSize = dataSize
+	DecryptArchive = decryptArchive
+	Download       = download
+	DataSize       = dataSize
 )
 
-// Seal seals what it reads from src.
-func Seal(dst io.Writer, to *Recipients, src io.Reader) error {
-	return seal(dst, to, func(w io.Writer) error {
+// EncryptArchive compresses and encrypts src.
+func EncryptArchive(dst io.Writer, to *Recipients, src io.Reader) error {
+	return encryptArchive(dst, to, func(w io.Writer) error {
 		_, err := io.Copy(w, src)
 		return err
 	})

@@ -46,8 +46,7 @@ func TestExtendLocks(t *testing.T) {
 	}
 }
 
-// Snapshots that the policy dropped are removed when their lock ends. The others
-// stay locked.
+// Snapshots that the policy dropped are removed when their lock expires. The others stay locked.
 func TestLocksEndForWhatIsDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newShelf(t)

@@ -12,9 +12,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
-// Extract writes the swarm directory to the new directory dst with its stored
-// modes and times, complete and synced or not at all. dst itself gets mode 0700.
-// fs.ErrExist is in the error's tree if dst exists.
+// Extract writes the swarm directory to the new directory dst with its stored modes and times. The
+// operation is atomic and durable. dst itself gets mode 0700. fs.ErrExist is in the error's tree if
+// dst exists.
 func (a *Archive) Extract(ctx context.Context, dst string) error {
 	return durable.CreateDir(dst, func(dir string) error {
 		err := fs.WalkDir(a, ".", func(name string, d fs.DirEntry, err error) error {

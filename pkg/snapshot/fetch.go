@@ -94,7 +94,7 @@ func sameDigest(m *Manifest, got *digest) error {
 	return nil
 }
 
-// Opened is a fetched and opened snapshot. Close deletes its plaintext.
+// Opened is a fetched and decrypted snapshot. Close deletes its plaintext.
 type Opened struct {
 	*Archive
 	file *os.File
@@ -103,13 +103,11 @@ type Opened struct {
 // Close deletes the plaintext.
 func (o *Opened) Close() error { return o.file.Close() }
 
-// Fetch gets the archive of m, checks its digest and opens it. The plaintext is
-// in a file without a name in scratchDir, so nothing is left of it when the
-// process ends.
+// Fetch downloads the archive of m, verifies its digest and decrypts it. The plaintext is in an
+// unnamed file in scratchDir, so it disappears when the process exits.
 //
-// ErrDigest and ErrNotSealed mean that the archive is not the one that was
-// stored. Other errors are ErrNoIdentity, ErrNotArchive, and those of the store
-// and of scratchDir.
+// ErrDigest and ErrNotSealed mean that the archive has changed since it was stored. Fetch may also
+// return ErrNoIdentity, ErrNotArchive, or an error from the store or scratchDir.
 func Fetch(ctx context.Context, s Store, m *Manifest, with *Identities, scratchDir string) (*Opened, error) {
 	scratch, err := durable.Scratch(scratchDir)
 	if err != nil {
@@ -151,15 +149,15 @@ func download(ctx context.Context, s Store, m *Manifest, with *Identities, scrat
 	defer r.Close()
 	got := newDigest()
 	src := io.TeeReader(r, got)
-	unsealed := unseal(&limitedWriter{scratch, maxPlaintext(m)}, with, src)
+	decryptErr := decryptArchive(&limitedWriter{scratch, maxPlaintext(m)}, with, src)
 	if _, err := io.Copy(io.Discard, src); err != nil {
 		return storeError(s, err)
 	}
 	if err := sameDigest(m, got); err != nil {
 		return err
 	}
-	if unsealed != nil {
-		return fmt.Errorf("%s: %w", m.Name.Archive(), unsealed)
+	if decryptErr != nil {
+		return fmt.Errorf("%s: %w", m.Name.Archive(), decryptErr)
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot/snapshottest"
 )
 
-// stored is a snapshot and its sealed bytes.
+// stored is a snapshot and its encrypted bytes.
 type stored struct {
 	*rig
 	m    *snapshot.Manifest
@@ -97,7 +97,7 @@ func TestFetchOfAnotherObject(t *testing.T) {
 		"a header alone":    s.data[:200],
 		"one byte more":     append(bytes.Clone(s.data), 0),
 		"another backup":    newStored(t).data,
-		"sealed again":      sealed(t, []byte("x"), s.pair.recipient),
+		"re-encrypted":      sealed(t, []byte("x"), s.pair.recipient),
 		"an archive of one": sealed(t, tarOf(t, dir("swarm")), s.pair.recipient),
 		"plaintext":         tarOf(t, dir("swarm")),
 	} {
@@ -105,8 +105,8 @@ func TestFetchOfAnotherObject(t *testing.T) {
 	}
 }
 
-// Anybody can seal a terabyte of zeros to a public key. It must not fill the
-// disk of a manager that is being recovered.
+// Anybody can encrypt a terabyte of zeros to a public key. It must not fill the disk of a manager that
+// is being recovered.
 func TestFetchIsBounded(t *testing.T) {
 	s := newStored(t)
 	bomb := s.with(t, sealed(t, make([]byte, 64<<20), s.pair.recipient))
@@ -138,7 +138,7 @@ func TestFetchWithAnotherIdentity(t *testing.T) {
 	}
 }
 
-// The manifest lists each file. Without a trusted signature it may lie.
+// The manifest lists each file. Without a trusted signature, the list may be forged.
 func TestFetchComparesFiles(t *testing.T) {
 	s := newStored(t)
 	for name, change := range map[string]func(m *snapshot.Manifest){
@@ -161,7 +161,7 @@ func TestFetchComparesFiles(t *testing.T) {
 	}
 }
 
-// An archive can open and match its digest, and still be no swarm directory.
+// An archive can decrypt and match its digest without being a swarm directory.
 func TestFetchOfAForeignArchive(t *testing.T) {
 	s := newStored(t)
 	data := sealed(t, tarOf(t, dir("etc"), file("etc/passwd")), s.pair.recipient)
@@ -172,7 +172,7 @@ func TestFetchOfAForeignArchive(t *testing.T) {
 	}
 }
 
-// tearing is a store whose reads break off.
+// tearing is a store whose reads fail partway.
 type tearing struct {
 	snapshot.Store
 	after int64

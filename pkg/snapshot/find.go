@@ -21,16 +21,16 @@ var (
 // Latest refers to the snapshot that a recovery would use.
 const Latest = "latest"
 
-// FindOptions say which snapshot is Latest. Other references ignore them.
+// FindOptions determine which snapshot is Latest. They are ignored for other references.
 type FindOptions struct {
-	// Cluster is a cluster id. If it is empty, Find takes the only cluster in the
-	// store, or the one that Here returns.
+	// Cluster is a cluster ID. If it is empty, Find takes the only cluster in the store, or the one
+	// that Here returns.
 	Cluster string
-	// Here returns the cluster id of this host, empty if there is none. Find calls
-	// it only if the store holds several clusters. It may be nil.
+	// Here returns the cluster ID of this host, empty if there is none. Find calls it only if the
+	// store holds several clusters. It may be nil.
 	Here func() string
-	// Timeline, if set, is the ID of the only timeline whose snapshots count. Without it, Find
-	// can choose a snapshot of a copy of the swarm. delta.FindPoint chooses the timeline too.
+	// Timeline, if set, restricts Find to the timeline with this ID. Without it, Find may choose a
+	// snapshot of a copy of the swarm. delta.FindPoint chooses the timeline too.
 	Timeline string
 	// Trusted is as in Load.
 	Trusted []string
@@ -40,20 +40,18 @@ type FindOptions struct {
 // Found is the snapshot that a reference names.
 type Found struct {
 	Name Name
-	// Notes tell of snapshots that were not chosen although they are newer or go
+	// Notes describe snapshots that were not chosen although they are newer or their logs reach
 	// further.
 	Notes []string
-	// Passed says why newer snapshots cannot be the latest: their manifests do not
-	// load, or their archives do not match. It does not include snapshots marked
-	// bad.
+	// Passed explains why newer snapshots were skipped: their manifests do not load, or their archives
+	// do not match. It does not include snapshots marked bad.
 	Passed error
 }
 
-// Find resolves what a person typed: "latest", a whole name, or a part that
-// occurs in one name only. For the latest it reads about one manifest of each
-// manager; the type latest describes the choice. Errors are ErrAmbiguous,
-// ErrNotExist, ErrSeveralClusters, ErrNewerFormat, and those of the store and of
-// o.Trusted.
+// Find resolves a user's reference: "latest", a full name, or a substring of exactly one name. For
+// "latest" it reads about one manifest per manager; the type latest describes the choice. It may
+// return ErrAmbiguous, ErrNotExist, ErrSeveralClusters, ErrNewerFormat, or an error from the store or
+// from parsing o.Trusted.
 func Find(ctx context.Context, s Store, ref string, o FindOptions) (Found, error) {
 	if ref == Latest {
 		return findLatest(ctx, s, o)

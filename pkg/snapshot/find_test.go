@@ -108,7 +108,7 @@ func TestLoad(t *testing.T) {
 	}
 }
 
-// unlisted is a store whose listing breaks off.
+// unlisted is a store whose listing fails partway.
 type unlisted struct{ snapshot.Store }
 
 func (u unlisted) List(ctx context.Context, prefix string) iter.Seq2[snapshot.Object, error] {

@@ -19,8 +19,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// inMemory is a generated directory whose bytes can be flipped, and what a
-// reader finds in it undamaged.
+// inMemory is a generated directory whose bytes can be flipped, with the results of reading it
+// undamaged.
 type inMemory struct {
 	files  fstest.MapFS
 	o      snapshot.InspectOptions
@@ -29,7 +29,7 @@ type inMemory struct {
 	states map[uint64]*raftlog.State // by index, as far back as known
 }
 
-// zeroTail is how many of the zeros behind the last record are kept.
+// zeroTail is the number of zeros that are kept after the last record.
 const zeroTail = 64
 
 // readInto reads a closed directory. Swarmkit's own store confirms that the

@@ -28,8 +28,8 @@ func (m *inMemory) flipped(name string, offset int, bits byte) fstest.MapFS {
 	return files
 }
 
-// check reads a changed directory and reports whether the change was noticed.
-// The state must always be that of some moment.
+// check reads a changed directory and reports whether the change was detected. The state must always
+// match some point in time.
 func (m *inMemory) check(t *testing.T, files fs.FS, what string) (noticed bool, r *snapshot.Inspection) {
 	t.Helper()
 	r, st, err := snapshot.InspectState(files, m.o)
@@ -72,8 +72,7 @@ func stride(quick int) int {
 	return 1
 }
 
-// flipEach flips the bytes of a file and returns the offsets where nobody
-// noticed.
+// flipEach flips the bytes of a file and returns the offsets of the undetected flips.
 func (m *inMemory) flipEach(t *testing.T, name string) map[int]bool {
 	t.Helper()
 	step := stride(97)
@@ -122,8 +121,8 @@ func (m *inMemory) checkRepairable(t *testing.T, name string, offset int, r *sna
 	}
 }
 
-// Every byte of a directory matters or belongs to a class that cannot matter: a
-// flip that nobody noticed changed nothing that is read.
+// Every flip is either detected, or in a class of bytes that do not affect the result of reading the
+// directory.
 func TestFlip(t *testing.T) {
 	start, behind := fromTheStart(t), behindSnapshot(t)
 	for _, m := range []*inMemory{start, behind} {
@@ -160,7 +159,7 @@ func (m *inMemory) allAccounted(t *testing.T, name string) {
 		}
 		counts[class]++
 		if class == "" {
-			t.Errorf("%s, byte %d: %q: nobody noticed, and no class says why", name, offset, data[offset])
+			t.Errorf("%s, byte %d: %q: undetected, and in no known class", name, offset, data[offset])
 		}
 	}
 	for class, limit := range map[string]int{
@@ -179,8 +178,8 @@ func (m *inMemory) allAccounted(t *testing.T, name string) {
 	t.Logf("%d bytes, not noticed: %v", len(data), counts)
 }
 
-// segmentClass returns the class of a byte in a segment. Frames are padded to
-// eight bytes, and nobody reads the padding.
+// segmentClass returns the class of a byte in a segment. Frames are padded to eight bytes, and the
+// padding is never read.
 func segmentClass(t *testing.T, data []byte, offset int) string {
 	t.Helper()
 	for _, p := range recordsOf(t, data) {
@@ -234,8 +233,8 @@ func inPKCSVersion(file []byte, offset int) bool {
 	return digits/4 == version/3 && offset > body
 }
 
-// Wherever a log ends, it is good, can be repaired, or its damage is reported.
-// Its state is that of some moment, and a cut between records leaves it good.
+// A log that is truncated at any offset is good, repairable, or reported as damaged. Its state matches
+// some point in time, and truncation between records leaves it good.
 func TestCut(t *testing.T) {
 	for _, m := range []*inMemory{fromTheStart(t), behindSnapshot(t)} {
 		segments, err := fs.Glob(m.files, path.Join(walDir, "*.wal"))

@@ -25,7 +25,7 @@ func TestBackupHotRetriesDamage(t *testing.T) {
 	r.Progress = func(step string) {
 		if strings.HasPrefix(step, "copy ") {
 			copies++
-			if copies <= 2 { // damaged, then whole again
+			if copies <= 2 { // the second flip undoes the first
 				flip(t, segment(t, r.Dir), 4000)
 			}
 		}
@@ -96,7 +96,7 @@ func TestBackupHotRetriesChanges(t *testing.T) {
 	r.wantRestorable(t, m)
 }
 
-// Copies that a busy swarm spoiled do not use up the tries for a write half done.
+// Copies that a busy swarm invalidated do not use up the retries for partial writes.
 func TestBackupHotOutlastsChanges(t *testing.T) {
 	const spoiled = 3 * snapshot.MaxHotAttempts
 	r := newRig(t, fixture.Autolock, snapshot.Hot)
@@ -107,7 +107,7 @@ func TestBackupHotOutlastsChanges(t *testing.T) {
 		}
 		if copies++; copies <= spoiled {
 			left = 1
-		} else { // damaged, then whole again
+		} else { // damaged, then intact again
 			flip(t, segment(t, r.Dir), 4000)
 		}
 	}

@@ -14,8 +14,7 @@ var (
 	// ErrNeedPassphrase is returned by OpenIdentities for a file that is itself
 	// encrypted, when no passphrase is given.
 	ErrNeedPassphrase = agekey.ErrNeedPassphrase
-	// ErrBadPassphrase is returned by OpenIdentities when the passphrase does
-	// not open the file.
+	// ErrBadPassphrase is returned by OpenIdentities when the passphrase does not decrypt the file.
 	ErrBadPassphrase = agekey.ErrBadPassphrase
 )
 
@@ -61,8 +60,8 @@ func GenerateIdentity() (identity, recipient string, err error) {
 	return id.String(), id.Recipient().String(), nil
 }
 
-// GenerateHybridIdentity is GenerateIdentity for a post-quantum key pair. age
-// opens its files from version 1.3.0 on.
+// GenerateHybridIdentity is like GenerateIdentity, but makes a post-quantum key pair. Decryption with
+// the age command requires version 1.3.0 or later.
 func GenerateHybridIdentity() (identity, recipient string, err error) {
 	id, err := age.GenerateHybridIdentity()
 	if err != nil {
@@ -71,7 +70,7 @@ func GenerateHybridIdentity() (identity, recipient string, err error) {
 	return id.String(), id.Recipient().String(), nil
 }
 
-// PassphraseIdentity decrypts what PassphraseRecipient encrypted.
+// PassphraseIdentity decrypts data that was encrypted to a PassphraseRecipient.
 func PassphraseIdentity(passphrase []byte) (*Identities, error) {
 	ids, err := agekey.PassphraseIdentities(passphrase)
 	if err != nil {
@@ -83,13 +82,13 @@ func PassphraseIdentity(passphrase []byte) (*Identities, error) {
 // ParseIdentities is OpenIdentities for a file that is not encrypted.
 func ParseIdentities(file io.Reader) (*Identities, error) { return OpenIdentities(file, nil) }
 
-// OpenIdentities reads one file of private keys: age identities as written by
-// `swarmdr key new` and age-keygen, such a file encrypted by `age -p`, or an ssh
-// key. It calls passphrase at most once, and only for an encrypted file;
-// passphrase may be nil. The file may be UTF-16, and have white space around its lines.
+// OpenIdentities reads one file of private keys: age identities as written by `swarmdr key new` and
+// age-keygen, such a file encrypted by `age -p`, or an ssh key. It calls passphrase at most once, and
+// only for an encrypted file; passphrase may be nil. The file may be UTF-16, and have white space
+// around its lines.
 //
-// Errors are ErrNeedPassphrase, ErrBadPassphrase, those of passphrase and of
-// file. None quotes the file.
+// It may return ErrNeedPassphrase, ErrBadPassphrase, or an error from passphrase or file. No error
+// quotes the file.
 func OpenIdentities(file io.Reader, passphrase func() ([]byte, error)) (*Identities, error) {
 	text, err := io.ReadAll(io.LimitReader(file, maxIdentityFile+1))
 	if err != nil {
@@ -105,7 +104,7 @@ func OpenIdentities(file io.Reader, passphrase func() ([]byte, error)) (*Identit
 	return newIdentities(ids), nil
 }
 
-// OpenEscrow decrypts the escrow of an unlock key. Errors are those of unlock.OpenEscrow.
+// OpenEscrow decrypts the escrow of an unlock key. Errors come from unlock.OpenEscrow.
 func (i *Identities) OpenEscrow(file []byte) (unlock.Key, error) {
 	return unlock.OpenEscrowWith(file, i.open())
 }

@@ -64,7 +64,7 @@ func TestOpenEncryptedIdentities(t *testing.T) {
 			data := sealed(t, []byte("content"), c.recipient)
 			ids, err := snapshot.OpenIdentities(strings.NewReader(c.file), passphraseFunc("open sesame\n"))
 			require.NoError(t, err)
-			if err := snapshot.Unseal(&bytes.Buffer{}, ids, bytes.NewReader(data)); err != nil {
+			if err := snapshot.DecryptArchive(&bytes.Buffer{}, ids, bytes.NewReader(data)); err != nil {
 				t.Error(err)
 			}
 			for want, passphrase := range map[error]func() ([]byte, error){
@@ -85,20 +85,20 @@ func TestParseIdentitiesRefuses(t *testing.T) {
 	to, err := age.ParseX25519Recipient(pair.recipient)
 	require.NoError(t, err)
 	for name, text := range map[string]string{
-		"nothing":             "",
-		"comments":            "# nothing else\n",
-		"a public key":        pair.recipient,
-		"a cut key":           pair.private[:40],
-		"a key and a word":    pair.private + "\nword",
-		"a public ssh key":    secure.recipient,
-		"an ssh key, cut":     secure.private[:len(secure.private)/2],
-		"a certificate":       "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n",
-		"sealed to a key":     ageFile(t, pair.private, to, false),
-		"sealed, but no key":  encrypted(t, "nothing", "open sesame", false),
-		"encrypted, cut":      encrypted(t, pair.private, "open sesame", false)[:180],
-		"encrypted, armored":  encrypted(t, pair.private, "open sesame", true)[:200],
-		"more than is usual":  strings.Repeat("# comment\n", 200<<10) + pair.private,
-		"too much work asked": strings.Replace(encrypted(t, pair.private, "open sesame", false), " 10\n", " 22\n", 1),
+		"nothing":               "",
+		"comments":              "# nothing else\n",
+		"a public key":          pair.recipient,
+		"a cut key":             pair.private[:40],
+		"a key and a word":      pair.private + "\nword",
+		"a public ssh key":      secure.recipient,
+		"an ssh key, cut":       secure.private[:len(secure.private)/2],
+		"a certificate":         "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n",
+		"encrypted to a key":    ageFile(t, pair.private, to, false),
+		"encrypted, but no key": encrypted(t, "nothing", "open sesame", false),
+		"encrypted, cut":        encrypted(t, pair.private, "open sesame", false)[:180],
+		"encrypted, armored":    encrypted(t, pair.private, "open sesame", true)[:200],
+		"more than is usual":    strings.Repeat("# comment\n", 200<<10) + pair.private,
+		"too much work asked":   strings.Replace(encrypted(t, pair.private, "open sesame", false), " 10\n", " 22\n", 1),
 	} {
 		t.Run(name, func(t *testing.T) {
 			ids, err := snapshot.OpenIdentities(strings.NewReader(text), passphraseFunc("open sesame"))
@@ -121,16 +121,16 @@ func TestPassphrase(t *testing.T) {
 		t.Fatalf("got %v, %v", to, err)
 	}
 	var file bytes.Buffer
-	require.NoError(t, snapshot.Seal(&file, to, strings.NewReader("content")))
+	require.NoError(t, snapshot.EncryptArchive(&file, to, strings.NewReader("content")))
 	for passphrase, want := range map[string]error{"open sesame": nil, "open sesame ": snapshot.ErrNoIdentity} {
 		id, err := snapshot.PassphraseIdentity([]byte(passphrase + "\r\n"))
 		require.NoError(t, err)
 		ids := snapshot.Join(id, newKeyPair(t).identity)
-		if err := snapshot.Unseal(&bytes.Buffer{}, ids, bytes.NewReader(file.Bytes())); !errors.Is(err, want) {
+		if err := snapshot.DecryptArchive(&bytes.Buffer{}, ids, bytes.NewReader(file.Bytes())); !errors.Is(err, want) {
 			t.Errorf("%q: %v", passphrase, err)
 		}
 	}
-	if err := snapshot.Unseal(&bytes.Buffer{}, newKeyPair(t).identity, &file); !errors.Is(err, snapshot.ErrNoIdentity) {
+	if err := snapshot.DecryptArchive(&bytes.Buffer{}, newKeyPair(t).identity, &file); !errors.Is(err, snapshot.ErrNoIdentity) {
 		t.Errorf("with a key: %v", err)
 	}
 }
@@ -138,21 +138,21 @@ func TestPassphrase(t *testing.T) {
 func TestPassphraseRefuses(t *testing.T) {
 	for _, passphrase := range []string{"", "\n", "\r\n", "two\nlines", "one\n\n", "a\x00b"} {
 		if _, err := snapshot.PassphraseRecipient([]byte(passphrase)); err == nil {
-			t.Errorf("%q: sealed to", passphrase)
+			t.Errorf("%q: accepted for encryption", passphrase)
 		}
 		if _, err := snapshot.PassphraseIdentity([]byte(passphrase)); err == nil {
-			t.Errorf("%q: opened with", passphrase)
+			t.Errorf("%q: accepted for decryption", passphrase)
 		}
 	}
 }
 
 // Anybody who can write to the store can ask for any amount of work: 2^22 rounds
 // take 4 GiB.
-func TestUnsealTakesNoEndlessWork(t *testing.T) {
+func TestDecryptLimitsWorkFactor(t *testing.T) {
 	id, err := snapshot.PassphraseIdentity([]byte("open sesame"))
 	require.NoError(t, err)
 	file := strings.Replace(encrypted(t, "x", "open sesame", false), " 10\n", " 19\n", 1)
-	if err := snapshot.Unseal(&bytes.Buffer{}, id, strings.NewReader(file)); !errors.Is(err, snapshot.ErrDamaged) || !strings.Contains(err.Error(), "work factor") {
+	if err := snapshot.DecryptArchive(&bytes.Buffer{}, id, strings.NewReader(file)); !errors.Is(err, snapshot.ErrDamaged) || !strings.Contains(err.Error(), "work factor") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -186,7 +186,7 @@ func FuzzOpenIdentities(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if err := snapshot.Unseal(&bytes.Buffer{}, ids, bytes.NewReader(foreign)); !errors.Is(err, snapshot.ErrNoIdentity) {
+		if err := snapshot.DecryptArchive(&bytes.Buffer{}, ids, bytes.NewReader(foreign)); !errors.Is(err, snapshot.ErrNoIdentity) {
 			t.Errorf("got %v", err)
 		}
 	})

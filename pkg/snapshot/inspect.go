@@ -33,7 +33,7 @@ func (s Status) severity() int {
 type Finding struct {
 	Check  string `json:"check"`
 	Status Status `json:"status"`
-	// Detail says what was found, in a sentence without secrets.
+	// Detail describes the result in one sentence, without secrets.
 	Detail string `json:"detail"`
 	// File is the path below the swarm directory, Offset the first damaged byte in
 	// it. Both are set only for damage.
@@ -62,7 +62,7 @@ type Inspection struct {
 	RecoverableIndex uint64 `json:"recoverable_index,omitempty"`
 }
 
-// InspectOptions are those of [Inspect].
+// InspectOptions configure [Inspect].
 type InspectOptions struct {
 	// Key may be zero for a manager that is not locked.
 	Key unlock.Key
@@ -72,10 +72,9 @@ type InspectOptions struct {
 	Now time.Time
 }
 
-// Inspect runs all checks on the swarm directory at the root of fsys: of a
-// stopped manager, or a copy. It continues after the first fault and writes
-// nothing. Damage and wrong keys are findings. The error is
-// raftlog.ErrNotSwarmDir, raftlog.ErrWorkerDir, or that of the file system.
+// Inspect runs all checks on the swarm directory at the root of fsys, which must be a copy or belong
+// to a stopped manager. It continues after the first fault and writes nothing. Damage and wrong keys
+// are findings. The error is raftlog.ErrNotSwarmDir, raftlog.ErrWorkerDir, or a file system error.
 func Inspect(fsys fs.FS, o InspectOptions) (*Inspection, error) {
 	i := &inspector{fsys: fsys, o: o, report: &Inspection{Verdict: StatusOK}}
 	if err := i.run(); err != nil {
@@ -106,9 +105,9 @@ type inspector struct {
 	fsys    fs.FS
 	o       InspectOptions
 	report  *Inspection
-	nodeKey *unlock.NodeKey // nil if it cannot be opened
+	nodeKey *unlock.NodeKey // nil if it cannot be decrypted
 	keyErr  error
-	log     *raftlog.Log // nil if it has no beginning
+	log     *raftlog.Log // nil if its beginning is missing
 	state   *raftlog.State
 	read    *raftlog.Verified
 	damage  *raftlog.DamageError

@@ -23,8 +23,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// breakage is a change to a generated directory, and the one finding that it
-// must cause, in words of its detail. Others may follow.
+// breakage is a change to a generated directory, and the finding that it must cause, with a fragment
+// of its detail. Other findings may follow.
 type breakage struct {
 	from    string // case of swarmgen
 	do      func(*testing.T, *fixture.Swarm)

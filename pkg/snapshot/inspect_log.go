@@ -53,7 +53,7 @@ func (i *inspector) checkStructure() {
 	}
 }
 
-// checkUnread warns of damage in a part that no engine reads.
+// checkUnread warns of damage in a part that dockerd never reads.
 func (i *inspector) checkUnread() {
 	if d := i.log.Unread(); d != nil {
 		i.note("unread-segments", StatusWarning, "%s at byte %d: %s. dockerd skips this part and starts at the next raft snapshot, but earlier history cannot be shown",
@@ -124,7 +124,7 @@ func (i *inspector) checkCommit() {
 	}
 }
 
-// checkKey checks that the node key opens, and the log with it.
+// checkKey checks that the node key and the log can be decrypted.
 func (i *inspector) checkKey() {
 	const check = "node-key"
 	switch {
@@ -190,7 +190,7 @@ func describeCoverage(c raftlog.Coverage) string {
 	return text
 }
 
-// rootKeyPath is where Docker 1.12 kept the CA key; no later engine removes it.
+// rootKeyPath is where Docker 1.12 kept the CA key. Later versions do not remove the file.
 const rootKeyPath = nodecert.Dir + "/swarm-root-ca.key"
 
 func (i *inspector) checkLeftovers() {

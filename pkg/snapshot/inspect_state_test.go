@@ -66,7 +66,7 @@ func renamed(id string) func(tx store.Tx) error {
 }
 
 // The manager was down while the swarm changed or removed its unlock key.
-func TestInspectKeyOfBefore(t *testing.T) {
+func TestInspectOutdatedKey(t *testing.T) {
 	for name, c := range map[string]struct {
 		autolock bool
 		change   func(s *swarmgen.Swarm)

@@ -100,7 +100,7 @@ func warned(e swarmgen.Expect) map[string]snapshot.Status {
 	return want
 }
 
-// describeWarning returns what the details must say of a warning.
+// describeWarning returns the check and the detail text that are expected for a warning.
 func describeWarning(w swarmgen.Warning) (check, text string) {
 	switch w {
 	case swarmgen.RotationPending:
@@ -133,8 +133,8 @@ func details(r *snapshot.Inspection, check string) string {
 	return strings.Join(all, "\n")
 }
 
-// For every directory that an engine can have left, Inspect reports the expected
-// findings and no others, and everything can be recovered.
+// For every directory that dockerd can leave behind, Inspect reports exactly the expected findings,
+// and everything can be recovered.
 func TestInspectEveryDirectory(t *testing.T) {
 	for _, c := range swarmgen.Cases() {
 		t.Run(c.Name, func(t *testing.T) {
@@ -196,8 +196,7 @@ func shortlyAfter(t testing.TB, s *fixture.Swarm) time.Time {
 	return parseCert(t, filepath.Join(s.Dir, nodeCert)).NotBefore.Add(2 * time.Hour)
 }
 
-// Recordings of real engines are good, and contain the objects that those
-// engines listed.
+// Recordings of real managers are good, and contain the objects that dockerd listed.
 func TestInspectRecordings(t *testing.T) {
 	for _, name := range fixture.Managers(t) {
 		t.Run(name, func(t *testing.T) {
@@ -208,14 +207,14 @@ func TestInspectRecordings(t *testing.T) {
 			}
 			for _, kind := range []string{"node", "secret", "config", "service"} {
 				if r.Recoverable[kind] != s.Objects[kind] || s.Objects[kind] == 0 {
-					t.Errorf("%d %ss, the engine listed %d", r.Recoverable[kind], kind, s.Objects[kind])
+					t.Errorf("%d %ss, dockerd listed %d", r.Recoverable[kind], kind, s.Objects[kind])
 				}
 			}
 		})
 	}
 }
 
-// Without a key, Inspect still checks what is not encrypted.
+// Without a key, Inspect still checks the unencrypted parts.
 func TestInspectWithoutKey(t *testing.T) {
 	s, e := generated(t, "torn-raft-snapshot")
 	want := map[string]snapshot.Status{

@@ -9,14 +9,13 @@ import (
 	"time"
 )
 
-// latest chooses a snapshot of one cluster. It takes the newest good snapshot of
-// each manager, the head, because a manager's log only grows unless somebody
-// restored it on purpose. Of these heads it chooses the newest that does not lag
-// behind another.
+// latest chooses a snapshot of one cluster. It takes the newest good snapshot of each manager, the
+// head, because a manager's log only grows unless it is restored. Of these heads it chooses the newest
+// that does not lag behind another.
 //
-// Time alone is not enough: a manager that is cut off from its leader continues
-// to be backed up. Nor are term and index: a recovery from an older log starts
-// at lower ones than the history that it ended. See lags.
+// Time alone is not enough, because an isolated manager is still backed up. Term and index are not
+// enough either, because a recovery from an older log starts at lower values than the history that it
+// ended. See lags.
 type latest struct {
 	store    Store
 	o        FindOptions
@@ -49,8 +48,7 @@ func (l *latest) find(ctx context.Context) (Found, error) {
 	return f, nil
 }
 
-// newest returns the newest snapshot when none is good. Whoever opens it learns
-// what is wrong with it.
+// newest returns the newest snapshot when none is good. Opening that snapshot then reports the fault.
 func (l *latest) newest(skipped []Skipped) Found {
 	f := Found{}
 	for _, all := range l.managers {
@@ -66,8 +64,7 @@ func (l *latest) newest(skipped []Skipped) Found {
 	return f
 }
 
-// heads returns the newest first. It skips snapshots from after now, unless now
-// is zero.
+// heads returns the heads, newest first. It skips snapshots dated after now, unless now is zero.
 func (l *latest) heads(ctx context.Context, now time.Time) (heads []head, skipped []Skipped, err error) {
 	found, o := make([]Newest, len(l.managers)), NewestOptions{Trusted: l.o.Trusted, Now: now}
 	if id := l.o.Timeline; id != "" {
@@ -113,15 +110,15 @@ func (l *latest) behindAny(ctx context.Context, h head, heads []head) (bool, err
 	return false, nil
 }
 
-// lags reports whether the log of h is a part of the log of other, as far as the
-// manifests tell. It is if it ends earlier, and
+// lags reports whether the log of h is a part of the log of other, judging by the
+// manifests. That is the case if it ends earlier, and
 //
 //   - both were taken at about the same time, or
 //   - the manager of h has written nothing since other was taken, or
 //   - all of it has one term, and so one leader.
 //
 // Otherwise the manager of h got entries in a later term although others were
-// already further: it was recovered from an older log, and their history has
+// already ahead: it was recovered from an older log, and their history has
 // ended.
 func (l *latest) lags(ctx context.Context, h head, other *Manifest) (bool, error) {
 	if comparePosition(h.m, other) >= 0 {
@@ -199,8 +196,8 @@ func (f *Found) addSkipped(skipped []Skipped, now time.Time) {
 	}
 }
 
-// isSkippedByListing reports whether the listing alone was enough to skip it,
-// without its manifest.
+// isSkippedByListing reports whether the snapshot was skipped based on the listing, without reading
+// its manifest.
 func (p Skipped) isSkippedByListing() bool { return isAny(p.Err, ErrFuture, ErrMarkedBad) }
 
 func formatDuration(d time.Duration) string { return d.Round(time.Second).String() }

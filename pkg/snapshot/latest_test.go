@@ -16,7 +16,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot/snapshottest"
 )
 
-// rack is a store of snapshots whose manifests say where their logs end.
+// rack is a store of snapshots whose manifests record where their logs end.
 type rack struct {
 	snapshot.Store
 	signer, verifier string
@@ -29,7 +29,7 @@ func newRack(t testing.TB) *rack {
 	return &rack{snapshottest.NewMem(), signer, verifier, time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)}
 }
 
-// add stores "NODE TIME TERM/INDEX [bad|planted|cut|short|gone|newer]" of a
+// add stores "NODE TIME TERM/INDEX [bad|forged|cut|short|gone|newer]" of a
 // cluster. TIME is how long ago, negative for the future.
 func (s *rack) add(t testing.TB, cluster, line string) snapshot.Name {
 	t.Helper()
@@ -50,7 +50,7 @@ func (s *rack) store(t testing.TB, m *snapshot.Manifest, fault string) {
 	t.Helper()
 	size, signer := m.SealedSize, s.signer
 	switch fault {
-	case "planted":
+	case "forged":
 		signer, _ = newSigner(t)
 	case "short":
 		size--
@@ -101,7 +101,7 @@ func TestLatest(t *testing.T) {
 		"bad":             {"m1 2h 5/100; m1 1h 5/200 bad", []string{"m1 skipped: it is marked bad"}},
 		"old and bad":     {"m2 1h 5/200; m1 2h 5/100 bad", nil},
 		"all bad":         {"m1 1h 5/200 bad; m1 2h 5/100 bad", []string{"no other is good: it is marked bad"}},
-		"planted":         {"m1 2h 5/100; x 1h 9/900 planted", []string{"x skipped: not signed"}},
+		"forged":          {"m1 2h 5/100; x 1h 9/900 forged", []string{"x skipped: not signed"}},
 		"cut":             {"m1 2h 5/100; m2 1h 5/110 cut", []string{"m2 skipped: malformed manifest"}},
 		"a short archive": {"m1 2h 5/100; m2 1h 5/110 short", []string{"m2 skipped: the archive does not match"}},
 		"no archive":      {"m1 2h 5/100; m2 1h 5/110 gone", []string{"m2 skipped: the archive is missing"}},
@@ -148,7 +148,7 @@ func wantNotes(t *testing.T, got, want []string) {
 // Found.Passed has the faults of newer snapshots, without those marked bad.
 func TestLatestPassed(t *testing.T) {
 	for fault, want := range map[string]error{
-		"planted": snapshot.ErrUntrusted, "cut": snapshot.ErrMalformed, "short": snapshot.ErrDigest, "gone": snapshot.ErrNotExist, "bad": nil,
+		"forged": snapshot.ErrUntrusted, "cut": snapshot.ErrMalformed, "short": snapshot.ErrDigest, "gone": snapshot.ErrNotExist, "bad": nil,
 	} {
 		t.Run(fault, func(t *testing.T) {
 			s := newRack(t)
@@ -230,13 +230,13 @@ func TestLatestReadsFewManifests(t *testing.T) {
 	}
 }
 
-// Any number of planted snapshots cannot hide a good one.
+// No number of forged snapshots can hide a good snapshot.
 func TestLatestBehindPlanted(t *testing.T) {
 	s := newRack(t)
 	s.add(t, "c", "m1 90h 5/100")
 	good := s.add(t, "c", "m2 80h 5/110")
 	for i := range 300 {
-		s.add(t, "c", fmt.Sprintf("m2 %dm 9/900 planted", i))
+		s.add(t, "c", fmt.Sprintf("m2 %dm 9/900 forged", i))
 	}
 	got, err := s.latest(t.Context(), snapshot.FindOptions{})
 	if err != nil || got.Name != good || !errors.Is(got.Passed, snapshot.ErrUntrusted) || !strings.Contains(got.Passed.Error(), "and 299 older ones") {

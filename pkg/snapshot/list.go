@@ -6,21 +6,21 @@ import (
 	"strings"
 )
 
-// DeltaPrefix begins the names of the objects of package delta. No cluster id
-// has a hyphen, so no snapshot lies below it.
+// DeltaPrefix is the name prefix of the objects of package delta. Cluster IDs contain no hyphen, so no
+// snapshot has this prefix.
 const DeltaPrefix = "shipped-log/"
 
-// volumePrefix begins the names of the backups of volumes.
+// volumePrefix is the name prefix of volume backups.
 const volumePrefix = "volume-"
 
 // RangeLister is a Store that can begin a listing in the middle.
 type RangeLister interface {
-	// ListAfter is List, but need not yield the names up to after.
+	// ListAfter is like List, but may omit the names that do not sort after the given name.
 	ListAfter(ctx context.Context, prefix, after string) iter.Seq2[Object, error]
 }
 
-// ListAfter yields the objects whose name begins with prefix and sorts after the
-// given one. A store that is no RangeLister has to list the others too.
+// ListAfter yields the objects whose name begins with prefix and sorts after the given name. A store
+// that is not a RangeLister has to list the earlier names too.
 func ListAfter(ctx context.Context, s Store, prefix, after string) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
 		var objects iter.Seq2[Object, error]
@@ -37,7 +37,7 @@ func ListAfter(ctx context.Context, s Store, prefix, after string) iter.Seq2[Obj
 	}
 }
 
-// listWithoutDeltas jumps over the deltas and the backups of volumes: there may be millions of objects.
+// listWithoutDeltas skips deltas and volume backups, which may be millions of objects.
 func listWithoutDeltas(ctx context.Context, s Store, prefix string) iter.Seq2[Object, error] {
 	return skip(ctx, s, prefix, s.List(ctx, prefix))
 }

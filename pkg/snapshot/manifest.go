@@ -22,11 +22,11 @@ var (
 	// ErrNewerFormat is returned by Load and OpenManifest for a manifest that a
 	// newer swarmdr wrote.
 	ErrNewerFormat = errors.New("written by a newer swarmdr")
-	// ErrUntrusted is returned by Load and OpenManifest when no trusted signer
-	// signed the manifest, or its text is not what they signed.
+	// ErrUntrusted is returned by Load and OpenManifest when no trusted signer signed the manifest, or
+	// its text does not match the signature.
 	ErrUntrusted = errors.New("not signed by a trusted signer")
-	// ErrMalformed is returned by Load and OpenManifest for data that is no
-	// manifest, or lacks required fields.
+	// ErrMalformed is returned by Load and OpenManifest for data that is not a manifest, or lacks
+	// required fields.
 	ErrMalformed = errors.New("malformed manifest")
 	// ErrBadVerifier is returned by Load, OpenManifest and CheckVerifiers for a
 	// malformed verifier: a mistake in the configuration, not in the store.
@@ -41,9 +41,9 @@ type Manifest struct {
 	Tool    string    `json:"tool"`
 
 	Mode Mode `json:"mode"`
-	// Unmarked is true for a hot copy without a WriteBarrier: the swarm had no
-	// leader or the shipped log continues it. Nothing proves that such a copy holds
-	// all writes acknowledged before it.
+	// Unmarked is true for a hot copy without a WriteBarrier: the swarm had no leader, or the shipped
+	// log continues the copy. Such a copy is not guaranteed to contain all writes acknowledged before
+	// it.
 	Unmarked bool  `json:"unmarked,omitempty"`
 	DownMS   int64 `json:"down_ms"`
 	// DurationMS is how long the backup took until the archive was read back.
@@ -65,15 +65,13 @@ type Manifest struct {
 	Recipients   []string `json:"recipients"`
 
 	Resealed *Resealed `json:"resealed,omitempty"`
-	// Signer is the verifier of the key that signed this manifest. It proves
-	// nothing by itself; it tells which snapshots share a signer. Older versions
-	// of swarmdr did not write it.
+	// Signer is the verifier of the key that signed this manifest. It does not authenticate the
+	// manifest, but shows which snapshots share a signer. Older versions of swarmdr did not write it.
 	Signer string `json:"signer,omitempty"`
 }
 
-// Resealed says when a snapshot was re-encrypted, from an archive with which
-// digest, and who signed the manifest of that archive. SignedBy is empty if
-// nobody checked.
+// Resealed records when a snapshot was re-encrypted, the digest of the original archive, and the
+// signer of the original manifest. SignedBy is empty if that signature was not verified.
 type Resealed struct {
 	At           time.Time `json:"at"`
 	SealedSHA256 string    `json:"sealed_sha256"`
@@ -100,9 +98,8 @@ const (
 	Hot  Mode = "hot"
 )
 
-// GenerateSigner makes an Ed25519 key pair in the format of
-// golang.org/x/mod/sumdb/note. The signer stays on the manager; those who check
-// get the verifier.
+// GenerateSigner makes an Ed25519 key pair in the format of golang.org/x/mod/sumdb/note. The signer
+// stays on the manager, and readers get the verifier.
 func GenerateSigner(name string) (signer, verifier string, err error) {
 	signer, verifier, err = note.GenerateKey(rand.Reader, name)
 	if err != nil {

@@ -123,7 +123,7 @@ func TestManifestRefuses(t *testing.T) {
 	}
 }
 
-// Required fields are checked whoever signed.
+// Required fields are checked regardless of the signer.
 func TestManifestLacks(t *testing.T) {
 	signer, verifier := newSigner(t)
 	for name, change := range map[string]func(m *snapshot.Manifest){
@@ -149,7 +149,7 @@ func TestManifestLacks(t *testing.T) {
 	}
 }
 
-// A newer manifest may contain what this version cannot decode.
+// A newer manifest may contain data that this version cannot decode.
 func TestNewerFormatBeforeContent(t *testing.T) {
 	data := []byte("{\"format\": 2, \"name\": {\"cluster\": 1}}\n\n— m1 AAAAAAAA\n")
 	if _, _, err := snapshot.OpenManifest(data, nil); !errors.Is(err, snapshot.ErrNewerFormat) {
@@ -166,8 +166,7 @@ func TestSigningKeyIsInNoError(t *testing.T) {
 	}
 }
 
-// A malformed verifier is reported as a mistake in the configuration. It never
-// counts as no verifier, which would check nothing.
+// A malformed verifier is reported as a configuration error. Ignoring it would disable verification.
 func TestMalformedVerifier(t *testing.T) {
 	signer, good := newSigner(t)
 	data := sign(t, testManifest(), signer)

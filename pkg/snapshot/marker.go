@@ -9,8 +9,7 @@ import (
 	"time"
 )
 
-// ErrBadMarker is in the error's tree when a marker cannot be read. The marker
-// still counts.
+// ErrBadMarker is in the error's tree when a marker cannot be read. The marker still takes effect.
 var ErrBadMarker = errors.New("malformed marker")
 
 const (
@@ -59,7 +58,7 @@ func storeMarker(ctx context.Context, s Store, object string, m Marker) error {
 		_, err := w.Write(append(data, '\n'))
 		return err
 	})
-	if errors.Is(err, ErrExist) { // versitygw also says so of a deleted object in a bucket with locks
+	if errors.Is(err, ErrExist) { // versitygw also returns this for a deleted object in a bucket with locks
 		if _, absent := readObject(ctx, s, object, 1); errors.Is(absent, ErrNotExist) {
 			err = fmt.Errorf("put %s: the marker was deleted, and the server does not allow its name to be reused", object)
 		}
@@ -85,8 +84,8 @@ func getMarker(ctx context.Context, s Store, name Name, object string) (Marker, 
 	return file.Marker, nil
 }
 
-// markers reads the markers that the listing shows, in its order. A marker that
-// cannot be read is in the error, and in the result with its name only.
+// markers reads the listed markers in order. An unreadable marker is reported in the error, and
+// appears in the result with only its name.
 func markers(ctx context.Context, s Store, prefix string, has func(Entry) bool, object func(Name) string) ([]Marker, error) {
 	entries, err := Entries(ctx, s, prefix)
 	if err != nil {
@@ -98,7 +97,7 @@ func markers(ctx context.Context, s Store, prefix string, has func(Entry) bool, 
 			continue
 		}
 		m, err := getMarker(ctx, s, e.Name, object(e.Name))
-		if errors.Is(err, ErrNotExist) { // removed since
+		if errors.Is(err, ErrNotExist) { // removed since the listing
 			continue
 		}
 		found, unread = append(found, m), append(unread, err)

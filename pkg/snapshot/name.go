@@ -18,13 +18,13 @@ const (
 // that names of one manager sort by age.
 type Name string
 
-// NewName composes a name. The ids are those of swarmkit: letters and digits,
-// with the prefix "FIPS." for a cluster in FIPS mode.
+// NewName composes a name. The IDs are those of swarmkit: letters and digits, with the prefix "FIPS."
+// for a cluster in FIPS mode.
 func NewName(clusterID, nodeID string, at time.Time) Name {
 	return Name(clusterID + "/" + nodeID + "/" + at.UTC().Format(timeLayout))
 }
 
-// ParseName refuses what NewName cannot have composed.
+// ParseName accepts only names that NewName can produce.
 func ParseName(s string) (Name, error) {
 	parts := strings.Split(s, "/")
 	if len(parts) != 3 || !isID(parts[0]) || !isID(parts[1]) {
@@ -34,7 +34,7 @@ func ParseName(s string) (Name, error) {
 	if err != nil {
 		return "", fmt.Errorf("parse snapshot name %q: %v", s, err)
 	}
-	if at.Format(timeLayout) != parts[2] { // Parse accepts a comma for the point
+	if at.Format(timeLayout) != parts[2] { // time.Parse accepts a comma as the decimal point
 		return "", fmt.Errorf("parse snapshot name %q: want a time such as %s", s, timeLayout)
 	}
 	return Name(s), nil
@@ -47,10 +47,10 @@ func isID(s string) bool {
 	return s != "" && s[0] != '.' && other < 0
 }
 
-// Cluster returns the id of the cluster.
+// Cluster returns the ID of the cluster.
 func (n Name) Cluster() string { return n.part(0) }
 
-// Node returns the id of the manager that was copied.
+// Node returns the ID of the manager that was copied.
 func (n Name) Node() string { return n.part(1) }
 
 // Time returns when the copy began, in UTC, or the zero time for a malformed
@@ -74,8 +74,8 @@ func (n Name) Archive() string { return string(n) + archiveSuffix }
 // Manifest returns the name of the manifest in a store.
 func (n Name) Manifest() string { return string(n) + manifestSuffix }
 
-// keep and bad return the names of the markers: keep protects the snapshot, bad
-// says that a verification failed.
+// keep and bad return the names of the markers: keep protects the snapshot, and bad records a failed
+// verification.
 func (n Name) keep() string { return string(n) + keepSuffix }
 func (n Name) bad() string  { return string(n) + badSuffix }
 

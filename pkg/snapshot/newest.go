@@ -11,31 +11,30 @@ import (
 )
 
 var (
-	// ErrFuture means that a snapshot does not count because its time is more than
-	// 5 minutes ahead: a clock was wrong when it was taken.
+	// ErrFuture means that a snapshot is skipped because its time is more than 5 minutes ahead: a
+	// clock was wrong when it was taken.
 	ErrFuture = errors.New("its timestamp is in the future")
-	// ErrMarkedBad means that a snapshot does not count because a verification
-	// failed.
+	// ErrMarkedBad means that a snapshot is skipped because a verification failed.
 	ErrMarkedBad = errors.New("it is marked bad")
 )
 
-// Newest is the newest snapshot of one manager that counts.
+// Newest is the newest eligible snapshot of one manager.
 type Newest struct {
 	Entry    Entry
-	Manifest *Manifest // nil if none counts
-	Passed   []Skipped // why newer ones do not count, one for each reason
-	Err      error     // of the store or of Trusted, or ErrNewerFormat
+	Manifest *Manifest // nil if no snapshot is eligible
+	Passed   []Skipped // newer snapshots that were skipped, one per reason
+	Err      error     // from the store or Trusted, or ErrNewerFormat
 }
 
-// Skipped is a snapshot that does not count. More is the number of older ones
-// that do not count for the same reason.
+// Skipped is an ineligible snapshot. More is the number of older snapshots that were skipped for the
+// same reason.
 type Skipped struct {
 	Name Name
 	Err  error
 	More int
 }
 
-// Error returns the reason and the number of older ones.
+// Error returns the reason and the number of older snapshots.
 func (p Skipped) Error() string {
 	if p.More == 0 {
 		return p.Err.Error()
@@ -46,20 +45,19 @@ func (p Skipped) Error() string {
 // Unwrap returns the reason.
 func (p Skipped) Unwrap() error { return p.Err }
 
-// NewestOptions say which snapshots count.
+// NewestOptions determine which snapshots are eligible.
 type NewestOptions struct {
 	Trusted []string             // as in Load
 	Now     time.Time            // zero to accept snapshots from the future
-	Bad     bool                 // accept those marked bad
+	Bad     bool                 // accept snapshots marked bad
 	Fits    func(*Manifest) bool // nil for all
 }
 
 const maxBatch = 64
 
-// NewestOfEach finds the newest snapshot that counts for each manager, among
-// names that begin with prefix. It searches until it finds one, however many
-// newer ones do not count: forged snapshots must not hide the good ones. The
-// error is that of the listing.
+// NewestOfEach finds the newest eligible snapshot of each manager, among names that begin with prefix.
+// It skips any number of ineligible snapshots, so that forged snapshots cannot hide good ones. It
+// returns an error only if the listing fails.
 func NewestOfEach(ctx context.Context, s Store, prefix string, o NewestOptions) ([]Newest, error) {
 	entries, err := Entries(ctx, s, prefix)
 	if err != nil {
@@ -96,8 +94,8 @@ func findNewest(ctx context.Context, s Store, all []Entry, o NewestOptions) Newe
 	return n
 }
 
-// loadResult holds a manifest, or the reason why its snapshot does not count. It
-// is empty if there is no manifest.
+// loadResult holds a manifest, or the reason why its snapshot is ineligible. It is empty if there is
+// no manifest.
 type loadResult struct {
 	m        *Manifest
 	why, err error
@@ -128,7 +126,7 @@ func (o NewestOptions) load(ctx context.Context, s Store, e Entry) loadResult {
 	return loadResult{m: m}
 }
 
-// pass counts a snapshot with an earlier one that has the same reason.
+// pass records a skipped snapshot, and groups snapshots that have the same reason.
 func (n *Newest) pass(name Name, why error) {
 	for i, p := range n.Passed {
 		if sameReason(p.Err, why) {

@@ -9,7 +9,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// maxBlock is in bytes, the most that a zstd block holds (RFC 8878, 3.1.1.2.4).
+// maxBlock is the maximum size of a zstd block in bytes (RFC 8878, 3.1.1.2.4).
 const maxBlock = 128 << 10
 
 // packer compresses into zstd frames. The encrypted log does not compress, so

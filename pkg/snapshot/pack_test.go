@@ -120,7 +120,7 @@ func TestPackToAFullDisk(t *testing.T) {
 		}
 		_, err = p.Write(data)
 		if err := errors.Join(err, p.Close()); !errors.Is(err, io.ErrShortWrite) {
-			t.Errorf("room for %d: %v", space, err)
+			t.Errorf("space for %d: %v", space, err)
 		}
 	}
 }

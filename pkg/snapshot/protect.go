@@ -7,10 +7,9 @@ import (
 	"slices"
 )
 
-// Protect puts a keep marker beside the snapshot, so that retention keeps it
-// until Unprotect. reason and by are for people. Errors are ErrNotExist if there
-// is no such snapshot, ErrExist if it is already protected, and those of the
-// store.
+// Protect puts a keep marker beside the snapshot, so that retention keeps it until Unprotect. reason
+// and by are informational. It returns ErrNotExist if there is no such snapshot, ErrExist if the
+// snapshot is already protected, or an error from the store.
 func Protect(ctx context.Context, s Store, name Name, reason, by string) error {
 	return protect(ctx, s, Marker{Name: name, Reason: reason, By: by})
 }
@@ -23,7 +22,7 @@ func protect(ctx context.Context, s Store, m Marker) error {
 	if err := putMarker(ctx, s, name.keep(), m); err != nil {
 		return err
 	}
-	err := checkExists(ctx, s, name) // an expiry may have been faster
+	err := checkExists(ctx, s, name) // a concurrent expiry may have removed the snapshot
 	if errors.Is(err, ErrNotExist) {
 		return errors.Join(err, Unprotect(ctx, s, name))
 	}
@@ -35,9 +34,8 @@ func Unprotect(ctx context.Context, s Store, name Name) error {
 	return storeError(s, s.Delete(ctx, name.keep()))
 }
 
-// Protections reads the keep markers of all snapshots whose name begins with
-// prefix. A marker that cannot be read is in the error, and in the list with its
-// name only.
+// Protections reads the keep markers of all snapshots whose name begins with prefix. An unreadable
+// marker is reported in the error, and appears in the list with only its name.
 func Protections(ctx context.Context, s Store, prefix string) ([]Marker, error) {
 	return markers(ctx, s, prefix, func(e Entry) bool { return e.Protected }, Name.keep)
 }

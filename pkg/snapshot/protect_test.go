@@ -38,7 +38,7 @@ func TestProtectRefuses(t *testing.T) {
 		}
 	}
 	if err := snapshot.Protect(t.Context(), s, name, strings.Repeat("x", 4097), ""); err == nil {
-		t.Error("a book was taken for a reason")
+		t.Error("an oversized reason was accepted")
 	}
 	if err := snapshot.Protect(t.Context(), s, name, strings.Repeat("\x01", 4096), ""); err != nil {
 		t.Error(err)
@@ -54,7 +54,7 @@ func TestProtectRefuses(t *testing.T) {
 	}
 }
 
-// If an expiry is faster, Protect reports that and leaves no marker.
+// If an expiry removes the snapshot first, Protect reports that and leaves no marker.
 func TestProtectTooLate(t *testing.T) {
 	s := newShelf(t)
 	name := s.add(t, "c", "n", 1)
@@ -65,7 +65,7 @@ func TestProtectTooLate(t *testing.T) {
 	s.wantStored(t, nil, name.Archive())
 }
 
-// A marker counts by its name. Its content is for people.
+// A marker takes effect through its name. Its content is informational.
 func TestMarkersThatCannotBeRead(t *testing.T) {
 	s := newShelf(t)
 	c := s.addAll(t, "c", 6)

@@ -15,13 +15,12 @@ type upload struct {
 	to       *Recipients
 	signer   string
 	progress func(step string)
-	begin    time.Time // of the backup; zero for a snapshot that is sealed again
+	begin    time.Time // of the backup; zero when a snapshot is re-encrypted
 }
 
-// put encrypts the archive that fill writes into the store, reads it back, and
-// writes the manifest last. If it fails it deletes what it stored, even after a
-// failed Put: the store may have the object all the same. It never deletes
-// objects that were there before.
+// put encrypts and stores the archive that fill writes, reads it back, and writes the manifest last.
+// On failure it deletes its objects, even after a failed Put, which may still have stored the object.
+// It never deletes objects that already existed.
 func (d *upload) put(ctx context.Context, fill func(io.Writer) error) error {
 	sent, err := d.send(ctx, fill)
 	if errors.Is(err, ErrExist) {
@@ -46,10 +45,10 @@ func (d *upload) put(ctx context.Context, fill func(io.Writer) error) error {
 func (d *upload) send(ctx context.Context, fill func(io.Writer) error) (*echo, error) {
 	written, sent := newDigest(), new(echo)
 	err := d.store.Put(ctx, d.m.Name.Archive(), func(w io.Writer) error {
-		return seal(io.MultiWriter(w, written, sent), d.to, fill)
+		return encryptArchive(io.MultiWriter(w, written, sent), d.to, fill)
 	})
 	if err == nil {
-		err = sealedTo(written, d.to)
+		err = checkEncryptedTo(written, d.to)
 	}
 	if err != nil {
 		return nil, storeError(d.store, err)
@@ -75,7 +74,7 @@ func (d *upload) confirm(ctx context.Context, sent *echo) (err error) {
 	return putManifest(ctx, d.store, d.m.Name, signed)
 }
 
-// errArchiveGone means that an expiry took the new archive for an orphan.
+// errArchiveGone means that an expiry removed the new archive as an orphan.
 var errArchiveGone = errors.New("the archive was removed before its manifest was stored: try again")
 
 func putManifest(ctx context.Context, s Store, name Name, signed []byte) error {

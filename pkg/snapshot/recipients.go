@@ -29,21 +29,19 @@ const (
 	maxRecipientsFile = 1 << 20
 )
 
-// Recipients can decrypt what is encrypted to them: owners of age keys, or whoever
-// knows a passphrase.
+// Recipients are the age public keys, or the passphrase, that data is encrypted to.
 type Recipients struct {
 	names []string
 	keys  []age.Recipient
 }
 
-// ParseRecipients reads age public keys: "age1…" (X25519), "age1pq1…" (hybrid
-// post-quantum), "age1tag1…" and "age1tagpq1…" (keys in hardware), "ssh-ed25519 …" and
-// "ssh-rsa …" as in authorized_keys, and those of age plugins, which it does not run. It
-// ignores duplicates.
+// ParseRecipients reads age public keys: "age1…" (X25519), "age1pq1…" (hybrid post-quantum),
+// "age1tag1…" and "age1tagpq1…" (hardware keys), "ssh-ed25519 …" and "ssh-rsa …" as in
+// authorized_keys, and keys for age plugins. It runs no plugin and ignores duplicates.
 //
-// Errors are ErrNoRecipient for an empty list, ErrMixedRecipients for
-// post-quantum keys with others, and those of a malformed key. They give the
-// number of the key and do not quote it, because it may be a private one.
+// It returns ErrNoRecipient for an empty list, and ErrMixedRecipients if post-quantum keys are
+// combined with other keys. The error for a malformed key gives its position and does not quote it,
+// because it may be a private key.
 func ParseRecipients(names []string) (*Recipients, error) {
 	r := &Recipients{}
 	for i, name := range names {
@@ -85,9 +83,9 @@ func ReadRecipients(file io.Reader) ([]string, error) {
 	return names, nil
 }
 
-// PassphraseRecipient encrypts to whoever knows the passphrase. age allows no other
-// recipient beside it. Sealing and opening take a second and 256 MiB each. A
-// newline at the end of passphrase is ignored.
+// PassphraseRecipient encrypts with a passphrase, which age does not allow to be combined with other
+// recipients. Encryption and decryption each take a second and 256 MiB. A trailing newline in
+// passphrase is ignored.
 func PassphraseRecipient(passphrase []byte) (*Recipients, error) {
 	key, err := agekey.PassphraseRecipient(passphrase)
 	if err != nil {
@@ -100,7 +98,7 @@ func PassphraseRecipient(passphrase []byte) (*Recipients, error) {
 // without the comments of ssh keys, or the word "passphrase".
 func (r *Recipients) Names() []string { return slices.Clone(r.names) }
 
-// IsPassphrase reports whether a passphrase stands in the place of keys.
+// IsPassphrase reports whether a passphrase is used instead of keys.
 func (r *Recipients) IsPassphrase() bool {
 	return r != nil && slices.Contains(r.names, agekey.PassphraseName)
 }

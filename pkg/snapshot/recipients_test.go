@@ -18,7 +18,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// everyKind returns a key pair of each kind that a file can be sealed to.
+// everyKind returns a key pair of each kind that a file can be encrypted to.
 func everyKind(t testing.TB) map[string]keyPair {
 	t.Helper()
 	return map[string]keyPair{

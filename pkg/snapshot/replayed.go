@@ -7,13 +7,13 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 )
 
-// Replayed says where the log of an opened snapshot ends, if that is not where it
-// ended when the snapshot was taken.
+// Replayed describes the end of an opened snapshot's log, if it differs from the end at the time of
+// the backup.
 type Replayed struct {
-	// Index is that of the last entry. Time is when it was written, zero if unknown.
+	// Index is the index of the last entry. Time is when that entry was written, or zero if unknown.
 	Index uint64    `json:"index"`
 	Time  time.Time `json:"time,omitzero"`
-	// Deltas is how many were added. It is 0 for a point in time before the snapshot.
+	// Deltas is the number of deltas applied. It is 0 for a point in time before the snapshot.
 	Deltas int `json:"deltas"`
 }
 

@@ -10,18 +10,17 @@ import (
 	"time"
 )
 
-// ResealOptions say which snapshot to encrypt again, to whom and where to.
-// SignedBy, Tool and Progress are optional.
+// ResealOptions configure Reseal. SignedBy, Tool and Progress are optional.
 type ResealOptions struct {
 	From       Store
 	Manifest   *Manifest // of the snapshot in From, as Load returned it
 	SignedBy   string    // the signer that Load returned
 	With       *Identities
-	To         Store // another store, or another prefix of the same
+	To         Store // another store, or another prefix of the same store
 	Recipients *Recipients
 	Signer     string
 	Tool       string
-	ScratchDir string // holds the plaintext, in a file without a name
+	ScratchDir string // holds the plaintext, in an unnamed file
 	Progress   func(step string)
 }
 
@@ -36,14 +35,13 @@ func (o ResealOptions) check() error {
 	return err
 }
 
-// Reseal opens a snapshot, checks it like Fetch, and stores it under the same
-// name in another store, encrypted to other recipients and with a new signature. It
-// returns the new manifest and leaves the snapshot in From as it is.
+// Reseal decrypts a snapshot, verifies it like Fetch, and stores it under the same name in another
+// store, encrypted to other recipients and with a new signature. It returns the new manifest and
+// leaves the snapshot in From unchanged.
 //
-// On an error there is no new snapshot in To, because the manifest is written
-// last. A killed run can leave an archive without a manifest, like a killed
-// Backup. If an object of that name exists, Reseal returns ErrExist and does not
-// touch it. Other errors are those of Fetch and Backup.
+// On an error there is no new snapshot in To, because the manifest is written last. A killed run can
+// leave an archive without a manifest, like a killed Backup. If an object of that name exists, Reseal
+// returns ErrExist and does not touch it. Other errors are the same as for Fetch and Backup.
 func Reseal(ctx context.Context, o ResealOptions) (*Manifest, error) {
 	if err := o.check(); err != nil {
 		return nil, err

@@ -22,8 +22,7 @@ func get(t testing.TB, s snapshot.Store, name string) []byte {
 	return data
 }
 
-// resealing is a snapshot to be sealed again for another identity, into a store
-// that can fail.
+// resealing is a snapshot to be re-encrypted for another identity, into a store that can fail.
 type resealing struct {
 	*stored
 	snapshot.ResealOptions
@@ -70,7 +69,7 @@ func TestReseal(t *testing.T) {
 	}
 }
 
-// Sealed again for the first identity, it has the same content.
+// A snapshot that is re-encrypted for its first identity has the same content.
 func TestResealBack(t *testing.T) {
 	r := newResealing(t)
 	m, err := snapshot.Reseal(t.Context(), r.ResealOptions)
@@ -85,19 +84,19 @@ func TestResealBack(t *testing.T) {
 	}
 }
 
-// However it fails, the new store has no snapshot, and the old one stays.
+// After any failure, the new store has no snapshot, and the original snapshot remains.
 func TestResealFails(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(r *resealing)
 		want   error
 	}{
-		"nobody to seal to":          {func(r *resealing) { r.ResealOptions.Recipients = nil }, snapshot.ErrNoRecipient},
+		"no recipients":              {func(r *resealing) { r.ResealOptions.Recipients = nil }, snapshot.ErrNoRecipient},
 		"no identity":                {func(r *resealing) { r.With = nil }, snapshot.ErrNoIdentity},
 		"another identity":           {func(r *resealing) { r.With = r.other.identity }, snapshot.ErrNoIdentity},
 		"the store is not ready":     {func(r *resealing) { r.to.ready = errFault }, errFault},
 		"nothing can be put":         {func(r *resealing) { r.to.suffix, r.to.before = ".age", errFault }, errFault},
 		"a put breaks off":           {func(r *resealing) { r.to.suffix, r.to.write = ".age", errFault }, errFault},
-		"put, and told otherwise":    {func(r *resealing) { r.to.suffix, r.to.after = ".age", errFault }, errFault},
+		"stored despite an error":    {func(r *resealing) { r.to.suffix, r.to.after = ".age", errFault }, errFault},
 		"it cannot be read back":     {func(r *resealing) { r.to.suffix, r.to.get = ".age", errFault }, errFault},
 		"other bytes come back":      {func(r *resealing) { r.to.suffix, r.to.read = ".age", func(b []byte) []byte { return b[:len(b)-1] } }, snapshot.ErrReadBack},
 		"plaintext comes back":       {func(r *resealing) { r.to.suffix, r.to.read = ".age", func([]byte) []byte { return noise(900) } }, snapshot.ErrNotSealed},

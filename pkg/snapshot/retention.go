@@ -15,10 +15,9 @@ import (
 // more likely an oversight than intended.
 var ErrEmptyPolicy = errors.New("the retention policy keeps nothing")
 
-// ShrinkError is returned by NewPlan for a policy that would remove more than
-// half of a manager's snapshots, or of its verified ones. If the policy asks for
-// days or hours, a removed snapshot does not count while another of its day
-// stays.
+// ShrinkError is returned by NewPlan for a policy that would remove more than half of a manager's
+// snapshots, or of its verified snapshots. If the policy has a daily or hourly rule, a removed
+// snapshot does not count if another from the same day is kept.
 type ShrinkError struct {
 	Cluster, Node string
 	Keep, Remove  int
@@ -42,10 +41,9 @@ const maxClockSkew = 5 * time.Minute
 type Candidate struct {
 	Name Name  `json:"name"`
 	Size int64 `json:"size"` // of the archive, in bytes
-	// Verified is true if the snapshot is good as far as is known, see Candidates.
-	// Bad is true if only its bad marker speaks against it. If both are false, its
-	// manifest cannot be trusted or its archive does not match. Problem says why
-	// it is not verified.
+	// Verified is true if the snapshot has no known fault, see Candidates. Bad is true if its only
+	// fault is a bad marker. If both are false, its manifest is untrusted or its archive does not
+	// match. Problem is the reason why it is not verified.
 	Verified bool `json:"verified"`
 	// Signer is the verifier that its signature matches, if no trusted signers
 	// were given. It is empty if unknown.
@@ -53,14 +51,14 @@ type Candidate struct {
 	Bad       bool   `json:"bad,omitempty"`
 	Problem   string `json:"problem,omitempty"`
 	Protected bool   `json:"protected,omitempty"`
-	// LockedUntil is when the store's lock ends; zero without a lock.
+	// LockedUntil is when the store's lock expires, or zero without a lock.
 	LockedUntil time.Time `json:"locked_until,omitzero"`
 	// Timeline is the ID of its timeline. It is empty for InitialTimeline, and if unknown.
 	Timeline string `json:"timeline,omitempty"`
 }
 
-// Kept is a snapshot that stays, with all reasons. Future means that its time
-// has not come yet, Leaving that only a lock keeps it.
+// Kept is a snapshot that is kept, with all reasons. Future means that it is dated in the future, and
+// Leaving means that only a lock keeps it.
 type Kept struct {
 	Candidate
 	Reasons []string `json:"reasons"`
@@ -68,7 +66,7 @@ type Kept struct {
 	Leaving bool     `json:"leaving,omitempty"`
 }
 
-// Plan says what Expire removes.
+// Plan lists the objects that Expire removes.
 type Plan struct {
 	// Prefix is the prefix of all names in the plan.
 	Prefix string      `json:"prefix"`
@@ -78,19 +76,18 @@ type Plan struct {
 	Orphans []Name `json:"orphans"`
 
 	refused []*ShrinkError
-	// basesKnown says that the caller has had the chance to keep the bases of the shipped log.
+	// basesKnown is true once the caller has had the chance to keep the bases of the shipped log.
 	basesKnown bool
 }
 
-// Allow accepts the refused managers for which may returns true, and returns the
-// remaining refusals.
+// Allow overrides the refusals for which may returns true, and returns the remaining refusals.
 func (p *Plan) Allow(may func(*ShrinkError) bool) error {
 	p.refused = slices.DeleteFunc(p.refused, may)
 	return p.refusal()
 }
 
-// Retain lets these snapshots of the plan stay, for the given reason. A plan for a cluster
-// whose log is shipped needs a call with delta.Plan.Bases; delta.PlanRetention makes it.
+// Retain keeps these snapshots of the plan, for the given reason. If the cluster's log is shipped,
+// Retain must be called with delta.Plan.Bases, as delta.PlanRetention does.
 func (p *Plan) Retain(names []Name, reason string) {
 	p.basesKnown = true
 	p.retain(names, reason)
@@ -125,7 +122,7 @@ func (p *Plan) refusal() error {
 // NewPlan decides which snapshots stay, separately for each manager of each
 // cluster. These stay:
 //
-//   - what the policy keeps, like restic's forget: the newest snapshot of each
+//   - those that the policy keeps, like restic's forget: the newest snapshot of each
 //     hour, day, ISO week, month or year (UTC), and the oldest of all while the
 //     policy asks for more periods than there are. Within counts back from the
 //     newest verified snapshot, so that neither a clock that is ahead nor a
@@ -137,18 +134,18 @@ func (p *Plan) refusal() error {
 //
 // The policy is applied separately to verified snapshots, to those with a bad
 // marker, to the others, and to those of each signer and timeline. So forged snapshots
-// never displace signed ones, nor a rehearsal or an emptied swarm the real one.
-// Nor do forged markers, except that they can end the protection of the newest verified snapshot.
+// never displace signed snapshots, and a rehearsal or an emptied swarm never displaces the real
+// swarm. Forged markers can only end the protection of the newest verified snapshot.
 //
-// Errors are ErrEmptyPolicy, those of a malformed name or policy, and
-// *ShrinkError, one for each manager, unless policy.AllowShrink is set. With a
+// It may return ErrEmptyPolicy, an error for a malformed name or policy, or a
+// *ShrinkError for each manager, unless policy.AllowShrink is set. With a
 // *ShrinkError the plan is returned too, to be shown; Expire refuses it.
 func NewPlan(policy Policy, candidates []Candidate, now time.Time) (*Plan, error) {
 	return newPlan(policy, candidates, now, now)
 }
 
-// newPlan is NewPlan for a store that was last written to at the time written,
-// by its own clock. No snapshot is newer than that, whatever its name says.
+// newPlan implements NewPlan. written is the time of the last write to the store, by the store's
+// clock. No snapshot is newer than that, regardless of its name.
 func newPlan(policy Policy, candidates []Candidate, now, written time.Time) (*Plan, error) {
 	if err := policy.check(); err != nil {
 		return nil, err
@@ -199,10 +196,9 @@ func addReasons(policy Policy, all []Kept, now, written time.Time) {
 	}
 }
 
-// newestFor returns the time from which the age of snapshots of one kind counts:
-// that of the newest verified snapshot of the same signer, otherwise of the
-// newest bad one. Snapshots that are neither come last, because a forged one
-// must not make the others old.
+// newestFor returns the reference time for the age of snapshots of one kind: the time of the same
+// signer's newest verified snapshot, or else of the newest bad snapshot. Other snapshots come last,
+// because a forged snapshot must not make the rest look old.
 func newestFor(k kind, kinds map[kind][]*Kept) time.Time {
 	for _, trust := range []trust{verified, bad, other} {
 		newest := time.Time{}
@@ -265,9 +261,8 @@ type day struct {
 
 func (c Candidate) day() day { return day{c.kind(), c.Name.Time().UTC().Format(time.DateOnly)} }
 
-// daysOf returns the days of which a snapshot stays. It returns none if the
-// policy does not ask for days or hours, because then it is meant to thin them
-// out.
+// daysOf returns the days for which a snapshot is kept. It returns no days if the policy has no
+// daily or hourly rule, because such a policy is meant to thin out the days.
 func (p Policy) daysOf(all []Kept) map[day]bool {
 	days := map[day]bool{}
 	for _, c := range all {
@@ -312,8 +307,7 @@ func (p *Plan) add(newestFirst []Kept, days map[day]bool) *ShrinkError {
 	return nil
 }
 
-// tally counts snapshots. lost counts those removed without another one of their
-// day staying.
+// tally counts snapshots. lost counts the removed snapshots from days for which none is kept.
 type tally struct{ keep, remove, lost int }
 
 func (t *tally) count(kept, dayStays bool) {

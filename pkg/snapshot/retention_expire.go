@@ -8,17 +8,17 @@ import (
 	"time"
 )
 
-// ErrStalePlan is in the error's tree when Expire removed nothing of a manager,
-// because a snapshot that the plan keeps is gone or bad by now.
+// ErrStalePlan is in the error's tree when Expire skipped a manager, because a snapshot that the plan
+// keeps has since been removed or become bad.
 var ErrStalePlan = errors.New("a snapshot that the plan keeps has since been removed or become bad")
 
 // ErrBasesUnknown is returned by Expire if the store has deltas that may depend on the snapshots
 // to remove, and Plan.Retain was not called. Use delta.PlanRetention.
 var ErrBasesUnknown = errors.New("the plan does not consider the shipped log")
 
-// Expired lists what Expire removed, and what it kept against the plan. Locked
-// snapshots are locked by the store. Spared ones were protected, removed by
-// somebody else or had their archive replaced since the plan was made.
+// Expired lists the snapshots that Expire removed, or kept despite the plan. Locked snapshots are
+// locked by the store. Spared snapshots were protected, were removed by another process or had their
+// archive replaced since the plan was made.
 type Expired struct {
 	Removed []Name `json:"removed"`
 	Orphans []Name `json:"orphans"`
@@ -119,7 +119,7 @@ func (e *expiry) removeSnapshot(ctx context.Context, c Candidate) {
 	}
 }
 
-// missing asks the store again, because removing many snapshots takes minutes.
+// missing queries the store again, because removing many snapshots takes minutes.
 func (e *expiry) missing(ctx context.Context, object string) (bool, error) {
 	r, err := e.store.Get(ctx, object)
 	if errors.Is(err, ErrNotExist) {

@@ -142,7 +142,7 @@ func TestExpireLooksBeforeEachRemoval(t *testing.T) {
 	wantNames(t, "spared", done.Spared, c[1])
 }
 
-// Two expiries with different policies must not remove what the other one keeps.
+// Two expiries with different policies must not remove each other's kept snapshots.
 func TestExpireOfAStalePlan(t *testing.T) {
 	for name, spoil := range map[string]func(s *shelf, kept snapshot.Name){
 		"gone":        func(s *shelf, kept snapshot.Name) { s.remove(t, kept.Manifest()) },
@@ -200,7 +200,7 @@ func TestExpireStopsWithItsContext(t *testing.T) {
 	s.wantStored(t, c[:3])
 }
 
-// A lock is not a failure, whether the plan knew of it or not.
+// A lock is not a failure, whether or not the plan includes it.
 func TestExpireOfLockedObjects(t *testing.T) {
 	s := newShelf(t)
 	c := s.addAll(t, "c", 5)
@@ -218,14 +218,14 @@ func TestExpireOfLockedObjects(t *testing.T) {
 	s.wantStored(t, []snapshot.Name{c[0], c[1], c[3], c[4]})
 }
 
-// Without knowing its lock, no plan may remove a snapshot.
+// A plan must not remove a snapshot whose lock cannot be read.
 func TestPlanNeedsTheLocks(t *testing.T) {
 	s := newShelf(t)
 	c := s.addAll(t, "c", 3)
 	s.lockFault = c[1].Archive()
 	policy := snapshot.Policy{Last: 2, AllowShrink: true}
 	if plan, err := snapshot.PlanExpiry(t.Context(), s, "", policy, []string{s.verifier}, time.Now()); err != nil {
-		t.Errorf("of one that stays no lock is asked: %v, %v", plan, err)
+		t.Errorf("the lock of a kept snapshot must not be queried: %v, %v", plan, err)
 	}
 	policy.Last = 1
 	plan, err := snapshot.PlanExpiry(t.Context(), s, "", policy, []string{s.verifier}, time.Now())
@@ -264,7 +264,7 @@ func TestExpireRemovesOrphans(t *testing.T) {
 	})
 }
 
-// An archive that got its manifest after the plan is no orphan any more.
+// An archive that got its manifest after planning is no longer an orphan.
 func TestExpireLooksAgainAtOrphans(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newShelf(t)
@@ -305,7 +305,7 @@ func TestExpireBesideACopy(t *testing.T) {
 		wantNames(t, "orphans", done.Orphans, first)
 		wantNames(t, "spared", done.Spared, second)
 		if err := snapshot.Copy(t.Context(), from, vanishing{s, first}, first, nil); err == nil || !strings.Contains(err.Error(), "try again") {
-			t.Errorf("a copy whose archive went: %v", err)
+			t.Errorf("a copy whose archive was removed: %v", err)
 		}
 		if names, err := snapshot.List(t.Context(), s, string(first)); err != nil || len(names) != 0 {
 			t.Errorf("a manifest without its archive stays: %v, %v", names, err)

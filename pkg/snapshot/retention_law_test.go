@@ -30,8 +30,7 @@ func TestRetentionLaws(t *testing.T) {
 	})
 }
 
-// Bad markers, planted or not, can only end the protection of the newest
-// verified snapshot.
+// Bad markers, forged or not, can only end the protection of the newest verified snapshot.
 func TestBadMarkersRemoveNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		policy, all := drawPolicy(t), drawCandidates(t)
@@ -49,7 +48,7 @@ func TestBadMarkersRemoveNothing(t *testing.T) {
 	})
 }
 
-// Planted, unsigned snapshots never cause the removal of a signed one.
+// Forged, unsigned snapshots never cause the removal of a signed snapshot.
 func TestPlantedSnapshotsRemoveNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		policy, all := drawPolicy(t), drawCandidates(t)
@@ -68,9 +67,9 @@ func TestPlantedSnapshotsRemoveNothing(t *testing.T) {
 	})
 }
 
-// Without trusted signers anybody's snapshots count. Those of one signer never
-// cause the removal of another's.
-func TestStrangersRemoveNothing(t *testing.T) {
+// Without trusted signers, all snapshots are accepted. One signer's snapshots never cause the removal
+// of another signer's.
+func TestOtherSignersRemoveNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		policy, all := drawPolicy(t), drawCandidates(t)
 		var own []snapshot.Candidate
@@ -178,7 +177,7 @@ func checkNewest(t *rapid.T, all []snapshot.Candidate, kept map[snapshot.Name]bo
 		}
 		for g, name := range newest {
 			if !kept[name] {
-				t.Fatalf("%s, the newest verified of %s, goes", name, g)
+				t.Fatalf("%s, the newest verified of %s, is removed", name, g)
 			}
 		}
 	}

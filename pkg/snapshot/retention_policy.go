@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// Policy says how many snapshots of each manager to keep: the last ones, the
-// newest of each of the last hours, days, ISO weeks, months and years that have
-// one, and all in the time Within before the newest verified one. A snapshot
-// stays if any rule keeps it. Dates are in UTC.
+// Policy specifies how many snapshots of each manager to keep: the most recent snapshots, the newest
+// in each of the last hours, days, ISO weeks, months and years that have a snapshot, and all in the
+// period Within before the newest verified snapshot. A snapshot is kept if any rule keeps it. Dates
+// are in UTC.
 type Policy struct {
 	Last, Hourly, Daily, Weekly, Monthly, Yearly int
 
@@ -35,7 +35,7 @@ func (p Policy) check() error {
 	return nil
 }
 
-// rule keeps the newest of each of count periods.
+// rule keeps the newest snapshot in each of count periods.
 type rule struct {
 	name   string
 	count  int

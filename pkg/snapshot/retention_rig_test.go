@@ -83,7 +83,7 @@ func (s *shelf) addSigned(t testing.TB, cluster, node string, hours int, signer 
 	return s.addNaming(t, cluster, node, hours, signer, "")
 }
 
-// addNaming stores a snapshot whose manifest names a signer, truly or not.
+// addNaming stores a snapshot whose manifest names a signer, which may differ from the actual signer.
 func (s *shelf) addNaming(t testing.TB, cluster, node string, hours int, signer, named string) snapshot.Name {
 	t.Helper()
 	name := aged(cluster, node, hours)

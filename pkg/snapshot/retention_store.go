@@ -47,8 +47,8 @@ func PlanExpiry(ctx context.Context, s Store, prefix string, policy Policy, trus
 	return plan, err
 }
 
-// retainBeforeBreaks protects snapshots that do not name their timeline. Each other timeline
-// keeps its newest snapshot anyway.
+// retainBeforeBreaks keeps the last snapshot before each grave break in the initial timeline. Every
+// other timeline keeps its newest snapshot anyway.
 func (p *Plan) retainBeforeBreaks(ctx context.Context, s Store, manifests []*Manifest) error {
 	breaks := Chain(slices.DeleteFunc(manifests, func(m *Manifest) bool { return m.Timeline != nil }))
 	if !slices.ContainsFunc(breaks, Break.Grave) {

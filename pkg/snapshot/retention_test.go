@@ -23,7 +23,7 @@ const minute = "2006-01-02T15:04"
 //	plan [last=N] [hourly=N] … [within=DURATION] [allow-shrink]
 //	CLUSTER/NODE TIME [xN DURATION] [bad|untrusted] [protected] [locked=TIME]
 //	----
-//	what stays and why, and what goes
+//	the kept snapshots with their reasons, and the removed snapshots
 //
 // xN stands for N snapshots, each a duration before the one above.
 func TestRetention(t *testing.T) {
@@ -153,7 +153,7 @@ func TestPlanOfAMalformedName(t *testing.T) {
 	}
 }
 
-func TestShrinkErrorTellsTheFigures(t *testing.T) {
+func TestShrinkErrorHasTheCounts(t *testing.T) {
 	var all []snapshot.Candidate
 	for _, node := range []string{"m", "n"} {
 		all = append(all, parseCandidates(t, strings.Fields("c/"+node+" 2026-11-20T11:00 x10 1h"))...)

@@ -16,8 +16,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot/snapshottest"
 )
 
-// rig is a backup of a recorded manager that would succeed, with a fake engine
-// and a store in memory that record their calls.
+// rig is a valid backup setup for a recorded manager, with a fake Engine and an in-memory store that
+// record their calls.
 type rig struct {
 	snapshot.BackupOptions
 	swarm    *fixture.Swarm
@@ -153,8 +153,7 @@ func (r *rig) wantCalls(t *testing.T, want ...string) {
 	}
 }
 
-// wantNothing checks what every failure leaves: nothing in the store and nothing
-// in the scratch directory.
+// wantNothing checks that a failure has left the store and the scratch directory empty.
 func (r *rig) wantNothing(t *testing.T) {
 	t.Helper()
 	for o := range r.store.Store.List(t.Context(), "") {

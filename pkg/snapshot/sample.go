@@ -12,8 +12,8 @@ import (
 // Sample chooses some of the snapshots for a slow verification. The zero value
 // chooses none.
 type Sample struct {
-	share uint64 // of 10000, different ones each day
-	part  uint64 // part of parts, always the same
+	share uint64 // out of 10000; selects different snapshots each day
+	part  uint64 // out of parts; always selects the same snapshots
 	parts uint64
 }
 

@@ -21,8 +21,7 @@ type DiskSpace struct {
 	Archive uint64 // in the store, at most
 }
 
-// headerSize is what a file needs in an archive in addition to its data, in
-// bytes.
+// headerSize is the overhead of each file in an archive, in bytes.
 const headerSize = 1024
 
 // RequiredSpace measures the swarm directory dir. It returns ErrNotManager like Stage.

@@ -13,8 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// A file that cannot be read does not count as empty: the engine is not stopped
-// for such a backup.
+// An unreadable file does not count as empty, so dockerd is not stopped for such a backup.
 func TestDataSize(t *testing.T) {
 	dir := t.TempDir()
 	segment, loop := filepath.Join(dir, "0.wal"), filepath.Join(dir, "loop")

@@ -15,16 +15,15 @@ import (
 type Delivery struct {
 	URL    string
 	Copied []Name
-	// Err says why the store did not take all snapshots. It is in the tree of the
-	// error that Drain returns.
+	// Err is the reason why the store did not accept all snapshots. It is in the tree of the error
+	// that Drain returns.
 	Err error
 }
 
-// Drain copies every snapshot in spool, oldest first, to each of the stores, and
-// removes from the spool what all of them have. Without any stores it fails. If
-// a store fails, Drain continues with the next one. A snapshot that is damaged
-// or conflicts with another one stays in the spool and is reported; the ones
-// after it are still copied.
+// Drain copies every snapshot in spool, oldest first, to each of the stores, and removes a snapshot
+// from the spool once all stores have it. It fails if there are no stores. If a store fails, Drain
+// continues with the next store. A damaged or conflicting snapshot stays in the spool and is reported;
+// later snapshots are still copied.
 func Drain(ctx context.Context, spool Store, stores []Store, trusted []string) ([]Delivery, error) {
 	if len(stores) == 0 {
 		return nil, fmt.Errorf("drain %s: no stores to deliver to", spool.URL())
@@ -134,8 +133,8 @@ func sizesOf(ctx context.Context, s Store) (sizes map[string]int64, total int64,
 	return sizes, total, nil
 }
 
-// Sweep removes archives without a manifest from spool, which are left from
-// killed backups. Nobody may write to spool meanwhile.
+// Sweep removes archives without a manifest, which killed backups leave behind, from spool. It must
+// not run concurrently with writes to spool.
 func Sweep(ctx context.Context, spool Store) error {
 	entries, err := Entries(ctx, spool, "")
 	if err != nil {

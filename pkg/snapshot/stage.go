@@ -31,8 +31,8 @@ var (
 	ErrNotManager = errors.New("not the swarm directory of a manager")
 )
 
-// closedFiles returns the files that a running engine no longer writes to: raft
-// snapshots, and all WAL segments but the last. Segments sort by age.
+// closedFiles returns the files that a running dockerd no longer writes to: raft snapshots, and all
+// WAL segments but the last. Segments sort by age.
 func closedFiles(names []string) []string {
 	var snaps, segments []string
 	for _, name := range names {
@@ -46,23 +46,20 @@ func closedFiles(names []string) []string {
 	return append(snaps, segments[:max(0, len(segments)-1)]...)
 }
 
-// Stage captures the swarm directory dir in an order that keeps a copy of a
-// running manager consistent: the node key, raft snapshots, WAL segments, the
-// rest. Then it compares key and names again (ErrChanged).
+// Stage captures the swarm directory dir in an order that keeps a copy of a running manager
+// consistent: the node key, raft snapshots, WAL segments, the rest. It then returns ErrChanged if the
+// key or the file names have changed.
 //
-// It does not copy raft snapshots and finished WAL segments, which the engine no
-// longer writes to. It holds them open instead, so that they remain readable
-// when the engine deletes them. Close releases them. It copies everything else
-// to dst.
+// It does not copy raft snapshots and finished WAL segments, which dockerd no longer writes to. It
+// keeps them open instead, so that they remain readable when dockerd deletes them. Close releases
+// them. It copies everything else to dst.
 //
-// It skips what no manager needs: preallocated and broken WAL files (*.tmp,
-// *.broken), sockets, and in hot mode worker/, a database that cannot be copied
-// while it is open. A cold copy has that database, which is a cache, only up to
-// 32 MiB. It also skips the zeros at the end of a WAL segment, which the engine
-// allocates again.
+// It skips files that no manager needs: preallocated and broken WAL files (*.tmp, *.broken), sockets,
+// and in hot mode worker/, a database that cannot be copied while it is open. That database is a
+// cache, and a cold copy includes it only up to 32 MiB. Stage also skips the zeros at the end of a WAL
+// segment, which dockerd allocates again.
 //
-// Errors are ErrChanged, ErrNotManager, and those of the file system, of dst and
-// of ctx.
+// It may also return ErrNotManager, or an error from the file system, dst or ctx.
 func Stage(ctx context.Context, dir string, mode Mode, dst io.Writer) (*Staged, error) {
 	before, err := listDir(dir, mode)
 	if err != nil {
@@ -175,8 +172,8 @@ func dataEnd(f *os.File, size int64) (int64, error) {
 	return end, err
 }
 
-// lastData returns the end of the last extent that is not a hole, or size if the
-// file system cannot tell.
+// lastData returns the end of the last extent that is not a hole, or size if the file system does not
+// report holes.
 func lastData(f *os.File, size int64) int64 {
 	end := int64(0)
 	for {

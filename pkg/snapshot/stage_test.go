@@ -329,8 +329,8 @@ func TestStageEnds(t *testing.T) {
 	}
 }
 
-// Files that the engine no longer writes to are held open, not copied, because
-// the engine may delete them meanwhile.
+// Files that dockerd no longer writes to are not copied. They are kept open, because dockerd may
+// delete them meanwhile.
 func TestStageHoldsClosedFiles(t *testing.T) {
 	root := managerTree(t, walDir+"1.wal", walDir+"2.wal", snapDir+"2.snap", "worker/tasks.db")
 	was := t.TempDir()

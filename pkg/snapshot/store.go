@@ -15,21 +15,21 @@ var (
 	ErrExist = errors.New("object exists")
 	// ErrNotExist is returned by Store.Get, and by Find and Load.
 	ErrNotExist = errors.New("no such snapshot")
-	// ErrLocked is returned by Store.Delete for an object that is locked, and by
-	// Locker.Lock for a time before the one that holds.
+	// ErrLocked is returned by Store.Delete for a locked object, and by Locker.Lock for a time before
+	// the current lock expires.
 	ErrLocked = errors.New("object is locked")
 	// ErrNoLock is returned by Locker.Lock when the store has no locks.
 	ErrNoLock = errors.New("the store does not lock objects")
 )
 
-// Store keeps objects under names: slash-separated, each part of letters,
-// digits, '.', '_' and '-'. A prefix of a name is no object by itself. Several
-// goroutines may call its methods. Every implementation passes snapshottest.Run.
+// Store keeps named objects. A name consists of slash-separated parts made of letters, digits, '.',
+// '_' and '-'. A prefix of a name is not itself an object. A Store is safe for concurrent use. Every
+// implementation passes snapshottest.Run.
 type Store interface {
 	// URL names the store without credentials.
 	URL() string
-	// Ready says why the store cannot be written to now. It runs before an engine
-	// is stopped for a backup, and leaves nothing behind.
+	// Ready returns an error if the store cannot be written to now. It runs before dockerd is stopped
+	// for a backup, and leaves nothing behind.
 	Ready(ctx context.Context) error
 	// Put calls fill once and stores what it wrote. The object is durable and
 	// complete when Put returns nil, and absent when fill fails or the process is
@@ -40,13 +40,13 @@ type Store interface {
 	// List yields the objects whose name begins with prefix, in order of their
 	// names.
 	List(ctx context.Context, prefix string) iter.Seq2[Object, error]
-	// Delete removes an object. A missing one is not an error. It returns ErrLocked
-	// for a locked one and keeps it, but see IsMarker.
+	// Delete removes an object. A missing object is not an error. For a locked object, it returns
+	// ErrLocked and removes nothing, but see IsMarker.
 	Delete(ctx context.Context, name string) error
 }
 
-// Locker is a Store that can protect objects from deletion until a given time,
-// even from those who may delete. Several goroutines may call its methods.
+// Locker is a Store that can protect objects from deletion until a given time, even from users with
+// permission to delete. It is safe for concurrent use.
 type Locker interface {
 	// Lock protects an object until the given time, at least to the second. It can
 	// extend a lock but not shorten it: that is ErrLocked. ErrNoLock means that
@@ -64,8 +64,8 @@ type Object struct {
 	Modified time.Time
 }
 
-// maxRequests is how many objects are read at once: enough to hide the latency
-// of a distant store, and few enough because a manifest may take 16 MiB.
+// maxRequests is the number of concurrent reads. It is high enough to hide the latency of a distant
+// store, but kept low because a manifest may take 16 MiB.
 const maxRequests = 8
 
 // inParallel calls request for 0 to n-1 and waits for all calls. Callers keep an

@@ -26,8 +26,8 @@ const (
 // one, in which the indexes and terms of its parent repeat. Package delta compares timelines.
 type Timeline struct {
 	ID string `json:"id"`
-	// Parent is the timeline with which this one shares the entries up to ForkIndex. If no
-	// recovery began it, they may share some more.
+	// Parent is the timeline that shares the entries up to ForkIndex. If no recovery began this
+	// timeline, the two may share further entries.
 	Parent    string `json:"parent,omitempty"`
 	ForkIndex uint64 `json:"fork_index,omitempty"`
 	// Started is when the timeline began, or else the time of its first known write.
@@ -35,12 +35,13 @@ type Timeline struct {
 	// Cause is the situation of the recovery. For another fork it is empty, or delta.CauseEmptyLog.
 	Cause string `json:"cause,omitempty"`
 	// Recovery is the ID of the last timeline in this history that a recovery began. In the
-	// TimelineLabel it is the one before the timeline itself.
+	// TimelineLabel, it refers to the previous recovery.
 	Recovery string `json:"recovery,omitempty"`
-	// Follows orders the timelines: an earlier one without a later write has ended. It is usually
-	// Started, or the last write of another timeline if clock skew can explain why that is later.
+	// Follows orders the timelines: an earlier timeline without a write after this time has ended. It
+	// is usually Started, or the last write of another timeline if clock skew can explain why that
+	// write is later.
 	Follows time.Time `json:"follows,omitzero"`
-	// Original says that the swarm was never restarted after the fork: a copy of it has
+	// Original is true if the swarm was never restarted after the fork, and a copy of the swarm has
 	// continued the parent.
 	Original bool `json:"original,omitempty"`
 }
@@ -49,13 +50,14 @@ type Timeline struct {
 type Committed struct {
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`
-	// SHA256 is the entry's digest, as in a delta. It is empty if only a raft snapshot is left.
-	// In JSON it is not called sha256, which the script in docs/restore-by-hand.md takes for a file's.
+	// SHA256 is the entry's digest, as in a delta. It is empty if only a raft snapshot is left. Its
+	// JSON name is not sha256, which the script in docs/restore-by-hand.md would mistake for a file's
+	// digest.
 	SHA256 string `json:"digest,omitempty"`
 	// Written is the time of the newest write up to that entry, if the log shows one.
 	Written time.Time `json:"written,omitzero"`
-	// Includes has the other timelines of the same history, with the last index that they had. Two
-	// managers that notice one fork at the same time begin a timeline each.
+	// Includes maps the other timelines of the same history to their last index. Two managers that
+	// detect the same fork concurrently each begin a timeline.
 	Includes map[string]uint64 `json:"includes,omitempty"`
 }
 

@@ -13,8 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// vault#12168: a snapshot was cut off on its way, and the upload was reported as
-// a success.
+// vault#12168: a snapshot was truncated in transit, and the upload was reported as a success.
 func TestTrap05TruncatedUploadReportedAsSuccess(t *testing.T) {
 	for _, kind := range []string{".tar.zst.age", ".json"} {
 		t.Run(kind, func(t *testing.T) {
@@ -85,8 +84,8 @@ func removedBy(plan *snapshot.Plan) []snapshot.Name {
 	return names
 }
 
-// A clock that is years ahead makes every snapshot old, and one taken meanwhile
-// the newest for years (restic warns of it in `forget`).
+// A clock that is years ahead makes every snapshot look old, and a snapshot taken meanwhile stays the
+// newest for years (restic warns of this in `forget`).
 func trapClockJump(t *testing.T) {
 	s := newShelf(t)
 	c := s.addAll(t, "c", 6)
@@ -137,13 +136,13 @@ func trapPolicyShrink(t *testing.T) {
 func trapBogusSnapshots(t *testing.T) {
 	s := newShelf(t)
 	untrusted, _ := newSigner(t)
-	var signed, planted []snapshot.Name
+	var signed, forged []snapshot.Name
 	for hours := range 3 {
 		signed = append(signed, s.add(t, "c", "n", 100+hours))
 	}
 	for hours := range 10 {
-		planted = append(planted, s.addSigned(t, "c", "n", 1+hours, untrusted))
+		forged = append(forged, s.addSigned(t, "c", "n", 1+hours, untrusted))
 	}
 	s.expire(t, s.plan(t, snapshot.Policy{Last: 2}))
-	s.wantStored(t, append(planted[:2], signed[:2]...))
+	s.wantStored(t, append(forged[:2], signed[:2]...))
 }

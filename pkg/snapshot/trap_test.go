@@ -21,9 +21,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// Each TestTrapNN is a way in which another tool lost backups. It shows that
-// swarmdr does not do that, and where possible that it fails. Those that need a
-// server are in internal/store/s3, those that need an engine in internal/dev/e2e.
+// Each TestTrapNN reproduces a way in which another tool lost backups. It shows that swarmdr avoids
+// that approach and, where possible, that the approach fails. Tests that need a server are in
+// internal/store/s3, and tests that need dockerd are in internal/dev/e2e.
 
 // liveRig returns a hot backup of a manager whose log swarmkit's own logger has
 // open.
@@ -57,7 +57,7 @@ func TestTrap01RepairAndLockOfTheSource(t *testing.T) {
 		r, s := liveRig(t, swarmgen.Options{})
 		s.Secrets("live", 3)
 		if _, err := wal.Open(nil, s.WALDir(), walpb.Snapshot{}); err == nil {
-			t.Fatal("the engine does not lock its log")
+			t.Fatal("dockerd does not lock its log")
 		}
 		before := fingerprint(t, segment(t, r.Dir))
 		m := r.backUp(t)
@@ -67,12 +67,12 @@ func TestTrap01RepairAndLockOfTheSource(t *testing.T) {
 			t.Error("the log was changed")
 		}
 	})
-	t.Run("the engine may lock it meanwhile", func(t *testing.T) {
+	t.Run("dockerd may lock it meanwhile", func(t *testing.T) {
 		r := newRig(t, fixture.Autolock, snapshot.Hot)
 		locked := 0
 		lock := onWrite(func([]byte) error {
 			locked++
-			return lockAsEngine(segment(t, r.Dir))
+			return lockLikeDockerd(segment(t, r.Dir))
 		})
 		if _, err := snapshot.Stage(t.Context(), r.Dir, snapshot.Hot, lock); err != nil || locked == 0 {
 			t.Errorf("locked %d times, %v", locked, err)
@@ -91,8 +91,8 @@ func TestTrap01RepairAndLockOfTheSource(t *testing.T) {
 	})
 }
 
-// lockAsEngine takes the lock that etcd takes, and releases it.
-func lockAsEngine(path string) error {
+// lockLikeDockerd takes the lock that etcd takes, and releases it.
+func lockLikeDockerd(path string) error {
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return err
@@ -164,8 +164,8 @@ func TestTrap03UnlockKeyRotatedSinceTheBackup(t *testing.T) {
 	}
 }
 
-// A raft snapshot is copied. Then the engine takes another one and removes the
-// segments that the first one needs (swarmkit storage.go, GC).
+// A raft snapshot is copied. Then dockerd takes another raft snapshot and removes the segments that
+// the first one needs (swarmkit storage.go, GC).
 func TestTrap04LogCollectedBehindTheCopiedRaftSnapshot(t *testing.T) {
 	r, s := liveRig(t, swarmgen.Options{SegmentBytes: 2 << 10})
 	s.Snapshot(0)

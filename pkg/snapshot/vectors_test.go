@@ -17,8 +17,7 @@ import (
 
 const vectorsDir = "../../testfixtures/vectors"
 
-// vector is one of testfixtures/vectors: a stored snapshot, and what a reader
-// must say of it.
+// vector is one of testfixtures/vectors: a stored snapshot, and the expected result of reading it.
 type vector struct {
 	name       string
 	Name       snapshot.Name `json:"name"`

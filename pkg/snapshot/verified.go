@@ -26,17 +26,17 @@ func LoadAll(ctx context.Context, s Store, names []Name, trusted []string) []Loa
 	return all
 }
 
-// Candidates tells retention what it needs to know about each snapshot in
-// entries. It reads the manifests, several at once, and no archive.
+// Candidates describes each snapshot in entries for retention. It reads the manifests concurrently,
+// and reads no archive.
 //
-// Backup verifies a snapshot before it writes the manifest. So a snapshot counts
-// as verified if a trusted verifier signed its manifest, the archive has the
-// size in the manifest, and no later verification failed. Without trusted
-// verifiers any signature will do, and Signer says whose it is.
+// Backup verifies a snapshot before it writes the manifest. So a snapshot counts as verified if a
+// trusted signer signed its manifest, the archive has the size in the manifest, and no later
+// verification failed. Without trusted verifiers any signature is accepted, and Signer identifies its
+// key.
 //
-// It skips manifests that were removed meanwhile. Errors are those of the store
-// and of trusted. If one manifest cannot be read from the store, Candidates
-// fails: it must not take that snapshot for a bad one.
+// It skips manifests that were removed meanwhile. Errors come from the store and from parsing trusted.
+// If a manifest cannot be read from the store, Candidates fails rather than treat that snapshot as
+// bad.
 func Candidates(ctx context.Context, s Store, entries []Entry, trusted []string) ([]Candidate, error) {
 	candidates, _, err := readCandidates(ctx, s, entries, trusted)
 	return candidates, err
@@ -70,8 +70,8 @@ func readCandidates(ctx context.Context, s Store, entries []Entry, trusted []str
 	return present, good, nil
 }
 
-// candidate also returns the signed manifest if it does not name its signer but
-// has to.
+// candidate also returns the signed manifest, as unnamed, if there are no trusted signers and the
+// manifest does not name its signer.
 func candidate(ctx context.Context, s Store, e Entry, trusted []string) (c Candidate, m *Manifest, unnamed []byte, err error) {
 	c = Candidate{Name: e.Name, Size: e.Size, Protected: e.Protected}
 	signed, err := readManifest(ctx, s, e.Name)
@@ -131,17 +131,16 @@ func isAny(err error, targets ...error) bool {
 	return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
 }
 
-// IsCorrupt reports whether an error of Check, Fetch or VerifyContents means that
-// the snapshot itself is damaged. An unreachable store, a wrong identity or a
-// wrong unlock key say nothing about the snapshot.
+// IsCorrupt reports whether an error from Check, Fetch or VerifyContents means that the snapshot
+// itself is damaged. An unreachable store, a wrong identity or a wrong unlock key does not imply
+// damage.
 func IsCorrupt(err error) bool {
 	return isDamage(err) || isAny(err, ErrDigest, ErrNotSealed, ErrDamaged, ErrNotArchive, ErrContents, ErrMismatch, ErrIncomplete)
 }
 
-// Record saves the result of a verification for retention. It writes a bad
-// marker if IsCorrupt(outcome) is true, and removes the marker after a full
-// verification without an error. by is for people. marked is true if this
-// verification left a bad marker. Errors are those of the store.
+// Record saves the result of a verification for retention. It writes a bad marker if
+// IsCorrupt(outcome) is true, and removes the marker after a successful full verification. by is
+// informational. marked is true if this verification left a bad marker. Errors come from the store.
 func Record(ctx context.Context, s Store, name Name, outcome error, full bool, by string) (marked bool, err error) {
 	switch {
 	case outcome == nil && full:
@@ -155,7 +154,7 @@ func Record(ctx context.Context, s Store, name Name, outcome error, full bool, b
 	return false, err
 }
 
-// shorten cuts the text of err to fit into a marker.
+// shorten truncates the text of err to fit into a marker.
 func shorten(err error) string {
 	text := err.Error()
 	return text[:min(len(text), maxReason/2)]

@@ -30,11 +30,11 @@ func TestCandidates(t *testing.T) {
 	s := newShelf(t)
 	untrusted, _ := newSigner(t)
 	good, marked, short := s.add(t, "c", "n", 1), s.add(t, "c", "n", 2), s.add(t, "c", "n", 3)
-	bare, planted, broken := s.add(t, "c", "n", 4), s.addSigned(t, "c", "n", 5, untrusted), aged("c", "n", 6)
+	bare, forged, broken := s.add(t, "c", "n", 4), s.addSigned(t, "c", "n", 5, untrusted), aged("c", "n", 6)
 	mustPut(t, s, string(marked)+".bad")
 	s.replace(t, short)
 	s.remove(t, bare.Archive())
-	mustPut(t, s, string(planted)+".bad")
+	mustPut(t, s, string(forged)+".bad")
 	put(t, s, broken.Manifest(), []byte("{}"))
 	mustPut(t, s, aged("c", "n", 7).Archive()) // no snapshot
 	mustPut(t, s, string(good)+".keep")
@@ -52,7 +52,7 @@ func TestCandidates(t *testing.T) {
 			t.Errorf("%s: %s, want %s", c.Name, text, want[i])
 		}
 	}
-	if got := s.candidates(t, s)[1]; !got.Bad || got.Name != planted {
+	if got := s.candidates(t, s)[1]; !got.Bad || got.Name != forged {
 		t.Errorf("without trusted signers: %+v", got)
 	}
 }
@@ -68,7 +68,7 @@ func draw(c snapshot.Candidate) string {
 	}
 }
 
-// A failing store says nothing about a snapshot: there is no plan.
+// A store failure does not imply a bad snapshot, so no plan is made.
 func TestCandidatesOfAFaultyStore(t *testing.T) {
 	s := newShelf(t)
 	s.addAll(t, "c", 20)

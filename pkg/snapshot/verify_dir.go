@@ -21,8 +21,7 @@ type Contents struct {
 	// RaftID is hexadecimal.
 	RaftID  string `json:"raft_id"`
 	Address string `json:"address"`
-	// Term and Index are those of the last entry. Commit is the commit index on
-	// disk, which may be lower.
+	// Term and Index identify the last entry. Commit is the commit index on disk, which may be lower.
 	Term   uint64 `json:"term"`
 	Index  uint64 `json:"index"`
 	Commit uint64 `json:"commit"`
@@ -43,13 +42,13 @@ var (
 	// nodes or clusters in one directory; Load returns it for a manifest that is
 	// stored under another snapshot's name.
 	ErrMismatch = errors.New("the directory mixes files of different origin")
-	// ErrIncomplete is in the error's tree when VerifyDir finds no readable
-	// certificate. An engine that starts without its node certificate deletes the
-	// whole directory; without the root certificate it creates a new swarm.
+	// ErrIncomplete is in the error's tree when VerifyDir finds no readable certificate. If dockerd
+	// starts without its node certificate, it deletes the whole directory; without the root
+	// certificate, it creates a new swarm.
 	ErrIncomplete = errors.New("a file that dockerd needs is missing or damaged")
 )
 
-// VerifiedDir is an opened and replayed swarm directory.
+// VerifiedDir is a decrypted and replayed swarm directory.
 type VerifiedDir struct {
 	Contents Contents
 	Log      *raftlog.Log
@@ -57,13 +56,12 @@ type VerifiedDir struct {
 	NodeKey  *unlock.NodeKey
 }
 
-// VerifyDir opens the swarm directory at the root of fsys with key, decrypts and
-// replays its whole log, and checks that key, certificates, log and cluster
-// object belong together. It writes nothing.
+// VerifyDir unlocks the swarm directory at the root of fsys with key, decrypts and replays its whole
+// log, and checks that key, certificates, log and cluster object belong together. It writes nothing.
 //
-// The key can cause unlock.ErrLocked and unlock.ErrWrongKey, the log
-// *raftlog.DamageError, the certificates ErrIncomplete and ErrMismatch. Other
-// errors are those of raftlog.Open and Log.State.
+// It returns unlock.ErrLocked or unlock.ErrWrongKey for the key, *raftlog.DamageError for the log, and
+// ErrIncomplete or ErrMismatch for the certificates. Other errors come from raftlog.Open and
+// Log.State.
 func VerifyDir(fsys fs.FS, key unlock.Key) (*VerifiedDir, error) { return verifyDir(fsys, key, false) }
 
 // VerifyDamagedDir is VerifyDir for a log that may be damaged after its
@@ -88,7 +86,7 @@ func verifyDir(fsys fs.FS, key unlock.Key, allowDamage bool) (*VerifiedDir, erro
 	if v.Err != nil {
 		return nil, v.Err
 	}
-	if log.Unencrypted() && nodeKey.Locked() { // autolock came after the encryption of logs
+	if log.Unencrypted() && nodeKey.Locked() { // autolock was introduced after log encryption
 		return nil, fmt.Errorf("the log is unencrypted, but the node key is locked: %w", ErrMismatch)
 	}
 	cluster, err := state.Cluster()
@@ -113,8 +111,8 @@ func verifyDir(fsys fs.FS, key unlock.Key, allowDamage bool) (*VerifiedDir, erro
 	return &VerifiedDir{c, log, state, nodeKey}, nil
 }
 
-// OpenNodeKey opens the node key of the swarm directory at the root of fsys.
-// Errors are raftlog.ErrNotSwarmDir and those of unlock.OpenNodeKey.
+// OpenNodeKey decrypts the node key of the swarm directory at the root of fsys. It may return
+// raftlog.ErrNotSwarmDir or an error from unlock.OpenNodeKey.
 func OpenNodeKey(fsys fs.FS, key unlock.Key) (*unlock.NodeKey, error) {
 	file, err := ReadNodeKey(fsys)
 	if err != nil {
@@ -123,9 +121,9 @@ func OpenNodeKey(fsys fs.FS, key unlock.Key) (*unlock.NodeKey, error) {
 	return unlock.OpenNodeKey(file, key)
 }
 
-// ReadNodeKey returns the node key file of the swarm directory at the root of
-// fsys. Errors are raftlog.ErrNotSwarmDir, a *unlock.FormatError for a file that
-// is too large, and those of the file system.
+// ReadNodeKey returns the node key file of the swarm directory at the root of fsys. It may return
+// raftlog.ErrNotSwarmDir, a *unlock.FormatError for a file that is too large, or an error from the
+// file system.
 func ReadNodeKey(fsys fs.FS) ([]byte, error) {
 	file, err := textfile.ReadFS(fsys, nodecert.KeyFile)
 	switch {
@@ -152,8 +150,7 @@ func VerifyContents(fsys fs.FS, m *Manifest, key unlock.Key) error {
 	return p.Matches(m)
 }
 
-// Matches returns ErrContents if the manifest says something else than what was
-// verified.
+// Matches returns ErrContents if the manifest differs from the verified contents.
 func (p *VerifiedDir) Matches(m *Manifest) error {
 	got, want := p.Contents, m.Contents
 	if got.ClusterID != want.ClusterID || got.NodeID != want.NodeID || got.Index != want.Index ||

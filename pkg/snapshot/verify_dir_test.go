@@ -36,7 +36,7 @@ func mustVerify(t testing.TB, s *fixture.Swarm) *snapshot.VerifiedDir {
 	return p
 }
 
-// The replayed state equals what the engine itself listed.
+// The replayed state matches the objects that dockerd listed.
 func TestVerifyDir(t *testing.T) {
 	for _, name := range fixture.Managers(t) {
 		t.Run(name, func(t *testing.T) {
@@ -44,7 +44,7 @@ func TestVerifyDir(t *testing.T) {
 			c := mustVerify(t, s).Contents
 			for _, kind := range []string{"node", "secret", "config", "service"} {
 				if c.Objects[kind] != s.Objects[kind] || s.Objects[kind] == 0 {
-					t.Errorf("%d %ss, the engine listed %d", c.Objects[kind], kind, s.Objects[kind])
+					t.Errorf("%d %ss, dockerd listed %d", c.Objects[kind], kind, s.Objects[kind])
 				}
 			}
 			if c.ClusterID == "" || c.NodeID == "" || c.RaftID == "" || c.Index < c.Commit || c.Term == 0 || c.Voters == 0 {
@@ -262,7 +262,7 @@ func otherRoot(t *testing.T, s *fixture.Swarm) {
 	replace(t, s, fixture.Copy(t, fixture.Plain), rootCert)
 }
 
-// otherCertificates does what a person may do who assembles a backup by hand.
+// otherCertificates simulates a mistake in assembling a backup by hand.
 func otherCertificates(t *testing.T, s *fixture.Swarm) {
 	replace(t, s, fixture.Copy(t, fixture.Plain), keyFile, nodeCert, rootCert)
 }

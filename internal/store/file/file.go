@@ -20,7 +20,7 @@ import (
 // Store implements snapshot.Store in a directory. The first Put creates it.
 type Store struct {
 	dir    string
-	record string // file that remembers the mark, see RememberIn; empty: none
+	record string // file with the path of the mount marker, or empty; see RememberIn
 }
 
 var _ snapshot.Store = (*Store)(nil)
@@ -108,9 +108,9 @@ func (s *Store) Delete(_ context.Context, name string) error {
 	return durable.RemoveFile(path)
 }
 
-// isOurs reports files that are not objects.
+// isOurs reports whether a file is internal to the store rather than an object.
 func isOurs(base string) bool {
-	return strings.HasPrefix(base, durable.Partial) || strings.HasPrefix(base, marks)
+	return strings.HasPrefix(base, durable.Partial) || strings.HasPrefix(base, markerPrefix)
 }
 
 // path refuses names outside the directory, names that a listing skips, and

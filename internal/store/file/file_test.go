@@ -24,13 +24,13 @@ func TestNamesStayInside(t *testing.T) {
 	for _, name := range []string{"../x", "/etc/x", "a/../../x", "", ".", "a//b", "a/./b", "a/b/", "a/.partial-b"} {
 		err := s.Put(t.Context(), name, func(io.Writer) error { return nil })
 		if err == nil {
-			t.Errorf("put %q went through", name)
+			t.Errorf("put %q succeeded", name)
 		}
 		if _, err := s.Get(t.Context(), name); err == nil {
-			t.Errorf("get %q went through", name)
+			t.Errorf("get %q succeeded", name)
 		}
 		if err := s.Delete(t.Context(), name); err == nil {
-			t.Errorf("delete %q went through", name)
+			t.Errorf("delete %q succeeded", name)
 		}
 	}
 }

@@ -58,8 +58,8 @@ func (l listing) walk(dir string) error {
 	return nil
 }
 
-// names returns what matters in dir, sorted. Directories end with a slash,
-// because '-' and '.' sort before it.
+// names returns the relevant entries of dir, sorted. Directories end with a slash, because '-' and '.'
+// sort before it.
 func (l listing) names(dir string) ([]string, error) {
 	f, err := os.Open(filepath.Join(l.root, dir))
 	if err != nil {

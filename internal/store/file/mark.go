@@ -16,26 +16,25 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
-// marks is the prefix of the files by which hosts recognize the directory. They
-// are not objects. Each host creates its own, so that stores can be copied into
+// markerPrefix is the name prefix of the mount markers, the files by which hosts recognize the
+// directory. They are not objects. Each host creates its own marker, so that stores can be copied into
 // one another.
-const marks = ".swarmdr-store-"
+const markerPrefix = ".swarmdr-store-"
 
 // ErrMissing is returned by Ready and Put if the directory is not the one used before.
 // Usually its disk is not mounted.
 var ErrMissing = errors.New("a previously used store is missing")
 
-// RememberIn makes the first Ready or Put create a mark in the store, and later
-// ones check that it is still there. stateDir is a local directory that remembers
-// the path of the mark.
+// RememberIn makes the first Ready or Put create a mount marker in the store, and later calls check
+// that it still exists. The marker's path is saved in the local directory stateDir.
 func (s *Store) RememberIn(stateDir string) {
 	digest := sha256.Sum256([]byte(s.dir))
 	s.record = filepath.Join(stateDir, fmt.Sprintf("store-%x", digest[:8]))
 }
 
-// checkMounted returns ErrMissing if the mark is missing. It checks nothing if this
-// user may not read the state directory, for example because another user makes the
-// backups. It also returns the error of checkHostMount.
+// checkMounted returns ErrMissing if the mount marker is missing. It checks nothing if this user may
+// not read the state directory, for example because another user makes the backups. It also returns
+// any error from checkHostMount.
 func (s *Store) checkMounted() error {
 	if err := s.checkHostMount(); err != nil || s.record == "" {
 		return err
@@ -43,7 +42,7 @@ func (s *Store) checkMounted() error {
 	mark, err := textfile.Read(s.record)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return s.createMark()
+		return s.createMarker()
 	case errors.Is(err, fs.ErrPermission):
 		return nil
 	case err != nil:
@@ -56,9 +55,9 @@ func (s *Store) checkMounted() error {
 	return err
 }
 
-// createMark creates the mark before it is remembered. A kill between the two
-// leaves a mark that nobody uses.
-func (s *Store) createMark() error {
+// createMarker creates the mount marker and then saves its path. A kill between the two steps leaves
+// an unused marker.
+func (s *Store) createMarker() error {
 	stateDir := filepath.Dir(s.record)
 	if durable.MkdirAll(stateDir) != nil || unix.Access(stateDir, unix.W_OK) != nil {
 		return nil //nolint:nilerr // without permission to write nothing is recorded
@@ -66,14 +65,14 @@ func (s *Store) createMark() error {
 	if err := durable.MkdirAll(s.dir); err != nil {
 		return fmt.Errorf("create store: %w", err)
 	}
-	mark := filepath.Join(s.dir, marks+rand.Text())
+	mark := filepath.Join(s.dir, markerPrefix+rand.Text())
 	if err := durable.CreateSecret(mark, []byte("By this file swarmdr sees that the store is mounted.\n")); err != nil {
 		return fmt.Errorf("write the store's mount marker: %w", err)
 	}
 	return durable.WriteFile(s.record, []byte(mark), 0o600)
 }
 
-// Mark returns the name of this host's mark, "" if it has none yet.
+// Mark returns the name of this host's mount marker, or "" if there is none yet.
 func (s *Store) Mark() string {
 	mark, err := textfile.Read(s.record)
 	if err != nil {
@@ -82,9 +81,9 @@ func (s *Store) Mark() string {
 	return filepath.Base(string(mark))
 }
 
-// HasMark reports whether the host with that mark uses this directory too.
+// HasMark reports whether the host with that mount marker uses this directory too.
 func (s *Store) HasMark(mark string) bool {
-	if !strings.HasPrefix(mark, marks) || mark != filepath.Base(mark) {
+	if !strings.HasPrefix(mark, markerPrefix) || mark != filepath.Base(mark) {
 		return false
 	}
 	_, err := os.Lstat(filepath.Join(s.dir, mark))

@@ -12,10 +12,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// remembered opens a store like each command.
-func remembered(dir, memory string) *file.Store {
+// remembered opens a store with a state directory, as every command does.
+func remembered(dir, stateDir string) *file.Store {
 	s := file.New(dir)
-	s.RememberIn(memory)
+	s.RememberIn(stateDir)
 	return s
 }
 
@@ -27,7 +27,7 @@ func put(t *testing.T, s *file.Store, name string) error {
 // TestUnmounted checks that no new store is created at the mount point of a disk
 // that is not mounted, even if there are files.
 func TestUnmounted(t *testing.T) {
-	memory, below := t.TempDir(), t.TempDir()
+	stateDir, below := t.TempDir(), t.TempDir()
 	dir := filepath.Join(below, "store")
 	if err := put(t, remembered(dir, t.TempDir()), "c/n/1"); err != nil { // by another host
 		t.Fatal(err)
@@ -41,13 +41,13 @@ func TestUnmounted(t *testing.T) {
 			unix.Unmount(below, 0)
 		}
 	})
-	if err := put(t, remembered(dir, memory), "c/n/2"); err != nil {
+	if err := put(t, remembered(dir, stateDir), "c/n/2"); err != nil {
 		t.Fatal(err)
 	}
-	if err := remembered(dir, memory).Ready(t.Context()); err != nil {
+	if err := remembered(dir, stateDir).Ready(t.Context()); err != nil {
 		t.Errorf("while it is mounted: %v", err)
 	}
-	for o, err := range remembered(dir, memory).List(t.Context(), "") {
+	for o, err := range remembered(dir, stateDir).List(t.Context(), "") {
 		if o.Name != "c/n/2" {
 			t.Errorf("listed %v, %v", o, err)
 		}
@@ -56,13 +56,13 @@ func TestUnmounted(t *testing.T) {
 		t.Fatal(err)
 	}
 	mounted = false
-	if err := remembered(dir, memory).Ready(t.Context()); !errors.Is(err, file.ErrMissing) {
+	if err := remembered(dir, stateDir).Ready(t.Context()); !errors.Is(err, file.ErrMissing) {
 		t.Errorf("ready: %v", err)
 	}
-	if err := put(t, remembered(dir, memory), "c/n/3"); !errors.Is(err, file.ErrMissing) {
+	if err := put(t, remembered(dir, stateDir), "c/n/3"); !errors.Is(err, file.ErrMissing) {
 		t.Errorf("put: %v", err)
 	}
-	if got := verdicts(remembered(dir, memory).Check(t.Context()))["mounted"]; got != snapshot.CheckFail {
+	if got := verdicts(remembered(dir, stateDir).Check(t.Context()))["mounted"]; got != snapshot.CheckFail {
 		t.Errorf("check: %q", got)
 	}
 }
@@ -70,35 +70,35 @@ func TestUnmounted(t *testing.T) {
 // TestMovedStore checks that a directory is recognized at its new place, and
 // after other stores were copied into it.
 func TestMovedStore(t *testing.T) {
-	memory, work := t.TempDir(), t.TempDir()
+	stateDir, work := t.TempDir(), t.TempDir()
 	a, b := filepath.Join(work, "a"), filepath.Join(work, "b")
 	for _, dir := range []string{a, b} {
-		if err := put(t, remembered(dir, memory), "c/n/1"); err != nil {
+		if err := put(t, remembered(dir, stateDir), "c/n/1"); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if err := errors.Join(os.Remove(filepath.Join(b, "c/n/1")), os.CopyFS(b, os.DirFS(a))); err != nil {
 		t.Fatal(err)
 	}
-	if err := put(t, remembered(b, memory), "c/n/2"); err != nil {
+	if err := put(t, remembered(b, stateDir), "c/n/2"); err != nil {
 		t.Errorf("with another in it: %v", err)
 	}
 	if err := os.Rename(a, filepath.Join(work, "new")); err != nil {
 		t.Fatal(err)
 	}
-	if err := put(t, remembered(filepath.Join(work, "new"), memory), "c/n/2"); err != nil {
+	if err := put(t, remembered(filepath.Join(work, "new"), stateDir), "c/n/2"); err != nil {
 		t.Errorf("moved: %v", err)
 	}
 }
 
-// TestNoMemory checks that a user without access to the state directory can
+// TestNoStateDirectory checks that a user without access to the state directory can
 // still copy snapshots.
-func TestNoMemory(t *testing.T) {
-	for _, memory := range []string{"/proc/1/state", mount(t, "ro")} {
+func TestNoStateDirectory(t *testing.T) {
+	for _, stateDir := range []string{"/proc/1/state", mount(t, "ro")} {
 		dir := t.TempDir()
 		for range 2 {
-			if err := remembered(dir, memory).Ready(t.Context()); err != nil {
-				t.Errorf("memory in %s: %v", memory, err)
+			if err := remembered(dir, stateDir).Ready(t.Context()); err != nil {
+				t.Errorf("state directory %s: %v", stateDir, err)
 			}
 		}
 		if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {

@@ -51,7 +51,7 @@ func compareMounts(own, host mounts, dir string) error {
 		return nil
 	case !own.pins(ours): // a container's volume or BindPaths=, which differ on purpose
 		return nil
-	case theirs.kind == "autofs" && !strings.HasPrefix(ours.source, "/dev/"): // an idle share, which would come back
+	case theirs.kind == "autofs" && !strings.HasPrefix(ours.source, "/dev/"): // an idle share, which would be remounted on access
 		return nil
 	}
 	return fmt.Errorf("%w: %s is on %s (device %s) for the service, but on %s (device %s) for the host",

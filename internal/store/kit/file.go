@@ -43,8 +43,8 @@ To test this file: swarmdr drill --kit THIS-FILE
 
 type field struct{ name, value string }
 
-// Encode returns the file. Without a passphrase it is also an identity file of age, because all
-// else in it is a comment.
+// Encode returns the kit file. Without a passphrase it is also an age identity file, because
+// everything but the identity is a comment.
 func (k *Kit) Encode(passphrase []byte) ([]byte, error) {
 	fields := k.fields()
 	if passphrase != nil {
@@ -105,7 +105,7 @@ func encodeFields(fields []field) string {
 	return b.String() + "# " + end + "\n"
 }
 
-// escape encodes the characters that Parse ignores or takes for syntax, as in a URL.
+// escape percent-encodes the characters that Parse ignores or treats as syntax.
 func escape(value string) string {
 	var b strings.Builder
 	for _, c := range []byte(value) {
@@ -147,13 +147,14 @@ func compact(text string) string {
 	}, repeatedLink.ReplaceAllString(text, ""))
 }
 
-// IsKit reports whether a file has a kit, perhaps a damaged one.
+// IsKit reports whether a file contains a kit, which may be damaged.
 func IsKit(file []byte) bool {
 	return strings.Contains(compact(string(textfile.Normalize(file))), compact(begin))
 }
 
 // Parse reads a kit, and ignores the text around it. It calls passphrase, which may be nil, only if
-// the kit is encrypted. Errors are those of this file, of passphrase, and snapshot.ErrNewerFormat.
+// the kit is encrypted. It may return one of the errors declared above, an error from passphrase, or
+// snapshot.ErrNewerFormat.
 func Parse(file []byte, passphrase func() ([]byte, error)) (*Kit, error) {
 	fields, err := parseFields(file)
 	if err != nil {
@@ -189,7 +190,7 @@ func parseFields(file []byte) (fields []field, err error) {
 		return nil, fmt.Errorf("%w: the file has several different kits", ErrDamaged)
 	}
 	for _, match := range fieldSyntax.FindAllStringSubmatch(blocks[0][1], -1) {
-		value, _ := url.PathUnescape(match[2]) // the checksum notices an error
+		value, _ := url.PathUnescape(match[2]) // the checksum detects any error
 		fields = append(fields, field{match[1], value})
 	}
 	last := len(fields) - 1

@@ -149,7 +149,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// FuzzEncode finds values that do not survive the file.
+// FuzzEncode finds values that do not survive encoding and parsing.
 func FuzzEncode(f *testing.F) {
 	k, _ := sample(f)
 	f.Add("END SWARMDR KIT", []byte("-----BEGIN OPENSSH PRIVATE KEY-----\n"))

@@ -1,8 +1,8 @@
-// Package kit has the recovery kit: the one file from which a swarm can be recovered, and the
-// signed records in a store that keep it current.
+// Package kit implements the recovery kit: the single file from which a swarm can be recovered, and
+// the signed records in a store that keep it current.
 //
-// The file holds what never changes: the identity, the stores and the anchor, a signing key.
-// Everything that changes is a [Record]. A record counts if a chain of signers leads from the
+// The file contains the data that never changes: the identity, the stores and the anchor, a signing
+// key. Everything that changes is a [Record]. A record is trusted if a chain of signers leads from the
 // anchor to its signer; see [Ledger]. docs/format.md describes both formats.
 package kit
 
@@ -21,14 +21,16 @@ type Kit struct {
 	Created time.Time
 	// Anchor is a private signing key. Managers know only its verifier.
 	Anchor string
-	// Identity is the content of an identity file. It is empty if the operator keeps that apart.
+	// Identity is the content of an identity file. It is empty if the operator stores the identity
+	// separately.
 	Identity []byte
-	// Recipients are those of the swarm when the kit was made. Only the explanation shows them.
+	// Recipients are the swarm's recipients when the kit was made. They appear only in the explanatory
+	// text.
 	Recipients []string
 	Stores     []Store
 }
 
-// Store says how to reach a store. Only URL is required.
+// Store describes how to reach a store. Only URL is required.
 type Store struct {
 	URL, Endpoint, Region, PathStyle string
 	AccessKey, SecretKey             string

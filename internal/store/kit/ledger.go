@@ -13,8 +13,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// Prefix begins the names of all records in a store. No cluster ID has a hyphen, so no snapshot
-// has such a name.
+// Prefix is the name prefix of all records in a store. Cluster IDs contain no hyphen, so no snapshot
+// has this prefix.
 const Prefix = "recovery-kit/"
 
 const (
@@ -22,19 +22,19 @@ const (
 	maxRequests = 8
 )
 
-// Ledger is a set of records of one cluster, judged from one anchor. Records are only added, so
-// ledgers can be joined in any order. It is not safe for concurrent changes.
+// Ledger is a set of records of one cluster, with one anchor as the root of trust. Records are only
+// added, so ledgers can be merged in any order. It is not safe for concurrent changes.
 type Ledger struct {
 	// Anchor is the verifier of the kit's anchor.
 	Cluster, Anchor string
 	// Records are correctly signed, but not all by trusted signers. The newest is first.
 	Records []*Record
 
-	objects map[string][]string // by the ID of a record, if the ledger is that of a store
+	objects map[string][]string // by record ID, if the ledger was read from a store
 }
 
-// Read returns the records in a store. It reads each of them, because a name does not show that an
-// object is intact, and ignores objects that are no records. Errors wrap snapshot.ErrStore.
+// Read returns the records in a store. It reads each record, because a name does not show that an
+// object is intact, and ignores objects that are not records. Errors wrap snapshot.ErrStore.
 func Read(ctx context.Context, s snapshot.Store, cluster, anchor string) (*Ledger, error) {
 	var names []string
 	for o, err := range s.List(ctx, Prefix+cluster+"/") {
@@ -125,8 +125,9 @@ func (l *Ledger) Delete(ctx context.Context, s snapshot.Store, replaced func(*Re
 	}
 }
 
-// Copy stores the records of a cluster that to lacks, and returns how many from has. It needs no
-// anchor, because a copy makes no record trusted. Errors wrap snapshot.ErrStore.
+// Copy copies the records of a cluster that the destination lacks, and returns the number of records
+// in the source. It needs no anchor, because copying does not make a record trusted. Errors wrap
+// snapshot.ErrStore.
 func Copy(ctx context.Context, from, to snapshot.Store, cluster string) (int, error) {
 	source, err := Read(ctx, from, cluster, "")
 	if err != nil || len(source.Records) == 0 {

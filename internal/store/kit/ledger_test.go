@@ -125,7 +125,7 @@ func FuzzParseRecord(f *testing.F) {
 	})
 }
 
-// TestVector reads what the first release with a kit has written.
+// TestVector reads files written by the first release that had a kit.
 func TestVector(t *testing.T) {
 	const dir = "../../../testfixtures/kit/"
 	read := func(name string) []byte {

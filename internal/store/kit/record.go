@@ -15,7 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// Kind is what a record states.
+// Kind is the type of a record.
 type Kind string
 
 // The kinds of records, and what their Subject is.
@@ -48,16 +48,16 @@ type Record struct {
 	id     string // the digest of the signed text
 }
 
-// Settings are what a manager needs to make backups again. They contain secrets.
+// Settings are the data that a manager needs to resume backups. They contain secrets.
 type Settings struct {
-	// Hostname is that of the manager that has stored them.
+	// Hostname names the manager that stored the settings.
 	Hostname string `json:"hostname"`
 	// Config, Files and KeyProtected are as in document.Shared.
 	Config       []byte            `json:"config"`
 	Files        map[string][]byte `json:"files"`
 	KeyProtected bool              `json:"key_protected,omitempty"`
 	Managers     []Manager         `json:"managers"`
-	// SingleManager says that the swarm is intended to have one manager.
+	// SingleManager is true if the swarm is intended to have one manager.
 	SingleManager bool `json:"single_manager,omitempty"`
 }
 
@@ -68,7 +68,7 @@ type Manager struct {
 	Addr     string `json:"addr"`
 }
 
-// recordHeader tells a record from the manifests and reports that the same keys sign.
+// recordHeader distinguishes a record from the manifests and reports that the same keys sign.
 const recordHeader = "swarmdr kit record 1\n"
 
 // Author signs the records of one cluster. Key is a manager's signing key, or the anchor.
@@ -142,8 +142,8 @@ func Label(verifier string) string {
 
 var errNotRecord = errors.New("not a record")
 
-// parseRecord verifies the signature with the key that the record names. Whether that key is
-// trusted is for a Ledger to say.
+// parseRecord verifies the signature with the key that the record names. A Ledger decides whether that
+// key is trusted.
 func parseRecord(signed []byte) (*Record, error) {
 	rest, ok := strings.CutPrefix(string(signed), recordHeader)
 	body, _, _ := strings.Cut(rest, "\n")

@@ -15,9 +15,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// Apply makes o the directory that the snapshot's manager would have had at the
-// point in time, and verifies it. Call it once. It does nothing for a snapshot that stands
-// alone. Errors are those of snapshot.VerifyContents and raftlog.Log.State.
+// Apply turns o into the directory that the snapshot's manager would have had at the point in time,
+// and verifies it. Call it once. It does nothing for a standalone snapshot. Errors come from
+// snapshot.VerifyContents and raftlog.Log.State.
 func (o *Opened) Apply() error {
 	if o.Replayed == nil && o.at.IsZero() {
 		return nil
@@ -56,10 +56,10 @@ func (o *Opened) Apply() error {
 	return nil
 }
 
-// amendment returns a change that gives the swarm the snapshot's unlock key and CA,
-// if it has others at that point in time. The manager's key file and certificates are not
-// in the log, and fit only those. A log that ends at its raft snapshot needs an
-// entry too, which drops the later ones.
+// amendment returns a change that resets the swarm's unlock key and CA to their values in the
+// snapshot, if they differ at the point in time. The manager's key file and certificates are not in
+// the log, and match only those values. A log that ends at its raft snapshot also needs an entry,
+// which discards the later entries.
 func (o *Opened) amendment(dir *snapshot.VerifiedDir, atPoint *raftlog.State) ([]raftlog.Action, error) {
 	kept, err1 := dir.State.Cluster()
 	cluster, err2 := atPoint.Cluster()
@@ -79,7 +79,7 @@ func (o *Opened) amendment(dir *snapshot.VerifiedDir, atPoint *raftlog.State) ([
 		cluster.RootCA, cluster.Spec.CAConfig = kept.RootCA, kept.Spec.CAConfig
 		o.Notes = append(o.Notes, "the CA changed between the snapshot and this point in time, so an extra entry resets it to the snapshot's CA. Workers that trust the later CA must rejoin")
 	}
-	if !otherKey && !otherCA { // the object keeps the fields of a newer engine
+	if !otherKey && !otherCA { // the object keeps fields from a newer Docker Engine
 		return []raftlog.Action{{Op: raftlog.Update, Object: atPoint.OfKind(raftlog.KindCluster)[0]}}, nil
 	}
 	cluster.Meta.Version.Index = atPoint.Index

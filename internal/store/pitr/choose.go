@@ -26,22 +26,22 @@ type shortChain struct {
 
 func (e shortChain) Unwrap() error { return e.error }
 
-// Target says what to open.
+// Target selects the snapshot and the point in time to open.
 type Target struct {
-	// Snapshot was named, or is the latest of the timeline that has At; see delta.FindPoint.
-	// One that was named stands alone unless At is given.
+	// Snapshot was named by the user, or is the latest snapshot of the timeline that contains At; see
+	// delta.FindPoint. A named snapshot is opened without deltas unless At is set.
 	Snapshot *snapshot.Manifest
 	// Latest means the snapshot's whole timeline: the last shipped entry, or At from
 	// the nearest snapshot before it.
 	Latest bool
 	At     delta.PointInTime
-	// Directory says that Apply will follow. Latest then prefers the snapshot of a node
-	// that is still a manager at the point in time.
+	// Directory is true if Apply will be called. Latest then prefers the snapshot of a node that is
+	// still a manager at the point in time.
 	Directory bool
 }
 
-// Open opens a target. Errors are ErrNotRetained and those of Key, snapshot.Fetch,
-// raftlog.Open and delta.Resolve.
+// Open opens a target. It may return ErrNotRetained or an error from Key, snapshot.Fetch, raftlog.Open
+// or delta.Resolve.
 func (r *Reader) Open(ctx context.Context, t Target) (*Opened, error) {
 	o, err := r.openNearest(ctx, t)
 	if err == nil && t.Latest && !t.At.IsZero() {
@@ -53,8 +53,8 @@ func (r *Reader) Open(ctx context.Context, t Target) (*Opened, error) {
 	return r.preferManager(ctx, o)
 }
 
-// noteOldBreaks warns if snapshots from before timelines existed are of several histories. It is
-// only advice, so it ignores manifests that do not load.
+// noteOldBreaks warns if snapshots that predate timelines belong to several histories. The warning is
+// advisory, so manifests that do not load are ignored.
 func (r *Reader) noteOldBreaks(ctx context.Context, o *Opened) {
 	if o.Manifest.Committed != nil || o.Manifest.Timeline != nil {
 		return
@@ -97,8 +97,8 @@ func beginsBefore(m *snapshot.Manifest, at delta.PointInTime) bool {
 	return !at.Precedes(m.Contents.Index, m.Created)
 }
 
-// endsBefore reports whether a snapshot has no entry after the point in time. A copy takes
-// time, and holds what was written meanwhile. The leader's clock may also be ahead.
+// endsBefore reports whether a snapshot has no entry after the point in time. A copy takes time, and
+// contains entries written meanwhile. The leader's clock may also be ahead.
 func endsBefore(m *snapshot.Manifest, at delta.PointInTime) bool {
 	if m.Committed != nil && at.Precedes(m.Contents.Index, m.Committed.Written) {
 		return false
@@ -106,9 +106,9 @@ func endsBefore(m *snapshot.Manifest, at delta.PointInTime) bool {
 	return !at.Precedes(m.Contents.Index, m.Created.Add(time.Duration(m.DurationMS)*time.Millisecond))
 }
 
-// openEnd goes to the last shipped entry. Right after a recovery the latest
-// snapshot may be of the history that has ended, because its indexes are higher.
-// Then a newer one leads to later entries.
+// openEnd opens the log up to the last shipped entry. Right after a recovery, the latest snapshot may
+// belong to the ended history, because its indexes are higher. A newer snapshot then leads to later
+// entries.
 func (r *Reader) openEnd(ctx context.Context, latest *snapshot.Manifest) (*Opened, error) {
 	o, err := r.follow(ctx, latest, delta.PointInTime{})
 	if err != nil || o.chain == nil {
@@ -148,8 +148,8 @@ func (r *Reader) openAt(ctx context.Context, base *snapshot.Manifest, t Target) 
 	return nil, errors.Join(shortChain{fmt.Errorf("%s: %w: %w", t.At, ErrNotRetained, why), c.Last.Index}, o.Close())
 }
 
-// openEarlier opens a point in time before the latest snapshot. If no deltas lead there,
-// the log in that snapshot may still hold it.
+// openEarlier opens a point in time before the latest snapshot. If no deltas reach that point, the
+// snapshot's own log may still contain it.
 func (r *Reader) openEarlier(ctx context.Context, t Target) (*Opened, error) {
 	bases, err := r.basesBefore(ctx, t.Snapshot, t.At)
 	if err != nil {
@@ -171,7 +171,7 @@ func (r *Reader) openEarlier(ctx context.Context, t Target) (*Opened, error) {
 	if err == nil && state.Index > o.Manifest.Contents.Commit { // a later leader may have replaced that entry
 		err = r.extend(ctx, o)
 	}
-	// A log that had less than the chain at that time was taken back by a recovery.
+	// A log that was shorter than the chain at that time was rolled back by a recovery.
 	var short shortChain
 	if err != nil || errors.As(first, &short) && max(state.Index, o.position.Last) < short.last {
 		return nil, errors.Join(cmp.Or(first, err), o.Close())
@@ -182,8 +182,8 @@ func (r *Reader) openEarlier(ctx context.Context, t Target) (*Opened, error) {
 	return o, nil
 }
 
-// openInLog opens a snapshot whose own log may have the point: the latest one, or else the first
-// one after the point.
+// openInLog opens a snapshot whose own log may contain the point in time: the latest snapshot, or else
+// the first snapshot after that point.
 func (r *Reader) openInLog(ctx context.Context, t Target) (*Opened, error) {
 	o, err := r.fetch(ctx, t.Snapshot, t.At)
 	if err != nil {
@@ -192,7 +192,7 @@ func (r *Reader) openInLog(ctx context.Context, t Target) (*Opened, error) {
 	state, err := o.stateAtPoint()
 	unusable := err == nil && t.Directory && (state.Index < o.own.RaftSnapshot().Index || !isManager(state, t.Snapshot.Contents.NodeID))
 	if !unusable && !errors.Is(err, raftlog.ErrNotInLog) {
-		return o, nil // the caller meets any other error again
+		return o, nil // any other error recurs in the caller
 	}
 	h, err := delta.ReadHistory(ctx, r.Store, t.Snapshot.Name.Cluster(), delta.HistoryOptions{Trusted: r.Trusted, Period: delta.AllTime})
 	if err != nil {
@@ -208,7 +208,7 @@ func (r *Reader) openInLog(ctx context.Context, t Target) (*Opened, error) {
 }
 
 // basesBefore returns each manager's last good snapshot before a point in time, in the timeline of
-// like, the newest first. If there is none, one that was being taken will do.
+// like, newest first. It falls back to snapshots that were in progress at that point.
 func (r *Reader) basesBefore(ctx context.Context, like *snapshot.Manifest, at delta.PointInTime) ([]*snapshot.Manifest, error) {
 	bases, err := r.newestThat(ctx, like, endsBefore, at)
 	if err != nil || len(bases) > 0 {

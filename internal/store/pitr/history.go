@@ -13,24 +13,23 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// History is a stretch of a cluster's past, and who reads it.
+// History is a range of a cluster's log, with the callbacks that read it.
 type History struct {
 	// Cluster is read in all its timelines, or in the one with the ID Timeline and its ancestors.
 	Cluster, Timeline string
 	// From is where to begin. To is where to end, zero for the end of the log.
 	From, To delta.PointInTime
-	// Read gets each chain, oldest first. Entries before the index from were in
-	// the chain before, and those after to, unless that is 0, are of another timeline.
-	// The last chain may continue after To.
-	// timeline is empty if the store has only one.
+	// Read is called for each chain, oldest first. Entries before the index from were in the previous
+	// chain. If to is not 0, entries after it belong to another timeline. The last chain may continue
+	// after To. timeline is empty if the store has only one timeline.
 	Read func(log *raftlog.Log, timeline string, from, to uint64) error
-	// Warn gets the gaps, and at once how long a long read takes.
+	// Warn is called for each gap, and with a time estimate before a long read.
 	Warn func(text string)
 }
 
-// Walk reads a history, timeline by timeline. Where a chain ends, it continues with the next
-// snapshot. Errors are those of Read, of the store and of delta.History.Choose, and those of Open
-// for the newest snapshot of the last timeline.
+// Walk reads a history, timeline by timeline. Where a chain ends, it continues with the next snapshot.
+// Errors come from Read, the store, delta.History.Choose, and from opening the newest snapshot of the
+// last timeline.
 func (r *Reader) Walk(ctx context.Context, h History) error {
 	all, err := delta.ReadHistory(ctx, r.Store, h.Cluster, delta.HistoryOptions{Trusted: r.Trusted, Period: delta.AllTime})
 	if err != nil {
@@ -56,7 +55,7 @@ func (r *Reader) Walk(ctx context.Context, h History) error {
 // parts returns a walk for each timeline that has entries in the range, in order. Each leaves out
 // the entries that its parent shows.
 func (h History) parts(all *delta.History) (parts []*walk, err error) {
-	limits := map[string]uint64{} // the last index that counts, by timeline
+	limits := map[string]uint64{} // the last index to read, by timeline
 	if h.Timeline != "" {
 		t, err := all.Choose(h.Timeline, delta.PointInTime{})
 		if err != nil {
@@ -135,10 +134,10 @@ type walk struct {
 	last     delta.Point // the last entry so far
 	time     time.Time   // when it was written
 	done     bool
-	skipped  bool // the snapshot before did not open
+	skipped  bool // the previous snapshot failed to open
 }
 
-// visit reads the chain of a snapshot, unless the chains before have all of it.
+// visit reads the chain of a snapshot, unless the previous chains contain all its entries.
 func (w *walk) visit(ctx context.Context, m *snapshot.Manifest) error {
 	if m.Created.Before(w.time) || m.Contents.Index == w.last.Index && m.Contents.Term == w.last.Term {
 		return nil
@@ -160,7 +159,7 @@ func (w *walk) visit(ctx context.Context, m *snapshot.Manifest) error {
 
 func (w *walk) readChain(ctx context.Context, o *Opened) error {
 	if o.chain == nil {
-		return o.openOwnLog() // says that the key is missing
+		return o.openOwnLog() // reports the missing key
 	}
 	from, err := w.firstNew(o)
 	if err != nil {
@@ -217,12 +216,12 @@ func (w *walk) firstNew(o *Opened) (uint64, error) {
 	return 0, nil
 }
 
-// searchRate is how many entries a search reads in a second, about, on two cores.
-// See BenchmarkShippedMonth.
+// searchRate is the approximate number of entries that a search reads per second on two cores. See
+// BenchmarkShippedMonth.
 const searchRate = 100_000
 
-// estimate says how long it takes to read from one point in time to another. It returns
-// "" if nobody would wait.
+// estimate describes how long it takes to read from one point in time to another. It returns "" for a
+// short read.
 func estimate(spans []delta.Span, from, to delta.PointInTime) string {
 	var entries, size float64
 	for _, s := range spans {
@@ -236,8 +235,8 @@ func estimate(spans []delta.Span, from, to delta.PointInTime) string {
 	return fmt.Sprintf("reading about %.0f shipped entries takes about %s, after fetching %s. Use --since and --until to read fewer", entries, took, units.MiB(int64(size)))
 }
 
-// shareBefore returns how much of a span lies before a point in time, from 0 to 1, if
-// the swarm wrote evenly.
+// shareBefore returns the fraction of a span that lies before a point in time, assuming a constant
+// write rate.
 func shareBefore(s delta.Span, m delta.PointInTime) float64 {
 	share := 1.0
 	if m.Index != 0 {

@@ -22,9 +22,9 @@ func isManager(state *raftlog.State, nodeID string) bool {
 	return slices.ContainsFunc(state.Members, func(m raftlog.Member) bool { return m.NodeID == nodeID })
 }
 
-// preferManager replaces o if its manager was demoted before the point in time: no recovery can
-// begin with that node's certificate. The snapshot of any other manager will do if its
-// deltas lead to the same entry.
+// preferManager replaces o if its manager was demoted before the point in time, because a recovery
+// cannot use that node's certificate. Any other manager's snapshot is suitable if its deltas lead to
+// the same entry.
 func (r *Reader) preferManager(ctx context.Context, o *Opened) (*Opened, error) {
 	state, err := o.stateAtPoint()
 	if err != nil {
@@ -58,7 +58,7 @@ func (r *Reader) preferManager(ctx context.Context, o *Opened) (*Opened, error) 
 	return o, nil
 }
 
-// demotedNote says how to recover although the snapshot's manager is none at an index.
+// demotedNote explains how to recover if the snapshot's node is not a manager at index.
 func (o *Opened) demotedNote(index uint64) string {
 	own := o.Manifest.Contents
 	note := fmt.Sprintf("the node that took %s is not a manager at index %d. To recover, name another manager's snapshot, with --at %[2]d", o.Manifest.Name, index)

@@ -1,11 +1,11 @@
-// Package pitr implements point-in-time restore: it opens a snapshot together with
-// the entries that were shipped after it. The result reads as a log, or as the swarm
-// directory of the snapshot's manager. The package writes nothing to the store.
+// Package pitr implements point-in-time restore: it opens a snapshot together with the entries that
+// were shipped after it. The result can be read as a log, or as the swarm directory of the snapshot's
+// manager. The package writes nothing to the store.
 //
-// For a log, the deltas wait packed in a file without a name, and are unpacked one
-// by one. For a directory, their entries are encrypted with the snapshot's key and
-// appended to its last segment. If the unlock key or the CA changed meanwhile, one
-// more entry sets them as in the snapshot.
+// For a log, the deltas are kept compressed in an unnamed file, and are decompressed one by one. For a
+// directory, their entries are encrypted with the snapshot's key and appended to its last segment. If
+// the unlock key or the CA changed meanwhile, an extra entry resets them to their values in the
+// snapshot.
 package pitr
 
 import (
@@ -26,14 +26,14 @@ import (
 type Reader struct {
 	Store      snapshot.Store
 	Identities *snapshot.Identities
-	// Key returns the unlock key for a snapshot, or says why there is none. With a
-	// zero key, an autolocked snapshot opens without its deltas.
+	// Key returns the unlock key for a snapshot. With a zero key, an autolocked snapshot opens without
+	// its deltas.
 	Key func(*snapshot.Manifest) (unlock.Key, error)
-	// Trusted are the signers that count. Without any, a manager of the snapshot's
-	// swarm must authenticate each delta, unless AnySigner is set.
+	// Trusted lists the trusted signers. If it is empty, a manager of the snapshot's swarm must
+	// authenticate each delta, unless AnySigner is set.
 	Trusted   []string
 	AnySigner bool
-	// ScratchDir holds the plaintext, in files without a name.
+	// ScratchDir holds the plaintext, in unnamed files.
 	ScratchDir string
 }
 
@@ -41,21 +41,20 @@ type Reader struct {
 // the snapshot alone, until Apply is called. Close it when done.
 type Opened struct {
 	*snapshot.Archive
-	// Manifest is that of the snapshot. After Apply its contents are those of the
-	// directory.
+	// Manifest is the snapshot's manifest. After Apply, its contents describe the directory.
 	Manifest *snapshot.Manifest
 	Key      unlock.Key
-	// Log has the shipped entries too. It is nil if the snapshot stands alone.
+	// Log includes the shipped entries. It is nil for a standalone snapshot.
 	Log *raftlog.Log
 	// Replayed is nil if the log ends where the snapshot ends.
 	Replayed *snapshot.Replayed
-	// Break says why later deltas cannot be used, see delta.Chain.
+	// Break is the reason why later deltas cannot be used, see delta.Chain.
 	Break error
-	// Notes are for the person who relies on the result.
+	// Notes are messages for the user.
 	Notes []string
 
 	at         delta.PointInTime
-	position   raftlog.Position // of at in own; set by stateAtPoint
+	position   raftlog.Position // of the point in time in the snapshot's log; set by stateAtPoint
 	scratchDir string
 	fetched    *snapshot.Opened
 	own        *raftlog.Log // of the snapshot alone
@@ -85,7 +84,7 @@ func (o *Opened) Warnings() []string {
 	return append([]string{o.Break.Error()}, o.Notes...)
 }
 
-// fetch opens a snapshot alone.
+// fetch opens a snapshot without its deltas.
 func (r *Reader) fetch(ctx context.Context, m *snapshot.Manifest, at delta.PointInTime) (*Opened, error) {
 	key, err := r.Key(m)
 	if err != nil {

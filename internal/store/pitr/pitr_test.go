@@ -53,7 +53,7 @@ func (r *rig) write(name string) delta.Name {
 	return r.Ship(r.swarm.Index() - 1)
 }
 
-// wantSecrets opens a moment, and checks the directory after etcd has read it too.
+// wantSecrets opens a point in time, and checks the directory after etcd has read it too.
 func (r *rig) wantSecrets(at delta.PointInTime, want string, broken error) *snapshot.VerifiedDir {
 	r.t.Helper()
 	o, err := r.reader.Open(r.t.Context(), pitr.Target{Snapshot: r.latest, Latest: true, At: at})
@@ -81,7 +81,7 @@ var end = delta.PointInTime{}
 
 func now() delta.PointInTime { return delta.PointInTime{Time: time.Now()} }
 
-func TestEachMoment(t *testing.T) {
+func TestEachPointInTime(t *testing.T) {
 	r := newRig(t)
 	empty := now()
 	id := r.swarm.Secret("a", []byte("a"))
@@ -108,7 +108,7 @@ func TestEachMoment(t *testing.T) {
 	}
 }
 
-func TestMomentInsideTheSnapshot(t *testing.T) {
+func TestPointInTimeInsideTheSnapshot(t *testing.T) {
 	r := newRig(t)
 	r.swarm.Secret("a", []byte("a"))
 	r.swarm.Secret("b", []byte("b"))
@@ -146,18 +146,18 @@ func TestRotatedUnlockKey(t *testing.T) {
 }
 
 func TestPlantedDelta(t *testing.T) {
-	r, stranger := newRig(t), newRig(t)
+	r, forger := newRig(t), newRig(t)
 	a := r.write("a")
-	r.swarm.Secret("planted", []byte("x"))
-	stranger.Recipients = r.Recipients
-	unendorsed, err := delta.NewSealer(a.Cluster, "node", r.Recipients, stranger.Signer)
+	r.swarm.Secret("forged", []byte("x"))
+	forger.Recipients = r.Recipients
+	unendorsed, err := delta.NewSealer(a.Cluster, "node", r.Recipients, forger.Signer)
 	require.NoError(t, err)
-	for _, sealer := range []*delta.Sealer{unendorsed, stranger.Sealer(a.Cluster)} {
+	for _, sealer := range []*delta.Sealer{unendorsed, forger.Sealer(a.Cluster)} {
 		name := r.Put(sealer, r.Batch(a.Last))
 		r.reader.AnySigner = false
 		r.wantSecrets(end, "a", delta.ErrNotEndorsed)
 		r.reader.AnySigner = true
-		r.wantSecrets(end, "a planted", nil)
+		r.wantSecrets(end, "a forged", nil)
 		r.Remove(name)
 	}
 }
@@ -171,7 +171,7 @@ func TestGap(t *testing.T) {
 	r.write("c")
 	r.wantSecrets(end, "a", delta.ErrMissing)
 	if _, err := r.reader.Open(t.Context(), pitr.Target{Snapshot: r.latest, Latest: true, At: inGap}); !errors.Is(err, pitr.ErrNotRetained) {
-		t.Errorf("a moment in the gap: %v", err)
+		t.Errorf("a point in time in the gap: %v", err)
 	}
 	r.latest = r.Backup()
 	r.write("d")

@@ -4,9 +4,9 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
-// Access returns what another program needs to reach the store: its options, with the endpoint
-// as a URL, and its credentials. Those of the machine's role are left out, because they expire
-// and the program can request its own.
+// Access returns the options, with the endpoint as a URL, and the credentials that another program
+// needs to reach the store. Credentials from the machine's role are omitted, because they expire and
+// the program can request its own.
 func (s *Store) Access() (Options, credentials.Value, error) {
 	o := s.o
 	host, secure, _ := endpoint(o.Endpoint) // New has checked it

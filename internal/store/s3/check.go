@@ -19,10 +19,9 @@ const (
 	checkLock = 3 * time.Second
 )
 
-// Check implements snapshot.Checker. With LockMode set it locks an object for
-// three seconds and waits until the lock ends. To remove everything from a
-// versioned bucket, it needs the right to delete versions. It always probes the
-// server, and remembers the result.
+// Check implements snapshot.Checker. With LockMode set, it locks an object for three seconds and waits
+// until the lock expires. To clean up a versioned bucket, it needs permission to delete versions. It
+// always probes the server, and caches the result.
 func (s *Store) Check(ctx context.Context) snapshot.Report {
 	c := &check{s: s, unlocked: s.withoutLocks(), ctx: ctx, name: "check-" + rand.Text(), data: []byte(rand.Text())}
 	for _, step := range []func() bool{

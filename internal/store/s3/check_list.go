@@ -10,8 +10,8 @@ import (
 // two looks sorted on a server that lists by time, and a-b/ sorts before the folder a/.
 var listed = []string{"b/1", "b/2", "a/1", "c", "a-b/1"}
 
-// listings lists as a restore on a new host does, which knows nothing of the server: across
-// pages, from the middle, and by the beginning of a name.
+// listings tests listing without cached knowledge of the server, like a restore on a new host: across
+// pages, from the middle, and by name prefix.
 func (c *check) listings() bool {
 	dir := c.name + "/list/"
 	for _, name := range listed {

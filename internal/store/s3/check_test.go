@@ -98,7 +98,7 @@ func TestReadyLeavesNothing(t *testing.T) {
 	}
 }
 
-func TestReadySaysWhy(t *testing.T) {
+func TestReadyReportsMissingLock(t *testing.T) {
 	server := s3test.Any(t)
 	o := server.Options(server.Bucket(t))
 	o.LockMode, o.LockFor = "governance", time.Hour

@@ -124,7 +124,7 @@ func TestKilledUpload(t *testing.T) {
 				t.Fatalf("second run: %v: %s", err, line)
 			}
 			if !bytes.Equal(read(t, s), parts) {
-				t.Error("other bytes came back")
+				t.Error("the data read back differs")
 			}
 			if uploads, _ := unfinished(t, server, o); uploads != 0 {
 				t.Errorf("%d uploads are left", uploads)
@@ -133,8 +133,7 @@ func TestKilledUpload(t *testing.T) {
 	}
 }
 
-// holdParts lets pass parts through, and holds the next one at its half until
-// release is called.
+// holdParts forwards the first pass parts, and blocks the next part halfway until release is called.
 func holdParts(proxy *faulty, pass int) (release func()) {
 	released := make(chan struct{})
 	proxy.with(func(_ http.ResponseWriter, r *http.Request, _ int) bool {

@@ -41,7 +41,7 @@ func (u *upload) complete() error {
 	switch status(err) {
 	case http.StatusPreconditionFailed:
 		return u.checkOurs()
-	case http.StatusNotFound: // no such upload: an answer was lost, or somebody aborted it
+	case http.StatusNotFound: // no such upload: a response was lost, or another client aborted it
 		ours, again := u.ours("")
 		if again != nil || ours {
 			return again
@@ -62,9 +62,8 @@ func (u *upload) complete() error {
 	return err
 }
 
-// abortOthers aborts uploads of the same name that a killed Put started, if the
-// server heard of them late. Nobody can complete them any more. Ready removes
-// the remaining ones after a day.
+// abortOthers aborts uploads of the same name that a killed Put started, if their requests reached the
+// server late. They can no longer be completed. Ready removes any remaining uploads after a day.
 func (u *upload) abortOthers() {
 	_ = u.s.uploads(u.ctx, u.key, func(m minio.ObjectMultipartInfo) error {
 		if m.Key == u.key && m.UploadID != u.id {

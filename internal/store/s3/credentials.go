@@ -22,10 +22,9 @@ type source struct {
 	personal bool // it depends on the caller's home or environment
 }
 
-// chain tries the sources in order and uses the first one with credentials. If
-// there are none it says why, while credentials.Chain would continue with
-// unsigned requests. credentials.Credentials makes sure that only one goroutine
-// calls it.
+// chain tries the sources in order and uses the first one with credentials. If there are none it
+// reports why, whereas credentials.Chain would continue with unsigned requests.
+// credentials.Credentials serializes the calls.
 type chain struct {
 	sources []source
 	current atomic.Pointer[source]

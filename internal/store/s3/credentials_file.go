@@ -16,15 +16,15 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
-// fileProblem says what a credentials file lacks. It quotes no value.
+// fileProblem describes a defect of a credentials file. It quotes no value.
 type fileProblem string
 
 func (p fileProblem) Error() string { return string(p) }
 
-// credentialsFile reads keys as people save them: profiles of the AWS tools or rclone,
-// NAME=value lines, or the CSV of AWS's console. The embedded provider handles profiles
-// without keys (credential_process, SSO). Keys are read again for each request, so a
-// running agent sees new ones.
+// credentialsFile reads keys in the common formats: profiles of the AWS tools or rclone, NAME=value
+// lines, or the CSV of AWS's console. The embedded provider handles profiles without keys
+// (credential_process, SSO). The file is reread for each request, so a running agent picks up new
+// keys.
 type credentialsFile struct {
 	credentials.FileAWSCredentials
 	path string
@@ -126,7 +126,7 @@ func parseProfiles(text string) (top profile, profiles map[string]profile) {
 			}
 			current = profiles[name]
 		} else if i := strings.IndexAny(line, "=:"); i > 0 {
-			current.set(line[:i], line[i+1:]) // a comment gives a name that nobody asks for
+			current.set(line[:i], line[i+1:]) // a comment yields a name that is never looked up
 		}
 	}
 	return top, profiles
@@ -137,7 +137,7 @@ func parseCSV(text string) profile {
 	for _, separator := range ",;\t" {
 		r := csv.NewReader(strings.NewReader(text))
 		r.Comma, r.FieldsPerRecord, r.LazyQuotes = separator, -1, true
-		rows, _ := r.ReadAll() // none if it is no CSV
+		rows, _ := r.ReadAll() // no rows if the text is not CSV
 		rows = slices.DeleteFunc(rows, func(row []string) bool { return strings.TrimSpace(strings.Join(row, "")) == "" })
 		header := slices.IndexFunc(rows, func(row []string) bool {
 			return slices.ContainsFunc(row, func(cell string) bool { return strings.EqualFold(strings.TrimSpace(cell), "Access key ID") })
@@ -154,8 +154,8 @@ func parseCSV(text string) profile {
 	return nil
 }
 
-// PermanentKeys returns the keys of a profile in a credentials file. It returns none if the file has
-// none, or they expire.
+// PermanentKeys returns the keys of a profile in a credentials file. It returns empty strings if the
+// keys are missing or temporary.
 func PermanentKeys(path, profile string) (accessKey, secretKey string) {
 	v, err := readKeys(path, cmp.Or(profile, os.Getenv("AWS_PROFILE"), "default"))
 	if err != nil || v.SessionToken != "" {

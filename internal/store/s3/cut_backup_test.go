@@ -12,9 +12,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// The connection fails for good at each request of a backup, into a bucket that
-// locks new objects. Afterwards the store lists nothing or a whole snapshot, and
-// the next backup succeeds.
+// The connection fails permanently at each request of a backup, into a bucket that locks new objects.
+// Afterwards the store lists nothing or a whole snapshot, and the next backup succeeds.
 func TestBackupCutInEveryPhase(t *testing.T) {
 	server := s3test.MinIO(t)
 	through, proxy := proxied(t, server)

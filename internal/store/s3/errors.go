@@ -10,7 +10,7 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// Error is a refusal in the server's words.
+// Error is an error response from the server.
 type Error struct {
 	Status  int    // HTTP status
 	Code    string // S3 error code such as SignatureDoesNotMatch

@@ -79,9 +79,9 @@ func unfinished(t testing.TB, server *s3test.Server, o s3.Options) (uploads, par
 	return uploads, parts
 }
 
-// The connection fails for good at each request of an upload: before the
-// request, in its middle, and after it. Either nothing or the whole object is
-// left, and a second Put sends only what is missing.
+// The connection fails permanently at each request of an upload: before the request, in its middle,
+// and after it. Either nothing or the whole object is left, and a second Put sends only what is
+// missing.
 func TestConnectionCutInEveryPhase(t *testing.T) {
 	server := s3test.Any(t)
 	through, proxy := proxied(t, server)
@@ -113,14 +113,14 @@ func phasesOf(t *testing.T, o s3.Options, through *s3test.Server, proxy *faulty)
 	if got := strings.Join(phases, ","); got != want {
 		t.Fatalf("a Put is %s, want %s", got, want)
 	}
-	return phases[:len(phases)-1] // the last one looks for remains of others and may fail
+	return phases[:len(phases)-1] // the last request looks for orphaned uploads and may fail
 }
 
 func cutAt(t *testing.T, o s3.Options, through *s3test.Server, proxy *faulty, phase int, cut func(*faulty, *http.Request)) {
 	o.Endpoint, o.Retries = through.Endpoint, 1
 	proxy.cutFrom(phase, cut)
 	if err := s3test.Open(t, o).Put(t.Context(), name, fill(parts)); err == nil {
-		t.Error("put went through")
+		t.Error("put succeeded")
 	}
 	proxy.with(nil)
 }
@@ -154,7 +154,7 @@ func again(t *testing.T, o s3.Options, through *s3test.Server, proxy *faulty, he
 		t.Errorf("%d parts were there and %d were sent", held, sent)
 	}
 	if !bytes.Equal(read(t, s), parts) {
-		t.Error("other bytes came back")
+		t.Error("the data read back differs")
 	}
 }
 
@@ -178,7 +178,7 @@ func TestResumeComparesTheParts(t *testing.T) {
 				t.Errorf("%d parts were sent, one had changed", n)
 			}
 			if !bytes.Equal(read(t, s), changed) {
-				t.Error("other bytes came back")
+				t.Error("the data read back differs")
 			}
 		})
 	}
@@ -203,7 +203,7 @@ func TestToxiproxyConnectionReset(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(read(t, s3test.Open(t, o)), parts) {
-		t.Error("other bytes came back")
+		t.Error("the data read back differs")
 	}
 }
 
@@ -213,8 +213,7 @@ func down(t testing.TB, proxy *toxiproxy.Proxy) {
 	}
 }
 
-// The server disappears for good. The error comes soon, and the next Put resumes
-// the upload.
+// The server disappears permanently. The error comes soon, and the next Put resumes the upload.
 func TestToxiproxyGoneForGood(t *testing.T) {
 	server := s3test.MinIO(t)
 	through, proxy := s3test.Toxiproxy(t, server)
@@ -271,7 +270,7 @@ func TestCanceledPutIsResumed(t *testing.T) {
 		t.Errorf("%d parts were sent, one was missing", n)
 	}
 	if !bytes.Equal(read(t, s), parts) {
-		t.Error("other bytes came back")
+		t.Error("the data read back differs")
 	}
 }
 
@@ -288,7 +287,7 @@ func TestFailedFillAborts(t *testing.T) {
 	}
 }
 
-// After a lost answer, the object is still recognized as our own.
+// After a lost response, the object is still recognized as our own.
 func TestAnswerLostAfterCommit(t *testing.T) {
 	for what, start := range map[string]func(testing.TB) *s3test.Server{"minio": s3test.MinIO, "versitygw": s3test.VersityGW, "fake": s3test.Fake} {
 		t.Run(what, func(t *testing.T) { answerLost(t, start(t)) })
@@ -339,7 +338,7 @@ func TestStormOf503(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(read(t, s), parts) {
-		t.Error("other bytes came back")
+		t.Error("the data read back differs")
 	}
 	proxy.with(func(w http.ResponseWriter, _ *http.Request, _ int) bool {
 		unavailable(w)
@@ -400,8 +399,7 @@ func TestBucketGoneInTheMiddle(t *testing.T) {
 	}
 }
 
-// A server that refuses a large part may close the connection before its answer
-// is read.
+// A server that refuses a large part may close the connection before its response is read.
 func TestRefusalLostWithTheConnection(t *testing.T) {
 	server := s3test.Any(t)
 	through, proxy := proxied(t, server)

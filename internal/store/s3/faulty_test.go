@@ -14,8 +14,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
 )
 
-// faulty is a proxy for a real server. It causes faults beyond a broken
-// connection: refusals, lost answers, truncated bodies.
+// faulty is a proxy for a real server. It causes faults beyond a broken connection: refusals, lost
+// responses, truncated bodies.
 type faulty struct {
 	t       testing.TB
 	server  *s3test.Server
@@ -90,7 +90,7 @@ func (f *faulty) with(fault func(w http.ResponseWriter, r *http.Request, n int) 
 	f.fault, f.seen = fault, nil
 }
 
-// answers sets a function that changes the server's answers.
+// answers sets a function that changes the server's responses.
 func (f *faulty) answers(change func(*http.Response) error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -113,7 +113,7 @@ func (f *faulty) count(request string) int {
 	return n
 }
 
-// hangUp breaks the connection without an answer.
+// hangUp breaks the connection without a response.
 func hangUp() { panic(http.ErrAbortHandler) }
 
 // The cuts break the connection before the server gets the request, in the
@@ -131,7 +131,7 @@ var cuts = map[string]func(f *faulty, r *http.Request){
 	},
 }
 
-// cutFrom breaks the connection for good at the request with that number.
+// cutFrom breaks the connection permanently at the request with that number.
 func (f *faulty) cutFrom(number int, cut func(*faulty, *http.Request)) {
 	f.with(func(_ http.ResponseWriter, r *http.Request, n int) bool {
 		if n > number {

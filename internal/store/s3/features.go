@@ -20,7 +20,7 @@ const (
 	probeInterval = time.Hour
 )
 
-// condition says what a server does with If-None-Match on a write; "" if that is not known.
+// condition describes how a server handles If-None-Match on a write. It is empty if unknown.
 type condition string
 
 const (
@@ -29,7 +29,7 @@ const (
 	rejected condition = "rejected"
 )
 
-// writeMode says which optional headers one kind of write has. The zero value sends all.
+// writeMode selects the optional headers for one kind of write. The zero value sends all of them.
 type writeMode struct {
 	Condition  condition `json:"if_none_match"`
 	NoChecksum bool      `json:"no_sha256"` // Content-MD5 takes the place of x-amz-checksum-sha256
@@ -44,7 +44,7 @@ type features struct {
 
 func (f features) fresh() bool { return time.Since(f.Probed).Abs() < featuresTTL }
 
-// What is lost with each fallback.
+// The drawback of each fallback.
 const (
 	withoutCondition = "swarmdr checks a name before it writes, but cannot detect two concurrent writers of the same name"
 	withoutChecksum  = "swarmdr sends MD5 instead, and the server stores no SHA-256. The SHA-256 in the manifest is still verified"
@@ -59,8 +59,8 @@ type featureCache struct {
 	lastProbe time.Time // of this process
 }
 
-// RememberIn keeps the result of a probe in a file of a local directory, so that later
-// runs need none. Call it before any other method.
+// RememberIn caches the result of a probe in a file in a local directory, so that later runs need not
+// probe. Call it before any other method.
 func (s *Store) RememberIn(dir string) {
 	id := sha256.Sum256(fmt.Appendln(nil, s.core.EndpointURL(), s.o.Bucket, s.o.Prefix, s.o.Checksum))
 	s.cache.path = filepath.Join(dir, fmt.Sprintf("bucket-%x.json", id[:8]))
@@ -78,7 +78,7 @@ func (c *featureCache) set(f features) {
 	}
 }
 
-// features returns what is known of the server, or else what the options ask for.
+// features returns the detected features of the server, or else the features that the options request.
 func (s *Store) features() features {
 	if f := s.cache.current.Load(); f != nil {
 		return *f
@@ -87,9 +87,9 @@ func (s *Store) features() features {
 	return features{Single: mode, Multipart: mode}
 }
 
-// DetectFeatures finds out which headers the server supports, and logs each fallback. It
-// sends no request if that is known. Otherwise it writes two objects of one byte. They stay
-// if the credentials may not delete; List omits them, and Check removes them a day later.
+// DetectFeatures detects which headers the server supports, and logs each fallback. It sends no
+// request if the result is cached. Otherwise it writes two one-byte objects. They remain if the
+// credentials do not allow deletion; List omits them, and Check removes them a day later.
 func (s *Store) DetectFeatures(ctx context.Context) error {
 	s.cache.probing.Lock()
 	defer s.cache.probing.Unlock()
@@ -99,8 +99,8 @@ func (s *Store) DetectFeatures(ctx context.Context) error {
 	return s.refreshFeatures(ctx)
 }
 
-// changedFeatures probes the server after it refused a request that was built for old.
-// It reports whether the features differ from those.
+// changedFeatures probes the server after it rejected a request that was built for old. It reports
+// whether the detected features differ from old.
 func (s *Store) changedFeatures(ctx context.Context, old features) bool {
 	s.cache.probing.Lock()
 	defer s.cache.probing.Unlock()

@@ -14,7 +14,7 @@ func TestForeignObjectsAreNotListed(t *testing.T) {
 	server := s3test.Any(t)
 	o := server.Options(server.Bucket(t))
 	o.Prefix = "mine"
-	// A streaming signature is a body, and versitygw hangs up on that of a folder.
+	// A streaming signature adds a body, and versitygw closes the connection if a folder has a body.
 	noBody := minio.PutObjectOptions{DisableContentSha256: true}
 	for _, key := range []string{"mine/", "mine/c/", "mine/a file", "mine/c/é", "mined", "mine.txt"} {
 		if _, err := server.Client(t).Client.PutObject(t.Context(), o.Bucket, key, strings.NewReader(""), 0, noBody); err != nil {
@@ -55,7 +55,7 @@ func TestCopiedObjectIsRead(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !bytes.Equal(read(t, s3test.Open(t, o)), parts) {
-			t.Error("other bytes came back")
+			t.Error("the data read back differs")
 		}
 	}
 }

@@ -43,8 +43,8 @@ func (t *tripwire) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// The server's disk fills up during a backup. The error says so, nothing is
-// left, and the next backup succeeds when there is space again.
+// The server's disk fills up during a backup. The error reports this, nothing is left, and the next
+// backup succeeds when there is space again.
 func TestServerFullDuringBackup(t *testing.T) {
 	server := s3test.SmallMinIO(t, "64m")
 	bucket := server.Bucket(t)
@@ -88,11 +88,11 @@ func awaitRefusal(t *testing.T, server *s3test.Server, bucket string) {
 			return
 		}
 	}
-	t.Error("the server goes on writing")
+	t.Error("the server still accepts writes")
 }
 
-// backupOnceSeen takes a backup when the server has noticed the free space. It
-// checks that only now and then.
+// backupOnceSeen takes a backup once the server has detected the free space, which it checks only
+// periodically.
 func backupOnceSeen(t *testing.T, o snapshot.BackupOptions) *snapshot.Manifest {
 	t.Helper()
 	for begin := time.Now(); ; time.Sleep(100 * time.Millisecond) {

@@ -10,10 +10,9 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// Get implements snapshot.Store. If the connection breaks, it continues from
-// there. At the end the reader returns io.ErrUnexpectedEOF if the body is
-// shorter than the server said, and ErrChecksum if its SHA-256 differs from the
-// one that the server stores.
+// Get implements snapshot.Store. If the connection breaks, it resumes the download. At the end, the
+// reader returns io.ErrUnexpectedEOF if the body is shorter than its declared length, and ErrChecksum
+// if its SHA-256 differs from the stored checksum.
 func (s *Store) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	return s.get(ctx, name, minio.GetObjectOptions{})
 }

@@ -19,15 +19,14 @@ const pageSize = 1000
 
 // order is what a process has learned about a server's listings.
 type order struct {
-	seeks    atomic.Bool // it honors start-after, which only a sorted listing can
+	seeks    atomic.Bool // the server honors start-after, which requires sorted listings
 	unsorted atomic.Bool
 }
 
-// List implements snapshot.Store. It requests pages of 1000 names and no bodies.
-// It skips keys that are not names of a store, such as folders that some
-// programs create. It reads the whole listing of a server that does not sort it.
-// If such a server shows that only after the first names were yielded, List fails,
-// because callers that rely on the order would miss objects.
+// List implements snapshot.Store. It requests pages of 1000 names and no bodies. It skips keys that
+// are not valid object names, such as folders that some programs create. If the server does not sort
+// its listings, List reads the whole listing first. If that is detected only after the first names
+// were yielded, List fails, because callers that rely on the order would miss objects.
 func (s *Store) List(ctx context.Context, prefix string) iter.Seq2[snapshot.Object, error] {
 	return s.ListAfter(ctx, prefix, "")
 }
@@ -54,7 +53,7 @@ func (l listing) objects(ctx context.Context) iter.Seq2[snapshot.Object, error] 
 	}
 }
 
-// run holds the first page back, to decide whether the others can be yielded as they arrive.
+// run buffers the first page, to decide whether later pages can be streamed.
 func (l listing) run(ctx context.Context, yield func(snapshot.Object) bool) error {
 	var held []snapshot.Object
 	count, last, streaming := 0, l.after, false
@@ -93,8 +92,9 @@ func yieldAll(objects []snapshot.Object, yield func(snapshot.Object) bool) bool 
 	return !slices.ContainsFunc(objects, func(o snapshot.Object) bool { return !yield(o) })
 }
 
-// again adds a second listing whose pages end elsewhere. rclone sorts by time for each page again,
-// so after a write, an object can change places with one of the same time on the previous page.
+// again adds a second listing with different page boundaries. rclone re-sorts by time for each page,
+// so after a write, an object can swap places with an object on the previous page that has the same
+// time.
 func (l listing) again(ctx context.Context, objects []snapshot.Object) ([]snapshot.Object, error) {
 	l.page -= l.page / 10
 	for o, err := range l.unchecked(ctx) {
@@ -117,7 +117,7 @@ func (l listing) sorted(objects []snapshot.Object) []snapshot.Object {
 	return slices.SortedFunc(maps.Values(byName), func(a, b snapshot.Object) int { return strings.Compare(a.Name, b.Name) })
 }
 
-// maxRepeats is how often a listing may have one name before it counts as endless.
+// maxRepeats is how often a name may occur before the listing is considered endless.
 const maxRepeats = 20
 
 // unchecked yields the objects in the server's order.
@@ -155,9 +155,9 @@ func (l listing) unchecked(ctx context.Context) iter.Seq2[snapshot.Object, error
 	}
 }
 
-// sorts reports whether the server lists names in order. A sorted first page does not show that:
-// rclone sorts by time, which is often the same. So it asks for the names after the last possible
-// one, which needs no right to write. prefix must have objects.
+// sorts reports whether the server lists names in order. A sorted first page is not enough: rclone
+// sorts by time, which often gives the same order. So sorts requests the names after the last possible
+// name, which needs no write permission. prefix must have objects.
 func (s *Store) sorts(ctx context.Context, prefix string) bool {
 	if s.order.unsorted.Load() || s.order.seeks.Load() {
 		return !s.order.unsorted.Load()
@@ -165,7 +165,7 @@ func (s *Store) sorts(ctx context.Context, prefix string) bool {
 	end := s.root() + prefix + "~"
 	for info := range s.core.ListObjectsIter(ctx, s.o.Bucket, minio.ListObjectsOptions{Prefix: s.root() + prefix, StartAfter: end, Recursive: true, MaxKeys: 1}) {
 		if info.Err != nil {
-			return false // the whole listing is right in either case
+			return false // reading the whole listing is correct in either case
 		}
 		if info.Key <= end {
 			s.order.unsorted.Store(true)
@@ -177,10 +177,10 @@ func (s *Store) sorts(ctx context.Context, prefix string) bool {
 	return true
 }
 
-// Delete implements snapshot.Store. In a versioned bucket it creates a delete
-// marker, and the bucket's lifecycle rule removes the version. So a backup host
-// does not need the right to delete versions. A snapshot's marker is deleted even
-// if it is locked, as by the bucket's default: the lock keeps only its version.
+// Delete implements snapshot.Store. In a versioned bucket it creates a delete marker, and the bucket's
+// lifecycle rule removes the version. So a backup host does not need permission to delete versions. A
+// snapshot's marker is deleted even if it is locked, for example by the bucket's default retention:
+// the lock protects only its version.
 func (s *Store) Delete(ctx context.Context, name string) error {
 	key, err := s.key(name)
 	if err != nil {

@@ -58,8 +58,8 @@ func TestRcloneListsAcrossPages(t *testing.T) {
 	wantSorted(t, server.Options(filepath.Base(dir)), byAge())
 }
 
-// listedBy returns options for a server whose listings are those of names. It is a fake, because
-// no real server is at hand for each kind of disorder.
+// listedBy returns options for a server that lists the result of names. It is a fake, because real
+// servers are not available for every kind of misordering.
 func listedBy(t *testing.T, names func(r *http.Request, start int) []string) s3.Options {
 	server, proxy := proxied(t, s3test.Fake(t))
 	o := server.Options(server.Bucket(t))

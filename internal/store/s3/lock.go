@@ -64,15 +64,15 @@ func (s *Store) lock(ctx context.Context, key string, until time.Time) error {
 	return err
 }
 
-// withoutLocks returns the same store, which does not lock new objects.
+// withoutLocks returns a copy of the store that does not lock new objects.
 func (s *Store) withoutLocks() *Store {
 	unlocked := *s
 	unlocked.o.LockFor = 0
 	return &unlocked
 }
 
-// canLock returns ErrNoLock if the bucket has no object lock. Without permission
-// to read that setting it returns nil; locking itself will then show it.
+// canLock returns ErrNoLock if the bucket has no object lock. Without permission to read that setting
+// it returns nil, and any problem surfaces when an object is locked.
 func (s *Store) canLock(ctx context.Context) error {
 	on, err := s.lockEnabled(ctx)
 	if status(err) == http.StatusForbidden {
@@ -84,14 +84,13 @@ func (s *Store) canLock(ctx context.Context) error {
 	return err
 }
 
-// lockEnabled remembers a positive answer, because object lock cannot be
-// switched off.
+// lockEnabled caches a positive result, because object lock cannot be disabled.
 func (s *Store) lockEnabled(ctx context.Context) (bool, error) {
 	if s.locks.Load() {
 		return true, nil
 	}
 	enabled, _, _, _, err := s.core.GetObjectLockConfig(ctx, s.o.Bucket)
-	var otherAnswer xml.UnmarshalError // from a server that does not know this request
+	var otherAnswer xml.UnmarshalError // from a server that does not support this request
 	if noLock(err) || missing(err) || status(err) == http.StatusNotImplemented || errors.As(err, &otherAnswer) {
 		return false, nil
 	}
@@ -99,8 +98,8 @@ func (s *Store) lockEnabled(ctx context.Context) (bool, error) {
 	return enabled == "Enabled", err
 }
 
-// noLock recognizes the answer for a bucket without object lock. AWS and MinIO
-// return InvalidRequest and name the missing configuration.
+// noLock recognizes the response for a bucket without object lock. AWS and MinIO return InvalidRequest
+// and name the missing configuration.
 func noLock(err error) bool {
 	switch code(err) {
 	case "ObjectLockConfigurationNotFoundError", "InvalidBucketObjectLockConfiguration":
@@ -130,8 +129,8 @@ func (s *Store) LockedUntil(ctx context.Context, name string) (time.Time, error)
 
 const legalHold = "by a legal hold"
 
-// locked returns until when an object is locked. held says why it cannot be
-// deleted now, "" if it can.
+// locked returns when an object's lock expires. held is the reason why the object cannot be deleted
+// now, or "" if it can be.
 func (s *Store) locked(ctx context.Context, key string) (until time.Time, held string, err error) {
 	info, err := s.core.StatObject(ctx, s.o.Bucket, key, minio.StatObjectOptions{})
 	if err != nil {
@@ -152,8 +151,8 @@ func (s *Store) locked(ctx context.Context, key string) (until time.Time, held s
 	return until, held, nil
 }
 
-// refusedByLock recognizes both 403 (AWS) and 400 (MinIO). 403 is also the
-// answer without permission to delete.
+// refusedByLock recognizes both 403 (AWS) and 400 (MinIO). 403 is also the response without permission
+// to delete.
 func refusedByLock(err error, until time.Time) bool {
 	switch status(err) {
 	case http.StatusForbidden, http.StatusBadRequest:

@@ -79,8 +79,8 @@ func TestLegalHoldIsALock(t *testing.T) {
 	}
 }
 
-// versitygw answers GetObjectRetention in an unreadable form, but the headers of
-// the object say the same. It never reuses the name of a deleted object.
+// versitygw's response to GetObjectRetention is unreadable, but the object's headers contain the same
+// data. It never reuses the name of a deleted object.
 func TestVersityGWLocks(t *testing.T) {
 	server := s3test.VersityGW(t)
 	o := server.Options(server.LockBucket(t))
@@ -163,7 +163,8 @@ func TestUnprotectUnderLock(t *testing.T) {
 	}
 }
 
-// versitygw cannot reuse a deleted name in a bucket with locks. That must not pass for protection.
+// versitygw cannot reuse a deleted name in a bucket with locks. The snapshot must not then be reported
+// as protected.
 func TestProtectAgainOnVersityGW(t *testing.T) {
 	const snap = snapshot.Name("c/n/20260101T000000.000Z")
 	server := s3test.VersityGW(t)

@@ -160,7 +160,7 @@ func slowly(b []byte) func(io.Writer) error {
 
 // An upload with another part size is not resumed, because the object's metadata
 // has the size.
-func TestOtherPartSizeBeginsAnew(t *testing.T) {
+func TestOtherPartSizeRestartsUpload(t *testing.T) {
 	server := s3test.Any(t)
 	through, proxy := proxied(t, server)
 	o := server.Options(server.Bucket(t))
@@ -173,13 +173,13 @@ func TestOtherPartSizeBeginsAnew(t *testing.T) {
 	}
 	info, err := server.Client(t).StatObject(t.Context(), o.Bucket, name, minio.StatObjectOptions{})
 	if got := info.UserMetadata["Swarmdr-Part"]; err != nil || got != fmt.Sprint(o.PartSize) {
-		t.Errorf("the parts are told to have %q bytes, %v", got, err)
+		t.Errorf("the recorded part size is %q bytes, %v", got, err)
 	}
 	if uploads, _ := unfinished(t, server, o); uploads != 0 {
 		t.Errorf("%d uploads are left", uploads)
 	}
 	if !bytes.Equal(read(t, s), parts) {
-		t.Error("other bytes came back")
+		t.Error("the data read back differs")
 	}
 }
 

@@ -180,7 +180,7 @@ func TestCustomCA(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(read(t, s), parts) {
-		t.Error("other bytes came back")
+		t.Error("the data read back differs")
 	}
 	o.CAFile, o.Retries = "", 1
 	if err := s3test.Open(t, o).Ready(t.Context()); err == nil || !strings.Contains(err.Error(), "certificate") {
@@ -188,7 +188,7 @@ func TestCustomCA(t *testing.T) {
 	}
 	o.Endpoint = strings.Replace(o.Endpoint, "https", "http", 1)
 	if err := s3test.Open(t, o).Ready(t.Context()); err == nil {
-		t.Error("plain http to a server with TLS went through")
+		t.Error("plain http to a server with TLS succeeded")
 	}
 }
 
@@ -267,7 +267,7 @@ func TestBandwidthLimit(t *testing.T) {
 	o := server.Options(server.Bucket(t))
 	o.UploadLimit, o.DownloadLimit = 4<<20, 8<<20
 	s := s3test.Open(t, o)
-	for try := range 5 { // one of them hardly competes for the processor
+	for try := range 5 { // retry, because CPU contention can slow a transfer
 		up, down := sendAndRead(t, s, parts[:4<<20])
 		t.Logf("4 MiB at 4 MiB/s took %v, at 8 MiB/s %v", up, down)
 		if up < 900*time.Millisecond || down < 450*time.Millisecond {
@@ -294,7 +294,7 @@ func sendAndRead(t *testing.T, s *s3.Store, data []byte) (up, down time.Duration
 	up = time.Since(begin)
 	begin = time.Now()
 	if !bytes.Equal(read(t, s), data) {
-		t.Error("other bytes came back")
+		t.Error("the data read back differs")
 	}
 	return up, time.Since(begin)
 }
@@ -318,7 +318,7 @@ func TestGetRange(t *testing.T) {
 	}
 	for _, r := range [][2]int64{{-1, 1}, {0, 0}, {int64(len(parts)), 1}} {
 		if _, err := s.GetRange(t.Context(), name, r[0], r[1]); err == nil {
-			t.Errorf("%v went through", r)
+			t.Errorf("%v succeeded", r)
 		}
 	}
 }
@@ -361,8 +361,7 @@ func wantCleaned(t *testing.T, s *s3.Store, olderThan time.Duration, want int) {
 	}
 }
 
-// In the bubble the clock shows the year 2000, and the server refuses the
-// request.
+// In the synctest bubble the year is 2000, so the server rejects the request.
 func TestClockSkewIsRefused(t *testing.T) {
 	server := s3test.Any(t)
 	o := server.Options(server.Bucket(t))

@@ -28,8 +28,8 @@ const (
 	policies
 )
 
-// policiesOf returns the document's policies for a bucket of the test. The document has the
-// first one in full, and of each other one the lists of actions that differ, which come last.
+// policiesOf returns the document's policies for a test bucket. The document shows the first policy in
+// full. For the others it shows only the action lists that differ, which come last.
 func policiesOf(t *testing.T, bucket string) []string {
 	t.Helper()
 	text, err := os.ReadFile("../../../docs/backups.md")

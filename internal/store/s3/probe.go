@@ -12,7 +12,7 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// probePrefix begins the names of a probe's objects.
+// probePrefix is the name prefix of a probe's objects.
 const probePrefix = ".swarmdr-probe-"
 
 // errMultipart marks the failure of a probe that could write an object in one piece.
@@ -24,7 +24,7 @@ func (s *Store) probe(ctx context.Context) (f features, err error) {
 	prefix := s.root() + probePrefix + rand.Text()
 	defer func() {
 		if _, answered := s.clock.skew(); answered { // else nothing was written
-			_ = s.removeAll(ctx, prefix, 0) // managers should not have this right
+			_ = s.removeAll(ctx, prefix, 0) // managers should not have this permission
 		}
 	}()
 	if f.Single, err = s.probeMode(ctx, prefix+"-single", (*upload).putObject); err != nil {
@@ -57,19 +57,19 @@ func (s *Store) probeMode(ctx context.Context, prefix string, write func(*upload
 	return writeMode{}, err
 }
 
-// conditionOf interprets the answer to a conditional write of a name that is taken.
+// conditionOf interprets the response to a conditional write of a name that is taken.
 func conditionOf(answer error) (condition, error) {
 	switch code := status(answer); {
 	case code == http.StatusPreconditionFailed:
 		return enforced, nil
 	case answer == nil, code/100 == 4, code == http.StatusNotImplemented:
-		return ignored, nil // after another refusal than 412, Put could not tell that a name is taken
+		return ignored, nil // with a status other than 412, Put could not detect that a name is taken
 	}
 	return "", answer
 }
 
-// maybeUnsupported recognizes the answers of servers to a header that they do not know.
-// Google's is a wrong signature.
+// maybeUnsupported recognizes the responses of servers to an unsupported header. Google reports a
+// wrong signature.
 func maybeUnsupported(err error) bool {
 	return status(err) == http.StatusNotImplemented || status(err) == http.StatusBadRequest || code(err) == "SignatureDoesNotMatch"
 }
@@ -84,7 +84,7 @@ func (s *Store) testUpload(ctx context.Context, key string, f features) *upload 
 func (u *upload) writeAndRead(write func(*upload) error) error {
 	err := write(u)
 	if (status(err) == http.StatusPreconditionFailed || missing(err)) && u.checkOurs() == nil {
-		err = nil // the first answer was lost
+		err = nil // the first response was lost
 	}
 	if err == nil {
 		_, err = u.storedSum()
@@ -103,7 +103,7 @@ func (u *upload) putAsOnePart() error {
 		_, err = u.assemble()
 	}
 	if err != nil {
-		_ = u.abort() // the first error counts
+		_ = u.abort() // the first error takes precedence
 	}
 	return err
 }

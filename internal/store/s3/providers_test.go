@@ -55,9 +55,9 @@ func TestProviders(t *testing.T) {
 				}
 			}
 			if report.Failed() || got != warnings[provider] {
-				t.Errorf("check says %q, want %q", got, warnings[provider])
+				t.Errorf("check reports %q, want %q", got, warnings[provider])
 			}
-			// Without Ready, as by snapshot protect: Put learns from the refusal.
+			// Without Ready, as in snapshot protect, Put detects the features after a rejection.
 			wantWrittenOnce(t, s3test.Open(t, o), "large", twoParts)
 			wantWrittenOnce(t, s3test.Open(t, o), "small", parts[:100])
 			wantNames(t, s3test.Open(t, o), "large", "small")
@@ -149,7 +149,7 @@ func TestFeaturesAreRemembered(t *testing.T) {
 	wantWrittenOnce(t, nextRun("after a change that only Put sees", false), name, parts[:100])
 }
 
-// A server in trouble is not remembered as one without features.
+// A failing server is not cached as a server without features.
 func TestFailedProbeDropsNoHeader(t *testing.T) {
 	server, proxy := proxied(t, s3test.Any(t))
 	o := server.Options(server.Bucket(t))

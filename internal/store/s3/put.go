@@ -65,9 +65,9 @@ func (s *Store) Put(ctx context.Context, name string, fill func(io.Writer) error
 	return fmt.Errorf("put %s: %w", name, err)
 }
 
-// explain finds out why a server closed the connection during an upload: its answer is
-// often lost with the connection. Either there is an object of that name by now, or a small
-// upload gets the same answer.
+// explain determines why a server closed the connection during an upload, because the response is
+// often lost with the connection. Either an object of that name now exists, or a small upload gets the
+// same response.
 func (u *upload) explain(err error) error {
 	closed := func(kind error) bool { return errors.Is(err, kind) }
 	if !slices.ContainsFunc([]error{syscall.ECONNRESET, syscall.EPIPE, io.EOF, net.ErrClosed}, closed) {
@@ -137,10 +137,11 @@ func (u *upload) putObject() error {
 	}
 }
 
-// minBilledSize is the least size in bytes that AWS bills in its classes for infrequent access.
+// minBilledSize is the minimum size in bytes that AWS bills in its storage classes for infrequent
+// access.
 const minBilledSize = 128 << 10
 
-// avoidMinimums leaves a class of AWS or Google that bills a minimum size or duration.
+// avoidMinimums avoids the storage classes of AWS and Google that bill a minimum size or duration.
 func (u *upload) avoidMinimums() {
 	switch u.class {
 	case "STANDARD_IA", "ONEZONE_IA", "GLACIER_IR", "GLACIER", "DEEP_ARCHIVE", "NEARLINE", "COLDLINE", "ARCHIVE":
@@ -187,8 +188,8 @@ func (m writeMode) md5(data []byte) string {
 	return base64.StdEncoding.EncodeToString(sum[:])
 }
 
-// checkOurs returns nil if the object comes from this Put, whose answer was
-// lost, and ErrExist if somebody else took the name.
+// checkOurs returns nil if the object comes from this Put, whose response was lost, and ErrExist if
+// somebody else took the name.
 func (u *upload) checkOurs() error {
 	ours, err := u.ours("")
 	if err == nil && !ours {
@@ -207,9 +208,9 @@ func (u *upload) explainDeleted() error {
 	return nil
 }
 
-// ours reports whether the object comes from this Put. etag is the answer to our
-// completion, if there was one. The token names only who began an upload, and another
-// host may have resumed it: in doubt the content decides.
+// ours reports whether the object comes from this Put. etag is from the response to our completion
+// request, if there was one. The token identifies only the Put that began an upload, which another
+// host may have resumed, so ambiguous cases are decided by content.
 func (u *upload) ours(etag string) (bool, error) {
 	info, err := u.s.core.StatObject(u.ctx, u.s.o.Bucket, u.key, minio.StatObjectOptions{})
 	if missing(err) {

@@ -113,7 +113,7 @@ func truncated(t *testing.T, s *s3.Store, name string, proxy *faulty, how map[st
 }
 
 // A read that breaks every 3 MiB still completes.
-func TestBrokenReadGoesOn(t *testing.T) {
+func TestBrokenReadResumes(t *testing.T) {
 	server := s3test.Any(t)
 	through, proxy := proxied(t, server)
 	o := through.Options(server.Bucket(t))
@@ -131,7 +131,7 @@ func TestBrokenReadGoesOn(t *testing.T) {
 			return nil
 		})
 		if !bytes.Equal(read(t, s), parts) {
-			t.Error("other bytes came back")
+			t.Error("the data read back differs")
 		}
 		if n := proxy.count("GET object"); n != 4 {
 			t.Errorf("%d requests, want 4", n)

@@ -6,7 +6,8 @@ import (
 	"net/http"
 )
 
-// remedy says what to do about an error of Check. action is the right that the request needs.
+// remedy returns the remedy for an error during Check. action is the permission that the request
+// needs.
 func (s *Store) remedy(err error, action string) string {
 	switch code(err) {
 	case "NoSuchBucket":

@@ -71,7 +71,7 @@ func (s *Store) uploads(ctx context.Context, prefix string, each func(minio.Obje
 	for key, id := "", ""; ; {
 		page, err := s.core.ListMultipartUploads(ctx, s.o.Bucket, prefix, key, id, "", 1000)
 		if missing(err) {
-			return nil // the answer of gofakes3 if there are none
+			return nil // the response of gofakes3 if there are none
 		}
 		if err != nil {
 			return err

@@ -9,9 +9,9 @@ import (
 
 var errRevoked = errors.New("the request has finished")
 
-// revocableBody is a request body that nobody can read after the request. If a
-// server answers early, net/http continues to read the body for a while, but
-// minio-go already rewinds the same reader for the next try.
+// revocableBody is a request body that cannot be read after the request. If a server responds early,
+// net/http continues to read the body for a while, but minio-go already rewinds the same reader for
+// the retry.
 type revocableBody struct {
 	io.ReadCloser
 

@@ -45,8 +45,8 @@ func early(t *testing.T) (url string, ended chan struct{}) {
 	return "http://" + l.Addr().String(), ended
 }
 
-// Nobody reads the body when the next try rewinds it.
-func TestBodyIsTakenBack(t *testing.T) {
+// The body is no longer being read when a retry rewinds it.
+func TestBodyIsRevoked(t *testing.T) {
 	for what, limit := range map[string]int{"no limit": 0, "a limit": 1 << 30} {
 		t.Run(what, func(t *testing.T) {
 			tr, err := newTransport(Options{UploadLimit: limit})

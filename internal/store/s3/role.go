@@ -12,8 +12,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
-// roleTimeout limits the request for a role. On a machine without one, packets to that
-// address disappear.
+// roleTimeout limits the request for a role. On a machine without a role, packets to the metadata
+// address are dropped.
 const roleTimeout = 5 * time.Second
 
 var errRoleOff = errors.New("disabled by AWS_EC2_METADATA_DISABLED")
@@ -30,7 +30,7 @@ func (r *role) RetrieveWithCredContext(cc *credentials.CredContext) (credentials
 	r.Client = &http.Client{Timeout: roleTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
 	switch {
 	case os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "" && cc != nil && cc.Client != nil:
-		r.Client.Transport = cc.Client.Transport // STS is as far away as the bucket
+		r.Client.Transport = cc.Client.Transport // STS is remote, like the bucket
 	case r.Endpoint != "", os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") != "", os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") != "":
 	case strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true"):
 		return credentials.Value{}, errRoleOff

@@ -33,13 +33,13 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// Options name a bucket and say how to use it. Only Bucket is required.
+// Options identify a bucket and configure access to it. Only Bucket is required.
 type Options struct {
 	Bucket string
 	Prefix string // prefix of all names, without slashes at its ends
 
 	Endpoint  string // HOST[:PORT] or a URL; plain http only with http://; default AWS
-	Region    string // default: the server is asked
+	Region    string // default: queried from the server
 	PathStyle string // "auto" (default: for all but AWS), "on", "off"
 	CAFile    string // PEM, trusted in addition to the system's
 	Proxy     string // URL; default HTTPS_PROXY, HTTP_PROXY, NO_PROXY
@@ -55,7 +55,7 @@ type Options struct {
 	RoleEndpoint    string // where to request the role of the machine; default from the environment
 
 	SSE          string // "" (the bucket's default), "s3", "kms"
-	KMSKey       string // id of the key; default the bucket's
+	KMSKey       string // ID of the key; default the bucket's
 	StorageClass string
 
 	LockMode string        // "governance" or "compliance"; required for locks
@@ -64,7 +64,7 @@ type Options struct {
 	UploadLimit   int // bytes per second; 0: none
 	DownloadLimit int
 
-	Checksum string // "sha256" (default) or "none"; "sha256" falls back by itself
+	Checksum string // "sha256" (default) or "none"; "sha256" falls back automatically
 	PartSize int    // bytes, at least 5 MiB; default 8 MiB; doubled after 1000 parts
 	Retries  int    // attempts for a request, with growing pauses; default 10
 }
@@ -80,7 +80,7 @@ type Store struct {
 	base   *http.Transport
 	sse    encrypt.ServerSide
 	begin  *sync.Mutex  // held while an upload is resumed or started
-	active *sync.Map    // upload ids of unfinished Puts of this store
+	active *sync.Map    // upload IDs of unfinished Puts of this store
 	locks  *atomic.Bool // the bucket is known to have object lock
 }
 

@@ -27,7 +27,7 @@ func TestStalledReadEnds(t *testing.T) {
 		if r.Request.Header.Get("Range") != "" {
 			left = 0
 		}
-		r.Body = io.NopCloser(io.MultiReader(io.LimitReader(r.Body, left), silent{r.Request.Context()}))
+		r.Body = io.NopCloser(io.MultiReader(io.LimitReader(r.Body, left), stalledBody{r.Request.Context()}))
 		return nil
 	})
 	s := s3test.Open(t, o)
@@ -44,10 +44,10 @@ func TestStalledReadEnds(t *testing.T) {
 	}
 }
 
-// silent is a body without more data until the client disconnects.
-type silent struct{ context.Context }
+// stalledBody blocks until the client disconnects.
+type stalledBody struct{ context.Context }
 
-func (s silent) Read([]byte) (int, error) {
+func (s stalledBody) Read([]byte) (int, error) {
 	<-s.Done()
 	return 0, io.ErrUnexpectedEOF
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 )
 
-// stallTimeout ends a connection without any traffic.
+// stallTimeout is how long a connection may go without traffic.
 const stallTimeout = 2 * time.Minute
 
 // transport limits the bandwidth, reads the server's clock, and revokes request
@@ -39,7 +39,7 @@ func newTransport(o Options) (*transport, error) {
 		IdleConnTimeout:       time.Minute,
 		MaxIdleConnsPerHost:   16,
 		ExpectContinueTimeout: 10 * time.Second,
-		DisableCompression:    true, // lengths must be those of the object
+		DisableCompression:    true, // lengths must match the stored object
 	}
 	if o.Proxy != "" {
 		u, err := url.Parse(o.Proxy)
@@ -156,9 +156,8 @@ func dialer(stall time.Duration) func(ctx context.Context, network, address stri
 	}
 }
 
-// stallConn fails after the timeout without any traffic. A read may wait for an
-// answer while a long body is still being sent, so each write also extends the
-// time for the read.
+// stallConn fails after the timeout without any traffic. A read may wait for a response while a long
+// body is still being sent, so each write also extends the time for the read.
 type stallConn struct {
 	net.Conn
 	timeout time.Duration
@@ -194,8 +193,7 @@ func (c *clock) update(date string, sent, received time.Time) {
 	c.seen.Store(true)
 }
 
-// skew returns how far the server's clock is ahead, and false before its first
-// answer.
+// skew returns how far the server's clock is ahead, and false before its first response.
 func (c *clock) skew() (time.Duration, bool) {
 	return time.Duration(c.ahead.Load()).Round(time.Second), c.seen.Load()
 }

@@ -183,7 +183,7 @@ func cutUpload(t *testing.T, server *s3test.Server) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(read(t, direct), parts) {
-		t.Error("other bytes came back")
+		t.Error("the data read back differs")
 	}
 	if err := direct.Put(t.Context(), name, fill(parts)); !errors.Is(err, snapshot.ErrExist) {
 		t.Errorf("once more: %v", err)

@@ -75,8 +75,8 @@ func (u *upload) Write(p []byte) (int, error) {
 	return 0, u.err
 }
 
-// grow allocates a whole part when the object is no longer small. Letting append
-// grow the buffer would take twice the memory. A first write may be the only one.
+// grow allocates a whole part when the object is no longer small. Letting append grow the buffer would
+// take twice the memory. The first write is exempt, because it may be the only one.
 func (u *upload) grow(n int) {
 	size := u.s.partSize(len(u.parts) + 1)
 	if len(u.buf) > 0 && len(u.buf)+n > smallObject && cap(u.buf) < size {

@@ -57,24 +57,25 @@ type Backup struct {
 	Store snapshot.Store `json:"-"`
 }
 
-// Contents is what a node has backed up into one repository.
+// Contents describes the data that a node has backed up into one repository.
 type Contents struct {
 	// Parts are the mounts that were copied, or that the dump replaces.
 	Parts []Part `json:"parts"`
 	// Dump is the restic snapshot of the dump, if the method is workload.Dump.
 	Dump  string `json:"dump,omitempty"`
 	Bytes int64  `json:"bytes"`
-	// Warnings say why the copy may be inconsistent.
+	// Warnings explain why the copy may be inconsistent.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Part is one volume or bind mount of a backup.
 type Part struct {
 	workload.Data
-	// Snapshot is its restic snapshot, and Path is its place in there. Both are empty for a dump.
+	// Snapshot is the part's restic snapshot, and Path is its path in that snapshot. Both are empty
+	// for a dump.
 	Snapshot string `json:"snapshot,omitempty"`
 	Path     string `json:"path,omitempty"`
-	// File says that a single file was mounted.
+	// File is true if a single file was mounted.
 	File bool `json:"file,omitempty"`
 }
 
@@ -96,7 +97,7 @@ func (c *Contents) SnapshotIDs() (ids []string) {
 	return ids
 }
 
-// Covers reports whether a restore brings this data back.
+// Covers reports whether the backup can restore this data.
 func (c *Contents) Covers(d workload.Data) bool {
 	return slices.ContainsFunc(c.Parts, func(p Part) bool { return p.Data == d })
 }

@@ -23,21 +23,21 @@ func ForHome(newest []*Backup, service string, home workload.Home, homes []workl
 	return found
 }
 
-// Coverage says how the local data of a service on one node is backed up. It contains no secrets.
+// Coverage describes how the local data of a service on one node is backed up. It contains no secrets.
 type Coverage struct {
 	Service string `json:"service"`
 	// NodeID and Hostname are empty for a service that has no task.
 	NodeID   string `json:"node_id,omitempty"`
 	Hostname string `json:"hostname,omitempty"`
-	// Requested says that the service has labels for backups. Problem says what is wrong with them.
+	// Requested is true if the service has backup labels. Problem describes any error in them.
 	Requested bool   `json:"requested"`
 	Problem   string `json:"problem,omitempty"`
 	// At is when the newest backup started. It is zero if there is none.
 	At       time.Time       `json:"at,omitzero"`
 	Method   workload.Method `json:"method,omitempty"`
 	Warnings []string        `json:"warnings,omitempty"`
-	// Missing is the data that is in no backup although the labels request that. Excluded is the data
-	// that is in no backup because they do not.
+	// Missing and Excluded list the data that is in no backup. The labels request a backup of the
+	// Missing data, but not of the Excluded data.
 	Missing  []workload.Data `json:"missing,omitempty"`
 	Excluded []workload.Data `json:"excluded,omitempty"`
 }

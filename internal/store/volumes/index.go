@@ -39,8 +39,8 @@ type entry struct {
 	object string
 }
 
-// Read lists the records in the stores, and fails only if all stores do. With no trusted signers,
-// every correctly signed record counts. Errors wrap snapshot.ErrStore.
+// Read lists the records in the stores, and fails only if all stores fail. With no trusted signers,
+// every correctly signed record is accepted. Errors wrap snapshot.ErrStore.
 func Read(ctx context.Context, stores []snapshot.Store, cluster string, trusted []string) (*Index, error) {
 	x, prefix := &Index{cluster: cluster, trusted: trusted, series: map[string][]entry{}}, indexPrefix+cluster+"/"
 	var failed []error
@@ -139,12 +139,12 @@ func get(ctx context.Context, s snapshot.Store, name string) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(body, maxObject))
 }
 
-// Password decrypts the password of a backup's repository. After a change of the recipients, only
-// newer records have it for the new identity. It returns snapshot.ErrNoIdentity.
+// Password decrypts the password of a backup's repository. After the recipients change, the new
+// identity can decrypt it only from newer records. It may return snapshot.ErrNoIdentity.
 func (x *Index) Password(ctx context.Context, b *Backup, with *snapshot.Identities) (string, error) {
 	password, err := b.decryptKey(with)
 	if errors.Is(err, snapshot.ErrNoIdentity) {
-		newest, _ := x.Newest(ctx, "", time.Time{}) // the first error says more
+		newest, _ := x.Newest(ctx, "", time.Time{}) // the first error is more informative
 		for _, other := range newest {
 			if other.Repository == b.Repository {
 				if password, err := other.decryptKey(with); err == nil {
@@ -163,7 +163,7 @@ func (x *Index) Password(ctx context.Context, b *Backup, with *snapshot.Identiti
 var ErrNotStored = errors.New("the restic snapshot is not in the store")
 
 // FindSnapshot reads the restic snapshot whose ID begins with prefix, verifies its hash, and returns
-// the whole ID. It returns ErrNotStored.
+// the full ID. It may return ErrNotStored.
 func FindSnapshot(ctx context.Context, s snapshot.Store, repository, prefix string) (string, error) {
 	dir := repository + "/snapshots/"
 	var ids []string
@@ -224,7 +224,7 @@ func IsLocked(ctx context.Context, b *Backup) (bool, error) {
 	return until.After(time.Now()), nil
 }
 
-// Delete removes the record of a backup. It returns snapshot.ErrLocked.
+// Delete removes the record of a backup. It returns snapshot.ErrLocked if the record is locked.
 func Delete(ctx context.Context, b *Backup) error {
 	if err := b.Store.Delete(ctx, b.object()); err != nil {
 		return storeError(b.Store, err)

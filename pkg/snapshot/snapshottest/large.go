@@ -14,8 +14,8 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// large is more than a store sends in one piece. pages is more names than it
-// lists in one answer.
+// large exceeds the size that a store uploads in one request. pages exceeds the number of names in one
+// page of a listing.
 const (
 	large = 20 << 20
 	pages = 1100
@@ -48,7 +48,7 @@ func testNames(t *testing.T, s snapshot.Store) {
 	wantList(t, s, "", names...)
 	for _, name := range []string{"", ".", "/a", "a/", "a//b", "../a", "a/./b"} {
 		if err := s.Put(t.Context(), name, data(nil)); err == nil {
-			t.Errorf("put %q went through", name)
+			t.Errorf("put %q succeeded", name)
 		}
 	}
 	wantList(t, s, "", names...)
@@ -60,7 +60,7 @@ func testLarge(t *testing.T, s snapshot.Store) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(get(t, s, "c/n/1"), want) {
-		t.Error("other bytes came back")
+		t.Error("the data read back differs")
 	}
 	if err := s.Put(t.Context(), "c/n/1", inPieces(want)); !errors.Is(err, snapshot.ErrExist) {
 		t.Errorf("second put: %v", err)
@@ -143,7 +143,7 @@ func testGetClosedEarly(t *testing.T, s snapshot.Store) {
 		}
 	}
 	if !bytes.Equal(get(t, s, "c/n/1"), want) {
-		t.Error("other bytes came back")
+		t.Error("the data read back differs")
 	}
 }
 

@@ -8,8 +8,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// testLock checks that a store without locks says so, and tests nothing else of
-// it.
+// testLock tests object locks. For a store without locks, it checks only that the store reports this.
 func testLock(t *testing.T, s snapshot.Store) {
 	locker, ok := s.(snapshot.Locker)
 	if !ok {

@@ -12,7 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot/snapshottest"
 )
 
-// restore does what every reader does: load, fetch, prove.
+// restore performs the steps of every reader: load, fetch, verify.
 func (s *stored) restore(t *testing.T, store snapshot.Store, name snapshot.Name) error {
 	t.Helper()
 	m, _, err := snapshot.Load(t.Context(), store, name, []string{s.verifier})
@@ -31,8 +31,8 @@ func (s *stored) manifest(t *testing.T) []byte {
 	return get(t, s.store.Store, s.m.Name.Manifest())
 }
 
-// Anybody who can write to the bucket knows the public keys: they can seal, and
-// sign with a key of their own.
+// Anybody who can write to the bucket knows the public keys, so they can encrypt an archive and sign
+// it with their own key.
 func TestPlantedSnapshot(t *testing.T) {
 	s := newStored(t)
 	intruder, _ := newSigner(t)
@@ -54,7 +54,7 @@ func TestPlantedSnapshot(t *testing.T) {
 		want     error
 	}{
 		"as it was taken":                     {s.m.Name, s.manifest(t), s.data, nil},
-		"all of it by a stranger":             {newer.Name, sign(t, &newer, intruder), s.data, snapshot.ErrUntrusted},
+		"all of it by a forger":               {newer.Name, sign(t, &newer, intruder), s.data, snapshot.ErrUntrusted},
 		"a true manifest, signed by both":     {s.m.Name, append(s.manifest(t), "— m1 AAAAAAAA\n"...), s.data, nil},
 		"an old one under a newer name":       {newer.Name, s.manifest(t), s.data, snapshot.ErrMismatch},
 		"a manifest with its name changed":    {newer.Name, bytes.Replace(s.manifest(t), []byte(s.m.Name), []byte(newer.Name), 1), s.data, snapshot.ErrUntrusted},
@@ -82,9 +82,8 @@ func TestPlantedSnapshot(t *testing.T) {
 	}
 }
 
-// Without trusted signers a planted snapshot opens: that is why there are
-// trusted signers.
-func TestPlantedSnapshotWithoutSigners(t *testing.T) {
+// Without trusted signers, a forged snapshot is accepted.
+func TestForgedSnapshotWithoutSigners(t *testing.T) {
 	s := newStored(t)
 	intruder, _ := newSigner(t)
 	store := snapshottest.NewMem()
@@ -95,8 +94,7 @@ func TestPlantedSnapshotWithoutSigners(t *testing.T) {
 	}
 }
 
-// A trusted signer may seal a true archive under a false manifest. The replay
-// finds out.
+// A trusted signer may store a genuine archive with a wrong manifest. The replay detects this.
 func TestManifestThatLies(t *testing.T) {
 	s := newStored(t)
 	m := *s.m

@@ -14,7 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// keyPair is an identity and the recipient it opens.
+// keyPair is an identity and its recipient.
 type keyPair struct {
 	identity  *snapshot.Identities
 	recipient string
@@ -40,7 +40,7 @@ func recipients(t testing.TB, names ...string) *snapshot.Recipients {
 func sealed(t testing.TB, plain []byte, names ...string) []byte {
 	t.Helper()
 	var b bytes.Buffer
-	require.NoError(t, snapshot.Seal(&b, recipients(t, names...), bytes.NewReader(plain)))
+	require.NoError(t, snapshot.EncryptArchive(&b, recipients(t, names...), bytes.NewReader(plain)))
 	return b.Bytes()
 }
 
@@ -52,13 +52,13 @@ func noise(n int) []byte {
 	return b
 }
 
-func TestSealRoundTrip(t *testing.T) {
+func TestEncryptRoundTrip(t *testing.T) {
 	first, second := newKeyPair(t), newKeyPair(t)
 	for _, plain := range [][]byte{nil, []byte("x"), noise(64 << 10), make([]byte, 3<<20), noise(1<<20 + 1)} {
 		data := sealed(t, plain, first.recipient, second.recipient)
 		for _, pair := range []keyPair{first, second} {
 			var got bytes.Buffer
-			if err := snapshot.Unseal(&got, pair.identity, bytes.NewReader(data)); err != nil {
+			if err := snapshot.DecryptArchive(&got, pair.identity, bytes.NewReader(data)); err != nil {
 				t.Fatalf("%d bytes: %v", len(plain), err)
 			}
 			if !bytes.Equal(got.Bytes(), plain) {
@@ -68,15 +68,15 @@ func TestSealRoundTrip(t *testing.T) {
 	}
 }
 
-// One file opens with each kind of key, and with no other.
-func TestSealToEveryKind(t *testing.T) {
+// The key of each recipient decrypts the file, and no other key does.
+func TestEncryptToEveryKind(t *testing.T) {
 	kinds := everyKind(t)
 	for name, pair := range kinds {
 		t.Run(name, func(t *testing.T) {
 			data := sealed(t, []byte("content"), pair.recipient)
 			for other, with := range kinds {
 				var b bytes.Buffer
-				err := snapshot.Unseal(&b, with.identity, bytes.NewReader(data))
+				err := snapshot.DecryptArchive(&b, with.identity, bytes.NewReader(data))
 				if other == name && (err != nil || b.String() != "content") {
 					t.Errorf("%q, %v", b.String(), err)
 				}
@@ -88,8 +88,8 @@ func TestSealToEveryKind(t *testing.T) {
 	}
 }
 
-// The age command opens files sealed to any kind of key that it knows.
-func TestSealIsAge(t *testing.T) {
+// The age command decrypts files for every kind of key that it supports.
+func TestEncryptIsAge(t *testing.T) {
 	dir := t.TempDir()
 	for name, pair := range everyKind(t) {
 		if name == "hybrid" {
@@ -106,7 +106,7 @@ func TestSealIsAge(t *testing.T) {
 }
 
 // A stored archive is an age file with the expected number of recipients.
-func TestSealedTo(t *testing.T) {
+func TestEncryptedTo(t *testing.T) {
 	one, two := newKeyPair(t).recipient, newKeyPair(t).recipient
 	both := sealed(t, noise(100<<10), one, two)
 	for name, c := range map[string]struct {
@@ -124,7 +124,7 @@ func TestSealedTo(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, step := range []int{1, 7, 200, 1 << 20} {
-				err := snapshot.SealedTo(c.data, step, recipients(t, c.to...))
+				err := snapshot.CheckEncryptedTo(c.data, step, recipients(t, c.to...))
 				if (err == nil) != c.ok || err != nil && !errors.Is(err, snapshot.ErrNotSealed) {
 					t.Errorf("in steps of %d: %v", step, err)
 				}
@@ -134,18 +134,18 @@ func TestSealedTo(t *testing.T) {
 }
 
 // A hundred post-quantum recipients are a header of 200 KiB.
-func TestSealedToMany(t *testing.T) {
+func TestEncryptedToMany(t *testing.T) {
 	var names []string
 	for range 100 {
 		names = append(names, hybridPair(t).recipient)
 	}
 	data := sealed(t, noise(1<<20), names...)
-	if err := snapshot.SealedTo(data, 32<<10, recipients(t, names...)); err != nil {
+	if err := snapshot.CheckEncryptedTo(data, 32<<10, recipients(t, names...)); err != nil {
 		t.Error(err)
 	}
 }
 
-func TestUnsealRefuses(t *testing.T) {
+func TestDecryptRefuses(t *testing.T) {
 	pair, other := newKeyPair(t), newKeyPair(t)
 	good := sealed(t, noise(200<<10), pair.recipient)
 	for name, c := range map[string]struct {
@@ -161,7 +161,7 @@ func TestUnsealRefuses(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var b bytes.Buffer
-			if err := snapshot.Unseal(&b, c.with.identity, bytes.NewReader(c.data)); !errors.Is(err, c.want) {
+			if err := snapshot.DecryptArchive(&b, c.with.identity, bytes.NewReader(c.data)); !errors.Is(err, c.want) {
 				t.Errorf("got %v, want %v", err, c.want)
 			}
 			if b.Len() > 0 {
@@ -171,8 +171,8 @@ func TestUnsealRefuses(t *testing.T) {
 	}
 }
 
-// age marks the last chunk: no cut goes unnoticed.
-func TestUnsealOfACutFile(t *testing.T) {
+// age marks the last chunk, so every truncation is detected.
+func TestDecryptTruncatedFile(t *testing.T) {
 	pair := newKeyPair(t)
 	data := sealed(t, noise(200<<10), pair.recipient)
 	cuts := []int{1, 2, 16, 17, len(data) - (64<<10 + 16), len(data) / 2}
@@ -180,7 +180,7 @@ func TestUnsealOfACutFile(t *testing.T) {
 		cuts = append(cuts, len(data)-n)
 	}
 	for _, cut := range cuts {
-		err := snapshot.Unseal(&bytes.Buffer{}, pair.identity, bytes.NewReader(data[:len(data)-cut]))
+		err := snapshot.DecryptArchive(&bytes.Buffer{}, pair.identity, bytes.NewReader(data[:len(data)-cut]))
 		if !errors.Is(err, snapshot.ErrDamaged) && (len(data)-cut > 21 || !errors.Is(err, snapshot.ErrNotSealed)) {
 			t.Errorf("%d bytes are missing of %d: %v", cut, len(data), err)
 		}
@@ -188,11 +188,11 @@ func TestUnsealOfACutFile(t *testing.T) {
 }
 
 // A full disk is not reported as damage of the archive.
-func TestUnsealToABrokenDisk(t *testing.T) {
+func TestDecryptToABrokenDisk(t *testing.T) {
 	pair := newKeyPair(t)
 	data := sealed(t, noise(200<<10), pair.recipient)
 	full := onWrite(func([]byte) error { return errFault })
-	if err := snapshot.Unseal(full, pair.identity, bytes.NewReader(data)); !errors.Is(err, errFault) || errors.Is(err, snapshot.ErrDamaged) {
+	if err := snapshot.DecryptArchive(full, pair.identity, bytes.NewReader(data)); !errors.Is(err, errFault) || errors.Is(err, snapshot.ErrDamaged) {
 		t.Errorf("got %v", err)
 	}
 }

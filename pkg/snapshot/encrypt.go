@@ -15,12 +15,12 @@ import (
 )
 
 var (
-	// ErrNoIdentity is returned by Fetch when none of the identities opens the
-	// archive: it was encrypted to other recipients.
+	// ErrNoIdentity is returned by Fetch when none of the identities decrypts the archive, because it
+	// was encrypted to other recipients.
 	ErrNoIdentity = errors.New("none of the identities decrypts the archive")
-	// ErrPlugin is returned when the age plugin of a recipient or an identity is missing or
-	// fails. It says nothing about the archive. A plugin is a program in PATH. Its prompts go
-	// to the controlling terminal, and fail without one.
+	// ErrPlugin is returned when the age plugin of a recipient or an identity is missing or fails. It
+	// does not imply that the archive is damaged. A plugin is a program in PATH. Its prompts require a
+	// controlling terminal.
 	ErrPlugin = agekey.ErrPlugin
 	// ErrNotSealed is returned by Backup, Reseal and Fetch when a stored archive
 	// is not an age file. Backup and Reseal also return it when the number of
@@ -44,12 +44,12 @@ func (r *Recipients) Encrypt(dst io.Writer) (io.WriteCloser, error) {
 	}
 	sealed, err := age.Encrypt(dst, r.keys...)
 	if err != nil {
-		return nil, fmt.Errorf("seal: %w", err)
+		return nil, fmt.Errorf("encrypt: %w", err)
 	}
 	return sealed, nil
 }
 
-// Decrypt opens the age file in src. Errors are ErrNoIdentity, ErrPlugin and ErrDamaged.
+// Decrypt decrypts the age file in src. Errors are ErrNoIdentity, ErrPlugin and ErrDamaged.
 func (ids *Identities) Decrypt(src io.Reader) (io.Reader, error) {
 	opened, err := age.Decrypt(src, ids.open()...)
 	if noMatch := (*age.NoIdentityMatchError)(nil); errors.As(err, &noMatch) {
@@ -61,8 +61,8 @@ func (ids *Identities) Decrypt(src io.Reader) (io.Reader, error) {
 	return opened, nil
 }
 
-// seal writes what fill writes to dst, compressed and encrypted.
-func seal(dst io.Writer, to *Recipients, fill func(io.Writer) error) error {
+// encryptArchive compresses and encrypts the output of fill, and writes it to dst.
+func encryptArchive(dst io.Writer, to *Recipients, fill func(io.Writer) error) error {
 	sealed, err := to.Encrypt(dst)
 	if err != nil {
 		return err
@@ -72,7 +72,7 @@ func seal(dst io.Writer, to *Recipients, fill func(io.Writer) error) error {
 		return err
 	}
 	if err := pipe(packed, fill); err != nil {
-		return fmt.Errorf("seal: %w", err)
+		return fmt.Errorf("encrypt: %w", err)
 	}
 	if err := packed.Close(); err != nil {
 		return fmt.Errorf("compress: %w", err)
@@ -95,10 +95,9 @@ func pipe(dst io.Writer, fill func(io.Writer) error) error {
 	return cmp.Or(<-copied, err)
 }
 
-// unseal writes the plaintext of src to dst. It returns ErrDamaged for data that
-// it cannot open or read. The caller must check whether reading src itself
-// failed.
-func unseal(dst io.Writer, with *Identities, src io.Reader) error {
+// decryptArchive writes the plaintext of src to dst. It returns ErrDamaged for data that it
+// cannot decrypt or read. The caller must check whether reading src itself failed.
+func decryptArchive(dst io.Writer, with *Identities, src io.Reader) error {
 	head := bufio.NewReader(src)
 	if magic, err := head.Peek(len(ageMagic)); err != nil || string(magic) != ageMagic {
 		return ErrNotSealed
@@ -118,8 +117,7 @@ func unseal(dst io.Writer, with *Identities, src io.Reader) error {
 	return nil
 }
 
-// damageReader marks errors of the reader, to tell them from errors of the
-// writer.
+// damageReader wraps read errors, to distinguish them from write errors.
 type damageReader struct{ r io.Reader }
 
 func (d damageReader) Read(p []byte) (int, error) {
@@ -130,10 +128,10 @@ func (d damageReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// sealedTo checks that got is an age file with as many recipients as expected.
+// checkEncryptedTo checks that got is an age file with as many recipients as expected.
 // The bytes that were sent can already be wrong, so reading them back is not
 // enough.
-func sealedTo(got *digest, to *Recipients) error {
+func checkEncryptedTo(got *digest, to *Recipients) error {
 	if !got.sealed() {
 		return ErrNotSealed
 	}
