@@ -14,6 +14,8 @@ var (
 	DecryptArchive = decryptArchive
 	Download       = download
 	DataSize       = dataSize
+
+	ErrArchiveGone = errArchiveGone
 )
 
 // EncryptArchive compresses and encrypts src.

@@ -239,7 +239,8 @@ func TestLatestBehindPlanted(t *testing.T) {
 		s.add(t, "c", fmt.Sprintf("m2 %dm 9/900 forged", i))
 	}
 	got, err := s.latest(t.Context(), snapshot.FindOptions{})
-	if err != nil || got.Name != good || !errors.Is(got.Passed, snapshot.ErrUntrusted) || !strings.Contains(got.Passed.Error(), "and 299 older ones") {
+	skipped, _ := errors.AsType[snapshot.Skipped](got.Passed)
+	if err != nil || got.Name != good || !errors.Is(got.Passed, snapshot.ErrUntrusted) || skipped.More != 299 {
 		t.Errorf("%+v, %v", got, err)
 	}
 }

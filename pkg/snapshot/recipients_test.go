@@ -158,8 +158,8 @@ func TestReadRecipientsRefuses(t *testing.T) {
 		text, wantText string
 		want           error
 	}{
-		"empty":          {"", "no recipient", snapshot.ErrNoRecipient},
-		"comments":       {"# nobody\n\n", "no recipient", snapshot.ErrNoRecipient},
+		"empty":          {"", "", snapshot.ErrNoRecipient},
+		"comments":       {"# nobody\n\n", "", snapshot.ErrNoRecipient},
 		"nonsense":       {"# one\n" + x + "\nwho\n", "line 3: ", nil},
 		"a comment":      {x + " alice\n", "line 1: ", nil},
 		"a passphrase":   {"passphrase\n", "line 1: ", snapshot.ErrMixedRecipients},

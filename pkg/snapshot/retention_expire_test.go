@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -304,7 +303,7 @@ func TestExpireBesideACopy(t *testing.T) {
 		done := s.expire(t, plan)
 		wantNames(t, "orphans", done.Orphans, first)
 		wantNames(t, "spared", done.Spared, second)
-		if err := snapshot.Copy(t.Context(), from, vanishing{s, first}, first, nil); err == nil || !strings.Contains(err.Error(), "try again") {
+		if err := snapshot.Copy(t.Context(), from, vanishing{s, first}, first, nil); !errors.Is(err, snapshot.ErrArchiveGone) {
 			t.Errorf("a copy whose archive was removed: %v", err)
 		}
 		if names, err := snapshot.List(t.Context(), s, string(first)); err != nil || len(names) != 0 {

@@ -40,7 +40,7 @@ func TestCandidates(t *testing.T) {
 	mustPut(t, s, string(good)+".keep")
 	want := []string{
 		"verified protected 123", "bad: a verification failed", "other: the archive has 7 bytes, but the manifest lists 125",
-		"other: the archive is missing", "other: not signed by", "other: malformed manifest",
+		"other: the archive is missing", "other: " + snapshot.ErrUntrusted.Error(), "other: " + snapshot.ErrMalformed.Error(),
 	}
 	got := s.candidates(t, s, s.verifier)
 	slices.Reverse(got)

@@ -190,7 +190,7 @@ func TestGap(t *testing.T) {
 			return nil
 		},
 	}))
-	if next != r.swarm.Index()+1 || !strings.Contains(warnings, "a delta is missing") {
+	if next != r.swarm.Index()+1 || !strings.Contains(warnings, delta.ErrMissing.Error()) {
 		t.Errorf("read up to %d of %d, and warned %q", next-1, r.swarm.Index(), warnings)
 	}
 }

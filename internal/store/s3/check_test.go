@@ -1,7 +1,7 @@
 package s3_test
 
 import (
-	"strings"
+	"errors"
 	"testing"
 	"time"
 
@@ -102,7 +102,7 @@ func TestReadyReportsMissingLock(t *testing.T) {
 	server := s3test.Any(t)
 	o := server.Options(server.Bucket(t))
 	o.LockMode, o.LockFor = "governance", time.Hour
-	if err := s3test.Open(t, o).Ready(t.Context()); err == nil || !strings.Contains(err.Error(), snapshot.ErrNoLock.Error()) {
+	if err := s3test.Open(t, o).Ready(t.Context()); !errors.Is(err, snapshot.ErrNoLock) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -20,3 +20,8 @@ var (
 	Verified   = verified
 	SizeOfPart = sizeOfPart
 )
+
+var (
+	ErrEndlessListing = errEndlessListing
+	ErrDeletedName    = errDeletedName
+)

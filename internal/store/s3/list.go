@@ -120,6 +120,8 @@ func (l listing) sorted(objects []snapshot.Object) []snapshot.Object {
 // maxRepeats is how often a name may occur before the listing is considered endless.
 const maxRepeats = 20
 
+var errEndlessListing = errors.New("the server's listing does not end")
+
 // unchecked yields the objects in the server's order.
 func (l listing) unchecked(ctx context.Context) iter.Seq2[snapshot.Object, error] {
 	root := l.s.root()
@@ -143,7 +145,7 @@ func (l listing) unchecked(ctx context.Context) iter.Seq2[snapshot.Object, error
 			case !ok:
 				err = errors.New("the server listed a name that was not requested")
 			case seen[name] > maxRepeats:
-				err = fmt.Errorf("the server's listing does not end: it repeats %s", name)
+				err = fmt.Errorf("%w: it repeats %s", errEndlessListing, name)
 			}
 			if !yield(snapshot.Object{Name: name, Size: info.Size, Modified: info.LastModified}, err) || err != nil {
 				return

@@ -2,6 +2,7 @@ package s3_test
 
 import (
 	"encoding/xml"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -101,7 +102,7 @@ func TestUnsortedListing(t *testing.T) {
 	})
 	t.Run("endless", func(t *testing.T) {
 		o := listedBy(t, func(_ *http.Request, start int) []string { return append(make([]string, start), byAge()...) })
-		if _, err := listAfter(t, s3test.Open(t, o), ""); err == nil || !strings.Contains(err.Error(), "does not end") {
+		if _, err := listAfter(t, s3test.Open(t, o), ""); !errors.Is(err, s3.ErrEndlessListing) {
 			t.Errorf("got %v", err)
 		}
 	})

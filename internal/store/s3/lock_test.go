@@ -2,6 +2,7 @@ package s3_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -104,7 +105,7 @@ func TestVersityGWLocks(t *testing.T) {
 		t.Errorf("delete: %v", err)
 	}
 	err := s.Put(t.Context(), name, fill(parts[:100]))
-	if want := "put c/n/1: object exists\nthe object was deleted, and the server does not allow its name to be reused"; err == nil || err.Error() != want {
+	if !errors.Is(err, snapshot.ErrExist) || !errors.Is(err, s3.ErrDeletedName) || !strings.Contains(err.Error(), name) {
 		t.Errorf("put after delete: %v", err)
 	}
 }

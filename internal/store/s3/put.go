@@ -198,12 +198,14 @@ func (u *upload) checkOurs() error {
 	return err
 }
 
+var errDeletedName = errors.New("the object was deleted, and the server does not allow its name to be reused")
+
 // explainDeleted explains a refusal for a name without an object: versitygw
 // treats a delete marker as an object.
 func (u *upload) explainDeleted() error {
 	_, err := u.s.core.StatObject(u.ctx, u.s.o.Bucket, u.key, minio.StatObjectOptions{})
 	if missing(err) {
-		return errors.New("the object was deleted, and the server does not allow its name to be reused")
+		return errDeletedName
 	}
 	return nil
 }

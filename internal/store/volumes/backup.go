@@ -176,13 +176,21 @@ func (b *Backup) sign(key string) (_ []byte, err error) {
 	return note.Sign(&note.Note{Text: recordHeader + string(body) + "\n" + strings.TrimSpace(b.Key) + "\n"}, signer)
 }
 
+// The reasons for ignoring a record.
+var (
+	errMalformed    = errors.New("it is damaged, or from a newer swarmdr")
+	errBadSignature = errors.New("its signature is invalid")
+	errOtherBackup  = errors.New("it describes another backup")
+	errUntrusted    = errors.New("its signer is not trusted")
+)
+
 // parse verifies the signature with the key that the record names. It does not check that this key
 // is trusted.
 func parse(signed []byte) (*Backup, error) {
 	rest, ok := bytes.CutPrefix(signed, []byte(recordHeader))
 	b, decoder := &Backup{}, json.NewDecoder(bytes.NewReader(rest))
 	if !ok || decoder.Decode(b) != nil {
-		return nil, errors.New("it is damaged, or from a newer swarmdr")
+		return nil, errMalformed
 	}
 	verifier, err := note.NewVerifier(b.Signer)
 	if err != nil {
@@ -191,7 +199,7 @@ func parse(signed []byte) (*Backup, error) {
 	n, err := note.Open(signed, note.VerifierList(verifier))
 	end := len(recordHeader) + int(decoder.InputOffset())
 	if err != nil || len(n.Text) < end {
-		return nil, errors.New("its signature is invalid")
+		return nil, errBadSignature
 	}
 	b.Key = strings.TrimSpace(n.Text[end:]) + "\n"
 	return b, nil

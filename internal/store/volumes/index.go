@@ -122,9 +122,9 @@ func (x *Index) open(e entry, data []byte) (*Backup, error) {
 	case err != nil:
 		return nil, err
 	case b.object() != e.object:
-		return nil, errors.New("it describes another backup")
+		return nil, errOtherBackup
 	case len(x.trusted) > 0 && !slices.Contains(x.trusted, b.Signer):
-		return nil, errors.New("its signer is not trusted")
+		return nil, errUntrusted
 	}
 	b.Store = e.store
 	return b, nil

@@ -113,15 +113,15 @@ func TestBadRecordHidesNoGoodOne(t *testing.T) {
 	forged, err := bad.sign(forger.signer)
 	require.NoError(t, err)
 	for name, c := range map[string][2]string{
-		"empty":             {"", "damaged"},
-		"cut in the JSON":   {text[:100], "damaged"},
-		"without signature": {text[:strings.LastIndex(text, "\n\n")+1], "signature is invalid"},
-		"newer format":      {strings.Replace(text, "backup 1", "backup 2", 1), "newer swarmdr"},
-		"other path":        {strings.Replace(text, "/data", "/etc", 1), "signature is invalid"},
-		"other key":         {strings.Replace(text, m.key, forger.key, 1), "signature is invalid"},
-		"moved":             {read(good), "another backup"},
-		"untrusted":         {string(forged), "not trusted"},
-		"claims our signer": {strings.Replace(string(forged), forger.verifier, m.verifier, 1), "signature is invalid"},
+		"empty":             {"", errMalformed.Error()},
+		"cut in the JSON":   {text[:100], errMalformed.Error()},
+		"without signature": {text[:strings.LastIndex(text, "\n\n")+1], errBadSignature.Error()},
+		"newer format":      {strings.Replace(text, "backup 1", "backup 2", 1), errMalformed.Error()},
+		"other path":        {strings.Replace(text, "/data", "/etc", 1), errBadSignature.Error()},
+		"other key":         {strings.Replace(text, m.key, forger.key, 1), errBadSignature.Error()},
+		"moved":             {read(good), errOtherBackup.Error()},
+		"untrusted":         {string(forged), errUntrusted.Error()},
+		"claims our signer": {strings.Replace(string(forged), forger.verifier, m.verifier, 1), errBadSignature.Error()},
 	} {
 		t.Run(name, func(t *testing.T) {
 			require.WriteFile(t, filepath.Join(m.dir, bad.object()), c[0])
