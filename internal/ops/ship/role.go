@@ -46,15 +46,15 @@ func (s Store) config() config.Store { return config.Store{URL: s.URL(), Endpoin
 // id identifies a store to peers. The path of a directory does not show whether they share it, but its
 // mount marker does.
 func (s Store) id() string {
-	if dir, ok := s.Store.(*file.Store); ok && dir.Mark() != "" {
-		return dir.Mark()
+	if dir, ok := s.Store.(*file.Store); ok && dir.MountMarker() != "" {
+		return dir.MountMarker()
 	}
 	return s.address()
 }
 
 func (s Store) hasID(id string) bool {
 	if dir, ok := s.Store.(*file.Store); ok {
-		return dir.HasMark(id)
+		return dir.HasMountMarker(id)
 	}
 	endpoint, url, _ := strings.Cut(id, " ")
 	return config.Store{URL: url, Endpoint: endpoint}.Location() == s.config().Location()

@@ -366,7 +366,7 @@ func TestStandbyShipsToItsOwnDirectory(t *testing.T) {
 		r.swarm.Secrets("later", 2)
 		r.awaitShipped(s)
 		r.wantChain(base, 1)
-		if !r.dir.HasMark(s.first().ID) {
+		if !r.dir.HasMountMarker(s.first().ID) {
 			t.Error("a manager that shares the directory would not know it")
 		}
 	})

@@ -72,8 +72,8 @@ func (s *Store) createMarker() error {
 	return durable.WriteFile(s.record, []byte(mark), 0o600)
 }
 
-// Mark returns the name of this host's mount marker, or "" if there is none yet.
-func (s *Store) Mark() string {
+// MountMarker returns the name of this host's mount marker, or "" if there is none yet.
+func (s *Store) MountMarker() string {
 	mark, err := textfile.Read(s.record)
 	if err != nil {
 		return ""
@@ -81,8 +81,8 @@ func (s *Store) Mark() string {
 	return filepath.Base(string(mark))
 }
 
-// HasMark reports whether the host with that mount marker uses this directory too.
-func (s *Store) HasMark(mark string) bool {
+// HasMountMarker reports whether the host with that mount marker uses this directory too.
+func (s *Store) HasMountMarker(mark string) bool {
 	if !strings.HasPrefix(mark, markerPrefix) || mark != filepath.Base(mark) {
 		return false
 	}
