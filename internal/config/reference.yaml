@@ -33,8 +33,8 @@ state_dir: /var/lib/swarmdr/state
 # model.
 # unlock_at_start: true
 
-# stores each receive every backup. Commands that read use the first. Each
-# store is a URL, or a map as below.
+# stores are the destinations of every backup. Commands that read use the first
+# store. Each store is a URL, or a map as below.
 stores:
   - file:///var/lib/swarmdr/snapshots
   #   # url is file:///DIRECTORY, s3://BUCKET/PREFIX or
