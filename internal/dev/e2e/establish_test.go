@@ -60,9 +60,9 @@ func (f *fixture) wantSame(node string, acked []string) {
 }
 
 // wantRecovered is wantSame where workers may be missing.
-func (f *fixture) wantRecovered(node string, acked []string) {
+func (f *fixture) wantRecovered(node string, acked []string, expectedFindings ...string) {
 	f.Helper()
-	f.wantManagers(node)
+	f.wantManagers(node, expectedFindings...)
 	f.wantSecrets(node, acked)
 	f.wantKey(node, f.lab.Autolock())
 }

@@ -146,10 +146,10 @@ func (f *fixture) wantVoters(node string, n int, expected ...string) {
 	var last string
 	f.Cleanup(func() {
 		if f.Failed() && last != "" {
-			f.Logf("the last word of `quorum` on %s:\n%s", node, last)
+			f.Logf("the last output of `quorum` on %s:\n%s", node, last)
 		}
 	})
-	f.waitFor(fmt.Sprintf("%d managers are well", n), func() bool {
+	f.waitFor(fmt.Sprintf("%d managers are healthy", n), func() bool {
 		var q health.Quorum
 		last, _, _ = f.try(node, "quorum", "-o", "json")
 		f.decode(last, &q)

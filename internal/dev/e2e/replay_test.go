@@ -78,6 +78,9 @@ func TestRecoverToMoment(t *testing.T) {
 	f.shippedSecret("new")
 	for at, want := range map[string][2]string{"": {"new-0", "bad-0"}, bad: {"bad-0", "new-0"}} {
 		out, warned, _ := f.try("m1", append([]string{"log", "state", "secrets", "--at=" + at}, f.snapshotFlags()...)...)
+		if at != "" && strings.HasPrefix(warned, "--at is ") { // this line only shows how the time was read
+			_, warned, _ = strings.Cut(warned, "\n")
+		}
 		if !strings.Contains(out, want[0]) || strings.Contains(out, want[1]) || warned != "" {
 			t.Errorf("at %q: want %s without %s\n%s%s", at, want[0], want[1], out, warned)
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
 
 // TestRootRotation loses the quorum while a CA rotation waits for a worker that is down. It runs with
@@ -45,7 +46,7 @@ func rotateAndLose(t *testing.T, c swarmCase, expired bool) {
 	f.start("m1", "m2", "m3")
 
 	f.bringBack(survivor, f.recoverFlags(c, others), others)
-	f.wantRecovered(survivor, acked)
+	f.wantRecovered(survivor, acked, quorum.CodeRotation) // once the swarm has declared w2 down
 	f.wantReady(survivor, "w1")
 	if !f.rotating(survivor) {
 		t.Error("the rotation did not wait for w2")

@@ -32,7 +32,7 @@ func TestVerdictNamesTheCause(t *testing.T) {
 		f := newFixture(t, c.lab(3, 1))
 		f.awaitLogs()
 		f.stop("m3")
-		f.awaitVerdict("m3", "dockerd is not running on this host", "manager-broken")
+		f.awaitVerdict("m3", "dockerd is not running on this host", "runbook engine-down")
 
 		state := filepath.Join(f.node("m3").SwarmDir(), "docker-state.json")
 		f.check(os.Rename(state, state+".away"))
@@ -66,7 +66,7 @@ func TestVerdictNamesLostAddresses(t *testing.T) {
 		f.succeed("m1", "ip neighbour flush all")
 		f.awaitVerdict("m1", "answer at each other's addresses", "new-addresses")
 		f.move("m1", "10.99.0.201")
-		f.awaitVerdict("m1", "the host of m1", "new-addresses")
+		f.awaitVerdict("m1", "m1 no longer has the address", "new-addresses")
 	})
 }
 

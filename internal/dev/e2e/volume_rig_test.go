@@ -264,11 +264,19 @@ func (v *volumeRig) killAt(step string, who victim, args ...string) {
 func (v *volumeRig) killWhen(step string, ready func() bool, who victim, args ...string) {
 	v.Helper()
 	killed := false
+	var restorer *os.Process // found early, because the steps after the download are shorter than the search
 	said, err := v.runWatching("m1", args, func(line string, command *os.Process) {
+		if who == theNode && strings.Contains(line, "restoring volume") {
+			if workers, _ := v.nodeProcesses(); len(workers) > 0 {
+				restorer, _ = os.FindProcess(workers[0]) // it never fails on Linux
+			}
+		}
 		if killed || !strings.Contains(line, step) {
 			return
 		}
-		killed = true
+		if killed = true; restorer != nil {
+			v.check(restorer.Signal(syscall.SIGSTOP))
+		}
 		if who == theCommand {
 			v.check(command.Kill())
 		}
