@@ -80,8 +80,9 @@ soak: build setup
 
 # The benchmarks of docs/performance.md, for benchstat. Takes several minutes and 5 GB
 # below the directory for temporary files.
-bench: build
-	$(GO) test -run '^$$' -bench . -benchtime 5x -timeout 60m ./internal/dev/bench
+PAIRS ?= 5
+bench: build setup
+	$(GO) test -run '^$$' -bench . -benchtime $(PAIRS)x -timeout 60m ./internal/dev/bench
 	$(GO) test -run '^$$' -bench . ./internal/report/web
 
 # The profile for profile-guided optimization: cmd/swarmdr/default.pgo.

@@ -19,6 +19,7 @@ import (
 
 // BenchmarkVolume pairs `volume backup` and `volume restore` of 1 GB with bare restic on the same
 // files. Each backup creates its repository in a directory, and each restore fills an empty volume.
+// Both restores read the same repository, because restic calibrates the cost of each key separately.
 func BenchmarkVolume(b *testing.B) {
 	v := newVolumeBench(b)
 	var bareBackup, backup, bareRestore, bareSync, restore cost
@@ -30,7 +31,7 @@ func BenchmarkVolume(b *testing.B) {
 		v.timed(&backup, `swarmdr volume backup`)
 
 		v.sh(`find "$data" -mindepth 1 -delete; sync`)
-		v.timed(&bareRestore, `restic restore -q latest --target restored`)
+		v.timed(&bareRestore, `restic restore -q latest --target restored --repo store/volume-data/*/*/* --password-file "$state"/volume.key`)
 		v.timed(&bareSync, `sync -f restored`)
 		v.sh(`rm -r restored; sync`)
 		var plan struct{ Token string }
@@ -51,6 +52,7 @@ func BenchmarkVolume(b *testing.B) {
 	bareBackup.report(b, backup, "backup-of-restic")
 	bareRestore.report(b, restore, "restore-of-restic")
 	b.ReportMetric(inPlace.Seconds()/bareRestore.wall.Seconds(), "in-place-of-restic")
+	b.ReportMetric(inPlace.Seconds()/float64(b.N), "in-place-s")
 }
 
 // volumeBench is a manager that runs the service files, whose volume has 500 random files of 2 MB.

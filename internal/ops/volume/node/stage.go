@@ -62,7 +62,7 @@ func syncDuring(dir string, write func() error) error {
 		select {
 		case err := <-done:
 			return cmp.Or(err, syncErr, durable.SyncFileSystem(dir))
-		case <-time.After(250 * time.Millisecond):
+		case <-time.After(100 * time.Millisecond):
 			syncErr = cmp.Or(syncErr, durable.SyncFileSystem(dir))
 		}
 	}
