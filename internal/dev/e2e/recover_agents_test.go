@@ -238,7 +238,7 @@ func (h *heldSwarm) wantHeldFirst(others []string) {
 // happens to its agent and whatever starts dockerd.
 func (h *heldSwarm) testHeld() {
 	name := h.held
-	h.wantPrinted(name, []string{"recover", "evidence"}, "held ", h.token)
+	h.wantPrinted(name, []string{"recover", "evidence"}, "stopped  since ", h.token)
 	h.wantExit(3, "kept stopped for a recovery", name, "recover", "run", "--confirm", h.token)
 	h.startHeld()
 	h.wantLog(name, "the agent stopped it again")
