@@ -241,9 +241,11 @@ func TestVolumeRecoveryKilled(t *testing.T) {
 	v.succeed("m1", "docker swarm leave --force; docker ps --all --quiet | xargs -r docker rm --force; docker volume rm app other")
 	flags := append(v.snapshotFlags(), "--wait", "20s")
 	run := recoverRun(v.plan("m1", v.snapshotFlags()).Token, flags)
-	v.killAt("into place", theNode, run...)
-	v.fails("restore", "services", "release", "reader", "--wait", "5s")
-	v.wantUnfinished("app")
+	for _, step := range []string{"restoring volume app", "into place"} {
+		v.killAt(step, theNode, run...)
+		v.fails("restore", "services", "release", "reader", "--wait", "5s")
+		v.wantUnfinished("app")
+	}
 	v.killAt("starting and releasing", theCommand, run...)
 	v.must(run...)
 	v.wantFiles(dir, want)

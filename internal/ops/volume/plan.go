@@ -51,6 +51,11 @@ func (s *Step) String() string {
 	return fmt.Sprintf("Service %s on %s gets %s.", s.Service, s.Hostname, s.Backup)
 }
 
+// covers reports whether the step restores any data of a home, which may belong to another service.
+func (s *Step) covers(h workload.Home) bool {
+	return h.NodeID == s.home.NodeID && slices.ContainsFunc(h.Data, s.Backup.Covers)
+}
+
 // finishedStep returns the step that an interrupted restore has completed for a home, or nil.
 func (r *restorer) finishedStep(s workload.DataService, home workload.Home, newest []*volumes.Backup) *Step {
 	hold, _ := s.Hold()

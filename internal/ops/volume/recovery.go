@@ -64,7 +64,8 @@ func Forecasts(ctx context.Context, h *host.Host, p *recovery.Plan, o RestoreOpt
 }
 
 // AfterRecovery replaces the lost workers, and restores and releases each held service that has labels
-// for backups, a backup and a ready node. It continues after the failure of a worker or a service, and returns the steps that it has begun.
+// for backups, a backup and a ready node. It continues after the failure of a worker or a service,
+// and returns the steps that it has begun.
 func AfterRecovery(ctx context.Context, h *host.Host, o RestoreOptions) (steps []*Step, changed bool, failed error) {
 	r, err := newRestorer(ctx, h, o)
 	if err != nil {
@@ -91,6 +92,11 @@ func AfterRecovery(ctx context.Context, h *host.Host, o RestoreOptions) (steps [
 		var planned []*Step
 		for _, home := range s.Homes {
 			if !home.Awaited {
+				continue
+			}
+			// If this service filled a shared volume, the failed restore could no longer be resumed.
+			if other, ok := find(steps, func(step *Step) bool { return !step.Done && step.covers(home) }); ok {
+				failed = errors.Join(failed, fmt.Errorf("service %s stays held, because it shares data with service %s, whose restore has failed", s.Name, other.Service))
 				continue
 			}
 			// The recovery itself reports a service that has no backup or no node.

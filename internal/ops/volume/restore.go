@@ -258,9 +258,7 @@ func (r *restorer) begin(ctx context.Context, s workload.DataService, steps []*S
 // sharersOf returns the other held services that wait for data of a step.
 func (r *restorer) sharersOf(step *Step) []workload.DataService {
 	return slices.DeleteFunc(slices.Clone(r.services), func(s workload.DataService) bool {
-		return s.Name == step.Service || !slices.ContainsFunc(s.Homes, func(h workload.Home) bool {
-			return h.Awaited && h.NodeID == step.home.NodeID && slices.ContainsFunc(h.Data, step.Backup.Covers)
-		})
+		return s.Name == step.Service || !slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.Awaited && step.covers(h) })
 	})
 }
 
