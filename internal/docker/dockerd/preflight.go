@@ -39,7 +39,8 @@ func (o *Outage) Preflight(ctx context.Context) error {
 // PreflightRunning is like Preflight, but also uses the status of the running dockerd.
 func (o *Outage) PreflightRunning(ctx context.Context, st engine.Status) error {
 	s := ReadSettings(ctx, o.Client.Host())
-	if st.DataRoot == "" && s.ConfigFile == "" && o.Client.IsLocal() { // only the API can supply the settings
+	// Ask dockerd if only its API can supply the settings, or if o.Dir may be the wrong directory.
+	if st.DataRoot == "" && o.Client.IsLocal() && (s.ConfigFile == "" || s.checkDataRoot(o.Dir) != nil) {
 		soon, cancel := context.WithTimeout(ctx, checkTimeout)
 		st, _ = o.Client.Status(soon)
 		cancel()
