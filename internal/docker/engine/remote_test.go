@@ -46,7 +46,6 @@ func TestTCPWithTLS(t *testing.T) {
 
 func TestSSH(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	t.Parallel()
 	tier.NeedCommands(t, "ssh", "ssh-keygen", "docker")
 	d := startDockerd(t)
 	addr, flags := startSSHD(t)
@@ -94,6 +93,9 @@ func wantStatus(t *testing.T, c *engine.Client, ok bool) {
 
 // startSSHD runs a real sshd on loopback, with new keys and the given extra configuration lines. It
 // returns the address and the flags that ssh needs to log in.
+//
+// Its callers must not run in parallel with a lab, which ends threads of this process. The kernel
+// kills ssh when the thread that started it exits (Pdeathsig).
 func startSSHD(t *testing.T, lines ...string) (addr string, flags []string) {
 	t.Helper()
 	const sshd = "/usr/sbin/sshd"

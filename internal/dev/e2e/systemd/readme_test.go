@@ -81,7 +81,7 @@ func (h agentHost) testTextfileAndPurge(t *testing.T) {
 	const textfile = "/var/lib/prometheus/node-exporter/swarmdr.prom"
 	h.follow(t, "mkdir -p "+filepath.Dir(textfile), "echo 'metrics: {textfile: "+textfile+"}' >> /etc/swarmdr/config.yaml", "systemctl restart swarmdr")
 	wantContains(t, h.must(t, "cat", textfile), "swarmdr_quorum_margin")
-	wantContains(t, h.follow(t, "dpkg --purge swarmdr"), "left in /etc/swarmdr", "docker config ls --filter name=swarmdr-")
+	wantContains(t, h.follow(t, "dpkg --purge swarmdr"), "kept /etc/swarmdr", "docker config ls --filter name=swarmdr-")
 	wantContains(t, h.follow(t, "docker config ls --filter name=swarmdr-"), "swarmdr-setup")
 	left := h.follow(t, "find /etc /usr /var/lib -xdev -path '*swarmdr*' -not -type d | sort")
 	if left != "/etc/swarmdr/s3-credentials\n/etc/swarmdr/unlock-key\n" {
