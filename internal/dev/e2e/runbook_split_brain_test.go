@@ -35,7 +35,7 @@ func runbookTwoSwarms(t *testing.T) {
 	list.after = func() { r.words["SNAPSHOT"] = nameOf(t, list.out) }
 	plan := r.at("What to do/Two swarms", "swarmdr recover undelete")
 	plan.said = []string{"ours-0", "ours-1"}
-	r.at("What to do/Two swarms", "swarmdr snapshot verify --all").said = []string{"2 verified"}
+	r.at("What to do/Two swarms", "swarmdr snapshot verify --all").said = []string{"Checked 2 snapshots and skipped 0", "accepted: two swarms"}
 	r.follow("Be sure", "What to do/Two swarms", "See that it worked")
 
 	r.wantManagers("m2")
