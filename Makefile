@@ -78,9 +78,10 @@ soak: build setup
 	SWARMDR_TIER=soak $(GO) test -count=1 -timeout 600m -run TestSimulation ./internal/dev/sim ./internal/agent/autopilot
 	$(RUN) SWARMDR_TIER=soak $(GO) test -count=1 -timeout 600m -v -run 'TestHot|TestFire|TestRecordedMoments|TestSoakAgents|TestVerdictAmidTrouble|TestAutopilotAmidTrouble|TestDayOfSchedules' ./internal/dev/e2e
 
-# The benchmarks of docs/performance.md, for benchstat. Takes several minutes and 5 GB
-# below the directory for temporary files.
+# The benchmarks of docs/performance.md, for benchstat. They need 5 GB in /var/tmp: in memory, a sync
+# would cost nothing.
 PAIRS ?= 5
+bench: TMPDIR = /var/tmp
 bench: build setup
 	$(GO) test -run '^$$' -bench . -benchtime $(PAIRS)x -timeout 60m ./internal/dev/bench
 	$(GO) test -run '^$$' -bench . ./internal/report/web
