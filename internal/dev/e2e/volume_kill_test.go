@@ -254,3 +254,25 @@ func TestVolumeRecoveryKilled(t *testing.T) {
 		v.wantReleased(name, "m1")
 	}
 }
+
+// TestVolumeSharerTakesOver interrupts the restore of a shared volume, and then restores the volume
+// from the backup of the other service.
+func TestVolumeSharerTakesOver(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	v := newVolumeRig(t, lab.Options{Managers: 1})
+	v.configure("")
+	v.createService("app", lab.TaskImage)
+	v.createBare("other", "--mount src=app,dst=/shared "+lab.TaskImage)
+	dir := v.volumeDir("m1", "app")
+	want := v.fill(dir)
+	v.must("volume", "backup")
+	v.must("backup", "--mode", "hot")
+	v.succeed("m1", "docker swarm leave --force; docker ps --all --quiet | xargs -r docker rm --force; docker volume rm app")
+	v.killAt("app on m1: restoring volume app", theNode, recoverRun(v.plan("m1", v.snapshotFlags()).Token, append(v.snapshotFlags(), "--wait", "20s"))...)
+	v.wantUnfinished("app")
+
+	v.must(v.restoreArgs("other")...)
+	v.wantFiles(dir, want)
+	v.wantReleased("other", "m1")
+	v.wantReleased("app", "m1")
+}

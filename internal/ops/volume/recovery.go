@@ -94,7 +94,7 @@ func AfterRecovery(ctx context.Context, h *host.Host, o RestoreOptions) (steps [
 			if !home.Awaited {
 				continue
 			}
-			// If this service filled a shared volume, the failed restore could no longer be resumed.
+			// Whether to use the backup of this service instead is for the operator to decide.
 			if other, ok := find(steps, func(step *Step) bool { return !step.Done && step.covers(home) }); ok {
 				failed = errors.Join(failed, fmt.Errorf("service %s stays held, because it shares data with service %s, whose restore has failed", s.Name, other.Service))
 				continue

@@ -262,15 +262,17 @@ func (r *restorer) sharersOf(step *Step) []workload.DataService {
 	})
 }
 
-// editSharers records a restore in them too, because a half-restored volume must not release them. It
-// skips those that have an unfinished restore of their own.
+// editSharers records a restore in them too, because a half-restored volume must not release them. A
+// service keeps an unfinished restore of its own, unless the step has all its data and so replaces it.
 func (r *restorer) editSharers(ctx context.Context, step *Step, edit func(*workload.Service, workload.Restoring)) (err error) {
 	for _, s := range r.sharersOf(step) {
+		home, _ := find(s.Homes, step.covers)
+		hasMore := slices.ContainsFunc(home.Data, func(d workload.Data) bool { return !step.Backup.Covers(d) })
 		err = errors.Join(err, r.daemon.EditService(ctx, s.ID, func(s *workload.Service) {
 			isOwn := func(old workload.Restoring) bool {
 				return old.From == step.home.NodeID && strings.HasPrefix(old.Backup, s.Name+"/")
 			}
-			if hold, _ := s.Hold(); !slices.ContainsFunc(hold.Restoring, isOwn) {
+			if hold, _ := s.Hold(); !hasMore || !slices.ContainsFunc(hold.Restoring, isOwn) {
 				edit(s, step.restoring)
 			}
 		}))
