@@ -30,7 +30,7 @@ func Words() []Word {
 		{"SWARMDIR", "the swarm directory of the manager, usually `/var/lib/docker/swarm`"},
 		{"OLDDIR", "the old swarm directory that a recovery has kept; `swarmdr recover status` prints it"},
 		{"INDEX", "the index of an entry of the log, as `swarmdr log show` prints it"},
-		{"MOMENT", "the last known good point in time, in UTC: `2026-11-20T03:00:00Z`"},
+		{"TIMESTAMP", "the last known good point in time, in UTC: `2026-11-20T03:00:00Z`"},
 		{"TOKEN", "the confirmation token at the end of the plan"},
 	}
 }

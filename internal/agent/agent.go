@@ -1,4 +1,4 @@
-// Package agent is the daemon of a manager: it runs schedules, monitors the swarm, serves requests and
+// Package agent is the background service of a node: it runs schedules, monitors the swarm, serves requests and
 // sends notifications.
 //
 // The agent stays small: work that needs memory or time, such as a backup, runs as a child process of
@@ -30,7 +30,7 @@ import (
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
-// Agent is the daemon of one host.
+// Agent is the background service of one host.
 type Agent struct {
 	current atomic.Pointer[host.Host] // replaced on reload
 	// initial is the configuration at the start, for the settings that only a restart changes.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -82,6 +83,9 @@ func printAutopilot(w io.Writer, s *membership.Status) error {
 	fmt.Fprintf(w, "\nlast checked %s ago:\n", time.Since(s.At).Round(time.Second))
 	t := terminal.NewTable(w, "HOST", "ROLE", "ZONE", "STATE")
 	for _, m := range s.Members {
+		if rest, ok := strings.CutPrefix(m.State, "fit"); ok { // JSON keeps the released value
+			m.State = "eligible" + rest
+		}
 		t.Row(sanitize.Text(m.Hostname), m.Role, sanitize.Text(cmp.Or(m.Zone, "-")), sanitize.Text(m.State))
 	}
 	if err := t.Flush(); err != nil || len(s.Journal.Events) == 0 {

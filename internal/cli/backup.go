@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -148,6 +149,9 @@ func runBackup(ctx context.Context, s *terminal.Streams, o *backupOptions) (err 
 	defer h.Close()
 	o.backup.Recipients, o.backup.PassphraseFile = o.Recipients, o.passphrase
 	o.backup.Progress, o.backup.DeliveryProgress = s.Progress(), s.Steps.Report
+	if show := o.backup.Progress; o.progressFD == 0 { // released agents and programs look for the constant
+		o.backup.Progress = func(step string) { show(strings.Replace(step, snapshot.StepStop, "stop dockerd", 1)) }
+	}
 	if o.all {
 		result, err := backup.RunAll(ctx, h, o.backup, o.newerThan)
 		if result == nil {

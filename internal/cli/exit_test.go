@@ -19,7 +19,7 @@ import (
 
 // An interruption must not hide a dockerd that is left stopped, or any other failure.
 func TestInterrupted(t *testing.T) {
-	stop := fmt.Errorf("stop the engine: %w", context.Canceled)
+	stop := fmt.Errorf("stop dockerd: %w", context.Canceled)
 	for name, c := range map[string]struct {
 		err     error
 		code    int

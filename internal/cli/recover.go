@@ -101,7 +101,7 @@ func (o *recoverOptions) parse(stdin io.Reader) (how restore.Options, err error)
 	for _, text := range o.addresses {
 		name, addr, ok := strings.Cut(text, "=")
 		if !ok || name == "" || addr == "" {
-			return how, usagef("--manager-addr %q: want NAME=ADDRESS", text)
+			return how, usagef("--manager-addr %q: expected NAME=ADDRESS", text)
 		}
 		how.Plan.Addresses[name] = addr
 	}

@@ -20,7 +20,7 @@ func printSnapshot(b *strings.Builder, p *recovery.Plan) {
 	if f == nil {
 		return
 	}
-	fmt.Fprintf(b, "  snapshot  %s, %s old, engine %s\n", f.Name, age(f.Created), f.Engine)
+	fmt.Fprintf(b, "  snapshot  %s, %s old, Docker %s\n", f.Name, age(f.Created), f.Engine)
 	if f.Store != "" {
 		fmt.Fprintf(b, "  store     %s\n", f.Store)
 	}

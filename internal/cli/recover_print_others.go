@@ -68,7 +68,7 @@ func compareLogs(e *recovery.Evidence, o recovery.Position) string {
 	c := e.Contents
 	switch {
 	case o.Term == c.Term && o.Index == c.Index:
-		return "level with the survivor's"
+		return "at the same position as the survivor's"
 	case o.Term > c.Term:
 		return "AHEAD by " + words.Count(o.Term-c.Term, "term", "terms")
 	case o.Term == c.Term && o.Index > c.Index:

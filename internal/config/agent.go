@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Agent configures the daemon that runs schedules, monitors the swarm, serves its status and sends
+// Agent configures the service that runs schedules, monitors the swarm, serves its status and sends
 // notifications.
 type Agent struct {
 	// Listen is the HOST:PORT for the agents of other managers, which authenticate with the
@@ -39,23 +39,23 @@ func (a *Agent) check(addProblem func(field, text string)) {
 		checkAddr("agent.listen", a.Listen, addProblem)
 	}
 	if a.HTTP != "" && checkAddr("agent.http", a.HTTP, addProblem) && !isLoopback(a.HTTP) {
-		addProblem("agent.http", "want a loopback address, such as 127.0.0.1:2379, because this listener has no authentication")
+		addProblem("agent.http", "expected a loopback address, such as 127.0.0.1:2379, because this listener has no authentication")
 	}
 	if len(a.Socket) > maxSocketPath {
 		addProblem("agent.socket", fmt.Sprintf("the path has %d bytes, but a socket path can have at most %d", len(a.Socket), maxSocketPath))
 	}
 	if i := time.Duration(a.Interval); i < time.Second || i > time.Hour {
-		addProblem("agent.interval", "want 1s to 1h")
+		addProblem("agent.interval", "expected 1s to 1h")
 	}
 	if l := time.Duration(a.PeersTimeout); l < 100*time.Millisecond || l > time.Minute {
-		addProblem("agent.peers_limit", "want 100ms to 1m")
+		addProblem("agent.peers_limit", "expected 100ms to 1m")
 	}
 }
 
 func checkAddr(field, addr string, addProblem func(field, text string)) bool {
 	_, port, err := net.SplitHostPort(addr)
 	if n, badPort := strconv.ParseUint(port, 10, 16); err != nil || badPort != nil || n == 0 {
-		addProblem(field, fmt.Sprintf("address %q: want HOST:PORT or :PORT", addr))
+		addProblem(field, fmt.Sprintf("address %q: expected HOST:PORT or :PORT", addr))
 		return false
 	}
 	return true

@@ -46,17 +46,17 @@ func (c *Config) checkAutopilot(addProblem func(field, text string)) {
 		return
 	}
 	if a.Mode != modeAdvise && a.Mode != modeAct {
-		addProblem("autopilot.mode", fmt.Sprintf("%q: want advise or act", a.Mode))
+		addProblem("autopilot.mode", fmt.Sprintf("%q: expected advise or act", a.Mode))
 	}
 	if a.Managers != 3 && a.Managers != 5 && a.Managers != 7 {
-		addProblem("autopilot.managers", "want 3, 5 or 7")
+		addProblem("autopilot.managers", "expected 3, 5 or 7")
 	}
 	if time.Duration(a.ReplaceAfter) < 10*time.Second {
-		addProblem("autopilot.replace_after", "want at least 10s, and preferably longer than a reboot takes")
+		addProblem("autopilot.replace_after", "expected at least 10s, and preferably longer than a reboot takes")
 	}
 	key, _, found := strings.Cut(a.Spares, "=")
 	if !found || key == "" || key == c.ZoneLabel || strings.ContainsAny(a.Spares, " \t") || strings.Contains(a.Spares, "==") {
-		addProblem("autopilot.spares", fmt.Sprintf("%q: want a dedicated node label, such as role=spare", a.Spares))
+		addProblem("autopilot.spares", fmt.Sprintf("%q: expected a dedicated node label, such as role=spare", a.Spares))
 	}
 	if c.Agent.Listen == "" {
 		addProblem("agent.listen", "the autopilot needs it to reach the other agents")

@@ -70,7 +70,7 @@ type Config struct {
 	// ZoneLabel is the node label that names a manager's zone. swarmdr uses it to check
 	// whether the quorum survives the loss of a zone.
 	ZoneLabel string `yaml:"zone_label"`
-	// Agent configures the daemon `swarmdr agent`.
+	// Agent configures the service `swarmdr agent`.
 	Agent Agent `yaml:"agent"`
 	// Autopilot replaces lost managers with spare workers. Give all managers and spares the
 	// same settings.
@@ -171,7 +171,7 @@ func (c *Config) check(addProblem func(field, text string)) {
 		addProblem("engine.start", "engine.stop and engine.start must be set together")
 	}
 	if time.Duration(c.Engine.StopTimeout) > 10*time.Minute {
-		addProblem("engine.stop_timeout", "want at most 10m, which is how long the guard of a killed backup waits")
+		addProblem("engine.stop_timeout", "expected at most 10m, which is how long the guard of a killed backup waits")
 	}
 	if len(c.Stores) == 0 {
 		addProblem("stores", "at least one is required")

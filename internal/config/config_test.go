@@ -31,7 +31,7 @@ func TestLoad(t *testing.T) {
 		{"a huge size", "spool: {max: 9999999999999GiB}\n", "c.yaml:1: size"},
 		{"a time span", "retention: {within: 3mo}\n", `c.yaml:1: duration "3mo"`},
 		{"a relative spool", "spool: {dir: x}\n", "not an absolute path"},
-		{"wrong type", "recipients: {a: b}\n", "c.yaml:1: want a list, got fields"},
+		{"wrong type", "recipients: {a: b}\n", "c.yaml:1: expected a list, got fields"},
 		{"no YAML", "host: a\n  b: c\n", "c.yaml:2: mapping values are not allowed"},
 		{"two documents", "host: a\n---\nhost: b\n", "more than one document"},
 		{"two faults", "hots: a\nspool: {max: x}\n", "c.yaml:1: unknown field hots (and 1 more)"},
@@ -40,11 +40,11 @@ func TestLoad(t *testing.T) {
 		{"two of a name", "schedules:\n- {name: a, cron: x, run: [x]}\n- {name: a, cron: x, run: [x]}\n", `c.yaml:3: schedules[1].name: "a": another`},
 		{"nothing to run", "schedules:\n- {name: a, cron: x}\n", "c.yaml:2: schedules[0]: the schedule has no command to run"},
 		{"an alias", "schedules:\n- &x {name: a, cron: x, run: [x]}\n- *x\n", "another schedule has that name"},
-		{"what to tell", "notify:\n  on: [failure, missing]\n", `c.yaml:2: notify.on[1]: "missing": want failure, recovery`},
+		{"what to tell", "notify:\n  on: [failure, missing]\n", `c.yaml:2: notify.on[1]: "missing": expected failure, recovery`},
 		{"a heartbeat", "notify:\n  heartbeats:\n  - schedule: hot\n    url_file: /x\n", `c.yaml:3: notify.heartbeats[0].schedule: there is no schedule "hot"`},
 		{"an address", "agent:\n  listen: 2378\n", `c.yaml:2: agent.listen: address "2378"`},
-		{"metrics for everybody", "agent: {http: ':2379'}\n", "c.yaml:1: agent.http: want a loopback address"},
-		{"too often", "agent: {interval: 1ms}\n", "agent.interval: want 1s to 1h"},
+		{"metrics for everybody", "agent: {http: ':2379'}\n", "c.yaml:1: agent.http: expected a loopback address"},
+		{"too often", "agent: {interval: 1ms}\n", "agent.interval: expected 1s to 1h"},
 		{"a relative textfile", "metrics: {textfile: x.prom}\n", "metrics.textfile"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

@@ -64,7 +64,7 @@ type Heartbeat struct {
 func (c *Config) checkNotify(addProblem func(field, text string)) {
 	for i, on := range c.Notify.Events() {
 		if !slices.Contains(Default().Notify.On, on) {
-			addProblem(fmt.Sprintf("notify.on[%d]", i), fmt.Sprintf("%q: want failure, recovery (or resolved), missed or quorum", on))
+			addProblem(fmt.Sprintf("notify.on[%d]", i), fmt.Sprintf("%q: expected failure, recovery (or resolved), missed or quorum", on))
 		}
 	}
 	for i, h := range c.Notify.Heartbeats {

@@ -141,7 +141,7 @@ func simplifyMessage(text string) string {
 	if m == nil {
 		return quotedValue.ReplaceAllString(text, "")
 	}
-	return "want " + describeType(m[2]) + ", got " + describeTag(m[1])
+	return "expected " + describeType(m[2]) + ", got " + describeTag(m[1])
 }
 
 func describeTag(tag string) string {

@@ -191,7 +191,7 @@ engine:
 # check whether the quorum survives the loss of a zone.
 zone_label: zone
 
-# agent configures the daemon `swarmdr agent`.
+# agent configures the service `swarmdr agent`.
 agent:
   # listen is the HOST:PORT for the agents of other managers, which
   # authenticate with the swarm's own certificates. Use the same port on all

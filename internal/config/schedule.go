@@ -43,7 +43,7 @@ func (c *Config) checkSchedules(addProblem func(field, text string)) {
 		case s.Name == "":
 			addProblem(at, "the schedule has no name")
 		case !scheduleName().MatchString(s.Name):
-			addProblem(at+".name", fmt.Sprintf("%q: want up to 32 lower case letters, digits and hyphens", s.Name))
+			addProblem(at+".name", fmt.Sprintf("%q: expected up to 32 lower case letters, digits and hyphens", s.Name))
 		case seen[s.Name]:
 			addProblem(at+".name", fmt.Sprintf("%q: another schedule has that name", s.Name))
 		}

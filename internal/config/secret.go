@@ -112,7 +112,7 @@ func (h *Heartbeat) ReadURL() (string, error) {
 		return "", fmt.Errorf("read the heartbeat's url_file of schedule %s: %w", h.Schedule, err)
 	}
 	if len(lines) != 1 {
-		return "", fmt.Errorf("the heartbeat's url_file of schedule %s has %d lines, want 1", h.Schedule, len(lines))
+		return "", fmt.Errorf("the heartbeat's url_file of schedule %s has %d lines, expected 1", h.Schedule, len(lines))
 	}
 	return lines[0], nil
 }

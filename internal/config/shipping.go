@@ -26,7 +26,7 @@ func (s Shipping) ValidEvery() bool {
 
 func (s Shipping) check(addProblem func(field, text string)) {
 	if s.Every != 0 && !s.ValidEvery() {
-		addProblem("shipping.every", "want "+ShippingRange)
+		addProblem("shipping.every", "expected "+ShippingRange)
 	}
 }
 

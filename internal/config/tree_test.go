@@ -59,7 +59,7 @@ func TestOneRefusal(t *testing.T) {
 		{"agent:\n  <<: a", "c:2: the merge key << needs fields"},
 		{"x-a: &a {regoin: r}\nstores: [{<<: *a, url: 's3://b'}]", "c:1: unknown field regoin"},
 		{"agent: {x-a: b}", "unknown field x-a"},
-		{"retention: {daily: '0.5'}", "want a number"},
+		{"retention: {daily: '0.5'}", "expected a number"},
 	} {
 		_, err := config.Parse("c", []byte(tc[0]))
 		if found, ok := errors.AsType[*config.Error](err); !ok || len(found.Problems) != 1 || !strings.Contains(err.Error(), tc[1]) {

@@ -48,7 +48,7 @@ func (o OtherManagers) connectAll(flag string, texts []string) ([]Manager, error
 func (o OtherManagers) connect(flag, text string) (Manager, error) {
 	name, target, ok := strings.Cut(text, "=")
 	if !ok || name == "" || target == "" {
-		return Manager{}, fmt.Errorf("%s %q: want NAME=URL", flag, text)
+		return Manager{}, fmt.Errorf("%s %q: expected NAME=URL", flag, text)
 	}
 	url, tls, err := engine.Resolve(engine.ConfigDir(), target)
 	if err != nil {

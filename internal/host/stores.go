@@ -122,7 +122,7 @@ func (h *Host) openMounted(c config.Store) (snapshot.Store, error) {
 func OpenStore(c config.Store) (snapshot.Store, error) {
 	u, err := url.Parse(c.URL)
 	if err != nil {
-		return nil, Usagef("a store is not a URL: want file:///DIRECTORY or s3://BUCKET/PREFIX")
+		return nil, Usagef("a store is not a URL: expected file:///DIRECTORY or s3://BUCKET/PREFIX")
 	}
 	if u.User != nil {
 		return nil, Usagef("store %s: put credentials in the environment or in a file, not in the URL", u.Redacted())
@@ -133,7 +133,7 @@ func OpenStore(c config.Store) (snapshot.Store, error) {
 	case u.Scheme == "s3" || u.Scheme == "https" || u.Scheme == "http":
 		return openS3(c)
 	}
-	return nil, Usagef("store %q: want file:///DIRECTORY or s3://BUCKET/PREFIX", c.URL)
+	return nil, Usagef("store %q: expected file:///DIRECTORY or s3://BUCKET/PREFIX", c.URL)
 }
 
 // openS3 reads endpoint, region and CA from the variables of the AWS tools if the

@@ -62,7 +62,7 @@ func (o BackupOptions) check() error {
 		return fmt.Errorf("unknown mode %q", o.Mode)
 	}
 	if o.Mode == Cold && o.Engine == nil {
-		return errors.New("a cold copy needs an engine to stop")
+		return errors.New("a cold copy needs an Engine, which stops dockerd")
 	}
 	if err := o.Recipients.check(); err != nil {
 		return err

@@ -44,7 +44,7 @@ func (c *capture) cold(ctx context.Context) error {
 		return err
 	}
 	c.m.DownMS = time.Since(begin).Milliseconds()
-	c.Progress("the engine is up again after " + units.Seconds(time.Since(begin)))
+	c.Progress("dockerd is running again after " + units.Seconds(time.Since(begin)))
 	return errors.Join(c.publish(ctx, staged), staged.Close())
 }
 
@@ -60,11 +60,11 @@ func (c *capture) copyStopped(ctx context.Context) (staged *Staged, err error) {
 		}
 	}()
 	if err := c.Engine.Stop(ctx); err != nil {
-		return nil, fmt.Errorf("stop the engine: %w", err)
+		return nil, fmt.Errorf("stop dockerd: %w", err)
 	}
 	c.Progress("copy " + c.Dir)
 	staged, err = Stage(ctx, c.Dir, Cold, c.scratch)
-	c.Progress("start the engine")
+	c.Progress("start dockerd")
 	return staged, err
 }
 

@@ -28,14 +28,14 @@ func NewName(clusterID, nodeID string, at time.Time) Name {
 func ParseName(s string) (Name, error) {
 	parts := strings.Split(s, "/")
 	if len(parts) != 3 || !isID(parts[0]) || !isID(parts[1]) {
-		return "", fmt.Errorf("parse snapshot name %q: want CLUSTER/NODE/TIME", s)
+		return "", fmt.Errorf("parse snapshot name %q: expected CLUSTER/NODE/TIME", s)
 	}
 	at, err := time.Parse(timeLayout, parts[2])
 	if err != nil {
 		return "", fmt.Errorf("parse snapshot name %q: %v", s, err)
 	}
 	if at.Format(timeLayout) != parts[2] { // time.Parse accepts a comma as the decimal point
-		return "", fmt.Errorf("parse snapshot name %q: want a time such as %s", s, timeLayout)
+		return "", fmt.Errorf("parse snapshot name %q: expected a time such as %s", s, timeLayout)
 	}
 	return Name(s), nil
 }

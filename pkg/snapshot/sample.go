@@ -34,7 +34,7 @@ func ParseSample(text string) (Sample, error) {
 			return Sample{part: n, parts: t}, nil
 		}
 	}
-	return Sample{}, fmt.Errorf("parse sample %q: want a percentage such as 10%%, or a part such as 2/7", text)
+	return Sample{}, fmt.Errorf("parse sample %q: expected a percentage such as 10%%, or a part such as 2/7", text)
 }
 
 // hundredths reads a decimal number, "1.5" as 150.

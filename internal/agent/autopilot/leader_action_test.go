@@ -202,7 +202,7 @@ func TestSpareLabelThatComesBackIsNotRemovedAgain(t *testing.T) {
 		s.edit("w1", func(h *fakeHost) { h.spec.Labels = map[string]string{"role": "spare"} })
 		s.wait(time.Hour)
 		s.wantReplacement()
-		wantText(t, s.host("m2").pilot.Status().Findings, "somebody has put the label role=spare back on the manager w1")
+		wantText(t, s.host("m2").pilot.Status().Findings, "someone has put the label role=spare back on the manager w1")
 	})
 }
 

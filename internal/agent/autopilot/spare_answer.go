@@ -28,7 +28,7 @@ const orderTimeout = 4 * time.Minute
 
 var (
 	errNotWorker   = errors.New("this node is not a worker")
-	errNotActMode  = errors.New("autopilot.mode is not act on this host")
+	errNotActMode  = errors.New("autopilot.mode is not set to act on this host")
 	errKeptStopped = errors.New("dockerd on this host is kept stopped for a recovery")
 )
 

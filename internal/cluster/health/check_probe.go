@@ -126,7 +126,7 @@ func (f *survey) explainNoLeader() (why string, leaderless bool) {
 	case errors.Is(err, engine.ErrUnavailable):
 		return "dockerd is not running on this host", false
 	case errors.Is(err, engine.ErrNotManager):
-		return "dockerd here does not run the manager whose log is on its disk", false
+		return "the log on this host belongs to another node than the one that dockerd runs", false
 	case errors.Is(err, engine.ErrLocked):
 		return "this manager is locked", false
 	case errors.Is(err, engine.ErrNoLeader):

@@ -71,7 +71,7 @@ func Load(stateDir string) (*History, error) {
 		return &History{Format: historyVersion}, nil
 	}
 	if h.Format != historyVersion {
-		return nil, fmt.Errorf("read unlock key history %s: format %d, want %d", path, h.Format, historyVersion)
+		return nil, fmt.Errorf("read unlock key history %s: format %d, expected %d", path, h.Format, historyVersion)
 	}
 	return h, nil
 }

@@ -88,7 +88,7 @@ func (i *Identity) extraRoots() []*x509.Certificate {
 // verifyChain checks everything that the certificates contain.
 func (c *credentials) verifyChain(chain, extra []*x509.Certificate, usage x509.ExtKeyUsage, orWorker bool) (nodeID string, err error) {
 	if len(chain) == 0 || len(chain) > maxChain {
-		return "", untrusted("the peer presents %d certificates", len(chain))
+		return "", untrusted("the peer presented %d certificates", len(chain))
 	}
 	_, err = chain[0].Verify(x509.VerifyOptions{
 		Roots:         nodecert.Pool(c.roots, extra),

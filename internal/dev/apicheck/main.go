@@ -1,4 +1,4 @@
-// Apicheck fails if the API of pkg/ is incompatible with that of the last release.
+// Apicheck fails if the API of pkg/ is incompatible with the last release.
 // Run it in the root of the repository.
 //
 // The released API is committed as Go declarations in released/, so the check

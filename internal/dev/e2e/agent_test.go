@@ -150,7 +150,7 @@ func (a agents) testBackupAll() {
 	w := a.watch()
 	out, steps, code := a.try("m2", "backup", "--all", "--lock-wait", "30s", "-v")
 	w.end(1, a.managers()...)
-	if code != 0 || strings.Count(out, "done") != 3 || strings.Count(steps, ": stop the engine") != 3 {
+	if code != 0 || strings.Count(out, "done") != 3 || strings.Count(steps, ": stop dockerd") != 3 {
 		a.Errorf("exit %d\n%s", code, out)
 	}
 	a.Log(steps)

@@ -85,7 +85,7 @@ func TestAutopilotFlappingSite(t *testing.T) {
 		p.secrets("m1", "second-cut", 1)
 		p.check(p.lab.Heal())
 
-		const question = "somebody has added a manager after the autopilot had retired one"
+		const question = "someone has added a manager after the autopilot had retired one"
 		p.succeed("m1", "docker node promote "+p.report("m1").Autopilot.Journal.Events[0].NodeID)
 		p.awaitReachable(4, 4)
 		for _, name := range p.managersOf("m1") {

@@ -17,7 +17,7 @@ func TestLeaseFence(t *testing.T) {
 	defer c.Close()
 	w := f.watch()
 	f.wantExit(3, "the lease is lost: there is none", "m2", f.backupArgs("--lease", "owner:nonce")...)
-	f.wantExit(2, "want OWNER:NONCE", "m2", f.backupArgs("--lease", "owner")...)
+	f.wantExit(2, "expected OWNER:NONCE", "m2", f.backupArgs("--lease", "owner")...)
 	l, err := lease.Acquire(t.Context(), c, lease.Options{Owner: "owner", Host: "m1", Purpose: "a test", TTL: lease.TTLRaised})
 	f.check(err)
 	f.wantExit(3, "the lease is lost: held by m1 for a test", "m2", f.backupArgs("--lease", "owner:nonce")...)

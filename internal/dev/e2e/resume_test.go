@@ -100,7 +100,7 @@ func refuseAll(t *testing.T, c swarmCase) {
 	flags := f.managerFlags(others)
 	f.wantExit(3, "can be brought back without a recovery", leader, append(plan, flags...)...)
 	f.wantExit(2, "no manager of that name", leader, append(plan, "--manager", "m9=unix:///x")...)
-	f.wantExit(2, "want NAME=URL", leader, append(plan, "--manager", "m9")...)
+	f.wantExit(2, "expected NAME=URL", leader, append(plan, "--manager", "m9")...)
 	f.wantExit(2, "shows the token", leader, "recover", "run")
 	f.wantExit(3, "the swarm has changed", leader, append([]string{"recover", "run", "--confirm", "nonsense", "--fenced", others[0] + "," + others[1]}, flags...)...)
 	f.wantExit(1, "no recovery has been started", leader, "recover", "status")

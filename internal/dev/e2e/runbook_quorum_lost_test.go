@@ -60,7 +60,7 @@ func recoverSeveralLeft(t *testing.T) {
 	}
 	r.at("What to do", "swarmdr recover run").before = func() { r.start("m1", "m2") }
 	four := r.at("See that it worked", "swarmdr quorum")
-	four.code, four.said = 1, []string{"4 managers survive no more failures than 3"}
+	four.code, four.said = 1, []string{"4 managers tolerate no more failures than 3"}
 	r.follow()
 	r.wantReachable("m3", 4)
 	r.wantSecrets("m3", acked)

@@ -31,7 +31,7 @@ func runbookRansomware(t *testing.T) {
 	r.on("m1", "backup", "--mode", "hot")
 	r.configure("w1", yaml+"trusted_signers: ["+r.verifier("m1")+"]\n")
 	good := r.newestSnapshot()
-	r.words["SNAPSHOT"], r.words["MOMENT"] = good, aSecondPasses()
+	r.words["SNAPSHOT"], r.words["TIMESTAMP"] = good, aSecondPasses()
 	r.attack(s, good)
 
 	r.kill("m1")

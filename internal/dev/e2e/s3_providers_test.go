@@ -10,7 +10,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
-	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
 // TestBackupToEveryProvider backs up a real manager of 20 MiB to a fake of each provider, and reads
@@ -37,7 +36,7 @@ func TestBackupToEveryProvider(t *testing.T) {
 		const fallback = "cannot detect two concurrent writers"
 		b := imitatedBucket(f.with(t), "b2")
 		_, log := b.swarmdr(0, "backup", "-v", "--mode", "cold", "--allow-outage")
-		if before, _, stopped := strings.Cut(log, snapshot.StepStop); !stopped || !strings.Contains(before, fallback) {
+		if before, _, stopped := strings.Cut(log, "stop dockerd"); !stopped || !strings.Contains(before, fallback) {
 			t.Errorf("the first backup said:\n%s", log)
 		}
 		if _, log = b.swarmdr(0, "backup", "-v", "--mode", "hot"); strings.Contains(log, fallback) {

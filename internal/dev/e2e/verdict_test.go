@@ -45,7 +45,7 @@ func TestVerdictNamesTheCause(t *testing.T) {
 		f.awaitVerdict("m3", "of disk left", "disk-full")
 
 		f.succeed("m1", "docker node demote m3")
-		f.awaitVerdict("m1", "2 managers survive no more failures than 1", "too-few-managers")
+		f.awaitVerdict("m1", "2 managers tolerate no more failures than 1", "too-few-managers")
 
 		f.filter("w1", "-I", "INPUT", "-p", "tcp", "--dport", "2377", "-j", "REJECT")
 		f.succeed("m1", "docker node promote w1")

@@ -55,7 +55,7 @@ func testCreationInterrupted(v *volumeRig) {
 	repository := filepath.Join(v.storeDir(), v.backups("first")[0].Repository)
 	v.succeed("m1", "rm "+repository+"/config")
 	before := v.listFiles(repository)
-	v.fails("has lost its file config", "volume", "backup")
+	v.fails("has no config file", "volume", "backup")
 	v.wantFiles(repository, before)
 
 	v.succeed("m1", "cd "+repository+" && find data index snapshots -type f -delete")

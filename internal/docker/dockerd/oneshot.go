@@ -31,7 +31,7 @@ func (s *Systemd) RunOneShot(ctx context.Context, o OneShot) (code int, err erro
 	conn, result, err := s.startOneShot(ctx, o.Name, o.Argv,
 		fileProperty("StandardInput", o.In), fileProperty("StandardOutput", o.Out), fileProperty("StandardError", o.Err))
 	if refused := err; refused != nil && o.StreamsFlag != "" && ctx.Err() == nil {
-		slog.Debug("the bus does not pass files: using a socket", "err", refused)
+		slog.Debug("D-Bus does not pass file descriptors, so a socket is used", "err", refused)
 		l, offerErr := offerStreams(o.In, o.Out, o.Err)
 		if offerErr != nil {
 			return 0, errors.Join(refused, offerErr)

@@ -82,5 +82,5 @@ func receiveFiles(socket string) ([]int, error) {
 			return fds, nil
 		}
 	}
-	return nil, errors.New("no files arrived: a security policy may forbid passing them")
+	return nil, errors.New("no file descriptors were received. A security policy may forbid passing them")
 }

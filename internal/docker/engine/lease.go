@@ -17,7 +17,8 @@ var _ lease.Store = (*Client)(nil)
 // LeaseStore returns the store of the swarm's lease.
 func (d Daemon) LeaseStore() lease.Store { return d.Client }
 
-// leaseText is the content of the lease's config. Every update must repeat it.
+// leaseText is the content of the lease's config. Every update must repeat it, also across releases, so
+// it cannot be reworded.
 const leaseText = "made by swarmdr to agree on one manager at a time: its labels say who\n"
 
 // ReadLabels implements lease.Store. It needs a leader. It lists instead of inspecting: an

@@ -141,7 +141,7 @@ func (c *Client) Exec(ctx context.Context, id string, argv []string, in io.Reade
 		err = context.DeadlineExceeded
 	}
 	if err != nil {
-		return fmt.Errorf("the command has not read all of its input: %v", err)
+		return fmt.Errorf("the command did not read all of its input: %v", err)
 	}
 	return nil
 }

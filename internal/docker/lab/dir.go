@@ -38,7 +38,7 @@ func resolve(dir string) (string, error) {
 
 func checkDir(dir string) error {
 	if len(dir) > maxDir {
-		return fmt.Errorf("directory %s: %d bytes long, want at most %d (paths of unix sockets are short)", dir, len(dir), maxDir)
+		return fmt.Errorf("directory %s: %d bytes long, expected at most %d (paths of unix sockets are short)", dir, len(dir), maxDir)
 	}
 	if strings.ContainsAny(dir, ":,= \t\n\"\\") {
 		return fmt.Errorf("directory %q: has a character that is special in mount options or URLs", dir)

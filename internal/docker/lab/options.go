@@ -40,10 +40,10 @@ type Options struct {
 func (o Options) Validate() error {
 	o = o.withDefaults()
 	if o.Managers < 1 || o.Managers > MaxManagers {
-		return fmt.Errorf("%d managers: want 1 to %d", o.Managers, MaxManagers)
+		return fmt.Errorf("%d managers: expected 1 to %d", o.Managers, MaxManagers)
 	}
 	if o.Workers < 0 || o.Workers > MaxWorkers {
-		return fmt.Errorf("%d workers: want 0 to %d", o.Workers, MaxWorkers)
+		return fmt.Errorf("%d workers: expected 0 to %d", o.Workers, MaxWorkers)
 	}
 	_, err := parseSubnet(o.Subnet)
 	return err
@@ -62,7 +62,7 @@ func parseSubnet(s string) (netip.Prefix, error) {
 		return p, fmt.Errorf("parse subnet: %v", err)
 	}
 	if !p.Addr().Is4() || p.Bits() > 24 || p.Bits() < 8 {
-		return p, fmt.Errorf("subnet %s: want IPv4, /8 to /24", s)
+		return p, fmt.Errorf("subnet %s: expected IPv4, /8 to /24", s)
 	}
 	return p.Masked(), nil
 }

@@ -62,7 +62,7 @@ func parseState(data []byte) (state, error) {
 		return st, fmt.Errorf("parse: %v", err)
 	}
 	if st.Version != stateVersion {
-		return st, fmt.Errorf("version %d, want %d", st.Version, stateVersion)
+		return st, fmt.Errorf("version %d, expected %d", st.Version, stateVersion)
 	}
 	if !filepath.IsAbs(st.Dir) || filepath.Clean(st.Dir) != st.Dir {
 		return st, fmt.Errorf("dir %q is not absolute", st.Dir)

@@ -98,7 +98,7 @@ func (t Token) String() string { return t.Owner + ":" + t.Nonce }
 func ParseToken(s string) (Token, error) {
 	owner, nonce, _ := strings.Cut(s, ":")
 	if owner == "" || nonce == "" || strings.Contains(nonce, ":") {
-		return Token{}, errors.New("parse lease: want OWNER:NONCE")
+		return Token{}, errors.New("parse lease: expected OWNER:NONCE")
 	}
 	return Token{Owner: owner, Nonce: nonce}, nil
 }

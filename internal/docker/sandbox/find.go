@@ -109,7 +109,7 @@ func Version(ctx context.Context, dockerd string) (string, error) {
 func parseVersion(line string) (string, error) {
 	fields := strings.Fields(line)
 	if len(fields) < 3 || fields[0] != "Docker" || fields[1] != "version" || major(fields[2]) == 0 {
-		return "", fmt.Errorf("parse engine version %q", strings.TrimSpace(line))
+		return "", fmt.Errorf("parse Docker Engine version %q", strings.TrimSpace(line))
 	}
 	return strings.TrimSuffix(fields[2], ","), nil
 }

@@ -46,7 +46,7 @@ func (h *hostProcess) handle(o order) (answer, error) {
 	switch o.Do {
 	case doSetUp:
 		if o.Host == nil {
-			return answer{}, errors.New("set up: no host")
+			return answer{}, errors.New("set up the sandbox: the request names no host")
 		}
 		h.spec = *o.Host
 		return answer{}, h.setUp()

@@ -89,7 +89,7 @@ func (s *session) snapshotReason() string {
 	case s.log.removal > n.index:
 		return "a manager was removed"
 	case s.log.last() >= since+chainEntries || s.log.seen(s.log.last()).Sub(n.at) >= chainAge:
-		return "the chain is long"
+		return "the chain has reached its maximum length"
 	}
 	return ""
 }

@@ -121,7 +121,7 @@ func (r *backupRun) plan() (all []*Outcome, err error) {
 			all = append(all, &Outcome{Service: s.Name, err: s.Err})
 		case s.Policy == nil:
 		case len(s.Homes) == 0 && named:
-			all = append(all, &Outcome{Service: s.Name, err: errors.New("it has no task, so it is not known which node has its data")})
+			all = append(all, &Outcome{Service: s.Name, err: errors.New("the service has no task, so the node with its data is unknown")})
 		default:
 			for _, home := range s.Homes {
 				all = append(all, &Outcome{Service: s.Name, Hostname: home.Hostname, service: s, home: home})
@@ -198,7 +198,7 @@ func checkResult(request node.Request, result node.Result) error {
 		}
 	}
 	if !ok || len(result.Copies) == 0 {
-		return errors.New("the node has reported a backup that was not requested")
+		return errors.New("the node reported a backup that was not requested")
 	}
 	return nil
 }

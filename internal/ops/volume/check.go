@@ -26,7 +26,7 @@ func CheckNodes(ctx context.Context, h *host.Host) ([]NodeProblem, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, checkTimeout, errors.New("it has not answered within "+checkTimeout.String()))
+	ctx, cancel := context.WithTimeoutCause(ctx, checkTimeout, errors.New("the node did not answer within "+checkTimeout.String()))
 	defer cancel()
 	all := make([]NodeProblem, len(s.nodes))
 	var wg sync.WaitGroup

@@ -12,7 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
-// ReadIndex lists the backups in the stores of h. The default cluster is that of the kit, or of this host.
+// ReadIndex lists the backups in the stores of h. The default is the kit's cluster, or this host's.
 func ReadIndex(ctx context.Context, h *host.Host, cluster string) (*volumes.Index, error) {
 	if k := h.Kit(); k != nil {
 		cluster = cmp.Or(cluster, k.Cluster)

@@ -149,7 +149,7 @@ func (r *restorer) plan(ctx context.Context, s workload.DataService) (steps []*S
 			return r.replacements[h.Hostname] == "" || !h.Awaited && r.finishedStep(s, h, newest) == nil
 		})
 		if len(homes) == 0 {
-			return nil, errors.New("it is not waiting for data on the new host")
+			return nil, errors.New("the service is not waiting for data on the new host")
 		}
 	}
 	if len(homes) == 0 {

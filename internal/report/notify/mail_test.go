@@ -86,7 +86,7 @@ func TestMailWithBadRecipients(t *testing.T) {
 		got = append(got, m.Header.Get("X-RcptTo")+" "+strings.TrimPrefix(m.Header.Get("Subject"), "swarmdr m1: "))
 	}
 	slices.Sort(got)
-	const alarm, notice = "the schedule hot fails: 1 run in a row, last success never", "notifications do not reach smtp 127.0.0.1 to gone@example.org"
+	const alarm, notice = "the schedule hot fails: 1 run in a row, last success never", "notifications cannot be delivered to smtp 127.0.0.1 to gone@example.org"
 	if want := []string{"ann+ops@example.org " + notice, "ann+ops@example.org " + alarm, "root " + notice, "root " + alarm}; !slices.Equal(got, want) {
 		t.Errorf("got %q", got)
 	}

@@ -160,6 +160,6 @@ func (n *Notifier) save() {
 		}
 	}
 	if err := n.o.Save(state); err != nil {
-		n.o.Log.Error("save what was notified", "err", err)
+		n.o.Log.Error("save the record of sent notifications", "err", err)
 	}
 }

@@ -20,7 +20,7 @@ import (
 const pingTimeout = 10 * time.Second
 
 // ErrPing is returned by ParsePing for a URL that cannot be pinged.
-var ErrPing = errors.New("not a URL that can be pinged")
+var ErrPing = errors.New("not a valid heartbeat URL")
 
 // Ping is a dead-man switch: a URL that is requested after each successful run
 // of a schedule. The service behind it raises an alarm when the pings stop. The
@@ -35,7 +35,7 @@ func ParsePing(schedule, raw string) (Ping, error) {
 	raw = strings.TrimSpace(raw)
 	u, err := url.Parse(raw)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
-		return Ping{}, fmt.Errorf("%w: want https://HOST/…", ErrPing)
+		return Ping{}, fmt.Errorf("%w: expected https://HOST/…", ErrPing)
 	}
 	return Ping{schedule, sanitize.Text(u.Hostname()), func() string { return raw }}, nil
 }

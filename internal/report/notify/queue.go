@@ -146,7 +146,7 @@ func (n *Notifier) fails(name, prefix string, err error) {
 	if known {
 		return
 	}
-	text := "notifications do not reach " + name
+	text := "notifications cannot be delivered to " + name
 	m := compose("swarmdr "+n.hostname+": "+text, []string{
 		n.failing[name], fmt.Sprintf("Correct the cause and run `swarmdr notify test` on %s.", n.hostname), "Runbook: agent-down",
 	})

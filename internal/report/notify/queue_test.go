@@ -111,7 +111,7 @@ func TestRefusalIsReportedAndNotRetried(t *testing.T) {
 		defer stop()
 		n.Update(report(t, []string{"0s", "fail=hot:1", "fail=cold:1"}))
 		time.Sleep(time.Hour)
-		p.want(t, "a: swarmdr m1: the schedule hot", "a: swarmdr m1: the schedule cold", "a: swarmdr m1: notifications do not reach ntfy b")
+		p.want(t, "a: swarmdr m1: the schedule hot", "a: swarmdr m1: the schedule cold", "a: swarmdr m1: notifications cannot be delivered to ntfy b")
 		if got := fmt.Sprint(p.attempts, n.Failing()); got != "5 [ntfy b: a permanent refusal]" {
 			t.Errorf("attempts and failures: %s", got)
 		}
@@ -133,7 +133,7 @@ func TestLastingFailureIsReported(t *testing.T) {
 		time.Sleep(14 * time.Minute)
 		p.want(t, "a: swarmdr m1: the schedule hot fails")
 		time.Sleep(5 * time.Hour)
-		p.want(t, "a: swarmdr m1: notifications do not reach ntfy b")
+		p.want(t, "a: swarmdr m1: notifications cannot be delivered to ntfy b")
 	})
 }
 

@@ -41,7 +41,7 @@ func reason(err error) string {
 
 const (
 	timedOut  = "it did not answer in time"
-	wrongForm = "its service needs another form of URL, see shoutrrr.nickfedor.com"
+	wrongForm = "its service needs another URL format. See shoutrrr.nickfedor.com"
 	// permanently is appended to the reason if a retry would be refused too.
 	permanently = " (" + refusal + ")"
 	refusal     = "a permanent refusal"

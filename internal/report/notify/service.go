@@ -38,7 +38,7 @@ func CheckService(raw string) error {
 	case u.Scheme == "zulip" && u.Query().Get("stream") == "":
 		return errors.New("a zulip URL needs ?stream=NAME")
 	case u.Scheme == "zulip" && cmp.Or(u.Port(), "443") != "443":
-		return errors.New("zulip is only reached on port 443")
+		return errors.New("zulip works only on port 443")
 	case u.Scheme == "slack" && strings.HasPrefix(u.User.Username(), "xoxp"): // the library treats it as a webhook
 		return errors.New("slack needs a bot token or a webhook, not a user token")
 	case u.Scheme == "notifiarr" && u.Query().Get("channel") == "":

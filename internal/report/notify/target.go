@@ -27,7 +27,7 @@ func ParseTarget(raw string) (Target, error) {
 	raw = strings.TrimSpace(raw)
 	parsed, err := url.Parse(raw)
 	if err != nil || parsed.Scheme == "" {
-		return Target{}, fmt.Errorf("%w: want SCHEME://…", ErrTarget)
+		return Target{}, fmt.Errorf("%w: expected SCHEME://…", ErrTarget)
 	}
 	service, _, _ := strings.Cut(parsed.Scheme, "+")
 	if service == "http" || service == "https" {
@@ -67,12 +67,12 @@ func CheckURL(raw string) (err error) {
 	urls, _ := splitURL(strings.TrimSpace(raw))
 	u, err := url.Parse(urls[0])
 	if err != nil {
-		return fmt.Errorf("%w: want SCHEME://…", ErrTarget)
+		return fmt.Errorf("%w: expected SCHEME://…", ErrTarget)
 	}
 	if teamsWorkflow(strings.TrimSpace(raw)) != "" {
 		return nil
 	}
-	wrong := fmt.Errorf("%w: %s needs another form, see shoutrrr.nickfedor.com", ErrTarget, sanitize.Text(u.Scheme))
+	wrong := fmt.Errorf("%w: %s needs another URL format. See shoutrrr.nickfedor.com", ErrTarget, sanitize.Text(u.Scheme))
 	defer func() {
 		if recover() != nil { // the library may panic
 			err = wrong

@@ -110,10 +110,10 @@ func (e Evidence) dataRootMoved() *Cause {
 	case e.Config.DataRoot && plainPath.MatchString(old):
 		back = e.thenRestart("Set data-root back to "+old+".", e.setOption("data-root", `"`+old+`"`))
 	case e.OtherRoot == e.Config.SnapRoot:
-		back = Fix{"The snap has taken the place of the Docker Engine that ran this swarm. Disable the snap, and start that engine.",
+		back = Fix{"The snap has taken the place of the Docker Engine that ran this swarm. Disable the snap, and start the other dockerd.",
 			e.thenUnlock("snap stop --disable docker", "systemctl enable docker.socket docker.service", "systemctl restart docker.socket docker.service")}
 	case old == e.Config.SnapRoot:
-		back = Fix{"The snap ran this swarm, and another Docker Engine has taken its place. Disable that engine, and start the snap.",
+		back = Fix{"The snap ran this swarm, and another Docker Engine has taken its place. Disable the other dockerd, and start the snap.",
 			e.thenUnlock("systemctl disable --now docker.socket docker.service", "snap start --enable docker", "snap restart docker")}
 	default:
 		back = e.thenRestart("Set the data root of dockerd back to " + old + ".")

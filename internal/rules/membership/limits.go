@@ -127,7 +127,7 @@ func (d *decider) wasDemoted(n Node) bool {
 func (d *decider) unlessDemoted(next Decision) Decision {
 	_, e := d.Journal.count(Event.changesRole)
 	if n, listed := d.Node(e.NodeID); !next.Idle() && listed && d.wasDemoted(n) {
-		return stuck("somebody has demoted %s, which the autopilot had promoted. %s", n.Name(), reversalRemedy)
+		return stuck("someone has demoted %s, which the autopilot had promoted. %s", n.Name(), reversalRemedy)
 	}
 	return next
 }
@@ -152,7 +152,7 @@ func (d *decider) unlessAdded(next Decision) Decision {
 	}
 	_, back := d.find(func(n Node) bool { return n.Manager && retired[n.ID] })
 	if added || back || before > 0 && len(d.voters) >= before {
-		return stuck("somebody has added a manager after the autopilot had retired one. %s", reversalRemedy)
+		return stuck("someone has added a manager after the autopilot had retired one. %s", reversalRemedy)
 	}
 	return next
 }

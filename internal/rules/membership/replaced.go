@@ -32,7 +32,7 @@ func (d *decider) unlabel(n Node) Decision {
 	next := step(Confirm, n.ID, "take %s off %s, which is a manager", formatLabels(labels), n.Name())
 	next.Step.DropLabels, next.Step.Unlabel = labels, true
 	if d.wasUnlabelled(n) {
-		return stuck("somebody has put %s back on the manager %s. Stop what sets it, then %s", formatLabels(labels), n.Name(), resumeRemedy)
+		return stuck("someone has put %s back on the manager %s. Stop what sets it, then %s", formatLabels(labels), n.Name(), resumeRemedy)
 	}
 	if impact := d.impact(n, next.Step.labelChange(n)); !impact.IsZero() {
 		return d.refuse("the manager "+n.Name()+" loses "+formatLabels(labels), impact, "Use different labels for spares and for constraints")

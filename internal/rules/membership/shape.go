@@ -45,7 +45,7 @@ func (d *decider) whenSteady(next Decision) Decision {
 	if d.now.Sub(d.Journal.Unfinished) < unfinishedTimeout {
 		return next
 	}
-	return d.notBefore(next, d.now.Add(d.ReplaceAfter-d.Steady), "the managers must stay the same for replace_after")
+	return d.notBefore(next, d.now.Add(d.ReplaceAfter-d.Steady), "the managers must stay unchanged for the time in autopilot.replace_after")
 }
 
 const cooldownText = "the cooldown after the last replacement has not expired"
@@ -123,7 +123,7 @@ func (d *decider) adviseSecond() Decision {
 			warning = ". Remove the node.role constraint first, or " + d.explain(spare.promotion)
 		}
 	}
-	return stuck("a second manager costs the quorum if it does not start. Make a backup, then run `docker node promote %s`%s", name, warning)
+	return stuck("the quorum is lost if a second manager fails to start. Make a backup, then run `docker node promote %s`%s", name, warning)
 }
 
 // shrink retires one manager at a time, with the cooldown between.

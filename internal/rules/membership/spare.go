@@ -63,7 +63,7 @@ func (d *decider) ineligibility(n Node) string {
 	case n.Down:
 		return "it is down"
 	case d.wasDemoted(n):
-		return "somebody has demoted it after its promotion. To allow another one, " + resumeRemedy
+		return "someone has demoted it after its promotion. To allow another one, " + resumeRemedy
 	case n.Labels[ineligibleLabel] != "" || slices.ContainsFunc(d.Journal.Replaced, func(r Replaced) bool { return r.Ineligible && r.IsBackAs(n) }):
 		return fmt.Sprintf("its last promotion failed. Fix the cause, then run `docker node update --label-rm %s %s`", ineligibleLabel, n.ID)
 	case n.Availability != "active" && !allDrained(d.voters, d.Journal.promotes):
@@ -73,9 +73,9 @@ func (d *decider) ineligibility(n Node) string {
 	case !a.Worker:
 		return "it still has the certificate of a manager"
 	case d.Act && !a.Acts:
-		return "autopilot.mode is not act there"
+		return "autopilot.mode is not set to act on the spare"
 	case a.Managers != d.Managers:
-		return fmt.Sprintf("autopilot.managers is %d there, and %d here", a.Managers, d.Managers)
+		return fmt.Sprintf("autopilot.managers is %d on the spare, and %d here", a.Managers, d.Managers)
 	case a.Engine == "" && !a.Busy:
 		return "its dockerd does not answer"
 	case d.isOlder(a.Engine):

@@ -60,7 +60,7 @@ func (d *decider) whenStable(next Decision) Decision {
 	weakest := others[min(needed, len(others))-1]
 	switch {
 	case weakest.Healthy > 0:
-		return d.notBefore(next, d.now.Add(d.ReplaceAfter-weakest.Healthy), weakest.Name()+" must stay healthy for replace_after")
+		return d.notBefore(next, d.now.Add(d.ReplaceAfter-weakest.Healthy), weakest.Name()+" must stay healthy for the time in autopilot.replace_after")
 	case weakest.Agent != nil && weakest.Agent.Index == 0:
 		return Decision{Step: next.Step, Wait: "the step depends on " + weakest.Name() + ", which has no raft log"}
 	case weakest.Agent == nil:

@@ -204,7 +204,7 @@ func (d Verdict) findVoters(f *findings) {
 	case d.Voters == 1:
 		d.View.findSingle(f)
 	case d.Voters > 0 && d.Voters%2 == 0:
-		f.add(StatusWarning, CodeEven, "", "%d managers survive no more failures than %d", d.Voters, d.Voters-1)
+		f.add(StatusWarning, CodeEven, "", "%d managers tolerate no more failures than %d", d.Voters, d.Voters-1)
 	}
 	if d.Voters > TooManyVoters {
 		f.add(StatusWarning, CodeTooMany, "", "%d managers: more than %d slow down every write", d.Voters, TooManyVoters)

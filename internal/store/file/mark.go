@@ -66,7 +66,7 @@ func (s *Store) createMarker() error {
 		return fmt.Errorf("create store: %w", err)
 	}
 	mark := filepath.Join(s.dir, markerPrefix+rand.Text())
-	if err := durable.CreateSecret(mark, []byte("By this file swarmdr sees that the store is mounted.\n")); err != nil {
+	if err := durable.CreateSecret(mark, []byte("swarmdr uses this file to check that the store is mounted.\n")); err != nil {
 		return fmt.Errorf("write the store's mount marker: %w", err)
 	}
 	return durable.WriteFile(s.record, []byte(mark), 0o600)

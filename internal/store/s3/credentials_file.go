@@ -109,7 +109,7 @@ func (p profile) keys() (credentials.Value, error) {
 	case p["credential_process"] != "" || p["sso_role_name"] != "":
 		return v, fileProblem("the profile's credential_process or SSO session returned no keys")
 	}
-	return v, fileProblem("none found: want the lines aws_access_key_id = ... and aws_secret_access_key = ...")
+	return v, fileProblem("none found: expected the lines aws_access_key_id = ... and aws_secret_access_key = ...")
 }
 
 // parseProfiles returns the values before the first [section], and those of each section.

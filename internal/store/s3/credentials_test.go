@@ -45,7 +45,7 @@ func TestCredentialsAsPeopleSaveThem(t *testing.T) {
 		"AWS_ACCESS_KEY_ID=canary\n":                     "aws_secret_access_key is missing",
 		"[default]\naws_secret_access_key = canary\n":    "aws_access_key_id is missing",
 		"[default]\ncredential_process = false canary\n": "returned no keys",
-		"id:canary\n": "want the lines aws_access_key_id",
+		"id:canary\n": "expected the lines aws_access_key_id",
 	} {
 		require.NoError(t, os.WriteFile(o.CredentialsFile, []byte(text), 0o600))
 		if _, err := s3test.Open(t, o).Keys(); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "canary") {

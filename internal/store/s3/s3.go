@@ -133,17 +133,17 @@ func (o *Options) check() error {
 		o.PartSize = defaultPartSize
 	}
 	if _, ok := lockModes[o.LockMode]; !ok && (o.LockMode != "" || o.LockFor != 0) {
-		return fmt.Errorf("lock mode %q: want governance or compliance", o.LockMode)
+		return fmt.Errorf("lock mode %q: expected governance or compliance", o.LockMode)
 	}
 	_, style := pathStyles[o.PathStyle]
 	for _, c := range []struct {
 		ok   bool
 		what string
 	}{
-		{style, fmt.Sprintf("path style %q: want auto, on or off", o.PathStyle)},
-		{o.SSE == "" || o.SSE == "s3" || o.SSE == "kms", fmt.Sprintf("server-side encryption %q: want s3 or kms", o.SSE)},
+		{style, fmt.Sprintf("path style %q: expected auto, on or off", o.PathStyle)},
+		{o.SSE == "" || o.SSE == "s3" || o.SSE == "kms", fmt.Sprintf("server-side encryption %q: expected s3 or kms", o.SSE)},
 		{o.KMSKey == "" || o.SSE == "kms", "a KMS key requires server-side encryption kms"},
-		{o.Checksum == "" || o.Checksum == "sha256" || o.Checksum == "none", fmt.Sprintf("checksum %q: want sha256 or none", o.Checksum)},
+		{o.Checksum == "" || o.Checksum == "sha256" || o.Checksum == "none", fmt.Sprintf("checksum %q: expected sha256 or none", o.Checksum)},
 		{o.PartSize >= minPartSize, fmt.Sprintf("part size %d: less than %d", o.PartSize, minPartSize)},
 		{o.LockFor >= 0 && o.UploadLimit >= 0 && o.DownloadLimit >= 0 && o.Retries >= 0, "a limit is negative"},
 	} {
@@ -174,10 +174,10 @@ func endpoint(raw string) (host string, secure bool, err error) {
 	}
 	u, err := url.Parse(raw)
 	if err != nil || u.Host == "" || u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" {
-		return "", false, errors.New("malformed endpoint: want HOST[:PORT] or http[s]://HOST[:PORT]")
+		return "", false, errors.New("malformed endpoint: expected HOST[:PORT] or http[s]://HOST[:PORT]")
 	}
 	if u.Scheme != "http" && u.Scheme != "https" {
-		return "", false, fmt.Errorf("endpoint scheme %q: want http or https", u.Scheme)
+		return "", false, fmt.Errorf("endpoint scheme %q: expected http or https", u.Scheme)
 	}
 	return u.Host, u.Scheme == "https", nil
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-var errMalformedURL = errors.New("malformed store URL: want s3://BUCKET/PREFIX or https://HOST/BUCKET/PREFIX")
+var errMalformedURL = errors.New("malformed store URL: expected s3://BUCKET/PREFIX or https://HOST/BUCKET/PREFIX")
 
 // providerDomains are suffixes that mark a name as a host rather than a bucket.
 var providerDomains = []string{

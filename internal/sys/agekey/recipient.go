@@ -40,7 +40,7 @@ func ParseRecipient(text string) (public string, key age.Recipient, err error) {
 	case strings.Contains(text, "PRIVATE KEY") || strings.Contains(text, secretPrefix) || strings.HasPrefix(text, pluginPrefix):
 		return "", nil, errPrivateKey
 	case strings.Contains(text, "\n"):
-		return "", nil, errors.New("malformed: it has several lines, want one key")
+		return "", nil, errors.New("malformed: it has several lines, expected one key")
 	case strings.HasPrefix(text, "age1"):
 		key, err = parseAgeRecipient(text)
 		return text, key, err

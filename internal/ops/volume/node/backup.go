@@ -136,7 +136,7 @@ func (w *worker) initOnce(ctx context.Context, store snapshot.Store, r *restic.R
 	if found, err := exists(ctx, store, r.Path+"/data/"); err != nil {
 		return err
 	} else if found {
-		return fmt.Errorf("repository %s has lost its file config: put that back, or remove %s to begin a new repository", r.Path, statePath(w.Host, "volume.key"))
+		return fmt.Errorf("repository %s has no config file. Restore that file, or remove %s to begin a new repository", r.Path, statePath(w.Host, "volume.key"))
 	}
 	w.step("creating the repository in %s", store.URL())
 	// An interrupted creation leaves a key that would not match the new config.
@@ -228,7 +228,7 @@ func (w *worker) runDump(ctx context.Context, task engine.Container, to io.Write
 	counted := &countingWriter{w: to}
 	err := w.engine.Exec(ctx, task.ID, w.Command, nil, counted)
 	if err == nil && counted.n == 0 {
-		err = errors.New("the command has written nothing to its standard output")
+		err = errors.New("the command wrote nothing to its standard output")
 	}
 	if err != nil {
 		return fmt.Errorf("dump in %s: %w", task.Name, err)

@@ -74,7 +74,7 @@ func (w *worker) checkStillPaused(ctx context.Context) error {
 	tasks, err := w.tasks(ctx)
 	for _, t := range tasks {
 		if !t.Paused {
-			return fmt.Errorf("%s has run during the copy, which may be inconsistent", t.Name)
+			return fmt.Errorf("container %s was running during the copy, so the copy may be inconsistent", t.Name)
 		}
 	}
 	return err

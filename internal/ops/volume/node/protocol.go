@@ -168,7 +168,7 @@ func Call(ctx context.Context, cmd *exec.Cmd, request []byte, onStep func(string
 		return result, nil
 	default:
 		message, _, _ := strings.Cut(strings.TrimSpace(stderr.String()), "\n")
-		return nil, errors.New(strings.TrimSuffix(fmt.Sprintf("`swarmdr volume node` has returned no result (%v): %s", err, message), ": "))
+		return nil, errors.New(strings.TrimSuffix(fmt.Sprintf("`swarmdr volume node` returned no result (%v): %s", err, message), ": "))
 	}
 }
 
