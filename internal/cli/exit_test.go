@@ -28,7 +28,7 @@ func TestInterrupted(t *testing.T) {
 		"and no more":          {fmt.Errorf("hold: %w", stop), exitInterrupted, "swarmdr: interrupted\n"},
 		"with its kind":        {fmt.Errorf("back up m1: %w: %w", dockerd.ErrUnsafe, stop), exitInterrupted, "swarmdr: interrupted\n"},
 		"all of them":          {errors.Join(stop, errors.Join(stop, nil)), exitInterrupted, "swarmdr: interrupted\n"},
-		"and a failure":        {fmt.Errorf("copy: %w", errors.Join(stop, errors.New("close scratch: no room"))), exitInterrupted, "swarmdr: copy: stop the engine: context canceled\n  close scratch: no room\n"},
+		"and a failure":        {fmt.Errorf("copy: %w", errors.Join(stop, errors.New("close scratch: no room"))), exitInterrupted, "swarmdr: copy: stop dockerd: context canceled\n  close scratch: no room\n"},
 		"a backup, still down": {errors.Join(stop, fmt.Errorf("%w: %w", snapshot.ErrEngineDown, errors.New("no room"))), exitEngine, "dockerd did not restart: no room"},
 		"a recovery, still down": {
 			fmt.Errorf("run: %w", errors.Join(stop, errors.Join(fmt.Errorf("%w: start dockerd on m2, which the recovery keeps stopped: %w", recovery.ErrLeftDown, engine.ErrUnavailable)))),

@@ -61,7 +61,7 @@ func TestExpire(t *testing.T) {
 	}
 }
 
-func TestPlantedMergeRemovesNothing(t *testing.T) {
+func TestForgedMergeRemovesNothing(t *testing.T) {
 	r, other := newRig(t), newRig(t)
 	other.Store = r.Store
 	r.ship("a1 [b1]")

@@ -33,7 +33,7 @@ func (s *stored) manifest(t *testing.T) []byte {
 
 // Anybody who can write to the bucket knows the public keys, so they can encrypt an archive and sign
 // it with their own key.
-func TestPlantedSnapshot(t *testing.T) {
+func TestForgedSnapshot(t *testing.T) {
 	s := newStored(t)
 	intruder, _ := newSigner(t)
 	newer := *s.m

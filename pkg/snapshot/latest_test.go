@@ -231,7 +231,7 @@ func TestLatestReadsFewManifests(t *testing.T) {
 }
 
 // No number of forged snapshots can hide a good snapshot.
-func TestLatestBehindPlanted(t *testing.T) {
+func TestLatestBehindForged(t *testing.T) {
 	s := newRack(t)
 	s.add(t, "c", "m1 90h 5/100")
 	good := s.add(t, "c", "m2 80h 5/110")

@@ -49,7 +49,7 @@ func TestBadMarkersRemoveNothing(t *testing.T) {
 }
 
 // Forged, unsigned snapshots never cause the removal of a signed snapshot.
-func TestPlantedSnapshotsRemoveNothing(t *testing.T) {
+func TestForgedSnapshotsRemoveNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		policy, all := drawPolicy(t), drawCandidates(t)
 		var signed []snapshot.Candidate

@@ -64,7 +64,7 @@ func TestIneligibleSpareIsNotPromoted(t *testing.T) {
 		"wrong key":      {func(_ *fakeSwarm, h *fakeHost) { h.key = otherKey }, "does not have the unlock key"},
 		"closed port":    {func(_ *fakeSwarm, h *fakeHost) { h.firewalled = true }, "cannot use its port 2377"},
 		"no agent":       {func(_ *fakeSwarm, h *fakeHost) { h.agentDown = true }, errUnreachable.Error()},
-		"mode advise":    {func(_ *fakeSwarm, h *fakeHost) { h.config.Autopilot.Mode = "advise" }, "mode is not act there"},
+		"mode advise":    {func(_ *fakeSwarm, h *fakeHost) { h.config.Autopilot.Mode = "advise" }, "autopilot.mode"},
 		"refuses checks": {func(s *fakeSwarm, _ *fakeHost) { s.on("listen w1", fail) }, errInjected.Error()},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -224,7 +224,7 @@ func TestCheckWhereTheManagerIsNotStarted(t *testing.T) {
 		Log:    func(context.Context) (health.Members, error) { return health.Members{Self: "n5", Voters: voters}, nil },
 	})
 	reported := slices.ContainsFunc(result.Quorum.Findings, func(f quorum.Finding) bool {
-		return f.Code == quorum.CodeLeader && strings.Contains(f.Text, "does not run the manager")
+		return f.Code == quorum.CodeLeader && strings.Contains(f.Text, "belongs to another node")
 	})
 	if q := result.Quorum; q.Source != "log" || q.Reachable != 4 || !reported {
 		t.Errorf("%+v", q)

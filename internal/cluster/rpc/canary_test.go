@@ -19,7 +19,7 @@ import (
 // Whatever is requested and whatever fails: no answer, error or log line
 // contains the node key, the unlock key, or other content of the swarm
 // directory.
-func TestNothingSecretIsTold(t *testing.T) {
+func TestNoSecretIsSent(t *testing.T) {
 	s := newSwarm(t)
 	lock, err := unlock.GenerateKey()
 	require.NoError(t, err)

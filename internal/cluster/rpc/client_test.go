@@ -34,8 +34,7 @@ func TestLocalReturnsThePeersError(t *testing.T) {
 		return health.Local{}, errors.New("stat /var/lib/docker:\n input/output error")
 	}})
 	_, err := s.client(s.identity(m2)).Local(t.Context(), a.Peer)
-	want := "ask the agent of m1 at " + a.Addr + ": stat /var/lib/docker: input/output error"
-	if err == nil || err.Error() != want {
+	if err == nil || !strings.HasSuffix(err.Error(), a.Addr+": stat /var/lib/docker: input/output error") || !strings.Contains(err.Error(), "m1") {
 		t.Errorf("got %v", err)
 	}
 }

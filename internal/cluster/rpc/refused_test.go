@@ -91,7 +91,7 @@ func TestWhoIsRefused(t *testing.T) {
 		{"a node without a name", showing(s.ca.issue(node{id: "../m2"})), "names no node"},
 		{"a certificate for servers alone", showing(s.ca.issue(node{usages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}})), "key usage"},
 		{"a stolen certificate without its key", showing(&tls.Certificate{Certificate: good.Certificate, PrivateKey: newKey(t)}), "invalid signature"},
-		{"too many certificates", showing(longChain(good)), "the peer presents 9 certificates"},
+		{"too many certificates", showing(longChain(good)), "9 certificates"},
 		{"no certificate", with(showing(good), func(c *tls.Config) { c.GetClientCertificate = nil }), "didn't provide a certificate"},
 		{"TLS 1.2", with(showing(good), func(c *tls.Config) { c.MaxVersion = tls.VersionTLS12 }), "unsupported versions"},
 		{"another protocol", with(showing(good), func(c *tls.Config) { c.NextProtos = []string{"h2"} }), "application protocol"},

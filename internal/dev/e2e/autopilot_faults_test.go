@@ -140,9 +140,9 @@ func TestAutopilotSpareDies(t *testing.T) {
 	p.wantSecrets(p.awaitWhole(), acked)
 }
 
-// TestAutopilotTwin starts a promoted worker with the certificate of a manager. The fault is simulated
-// as in TestTwin, because it only occurs by chance.
-func TestAutopilotTwin(t *testing.T) {
+// TestAutopilotDuplicateNodeID starts a promoted worker with the certificate of a manager. The fault is simulated
+// as in TestDuplicateNodeID, because it only occurs by chance.
+func TestAutopilotDuplicateNodeID(t *testing.T) {
 	tier.Need(t, tier.Matrix)
 	onSwarms(t, installedFirst(t), openOnly, func(t *testing.T, m swarmCase) { // a locked duplicate would take no vote
 		p := newFixture(t, m.lab(3, 1)).withAutopilot(briskPilot)

@@ -19,10 +19,10 @@ import (
 
 var soakMinute = flag.Duration("autopilot.minute", time.Minute, "how long a minute of the autopilot's hour of trouble lasts")
 
-// TestAutopilotAmidTrouble injects transient faults for an hour. The autopilot must not act, although
+// TestAutopilotUnderFaults injects transient faults for an hour. The autopilot must not act, although
 // links flap and a disk is slow for longer than replace_after. Finally it must replace a manager that
 // is really lost, which shows that it was active.
-func TestAutopilotAmidTrouble(t *testing.T) {
+func TestAutopilotUnderFaults(t *testing.T) {
 	tier.Need(t, tier.Soak)
 	engines, minute := labtest.Engines(t), *soakMinute
 	newest, oldest := engines[len(engines)-2], engines[len(engines)-1]

@@ -52,9 +52,9 @@ func (f *fixture) shippedSecret(name string) string {
 	return time.Now().UTC().Format(time.RFC3339Nano)
 }
 
-// TestRecoverToMoment goes back to before a mistake. Afterwards the store has two
+// TestRecoverToPointInTime goes back to before a mistake. Afterwards the store has two
 // histories with the same indexes, and both can be read.
-func TestRecoverToMoment(t *testing.T) {
+func TestRecoverToPointInTime(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	f := newFixture(t, lab.Options{Managers: 1, Autolock: true})
 	shipper := f.startShipper()

@@ -37,7 +37,7 @@ func TestVerdictNamesTheCause(t *testing.T) {
 		state := filepath.Join(f.node("m3").SwarmDir(), "docker-state.json")
 		f.check(os.Rename(state, state+".away"))
 		f.start("m3")
-		f.awaitVerdict("m3", "does not run the manager whose log is on its disk", "runbook engine-down")
+		f.awaitVerdict("m3", "belongs to another node", "runbook engine-down")
 		f.check(os.Rename(state+".away", state))
 
 		f.ontoTmpfs("m3", "250m")

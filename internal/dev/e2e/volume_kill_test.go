@@ -116,7 +116,7 @@ func testDumpFails(v *volumeRig) {
 	dir := v.volumeDir("m1", "db")
 	v.fails("No such file", "volume", "backup")
 	v.write(filepath.Join(dir, "rows"), "")
-	v.fails("has written nothing", "volume", "backup")
+	v.fails("wrote nothing", "volume", "backup")
 
 	v.write(filepath.Join(dir, "rows"), "half of the rows")
 	v.write(filepath.Join(dir, "slow"), "")

@@ -109,7 +109,7 @@ func TestWorkloadsShowAnUpdate(t *testing.T) {
 }
 
 // A host that rejoins may have a new disk, so it must not inherit the label for the old one.
-func TestDressNodeCopiesNoDataLabel(t *testing.T) {
+func TestRestoredLabelsIncludeNoDataLabel(t *testing.T) {
 	sent := make(chan string, 1)
 	d := engine.Daemon{Client: serveEngine(t, "1.41", func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet {

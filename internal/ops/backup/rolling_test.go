@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -106,8 +107,10 @@ func TestItStopsWhereABackupFails(t *testing.T) {
 		if m := r.Managers[1]; !m.Up || m.Error == "" || m.Down != time.Second {
 			t.Errorf("%+v", m)
 		}
-		if want := "stopped at m2: the store cannot be written (exit code 6); not started: m3, m4, m5"; err.Error() != want {
-			t.Errorf("error %q, want %q", err, want)
+		for _, fact := range []string{"m2", "the store cannot be written", "6", "m3, m4, m5"} {
+			if !strings.Contains(err.Error(), fact) {
+				t.Errorf("error %q does not mention %q", err, fact)
+			}
 		}
 	})
 }

@@ -151,7 +151,7 @@ func TestDeliverFails(t *testing.T) {
 		{"closes", closesAfter(""), "it closed the connection"},
 		{"no HTTP", closesAfter(canary + "\r\n"), "the cause is unknown: check the URL"},
 		{"mail refused", "smtp://u:" + canary + "@127.0.0.1:" + freePort(t) + "/?from=a@b.c&to=d@e.f", "smtp 127.0.0.1: not delivered: the connection was refused"},
-		{"mail without addresses", "smtp://u:" + canary + "@127.0.0.1/", "its service needs another form"},
+		{"mail without addresses", "smtp://u:" + canary + "@127.0.0.1/", "another URL format"},
 		{"a bad token", "telegram://" + canary + "@telegram?chats=1", "telegram: not delivered"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -145,7 +145,7 @@ func TestRotatedUnlockKey(t *testing.T) {
 	}
 }
 
-func TestPlantedDelta(t *testing.T) {
+func TestForgedDelta(t *testing.T) {
 	r, forger := newRig(t), newRig(t)
 	a := r.write("a")
 	r.swarm.Secret("forged", []byte("x"))

@@ -46,7 +46,7 @@ func wantNothingLeft(t *testing.T, server *s3test.Server, bucket string) {
 	}
 }
 
-func TestCheckSaysWhatIsMissing(t *testing.T) {
+func TestCheckReportsWhatIsMissing(t *testing.T) {
 	minIO := s3test.Any(t)
 	versity := s3test.VersityGW(t)
 	fake := s3test.Fake(t)

@@ -115,7 +115,7 @@ func (s *shippers) startWriter(node string) (stop func()) {
 	writer.Go(func() {
 		defer c.Close()
 		for await.Sleep(ctx, 50*time.Millisecond) == nil {
-			name := fmt.Sprint("fire-", s.writes.Add(1))
+			name := fmt.Sprint("write-", s.writes.Add(1))
 			r, err := c.SecretCreate(ctx, client.SecretCreateOptions{Spec: swarm.SecretSpec{Annotations: swarm.Annotations{Name: name}, Data: []byte(canary)}})
 			if err == nil {
 				s.mu.Lock()
@@ -226,7 +226,7 @@ func (s *shippers) recoverFromBucket() string {
 
 // measureLoss returns how long before the failure the oldest missing write was acknowledged. The given
 // number of initial writes must exist, and no write may follow a missing one.
-func (s *shippers) measureLoss(node string, fire time.Time, first int) time.Duration {
+func (s *shippers) measureLoss(node string, failure time.Time, first int) time.Duration {
 	s.Helper()
 	c := s.client(node)
 	defer c.Close()
@@ -248,5 +248,5 @@ func (s *shippers) measureLoss(node string, fire time.Time, first int) time.Dura
 		s.Fatalf("write %d is missing, and later ones are there", kept)
 	}
 	s.acks = s.acks[:kept]
-	return max(fire.Sub(lost[0].at), 0)
+	return max(failure.Sub(lost[0].at), 0)
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestFireAfterTrouble is TestFire after something else went wrong.
-func TestFireAfterTrouble(t *testing.T) {
+// TestDataLossAfterFaults is TestDataLoss after something else went wrong.
+func TestDataLossAfterFaults(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	t.Parallel()
 	for name, trouble := range map[string]func(s *shippers, leader, follower string){
@@ -35,7 +35,7 @@ func TestFireAfterTrouble(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			onSwarms(t, installedFirst(t), autolockOnly, func(t *testing.T, c swarmCase) { // keys need autolock
-				t.Logf("lost: %v", newShippers(t, c, "1s").fire(trouble))
+				t.Logf("lost: %v", newShippers(t, c, "1s").runTrial(trouble))
 			})
 		})
 	}

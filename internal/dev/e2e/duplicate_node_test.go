@@ -11,11 +11,11 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestTwin starts a promoted worker with the certificate of a manager, which Docker may issue if the
+// TestDuplicateNodeID starts a promoted worker with the certificate of a manager, which Docker may issue if the
 // leader crashes during the promotion. The test simulates that by replacing the certificate while
 // dockerd is down. If that manager is the leader, the worker takes its place in raft. Otherwise the
 // worker's dockerd panics.
-func TestTwin(t *testing.T) {
+func TestDuplicateNodeID(t *testing.T) {
 	tier.Need(t, tier.Matrix)
 	onSwarms(t, installedFirst(t), autolockFirst, func(t *testing.T, m swarmCase) {
 		t.Run("panics", func(t *testing.T) { testTwin(t, m, false) })

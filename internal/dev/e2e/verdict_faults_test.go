@@ -18,10 +18,10 @@ import (
 
 const troubleTime = time.Hour
 
-// TestVerdictAmidTrouble injects random faults into three managers for an hour, and compares `swarmdr
+// TestVerdictUnderFaults injects random faults into three managers for an hour, and compares `swarmdr
 // quorum` with docker on each manager every second. swarmdr must never report a healthy swarm without
 // a leader, or a lost quorum with a leader. Every alert must be resolved.
-func TestVerdictAmidTrouble(t *testing.T) {
+func TestVerdictUnderFaults(t *testing.T) {
 	tier.Need(t, tier.Soak)
 	engines := labtest.Engines(t)
 	newer, oldest := engines[:len(engines)-1], engines[len(engines)-1]

@@ -13,11 +13,11 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
-// TestRecordedMoments records the API's objects while a swarm changes, for an hour in `make soak`.
+// TestRecordedPointsInTime records the API's objects while a swarm changes, for an hour in `make soak`.
 // Meanwhile the log is compacted, snapshots are taken and expired, and the shipper is killed. Then the
 // manager is lost. The store alone must give the same objects at random points, selected by time and
 // by index.
-func TestRecordedMoments(t *testing.T) {
+func TestRecordedPointsInTime(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	rounds, picks, length := 8, 8, time.Duration(0)
 	if tier.Now() == tier.Soak {

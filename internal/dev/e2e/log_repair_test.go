@@ -82,8 +82,8 @@ func logOf(s *swarmgen.Swarm) []byte {
 	return bytes.TrimRight(data, "\x00")
 }
 
-// TestMend recovers a sole manager from logs on which dockerd fails to start.
-func TestMend(t *testing.T) {
+// TestLogRepair recovers a sole manager from logs on which dockerd fails to start.
+func TestLogRepair(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, labtest.Engines(t), openOnly, func(t *testing.T, c swarmCase) { // the logs are generated, some with autolock
 		f := newFixture(t, c.lab(1, 0))

@@ -11,9 +11,9 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
-// TestGhosts reinstalls and rejoins a host, which leaves a stale voter. Then it permanently loses
+// TestStaleNodes reinstalls and rejoins a host, which leaves a stale voter. Then it permanently loses
 // another manager and promotes a worker.
-func TestGhosts(t *testing.T) {
+func TestStaleNodes(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	onSwarms(t, installedFirst(t), openFirst, removeStaleVoters)
 }

@@ -15,17 +15,17 @@ import (
 // the processors.
 const maxLost = 2 * time.Second
 
-// TestFire kills three managers under a writer, removes their disks, and recovers from the
+// TestDataLoss kills three managers under a writer, removes their disks, and recovers from the
 // bucket alone.
-func TestFire(t *testing.T) {
+func TestDataLoss(t *testing.T) {
 	onSwarms(t, installedFirst(t), autolockFirst, func(t *testing.T, c swarmCase) {
-		t.Logf("lost: %v", newShippers(t, c, "1s").fire(nil))
+		t.Logf("lost: %v", newShippers(t, c, "1s").runTrial(nil))
 	})
 }
 
-// TestFires runs a hundred such trials, divided among the Docker Engine versions. Each trial destroys
+// TestDataLossTrials runs a hundred such trials, divided among the Docker Engine versions. Each trial destroys
 // the swarm that the last one recovered, so one bucket contains many timelines of one cluster.
-func TestFires(t *testing.T) {
+func TestDataLossTrials(t *testing.T) {
 	tier.Need(t, tier.Soak)
 	engines := labtest.Engines(t)
 	var mu sync.Mutex
@@ -35,7 +35,7 @@ func TestFires(t *testing.T) {
 		s := newShippers(t, c, "1s")
 		var losses []time.Duration
 		for len(losses)*len(engines) < 100 {
-			losses = append(losses, s.fire(nil))
+			losses = append(losses, s.runTrial(nil))
 			t.Logf("trial %d: lost %v", len(losses), losses[len(losses)-1])
 		}
 		logLosses(t, losses)
@@ -48,13 +48,13 @@ func TestFires(t *testing.T) {
 func logLosses(t *testing.T, losses []time.Duration) {
 	if n := len(losses); n > 0 {
 		slices.Sort(losses)
-		t.Logf("%d fires: lost %.2f s in the median, %.2f s at worst", n, losses[n/2].Seconds(), losses[n-1].Seconds())
+		t.Logf("%d trials: lost %.2f s in the median, %.2f s at worst", n, losses[n/2].Seconds(), losses[n-1].Seconds())
 	}
 }
 
-// fire runs one trial and returns the span of lost writes. If trouble is not nil, it runs while the
+// runTrial runs one trial and returns the span of lost writes. If trouble is not nil, it runs while the
 // writer writes through the follower.
-func (s *shippers) fire(trouble func(s *shippers, leader, follower string)) time.Duration {
+func (s *shippers) runTrial(trouble func(s *shippers, leader, follower string)) time.Duration {
 	s.Helper()
 	leader := s.leader()
 	follower := s.others(leader)[0]
@@ -74,9 +74,9 @@ func (s *shippers) fire(trouble func(s *shippers, leader, follower string)) time
 		time.Sleep(maxLost) // so that a loss above maxLost is possible
 	}
 	time.Sleep(rand.N(time.Second))
-	fire := s.destroyAll()
+	failure := s.destroyAll()
 	stop()
-	lost := s.measureLoss(s.recoverFromBucket(), fire, shipped)
+	lost := s.measureLoss(s.recoverFromBucket(), failure, shipped)
 	if tier.Now() == tier.Soak && lost > maxLost {
 		s.Errorf("a write is missing that was acknowledged %v before the failure", lost)
 	}
