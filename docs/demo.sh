@@ -104,7 +104,7 @@ say "$survivor survives; $(echo $lost | sed 's/ / and /') are gone"
 bold "5. Docker alone cannot recover the swarm"
 fails "$survivor" docker service ls
 fails "$survivor" docker swarm init --force-new-cluster --advertise-addr "$(lab ls -o json | grep -A2 "\"name\": \"$survivor\"" | sed -n 's/.*"address": "\(.*\)".*/\1/p')"
-say "the documented recovery fails on every engine: moby#36852, open since 2018"
+say "the documented recovery fails on every tested version: moby#36852, open since 2018"
 fails "$survivor" docker service ls
 
 bold "6. swarmdr: first a plan, which changes nothing"

@@ -41,7 +41,7 @@ func TestCommandsAreInBlocks(t *testing.T) {
 
 // TestInline checks which commands the test above finds, and which sections it skips.
 func TestInline(t *testing.T) {
-	text := "# A `docker ps`\n\n## Symptom\n\n`docker info` says\n\n## Be sure\n\n`log\nverify` and `quorum`:\n\n" +
+	text := "# A `docker ps`\n\n## Symptom\n\n`docker info` says\n\n## Confirm the problem\n\n`log\nverify` and `quorum`:\n\n" +
 		"```sh\nx; swarmdr log verify --dir D\n```\n\n## What not to do\n\n- `docker swarm leave`\n\n" +
 		"## What to do\n\n`swarmdr backup --mode hot`, `--all`, `log-growth`, `journalctl -u x`\n"
 	if got, want := inline(text), []string{"docker ps", "log verify", "swarmdr backup --mode hot", "journalctl -u x"}; !slices.Equal(got, want) {

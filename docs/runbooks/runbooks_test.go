@@ -28,7 +28,7 @@ func all(t *testing.T) []Runbook {
 // Each runbook has a title, the same sections in the same order, and commands for the diagnosis, the
 // fix and the verification.
 func TestForm(t *testing.T) {
-	want := []string{"Symptom", "Be sure", "What not to do", "What to do", "See that it worked"}
+	want := []string{"Symptom", "Confirm the problem", "What not to do", "What to do", "Verify the result"}
 	for _, r := range all(t) {
 		if r.Title == "" || !strings.HasPrefix(r.Text, "# "+r.Title+"\n\n") {
 			t.Errorf("%s: title %q", r.Name, r.Title)
@@ -38,16 +38,16 @@ func TestForm(t *testing.T) {
 		for _, s := range sections {
 			name, text, _ := strings.Cut(s, "\n")
 			names = append(names, name)
-			commands := slices.Contains([]string{"Be sure", "What to do", "See that it worked"}, name)
+			commands := slices.Contains([]string{"Confirm the problem", "What to do", "Verify the result"}, name)
 			if commands && !strings.Contains(text, "\n```sh\n") {
 				t.Errorf("%s: no command in %q", r.Name, name)
 			}
 		}
-		if last := len(names) - 1; last >= 0 && names[last] == "To go back" {
+		if last := len(names) - 1; last >= 0 && names[last] == "Roll back" {
 			names = names[:last]
 		}
 		if !slices.Equal(names, want) {
-			t.Errorf("%s: sections %q, want %q and perhaps \"To go back\"", r.Name, names, want)
+			t.Errorf("%s: sections %q, want %q and perhaps \"Roll back\"", r.Name, names, want)
 		}
 	}
 }

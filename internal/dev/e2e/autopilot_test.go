@@ -158,8 +158,8 @@ func runbookManagerReplaced(t *testing.T) {
 	p.awaitFinding("m1", "m3 was replaced")
 	r.symptom("m1", "swarmdr quorum")
 	r.hosts["the replaced host"] = []string{"m3"}
-	r.at("Be sure", "swarmdr autopilot").said = []string{"demote m3", "promote w1"}
-	r.at("Be sure", "swarmdr quorum").code = 1 // no spare is left
+	r.at("Confirm the problem", "swarmdr autopilot").said = []string{"demote m3", "promote w1"}
+	r.at("Confirm the problem", "swarmdr quorum").code = 1 // no spare is left
 	r.at("What to do", "docker swarm join-token").after = func() {
 		cluster, err := p.client("m1").SwarmInspect(t.Context(), client.SwarmInspectOptions{})
 		p.check(err)
@@ -170,7 +170,7 @@ func runbookManagerReplaced(t *testing.T) {
 		p.startAgent("m3")
 		p.awaitDone("m1", membership.Adopt)
 	}
-	r.at("See that it worked", "swarmdr autopilot").said = []string{"make m3 a spare"}
+	r.at("Verify the result", "swarmdr autopilot").said = []string{"make m3 a spare"}
 	r.follow()
 	p.awaitSpare("m3")
 }

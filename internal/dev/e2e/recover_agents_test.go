@@ -265,7 +265,7 @@ func (h *heldSwarm) testHeld() {
 // followUnfence releases a manager as the runbook for a lost quorum describes.
 func (h *heldSwarm) followUnfence(name string) {
 	h.Helper()
-	const section = "To go back/A manager that its agent keeps stopped"
+	const section = "Roll back/A manager that its agent keeps stopped"
 	r := &runbook{fixture: h.fixture, name: "quorum-lost", words: map[string]string{"MANAGER": name}}
 	r.at(section, "swarmdr recover unfence").said = []string{"dockerd is running again", h.token}
 	r.follow(section)

@@ -33,11 +33,11 @@ func runbookAccidentalRemoval(t *testing.T) {
 	r.symptom("m1", "docker service inspect web")
 
 	r.words["SERVICE"], r.words["OTHERS"] = "web", r.flags("m2", "m3")
-	r.at("Be sure", "swarmdr log show --snapshot").said = []string{"service web: created", "service web: removed"}
-	r.at("Be sure", "swarmdr log show").said = []string{"service web: removed", "secret password: removed"}
-	r.at("Be sure", "swarmdr log diff").said = []string{"2 removed"}
-	r.at("Be sure", "swarmdr snapshot list").said = []string{r.words["SNAPSHOT"]}
-	r.at("Be sure", "swarmdr recover undelete").said = []string{"create  secret   password", "create  service  web"}
+	r.at("Confirm the problem", "swarmdr log show --snapshot").said = []string{"service web: created", "service web: removed"}
+	r.at("Confirm the problem", "swarmdr log show").said = []string{"service web: removed", "secret password: removed"}
+	r.at("Confirm the problem", "swarmdr log diff").said = []string{"2 removed"}
+	r.at("Confirm the problem", "swarmdr snapshot list").said = []string{r.words["SNAPSHOT"]}
+	r.at("Confirm the problem", "swarmdr recover undelete").said = []string{"create  secret   password", "create  service  web"}
 	done := r.at("What to do", "swarmdr recover undelete --at INDEX --service SERVICE --confirm")
 	done.said = []string{"created  secret   password", "created  service  web"}
 	done.after = func() {
@@ -64,8 +64,8 @@ func runbookAccidentalRemoval(t *testing.T) {
 		t.Fatalf("the rewind did not lose what came late; set aside: %v", set)
 	}
 	r.words["OLDDIR"] = set[0]
-	r.at("To go back", "swarmdr recover undelete --dir OLDDIR --all-missing --confirm").said = []string{"create secret late-0"}
-	r.follow("To go back")
+	r.at("Roll back", "swarmdr recover undelete --dir OLDDIR --all-missing --confirm").said = []string{"create secret late-0"}
+	r.follow("Roll back")
 	if r.count("m1", "late-0") != 1 {
 		t.Error("what was lost is not back")
 	}

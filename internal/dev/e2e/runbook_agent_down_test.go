@@ -25,8 +25,8 @@ func runbookAgentDown(t *testing.T) {
 	a.endAgent("m2", syscall.SIGTERM)
 	r.words["MANAGER"] = "m2"
 	r.symptom("m1", "swarmdr quorum")
-	r.at("Be sure", "swarmdr quorum").code = 1
-	r.at("Be sure", "systemctl status").code = 3
+	r.at("Confirm the problem", "swarmdr quorum").code = 1
+	r.at("Confirm the problem", "systemctl status").code = 3
 	bad := r.at("What to do", "swarmdr config check")
 	bad.code, bad.said = 2, []string{"schedules[0].cron"}
 	bad.after = func() {

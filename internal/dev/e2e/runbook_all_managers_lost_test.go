@@ -30,8 +30,8 @@ func runbookAllManagersLost(t *testing.T) {
 	r.words["MANAGERS"] = r.flags("m2", "m3")
 	r.symptom("m1", "docker node ls")
 	r.symptom("w1", "docker node ls")
-	r.at("Be sure", "swarmdr quorum").code = 3
-	r.at("Be sure", "docker info").said = []string{"10.99.0.11:2377"}
+	r.at("Confirm the problem", "swarmdr quorum").code = 3
+	r.at("Confirm the problem", "docker info").said = []string{"10.99.0.11:2377"}
 	const without = "What to do/Without a kit"
 	r.at(without, "swarmdr snapshot list").said = []string{"SHIPPED LOG OF"}
 	r.at(without, "swarmdr recover plan").said = []string{"of the shipped log", "LOST      everything written after index "}
@@ -45,10 +45,10 @@ func runbookAllManagersLost(t *testing.T) {
 		agents.startAgent(waiting[0])
 		waiting = waiting[1:]
 	}
-	status := r.at("See that it worked", "swarmdr status")
+	status := r.at("Verify the result", "swarmdr status")
 	status.flags = " || [ $? = 1 ]" // it warns of the local store
 	status.before = func() { r.awaitBackupsInStatus("m1") }
-	r.follow("Be sure", without, "See that it worked")
+	r.follow("Confirm the problem", without, "Verify the result")
 	r.wantManagers("m1")
 	r.wantKey("m1", true)
 	r.wantReady("m1", "w1")

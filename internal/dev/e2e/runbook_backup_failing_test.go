@@ -23,7 +23,7 @@ func runbookBackupFailing(t *testing.T) {
 	r.shell("m1", "chmod +x journalctl")
 	r.check(s.cable.Disable())
 	r.symptom("m1", "swarmdr backup --mode hot")
-	r.at("Be sure", "swarmdr backup").code = 6
+	r.at("Confirm the problem", "swarmdr backup").code = 6
 	check := r.at("What to do", "swarmdr store check")
 	check.code, check.said = 6, []string{"reach"}
 	check.after = func() {

@@ -18,7 +18,7 @@ func runbookCACertificate(t *testing.T) {
 	r.symptom("m1", "swarmdr quorum")
 
 	old := r.rootOf("m1")
-	r.at("Be sure", "swarmdr quorum").code = 1
+	r.at("Confirm the problem", "swarmdr quorum").code = 1
 	r.at("What to do", "docker swarm ca --rotate").before = func() {
 		r.waitFor("the first rotation ends", func() bool { return r.rootOf("m1") != old })
 		old = r.rootOf("m1")

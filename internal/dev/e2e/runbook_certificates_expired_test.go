@@ -30,7 +30,7 @@ func runbookCertificatesExpired(t *testing.T) {
 	r.takeBack(r.recoverAlone(strings.Join(others, ",")))
 	r.symptom(r.here, "docker node ls")
 
-	ended := r.at("Be sure", "swarmdr quorum")
+	ended := r.at("Confirm the problem", "swarmdr quorum")
 	ended.code, ended.said = 2, []string{"the certificate of " + r.here + " expired"}
 	r.at("What to do", "swarmdr recover plan").said = []string{"renew the node certificate (expired"}
 	token := r.at("What to do", "docker swarm join-token worker")
@@ -56,11 +56,11 @@ func (r *runbook) recoverAlone(lost string) string {
 	return token
 }
 
-// takeBack follows the section "To go back" of a recovery runbook.
+// takeBack follows the section "Roll back" of a recovery runbook.
 func (r *runbook) takeBack(token string) {
 	r.Helper()
 	r.words["TOKEN"] = token
-	r.follow("To go back")
+	r.follow("Roll back")
 	delete(r.words, "TOKEN")
 }
 

@@ -36,8 +36,8 @@ func runbookDiskFull(t *testing.T) {
 	r.words["MANAGER"] = full
 	r.symptom(r.here, "docker node ls")
 	r.symptom(full, "cat "+r.node(full).LogFile())
-	r.at("Be sure", "swarmdr quorum").code = 1
-	status := r.at("Be sure", "swarmdr status")
+	r.at("Confirm the problem", "swarmdr quorum").code = 1
+	status := r.at("Confirm the problem", "swarmdr status")
 	status.code, status.said = 2, []string{"MB: " + filler}
 	r.at("What to do", "docker image prune").said = []string{"Total reclaimed space: 10"}
 	r.at("What to do", "swarmdr snapshot expire --delete").said = []string{"Removed 1 snapshot "}

@@ -18,7 +18,7 @@ func runbookEngineDown(t *testing.T) {
 		t.Fatal("dockerd starts with live-restore")
 	}
 	r.symptom("m1", "docker info")
-	status := r.at("Be sure", "swarmdr status")
+	status := r.at("Confirm the problem", "swarmdr status")
 	status.code, status.after = 2, func() { r.followFix("m1", status.out, 0) }
 	r.follow()
 }

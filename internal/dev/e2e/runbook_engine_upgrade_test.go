@@ -31,14 +31,14 @@ func runbookEngineUpgrade(t *testing.T) {
 	}
 	for i, name := range managers {
 		r.maintained(name)
-		sure := r.at("Be sure", "swarmdr quorum")
+		sure := r.at("Confirm the problem", "swarmdr quorum")
 		sure.code, sure.said = mixed(i), []string{"this manager can be stopped safely"}
 		r.at("What to do", "apt-get").after = func() { r.newEngine(name, to) }
 		up := r.at("What to do", "swarmdr quorum")
 		up.code, up.before = mixed(i+1), func() { r.wantManagers(name) }
-		seen := r.at("See that it worked", "swarmdr quorum")
+		seen := r.at("Verify the result", "swarmdr quorum")
 		seen.code = mixed(i + 1)
-		r.at("See that it worked", "docker version").said = []string{engineName(to)}
+		r.at("Verify the result", "docker version").said = []string{engineName(to)}
 		r.follow()
 		r.wantSecrets(name, acked)
 	}

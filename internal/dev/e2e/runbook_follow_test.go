@@ -11,11 +11,11 @@ import (
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 )
 
-// follow runs the commands of these sections, by default of all except "To go back".
+// follow runs the commands of these sections, by default of all except "Roll back".
 func (r *runbook) follow(sections ...string) {
 	r.Helper()
 	if len(sections) == 0 {
-		sections = []string{"Be sure", "What to do", "See that it worked"}
+		sections = []string{"Confirm the problem", "What to do", "Verify the result"}
 	}
 	for _, s := range sections {
 		for _, block := range blocks(r.section(s), "sh") {

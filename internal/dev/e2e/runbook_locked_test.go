@@ -16,11 +16,11 @@ func runbookLockedAfterReboot(t *testing.T) {
 	r.symptom("m1", "docker node ls")
 	r.symptom("m2", "docker service ls")
 	r.words["MANAGERS"] = r.flags("m2", "m3")
-	r.at("Be sure", "docker info").said = []string{"locked"}
-	lost := r.at("Be sure", "swarmdr quorum")
+	r.at("Confirm the problem", "docker info").said = []string{"locked"}
+	lost := r.at("Confirm the problem", "swarmdr quorum")
 	lost.code, lost.said = 2, []string{"the quorum is lost", "m1 is locked and is waiting for the unlock key"}
-	r.at("Be sure", "swarmdr key check").said = []string{"current"}
-	r.at("See that it worked", "swarmdr quorum").said = []string{"you can lose 1 more manager"}
+	r.at("Confirm the problem", "swarmdr key check").said = []string{"current"}
+	r.at("Verify the result", "swarmdr quorum").said = []string{"you can lose 1 more manager"}
 	r.follow()
 	r.wantManagers("m1")
 	r.wantSecrets("m1", acked)

@@ -26,9 +26,9 @@ func runbookMaintenance(t *testing.T) {
 		} else {
 			r.at("What to do", "docker service update").skip = true
 		}
-		r.at("Be sure", "docker node inspect").said = []string{"active"}
-		r.at("Be sure", "swarmdr quorum --safe-to-stop").said = []string{"this manager can be stopped safely"}
-		r.at("Be sure", "swarmdr quorum").said = []string{"you can lose 1 more manager", "this manager can be stopped safely"}
+		r.at("Confirm the problem", "docker node inspect").said = []string{"active"}
+		r.at("Confirm the problem", "swarmdr quorum --safe-to-stop").said = []string{"this manager can be stopped safely"}
+		r.at("Confirm the problem", "swarmdr quorum").said = []string{"you can lose 1 more manager", "this manager can be stopped safely"}
 		r.at("What to do", "systemctl stop").after = func() {
 			stopped++
 			r.wantWrites(r.others(name)[0], fmt.Sprintf("while-%s-is-down", name))
@@ -43,7 +43,7 @@ func runbookMaintenance(t *testing.T) {
 	r.mustShell("docker node update --availability drain " + r.here)
 	r.notes = nil
 	r.waitFor("no task is left on "+r.here, func() bool { return r.tasks(r.here) == 0 })
-	r.follow("To go back")
+	r.follow("Roll back")
 	r.waitFor("tasks are on "+r.here+" again", func() bool { return r.tasks(r.here) == 1 })
 }
 
@@ -90,7 +90,7 @@ func (r *runbook) maintained(name string) {
 	r.at("What to do", "docker node update --availability active").after = func() {
 		r.waitFor("tasks are on "+name+" again", func() bool { return r.tasks(name) > 0 })
 	}
-	r.at("See that it worked", "docker node inspect").said = []string{"reachable"}
+	r.at("Verify the result", "docker node inspect").said = []string{"reachable"}
 }
 
 // wantWrites checks that the swarm has a leader and accepts a secret within a minute.

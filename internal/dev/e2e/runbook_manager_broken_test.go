@@ -20,8 +20,8 @@ func runbookManagerBroken(t *testing.T) {
 		"--manager "+steward+"=ssh://root@"+r.node(steward).Address.String())
 	r.symptom(broken, "docker info")
 	r.symptom(broken, "docker node ls")
-	r.at("Be sure", "swarmdr quorum").code = 1
-	r.at("Be sure", "swarmdr log verify").code = 5
+	r.at("Confirm the problem", "swarmdr quorum").code = 1
+	r.at("Confirm the problem", "swarmdr log verify").code = 5
 	r.follow()
 	r.wantManagers(r.here)
 	r.wantSecrets(broken, acked)

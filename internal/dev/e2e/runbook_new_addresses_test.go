@@ -34,12 +34,12 @@ func severalHaveNewAddresses(t *testing.T) {
 	r.words["NEWADDRESSES"] = "--manager-addr m2=10.99.0.202 --manager-addr m3=10.99.0.203"
 	r.words["LOST"], r.words["MANAGERS"] = "m2,m3", r.flags("m2", "m3")
 	r.symptom("m1", "docker node ls")
-	r.at("Be sure", "swarmdr quorum").code = 2
-	r.at("Be sure", "ip").said = []string{"10.99.0.201/24"}
+	r.at("Confirm the problem", "swarmdr quorum").code = 2
+	r.at("Confirm the problem", "ip").said = []string{"10.99.0.201/24"}
 	const several = "What to do/Several managers"
 	r.runsTwice(several)
-	r.at("See that it worked", "docker node inspect").said = []string{"10.99.0.201:2377"}
-	r.follow("Be sure", several, "See that it worked")
+	r.at("Verify the result", "docker node inspect").said = []string{"10.99.0.201:2377"}
+	r.follow("Confirm the problem", several, "Verify the result")
 	r.wantManagers("m1")
 	r.wantSecrets("m2", acked)
 	r.wantReady("m1", "w1")
@@ -139,8 +139,8 @@ func moveOnlyManager(t *testing.T, c swarmCase) {
 	r.stop("w2")
 	r.wantExit(3, "a store has a backup that is newer", "m1", undo...)
 	r.words["TOKEN"] = undo[len(undo)-1]
-	r.at("To go back", "swarmdr recover retire").flags = " --discard-newer"
-	r.follow("To go back")
+	r.at("Roll back", "swarmdr recover retire").flags = " --discard-newer"
+	r.follow("Roll back")
 	r.wantSecrets("m1", acked)
 }
 

@@ -25,23 +25,23 @@ func runbookOnlyServer(t *testing.T) {
 	r.setUp("m1", "--store", r.store(), "--new-kit", r.words["KITFILE"], "--single-manager=false")
 	r.wantStatus(1, "swarmdr setup --single-manager")
 	r.part("Before anything happens", func(s string) { r.at(s, "swarmdr setup").flags = " --no-agent" })
-	r.wantGreen("Be sure")
+	r.wantGreen("Confirm the problem")
 
 	r.stop("m1")
 	r.symptom("m1", "swarmdr status")
-	r.part("It is broken", func(s string) { r.at(s, "swarmdr status").code = 2 })
+	r.part("The server is broken", func(s string) { r.at(s, "swarmdr status").code = 2 })
 
 	r.start("m1")
 	r.loseWithSettings(bare)
-	r.part("It is lost", nil)
-	r.wantGreen("See that it worked")
+	r.part("The server is lost", nil)
+	r.wantGreen("Verify the result")
 
 	r.replaceSwarm()
 	r.symptom("m1", "swarmdr status")
-	r.part("Its swarm was replaced", func(s string) { r.at(s, "swarmdr recover plan").said = []string{"Its services stop: fresh."} })
+	r.part("The swarm was replaced", func(s string) { r.at(s, "swarmdr recover plan").said = []string{"Its services stop: fresh."} })
 	r.succeed("m1", "docker secret inspect old")
-	r.wantGreen("See that it worked")
-	r.follow("To go back")
+	r.wantGreen("Verify the result")
+	r.follow("Roll back")
 	r.waitFor("the new swarm is back", func() bool {
 		_, code := r.shell("m1", "docker service inspect fresh")
 		return code == 0
@@ -56,7 +56,7 @@ func runbookOnlyServer(t *testing.T) {
 	})
 	r.on("m1", "kit", "check", "--kit", filepath.Join(r.dir, "new-kit.txt"))
 	r.on("m1", "kit", "check", "--kit", r.words["KITFILE"])
-	r.wantGreen("See that it worked")
+	r.wantGreen("Verify the result")
 }
 
 // part follows one part of What to do, with the notes that annotate adds.

@@ -24,7 +24,7 @@ func recoverQuorumLost(t *testing.T) {
 	r.symptom("m3", "docker node ls")
 	r.wantPrinted("m3", []string{"runbook", "quorum-lost"}, "in the raft log of this manager",
 		"no answer from m1,m2", "--fenced LOST --manager m1=ssh://root@10.99.0.11 --manager m2=ssh://root@10.99.0.12", "> - TOKEN: ")
-	r.at("Be sure", "swarmdr quorum").code = 2
+	r.at("Confirm the problem", "swarmdr quorum").code = 2
 	r.at("What to do", "swarmdr recover run").before = func() { r.start("m1", "m2") }
 	r.follow()
 	r.wantManagers("m3")
@@ -49,7 +49,7 @@ func recoverSeveralLeft(t *testing.T) {
 	r.words["LOST"] = "m1,m2"
 	r.words["MANAGERS"] = r.flags("m1", "m2", "m4") + " --survivor evidence-m4.json"
 	r.symptom("m3", "docker node ls")
-	r.at("Be sure", "swarmdr quorum").code = 2
+	r.at("Confirm the problem", "swarmdr quorum").code = 2
 	plan := r.at("What to do", "swarmdr recover plan")
 	plan.said = []string{"behind the survivor by "}
 	plan.before = func() {
@@ -59,7 +59,7 @@ func recoverSeveralLeft(t *testing.T) {
 		}
 	}
 	r.at("What to do", "swarmdr recover run").before = func() { r.start("m1", "m2") }
-	four := r.at("See that it worked", "swarmdr quorum")
+	four := r.at("Verify the result", "swarmdr quorum")
 	four.code, four.said = 1, []string{"4 managers tolerate no more failures than 3"}
 	r.follow()
 	r.wantReachable("m3", 4)
@@ -70,7 +70,7 @@ func recoverSeveralLeft(t *testing.T) {
 // goBackQuorumLost recovers m3 alone, so that no manager has joined, and rolls back.
 // TestRecoverByAgents tests the release of a manager that is kept stopped.
 func goBackQuorumLost(t *testing.T) {
-	const back = "To go back/The manager that was recovered"
+	const back = "Roll back/The manager that was recovered"
 	r := newRunbook(t, "quorum-lost", "m3", lab.Options{Managers: 3, Autolock: true})
 	r.populate("m1")
 	r.kill("m1", "m2")

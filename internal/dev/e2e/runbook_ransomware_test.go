@@ -44,7 +44,7 @@ func runbookRansomware(t *testing.T) {
 	r.words["KEYFILE"] = filepath.Join(r.dir, "unlock.key")
 	r.write(r.words["KEYFILE"], r.unlockKey()+"\n")
 
-	r.at("Be sure", "swarmdr snapshot verify").code = 5
+	r.at("Confirm the problem", "swarmdr snapshot verify").code = 5
 	r.at("What to do", "rclone lsf").said = []string{good + ".json"}
 	r.at("What to do", "swarmdr snapshot verify --all").said = []string{"Checked 2 snapshots and skipped 0; found 0 gaps or forks"}
 	r.at("What to do", "swarmdr log state secret").said = []string{"acked-2"}
@@ -61,9 +61,9 @@ func runbookRansomware(t *testing.T) {
 		r.write(r.lab.UnlockKeyFile(), string(key)) // which the configuration names
 	}
 	r.at("What to do", "swarmdr kit revoke").said = []string{"2 snapshots lose trust"}
-	r.at("See that it worked", "swarmdr quorum").code = 1 // a single manager
-	r.at("See that it worked", "docker secret ls").said = []string{"acked-0", "acked-2"}
-	r.at("See that it worked", "swarmdr snapshot show").said = []string{"locked"}
+	r.at("Verify the result", "swarmdr quorum").code = 1 // a single manager
+	r.at("Verify the result", "docker secret ls").said = []string{"acked-0", "acked-2"}
+	r.at("Verify the result", "swarmdr snapshot show").said = []string{"locked"}
 	r.follow()
 	wantKitAccepts(false)
 }

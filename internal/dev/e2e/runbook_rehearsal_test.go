@@ -31,7 +31,7 @@ func runbookRehearsal(t *testing.T) {
 	r.at("What to do", "swarmdr lab exec m3 -- swarmdr quorum").codes(2, 0, 0)
 	r.at("What to do", "swarmdr lab exec m3 -- swarmdr runbook").said = []string{"# Quorum lost", "m1,m2"}
 	r.at("What to do", "swarmdr lab exec m3 -- docker service ls").said = []string{"web"}
-	last := r.at("See that it worked", "swarmdr quorum")
+	last := r.at("Verify the result", "swarmdr quorum")
 	last.code = 1 // a single manager
 	last.before = func() {
 		a.reportOf("m1", "the drill", func(h health.Report) bool { return h.Drill != nil && h.Drill.OK })

@@ -62,8 +62,8 @@ func runbookReplaceHost(t *testing.T) {
 	}
 
 	r.replaces("m1", "m3")
-	r.at("To go back", "docker swarm leave").before = func() { r.awaitWorker("m3") }
-	r.follow("To go back")
+	r.at("Roll back", "docker swarm leave").before = func() { r.awaitWorker("m3") }
+	r.follow("Roll back")
 	r.waitFor("m3 is no manager", func() bool { return strings.Join(r.managersOf("m1"), " ") == "m1 w1" })
 }
 

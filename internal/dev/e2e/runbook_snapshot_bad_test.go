@@ -33,13 +33,13 @@ func runbookSnapshotBad(t *testing.T) {
 	r.symptom("m1", "swarmdr snapshot verify "+bad+" --store "+r.store())
 	r.replace(manifest, whole)
 
-	sure := r.at("Be sure", "swarmdr snapshot verify --all --mark")
+	sure := r.at("Confirm the problem", "swarmdr snapshot verify --all --mark")
 	sure.code, sure.said = 8, []string{"backwards: ", "found 1 gap or fork", bad}
 	r.at("What to do", "swarmdr snapshot verify --all").code = 8
 	r.at("What to do", "swarmdr quorum").code = 1         // a single manager
 	r.at("What to do", "swarmdr recover status").code = 1 // no recovery explains the fork
-	r.at("See that it worked", "swarmdr snapshot verify --all").said = []string{"backwards: ", "accepted: restored"}
-	list := r.at("See that it worked", "swarmdr snapshot list")
+	r.at("Verify the result", "swarmdr snapshot verify --all").said = []string{"backwards: ", "accepted: restored"}
+	list := r.at("Verify the result", "swarmdr snapshot list")
 	list.said = []string{bad}
 	r.follow()
 	if newest := r.newestSnapshot(); newest == bad {

@@ -30,13 +30,13 @@ func runbookTwoSwarms(t *testing.T) {
 
 	r.words["MANAGER"], r.words["SERVING"] = "m1", r.flags("m3")
 	r.symptom("m2", "docker node ls")
-	r.at("Be sure", "swarmdr quorum").code = 1 // each side has its own reason
+	r.at("Confirm the problem", "swarmdr quorum").code = 1 // each side has its own reason
 	list := r.at("What to do/Two swarms", "swarmdr snapshot list")
 	list.after = func() { r.words["SNAPSHOT"] = nameOf(t, list.out) }
 	plan := r.at("What to do/Two swarms", "swarmdr recover undelete")
 	plan.said = []string{"ours-0", "ours-1"}
 	r.at("What to do/Two swarms", "swarmdr snapshot verify --all").said = []string{"Checked 2 snapshots and skipped 0", "accepted: two swarms"}
-	r.follow("Be sure", "What to do/Two swarms", "See that it worked")
+	r.follow("Confirm the problem", "What to do/Two swarms", "Verify the result")
 
 	r.wantManagers("m2")
 	r.wantSecrets("m1", theirs)
@@ -65,8 +65,8 @@ func runbookGhosts(t *testing.T) {
 	r.populate(r.here)
 	r.reinstall(ghost, r.here)
 	r.symptom(r.here, "docker node ls", "Down")
-	r.at("Be sure", "swarmdr quorum").code = 1
-	r.follow("Be sure", "What to do/Stale nodes and voters", "See that it worked")
+	r.at("Confirm the problem", "swarmdr quorum").code = 1
+	r.follow("Confirm the problem", "What to do/Stale nodes and voters", "Verify the result")
 	r.wantManagers(r.here)
 	if n := len(r.nodes(r.here)); n != 3 {
 		t.Errorf("%d node objects", n)

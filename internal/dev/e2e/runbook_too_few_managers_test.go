@@ -13,8 +13,8 @@ func runbookTooFewManagers(t *testing.T) {
 	r := newRunbook(t, "too-few-managers", "m1", lab.Options{Managers: 2, Workers: 1})
 	r.words["WORKER"] = "w1"
 	r.symptom("m1", "swarmdr quorum")
-	r.at("Be sure", "swarmdr quorum").code = 1
-	r.at("See that it worked", "swarmdr quorum").said = []string{"you can lose 1 more manager"}
+	r.at("Confirm the problem", "swarmdr quorum").code = 1
+	r.at("Verify the result", "swarmdr quorum").said = []string{"you can lose 1 more manager"}
 	a, setup := r.agents(), r.setsUp()
 	setup.before = func() {
 		r.wantManagers("m1")
@@ -25,6 +25,6 @@ func runbookTooFewManagers(t *testing.T) {
 	setup.after, setup.said = func() { a.endAgent("m1", syscall.SIGTERM) }, []string{"copied from the agent on m1"}
 	r.follow()
 	r.notes = nil
-	r.follow("To go back")
+	r.follow("Roll back")
 	r.wantReachable("m1", 2)
 }

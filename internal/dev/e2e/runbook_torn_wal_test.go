@@ -66,10 +66,10 @@ func (r *runbook) followTorn(section string, before int) {
 	if causes := r.causes("m1", "status"); len(causes) == 0 || causes[0].Code != want {
 		r.Errorf("causes %+v, want %s", causes, want)
 	}
-	r.at("Be sure", "swarmdr log verify").code = before
-	sections := []string{"Be sure", section, "See that it worked"}
+	r.at("Confirm the problem", "swarmdr log verify").code = before
+	sections := []string{"Confirm the problem", section, "Verify the result"}
 	if before == 5 {
-		sections = []string{"Be sure", "What to do/Damaged", section, "See that it worked"}
+		sections = []string{"Confirm the problem", "What to do/Damaged", section, "Verify the result"}
 	}
 	r.follow(sections...)
 }
@@ -77,7 +77,7 @@ func (r *runbook) followTorn(section string, before int) {
 // takeBackTorn rolls back, and checks that the old log is unchanged.
 func (r *runbook) takeBackTorn(before int) {
 	r.Helper()
-	r.follow("To go back")
+	r.follow("Roll back")
 	r.wantPrinted("m1", []string{"recover", "status"}, "rolled back")
 	if out, code := r.shell("m1", "swarmdr log verify"); code != before {
 		r.Errorf("the old log is not back: exit %d\n%s", code, out)

@@ -31,7 +31,7 @@ func runbookUnlockKeyLost(t *testing.T) {
 	r.at("What to do", "swarmdr key check").said = []string{"current"}
 	r.at("What to do", "swarmdr key unlock").said = []string{"unlocked"}
 	r.hosts["each node"] = []string{"m1", "m2", "m3"}
-	r.at("See that it worked", "swarmdr key check").said = []string{"current"}
+	r.at("Verify the result", "swarmdr key check").said = []string{"current"}
 	r.follow()
 	r.wantManagers("m1")
 	r.wantKey("m1", true)

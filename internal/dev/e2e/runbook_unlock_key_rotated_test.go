@@ -34,7 +34,7 @@ func runbookUnlockKeyRotated(t *testing.T) {
 	}
 	r.words["OLDKEYFILE"] = filepath.Join(r.dir, "old.key")
 	r.at("What to do", "(umask 077 && swarmdr key open").before = func() { r.fetchEscrow("m1", kept[0]) }
-	wrong := r.at("Be sure", "swarmdr key check")
+	wrong := r.at("Confirm the problem", "swarmdr key check")
 	wrong.code, wrong.said = 4, []string{"wrong"}
 	snapshot := r.at("What to do", "swarmdr key check --snapshot")
 	snapshot.code, snapshot.said = 3, []string{"older"}
@@ -48,7 +48,7 @@ func runbookUnlockKeyRotated(t *testing.T) {
 		r.write(r.lab.UnlockKeyFile(), r.read(kept[0]))
 		r.wantExit(4, "", "m3", "key", "check")
 	}
-	r.at("See that it worked", "swarmdr key check").said = []string{"current"}
+	r.at("Verify the result", "swarmdr key check").said = []string{"current"}
 	r.follow()
 	r.wantManagers("m3")
 	r.wantKey("m3", true)

@@ -178,7 +178,7 @@ func (s *kitRig) wantProtected(t *testing.T, before []string) {
 	wantContains(t, s.hosts[2].follow(t, "swarmdr snapshot verify --all"), " skipped 0; found 0 gaps or forks")
 	s.hosts[0].await(t, "status shows a backup of each manager", "[ $(swarmdr status | grep -cE '^m[1-3] .*, backup [0-9]+ [a-z]+ ago') = 3 ]")
 	s.hosts[0].await(t, "the quorum is healthy", "swarmdr quorum")
-	said := s.hosts[0].follow(t, commandLines(codeBlocks(documentSection(t, runbook, "See that it worked"), "sh")[0])...)
+	said := s.hosts[0].follow(t, commandLines(codeBlocks(documentSection(t, runbook, "Verify the result"), "sh")[0])...)
 	wantContains(t, said, "you can lose 1 more manager")
 }
 
