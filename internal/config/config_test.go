@@ -36,7 +36,7 @@ func TestLoad(t *testing.T) {
 		{"two documents", "host: a\n---\nhost: b\n", "more than one document"},
 		{"two faults", "hots: a\nspool: {max: x}\n", "c.yaml:1: unknown field hots (and 1 more)"},
 		{"a schedule without a name", "host: a\nschedules:\n- cron: '@daily'\n  run: [backup]\n", "c.yaml:3: schedules[0]: the schedule has no name"},
-		{"a schedule's name", "schedules:\n- cron: '@daily'\n  run: [backup]\n  name: Hot\n", `c.yaml:4: schedules[0].name: "Hot": want`},
+		{"a schedule's name", "schedules:\n- cron: '@daily'\n  run: [backup]\n  name: Hot\n", `c.yaml:4: schedules[0].name: "Hot": expected`},
 		{"two of a name", "schedules:\n- {name: a, cron: x, run: [x]}\n- {name: a, cron: x, run: [x]}\n", `c.yaml:3: schedules[1].name: "a": another`},
 		{"nothing to run", "schedules:\n- {name: a, cron: x}\n", "c.yaml:2: schedules[0]: the schedule has no command to run"},
 		{"an alias", "schedules:\n- &x {name: a, cron: x, run: [x]}\n- *x\n", "another schedule has that name"},

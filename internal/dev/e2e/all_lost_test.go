@@ -36,7 +36,7 @@ func loseAndStay(t *testing.T, c swarmCase) {
 		flags = append(flags, "--manager", name+"="+f.node(name).DockerHost())
 	}
 	plan := f.plan(saved, flags)
-	f.wantPrinted(saved, append([]string{"recover", "plan"}, flags...), "LOST      everything written after index ", "s old, engine ")
+	f.wantPrinted(saved, append([]string{"recover", "plan"}, flags...), "LOST      everything written after index ", "s old, Docker ")
 	f.runRecovery(saved, plan.Token, flags, others)
 	f.wantManagers(saved)
 	f.wantRestored(saved, l, c.autolock)
