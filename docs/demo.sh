@@ -127,7 +127,7 @@ ok "every service, secret, config and network is there, the last acknowledged se
 [ "$(on "$survivor" docker swarm unlock-key -q)" = "$(cat "$LAB/lab/unlock.key")" ] || die "another unlock key"
 ok "autolock is on, with the same unlock key"
 [ "$(on w1 docker ps -q --no-trunc | sort)" = "$containers" ] || die "containers on the worker changed"
-ok "the $(printf '%s\n' "$containers" | wc -l) containers on the worker never stopped"
+ok "no container on the worker has stopped"
 for m in $lost; do on "$m" docker node ls >/dev/null || die "$m does not serve"; done
 ok "each manager serves the API"
 running "$survivor" || die "the services do not run"

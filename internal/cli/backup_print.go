@@ -23,7 +23,7 @@ func printBackup(s *terminal.Streams, r *backup.Result, asJSON bool) error {
 	if c.Autolock {
 		fmt.Fprintf(s.Out, "  needs the unlock key %s\n", c.KeyFingerprint)
 	}
-	fmt.Fprintf(s.Out, "  %s, decrypted, replayed, stored and read back\n", units.KiB(r.SealedSize))
+	fmt.Fprintf(s.Out, "  %s, decrypted, replayed, stored and read back\n", units.Size(r.SealedSize))
 	for _, to := range r.Stores {
 		state := "stored in"
 		if to.Error != "" {

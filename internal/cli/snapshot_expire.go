@@ -122,10 +122,10 @@ func printExpiries(w io.Writer, all []*retention.Result, asJSON bool) error {
 func printExpiry(w io.Writer, e *retention.Result) error {
 	t := terminal.NewTable(w, "NAME", "SIZE", "KEEP", "REASON")
 	for _, k := range e.Keep {
-		t.Row(k.Name, units.KiB(k.Size), "yes", strings.Join(append(k.Reasons, describeUnverified(k.Candidate)...), ", "))
+		t.Row(k.Name, units.Size(k.Size), "yes", strings.Join(append(k.Reasons, describeUnverified(k.Candidate)...), ", "))
 	}
 	for _, c := range e.Remove {
-		t.Row(c.Name, units.KiB(c.Size), "no", strings.Join(describeUnverified(c), ", "))
+		t.Row(c.Name, units.Size(c.Size), "no", strings.Join(describeUnverified(c), ", "))
 	}
 	for _, name := range e.Orphans {
 		t.Row(name, "", "no", "orphaned by an interrupted run")

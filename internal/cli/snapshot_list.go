@@ -75,7 +75,7 @@ func printEntries(w io.Writer, l *catalog.Listing, asJSON bool) error {
 		if m := l.Manifests[e.Name]; m != nil {
 			hostname, timeline = m.Hostname, m.TimelineID()
 		}
-		t.Row(withTimeline(l, cmp.Or(timeline, "-"), e.Name, cmp.Or(hostname, "-"), age(e.Name.Time()), units.KiB(e.Size), notesColumn(e))...)
+		t.Row(withTimeline(l, cmp.Or(timeline, "-"), e.Name, cmp.Or(hostname, "-"), age(e.Name.Time()), units.Size(e.Size), notesColumn(e))...)
 	}
 	return errors.Join(t.Flush(), printTimelines(w, l), printChains(w, l))
 }
@@ -115,7 +115,7 @@ func printSnapshots(w io.Writer, l *catalog.Listing, asJSON bool) error {
 	t := terminal.NewTable(w, withTimeline(l, "TIMELINE", "NAME", "HOST", "MODE", "AGE", "SIZE", "INDEX", "SERVICES", "SECRETS", "CONFIGS", "UNLOCK KEY")...)
 	for _, m := range listed {
 		c := m.Contents
-		t.Row(withTimeline(l, m.ID, m.Name, m.Hostname, modeColumn(m.Manifest), age(m.Created), units.KiB(m.SealedSize),
+		t.Row(withTimeline(l, m.ID, m.Name, m.Hostname, modeColumn(m.Manifest), age(m.Created), units.Size(m.SealedSize),
 			c.Index, c.Objects["service"], c.Objects["secret"], c.Objects["config"], keyColumn(c))...)
 	}
 	return errors.Join(t.Flush(), printTimelines(w, l), printChains(w, l))
@@ -198,7 +198,7 @@ func printChains(w io.Writer, l *catalog.Listing) error {
 	table := terminal.NewTable(w, withTimeline(l, "TIMELINE", "SHIPPED LOG OF", "INDEXES", "FROM", "UNTIL", "AGE", "SIZE")...)
 	for _, t := range l.Timelines {
 		for _, s := range t.Chains {
-			table.Row(withTimeline(l, t.ID, t.Cluster, fmt.Sprintf("%d-%d", s.First, s.Last), timeColumn(s.From), timeColumn(s.Until), age(s.Until), units.KiB(s.Size))...)
+			table.Row(withTimeline(l, t.ID, t.Cluster, fmt.Sprintf("%d-%d", s.First, s.Last), timeColumn(s.From), timeColumn(s.Until), age(s.Until), units.Size(s.Size))...)
 		}
 	}
 	return table.Flush()

@@ -64,7 +64,7 @@ func printDetails(w io.Writer, d *catalog.Details) error {
 	t.Row("  objects", counts(c.Objects))
 	t.Row("  unlock key", keyColumn(c))
 	t.Row("  certificate", "expires "+units.Timestamp(c.CertificateExpires))
-	t.Row("  archive", fmt.Sprintf("%s of %d files, SHA-256 %s", units.KiB(d.SealedSize), len(d.Files), d.SealedSHA256))
+	t.Row("  archive", fmt.Sprintf("%s of %d files, SHA-256 %s", units.Size(d.SealedSize), len(d.Files), d.SealedSHA256))
 	t.Row("  encrypted to", strings.Join(d.Recipients, ", "))
 	t.Row("  signed by", cmp.Or(d.SignedBy, "not checked: no trusted_signers in the configuration"))
 	if d.Protected != nil {

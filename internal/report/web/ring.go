@@ -114,7 +114,7 @@ func place(m health.Member, i, n int) node {
 func caption(m health.Member) string {
 	switch {
 	case m.Reach == "unreachable":
-		return "down"
+		return "unreachable"
 	case m.Reach != "reachable":
 		return "not checked"
 	case m.Leader:

@@ -38,7 +38,7 @@ func (h packageHost) testContainer(t *testing.T, dist string) {
 	h.contain(t, offline, "swarmdr v1.2.3", "version")
 	h.contain(t, offline, "verdict: good", "log", "verify", dir)
 	h.contain(t, offline, "manager", "log", "state", "node", dir)
-	h.contain(t, offline, " KiB", "snapshot", "list")
+	h.contain(t, offline, " kB", "snapshot", "list")
 	h.contain(t, offline, "", "snapshot", "verify", "latest", "--identity", "/identity.txt")
 	h.contain(t, offline, "Would remove 0 snapshots and 0 orphaned objects, and keep 1 snapshot", "snapshot", "expire", "--keep-last", "1")
 	engine := []string{

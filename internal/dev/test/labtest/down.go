@@ -17,8 +17,8 @@ const lastLines = 15
 
 // noise matches the routine messages of dockerd in a lab: clients that only read the certificate, as
 // our probes do, the states of gRPC channels, settings that a network namespace lacks, and the VXLAN
-// port at each change of the swarm.
-var noise = regexp.MustCompile(`level=info .*module=grpc|failed to receive the preface from client|error reading the kernel parameter|default vlan|initialized VXLAN UDP port`)
+// port at each change of the swarm. It also matches the line in which dockerd logs the gossip keys.
+var noise = regexp.MustCompile(`level=info .*module=grpc|failed to receive the preface from client|error reading the kernel parameter|default vlan|initialized VXLAN UDP port|New memberlist node`)
 
 func down(t testing.TB, l *lab.Lab) {
 	if t.Failed() {
