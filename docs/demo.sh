@@ -97,6 +97,7 @@ before=$(objects "$survivor")
 last=$(printf 'the last words' | on "$survivor" docker secret create last-words -)
 before=$(printf '%s\n%s\n' "$before" "$last" | sort)
 containers=$(on w1 docker ps -q --no-trunc | sort)
+[ -n "$containers" ] || die "no container runs on the worker"
 lab kill $lost 2>&1 | indent
 for m in $lost; do rm -rf "$LAB/lab/$m/data/swarm"; done
 say "$survivor survives; $(echo $lost | sed 's/ / and /') are gone"
