@@ -80,7 +80,7 @@ func printAutopilot(w io.Writer, s *membership.Status) error {
 	if len(s.Findings) > 0 {
 		fmt.Fprintf(w, "runbook: swarmdr runbook %s\n", membership.Runbook)
 	}
-	fmt.Fprintf(w, "\nlast checked %s ago:\n", time.Since(s.At).Round(time.Second))
+	fmt.Fprintf(w, "\nlast checked %s ago:\n", age(s.At))
 	t := terminal.NewTable(w, "HOST", "ROLE", "ZONE", "STATE")
 	for _, m := range s.Members {
 		if rest, ok := strings.CutPrefix(m.State, "fit"); ok { // JSON keeps the released value

@@ -121,7 +121,7 @@ func printSnapshots(w io.Writer, l *catalog.Listing, asJSON bool) error {
 	return errors.Join(t.Flush(), printTimelines(w, l), printChains(w, l))
 }
 
-func age(at time.Time) time.Duration { return time.Since(at).Round(time.Second) }
+func age(at time.Time) string { return units.Age(time.Since(at)) }
 
 func modeColumn(m *snapshot.Manifest) string {
 	if m.Unmarked {

@@ -15,6 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -114,7 +115,7 @@ func (r *run) backUp(ctx context.Context) error {
 		return err
 	}
 	if r.result.Snapshot != "" && !r.result.Changed && r.result.Snapshot.Time().After(r.recoveredAt()) {
-		r.progressf("Backup", "the latest backup is %s old", time.Since(r.result.Snapshot.Time()).Round(time.Second))
+		r.progressf("Backup", "the latest backup is %s old", units.Age(time.Since(r.result.Snapshot.Time())))
 		return nil
 	}
 	backUp := r.backUpByAgent
