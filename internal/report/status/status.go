@@ -198,7 +198,7 @@ func (s Summary) next() (rows []row) {
 		case one.Running:
 			rows = append(rows, row{text: one.Name + " is running"})
 		case !one.Next.IsZero():
-			rows = append(rows, row{text: one.Name + " in " + units.Age(one.Next.Sub(s.At))})
+			rows = append(rows, row{text: one.Name + " in " + units.Age(max(one.Next.Sub(s.At), 0))})
 		}
 	}
 	switch {

@@ -162,9 +162,12 @@ func DescribeAge(d time.Duration) string {
 	return ""
 }
 
-// Age rounds down to one abbreviated unit: "90 s", "5 h", "3 days". A negative age is "0 s".
+// Age rounds down to one abbreviated unit: "90 s", "5 h", "3 days". A time in the future has a
+// negative age, "-5 h", except within the minute by which clocks may differ: that is "0 s".
 func Age(d time.Duration) string {
 	switch {
+	case d < -time.Minute:
+		return "-" + Age(d.Abs())
 	case d >= 2*Year:
 		return words.Count(int64(d/Year), "year", "years")
 	case d >= 2*Day:

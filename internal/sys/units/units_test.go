@@ -1,6 +1,7 @@
 package units_test
 
 import (
+	"math"
 	"strings"
 	"testing"
 	"time"
@@ -104,6 +105,17 @@ func TestWords(t *testing.T) {
 	} {
 		if got != want {
 			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
+
+// A backup that is dated in the future must not look fresh.
+func TestNegativeAge(t *testing.T) {
+	for age, want := range map[time.Duration]string{
+		-time.Second: "0 s", -time.Minute: "0 s", -61 * time.Second: "-61 s", -3 * time.Hour: "-3 h", math.MinInt64: "-292 years",
+	} {
+		if got := units.Age(age); got != want {
+			t.Errorf("%v: got %q, want %q", age, got, want)
 		}
 	}
 }
