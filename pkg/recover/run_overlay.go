@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/await"
@@ -51,10 +50,7 @@ func (r *run) verifyOverlays(ctx context.Context) error {
 		return err
 	}
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return !r.plan().recovers(n) })
-	// The problem of an unreachable manager stays, because it cannot be checked.
-	problems := slices.DeleteFunc(slices.Clone(r.journal.Problems), func(p Problem) bool {
-		return strings.HasPrefix(p.Reason, noOverlay) && !slices.ContainsFunc(nodes, func(n Node) bool { return n.Hostname == p.Node && !n.Reachable })
-	})
+	problems := r.uncheckedProblems(noOverlay, nodes)
 	var addrs []string
 	for _, n := range nodes {
 		addrs = append(addrs, n.Addr)
@@ -69,14 +65,10 @@ func (r *run) verifyOverlays(ctx context.Context) error {
 		}
 		if name := nodes[i].Hostname; reason != "" {
 			problems = append(problems, Problem{Node: name, Reason: reason, Remedy: fmt.Sprintf(
-				"Check that no firewall or other program blocks port 7946 on %s. Then restart and unlock dockerd on %[1]s, once `swarmdr quorum --safe-to-stop` and `swarmdr services --if-stopped %[1]s` show that this is safe.", name)})
+				"Check that no firewall or other program blocks port 7946 on %s. %s", name, restartAdvice(name))})
 		}
 	}
-	if err := ctx.Err(); err != nil || slices.Equal(problems, r.journal.Problems) {
-		return err
-	}
-	r.journal.Problems = problems
-	return r.journal.save()
+	return r.saveProblems(ctx, problems)
 }
 
 // recovers reports whether a node is a manager that the recovery has started, joined or promoted.
@@ -117,10 +109,7 @@ func (r *run) repairOverlay(ctx context.Context, manager Daemon, n Node) (reason
 		return fatal
 	}
 	err := gossip.Repair(ctx, overlayRestarts, works, func(ctx context.Context) error {
-		if r.plan().serves() { // the whole run holds the lease
-			return restart(ctx)
-		}
-		return r.withLease(ctx, manager, restart)
+		return r.withRestartLease(ctx, manager, restart)
 	})
 	if fatal == nil && restarted {
 		_ = await.Sleep(ctx, taskReportDelay) // ctx.Err is reported below

@@ -227,7 +227,7 @@ func (r *run) finish(ctx context.Context) (err error) {
 	if r.journal.Finished.IsZero() {
 		err = r.runPlan(ctx)
 	} else if len(r.journal.Problems) > 0 && r.plan().Services != nil {
-		if err = r.verifyOverlays(ctx); err == nil {
+		if err = r.verifyNodes(ctx); err == nil {
 			err = r.checkServices(ctx)
 		}
 	}

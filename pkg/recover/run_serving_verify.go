@@ -41,7 +41,7 @@ func (r *run) verifyRepair(ctx context.Context) error {
 	if err := manager.RemoveProofs(ctx); err != nil {
 		return err
 	}
-	return r.verifyOverlays(ctx)
+	return r.verifyNodes(ctx)
 }
 
 func (r *run) verifyDir(ctx context.Context, b Broken, manager Survivor) error {

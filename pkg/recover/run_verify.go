@@ -36,7 +36,7 @@ func (r *run) verify(ctx context.Context) error {
 		return err
 	}
 	if r.plan().Services != nil { // the last step looks at the tasks
-		return r.verifyOverlays(ctx)
+		return r.verifyNodes(ctx)
 	}
 	return r.awaitTasks(ctx)
 }
