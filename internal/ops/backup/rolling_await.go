@@ -60,7 +60,7 @@ func (r *rollingRun) awaitReachable(ctx context.Context, nodeID string) error {
 				return fmt.Errorf("the manager is %s", voter.Reach)
 			}
 			if voter.ID == nodeID && voter.State == "down" {
-				return errors.New("the swarm still reports the node as down. Check that it can reach port 2377 on the leader")
+				return errors.New("the swarm still reports the node as down. Check that it can reach port 2377 on the leader. If it can, restart its dockerd")
 			}
 			if voter.ID == nodeID {
 				return nil
@@ -96,13 +96,17 @@ func (r *rollingRun) awaitCommit(ctx context.Context, nodeID string) error {
 // poll repeats try until it succeeds. It returns the last error when ctx is done, the lease is lost or
 // the manager was removed.
 func poll(ctx context.Context, try func() error) error {
+	var last error
 	for {
 		err := try()
 		if err == nil {
 			return nil
 		}
+		if last == nil || ctx.Err() == nil { // an interrupted attempt does not show what was missing
+			last = err
+		}
 		if ctx.Err() != nil || errors.Is(err, lease.ErrLost) || errors.Is(err, errRemoved) {
-			return fmt.Errorf("%w: %w", ErrNotUp, errors.Join(context.Cause(ctx), err))
+			return fmt.Errorf("%w: %w", ErrNotUp, errors.Join(context.Cause(ctx), last))
 		}
 		_ = await.Sleep(ctx, pollInterval)
 	}
