@@ -24,7 +24,7 @@ func (r *run) verifyFailover(ctx context.Context) error {
 	if err := r.withLease(ctx, d, r.stopLeaderIfSafe); err != nil || !r.journal.LeaderStopped {
 		return err
 	}
-	return r.verifyNodes(ctx) // dockerd may have returned without overlay networks
+	return r.verifyNodes(ctx) // dockerd may have returned without overlay networks, or as a down node
 }
 
 // stopLeaderIfSafe first checks that enough managers are reachable.

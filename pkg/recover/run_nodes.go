@@ -1,21 +1,17 @@
 package recover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
-const (
-	nodeDown = "Docker lists this manager as down although it participates in raft, so it gets no tasks."
-	// registerTimeout is how long a manager may stay down. A node retries its registration within 8 s.
-	registerTimeout = 30 * time.Second
-)
+const nodeDown = "Docker lists this manager as down although it participates in raft, so it gets no tasks."
 
 // verifyNodes checks that the recovered managers can run tasks. The overlay networks come last,
 // because dockerd can lose them in any restart.
@@ -27,66 +23,61 @@ func (r *run) verifyNodes(ctx context.Context) error {
 }
 
 // verifyNotDown records a Problem for each recovered manager that participates in raft while its node
-// is down. A node stays down if its old session expires just as it registers a new one. Only another
-// registration corrects that, so this host's dockerd is restarted once, under the conditions of
-// verifyOverlays. The agents of other hosts accept no restart for this reason.
+// is down. SwarmKit can leave a node down if its old session expires just as it registers a new one.
+// Only another registration corrects that, so this host's dockerd is restarted once, if the services
+// are still held. The agents of other hosts accept no restart for this reason.
 func (r *run) verifyNotDown(ctx context.Context) error {
-	if r.plan().Services == nil {
-		return nil
-	}
-	manager, down, err := r.awaitNotDown(ctx)
+	manager, nodes, err := r.awaitNotDown(ctx)
 	if err != nil {
 		return err
 	}
-	for _, n := range down {
-		if _, here := r.daemonOfNode(ctx, n.ID); !here || !r.journal.Finished.IsZero() {
-			continue
+	own := slices.IndexFunc(nodes, func(n Node) bool {
+		if !r.staysDown(n) {
+			return false
 		}
-		if err := r.restartDown(ctx, manager, n); err != nil {
-			return err
+		_, here := r.daemonOfNode(ctx, n.ID)
+		return here
+	})
+	if own >= 0 && r.plan().Services != nil && r.journal.Finished.IsZero() {
+		id := nodes[own].ID
+		restartErr := r.restartDown(ctx, manager, nodes[own])
+		if restartErr != nil && !errors.Is(restartErr, ErrTimeout) {
+			return restartErr
 		}
-		if _, down, err = r.awaitNotDown(ctx); err != nil {
-			return err
+		if _, nodes, err = r.listNodes(ctx); err != nil {
+			return errors.Join(restartErr, err)
 		}
-		break
-	}
-	_, nodes, err := r.listNodes(ctx)
-	if err != nil {
-		return err
+		// A manager that is back in raft but still down is a Problem. Any other timeout ends the run.
+		if n, _ := nodeByID(nodes, id); restartErr != nil && !r.staysDown(n) {
+			return restartErr
+		}
 	}
 	problems := r.uncheckedProblems(nodeDown, nodes)
-	for _, n := range down {
-		problems = append(problems, Problem{Node: n.Hostname, Reason: nodeDown, Remedy: fmt.Sprintf(
-			"Check that %s can reach port 2377 of the leader. %s", n.Hostname, restartAdvice(n.Hostname))})
+	for _, n := range nodes {
+		if r.staysDown(n) {
+			problems = append(problems, Problem{Node: n.Hostname, Reason: nodeDown, Remedy: fmt.Sprintf(
+				"Check that %s can reach port 2377 of the leader. %s", n.Hostname, restartAdvice(n.Hostname))})
+		}
 	}
 	return r.saveProblems(ctx, problems)
 }
 
-// awaitNotDown returns the recovered managers that are reachable but still down after registerTimeout.
-func (r *run) awaitNotDown(ctx context.Context) (manager Survivor, down []Node, err error) {
-	for begin := time.Now(); ; {
-		var nodes []Node
-		if manager, nodes, err = r.listNodes(ctx); err != nil {
-			return nil, nil, err
-		}
-		down = slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return !r.plan().recovers(n) || !n.Reachable || !n.Down })
-		if len(down) == 0 || time.Since(begin) >= registerTimeout {
-			return manager, down, nil
-		}
-		if err := await.Sleep(ctx, time.Second); err != nil {
-			return nil, nil, err
-		}
-	}
+func (r *run) staysDown(n Node) bool { return n.Reachable && n.Down && r.plan().recovers(n) }
+
+// awaitNotDown returns all nodes when no recovered manager is down, or after downTimeout.
+func (r *run) awaitNotDown(ctx context.Context) (manager Survivor, nodes []Node, err error) {
+	waited := poll(ctx, downTimeout, "no manager is down", func() (bool, error) {
+		manager, nodes, err = r.listNodes(ctx) // not bound by downTimeout, because an election can take longer
+		return !slices.ContainsFunc(nodes, r.staysDown), err
+	})
+	return manager, nodes, cmp.Or(err, ignoreTimeout(waited))
 }
 
 // restartDown restarts this host's dockerd if that is safe. It returns an error only if ctx is done,
-// or the manager has not returned.
+// or the node is not ready afterwards.
 func (r *run) restartDown(ctx context.Context, manager Daemon, n Node) (fatal error) {
 	err := r.withRestartLease(ctx, manager, func(ctx context.Context) error {
-		if err := r.refuseRestart(ctx, n); err != nil {
-			return err
-		}
-		if err := checkStop(ctx, r.o.Control); err != nil {
+		if err := r.refuseRestart(ctx, n, true); err != nil {
 			return err
 		}
 		r.o.Progress("Docker lists " + n.Hostname + " as down: restarting its dockerd")

@@ -45,7 +45,7 @@ func wantDown(t *testing.T, r *run, want ...string) {
 		got = append(got, p.Node)
 	}
 	if !slices.Equal(got, want) {
-		t.Errorf("problems %+v, want those of %v", r.journal.Problems, want)
+		t.Errorf("problems %+v, want problems for %v", r.journal.Problems, want)
 	}
 }
 
@@ -53,7 +53,7 @@ func TestVerifyNotDown(t *testing.T) {
 	const restart = "stop, start, unlock m1"
 	for _, c := range []struct {
 		name, down string
-		lasts      time.Duration // 0 means for ever
+		lasts      time.Duration // 0 means forever
 		cured      bool          // by a restart
 		change     func(*run, *fakeOverlay)
 		calls      string
@@ -64,7 +64,9 @@ func TestVerifyNotDown(t *testing.T) {
 		{name: "a restart helps the repaired manager", down: "m1", cured: true, calls: restart, change: brokenOnly("m1")},
 		{name: "another host", down: "m2", problems: []string{"m2"}},
 		{name: "not part of the recovery", down: "m1", change: brokenOnly("m2")},
-		{name: "no service plan", down: "m1", change: func(r *run, _ *fakeOverlay) { r.plan().Services = nil }},
+		{name: "a restart does not help", down: "m1", calls: restart, problems: []string{"m1"}},
+		{name: "the only manager", down: "m1", cured: true, calls: restart, change: func(_ *run, f *fakeOverlay) { f.nodes = f.nodes[:1] }},
+		{name: "no service plan", down: "m1", problems: []string{"m1"}, change: func(r *run, _ *fakeOverlay) { r.plan().Services = nil }},
 		{name: "the quorum needs it", down: "m1", problems: []string{"m1"}, change: func(_ *run, f *fakeOverlay) { f.state["m3"] = "" }},
 	} {
 		bubble(t, c.name, func(t *testing.T) {
@@ -81,13 +83,13 @@ func TestVerifyNotDown(t *testing.T) {
 	}
 }
 
-func TestDownManagerAfterARestart(t *testing.T) {
+func TestDownManagerDoesNotStart(t *testing.T) {
 	bubble(t, "the recovery does not finish", func(t *testing.T) {
 		r, f := downCase(t, func(_ *fakeOverlay, hostname string) bool { return hostname == "m1" })
-		if err := r.verifyNodes(t.Context()); !errors.Is(err, ErrTimeout) {
+		f.startErr = errors.New("killed")
+		if err := r.verifyNodes(t.Context()); !errors.Is(err, ErrLeftDown) {
 			t.Errorf("got %v", err)
 		}
-		f.wantCalls(t, "stop, start, unlock m1")
 	})
 }
 
@@ -99,7 +101,8 @@ func TestDownManagerOfAFinishedRecovery(t *testing.T) {
 		wantDown(t, r, "m1")
 		wantDown(t, r, "m1")
 		down = ""
-		wantDown(t, r)
+		r.plan().Services = nil
+		require.NoError(t, r.finish(t.Context()))
 		f.wantCalls(t, "")
 	})
 }

@@ -92,13 +92,8 @@ func (r *run) repairOverlay(ctx context.Context, manager Daemon, n Node) (reason
 	}
 	restarted := false
 	restart := func(ctx context.Context) error {
-		if err := r.refuseRestart(ctx, n); err != nil {
+		if err := r.refuseRestart(ctx, n, here); err != nil {
 			return err
-		}
-		if here {
-			if err := checkStop(ctx, r.o.Control); err != nil {
-				return err
-			}
 		}
 		r.o.Progress(n.Hostname + " has no overlay networks: restarting its dockerd")
 		restarted = true
@@ -144,8 +139,14 @@ func (r *run) daemonOfNode(ctx context.Context, id string) (d Daemon, here bool)
 	return nil, false
 }
 
-// refuseRestart returns ErrCostsQuorum if the other managers need the node for their quorum.
-func (r *run) refuseRestart(ctx context.Context, n Node) error {
+// refuseRestart returns ErrCostsQuorum if the other managers need the node for their quorum. For
+// this host's node, it also checks that dockerd would start again.
+func (r *run) refuseRestart(ctx context.Context, n Node, here bool) error {
+	if here {
+		if err := checkStop(ctx, r.o.Control); err != nil {
+			return err
+		}
+	}
 	_, nodes, err := r.listNodes(ctx)
 	if err != nil {
 		return err

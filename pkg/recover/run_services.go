@@ -226,8 +226,8 @@ func (r *run) checkServices(ctx context.Context) error {
 func (r *run) finish(ctx context.Context) (err error) {
 	if r.journal.Finished.IsZero() {
 		err = r.runPlan(ctx)
-	} else if len(r.journal.Problems) > 0 && r.plan().Services != nil {
-		if err = r.verifyNodes(ctx); err == nil {
+	} else if len(r.journal.Problems) > 0 {
+		if err = r.verifyNodes(ctx); err == nil && r.plan().Services != nil {
 			err = r.checkServices(ctx)
 		}
 	}

@@ -35,8 +35,8 @@ func (r *run) verify(ctx context.Context) error {
 	if err := r.verifyWrite(ctx); err != nil {
 		return err
 	}
-	if r.plan().Services != nil { // the last step looks at the tasks
-		return r.verifyNodes(ctx)
+	if err := r.verifyNodes(ctx); err != nil || r.plan().Services != nil { // the last step looks at the tasks
+		return err
 	}
 	return r.awaitTasks(ctx)
 }

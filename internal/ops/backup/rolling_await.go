@@ -60,7 +60,7 @@ func (r *rollingRun) awaitReachable(ctx context.Context, nodeID string) error {
 				return fmt.Errorf("the manager is %s", voter.Reach)
 			}
 			if voter.ID == nodeID && voter.State == "down" {
-				return errors.New("the swarm still reports the node as down. Check that it can reach port 2377 on the leader. If it can, restart its dockerd")
+				return errors.New("the swarm still reports the node as down. Check that it can reach port 2377 on the leader. If it can, restart its dockerd when `swarmdr quorum --safe-to-stop` succeeds there")
 			}
 			if voter.ID == nodeID {
 				return nil

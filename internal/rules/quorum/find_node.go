@@ -21,7 +21,7 @@ func (v View) findNode(f *findings, m Voter) {
 		f.add(StatusWarning, CodeStale, name, "%s cannot vote, because node %s answers at its address. Remove the stale voter %[1]s", name, m.UnexpectedNode)
 	}
 	if m.lostSession() && !v.returning(&m) {
-		f.add(StatusWarning, CodeOneWay, name, "Docker lists %s as down although it participates in raft. Check that it can reach port 2377 of the leader%s. If it can, restart its dockerd", name, v.leaderSuffix())
+		f.add(StatusWarning, CodeOneWay, name, "Docker lists %s as down although it participates in raft. Check that it can reach port 2377 of the leader%s. If it can, restart its dockerd when `swarmdr quorum --safe-to-stop` succeeds there", name, v.leaderSuffix())
 	}
 	v.findTasks(f, m)
 	v.findAgent(f, m)
