@@ -34,6 +34,9 @@ func (d dataPlan) print(line func(key, format string, args ...any)) {
 		switch {
 		case f.Restores:
 			line("restore", "service %s on %s gets %s", f.Service, f.Hostname, f.Backup)
+			for _, text := range f.Backup.Cautions() {
+				line("caution", "service %s: %s", f.Service, text)
+			}
 		case f.Problem != "":
 			line("backup", "service %s on %s cannot get %s: %s", f.Service, f.Hostname, f.Backup, f.Problem)
 		default:

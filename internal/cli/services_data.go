@@ -41,7 +41,7 @@ func dataBackupNotes(nodes []health.DataBackup) (notes []string) {
 			add("Its labels exclude %s from the backup.", health.ListData(b.Excluded))
 		}
 		for _, text := range b.Warnings {
-			add("On %s, %s", b.Hostname, text)
+			add("On %s: %s", b.Hostname, text)
 		}
 	}
 	return notes

@@ -2,19 +2,12 @@ package engine
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/containerd/errdefs"
-	"github.com/moby/moby/api/pkg/stdcopy"
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/client"
-
-	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
 // Volume is a volume on dockerd's host.
@@ -97,73 +90,4 @@ func (c *Client) Unpause(ctx context.Context, id string) error {
 		}
 		return err
 	})
-}
-
-// Exec runs a command in a container, as the container's user, and returns an error unless it has
-// exited with code 0. in may be nil; otherwise the command must read all of it. Docker cannot stop
-// the command, so it may outlive ctx. Errors quote its last message, but not its arguments.
-func (c *Client) Exec(ctx context.Context, id string, argv []string, in io.Reader, out io.Writer) error {
-	var exec client.ExecCreateResult
-	err := c.call(ctx, "create the command", callTimeout, func(ctx context.Context) (err error) {
-		exec, err = c.api.ExecCreate(ctx, id, client.ExecCreateOptions{Cmd: argv, AttachStdin: in != nil, AttachStdout: true, AttachStderr: true})
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	stream, err := c.api.ExecAttach(ctx, exec.ID, client.ExecAttachOptions{})
-	if err != nil {
-		return classify("start the command", err)
-	}
-	defer stream.Close()
-	defer context.AfterFunc(ctx, stream.Close)()
-	sent := make(chan error, 1)
-	go func() {
-		var err error
-		if in != nil {
-			_, err = io.Copy(stream.Conn, in)
-			_ = stream.CloseWrite() // the command may have exited after its last line
-		}
-		sent <- err
-	}()
-	var message lastBytes
-	if _, err := stdcopy.StdCopy(out, &message, stream.Reader); err != nil {
-		return errors.Join(ctx.Err(), fmt.Errorf("read the output of the command: %w", err))
-	}
-	if code, err := c.exitCode(ctx, exec.ID); err != nil {
-		return err
-	} else if code != 0 {
-		return errors.New(strings.TrimSuffix(fmt.Sprintf("the command exited with code %d: %s", code, strings.Join(strings.Fields(string(message)), " ")), ": "))
-	}
-	select {
-	case err = <-sent:
-	case <-time.After(callTimeout):
-		err = context.DeadlineExceeded
-	}
-	if err != nil {
-		return fmt.Errorf("the command did not read all of its input: %v", err)
-	}
-	return nil
-}
-
-// exitCode waits, because dockerd closes the streams before it records the exit.
-func (c *Client) exitCode(ctx context.Context, execID string) (code int, err error) {
-	err = c.call(ctx, "wait for the command", callTimeout, func(ctx context.Context) error {
-		return await.Until(ctx, 20*time.Millisecond, func() (bool, error) {
-			r, err := c.api.ExecInspect(ctx, execID, client.ExecInspectOptions{})
-			code = r.ExitCode
-			return !r.Running, err
-		})
-	})
-	return code, err
-}
-
-// lastBytes keeps the end of a stream.
-type lastBytes []byte
-
-func (b *lastBytes) Write(p []byte) (int, error) {
-	const keep = 300
-	*b = append(*b, p...)
-	*b = (*b)[max(0, len(*b)-keep):]
-	return len(p), nil
 }

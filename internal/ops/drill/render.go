@@ -172,6 +172,9 @@ func (r *Report) services(b *strings.Builder) {
 			text = fmt.Sprintf("service %s on %s: FAILED: %s", v.Service, cmp.Or(v.Hostname, "no node"), v.Error)
 		}
 		fmt.Fprintf(b, "volumes   %s\n", sanitize.Text(text))
+		for _, caution := range v.Cautions {
+			fmt.Fprintf(b, "          %s\n", sanitize.Text(caution))
+		}
 	}
 	if len(r.Volumes) == 0 && len(r.BackedUp) > 0 {
 		fmt.Fprintf(b, "volumes   The data of %s was not restored. Add --volumes to test it.\n", sanitize.Text(words.List(r.BackedUp)))

@@ -45,10 +45,11 @@ type Step struct {
 
 // String describes which data the node gets.
 func (s *Step) String() string {
+	text := fmt.Sprintf("Service %s on %s gets %s.", s.Service, s.Hostname, s.Backup)
 	if s.Done {
-		return fmt.Sprintf("Restored service %s on %s from %s.", s.Service, s.Hostname, s.Backup)
+		text = fmt.Sprintf("Restored service %s on %s from %s.", s.Service, s.Hostname, s.Backup)
 	}
-	return fmt.Sprintf("Service %s on %s gets %s.", s.Service, s.Hostname, s.Backup)
+	return strings.Join(append([]string{text}, s.Backup.Cautions()...), " ")
 }
 
 // covers reports whether the step restores any data of a home, which may belong to another service.

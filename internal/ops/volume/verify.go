@@ -30,6 +30,8 @@ type Verified struct {
 	Bytes   int64           `json:"bytes,omitempty"`
 	MS      int64           `json:"ms"`
 	Error   string          `json:"error,omitempty"`
+	// Cautions are doubts that a trial restore cannot remove.
+	Cautions []string `json:"cautions,omitempty"`
 }
 
 // VerifyOptions define a run of Verify.
@@ -68,7 +70,7 @@ func Verify(ctx context.Context, h *host.Host, services []workload.DataService, 
 			case len(c.Missing) > 0:
 				err = fmt.Errorf("%s has no backup", c.Missing[0])
 			case b != nil:
-				v.Backup, v.Started, v.Method, v.Bytes = b.Name(), b.Started, b.Method, b.Bytes
+				v.Backup, v.Started, v.Method, v.Bytes, v.Cautions = b.Name(), b.Started, b.Method, b.Bytes, b.Cautions()
 				err = o.verify(ctx, h, index, b)
 			}
 			if ctx.Err() != nil {

@@ -62,8 +62,10 @@ type Contents struct {
 	// Parts are the mounts that were copied, or that the dump replaces.
 	Parts []Part `json:"parts"`
 	// Dump is the restic snapshot of the dump, if the method is workload.Dump.
-	Dump  string `json:"dump,omitempty"`
-	Bytes int64  `json:"bytes"`
+	Dump string `json:"dump,omitempty"`
+	// DumpComplete means that the node had evidence for the arrival of the dump's last byte.
+	DumpComplete bool  `json:"dump_complete,omitempty"`
+	Bytes        int64 `json:"bytes"`
 	// Warnings explain why the copy may be inconsistent.
 	Warnings []string `json:"warnings,omitempty"`
 }
@@ -111,6 +113,14 @@ func (b *Backup) Name() string {
 func (b *Backup) String() string {
 	kind := map[workload.Method]string{workload.Live: "live copy", workload.Pause: "paused copy", workload.Dump: "dump"}[b.Method]
 	return fmt.Sprintf("the %s of %s from %s (%s old, %s)", kind, b.Mounts(), units.Time(b.Started), units.DescribeAge(time.Since(b.Started)), units.Size(b.Bytes))
+}
+
+// Cautions returns the sentences that a user must read before relying on the backup.
+func (c *Contents) Cautions() []string {
+	if c.Dump == "" || c.DumpComplete {
+		return c.Warnings
+	}
+	return append(slices.Clone(c.Warnings), "The dump may be incomplete, because an earlier version of swarmdr made it, which could lose the end of a dump.")
 }
 
 // Mounts lists the parts.

@@ -54,7 +54,7 @@ func Assess(services []workload.DataService, newest []*Backup) (all []Coverage) 
 		for _, home := range s.Homes {
 			c, b := base, ForHome(newest, s.Name, home, s.Homes)
 			if c.NodeID, c.Hostname = home.NodeID, home.Hostname; b != nil {
-				c.At, c.Method, c.Warnings = b.Started, b.Method, b.Warnings
+				c.At, c.Method, c.Warnings = b.Started, b.Method, b.Cautions()
 			}
 			for _, d := range home.Data {
 				switch {

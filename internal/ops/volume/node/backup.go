@@ -218,11 +218,18 @@ func (w *worker) dump(ctx context.Context, r *restic.Repository, c *volumes.Cont
 	if len(tasks) != 1 {
 		return fmt.Errorf("a dump needs exactly one running task of the service on the node, but there are %d", len(tasks))
 	}
-	w.reportProgress(r, "dumping")
-	s, err := r.BackupStream(ctx, "swarmdr", func(ctx context.Context, to io.Writer) error { return w.runDump(ctx, tasks[0], to) })
-	c.Dump, c.Bytes = s.ID, s.Bytes
-	return err
+	for attempt := 1; ; attempt++ {
+		w.reportProgress(r, "dumping")
+		s, err := r.BackupStream(ctx, "swarmdr", func(ctx context.Context, to io.Writer) error { return w.runDump(ctx, tasks[0], to) })
+		if !errors.Is(err, engine.ErrOutputUncertain) || attempt == dumpAttempts {
+			c.Dump, c.Bytes, c.DumpComplete = s.ID, s.Bytes, err == nil
+			return err
+		}
+		w.step("repeating the dump, because its end may be missing")
+	}
 }
+
+const dumpAttempts = 3
 
 func (w *worker) runDump(ctx context.Context, task engine.Container, to io.Writer) error {
 	counted := &countingWriter{w: to}

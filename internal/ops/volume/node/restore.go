@@ -288,7 +288,7 @@ func (w *worker) load(ctx context.Context) error {
 		}
 		_ = out.Close() // closing a pipe cannot fail
 	}()
-	if err := w.engine.Exec(ctx, task.ID, w.Command, in, io.Discard); err != nil {
+	if err := w.engine.Exec(ctx, task.ID, w.Command, in, nil); err != nil {
 		cancel(fmt.Errorf("load the dump into %s: %w", task.Name, err))
 	}
 	_ = in.Close()

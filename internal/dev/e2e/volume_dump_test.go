@@ -1,0 +1,89 @@
+package e2e
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
+)
+
+// proxiedBucket is a bucket of MinIO that the nodes reach through a proxy.
+type proxiedBucket struct {
+	*s3test.Server
+	name string
+}
+
+// useBucket makes a bucket the only store. before is called for each request of the nodes.
+func (v *volumeRig) useBucket(more string, before func(*http.Request)) proxiedBucket {
+	server := s3test.MinIO(v.T)
+	target, err := url.Parse(server.Endpoint)
+	v.check(err)
+	forward := httputil.NewSingleHostReverseProxy(target)
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		before(r)
+		forward.ServeHTTP(w, r)
+	}))
+	v.Cleanup(proxy.Close)
+	v.forwardTo(proxy.URL)
+	b := proxiedBucket{server, server.Bucket(v.T)}
+	for name, base := range v.configs {
+		v.write(v.node(name).ConfigFile(), fmt.Sprintf("%sstores: [{url: 's3://%s', endpoint: '%s', credentials_file: %s}]\nrecipients: [%s]\n%s\n",
+			base, b.name, proxy.URL, server.CredentialsFile, v.recipient, more))
+	}
+	return b
+}
+
+// TestDumpsThroughStallingStore makes 100 dumps of random sizes. Each command exits while restic waits
+// for the store for longer than dockerd keeps the output. Half of the commands run without a shell.
+func TestDumpsThroughStallingStore(t *testing.T) {
+	onOldestAndNewest(t, false, func(t *testing.T, c swarmCase) {
+		const services, rounds = 10, 10
+		v := newVolumeRig(t, c.lab(1, 0))
+		bucket := v.useBucket("", func(r *http.Request) {
+			if r.Method == http.MethodPut && strings.Contains(r.URL.Path, "/locks/") {
+				time.Sleep(3 * time.Second)
+			}
+		})
+		v.importShellImage("m1")
+		for i := range services {
+			dump := []string{`cat /data/rows`, `["/bin/cat", "/data/rows"]`}[i%2]
+			v.createService(fmt.Sprint("db", i), "--label 'swarmdr.backup.dump="+dump+"' --label swarmdr.backup.restore=cat "+shellImage)
+		}
+		seed := rand.Uint64()
+		t.Logf("seed %d", seed)
+		random := rand.New(rand.NewPCG(seed, 0))
+		for range rounds {
+			want := map[string][32]byte{}
+			for i := range services {
+				name, size := fmt.Sprint("db", i), 1<<20+random.IntN(3<<20) // around the sizes of the buffers
+				if random.IntN(4) == 0 {
+					size = 1 + random.IntN(1<<random.IntN(26))
+				}
+				file := filepath.Join(v.volumeDir("m1", name), "rows")
+				v.succeed("m1", fmt.Sprintf("head -c %d /dev/urandom >%s", size, file))
+				want[name] = sha256.Sum256([]byte(v.read(file)))
+			}
+			v.must("volume", "backup")
+			for name, digest := range want {
+				b := v.backups(name)[0]
+				dump := exec.Command("restic", "--no-cache", "--no-lock", "--repo", "s3:"+bucket.Endpoint+"/"+bucket.name+"/"+b.Repository, "dump", b.Dump, "/dump")
+				dump.Env = append(os.Environ(), "AWS_ACCESS_KEY_ID="+bucket.AccessKey, "AWS_SECRET_ACCESS_KEY="+bucket.SecretKey,
+					"RESTIC_PASSWORD_FILE="+filepath.Join(v.loadConfig(v.node("m1").ConfigFile()).StateDir, "volume.key"))
+				if stored := v.run(dump); sha256.Sum256([]byte(stored)) != digest || !b.DumpComplete {
+					t.Errorf("the dump of %s differs, or has no evidence: %d bytes are stored", name, len(stored))
+				}
+			}
+		}
+	})
+}
