@@ -87,6 +87,7 @@ for what in "$@"; do
 		need rclone rclone
 		need chromium chromium
 		need rpm rpm
+		need mkfs.xfs xfsprogs
 		;;
 	*)
 		echo "setup: unknown part $what" >&2

@@ -123,7 +123,7 @@ func queryData(ctx context.Context, h *host.Host, cluster string) *health.DataBa
 	}
 	reading, cancel := context.WithTimeout(ctx, 3*timeout)
 	defer cancel()
-	d := health.ReadDataBackups(reading, h, cluster, workload.New(swarm).DataServices())
+	d := health.ReadDataBackups(reading, h, cluster, workload.New(swarm))
 	d.Services = d.Services[:min(len(d.Services), maxEntries)]
 	return d
 }

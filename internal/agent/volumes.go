@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"encoding/json"
 	"os/exec"
 	"slices"
 	"time"
@@ -29,13 +30,30 @@ func (a *Agent) ServeVolumes(ctx context.Context, request []byte, onStep func(st
 	return node.Call(ctx, cmd, request, onStep)
 }
 
-// resumeTasks resumes the tasks that a backup has left paused, if its guard was killed too.
+// resumeTasks does the work of the guard of a pause, if that was killed too or has left with its unit.
 func (a *Agent) resumeTasks(ctx context.Context) error {
 	var failure errorLatch
 	return await.Until(ctx, resumeInterval, func() (bool, error) {
-		if err := node.Resume(ctx, a.host()); failure.isNew(err) && ctx.Err() == nil {
-			a.log.Error("cannot resume the tasks that a backup has paused", "err", err)
+		if err := a.cleanUpAfterPause(ctx); failure.isNew(err) && ctx.Err() == nil {
+			a.log.Error("cannot clean up after the pause of a backup", "err", err)
 		}
 		return false, nil
 	})
+}
+
+func (a *Agent) cleanUpAfterPause(ctx context.Context) error {
+	n, err := node.New(a.host())
+	if err == nil {
+		err = n.Resume(ctx)
+	}
+	if err != nil || !n.HasAbandonedCopy() {
+		return err
+	}
+	// The agent's sandbox cannot remove the files of other users.
+	request, _ := json.Marshal(node.Request{Op: node.Clean}) // it has only a string
+	result, err := a.ServeVolumes(ctx, request, func(string) {})
+	if err == nil {
+		_, err = node.ParseResult(result)
+	}
+	return err
 }

@@ -302,6 +302,9 @@ func notifyHints() []hintEntry {
 func volumeHints() []hintEntry {
 	return []hintEntry{
 		{volume.ErrUnconfirmed, exitRefused, ""},
+		{volume.ErrNotRestorable, exitDamaged, "`swarmdr status` names the remedy for a missing or suspect backup. If a repository is damaged, run `swarmdr volume backup --read-data`, which begins a new one"},
+		{volume.ErrSuspect, exitFailed, "the last good backup is kept. If data is lost, run `swarmdr volume restore SERVICE --keep-old --kit FILE`. Only if the data is right, run `swarmdr volume backup SERVICE --accept`"},
+		{restic.ErrDamaged, exitDamaged, "check the store. New backups go into a new repository. Once they exist, `swarmdr volume remove --damaged` removes the damaged ones"},
 		{restic.ErrUnusable, exitFailed, "install restic on that host, for example with `apt-get install restic`, or set volumes.restic"},
 		{volume.ErrNoAgent, exitFailed, "run `swarmdr setup` on that host, and open its port 2378/tcp to the managers"},
 		{node.ErrHasData, exitRefused, "`swarmdr volume restore SERVICE --keep-old` renames the existing data first"},
@@ -313,7 +316,7 @@ func volumeHints() []hintEntry {
 		{volume.ErrUnknownSigner, exitDamaged, "use --kit, or set trusted_signers. --any-signer accepts the risk"},
 		{volume.ErrShrink, exitRefused, "check the retention in the configuration. `swarmdr volume backup --allow-shrink` applies it"},
 		{volume.ErrTooLarge, exitFailed, "name a directory on a disk with --scratch"},
-		{volume.ErrNotRestorable, exitDamaged, "if a backup is missing, run `swarmdr volume backup`. A new backup reuses damaged data, so if the repository is damaged, see docs/volumes.md"},
+		{volume.ErrNothingLeft, exitFailed, "if the data is lost, run `swarmdr volume restore SERVICE --kit FILE`. If you have removed it on purpose, `swarmdr volume remove SERVICE --node NODE` removes its backups"},
 		{volumes.ErrNotStored, exitStore, "the node and this manager must use the same store. A directory must be mounted on both"},
 		{recovery.ErrRestoreUnfinished, exitRefused, "run `swarmdr volume restore` again. --force starts the service on incomplete data"},
 	}

@@ -34,7 +34,7 @@ func (d dataPlan) print(line func(key, format string, args ...any)) {
 		switch {
 		case f.Restores:
 			line("restore", "service %s on %s gets %s", f.Service, f.Hostname, f.Backup)
-			for _, text := range f.Backup.Cautions() {
+			for _, text := range volume.Cautions(f.Backup, f.Skipped) {
 				line("caution", "service %s: %s", f.Service, text)
 			}
 		case f.Problem != "":

@@ -3,11 +3,13 @@ package cli
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // formatDataBackup describes the node of a service that has the oldest backup.
@@ -26,15 +28,19 @@ func dataBackupNotes(nodes []health.DataBackup) (notes []string) {
 		}
 	}
 	for _, b := range nodes {
-		switch {
-		case !b.Requested:
-			add("No backup of its data is requested. Run `docker service update --label-add %s=true %s`.", workload.BackupLabel, b.Service)
+		if len(b.SharedWith) > 0 {
+			add("It shares data with %s, whose backups contain it.", words.List(b.SharedWith))
+		}
+		if !b.Requested {
+			if len(b.Excluded) > 0 {
+				add("No backup of its data is requested. Put %s: \"true\" below deploy.labels in its stack file, or run `docker service update --label-add %[1]s=true %s`.", workload.BackupLabel, b.Service)
+			}
 			continue
-		case b.Problem != "":
-			add("Its backup labels are wrong: %s.", b.Problem)
-		case len(b.Missing) > 0:
-			add("There is no backup of %s on %s. Run `swarmdr volume backup %s`.", health.ListData(b.Missing), b.Hostname, b.Service)
-		case len(nodes) > 1 && !b.Unknown:
+		}
+		for _, text := range b.Advice() {
+			add("%s.", strings.ToUpper(text[:1])+text[1:])
+		}
+		if len(nodes) > 1 && !b.At.IsZero() {
 			add("The newest backup on %s is %s old.", b.Hostname, units.DescribeAge(time.Since(b.At)))
 		}
 		if len(b.Excluded) > 0 {

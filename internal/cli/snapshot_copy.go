@@ -13,7 +13,7 @@ import (
 )
 
 func newSnapshotCopyCommand(s *terminal.Streams) *cobra.Command {
-	o, to, all := namedOptions{}, []string(nil), false
+	o, to, all, noVolumes := namedOptions{}, []string(nil), false, false
 	c := &cobra.Command{
 		Use:   "copy [NAME|latest] --to URL",
 		Short: "Copy snapshots to another store",
@@ -25,6 +25,8 @@ With latest, the shipped log after that snapshot is copied too. --all copies the
 shipped log of every timeline, and the markers that accept gaps and forks. A
 snapshot that you name is copied alone. The records of the recovery kit are always
 copied, so the kit works with the copy if you name it with --store.
+
+latest and --all also copy all backups of volumes, which may be large.
 ` + exitHelp,
 		Example: `  swarmdr snapshot copy latest --to file:///mnt/usb/swarm
   swarmdr snapshot copy --all --store s3://swarm-backups/prod --to file:///mnt/usb/swarm`,
@@ -32,6 +34,7 @@ copied, so the kit works with the copy if you name it with --store.
 		ValidArgsFunction: o.completeName,
 		PreRunE:           func(_ *cobra.Command, args []string) error { return o.checkOneOrAll(args, all) },
 		RunE: o.catalogRun(s, func(ctx context.Context, cat *catalog.Catalog, args []string) error {
+			cat.SkipVolumes = noVolumes
 			results, err := cat.Copy(ctx, args, o.Latest, to)
 			return errors.Join(printCopied(s, results, o.json()), err)
 		}),
@@ -39,6 +42,7 @@ copied, so the kit works with the copy if you name it with --store.
 	o.AddFlags(c)
 	c.Flags().StringArrayVar(&to, "to", nil, "`URL` of the store to copy to (repeatable)")
 	c.Flags().BoolVar(&all, "all", false, "copy every snapshot")
+	c.Flags().BoolVar(&noVolumes, "no-volumes", false, "leave out the backups of volumes")
 	must(c.MarkFlagRequired("to"))
 	return c
 }
@@ -61,7 +65,7 @@ func printCopied(s *terminal.Streams, results []catalog.Copied, asJSON bool) err
 	for _, r := range results {
 		if r.Error == "" {
 			fmt.Fprintf(s.Out, "%s: stored in %s\n", r.Name, r.To)
-			printCopiedDeltas(s, r)
+			printCopiedExtras(s, r)
 		}
 		if r.KitRecords > 0 {
 			fmt.Fprintf(s.Out, "  with %s of the recovery kit\n", words.Count(r.KitRecords, "record", "records"))
@@ -70,9 +74,12 @@ func printCopied(s *terminal.Streams, results []catalog.Copied, asJSON bool) err
 	return nil
 }
 
-func printCopiedDeltas(s *terminal.Streams, r catalog.Copied) {
+func printCopiedExtras(s *terminal.Streams, r catalog.Copied) {
 	if r.Deltas > 0 {
 		fmt.Fprintf(s.Out, "  with %s of its timeline\n", words.Count(r.Deltas, "delta", "deltas"))
+	}
+	if r.VolumeBackups > 0 {
+		fmt.Fprintf(s.Out, "  with %s of volumes\n", words.Count(r.VolumeBackups, "backup", "backups"))
 	}
 }
 

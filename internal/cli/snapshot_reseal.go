@@ -17,8 +17,8 @@ type snapshotResealOptions struct {
 	identityOptions
 	encryptOptions
 	keysOptions
-	to  []string
-	all bool
+	to             []string
+	all, noVolumes bool
 }
 
 func newSnapshotResealCommand(s *terminal.Streams) *cobra.Command {
@@ -42,12 +42,17 @@ is configured. It is also skipped if you encrypt with a passphrase.
 
 If the store has the records of a recovery kit, the signers are copied, and the
 unlock keys of the re-encrypted snapshots are encrypted to the new recipients.
+
+latest and --all also copy all backups of volumes, and encrypt the passwords of their
+repositories to the new recipients. The passwords stay the same, so whoever has
+decrypted one can still read that repository.
 ` + exitHelp,
 		Example:           "  swarmdr snapshot reseal latest -i /root/old-identity.txt -R /etc/swarmdr/recipients.txt --to file:///mnt/backup/resealed",
 		Args:              cobra.MaximumNArgs(1),
 		PreRunE:           func(_ *cobra.Command, args []string) error { return o.checkOneOrAll(args, o.all) },
 		ValidArgsFunction: o.completeName,
 		RunE: o.catalogRun(s, func(ctx context.Context, cat *catalog.Catalog, args []string) error {
+			cat.SkipVolumes = o.noVolumes
 			results, err := cat.Reseal(ctx, args, o.Latest, catalog.ResealOptions{
 				Identities: o.Identities, Keys: o.KeySources, Recipients: o.Recipients, PassphraseFile: o.passphrase, To: o.to, Progress: s.Progress(),
 			})
@@ -57,6 +62,7 @@ unlock keys of the re-encrypted snapshots are encrypted to the new recipients.
 	addFlags(c, &o.namedOptions, &o.identityOptions, &o.encryptOptions, &o.keysOptions)
 	c.Flags().BoolVar(&o.all, "all", false, "re-encrypt every snapshot")
 	c.Flags().StringArrayVar(&o.to, "to", nil, "`URL` of the store for the re-encrypted snapshots")
+	c.Flags().BoolVar(&o.noVolumes, "no-volumes", false, "leave out the backups of volumes")
 	must(c.MarkFlagRequired("to"))
 	return c
 }
@@ -73,11 +79,12 @@ func (o *snapshotResealOptions) print(s *terminal.Streams, results []catalog.Res
 		if o.json() {
 			return terminal.WriteJSON(s.Out, struct {
 				*snapshot.Manifest
-				Deltas int `json:"deltas,omitempty"`
-			}{r.Manifest, r.Deltas})
+				Deltas        int `json:"deltas,omitempty"`
+				VolumeBackups int `json:"volume_backups,omitempty"`
+			}{r.Manifest, r.Deltas, r.VolumeBackups})
 		}
 		fmt.Fprintf(s.Out, "%s: re-encrypted, stored in %s and read back\n", r.Name, r.To)
-		printCopiedDeltas(s, r.Copied)
+		printCopiedExtras(s, r.Copied)
 	}
 	return nil
 }

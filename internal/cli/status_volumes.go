@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
@@ -19,10 +18,16 @@ import (
 )
 
 func checkDataNodes(ctx context.Context, h *host.Host, summary *status.Summary) {
-	if summary.ServicesError != "" || !slices.ContainsFunc(summary.Data.All(), func(b health.DataBackup) bool { return b.Requested }) {
+	var nodeIDs []string
+	for _, b := range summary.Data.All() {
+		if b.Requested && !b.Unchanged && b.NodeID != "" && (b.Problem == "" || !b.At.IsZero()) {
+			nodeIDs = append(nodeIDs, b.NodeID)
+		}
+	}
+	if summary.ServicesError != "" || len(nodeIDs) == 0 {
 		return
 	}
-	problems, err := volume.CheckNodes(ctx, h)
+	problems, err := volume.CheckNodes(ctx, h, nodeIDs)
 	if err != nil {
 		summary.WarnOfNode("data-node-unreachable", "", "the nodes with data cannot be checked: "+err.Error())
 	}

@@ -23,7 +23,7 @@ import (
 
 func newVolumeCommand(s *terminal.Streams) *cobra.Command {
 	return group("volume", "Back up and restore the data of services",
-		newVolumeBackupCommand(s), newVolumeListCommand(s), newVolumeRestoreCommand(s), newVolumeNodeCommand(s))
+		newVolumeBackupCommand(s), newVolumeListCommand(s), newVolumeRestoreCommand(s), newVolumeRemoveCommand(s), newVolumeNodeCommand(s))
 }
 
 // volumeProgress prints steps on stderr, also in a log, because a transfer may take hours.
@@ -42,17 +42,25 @@ func newVolumeBackupCommand(s *terminal.Streams) *cobra.Command {
 		Use:   "backup [SERVICE...]",
 		Short: "Back up the data of services, on the nodes that have it",
 		Long: `Back up the local volumes and bind mounts of each service that has the service label
-swarmdr.backup=true, or of the named ones. Run it on a manager. Each node copies its
-own data with restic, into its own repository in each store. The other nodes need a
-running agent. Afterwards, the retention policy removes old backups.
+swarmdr.backup=true or has had it, or of the named ones. Run it on a manager. Each
+node copies its own data with restic, into its own repository in each store, and
+checks that repository. The other nodes need a running agent. Afterwards, the
+retention policy removes old backups.
 
-  swarmdr.backup.mounts   the mounts to back up, separated by commas (default: all)
-  swarmdr.backup.dump     a command in the task's container that prints a dump
-  swarmdr.backup.restore  a command there that reads the dump
-  swarmdr.backup.pause    true, or the longest pause of the tasks during the copy
+  swarmdr.backup.mounts        the mounts to back up, separated by commas (default: all)
+  swarmdr.backup.dump          a command in the task's container that prints a dump
+  swarmdr.backup.restore       a command there that reads the dump
+  swarmdr.backup.dump.mounts   the mounts that the dump replaces; the others are copied
+  swarmdr.backup.dump.timeout  how long the dump may take (default: 4h)
+  swarmdr.backup.pause         true, or the longest pause of the tasks during the copy
+  swarmdr.backup.compare       false for data that normally varies, such as a queue
 
 Without a dump or a pause, files are copied while the service writes to them. That
 is not safe for a database.
+
+If the data has shrunk to less than half, or is on another volume, node or file
+system, the backup is stored as suspect, and the command fails. The last good backup
+is kept. Restore it, or check the data and run the command again with --accept.
 ` + exitHelp,
 		Example: `  swarmdr volume backup`,
 		Args:    cobra.ArbitraryArgs,
@@ -72,6 +80,8 @@ is not safe for a database.
 	}
 	o.AddFlags(c, withEngine)
 	out.AddFlags(c)
+	c.Flags().BoolVar(&backup.Accept, "accept", false, "take the current data of the named services as good, so that older backups can expire")
+	c.Flags().BoolVar(&backup.ReadData, "read-data", false, "read all data of each repository to check it, and not a sample")
 	c.Flags().BoolVar(&backup.AllowShrink, "allow-shrink", false, "let the retention remove more than half of the backups of a service on a node")
 	return c
 }
@@ -80,7 +90,7 @@ const liveCaution = "A live copy is safe for files that are written once. A data
 
 func printOutcomes(s *terminal.Streams, outcomes []*volume.Outcome) {
 	if len(outcomes) == 0 {
-		fmt.Fprintf(s.Out, "No service with a task has the label %s=true, so nothing was backed up.\n", workload.BackupLabel)
+		fmt.Fprintf(s.Out, "No service with local data has the label %s=true, so nothing was backed up.\n", workload.BackupLabel)
 	}
 	live := false
 	for _, o := range outcomes {
@@ -89,6 +99,12 @@ func printOutcomes(s *terminal.Streams, outcomes []*volume.Outcome) {
 			continue
 		}
 		text := fmt.Sprintf("Backed up service %s on %s: %s, %s, method %s, in %s.", o.Service, o.Hostname, b.Mounts(), units.Size(b.Bytes), b.Method, units.Seconds(b.Finished.Sub(b.Started)))
+		if len(b.Suspect) > 0 {
+			text = strings.Replace(text, "Backed up", "Stored a suspect backup of", 1)
+		}
+		for _, d := range b.Excluded {
+			text += " Its labels exclude " + d.String() + "."
+		}
 		if o.Expired > 0 {
 			text += " Removed " + words.Count(o.Expired, "expired backup", "expired backups") + "."
 		}
@@ -110,18 +126,22 @@ func newVolumeListCommand(s *terminal.Streams) *cobra.Command {
 		Short: "List the backups of the services' data",
 		Long: `List the backups of all services, or of the named ones, the newest first. It needs no
 identity and no restic. "swarmdr services" shows which data has no backup.
+
+On a manager, it also lists the backups that the swarm no longer uses, such as those
+of removed services and lost hosts. They never expire. "swarmdr volume remove"
+removes them.
 ` + exitHelp,
 		Example: `  swarmdr volume list`,
 		Args:    cobra.ArbitraryArgs,
 		RunE: o.hostRun(s, out.Validate, func(ctx context.Context, h *host.Host, args []string) error {
-			all, warnings, err := volume.List(ctx, h, cluster, args)
-			for _, text := range warnings {
+			listing, err := volume.List(ctx, h, cluster, args)
+			for _, text := range listing.Warnings {
 				h.Noticef("warning: %s", text)
 			}
 			if err != nil {
 				return err
 			}
-			return printVolumeBackups(s.Out, all, out.json())
+			return printVolumeBackups(s.Out, listing, out.json())
 		}),
 	}
 	o.AddFlags(c, withStores|withKit)
@@ -130,30 +150,52 @@ identity and no restic. "swarmdr services" shows which data has no backup.
 	return c
 }
 
-func printVolumeBackups(w io.Writer, all []*volumes.Backup, asJSON bool) error {
+func printVolumeBackups(w io.Writer, listing volume.Listing, asJSON bool) error {
 	type listed struct {
 		*volumes.Backup
-		Stores []string `json:"stores"`
+		Stores    []string `json:"stores"`
+		DamagedIn []string `json:"damaged_in,omitempty"`
 	}
 	list := []*listed{}
-	for _, b := range all { // the copies of a backup follow each other
+	for _, b := range listing.Backups { // the copies of a backup follow each other
 		if len(list) == 0 || list[len(list)-1].Name() != b.Name() {
 			list = append(list, &listed{Backup: b})
 		}
 		last := list[len(list)-1]
-		last.Stores = append(last.Stores, b.Store.URL())
+		if last.Stores = append(last.Stores, b.Store.URL()); b.Damaged {
+			last.DamagedIn = append(last.DamagedIn, b.Store.URL())
+		}
 	}
 	switch {
 	case asJSON:
-		return terminal.WriteJSON(w, map[string]any{"backups": list})
+		return terminal.WriteJSON(w, map[string]any{"backups": list, "unused": append([]volume.Series{}, listing.Unused...)})
 	case len(list) == 0:
 		_, err := fmt.Fprintln(w, "The stores have no backups of volumes.")
 		return err
 	}
-	t := terminal.NewTable(w, "SERVICE", "NODE", "FINISHED", "AGE", "METHOD", "SIZE", "MOUNTS", "STORES")
+	t := terminal.NewTable(w, "SERVICE", "NODE", "FINISHED", "AGE", "METHOD", "SIZE", "STATE", "MOUNTS", "STORES")
 	for _, b := range list {
 		// Rounded up, the time chooses this backup when it is given to --at.
-		t.Row(b.Service, b.Hostname, units.Time(b.Finished.Add(time.Second-1)), units.Age(time.Since(b.Started)), b.Method, units.Size(b.Bytes), b.Mounts(), strings.Join(b.Stores, ", "))
+		t.Row(b.Service, b.Hostname, units.Time(b.Finished.Add(time.Second-1)), units.Age(time.Since(b.Started)), b.Method, units.Size(b.Bytes),
+			backupState(b.Backup, len(b.DamagedIn) > 0), b.Mounts(), strings.Join(b.Stores, ", "))
 	}
-	return t.Flush()
+	if err := t.Flush(); err != nil || len(listing.Unused) == 0 {
+		return err
+	}
+	fmt.Fprintln(w, "\nThe swarm no longer uses these backups. They are kept until you run `swarmdr volume remove`.")
+	return printSeries(w, listing.Unused)
+}
+
+func backupState(b *volumes.Backup, isDamaged bool) string {
+	switch {
+	case isDamaged:
+		return "damaged"
+	case len(b.Suspect) > 0:
+		return "suspect"
+	case len(b.Omitted) > 0:
+		return "incomplete"
+	case b.Dump != "" && !b.DumpComplete:
+		return "unverified"
+	}
+	return "good"
 }

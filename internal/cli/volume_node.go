@@ -75,10 +75,14 @@ func (o *volumeNodeOptions) run(ctx context.Context, s *terminal.Streams) error 
 		return err
 	}
 	defer h.Close()
-	if o.guard {
-		return node.Guard(ctx, h, s.Out)
+	n, err := node.New(h)
+	if err != nil {
+		return err
 	}
-	err = node.Serve(ctx, node.Options{Host: h, Restricted: o.restricted}, in, s.Out)
+	if n.Restricted = o.restricted; o.guard {
+		return n.Guard(ctx, s.Out)
+	}
+	err = n.Serve(ctx, in, s.Out)
 	if o.inUnit && errors.Is(err, syscall.EPIPE) {
 		return nil // the caller is gone, so nobody would reset the failed unit
 	}

@@ -33,13 +33,14 @@ func newVolumeRestoreCommand(s *terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "restore SERVICE",
 		Short: "Restore the data of a service, and start the service",
-		Long: `Restore the newest backup of a service on each node that lacks its data. If no node
-lacks it, restore it on each node that runs the service. Run it on a manager, with
+		Long: `Restore the newest good backup of a service on each node that lacks its data. If no
+node lacks it, restore it on each node that runs the service. Run it on a manager, with
 the kit or an identity. The service is held during the restore, and then released.
 
 A restore fills volumes that are missing or empty. It never overwrites data. With
---keep-old, it renames the existing data. If it would stop a task, rename data or
-replace a worker, it first shows that and the command that confirms it.
+--keep-old, it renames the existing data. If it would stop a task, rename data,
+replace a worker or skip a newer backup that is suspect, it first shows that and the
+command that confirms it.
 
 After an error or an interruption, the service stays held. Run the same command again.
 
@@ -81,6 +82,7 @@ services, joins the host, gives it the old node's labels, and removes the old no
 	f.StringVar(&o.restore.On, "on", "", "restore on this `NODE`, a host name or ID (default: the node that had the data)")
 	f.StringArrayVar(&o.workers, "worker", nil, workerUsage)
 	f.BoolVar(&o.restore.KeepOld, "keep-old", false, "rename existing data to PATH.swarmdr-old-TIME, and restore in its place")
+	f.BoolVar(&o.restore.Suspect, "suspect", false, "use the newest backup even if it is suspect")
 	f.BoolVar(&o.restore.AnySigner, "any-signer", false, "use a backup even if this host has no trusted signers")
 	f.StringVar(&o.restore.Token, "confirm", "", "`TOKEN` that the command has printed")
 	durationVar(f, &o.restore.Wait, "wait", 5*time.Minute, "how long to wait for a task to stop or to start")

@@ -41,5 +41,8 @@ func ResticBackend(store snapshot.Store) (b restic.Backend, err error) {
 	add(&b.Env, "AWS_SESSION_TOKEN", keys.SessionToken)
 	add(&b.Env, "HTTPS_PROXY", o.Proxy)
 	add(&b.Env, "HTTP_PROXY", o.Proxy)
+	if o.Proxy != "" { // restic would send the request for a machine's role to the proxy too
+		b.Env = append(b.Env, "NO_PROXY=169.254.169.254,169.254.170.2")
+	}
 	return b, nil
 }

@@ -24,6 +24,8 @@ type ServicePlan struct {
 	// Homes are the nodes that have the data of each service with labels for backups, by its name. A
 	// journal omits them.
 	Homes map[string][]workload.Home `json:"-"`
+	// Model has the services and their tasks before the recovery. A journal omits it.
+	Model *workload.Model `json:"-"`
 }
 
 // planServices adds the protection of the services to a plan that is otherwise complete.
@@ -43,7 +45,7 @@ func (p *Plan) planServices() {
 		Guards: guards, Stranded: model.Unmatched(append(promotions, p.departures()...)...).Stranded, Running: model.Running(),
 		GlobalNodes: slices.DeleteFunc(model.GlobalNodes(), func(id string) bool { return !p.disturbs(id) || p.removes(id) }),
 	}
-	p.Services.Homes = map[string][]workload.Home{}
+	p.Services.Model, p.Services.Homes = model, map[string][]workload.Home{}
 	for _, s := range model.DataServices() {
 		if workload.HasBackupLabel(s.Labels) {
 			p.Services.Homes[s.Name] = s.Homes

@@ -250,9 +250,9 @@ groups:
           runbook_url: https://github.com/swarmdr/swarmdr/blob/main/docs/runbooks/backup-failing.md
 
       # Data for which no label requests a backup never alerts.
-      - alert: SwarmdrDataNotBackedUp # Finding `no-data-backup`, `data-backup-stale`, `data-backup-labels` or `data-backup-unscheduled`.
+      - alert: SwarmdrDataNotBackedUp # Finding `no-data-backup`, `data-backup-stale`, `data-backup-labels`, `data-backup-unscheduled`, `data-backup-suspect` or `data-backup-damaged`.
         expr: |
-          max by (cluster, job, code, subject) (swarmdr_finding{code=~"no-data-backup|data-backup-stale|data-backup-labels|data-backup-unscheduled"}
+          max by (cluster, job, code, subject) (swarmdr_finding{code=~"no-data-backup|data-backup-stale|data-backup-labels|data-backup-unscheduled|data-backup-suspect|data-backup-damaged"}
           unless on (cluster, job, instance) swarmdr:outdated) == 1
         for: 1h
         labels: {severity: warning}

@@ -41,11 +41,17 @@ func (b DataBackup) Describe(now time.Time) string {
 		return "wrong labels"
 	case b.Unknown:
 		return "unknown"
+	case !b.Requested && len(b.SharedWith) > 0 && len(b.Excluded) == 0:
+		return "with " + b.SharedWith[0]
 	case !b.Requested:
 		return "none"
 	case b.At.IsZero():
 		return "none yet"
-	case len(b.Missing) > 0:
+	case len(b.Suspect) > 0:
+		return units.Age(now.Sub(b.At)) + " ago (suspect)"
+	case b.NewestDamaged:
+		return units.Age(now.Sub(b.At)) + " ago (damaged)"
+	case len(b.Missing)+len(b.Omitted) > 0:
 		return units.Age(now.Sub(b.At)) + " ago (incomplete)"
 	}
 	return units.Age(now.Sub(b.At)) + " ago (" + string(b.Method) + ")"
@@ -60,18 +66,20 @@ func ListData(data []workload.Data) string {
 	return strings.Join(names, ", ")
 }
 
-// ReadDataBackups compares the services with the stores. It reads no store unless a service requests a backup.
-func ReadDataBackups(ctx context.Context, h *host.Host, cluster string, services []workload.DataService) *DataBackups {
-	d := &DataBackups{At: time.Now()}
+// ReadDataBackups compares the services with the stores. It reads them for services without labels
+// too, because a deployment may have dropped those.
+func ReadDataBackups(ctx context.Context, h *host.Host, cluster string, model *workload.Model) *DataBackups {
+	d, services := &DataBackups{At: time.Now()}, model.DataServices()
 	var newest []*volumes.Backup
-	if slices.ContainsFunc(services, func(s workload.DataService) bool { return s.Policy != nil || s.Err != nil }) {
+	isLabelled := slices.ContainsFunc(services, func(s workload.DataService) bool { return s.Policy != nil || s.Err != nil })
+	if isLabelled || cluster != "" && len(h.StoreConfigs()) > 0 && slices.ContainsFunc(services, func(s workload.DataService) bool { return !s.OptsOut() }) {
 		var err error
 		if newest, err = newestDataBackups(ctx, h, cluster); err != nil {
 			d.Error = err.Error()
 		}
 	}
 	var others []DataBackup
-	for _, c := range volumes.Assess(services, newest) {
+	for _, c := range volumes.NewInventory(model, newest).Assess() {
 		switch {
 		case !c.Requested:
 			others = append(others, DataBackup{Coverage: c})
@@ -108,9 +116,7 @@ func newestDataBackups(ctx context.Context, h *host.Host, cluster string) ([]*vo
 		}
 		return newest, err
 	})
-	all := slices.Concat(found...)
-	slices.SortStableFunc(all, func(a, b *volumes.Backup) int { return b.Started.Compare(a.Started) })
-	return all, err
+	return slices.Concat(found...), err
 }
 
 // All returns Services, or nil if d is nil.
@@ -121,12 +127,12 @@ func (d *DataBackups) All() []DataBackup {
 	return d.Services
 }
 
-// Oldest returns, for each service, the node whose backup is the oldest or is missing.
+// Oldest returns, for each service, the node whose backup is suspect, missing or the oldest.
 func Oldest(all []DataBackup) (oldest []DataBackup) {
 	for _, b := range all {
 		if last := len(oldest) - 1; last < 0 || oldest[last].Service != b.Service {
 			oldest = append(oldest, b)
-		} else if b.At.Before(oldest[last].At) {
+		} else if len(oldest[last].Suspect) == 0 && (len(b.Suspect) > 0 || b.At.Before(oldest[last].At)) {
 			oldest[last] = b
 		}
 	}
@@ -140,20 +146,33 @@ func (d *DataBackups) requested(schedules []Schedule) (all []quorum.DataBackup) 
 			break
 		}
 		every := d.interval(b.Service, schedules)
-		one := quorum.DataBackup{
-			Service: b.Service, Hostname: b.Hostname, Problem: b.Problem,
-			Every: cmp.Or(every, defaultBackupInterval), Unscheduled: every == 0 && schedules != nil,
-		}
-		if d.Error == "" {
-			one.Missing = ListData(b.Missing)
-			if !b.At.IsZero() {
-				one.Age = d.At.Sub(b.At) // another manager may have made a backup since
-			}
+		one := b.facts(d.At) // another manager may have made a backup since
+		one.Every, one.Unscheduled = cmp.Or(every, defaultBackupInterval), every == 0 && schedules != nil
+		if d.Error != "" {
+			one.Missing, one.Age = "", 0
 		}
 		all = append(all, one)
 	}
 	return all
 }
+
+func (b DataBackup) facts(now time.Time) quorum.DataBackup {
+	one := quorum.DataBackup{
+		Service: b.Service, Hostname: b.Hostname, Problem: b.Problem, Dropped: b.Dropped, Missing: ListData(b.Missing),
+		Suspect: strings.Join(b.Suspect, "; "), MovedFrom: b.MovedFrom, DamagedIn: b.DamagedIn, NewestDamaged: b.NewestDamaged,
+	}
+	if len(b.Omitted) > 0 {
+		one.Omitted = b.Omitted[0].String()
+	}
+	if !b.At.IsZero() && !b.Unchanged {
+		one.Age = now.Sub(b.At)
+	}
+	return one
+}
+
+// Advice describes what is wrong with the backup and what to do, in the words of the findings. It
+// leaves out the age, which needs the schedule.
+func (b DataBackup) Advice() []string { return b.facts(b.At).Advice() }
 
 // interval returns 0 if no schedule backs up the service. A schedule that names no service backs up
 // all services.

@@ -38,7 +38,7 @@ func gather(ctx context.Context, h *host.Host, records Records, diagnose bool) (
 		if r.services, r.servicesErr = Services(ctx, h, result.Quorum); r.servicesErr == nil {
 			ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 			defer cancel()
-			r.Data = ReadDataBackups(ctx, h, result.Local.ClusterID, r.services.DataServices())
+			r.Data = ReadDataBackups(ctx, h, result.Local.ClusterID, r.services)
 		}
 	})
 	err = r.AddSnapshots(ctx, h, dir)

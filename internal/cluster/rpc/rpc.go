@@ -84,8 +84,8 @@ func defaultLimits() limits {
 // In bytes.
 const (
 	maxHeader = 8 << 10
-	maxBody   = 16 << 10
+	maxBody   = 1 << 20 // a request about volumes may list thousands
 	maxAnswer = 4 << 20
-	maxLine   = 64 << 10
+	maxLine   = 4 << 20
 	maxText   = 2 << 10
 )

@@ -11,11 +11,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/s3test"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
 // proxiedBucket is a bucket of MinIO that the nodes reach through a proxy.
@@ -55,10 +59,11 @@ func TestDumpsThroughStallingStore(t *testing.T) {
 				time.Sleep(3 * time.Second)
 			}
 		})
-		v.importShellImage("m1")
+		v.importShellImage()
 		for i := range services {
 			dump := []string{`cat /data/rows`, `["/bin/cat", "/data/rows"]`}[i%2]
-			v.createService(fmt.Sprint("db", i), "--label 'swarmdr.backup.dump="+dump+"' --label swarmdr.backup.restore=cat "+shellImage)
+			v.createService(fmt.Sprint("db", i), "--label 'swarmdr.backup.dump="+dump+"' --label swarmdr.backup.restore=cat "+
+				"--label swarmdr.backup.dump.mounts=/data --label swarmdr.backup.compare=false "+shellImage)
 		}
 		seed := rand.Uint64()
 		t.Logf("seed %d", seed)
@@ -86,4 +91,41 @@ func TestDumpsThroughStallingStore(t *testing.T) {
 			}
 		}
 	})
+}
+
+// TestRequestsOfManyServices counts the requests of a run in which each of 30 services gets a new backup
+// and loses an old one. Commit d41151aa needs 1,828 here, and 30 prunes.
+func TestRequestsOfManyServices(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	const services, maxRequests = 30, 1300
+	v := newVolumeRig(t, lab.Options{Managers: 1})
+	var mutex sync.Mutex
+	counts, total := map[string]int{}, 0
+	v.useBucket("retention: {last: 1}", func(r *http.Request) {
+		mutex.Lock()
+		defer mutex.Unlock()
+		kind := regexp.MustCompile(`locks|keys|config|snapshots|volume-index|index|/data|location`).FindString(r.URL.RequestURI())
+		counts[r.Method+" "+kind]++
+		total++
+	})
+	for i := range services {
+		v.createService(fmt.Sprint("app", i), lab.TaskImage)
+	}
+	for run := range 2 {
+		for i := range services {
+			v.write(filepath.Join(v.volumeDir("m1", fmt.Sprint("app", i)), "rows"), fmt.Sprint(run, i))
+		}
+		mutex.Lock()
+		counts, total = map[string]int{}, 0
+		mutex.Unlock()
+		out, stderr, code := v.try("m1", "volume", "backup")
+		if removed, prunes := strings.Count(out, "Removed 1 expired"), strings.Count(stderr, "removing expired data"); code != 0 || removed != run*services || prunes != run {
+			t.Fatalf("exit %d with %d removed backups and %d prunes:\n%s%s", code, removed, prunes, stderr, out)
+		}
+	}
+	mutex.Lock()
+	defer mutex.Unlock()
+	if t.Logf("%d requests: %v", total, counts); total > maxRequests {
+		t.Errorf("want at most %d", maxRequests)
+	}
 }

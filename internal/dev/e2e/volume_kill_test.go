@@ -2,7 +2,9 @@ package e2e
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,7 +18,7 @@ func TestVolumeBackupKilled(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	v := newVolumeRig(t, lab.Options{Managers: 1})
 	v.configure("")
-	v.importShellImage("m1")
+	v.importShellImage()
 	v.part("pause", testPauseKilled)
 	v.part("dump", testDumpFails)
 	v.part("retention", testRetentionKilled)
@@ -48,47 +50,64 @@ func testRetentionKilled(v *volumeRig) {
 }
 
 // testCreationInterrupted removes files to imitate a kill between the two writes of `restic init`,
-// the key and the config. A repository that has data and no config is refused instead.
+// the key and the config. A repository that has data and no config is kept, and replaced.
 func testCreationInterrupted(v *volumeRig) {
 	v.createService("first", lab.TaskImage)
 	v.must("volume", "backup")
 	repository := filepath.Join(v.storeDir(), v.backups("first")[0].Repository)
-	v.succeed("m1", "rm "+repository+"/config")
-	before := v.listFiles(repository)
-	v.fails("has no config file", "volume", "backup")
-	v.wantFiles(repository, before)
-
-	v.succeed("m1", "cd "+repository+" && find data index snapshots -type f -delete")
+	v.succeed("m1", "cd "+repository+" && rm config && find data index snapshots -type f -delete")
 	v.must("volume", "backup")
 	if keys, _ := filepath.Glob(repository + "/keys/*"); len(keys) != 1 {
 		v.Errorf("the repository has %d keys, want 1", len(keys))
 	}
+
+	v.succeed("m1", "rm "+repository+"/config")
+	before := v.listFiles(repository + "/data")
+	v.fails("has no config file", "volume", "backup")
+	v.wantFiles(repository+"/data", before)
+	v.wantBackups("first", 3)
+}
+
+// slowDownPause makes the local copy of each pause take two seconds longer.
+func (v *volumeRig) slowDownPause() {
+	dir := v.TempDir()
+	v.succeed("m1", `printf '#!/bin/sh\n/bin/cp "$@" && exec sleep 2\n' >`+dir+"/cp && chmod +x "+dir+"/cp")
+	v.env = append(slices.Clone(v.env), "PATH="+dir+":"+os.Getenv("PATH"))
 }
 
 func testPauseKilled(v *volumeRig) {
 	v.createService("app", "--label swarmdr.backup.pause=true --health-cmd : --health-interval 300ms --health-timeout 20s --health-retries 1 "+shellImage)
 	v.fill(v.volumeDir("m1", "app"))
+	v.slowDownPause()
+	isStaged := func() bool {
+		found, _ := filepath.Glob(v.volumeDir("m1", "app") + "/../.swarmdr-staged*/data")
+		return len(found) > 0
+	}
 	container := strings.TrimSpace(v.succeed("m1", "echo "+containerOf("app")))
 	state := func() string {
 		return strings.TrimSpace(v.succeed("m1", "docker inspect --format '{{.State.Status}} {{.State.Health.Status}}' "+container))
 	}
 	wantResumed := func() {
-		v.waitFor("the task to resume", func() bool { return state() != "running unhealthy" && !strings.HasPrefix(state(), "paused") })
+		v.waitFor("the task to resume", func() bool {
+			now := state()
+			return now != "running unhealthy" && !strings.HasPrefix(now, "paused")
+		})
 		if got := state(); got != "running healthy" {
 			v.Fatalf("the container is %s", got)
 		}
+		v.waitFor("the staged copy to be removed", func() bool { return !isStaged() })
 	}
 	for _, kill := range []struct {
 		step string
 		who  victim
 	}{
-		{"creating the repository", theNode}, {"preparing", theCommand},
+		{"creating the repository", theNode}, {"copying volume app", theCommand}, {"copying volume app", theNode},
 		{"the tasks are paused", theCommand}, {"the tasks are paused", theNode},
 	} {
 		v.killAt(kill.step, kill.who, "volume", "backup")
 		wantResumed()
 	}
-	v.killAt("the tasks are paused", theNodeAndGuard, "volume", "backup")
+	v.killWhen("the tasks are paused", isStaged, everything, "volume", "backup")
 	if got := state(); !strings.HasPrefix(got, "paused") {
 		v.Errorf("the container is %s, although no process is left to resume it", got)
 	}
@@ -108,7 +127,7 @@ func testPauseKilled(v *volumeRig) {
 }
 
 // The commands of a dump. The files in /data make them misbehave.
-const dumpLabels = `--label 'swarmdr.backup.dump=: ` + canary + `; cat /data/rows | cat && if [ -e /data/slow ]; then sleep 20; fi' ` +
+const dumpLabels = `--label swarmdr.backup.dump.mounts=/data --label 'swarmdr.backup.dump=: ` + canary + `; cat /data/rows | cat && if [ -e /data/slow ]; then sleep 20; fi' ` +
 	`--label 'swarmdr.backup.restore=: ` + canary + `; cat >/data/rows; if [ -e /flags/fail ]; then exit 3; fi' `
 
 func testDumpFails(v *volumeRig) {
@@ -137,7 +156,7 @@ func TestVolumeRestoreKilled(t *testing.T) {
 	tier.Need(t, tier.E2E)
 	v := newVolumeRig(t, lab.Options{Managers: 1})
 	v.configure("")
-	v.importShellImage("m1")
+	v.importShellImage()
 	v.part("files", testRestoreKilled)
 	v.part("dump", testLoadKilled)
 }

@@ -3,6 +3,7 @@ package e2e
 import (
 	"crypto/rand"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -64,8 +65,8 @@ func (v *volumeRig) configure(more string, stores ...string) {
 // shellImage has the dash, bash, cat and sleep of this machine. As in Debian's images, sh lacks pipefail.
 const shellImage = "--stop-signal KILL swarmdr/shell:1 sleep infinity"
 
-func (v *volumeRig) importShellImage(node string) {
-	v.succeed(node, `p="/bin/sh /bin/bash /bin/cat /bin/sleep"; tar -ch $p $(ldd $p | grep -o '/[^ ]*\.so[^ ]*' | sort -u) | docker import - swarmdr/shell:1`)
+func (v *volumeRig) importShellImage() {
+	v.succeed("m1", `p="/bin/sh /bin/bash /bin/cat /bin/sleep"; tar -ch $p $(ldd $p | grep -o '/[^ ]*\.so[^ ]*' | sort -u) | docker import - swarmdr/shell:1`)
 }
 
 // createService requests backups, and mounts a volume with the service's name. flags end with the image.
@@ -249,9 +250,9 @@ func (v *volumeRig) nodeProcesses() (workers, guards []int) {
 type victim string
 
 const (
-	theCommand      victim = "the command"
-	theNode         victim = "the node"
-	theNodeAndGuard victim = "the node and its guard"
+	theCommand victim = "the command"
+	theNode    victim = "the node"
+	everything victim = "the command, the node and its guard"
 )
 
 // killAt runs a command, sends SIGKILL when it reports a step, and waits until its node process has exited.
@@ -282,8 +283,14 @@ func (v *volumeRig) killWhen(step string, ready func() bool, who victim, args ..
 		}
 		workers, guards := v.nodeProcesses()
 		require.Poll(v.T, time.Millisecond, time.Millisecond, "the condition for the kill", ready)
-		for _, pid := range map[victim][]int{theNode: workers, theNodeAndGuard: append(guards, workers...)}[who] {
-			v.check(syscall.Kill(pid, syscall.SIGKILL))
+		if who == everything { // if it died first, the node would clean up; otherwise its next request would
+			v.check(command.Signal(syscall.SIGSTOP))
+			defer func() { v.check(command.Kill()) }()
+		}
+		for _, pid := range map[victim][]int{theNode: workers, everything: append(guards, workers...)}[who] {
+			if err := syscall.Kill(pid, syscall.SIGKILL); !errors.Is(err, syscall.ESRCH) { // the guard of an earlier pause may have exited
+				v.check(err)
+			}
 		}
 	})
 	if v.wantNoPassword(said); !killed || err == nil {

@@ -66,9 +66,6 @@ func TestVolumeStatus(t *testing.T) {
 	a.startAgent("m1")
 	wantProblems()
 	match(f.on("m1", "services"), `^files .* none$`, "--label-add swarmdr.backup=true files")
-	if r := f.services("--config", deadStore); r.DataBackupsError != "" {
-		t.Errorf("a store is read without a label: %s", r.DataBackupsError)
-	}
 
 	label("files", "swarmdr.backup=true")
 	match(wantProblems("data-backup-unscheduled", "no-data-backup files"), "swarmdr setup", "volume files on m1")

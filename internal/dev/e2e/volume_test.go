@@ -62,7 +62,7 @@ func TestVolumeOnOneNode(t *testing.T) {
 	v := newVolumeRig(t, lab.Options{Managers: 1})
 	v.part("keep old", testKeepOld)
 	v.part("bind paths", testBindPaths)
-	v.importShellImage("m1")
+	v.importShellImage()
 	v.part("slow stop", testSlowStop)
 	v.part("damaged dump", testDamagedDump)
 }
@@ -224,12 +224,16 @@ func TestVolumeStores(t *testing.T) {
 	v.succeed("m1", "printf damage | dd conv=notrunc bs=1 seek=100000 of=$(ls -S "+repository+"/data/*/* | head -1)")
 	v.fails("cannot be restored", drill...)
 
-	// The next backup reuses the damaged pack, and the second store cannot be created. The third one works.
+	v.fails("do not match its hash", "volume", "backup", "--read-data")
+	v.must(drill...)
+
+	// The second store cannot be created. The third one works.
 	third, broken := filepath.Join(v.dir, "third"), filepath.Join(v.dir, "broken")
 	v.write(broken, "")
 	v.configure("", "file://"+broken+"/store", "file://"+third)
 	v.fails(broken, "volume", "backup")
 	v.wantBackups("files", 2)
+	v.succeed("m1", "rm -r "+v.storeDir()+"/volume-data")
 	v.empty(dir)
 	v.must(v.confirmed("files")...)
 	v.wantFiles(dir, want)

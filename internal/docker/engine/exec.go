@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/moby/moby/api/pkg/stdcopy"
@@ -20,8 +21,8 @@ var ErrOutputUncertain = errors.New("the end of its output may be missing")
 
 // Exec runs a command in a container, as the container's user. It returns an error unless the command
 // has exited with code 0 and out has all its output; see ErrOutputUncertain. out may be nil. in may be
-// nil; otherwise the command must read all of it. Docker cannot stop the command, so it may outlive
-// ctx. Errors quote its last message, but not its arguments.
+// nil; otherwise the command must read all of it. If ctx ends, the command is killed, provided that
+// this process can see it. Errors quote its last message, but not its arguments.
 func (c *Client) Exec(ctx context.Context, id string, argv []string, in io.Reader, out io.Writer) error {
 	var exec client.ExecCreateResult
 	err := c.call(ctx, "create the command", callTimeout, func(ctx context.Context) (err error) {
@@ -38,6 +39,7 @@ func (c *Client) Exec(ctx context.Context, id string, argv []string, in io.Reade
 	}
 	defer stream.Close()
 	defer context.AfterFunc(ctx, stream.Close)()
+	defer c.killExec(context.WithoutCancel(ctx), exec.ID, id)
 	sent := make(chan error, 1)
 	go func() {
 		var err error
@@ -81,6 +83,17 @@ func (c *Client) Exec(ctx context.Context, id string, argv []string, in io.Reade
 		return fmt.Errorf("the command did not read all of its input: %v", err)
 	}
 	return nil
+}
+
+// killExec kills a command that is still running, with its children, because the Docker API cannot. A
+// dump that nobody reads would otherwise keep its locks in the database.
+func (c *Client) killExec(ctx context.Context, execID, containerID string) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	r, err := c.api.ExecInspect(ctx, execID, client.ExecInspectOptions{})
+	if err == nil && r.Running && r.PID > 1 && isInContainer(r.PID, containerID) {
+		_ = syscall.Kill(-r.PID, syscall.SIGKILL) // runc makes it the leader of a process group
+	}
 }
 
 // exitCode waits, because dockerd closes the streams before it records the exit.

@@ -1,9 +1,13 @@
 package engine
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/moby/moby/api/types/container"
@@ -31,6 +35,15 @@ func (c *Client) Volume(ctx context.Context, name string) (v *Volume, err error)
 	return v, err
 }
 
+// VolumeNames lists the volumes on dockerd's host.
+func (c *Client) VolumeNames(ctx context.Context) (names []string, err error) {
+	list, err := query(ctx, c, "list volumes", c.api.VolumeList, client.VolumeListOptions{})
+	for _, v := range list.Items {
+		names = append(names, v.Name)
+	}
+	return names, err
+}
+
 // CreateVolume creates a volume of the local driver, unless one with that name exists.
 func (c *Client) CreateVolume(ctx context.Context, name string, options map[string]string) (*Volume, error) {
 	r, err := query(ctx, c, "create volume "+name, c.api.VolumeCreate, client.VolumeCreateOptions{Name: name, Driver: "local", DriverOpts: options})
@@ -45,8 +58,14 @@ type Container struct {
 	Paused    bool
 	// Starting means that the container's health check has not passed yet.
 	Starting bool
-	// Sources are the names of its volumes, and the host paths of all its mounts.
-	Sources []string
+	Mounts   []ContainerMount
+}
+
+// ContainerMount is a volume or a path that a container has mounted.
+type ContainerMount struct {
+	// Volume is empty for a bind mount. Path is on the host, and Target is in the container.
+	Volume, Path, Target string
+	Writable             bool
 }
 
 // Containers lists the containers on dockerd's host. It needs no manager.
@@ -62,7 +81,7 @@ func (c *Client) Containers(ctx context.Context) (all []Container, err error) {
 			one.ServiceID = item.Labels["com.docker.swarm.service.id"]
 		}
 		for _, m := range item.Mounts {
-			one.Sources = append(one.Sources, m.Name, m.Source)
+			one.Mounts = append(one.Mounts, ContainerMount{m.Name, m.Source, m.Destination, m.RW})
 		}
 		all = append(all, one)
 	}
@@ -88,6 +107,54 @@ func (c *Client) Unpause(ctx context.Context, id string) error {
 		if errdefs.IsNotFound(err) {
 			return nil
 		}
+		return err
+	})
+}
+
+// ContainerState is the state of a container. It is zero for one that is gone or has exited.
+type ContainerState struct {
+	// Root is the container's root directory as this process sees it, or empty if it cannot.
+	Root string
+	// Unhealthy is also true during a pause, and afterwards until a health check passes. Failed means
+	// that enough checks have failed for Swarm to replace the task.
+	Unhealthy, Failed bool
+}
+
+// ContainerState inspects a container.
+func (c *Client) ContainerState(ctx context.Context, id string) (s ContainerState, err error) {
+	err = c.call(ctx, "inspect container "+id, callTimeout, func(ctx context.Context) error {
+		found, err := c.api.ContainerInspect(ctx, id, client.ContainerInspectOptions{})
+		state, config := found.Container.State, found.Container.Config
+		if errdefs.IsNotFound(err) {
+			return nil
+		} else if err != nil || state == nil || !state.Running {
+			return err
+		}
+		if isInContainer(state.Pid, id) {
+			s.Root = fmt.Sprintf("/proc/%d/root", state.Pid)
+		}
+		if state.Health != nil && config != nil && config.Healthcheck != nil {
+			const defaultRetries = 3
+			started, _ := time.Parse(time.RFC3339Nano, state.StartedAt)
+			s.Unhealthy = state.Health.Status == container.Unhealthy
+			s.Failed = !state.Paused && time.Since(started) > config.Healthcheck.StartPeriod &&
+				state.Health.FailingStreak >= cmp.Or(config.Healthcheck.Retries, defaultRetries)
+		}
+		return nil
+	})
+	return s, err
+}
+
+// isInContainer is false if dockerd's process IDs belong to another host or namespace.
+func isInContainer(pid int, containerID string) bool {
+	groups, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
+	return containerID != "" && strings.Contains(string(groups), containerID)
+}
+
+// Kill sends SIGKILL to a container.
+func (c *Client) Kill(ctx context.Context, id string) error {
+	return c.call(ctx, "kill container "+id, callTimeout, func(ctx context.Context) error {
+		_, err := c.api.ContainerKill(ctx, id, client.ContainerKillOptions{})
 		return err
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	cerrdefs "github.com/containerd/errdefs"
+	"github.com/moby/moby/api/types/mount"
 	"github.com/moby/moby/api/types/swarm"
 	"github.com/moby/moby/client"
 
@@ -112,11 +113,13 @@ func workloadService(s swarm.Service) workload.Service {
 	if c := task.ContainerSpec; c != nil {
 		w.Image, w.MisplacedLabels = c.Image, workload.HasBackupLabel(c.Labels)
 		for _, m := range c.Mounts {
-			mount := workload.Mount{Type: string(m.Type), Source: m.Source, Target: m.Target, ReadOnly: m.ReadOnly}
-			if v := m.VolumeOptions; v != nil && v.DriverConfig != nil {
-				mount.Driver, mount.Options = v.DriverConfig.Name, v.DriverConfig.Options
+			one := workload.Mount{Type: string(m.Type), Source: m.Source, Target: m.Target, ReadOnly: m.ReadOnly}
+			if v := m.VolumeOptions; v != nil {
+				driver := cmp.Or(v.DriverConfig, &mount.Driver{})
+				one.Driver, one.Options, one.Subpath = driver.Name, driver.Options, v.Subpath
+				w.MisplacedLabels = w.MisplacedLabels || workload.HasBackupLabel(v.Labels)
 			}
-			w.Mounts = append(w.Mounts, mount)
+			w.Mounts = append(w.Mounts, one)
 		}
 	}
 	for _, p := range cmp.Or(s.Spec.EndpointSpec, &swarm.EndpointSpec{}).Ports {

@@ -17,6 +17,9 @@ import (
 //
 // Methods find a snapshot by ref, which is any unique part of its name, or snapshot.Latest.
 type Catalog struct {
+	// SkipVolumes makes Copy and Reseal leave out the backups of volumes.
+	SkipVolumes bool
+
 	store   snapshot.Store
 	host    *host.Host
 	trusted []string
@@ -29,7 +32,7 @@ func Open(h *host.Host) (*Catalog, error) {
 		return nil, err
 	}
 	trusted, err := h.TrustedSigners()
-	return &Catalog{store, h, trusted}, err
+	return &Catalog{store: store, host: h, trusted: trusted}, err
 }
 
 // URL returns the URL of the store.

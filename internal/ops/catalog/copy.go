@@ -10,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/store/file"
 	"github.com/swarmdr/swarmdr/internal/store/kit"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
@@ -24,11 +25,13 @@ type Copied struct {
 	Error  string        `json:"error,omitempty"`
 	// KitRecords counts the records of the recovery kit, with the last snapshot of a destination.
 	KitRecords int `json:"kit_records,omitempty"`
+	// VolumeBackups counts the backups of volumes that are in the destination now, with the same snapshot.
+	VolumeBackups int `json:"volume_backups,omitempty"`
 }
 
 // Copy copies snapshots unchanged to the stores at the given URLs: the snapshot that refs names, or
-// all if refs is empty. The shipped log is included for all snapshots and for snapshot.Latest. It
-// continues after a failed copy. The records of the recovery kit are always included. The result is
+// all if refs is empty. The shipped log and the backups of volumes are included for all snapshots and
+// for snapshot.Latest. It continues after a failed copy. The records of the recovery kit are always included. The result is
 // nil if it could not begin or was interrupted.
 func (c *Catalog) Copy(ctx context.Context, refs []string, of host.Latest, urls []string) ([]Copied, error) {
 	targets, err := c.host.WithStores(urls...).Stores()
@@ -57,9 +60,25 @@ func (c *Catalog) Copy(ctx context.Context, refs []string, of host.Latest, urls 
 			copied[len(copied)-1].KitRecords += n
 			failed.Add(err)
 		}
+		failed.Add(c.copyVolumes(ctx, refs, copied, volumes.CopyOptions{To: to}))
 		results = append(results, copied...)
 	}
 	return results, failed.Err()
+}
+
+// copyVolumes adds the number of backups to the last result, or warns that it has left some behind.
+func (c *Catalog) copyVolumes(ctx context.Context, refs []string, copied []Copied, o volumes.CopyOptions) (failed error) {
+	o.From, o.Trusted, o.Signer = c.store, c.trusted, c.host.Signer
+	for _, o.Cluster = range clustersOf(copied) {
+		if !c.SkipVolumes && (len(refs) == 0 || refs[0] == snapshot.Latest) {
+			n, err := volumes.Copy(ctx, o)
+			copied[len(copied)-1].VolumeBackups += n
+			failed = errors.Join(failed, err)
+		} else if index, err := volumes.Read(ctx, []snapshot.Store{c.store}, o.Cluster, nil); err != nil || !index.IsEmpty() {
+			slog.Warn("the backups of volumes are not copied. They are included with latest and with --all, unless you pass --no-volumes")
+		}
+	}
+	return failed
 }
 
 func clustersOf(copied []Copied) (clusters []string) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/store/kit"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/pkg/delta"
@@ -55,6 +56,7 @@ func (c *Catalog) Reseal(ctx context.Context, refs []string, of host.Latest, o R
 	for _, cluster := range clustersOf(copied) {
 		err = errors.Join(err, r.kitRecords(ctx, cluster))
 	}
+	err = errors.Join(err, c.copyVolumes(ctx, refs, copied, volumes.CopyOptions{To: r.options.To, With: r.options.With, Recipients: r.options.Recipients}))
 	results := []Resealed{}
 	for _, one := range copied {
 		results = append(results, Resealed{one, r.done[one.Name]})

@@ -26,7 +26,7 @@ type Options struct {
 	// CheckKit is set in a kit drill, and runs first.
 	CheckKit func(ctx context.Context) error
 	// RestoreVolumes, if set, runs last.
-	RestoreVolumes func(ctx context.Context, cluster string, services []workload.DataService) ([]volume.Verified, error)
+	RestoreVolumes func(ctx context.Context, cluster string, model *workload.Model) ([]volume.Verified, error)
 	// Inside is the command line of a process that calls the function Inside.
 	Inside []string
 	// Dockerd is the dockerd executable. If it is empty, PATH is searched.
@@ -60,8 +60,8 @@ type driller struct {
 	manifest *snapshot.Manifest
 	opened   *pitr.Opened
 	host     *isolatedHost
-	// dataServices are the services with data in the snapshot. The comparison sets them.
-	dataServices []workload.DataService
+	// services are those in the snapshot. The comparison sets them.
+	services *workload.Model
 }
 
 func (d *driller) run(ctx context.Context) error {
@@ -99,7 +99,7 @@ func (d *driller) run(ctx context.Context) error {
 		return err
 	}
 	return d.phase("volumes", "restore the data of the services into scratch space, and verify it", true, func() (err error) {
-		d.report.Volumes, err = d.RestoreVolumes(ctx, d.manifest.Contents.ClusterID, d.dataServices)
+		d.report.Volumes, err = d.RestoreVolumes(ctx, d.manifest.Contents.ClusterID, d.services)
 		return err
 	})
 }

@@ -67,10 +67,10 @@ func FromStore(ctx context.Context, local *host.Host, req Request) (*Report, err
 		return nil, err
 	}
 	if req.Volumes {
-		o.RestoreVolumes = func(ctx context.Context, cluster string, services []workload.DataService) ([]volume.Verified, error) {
+		o.RestoreVolumes = func(ctx context.Context, cluster string, model *workload.Model) ([]volume.Verified, error) {
 			// As for the snapshot, a host without trusted signers checks no signature.
 			source := volume.Source{Identities: keys.Identities, At: req.Snapshot.At.Time, AnySigner: true}
-			return volume.Verify(ctx, h, services, volume.VerifyOptions{Source: source, Cluster: cluster, Scratch: req.Scratch, Progress: req.Progress})
+			return volume.Verify(ctx, h, model, volume.VerifyOptions{Source: source, Cluster: cluster, Scratch: req.Scratch, Progress: req.Progress})
 		}
 	}
 	r, failed := Run(ctx, o)

@@ -111,8 +111,8 @@ func (m *recovered) compare() error {
 		return fmt.Errorf("read the services of the snapshot: %w", err)
 	}
 	model := workload.New(swarm)
-	m.report.Services, m.dataServices, m.report.BackedUp = new(model.Summary()), model.DataServices(), nil
-	for _, s := range m.dataServices {
+	m.report.Services, m.services, m.report.BackedUp = new(model.Summary()), model, nil
+	for _, s := range model.DataServices() {
 		if s.Policy != nil {
 			m.report.BackedUp = append(m.report.BackedUp, s.Name)
 		}

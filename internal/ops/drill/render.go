@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/sanitize"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
@@ -179,7 +180,9 @@ func (r *Report) services(b *strings.Builder) {
 	if len(r.Volumes) == 0 && len(r.BackedUp) > 0 {
 		fmt.Fprintf(b, "volumes   The data of %s was not restored. Add --volumes to test it.\n", sanitize.Text(words.List(r.BackedUp)))
 	}
-	data := slices.DeleteFunc(slices.Clone(r.Services.LocalData), func(d workload.ServiceData) bool { return slices.Contains(r.BackedUp, d.Service) })
+	data := slices.DeleteFunc(slices.Clone(r.Services.LocalData), func(d workload.ServiceData) bool {
+		return slices.Contains(r.BackedUp, d.Service) || slices.ContainsFunc(r.Volumes, func(v volume.Verified) bool { return v.Service == d.Service })
+	})
 	if len(data) > 0 {
 		b.WriteString("data      A recovery does not restore the following data. Back it up separately.\n")
 	}

@@ -228,7 +228,7 @@ func (t *Target) Run(ctx context.Context, o Options, run RunOptions) (*recovery.
 			return j, err
 		}
 	}
-	if err == nil && len(t.workers) == 0 {
+	if err == nil && len(t.workers) == 0 && j.Plan.Evidence.Snapshot == nil { // otherwise a stopped service may lack its data
 		return j, nil
 	}
 	changed, failed := t.restoreVolumes(ctx, j, o, run)

@@ -29,7 +29,7 @@ func (t *Target) DataPoint(p *recovery.Plan, o Options) time.Time {
 func (t *Target) volumeOptions(p *recovery.Plan, o Options) volume.RestoreOptions {
 	return volume.RestoreOptions{
 		Source: volume.Source{Identities: o.Snapshot.Identities, AnySigner: o.Snapshot.AnySigner, At: t.DataPoint(p, o)},
-		Hosts:  t.managers, Workers: t.workers,
+		Hosts:  t.managers, Workers: t.workers, Stopped: p.Evidence.Snapshot != nil,
 	}
 }
 

@@ -73,16 +73,17 @@ func Describe(ctx context.Context, h *host.Host, o Options) (*Report, error) {
 const dataTimeout = 5 * time.Second
 
 func (r *Report) addDataBackups(ctx context.Context, h *host.Host, model *workload.Model, state *raftlog.State) {
-	data := slices.DeleteFunc(model.DataServices(), func(d workload.DataService) bool {
-		return !slices.ContainsFunc(r.Services, func(n workload.Need) bool { return n.ID == d.ID })
-	})
-	if len(data) == 0 {
+	if !slices.ContainsFunc(model.DataServices(), func(d workload.DataService) bool { return r.has(d.Name) }) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, dataTimeout)
 	defer cancel()
-	d := health.ReadDataBackups(ctx, h, clusterID(ctx, h, state), data)
-	r.DataBackups, r.DataBackupsError = d.Services, d.Error
+	d := health.ReadDataBackups(ctx, h, clusterID(ctx, h, state), model)
+	r.DataBackups, r.DataBackupsError = slices.DeleteFunc(d.Services, func(b health.DataBackup) bool { return !r.has(b.Service) }), d.Error
+}
+
+func (r *Report) has(service string) bool {
+	return slices.ContainsFunc(r.Services, func(n workload.Need) bool { return n.Name == service })
 }
 
 // clusterID returns "" if it is not known.

@@ -1,29 +1,39 @@
 package volume
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/swarmdr/swarmdr/internal/host"
-	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// maxNodes is how many nodes make a backup at the same time.
-const maxNodes = 4
+// maxNodes is how many nodes work at the same time.
+const maxNodes = 64
+
+// ErrSuspect means that a backup differs so much from the last good one that a person must decide.
+var ErrSuspect = errors.New("the backup is suspect")
+
+var errNodeDown = errors.New("the node is down")
 
 // BackupOptions define a run of BackUp.
 type BackupOptions struct {
-	// Services are names. The default is every service with labels for backups.
+	// Services are names. The default is every service that has labels for backups, or had them.
 	Services []string
+	// Accept takes the data of the named services as good, whatever the earlier backups have.
+	Accept bool
+	// ReadData makes the check of each repository read all its data, and not a sample.
+	ReadData bool
 	// AllowShrink lets the retention remove more than half of the backups of a service on a node.
 	AllowShrink bool
 	// Progress is required, and is called concurrently.
@@ -39,12 +49,9 @@ type Outcome struct {
 	Stores []string        `json:"stores,omitempty"`
 	// Expired counts the backups that the retention has removed.
 	Expired int `json:"expired"`
-	// Error describes what has failed. Even with an error, there may be a Backup that lacks some mounts.
+	// Error describes what has failed. Even with an error, there may be a Backup that lacks some mounts
+	// or is suspect.
 	Error string `json:"error,omitempty"`
-
-	service workload.DataService
-	home    workload.Home
-	err     error
 }
 
 // backupRun is one run of BackUp.
@@ -54,48 +61,63 @@ type backupRun struct {
 	stores     []snapshot.Store
 	recipients []string
 	signingKey string
+	// indexMutex protects the index while the nodes work.
+	indexMutex sync.Mutex
 }
 
 // BackUp backs up the data of services on all their nodes, and then applies the retention. It
-// continues after a failure, and returns an error unless every outcome is complete.
+// continues after a failure, and returns an error unless every outcome is complete and good.
 func BackUp(ctx context.Context, h *host.Host, o BackupOptions) ([]*Outcome, error) {
+	if o.Accept && len(o.Services) == 0 {
+		return nil, host.Usagef("--accept needs the names of the services whose data you have checked")
+	}
 	s, err := openSwarm(ctx, h)
 	if err != nil {
 		return nil, err
 	}
+	return s.backUp(ctx, o)
+}
+
+func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error) {
+	defer s.reportWarnings()
 	r := &backupRun{BackupOptions: o, swarm: s}
-	outcomes, err := r.plan()
-	if err != nil || len(outcomes) == 0 {
-		return outcomes, err
+	services, err := r.chooseServices(ctx)
+	if err == nil && slices.ContainsFunc(services, func(s *volumes.Service) bool { return s.Policy != nil }) {
+		err = r.open(ctx)
 	}
-	if err := r.open(ctx); err != nil {
+	if err != nil {
 		return nil, err
 	}
-	byNode := map[string][]*Outcome{}
-	for _, one := range outcomes {
-		if one.err == nil {
-			byNode[one.home.NodeID] = append(byNode[one.home.NodeID], one)
-		}
-	}
+	jobs := r.plan(ctx, services)
 	var g errgroup.Group
 	g.SetLimit(maxNodes)
-	for _, list := range byNode {
-		g.Go(func() error {
-			for _, one := range list {
-				one.err = r.backUp(ctx, one)
-			}
-			return nil
-		})
+	damage := make([]error, len(r.nodes))
+	for i, n := range r.nodes {
+		if own := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.err != nil || j.item.NodeID != n.ID }); len(own) > 0 {
+			g.Go(func() error { damage[i] = r.backUpNode(ctx, n, own); return nil })
+		}
 	}
-	_ = g.Wait() // each outcome has its own error
-	failed := []error{r.expire(ctx, outcomes)}
-	for _, one := range outcomes {
-		if one.err != nil {
-			one.Error = one.err.Error()
-			failed = append(failed, fmt.Errorf("back up %s: %w", describe(one.Service, one.Hostname), one.err))
+	_ = g.Wait() // each job has its own error
+	outcomes, failed := []*Outcome{}, append(damage, r.expire(ctx, jobs))
+	for _, j := range jobs {
+		err := j.failure()
+		if j.Error, outcomes = errlist.Text(err), append(outcomes, &j.Outcome); err != nil {
+			failed = append(failed, fmt.Errorf("back up %s: %w", describe(j.Service, j.Hostname), err))
 		}
 	}
 	return outcomes, errors.Join(failed...)
+}
+
+// failure returns all that keeps the outcome from being good.
+func (j *job) failure() error {
+	failed := j.err
+	if b := j.Backup; b != nil && len(b.Suspect) > 0 {
+		failed = errors.Join(failed, fmt.Errorf("%w: %s", ErrSuspect, strings.Join(b.Suspect, "; ")))
+	}
+	if err := j.service.Err; j.service.Policy != nil && !errors.Is(err, volumes.ErrLabelsDropped) {
+		failed = errors.Join(failed, err)
+	}
+	return failed
 }
 
 func describe(service, hostname string) string {
@@ -105,30 +127,22 @@ func describe(service, hostname string) string {
 	return "service " + service + " on " + hostname
 }
 
-func (r *backupRun) plan() (all []*Outcome, err error) {
+func (r *backupRun) chooseServices(ctx context.Context) ([]*volumes.Service, error) {
+	if slices.ContainsFunc(r.inventory.Services, func(s *volumes.Service) bool { return !s.OptsOut() }) {
+		if err := r.readBackups(ctx, time.Time{}); err != nil {
+			return nil, err
+		}
+	}
 	for _, name := range r.Services {
 		if s, err := r.service(name); err != nil {
 			return nil, err
-		} else if s.Policy == nil && s.Err == nil {
-			return nil, host.Usagef("service %s requests no backup: run `docker service update --label-add %s=true %[1]s`", s.Name, workload.BackupLabel)
+		} else if !s.Requested() {
+			return nil, host.Usagef("service %s requests no backup: give it the label %s=true, in its stack file if it has one", s.Name, workload.BackupLabel)
 		}
 	}
-	all = []*Outcome{}
-	for _, s := range r.services {
-		switch named := slices.Contains(r.Services, s.Name) || slices.Contains(r.Services, s.ID); {
-		case len(r.Services) > 0 && !named:
-		case s.Err != nil:
-			all = append(all, &Outcome{Service: s.Name, err: s.Err})
-		case s.Policy == nil:
-		case len(s.Homes) == 0 && named:
-			all = append(all, &Outcome{Service: s.Name, err: errors.New("the service has no task, so the node with its data is unknown")})
-		default:
-			for _, home := range s.Homes {
-				all = append(all, &Outcome{Service: s.Name, Hostname: home.Hostname, service: s, home: home})
-			}
-		}
-	}
-	return all, nil
+	return slices.DeleteFunc(slices.Clone(r.inventory.Services), func(s *volumes.Service) bool {
+		return !s.Requested() || len(r.Services) > 0 && !slices.Contains(r.Services, s.Name) && !slices.Contains(r.Services, s.ID)
+	}), nil
 }
 
 func (r *backupRun) open(ctx context.Context) error {
@@ -143,90 +157,4 @@ func (r *backupRun) open(ctx context.Context) error {
 	r.stores, err = r.host.Stores()
 	host.DetectFeatures(ctx, r.stores)
 	return err
-}
-
-// checkComplete refuses data that is missing or half restored, which must not become the newest backup.
-func (r *backupRun) checkComplete(ctx context.Context, one *Outcome) error {
-	hold, _, err := r.daemon.Client.Hold(ctx, one.service.ID)
-	if err == nil && (one.home.Awaited || hold.IsRestoring(one.home.NodeID)) {
-		return errors.New("the service is waiting for its data on that node")
-	}
-	return err
-}
-
-func (r *backupRun) backUp(ctx context.Context, one *Outcome) error {
-	if err := r.checkComplete(ctx, one); err != nil {
-		return err
-	}
-	n, _ := r.node(one.home.NodeID)
-	if !n.Ready {
-		return errors.New("the node is down")
-	}
-	policy := one.service.Policy
-	request := node.Request{
-		Op: node.Backup, ServiceID: one.service.ID, Method: policy.Method, Command: policy.Dump, Timeout: policy.MaxPause,
-		Cluster: r.self.ClusterID, Hostname: n.Name(), Recipients: r.recipients,
-	}
-	for _, d := range policy.Choose(one.home.Data) {
-		request.Mounts = append(request.Mounts, node.Mount{Part: volumes.Part{Data: d}})
-	}
-	started := time.Now().UTC()
-	result, err := r.call(ctx, n, request, stepsOf(r.Progress, one.Service, one.Hostname))
-	if err != nil {
-		return err
-	}
-	if err := cmp.Or(checkResult(request, result), r.checkComplete(ctx, one)); err != nil {
-		return err
-	}
-	b := volumes.Backup{
-		Cluster: r.self.ClusterID, Service: one.Service, NodeID: n.ID, Hostname: n.Name(), Started: started, Finished: time.Now().UTC(),
-		Method: policy.Method, Repository: result.Repository, Key: result.Key,
-	}
-	for _, text := range result.Problems {
-		err = errors.Join(err, errors.New(text))
-	}
-	return errors.Join(err, r.record(ctx, one, b, result.Copies))
-}
-
-// checkResult keeps a node from having its manager sign for other data than was requested.
-func checkResult(request node.Request, result node.Result) error {
-	ok := volumes.IsRepositoryOf(result.Repository, request.Cluster, request.Hostname)
-	for _, c := range result.Copies {
-		ok = ok && len(c.Parts) > 0 && (c.Dump != "") == (request.Method == workload.Dump)
-		for _, p := range c.Parts {
-			ok = ok && slices.ContainsFunc(request.Mounts, func(m node.Mount) bool { return m.Data == p.Data })
-		}
-	}
-	if !ok || len(result.Copies) == 0 {
-		return errors.New("the node reported a backup that was not requested")
-	}
-	return nil
-}
-
-// record signs the copy that each store has. A directory may be on this manager alone, so it is
-// no error that it lacks the copy of another node, if a store has one.
-func (r *backupRun) record(ctx context.Context, one *Outcome, b volumes.Backup, copies []volumes.Contents) (failed error) {
-	var absent error
-	for i, store := range r.stores {
-		var err error
-		for _, c := range copies {
-			stored := b
-			stored.Contents = c
-			if err = volumes.Put(ctx, store, &stored, r.signingKey); err == nil {
-				one.Backup, one.Stores = cmp.Or(one.Backup, &stored), append(one.Stores, store.URL())
-			}
-			if !errors.Is(err, volumes.ErrNotStored) {
-				break
-			}
-		}
-		if errors.Is(err, volumes.ErrNotStored) && !r.host.StoreConfigs()[i].IsBucket() {
-			absent = errors.Join(absent, err)
-		} else {
-			failed = errors.Join(failed, err)
-		}
-	}
-	if one.Backup == nil {
-		return errors.Join(failed, absent)
-	}
-	return failed
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
-	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 const checkTimeout = 5 * time.Second
@@ -20,26 +19,29 @@ type NodeProblem struct {
 	Err      error
 }
 
-// CheckNodes asks each node that has data to back up whether it answers and has a usable restic.
-func CheckNodes(ctx context.Context, h *host.Host) ([]NodeProblem, error) {
+// CheckNodes asks each of these nodes that is in the swarm whether it answers and has a usable restic.
+func CheckNodes(ctx context.Context, h *host.Host, nodeIDs []string) ([]NodeProblem, error) {
 	s, err := openSwarm(ctx, h)
 	if err != nil {
 		return nil, err
 	}
+	return s.checkNodes(ctx, nodeIDs), nil
+}
+
+func (s *swarm) checkNodes(ctx context.Context, nodeIDs []string) []NodeProblem {
 	ctx, cancel := context.WithTimeoutCause(ctx, checkTimeout, errors.New("the node did not answer within "+checkTimeout.String()))
 	defer cancel()
 	all := make([]NodeProblem, len(s.nodes))
 	var wg sync.WaitGroup
 	for i, n := range s.nodes {
-		isHome := func(home workload.Home) bool { return home.NodeID == n.ID }
 		switch all[i].Hostname = n.Name(); {
-		case !slices.ContainsFunc(s.services, func(d workload.DataService) bool { return d.Policy != nil && slices.ContainsFunc(d.Homes, isHome) }):
+		case !slices.Contains(nodeIDs, n.ID):
 		case !n.Ready:
-			all[i].Err = errors.New("the node is down")
+			all[i].Err = errNodeDown
 		default:
 			wg.Go(func() { _, all[i].Err = s.call(ctx, n, node.Request{Op: node.Check}, func(string) {}) })
 		}
 	}
 	wg.Wait()
-	return slices.DeleteFunc(all, func(p NodeProblem) bool { return p.Err == nil }), nil
+	return slices.DeleteFunc(all, func(p NodeProblem) bool { return p.Err == nil })
 }

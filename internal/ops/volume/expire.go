@@ -10,7 +10,6 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/ops/retention"
-	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -18,41 +17,45 @@ import (
 // ErrShrink means that the retention was not applied, because it would remove more than half.
 var ErrShrink = errors.New("the retention would remove more than half of the backups")
 
-// maxForget keeps a request within the size that an agent accepts.
-const maxForget = 200
-
-// expire applies the retention to each service and node that has a new, complete backup. Only the
-// node can open its repository, so the backups of a lost host stay.
-func (r *backupRun) expire(ctx context.Context, outcomes []*Outcome) (failed error) {
+// expire applies the retention to each service and node that has a new, complete backup. So the
+// backups of a lost host and of a removed service stay.
+func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 	keep := cmp.Or(r.host.Config.Volumes.Retention, r.host.Config.Retention)
-	outcomes = slices.DeleteFunc(slices.Clone(outcomes), func(o *Outcome) bool { return o.err != nil })
-	if keep == (config.Retention{}) || len(outcomes) == 0 {
+	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.err != nil || j.Backup == nil })
+	if keep == (config.Retention{}) || len(jobs) == 0 {
 		return nil
 	}
 	index, err := ReadIndex(ctx, r.host, r.self.ClusterID)
 	if err != nil {
 		return err
 	}
-	var all []*volumes.Backup
-	for i, one := range outcomes {
-		if i == 0 || one.Service != outcomes[i-1].Service {
-			if all, err = index.All(ctx, one.Service); err != nil {
-				return err
-			}
-		}
-		own := slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return b.Repository != one.Backup.Repository })
-		expired, err := r.chooseExpired(ctx, own, retention.PolicyOf(keep))
-		if err == nil && len(expired) > 0 {
-			err = r.remove(ctx, one, own, expired)
-		}
-		if err != nil {
-			failed = errors.Join(failed, fmt.Errorf("expire the backups of %s: %w", describe(one.Service, one.Hostname), err))
+	all, err := index.All(ctx, "")
+	if err != nil {
+		return err
+	}
+	var expired []*volumes.Backup
+	for _, j := range jobs {
+		own := slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return !j.continues(b) })
+		found, err := r.chooseExpired(ctx, own, retention.PolicyOf(keep))
+		if expired = append(expired, found...); err != nil {
+			failed = errors.Join(failed, fmt.Errorf("expire the backups of %s: %w", describe(j.Service, j.Hostname), err))
 		}
 	}
-	return failed
+	removed, err := r.remove(ctx, removal{index: index, all: all, doomed: expired, progress: r.Progress, canWait: true})
+	for _, j := range jobs {
+		j.Expired = countBackups(slices.DeleteFunc(slices.Clone(removed), func(b *volumes.Backup) bool { return !j.continues(b) }))
+	}
+	return errors.Join(failed, err)
 }
 
-// chooseExpired uses the planner of snapshots, in which each store takes the place of a manager.
+// continues reports whether the job's new backup succeeds b. A node keeps its repository if it gets
+// a new ID, and begins another one after damage or the loss of its disk.
+func (j *job) continues(b *volumes.Backup) bool {
+	return b.Service == j.Service && (b.NodeID == j.Backup.NodeID || b.Repository == j.Backup.Repository)
+}
+
+// chooseExpired uses the planner of snapshots, in which each store takes the place of a manager. A
+// suspect or damaged backup displaces no good one, so the policy first applies to the good ones alone.
 func (r *backupRun) chooseExpired(ctx context.Context, own []*volumes.Backup, policy snapshot.Policy) (expired []*volumes.Backup, err error) {
 	byName := map[snapshot.Name]*volumes.Backup{}
 	var candidates []snapshot.Candidate
@@ -63,6 +66,23 @@ func (r *backupRun) chooseExpired(ctx context.Context, own []*volumes.Backup, po
 			c.Signer = b.Signer
 		}
 		byName[c.Name], candidates = b, append(candidates, c)
+	}
+	policy.AllowShrink = true
+	for _, isLeftOut := range []func(*volumes.Backup) bool{
+		func(b *volumes.Backup) bool { return len(b.Suspect) > 0 || b.Damaged },
+		func(b *volumes.Backup) bool { return len(b.Suspect) > 0 }, // a damaged one may be the last that is not suspect
+	} {
+		good := slices.DeleteFunc(slices.Clone(candidates), func(c snapshot.Candidate) bool { return isLeftOut(byName[c.Name]) })
+		if len(good) == len(candidates) {
+			break
+		}
+		plan, err := snapshot.NewPlan(policy, good, time.Now())
+		if err != nil {
+			return nil, err
+		}
+		for i, c := range candidates {
+			candidates[i].Protected = slices.ContainsFunc(plan.Keep, func(k snapshot.Kept) bool { return k.Name == c.Name })
+		}
 	}
 	policy.AllowShrink = r.AllowShrink
 	plan, err := snapshot.NewPlan(policy, candidates, time.Now())
@@ -85,39 +105,13 @@ func (r *backupRun) chooseExpired(ctx context.Context, own []*volumes.Backup, po
 	return expired, nil
 }
 
-func planWithoutLocked(ctx context.Context, policy snapshot.Policy, candidates []snapshot.Candidate, byName map[snapshot.Name]*volumes.Backup) (_ *snapshot.Plan, err error) {
+func planWithoutLocked(ctx context.Context, policy snapshot.Policy, candidates []snapshot.Candidate, byName map[snapshot.Name]*volumes.Backup) (*snapshot.Plan, error) {
 	for i, c := range candidates {
-		if candidates[i].Protected, err = volumes.IsLocked(ctx, byName[c.Name]); err != nil {
+		locked, err := volumes.IsLocked(ctx, byName[c.Name])
+		if err != nil {
 			return nil, err
 		}
+		candidates[i].Protected = c.Protected || locked
 	}
 	return snapshot.NewPlan(policy, candidates, time.Now())
-}
-
-// remove deletes the records last, so that the next run completes an interrupted removal.
-func (r *backupRun) remove(ctx context.Context, one *Outcome, own, expired []*volumes.Backup) error {
-	var ids, kept []string
-	for _, b := range own {
-		if slices.Contains(expired, b) {
-			ids = append(ids, b.SnapshotIDs()...)
-		} else {
-			kept = append(kept, b.SnapshotIDs()...)
-		}
-	}
-	n, _ := r.node(one.home.NodeID)
-	for chunk := range slices.Chunk(slices.DeleteFunc(ids, func(id string) bool { return slices.Contains(kept, id) }), maxForget) {
-		request := node.Request{Op: node.Forget, Cluster: r.self.ClusterID, Hostname: n.Name(), Snapshots: chunk}
-		if _, err := r.call(ctx, n, request, stepsOf(r.Progress, one.Service, one.Hostname)); err != nil {
-			return err
-		}
-	}
-	names := map[string]bool{}
-	for _, b := range expired {
-		if err := volumes.Delete(ctx, b); err != nil {
-			return err
-		}
-		names[b.Name()] = true
-		one.Expired = len(names)
-	}
-	return nil
 }

@@ -4,11 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 )
 
@@ -31,6 +30,17 @@ func ReadIndex(ctx context.Context, h *host.Host, cluster string) (*volumes.Inde
 		return nil, err
 	}
 	return volumes.Read(ctx, stores, cluster, trusted)
+}
+
+// readInventory returns an inventory without backups after an error.
+func readInventory(ctx context.Context, h *host.Host, cluster string, model *workload.Model, by time.Time) (_ *volumes.Inventory, index *volumes.Index, newest []*volumes.Backup, err error) {
+	if index, err = ReadIndex(ctx, h, cluster); err == nil {
+		newest, err = index.Newest(ctx, "", by)
+	}
+	if err != nil {
+		newest = nil
+	}
+	return volumes.NewInventory(model, newest), index, newest, err
 }
 
 // Source describes which backups are read, and with what.
@@ -62,28 +72,6 @@ func (s Source) password(ctx context.Context, h *host.Host, index *volumes.Index
 
 // ErrNoIdentity means that neither a kit nor an identity was given.
 var ErrNoIdentity = errors.New("the backups of volumes are encrypted")
-
-// List returns the backups of the named services, or of all, and what was ignored. It needs no identity.
-func List(ctx context.Context, h *host.Host, cluster string, services []string) (all []*volumes.Backup, warnings []string, err error) {
-	index, err := ReadIndex(ctx, h, cluster)
-	if err != nil {
-		return nil, nil, err
-	}
-	if len(services) == 0 {
-		services = []string{""}
-	}
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(services))) {
-		found, err := index.All(ctx, name)
-		if err != nil {
-			return nil, nil, err
-		}
-		if len(found) == 0 && name != "" {
-			return nil, index.Warnings, fmt.Errorf("service %s: %w", name, ErrNoBackup)
-		}
-		all = append(all, found...)
-	}
-	return all, index.Warnings, nil
-}
 
 // checkStored verifies that the store still has the restic snapshots of a backup.
 func checkStored(ctx context.Context, b *volumes.Backup) error {

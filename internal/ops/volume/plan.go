@@ -1,10 +1,11 @@
 package volume
 
 import (
+	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -28,6 +29,8 @@ type Step struct {
 	// Hostname is the node that gets the data.
 	Hostname string          `json:"hostname"`
 	Backup   *volumes.Backup `json:"backup"`
+	// Skipped is a newer backup that is suspect.
+	Skipped *volumes.Backup `json:"skipped,omitempty"`
 	// Stops means that the service's tasks on that node are stopped first.
 	Stops bool `json:"stops,omitempty"`
 	// Present is the data that exists there. It is renamed with RestoreOptions.KeepOld, and
@@ -41,6 +44,8 @@ type Step struct {
 	node      workload.Node
 	restoring workload.Restoring
 	request   node.Request
+	// labels are set if the service gets back the labels of its dump.
+	labels map[string]string
 }
 
 // String describes which data the node gets.
@@ -49,7 +54,17 @@ func (s *Step) String() string {
 	if s.Done {
 		text = fmt.Sprintf("Restored service %s on %s from %s.", s.Service, s.Hostname, s.Backup)
 	}
-	return strings.Join(append([]string{text}, s.Backup.Cautions()...), " ")
+	return strings.Join(append([]string{text}, Cautions(s.Backup, s.Skipped)...), " ")
+}
+
+// Cautions returns the sentences that a user must read before b is restored in place of skipped, which
+// may be nil.
+func Cautions(b, skipped *volumes.Backup) []string {
+	if skipped == nil {
+		return b.Cautions()
+	}
+	return append(b.Cautions(), fmt.Sprintf("This is the last good backup, made on %s. The newer one from %s is suspect: %s. `swarmdr volume restore %s --suspect` restores that one.",
+		b.Hostname, units.Time(skipped.Started), strings.Join(skipped.Suspect, "; "), b.Service))
 }
 
 // covers reports whether the step restores any data of a home, which may belong to another service.
@@ -58,9 +73,9 @@ func (s *Step) covers(h workload.Home) bool {
 }
 
 // finishedStep returns the step that an interrupted restore has completed for a home, or nil.
-func (r *restorer) finishedStep(s workload.DataService, home workload.Home, newest []*volumes.Backup) *Step {
+func (r *restorer) finishedStep(s *volumes.Service, home workload.Home) *Step {
 	hold, _ := s.Hold()
-	b, found := find(newest, func(b *volumes.Backup) bool { return b.Name() == hold.Restored[home.NodeID] })
+	b, found := find(r.newest, func(b *volumes.Backup) bool { return b.Name() == hold.Restored[home.NodeID] })
 	if !found || home.Awaited {
 		return nil
 	}
@@ -68,18 +83,28 @@ func (r *restorer) finishedStep(s workload.DataService, home workload.Home, newe
 	return &Step{Service: s.Name, Hostname: n.Name(), Backup: b, Done: true, home: home, node: n}
 }
 
-// homesToRestore returns the homes that the service waits for or has just got, or else all.
-func (r *restorer) homesToRestore(s workload.DataService, newest []*volumes.Backup) ([]workload.Home, error) {
-	homes := slices.DeleteFunc(slices.Clone(s.Homes), func(h workload.Home) bool { return !h.Awaited && r.finishedStep(s, h, newest) == nil })
-	if len(homes) == 0 {
-		homes = slices.Clone(s.Homes)
+// homesOf returns the nodes of the tasks, or else those that have the data of a stopped service.
+func homesOf(s *volumes.Service) (homes []workload.Home) {
+	if len(s.Homes) > 0 {
+		return slices.Clone(s.Homes)
 	}
-	if len(homes) == 0 && len(newest) > 0 { // a service without tasks: only its backups know the nodes
-		b := slices.MaxFunc(newest, func(a, b *volumes.Backup) int { return a.Started.Compare(b.Started) })
-		homes = []workload.Home{{NodeID: b.NodeID, Hostname: b.Hostname}}
-		for _, p := range b.Parts {
-			homes[0].Data = append(homes[0].Data, p.Data)
-		}
+	for _, it := range s.Items {
+		homes = append(homes, it.Home)
+	}
+	return homes
+}
+
+// itemOf takes a result of homesOf.
+func itemOf(s *volumes.Service, home workload.Home) *volumes.Item {
+	it, _ := find(s.Items, func(it *volumes.Item) bool { return it.NodeID == home.NodeID })
+	return it
+}
+
+// homesToRestore returns the homes that the service waits for or has just got, or else all.
+func (r *restorer) homesToRestore(s *volumes.Service) ([]workload.Home, error) {
+	homes := slices.DeleteFunc(slices.Clone(s.Homes), func(h workload.Home) bool { return !h.Awaited && r.finishedStep(s, h) == nil })
+	if len(homes) == 0 {
+		homes = homesOf(s)
 	}
 	for _, name := range []string{r.From, r.On} {
 		if named := slices.DeleteFunc(slices.Clone(homes), func(h workload.Home) bool { return h.Hostname != name && h.NodeID != name }); len(named) > 0 {
@@ -93,7 +118,7 @@ func (r *restorer) homesToRestore(s workload.DataService, newest []*volumes.Back
 }
 
 // targetOf returns the node that gets the data of a home.
-func (r *restorer) targetOf(s workload.DataService, home workload.Home) (workload.Node, error) {
+func (r *restorer) targetOf(s *volumes.Service, home workload.Home) (workload.Node, error) {
 	hold, _ := s.Hold()
 	begun, _ := find(hold.Restoring, func(old workload.Restoring) bool { return old.From == home.NodeID })
 	names := []string{begun.To, home.NodeID, r.replacements[home.Hostname], home.Hostname}
@@ -112,32 +137,46 @@ func (r *restorer) targetOf(s workload.DataService, home workload.Home) (workloa
 	return workload.Node{}, fmt.Errorf("its data was on %s, and %w", home.Hostname, ErrNoNode)
 }
 
-// backupsOf returns the newest backups of a service, from the node that From names or from all.
-func (r *restorer) backupsOf(ctx context.Context, service string) ([]*volumes.Backup, error) {
-	newest, err := r.index.Newest(ctx, service, r.At)
-	if r.From != "" {
-		newest = slices.DeleteFunc(newest, func(b *volumes.Backup) bool { return b.Hostname != r.From && b.NodeID != r.From })
+// defaultBackup returns the last good backup of an item, and the newer one if that is suspect.
+func defaultBackup(it *volumes.Item) (b, skipped *volumes.Backup) {
+	if it.Backup != it.Good {
+		skipped = it.Backup
 	}
-	return newest, err
+	return cmp.Or(it.Left, it.Good), skipped
+}
+
+// chooseBackup applies the options to defaultBackup.
+func (r *restorer) chooseBackup(s *volumes.Service, home workload.Home) (b, skipped *volumes.Backup, err error) {
+	it := itemOf(s, home)
+	if r.From != "" {
+		named, _ := find(r.inventory.Newest(s.Name), func(b *volumes.Backup) bool { return b.Hostname == r.From || b.NodeID == r.From })
+		it = &volumes.Item{Backup: named, Good: r.inventory.LastGood(named)}
+	}
+	switch b, skipped = defaultBackup(it); {
+	case skipped != nil && r.Suspect:
+		return skipped, nil, nil
+	case skipped != nil && b == nil:
+		return nil, nil, fmt.Errorf("%w, and the last good one is gone: %s. Add --suspect to restore it anyway", ErrSuspect, strings.Join(skipped.Suspect, "; "))
+	case b == nil:
+		return nil, nil, r.noBackup(home)
+	}
+	return b, skipped, nil
 }
 
 // planStep checks everything that a restore needs, and changes nothing.
-func (r *restorer) planStep(ctx context.Context, s workload.DataService, home workload.Home, newest []*volumes.Backup) (_ *Step, err error) {
-	if step := r.finishedStep(s, home, newest); step != nil {
+func (r *restorer) planStep(ctx context.Context, s *volumes.Service, home workload.Home) (_ *Step, err error) {
+	if step := r.finishedStep(s, home); step != nil {
 		return step, nil
 	}
-	step := &Step{Service: s.Name, Backup: volumes.ForHome(newest, s.Name, home, s.Homes), Stops: !home.Awaited && home.Tasks > 0, home: home}
-	if r.From != "" && len(newest) > 0 {
-		step.Backup = slices.MaxFunc(newest, func(a, b *volumes.Backup) int { return a.Started.Compare(b.Started) })
-	}
-	if step.Backup == nil {
-		return nil, r.noBackup(home)
+	step := &Step{Service: s.Name, Stops: !home.Awaited && home.Tasks > 0, home: home}
+	if step.Backup, step.Skipped, err = r.chooseBackup(s, home); err != nil {
+		return nil, err
 	}
 	if step.node, err = r.targetOf(s, home); err != nil {
 		return nil, err
 	}
 	step.Hostname = step.node.Name()
-	step.restoring = workload.Restoring{ID: rand.Text(), From: home.NodeID, To: step.node.ID, Backup: step.Backup.Name()}
+	step.restoring = workload.Restoring{ID: volumes.NewRestoreID(step.Backup), From: home.NodeID, To: step.node.ID, Backup: step.Backup.Name()}
 	hold, _ := s.Hold()
 	if old, ok := find(hold.Restoring, func(old workload.Restoring) bool { old.ID = step.restoring.ID; return old == step.restoring }); ok {
 		step.restoring = old
@@ -168,8 +207,8 @@ func (r *restorer) noBackup(home workload.Home) error {
 	return fmt.Errorf("%w from %s that had finished by %s", ErrNoBackup, from, units.Time(r.At))
 }
 
-func (r *restorer) newRequest(ctx context.Context, s workload.DataService, step *Step) (request node.Request, err error) {
-	b, data := step.Backup, step.home.Data
+func (r *restorer) newRequest(ctx context.Context, s *volumes.Service, step *Step) (request node.Request, err error) {
+	b, it := step.Backup, itemOf(s, step.home)
 	request = node.Request{
 		ServiceID: s.ID, Method: b.Method, Timeout: r.Wait, Repository: b.Repository, Snapshots: b.SnapshotIDs(),
 		RestoreID: step.restoring.ID, KeepOld: r.KeepOld,
@@ -177,18 +216,24 @@ func (r *restorer) newRequest(ctx context.Context, s workload.DataService, step 
 	if err := checkService(s, step); err != nil {
 		return request, err
 	}
-	wanted := data
+	wanted := step.home.Data
 	if s.Policy != nil {
-		request.Command, wanted = s.Policy.Restore, s.Policy.Choose(data)
+		wanted = s.Policy.Choose(wanted)
 	}
-	for _, d := range data {
-		part, covered := find(b.Parts, func(p volumes.Part) bool { return p.Data == d })
-		if part.Data = d; covered || slices.Contains(wanted, d) {
+	for _, d := range it.Data {
+		part, covered := b.Part(d)
+		wasLeftOut := b.Dump != "" && b.Labels == nil && s.MountOf(d).ReadOnly // by an earlier version
+		if covered || slices.Contains(wanted, d) && !wasLeftOut {
 			request.Mounts = append(request.Mounts, node.Mount{Part: part, Options: s.MountOf(d).Options, Uncovered: !covered})
 		}
 	}
 	if request.Password, err = r.password(ctx, r.host, r.index, b); err != nil {
 		return request, err
+	}
+	if b.Dump != "" {
+		if request.Command, err = restoreCommand(s, step, request.Password); err != nil {
+			return request, err
+		}
 	}
 	if _, isRoot := r.logins[step.node.ID]; isRoot { // an agent uses its own credentials
 		backend, err := host.ResticBackend(b.Store)
@@ -199,8 +244,27 @@ func (r *restorer) newRequest(ctx context.Context, s workload.DataService, step 
 	return request, checkStored(ctx, b)
 }
 
+// restoreCommand prefers the label, because the user may have corrected it since the backup.
+func restoreCommand(s *volumes.Service, step *Step, password string) ([]string, error) {
+	if s.Policy != nil && s.Policy.Restore != nil && !s.Remembered {
+		return s.Policy.Restore, nil
+	}
+	if s.Err != nil && !errors.Is(s.Err, volumes.ErrLabelsDropped) {
+		return nil, s.Err
+	}
+	commands, err := volumes.DecryptCommands(step.Backup.Commands, password)
+	if err != nil {
+		return nil, fmt.Errorf("backup %s is a dump, but %w", step.Backup.Name(), err)
+	}
+	if s.Remembered { // a new host could not decrypt the commands for its own backups
+		step.labels = maps.Collect(maps.All(step.Backup.Labels))
+		step.labels[workload.DumpLabel], step.labels[workload.RestoreLabel] = commands.Dump, commands.Restore
+	}
+	return workload.ParseCommand(commands.Restore)
+}
+
 // checkService refuses a service that could not use the restored data.
-func checkService(s workload.DataService, step *Step) error {
+func checkService(s *volumes.Service, step *Step) error {
 	b, isDump := step.Backup, step.Backup.Method == workload.Dump
 	renamed := func(d workload.Data) bool {
 		source := s.MountOf(d).Source
@@ -214,10 +278,6 @@ func checkService(s workload.DataService, step *Step) error {
 		return fmt.Errorf("backup %s has none of the service's current mounts", b.Name())
 	case slices.ContainsFunc(step.home.Data, renamed):
 		return fmt.Errorf("the name of a mount depends on its node, so the service would not find the data on %s: restore it by hand", step.Hostname)
-	case isDump && s.Err != nil:
-		return s.Err
-	case isDump && (s.Policy == nil || s.Policy.Restore == nil):
-		return fmt.Errorf("backup %s is a dump, but the service has no label %s", b.Name(), workload.RestoreLabel)
 	case isDump && step.home.Tasks != 1:
 		return fmt.Errorf("a dump needs exactly one task on its node, but the service has %d", step.home.Tasks)
 	}
@@ -244,8 +304,10 @@ func (r *restorer) checkPresent(step *Step) error {
 			covered = append(covered, m.Data)
 		}
 	}
-	if len(blocked) == len(covered) || len(blocked) > 0 && step.Backup.Method == workload.Dump {
-		return fmt.Errorf("%s is not empty, and %w", blocked[0], node.ErrHasData)
+	if i := slices.IndexFunc(blocked, func(d workload.Data) bool {
+		return len(blocked) == len(covered) || volumes.IsLoadedInto(step.Backup.Method, step.Backup.Parts, d)
+	}); i >= 0 {
+		return fmt.Errorf("%s is not empty, and %w", blocked[i], node.ErrHasData)
 	}
 	return nil
 }

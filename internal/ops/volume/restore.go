@@ -24,7 +24,11 @@ type RestoreOptions struct {
 	From, On string
 	// KeepOld renames existing data, so that it can be replaced.
 	KeepOld bool
-	// Token confirms a restore that stops a task, renames data or replaces a worker.
+	// Suspect restores the newest backup even if it is suspect, and not the last good one.
+	Suspect bool
+	// Stopped makes AfterRecovery restore the services without tasks too.
+	Stopped bool
+	// Token confirms a restore that stops a task, renames data, replaces a worker or skips a backup.
 	Token string
 	// Hosts are other nodes that are reached through their docker hosts, and not through their agents.
 	Hosts []host.Manager
@@ -37,28 +41,31 @@ type RestoreOptions struct {
 	Progress func(string)
 }
 
-// UnconfirmedError is returned by Restore if it needs RestoreOptions.Token to be this Token.
+// UnconfirmedError is returned by Restore and Remove if they need this Token in their options.
 type UnconfirmedError struct{ Token string }
 
 // ErrUnconfirmed is the cause of an UnconfirmedError.
-var ErrUnconfirmed = errors.New("nothing was changed, because this restore needs a confirmation")
+var ErrUnconfirmed = errors.New("nothing was changed, because this command needs a confirmation")
 
 func (UnconfirmedError) Error() string { return ErrUnconfirmed.Error() }
 func (UnconfirmedError) Unwrap() error { return ErrUnconfirmed }
 
-// confirm compares the token with a digest of what the restore does.
-func (r *restorer) confirm(actions []string) error {
-	digest := sha256.Sum256(fmt.Appendf(nil, "%s %v %q", r.self.ClusterID, r.KeepOld, actions))
-	if token := fmt.Sprintf("%.5x", digest); r.Token != token {
+// confirm compares a token with a digest of what is about to be done.
+func confirm(given, kind string, actions []string) error {
+	digest := sha256.Sum256(fmt.Appendf(nil, "%s %q", kind, actions))
+	if token := fmt.Sprintf("%.5x", digest); given != token {
 		return UnconfirmedError{token}
 	}
 	return nil
 }
 
+func (r *restorer) confirm(actions []string) error {
+	return confirm(r.Token, fmt.Sprintf("%s %v", r.self.ClusterID, r.KeepOld), actions)
+}
+
 type restorer struct {
 	RestoreOptions
 	*swarm
-	index *volumes.Index
 	// replacements are the node IDs of Workers, by their names.
 	replacements map[string]string
 	restored     map[place]bool
@@ -71,39 +78,32 @@ type place struct {
 	data   workload.Data
 }
 
-func newRestorer(ctx context.Context, h *host.Host, o RestoreOptions) (_ *restorer, err error) {
-	r := &restorer{RestoreOptions: o, replacements: map[string]string{}, restored: map[place]bool{}, released: map[string]bool{}}
-	if r.swarm, err = openSwarm(ctx, h); err != nil {
-		return nil, err
-	}
+func (s *swarm) newRestorer(ctx context.Context, o RestoreOptions) *restorer {
+	r := &restorer{RestoreOptions: o, swarm: s, replacements: map[string]string{}, restored: map[place]bool{}, released: map[string]bool{}}
 	for _, other := range o.Hosts {
 		if st, err := other.Client.Status(ctx); err == nil { // otherwise its agent may answer
 			r.addLogin(st.NodeID, other.Client)
 		}
 	}
-	return r, nil
-}
-
-func (r *restorer) reportWarnings() {
-	if r.index == nil {
-		return
-	}
-	for _, text := range r.index.Warnings {
-		r.host.Noticef("warning: %s", text)
-	}
+	return r
 }
 
 // Restore restores the data of a service and starts its tasks there. The service is held meanwhile,
 // and stays held after an error. The same call then continues. It returns the steps even with an error.
-func Restore(ctx context.Context, h *host.Host, service string, o RestoreOptions) (steps []*Step, err error) {
-	r, err := newRestorer(ctx, h, o)
+func Restore(ctx context.Context, h *host.Host, service string, o RestoreOptions) ([]*Step, error) {
+	s, err := openSwarm(ctx, h)
 	if err != nil {
 		return nil, err
 	}
+	return s.newRestorer(ctx, o).restore(ctx, service)
+}
+
+func (r *restorer) restore(ctx context.Context, service string) (steps []*Step, err error) {
 	defer r.reportWarnings()
 	s, err := r.service(service)
 	if err == nil {
-		r.index, err = ReadIndex(ctx, h, r.self.ClusterID)
+		err = r.readBackups(ctx, r.At)
+		s = r.inventory.Service(service)
 	}
 	if err == nil && len(r.Workers) > 0 {
 		if steps, err = r.previewWorkers(ctx, s); err != nil {
@@ -119,7 +119,7 @@ func Restore(ctx context.Context, h *host.Host, service string, o RestoreOptions
 	if steps, err = r.plan(ctx, s); err != nil {
 		return nil, fmt.Errorf("restore service %s: %w", s.Name, err)
 	}
-	disruptive := slices.ContainsFunc(steps, func(s *Step) bool { return s.Stops || r.KeepOld && len(s.Present) > 0 })
+	disruptive := slices.ContainsFunc(steps, func(s *Step) bool { return s.Stops || s.Skipped != nil || r.KeepOld && len(s.Present) > 0 })
 	if len(r.Workers) == 0 && (disruptive || r.Token != "") {
 		var actions []string
 		for _, step := range steps {
@@ -135,18 +135,14 @@ func Restore(ctx context.Context, h *host.Host, service string, o RestoreOptions
 	return steps, err
 }
 
-func (r *restorer) plan(ctx context.Context, s workload.DataService) (steps []*Step, err error) {
-	newest, err := r.backupsOf(ctx, s.Name)
-	if err != nil {
-		return nil, err
-	}
-	homes, err := r.homesToRestore(s, newest)
+func (r *restorer) plan(ctx context.Context, s *volumes.Service) (steps []*Step, err error) {
+	homes, err := r.homesToRestore(s)
 	if err != nil {
 		return nil, err
 	}
 	if len(r.Workers) > 0 { // the confirmation covers only these hosts
 		homes = slices.DeleteFunc(homes, func(h workload.Home) bool {
-			return r.replacements[h.Hostname] == "" || !h.Awaited && r.finishedStep(s, h, newest) == nil
+			return r.replacements[h.Hostname] == "" || !h.Awaited && r.finishedStep(s, h) == nil
 		})
 		if len(homes) == 0 {
 			return nil, errors.New("the service is not waiting for data on the new host")
@@ -156,7 +152,7 @@ func (r *restorer) plan(ctx context.Context, s workload.DataService) (steps []*S
 		return nil, ErrNoBackup
 	}
 	for _, home := range homes {
-		step, err := r.planStep(ctx, s, home, newest)
+		step, err := r.planStep(ctx, s, home)
 		if err != nil {
 			return nil, err
 		}
@@ -166,7 +162,7 @@ func (r *restorer) plan(ctx context.Context, s workload.DataService) (steps []*S
 }
 
 // carryOut releases the service unless it still waits for other data.
-func (r *restorer) carryOut(ctx context.Context, s workload.DataService, steps []*Step) error {
+func (r *restorer) carryOut(ctx context.Context, s *volumes.Service, steps []*Step) error {
 	steps = slices.DeleteFunc(slices.Clone(steps), func(step *Step) bool { return step.Done })
 	label, err := r.begin(ctx, s, steps)
 	if err != nil {
@@ -191,16 +187,16 @@ func (r *restorer) carryOut(ctx context.Context, s workload.DataService, steps [
 	return r.release(ctx, s)
 }
 
-func (r *restorer) release(ctx context.Context, s workload.DataService) error {
+func (r *restorer) release(ctx context.Context, s *volumes.Service) error {
 	r.released[s.ID] = true
 	r.Progress(fmt.Sprintf("%s: starting and releasing the service", s.Name))
-	return recovery.Release(ctx, r.daemon, s.ID, recovery.ReleaseOptions{Wait: r.Wait})
+	return recovery.Release(ctx, r.editor, s.ID, recovery.ReleaseOptions{Wait: r.Wait})
 }
 
 // hold keeps a service from running on the node of a home. It allows the other nodes first, so that
 // their tasks keep running. edit is applied together with the hold.
-func (r *restorer) hold(ctx context.Context, s workload.DataService, home workload.Home, edit func(*workload.Service)) (label string, err error) {
-	hold, held, err := r.daemon.Client.Hold(ctx, s.ID)
+func (r *restorer) hold(ctx context.Context, s *volumes.Service, home workload.Home, edit func(*workload.Service)) (label string, err error) {
+	hold, held, err := r.manager.Hold(ctx, s.ID)
 	if err != nil {
 		return "", err
 	}
@@ -213,7 +209,7 @@ func (r *restorer) hold(ctx context.Context, s workload.DataService, home worklo
 			}
 		}
 	}
-	err = r.daemon.EditService(ctx, s.ID, func(s *workload.Service) {
+	err = r.editor.EditService(ctx, s.ID, func(s *workload.Service) {
 		if _, held := s.Hold(); !held {
 			guard.Apply(s)
 		}
@@ -228,7 +224,7 @@ func (r *restorer) hold(ctx context.Context, s workload.DataService, home worklo
 }
 
 func (r *restorer) allow(ctx context.Context, nodeID, label string, allowed bool) error {
-	return r.daemon.EditNodeLabels(ctx, nodeID, func(labels map[string]string) {
+	return r.editor.EditNodeLabels(ctx, nodeID, func(labels map[string]string) {
 		if delete(labels, label); allowed {
 			labels[label] = workload.DataLabelValue
 		}
@@ -236,7 +232,7 @@ func (r *restorer) allow(ctx context.Context, nodeID, label string, allowed bool
 }
 
 // begin records all steps in one update, so that an interrupted restore leaves out none of their nodes.
-func (r *restorer) begin(ctx context.Context, s workload.DataService, steps []*Step) (label string, err error) {
+func (r *restorer) begin(ctx context.Context, s *volumes.Service, steps []*Step) (label string, err error) {
 	for _, step := range steps {
 		stepsOf(r.Progress, s.Name, step.Hostname)("holding the service")
 		label, err = r.hold(ctx, s, step.home, func(s *workload.Service) {
@@ -256,8 +252,8 @@ func (r *restorer) begin(ctx context.Context, s workload.DataService, steps []*S
 }
 
 // sharersOf returns the other held services that wait for data of a step.
-func (r *restorer) sharersOf(step *Step) []workload.DataService {
-	return slices.DeleteFunc(slices.Clone(r.services), func(s workload.DataService) bool {
+func (r *restorer) sharersOf(step *Step) []*volumes.Service {
+	return slices.DeleteFunc(slices.Clone(r.inventory.Services), func(s *volumes.Service) bool {
 		return s.Name == step.Service || !slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.Awaited && step.covers(h) })
 	})
 }
@@ -268,7 +264,7 @@ func (r *restorer) editSharers(ctx context.Context, step *Step, edit func(*workl
 	for _, s := range r.sharersOf(step) {
 		home, _ := find(s.Homes, step.covers)
 		hasMore := slices.ContainsFunc(home.Data, func(d workload.Data) bool { return !step.Backup.Covers(d) })
-		err = errors.Join(err, r.daemon.EditService(ctx, s.ID, func(s *workload.Service) {
+		err = errors.Join(err, r.editor.EditService(ctx, s.ID, func(s *workload.Service) {
 			isOwn := func(old workload.Restoring) bool {
 				return old.From == step.home.NodeID && strings.HasPrefix(old.Backup, s.Name+"/")
 			}
@@ -287,9 +283,9 @@ func (r *restorer) allowSharers(ctx context.Context, step *Step) error {
 		if slices.ContainsFunc(home.Data, func(d workload.Data) bool { return !r.restored[place{step.node.ID, d}] }) {
 			continue
 		}
-		hold, held, err := r.daemon.Client.Hold(ctx, s.ID)
+		hold, held, err := r.manager.Hold(ctx, s.ID)
 		if err == nil && held && !hold.IsRestoring(step.node.ID) {
-			err = errors.Join(r.allow(ctx, step.node.ID, hold.NodeLabel, true), r.daemon.EditService(ctx, s.ID, (*workload.Service).Reschedule))
+			err = errors.Join(r.allow(ctx, step.node.ID, hold.NodeLabel, true), r.editor.EditService(ctx, s.ID, (*workload.Service).Reschedule))
 		}
 		if err != nil {
 			return err
@@ -299,7 +295,7 @@ func (r *restorer) allowSharers(ctx context.Context, step *Step) error {
 }
 
 // restoreFromAnyStore tries the backup's copies in the other stores if restic cannot read the first.
-func (r *restorer) restoreFromAnyStore(ctx context.Context, s workload.DataService, step *Step, label string) error {
+func (r *restorer) restoreFromAnyStore(ctx context.Context, s *volumes.Service, step *Step, label string) error {
 	err := r.restoreOn(ctx, s, step, label)
 	if !errors.Is(err, node.ErrUnreadable) {
 		return err
@@ -319,7 +315,7 @@ func (r *restorer) restoreFromAnyStore(ctx context.Context, s workload.DataServi
 	return err
 }
 
-func (r *restorer) restoreOn(ctx context.Context, s workload.DataService, step *Step, label string) error {
+func (r *restorer) restoreOn(ctx context.Context, s *volumes.Service, step *Step, label string) error {
 	report := stepsOf(r.Progress, s.Name, step.Hostname)
 	if err := r.editSharers(ctx, step, (*workload.Service).BeginRestore); err != nil {
 		return err
@@ -340,7 +336,14 @@ func (r *restorer) restoreOn(ctx context.Context, s workload.DataService, step *
 	if err := r.editSharers(ctx, step, (*workload.Service).FinishRestore); err != nil {
 		return err
 	}
-	if err := r.daemon.EditService(ctx, s.ID, func(s *workload.Service) { s.FinishRestore(step.restoring); s.Reschedule() }); err != nil {
+	err = r.editor.EditService(ctx, s.ID, func(s *workload.Service) {
+		if step.labels != nil {
+			*s = s.WithBackupLabels(step.labels)
+		}
+		s.FinishRestore(step.restoring)
+		s.Reschedule()
+	})
+	if err != nil {
 		return err
 	}
 	for _, p := range step.Backup.Parts {
@@ -350,8 +353,8 @@ func (r *restorer) restoreOn(ctx context.Context, s workload.DataService, step *
 	return r.allowSharers(ctx, step)
 }
 
-func (r *restorer) load(ctx context.Context, s workload.DataService, step *Step, report func(string)) error {
-	if err := r.daemon.EditService(ctx, s.ID, (*workload.Service).Reschedule); err != nil {
+func (r *restorer) load(ctx context.Context, s *volumes.Service, step *Step, report func(string)) error {
+	if err := r.editor.EditService(ctx, s.ID, (*workload.Service).Reschedule); err != nil {
 		return err
 	}
 	step.request.Op = node.Load

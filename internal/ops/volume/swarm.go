@@ -1,5 +1,5 @@
 // Package volume backs up and restores the local data of services. It runs on a manager, which reads
-// the labels, asks each node to do the file work (see package node), and keeps the signed index.
+// the inventory, asks each node to do the file work (see package node), and keeps the signed index.
 package volume
 
 import (
@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
@@ -22,21 +23,35 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
+// manager is the part of engine.Client that is needed beside recovery.ServiceEditor.
+type manager interface {
+	Hold(ctx context.Context, serviceID string) (h workload.Hold, held bool, err error)
+	JoinTokens(ctx context.Context) (engine.JoinTokens, error)
+	RemoveNode(ctx context.Context, id string, force bool) error
+}
+
 // swarm is a running swarm, and the ways to its nodes. Only call is safe for concurrent use.
 type swarm struct {
-	host   *host.Host
-	daemon engine.Daemon
-	self   engine.Status
-	nodes  []workload.Node
-	// services are those with local data.
-	services []workload.DataService
+	host    *host.Host
+	editor  recovery.ServiceEditor
+	manager manager
+	self    engine.Status
+	// send takes and returns the JSON of package node.
+	send func(ctx context.Context, n workload.Node, request []byte, onStep func(string)) ([]byte, error)
 	// logins are the docker hosts of the nodes that this process reaches as root, by node ID. The
 	// other nodes are reached through their agents.
-	logins   map[string]string
-	identity func() (*rpc.Identity, error)
+	logins map[string]string
+
+	nodes []workload.Node
+	// inventory knows no backups until readBackups has set index and newest.
+	inventory *volumes.Inventory
+	index     *volumes.Index
+	newest    []*volumes.Backup
 }
 
 func openSwarm(ctx context.Context, h *host.Host) (*swarm, error) {
@@ -44,7 +59,7 @@ func openSwarm(ctx context.Context, h *host.Host) (*swarm, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &swarm{host: h, daemon: engine.Daemon{Client: client}, logins: map[string]string{}}
+	s := &swarm{host: h, editor: engine.Daemon{Client: client}, manager: client, logins: map[string]string{}}
 	if err := s.refresh(ctx); err != nil {
 		return nil, err
 	}
@@ -52,14 +67,39 @@ func openSwarm(ctx context.Context, h *host.Host) (*swarm, error) {
 		return nil, err
 	}
 	s.addLogin(s.self.NodeID, client)
-	s.identity = sync.OnceValues(func() (*rpc.Identity, error) { return s.loadIdentity(ctx) })
+	identity := sync.OnceValues(func() (*rpc.Identity, error) { return s.loadIdentity(ctx, client) })
+	s.send = func(ctx context.Context, n workload.Node, request []byte, onStep func(string)) ([]byte, error) {
+		if url, ok := s.logins[n.ID]; ok {
+			return s.callAsRoot(ctx, url, request, onStep)
+		}
+		id, err := identity()
+		if err != nil {
+			return nil, err
+		}
+		return s.callAgent(ctx, id, n, request, onStep)
+	}
 	return s, nil
 }
 
 func (s *swarm) refresh(ctx context.Context) error {
-	w, err := s.daemon.Workloads(ctx)
-	s.nodes, s.services = w.Nodes, workload.New(w).DataServices()
+	w, err := s.editor.Workloads(ctx)
+	s.nodes, s.inventory = w.Nodes, volumes.NewInventory(workload.New(w), s.newest)
 	return err
+}
+
+// readBackups adds the newest backups that had finished by a time to the inventory.
+func (s *swarm) readBackups(ctx context.Context, by time.Time) (err error) {
+	s.inventory, s.index, s.newest, err = readInventory(ctx, s.host, s.self.ClusterID, s.inventory.Model, by)
+	return err
+}
+
+func (s *swarm) reportWarnings() {
+	if s.index == nil {
+		return
+	}
+	for _, text := range s.index.Warnings {
+		s.host.Noticef("warning: %s", text)
+	}
 }
 
 func (s *swarm) addLogin(nodeID string, c *engine.Client) {
@@ -68,19 +108,19 @@ func (s *swarm) addLogin(nodeID string, c *engine.Client) {
 	}
 }
 
-func (s *swarm) loadIdentity(ctx context.Context) (*rpc.Identity, error) {
+func (s *swarm) loadIdentity(ctx context.Context, client *engine.Client) (*rpc.Identity, error) {
 	dir, err := s.host.SwarmDir(ctx)
 	if err != nil {
 		return nil, err
 	}
 	key := sync.OnceValues(func() (unlock.Key, error) {
-		text, err := s.daemon.Client.UnlockKey(ctx)
+		text, err := client.UnlockKey(ctx)
 		if text == "" || err != nil {
 			return unlock.Key{}, err
 		}
 		return unlock.ParseKey(text)
 	})
-	roots, err := health.SwarmRoots(ctx, s.daemon.Client, dir, key)
+	roots, err := health.SwarmRoots(ctx, client, dir, key)
 	return rpc.NewIdentity(rpc.IdentityOptions{
 		Dir: dir, Key: key, Roots: func() []*x509.Certificate { return roots }, Manager: func(string) bool { return false },
 	}), err
@@ -90,12 +130,11 @@ func (s *swarm) node(id string) (workload.Node, bool) {
 	return find(s.nodes, func(n workload.Node) bool { return n.ID == id })
 }
 
-func (s *swarm) service(name string) (workload.DataService, error) {
-	found, ok := find(s.services, func(d workload.DataService) bool { return d.Name == name || d.ID == name })
-	if !ok {
-		return found, host.Usagef("the swarm has no service %q with a local volume or a bind mount", name)
+func (s *swarm) service(name string) (*volumes.Service, error) {
+	if found := s.inventory.Service(name); found != nil {
+		return found, nil
 	}
-	return found, nil
+	return nil, host.Usagef("the swarm has no service %q with a local volume or a bind mount", name)
 }
 
 func find[T any](all []T, fits func(T) bool) (found T, ok bool) {
@@ -114,19 +153,19 @@ func (s *swarm) call(ctx context.Context, n workload.Node, r node.Request, onSte
 	if err != nil {
 		return node.Result{}, err
 	}
-	var result []byte
-	if url, ok := s.logins[n.ID]; ok {
-		var cmd *exec.Cmd
-		if cmd, err = s.command(ctx, url); err == nil {
-			result, err = node.Call(ctx, cmd, request, onStep)
-		}
-	} else {
-		result, err = s.callAgent(ctx, n, request, onStep)
-	}
+	result, err := s.send(ctx, n, request, onStep)
 	if err != nil {
 		return node.Result{}, err
 	}
 	return node.ParseResult(result)
+}
+
+func (s *swarm) callAsRoot(ctx context.Context, dockerHost string, request []byte, onStep func(string)) ([]byte, error) {
+	cmd, err := s.command(ctx, dockerHost)
+	if err != nil {
+		return nil, err
+	}
+	return node.Call(ctx, cmd, request, onStep)
 }
 
 func (s *swarm) command(ctx context.Context, dockerHost string) (*exec.Cmd, error) {
@@ -137,11 +176,7 @@ func (s *swarm) command(ctx context.Context, dockerHost string) (*exec.Cmd, erro
 	return exec.CommandContext(ctx, self, node.Arguments(s.host, "--host", dockerHost)...), err
 }
 
-func (s *swarm) callAgent(ctx context.Context, n workload.Node, request []byte, onStep func(string)) ([]byte, error) {
-	identity, err := s.identity()
-	if err != nil {
-		return nil, err
-	}
+func (s *swarm) callAgent(ctx context.Context, identity *rpc.Identity, n workload.Node, request []byte, onStep func(string)) ([]byte, error) {
 	// A manager may connect to itself through loopback, which the swarm then shows as its address.
 	addr, _, _ := net.SplitHostPort(s.self.Remotes[n.ID])
 	_, port, _ := net.SplitHostPort(s.host.Config.Agent.Listen)

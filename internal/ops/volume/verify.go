@@ -1,12 +1,15 @@
 package volume
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -49,40 +52,46 @@ var ErrNotRestorable = errors.New("the data of a service cannot be restored")
 
 // Verify restores the newest backup of each service that requests one into scratch space, has restic
 // compare the files with their hashes, and removes them. It runs no restore command.
-func Verify(ctx context.Context, h *host.Host, services []workload.DataService, o VerifyOptions) (all []Verified, failed error) {
-	index, err := ReadIndex(ctx, h, o.Cluster)
+func Verify(ctx context.Context, h *host.Host, model *workload.Model, o VerifyOptions) (all []Verified, failed error) {
+	inventory, index, _, err := readInventory(ctx, h, o.Cluster, model, o.At)
 	if err != nil {
 		return nil, err
 	}
-	newest, err := index.Newest(ctx, "", o.At)
-	if err != nil {
-		return nil, err
-	}
-	for _, s := range services {
-		for _, c := range volumes.Assess([]workload.DataService{s}, newest) {
-			if !c.Requested {
-				continue
-			}
-			v, begin := Verified{Service: s.Name, Hostname: c.Hostname}, time.Now()
-			b := volumes.ForHome(newest, s.Name, workload.Home{NodeID: c.NodeID, Hostname: c.Hostname}, s.Homes)
-			switch err = s.Err; {
-			case err != nil:
-			case len(c.Missing) > 0:
-				err = fmt.Errorf("%s has no backup", c.Missing[0])
-			case b != nil:
-				v.Backup, v.Started, v.Method, v.Bytes, v.Cautions = b.Name(), b.Started, b.Method, b.Bytes, b.Cautions()
-				err = o.verify(ctx, h, index, b)
-			}
-			if ctx.Err() != nil {
-				return all, context.Cause(ctx)
-			}
-			if v.MS = time.Since(begin).Milliseconds(); err != nil {
-				v.Error, failed = err.Error(), errors.Join(failed, fmt.Errorf("%w: %s: %w", ErrNotRestorable, describe(s.Name, c.Hostname), err))
-			}
-			all = append(all, v)
+	for _, c := range inventory.Assess() {
+		if !c.Requested {
+			continue
 		}
+		v, begin := Verified{Service: c.Service, Hostname: c.Hostname}, time.Now()
+		if err = checkCoverage(c); err == nil {
+			b := itemOf(inventory.Service(c.Service), workload.Home{NodeID: c.NodeID}).Backup
+			v.Backup, v.Started, v.Method, v.Bytes, v.Cautions = b.Name(), b.Started, b.Method, b.Bytes, b.Cautions()
+			err = o.verify(ctx, h, index, b)
+		}
+		if ctx.Err() != nil {
+			return all, context.Cause(ctx)
+		}
+		if v.MS = time.Since(begin).Milliseconds(); err != nil {
+			v.Error, failed = err.Error(), errors.Join(failed, fmt.Errorf("%w: %s: %w", ErrNotRestorable, describe(c.Service, c.Hostname), err))
+		}
+		all = append(all, v)
 	}
 	return all, failed
+}
+
+func checkCoverage(c volumes.Coverage) error {
+	switch {
+	case c.Problem != "":
+		return errors.New(c.Problem)
+	case len(c.Suspect) > 0:
+		return fmt.Errorf("%w: %s", ErrSuspect, strings.Join(c.Suspect, "; "))
+	case len(c.Omitted) > 0:
+		return errors.New(c.Omitted[0].String())
+	case len(c.Missing) > 0:
+		return fmt.Errorf("%s has no backup", c.Missing[0])
+	case c.At.IsZero():
+		return ErrNoBackup
+	}
+	return nil
 }
 
 func (o VerifyOptions) verify(ctx context.Context, h *host.Host, index *volumes.Index, b *volumes.Backup) (err error) {
@@ -99,9 +108,9 @@ func (o VerifyOptions) verify(ctx context.Context, h *host.Host, index *volumes.
 	}
 	report("restoring " + units.Size(b.Bytes))
 	for _, id := range b.SnapshotIDs() {
-		restore := func(dir string) error { return r.Restore(ctx, id, dir, true) }
+		restore := func(dir string) error { return r.Restore(ctx, id, nestedPath(b, id), dir, true) }
 		if o.Scratch == "" {
-			err = inMemory(b.Bytes, restore)
+			err = inMemory(sizeOf(b, id), restore)
 		} else {
 			err = onDisk(ctx, o.Scratch, restore)
 		}
@@ -110,6 +119,28 @@ func (o VerifyOptions) verify(ctx context.Context, h *host.Host, index *volumes.
 		}
 	}
 	return nil
+}
+
+// nestedPath returns the path of b in a snapshot that has the data of other services too, or "".
+func nestedPath(b *volumes.Backup, id string) string {
+	parts := slices.DeleteFunc(slices.Clone(b.Parts), func(p volumes.Part) bool { return p.Snapshot != id })
+	if len(parts) == 1 && parts[0].Nested {
+		return parts[0].Path
+	}
+	return ""
+}
+
+// sizeOf returns the bytes in a snapshot of b. Earlier versions have recorded only the total.
+func sizeOf(b *volumes.Backup, id string) (size int64) {
+	for _, p := range b.Parts {
+		if p.Snapshot == id {
+			size = max(size, p.Size)
+		}
+	}
+	if id == b.Dump {
+		size = b.DumpBytes
+	}
+	return cmp.Or(size, b.Bytes)
 }
 
 // ErrTooLarge means that a backup needs more than half of the available memory.

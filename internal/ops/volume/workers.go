@@ -18,25 +18,21 @@ import (
 
 // previewWorkers returns the steps that follow the replacement of the workers, and an error unless
 // their backups can be decrypted and the token confirms them.
-func (r *restorer) previewWorkers(ctx context.Context, s workload.DataService) (steps []*Step, err error) {
-	newest, err := r.backupsOf(ctx, s.Name)
-	if err != nil {
-		return nil, err
-	}
+func (r *restorer) previewWorkers(ctx context.Context, s *volumes.Service) (steps []*Step, err error) {
 	var actions []string
 	for _, w := range r.Workers {
-		home, found := find(s.Homes, func(h workload.Home) bool { return h.Hostname == w.Name })
+		home, found := find(homesOf(s), func(h workload.Home) bool { return h.Hostname == w.Name })
 		if !found {
 			return nil, host.Usagef("service %s has no data on a node with the host name %q", s.Name, w.Name)
 		}
-		b := volumes.ForHome(newest, s.Name, home, s.Homes)
-		if b == nil {
-			return nil, fmt.Errorf("service %s: %w", s.Name, r.noBackup(home))
+		b, skipped, err := r.chooseBackup(s, home)
+		if err != nil {
+			return nil, fmt.Errorf("service %s: %w", s.Name, err)
 		}
 		if _, err := r.password(ctx, r.host, r.index, b); err != nil {
 			return nil, err
 		}
-		steps, actions = append(steps, &Step{Service: s.Name, Hostname: w.Name, Backup: b}), append(actions, w.Target, b.Name())
+		steps, actions = append(steps, &Step{Service: s.Name, Hostname: w.Name, Backup: b, Skipped: skipped}), append(actions, w.Target, b.Name())
 	}
 	return steps, r.confirm(actions)
 }
@@ -58,13 +54,13 @@ func (r *restorer) replaceWorker(ctx context.Context, w host.Manager) error {
 	}
 	_, isMember := r.node(st.NodeID)
 	old := slices.DeleteFunc(slices.Clone(r.nodes), func(n workload.Node) bool { return n.Hostname != w.Name || n.ID == st.NodeID })
-	waitsFor := func(s workload.DataService) bool {
-		return slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.Hostname == w.Name })
+	waitsFor := func(s *volumes.Service) bool {
+		return slices.ContainsFunc(homesOf(s), func(h workload.Home) bool { return h.Hostname == w.Name })
 	}
 	switch {
 	case !isMember && st.NodeID != "":
 		return errors.New("the new host is in another swarm")
-	case !isMember && len(old) == 0 && !slices.ContainsFunc(r.services, waitsFor):
+	case !isMember && len(old) == 0 && !slices.ContainsFunc(r.inventory.Services, waitsFor):
 		return host.Usagef("the swarm has no node with that host name")
 	case len(old) > 1:
 		return errors.New("several nodes have that host name: remove those that are obsolete")
@@ -72,8 +68,8 @@ func (r *restorer) replaceWorker(ctx context.Context, w host.Manager) error {
 		return errors.New("its node is ready or is a manager, so it is not a lost worker")
 	}
 	// A service that is pinned by host name would start on the new host at once, with an empty volume.
-	for _, s := range r.services {
-		for _, home := range s.Homes {
+	for _, s := range r.inventory.Services {
+		for _, home := range homesOf(s) {
 			if len(old) == 1 && home.NodeID == old[0].ID && !s.Job {
 				if _, err := r.hold(ctx, s, home, func(*workload.Service) {}); err != nil {
 					return err
@@ -99,7 +95,7 @@ func (r *restorer) replaceWorker(ctx context.Context, w host.Manager) error {
 func (r *restorer) join(ctx context.Context, w host.Manager, isMember bool) (id string, err error) {
 	if !isMember {
 		r.Progress("joining " + w.Name + " as a worker")
-		tokens, err := r.daemon.Client.JoinTokens(ctx)
+		tokens, err := r.manager.JoinTokens(ctx)
 		if err == nil {
 			err = w.Client.Join(ctx, engine.JoinOptions{Remotes: []string{cmp.Or(r.self.Remotes[r.self.NodeID], r.self.NodeAddr)}, Token: tokens.Worker})
 		}
@@ -122,7 +118,7 @@ func (r *restorer) join(ctx context.Context, w host.Manager, isMember bool) (id 
 
 // takeOver gives a new node the labels and the node.id constraints of an old one, and removes that.
 func (r *restorer) takeOver(ctx context.Context, old workload.Node, id string) error {
-	err := r.daemon.EditNodeLabels(ctx, id, func(labels map[string]string) {
+	err := r.editor.EditNodeLabels(ctx, id, func(labels map[string]string) {
 		for key, value := range old.Labels {
 			if !strings.HasPrefix(key, workload.DataLabelPrefix) {
 				labels[key] = value
@@ -132,15 +128,15 @@ func (r *restorer) takeOver(ctx context.Context, old workload.Node, id string) e
 	if err != nil {
 		return err
 	}
-	w, err := r.daemon.Workloads(ctx)
+	w, err := r.editor.Workloads(ctx)
 	for _, s := range w.Services {
 		if err == nil && s.NamesNode(old.ID) && !s.Job { // an update would run a job again
-			err = r.daemon.EditService(ctx, s.ID, func(s *workload.Service) { s.ReplaceNodeID(old.ID, id) })
+			err = r.editor.EditService(ctx, s.ID, func(s *workload.Service) { s.ReplaceNodeID(old.ID, id) })
 		}
 	}
 	if err != nil {
 		return err
 	}
 	r.Progress("removing the old node of " + old.Hostname)
-	return r.daemon.Client.RemoveNode(ctx, old.ID, true)
+	return r.manager.RemoveNode(ctx, old.ID, true)
 }

@@ -40,7 +40,7 @@ func findings(r *health.Report) []finding {
 		all = append(all, finding{lostQuorum, Quorum, true, "critical: " + r.Quorum.Sentence, quorumRunbook(r)})
 	}
 	for _, f := range r.Quorum.Findings {
-		if f.Code == quorum.CodeDataStale || f.Code == quorum.CodeDataUnscheduled { // these can occur without a failing schedule
+		if f.Code == quorum.CodeDataStale || f.Code == quorum.CodeDataUnscheduled || f.Code == quorum.CodeDataSuspect || f.Code == quorum.CodeDataDamaged { // these can occur without a failing schedule
 			all = append(all, finding{critical + f.Code + " " + f.Subject, Missed, true, "warning: " + f.Text, f.Runbook})
 		}
 		if f.Status == quorum.StatusCritical && !aboutQuorum(f.Code) {
@@ -133,7 +133,7 @@ func isEndKnown(r *health.Report, code string) bool {
 	switch code {
 	case quorum.CodeBackup:
 		return !backup.At.IsZero()
-	case quorum.CodeDataStale, quorum.CodeDataUnscheduled:
+	case quorum.CodeDataStale, quorum.CodeDataUnscheduled, quorum.CodeDataSuspect, quorum.CodeDataDamaged:
 		return r.Data != nil && r.Data.Error == ""
 	case quorum.CodeDrill:
 		return !drill.At.IsZero()

@@ -130,7 +130,7 @@ func quorumAnswer(q health.Quorum, f fault) answer {
 var recoveryRisks = []string{
 	quorum.CodeBackup, quorum.CodeNoEscrow, quorum.CodeConflict, quorum.CodeBackwards, quorum.CodeOutdated, quorum.CodeOnHost,
 	quorum.CodeKitUntrusted, quorum.CodeKitOutdated, quorum.CodeKitIncomplete, quorum.CodeKitDiffers,
-	quorum.CodeNoDataBackup, quorum.CodeDataStale, "store-error", "drill-failed",
+	quorum.CodeNoDataBackup, quorum.CodeDataStale, quorum.CodeDataSuspect, quorum.CodeDataDamaged, "store-error", "drill-failed",
 }
 
 // recoveryAnswer states what a recovery from the stores would reach if all managers were lost.

@@ -59,6 +59,9 @@ func (c clock) data(d *health.DataBackups) (t table, notes []line) {
 		if b.Problem != "" {
 			backup = append(backup, line{Grade: warning, Text: text(b.Problem)})
 		}
+		if b.Dropped {
+			backup = append(backup, line{Grade: warning, Text: "The service has lost its labels for backups."})
+		}
 		for _, w := range b.Warnings {
 			backup = append(backup, line{Grade: warning, Text: text(w)})
 		}

@@ -131,9 +131,11 @@ func codeSections() []codeSection {
 			{CodeDrill, graded, overdueBy("drill")},
 		}},
 		{"Service data", []codeRow{
-			{CodeNoDataBackup, warning, "A service's labels request a backup of a mount that is in no backup."},
+			{CodeNoDataBackup, warning, "A service's labels request a backup of a mount that is in no backup, or only in part."},
 			{CodeDataStale, warning, f("The newest backup of a service's data is older than %d intervals.", staleWarn)},
-			{CodeDataLabels, warning, "A service's backup labels are invalid."},
+			{CodeDataLabels, warning, "A service's backup labels are invalid, have no effect, or were dropped by a deployment."},
+			{CodeDataSuspect, warning, "The newest backup of a service's data has shrunk sharply, or is of another volume, node or file system."},
+			{CodeDataDamaged, warning, "Backups of a service's data are in a damaged repository."},
 			{CodeDataUnscheduled, warning, "A service requests a backup, but no schedule runs `volume backup` for it."},
 		}},
 		{"Recovery kit", []codeRow{

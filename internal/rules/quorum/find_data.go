@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -10,31 +11,81 @@ import (
 // DataBackup describes the data of a service on one node, for which a backup is requested.
 type DataBackup struct {
 	Service, Hostname string
-	// Problem describes invalid labels, and Missing names the mounts that are in no backup.
-	Problem, Missing string
+	// Problem describes invalid labels. Dropped means that the service has lost its labels.
+	Problem string
+	Dropped bool
+	// Missing names the mounts that are in no backup, and Omitted explains what the newest one lacks.
+	Missing, Omitted string
+	// Suspect has the reasons if the newest backup is suspect. MovedFrom is the host that had the data
+	// until the service came here.
+	Suspect, MovedFrom string
+	// DamagedIn is a store with damaged backups. NewestDamaged includes the newest one.
+	DamagedIn     string
+	NewestDamaged bool
 	// Age is 0 if no backup is known. Every is the expected interval.
 	Age, Every  time.Duration
 	Unscheduled bool
 }
 
-// findData makes at most one finding for each service, and one for the schedule.
+type dataFinding struct{ code, text string }
+
+func (b DataBackup) findings() (all []dataFinding) {
+	add := func(code, format string, args ...any) {
+		all = append(all, dataFinding{code, fmt.Sprintf(format, args...)})
+	}
+	restore := "`swarmdr volume restore " + b.Service + " --keep-old --kit FILE`"
+	switch {
+	case b.Problem != "":
+		add(CodeDataLabels, "the backup labels of service %s are wrong: %s", b.Service, b.Problem)
+	case b.Dropped:
+		add(CodeDataLabels, "service %s has lost its backup labels, for example in a deployment. Its backups continue as before. Put the labels into its stack file, or set swarmdr.backup=false there", b.Service)
+	}
+	switch {
+	case b.Suspect != "":
+		add(CodeDataSuspect, "the newest data backup of service %s on %s is suspect: %s. To restore the last good backup, run %s. Only if the data is right, run `swarmdr volume backup %[1]s --accept`", b.Service, b.Hostname, b.Suspect, restore)
+	case b.MovedFrom != "":
+		add(CodeNoDataBackup, "service %s has moved from %s to %s, and has no backup there yet. Swarm does not move data. If the data is missing, run %s. Otherwise run `swarmdr volume backup %[1]s`", b.Service, b.MovedFrom, b.Hostname, restore)
+	}
+	switch {
+	case b.MovedFrom != "" && b.Suspect == "", b.Problem != "" && b.Age == 0:
+	case b.Age > staleWarn*b.Every:
+		add(CodeDataStale, "the newest data backup of service %s on %s is %s old, and one is due every %s. Run `swarmdr volume backup %[1]s`", b.Service, b.Hostname, units.DescribeAge(b.Age), units.DescribeAge(b.Every))
+	case b.Omitted != "":
+		add(CodeNoDataBackup, "the newest data backup of service %s on %s is incomplete: %s", b.Service, b.Hostname, b.Omitted)
+	case b.Missing != "" && b.Hostname == "":
+		add(CodeNoDataBackup, "service %s has no task, and no backup of %s. Run `swarmdr volume backup %[1]s`, which looks for the data on all nodes", b.Service, b.Missing)
+	case b.Missing != "":
+		add(CodeNoDataBackup, "service %s has no backup of %s on %s. Run `swarmdr volume backup %[1]s`", b.Service, b.Missing, b.Hostname)
+	}
+	switch {
+	case b.NewestDamaged:
+		add(CodeDataDamaged, "the newest data backup of service %s on %s is in a damaged repository in %s. Run `swarmdr volume backup`, which makes a complete one", b.Service, b.Hostname, b.DamagedIn)
+	case b.DamagedIn != "":
+		add(CodeDataDamaged, "earlier data backups of service %s on %s are damaged, so they may not restore. Check the store, and remove them with `swarmdr volume remove --damaged`", b.Service, b.Hostname)
+	}
+	return all
+}
+
+// Advice returns the texts of its findings.
+func (b DataBackup) Advice() (texts []string) {
+	for _, one := range b.findings() {
+		texts = append(texts, one.text)
+	}
+	return texts
+}
+
+// findData makes at most one finding of each code for each service, and one for the schedule.
 func (v View) findData(f *findings) {
 	if i := slices.IndexFunc(v.Data, func(b DataBackup) bool { return b.Unscheduled }); i >= 0 {
 		f.add(StatusWarning, CodeDataUnscheduled, "", "service %s requests a backup of its data, but no schedule of this manager runs `volume backup` for it. Run `swarmdr setup` again, which adds the schedule volumes", v.Data[i].Service)
 	}
-	reported := map[string]bool{}
+	reported := map[[2]string]bool{}
 	for _, b := range v.Data {
-		switch {
-		case reported[b.Service]:
-		case b.Problem != "":
-			f.add(StatusWarning, CodeDataLabels, b.Service, "the backup labels of service %s are wrong: %s", b.Service, b.Problem)
-		case b.Age > staleWarn*b.Every:
-			f.add(StatusWarning, CodeDataStale, b.Service, "the newest data backup of service %s on %s is %s old, and one is due every %s. Run `swarmdr volume backup %[1]s`", b.Service, b.Hostname, units.DescribeAge(b.Age), units.DescribeAge(b.Every))
-		case b.Missing != "":
-			f.add(StatusWarning, CodeNoDataBackup, b.Service, "service %s has no backup of %s on %s. Run `swarmdr volume backup %[1]s`", b.Service, b.Missing, b.Hostname)
-		default:
-			continue
+		for _, one := range b.findings() {
+			if key := [2]string{b.Service, one.code}; !reported[key] {
+				reported[key] = true
+				f.add(StatusWarning, one.code, b.Service, "%s", one.text)
+			}
 		}
-		reported[b.Service] = true
 	}
 }

@@ -87,6 +87,8 @@ const (
 	CodeDataStale       = "data-backup-stale"
 	CodeDataLabels      = "data-backup-labels"
 	CodeDataUnscheduled = "data-backup-unscheduled"
+	CodeDataSuspect     = "data-backup-suspect"
+	CodeDataDamaged     = "data-backup-damaged"
 )
 
 // Codes returns all codes.
@@ -99,7 +101,7 @@ func Codes() []string {
 		CodeBackup, CodeNoBackup, CodeShipping, CodeDrill, CodeNoDrill, CodeWork, CodeRotation, CodeSchedule,
 		CodeAutopilot, CodeSpare, CodeReplaced, CodeUnverified, CodeConflict, CodeBackwards, CodeOutdated,
 		CodeNotSetUp, CodeDisabled, CodeNoKit, CodeKitDiffers, CodeKitUntrusted, CodeKitOutdated, CodeKitIncomplete,
-		CodeSwarmReplaced, CodeOnHost, CodeNotify, CodeNoDataBackup, CodeDataStale, CodeDataLabels, CodeDataUnscheduled,
+		CodeSwarmReplaced, CodeOnHost, CodeNotify, CodeNoDataBackup, CodeDataStale, CodeDataLabels, CodeDataUnscheduled, CodeDataSuspect, CodeDataDamaged,
 	}
 }
 
@@ -153,7 +155,7 @@ func runbook(code string) string {
 	case CodeAgent, CodeNotSetUp, CodeDisabled, CodeNotify:
 		return "agent-down"
 	case CodeBackup, CodeNoBackup, CodeShipping, CodeUnverified, CodeOutdated,
-		CodeNoDataBackup, CodeDataStale, CodeDataLabels, CodeDataUnscheduled,
+		CodeNoDataBackup, CodeDataStale, CodeDataLabels, CodeDataUnscheduled, CodeDataSuspect, CodeDataDamaged,
 		CodeNoKit, CodeKitDiffers, CodeKitUntrusted, CodeKitOutdated, CodeKitIncomplete:
 		return "backup-failing"
 	case CodeDrill, CodeNoDrill:

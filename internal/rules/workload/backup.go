@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,6 +22,10 @@ const (
 	DumpLabel    = BackupLabel + ".dump"
 	RestoreLabel = BackupLabel + ".restore"
 	PauseLabel   = BackupLabel + ".pause"
+	CompareLabel = BackupLabel + ".compare"
+
+	DumpMountsLabel  = DumpLabel + ".mounts"
+	DumpTimeoutLabel = DumpLabel + ".timeout"
 )
 
 // Method is how a backup gets a consistent copy.
@@ -33,25 +38,28 @@ const (
 	Dump  Method = "dump"
 )
 
-const defaultMaxPause = 10 * time.Minute
+// DefaultMaxPause limits a pause if the labels do not.
+const DefaultMaxPause = 10 * time.Minute
+
+const defaultDumpTimeout = 4 * time.Hour
 
 // BackupPolicy is what the labels of a service request.
 type BackupPolicy struct {
 	Method Method
 	// Dump and Restore are commands for the task's container. They may contain passwords.
-	Dump, Restore []string
-	MaxPause      time.Duration
-	// mounts is the selected subset of all.
-	mounts, all []Mount
+	Dump, Restore         []string
+	MaxPause, DumpTimeout time.Duration
+	// Varies means that a backup is not compared with the previous one.
+	Varies bool
+	// mounts and dumped are the subsets of all that the labels select. dumped may be empty.
+	mounts, dumped, all []Mount
 }
 
 // BackupPolicy returns nil if the service requests no backup. Errors never quote a command.
 func (s Service) BackupPolicy() (*BackupPolicy, error) {
 	keys := backupLabels(s.Labels)
-	switch enabled, ok := parseBool(s.Labels[BackupLabel]); {
-	case len(keys) == 0 && s.MisplacedLabels:
-		return nil, fmt.Errorf("%s is a label of its containers, but must be a service label: move it below deploy.labels", BackupLabel)
-	case len(keys) == 0, ok && !enabled:
+	switch _, ok := parseBool(s.Labels[BackupLabel]); {
+	case len(keys) == 0, s.OptsOut():
 		return nil, nil
 	case !ok && slices.Contains(keys, BackupLabel):
 		return nil, fmt.Errorf("label %s must be true or false", BackupLabel)
@@ -67,10 +75,12 @@ func (s Service) BackupPolicy() (*BackupPolicy, error) {
 		return nil, fmt.Errorf("the labels %s and %s must both be set", DumpLabel, RestoreLabel)
 	case p.Dump != nil && p.MaxPause > 0:
 		return nil, fmt.Errorf("the labels %s and %s exclude each other", DumpLabel, PauseLabel)
+	case p.Dump == nil && (p.DumpTimeout > 0 || slices.Contains(keys, DumpMountsLabel)):
+		return nil, fmt.Errorf("the labels %s and %s need the label %s", DumpMountsLabel, DumpTimeoutLabel, DumpLabel)
 	case s.Job:
 		return nil, errors.New("the data of a job cannot be backed up")
 	case p.Dump != nil:
-		p.Method = Dump
+		p.Method, p.DumpTimeout = Dump, cmp.Or(p.DumpTimeout, defaultDumpTimeout)
 	case p.MaxPause > 0:
 		p.Method = Pause
 	}
@@ -80,30 +90,86 @@ func (s Service) BackupPolicy() (*BackupPolicy, error) {
 	return p, nil
 }
 
-func backupLabels(labels map[string]string) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(labels)), func(key string) bool { return !strings.HasPrefix(key+".", BackupLabel+".") })
+// OptsOut reports whether the service has the label swarmdr.backup=false.
+func (s Service) OptsOut() bool {
+	enabled, ok := parseBool(s.Labels[BackupLabel])
+	return ok && !enabled
 }
 
-// HasBackupLabel reports whether labels contains a backup label.
-func HasBackupLabel(labels map[string]string) bool { return len(backupLabels(labels)) > 0 }
+// ignoredLabels returns an error for a label that is meant for backups, but has no effect.
+func (s Service) ignoredLabels() error {
+	if s.OptsOut() {
+		return nil
+	}
+	for _, key := range slices.Sorted(maps.Keys(s.Labels)) {
+		if resemblesBackupLabel(key) && !isBackupLabel(key) {
+			return fmt.Errorf("label %q has no effect: the labels for backups begin with %s", key, BackupLabel)
+		}
+	}
+	if s.MisplacedLabels {
+		return fmt.Errorf("a label of its containers or volumes has no effect, because %s must be a service label: move it below deploy.labels", BackupLabel)
+	}
+	return nil
+}
+
+func isBackupLabel(key string) bool { return strings.HasPrefix(key+".", BackupLabel+".") }
+
+var resemblesBackupLabel = regexp.MustCompile(`(?i)swarm[-_.]?dr[-_./ ]*(ba|dump|restore|pause|mounts)`).MatchString
+
+func backupLabels(labels map[string]string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(labels)), func(key string) bool { return !isBackupLabel(key) })
+}
+
+// HasBackupLabel reports whether labels contains a backup label, or a misspelled one.
+func HasBackupLabel(labels map[string]string) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(labels)), resemblesBackupLabel)
+}
+
+// BackupLabels returns the labels for backups. They may contain passwords.
+func (s Service) BackupLabels() map[string]string {
+	labels := map[string]string{}
+	for _, key := range backupLabels(s.Labels) {
+		labels[key] = s.Labels[key]
+	}
+	return labels
+}
+
+// WithBackupLabels returns the service with other labels for backups in place of its own.
+func (s Service) WithBackupLabels(labels map[string]string) Service {
+	s.Labels = maps.Collect(maps.All(s.Labels))
+	maps.DeleteFunc(s.Labels, func(key, _ string) bool { return isBackupLabel(key) })
+	for _, key := range backupLabels(labels) {
+		s.Labels[key] = labels[key]
+	}
+	return s
+}
 
 func (p *BackupPolicy) set(key, value string) (err error) {
 	switch key {
-	case BackupLabel, MountsLabel:
+	case BackupLabel, MountsLabel, DumpMountsLabel:
 	case DumpLabel:
-		p.Dump, err = parseCommand(value)
+		p.Dump, err = ParseCommand(value)
 	case RestoreLabel:
-		p.Restore, err = parseCommand(value)
+		p.Restore, err = ParseCommand(value)
 	case PauseLabel:
 		if on, ok := parseBool(value); !ok {
 			if p.MaxPause, err = units.ParseDuration(value); p.MaxPause == 0 {
 				err = errors.New("it must be true, false or the longest pause, such as 30s")
 			}
 		} else if on {
-			p.MaxPause = defaultMaxPause
+			p.MaxPause = DefaultMaxPause
+		}
+	case DumpTimeoutLabel:
+		if p.DumpTimeout, err = units.ParseDuration(value); p.DumpTimeout == 0 {
+			err = errors.New("it must be a duration, such as 30m")
+		}
+	case CompareLabel:
+		on, ok := parseBool(value)
+		if p.Varies = !on; !ok {
+			err = errors.New("it must be true or false")
 		}
 	default:
-		err = errors.New("no such label exists: use mounts, dump, restore or pause after " + BackupLabel)
+		err = errors.New("no such label exists: use mounts, dump, dump.mounts, dump.timeout, restore, pause or compare after " + BackupLabel)
 	}
 	return err
 }
@@ -118,9 +184,9 @@ func parseBool(text string) (value, ok bool) {
 	return false, false
 }
 
-// parseCommand accepts the two forms of a Dockerfile. Without pipefail, `pg_dump | gzip` would
+// ParseCommand reads a label in one of the two forms of a Dockerfile. Without pipefail, `pg_dump | gzip` would
 // succeed although pg_dump has failed.
-func parseCommand(text string) (argv []string, err error) {
+func ParseCommand(text string) (argv []string, err error) {
 	switch {
 	case text == "":
 		return nil, errors.New("the command is empty")
@@ -135,9 +201,24 @@ func parseCommand(text string) (argv []string, err error) {
 // pipefail runs $1 in sh, or in bash if only that has pipefail, as in Debian's images.
 const pipefail = `for s in sh bash; do if $s -o pipefail -c : 2>/dev/null; then exec $s -o pipefail -c "$1"; fi; done; exec sh -c "$1"`
 
-func (p *BackupPolicy) chooseMounts(s Service) error {
+func (p *BackupPolicy) chooseMounts(s Service) (err error) {
 	local := slices.DeleteFunc(slices.Clone(s.Mounts), func(m Mount) bool { return !m.isLocalData() })
-	for name := range strings.SplitSeq(s.Labels[MountsLabel], ",") {
+	if len(local) == 0 {
+		return errors.New("the service has no named local volume and no bind mount to back up")
+	}
+	if p.mounts, err = s.namedMounts(MountsLabel, local); err != nil {
+		return err
+	}
+	if p.mounts == nil {
+		p.mounts = local
+	}
+	p.dumped, err = s.namedMounts(DumpMountsLabel, local)
+	p.mounts = slices.Concat(p.mounts, p.dumped)
+	return err
+}
+
+func (s Service) namedMounts(label string, local []Mount) (named []Mount, err error) {
+	for name := range strings.SplitSeq(s.Labels[label], ",") {
 		if name = strings.TrimSpace(name); name == "" {
 			continue
 		}
@@ -146,25 +227,30 @@ func (p *BackupPolicy) chooseMounts(s Service) error {
 			return slices.Contains(names, path.Clean(m.Source)) || names[0] == path.Clean(m.Target)
 		})
 		if i < 0 {
-			return fmt.Errorf("label %s: the service has no local volume or bind mount %q", MountsLabel, name)
+			return nil, fmt.Errorf("label %s: the service has no local volume or bind mount %q", label, name)
 		}
-		p.mounts = append(p.mounts, local[i])
+		named = append(named, local[i])
 	}
-	if p.mounts == nil {
-		p.mounts = slices.DeleteFunc(local, func(m Mount) bool { return m.ReadOnly && p.Method == Dump })
-	}
-	if len(p.mounts) == 0 {
-		return errors.New("the service has no named local volume and no bind mount to back up")
-	}
-	return nil
+	return named, nil
 }
 
 // Choose returns the part of a home's data that the policy covers.
 func (p *BackupPolicy) Choose(data []Data) []Data {
-	return slices.DeleteFunc(slices.Clone(data), func(d Data) bool {
-		from := Service{Mounts: p.all}.MountOf(d)
-		return !slices.ContainsFunc(p.mounts, func(m Mount) bool { return m.Type == from.Type && m.Source == from.Source })
-	})
+	return slices.DeleteFunc(slices.Clone(data), func(d Data) bool { return len(Service{Mounts: p.all}.among(p.mounts, d)) == 0 })
+}
+
+// DumpedMounts returns the mounts of d that the labels name as covered by the dump. ok is false if the
+// labels name no mount of the service.
+func (p *BackupPolicy) DumpedMounts(d Data) (mounts []Mount, ok bool) {
+	return Service{Mounts: p.all}.among(p.dumped, d), len(p.dumped) > 0
+}
+
+// MountsOf returns all mounts of d. A volume may be mounted several times, with different subpaths.
+func (s Service) MountsOf(d Data) []Mount { return s.among(s.Mounts, d) }
+
+func (s Service) among(mounts []Mount, d Data) []Mount {
+	from := s.MountOf(d)
+	return slices.DeleteFunc(slices.Clone(mounts), func(m Mount) bool { return m.Type != from.Type || m.Source != from.Source })
 }
 
 // MountOf returns the mount from which d was expanded, or the zero Mount. If several templates
@@ -188,25 +274,3 @@ func (s Service) MountOf(d Data) (found Mount) {
 }
 
 var placeholder = regexp.MustCompile(`\{\{.*?\}\}`)
-
-// DataService is a service that has local data or requests a backup. It contains secrets.
-type DataService struct {
-	Service
-	Homes []Home
-	// Policy is nil if the service requests no backup, or if its labels are invalid, which Err
-	// reports.
-	Policy *BackupPolicy
-	Err    error
-}
-
-// DataServices returns the services that have local data or request a backup, ordered by name.
-func (m *Model) DataServices() (all []DataService) {
-	for _, s := range m.services {
-		d := DataService{Service: s.Service, Homes: m.homes(s)}
-		d.Policy, d.Err = s.BackupPolicy()
-		if len(s.data) > 0 || d.Err != nil {
-			all = append(all, d)
-		}
-	}
-	return all
-}

@@ -29,34 +29,40 @@ func withLabels(labels ...string) workload.Service {
 func TestBackupLabels(t *testing.T) {
 	const both, pg = "[volume shop_pg path /srv/conf/]", "[volume shop_pg]"
 	for labels, want := range map[string]string{
-		"s=true":                       "none",
-		"=false":                       "none",
-		"=No;.dump=x":                  "none",
-		"=true":                        "live 0s " + both,
-		"= True ":                      "live 0s " + both,
-		`="true"`:                      "live 0s " + both,
-		"=yes;.pause=false":            "live 0s " + both,
-		"=1;.pause=true":               "pause 10m0s " + both,
-		".pause= 90s":                  "pause 1m30s " + both,
-		".dump=a;.restore=b":           "dump 0s " + pg,
+		"s=true":             "none",
+		"=false":             "none",
+		"=No;.dump=x":        "none",
+		"=true":              "live 0s " + both,
+		"= True ":            "live 0s " + both,
+		`="true"`:            "live 0s " + both,
+		"=yes;.pause=false":  "live 0s " + both,
+		"=1;.pause=true":     "pause 10m0s " + both,
+		".pause= 90s":        "pause 1m30s " + both,
+		".dump=a;.restore=b": "dump 0s " + both,
+		".dump=a;.restore=b;.mounts=/conf;.dump.mounts=pg": "dump 0s " + both,
+		".compare=false":               "live 0s " + both,
 		".mounts=pg":                   "live 0s " + pg,
 		".mounts=shop_pg,":             "live 0s " + pg,
 		".mounts=/var/lib/pg/":         "live 0s " + pg,
 		".mounts=/srv/conf, pg, /conf": "live 0s " + both,
 
-		"=":                                "must be true or false",
-		"=daily":                           "must be true or false",
-		".mount=pg":                        "swarmdr.backup.mount: no such label",
-		".mounts=pg,nfs":                   `no local volume or bind mount "nfs"`,
-		".mounts=/var/run/docker.sock":     "no local volume or bind mount",
-		".pause=30":                        "such as 30s",
-		".pause=0s":                        "such as 30s",
-		".pause=-1m":                       "such as 30s",
-		".dump=SECRET":                     "must both be set",
-		".restore=SECRET":                  "must both be set",
-		".dump= ;.restore=SECRET":          "the command is empty",
-		`.dump=["SECRET", 1];.restore=b`:   "not a JSON array",
-		".dump=SECRET;.restore=b;.pause=1": "exclude each other",
+		"=":                                   "must be true or false",
+		"=daily":                              "must be true or false",
+		".mount=pg":                           "swarmdr.backup.mount: no such label",
+		".mounts=pg,nfs":                      `no local volume or bind mount "nfs"`,
+		".mounts=/var/run/docker.sock":        "no local volume or bind mount",
+		".compare=never":                      "must be true or false",
+		".dump.mounts=pg":                     "need the label",
+		".dump=a;.restore=b;.dump.mounts=nfs": `no local volume or bind mount "nfs"`,
+		".dump=a;.restore=b;.dump.timeout=5":  "such as 30m",
+		".pause=30":                           "such as 30s",
+		".pause=0s":                           "such as 30s",
+		".pause=-1m":                          "such as 30s",
+		".dump=SECRET":                        "must both be set",
+		".restore=SECRET":                     "must both be set",
+		".dump= ;.restore=SECRET":             "the command is empty",
+		`.dump=["SECRET", 1];.restore=b`:      "not a JSON array",
+		".dump=SECRET;.restore=b;.pause=1":    "exclude each other",
 	} {
 		s, got := withLabels(strings.Split(labels, ";")...), "none"
 		if p, err := s.BackupPolicy(); err != nil {
@@ -73,7 +79,7 @@ func TestBackupLabels(t *testing.T) {
 func TestServicesThatCannotBeBackedUp(t *testing.T) {
 	job, stateless, misplaced := withLabels("=true"), withLabels("=true"), withLabels()
 	job.Job, stateless.Mounts, misplaced.MisplacedLabels = true, stateless.Mounts[2:], true
-	for want, s := range map[string]workload.Service{"a job": job, "no named local volume": stateless, "deploy.labels": misplaced} {
+	for want, s := range map[string]workload.Service{"a job": job, "no named local volume": stateless, "deploy.labels": misplaced, "has no effect": withLabels("s=true")} {
 		all := workload.New(workload.Swarm{Services: []workload.Service{s}}).DataServices()
 		if len(all) != 1 || all[0].Policy != nil || !strings.Contains(fmt.Sprint(all[0].Err), want) {
 			t.Errorf("%s: got %+v", want, all)
@@ -146,5 +152,24 @@ func TestUnfinishedRestoreCountsAsMissingData(t *testing.T) {
 	s.FinishRestore(second)
 	if held := workload.New(w.Swarm).Held()[0]; len(held.Awaited)+len(held.Restoring) > 0 {
 		t.Errorf("after the restore: %+v", held)
+	}
+}
+
+func TestIgnoredLabelDoesNotEndBackups(t *testing.T) {
+	for _, key := range []string{"swarmdr.backups", "Swarmdr.Backup.Pause", "swarmdr-backup", "swarmdr.dump", "io.swarmdr.backup"} {
+		s := withLabels("=true")
+		s.Labels[key] = "true"
+		if d := workload.New(workload.Swarm{Services: []workload.Service{s}}).DataServices()[0]; d.Policy == nil || !strings.Contains(fmt.Sprint(d.Err), key) {
+			t.Errorf("%s: got the policy %v and the error %v", key, d.Policy, d.Err)
+		}
+	}
+}
+
+func TestAnySlot(t *testing.T) {
+	pattern := workload.Data{Kind: workload.Volume, Source: "db" + workload.AnySlot + "0-" + workload.AnySlot}
+	for name, want := range map[string]bool{"db10-1": true, "db120-12": true, "db10-2": false, "db0-": false, "dbx0-x": false} {
+		if got := pattern.Matches(workload.Data{Kind: workload.Volume, Source: name}); got != want {
+			t.Errorf("%s: got %v", name, got)
+		}
 	}
 }

@@ -116,6 +116,8 @@ func (m *Model) expander(s *service) func(source string, slot int, nodeID string
 			task["Slot"] = nodeID
 		} else if slot > 0 {
 			task["Slot"] = strconv.Itoa(slot)
+		} else if slot == anySlot {
+			task["Slot"] = AnySlot
 		}
 		var b strings.Builder
 		if templates[source].Execute(&b, map[string]map[string]any{"Service": service, "Node": node, "Task": task}) != nil {

@@ -13,6 +13,8 @@ type Mount struct {
 	// Target is the path in the container.
 	Target   string
 	ReadOnly bool
+	// Subpath is the directory of a volume that is mounted in place of the whole volume.
+	Subpath string
 	// Driver and Options describe a volume. An empty driver is "local". The options may contain a
 	// password, so no result of the model includes them.
 	Driver  string
@@ -59,7 +61,7 @@ func (m Mount) isLocalData() bool {
 	}
 	switch m.Type {
 	case Bind:
-		return !isSystemPath(m.Source)
+		return !IsSystemPath(m.Source)
 	case Volume:
 		// Each new task gets a new anonymous volume, even on the same node.
 		return m.Source != "" && (m.Driver == "" || m.Driver == "local") && isLocalDevice(m.Options)
@@ -73,12 +75,12 @@ func isLocalDevice(options map[string]string) bool {
 	case "tmpfs", "nfs", "nfs4", "cifs", "smb3", "smbfs", "ceph", "glusterfs", "lustre", "fuse":
 		return false
 	}
-	return options["device"] == "" || !strings.Contains(options["o"], "bind") || !isSystemPath(options["device"])
+	return options["device"] == "" || !strings.Contains(options["o"], "bind") || !IsSystemPath(options["device"])
 }
 
-// isSystemPath reports whether every host has the path, and a container mounts it to see the
+// IsSystemPath reports whether every host has the path, and a container mounts it to see the
 // host that it runs on, as a proxy or a monitoring agent does.
-func isSystemPath(name string) bool {
+func IsSystemPath(name string) bool {
 	name = path.Clean(name)
 	switch name {
 	case "/", "/etc/localtime", "/etc/timezone", "/etc/hostname", "/etc/hosts", "/etc/machine-id", "/etc/os-release",

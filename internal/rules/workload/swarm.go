@@ -65,7 +65,7 @@ type Service struct {
 	ID, Name string
 	// Labels may contain secrets, so no result of the model includes them.
 	Labels map[string]string
-	// MisplacedLabels means that the containers have labels for backups, where they have no effect.
+	// MisplacedLabels means that the containers or a volume have labels for backups, where they have no effect.
 	MisplacedLabels bool
 	// Global services have a task on each matching node, and their tasks never move.
 	Global bool

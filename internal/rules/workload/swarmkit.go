@@ -74,8 +74,10 @@ func decodeService(s *api.Service) Service {
 		w.Image, w.MisplacedLabels = c.Image, HasBackupLabel(c.Labels)
 		for _, m := range c.Mounts {
 			mount := Mount{Type: dockerName(m.Type), Source: m.Source, Target: m.Target, ReadOnly: m.ReadOnly}
-			if v := m.VolumeOptions; v != nil && v.DriverConfig != nil {
-				mount.Driver, mount.Options = v.DriverConfig.Name, v.DriverConfig.Options
+			if v := m.VolumeOptions; v != nil {
+				driver := cmp.Or(v.DriverConfig, &api.Driver{})
+				mount.Driver, mount.Options, mount.Subpath = driver.Name, driver.Options, v.Subpath
+				w.MisplacedLabels = w.MisplacedLabels || HasBackupLabel(v.Labels)
 			}
 			w.Mounts = append(w.Mounts, mount)
 		}

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"regexp"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -27,12 +28,12 @@ type Snapshot struct {
 func (r *Repository) Init(ctx context.Context) error { return r.run(ctx, call{args: []string{"init"}}) }
 
 // Backup stores a file or a directory, given by its absolute path. Files may be removed meanwhile,
-// but every other file must be readable.
-func (r *Repository) Backup(ctx context.Context, path, tag string) (s Snapshot, err error) {
+// but every other file must be readable. With reread, restic does not trust the times of the files.
+func (r *Repository) Backup(ctx context.Context, path, tag string, reread bool) (s Snapshot, err error) {
 	begin, unread, removed := time.Now().Add(-time.Second), "", false
 	err = r.runUnlocked(ctx, call{
-		args: []string{"backup", "--json", "--tag", tag, "--", path}, out: r.summary(&s),
-		errs: &jsonLines{handle: func(line []byte) {
+		args: []string{"backup", "--json", "--tag", tag, fmt.Sprint("--force=", reread), "--", path}, out: r.summary(&s),
+		errs: &lineWriter{handle: func(line []byte) {
 			var e struct{ Item string }
 			switch {
 			case json.Unmarshal(line, &e) != nil || e.Item == "":
@@ -100,7 +101,7 @@ func (r *Repository) BackupStream(ctx context.Context, tag string, write func(co
 }
 
 func (r *Repository) summary(s *Snapshot) io.Writer {
-	return &jsonLines{handle: func(line []byte) {
+	return &lineWriter{handle: func(line []byte) {
 		var m struct {
 			Type  string `json:"message_type"`
 			Done  int64  `json:"bytes_done"`
@@ -116,28 +117,32 @@ func (r *Repository) summary(s *Snapshot) io.Writer {
 	}}
 }
 
-// jsonLines calls handle for each line that is written to it.
-type jsonLines struct {
+// lineWriter calls handle for each line that is written to it.
+type lineWriter struct {
 	handle func([]byte)
 	rest   []byte
 }
 
-func (j *jsonLines) Write(p []byte) (int, error) {
-	j.rest = append(j.rest, p...)
+func (w *lineWriter) Write(p []byte) (int, error) {
+	w.rest = append(w.rest, p...)
 	for {
-		line, rest, found := bytes.Cut(j.rest, []byte("\n"))
+		line, rest, found := bytes.Cut(w.rest, []byte("\n"))
 		if !found {
 			return len(p), nil
 		}
-		j.handle(line)
-		j.rest = rest
+		w.handle(line)
+		w.rest = rest
 	}
 }
 
-// Restore writes a snapshot below dir, with the absolute paths that it was taken from. With
-// verify, restic reads the files back. Like Dump, it needs only read access to the store.
-func (r *Repository) Restore(ctx context.Context, id, dir string, verify bool) error {
+// Restore writes a snapshot below dir, with the absolute paths that it was taken from. If only is not
+// empty, it writes just that path. With verify, restic reads the files back. Like Dump, it needs only
+// read access to the store.
+func (r *Repository) Restore(ctx context.Context, id, only, dir string, verify bool) error {
 	args := []string{"restore", "--no-lock", "--quiet", "--target", dir, fmt.Sprint("--verify=", verify)}
+	if only != "" {
+		args = append(args, "--include", regexp.MustCompile(`[\\*?\[]`).ReplaceAllString(only, `\$0`))
+	}
 	if r.Program.atLeast("0.15") {
 		args = append(args, "--sparse")
 	}
@@ -152,4 +157,26 @@ func (r *Repository) Dump(ctx context.Context, id string, w io.Writer) error {
 // Forget removes snapshots and, with prune, the data that no other snapshot needs.
 func (r *Repository) Forget(ctx context.Context, ids []string, prune bool) error {
 	return r.runUnlocked(ctx, call{args: append([]string{"forget", "--quiet", fmt.Sprint("--prune=", prune), "--"}, ids...)})
+}
+
+// ErrDamaged means that a repository has lost an object, or has one with wrong contents.
+var ErrDamaged = errors.New("the repository is damaged")
+
+// damage matches restic's messages that prove damage. restic exits alike if the store is unreachable.
+var damage = regexp.MustCompile(`(?i)pack \S+: (does not exist|unexpected file size)|not (be )?found in (the )?(index|repository)|` +
+	`ciphertext verification failed|invalid data returned|hash does not match|wrong password or no key`)
+
+// Check verifies that each pack that a snapshot needs exists and has the right size. It reads no
+// contents of files, and takes no lock, so the caller must exclude a prune. It may return ErrDamaged.
+func (r *Repository) Check(ctx context.Context) error {
+	var found string
+	err := r.run(ctx, call{args: []string{"check", "--no-lock", "--with-cache", "--quiet"}, errs: &lineWriter{handle: func(line []byte) {
+		if found == "" && !bytes.Contains(line, []byte("retrying after")) {
+			found = string(damage.Find(line)) // the rest of the line may name a user's file
+		}
+	}}})
+	if err != nil && found != "" && ctx.Err() == nil {
+		return fmt.Errorf("%w: restic reports %q", ErrDamaged, found)
+	}
+	return err
 }

@@ -73,6 +73,8 @@ type Repository struct {
 	CacheDir string
 	// Progress, if set, is called every few seconds during a long transfer. total is 0 if unknown.
 	Progress func(bytes, total int64)
+	// Retrying, if set, receives restic's message for each request that it repeats.
+	Retrying func(message string)
 }
 
 func (r *Repository) String() string { return r.Backend.URL + "/" + r.Path }
@@ -107,7 +109,7 @@ func (r *Repository) run(ctx context.Context, c call) error {
 			f.Close()
 		}
 	}()
-	if err := errors.Join(passFile(cmd, "--password-file", []byte(r.Password)), passFile(cmd, "--cacert", r.Backend.CA)); err != nil {
+	if err := errors.Join(passFile(cmd, "--password-file", []byte(r.Password)), passFile(cmd, "--cacert", withSystemRoots(r.Backend.CA))); err != nil {
 		return err
 	}
 	if r.CacheDir == "" {
@@ -117,7 +119,12 @@ func (r *Repository) run(ctx context.Context, c call) error {
 	}
 	var message bytes.Buffer
 	cmd.Args, cmd.Env = append(cmd.Args, c.args...), r.environment()
-	cmd.Stdout, cmd.Stderr = c.out, io.MultiWriter(limited{&message}, cmp.Or(c.errs, io.Discard))
+	retries := &lineWriter{handle: func(line []byte) {
+		if r.Retrying != nil && bytes.Contains(line, []byte("retrying after")) {
+			r.Retrying(summarize(string(line)))
+		}
+	}}
+	cmd.Stdout, cmd.Stderr = c.out, io.MultiWriter(limited{&message}, retries, cmp.Or(c.errs, io.Discard))
 	if c.in != nil {
 		cmd.Stdin = c.in
 	}
@@ -139,6 +146,19 @@ func (r *Repository) run(ctx context.Context, c call) error {
 		return fmt.Errorf("restic %s: %w: %s", c.args[0], err, summarize(message.String()))
 	}
 	return nil
+}
+
+// withSystemRoots adds the system's certificates to a CA file, because --cacert replaces them.
+func withSystemRoots(ca []byte) []byte {
+	if len(ca) == 0 {
+		return nil
+	}
+	for _, file := range []string{os.Getenv("SSL_CERT_FILE"), "/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem"} {
+		if roots, err := os.ReadFile(file); err == nil {
+			return slices.Concat(ca, []byte("\n"), roots)
+		}
+	}
+	return ca
 }
 
 // environment drops the operator's own restic settings, which would name another repository or password.

@@ -10,12 +10,10 @@ package volumes
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -32,8 +30,11 @@ const (
 	dataPrefix   = "volume-data/"
 	indexPrefix  = "volume-index/"
 	recordSuffix = ".txt"
-	recordHeader = "swarmdr volume backup 1\n"
 	timeLayout   = "20060102T150405.000Z"
+
+	recordHeader = "swarmdr volume backup 1\n"
+	// strictHeader hides a record from the readers of format 1, which would restore it wrongly.
+	strictHeader = "swarmdr volume backup 2\n"
 )
 
 // Backup is the data of one service on one node at one time.
@@ -49,12 +50,30 @@ type Backup struct {
 	// Repository is the path of the restic repository in the store.
 	Repository string `json:"repository"`
 	Contents
+	// Excluded is the data that the labels leave out. Omitted is what they request in vain.
+	Excluded []workload.Data `json:"excluded,omitempty"`
+	Omitted  []Omission      `json:"omitted,omitempty"`
+	// Suspect explains why the data may not be what the service had before. The last good backup is
+	// then the newest one of the node with the ID ComparedWith that is not suspect.
+	Suspect      []string `json:"suspect,omitempty"`
+	ComparedWith string   `json:"compared_with,omitempty"`
+	// OldestDamaged names the oldest earlier backup that was damaged when this one was made.
+	OldestDamaged string `json:"oldest_damaged,omitempty"`
+	// Labels are the service's labels for backups, without the commands. See EncryptCommands for those.
+	Labels   map[string]string `json:"labels,omitempty"`
+	Commands string            `json:"commands,omitempty"`
 	// Signer is the verifier of the manager that has signed the record.
 	Signer string `json:"signer"`
 	// Key is the password of the repository, in age's ASCII armor.
 	Key string `json:"-"`
 	// Store is where the record was read.
 	Store snapshot.Store `json:"-"`
+	// Damaged means that the repository in Store is known to be damaged, or lacks a restic snapshot of
+	// the backup. EarlierDamaged means that the record OldestDamaged still exists.
+	Damaged        bool `json:"-"`
+	EarlierDamaged bool `json:"-"`
+
+	signed []byte
 }
 
 // Contents describes the data that a node has backed up into one repository.
@@ -64,39 +83,100 @@ type Contents struct {
 	// Dump is the restic snapshot of the dump, if the method is workload.Dump.
 	Dump string `json:"dump,omitempty"`
 	// DumpComplete means that the node had evidence for the arrival of the dump's last byte.
-	DumpComplete bool  `json:"dump_complete,omitempty"`
-	Bytes        int64 `json:"bytes"`
-	// Warnings explain why the copy may be inconsistent.
+	DumpComplete bool `json:"dump_complete,omitempty"`
+	// Bytes is the size of the dump and of the files that a restore writes, and DumpBytes is the size of the dump.
+	DumpBytes int64 `json:"dump_bytes,omitempty"`
+	Bytes     int64 `json:"bytes"`
+	// Warnings explain why the copy may be inconsistent, and what it cannot contain.
 	Warnings []string `json:"warnings,omitempty"`
 }
+
+// WholeMount is the value of Part.Dumped if the dump replaces all files of the mount.
+const WholeMount = "."
 
 // Part is one volume or bind mount of a backup.
 type Part struct {
 	workload.Data
 	// Snapshot is the part's restic snapshot, and Path is its path in that snapshot. Both are empty
-	// for a dump.
+	// if only the dump has its data.
 	Snapshot string `json:"snapshot,omitempty"`
 	Path     string `json:"path,omitempty"`
+	// Nested means that the snapshot is the copy of a directory above Path.
+	Nested bool `json:"nested,omitempty"`
 	// File is true if a single file was mounted.
 	File bool `json:"file,omitempty"`
+	// Dumped is the directory in the mount that a restore leaves empty, because the dump replaces it.
+	Dumped string `json:"dumped,omitempty"`
+	// Target is the path in the container.
+	Target string `json:"target,omitempty"`
+	Measurement
+	// Idle means that no task used the data. UsedSince and UsedUntil are the starts of the first and
+	// the last backup in the latest period in which one did.
+	Idle      bool      `json:"idle,omitempty"`
+	UsedSince time.Time `json:"used_since,omitzero"`
+	UsedUntil time.Time `json:"used_until,omitzero"`
 }
+
+// Measurement describes the data on its node. It is zero in the records of earlier versions.
+type Measurement struct {
+	// Files counts all but directories, and Size is the sum of their sizes in bytes.
+	Files int64 `json:"files,omitempty"`
+	Size  int64 `json:"size,omitempty"`
+	// Changed counts the files and directories that have changed during a live copy.
+	Changed int64 `json:"changed,omitempty"`
+	// FileSystem identifies the file system, and Created is when Docker created the volume.
+	FileSystem string    `json:"file_system,omitempty"`
+	Created    time.Time `json:"created,omitzero"`
+	// Restore is the ID of the last restore that has filled the mount. See NewRestoreID.
+	Restore string `json:"restore,omitempty"`
+}
+
+// HasFiles reports whether a restore writes files into the mount.
+func (p Part) HasFiles() bool { return p.Snapshot != "" && p.Dumped != WholeMount }
+
+// IsLoadedInto reports whether the load of a dump may write to d. That applies to each part, unless
+// some are known to be replaced by the dump.
+func IsLoadedInto(method workload.Method, parts []Part, d workload.Data) bool {
+	replaced := slices.DeleteFunc(slices.Clone(parts), func(p Part) bool { return p.Dumped == "" && p.Snapshot != "" })
+	return method == workload.Dump && (len(replaced) == 0 || slices.ContainsFunc(replaced, func(p Part) bool { return p.Data == d }))
+}
+
+// Omission is data that a backup should contain, but does not.
+type Omission struct {
+	workload.Data
+	Reason string `json:"reason"`
+}
+
+func (o Omission) String() string { return o.Data.String() + " is not backed up: " + o.Reason }
 
 func (c *Contents) snapshotFields() (ids []*string) {
 	if c.Dump != "" {
-		return []*string{&c.Dump}
+		ids = append(ids, &c.Dump)
 	}
 	for i := range c.Parts {
-		ids = append(ids, &c.Parts[i].Snapshot)
+		if c.Dump == "" || c.Parts[i].Snapshot != "" {
+			ids = append(ids, &c.Parts[i].Snapshot)
+		}
 	}
 	return ids
 }
 
-// SnapshotIDs returns the IDs of its restic snapshots.
+// SnapshotIDs returns the IDs of its restic snapshots. The dump comes first.
 func (c *Contents) SnapshotIDs() (ids []string) {
 	for _, id := range c.snapshotFields() {
-		ids = append(ids, *id)
+		if !slices.Contains(ids, *id) {
+			ids = append(ids, *id)
+		}
 	}
 	return ids
+}
+
+// Part returns the part with this data. b may be nil.
+func (b *Backup) Part(d workload.Data) (p Part, found bool) {
+	if b == nil || !b.Covers(d) {
+		return Part{Data: d}, false
+	}
+	return b.Parts[slices.IndexFunc(b.Parts, func(p Part) bool { return p.Data == d })], true
 }
 
 // Covers reports whether the backup can restore this data.
@@ -112,15 +192,30 @@ func (b *Backup) Name() string {
 // String describes the backup, such as "the dump of volume pgdata from 2026-11-21 14:02:30 UTC (3 hours old, 1.5 GB)".
 func (b *Backup) String() string {
 	kind := map[workload.Method]string{workload.Live: "live copy", workload.Pause: "paused copy", workload.Dump: "dump"}[b.Method]
+	if b.Dump != "" && slices.ContainsFunc(b.Parts, Part.HasFiles) {
+		kind = "dump and the files"
+	}
 	return fmt.Sprintf("the %s of %s from %s (%s old, %s)", kind, b.Mounts(), units.Time(b.Started), units.DescribeAge(time.Since(b.Started)), units.Size(b.Bytes))
 }
 
 // Cautions returns the sentences that a user must read before relying on the backup.
-func (c *Contents) Cautions() []string {
-	if c.Dump == "" || c.DumpComplete {
-		return c.Warnings
+func (b *Backup) Cautions() (all []string) {
+	if b.Dump != "" && !b.DumpComplete {
+		all = append(all, "The dump may be incomplete, because an earlier version of swarmdr made it, which could lose the end of a dump.")
 	}
-	return append(slices.Clone(c.Warnings), "The dump may be incomplete, because an earlier version of swarmdr made it, which could lose the end of a dump.")
+	if b.Dump != "" && !b.DumpComplete && len(b.Parts) > 1 {
+		all = append(all, "That version copied no files beside a dump, so a restore leaves empty each mount that the dump does not cover.")
+	}
+	if b.Damaged {
+		all = append(all, "The repository in "+b.Store.URL()+" is damaged, so a restore may fail.")
+	}
+	if len(b.Suspect) > 0 {
+		all = append(all, "The backup is suspect: "+strings.Join(b.Suspect, "; ")+".")
+	}
+	for _, o := range b.Omitted {
+		all = append(all, "The backup is incomplete: "+o.String()+".")
+	}
+	return append(all, b.Warnings...)
 }
 
 // Mounts lists the parts.
@@ -133,23 +228,6 @@ func (c *Contents) Mounts() string {
 }
 
 func (b *Backup) object() string { return indexPrefix + b.Cluster + "/" + b.Name() + recordSuffix }
-
-// HostPrefix returns the only part of a store that a host writes to.
-func HostPrefix(cluster, hostname string) string {
-	return dataPrefix + cluster + "/" + regexp.MustCompile(`^\.|[^A-Za-z0-9._-]`).ReplaceAllString(hostname, "_") + "/"
-}
-
-// RepositoryPath returns where a host keeps the repository with this password. A host that has lost
-// its password begins another repository.
-func RepositoryPath(cluster, hostname, password string) string {
-	return fmt.Sprintf("%s%.8x", HostPrefix(cluster, hostname), sha256.Sum256([]byte(password)))
-}
-
-// IsRepositoryOf reports whether RepositoryPath can return path for this host.
-func IsRepositoryOf(path, cluster, hostname string) bool {
-	digest, ok := strings.CutPrefix(path, HostPrefix(cluster, hostname))
-	return ok && digest != "" && strings.Trim(digest, "0123456789abcdef") == ""
-}
 
 // EncryptKey returns the value of Backup.Key.
 func EncryptKey(password string, to *snapshot.Recipients) (string, error) {
@@ -183,7 +261,11 @@ func (b *Backup) sign(key string) (_ []byte, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return note.Sign(&note.Note{Text: recordHeader + string(body) + "\n" + strings.TrimSpace(b.Key) + "\n"}, signer)
+	header := recordHeader
+	if len(b.Suspect) > 0 || b.Dump != "" && slices.ContainsFunc(b.Parts, Part.HasFiles) {
+		header = strictHeader
+	}
+	return note.Sign(&note.Note{Text: header + string(body) + "\n" + strings.TrimSpace(b.Key) + "\n"}, signer)
 }
 
 // The reasons for ignoring a record.
@@ -198,7 +280,10 @@ var (
 // is trusted.
 func parse(signed []byte) (*Backup, error) {
 	rest, ok := bytes.CutPrefix(signed, []byte(recordHeader))
-	b, decoder := &Backup{}, json.NewDecoder(bytes.NewReader(rest))
+	if !ok {
+		rest, ok = bytes.CutPrefix(signed, []byte(strictHeader))
+	}
+	b, decoder := &Backup{signed: signed}, json.NewDecoder(bytes.NewReader(rest))
 	if !ok || decoder.Decode(b) != nil {
 		return nil, errMalformed
 	}
@@ -207,7 +292,7 @@ func parse(signed []byte) (*Backup, error) {
 		return nil, err
 	}
 	n, err := note.Open(signed, note.VerifierList(verifier))
-	end := len(recordHeader) + int(decoder.InputOffset())
+	end := len(signed) - len(rest) + int(decoder.InputOffset())
 	if err != nil || len(n.Text) < end {
 		return nil, errBadSignature
 	}

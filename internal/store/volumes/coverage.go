@@ -1,36 +1,26 @@
 package volumes
 
 import (
+	"errors"
+	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 )
-
-// ForHome chooses the backup of a home among the newest ones, or returns nil. A host that has
-// rejoined under a new node ID gets the backups of its host name, unless they belong to another home.
-func ForHome(newest []*Backup, service string, home workload.Home, homes []workload.Home) (found *Backup) {
-	for _, b := range newest {
-		switch {
-		case b.Service != service:
-		case b.NodeID == home.NodeID:
-			return b
-		case b.Hostname != home.Hostname, slices.ContainsFunc(homes, func(h workload.Home) bool { return h.NodeID == b.NodeID }):
-		case found == nil || b.Started.After(found.Started):
-			found = b
-		}
-	}
-	return found
-}
 
 // Coverage describes how the local data of a service on one node is backed up. It contains no secrets.
 type Coverage struct {
 	Service string `json:"service"`
-	// NodeID and Hostname are empty for a service that has no task.
+	// NodeID and Hostname are empty if the node with the data is not known.
 	NodeID   string `json:"node_id,omitempty"`
 	Hostname string `json:"hostname,omitempty"`
-	// Requested is true if the service has backup labels. Problem describes any error in them.
+	// Requested is true if the service has backup labels, or had them at its last backup. Dropped means
+	// the latter. Problem describes any error in the labels.
 	Requested bool   `json:"requested"`
+	Dropped   bool   `json:"labels_dropped,omitempty"`
 	Problem   string `json:"problem,omitempty"`
 	// At is when the newest backup started. It is zero if there is none.
 	At       time.Time       `json:"at,omitzero"`
@@ -40,33 +30,92 @@ type Coverage struct {
 	// Missing data, but not of the Excluded data.
 	Missing  []workload.Data `json:"missing,omitempty"`
 	Excluded []workload.Data `json:"excluded,omitempty"`
+	// SharedWith names the other services whose backups contain data that would be Excluded otherwise.
+	SharedWith []string `json:"shared_with,omitempty"`
+	// Omitted and Suspect are as in the newest backup. LastGood is when the last good backup started.
+	Omitted  []Omission `json:"omitted,omitempty"`
+	Suspect  []string   `json:"suspect,omitempty"`
+	LastGood time.Time  `json:"last_good,omitzero"`
+	// MovedFrom is the host that had the data before it came into use on this node.
+	MovedFrom string `json:"moved_from,omitempty"`
+	// Unchanged means that no task has used the data since before the newest backup.
+	Unchanged bool `json:"unchanged,omitempty"`
+	// DamagedIn is the URL of a store in which backups are damaged. NewestDamaged includes the newest one.
+	DamagedIn     string `json:"damaged_in,omitempty"`
+	NewestDamaged bool   `json:"newest_damaged,omitempty"`
 }
 
-// Assess compares the data of the services with the newest backups.
-func Assess(services []workload.DataService, newest []*Backup) (all []Coverage) {
-	for _, s := range services {
-		base := Coverage{Service: s.Name, Requested: s.Policy != nil || s.Err != nil}
-		if s.Err != nil {
-			if base.Problem = s.Err.Error(); len(s.Homes) == 0 {
-				all = append(all, base)
-			}
+// Assess returns the coverage of each item, and of each service that requests a backup but has no item.
+func (x *Inventory) Assess() (all []Coverage) {
+	for _, s := range x.Services {
+		if len(s.Items) == 0 && s.Requested() {
+			all = append(all, x.CoverageOf(s, &Item{Home: workload.Home{Data: s.LocalData()}}))
 		}
-		for _, home := range s.Homes {
-			c, b := base, ForHome(newest, s.Name, home, s.Homes)
-			if c.NodeID, c.Hostname = home.NodeID, home.Hostname; b != nil {
-				c.At, c.Method, c.Warnings = b.Started, b.Method, b.Cautions()
-			}
-			for _, d := range home.Data {
-				switch {
-				case b != nil && b.Covers(d):
-				case s.Err != nil || s.Policy != nil && len(s.Policy.Choose([]workload.Data{d})) > 0:
-					c.Missing = append(c.Missing, d)
-				default:
-					c.Excluded = append(c.Excluded, d)
-				}
-			}
-			all = append(all, c)
+		for _, it := range s.Items {
+			all = append(all, x.CoverageOf(s, it))
 		}
 	}
 	return all
+}
+
+// CoverageOf compares an item with its newest backup.
+func (x *Inventory) CoverageOf(s *Service, it *Item) Coverage {
+	c := Coverage{Service: s.Name, NodeID: it.NodeID, Hostname: it.Hostname, Requested: s.Requested()}
+	if c.Dropped = errors.Is(s.Err, ErrLabelsDropped); !c.Dropped {
+		c.Problem = errlist.Text(s.Err)
+	}
+	if it.Left != nil {
+		c.MovedFrom = it.Left.Hostname
+	}
+	if it.Backup != nil {
+		x.addBackup(&c, it)
+	}
+	wanted := s.Wanted(it)
+	for _, d := range it.Data {
+		if p, found := it.Backup.Part(d); found && (!p.Idle || !slices.Contains(it.InUse, d) || it.Left == nil) {
+			continue
+		}
+		if slices.Contains(wanted, d) {
+			c.Missing = append(c.Missing, d)
+		} else if other := x.backupContaining(it.NodeID, d); other == nil {
+			c.Excluded = append(c.Excluded, d)
+		} else if !slices.Contains(c.SharedWith, other.Service) {
+			c.SharedWith = append(c.SharedWith, other.Service)
+		}
+	}
+	return c
+}
+
+func (x *Inventory) addBackup(c *Coverage, it *Item) {
+	b := it.Backup
+	c.At, c.Method, c.Warnings, c.Omitted, c.Suspect = b.Started, b.Method, b.Cautions(), b.Omitted, b.Suspect
+	if len(b.Suspect) > 0 && it.Good != nil {
+		c.LastGood = it.Good.Started
+	}
+	c.Unchanged = len(it.InUse) == 0 && !slices.ContainsFunc(b.Parts, func(p Part) bool { return !p.Idle })
+	for _, other := range x.newest[b.Service] {
+		if other.NodeID == b.NodeID && !c.NewestDamaged && (other.Damaged || other.EarlierDamaged) {
+			c.DamagedIn, c.NewestDamaged = other.Store.URL(), other.Damaged && other.Name() == b.Name()
+		}
+	}
+}
+
+// backupContaining returns a good backup of any service that has the data of a node, or nil.
+func (x *Inventory) backupContaining(nodeID string, d workload.Data) *Backup {
+	contains := func(p Part) bool {
+		return p.Data == d || p.Kind == workload.Bind && d.Kind == workload.Bind && p.HasFiles() && IsWithin(path.Clean(d.Source), path.Clean(p.Source))
+	}
+	for _, s := range x.Services {
+		for _, it := range s.Items {
+			if b := it.Backup; s.Policy != nil && it.NodeID == nodeID && b != nil && b == it.Good && slices.ContainsFunc(b.Parts, contains) {
+				return b
+			}
+		}
+	}
+	return nil
+}
+
+// IsWithin reports whether a clean path is dir, or is below it.
+func IsWithin(name, dir string) bool {
+	return dir != "" && strings.HasPrefix(name+"/", strings.TrimSuffix(dir, "/")+"/")
 }

@@ -1,19 +1,18 @@
 package volumes
 
 import (
-	"errors"
-	"reflect"
 	"testing"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 func TestForHome(t *testing.T) {
 	older := &Backup{Service: "db", NodeID: "n1", Hostname: "w1", Started: day}
 	newer := &Backup{Service: "db", NodeID: "n2", Hostname: "w1", Started: day.Add(time.Hour)}
-	newest := []*Backup{{Service: "web", NodeID: "n3", Hostname: "w1", Started: day.Add(2 * time.Hour)}, newer, older}
+	newest := []*Backup{newer, older}
 	for name, c := range map[string]struct {
 		id, hostname, otherHome string
 		want                    *Backup
@@ -25,36 +24,42 @@ func TestForHome(t *testing.T) {
 		"a host without a backup": {id: "n3", hostname: "w3"},
 	} {
 		home := workload.Home{NodeID: c.id, Hostname: c.hostname}
-		if got := ForHome(newest, "db", home, []workload.Home{home, {NodeID: c.otherHome}}); got != c.want {
+		if got := forHome(newest, home, []workload.Home{home, {NodeID: c.otherHome}}); got != c.want {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}
 }
 
 func TestAssess(t *testing.T) {
-	cache := workload.Data{Kind: workload.Volume, Source: "cache"}
-	s := workload.Service{
-		Name: "db", Labels: map[string]string{workload.MountsLabel: "pg"},
-		Mounts: []workload.Mount{{Type: workload.Volume, Source: "pg"}, {Type: workload.Volume, Source: "cache"}},
+	cache, own := workload.Data{Kind: workload.Volume, Source: "cache"}, workload.Data{Kind: workload.Volume, Source: "own"}
+	w := workload.Swarm{Nodes: []workload.Node{{ID: "n1", Hostname: "w1"}, {ID: "n2", Hostname: "w2"}}}
+	add := func(name, label, value string, nodes []string, data ...workload.Data) {
+		s := workload.Service{ID: name, Name: name, Labels: map[string]string{label: value}}
+		for _, d := range data {
+			s.Mounts = append(s.Mounts, workload.Mount{Type: d.Kind, Source: d.Source})
+		}
+		w.Services = append(w.Services, s)
+		for i, id := range nodes {
+			w.Tasks = append(w.Tasks, workload.Task{ID: name + id, ServiceID: name, Slot: i + 1, NodeID: id, State: "running", Desired: "running"})
+		}
 	}
-	policy, err := s.BackupPolicy()
-	require.NoError(t, err)
-	both := s.LocalData()
-	homes := []workload.Home{{NodeID: "n1", Hostname: "w1", Data: both}, {NodeID: "n2", Hostname: "w2", Data: both}}
-	got := Assess([]workload.DataService{
-		{Service: s, Policy: policy, Homes: homes},
-		{Service: workload.Service{Name: "plain"}, Homes: homes[:1]},
-		{Service: workload.Service{Name: "typo"}, Err: errors.New("bad label"), Homes: homes[:1]},
-		{Service: workload.Service{Name: "idle"}, Err: errors.New("bad label")},
-	}, []*Backup{{Service: "db", NodeID: "n1", Hostname: "w1", Started: day, Method: workload.Live, Contents: Contents{Parts: []Part{{Data: pg}}}}})
+	add("db", workload.MountsLabel, "pg", []string{"n1", "n2"}, pg, cache)
+	add("dropped", "other", "", []string{"n1"}, own)
+	add("plain", "other", "", []string{"n1"}, pg, cache)
+	add("stopped", workload.BackupLabel, "true", nil, cache)
+	add("typo", workload.BackupLabel, "maybe", []string{"n1"}, cache)
+	backup := func(service string, d workload.Data) *Backup {
+		return &Backup{Service: service, NodeID: "n1", Hostname: "w1", Started: day, Method: workload.Live, Contents: Contents{Parts: []Part{{Data: d}}}}
+	}
 	want := []Coverage{
 		{Service: "db", NodeID: "n1", Hostname: "w1", Requested: true, At: day, Method: workload.Live, Excluded: []workload.Data{cache}},
 		{Service: "db", NodeID: "n2", Hostname: "w2", Requested: true, Missing: []workload.Data{pg}, Excluded: []workload.Data{cache}},
-		{Service: "plain", NodeID: "n1", Hostname: "w1", Excluded: both},
-		{Service: "typo", NodeID: "n1", Hostname: "w1", Requested: true, Problem: "bad label", Missing: both},
-		{Service: "idle", Requested: true, Problem: "bad label"},
+		{Service: "dropped", NodeID: "n1", Hostname: "w1", Requested: true, Dropped: true, At: day, Method: workload.Live},
+		{Service: "plain", NodeID: "n1", Hostname: "w1", Excluded: []workload.Data{cache}, SharedWith: []string{"db"}},
+		{Service: "stopped", Requested: true, Missing: []workload.Data{cache}},
+		{Service: "typo", NodeID: "n1", Hostname: "w1", Requested: true, Problem: "label swarmdr.backup must be true or false", Missing: []workload.Data{cache}},
 	}
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("got  %+v\nwant %+v", got, want)
+	if diff := cmp.Diff(want, NewInventory(workload.New(w), []*Backup{backup("db", pg), backup("dropped", own)}).Assess()); diff != "" {
+		t.Error(diff)
 	}
 }

@@ -3,17 +3,19 @@ package volumes
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
+	"path"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
@@ -31,18 +33,21 @@ type Index struct {
 
 	cluster string
 	trusted []string
-	series  map[string][]entry // by SERVICE/NODE, the newest first
+	series  map[string][]*entry // by SERVICE/NODE, the newest first
+	// repositories has a func() (repositoryState, error) for each store and repository.
+	repositories sync.Map
 }
 
 type entry struct {
 	store  snapshot.Store
 	object string
+	backup *Backup // once it was read
 }
 
 // Read lists the records in the stores, and fails only if all stores fail. With no trusted signers,
 // every correctly signed record is accepted. Errors wrap snapshot.ErrStore.
 func Read(ctx context.Context, stores []snapshot.Store, cluster string, trusted []string) (*Index, error) {
-	x, prefix := &Index{cluster: cluster, trusted: trusted, series: map[string][]entry{}}, indexPrefix+cluster+"/"
+	x, prefix := &Index{cluster: cluster, trusted: trusted, series: map[string][]*entry{}}, indexPrefix+cluster+"/"
 	var failed []error
 	for _, store := range stores {
 		for o, err := range store.List(ctx, prefix) {
@@ -53,7 +58,7 @@ func Read(ctx context.Context, stores []snapshot.Store, cluster string, trusted 
 			}
 			if parts := strings.Split(strings.TrimPrefix(o.Name, prefix), "/"); len(parts) == 3 && strings.HasSuffix(o.Name, recordSuffix) {
 				key := parts[0] + "/" + parts[1]
-				x.series[key] = append(x.series[key], entry{store, o.Name})
+				x.series[key] = append(x.series[key], &entry{store: store, object: o.Name})
 			}
 		}
 	}
@@ -61,10 +66,13 @@ func Read(ctx context.Context, stores []snapshot.Store, cluster string, trusted 
 		return nil, errors.Join(failed...)
 	}
 	for _, entries := range x.series {
-		slices.SortStableFunc(entries, func(a, b entry) int { return cmp.Compare(b.object, a.object) })
+		slices.SortStableFunc(entries, func(a, b *entry) int { return cmp.Compare(b.object, a.object) })
 	}
 	return x, nil
 }
+
+// IsEmpty reports whether the stores have no record.
+func (x *Index) IsEmpty() bool { return len(x.series) == 0 }
 
 func storeError(s snapshot.Store, err error) error {
 	return fmt.Errorf("%w %s: %w", snapshot.ErrStore, s.URL(), err)
@@ -72,6 +80,7 @@ func storeError(s snapshot.Store, err error) error {
 
 // Newest returns the newest backup of each service on each node that had finished by a time. An empty
 // service means all, and the zero time means now. Of two copies it returns the one in the earlier store.
+// A suspect backup is followed by those up to the last good one, and a damaged one by its other copies.
 func (x *Index) Newest(ctx context.Context, service string, by time.Time) ([]*Backup, error) {
 	by = cmp.Or(by, time.Now().Add(maxClockSkew))
 	return x.load(ctx, service, true, func(b *Backup) bool { return !b.Finished.After(by) })
@@ -82,7 +91,21 @@ func (x *Index) All(ctx context.Context, service string) ([]*Backup, error) {
 	return x.load(ctx, service, false, func(*Backup) bool { return true })
 }
 
-func (x *Index) load(ctx context.Context, service string, onlyFirst bool, fits func(*Backup) bool) ([]*Backup, error) {
+// Find returns nil unless the backup with this name can be read.
+func (x *Index) Find(ctx context.Context, name string) *Backup {
+	for _, e := range x.entriesOf(name) {
+		if problem, err := x.read(ctx, e); problem == "" && err == nil && e.backup != nil {
+			return e.backup
+		}
+	}
+	return nil
+}
+
+func (x *Index) entriesOf(name string) []*entry {
+	return slices.DeleteFunc(slices.Clone(x.series[path.Dir(name)]), func(e *entry) bool { return !strings.HasSuffix(e.object, "/"+name+recordSuffix) })
+}
+
+func (x *Index) load(ctx context.Context, service string, onlyNewest bool, fits func(*Backup) bool) ([]*Backup, error) {
 	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(x.series)), func(key string) bool { return service != "" && !strings.HasPrefix(key, service+"/") })
 	found, ignored := make([][]*Backup, len(keys)), make([][]string, len(keys))
 	g, ctx := errgroup.WithContext(ctx)
@@ -91,19 +114,17 @@ func (x *Index) load(ctx context.Context, service string, onlyFirst bool, fits f
 		g.Go(func() error {
 			entries := x.series[key]
 			for j, e := range entries {
-				data, err := get(ctx, e.store, e.object)
-				if errors.Is(err, snapshot.ErrNotExist) { // it has just expired
-					continue
-				} else if err != nil && j+1 < len(entries) && entries[j+1].object == e.object { // another store has a copy
-					ignored[i] = append(ignored[i], storeError(e.store, err).Error())
-					continue
-				} else if err != nil {
-					return storeError(e.store, err)
+				hasCopy := j+1 < len(entries) && entries[j+1].object == e.object
+				problem, err := x.read(ctx, e)
+				if err != nil && !hasCopy {
+					return err
 				}
-				if b, err := x.open(e, data); err != nil {
-					ignored[i] = append(ignored[i], fmt.Sprintf("the record %s in %s is ignored: %v", e.object, e.store.URL(), err))
-				} else if fits(b) {
-					if found[i] = append(found[i], b); onlyFirst {
+				if problem = cmp.Or(problem, errlist.Text(err)); problem != "" {
+					ignored[i] = append(ignored[i], problem)
+				}
+				if b := e.backup; b != nil && fits(b) {
+					found[i] = append(found[i], b)
+					if onlyNewest && len(b.Suspect) == 0 && (!b.Damaged || !hasCopy) {
 						break
 					}
 				}
@@ -116,7 +137,33 @@ func (x *Index) load(ctx context.Context, service string, onlyFirst bool, fits f
 	return slices.Concat(found...), err
 }
 
-func (x *Index) open(e entry, data []byte) (*Backup, error) {
+// read sets e.backup, unless the record has just expired or has a problem.
+func (x *Index) read(ctx context.Context, e *entry) (problem string, err error) {
+	if e.backup != nil {
+		return "", nil
+	}
+	data, err := get(ctx, e.store, e.object)
+	if errors.Is(err, snapshot.ErrNotExist) {
+		return "", nil
+	} else if err != nil {
+		return "", storeError(e.store, err)
+	}
+	b, err := x.open(e, data)
+	if err != nil {
+		return fmt.Sprintf("the record %s in %s is ignored: %v", e.object, e.store.URL(), err), nil
+	}
+	inspect, _ := x.repositories.LoadOrStore([2]string{e.store.URL(), b.Repository},
+		sync.OnceValues(func() (repositoryState, error) { return inspectRepository(ctx, e.store, b.Repository) }))
+	state, err := inspect.(func() (repositoryState, error))()
+	if err != nil {
+		return "", err
+	}
+	b.Damaged, b.EarlierDamaged = !state.has(b), b.OldestDamaged != "" && len(x.entriesOf(b.OldestDamaged)) > 0
+	e.backup = b
+	return "", nil
+}
+
+func (x *Index) open(e *entry, data []byte) (*Backup, error) {
 	b, err := parse(data)
 	switch {
 	case err != nil:
@@ -159,50 +206,31 @@ func (x *Index) Password(ctx context.Context, b *Backup, with *snapshot.Identiti
 	return password, nil
 }
 
-// ErrNotStored means that a store does not have a restic snapshot.
-var ErrNotStored = errors.New("the restic snapshot is not in the store")
-
-// FindSnapshot reads the restic snapshot whose ID begins with prefix, verifies its hash, and returns
-// the full ID. It may return ErrNotStored.
-func FindSnapshot(ctx context.Context, s snapshot.Store, repository, prefix string) (string, error) {
-	dir := repository + "/snapshots/"
-	var ids []string
-	for o, err := range s.List(ctx, dir+prefix) {
-		var data []byte
-		if err == nil {
-			data, err = get(ctx, s, o.Name)
-		}
-		if err != nil {
-			return "", storeError(s, err)
-		}
-		if id := fmt.Sprintf("%x", sha256.Sum256(data)); o.Name == dir+id {
-			ids = append(ids, id)
-		}
-	}
-	if len(ids) != 1 || prefix == "" {
-		return "", storeError(s, fmt.Errorf("%s%s: %w", dir, prefix, ErrNotStored))
-	}
-	return ids[0], nil
-}
-
 // Put completes the IDs of a backup's restic snapshots, signs its record, stores it, and reads it back.
 // It returns ErrNotStored if the node has written to another store.
 func Put(ctx context.Context, s snapshot.Store, b *Backup, signingKey string) (err error) {
 	b.Parts, b.Store = slices.Clone(b.Parts), s
+	complete := map[string]string{}
 	for _, id := range b.snapshotFields() {
-		if *id, err = FindSnapshot(ctx, s, b.Repository, *id); err != nil {
-			return err
+		if complete[*id] == "" {
+			if complete[*id], err = FindSnapshot(ctx, s, b.Repository, *id); err != nil {
+				return err
+			}
 		}
+		*id = complete[*id]
 	}
-	signed, err := b.sign(signingKey)
-	if err != nil {
+	if b.signed, err = b.sign(signingKey); err != nil {
 		return err
 	}
-	if err := s.Put(ctx, b.object(), func(w io.Writer) error { _, err := w.Write(signed); return err }); err != nil {
+	return putRecord(ctx, s, b)
+}
+
+func putRecord(ctx context.Context, s snapshot.Store, b *Backup) error {
+	if err := s.Put(ctx, b.object(), func(w io.Writer) error { _, err := w.Write(b.signed); return err }); err != nil {
 		return storeError(s, err)
 	}
 	stored, err := get(ctx, s, b.object())
-	if err == nil && !slices.Equal(stored, signed) {
+	if err == nil && !slices.Equal(stored, b.signed) {
 		err = fmt.Errorf("%s differs from what was written", b.object())
 	}
 	if err != nil {

@@ -30,12 +30,21 @@ func Lock(ctx context.Context, path string) (unlock func() error, err error) {
 // when the last copy of the file is closed, including copies that child
 // processes inherited.
 func LockFile(ctx context.Context, path string) (*os.File, error) {
+	return lockFile(ctx, path, unix.LOCK_EX)
+}
+
+// LockShared is like LockFile, but excludes only LockFile and Lock, and not other calls of itself.
+func LockShared(ctx context.Context, path string) (*os.File, error) {
+	return lockFile(ctx, path, unix.LOCK_SH)
+}
+
+func lockFile(ctx context.Context, path string, how int) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("open lock: %w", err)
 	}
 	for {
-		err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+		err := unix.Flock(int(f.Fd()), how|unix.LOCK_NB)
 		if err == nil {
 			return f, nil
 		}

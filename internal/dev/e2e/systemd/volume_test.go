@@ -41,9 +41,8 @@ func TestVolumesKilledInPause(t *testing.T) {
 	startDataRig(t, r, 0, 1)
 	manager, worker := r.hosts[0], r.hosts[1]
 	// This wrapper makes the pause last until the kill.
-	require.WriteFile(t, worker.path("/usr/local/bin/restic"),
-		"#!/bin/sh\n[ -e /var/lib/swarmdr/state/volume-paused.json ] && exec /bin/sleep 600\nexec /usr/bin/restic \"$@\"\n")
-	worker.must(t, "chmod", "+x", "/usr/local/bin/restic")
+	require.WriteFile(t, worker.path("/usr/local/bin/cp"), "#!/bin/sh\n/bin/cp \"$@\" && exec /bin/sleep 600\n")
+	worker.must(t, "chmod", "+x", "/usr/local/bin/cp")
 	const state, unit = "docker ps --filter name=shop_files --format '{{.ID}} {{.State}}'", "'swarmdr-volume-*'"
 	task := strings.Fields(worker.must(t, "sh", "-c", state))[0]
 	for _, kill := range []struct {
@@ -61,6 +60,7 @@ func TestVolumesKilledInPause(t *testing.T) {
 		begin := time.Now()
 		worker.await(t, "the task resumes", state+" | grep -x '"+task+" running'")
 		t.Logf("the task on w1 resumed %.1f s after the kill on %s", time.Since(begin).Seconds(), r.name(kill.slot))
+		worker.await(t, "the staged copy is removed", "! ls -d "+uploads+"/../.swarmdr-staged*")
 		if <-result == nil {
 			t.Error("the killed backup has succeeded")
 		}
@@ -69,7 +69,7 @@ func TestVolumesKilledInPause(t *testing.T) {
 	if strings.Contains(manager.follow(t, "swarmdr volume list"), "shop_files") {
 		t.Error("a killed backup is listed")
 	}
-	worker.follow(t, "rm /usr/local/bin/restic")
+	worker.follow(t, "rm /usr/local/bin/cp")
 	manager.follow(t, "swarmdr agent run volumes", "swarmdr volume list | grep shop_files")
 }
 

@@ -1,60 +1,72 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/store/file"
-	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// backUp makes one copy for each store, so that a store that fails does not hold up the others.
+// source is a mount that can be backed up.
+type source struct {
+	workload.Data
+	location
+	isFile bool
+	// from is where restic reads the files: at path, or in a staged copy.
+	from string
+}
+
+// outermost returns the sources that are not inside another one. sources are ordered by path.
+func outermost(sources []source) (roots []source) {
+	for _, s := range sources {
+		if !slices.ContainsFunc(roots, func(root source) bool { return volumes.IsWithin(s.path, root.path) }) {
+			roots = append(roots, s)
+		}
+	}
+	return roots
+}
+
 func (w *worker) backUp(ctx context.Context) error {
+	if err := cmp.Or(w.holdMounts(ctx, durable.LockShared), w.hold(ctx, repositoryLock, durable.LockShared)); err != nil {
+		return err
+	}
 	recipients, err := snapshot.ParseRecipients(w.Recipients)
 	if err != nil {
 		return err
 	}
-	password, err := w.ownPassword()
+	sources, err := w.findSources(ctx)
 	if err != nil {
 		return err
 	}
-	w.result.Repository = volumes.RepositoryPath(w.Cluster, w.Hostname, password)
-	if w.result.Key, err = volumes.EncryptKey(password, recipients); err != nil {
-		return err
-	}
-	parts, err := w.findParts(ctx)
-	if err != nil {
-		return err
-	}
-	stores, err := w.Host.Stores()
-	if err != nil {
-		return err
-	}
-	var failed []error
-	for _, store := range stores {
-		if c, err := w.backUpTo(ctx, store, password, slices.Clone(parts)); err != nil {
-			failed = append(failed, fmt.Errorf("store %s: %w", store.URL(), err))
-		} else {
-			w.result.Copies = append(w.result.Copies, c)
+	b := &backup{worker: w, sources: sources}
+	b.failed = w.inEachStore(ctx, func(r *repository) error {
+		err := w.initOnce(ctx, r)
+		if err == nil {
+			b.repositories = append(b.repositories, r)
 		}
+		return err
+	})
+	if len(b.repositories) > 0 {
+		err = b.run(ctx)
 	}
-	if len(w.result.Copies) == 0 {
-		return errors.Join(failed...)
+	if err != nil || len(b.copies) == 0 {
+		return errors.Join(append(b.failed, err)...)
 	}
-	w.addProblems(failed)
-	return nil
+	w.addProblems(b.failed)
+	w.result.Copies, w.result.Repository = b.copies, b.copies[0].Repository
+	w.result.Key, err = volumes.EncryptKey(b.repositories[0].Password, recipients)
+	return err
 }
 
 func (w *worker) addProblems(errs []error) {
@@ -63,177 +75,182 @@ func (w *worker) addProblems(errs []error) {
 	}
 }
 
-// findParts returns the mounts that can be backed up. It fails if there is none.
-func (w *worker) findParts(ctx context.Context) (parts []volumes.Part, err error) {
-	tasks, err := w.tasks(ctx)
+// findSources returns the mounts that can be backed up, ordered by path. It fails if there is none.
+func (w *worker) findSources(ctx context.Context) (sources []source, err error) {
+	containers, err := w.Engine.Containers(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var skipped []error
 	for _, m := range w.Mounts {
-		var info os.FileInfo
-		l, err := w.locate(ctx, m)
-		switch {
-		case err != nil:
-		case l.path == "":
-			err = errors.New("it does not exist")
-		case l.onDevice && len(tasks) == 0:
-			err = errors.New("its device is mounted only while a task runs")
-		default:
-			if err = w.checkAllowed(l); err == nil {
-				info, err = os.Stat(l.path)
-			}
+		s, err := w.findSource(ctx, m.Data, containers)
+		if err == nil && s.isFile && w.Method == workload.Dump {
+			err = errors.New("a dump cannot replace a single file")
 		}
-		switch {
-		case err != nil:
+		if err != nil {
 			skipped = append(skipped, fmt.Errorf("%s is not backed up: %w", m.Data, err))
-		case w.Method != workload.Dump:
-			parts = append(parts, volumes.Part{Data: m.Data, Path: l.path, File: !info.IsDir()})
-		case info.IsDir():
-			parts = append(parts, volumes.Part{Data: m.Data})
-		default:
-			skipped = append(skipped, fmt.Errorf("%s is not backed up: a dump cannot replace a single file; leave it out with the label %s", m.Data, workload.MountsLabel))
+		} else {
+			sources = append(sources, s)
 		}
 	}
-	if len(parts) == 0 {
+	if len(sources) == 0 && (len(w.Mounts) > 0 || w.Method != workload.Dump) {
 		return nil, errors.Join(append(skipped, errors.New("nothing is left to back up"))...)
 	}
 	w.addProblems(skipped)
-	return parts, nil
+	slices.SortStableFunc(sources, func(a, b source) int { return cmp.Compare(a.path, b.path) })
+	return sources, nil
 }
 
-func (w *worker) backUpTo(ctx context.Context, store snapshot.Store, password string, parts []volumes.Part) (volumes.Contents, error) {
-	c := volumes.Contents{Parts: parts}
-	r, err := w.ownRepository(store, password)
-	if err == nil {
-		err = w.initOnce(ctx, store, r)
+func (w *worker) findSource(ctx context.Context, d workload.Data, containers []engine.Container) (s source, err error) {
+	if s.location, err = w.locate(ctx, Mount{Part: volumes.Part{Data: d}}); err != nil {
+		return s, err
 	}
-	switch {
-	case err != nil:
-	case w.Method == workload.Dump:
-		err = w.dump(ctx, r, &c)
-	case w.Method == workload.Pause:
-		err = w.copyPaused(ctx, r, &c)
-	case w.Method == workload.Live:
-		c.Warnings, err = liveWarnings(parts), w.copy(ctx, r, &c, "copying")
-	default:
-		err = fmt.Errorf("unknown method %q", w.Method)
+	isMounted := slices.ContainsFunc(containers, func(c engine.Container) bool {
+		return slices.ContainsFunc(c.Mounts, func(m engine.ContainerMount) bool { return m.Volume == d.Source })
+	})
+	if s.path == "" {
+		return s, ErrAbsent
+	} else if s.onDevice && !isMounted {
+		return s, errors.New("its device is mounted only while a task runs")
+	} else if err := w.checkAllowed(s.location); err != nil {
+		return s, err
 	}
-	return c, err
+	info, err := os.Stat(s.path)
+	if errors.Is(err, os.ErrNotExist) {
+		return s, ErrAbsent
+	}
+	s.Data, s.from, s.isFile = d, s.path, err == nil && !info.IsDir()
+	return s, err
 }
 
-// initOnce asks the store and not restic, because each run of restic spends half a second on its key.
-func (w *worker) initOnce(ctx context.Context, store snapshot.Store, r *restic.Repository) error {
-	if dir, ok := store.(*file.Store); ok { // its disk may not be mounted
-		if err := dir.Ready(ctx); err != nil {
-			return err
+// backup is a request for a backup, with the stores that work.
+type backup struct {
+	*worker
+	sources      []source
+	repositories []*repository
+	copies       []Copy
+	warnings     []string
+	// failed has the errors of single stores.
+	failed []error
+}
+
+func (b *backup) run(ctx context.Context) (err error) {
+	switch b.Method {
+	case workload.Dump:
+		b.toEachStore(ctx, b.dump)
+		return b.measure(time.Time{})
+	case workload.Pause:
+		return b.copyPaused(ctx)
+	case workload.Live:
+		begin := time.Now()
+		b.toEachStore(ctx, b.copy)
+		return b.measure(begin)
+	}
+	return fmt.Errorf("unknown method %q", b.Method)
+}
+
+func (b *backup) toEachStore(ctx context.Context, write func(context.Context, *repository, *volumes.Contents) error) {
+	for _, r := range b.repositories {
+		c := Copy{Location: r.location()}
+		for _, s := range b.sources {
+			c.Parts = append(c.Parts, volumes.Part{Data: s.Data, File: s.isFile})
+		}
+		if err := write(ctx, r, &c.Contents); err != nil {
+			b.failed = append(b.failed, fmt.Errorf("store %s: %w", r.store.URL(), err))
+		} else {
+			b.copies = append(b.copies, c)
 		}
 	}
-	if found, err := exists(ctx, store, r.Path+"/config"); found || err != nil {
-		return err
-	}
-	// A new key would make the data that is there unreadable.
-	if found, err := exists(ctx, store, r.Path+"/data/"); err != nil {
-		return err
-	} else if found {
-		return fmt.Errorf("repository %s has no config file. Restore that file, or remove %s to begin a new repository", r.Path, statePath(w.Host, "volume.key"))
-	}
-	w.step("creating the repository in %s", store.URL())
-	// An interrupted creation leaves a key that would not match the new config.
-	for old, err := range store.List(ctx, r.Path+"/keys/") {
-		if err == nil {
-			err = store.Delete(ctx, old.Name)
-		}
+}
+
+// copy reads every file of a paused copy, because a write through mmap need not change a file's times.
+func (b *backup) copy(ctx context.Context, r *repository, c *volumes.Contents) error {
+	for _, root := range outermost(b.sources) {
+		b.reportProgress(r.Repository, "copying "+root.Data.String())
+		stored, err := r.Backup(ctx, root.from, "swarmdr", b.Method == workload.Pause)
 		if err != nil {
-			return err
+			return fmt.Errorf("copy %s: %w", root.Data, err)
 		}
-	}
-	err := r.Init(ctx)
-	if err != nil && strings.Contains(err.Error(), "BucketExists") {
-		return initByUpload(ctx, store, *r)
-	}
-	return err
-}
-
-// initByUpload creates the repository on disk and uploads it. restic 0.14 cannot create one with
-// credentials that are limited to a prefix, because it first asks whether the bucket exists.
-func initByUpload(ctx context.Context, store snapshot.Store, r restic.Repository) error {
-	dir := filepath.Join(r.CacheDir, "init")
-	if err := durable.Remove(dir); err != nil {
-		return err
-	}
-	defer durable.Remove(dir) //nolint:errcheck // it has only an encrypted key, and the next call removes it
-	r.Backend = restic.Backend{URL: dir}
-	if err := r.Init(ctx); err != nil {
-		return err
-	}
-	keys, _ := fs.Glob(os.DirFS(dir), r.Path+"/keys/*") // the pattern is valid
-	for _, name := range append(keys, r.Path+"/config") {
-		data, err := fs.ReadFile(os.DirFS(dir), name)
-		if err == nil {
-			err = store.Put(ctx, name, func(w io.Writer) error { _, err := w.Write(data); return err })
-		}
-		if err != nil {
-			return err
+		c.Bytes += stored.Bytes
+		for i, s := range b.sources {
+			if volumes.IsWithin(s.path, root.path) {
+				c.Parts[i].Snapshot, c.Parts[i].Path, c.Parts[i].Nested = stored.ID, s.from, s.path != root.path
+			}
 		}
 	}
 	return nil
 }
 
-func exists(ctx context.Context, store snapshot.Store, prefix string) (bool, error) {
-	for _, err := range store.List(ctx, prefix) {
-		return err == nil, err
+// measure completes the copies. If live is not zero, it is when a live copy began.
+func (b *backup) measure(live time.Time) error {
+	restores, err := b.readJournal()
+	if err != nil || len(b.copies) == 0 {
+		return err
 	}
-	return false, nil
-}
-
-func (w *worker) copy(ctx context.Context, r *restic.Repository, c *volumes.Contents, verb string) error {
-	for i, p := range c.Parts {
-		w.reportProgress(r, verb+" "+p.Data.String())
-		s, err := r.Backup(ctx, p.Path, "swarmdr")
+	for i, s := range b.sources {
+		t, err := tally(s.from, live)
 		if err != nil {
-			return fmt.Errorf("copy %s: %w", p.Data, err)
+			return fmt.Errorf("measure %s: %w", s.Data, err)
 		}
-		c.Parts[i].Snapshot, c.Bytes = s.ID, c.Bytes+s.Bytes
+		m := volumes.Measurement{
+			Files: t.files, Size: t.size, Changed: t.changed,
+			FileSystem: describeFileSystem(s.path), Created: birthTime(s.volumeDir), Restore: restores[s.path],
+		}
+		for _, c := range b.copies {
+			c.Parts[i].Measurement = m
+		}
+	}
+	for i := range b.copies {
+		b.copies[i].Warnings = b.warnings
 	}
 	return nil
 }
 
-// copyPaused first copies the live data, so that the pause covers only what has changed since.
-func (w *worker) copyPaused(ctx context.Context, r *restic.Repository, c *volumes.Contents) error {
-	first := volumes.Contents{Parts: slices.Clone(c.Parts)}
-	if err := w.copy(ctx, r, &first, "preparing"); err != nil {
+const dumpAttempts = 3
+
+func (b *backup) dump(ctx context.Context, r *repository, c *volumes.Contents) error {
+	command, err := b.dumpCommand(r.Password)
+	if err != nil {
 		return err
 	}
-	err := w.whilePaused(ctx, func(ctx context.Context) error { return w.copy(ctx, r, c, "copying") })
-	_ = r.Forget(ctx, first.SnapshotIDs(), false) // a snapshot without a record only takes space
-	return err
-}
-
-func (w *worker) dump(ctx context.Context, r *restic.Repository, c *volumes.Contents) error {
-	tasks, err := w.tasks(ctx)
+	tasks, err := b.tasks(ctx)
 	if err != nil {
 		return err
 	}
 	if len(tasks) != 1 {
 		return fmt.Errorf("a dump needs exactly one running task of the service on the node, but there are %d", len(tasks))
 	}
+	if b.Timeout > 0 { // an earlier manager sends none
+		var cancel func()
+		ctx, cancel = context.WithTimeoutCause(ctx, b.Timeout,
+			fmt.Errorf("the dump took longer than the %s that the label %s allows", units.DescribeDuration(b.Timeout), workload.DumpTimeoutLabel))
+		defer cancel()
+	}
 	for attempt := 1; ; attempt++ {
-		w.reportProgress(r, "dumping")
-		s, err := r.BackupStream(ctx, "swarmdr", func(ctx context.Context, to io.Writer) error { return w.runDump(ctx, tasks[0], to) })
+		b.reportProgress(r.Repository, "dumping")
+		s, err := r.BackupStream(ctx, "swarmdr", func(ctx context.Context, to io.Writer) error { return b.runDump(ctx, tasks[0], command, to) })
 		if !errors.Is(err, engine.ErrOutputUncertain) || attempt == dumpAttempts {
-			c.Dump, c.Bytes, c.DumpComplete = s.ID, s.Bytes, err == nil
+			c.Dump, c.Bytes, c.DumpBytes, c.DumpComplete = s.ID, s.Bytes, s.Bytes, err == nil
 			return err
 		}
-		w.step("repeating the dump, because its end may be missing")
+		b.step("repeating the dump, because its end may be missing")
 	}
 }
 
-const dumpAttempts = 3
+func (b *backup) dumpCommand(password string) ([]string, error) {
+	if b.Command != nil {
+		return b.Command, nil
+	}
+	commands, err := volumes.DecryptCommands(b.EncryptedCommands, password)
+	if err != nil {
+		return nil, err
+	}
+	return workload.ParseCommand(commands.Dump)
+}
 
-func (w *worker) runDump(ctx context.Context, task engine.Container, to io.Writer) error {
+func (b *backup) runDump(ctx context.Context, task engine.Container, command []string, to io.Writer) error {
 	counted := &countingWriter{w: to}
-	err := w.engine.Exec(ctx, task.ID, w.Command, nil, counted)
+	err := b.Engine.Exec(ctx, task.ID, command, nil, counted)
 	if err == nil && counted.n == 0 {
 		err = errors.New("the command wrote nothing to its standard output")
 	}
@@ -251,80 +268,4 @@ type countingWriter struct {
 func (c *countingWriter) Write(p []byte) (int, error) {
 	c.n += len(p)
 	return c.w.Write(p)
-}
-
-// databaseFiles are patterns of the files by which a database is recognized.
-var databaseFiles = [][2]string{
-	{"PG_VERSION", "PostgreSQL"}, {"ibdata1", "MySQL or MariaDB"}, {"WiredTiger", "MongoDB"}, {"appendonlydir", "Redis"},
-	{"MANIFEST-[0-9]*", "LevelDB or RocksDB"}, {"*.sqlite", "SQLite"}, {"*.sqlite3", "SQLite"}, {"*.db", "SQLite or BoltDB"},
-}
-
-// liveWarnings looks for databases near the top of each mount.
-func liveWarnings(parts []volumes.Part) (warnings []string) {
-	for _, p := range parts {
-		if name := findDatabase(p.Path, 3); name != "" {
-			warnings = append(warnings, fmt.Sprintf("%s has files of %s, and a live copy of a database may be unusable. Set the label %s or %s.",
-				p.Data, name, workload.DumpLabel, workload.PauseLabel))
-		}
-	}
-	return warnings
-}
-
-// findDatabase reads only the first entries of each directory, because a volume may have millions.
-func findDatabase(path string, depth int) string {
-	const maxEntries = 40
-	for _, known := range databaseFiles {
-		if matches, _ := filepath.Match(known[0], filepath.Base(path)); matches {
-			return known[1]
-		}
-	}
-	if info, err := os.Lstat(path); err != nil || !info.IsDir() || depth == 0 {
-		return ""
-	}
-	dir, err := os.Open(path)
-	if err != nil {
-		return ""
-	}
-	defer dir.Close()
-	names, _ := dir.Readdirnames(maxEntries) // this is only a hint
-	for _, name := range names {
-		if found := findDatabase(filepath.Join(path, name), depth-1); found != "" {
-			return found
-		}
-	}
-	return ""
-}
-
-// forget removes each snapshot from the store that has it.
-func (w *worker) forget(ctx context.Context) error {
-	password, err := w.ownPassword()
-	if err != nil {
-		return err
-	}
-	stores, failed := w.Host.Stores()
-	for _, store := range stores {
-		failed = errors.Join(failed, w.forgetIn(ctx, store, password))
-	}
-	return failed
-}
-
-func (w *worker) forgetIn(ctx context.Context, store snapshot.Store, password string) error {
-	r, err := w.ownRepository(store, password)
-	if err != nil {
-		return err
-	}
-	var ids []string
-	for o, err := range store.List(ctx, r.Path+"/snapshots/") {
-		if err != nil {
-			return err
-		}
-		if id := strings.TrimPrefix(o.Name, r.Path+"/snapshots/"); slices.Contains(w.Snapshots, id) {
-			ids = append(ids, id)
-		}
-	}
-	if len(ids) == 0 {
-		return nil
-	}
-	w.step("removing expired data from %s", store.URL())
-	return r.Forget(ctx, ids, true)
 }

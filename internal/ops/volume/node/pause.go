@@ -1,17 +1,24 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
@@ -24,57 +31,76 @@ const (
 	pauseLock  = "volume-paused.lock"
 )
 
-const (
-	resumeInterval = 5 * time.Second
-	guardTimeout   = 10 * time.Minute
-)
+// writers returns the containers that can write to the sources, apart from those that have mounted
+// the whole host in order to watch it.
+func (w *worker) writers(ctx context.Context, sources []source) ([]engine.Container, error) {
+	writes := func(m engine.ContainerMount) bool {
+		path, err := resolve(m.Path)
+		return m.Writable && slices.ContainsFunc(sources, func(s source) bool {
+			return s.Kind == workload.Volume && m.Volume == s.Source ||
+				err == nil && (volumes.IsWithin(path, s.path) || volumes.IsWithin(s.path, path) && !workload.IsSystemPath(m.Path))
+		})
+	}
+	all, err := w.Engine.Containers(ctx)
+	return slices.DeleteFunc(all, func(c engine.Container) bool { return !slices.ContainsFunc(c.Mounts, writes) }), err
+}
 
-// whilePaused runs work while the service's containers on this host are paused. If this process is
-// killed, its guard resumes them. If that is killed too, the agent or the next backup does.
-func (w *worker) whilePaused(ctx context.Context, work func(context.Context) error) (err error) {
-	tasks, err := w.tasks(ctx)
-	if err != nil {
-		return err
-	}
-	var ids []string
-	for _, t := range tasks {
-		if !t.Paused { // somebody else has paused it, and will resume it
-			ids = append(ids, t.ID)
-		}
-	}
+// whilePaused runs work while the writers of the sources are paused. If this process is killed, its
+// guard resumes them. If that is killed too, the agent or the next backup does.
+func (w *worker) whilePaused(ctx context.Context, sources []source, work func(context.Context) error) (paused time.Duration, err error) {
 	lock, err := durable.LockFile(ctx, statePath(w.Host, pauseLock))
 	if err != nil {
-		return err
+		return 0, err
 	}
 	defer lock.Close()
+	if err := w.resumeLocked(ctx); err != nil {
+		return 0, err
+	}
+	writers, err := w.writers(ctx, sources)
+	if err != nil {
+		return 0, err
+	}
+	var ids []string
+	for _, c := range writers {
+		if !c.Paused { // somebody else has paused it, and will resume it
+			ids = append(ids, c.ID)
+		}
+	}
 	if err := durable.WriteJSON(statePath(w.Host, pausedFile), ids); err != nil {
-		return err
+		return 0, err
 	}
-	defer func() { err = errors.Join(err, resumeLocked(context.WithoutCancel(ctx), w.Host)) }()
-	if err := startGuard(w.Host); err != nil {
-		return fmt.Errorf("start the guard of the pause: %w", err)
+	var begin time.Time
+	defer func() {
+		for _, id := range ids { // at once, because resumeLocked writes to a disk that the copy keeps busy
+			_ = w.Engine.Unpause(context.WithoutCancel(ctx), id) // resumeLocked repeats it
+		}
+		paused, err = time.Since(begin), errors.Join(err, w.resumeLocked(context.WithoutCancel(ctx)))
+	}()
+	if err := w.StartGuard(); err != nil {
+		return 0, fmt.Errorf("start the guard of the pause: %w", err)
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, w.Timeout,
+	limited, cancel := context.WithTimeoutCause(ctx, w.Timeout,
 		fmt.Errorf("the copy took longer than the %s that the label %s allows", units.DescribeDuration(w.Timeout), workload.PauseLabel))
 	defer cancel()
+	begin = time.Now()
 	for _, id := range ids {
-		if err := w.engine.Pause(context.WithoutCancel(ctx), id); err != nil { // a cancelled request could still take effect
-			return err
+		if err := w.Engine.Pause(context.WithoutCancel(ctx), id); err != nil { // a cancelled request could still take effect
+			return 0, err
 		}
 	}
 	w.step("the tasks are paused")
-	if err := work(ctx); err != nil {
-		return err
+	if err := work(limited); err != nil {
+		return 0, err
 	}
-	return w.checkStillPaused(ctx)
+	return 0, w.checkNoWriter(ctx, sources)
 }
 
-// checkStillPaused notices a task that the swarm has started during the copy.
-func (w *worker) checkStillPaused(ctx context.Context) error {
-	tasks, err := w.tasks(ctx)
-	for _, t := range tasks {
-		if !t.Paused {
-			return fmt.Errorf("container %s was running during the copy, so the copy may be inconsistent", t.Name)
+// checkNoWriter notices a task that the swarm has started during the copy.
+func (w *worker) checkNoWriter(ctx context.Context, sources []source) error {
+	writers, err := w.writers(ctx, sources)
+	for _, c := range writers {
+		if !c.Paused {
+			return fmt.Errorf("container %s was running during the copy, so the copy may be inconsistent", c.Name)
 		}
 	}
 	return err
@@ -110,48 +136,101 @@ func startGuard(h *host.Host) error {
 	return err
 }
 
-// Guard reports on ready that it runs, waits for the end of a pause, and resumes the containers if
-// the backup has not. It ignores the cancellation of ctx.
-func Guard(ctx context.Context, h *host.Host, ready io.Writer) (err error) {
+const (
+	guardInterval = 500 * time.Millisecond
+	// guardTimeout limits the attempts to resume, and the wait for the next health check.
+	guardTimeout = 10 * time.Minute
+)
+
+// Guard reports on ready that it runs, and waits for the end of a pause. It then does what the backup
+// has left undone, and watches the health checks. The cancellation of ctx ends only that watch.
+func (n Node) Guard(ctx context.Context, ready io.Writer) (err error) {
 	fmt.Fprintln(ready)
-	var deadline time.Time
-	_ = await.Until(context.WithoutCancel(ctx), resumeInterval, func() (bool, error) {
-		if err = Resume(context.WithoutCancel(ctx), h); deadline.IsZero() {
-			deadline = time.Now().Add(guardTimeout)
-		}
-		return err == nil || time.Now().After(deadline), nil
+	always := context.WithoutCancel(ctx)
+	if lock, err := durable.LockFile(always, statePath(n.Host, pauseLock)); err == nil {
+		lock.Close()
+	}
+	deadline := time.Now().Add(guardTimeout)
+	_ = await.Until(always, guardInterval, func() (bool, error) {
+		isCancelled, isLate := ctx.Err() != nil, time.Now().After(deadline)
+		err = n.clean(always)
+		isDone := len(n.stateFiles(stagedRecords)) == 0 && (isLate || len(n.stateFiles(watchedDir+"/*")) == 0)
+		return err == nil && (isCancelled || isDone) || err != nil && isLate, nil
 	})
 	return err
 }
 
-// Resume resumes the containers that a killed backup has left paused. It waits for a pause that is
-// in progress, and writes nothing if there is none.
-func Resume(ctx context.Context, h *host.Host) error {
-	if _, err := os.Stat(statePath(h, pausedFile)); errors.Is(err, os.ErrNotExist) {
-		return nil
+func (n Node) stateFiles(pattern string) []string {
+	names, _ := fs.Glob(os.DirFS(n.Host.Config.StateDir), pattern) // the pattern is valid
+	return names
+}
+
+func (n Node) clean(ctx context.Context) error {
+	return errors.Join(n.Resume(ctx), n.removeAbandoned())
+}
+
+// Resume resumes the containers that a killed backup has left paused, and replaces those that fail
+// their health checks after a pause. It writes nothing if there are none.
+func (n Node) Resume(ctx context.Context) error {
+	if !pathExists(statePath(n.Host, pausedFile)) {
+		return n.watchHealth(ctx)
 	}
-	lock, err := durable.LockFile(ctx, statePath(h, pauseLock))
-	if err != nil {
+	lock, err := tryLock(statePath(n.Host, pauseLock), durable.LockFile)
+	if errors.Is(err, durable.ErrLocked) {
+		return nil
+	} else if err != nil {
 		return err
 	}
 	defer lock.Close()
-	return resumeLocked(ctx, h)
+	return n.resumeLocked(ctx)
 }
 
-func resumeLocked(ctx context.Context, h *host.Host) error {
-	ids, err := durable.ReadJSON[[]string](statePath(h, pausedFile), "paused containers")
+func (n Node) resumeLocked(ctx context.Context) error {
+	ids, err := durable.ReadJSON[[]string](statePath(n.Host, pausedFile), "paused containers")
 	if ids == nil || err != nil {
 		return err
 	}
-	client, err := h.Engine()
-	if err != nil {
-		return err
+	for _, id := range *ids {
+		err = errors.Join(err, n.Engine.Unpause(ctx, id))
 	}
 	for _, id := range *ids {
-		err = errors.Join(err, client.Unpause(ctx, id))
+		marker := statePath(n.Host, watchedDir+"/"+id)
+		err = cmp.Or(err, durable.MkdirAll(filepath.Dir(marker)), durable.WriteFile(marker, nil, 0o600))
 	}
 	if err != nil {
 		return err
 	}
-	return durable.RemoveFile(statePath(h, pausedFile))
+	return durable.RemoveFile(statePath(n.Host, pausedFile))
+}
+
+// watchedDir has a file for each container that has not passed a health check since its pause.
+const watchedDir = "volume-resumed"
+
+// watchHealth does what Swarm would do. A pause marks a container as unhealthy without an event, so
+// Swarm is never notified if all later checks fail (moby daemon/container/health.go).
+func (n Node) watchHealth(ctx context.Context) (failed error) {
+	for _, marker := range n.stateFiles(watchedDir + "/*") {
+		id := filepath.Base(marker)
+		if strings.HasPrefix(id, ".") { // a file that is being written
+			continue
+		}
+		state, err := n.Engine.ContainerState(ctx, id)
+		if err == nil && state.Unhealthy && state.Failed {
+			state.Unhealthy, err = false, n.killTask(ctx, id)
+		}
+		if err == nil && !state.Unhealthy {
+			err = durable.RemoveFile(statePath(n.Host, marker))
+		}
+		failed = errors.Join(failed, err)
+	}
+	return failed
+}
+
+// killTask leaves a container alone that does not belong to a service, because nothing would replace it.
+func (n Node) killTask(ctx context.Context, id string) error {
+	all, err := n.Engine.Containers(ctx)
+	if slices.ContainsFunc(all, func(c engine.Container) bool { return c.ID == id && c.ServiceID != "" }) {
+		return n.Engine.Kill(ctx, id)
+	}
+	return err
 }

@@ -15,11 +15,13 @@ import (
 	"io"
 	"os/exec"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/errlist"
 )
 
 // Op is what a request asks for.
@@ -29,8 +31,16 @@ type Op string
 const (
 	// Check changes nothing. It verifies that restic works, and reports which mounts have data.
 	Check Op = "check"
-	// Backup copies the mounts, or a dump, into each store of this host.
+	// Survey changes nothing, and needs no restic. It reports which of the mounts exist, and what the
+	// containers of the services really have mounted.
+	Survey Op = "survey"
+	// Backup copies the mounts, or a dump, into each store of this host. A mount that is inside another
+	// one is not copied again.
 	Backup Op = "backup"
+	// Verify checks this host's repositories, and marks those that are damaged.
+	Verify Op = "verify"
+	// Clean removes what a killed backup has left.
+	Clean Op = "clean"
 	// Forget removes restic snapshots from this host's repositories.
 	Forget Op = "forget"
 	// Restore fills the mounts that are empty. For a dump, it leaves them empty.
@@ -47,7 +57,13 @@ type Request struct {
 	Mounts    []Mount         `json:"mounts,omitempty"`
 	// Command is the dump command or the restore command, for the task's container.
 	Command []string `json:"command,omitempty"`
-	// Timeout limits a pause, or the wait for a task.
+	// EncryptedCommands takes the place of the dump command. It is as in volumes.Backup.Commands.
+	EncryptedCommands string `json:"encrypted_commands,omitempty"`
+	// Commands are those that Verify encrypts, by service.
+	Commands map[string]volumes.Commands `json:"commands,omitempty"`
+	// ReadData makes Verify read all objects, and not a sample.
+	ReadData bool `json:"read_data,omitempty"`
+	// Timeout limits a pause, a dump, or the wait for a task.
 	Timeout time.Duration `json:"timeout_ns,omitempty"`
 
 	// Cluster and Hostname lead to this host's repository. Its password is encrypted to Recipients.
@@ -80,9 +96,16 @@ type Mount struct {
 // Result is the answer to a request. It contains no secrets.
 type Result struct {
 	// Repository and Key are as in volumes.Backup. Copies has one entry for each store that works.
-	Repository string             `json:"repository,omitempty"`
-	Key        string             `json:"key,omitempty"`
-	Copies     []volumes.Contents `json:"copies,omitempty"`
+	Repository string `json:"repository,omitempty"`
+	Key        string `json:"key,omitempty"`
+	Copies     []Copy `json:"copies,omitempty"`
+	// Verified are the repositories that have passed Verify, and Damage describes those that it has marked.
+	Verified []Location        `json:"verified,omitempty"`
+	Damage   []string          `json:"damage,omitempty"`
+	Commands map[string]string `json:"commands,omitempty"`
+	// Found and Tasks are the result of Survey.
+	Found []Found `json:"found,omitempty"`
+	Tasks []Task  `json:"tasks,omitempty"`
 	// Problems describe which mounts and stores a backup has left out, and why.
 	Problems []string `json:"problems,omitempty"`
 	// Present are the mounts that have data, apart from what this restore has written.
@@ -90,9 +113,44 @@ type Result struct {
 	// OldPaths are where the earlier data is kept.
 	OldPaths []string `json:"old_paths,omitempty"`
 
+	Failure
+}
+
+// Location is a repository. Store is the URL by which the node knows the store.
+type Location struct {
+	Store      string `json:"store"`
+	Repository string `json:"repository"`
+}
+
+// Copy is what a backup has written to one store.
+type Copy struct {
+	Location
+	volumes.Contents
+}
+
+// Failure is an error in JSON.
+type Failure struct {
 	Error string `json:"error,omitempty"`
 	// Code names the sentinel error of Error, if it has one.
 	Code string `json:"code,omitempty"`
+}
+
+func newFailure(err error) Failure {
+	f := Failure{Error: errlist.Text(err)}
+	for code, kind := range codes {
+		if errors.Is(err, kind) {
+			f.Code = code
+		}
+	}
+	return f
+}
+
+// Err returns nil for the zero Failure.
+func (f Failure) Err() error {
+	if f.Error == "" {
+		return nil
+	}
+	return remoteError{f.Error, codes[f.Code]}
 }
 
 var (
@@ -102,10 +160,15 @@ var (
 	ErrNotAllowed = errors.New("it is not below a directory in volumes.bind_paths of that host")
 	// ErrUnreadable means that restic has failed during a restore, which may work from another store.
 	ErrUnreadable = errors.New("restic cannot restore the backup")
+	// ErrAbsent means that a volume or a path does not exist.
+	ErrAbsent = errors.New("it does not exist")
+	// ErrBusy means that nothing was forgotten, because a backup is running.
+	ErrBusy = errors.New("another backup is using the repository")
 )
 
 var codes = map[string]error{
 	"restic": restic.ErrUnusable, "has-data": ErrHasData, "not-allowed": ErrNotAllowed, "not-stored": volumes.ErrNotStored, "unreadable": ErrUnreadable,
+	"absent": ErrAbsent, "busy": ErrBusy,
 }
 
 type remoteError struct {
@@ -121,10 +184,7 @@ func ParseResult(data []byte) (r Result, err error) {
 	if err := json.Unmarshal(data, &r); err != nil {
 		return r, fmt.Errorf("read the result: %w", err)
 	}
-	if r.Error != "" {
-		err = remoteError{r.Error, codes[r.Code]}
-	}
-	return r, err
+	return r, r.Err()
 }
 
 // line is one line of the process's output.
@@ -136,7 +196,7 @@ type line struct {
 // exitTimeout is how long the process may take to resume its tasks after its input has ended.
 const exitTimeout = time.Minute
 
-// Call starts a command that runs [Serve], sends it a Request in JSON, and returns the JSON of its
+// Call starts a command that runs [Node.Serve], sends it a Request in JSON, and returns the JSON of its
 // Result. cmd must have been created with the context of the call.
 func Call(ctx context.Context, cmd *exec.Cmd, request []byte, onStep func(string)) (result []byte, err error) {
 	in, inErr := cmd.StdinPipe()
@@ -174,11 +234,16 @@ func Call(ctx context.Context, cmd *exec.Cmd, request []byte, onStep func(string
 
 // Serve reads a request, carries it out, and writes the progress and the result. It returns an error
 // only if it cannot write the result.
-func Serve(ctx context.Context, o Options, in *bufio.Reader, out io.Writer) error {
+func (n Node) Serve(ctx context.Context, in *bufio.Reader, out io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	lines, w := json.NewEncoder(out), &worker{Options: o}
-	w.step = func(format string, args ...any) { _ = lines.Encode(line{Step: fmt.Sprintf(format, args...)}) }
+	var mutex sync.Mutex
+	lines, w := json.NewEncoder(out), &worker{Node: n}
+	w.step = func(format string, args ...any) {
+		mutex.Lock()
+		defer mutex.Unlock()
+		_ = lines.Encode(line{Step: fmt.Sprintf(format, args...)})
+	}
 	requests := json.NewDecoder(in)
 	requests.DisallowUnknownFields()
 	err := requests.Decode(&w.Request)
@@ -188,14 +253,7 @@ func Serve(ctx context.Context, o Options, in *bufio.Reader, out io.Writer) erro
 		go func() { _, _ = io.Copy(io.Discard, in); cancel() }()
 		err = w.run(ctx)
 	}
-	if err != nil {
-		w.result.Error = err.Error()
-		for code, kind := range codes {
-			if errors.Is(err, kind) {
-				w.result.Code = code
-			}
-		}
-	}
+	w.result.Failure = newFailure(err)
 	result, _ := json.Marshal(w.result) // it has only strings and numbers
 	return lines.Encode(line{Result: result})
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +14,6 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/host"
-	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
@@ -46,6 +46,11 @@ type target struct {
 	present    bool // the mount has other data
 	resumed    bool // this restore has taken the mount over
 	prefetched bool // prefetchDir has the complete files
+	// repeats means that a load of the dump may write to the mount, so that an interrupted restore
+	// must begin again.
+	repeats bool
+	// emptied are the paths inside the mount that the dump or another mount fills.
+	emptied []string
 }
 
 func (w *worker) findTargets(ctx context.Context, j journal) (all []target, err error) {
@@ -92,7 +97,7 @@ func (w *worker) check(ctx context.Context) error {
 	if err != nil || len(w.Snapshots) == 0 {
 		return err
 	}
-	others, err := w.engine.Containers(ctx)
+	others, err := w.Engine.Containers(ctx)
 	if err != nil {
 		return err
 	}
@@ -108,7 +113,7 @@ func (w *worker) skips(t target) bool { return t.Uncovered || t.present && !w.Ke
 
 // source returns the repository that has the snapshots of a restore.
 func (w *worker) source(ctx context.Context) (*restic.Repository, error) {
-	r := &restic.Repository{Program: w.program, Path: w.Repository, Password: w.Password}
+	r := w.newRepository(w.Repository, w.Password)
 	if !fs.ValidPath(w.Repository) || len(w.Snapshots) == 0 {
 		return nil, errors.New("the request names no backup")
 	}
@@ -129,6 +134,9 @@ func (w *worker) source(ctx context.Context) (*restic.Repository, error) {
 }
 
 func (w *worker) restore(ctx context.Context) error {
+	if err := cmp.Or(w.hold(ctx, restoreLock, durable.LockFile), w.holdMounts(ctx, durable.LockFile)); err != nil {
+		return err
+	}
 	j, err := w.readJournal()
 	if err != nil {
 		return err
@@ -137,10 +145,11 @@ func (w *worker) restore(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if w.Method == workload.Dump && len(w.result.Present) > 0 && !w.KeepOld {
-		return fmt.Errorf("%s is not empty: %w", w.result.Present[0], ErrHasData)
+	w.noteDump(targets)
+	if i := slices.IndexFunc(targets, func(t target) bool { return t.repeats && t.present }); i >= 0 && !w.KeepOld {
+		return fmt.Errorf("%s is not empty: %w", targets[i].Data, ErrHasData)
 	}
-	targets = slices.DeleteFunc(targets, w.skips)
+	targets = nest(slices.DeleteFunc(targets, w.skips))
 	// The manager has stopped the tasks, but their containers may take a while to exit.
 	for i, t := range targets {
 		if !w.canPrefetch(t) {
@@ -163,10 +172,42 @@ func (w *worker) restore(ctx context.Context) error {
 	return nil
 }
 
+func (w *worker) noteDump(targets []target) {
+	var parts []volumes.Part
+	for _, t := range targets {
+		if !t.Uncovered {
+			parts = append(parts, t.Part)
+		}
+	}
+	for i, t := range targets {
+		targets[i].repeats = !t.Uncovered && volumes.IsLoadedInto(w.Method, parts, t.Data)
+		if t.Dumped != "" {
+			targets[i].emptied = []string{t.Dumped}
+		}
+	}
+}
+
+// nest puts each mount before those inside it, and lets these restore their own files.
+func nest(targets []target) []target {
+	slices.SortStableFunc(targets, func(a, b target) int { return cmp.Compare(a.path, b.path) })
+	targets = slices.CompactFunc(targets, func(a, b target) bool { return a.path == b.path && a.path != "" })
+	for i, outer := range targets {
+		for j := i + 1; j < len(targets); j++ {
+			if volumes.IsWithin(targets[j].path, outer.path) {
+				targets[i].emptied = append(targets[i].emptied, targets[j].path[len(outer.path)+1:])
+				targets[j].resumed = targets[j].resumed && !outer.repeats
+			}
+		}
+	}
+	return targets
+}
+
 func checkUnused(containers []engine.Container, targets []target) error {
 	for _, c := range containers {
 		for _, t := range targets {
-			if slices.Contains(c.Sources, t.Source) || t.path != "" && slices.Contains(c.Sources, t.path) {
+			if slices.ContainsFunc(c.Mounts, func(m engine.ContainerMount) bool {
+				return m.Volume == t.Source || m.Path == t.Source || t.path != "" && m.Path == t.path
+			}) {
 				return fmt.Errorf("container %s still uses %s", c.Name, t.Data)
 			}
 		}
@@ -178,7 +219,7 @@ func checkUnused(containers []engine.Container, targets []target) error {
 func (w *worker) awaitContainers(ctx context.Context, obstacle func([]engine.Container) error) error {
 	deadline, reported := time.Now().Add(w.Timeout), ""
 	return await.Until(ctx, 200*time.Millisecond, func() (bool, error) {
-		all, err := w.engine.Containers(ctx)
+		all, err := w.Engine.Containers(ctx)
 		if err != nil {
 			return false, err
 		}
@@ -198,7 +239,7 @@ func (w *worker) awaitContainers(ctx context.Context, obstacle func([]engine.Con
 // restoreTo changes the existing data only after the new data is complete and durable.
 func (w *worker) restoreTo(ctx context.Context, t target, j journal) error {
 	if t.path == "" {
-		v, err := w.engine.CreateVolume(ctx, t.Source, t.Options)
+		v, err := w.Engine.CreateVolume(ctx, t.Source, t.Options)
 		if err != nil {
 			return err
 		}
@@ -209,14 +250,13 @@ func (w *worker) restoreTo(ctx context.Context, t target, j journal) error {
 	if old := j[w.oldKey(t)]; old != "" {
 		w.result.OldPaths = append(w.result.OldPaths, old)
 	}
-	isDump := w.Method == workload.Dump
-	if t.resumed && !isDump {
+	if t.resumed && !t.repeats {
 		return t.moveIntoPlace()
 	}
 	if err := os.MkdirAll(t.parentOfStaging(), 0o755); err != nil {
 		return err
 	}
-	if !isDump {
+	if t.HasFiles() {
 		if err := w.stage(ctx, t); err != nil {
 			return errors.Join(err, durable.Remove(t.stagingDir()))
 		}
@@ -235,7 +275,7 @@ func (w *worker) restoreTo(ctx context.Context, t target, j journal) error {
 	if err := durable.WriteJSON(statePath(w.Host, journalFile), j); err != nil {
 		return err
 	}
-	if isDump {
+	if !t.HasFiles() {
 		return durable.Remove(t.stagingDir())
 	}
 	w.step("moving %s into place", t.Data)
@@ -261,6 +301,9 @@ func (w *worker) keepOld(t target, j journal) error {
 
 // load succeeds only if restic has delivered the whole dump, and the command has accepted it.
 func (w *worker) load(ctx context.Context) error {
+	if err := w.holdMounts(ctx, durable.LockFile); err != nil {
+		return err
+	}
 	r, err := w.source(ctx)
 	if err != nil {
 		return err
@@ -288,7 +331,7 @@ func (w *worker) load(ctx context.Context) error {
 		}
 		_ = out.Close() // closing a pipe cannot fail
 	}()
-	if err := w.engine.Exec(ctx, task.ID, w.Command, in, nil); err != nil {
+	if err := w.Engine.Exec(ctx, task.ID, w.Command, in, nil); err != nil {
 		cancel(fmt.Errorf("load the dump into %s: %w", task.Name, err))
 	}
 	_ = in.Close()

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"time"
 
-	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
@@ -14,7 +16,7 @@ import (
 // restic must not write inside the mount then, where a container could redirect it with a symbolic
 // link. Only Docker's own volumes have a place beside the mount that the container cannot reach.
 func (w *worker) canPrefetch(t target) bool {
-	return w.Method != workload.Dump && t.path != "" && !t.resumed && !t.onHost && !t.File && !isMountPoint(t.path)
+	return t.HasFiles() && t.path != "" && !t.resumed && !t.onHost && !t.File && !isMountPoint(t.path)
 }
 
 func (t target) prefetchDir() string { return t.path + stagingName }
@@ -30,10 +32,31 @@ func (w *worker) stage(ctx context.Context, t target) error {
 	} else if durable.Rename(t.prefetchDir(), t.stagingDir()) != nil { // a project quota forbids the rename
 		err = errors.Join(durable.Remove(t.prefetchDir()), w.download(ctx, t, t.stagingDir()))
 	}
-	if err == nil {
-		_, err = t.staged()
+	if err != nil {
+		return err
+	}
+	dir, err := t.staged()
+	for _, name := range t.emptied {
+		err = cmp.Or(err, empty(dir, name))
 	}
 	return err
+}
+
+// empty removes a file below dir, or the contents of a directory. Links do not lead it out of dir.
+func empty(dir, name string) error {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer root.Close() //nolint:errcheck // it is only read
+	if info, err := root.Lstat(name); err != nil || !info.IsDir() {
+		return root.RemoveAll(name)
+	}
+	entries, err := fs.ReadDir(root.FS(), name)
+	for _, e := range entries {
+		err = cmp.Or(err, root.RemoveAll(filepath.Join(name, e.Name())))
+	}
+	return cmp.Or(err, durable.SyncFileSystem(dir))
 }
 
 // download replaces dir with the files in the backup of t, and makes them durable.
@@ -46,7 +69,11 @@ func (w *worker) download(ctx context.Context, t target, dir string) error {
 		return err
 	}
 	w.reportProgress(r, "restoring "+t.Data.String())
-	if err := syncDuring(dir, func() error { return r.Restore(ctx, t.Snapshot, dir, false) }); err != nil {
+	only := ""
+	if t.Nested {
+		only = t.Path
+	}
+	if err := syncDuring(dir, func() error { return r.Restore(ctx, t.Snapshot, only, dir, false) }); err != nil {
 		return remoteError{err.Error(), ErrUnreadable}
 	}
 	return nil

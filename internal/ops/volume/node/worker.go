@@ -3,9 +3,12 @@ package node
 import (
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,30 +22,55 @@ import (
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/textfile"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
-	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
 
-// Options describe the host that serves a request.
-type Options struct {
-	Host *host.Host
+// Engine is the part of engine.Client that a node uses.
+type Engine interface {
+	Volume(ctx context.Context, name string) (*engine.Volume, error)
+	VolumeNames(ctx context.Context) ([]string, error)
+	CreateVolume(ctx context.Context, name string, options map[string]string) (*engine.Volume, error)
+	Containers(ctx context.Context) ([]engine.Container, error)
+	ContainerState(ctx context.Context, id string) (engine.ContainerState, error)
+	Pause(ctx context.Context, id string) error
+	Unpause(ctx context.Context, id string) error
+	Kill(ctx context.Context, id string) error
+	Exec(ctx context.Context, id string, argv []string, in io.Reader, out io.Writer) error
+}
+
+// Node is the host that serves requests. Several requests may run at once, in any number of processes.
+type Node struct {
+	Host   *host.Host
+	Engine Engine
+	// StartGuard makes sure that Guard runs, even if this process is killed.
+	StartGuard func() error
 	// Restricted means that the caller has not logged in as root, so that volumes.bind_paths limits
 	// restores as well as backups.
 	Restricted bool
 }
 
+// New returns the node with the dockerd of h.
+func New(h *host.Host) (Node, error) {
+	client, err := h.Engine()
+	return Node{Host: h, Engine: client, StartGuard: func() error { return startGuard(h) }}, err
+}
+
 // worker carries out one request.
 type worker struct {
-	Options
+	Node
 	Request
 	step    func(format string, args ...any)
-	engine  *engine.Client
 	program restic.Program
 	result  Result
+	// locks are released when the request ends.
+	locks []*os.File
 }
 
 func (w *worker) run(ctx context.Context) (err error) {
-	if w.engine, err = w.Host.Engine(); err != nil {
-		return err
+	switch w.Op {
+	case Survey:
+		return w.survey(ctx)
+	case Clean:
+		return w.clean(ctx)
 	}
 	if w.program, err = restic.Find(ctx, w.Host.Config.Volumes.Restic); err != nil {
 		return err
@@ -50,42 +78,82 @@ func (w *worker) run(ctx context.Context) (err error) {
 	if w.Op == Check {
 		return w.check(ctx)
 	}
-	do := map[Op]func(context.Context) error{Backup: w.backUp, Forget: w.forget, Restore: w.restore, Load: w.load}[w.Op]
+	do := map[Op]func(context.Context) error{Backup: w.backUp, Verify: w.verify, Forget: w.forget, Restore: w.restore, Load: w.load}[w.Op]
 	if do == nil {
 		return fmt.Errorf("unknown operation %q: install the same version of swarmdr on both hosts", w.Op)
 	}
 	if _, err := w.Host.StateDir(); err != nil {
 		return err
 	}
-	lock, err := w.lock(ctx)
-	if err != nil {
+	if err := w.clean(ctx); err != nil {
 		return err
 	}
-	defer lock.Close()
-	if err := Resume(ctx, w.Host); err != nil {
-		return err
-	}
+	defer func() {
+		for _, lock := range w.locks {
+			lock.Close()
+		}
+	}()
 	return do(ctx)
 }
 
-func (w *worker) lock(ctx context.Context) (*os.File, error) {
-	path := statePath(w.Host, "volume.lock")
-	expired, cancel := context.WithCancel(ctx)
+// The locks in the state directory. Only a prune needs the repositories for itself.
+const (
+	restoreLock    = "volume.lock"
+	repositoryLock = "volume-repository.lock"
+	initLock       = "volume-init.lock"
+)
+
+type lockFunc func(ctx context.Context, path string) (*os.File, error)
+
+func tryLock(path string, lock lockFunc) (*os.File, error) {
+	expired, cancel := context.WithCancel(context.Background())
 	cancel()
-	if lock, err := durable.LockFile(expired, path); err == nil {
-		return lock, nil
-	}
-	w.step("waiting for another backup or restore on this host")
-	return durable.LockFile(ctx, path)
+	return lock(expired, path)
 }
+
+// hold takes a lock for the rest of the request.
+func (w *worker) hold(ctx context.Context, name string, lock lockFunc) error {
+	path := statePath(w.Host, name)
+	if err := durable.MkdirAll(filepath.Dir(path)); err != nil {
+		return err
+	}
+	f, err := tryLock(path, lock)
+	if errors.Is(err, durable.ErrLocked) {
+		w.step("waiting for another backup or restore on this host")
+		f, err = lock(ctx, path)
+	}
+	if err == nil {
+		w.locks = append(w.locks, f)
+	}
+	return err
+}
+
+// holdMounts keeps a backup and a restore of the same data apart. The order prevents a deadlock.
+func (w *worker) holdMounts(ctx context.Context, lock lockFunc) error {
+	names := map[string]bool{}
+	for _, m := range w.Mounts {
+		names[digest(m.Data.String())] = true
+	}
+	if w.Method == workload.Dump {
+		names[digest(w.ServiceID)] = true
+	}
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		if err := w.hold(ctx, "volume-locks/"+name, lock); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func digest(text string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(text))) }
 
 func statePath(h *host.Host, name string) string { return filepath.Join(h.Config.StateDir, name) }
 
 // ownPassword returns the password of this host's repositories, and creates it on the first call.
 func (w *worker) ownPassword() (string, error) {
 	path := statePath(w.Host, "volume.key")
-	if !pathExists(path) { // the caller holds the lock
-		if err := durable.CreateSecret(path, []byte(rand.Text()+rand.Text()+"\n")); err != nil {
+	if !pathExists(path) {
+		if err := durable.CreateSecret(path, []byte(rand.Text()+rand.Text()+"\n")); err != nil && !pathExists(path) {
 			return "", err
 		}
 	}
@@ -96,13 +164,11 @@ func (w *worker) ownPassword() (string, error) {
 	return "", fmt.Errorf("%s is empty: remove it to begin a new repository", path)
 }
 
-// ownRepository opens this host's repository in a store.
-func (w *worker) ownRepository(store snapshot.Store, password string) (*restic.Repository, error) {
-	backend, err := host.ResticBackend(store)
+func (w *worker) newRepository(path, password string) *restic.Repository {
 	return &restic.Repository{
-		Program: w.program, Backend: backend, Path: volumes.RepositoryPath(w.Cluster, w.Hostname, password),
-		Password: password, CacheDir: statePath(w.Host, "restic-cache"),
-	}, err
+		Program: w.program, Path: path, Password: password,
+		Retrying: func(message string) { w.step("restic repeats a request: %s", message) },
+	}
 }
 
 // reportProgress announces a transfer, and makes the repository report how far it is.
@@ -119,7 +185,7 @@ func (w *worker) reportProgress(r *restic.Repository, what string) {
 
 // tasks returns the running containers of the service.
 func (w *worker) tasks(ctx context.Context) ([]engine.Container, error) {
-	all, err := w.engine.Containers(ctx)
+	all, err := w.Engine.Containers(ctx)
 	return slices.DeleteFunc(all, func(c engine.Container) bool { return c.ServiceID != w.ServiceID || c.ServiceID == "" }), err
 }
 
@@ -131,12 +197,14 @@ type location struct {
 	onHost bool
 	// onDevice means that Docker mounts a device on the path while a container uses the volume.
 	onDevice bool
+	// volumeDir is Docker's directory of a volume, which no container can reach.
+	volumeDir string
 }
 
 func (w *worker) locate(ctx context.Context, m Mount) (l location, err error) {
 	l, options := location{path: m.Source, onHost: true}, m.Options
 	if m.Kind == workload.Volume {
-		v, err := w.engine.Volume(ctx, m.Source)
+		v, err := w.Engine.Volume(ctx, m.Source)
 		if l = (location{}); err != nil {
 			return l, err
 		}
@@ -144,7 +212,7 @@ func (w *worker) locate(ctx context.Context, m Mount) (l location, err error) {
 			return l, fmt.Errorf("it has the driver %s, and only local volumes are supported", v.Driver)
 		}
 		if v != nil {
-			l.path, options = v.Mountpoint, v.Options
+			l.path, l.volumeDir, options = v.Mountpoint, filepath.Dir(v.Mountpoint), v.Options
 		}
 		if l.onDevice = options["device"] != ""; l.onDevice && strings.Contains(options["o"], "bind") {
 			l = location{path: options["device"], onHost: true}
@@ -175,7 +243,7 @@ func resolve(path string) (string, error) {
 func (w *worker) checkAllowed(l location) error {
 	isAbove := func(dir string) bool {
 		dir, err := resolve(dir)
-		return err == nil && strings.HasPrefix(l.path+"/", strings.TrimSuffix(dir, "/")+"/")
+		return err == nil && volumes.IsWithin(l.path, dir)
 	}
 	if l.onHost && !slices.ContainsFunc(w.Host.Config.Volumes.BindPaths, isAbove) {
 		return ErrNotAllowed

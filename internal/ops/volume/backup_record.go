@@ -1,0 +1,153 @@
+package volume
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
+)
+
+// record signs a job's backup in each store whose repository has all its transfers and has passed the check.
+func (r *backupRun) record(ctx context.Context, j *job, transfers []*transfer, verified node.Result, wasDamaged bool) error {
+	problems := slices.Clone(verified.Problems)
+	for _, t := range transfers {
+		problems = append(problems, t.result.Problems...)
+	}
+	failed := j.gaps
+	for _, text := range slices.Compact(slices.Sorted(slices.Values(problems))) {
+		failed = errors.Join(failed, errors.New(text))
+	}
+	oldestDamaged, err := r.findOldestDamaged(ctx, j, wasDamaged)
+	if err != nil {
+		return errors.Join(failed, err)
+	}
+	var copies []volumes.Backup
+	for _, location := range verified.Verified {
+		if b, ok := j.assemble(transfers, location); ok {
+			b.OldestDamaged, b.Commands = oldestDamaged, verified.Commands[j.Service]
+			r.compare(ctx, j, &b)
+			copies = append(copies, b)
+		}
+	}
+	if len(copies) == 0 {
+		return errors.Join(failed, errors.New("no store has a complete and checked copy"))
+	}
+	return errors.Join(failed, r.put(ctx, j, copies))
+}
+
+// assemble returns the record for one repository, if that has all transfers.
+func (j *job) assemble(transfers []*transfer, location node.Location) (b volumes.Backup, ok bool) {
+	b = j.template
+	b.Repository, b.Started, b.Warnings, b.Omitted = location.Repository, transfers[0].started, slices.Clone(b.Warnings), slices.Clone(b.Omitted)
+	var copied volumes.Backup
+	for _, t := range transfers {
+		c, ok := find(t.result.Copies, func(c node.Copy) bool { return c.Location == location })
+		if !ok {
+			return b, false
+		}
+		copied.Parts, b.Key, b.Warnings = append(copied.Parts, c.Parts...), t.result.Key, append(b.Warnings, c.Warnings...)
+		b.Dump, b.DumpBytes, b.DumpComplete = c.Dump, c.DumpBytes, c.DumpComplete // the dump is the last transfer
+		if t.started.Before(b.Started) {
+			b.Started = t.started
+		}
+		if t.finished.After(b.Finished) {
+			b.Finished = t.finished
+		}
+	}
+	b.Bytes = b.DumpBytes
+	for _, f := range j.found {
+		p, found := copied.Part(f.Data)
+		if !found {
+			b.Omitted = append(b.Omitted, volumes.Omission{Data: f.Data, Reason: "the node could not copy it"})
+			continue
+		}
+		p.Dumped, p.Target = j.dumped[f.Data], path.Clean(j.service.MountOf(f.Data).Target)
+		isOuter := func(other node.Found) bool { return other.Path != f.Path && volumes.IsWithin(f.Path, other.Path) }
+		if b.Parts = append(b.Parts, p); p.HasFiles() && !slices.ContainsFunc(j.files, isOuter) {
+			b.Bytes += p.Size
+		}
+		isLive := slices.ContainsFunc(transfers, func(t *transfer) bool { return t.request.Method == workload.Live && t.has(f.Data) })
+		if isLive && p.HasFiles() {
+			b.Warnings = append(b.Warnings, liveWarnings(p, f.Database)...)
+		}
+	}
+	return b, len(b.Parts) > 0
+}
+
+func liveWarnings(p volumes.Part, database string) (all []string) {
+	if p.Changed > 0 {
+		all = append(all, fmt.Sprintf("In %s, %s changed during the live copy, so those changes may be missing or partial.",
+			p.Data, words.Count(p.Changed, "file or directory", "files or directories")))
+	}
+	if database != "" && p.Dumped == "" {
+		all = append(all, fmt.Sprintf("In %s, there are files of %s, and a live copy of a database may be unusable. Set the label %s or %s.",
+			p.Data, database, workload.DumpLabel, workload.PauseLabel))
+	}
+	return all
+}
+
+// compare completes a record with what follows from the earlier ones.
+func (r *backupRun) compare(ctx context.Context, j *job, b *volumes.Backup) {
+	if j.service.Remembered && j.item.Backup != nil {
+		b.Commands = j.item.Backup.Commands
+	}
+	j.item.NoteUsage(b)
+	if r.Accept || j.service.Policy.Varies {
+		return
+	}
+	r.indexMutex.Lock()
+	defer r.indexMutex.Unlock()
+	j.item.Compare(b, func(name string) *volumes.Backup { return r.index.Find(ctx, name) })
+}
+
+// findOldestDamaged reads all records of the service only if some are known to be damaged.
+func (r *backupRun) findOldestDamaged(ctx context.Context, j *job, wasDamaged bool) (name string, err error) {
+	if j.item.Backup == nil || !wasDamaged && r.inventory.CoverageOf(j.service, j.item).DamagedIn == "" {
+		return "", nil
+	}
+	index, err := ReadIndex(ctx, r.host, r.self.ClusterID)
+	if err != nil {
+		return "", err
+	}
+	all, err := index.All(ctx, j.Service)
+	for _, b := range all {
+		if b.Damaged && b.NodeID == j.item.Backup.NodeID {
+			name = b.Name()
+		}
+	}
+	return name, err
+}
+
+// put stores the copy that each store has. A directory may be on this manager alone, so it is no error
+// that it lacks the copy of another node, if a store has one.
+func (r *backupRun) put(ctx context.Context, j *job, copies []volumes.Backup) (failed error) {
+	var absent error
+	for i, store := range r.stores {
+		var err error
+		for k := range copies {
+			stored := copies[(i+k)%len(copies)] // the node usually lists the stores in the same order
+			if err = volumes.Put(ctx, store, &stored, r.signingKey); err == nil {
+				j.Backup, j.Stores = cmp.Or(j.Backup, &stored), append(j.Stores, store.URL())
+			}
+			if !errors.Is(err, volumes.ErrNotStored) {
+				break
+			}
+		}
+		if errors.Is(err, volumes.ErrNotStored) && !r.host.StoreConfigs()[i].IsBucket() {
+			absent = errors.Join(absent, err)
+		} else {
+			failed = errors.Join(failed, err)
+		}
+	}
+	if j.Backup == nil {
+		return errors.Join(failed, absent)
+	}
+	return failed
+}

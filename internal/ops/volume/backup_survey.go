@@ -1,0 +1,163 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
+)
+
+// A node without known data may have no agent, so it gets less time for its survey.
+const (
+	surveyTimeout      = 5 * time.Minute
+	otherSurveyTimeout = 20 * time.Second
+)
+
+// survey is what a node really has.
+type survey struct {
+	node.Result
+	err error
+}
+
+func (v *survey) find(d workload.Data) node.Found {
+	f, found := find(v.Found, func(f node.Found) bool { return f.Data == d })
+	if !found {
+		f = node.Found{Data: d, Failure: node.Failure{Error: "the node has not reported it"}}
+	}
+	return f
+}
+
+// surveyNodes asks every node for the data that the services could have there. The result is by node ID.
+func (r *backupRun) surveyNodes(ctx context.Context, services []*volumes.Service) map[string]*survey {
+	var g errgroup.Group
+	g.SetLimit(maxNodes)
+	surveys := map[string]*survey{}
+	for _, n := range r.nodes {
+		request, timeout, v := node.Request{Op: node.Survey}, otherSurveyTimeout, &survey{}
+		for _, s := range services {
+			data, _ := r.inventory.Model.DataOn(s.Name, n.ID)
+			if it := itemOf(s, workload.Home{NodeID: n.ID}); it != nil {
+				data, timeout = append(data, it.Data...), surveyTimeout
+			}
+			for _, d := range s.Policy.Choose(data) {
+				if !slices.ContainsFunc(request.Mounts, func(m node.Mount) bool { return m.Data == d }) {
+					request.Mounts = append(request.Mounts, node.Mount{Part: volumes.Part{Data: d}})
+				}
+			}
+		}
+		if surveys[n.ID] = v; !n.Ready {
+			v.err = errNodeDown
+		} else if len(request.Mounts) > 0 {
+			g.Go(func() error {
+				ctx, cancel := context.WithTimeoutCause(ctx, timeout, errors.New("the node has not listed its data in time"))
+				defer cancel()
+				v.Result, v.err = r.call(ctx, n, request, func(string) {})
+				return nil
+			})
+		}
+	}
+	_ = g.Wait() // each survey has its own error
+	return surveys
+}
+
+// addFound adds to the inventory what the nodes have of a service, although no task uses it. Many nodes may
+// have the same path, so a path counts only where the service has been, or if nothing else is known.
+func (r *backupRun) addFound(s *volumes.Service, surveys map[string]*survey) {
+	add := func(counts func(n workload.Node, f node.Found, isSlot, allowed bool) bool) {
+		for _, n := range r.nodes {
+			patterns, allowed := r.inventory.Model.DataOn(s.Name, n.ID)
+			for _, pattern := range s.Policy.Choose(patterns) {
+				for _, f := range surveys[n.ID].Found {
+					if pattern.Matches(f.Data) && !errors.Is(f.Err(), node.ErrAbsent) && counts(n, f, pattern != f.Data, allowed) {
+						r.inventory.Add(s, n, f.Data)
+					}
+				}
+			}
+		}
+	}
+	isUnknown := len(s.Items) == 0
+	add(func(n workload.Node, f node.Found, isSlot, _ bool) bool {
+		return f.Err() == nil && (f.Kind == workload.Volume || isSlot) && (isUnknown || !f.Empty && !r.isInUse(n.ID, f.Data))
+	})
+	if len(s.Items) == 0 {
+		add(func(_ workload.Node, f node.Found, _, allowed bool) bool { return allowed && !f.Empty })
+	}
+	if len(s.Homes) == 0 {
+		add(func(n workload.Node, _ node.Found, _, _ bool) bool {
+			return itemOf(s, workload.Home{NodeID: n.ID}) != nil
+		})
+	}
+}
+
+func (r *backupRun) isInUse(nodeID string, d workload.Data) bool {
+	return slices.ContainsFunc(r.inventory.Services, func(s *volumes.Service) bool {
+		it := itemOf(s, workload.Home{NodeID: nodeID})
+		return it != nil && slices.Contains(it.InUse, d)
+	})
+}
+
+// notFound explains why a service has no item.
+func (r *backupRun) notFound(surveys map[string]*survey) error {
+	var unasked []string
+	for _, n := range r.nodes {
+		if surveys[n.ID].err != nil {
+			unasked = append(unasked, n.Name())
+		}
+	}
+	if len(unasked) == 0 {
+		return errors.New("the service has no task, and no node has its data")
+	}
+	return fmt.Errorf("the service has no task, and its data was not found, but %s could not be asked", words.List(unasked))
+}
+
+// noteUnseen records what the containers have where the spec does not show it.
+func (j *job) noteUnseen(v *survey) {
+	unsupported := j.service.Unsupported()
+	for _, m := range unsupported {
+		j.warnf("The volume at %s is not backed up, because it is remote or belongs to a single task.", m.Target)
+	}
+	for _, task := range j.tasks(v) {
+		for _, target := range task.Anonymous {
+			outer, isHidden := j.mountAbove(target)
+			switch {
+			case slices.ContainsFunc(unsupported, func(m workload.Mount) bool { return path.Clean(m.Target) == target }):
+			case isHidden && j.dumped[outer] != volumes.WholeMount:
+				j.omit(outer, fmt.Errorf("the image's VOLUME %s hides a part of it, so those files are in an anonymous volume that each new task loses. Mount a named volume there", target))
+			default:
+				j.warnf("The files in %s are not backed up, because the image's VOLUME puts them into an anonymous volume.", target)
+			}
+		}
+		for _, target := range task.Stale {
+			if d, ok := j.mountAbove(target); ok && path.Clean(j.service.MountOf(d).Target) == target {
+				j.omit(d, errors.New("the task sees another directory than the host has there now. Check where its data is before you restart the service"))
+			}
+		}
+	}
+}
+
+// mountAbove returns the data of the job that is mounted nearest above a path in the container.
+func (j *job) mountAbove(target string) (above workload.Data, found bool) {
+	longest := ""
+	for _, d := range j.service.Policy.Choose(j.item.InUse) {
+		for _, m := range j.service.MountsOf(d) {
+			if dir := path.Clean(m.Target); volumes.IsWithin(target, dir) && len(dir) > len(longest) {
+				above, longest = d, dir
+			}
+		}
+	}
+	return above, longest != ""
+}
+
+func (j *job) tasks(v *survey) []node.Task {
+	return slices.DeleteFunc(slices.Clone(v.Tasks), func(t node.Task) bool { return t.ServiceID != j.service.ID })
+}

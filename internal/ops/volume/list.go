@@ -1,0 +1,107 @@
+package volume
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+)
+
+// Listing is the result of List.
+type Listing struct {
+	// Backups has each copy of each backup.
+	Backups []*volumes.Backup
+	// Unused are those that protect no data of the swarm. It is empty unless this host is a manager.
+	Unused []Series
+	// Warnings describe what was ignored.
+	Warnings []string
+}
+
+// Series summarizes backups of one service on one node.
+type Series struct {
+	Service  string `json:"service"`
+	NodeID   string `json:"node_id"`
+	Hostname string `json:"hostname"`
+	Backups  int    `json:"backups"`
+	// Newest is when the newest of them started, and Bytes is the size of its data.
+	Newest time.Time `json:"newest"`
+	Bytes  int64     `json:"bytes"`
+	// Reason explains why the swarm no longer uses them. It is empty if it does.
+	Reason string `json:"reason,omitempty"`
+}
+
+// List returns the backups of the named services, or of all. It needs no identity.
+func List(ctx context.Context, h *host.Host, cluster string, services []string) (l Listing, err error) {
+	index, err := ReadIndex(ctx, h, cluster)
+	if err != nil {
+		return l, err
+	}
+	l.Backups, err = backupsOf(ctx, index, services)
+	if l.Warnings = index.Warnings; err != nil || len(l.Backups) == 0 {
+		return l, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	if s, err := openSwarm(ctx, h); err == nil && s.self.ClusterID == l.Backups[0].Cluster {
+		s.inventory = volumes.NewInventory(s.inventory.Model, l.Backups)
+		l.Unused = slices.DeleteFunc(s.summarize(l.Backups), func(one Series) bool { return one.Reason == "" })
+	}
+	return l, nil
+}
+
+func backupsOf(ctx context.Context, index *volumes.Index, services []string) (all []*volumes.Backup, err error) {
+	if len(services) == 0 {
+		return index.All(ctx, "")
+	}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(services))) {
+		found, err := index.All(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		if len(found) == 0 || name == "" {
+			return nil, fmt.Errorf("service %s: %w", name, ErrNoBackup)
+		}
+		all = append(all, found...)
+	}
+	return all, nil
+}
+
+// summarize takes backups in the order of Index.All.
+func (s *swarm) summarize(backups []*volumes.Backup) (all []Series) {
+	for i, b := range backups {
+		if i == 0 || b.Service != backups[i-1].Service || b.NodeID != backups[i-1].NodeID {
+			all = append(all, Series{Service: b.Service, NodeID: b.NodeID, Hostname: b.Hostname, Newest: b.Started, Bytes: b.Bytes, Reason: s.whyUnused(b)})
+		}
+		if i == 0 || b.Name() != backups[i-1].Name() {
+			all[len(all)-1].Backups++
+		}
+	}
+	return all
+}
+
+func (s *swarm) whyUnused(b *volumes.Backup) string {
+	_, isMember := s.node(b.NodeID)
+	switch service := s.inventory.Service(b.Service); {
+	case s.inventory.Needs(b):
+		return ""
+	case service == nil:
+		return "the service is removed, or has no local data"
+	case !service.Requested():
+		return "the service has opted out"
+	case !isMember:
+		return "the node has left the swarm"
+	}
+	return "the service uses other data now"
+}
+
+// countBackups counts the copies of a backup as one.
+func countBackups(all []*volumes.Backup) int {
+	names := map[string]bool{}
+	for _, b := range all {
+		names[b.Name()] = true
+	}
+	return len(names)
+}

@@ -1,0 +1,76 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// totals describe a file or a directory with its contents.
+type totals struct {
+	// files does not count directories. size and allocated are in bytes.
+	files, size, allocated int64
+	// changed counts the files and directories that have changed since a time.
+	changed int64
+}
+
+// tally skips what is removed meanwhile. If since is zero, nothing counts as changed.
+func tally(path string, since time.Time) (t totals, err error) {
+	err = filepath.WalkDir(path, func(_ string, e fs.DirEntry, err error) error {
+		var info fs.FileInfo
+		if err == nil {
+			info, err = e.Info()
+		}
+		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		st := info.Sys().(*syscall.Stat_t)
+		if t.allocated += st.Blocks * 512; !info.IsDir() {
+			t.files, t.size = t.files+1, t.size+info.Size()
+		}
+		if !since.IsZero() && !time.Unix(st.Ctim.Unix()).Before(since) {
+			t.changed++
+		}
+		return nil
+	})
+	return t, err
+}
+
+// device returns 0 for a path that does not exist.
+func device(path string) uint64 {
+	var st unix.Stat_t
+	_ = unix.Stat(path, &st)
+	return st.Dev
+}
+
+// topOf returns the highest directory above path that is on the same file system.
+func topOf(path string) string {
+	for own := device(path); path != "/" && device(filepath.Dir(path)) == own; {
+		path = filepath.Dir(path)
+	}
+	return path
+}
+
+// describeFileSystem uses no device number, because that may change with each boot.
+func describeFileSystem(path string) string {
+	var st unix.Statfs_t
+	_ = unix.Statfs(path, &st) // type 0 differs from every real one
+	top := topOf(path)
+	return fmt.Sprintf("%x %d %s", st.Type, max(birthTime(top).Unix(), 0), top)
+}
+
+// birthTime returns the zero time if the file system does not record it.
+func birthTime(path string) time.Time {
+	var st unix.Statx_t
+	if unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_BTIME, &st) != nil || st.Mask&unix.STATX_BTIME == 0 {
+		return time.Time{}
+	}
+	return time.Unix(st.Btime.Sec, int64(st.Btime.Nsec)).UTC()
+}

@@ -1,0 +1,234 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
+)
+
+// Each file in stagedDir lists the directories of a staged copy. The backup holds the lock beside that
+// file while they exist, so whoever gets the lock and finds the file must remove them.
+const (
+	stagedDir     = "volume-staged"
+	stagedRecords = stagedDir + "/*.json"
+	// reservedSpace is the number of bytes that a staged copy leaves free for the services.
+	reservedSpace = 256 << 20
+)
+
+// errCannotStage means that the tasks must stay paused during the upload.
+var errCannotStage = errors.New("no local copy is possible")
+
+// copyPaused pauses the writers only for a local copy, and then uploads that copy to each store.
+func (b *backup) copyPaused(ctx context.Context) error {
+	writers, err := b.writers(ctx, b.sources)
+	if err != nil {
+		return err
+	}
+	if len(writers) == 0 {
+		b.toEachStore(ctx, b.copy)
+		return cmp.Or(b.measure(time.Time{}), b.checkNoWriter(ctx, b.sources))
+	}
+	if err = b.copyStaged(ctx); !errors.Is(err, errCannotStage) {
+		return err
+	}
+	b.warnings = []string{fmt.Sprintf("The tasks stayed paused during the upload, because %v.", err)}
+	return b.copyUnstaged(ctx)
+}
+
+func (b *backup) copyStaged(ctx context.Context) (err error) {
+	roots, id := outermost(b.sources), digest(fmt.Sprint(b.sources))
+	record := stagedDir + "/" + id + ".json"
+	if err := b.hold(ctx, lockOf(record), durable.LockFile); err != nil {
+		return err
+	}
+	dirs, err := b.chooseStagingDirs(ctx, roots, id)
+	if err == nil {
+		err = cmp.Or(b.removeStaged(record), durable.WriteJSON(statePath(b.Host, record), dirs))
+	}
+	if err != nil {
+		return err
+	}
+	defer func() { err = cmp.Or(b.removeStaged(record), err) }()
+	if err := prepareStaging(roots, dirs); err != nil {
+		return err
+	}
+	paused, err := b.whilePaused(ctx, b.sources, func(ctx context.Context) (err error) {
+		for i := 0; i < len(roots) && err == nil; i++ {
+			err = copyLocally(ctx, roots[i].path, filepath.Join(dirs[i], "data"))
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	b.step("the tasks have resumed after %d ms", paused.Milliseconds())
+	for i, s := range b.sources {
+		root := slices.IndexFunc(roots, func(root source) bool { return volumes.IsWithin(s.path, root.path) })
+		b.sources[i].from = filepath.Join(dirs[root], "data", s.path[len(roots[root].path):])
+	}
+	b.toEachStore(ctx, b.copy)
+	return b.measure(time.Time{})
+}
+
+// copyUnstaged first uploads the live data, so that the pause covers reading, but little uploading.
+func (b *backup) copyUnstaged(ctx context.Context) error {
+	var prepared [][]string
+	for _, r := range b.repositories {
+		var ids []string
+		for _, root := range outermost(b.sources) {
+			b.reportProgress(r.Repository, "preparing "+root.Data.String())
+			if s, err := r.Backup(ctx, root.path, "swarmdr", false); err == nil { // otherwise the copy reports the error
+				ids = append(ids, s.ID)
+			}
+		}
+		prepared = append(prepared, ids)
+	}
+	paused, err := b.whilePaused(ctx, b.sources, func(ctx context.Context) error {
+		b.toEachStore(ctx, b.copy)
+		return b.measure(time.Time{})
+	})
+	if err == nil {
+		b.step("the tasks have resumed after %d ms", paused.Milliseconds())
+	}
+	for i, r := range b.repositories {
+		if len(prepared[i]) > 0 {
+			_ = r.Forget(ctx, prepared[i], false) // a snapshot without a record only takes space
+		}
+	}
+	return err
+}
+
+// chooseStagingDirs returns a directory for each root. It is on the same file system, so that the copy
+// is encrypted if the data is and can use reflinks, and it is out of the reach of the services.
+func (b *backup) chooseStagingDirs(ctx context.Context, roots []source, id string) (dirs []string, err error) {
+	containers, err := b.Engine.Containers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	isExposed := func(dir string) bool {
+		return slices.ContainsFunc(roots, func(root source) bool { return volumes.IsWithin(dir, root.path) }) ||
+			slices.ContainsFunc(containers, func(c engine.Container) bool {
+				return slices.ContainsFunc(c.Mounts, func(m engine.ContainerMount) bool {
+					path, err := resolve(m.Path)
+					return err == nil && volumes.IsWithin(dir, path) && !workload.IsSystemPath(m.Path)
+				})
+			})
+	}
+	for n, root := range roots {
+		places := []string{root.volumeDir, statePath(b.Host, stagedDir), topOf(root.path)}
+		i := slices.IndexFunc(places, func(dir string) bool { return device(dir) == device(root.path) && !isExposed(dir) })
+		if i < 0 {
+			return nil, fmt.Errorf("%w: the file system of %s has no directory that the containers cannot reach", errCannotStage, root.Data)
+		}
+		place, err := resolve(places[i])
+		if err != nil {
+			return nil, err
+		}
+		dirs = append(dirs, filepath.Join(place, fmt.Sprintf(".swarmdr-staged-%s-%d", id, n)))
+	}
+	return dirs, nil
+}
+
+// prepareStaging creates the directories, and checks the free space.
+func prepareStaging(roots []source, dirs []string) error {
+	needed := map[uint64]int64{}
+	for i, dir := range dirs {
+		if err := os.Mkdir(dir, 0o700); err != nil {
+			return fmt.Errorf("%w: %v", errCannotStage, err)
+		}
+		t, err := tally(roots[i].path, time.Time{}) // this also fills the kernel's cache of inodes
+		if err != nil {
+			return err
+		}
+		if hasReflinks(dir) {
+			// A reflink waits until the file's pages are written.
+			if err := durable.SyncFileSystem(dir); err != nil {
+				return err
+			}
+			t.allocated = 0
+		}
+		needed[device(dir)] += t.allocated
+		free, err := durable.Free(dir)
+		if need := needed[device(dir)] + reservedSpace; err == nil && int64(free) < need {
+			err = fmt.Errorf("%w: it needs %s in %s, but %s are free", errCannotStage, units.Size(need), filepath.Dir(dir), units.Size(int64(free)))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func hasReflinks(dir string) bool {
+	from, fromErr := durable.Scratch(dir)
+	to, toErr := durable.Scratch(dir)
+	defer from.Close()
+	defer to.Close()
+	return fromErr == nil && toErr == nil && unix.IoctlFileClone(int(to.Fd()), int(from.Fd())) == nil
+}
+
+// copyLocally uses GNU cp, which keeps links, holes and all attributes.
+func copyLocally(ctx context.Context, from, to string) error {
+	cmd := exec.CommandContext(ctx, "cp", "--archive", "--reflink=auto", "--no-target-directory", "--", from, to)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	runtime.LockOSThread() // Pdeathsig refers to the thread that starts the child
+	defer runtime.UnlockOSThread()
+	out, err := cmd.CombinedOutput()
+	if err == nil || ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	// The message names a user's file before the cause, and is stored in the record.
+	message, _, _ := strings.Cut(string(out), "\n")
+	return fmt.Errorf("%w: cp has failed (%v): %s", errCannotStage, err, strings.TrimSpace(message[strings.LastIndex(message, ":")+1:]))
+}
+
+func lockOf(record string) string { return strings.TrimSuffix(record, ".json") + ".lock" }
+
+// removeStaged needs the lock of the record.
+func (n Node) removeStaged(record string) error {
+	dirs, err := durable.ReadJSON[[]string](statePath(n.Host, record), "staged copies")
+	if dirs == nil || err != nil {
+		return err
+	}
+	for _, dir := range *dirs {
+		if err := durable.Remove(dir); err != nil {
+			return fmt.Errorf("remove the staged copy: %w", err)
+		}
+	}
+	return durable.RemoveFile(statePath(n.Host, record))
+}
+
+// eachAbandoned calls work for the record of each staged copy whose backup was killed.
+func (n Node) eachAbandoned(work func(record string) error) (failed error) {
+	for _, record := range n.stateFiles(stagedRecords) {
+		if lock, err := tryLock(statePath(n.Host, lockOf(record)), durable.LockFile); err == nil {
+			failed = errors.Join(failed, work(record), lock.Close())
+		}
+	}
+	return failed
+}
+
+func (n Node) removeAbandoned() error { return n.eachAbandoned(n.removeStaged) }
+
+// HasAbandonedCopy reports whether a killed backup has left files that the operation Clean removes.
+func (n Node) HasAbandonedCopy() (found bool) {
+	_ = n.eachAbandoned(func(string) error { found = true; return nil })
+	return found
+}

@@ -1,0 +1,175 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/store/file"
+	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+// repository is this host's current repository in a store.
+type repository struct {
+	*restic.Repository
+	store  snapshot.Store
+	exists bool
+}
+
+func (r *repository) location() Location { return Location{r.store.URL(), r.Path} }
+
+// inEachStore calls work for each store, so that a store that fails does not hold up the others.
+func (w *worker) inEachStore(ctx context.Context, work func(*repository) error) (failed []error) {
+	password, err := w.ownPassword()
+	if err != nil {
+		return []error{err}
+	}
+	stores, err := w.Host.Stores()
+	if err != nil {
+		return []error{err}
+	}
+	for _, store := range stores {
+		r, err := w.openRepository(ctx, store, password)
+		if err == nil {
+			err = work(r)
+		}
+		if err != nil {
+			failed = append(failed, fmt.Errorf("store %s: %w", store.URL(), err))
+		}
+	}
+	return failed
+}
+
+// openRepository asks the store and not restic, because each run of restic spends half a second on its key.
+func (w *worker) openRepository(ctx context.Context, store snapshot.Store, password string) (*repository, error) {
+	if dir, ok := store.(*file.Store); ok { // its disk may not be mounted
+		if err := dir.Ready(ctx); err != nil {
+			return nil, err
+		}
+	}
+	path, exists, err := volumes.CurrentRepository(ctx, store, volumes.RepositoryPath(w.Cluster, w.Hostname, password))
+	if err != nil {
+		return nil, err
+	}
+	r := &repository{w.newRepository(path, password), store, exists}
+	r.CacheDir = statePath(w.Host, "restic-cache")
+	r.Backend, err = host.ResticBackend(store)
+	return r, err
+}
+
+// checkConfig returns restic.ErrDamaged if a repository has data but no config.
+func (r *repository) checkConfig(ctx context.Context) error {
+	if r.exists {
+		return nil
+	}
+	found, err := exists(ctx, r.store, r.Path+"/data/")
+	if found {
+		return fmt.Errorf("%w: %s has no config file", restic.ErrDamaged, r.Path)
+	}
+	return err
+}
+
+func (w *worker) initOnce(ctx context.Context, r *repository) error {
+	if r.exists {
+		return nil
+	}
+	lock, err := durable.LockFile(ctx, statePath(w.Host, initLock))
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	if r.exists, err = exists(ctx, r.store, r.Path+"/config"); r.exists || err != nil {
+		return err
+	}
+	if err := r.checkConfig(ctx); err != nil { // a new key would make the data that is there unreadable
+		return err
+	}
+	w.step("creating the repository in %s", r.store.URL())
+	// An interrupted creation leaves a key that would not match the new config.
+	for old, err := range r.store.List(ctx, r.Path+"/keys/") {
+		if err == nil {
+			err = r.store.Delete(ctx, old.Name)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	err = r.Init(ctx)
+	if err != nil && strings.Contains(err.Error(), "BucketExists") {
+		return initByUpload(ctx, r.store, *r.Repository)
+	}
+	return err
+}
+
+// initByUpload creates the repository on disk and uploads it. restic 0.14 cannot create one with
+// credentials that are limited to a prefix, because it first asks whether the bucket exists.
+func initByUpload(ctx context.Context, store snapshot.Store, r restic.Repository) error {
+	dir := filepath.Join(r.CacheDir, "init")
+	if err := durable.Remove(dir); err != nil {
+		return err
+	}
+	defer durable.Remove(dir) //nolint:errcheck // it has only an encrypted key, and the next call removes it
+	r.Backend = restic.Backend{URL: dir}
+	if err := r.Init(ctx); err != nil {
+		return err
+	}
+	keys, _ := fs.Glob(os.DirFS(dir), r.Path+"/keys/*") // the pattern is valid
+	for _, name := range append(keys, r.Path+"/config") {
+		data, err := fs.ReadFile(os.DirFS(dir), name)
+		if err == nil {
+			err = store.Put(ctx, name, func(w io.Writer) error { _, err := w.Write(data); return err })
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func exists(ctx context.Context, store snapshot.Store, prefix string) (bool, error) {
+	for _, err := range store.List(ctx, prefix) {
+		return err == nil, err
+	}
+	return false, nil
+}
+
+// pruneWait is how long a prune waits for other backups. The next run repeats it.
+const pruneWait = 30 * time.Second
+
+// forget removes each snapshot from the store that has it, and prunes each repository once.
+func (w *worker) forget(ctx context.Context) error {
+	waiting, cancel := context.WithTimeout(ctx, pruneWait)
+	defer cancel()
+	if err := w.hold(waiting, repositoryLock, durable.LockFile); errors.Is(err, durable.ErrLocked) {
+		return ErrBusy
+	} else if err != nil {
+		return err
+	}
+	return errors.Join(w.inEachStore(ctx, func(r *repository) error {
+		var ids []string
+		for o, err := range r.store.List(ctx, r.Path+"/snapshots/") {
+			if err != nil {
+				return err
+			}
+			if id := filepath.Base(o.Name); slices.Contains(w.Snapshots, id) {
+				ids = append(ids, id)
+			}
+		}
+		if len(ids) == 0 {
+			return nil
+		}
+		w.step("removing expired data from %s", r.store.URL())
+		return r.Forget(ctx, ids, true)
+	})...)
+}

@@ -1,0 +1,98 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+// samplePeriod is the time in which the samples cover a whole repository.
+const samplePeriod = 30 * 24 * time.Hour
+
+// sample is the last object of a repository that was read, and when.
+type sample struct {
+	Object string    `json:"object"`
+	At     time.Time `json:"at"`
+}
+
+func (w *worker) verify(ctx context.Context) error {
+	if err := w.hold(ctx, repositoryLock, durable.LockShared); err != nil {
+		return err
+	}
+	password, err := w.ownPassword()
+	if err != nil {
+		return err
+	}
+	w.result.Commands = map[string]string{}
+	for service, commands := range w.Commands {
+		w.result.Commands[service] = volumes.EncryptCommands(commands, password)
+	}
+	w.addProblems(w.inEachStore(ctx, func(r *repository) error {
+		err := w.verifyRepository(ctx, r)
+		if errors.Is(err, restic.ErrDamaged) {
+			w.result.Damage = append(w.result.Damage, fmt.Sprintf("%s in %s: %v", r.Path, r.store.URL(), err))
+			return volumes.MarkDamaged(ctx, r.store, r.Path, err)
+		}
+		if err == nil {
+			w.result.Verified = append(w.result.Verified, r.location())
+		}
+		return err
+	}))
+	return nil
+}
+
+func (w *worker) verifyRepository(ctx context.Context, r *repository) error {
+	if !r.exists {
+		return r.checkConfig(ctx)
+	}
+	w.step("checking the repository in %s", r.store.URL())
+	sampled := make(chan error)
+	go func() { sampled <- w.readSample(ctx, r) }()
+	return errors.Join(r.Check(ctx), <-sampled)
+}
+
+// readSample reads the next objects in the order of their names, and compares them with their hashes.
+// Their number depends on the time since the last sample, so the schedule needs no setting.
+func (w *worker) readSample(ctx context.Context, r *repository) error {
+	var names []string
+	for o, err := range r.store.List(ctx, r.Path+"/") {
+		if err != nil {
+			return err
+		}
+		if volumes.IsNamedByHash(o.Name) {
+			names = append(names, o.Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	file := statePath(w.Host, "volume-sample-"+digest(r.store.URL()+" "+r.Path)+".json")
+	stored, _ := durable.ReadJSON[sample](file, "sample") // an unreadable file begins another period
+	last, now := cmp.Or(stored, &sample{At: time.Now()}), time.Now()
+	count := math.Ceil(float64(len(names)) * float64(now.Sub(last.At)) / float64(samplePeriod))
+	if w.ReadData {
+		count = float64(len(names))
+	}
+	next, found := slices.BinarySearch(names, last.Object)
+	if found {
+		next++
+	}
+	for i := range min(max(int(count), 1), len(names)) {
+		last.Object = names[(next+i)%len(names)]
+		// A paused copy may forget its first pass meanwhile, and restic reports a missing pack.
+		if err := volumes.CopyObject(ctx, io.Discard, r.store, last.Object); err != nil && !errors.Is(err, snapshot.ErrNotExist) {
+			return err
+		}
+	}
+	return durable.WriteJSON(file, sample{last.Object, now})
+}

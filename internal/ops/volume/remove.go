@@ -1,0 +1,182 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+// RemoveOptions select the backups to remove. Without Services and Damaged, only unused ones are selected.
+type RemoveOptions struct {
+	Services []string
+	// Node is a host name or a node ID.
+	Node string
+	// Damaged selects the damaged backups that a good one has replaced.
+	Damaged bool
+	// Token confirms the selection.
+	Token string
+	// Progress is required, and is called concurrently.
+	Progress func(string)
+}
+
+// Remove removes backups and their data, and returns what it has selected, even with an error. It returns
+// an UnconfirmedError unless it has the token. An interrupted removal can be repeated.
+func Remove(ctx context.Context, h *host.Host, o RemoveOptions) ([]Series, error) {
+	s, err := openSwarm(ctx, h)
+	if err != nil {
+		return nil, err
+	}
+	return s.removeSelected(ctx, o)
+}
+
+func (s *swarm) removeSelected(ctx context.Context, o RemoveOptions) ([]Series, error) {
+	defer s.reportWarnings()
+	if err := s.readBackups(ctx, time.Time{}); err != nil {
+		return nil, err
+	}
+	all, err := s.index.All(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	doomed, err := backupsOf(ctx, s.index, o.Services)
+	if err != nil {
+		return nil, err
+	}
+	isOnNode := func(b *volumes.Backup) bool { return o.Node == "" || b.Hostname == o.Node || b.NodeID == o.Node }
+	if o.Node != "" && !slices.ContainsFunc(doomed, isOnNode) {
+		return nil, fmt.Errorf("%w from %s", ErrNoBackup, o.Node)
+	}
+	doomed = slices.DeleteFunc(doomed, func(b *volumes.Backup) bool {
+		if o.Damaged {
+			return !isOnNode(b) || !b.Damaged || !isReplaced(b, all)
+		}
+		return !isOnNode(b) || len(o.Services) == 0 && s.inventory.Needs(b)
+	})
+	if len(doomed) == 0 {
+		return nil, nil
+	}
+	var names []string
+	for _, b := range doomed {
+		if locked, err := volumes.IsLocked(ctx, b); err != nil {
+			return nil, err
+		} else if locked {
+			return nil, fmt.Errorf("backup %s in %s: %w", b.Name(), b.Store.URL(), snapshot.ErrLocked)
+		}
+		names = append(names, b.Name(), b.Store.URL())
+	}
+	if err = confirm(o.Token, s.self.ClusterID+" remove", names); err == nil {
+		_, err = s.remove(ctx, removal{index: s.index, all: all, doomed: doomed, progress: o.Progress})
+	}
+	return s.summarize(doomed), err
+}
+
+func isReplaced(damaged *volumes.Backup, all []*volumes.Backup) bool {
+	return slices.ContainsFunc(all, func(b *volumes.Backup) bool {
+		return b.Service == damaged.Service && b.NodeID == damaged.NodeID && !b.Damaged && len(b.Suspect) == 0 && !b.Started.Before(damaged.Started)
+	})
+}
+
+// removal is the part doomed of all the backups in an index.
+type removal struct {
+	index       *volumes.Index
+	all, doomed []*volumes.Backup
+	progress    func(string)
+	// canWait means that it is no error if a node is busy, because the next run repeats the removal.
+	canWait bool
+}
+
+// remove lets the hosts work concurrently, and returns the backups whose records it has removed.
+func (s *swarm) remove(ctx context.Context, r removal) (removed []*volumes.Backup, failed error) {
+	byHost, isDoomed := map[string][]*volumes.Backup{}, map[*volumes.Backup]bool{}
+	for _, b := range r.doomed {
+		prefix := path.Dir(b.Repository) + "/"
+		byHost[prefix], isDoomed[b] = append(byHost[prefix], b), true
+	}
+	kept := slices.DeleteFunc(slices.Clone(r.all), func(b *volumes.Backup) bool { return isDoomed[b] })
+	var mutex sync.Mutex
+	var g errgroup.Group
+	g.SetLimit(maxNodes)
+	for prefix, doomed := range byHost {
+		g.Go(func() error {
+			err := s.removeData(ctx, r, prefix, doomed, kept)
+			done := 0
+			// The records go last, so that the next run completes an interrupted removal.
+			for err == nil && done < len(doomed) {
+				if err = volumes.Delete(ctx, doomed[done]); err == nil {
+					done++
+				}
+			}
+			mutex.Lock()
+			defer mutex.Unlock()
+			if removed = append(removed, doomed[:done]...); r.canWait && errors.Is(err, node.ErrBusy) {
+				r.progress(fmt.Sprintf("%s: the next run removes the expired backups, because %v", doomed[0].Hostname, err))
+			} else if err != nil {
+				failed = errors.Join(failed, fmt.Errorf("remove backups of %s: %w", doomed[0].Hostname, err))
+			}
+			return nil
+		})
+	}
+	_ = g.Wait() // failed has the errors
+	return removed, failed
+}
+
+// removeData has the host prune its current repositories, which only it can open. Another repository is
+// deleted as a whole with its last backup.
+func (s *swarm) removeData(ctx context.Context, r removal, prefix string, doomed, kept []*volumes.Backup) error {
+	step := func(text string) { r.progress(doomed[0].Hostname + ": " + text) }
+	isOwner := func(n workload.Node) bool { return volumes.HostPrefix(s.self.ClusterID, n.Name()) == prefix }
+	n, isReady := find(s.nodes, func(n workload.Node) bool { return isOwner(n) && n.Ready })
+	if !isReady && slices.ContainsFunc(s.nodes, isOwner) {
+		return fmt.Errorf("%w. If it is lost, remove it with `docker node rm` first", errNodeDown)
+	}
+	if ids := unsharedSnapshots(doomed, kept); isReady && len(ids) > 0 {
+		if _, err := s.call(ctx, n, node.Request{Op: node.Forget, Cluster: s.self.ClusterID, Hostname: n.Name(), Snapshots: ids}, step); err != nil {
+			return err
+		}
+	}
+	for i, b := range doomed {
+		isSame := func(other *volumes.Backup) bool {
+			return other.Repository == b.Repository && other.Store.URL() == b.Store.URL()
+		}
+		switch {
+		case slices.ContainsFunc(doomed[:i], isSame):
+		case slices.ContainsFunc(kept, isSame) || len(r.index.Warnings) > 0:
+			if !isReady {
+				step("the data stays in " + b.Repository + " until the last backup in it is removed")
+			}
+		case isReady && !b.Damaged && errors.Is(checkStored(ctx, b), volumes.ErrNotStored): // the node has pruned it
+		default:
+			step("removing the repository " + b.Repository + " from " + b.Store.URL())
+			if err := volumes.DeleteRepository(ctx, b); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// unsharedSnapshots returns the restic snapshots that only doomed backups refer to.
+func unsharedSnapshots(doomed, kept []*volumes.Backup) (ids []string) {
+	isNeeded := map[string]bool{}
+	for _, b := range kept {
+		for _, id := range b.SnapshotIDs() {
+			isNeeded[id] = true
+		}
+	}
+	for _, b := range doomed {
+		ids = append(ids, slices.DeleteFunc(b.SnapshotIDs(), func(id string) bool { return isNeeded[id] })...)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(ids)))
+}

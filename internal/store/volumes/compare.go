@@ -1,0 +1,130 @@
+package volumes
+
+import (
+	"cmp"
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/units"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
+)
+
+// Data has shrunk sharply if less than half is left. Below these amounts, it must vanish to count.
+const (
+	minComparedBytes = 4 << 10
+	minComparedFiles = 10
+)
+
+// NewRestoreID returns an ID for a restore of b. The node reports it with later backups, which are
+// then compared with b.
+func NewRestoreID(b *Backup) string { return rand.Text() + "@" + b.Name() }
+
+// NoteUsage sets the periods of use in a new backup of the item.
+func (it *Item) NoteUsage(b *Backup) {
+	for i, p := range b.Parts {
+		old, found := it.Backup.usage(p.Data)
+		p.Idle, p.UsedSince, p.UsedUntil = !slices.Contains(it.InUse, p.Data), old.UsedSince, old.UsedUntil
+		if !p.Idle {
+			p.UsedUntil = b.Started
+		}
+		if !p.Idle && (!found || old.Idle) {
+			p.UsedSince = b.Started
+		}
+		b.Parts[i] = p
+	}
+}
+
+// Compare marks a new backup of the item as suspect if it differs too much from the last good one. It
+// stays suspect until a restore, because data that was emptied may grow again. find returns the backup
+// with a name, or nil.
+func (it *Item) Compare(b *Backup, find func(name string) *Backup) {
+	restored := map[workload.Data]*Backup{}
+	for _, p := range b.Parts {
+		if old, _ := it.Backup.Part(p.Data); p.Restore != "" && p.Restore != old.Restore {
+			_, name, _ := strings.Cut(p.Restore, "@")
+			restored[p.Data] = find(name)
+		}
+	}
+	switch {
+	case len(restored) == 0 && it.Backup != nil && len(it.Backup.Suspect) > 0:
+		b.Suspect, b.ComparedWith = it.Backup.Suspect, it.Backup.ComparedWith
+		return
+	case len(restored) == 0 && it.Left != nil:
+		b.Suspect, b.ComparedWith = []string{fmt.Sprintf("the service has moved from %s to %s, and Swarm does not move data", it.Left.Hostname, b.Hostname)}, it.Left.NodeID
+		return
+	}
+	good := cmp.Or(it.Good, it.Left)
+	if good == nil {
+		return
+	}
+	if it.Backup != nil && it.Backup.NodeID == good.NodeID {
+		b.Suspect = it.lostParts(good, b)
+	}
+	for _, p := range b.Parts {
+		source, isRestored := restored[p.Data]
+		base := cmp.Or(source, good)
+		if old, found := base.Part(p.Data); found && !isRestored {
+			b.Suspect = append(b.Suspect, replaced(old, p))
+		}
+		b.Suspect = append(b.Suspect, shrunk(base, b, p))
+	}
+	if good.Method != workload.Live && b.Method == workload.Live {
+		b.Suspect = append(b.Suspect, fmt.Sprintf("the method has changed from %s to live", good.Method))
+	}
+	b.Suspect = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(b.Suspect))), func(reason string) bool { return reason == "" })
+	if len(b.Suspect) > 0 {
+		b.ComparedWith = good.NodeID
+	}
+}
+
+// lostParts describes the data of good that b lacks, unless the labels exclude it or it has moved.
+func (it *Item) lostParts(good, b *Backup) (reasons []string) {
+	for _, old := range good.Parts {
+		i := slices.IndexFunc(b.Parts, func(p Part) bool { return p.Target == old.Target && !good.Covers(p.Data) })
+		switch {
+		case b.Covers(old.Data), slices.Contains(b.Excluded, old.Data), slices.Contains(it.superseded, old.Data):
+		case i >= 0:
+			reasons = append(reasons, fmt.Sprintf("the service has %s at %s in place of %s", b.Parts[i].Data, old.Target, old.Data))
+		default:
+			reasons = append(reasons, fmt.Sprintf("%s is no longer in the backup", old.Data))
+		}
+	}
+	return reasons
+}
+
+func replaced(old, p Part) string {
+	switch {
+	case old.FileSystem != "" && old.FileSystem != p.FileSystem:
+		return fmt.Sprintf("%s is on another file system than before", p.Data)
+	case !old.Created.IsZero() && !old.Created.Equal(p.Created):
+		return fmt.Sprintf("%s was removed and created again", p.Data)
+	}
+	return ""
+}
+
+// shrunk compares dumps with dumps, because the files of a database vary more than its contents.
+func shrunk(base, b *Backup, p Part) string {
+	old, found := base.Part(p.Data)
+	what, before, now := p.Data.String(), old.Size, p.Size
+	switch {
+	case !found:
+		return ""
+	case base.Dump != "" && b.Dump != "" && (p.Dumped != "" || old.Snapshot == ""):
+		what, before, now = "the dump", cmp.Or(base.DumpBytes, base.Bytes), b.DumpBytes
+	case old.FileSystem == "" && base.Dump == "" && b.Dump == "": // an earlier version has recorded only the total
+		what, before, now = "the data", base.Bytes, b.Bytes
+	case isLessThanHalf(old.Files, p.Files, minComparedFiles):
+		return fmt.Sprintf("%s has shrunk from %s to %d", what, words.Count(old.Files, "file", "files"), p.Files)
+	}
+	if isLessThanHalf(before, now, minComparedBytes) {
+		return fmt.Sprintf("%s has shrunk from %s to %s", what, units.Size(before), units.Size(now))
+	}
+	return ""
+}
+
+func isLessThanHalf(before, now, minimum int64) bool {
+	return 2*now < before && (before >= minimum || now == 0)
+}

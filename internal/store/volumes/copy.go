@@ -1,0 +1,185 @@
+package volumes
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/store/restic"
+	"github.com/swarmdr/swarmdr/internal/sys/errlist"
+	"github.com/swarmdr/swarmdr/pkg/snapshot"
+)
+
+// CopyOptions define a run of Copy.
+type CopyOptions struct {
+	From, To snapshot.Store
+	Cluster  string
+	// Trusted are the signers whose records are copied. If it is empty, all are.
+	Trusted []string
+	// Signer returns the key that signs a record if it must change.
+	Signer func() (string, error)
+	// Recipients, if set, get the passwords of the repositories, which With decrypts. The passwords
+	// themselves stay the same.
+	With       *snapshot.Identities
+	Recipients *snapshot.Recipients
+}
+
+// Copy copies the backups of a cluster to another store, and returns how many of them that store has
+// now. It verifies each object when it reads it, and again after it has written it. The records come
+// last, and an interrupted copy can be repeated. It continues after the failure of a repository.
+func Copy(ctx context.Context, o CopyOptions) (copied int, err error) {
+	source, err := Read(ctx, []snapshot.Store{o.From}, o.Cluster, o.Trusted)
+	if err != nil {
+		return 0, err
+	}
+	all, err := source.All(ctx, "")
+	if err != nil || len(all)+len(source.Warnings) == 0 {
+		return 0, err
+	}
+	present, err := list(ctx, o.To, indexPrefix+o.Cluster+"/")
+	if err != nil {
+		return 0, err
+	}
+	byRepository, failed := map[string][]*Backup{}, errlist.List(nil)
+	for _, text := range source.Warnings {
+		failed.Add(errors.New(text))
+	}
+	for _, b := range all {
+		switch {
+		case present[b.object()] > 0 && o.Recipients == nil:
+			copied++
+		case b.Damaged:
+			failed.Add(fmt.Errorf("backup %s is not copied: %w", b.Name(), restic.ErrDamaged))
+		default:
+			byRepository[b.Repository] = append(byRepository[b.Repository], b)
+		}
+	}
+	for _, repository := range slices.Sorted(maps.Keys(byRepository)) {
+		n, err := o.copyBackups(ctx, source, byRepository[repository])
+		if copied += n; err != nil {
+			failed.Add(fmt.Errorf("copy the backups in %s: %w", repository, err))
+		}
+	}
+	return copied, failed.Err()
+}
+
+// copyBackups takes the backups in one repository.
+func (o CopyOptions) copyBackups(ctx context.Context, source *Index, all []*Backup) (copied int, err error) {
+	key, err := o.reencrypt(ctx, source, all[0])
+	if err != nil {
+		return 0, err
+	}
+	repository, err := o.copyRepository(ctx, all[0].Repository)
+	if err != nil {
+		return 0, err
+	}
+	state, err := inspectRepository(ctx, o.To, repository)
+	if err != nil {
+		return 0, err
+	}
+	for _, original := range all {
+		b := *original
+		b.Repository, b.Key = repository, cmp.Or(key, b.Key)
+		if !state.has(&b) {
+			continue // it has expired meanwhile
+		}
+		if err := o.copyRecord(ctx, &b, key != "" || repository != original.Repository); err != nil {
+			return copied, err
+		}
+		copied++
+	}
+	return copied, nil
+}
+
+// reencrypt returns the new value of Backup.Key, or "" if it stays.
+func (o CopyOptions) reencrypt(ctx context.Context, source *Index, b *Backup) (string, error) {
+	if o.Recipients == nil {
+		return "", nil
+	}
+	password, err := source.Password(ctx, b, o.With)
+	if err != nil {
+		return "", err
+	}
+	return EncryptKey(password, o.Recipients)
+}
+
+func (o CopyOptions) copyRecord(ctx context.Context, b *Backup, changed bool) error {
+	if changed {
+		signer, err := o.Signer()
+		if err == nil {
+			b.signed, err = b.sign(signer)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	err := putRecord(ctx, o.To, b)
+	if !errors.Is(err, snapshot.ErrExist) {
+		return err
+	}
+	// An interrupted run has re-encrypted it, unless it is the record of a plain copy.
+	data, getErr := get(ctx, o.To, b.object())
+	if there, parseErr := parse(data); getErr == nil && parseErr == nil && (o.Recipients == nil || !o.isOriginal(ctx, there)) {
+		return nil
+	}
+	return err
+}
+
+func (o CopyOptions) isOriginal(ctx context.Context, b *Backup) bool {
+	original, err := get(ctx, o.From, b.object())
+	return err != nil || bytes.Equal(original, b.signed)
+}
+
+// copyRepository returns the path of the copy. If the node has created a repository of its own at the same
+// path of the destination, that one has another master key, so the copy gets another path.
+func (o CopyOptions) copyRepository(ctx context.Context, from string) (to string, err error) {
+	config, err := get(ctx, o.From, from+configObject)
+	if err != nil {
+		return "", storeError(o.From, err)
+	}
+	to = from
+	if there, err := get(ctx, o.To, from+configObject); err == nil && !bytes.Equal(there, config) {
+		to = fmt.Sprintf("%s%.4x", from, sha256.Sum256(config))
+	} else if err != nil && !errors.Is(err, snapshot.ErrNotExist) {
+		return "", storeError(o.To, err)
+	}
+	present, err := list(ctx, o.To, to+"/")
+	if err != nil {
+		return "", err
+	}
+	if present[to+damagedMarker] > 0 {
+		return "", storeError(o.To, fmt.Errorf("%s: %w", to, restic.ErrDamaged))
+	}
+	// A backup writes packs, then their index, and then its snapshot. Listing in the reverse order and
+	// copying in that order gives a consistent repository even while backups run.
+	var batches []map[string]int64
+	for _, prefix := range []string{"/snapshots/", "/index/", "/data/", configObject, "/keys/"} {
+		names, err := list(ctx, o.From, from+prefix)
+		if err != nil {
+			return "", err
+		}
+		maps.DeleteFunc(names, func(name string, size int64) bool {
+			return present[to+name[len(from):]] == size || !IsNamedByHash(name) && name != from+configObject
+		})
+		batches = append(batches, names)
+	}
+	for _, names := range slices.Backward(batches) {
+		err := forEachObject(ctx, names, func(ctx context.Context, name string) error {
+			target := to + name[len(from):]
+			if err := o.To.Put(ctx, target, func(w io.Writer) error { return CopyObject(ctx, w, o.From, name) }); err != nil {
+				return storeError(o.To, err)
+			}
+			return CopyObject(ctx, io.Discard, o.To, target)
+		})
+		if err != nil {
+			return "", err
+		}
+	}
+	return to, nil
+}

@@ -1,0 +1,298 @@
+package volumes
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+)
+
+// Inventory lists the local data of a swarm: each volume and host path on each node, with the services
+// that use it. It combines the specs and the tasks, the earlier backups, and what Add reports from the
+// nodes. It contains secrets.
+type Inventory struct {
+	// Services are ordered by name.
+	Services []*Service
+	Model    *workload.Model
+
+	// newest has the result of Index.Newest by service, with the newest and undamaged backups first.
+	newest map[string][]*Backup
+}
+
+// Service is a service with local data. If its labels are gone or invalid, Policy comes from its newest
+// backup, without the commands.
+type Service struct {
+	workload.DataService
+	// Remembered means that Policy comes from a backup.
+	Remembered bool
+	// Items are its Homes, followed by the other nodes that have its data.
+	Items []*Item
+}
+
+// Item is the data of one service on one node.
+type Item struct {
+	// Home.Data includes the data that no task uses at present, and InUse does not.
+	workload.Home
+	InUse []workload.Data
+	// Backup is the newest backup. Good is the same, or the last good one if Backup is suspect. Both
+	// may be nil.
+	Backup, Good *Backup
+	// Left is the last good backup of another node that had this data in use before it came into use here.
+	Left *Backup
+
+	superseded []workload.Data
+}
+
+// ErrLabelsDropped means that a service has backups, but no labels for them.
+var ErrLabelsDropped = errors.New("it has backups, but no longer has their labels")
+
+// NewInventory takes the result of Index.Newest, or of several indexes.
+func NewInventory(model *workload.Model, newest []*Backup) *Inventory {
+	x := &Inventory{Model: model, newest: map[string][]*Backup{}}
+	isDamaged := map[bool]int{true: 1}
+	for _, b := range slices.SortedStableFunc(slices.Values(newest), func(a, b *Backup) int {
+		return cmp.Or(b.Started.Compare(a.Started), isDamaged[a.Damaged]-isDamaged[b.Damaged])
+	}) {
+		x.newest[b.Service] = append(x.newest[b.Service], b)
+	}
+	for _, d := range model.DataServices() {
+		s := &Service{DataService: d}
+		x.Services = append(x.Services, s)
+		for _, home := range s.Homes {
+			s.Items = append(s.Items, &Item{Home: home, InUse: slices.Clone(home.Data), Backup: forHome(x.newest[s.Name], home, s.Homes)})
+		}
+		if len(x.newest[s.Name]) > 0 && s.Policy == nil && !s.OptsOut() {
+			s.remember(x.newest[s.Name][0])
+		}
+		x.addRecorded(s)
+	}
+	return x
+}
+
+// Requested reports whether the labels or earlier backups ask for backups of the service.
+func (s *Service) Requested() bool { return s.Policy != nil || s.Err != nil }
+
+// Wanted returns the data of an item that its backup must contain.
+func (s *Service) Wanted(it *Item) []workload.Data {
+	if s.Policy != nil {
+		return s.Policy.Choose(it.Data)
+	} else if s.Err != nil {
+		return it.Data
+	}
+	return nil
+}
+
+// encrypted stands for a command in Backup.Labels.
+const encrypted = "(encrypted)"
+
+// RecordedLabels returns the value of Backup.Labels.
+func (x *Inventory) RecordedLabels(s *Service) map[string]string {
+	if s.Remembered {
+		return x.newest[s.Name][0].labels()
+	}
+	labels := s.BackupLabels()
+	if s.Policy.Method == workload.Dump {
+		labels[workload.DumpLabel], labels[workload.RestoreLabel] = encrypted, encrypted
+	}
+	return labels
+}
+
+// labels infers them from the method if an earlier version has written the record.
+func (b *Backup) labels() map[string]string {
+	switch {
+	case len(b.Labels) > 0:
+		return b.Labels
+	case b.Method == workload.Dump:
+		return map[string]string{workload.DumpLabel: encrypted, workload.RestoreLabel: encrypted}
+	case b.Method == workload.Pause:
+		return map[string]string{workload.PauseLabel: "true"}
+	}
+	return map[string]string{workload.BackupLabel: "true"}
+}
+
+func (s *Service) remember(b *Backup) {
+	labels := maps.Clone(b.labels())
+	policy, err := s.WithBackupLabels(labels).BackupPolicy()
+	if err != nil { // the mounts have changed too
+		delete(labels, workload.MountsLabel)
+		delete(labels, workload.DumpMountsLabel)
+		labels[workload.BackupLabel] = "true"
+		policy, _ = s.WithBackupLabels(labels).BackupPolicy() // Err is set below
+	}
+	s.Policy, s.Remembered, s.Err = policy, policy != nil, cmp.Or(s.Err, ErrLabelsDropped)
+}
+
+// forHome chooses the newest backup of a home, or returns nil. A host that has rejoined under a new
+// node ID gets the backups of its host name, unless they belong to another home.
+func forHome(newest []*Backup, home workload.Home, homes []workload.Home) (found *Backup) {
+	for _, b := range newest {
+		switch {
+		case b.NodeID == home.NodeID:
+			return b
+		case b.Hostname != home.Hostname, slices.ContainsFunc(homes, func(h workload.Home) bool { return h.NodeID == b.NodeID }):
+		case found == nil:
+			found = b
+		}
+	}
+	return found
+}
+
+// LastGood returns b, or the backup that it was compared with if it is suspect. That may be nil.
+func (x *Inventory) LastGood(b *Backup) *Backup {
+	if b == nil || len(b.Suspect) == 0 {
+		return b
+	}
+	return x.goodOn(b.Service, b.ComparedWith)
+}
+
+func (x *Inventory) goodOn(service, nodeID string) *Backup {
+	for _, b := range x.newest[service] {
+		if b.NodeID == nodeID && len(b.Suspect) == 0 {
+			return b
+		}
+	}
+	return nil
+}
+
+// Newest returns the newest backup of a service on each node, the newest first.
+func (x *Inventory) Newest(service string) (all []*Backup) {
+	for _, b := range x.newest[service] {
+		if !slices.ContainsFunc(all, func(other *Backup) bool { return other.NodeID == b.NodeID }) {
+			all = append(all, b)
+		}
+	}
+	return all
+}
+
+// addRecorded adds the data that backups know of, although no task uses it.
+func (x *Inventory) addRecorded(s *Service) {
+	nodes, newest := x.Model.Nodes(), x.Newest(s.Name)
+	for _, b := range newest {
+		it := s.itemWith(b)
+		if it == nil && slices.ContainsFunc(s.Items, func(it *Item) bool { return it.Hostname == b.Hostname }) && !hasNode(nodes, b.NodeID) {
+			continue // the host has newer backups under another node ID
+		}
+		if it == nil {
+			if it = (&Item{Home: homeOf(b, nodes), Backup: b}); it.Awaited && len(s.Homes) > 0 {
+				continue // the host is lost, and the service runs elsewhere
+			}
+		}
+		for _, p := range b.Parts {
+			if x.isSuperseded(s, b, p.Data) {
+				it.superseded = append(it.superseded, p.Data)
+			} else if s.MountOf(p.Data).Source != "" {
+				it.add(p.Data)
+			}
+		}
+		if len(it.Data) > 0 && !slices.Contains(s.Items, it) {
+			s.Items = append(s.Items, it)
+		}
+	}
+	for _, it := range s.Items {
+		it.Good = x.LastGood(it.Backup)
+		it.Left = x.findLeft(s, it)
+	}
+}
+
+func (it *Item) add(d workload.Data) {
+	if !slices.Contains(it.Data, d) {
+		it.Data = append(slices.Clone(it.Data), d)
+	}
+}
+
+func (s *Service) itemWith(b *Backup) *Item {
+	for _, it := range s.Items {
+		if it.NodeID == b.NodeID || it.Backup != nil && it.Backup.NodeID == b.NodeID {
+			return it
+		}
+	}
+	return nil
+}
+
+func hasNode(nodes []workload.Node, id string) bool {
+	return slices.ContainsFunc(nodes, func(n workload.Node) bool { return n.ID == id })
+}
+
+// homeOf returns the node of a backup, which may have rejoined under another ID. It is Awaited if the
+// node is gone.
+func homeOf(b *Backup, nodes []workload.Node) workload.Home {
+	home := workload.Home{NodeID: b.NodeID, Hostname: b.Hostname, Awaited: true}
+	for _, n := range nodes {
+		if n.ID == b.NodeID || n.Hostname == b.Hostname && n.Ready && !hasNode(nodes, b.NodeID) {
+			home = workload.Home{NodeID: n.ID, Hostname: n.Name()}
+		}
+	}
+	return home
+}
+
+// usage returns the part of d with its period of use. Earlier versions backed up only data in use.
+func (b *Backup) usage(d workload.Data) (p Part, found bool) {
+	if p, found = b.Part(d); found && !p.Idle {
+		p.UsedUntil = b.Started
+	}
+	return p, found
+}
+
+// isSuperseded reports whether d has come into use on another node since it was last used on the node of
+// b, and has a good backup there. The old copy then keeps its backups, but gets no new ones.
+func (x *Inventory) isSuperseded(s *Service, b *Backup, d workload.Data) bool {
+	old, _ := b.usage(d)
+	return !s.Global && slices.ContainsFunc(x.newest[s.Name], func(other *Backup) bool {
+		p, _ := other.usage(d)
+		return other.NodeID != b.NodeID && len(other.Suspect) == 0 && p.UsedSince.After(old.UsedUntil)
+	})
+}
+
+// findLeft returns the value of Item.Left.
+func (x *Inventory) findLeft(s *Service, it *Item) (left *Backup) {
+	for _, d := range it.InUse {
+		own, found := it.Backup.usage(d)
+		if s.Global || found && !own.Idle {
+			continue
+		}
+		for _, b := range x.Newest(s.Name) {
+			there, other := s.itemWith(b), x.LastGood(b)
+			p, _ := b.usage(d)
+			if there == it || there != nil && slices.Contains(there.InUse, d) || other == nil || other == it.Good || x.isSuperseded(s, b, d) {
+				continue
+			}
+			if p.UsedUntil.After(own.UsedUntil) {
+				left, own = other, p
+			}
+		}
+	}
+	return left
+}
+
+// Add records that a node has data of a service, unless the backups show that this copy is obsolete.
+func (x *Inventory) Add(s *Service, n workload.Node, d workload.Data) {
+	i := slices.IndexFunc(s.Items, func(it *Item) bool { return it.NodeID == n.ID })
+	home := workload.Home{NodeID: n.ID, Hostname: n.Name()}
+	b := forHome(x.newest[s.Name], home, s.Homes)
+	if b != nil && x.isSuperseded(s, b, d) {
+		return
+	}
+	if i < 0 {
+		i, s.Items = len(s.Items), append(s.Items, &Item{Home: home, Backup: b, Good: x.LastGood(b)})
+	}
+	s.Items[i].add(d)
+}
+
+// Service finds a service by name or ID, or returns nil.
+func (x *Inventory) Service(name string) *Service {
+	for _, s := range x.Services {
+		if s.Name == name || s.ID == name {
+			return s
+		}
+	}
+	return nil
+}
+
+// Needs reports whether the backups of b's service on b's node protect data of the inventory.
+func (x *Inventory) Needs(b *Backup) bool {
+	s := x.Service(b.Service)
+	isSame := func(other *Backup) bool { return other != nil && other.NodeID == b.NodeID }
+	return s != nil && s.Requested() && slices.ContainsFunc(s.Items, func(it *Item) bool { return isSame(it.Backup) || isSame(it.Good) || isSame(it.Left) })
+}
