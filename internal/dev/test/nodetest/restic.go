@@ -1,0 +1,92 @@
+package nodetest
+
+import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"golang.org/x/crypto/poly1305" //nolint:staticcheck // restic's format needs it
+	"golang.org/x/crypto/scrypt"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
+)
+
+const initVariable = "SWARMDR_TEST_RESTIC_INIT"
+
+// fastRestic returns a script that runs restic, but creates repositories with a cheap key. Each run of
+// restic would otherwise spend half a second on scrypt.
+func fastRestic(t testing.TB) string {
+	program, err := exec.LookPath("restic")
+	if err != nil {
+		tier.Missing(t, "apt-get install restic")
+	}
+	self, err := os.Executable()
+	require.NoError(t, err)
+	path := filepath.Join(t.TempDir(), "restic")
+	script := fmt.Sprintf("#!/bin/sh\ncase \"$*\" in\nversion) echo restic 0.14.0;;\n*' init') %s=1 exec '%s' \"$@\";;\n*) exec '%s' \"$@\";;\nesac\n", initVariable, self, program)
+	// Another test could fork while this process has the file open for writing, which makes it busy.
+	write := exec.Command("sh", "-c", `printf %s "$1" >"$0" && chmod +x "$0"`, path, script)
+	require.NoError(t, write.Run())
+	return path
+}
+
+// Main runs the tests of a package that uses New.
+func Main(m *testing.M) {
+	if os.Getenv(initVariable) == "" {
+		os.Exit(m.Run())
+	}
+	flag := func(name string) string { return os.Args[slices.Index(os.Args, name)+1] }
+	if err := initRepository(flag("--repo"), flag("--password-file")); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	os.Exit(0)
+}
+
+// initRepository follows the section "Keys, Encryption and MAC" of restic's design document.
+func initRepository(dir, passwordFile string) error {
+	password, err := os.ReadFile(passwordFile)
+	if err != nil {
+		return err
+	}
+	master, salt := random(64), random(64)
+	derived, err := scrypt.Key(password, salt, 2, 1, 1, 64)
+	if err != nil {
+		return err
+	}
+	type object = map[string]any
+	keys := encrypt(derived, object{"encrypt": master[:32], "mac": object{"k": master[32:48], "r": master[48:]}})
+	key, _ := json.Marshal(object{"kdf": "scrypt", "N": 2, "r": 1, "p": 1, "salt": salt, "data": keys})
+	config := encrypt(master, object{"version": 1, "id": fmt.Sprintf("%x", random(32)), "chunker_polynomial": "3da3358b4dc173"})
+	return errors.Join(os.MkdirAll(filepath.Join(dir, "keys"), 0o700),
+		os.WriteFile(filepath.Join(dir, "keys", fmt.Sprintf("%x", sha256.Sum256(key))), key, 0o600),
+		os.WriteFile(filepath.Join(dir, "config"), config, 0o600))
+}
+
+func random(size int) []byte {
+	b := make([]byte, size)
+	_, _ = rand.Read(b) // it never fails
+	return b
+}
+
+func encrypt(key []byte, value any) []byte {
+	text, _ := json.Marshal(value)
+	nonce, macKey, tag := random(aes.BlockSize), [32]byte{}, [16]byte{}
+	block, _ := aes.NewCipher(key[:32])
+	cipher.NewCTR(block, nonce).XORKeyStream(text, text)
+	block, _ = aes.NewCipher(key[32:48])
+	copy(macKey[:], key[48:])
+	block.Encrypt(macKey[16:], nonce)
+	poly1305.Sum(&tag, text, &macKey)
+	return slices.Concat(nonce, text, tag[:])
+}
