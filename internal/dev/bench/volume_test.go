@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -112,4 +113,37 @@ func (v *volumeBench) timed(c *cost, script string) map[string]time.Duration {
 	v.Logf("%s: %s%.2f s exit", script, table, time.Since(begin).Seconds())
 	require.NoError(v.B, err)
 	return steps
+}
+
+// BenchmarkPause reports how long a task is paused for a backup of 1 GB, from dockerd's own events. Each
+// file system is on a loop device, and is paired with a bare `cp --archive` of the same files there.
+func BenchmarkPause(b *testing.B) {
+	v := newVolumeBench(b)
+	for _, kind := range []string{"ext4", "xfs"} {
+		v.sh(`truncate -s 4G ` + kind + `.img && mkfs -t ` + kind + ` -q ` + kind + `.img && mkdir ` + kind)
+		disk := filepath.Join(v.dir, kind)
+		require.NoError(b, exec.Command("mount", "-o", "loop", disk+".img", disk).Run())
+		b.Cleanup(func() { require.NoError(b, exec.Command("umount", "--lazy", disk).Run()) })
+		v.sh(`cp -a "$data" ` + kind + `/app && docker service create --quiet --no-resolve-image --name ` + kind +
+			` --label swarmdr.backup.pause=true --mount type=bind,src=$PWD/` + kind + `/app,dst=/data ` + lab.TaskImage)
+	}
+	v.sh(`echo "volumes: {bind_paths: [$PWD]}" >>"$SWARMDR_CONFIG"`)
+	paused, copied := map[string]time.Duration{}, map[string]time.Duration{}
+	for b.Loop() {
+		for _, kind := range []string{"ext4", "xfs"} {
+			v.sh(`sync`)
+			begin := time.Now()
+			v.sh(`cp --archive --reflink=auto ` + kind + `/app ` + kind + `/bare`)
+			copied[kind] += time.Since(begin)
+			var pause, unpause int64
+			_, err := fmt.Sscan(string(v.sh(`rm -r `+kind+`/bare; sync; since=$(date +%s.%N); swarmdr volume backup `+kind+` >&2
+				docker events --since $since --until $(date +%s.%N) --filter event=pause --filter event=unpause --format '{{.TimeNano}}'`)), &pause, &unpause)
+			require.NoError(b, err)
+			paused[kind] += time.Duration(unpause - pause)
+		}
+	}
+	for kind := range paused {
+		b.ReportMetric(paused[kind].Seconds()/float64(b.N), kind+"-pause-s")
+		b.ReportMetric(copied[kind].Seconds()/float64(b.N), kind+"-cp-s")
+	}
 }
