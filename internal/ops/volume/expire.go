@@ -35,23 +35,23 @@ func (r *backupRun) expire(ctx context.Context, jobs []*job) (failed error) {
 	}
 	var expired []*volumes.Backup
 	for _, j := range jobs {
-		own := slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return !j.continues(b) })
+		own := slices.DeleteFunc(slices.Clone(all), func(b *volumes.Backup) bool { return !r.continues(j, b) })
 		found, err := r.chooseExpired(ctx, own, retention.PolicyOf(keep))
 		if expired = append(expired, found...); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("expire the backups of %s: %w", describe(j.Service, j.Hostname), err))
 		}
 	}
-	removed, err := r.remove(ctx, removal{index: index, all: all, doomed: expired, progress: r.Progress, canWait: true})
+	removed, err := r.remove(ctx, removal{index: index, all: all, doomed: expired, progress: r.Progress, isRoutine: true})
 	for _, j := range jobs {
-		j.Expired = countBackups(slices.DeleteFunc(slices.Clone(removed), func(b *volumes.Backup) bool { return !j.continues(b) }))
+		j.Expired = countBackups(slices.DeleteFunc(slices.Clone(removed), func(b *volumes.Backup) bool { return !r.continues(j, b) }))
 	}
 	return errors.Join(failed, err)
 }
 
-// continues reports whether the job's new backup succeeds b. A node keeps its repository if it gets
-// a new ID, and begins another one after damage or the loss of its disk.
-func (j *job) continues(b *volumes.Backup) bool {
-	return b.Service == j.Service && (b.NodeID == j.Backup.NodeID || b.Repository == j.Backup.Repository)
+// continues reports whether the job's new backup succeeds b. A host may have got a new node ID, or a
+// new host may have taken its name.
+func (r *backupRun) continues(j *job, b *volumes.Backup) bool {
+	return b.Service == j.Service && (b.NodeID == j.Backup.NodeID || b.Repository == j.Backup.Repository || r.inventory.IsPredecessor(b, j.Hostname))
 }
 
 // chooseExpired uses the planner of snapshots, in which each store takes the place of a manager. A

@@ -93,8 +93,8 @@ type removal struct {
 	index       *volumes.Index
 	all, doomed []*volumes.Backup
 	progress    func(string)
-	// canWait means that it is no error if a node is busy, because the next run repeats the removal.
-	canWait bool
+	// isRoutine means that a busy node and a repository that cannot be deleted are no errors.
+	isRoutine bool
 }
 
 // remove lets the hosts work concurrently, and returns the backups whose records it has removed.
@@ -120,7 +120,7 @@ func (s *swarm) remove(ctx context.Context, r removal) (removed []*volumes.Backu
 			}
 			mutex.Lock()
 			defer mutex.Unlock()
-			if removed = append(removed, doomed[:done]...); r.canWait && errors.Is(err, node.ErrBusy) {
+			if removed = append(removed, doomed[:done]...); r.isRoutine && errors.Is(err, node.ErrBusy) {
 				r.progress(fmt.Sprintf("%s: the next run removes the expired backups, because %v", doomed[0].Hostname, err))
 			} else if err != nil {
 				failed = errors.Join(failed, fmt.Errorf("remove backups of %s: %w", doomed[0].Hostname, err))
@@ -159,7 +159,9 @@ func (s *swarm) removeData(ctx context.Context, r removal, prefix string, doomed
 		case isReady && !b.Damaged && errors.Is(checkStored(ctx, b), volumes.ErrNotStored): // the node has pruned it
 		default:
 			step("removing the repository " + b.Repository + " from " + b.Store.URL())
-			if err := volumes.DeleteRepository(ctx, b); err != nil {
+			if err := volumes.DeleteRepository(ctx, b); err != nil && r.isRoutine { // a manager need not have that permission
+				step(fmt.Sprintf("warning: remove %s by hand, because this has failed: %v", b.Repository, err))
+			} else if err != nil {
 				return err
 			}
 		}

@@ -32,7 +32,7 @@ func TestCases(t *testing.T) {
 		"stopped": testStopped, "dropped labels": testDroppedLabels, "dump and files": testDumpAndFiles, "unknown dump": testUnknownDump,
 		"hidden": testHidden, "shared": testShared, "lost pack": testLostPack, "slow dump": testSlowDump, "remove": testRemove,
 		"copy": testCopy, "recovery": testRecovery, "d41151aa": testEarlierBackups, "second store": testSecondStore,
-		"sharers": testSharers, "replicas": testReplicas,
+		"sharers": testSharers, "replicas": testReplicas, "replaced host": testReplacedHost,
 	} {
 		tests[name] = func(t *testing.T) { test(newWorld(t, "n1", "n2")) }
 	}
@@ -307,6 +307,24 @@ func testRemove(w *world) {
 		w.Errorf("%d backups are left, with the snapshots %v and the files %s", len(w.backups("")), snapshots, lost)
 	}
 	require.NoError(w, w.drill())
+}
+
+// A new node takes the name of a lost one.
+func testReplacedHost(w *world) {
+	w.deployApp()
+	require.NoError(w, w.RemoveNode(w.Context(), "n1", true))
+	w.editNode("n2", func(n *workload.Node) { n.Hostname = "n1" })
+	w.mustRestore("app", RestoreOptions{})
+	w.want(w.nodes["n2"].VolumeDir("uploads"), photos)
+	w.backUp("")
+	if unused, err := w.open().removeSelected(w.Context(), RemoveOptions{}); len(unused) > 0 || err != nil {
+		w.Errorf("the earlier backups count as unused: %v, %v", unused, err)
+	}
+	w.host.Config.Retention = config.Retention{Last: 1}
+	w.backUp("")
+	if configs, _ := filepath.Glob(w.store + "/volume-data/*/*/*/config"); len(configs) != 1 || len(w.backups("app")) != 1 {
+		w.Errorf("%d backups are left, in %v", len(w.backups("app")), configs)
+	}
 }
 
 // useStores configures the manager and n1.

@@ -294,5 +294,12 @@ func (x *Inventory) Service(name string) *Service {
 func (x *Inventory) Needs(b *Backup) bool {
 	s := x.Service(b.Service)
 	isSame := func(other *Backup) bool { return other != nil && other.NodeID == b.NodeID }
-	return s != nil && s.Requested() && slices.ContainsFunc(s.Items, func(it *Item) bool { return isSame(it.Backup) || isSame(it.Good) || isSame(it.Left) })
+	return s != nil && s.Requested() && slices.ContainsFunc(s.Items, func(it *Item) bool {
+		return isSame(it.Backup) || isSame(it.Good) || isSame(it.Left) || x.IsPredecessor(b, it.Hostname)
+	})
+}
+
+// IsPredecessor reports whether b is from a node that has left the swarm, and that had this host name.
+func (x *Inventory) IsPredecessor(b *Backup, hostname string) bool {
+	return b.Hostname == hostname && !hasNode(x.Model.Nodes(), b.NodeID)
 }
