@@ -116,13 +116,7 @@ func (c *Client) post(ctx context.Context, path string, body []byte) error {
 		return err
 	}
 	version := cmp.Or(ping.APIVersion, c.api.ClientVersion())
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+client.DummyHost+"/v"+version+path, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	req.Header.Set("Content-Type", "application/json")
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return c.api.Dialer()(ctx) }
-	resp, err := (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(req)
+	resp, err := c.roundTrip(ctx, http.MethodPost, "/v"+version+path, body)
 	if err != nil {
 		return err
 	}
@@ -133,4 +127,15 @@ func (c *Client) post(ctx context.Context, path string, body []byte) error {
 	var answer struct{ Message string }
 	_ = json.NewDecoder(io.LimitReader(resp.Body, 1<<16)).Decode(&answer) // the HTTP status is enough
 	return fmt.Errorf("%s: %s", resp.Status, answer.Message)
+}
+
+// roundTrip sends a request for which the client has no method.
+func (c *Client) roundTrip(ctx context.Context, method, path string, body []byte) (*http.Response, error) {
+	req, err := http.NewRequestWithContext(ctx, method, "http://"+client.DummyHost+path, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	req.Header.Set("Content-Type", "application/json")
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return c.api.Dialer()(ctx) }
+	return (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(req)
 }

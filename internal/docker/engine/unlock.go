@@ -20,6 +20,7 @@ const unlockTimeout = 60 * time.Second
 func (c *Client) Unlock(ctx context.Context, key string) error {
 	const verb = "unlock manager"
 	asked := false
+	defer c.avoidOverlayRace(ctx)()
 	err := c.call(ctx, verb, unlockTimeout, func(ctx context.Context) error {
 		asked = true
 		_, err := c.api.SwarmUnlock(ctx, client.SwarmUnlockOptions{Key: key})
