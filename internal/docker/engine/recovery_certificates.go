@@ -47,9 +47,31 @@ func (d Daemon) WriteCertificates(ctx context.Context, files map[string][]byte) 
 		if err := c.createCarrier(ctx, path.Join(st.DataRoot, "swarm")); err != nil {
 			return err
 		}
+		return c.copyCertificates(ctx, archive)
+	})
+}
+
+// copyCertificates leaves a directory even after an error. A file in its place would fail every join.
+func (c *Client) copyCertificates(ctx context.Context, archive io.Reader) error {
+	extract := func(ctx context.Context, archive io.Reader) error {
 		_, err := c.api.CopyToContainer(ctx, carrier, client.CopyToContainerOptions{DestinationPath: "/swarm", Content: archive, AllowOverwriteDirWithFile: true})
 		return err
-	})
+	}
+	err := extract(ctx, archive)
+	if err != nil {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
+		defer cancel()
+		var directory bytes.Buffer
+		w := tar.NewWriter(&directory)
+		if errors.Join(w.WriteHeader(directoryHeader(time.Now())), w.Close()) == nil {
+			_ = extract(ctx, &directory) // it may fail in the same way, but only after it has created the directory
+		}
+	}
+	return err
+}
+
+func directoryHeader(now time.Time) *tar.Header {
+	return &tar.Header{Name: path.Dir(nodecert.CertFile) + "/", Typeflag: tar.TypeDir, Mode: 0o755, ModTime: now}
 }
 
 func (c *Client) createCarrier(ctx context.Context, swarmDir string) error {
@@ -87,7 +109,7 @@ func certificateArchive(files map[string][]byte) (io.Reader, error) {
 	w, dir, now := tar.NewWriter(&archive), path.Dir(nodecert.CertFile), time.Now()
 	err := errors.Join(
 		w.WriteHeader(&tar.Header{Name: dir, Typeflag: tar.TypeReg, Mode: 0o600, ModTime: now}),
-		w.WriteHeader(&tar.Header{Name: dir + "/", Typeflag: tar.TypeDir, Mode: 0o755, ModTime: now}))
+		w.WriteHeader(directoryHeader(now)))
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		headerErr := w.WriteHeader(&tar.Header{Name: name, Typeflag: tar.TypeReg, Mode: 0o600, Size: int64(len(files[name])), ModTime: now})
 		_, writeErr := w.Write(files[name])
