@@ -6,10 +6,12 @@
 # Each goes to DIR/VERSION, with the version that its dockerd reports. The paths
 # of all dockerds are printed, one per line, for `swarmdr lab up --dockerd PATH`.
 # Nothing is installed: apt uses a separate state directory. An existing version
-# is not fetched again; remove DIR/.SUITE to update it.
+# is not fetched again; remove DIR/.SUITE to update it. Debian has no Docker 29, so
+# that is compiled, which takes about five minutes and needs gcc and libseccomp-dev.
 set -euo pipefail
 
 suites=(trixie forky)
+compiled=29.6.0 moby=v2.0.0-beta.18 runc=v1.4.4 # moby is the tag of that version
 dir=${1:-${XDG_CACHE_HOME:-/var/cache}/swarmdr/engines}
 keyring=/usr/share/keyrings/debian-archive-keyring.gpg
 
@@ -48,6 +50,21 @@ unpack() {
 	trap - EXIT
 }
 
+# compile takes containerd and the docker command from the newest Debian suite.
+compile() {
+	local work
+	work=$(mktemp -d "$dir/.work.XXXXXX")
+	trap 'rm -rf "$work"' EXIT
+	mkdir -p "$work/usr/sbin"
+	cp -a "$dir/$(present "${suites[-1]}")/usr/bin" "$work/usr/"
+	GOFLAGS= GOBIN=$work/usr/sbin CGO_ENABLED=0 "${GO:-go}" install -ldflags "-X github.com/moby/moby/v2/dockerversion.Version=$compiled" \
+		"github.com/moby/moby/v2/cmd/dockerd@$moby" "github.com/moby/moby/v2/cmd/docker-proxy@$moby"
+	GOFLAGS= GOBIN=$work/usr/sbin CGO_ENABLED=1 "${GO:-go}" install -tags seccomp "github.com/opencontainers/runc@$runc"
+	chmod 755 "$work"
+	mv "$work" "$dir/$compiled"
+	trap - EXIT
+}
+
 # present SUITE prints the version that was unpacked from SUITE, if it still exists.
 present() {
 	local version
@@ -67,8 +84,10 @@ for suite in "${suites[@]}"; do
 		unpack "$suite" "$uri" >&2
 	fi
 done
+[ -x "$dir/$compiled/usr/sbin/dockerd" ] || compile >&2
 
 [ ! -x /usr/sbin/dockerd ] || echo /usr/sbin/dockerd
 for suite in "${suites[@]}"; do
 	echo "$dir/$(present "$suite")/usr/sbin/dockerd"
 done
+echo "$dir/$compiled/usr/sbin/dockerd"

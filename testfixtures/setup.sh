@@ -88,6 +88,9 @@ for what in "$@"; do
 		need chromium chromium
 		need rpm rpm
 		need mkfs.xfs xfsprogs
+		need gcc gcc
+		need pkg-config pkg-config
+		[ -e /usr/include/seccomp.h ] || missing+=(libseccomp-dev libc6-dev)
 		;;
 	*)
 		echo "setup: unknown part $what" >&2

@@ -93,9 +93,13 @@ func (e Engine) DockerdArgs() []string {
 		"--host", e.Host(),
 		"--containerd", e.containerdSocket(),
 		"--exec-opt", "native.cgroupdriver=cgroupfs",
-		"--storage-driver", "vfs",
 		"--bridge", "none",
 		"--iptables=false",
+	}
+	if major(e.Version) >= 29 { // a new installation uses containerd's image store; native is its vfs
+		args = append(args, "--feature", "containerd-snapshotter=true", "--storage-driver", "native")
+	} else {
+		args = append(args, "--storage-driver", "vfs")
 	}
 	if !e.configuresDataRoot() {
 		args = append(args, "--data-root", e.DataRoot())

@@ -45,7 +45,7 @@ func newHost(t *testing.T) *host {
 	tier.NeedCommands(t, "systemd-nspawn", "nsenter", "ip")
 	dir := require.TempDir(t)
 	root := overlay(t, baseRoot(t), dir)
-	require.WriteFile(t, filepath.Join(root, "etc/docker/daemon.json"), `{"bridge":"none","iptables":false,"storage-driver":"vfs"}`)
+	require.WriteFile(t, filepath.Join(root, "etc/docker/daemon.json"), `{"bridge":"none","storage-driver":"overlay2"}`)
 	return &host{transcript: labtest.NewTranscript(t), dir: dir}
 }
 
