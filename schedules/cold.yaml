@@ -1,4 +1,5 @@
-# This schedule restarts every container on the managers. Enable it only if you accept that.
+# This schedule restarts every container on the managers, and closes each manager's published ports
+# meanwhile, even for tasks on other nodes. Enable it only if you accept that.
 # Every night, one agent makes a cold backup of each manager in turn, followers first,
 # while the others keep the quorum. It uses UTC to avoid daylight saving changes.
 # A manager whose stop could separate a service from its data gets a hot backup.

@@ -34,7 +34,7 @@ func (o *backupOptions) AddFlags(c *cobra.Command) {
 	f.StringVar(&o.backup.Lease, "lease", "", "`OWNER:NONCE` of the lease to confirm before stopping this manager")
 	f.BoolVar(&o.backup.NoWriteBarrier, "unmarked", false, "skip the write barrier of a hot backup, because the shipped log continues it")
 	f.IntVar(&o.progressFD, "progress-fd", 0, "report each step to the pipe with this file descriptor")
-	f.StringVar((*string)(&o.backup.Mode), "mode", string(snapshot.Cold), "cold stops dockerd during the copy, hot does not; without this flag, a backup that could separate a service from its data is hot")
+	f.StringVar((*string)(&o.backup.Mode), "mode", string(snapshot.Cold), "cold stops dockerd and closes this manager's published ports during the copy, hot does not; without this flag, a backup that could separate a service from its data is hot")
 	f.BoolVar(&o.backup.AllowDataMove, "allow-data-move", false, "take a cold backup even if a task could then start on another node, without its local data")
 	f.BoolVar(&o.backup.AllowOutage, "allow-outage", false, "allow stopping the swarm's only manager, which interrupts the control plane")
 	c.MarkFlagsMutuallyExclusive("quiet", "output")
@@ -82,7 +82,8 @@ it, store it, and read it back.
 
 A cold backup, the default, stops dockerd during a local copy, and with it every
 container on this manager. Containers with --restart=no stay stopped, and replicated
-tasks may move to other nodes and do not move back. --mode hot stops nothing. A cold
+tasks may move to other nodes and do not move back. The published ports of this manager
+are closed meanwhile, even for tasks on other nodes. --mode hot stops nothing. A cold
 backup is refused unless a majority of the managers stays reachable without this
 manager. The only manager of a swarm is stopped only with --allow-outage.
 

@@ -274,6 +274,7 @@ func runHints() []hintEntry {
 		{recovery.ErrDuplicateNodeID, exitFailed, "run `swarmdr recover plan` on that manager. Then run this command again"},
 		{recovery.ErrStillLeaderless, exitFailed, "run the same command again to resume. If there is still no leader, run `swarmdr recover plan` on the other managers"},
 		{recovery.ErrPromotionStuck, exitFailed, "run `docker swarm leave --force` on that host, and join it as a worker. Then run this command again"},
+		{restore.ErrOutsideGossip, exitFailed, "check that 7946/tcp and 7946/udp are open to the managers. If they are, add --restart, once `swarmdr services --if-stopped NODE` on a manager shows that no service would lose its data"},
 		{recovery.ErrNeedsRestart, exitFailed, "use --restart, which replaces the worker's list of managers"},
 	}
 }

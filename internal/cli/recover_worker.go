@@ -20,11 +20,16 @@ func newRecoverWorkerCommand(s *terminal.Streams) *cobra.Command {
 		Long: `Run this on a worker whose managers were recovered at new addresses. For a few seconds,
 this host takes the old addresses and forwards them to the new ones, so the worker
 learns where the managers are. It keeps its identity and its containers. Nothing
-changes on a manager, or on a worker that already knows one of the managers.
+changes on a manager. The swarm replaces the tasks if it has listed the worker as Down.
+
+If the worker is outside the managers' gossip, overlay networks do not connect it with
+them. The command then redirects port 7946/tcp with iptables until the gossip has
+merged, which may take a minute. That works even if the managers have not moved.
 
 --restart instead stops dockerd, writes the new addresses into its swarm directory
-and starts it again. The old file is kept. The containers restart, and the swarm may
-move their tasks: run "swarmdr services --if-stopped NODE" on a manager first.
+and starts it again. It also repairs a worker whose gossip keys differ from those of an
+old snapshot. The old file is kept. The containers restart, and the swarm may move their
+tasks: run "swarmdr services --if-stopped NODE" on a manager first.
 
 Afterwards, check on a manager that the worker is Ready: docker node ls.
 ` + exitHelp,

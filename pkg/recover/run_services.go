@@ -188,8 +188,15 @@ func (r *run) checkServices(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	problems := slices.DeleteFunc(slices.Clone(r.journal.Problems), func(p Problem) bool { return p.Service != "" || p.Reason == oldAddresses })
-	problems = append(problems, workers...)
+	split, restarting, err := r.mergeGossip(ctx)
+	if err != nil {
+		return err
+	}
+	excused = append(excused, restarting...) // their services must not move if their dockerd restarts
+	problems := slices.DeleteFunc(slices.Clone(r.journal.Problems), func(p Problem) bool {
+		return p.Service != "" || p.Reason == oldAddresses || strings.HasPrefix(p.Reason, outsideGossip)
+	})
+	problems = slices.Concat(problems, workers, split)
 	for _, f := range short {
 		problems = append(problems, Problem{Service: f.Service, Reason: fmt.Sprintf("It runs %d of %d tasks. %s", f.Running, f.Expected, f.Reason), Remedy: f.Remedy})
 	}

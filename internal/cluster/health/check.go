@@ -43,6 +43,7 @@ type Engine interface {
 	Tasks(ctx context.Context, nodes []string) (map[string]int, error)
 	RotatesCA(ctx context.Context) (bool, error)
 	Workloads(ctx context.Context) (workload.Swarm, error)
+	OutsideGossip(ctx context.Context, self string) ([]quorum.GossipNode, error)
 }
 
 // Agents queries the agents of other managers, concurrently. addr is the host:port of the raft member;
@@ -71,6 +72,8 @@ type Options struct {
 	AskAgents func(ctx context.Context) map[string]Local
 	// If the API does not answer, LastLease is used until it expires.
 	LastLease *Lease
+	// LastOutside is Quorum.Outside of an earlier check.
+	LastOutside []quorum.GossipNode
 
 	Ages     func(ctx context.Context) (backup, drill quorum.Age)
 	Failing  []quorum.Failing

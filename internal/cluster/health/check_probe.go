@@ -56,6 +56,7 @@ func (f *survey) probeAll(ctx context.Context, o *Options) {
 			}
 		})
 		wg.Go(func() { f.view.Rotating, _ = o.Engine.RotatesCA(ctx) })
+		wg.Go(func() { f.view.Outside = o.outsideGossip(ctx, f.self) })
 	}
 	wg.Wait()
 	f.view.At = time.Now()
@@ -72,6 +73,25 @@ func (f *survey) probeAll(ctx context.Context, o *Options) {
 		}
 		f.replies[voterKey{v.ID, v.Addr}] = a
 	}
+}
+
+// outsideGossip keeps the earlier result if the API is slow, so that a lasting split stays one.
+func (o *Options) outsideGossip(ctx context.Context, self string) []quorum.GossipNode {
+	outside, err := o.Engine.OutsideGossip(ctx, self)
+	if err != nil {
+		return o.LastOutside
+	}
+	outside = slices.DeleteFunc(slices.Clone(outside), func(n quorum.GossipNode) bool { return !n.Expected })
+	var wg sync.WaitGroup
+	for i, n := range outside {
+		outside[i].Since = time.Now()
+		if last := slices.IndexFunc(o.LastOutside, func(old quorum.GossipNode) bool { return old.ID == n.ID }); last >= 0 {
+			outside[i].Since = o.LastOutside[last].Since
+		}
+		wg.Go(func() { outside[i].Listens = probe.Gossips(ctx, n.Addr) })
+	}
+	wg.Wait()
+	return outside
 }
 
 func probeStaleNodes(ctx context.Context, staleNodes []quorum.StaleNode) {

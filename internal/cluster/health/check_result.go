@@ -24,6 +24,7 @@ func (f *survey) result(o Options) Result {
 		f.annotateVoter(i, o.ZoneLabel)
 	}
 	AddPeerFacts(f.view, f.peerReplies)
+	f.view.Self = f.self
 	f.view.Rates, f.view.Failing, f.view.Work = o.Rates, o.Failing, f.work()
 	f.view.Autopilot, f.view.Stores, f.view.Data, f.view.SingleManager = o.Autopilot, o.Stores, o.Data, o.SingleManager
 	if f.source != "api" {
@@ -161,7 +162,7 @@ func (f *survey) report(v quorum.Verdict) Quorum {
 		Majority: v.Majority, MayFail: v.MayFail, HasQuorum: v.HasQuorum, SafeToStop: safe, Why: why, StopImpact: f.stopImpact,
 		Findings: append([]quorum.Finding{}, v.Findings...), Managers: []Member{},
 		At: f.view.At, Unchecked: v.Unchecked, Zones: append([]quorum.Zone{}, v.Zones()...), Workers: f.view.Workers, Rates: f.view.Rates,
-		SingleManager: f.view.IsSingle(),
+		SingleManager: f.view.IsSingle(), Outside: f.view.Outside,
 	}
 	for _, m := range f.view.Voters {
 		q.Managers = append(q.Managers, f.member(m))

@@ -50,6 +50,10 @@ func (a api) Tasks(ctx context.Context, _ []string) (map[string]int, error) {
 	return a.tasks, a.wait(ctx)
 }
 
+func (a api) OutsideGossip(ctx context.Context, _ string) ([]quorum.GossipNode, error) {
+	return nil, a.wait(ctx)
+}
+
 func (a api) RotatesCA(ctx context.Context) (bool, error) { return false, a.wait(ctx) }
 
 func (a api) Workloads(ctx context.Context) (workload.Swarm, error) {

@@ -92,7 +92,7 @@ func (c *Collector) Check(ctx context.Context, records Records) (Result, error) 
 	report := &records.Agent
 	result, err := c.monitor.Check(ctx, Options{
 		Known: c.known, Log: c.LoggedMembers, ZoneLabel: c.host.Config.ZoneLabel, Shipping: report.Local.Shipping,
-		Reported: report.Quorum.Managers, Rates: report.Quorum.Rates, LastLease: report.Lease, Failing: report.Failing(),
+		Reported: report.Quorum.Managers, Rates: report.Quorum.Rates, LastLease: report.Lease, LastOutside: report.Quorum.Outside, Failing: report.Failing(),
 		Autopilot: report.Autopilot.QuorumFindings(), Stores: report.currentStores(), AskAgents: records.AskAgents,
 		Kit: KitOf(&c.host.Config, cmp.Or(records.Kit, report.Local.Kit)), UnitDisabled: report.Local.UnitDisabled, Undelivered: report.Local.Undelivered,
 		SingleManager: c.host.IsSingleManager(), Cluster: cmp.Or(host.ReadClusterRecord(c.host.Config.StateDir), c.expected),

@@ -36,8 +36,9 @@ type Monitor struct {
 	api       monitorEngine
 	local     Cache[Local]
 	advisor   DrainAdvisor
-	lease     *Lease     // of the last check
-	inspector *Inspector // made on first use, under local's lock
+	lease     *Lease              // of the last check
+	outside   []quorum.GossipNode // of the last check
+	inspector *Inspector          // made on first use, under local's lock
 }
 
 // NewMonitor returns a Monitor without contacting anything.
@@ -57,8 +58,11 @@ func (m *Monitor) Check(ctx context.Context, o Options) (Result, error) {
 	if o.Rates.Span == 0 {
 		o.Rates = quorum.Measure(m.Samples)
 	}
+	if o.LastOutside == nil {
+		o.LastOutside = m.outside
+	}
 	r, err := check(ctx, o)
-	m.lease = r.Lease
+	m.lease, m.outside = r.Lease, r.Quorum.Outside
 	m.Samples = quorum.AddSample(m.Samples, quorum.Sample{At: time.Now(), Term: r.Local.Term, Index: r.Local.Index, LogBytes: r.Local.LogBytes})
 	return r, err
 }
@@ -100,6 +104,7 @@ type monitorEngine struct {
 	cacheTTL time.Duration
 	onVoters func(Members)
 	status   Cache[engine.Status]
+	outside  Cache[[]quorum.GossipNode]
 }
 
 func (e *monitorEngine) Status(ctx context.Context) (engine.Status, error) {
@@ -119,4 +124,13 @@ func (e *monitorEngine) Quorum(ctx context.Context) (quorum.View, error) {
 		e.onVoters(Members{Voters: v.Voters})
 	}
 	return v, err
+}
+
+// OutsideGossip takes three requests, so an agent repeats it less often than its checks.
+func (e *monitorEngine) OutsideGossip(ctx context.Context, self string) ([]quorum.GossipNode, error) {
+	const interval = 30 * time.Second
+	if e.cacheTTL == 0 {
+		return e.Client.OutsideGossip(ctx, self)
+	}
+	return e.outside.Get(interval, func() ([]quorum.GossipNode, error) { return e.Client.OutsideGossip(ctx, self) })
 }

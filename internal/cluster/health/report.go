@@ -79,6 +79,8 @@ type Quorum struct {
 	Rates     quorum.Rates  `json:"rates"`
 	// SingleManager means that the swarm intentionally has only one manager.
 	SingleManager bool `json:"single_manager,omitempty"`
+	// Outside are the ready nodes that are not gossip peers of this manager. That is a finding if it lasts.
+	Outside []quorum.GossipNode `json:"outside_gossip,omitempty"`
 }
 
 // Member is a voter as the others see it. Local is its agent's reply; if that is nil, AgentError

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -62,7 +63,7 @@ func (a *agents) startAgent(names ...string) {
 	a.Helper()
 	for _, name := range names {
 		r := &runningAgent{log: &lockedText{}, ended: make(chan error, 1)}
-		r.cmd = a.node(name).Command(context.WithoutCancel(a.Context()), exe, "agent")
+		r.cmd = a.node(name).Command(context.WithoutCancel(a.Context()), cmp.Or(a.programs[name], exe), "agent")
 		r.cmd.Stdout, r.cmd.Stderr = r.log, r.log
 		// The children outlive a kill, and would hold the pipes of its log open.
 		r.cmd.WaitDelay = time.Second

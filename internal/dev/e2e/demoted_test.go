@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/moby/moby/api/types/swarm"
-	"github.com/moby/moby/client"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
@@ -39,7 +38,7 @@ func TestDemotedJustBefore(t *testing.T) {
 // unlocks follows the run's instructions. A dockerd that tried to join through a dead manager must be
 // restarted before it accepts the key again.
 func (f *fixture) unlocks(name string) bool {
-	_, err := f.client(name).SwarmUnlock(f.Context(), client.SwarmUnlockOptions{Key: f.unlockKey()})
+	err := f.sendKey(f.Context(), name, f.unlockKey())
 	if err != nil {
 		f.stop(name)
 		f.start(name)

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"encoding/json"
 	"os"
 	"os/exec"
@@ -19,10 +20,12 @@ import (
 // fixture is a lab with a test's files and settings.
 type fixture struct {
 	*testing.T
-	lab        *lab.Lab
-	dir        string // identity, store
-	recipient  string
-	env        []string // added to the lab's environment for commands
+	lab       *lab.Lab
+	dir       string // identity, store
+	recipient string
+	env       []string // added to the lab's environment for commands
+	// programs has the swarmdr of the hosts that run another version.
+	programs   map[string]string
 	transcript *labtest.Transcript
 	// awayWorker has a task and does not know the managers' new addresses. While it is set, a
 	// recovery must report that worker and nothing else, which then counts as exit code 0.
@@ -78,7 +81,7 @@ func (f *fixture) client(node string) *client.Client {
 // command returns a swarmdr command that runs on a host.
 func (f *fixture) command(node string, args ...string) *lab.Cmd {
 	f.Helper()
-	cmd := f.node(node).Command(f.Context(), exe, args...)
+	cmd := f.node(node).Command(f.Context(), cmp.Or(f.programs[node], exe), args...)
 	cmd.Env = append(cmd.Env, f.env...)
 	return cmd
 }
@@ -115,25 +118,7 @@ func (f *fixture) try(node string, args ...string) (stdout, stderr string, code 
 			code = 0
 		}
 	}
-	if f.isEngineFault(code, report) {
-		code = 0
-	}
 	return out.String(), errs.String(), code
-}
-
-// isEngineFault recognizes a recovery whose only problem is that Docker 20.10 started without overlay
-// networks. That version does so after about one unlock in three on a busy host, and a manager without
-// an agent cannot be restarted. wantVoters accepts the closed port for the same reason.
-// TestRecoveryRestoresOverlay tests the repair.
-func (f *fixture) isEngineFault(code int, stdout string) bool {
-	_, problems, _ := strings.Cut(stdout, "\nNEEDS ATTENTION\n")
-	nodes := strings.Count(problems, ": Overlay networks do not work on this node")
-	if code != 8 || nodes == 0 || strings.Count(problems, "\n") != 2*nodes || !f.lab.Autolock() {
-		return false
-	}
-	version, err := f.client(f.lab.Nodes()[0].Name).ServerVersion(f.Context(), client.ServerVersionOptions{})
-	f.Logf("dockerd's fault:\n%s", problems)
-	return err == nil && strings.HasPrefix(version.Version, "20.10.")
 }
 
 func (f *fixture) run(cmd *exec.Cmd) string {

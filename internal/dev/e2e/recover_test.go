@@ -140,7 +140,6 @@ func (f *fixture) wantVoters(node string, n int, expected ...string) {
 	hosts := []string{
 		quorum.CodeZone, quorum.CodeZoneNow, quorum.CodeZoneless, quorum.CodeTasks, quorum.CodeEngines, quorum.CodeDynamic, quorum.CodeKeyWrong, quorum.CodeKeyUnknown,
 		quorum.CodeChurn, // elections from before the recovery still count
-		quorum.CodePort,  // on 20.10.24 a manager that was unlocked may take minutes until it listens on 7946
 		quorum.CodeDisk, quorum.CodeFsync, quorum.CodeCertificate, quorum.CodeRoot, quorum.CodeClock, quorum.CodeBackup, quorum.CodeNoBackup,
 	}
 	var last string

@@ -74,8 +74,7 @@ func (f *fixture) startAs(node, key string) {
 	c := f.client(node)
 	defer c.Close()
 	if key != "" {
-		_, err := c.SwarmUnlock(f.Context(), client.SwarmUnlockOptions{Key: key})
-		f.check(err)
+		f.check(f.sendKey(f.Context(), node, key))
 	}
 	f.waitFor(node+" leads", func() bool {
 		_, err := c.SwarmInspect(f.Context(), client.SwarmInspectOptions{})

@@ -6,8 +6,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/moby/moby/client"
-
 	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
@@ -75,9 +73,8 @@ func (f *fixture) unlockAll() {
 	defer cancel()
 	var wg sync.WaitGroup
 	for _, name := range f.others("") {
-		c := f.client(name)
 		wg.Go(func() {
-			if _, err := c.SwarmUnlock(ctx, client.SwarmUnlockOptions{Key: f.unlockKey()}); err != nil {
+			if err := f.sendKey(ctx, name, f.unlockKey()); err != nil {
 				f.Errorf("unlock %s: %v", name, err)
 			}
 		})

@@ -5,8 +5,6 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/moby/moby/client"
-
 	"github.com/swarmdr/swarmdr/docs/runbooks"
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
 )
@@ -105,17 +103,20 @@ func (r *runbook) line(section, host, line string) {
 	}
 }
 
-var gossipClosed = regexp.MustCompile(`port 7946/tcp of (\S+) is closed`)
+var gossipClosed = regexp.MustCompile(`(\S+) has no overlay networks`)
 
-// awaitQuorumLine repeats a `swarmdr quorum` until it has the right exit code. On a busy
-// machine, port 7946 may stay closed after an unlock (seen on 20.10.24). The runbook for
-// that finding says to restart dockerd there, so the test does.
+// awaitQuorumLine repeats a `swarmdr quorum` until it has the right exit code. A runbook's own
+// `docker swarm unlock` may leave a manager without overlay networks. The finding says to restart
+// dockerd there, so the test does that once.
 func (r *runbook) awaitQuorumLine(what string, run func() (out string, ok bool)) {
 	r.Helper()
+	restarted := false
 	r.waitFor(what, func() bool {
 		out, ok := run()
-		if closed := gossipClosed.FindStringSubmatch(out); !ok && closed != nil {
+		if closed := gossipClosed.FindStringSubmatch(out); !ok && closed != nil && !restarted {
+			r.Logf("restarting %s, which has no overlay networks", closed[1])
 			r.restartUnlocked(closed[1])
+			restarted = true
 		}
 		return ok
 	})
@@ -131,7 +132,7 @@ func (f *fixture) restartUnlocked(name string) {
 	f.stop(name)
 	f.start(name)
 	if key.Key != "" {
-		_, _ = c.SwarmUnlock(f.Context(), client.SwarmUnlockOptions(key)) // An agent may have been faster.
+		_ = f.sendKey(f.Context(), name, key.Key) // An agent may have been faster.
 	}
 }
 

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/moby/moby/api/types/swarm"
 	"github.com/moby/moby/client"
 
+	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
 
@@ -163,6 +165,14 @@ func (f *fixture) unlockKey() string {
 func (f *fixture) unlock(node string) {
 	f.Helper()
 	if f.lab.Autolock() {
-		_, _ = f.client(node).SwarmUnlock(f.Context(), client.SwarmUnlockOptions{Key: f.unlockKey()})
+		_ = f.sendKey(f.Context(), node, f.unlockKey())
 	}
+}
+
+// sendKey unlocks a dockerd as swarmdr does, so that it has overlay networks afterwards.
+func (f *fixture) sendKey(ctx context.Context, node, key string) error {
+	c, err := engine.Connect(f.node(node).DockerHost(), engine.Options{})
+	f.check(err)
+	defer c.Close()
+	return c.Unlock(ctx, key)
 }

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strings"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/rpc"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/probe"
+	"github.com/swarmdr/swarmdr/internal/sys/gossip"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -18,6 +20,32 @@ type overlay struct{ target *Target }
 
 func (overlay) Closed(ctx context.Context, addrs []string) []bool {
 	return probe.WithoutGossip(ctx, addrs)
+}
+
+var _ recovery.GossipMerger = overlay{}
+
+func (o overlay) Outside(ctx context.Context) (nodes []recovery.Node, err error) {
+	st, err := o.target.outage.Client.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	outside, err := o.target.outage.Client.OutsideGossip(ctx, st.NodeID)
+	for _, n := range outside {
+		nodes = append(nodes, recovery.Node{ID: n.ID, Hostname: n.Hostname, Host: n.Addr, Manager: n.Manager, Ready: n.Expected})
+	}
+	return nodes, err
+}
+
+func (o overlay) Introduce(ctx context.Context, n recovery.Node, keys [][]byte) error {
+	st, err := o.target.outage.Client.Status(ctx)
+	if err != nil {
+		return err
+	}
+	own := st.NodeAddr
+	if !probe.Gossips(ctx, own) { // behind NAT, the host may not reach its own address
+		own = "localhost"
+	}
+	return gossip.Introduce(ctx, net.JoinHostPort(own, probe.Gossip), net.JoinHostPort(n.Host, probe.Gossip), keys)
 }
 
 // Restart asks the manager's agent, and otherwise runs swarmdr on its host through ssh.
@@ -60,4 +88,21 @@ func restartBySSH(ctx context.Context, url string) error {
 		return err
 	}
 	return fmt.Errorf("swarmdr on %s: %s", url, answer.Error)
+}
+
+// warnOfGossipKeys announces the restarts that an old snapshot may need. A swarm replaces one of its three
+// gossip keys every 12 hours (swarmkit manager/keymanager), so after a day none may be left.
+func warnOfGossipKeys(p *recovery.Plan, now time.Time) {
+	s := p.Evidence.Snapshot
+	if s == nil || len(p.Evidence.Workers) == 0 {
+		return
+	}
+	at := s.Created
+	if s.Replayed != nil && s.Replayed.Time.After(at) {
+		at = s.Replayed.Time
+	}
+	if now.Sub(at) > 24*time.Hour {
+		p.Warnings = append(p.Warnings, "the recovered state is more than a day old, so a surviving worker may have other gossip keys. "+
+			"Its dockerd must then restart, with its containers. The run names that worker and the command, and keeps the services with data there held")
+	}
 }

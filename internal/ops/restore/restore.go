@@ -168,6 +168,7 @@ func (t *Target) Plan(ctx context.Context, o Options) (*recovery.Plan, error) {
 		s.Store = t.snapshot.Store.URL()
 	}
 	warnOfNewer(ctx, t.host, p)
+	warnOfGossipKeys(p, time.Now())
 	return p, nil
 }
 

@@ -2,10 +2,19 @@ package restore
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"time"
 
+	"github.com/swarmdr/swarmdr/internal/docker/dockerd"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/portforward"
+	"github.com/swarmdr/swarmdr/internal/docker/probe"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -20,8 +29,8 @@ type WorkerOptions struct {
 	Restart bool
 }
 
-// RedirectWorker makes the worker on this host connect to managers that have moved. It
-// reports its steps as notices of h.
+// RedirectWorker makes the worker on this host connect to managers that have moved, and join their
+// gossip. It reports its steps as notices of h.
 func RedirectWorker(ctx context.Context, h *host.Host, o WorkerOptions) (*recovery.RedirectResult, error) {
 	outage, err := uncheckedOutage(h)
 	if err != nil {
@@ -43,5 +52,53 @@ func RedirectWorker(ctx context.Context, h *host.Host, o WorkerOptions) (*recove
 	if !o.Restart {
 		w.Relay = portforward.Run
 	}
-	return recovery.RedirectWorker(ctx, w)
+	r, err := recovery.RedirectWorker(ctx, w)
+	if err != nil {
+		return nil, err
+	}
+	return r, rejoinGossip(ctx, h, outage, r, o.Restart)
+}
+
+// ErrOutsideGossip means that the worker knows its managers, but that overlay networks do not connect it with them.
+var ErrOutsideGossip = errors.New("this worker is outside the managers' gossip, so overlay networks do not connect it with them")
+
+// gossipTimeout exceeds the minute after which a worker dials the managers that it knew when it started.
+const gossipTimeout = 90 * time.Second
+
+// rejoinGossip leads those connections to a current manager, or else restarts dockerd if that is allowed.
+func rejoinGossip(ctx context.Context, h *host.Host, outage *dockerd.Outage, r *recovery.RedirectResult, restart bool) error {
+	var managers, peers []string
+	for _, m := range r.Managers {
+		ip, _, _ := net.SplitHostPort(m.Addr)
+		managers = append(managers, ip)
+	}
+	isMerged := func() (bool, error) {
+		peers, _ = outage.Client.IngressPeers(ctx) // dockerd may be starting
+		return slices.ContainsFunc(managers, func(ip string) bool { return slices.Contains(peers, ip) }), nil
+	}
+	if merged, _ := isMerged(); merged || len(peers) == 0 || restart && r.Changed {
+		return nil // without an ingress network, only the managers can see a split
+	}
+	waiting, cancel := context.WithTimeoutCause(ctx, gossipTimeout, ErrOutsideGossip)
+	defer cancel()
+	if restart {
+		h.Noticef("restarting dockerd to join the managers' gossip, which restarts the containers on this worker")
+		if err := outage.Stop(ctx); err != nil {
+			return err
+		}
+		if err := outage.Start(context.WithoutCancel(ctx)); err != nil {
+			return err
+		}
+		return await.Until(waiting, time.Second, isMerged)
+	}
+	i := slices.IndexFunc(managers, func(ip string) bool { return probe.Gossips(ctx, ip) })
+	if i < 0 {
+		return fmt.Errorf("%w: port %s/tcp of %s is closed to it", ErrOutsideGossip, probe.Gossip, words.List(managers))
+	}
+	h.Noticef("redirecting the worker's gossip to %s, which may take a minute", managers[i])
+	err := portforward.Divert(waiting, probe.Gossip, managers[i], slices.Concat(managers, peers), isMerged)
+	if err != nil && ctx.Err() == nil && !errors.Is(err, ErrOutsideGossip) {
+		return fmt.Errorf("%w: %w", ErrOutsideGossip, err)
+	}
+	return err
 }

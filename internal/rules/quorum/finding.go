@@ -54,6 +54,7 @@ const (
 	CodeChurn         = "term-churn"
 	CodeGrowth        = "log-growth"
 	CodePort          = "port-closed"
+	CodeGossip        = "gossip-split"
 	CodeOneWay        = "one-way"
 	CodeCut           = "link-cut"
 	CodeAgent         = "agent-silent"
@@ -97,7 +98,7 @@ func Codes() []string {
 		CodeUnknown, CodeLost, CodeNoLeader, CodeNoMargin, CodeUnreachable, CodeUnchecked, CodeSingle, CodeEven,
 		CodeTooMany, CodeLeader, CodeStaleNode, CodeStale, CodeZone, CodeZoneNow, CodeZoneless, CodeTasks, CodeEngines,
 		CodeDynamic, CodeLocked, CodeHeld, CodeKeyWrong, CodeKeyUnknown, CodeNoEscrow, CodeDisk, CodeFsync, CodeCertificate, CodeRoot,
-		CodeClock, CodeLag, CodeChurn, CodeGrowth, CodePort, CodeOneWay, CodeCut, CodeAgent,
+		CodeClock, CodeLag, CodeChurn, CodeGrowth, CodePort, CodeGossip, CodeOneWay, CodeCut, CodeAgent,
 		CodeBackup, CodeNoBackup, CodeShipping, CodeDrill, CodeNoDrill, CodeWork, CodeRotation, CodeSchedule,
 		CodeAutopilot, CodeSpare, CodeReplaced, CodeUnverified, CodeConflict, CodeBackwards, CodeOutdated,
 		CodeNotSetUp, CodeDisabled, CodeNoKit, CodeKitDiffers, CodeKitUntrusted, CodeKitOutdated, CodeKitIncomplete,
@@ -132,7 +133,7 @@ func runbook(code string) string {
 		return "quorum-lost"
 	case CodeUnreachable, CodeNoMargin, CodeLag:
 		return "manager-broken"
-	case CodeStaleNode, CodeStale, CodeOneWay, CodeCut, CodePort, CodeConflict, CodeBackwards:
+	case CodeStaleNode, CodeStale, CodeOneWay, CodeCut, CodePort, CodeGossip, CodeConflict, CodeBackwards:
 		return "split-brain"
 	case CodeLocked:
 		return "locked-after-reboot"

@@ -116,6 +116,9 @@ type View struct {
 	// Stores lists the stores that the observer could read.
 	Stores []Store
 	Data   []DataBackup
+	// Outside are the ready nodes that are not gossip peers of the observer, whose node ID is Self.
+	Outside []GossipNode
+	Self    string
 }
 
 // StaleNode is a stale node: it has the manager role but no vote. It is left by a dead manager or a

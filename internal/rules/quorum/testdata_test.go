@@ -103,6 +103,9 @@ func parseView(t *testing.T, input string) quorum.View {
 				b.Age = span(t, f[2])
 			}
 			v.Data = append(v.Data, b)
+		case "outside": // a worker, as the first manager sees it
+			v.Self = v.Voters[0].ID
+			v.Outside = append(v.Outside, quorum.GossipNode{ID: "id-" + f[1], Hostname: f[1], Since: now().Add(-span(t, f[2]))})
 		case "single":
 			v.SingleManager = true
 		case "untold":

@@ -47,6 +47,10 @@ const (
 	// 2 s on Docker 20.10.24. Its overlay networks may take minutes, also after a restart.
 	joinTimeout    = 10 * time.Second
 	overlayTimeout = 3 * time.Minute
+	// A node has its own overlay networks within overlayStartTimeout. It dials the managers every minute,
+	// so it has their gossip within gossipTimeout.
+	overlayStartTimeout = 30 * time.Second
+	gossipTimeout       = 90 * time.Second
 
 	// sessionTimeout is how long Docker may list a manager as down after its restart.
 	sessionTimeout = 20 * time.Second

@@ -103,6 +103,7 @@ func (d Verdict) allFindings() []Finding {
 	d.View.findEngines(&f)
 	d.View.findLag(&f)
 	d.View.findLinks(&f)
+	d.View.findGossip(&f)
 	d.View.findRates(&f)
 	d.View.findEscrow(&f)
 	d.View.findKit(&f)

@@ -1,6 +1,6 @@
-// Package gossip has the waits and retries with which a cold backup and a recovery repair a dockerd
-// that runs without overlay networks. Its gossip port then stays closed until the next restart. That
-// can follow an unlock, especially on a busy host (seen on Docker 20.10.24).
+// Package gossip repairs the gossip of overlay networks. It introduces nodes that have lost each other.
+// It also has the waits and retries for a dockerd that runs without overlay networks, whose gossip port
+// stays closed until the next restart. That can follow an unlock from another host.
 package gossip
 
 import (
