@@ -163,3 +163,15 @@ func TestRetriesAreReported(t *testing.T) {
 		t.Errorf("got %v, want the message of a retry", err)
 	}
 }
+
+func TestCAFileAddsToSystemRoots(t *testing.T) {
+	roots := filepath.Join(t.TempDir(), "roots.pem")
+	require.WriteFile(t, roots, "system")
+	t.Setenv("SSL_CERT_FILE", roots)
+	program := script(t, `while [ "$1" != --cacert ]; do shift; done; cat "$2" >"$0.ca"`)
+	r := restic.Repository{Program: restic.Program{Path: program}, Backend: restic.Backend{CA: []byte("own")}, Password: password}
+	require.NoError(t, r.Init(t.Context()))
+	if got, _ := os.ReadFile(program + ".ca"); string(got) != "own\nsystem" {
+		t.Errorf("restic gets the certificates %q", got)
+	}
+}

@@ -1,0 +1,43 @@
+package volumes
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+)
+
+func TestCompare(t *testing.T) {
+	before := Measurement{Files: 100, Size: 1e6, FileSystem: "disk", Created: day}
+	backup := func(m Measurement) *Backup {
+		return &Backup{NodeID: "n1", Method: workload.Live, Contents: Contents{Bytes: m.Size, Parts: []Part{{Data: pg, Snapshot: "id", Measurement: m}}}}
+	}
+	for name, c := range map[string]struct {
+		change func(old, now *Measurement)
+		want   string
+	}{
+		"the same":             {func(_, _ *Measurement) {}, ""},
+		"half":                 {func(_, now *Measurement) { now.Files, now.Size = 50, 5e5 }, ""},
+		"fewer bytes":          {func(_, now *Measurement) { now.Size = 4e5 }, "from 1.0 MB to 400 kB"},
+		"fewer files":          {func(_, now *Measurement) { now.Files = 49 }, "from 100 files to 49"},
+		"small data":           {func(old, now *Measurement) { old.Files, old.Size, now.Files, now.Size = 9, 4000, 1, 1 }, ""},
+		"small data vanishes":  {func(old, now *Measurement) { old.Files, old.Size, now.Files, now.Size = 1, 5, 1, 0 }, "from 5 B to 0 B"},
+		"unmounted disk":       {func(_, now *Measurement) { now.FileSystem = "root" }, "another file system"},
+		"new volume":           {func(_, now *Measurement) { now.Created = day.Add(time.Hour) }, "created again"},
+		"restored":             {func(_, now *Measurement) { now.FileSystem, now.Size, now.Restore = "new", 1e4, "id@small" }, ""},
+		"restored and emptied": {func(_, now *Measurement) { now.Size, now.Restore = 0, "id@small" }, "from 10.0 kB to 0 B"},
+		"restored long ago":    {func(old, now *Measurement) { old.Restore, now.Restore, now.Size = "id@small", "id@small", 1e4 }, "from 1.0 MB"},
+		"an earlier version":   {func(old, now *Measurement) { *old, now.Size = Measurement{Size: old.Size}, 10 }, "the data has shrunk"},
+	} {
+		old, now := before, before
+		c.change(&old, &now)
+		good, b := backup(old), backup(now)
+		(&Item{Backup: good, Good: good}).Compare(b, func(name string) *Backup {
+			return map[string]*Backup{"small": backup(Measurement{Files: 100, Size: 1e4, FileSystem: "disk"})}[name]
+		})
+		if got := strings.Join(b.Suspect, "; "); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
