@@ -50,8 +50,12 @@ func (r *run) mergeGossip(ctx context.Context) (problems []Problem, ids []string
 				problems, ids = append(problems, r.gossipProblem(ctx, n, failure)), append(ids, n.ID)
 			}
 		}
-		if err == nil && len(problems) == 0 || time.Since(begin) > gossipTimeout { // an election may cause an error
-			return problems, ids, err
+		isLate := time.Since(begin) > gossipTimeout
+		if err != nil && isLate { // until then, an election may be the cause
+			r.o.Progress(fmt.Sprintf("warning: the gossip of the overlay networks cannot be checked: %v", err))
+		}
+		if err == nil && len(problems) == 0 || isLate {
+			return problems, ids, nil
 		}
 		if len(problems) > 0 && !announced && time.Since(begin) > gossipInterval {
 			announced = true

@@ -26,6 +26,7 @@ const (
 	headerSize        = 5
 	maxMessage        = 20 << 20
 
+	dialTimeout     = time.Second // a lost worker must not delay a recovery
 	exchangeTimeout = 3 * time.Second
 )
 
@@ -65,7 +66,7 @@ func Introduce(ctx context.Context, manager, node string, keys [][]byte) error {
 func exchange(ctx context.Context, addr string, message []byte, keys [][]byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}
