@@ -17,11 +17,18 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/health"
+	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 	"github.com/swarmdr/swarmdr/internal/docker/sandbox"
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 )
+
+// onInstalledAndLatest runs a test on Docker 20.10 and 29.
+func onInstalledAndLatest(t *testing.T, autolock bool, test func(t *testing.T, c swarmCase)) {
+	tier.Need(t, tier.E2E)
+	onEach(t, []swarmCase{{engine: installedFirst(t)[0], autolock: autolock}, {engine: labtest.Latest(t), autolock: autolock}}, test)
+}
 
 // deployAcross starts a server on w1, and a client on each node.
 func (f *fixture) deployAcross(more ...string) *application {
@@ -61,7 +68,7 @@ func (f *fixture) wantNoneOutside(manager string) {
 
 // TestGossipAfterLostQuorum has a survivor that became a manager after w1 had started, so that w1 never dials it.
 func TestGossipAfterLostQuorum(t *testing.T) {
-	onOldestAndNewest(t, true, func(t *testing.T, c swarmCase) {
+	onInstalledAndLatest(t, true, func(t *testing.T, c swarmCase) {
 		f := newFixture(t, c.lab(1, 2))
 		app := f.deployAcross()
 		f.succeed("m1", "docker node promote w2")
@@ -84,7 +91,7 @@ func TestGossipAfterLostQuorum(t *testing.T) {
 // TestGossipAfterMove closes the worker's gossip port during the recovery, so that only `recover worker`
 // can merge the gossip.
 func TestGossipAfterMove(t *testing.T) {
-	onOldestAndNewest(t, false, func(t *testing.T, c swarmCase) {
+	onInstalledAndLatest(t, false, func(t *testing.T, c swarmCase) {
 		f := newFixture(t, c.lab(1, 2))
 		f.leave("w2")
 		f.removeDown("m1", 1)
@@ -113,7 +120,7 @@ func TestGossipAfterMove(t *testing.T) {
 // TestGossipAfterOldSnapshot runs a copy of dockerd in which the 12 hours between two rotations of the keys
 // are 10 seconds.
 func TestGossipAfterOldSnapshot(t *testing.T) {
-	onOldestAndNewest(t, false, func(t *testing.T, c swarmCase) {
+	onInstalledAndLatest(t, false, func(t *testing.T, c swarmCase) {
 		real, err := os.ReadFile(c.engine)
 		interval := func(d time.Duration) []byte { return binary.LittleEndian.AppendUint64(nil, uint64(d)) }
 		if err != nil || !bytes.Contains(real, interval(12*time.Hour)) {
@@ -162,7 +169,7 @@ func replaceDockerd(t *testing.T, real string, contents []byte) string {
 
 // TestGossipWithoutFalseAlarm drains nodes and removes the ingress network.
 func TestGossipWithoutFalseAlarm(t *testing.T) {
-	onOldestAndNewest(t, false, func(t *testing.T, c swarmCase) {
+	onInstalledAndLatest(t, false, func(t *testing.T, c swarmCase) {
 		f := newFixture(t, c.lab(1, 2))
 		app := f.deployAcross()
 		f.succeed("m1", "docker node update --availability drain w2")
@@ -188,7 +195,7 @@ func TestGossipWithoutFalseAlarm(t *testing.T) {
 // TestUnlockKeepsOverlayNetworks gives dockerd one processor, with which a plain unlock on tmpfs loses its
 // overlay networks each time.
 func TestUnlockKeepsOverlayNetworks(t *testing.T) {
-	onOldestAndNewest(t, true, func(t *testing.T, c swarmCase) {
+	onInstalledAndLatest(t, true, func(t *testing.T, c swarmCase) {
 		dockerd := replaceDockerd(t, c.engine, []byte("#!/bin/sh\nGOMAXPROCS=1 exec "+c.engine+` "$@"`+"\n"))
 		f := newFixture(t, lab.Options{Managers: 1, Autolock: true, Dockerd: dockerd})
 		wrongKey := filepath.Join(f.dir, "wrong.key")

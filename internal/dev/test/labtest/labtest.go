@@ -7,6 +7,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -101,10 +103,24 @@ func Engines(t testing.TB) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(found) == 0 {
+	if found = slices.DeleteFunc(found, isCompiled); len(found) == 0 {
 		tier.Missing(t, "no further engines: run testfixtures/engines.sh")
 	}
 	return append(found, installed(t))
+}
+
+// Latest returns the dockerd of Docker 29, which testfixtures/engines.sh compiles. Engines leaves it out.
+func Latest(t testing.TB) string {
+	t.Helper()
+	found, _ := filepath.Glob(filepath.Join(enginesDir(), "29.*/usr/sbin/dockerd")) // the pattern is valid
+	if len(found) == 0 {
+		tier.Missing(t, "Docker 29: run testfixtures/engines.sh")
+	}
+	return found[0]
+}
+
+func isCompiled(dockerd string) bool {
+	return strings.HasPrefix(dockerd, filepath.Join(enginesDir(), "29."))
 }
 
 func installed(t testing.TB) string {
