@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"io"
 	"net"
@@ -88,6 +89,24 @@ func TestGossipAfterLostQuorum(t *testing.T) {
 	})
 }
 
+// TestGossipAfterQuickRecovery introduces the managers to a worker that still takes their predecessors at
+// the same addresses for alive.
+func TestGossipAfterQuickRecovery(t *testing.T) {
+	onInstalledAndLatest(t, false, func(t *testing.T, c swarmCase) {
+		f := newFixture(t, c.lab(3, 1))
+		app := f.deployAcross()
+		f.backup("m1", "--mode", "hot")
+		f.loseManagers()
+		f.start(f.managers()...)
+		flags := slices.Concat(f.snapshotFlags(), f.managerFlags(f.others("m1")), []string{"--any-signer"})
+		f.on("m1", recoverRun(f.plan("m1", flags).Token, flags)...)
+		for _, name := range f.managers() {
+			f.waitFor(name+" to have all peers", func() bool { names, _ := f.outsideGossip(name); return len(names) == 0 })
+			app.wantCalls(name)
+		}
+	})
+}
+
 // TestGossipAfterMove closes the worker's gossip port during the recovery, so that only `recover worker`
 // can merge the gossip.
 func TestGossipAfterMove(t *testing.T) {
@@ -121,12 +140,12 @@ func TestGossipAfterMove(t *testing.T) {
 // are 10 seconds.
 func TestGossipAfterOldSnapshot(t *testing.T) {
 	onInstalledAndLatest(t, false, func(t *testing.T, c swarmCase) {
-		real, err := os.ReadFile(c.engine)
+		program, err := os.ReadFile(c.engine)
 		interval := func(d time.Duration) []byte { return binary.LittleEndian.AppendUint64(nil, uint64(d)) }
-		if err != nil || !bytes.Contains(real, interval(12*time.Hour)) {
+		if err != nil || !bytes.Contains(program, interval(12*time.Hour)) {
 			t.Fatalf("dockerd has no interval of 12 hours: %v", err)
 		}
-		dockerd := replaceDockerd(t, c.engine, bytes.ReplaceAll(real, interval(12*time.Hour), interval(10*time.Second)))
+		dockerd := replaceDockerd(t, c.engine, bytes.ReplaceAll(program, interval(12*time.Hour), interval(10*time.Second)))
 		f := newFixture(t, lab.Options{Managers: 1, Workers: 1, Dockerd: dockerd})
 		f.check(os.Remove(dockerd)) // later starts keep their keys
 		f.check(os.Symlink(c.engine, dockerd))
@@ -151,10 +170,10 @@ func TestGossipAfterOldSnapshot(t *testing.T) {
 }
 
 // replaceDockerd returns a dockerd with these contents, beside the other programs of a real one.
-func replaceDockerd(t *testing.T, real string, contents []byte) string {
+func replaceDockerd(t *testing.T, original string, contents []byte) string {
 	dir := t.TempDir()
 	for _, name := range []string{"containerd", "containerd-shim-runc-v2", "runc", "docker-proxy"} {
-		if path, err := sandbox.LookPath(sandbox.Path(real), name); err == nil {
+		if path, err := sandbox.LookPath(sandbox.Path(original), name); err == nil {
 			_ = os.Symlink(path, filepath.Join(dir, name))
 		}
 	}
@@ -229,7 +248,7 @@ func TestJoinAfterFailedCertificateCopy(t *testing.T) {
 	listener, err := net.Listen("unix", socket)
 	f.check(err)
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: "docker"})
-	proxy.Transport = &http.Transport{DisableKeepAlives: true, Dial: func(string, string) (net.Conn, error) {
+	proxy.Transport = &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
 		return net.Dial("unix", strings.TrimPrefix(f.node("m2").DockerHost(), "unix://"))
 	}}
 	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
