@@ -139,8 +139,7 @@ func (r *reviewer) reviewDirectory(at, urlAt string, s Store) {
 func (r *reviewer) reviewBucket(at string, s Store) {
 	r.warnIf(s.LockMode != "" && !r.has(at+"lock_for"), at+"lock_mode", "Without lock_for, new backups are not locked. Add a duration such as lock_for: 30d, or lock_for: 0 if that is intended.")
 	r.warnIf(s.StorageClass != strings.ToUpper(s.StorageClass), at+"storage_class", "The server gets the class as it is written, and S3's classes are in upper case. Write it in upper case.")
-	isWorker := len(r.Schedules)+len(r.Recipients) == 0
-	if r.has("volumes") || isWorker || slices.ContainsFunc(r.Schedules, func(s Schedule) bool { return len(s.Run) > 1 && s.Run[0] == "volume" }) {
+	if r.has("volumes") || slices.ContainsFunc(r.Schedules, func(s Schedule) bool { return len(s.Run) > 1 && s.Run[0] == "volume" }) {
 		r.warnIf(s.LockFor > 0, at+"lock_for", "It locks the records of volume backups, but not their data, which restic writes. Turn on versioning, which keeps that data after a deletion.")
 		r.warnIf(s.SSE != "", at+"sse", "It does not apply to the data of volume backups, which restic encrypts and writes. Turn on the bucket's default encryption for that data.")
 	}
