@@ -3,6 +3,7 @@ package engine
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"os"
@@ -65,7 +66,7 @@ func (c *Client) leaseRemotes(ctx context.Context) *os.File {
 	}
 	err = await.Until(asking, 5*time.Millisecond, func() (bool, error) {
 		_, err := unix.FcntlInt(file.Fd(), unix.F_SETLEASE, unix.F_WRLCK)
-		if err == unix.EAGAIN { //nolint:errorlint // a system call returns it unwrapped
+		if errors.Is(err, unix.EAGAIN) {
 			return false, nil // another process has the file open
 		}
 		return true, err

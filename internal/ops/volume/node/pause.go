@@ -154,8 +154,11 @@ func (n Node) Guard(ctx context.Context, ready io.Writer) (err error) {
 	_ = await.Until(always, guardInterval, func() (bool, error) {
 		isCancelled, isLate := ctx.Err() != nil, time.Now().After(deadline)
 		err = n.clean(always)
-		isDone := len(n.stateFiles(stagedRecords)) == 0 && (isLate || len(n.stateFiles(watchedDir+"/*")) == 0)
-		return err == nil && (isCancelled || isDone) || err != nil && isLate, nil
+		isDone := isCancelled || len(n.stateFiles(stagedRecords)) == 0 && (isLate || len(n.stateFiles(watchedDir+"/*")) == 0)
+		if err != nil {
+			isDone = isLate
+		}
+		return isDone, nil
 	})
 	return err
 }

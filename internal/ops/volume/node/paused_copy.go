@@ -78,7 +78,7 @@ func (b *backup) copyStaged(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	b.step("the tasks have resumed after %d ms", paused.Milliseconds())
+	b.step("the tasks have resumed after %s", units.Milliseconds(paused))
 	for i, s := range b.sources {
 		root := slices.IndexFunc(roots, func(root source) bool { return volumes.IsWithin(s.path, root.path) })
 		b.sources[i].from = filepath.Join(dirs[root], "data", s.path[len(roots[root].path):])
@@ -105,7 +105,7 @@ func (b *backup) copyUnstaged(ctx context.Context) error {
 		return b.measure(time.Time{})
 	})
 	if err == nil {
-		b.step("the tasks have resumed after %d ms", paused.Milliseconds())
+		b.step("the tasks have resumed after %s", units.Milliseconds(paused))
 	}
 	for i, r := range b.repositories {
 		if len(prepared[i]) > 0 {
