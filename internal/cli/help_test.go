@@ -50,7 +50,7 @@ var allCommands = []string{
 	"recover retire", "recover rollback", "recover run", "recover status", "recover undelete", "recover unfence",
 	"recover worker", "runbook", "services", "services release", "setup", "ship", "snapshot copy", "snapshot drain", "snapshot expire",
 	"snapshot fetch", "snapshot list", "snapshot protect", "snapshot reseal", "snapshot show",
-	"snapshot unprotect", "snapshot verify", "status", "store check", "version", "volume backup", "volume list", "volume restore",
+	"snapshot unprotect", "snapshot verify", "status", "store check", "version", "volume backup", "volume list", "volume remove", "volume restore",
 }
 
 // TestHelpIsComplete checks that every command's help has exit codes and an example, and that every
@@ -139,7 +139,7 @@ var flagVariants = map[string][][]string{
 	"any-signer":          {{"volume restore"}},
 	"at":                  {{"log export"}, {"volume restore"}},
 	"cluster":             {{"volume list"}},
-	"confirm":             {{"volume restore"}},
+	"confirm":             {{"volume remove", "volume restore"}},
 	"credentials-file":    {{"setup"}},
 	"dir":                 {{"key escrow"}, {"lab"}, {"recover evidence"}, {"recover plan", "recover run"}, {"recover worker"}},
 	"dockerd":             {{"lab up"}},
