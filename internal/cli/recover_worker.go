@@ -27,8 +27,8 @@ them. The command then redirects port 7946/tcp with iptables until the gossip ha
 merged, which may take a minute. That works even if the managers have not moved.
 
 --restart instead stops dockerd, writes the new addresses into its swarm directory
-and starts it again. It also repairs a worker whose gossip keys differ from those of an
-old snapshot. The old file is kept. The containers restart, and the swarm may move their
+and starts it again. It also repairs a worker that has newer gossip keys than the
+restored snapshot. The old file is kept. The containers restart, and the swarm may move their
 tasks: run "swarmdr services --if-stopped NODE" on a manager first.
 
 Afterwards, check on a manager that the worker is Ready: docker node ls.

@@ -235,7 +235,7 @@ func testShared(w *world) {
 	if copies, prunes := w.countSteps("copying"), w.countSteps("removing expired data"); copies != 2 || prunes != 1 {
 		w.Errorf("got %d copies and %d prunes, want 2 and 1:\n%s", copies, prunes, strings.Join(w.steps, "\n"))
 	}
-	w.backUp("", "outer", "second") // their old snapshots are still those of the third service
+	w.backUp("", "outer", "second") // their old snapshots still belong to the third service
 	require.NoError(w, w.drill())
 }
 
