@@ -89,11 +89,17 @@ func (s *swarm) backUp(ctx context.Context, o BackupOptions) ([]*Outcome, error)
 		return nil, err
 	}
 	jobs := r.plan(ctx, services)
+	byNode := map[string][]*job{}
+	for _, j := range jobs {
+		if j.err == nil {
+			byNode[j.item.NodeID] = append(byNode[j.item.NodeID], j)
+		}
+	}
 	var g errgroup.Group
 	g.SetLimit(maxNodes)
 	damage := make([]error, len(r.nodes))
 	for i, n := range r.nodes {
-		if own := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.err != nil || j.item.NodeID != n.ID }); len(own) > 0 {
+		if own := byNode[n.ID]; len(own) > 0 {
 			g.Go(func() error { damage[i] = r.backUpNode(ctx, n, own); return nil })
 		}
 	}
