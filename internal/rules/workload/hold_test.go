@@ -205,29 +205,43 @@ func TestForeignLabelIsNoHold(t *testing.T) {
 	}
 }
 
-// The time must not grow with the square of the tasks on a node, or of the nodes of a service.
+// The time must not grow with the square of the tasks on a node, or of the nodes of a service. With 16
+// times the tasks, linear growth takes 16 times as long, and quadratic growth 256 times.
 func TestHoldsInALargeSwarm(t *testing.T) {
-	const tasks = 96287
-	for _, nodes := range []int{1, tasks / 4} {
-		var w world
-		for i := range nodes {
-			w.addNode(t, "w"+strconv.Itoa(i), nil)
+	const tasks, factor = 2000, 16
+	for _, spread := range []bool{false, true} {
+		var small time.Duration
+		for range factor {
+			small += timeHolds(t, tasks, spread)
 		}
-		w.addService(t, "db", []string{"volume=pg-{{.Task.Slot}}", "image=local"})
-		for i := range tasks {
-			w.addSlot("db", []string{"w" + strconv.Itoa(i%nodes)})
-		}
-		begin := cpuTime(t)
-		workload.New(w.Swarm).Guards(func(workload.Home) bool { return false }, false)[0].Apply(w.service("db"))
-		m := workload.New(w.Swarm)
-		held, needs, short := m.Held(), m.Requirements(), m.Shortfalls(m.Running())
-		if len(held[0].Awaited) != nodes || len(needs["id-w0"]) <= tasks/nodes || len(short) != 0 {
-			t.Errorf("%d nodes: %d are awaited, w0 has %d requirements, shortfalls %v", nodes, len(held[0].Awaited), len(needs["id-w0"]), short)
-		}
-		if took := cpuTime(t) - begin; took > 5*time.Second {
-			t.Errorf("%d nodes: took %v", nodes, took)
+		if large := timeHolds(t, factor*tasks, spread); large > 4*small {
+			t.Errorf("spread %v: one swarm of %d tasks took %v, and %d swarms of %d took %v", spread, factor*tasks, large, factor, tasks, small)
 		}
 	}
+}
+
+// timeHolds holds a service whose tasks are all on one node, or spread with four on each.
+func timeHolds(t *testing.T, tasks int, spread bool) time.Duration {
+	nodes := 1
+	if spread {
+		nodes = tasks / 4
+	}
+	var w world
+	for i := range nodes {
+		w.addNode(t, "w"+strconv.Itoa(i), nil)
+	}
+	w.addService(t, "db", []string{"volume=pg-{{.Task.Slot}}", "image=local"})
+	for i := range tasks {
+		w.addSlot("db", []string{"w" + strconv.Itoa(i%nodes)})
+	}
+	begin := cpuTime(t)
+	workload.New(w.Swarm).Guards(func(workload.Home) bool { return false }, false)[0].Apply(w.service("db"))
+	m := workload.New(w.Swarm)
+	held, needs, short := m.Held(), m.Requirements(), m.Shortfalls(m.Running())
+	if len(held[0].Awaited) != nodes || len(needs["id-w0"]) <= tasks/nodes || len(short) != 0 {
+		t.Errorf("%d nodes: %d are awaited, w0 has %d requirements, shortfalls %v", nodes, len(held[0].Awaited), len(needs["id-w0"]), short)
+	}
+	return cpuTime(t) - begin
 }
 
 // cpuTime does not depend on the load of the machine.
