@@ -15,6 +15,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/docker/probe"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/nodecert"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -365,3 +366,5 @@ func (s *fakeSwarm) report(h *fakeHost, nonce string) membership.Report {
 	}
 	return r
 }
+
+func (fakeView) OutsideGossip(context.Context, string) ([]quorum.GossipNode, error) { return nil, nil }

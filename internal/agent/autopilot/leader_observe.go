@@ -48,11 +48,26 @@ func (p *Pilot) observe(ctx context.Context, policy membership.Policy, portAge t
 			})
 		}
 	}
+	if v.Journal.HasRecentStep(time.Now()) {
+		wg.Go(func() { v.OutsideGossip = p.outsideGossip(ctx, v.Self) })
+	}
 	v.Returned = p.findReturned(ctx, v.Journal.Replaced)
 	wg.Wait()
 	p.absence.assess(&v)
 	p.addDurations(&v)
 	return v, nil
+}
+
+func (p *Pilot) outsideGossip(ctx context.Context, self string) (names []string) {
+	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
+	defer cancel()
+	outside, _ := p.o.Engine.OutsideGossip(ctx, self) // the next round reads it again
+	for _, n := range outside {
+		if n.Expected {
+			names = append(names, n.Hostname)
+		}
+	}
+	return names
 }
 
 func (p *Pilot) readSwarm(ctx context.Context) (v membership.View, key unlock.Key, err error) {

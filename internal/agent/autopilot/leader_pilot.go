@@ -18,6 +18,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/lease"
 	"github.com/swarmdr/swarmdr/internal/rules/membership"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
@@ -35,6 +36,7 @@ type SwarmAPI interface {
 	JournalStore
 	JoinTokens(ctx context.Context) (engine.JoinTokens, error)
 	Nodes(ctx context.Context) ([]engine.Node, error)
+	OutsideGossip(ctx context.Context, self string) ([]quorum.GossipNode, error)
 	UpdateNode(ctx context.Context, nodeID string, change func(*swarm.NodeSpec)) error
 	Workloads(ctx context.Context) (workload.Swarm, error)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
 
 // maintenanceTimeout is how long a drained manager may be unreachable before it counts as lost.
@@ -94,6 +95,9 @@ func (d *decider) next() Decision {
 	}
 	if votes.Idle() && len(d.refused) > 0 {
 		return stuck("%s", d.refused[0])
+	}
+	if votes.Idle() && len(d.OutsideGossip) > 0 {
+		return wait("the change is not finished until the gossip of the overlay networks includes %s", words.List(d.OutsideGossip))
 	}
 	return votes
 }

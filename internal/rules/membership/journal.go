@@ -254,3 +254,8 @@ func (j *Journal) count(match func(Event) bool) (n int, newest Event) {
 }
 
 func last[T any](all []T, n int) []T { return all[max(0, len(all)-n):] }
+
+// HasRecentStep reports whether a step began so recently that its effects must still be checked.
+func (j Journal) HasRecentStep(now time.Time) bool {
+	return len(j.Events) > 0 && now.Sub(j.Events[len(j.Events)-1].At) < unfinishedTimeout
+}

@@ -49,6 +49,9 @@ type View struct {
 	// Pending is how long the decisions have not been idle, and Blocked how long they have had no
 	// end time either. Both start again when a step is done, and after a pause.
 	Pending, Blocked time.Duration
+	// OutsideGossip names the ready nodes that are not gossip peers of the observer. It is read only
+	// while Journal.HasRecentStep.
+	OutsideGossip []string
 	// Workloads returns the model of the services. That is expensive in a large swarm, so a decision
 	// calls it at most once, and only if it considers a step.
 	Workloads func() (*workload.Model, error)

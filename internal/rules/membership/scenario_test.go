@@ -167,6 +167,7 @@ func (w *world) setSwarm(t *testing.T, word string) {
 		"blocked":     func() { w.Blocked = duration(t, value) },
 		"resumed":     w.Journal.Resume,
 		"leased":      func() { w.Lease = "held by m2 for a rolling backup" },
+		"split":       func() { w.OutsideGossip = []string{value} },
 		"rotating":    func() { w.RotatingCA = true },
 		"open":        func() { w.Autolock = false },
 		"silent":      func() { w.Err = errors.New("no leader") },
