@@ -90,6 +90,9 @@ func printRollback(b *strings.Builder, j *recovery.Journal, flags string) {
 		if j.Plan.Evidence.Contents.Autolock && j.Plan.Situation == recovery.QuorumLost {
 			b.WriteString("dockerd is locked. Run `swarmdr key unlock` once a majority of the managers is running.\n")
 		}
+		if !u.GossipChecked && j.Plan.Situation != recovery.AllLost {
+			b.WriteString("The overlay networks cannot be checked without a quorum. When it is back, run `swarmdr status`.\n")
+		}
 		printDeparted(b, u.Departed, "Now", flags)
 	case j.Revocable():
 		fmt.Fprintf(b, "To roll back (possible until another manager joins): swarmdr recover rollback --confirm %s%s\n", j.Plan.Token, flags)

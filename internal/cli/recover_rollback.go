@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -22,8 +23,10 @@ start dockerd again. The recovered directory is renamed and kept. Agents that st
 dockerd for the recovery start it again.
 
 The rollback refuses once another manager has joined, or if the old directory is
-damaged. After an interruption, run the same command again.
-` + exitHelp,
+damaged. After an interruption, run the same command again. If the old swarm has a
+quorum, the rollback ends with a check of the gossip of its overlay networks.
+` + exitHelp + `  8    the directory is restored, but a node is outside that gossip
+`,
 		Example: "  swarmdr recover rollback --confirm k3jx7wq2ma",
 		Args:    cobra.NoArgs,
 	}
@@ -38,10 +41,10 @@ damaged. After an interruption, run the same command again.
 		if errors.Is(err, recovery.ErrEvidenceChanged) {
 			return hinted{err, "`swarmdr recover status` shows the latest recovery and how to roll it back"}
 		}
-		if err != nil {
+		if err != nil && !errors.Is(err, recovery.ErrServicesDown) {
 			return err
 		}
-		return printJournal(s.Out, j, repeatFlags(c, c), journalFormat{json: out.json()})
+		return cmp.Or(printJournal(s.Out, j, repeatFlags(c, c), journalFormat{json: out.json()}), err)
 	})
 	o.AddFlags(c, withEngine|withKey|withKit)
 	out.AddFlags(c)

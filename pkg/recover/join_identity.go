@@ -12,6 +12,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 // A dockerd that finds a valid certificate in its swarm directory joins under that certificate's node
@@ -117,7 +118,11 @@ func (r *run) signingCluster() (*api.Cluster, error) {
 	if r.isAside() {
 		dir = r.asideDir()
 	}
-	verified, _, err := verifySurvivor(dir, r.o.Gather.Key)
+	return clusterIn(dir, r.o.Gather.Key)
+}
+
+func clusterIn(dir string, key unlock.Key) (*api.Cluster, error) {
+	verified, _, err := verifySurvivor(dir, key)
 	if err != nil {
 		return nil, err
 	}

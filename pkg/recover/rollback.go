@@ -35,6 +35,9 @@ type Undoing struct {
 	Kept string `json:"kept,omitempty"`
 	// Departed describes managers that do not return with the old directory.
 	Departed *Departed `json:"departed,omitempty"`
+	// GossipChecked means that the swarm had a leader afterwards, so that Journal.Problems has the nodes
+	// outside the gossip of the overlay networks.
+	GossipChecked bool `json:"gossip_checked,omitempty"`
 }
 
 // RollbackOptions configure the rollback of a recovery.
@@ -47,6 +50,9 @@ type RollbackOptions struct {
 	Key unlock.Key
 	// Agents start the dockerd processes that the recovery keeps stopped. Nil if there are none.
 	Agents Agents
+	// Overlay, if it is a GossipMerger, checks and merges the gossip at the end. It needs Prober.
+	Overlay Overlay
+	Prober  Prober
 }
 
 // Revocable reports whether Rollback can undo the recovery, according to its journal.
@@ -68,10 +74,11 @@ func (s Step) joins() bool { return s.Kind == StepRejoin || s.Kind == StepPromot
 
 // Rollback restores the directory that the recovery with that token renamed, and keeps the recovered
 // one beside it. After an interruption, call it again and it continues. After it has finished, another
-// call only releases dockerd processes whose agents did not answer before.
+// call only releases dockerd processes whose agents did not answer before, and checks the gossip.
 //
 // Errors are ErrNoJournal, ErrEvidenceChanged for the token of another recovery, ErrJoined,
-// ErrOldLost, ErrLocked while a recovery runs, and those of Control.
+// ErrOldLost, ErrLocked while a recovery runs, ErrServicesDown if a node stays outside the gossip, and
+// those of Control.
 func Rollback(ctx context.Context, token string, o RollbackOptions) (*Journal, error) {
 	if err := durable.MkdirAll(o.StateDir); err != nil {
 		return nil, fmt.Errorf("create state directory: %w", err)
@@ -89,7 +96,10 @@ func Rollback(ctx context.Context, token string, o RollbackOptions) (*Journal, e
 		return nil, fmt.Errorf("the latest recovery has the token %s: %w", j.Plan.Token, ErrEvidenceChanged)
 	}
 	if j.Undo != nil && !j.Undo.Finished.IsZero() {
-		return j, errors.Join(startIfDown(ctx, o.Survivor, o.Control), j.release(ctx, o.Agents))
+		if err := errors.Join(startIfDown(ctx, o.Survivor, o.Control), j.release(ctx, o.Agents)); err != nil {
+			return j, err
+		}
+		return j, j.checkGossip(ctx, o)
 	}
 	if err := j.refuseRollback(ctx, o.Survivor, o.Key); err != nil {
 		return nil, err
@@ -104,7 +114,10 @@ func Rollback(ctx context.Context, token string, o RollbackOptions) (*Journal, e
 	if j.Undo.Finished.IsZero() {
 		return j, err
 	}
-	return j, errors.Join(err, j.release(ctx, o.Agents))
+	if err := errors.Join(err, j.release(ctx, o.Agents)); err != nil {
+		return j, err
+	}
+	return j, j.checkGossip(ctx, o)
 }
 
 // refuseRollback refuses if a manager has joined. If a join was interrupted, the recovered manager

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/moby/swarmkit/v2/api"
+
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 	"github.com/swarmdr/swarmdr/internal/sys/gossip"
 )
@@ -31,35 +33,49 @@ const (
 	gossipInterval = time.Second
 )
 
-// mergeGossip introduces the nodes outside the gossip to this manager, and returns a Problem for each
-// one that stays outside, and their IDs.
+// gossipCheck compares the gossip of this host's manager with the nodes.
+type gossipCheck struct {
+	overlay  Overlay
+	manager  Daemon
+	cluster  func() (*api.Cluster, error)
+	progress func(string)
+	// known are the earlier problems. A node without overlay networks is not reported twice.
+	known []Problem
+}
+
 func (r *run) mergeGossip(ctx context.Context) (problems []Problem, ids []string, err error) {
-	merger, ok := r.o.Overlay.(GossipMerger)
+	return gossipCheck{r.o.Overlay, r.o.Gather.Survivor, r.signingCluster, r.o.Progress, r.journal.Problems}.merge(ctx)
+}
+
+// merge introduces the nodes outside the gossip to this manager, and returns a Problem for each
+// one that stays outside, and their IDs.
+func (c gossipCheck) merge(ctx context.Context) (problems []Problem, ids []string, err error) {
+	merger, ok := c.overlay.(GossipMerger)
 	if !ok {
 		return nil, nil, nil
 	}
-	keys := sync.OnceValues(r.gossipKeys)
+	keys := sync.OnceValues(c.keys)
 	for begin, announced := time.Now(), false; ; {
 		nodes, err := merger.Outside(ctx)
 		nodes = slices.DeleteFunc(nodes, func(n Node) bool {
-			return slices.ContainsFunc(r.journal.Problems, func(p Problem) bool { return p.Node == n.Hostname && strings.HasPrefix(p.Reason, noOverlay) })
+			return slices.ContainsFunc(c.known, func(p Problem) bool { return p.Node == n.Hostname && strings.HasPrefix(p.Reason, noOverlay) })
 		})
 		problems, ids = nil, nil
 		for i, failure := range introduceAll(ctx, merger, nodes, keys) {
 			if n := nodes[i]; n.Ready || errors.Is(failure, gossip.ErrOtherKeys) {
-				problems, ids = append(problems, r.gossipProblem(ctx, n, failure)), append(ids, n.ID)
+				problems, ids = append(problems, c.problem(ctx, n, failure)), append(ids, n.ID)
 			}
 		}
 		isLate := time.Since(begin) > gossipTimeout
 		if err != nil && isLate { // until then, an election may be the cause
-			r.o.Progress(fmt.Sprintf("warning: the gossip of the overlay networks cannot be checked: %v", err))
+			c.progress(fmt.Sprintf("warning: the gossip of the overlay networks cannot be checked: %v", err))
 		}
 		if err == nil && len(problems) == 0 || isLate {
 			return problems, ids, nil
 		}
 		if len(problems) > 0 && !announced && time.Since(begin) > gossipInterval {
 			announced = true
-			r.o.Progress("waiting for " + problems[0].Node + " to join the gossip of the overlay networks")
+			c.progress("waiting for " + problems[0].Node + " to join the gossip of the overlay networks")
 		}
 		if err := await.Sleep(ctx, gossipInterval); err != nil {
 			return nil, nil, err
@@ -80,8 +96,8 @@ func introduceAll(ctx context.Context, merger GossipMerger, nodes []Node, keys f
 	return failures
 }
 
-func (r *run) gossipKeys() (keys [][]byte, err error) {
-	cluster, err := r.signingCluster()
+func (c gossipCheck) keys() (keys [][]byte, err error) {
+	cluster, err := c.cluster()
 	if err != nil {
 		return nil, err
 	}
@@ -93,9 +109,9 @@ func (r *run) gossipKeys() (keys [][]byte, err error) {
 	return keys, nil
 }
 
-func (r *run) gossipProblem(ctx context.Context, n Node, failure error) Problem {
+func (c gossipCheck) problem(ctx context.Context, n Node, failure error) Problem {
 	p := Problem{Node: n.Hostname, Reason: outsideGossip, Remedy: fmt.Sprintf("Check that 7946/tcp and 7946/udp are open between %s and the managers. ", n.Hostname)}
-	nodes, _ := r.o.Gather.Survivor.Nodes(ctx) // the advice is useful without the address too
+	nodes, _ := c.manager.Nodes(ctx) // the advice is useful without the address too
 	leader, _ := find(nodes, func(n Node) bool { return n.Leader })
 	command := "swarmdr recover worker --managers " + cmp.Or(leader.Addr, "ADDRESS")
 	switch {
@@ -103,9 +119,37 @@ func (r *run) gossipProblem(ctx context.Context, n Node, failure error) Problem 
 		p.Remedy += restartAdvice(n.Hostname)
 	case errors.Is(failure, gossip.ErrOtherKeys):
 		p.Reason += " It has other gossip keys."
-		p.Remedy = fmt.Sprintf("Run `%s --restart` on %s, which restarts its containers. Then repeat this run.", command, n.Hostname)
+		p.Remedy = fmt.Sprintf("Run `%s --restart` on %s, which restarts its containers. Then repeat this command.", command, n.Hostname)
 	default:
-		p.Remedy += fmt.Sprintf("Then run `%s` on %s, and repeat this run.", command, n.Hostname)
+		p.Remedy += fmt.Sprintf("Then run `%s` on %s, and repeat this command.", command, n.Hostname)
 	}
 	return p
+}
+
+// checkGossip ends a rollback. It needs a leader, so it does nothing while the old swarm has no quorum.
+func (j *Journal) checkGossip(ctx context.Context, o RollbackOptions) (err error) {
+	e := &j.Plan.Evidence
+	if o.Overlay == nil || clusterOf(e.Dir) != e.Contents.ClusterID {
+		return nil
+	}
+	leads := false
+	if len(e.answering(ctx, o.Prober))+1 >= e.majority() {
+		_ = poll(ctx, electionTimeout, "the swarm has a leader", func() (bool, error) { // GossipChecked stays false after a timeout
+			st, err := o.Survivor.Status(ctx)
+			leads = err == nil && st.Control && hasLeader(ctx, o.Survivor)
+			return leads || err == nil && st.State != StatePending && st.State != StateActive, nil
+		})
+	}
+	if !leads {
+		return nil
+	}
+	cluster := func() (*api.Cluster, error) { return clusterIn(e.Dir, o.Key) }
+	if j.Problems, _, err = (gossipCheck{o.Overlay, o.Survivor, cluster, func(string) {}, nil}).merge(ctx); err != nil {
+		return err
+	}
+	j.Undo.GossipChecked = true
+	if err := j.save(); err != nil || len(j.Problems) == 0 {
+		return err
+	}
+	return fmt.Errorf("the recovery is rolled back, but %w", ErrServicesDown)
 }

@@ -20,7 +20,10 @@ func Rollback(ctx context.Context, h *host.Host, token string) (*recovery.Journa
 	if err := outage.TakeOver(ctx); err != nil {
 		return nil, err
 	}
-	o := recovery.RollbackOptions{Survivor: engine.Daemon{Client: outage.Client}, Control: outage, StateDir: h.Config.StateDir}
+	o := recovery.RollbackOptions{
+		Survivor: engine.Daemon{Client: outage.Client}, Control: outage, StateDir: h.Config.StateDir,
+		Overlay: overlay{&Target{host: h, outage: outage}}, Prober: engine.Prober{},
+	}
 	if o.Key, err = h.UnlockKey(ctx); err != nil {
 		return nil, err
 	}
