@@ -69,6 +69,7 @@ linters:
             - github.com/swarmdr/swarmdr/internal/docker
             - github.com/swarmdr/swarmdr/internal/store
             - github.com/swarmdr/swarmdr/pkg
+            - github.com/swarmdr/swarmdr/internal/swarm
             - github.com/swarmdr/swarmdr/internal/rules
             - github.com/swarmdr/swarmdr/internal/config
             - github.com/swarmdr/swarmdr/internal/sys
@@ -85,6 +86,7 @@ linters:
             - github.com/swarmdr/swarmdr/internal/docker
             - github.com/swarmdr/swarmdr/internal/store
             - github.com/swarmdr/swarmdr/pkg
+            - github.com/swarmdr/swarmdr/internal/swarm
             - github.com/swarmdr/swarmdr/internal/rules
             - github.com/swarmdr/swarmdr/internal/config
             - github.com/swarmdr/swarmdr/internal/sys
@@ -143,6 +145,7 @@ linters:
           allow:
             - github.com/swarmdr/swarmdr/internal/docker
             - github.com/swarmdr/swarmdr/pkg
+            - github.com/swarmdr/swarmdr/internal/swarm
             - github.com/swarmdr/swarmdr/internal/rules
             - github.com/swarmdr/swarmdr/internal/sys
           deny:
@@ -167,11 +170,21 @@ linters:
           files: ["**/pkg/**", "!$test"]
           allow:
             - github.com/swarmdr/swarmdr/pkg
+            - github.com/swarmdr/swarmdr/internal/swarm
             - github.com/swarmdr/swarmdr/internal/rules
             - github.com/swarmdr/swarmdr/internal/sys
           deny:
             - pkg: github.com/swarmdr/swarmdr
               desc: engines and stores are passed in as interfaces
+        swarm:
+          list-mode: lax
+          files: ["**/internal/swarm/**", "!$test"]
+          allow:
+            - github.com/swarmdr/swarmdr/internal/rules
+            - github.com/swarmdr/swarmdr/internal/sys
+          deny:
+            - pkg: github.com/swarmdr/swarmdr
+              desc: a layer imports only the layers below it
         rules:
           list-mode: lax
           files: ["**/internal/rules/**", "!$test"]

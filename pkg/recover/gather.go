@@ -25,8 +25,8 @@ type NamedDaemon struct {
 	// Position asks the host for the position of its manager's log, nil if the host
 	// cannot be asked.
 	Position func(ctx context.Context) (*Position, error)
-	// IsEmptyDir looks at an absolute path on the host, and returns fs.ErrNotExist if it is
-	// missing. It is nil if the host cannot be asked.
+	// IsEmptyDir reports whether an absolute path on the host is a directory without files below it,
+	// apart from lost+found. It returns fs.ErrNotExist if the path is missing. It is nil if the host cannot be asked.
 	IsEmptyDir func(ctx context.Context, path string) (bool, error)
 }
 

@@ -4,15 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/swarm/data"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
@@ -28,8 +27,8 @@ type HostNeeds struct {
 
 // hasData reports whether a task may start on the host. A path that could not be checked counts
 // as present, because Docker creates a missing volume but rejects a missing path.
-func (h HostNeeds) hasData(data []workload.Data) bool {
-	missing := func(r workload.Requirement) bool { return slices.Contains(data, r.Data) }
+func (h HostNeeds) hasData(needed []workload.Data) bool {
+	missing := func(r workload.Requirement) bool { return slices.Contains(needed, r.Data) }
 	unchecked := func(r workload.Requirement) bool { return missing(r) && r.Kind != workload.Bind }
 	return !slices.ContainsFunc(h.Missing, missing) && !slices.ContainsFunc(h.Unchecked, unchecked)
 }
@@ -105,8 +104,9 @@ type inspector struct {
 	editor       ServiceEditor // nil if dockerd does not answer
 	// isEmptyDir is nil if the paths of the host cannot be seen.
 	isEmptyDir func(ctx context.Context, path string) (bool, error)
-	// dataRoot is the Docker directory, if this is the local host and the directory is known.
+	// dataRoot is the Docker directory on the host, if it is known. isLocal is true for this host.
 	dataRoot string
+	isLocal  bool
 	// newDisk means that the manager's log is not on this host. Then an empty directory is more likely
 	// made by provisioning than the data of a service.
 	newDisk bool
@@ -114,7 +114,7 @@ type inspector struct {
 
 // hosts returns this host and the named ones.
 func (e *Evidence) hosts(o GatherOptions) []inspector {
-	self := inspector{nodeID: e.Contents.NodeID, name: e.Hostname, isEmptyDir: isEmptyDir, dataRoot: filepath.Dir(e.Dir)}
+	self := inspector{nodeID: e.Contents.NodeID, name: e.Hostname, isEmptyDir: isEmptyDir, dataRoot: filepath.Dir(e.Dir), isLocal: true}
 	if e.Serving != nil {
 		self.nodeID = e.Serving.Self
 	}
@@ -126,7 +126,7 @@ func (e *Evidence) hosts(o GatherOptions) []inspector {
 	}
 	all := []inspector{self}
 	for _, m := range e.Managers {
-		h := inspector{nodeID: m.NodeID, name: m.Name}
+		h := inspector{nodeID: m.NodeID, name: m.Name, dataRoot: m.Status.DataRoot}
 		if e.Serving != nil && h.nodeID == "" {
 			n, _ := find(e.Serving.nodesNamed(m.Name), func(n Node) bool { return n.Manager || n.Voter })
 			h.nodeID = n.ID
@@ -164,7 +164,7 @@ func (h inspector) inspect(ctx context.Context, needs []workload.Requirement) Ho
 			// Each further request would take as long to fail.
 			if r.Kind != workload.Bind {
 				h.editor = nil
-			} else if h.dataRoot == "" {
+			} else if !h.isLocal {
 				h.isEmptyDir = nil
 			}
 		case present:
@@ -183,11 +183,10 @@ func (h inspector) check(ctx context.Context, d workload.Data) presence {
 	if d.Kind == workload.Bind {
 		return h.checkPath(ctx, d.Source)
 	}
-	if volumes := filepath.Join(h.dataRoot, "volumes"); d.Kind == workload.Volume && h.dataRoot != "" && pathExists(volumes) {
-		if pathExists(filepath.Join(volumes, d.Source, "opts.json")) { // its device is mounted only while it is in use
-			return present
+	if d.Kind == workload.Volume && h.dataRoot != "" && h.isEmptyDir != nil && (h.newDisk || h.isLocal) {
+		if found := h.checkVolume(ctx, d.Source); found != unknown {
+			return found
 		}
-		return h.checkPath(ctx, filepath.Join(volumes, d.Source, "_data"))
 	}
 	if h.editor == nil {
 		return unknown
@@ -199,6 +198,19 @@ func (h inspector) check(ctx context.Context, d workload.Data) presence {
 		return present
 	}
 	return absent
+}
+
+// checkVolume looks at the files, because dockerd also knows a volume that is empty.
+func (h inspector) checkVolume(ctx context.Context, name string) presence {
+	volumes := filepath.Join(h.dataRoot, "volumes")
+	if h.checkPath(ctx, filepath.Join(volumes, name, "opts.json")) == present { // its device is mounted only while it is in use
+		return present
+	}
+	found := h.checkPath(ctx, filepath.Join(volumes, name, "_data"))
+	if _, err := h.isEmptyDir(ctx, volumes); found == absent && err != nil {
+		return unknown
+	}
+	return found
 }
 
 func (h inspector) checkPath(ctx context.Context, path string) presence {
@@ -216,14 +228,6 @@ func (h inspector) checkPath(ctx context.Context, path string) presence {
 
 // isEmptyDir is NamedDaemon.IsEmptyDir for this host.
 func isEmptyDir(_ context.Context, path string) (bool, error) {
-	if info, err := os.Stat(path); err != nil || !info.IsDir() {
-		return false, err
-	}
-	dir, err := os.Open(path)
-	if err != nil {
-		return false, err
-	}
-	defer dir.Close()
-	_, err = dir.Readdirnames(1)
-	return errors.Is(err, io.EOF), nil
+	has, err := data.Exists(path)
+	return !has && err == nil, err
 }

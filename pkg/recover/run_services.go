@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/swarm/data"
 )
 
 // Problem is something that a finished recovery leaves to the operator. It is about a service or a
@@ -33,24 +34,14 @@ func (r *run) editor(ctx context.Context) (ServiceEditor, error) {
 	return editor, nil
 }
 
-// holdServices holds services in a swarm with a quorum. It labels the nodes first, or the swarm
-// would stop the tasks on them.
+// holdServices holds services in a swarm with a quorum.
 func (r *run) holdServices(ctx context.Context) error {
 	d, err := r.editor(ctx)
 	if err != nil {
 		return err
 	}
 	for _, g := range r.plan().guards() {
-		for _, home := range g.Present {
-			err = errors.Join(err, markPresent(ctx, d, home.NodeID, g.NodeLabel))
-		}
-		for _, home := range g.Missing { // an earlier hold may have labeled it
-			err = errors.Join(err, d.EditNodeLabels(ctx, home.NodeID, func(labels map[string]string) { delete(labels, g.NodeLabel) }))
-		}
-		if err != nil {
-			return err
-		}
-		if err := d.EditService(ctx, g.ServiceID, g.Apply); err != nil {
+		if err := data.Hold(ctx, d, g, func() error { return d.EditService(ctx, g.ServiceID, g.Apply) }); err != nil {
 			return err
 		}
 	}
@@ -100,13 +91,13 @@ func (r *run) findDataOn(ctx context.Context, d ServiceEditor, host inspector, d
 				return strings.Contains(d.Source, home.NodeID) // a template now leads to another volume
 			})
 			var needs []workload.Requirement
-			for _, data := range home.Data {
-				needs = append(needs, workload.Requirement{Service: g.Service, Data: data})
+			for _, one := range home.Data {
+				needs = append(needs, workload.Requirement{Service: g.Service, Data: one})
 			}
 			if renamed || g.IsRestoring(home.NodeID) || !host.inspect(ctx, needs).hasData(home.Data) {
 				continue
 			}
-			if err := markPresent(ctx, d, st.NodeID, g.NodeLabel); err != nil {
+			if err := data.Allow(ctx, d, st.NodeID, g.NodeLabel); err != nil {
 				return err
 			}
 			if st.NodeID == home.NodeID {

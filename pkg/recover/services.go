@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/swarm/data"
 	"github.com/swarmdr/swarmdr/internal/sys/await"
 )
 
@@ -84,7 +85,7 @@ func Release(ctx context.Context, d ServiceEditor, service string, o ReleaseOpti
 		return err
 	}
 	for _, id := range slices.AppendSeq(slices.Clone(o.On), maps.Values(moves)) {
-		if err := markPresent(ctx, d, id, held.NodeLabel); err != nil {
+		if err := data.Allow(ctx, d, id, held.NodeLabel); err != nil {
 			return err
 		}
 	}
@@ -138,9 +139,9 @@ func (o ReleaseOptions) checkHere(ctx context.Context, d ServiceEditor, held wor
 			needed = g.Present[0].Data
 		}
 	}
-	for _, data := range needed {
-		if (inspector{editor: d, isEmptyDir: isEmptyDir}).check(ctx, data) != present {
-			return fmt.Errorf("%w: this host does not have %s of service %s", ErrDataMissing, data, held.Name)
+	for _, one := range needed {
+		if (inspector{editor: d, isEmptyDir: isEmptyDir}).check(ctx, one) != present {
+			return fmt.Errorf("%w: this host does not have %s of service %s", ErrDataMissing, one, held.Name)
 		}
 	}
 	return nil
@@ -156,10 +157,6 @@ func nodeOfHome(nodes []workload.Node, home workload.Home) (workload.Node, bool)
 		return workload.Node{}, false
 	}
 	return named[0], true
-}
-
-func markPresent(ctx context.Context, d ServiceEditor, nodeID, label string) error {
-	return d.EditNodeLabels(ctx, nodeID, func(labels map[string]string) { labels[label] = workload.DataLabelValue })
 }
 
 // resubmit updates held services whose nodes have just got their labels. Another version of Docker

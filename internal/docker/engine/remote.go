@@ -13,6 +13,7 @@ import (
 
 	"github.com/docker/cli/cli/connhelper/ssh"
 
+	"github.com/swarmdr/swarmdr/internal/swarm/data"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -56,14 +57,14 @@ func RemoteIsEmptyDir(ctx context.Context, host, path string) (bool, error) {
 	if !filepath.IsAbs(path) { // find could take it for an option
 		return false, fmt.Errorf("%q is not an absolute path", path)
 	}
-	out, message, err := runRemote(ctx, host, "env", "LC_ALL=C", "find", "-H", path, "-maxdepth", "0", "-type", "d", "-empty")
+	out, message, err := runRemote(ctx, host, data.ExistsCommand(path)...)
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 1 && strings.HasSuffix(message, ": No such file or directory\n") {
 		return false, fs.ErrNotExist
 	}
 	if err != nil { // not wrapped: a missing ssh program must not look like a missing path
 		return false, fmt.Errorf("look for %s on %s: %v", path, host, err)
 	}
-	return len(out) > 0, nil
+	return len(out) == 0, nil
 }
 
 // RemoteCommand returns a command for the host of an ssh:// URL, quoted for the remote shell.

@@ -13,6 +13,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume/node"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/swarm/data"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -193,41 +194,25 @@ func (r *restorer) release(ctx context.Context, s *volumes.Service) error {
 	return recovery.Release(ctx, r.editor, s.ID, recovery.ReleaseOptions{Wait: r.Wait})
 }
 
-// hold keeps a service from running on the node of a home. It allows the other nodes first, so that
-// their tasks keep running. edit is applied together with the hold.
+// hold keeps a service from running on the node of a home. edit is applied together with the hold.
 func (r *restorer) hold(ctx context.Context, s *volumes.Service, home workload.Home, edit func(*workload.Service)) (label string, err error) {
 	hold, held, err := r.manager.Hold(ctx, s.ID)
 	if err != nil {
 		return "", err
 	}
 	guard := s.NewGuard()
-	if !held {
-		hold = guard.Hold
-		for _, h := range guard.Present {
-			if err := r.allow(ctx, h.NodeID, hold.NodeLabel, true); err != nil {
-				return "", err
+	labels := guard
+	if labels.Missing = []workload.Home{home}; held {
+		labels.NodeLabel, labels.Present = hold.NodeLabel, nil
+	}
+	return labels.NodeLabel, data.Hold(ctx, r.editor, labels, func() error {
+		return r.editor.EditService(ctx, s.ID, func(s *workload.Service) {
+			if _, held := s.Hold(); !held {
+				guard.Apply(s)
 			}
-		}
-	}
-	err = r.editor.EditService(ctx, s.ID, func(s *workload.Service) {
-		if _, held := s.Hold(); !held {
-			guard.Apply(s)
-		}
-		s.AwaitData(home)
-		edit(s)
-	})
-	if err != nil {
-		return "", err
-	}
-	// The swarm stops a task when its node loses the label, whatever the order of the service's updates.
-	return hold.NodeLabel, r.allow(ctx, home.NodeID, hold.NodeLabel, false)
-}
-
-func (r *restorer) allow(ctx context.Context, nodeID, label string, allowed bool) error {
-	return r.editor.EditNodeLabels(ctx, nodeID, func(labels map[string]string) {
-		if delete(labels, label); allowed {
-			labels[label] = workload.DataLabelValue
-		}
+			s.AwaitData(home)
+			edit(s)
+		})
 	})
 }
 
@@ -242,7 +227,7 @@ func (r *restorer) begin(ctx context.Context, s *volumes.Service, steps []*Step)
 			}
 		})
 		if err == nil {
-			err = r.allow(ctx, step.node.ID, label, false)
+			err = data.Forbid(ctx, r.editor, step.node.ID, label)
 		}
 		if err != nil {
 			return "", err
@@ -285,7 +270,7 @@ func (r *restorer) allowSharers(ctx context.Context, step *Step) error {
 		}
 		hold, held, err := r.manager.Hold(ctx, s.ID)
 		if err == nil && held && !hold.IsRestoring(step.node.ID) {
-			err = errors.Join(r.allow(ctx, step.node.ID, hold.NodeLabel, true), r.editor.EditService(ctx, s.ID, (*workload.Service).Reschedule))
+			err = errors.Join(data.Allow(ctx, r.editor, step.node.ID, hold.NodeLabel), r.editor.EditService(ctx, s.ID, (*workload.Service).Reschedule))
 		}
 		if err != nil {
 			return err
@@ -325,12 +310,12 @@ func (r *restorer) restoreOn(ctx context.Context, s *volumes.Service, step *Step
 	if step.OldPaths = result.OldPaths; err != nil {
 		return err
 	}
-	if err := r.allow(ctx, step.node.ID, label, true); err != nil {
+	if err := data.Allow(ctx, r.editor, step.node.ID, label); err != nil {
 		return err
 	}
 	if step.Backup.Method == workload.Dump {
 		if err := r.load(ctx, s, step, report); err != nil { // a half-loaded database must not serve
-			return errors.Join(err, r.allow(context.WithoutCancel(ctx), step.node.ID, label, false))
+			return errors.Join(err, data.Forbid(context.WithoutCancel(ctx), r.editor, step.node.ID, label))
 		}
 	}
 	if err := r.editSharers(ctx, step, (*workload.Service).FinishRestore); err != nil {

@@ -14,12 +14,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/swarmdr/swarmdr/internal/swarm/data"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
-// A directory is staged inside its target and not beside it, because the target may be a mount point.
-const stagingName = ".swarmdr-restore"
-
+// parentOfStaging is a directory itself and not its parent, because it may be a mount point.
 func (t target) parentOfStaging() string {
 	if t.File {
 		return filepath.Dir(t.path)
@@ -29,9 +28,9 @@ func (t target) parentOfStaging() string {
 
 func (t target) stagingDir() string {
 	if t.File {
-		return t.path + stagingName
+		return t.path + data.StagingName
 	}
-	return filepath.Join(t.path, stagingName)
+	return filepath.Join(t.path, data.StagingName)
 }
 
 func pathExists(paths ...string) bool {
@@ -41,18 +40,13 @@ func pathExists(paths ...string) bool {
 	})
 }
 
-// isData is false for the entries that a new file system or an interrupted restore has.
-func isData(name string) bool { return name != stagingName && name != "lost+found" }
-
+// hasData is false for a path that does not exist.
 func hasData(path string) (bool, error) {
-	info, err := os.Lstat(path)
-	if errors.Is(err, fs.ErrNotExist) {
+	has, err := data.Exists(path)
+	if errors.Is(err, fs.ErrNotExist) && !pathExists(path) {
 		return false, nil
-	} else if err != nil || !info.IsDir() {
-		return err == nil, err
 	}
-	names, err := dataEntries(path, 3)
-	return len(names) > 0, err
+	return has, err
 }
 
 // dataEntries reads at most limit entries, or all if limit is 0.
@@ -66,7 +60,7 @@ func dataEntries(path string, limit int) ([]string, error) {
 	if errors.Is(err, io.EOF) {
 		err = nil
 	}
-	return slices.DeleteFunc(names, func(name string) bool { return !isData(name) }), err
+	return slices.DeleteFunc(names, func(name string) bool { return !data.IsData(name) }), err
 }
 
 // moveAside keeps a directory itself in place, because Docker or a mount may refer to it.

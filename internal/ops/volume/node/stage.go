@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/swarm/data"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
@@ -19,7 +20,7 @@ func (w *worker) canPrefetch(t target) bool {
 	return t.HasFiles() && t.path != "" && !t.resumed && !t.onHost && !t.File && !isMountPoint(t.path)
 }
 
-func (t target) prefetchDir() string { return t.path + stagingName }
+func (t target) prefetchDir() string { return t.path + data.StagingName }
 
 // stage fills the staging directory of t. No container may use t.
 func (w *worker) stage(ctx context.Context, t target) error {

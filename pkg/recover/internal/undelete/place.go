@@ -9,6 +9,7 @@ import (
 	"github.com/moby/swarmkit/v2/api"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/swarm/data"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
@@ -42,12 +43,12 @@ func (d *decision) findPlaces(ctx context.Context) error {
 	}
 	// Only volumes are looked up, because Docker rejects a task whose bound path is missing.
 	d.revivals = workload.New(d.today).Revivals(earlier, func(h workload.Home) bool {
-		return h.NodeID == d.o.Self && slices.ContainsFunc(h.Data, func(data workload.Data) bool {
-			if data.Kind != workload.Volume || err != nil {
+		return h.NodeID == d.o.Self && slices.ContainsFunc(h.Data, func(one workload.Data) bool {
+			if one.Kind != workload.Volume || err != nil {
 				return false
 			}
 			var has bool
-			has, err = placer.Has(ctx, data)
+			has, err = placer.Has(ctx, one)
 			return !has
 		})
 	})
@@ -76,19 +77,18 @@ func (d *decision) matchHold(spec *api.ServiceSpec, id string) (matches bool) {
 // hold labels the nodes that have the data of a service, and adds the hold to its spec. It takes
 // the label off the other nodes, where an earlier hold of the service may have left it.
 func (d *decision) hold(ctx context.Context, spec *api.ServiceSpec, g *workload.Guard) error {
+	labels := workload.Guard{Present: g.Present, Hold: workload.Hold{NodeLabel: g.NodeLabel}}
 	for _, n := range d.today.Nodes {
-		present := slices.ContainsFunc(g.Present, func(h workload.Home) bool { return h.NodeID == n.ID })
-		if _, labeled := n.Labels[g.NodeLabel]; !present && !labeled {
-			continue
-		}
-		if err := d.o.Living.(Placer).EditNodeLabels(ctx, n.ID, func(labels map[string]string) {
-			if delete(labels, g.NodeLabel); present {
-				labels[g.NodeLabel] = workload.DataLabelValue
-			}
-		}); err != nil {
-			return fmt.Errorf("create service %s: label node %s: %w", g.Service, n.Name(), err)
+		if n.Labels[g.NodeLabel] != "" && !slices.ContainsFunc(g.Present, func(h workload.Home) bool { return h.NodeID == n.ID }) {
+			labels.Missing = append(labels.Missing, workload.Home{NodeID: n.ID})
 		}
 	}
-	workload.EditSpec(spec, g.Apply)
+	err := data.Hold(ctx, d.o.Living.(Placer), labels, func() error {
+		workload.EditSpec(spec, g.Apply)
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("create service %s: label its nodes: %w", g.Service, err)
+	}
 	return nil
 }

@@ -1,0 +1,46 @@
+// Package data has the two decisions about local data that recoveries, restores and undeletes share:
+// whether a host has it, and how a service is held until its nodes have it.
+package data
+
+import (
+	"io/fs"
+	"path/filepath"
+)
+
+// StagingName is the directory inside a mount into which a restore downloads.
+const StagingName = ".swarmdr-restore"
+
+const lostAndFound = "lost+found"
+
+// IsData is false for the directory entries that a new file system or an interrupted restore has.
+func IsData(name string) bool { return name != StagingName && name != lostAndFound }
+
+// Exists reports whether a path is a file, or has one below it. Directories alone are no data, because
+// provisioning and Docker create them for their mounts. It returns fs.ErrNotExist for a missing path.
+func Exists(path string) (found bool, err error) {
+	if path, err = filepath.EvalSymlinks(path); err != nil {
+		return false, err
+	}
+	err = filepath.WalkDir(path, func(name string, e fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case !e.IsDir():
+			found = true
+			return fs.SkipAll
+		case name != path && !IsData(e.Name()):
+			return fs.SkipDir
+		}
+		return nil
+	})
+	return found, err
+}
+
+// ExistsCommand is Exists for a host without swarmdr. The command prints something if there is data.
+// path must be absolute.
+func ExistsCommand(path string) []string {
+	return []string{
+		"env", "LC_ALL=C", "find", "-H", path, "!", "-type", "d", "-print", "-quit",
+		"-o", "(", "-name", StagingName, "-o", "-name", lostAndFound, ")", "-prune",
+	}
+}

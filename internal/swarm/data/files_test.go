@@ -1,0 +1,43 @@
+package data_test
+
+import (
+	"errors"
+	"io/fs"
+	"os/exec"
+	"testing"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
+	"github.com/swarmdr/swarmdr/internal/swarm/data"
+)
+
+// TestExists also checks that the command for other hosts agrees.
+func TestExists(t *testing.T) {
+	for script, want := range map[string]bool{
+		"mkdir p":                  false,
+		"mkdir -p p/a/b":           false,
+		"touch p":                  true,
+		"mkdir p; >p/.a":           true,
+		"mkdir d; ln -s d p":       false,
+		"mkdir d; ln -s d p; >d/a": true,
+		"mkdir -p p/a/b; ln -s /missing p/a/b/link":                                   true,
+		"mkdir -p p/lost+found; >p/lost+found/orphan":                                 false,
+		"mkdir -p p/disk/lost+found p/.swarmdr-restore/a; >p/.swarmdr-restore/a/half": false,
+		"mkdir -p p/lost+found; >p/rows":                                              true,
+	} {
+		dir := t.TempDir()
+		prepare := exec.Command("sh", "-ec", script)
+		prepare.Dir = dir
+		require.NoError(t, prepare.Run())
+		here, err := data.Exists(dir + "/p")
+		require.NoError(t, err)
+		command := data.ExistsCommand(dir + "/p")
+		out, err := exec.Command(command[0], command[1:]...).Output()
+		require.NoError(t, err)
+		if here != want || (len(out) > 0) != want {
+			t.Errorf("%s: Exists returns %v and the command prints %q, want %v", script, here, out, want)
+		}
+	}
+	if _, err := data.Exists(t.TempDir() + "/missing"); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("a missing path returns %v", err)
+	}
+}
