@@ -27,7 +27,7 @@ func TestAliasesDocumentTheirMembers(t *testing.T) {
 		if i < 0 {
 			t.Fatalf("%s is not an alias of a type below internal/", alias.Name)
 		}
-		for _, name := range members(types[i]) {
+		for _, name := range documentedMembers(types[i]) {
 			checked++
 			if !regexp.MustCompile(`(?m)^\t(\w+, )*` + name + `\b`).MatchString(alias.Doc) {
 				t.Errorf("the comment of %s lacks %s", alias.Name, name)
@@ -57,7 +57,7 @@ func documentedTypes(t *testing.T, dir string) []*doc.Type {
 
 func typeExpr(d *doc.Type) ast.Expr { return d.Decl.Specs[0].(*ast.TypeSpec).Type }
 
-func members(d *doc.Type) (names []string) {
+func documentedMembers(d *doc.Type) (names []string) {
 	var fields []*ast.Field
 	switch expr := typeExpr(d).(type) {
 	case *ast.StructType:

@@ -104,9 +104,9 @@ type inspector struct {
 	editor       ServiceEditor // nil if dockerd does not answer
 	// isEmptyDir is nil if the paths of the host cannot be seen.
 	isEmptyDir func(ctx context.Context, path string) (bool, error)
-	// dataRoot is the Docker directory on the host, if it is known. isLocal is true for this host.
+	// dataRoot is the Docker directory on the host, if it is known.
 	dataRoot string
-	isLocal  bool
+	isRemote bool
 	// newDisk means that the manager's log is not on this host. Then an empty directory is more likely
 	// made by provisioning than the data of a service.
 	newDisk bool
@@ -114,7 +114,7 @@ type inspector struct {
 
 // hosts returns this host and the named ones.
 func (e *Evidence) hosts(o GatherOptions) []inspector {
-	self := inspector{nodeID: e.Contents.NodeID, name: e.Hostname, isEmptyDir: isEmptyDir, dataRoot: filepath.Dir(e.Dir), isLocal: true}
+	self := inspector{nodeID: e.Contents.NodeID, name: e.Hostname, isEmptyDir: isEmptyDir, dataRoot: filepath.Dir(e.Dir)}
 	if e.Serving != nil {
 		self.nodeID = e.Serving.Self
 	}
@@ -126,7 +126,7 @@ func (e *Evidence) hosts(o GatherOptions) []inspector {
 	}
 	all := []inspector{self}
 	for _, m := range e.Managers {
-		h := inspector{nodeID: m.NodeID, name: m.Name, dataRoot: m.Status.DataRoot}
+		h := inspector{nodeID: m.NodeID, name: m.Name, dataRoot: m.Status.DataRoot, isRemote: true}
 		if e.Serving != nil && h.nodeID == "" {
 			n, _ := find(e.Serving.nodesNamed(m.Name), func(n Node) bool { return n.Manager || n.Voter })
 			h.nodeID = n.ID
@@ -164,7 +164,7 @@ func (h inspector) inspect(ctx context.Context, needs []workload.Requirement) Ho
 			// Each further request would take as long to fail.
 			if r.Kind != workload.Bind {
 				h.editor = nil
-			} else if !h.isLocal {
+			} else if h.isRemote {
 				h.isEmptyDir = nil
 			}
 		case present:
@@ -183,7 +183,8 @@ func (h inspector) check(ctx context.Context, d workload.Data) presence {
 	if d.Kind == workload.Bind {
 		return h.checkPath(ctx, d.Source)
 	}
-	if d.Kind == workload.Volume && h.dataRoot != "" && h.isEmptyDir != nil && (h.newDisk || h.isLocal) {
+	seesFiles := d.Kind == workload.Volume && h.dataRoot != "" && h.isEmptyDir != nil
+	if seesFiles && !h.isRemote {
 		if found := h.checkVolume(ctx, d.Source); found != unknown {
 			return found
 		}
@@ -194,10 +195,10 @@ func (h inspector) check(ctx context.Context, d workload.Data) presence {
 	switch has, err := h.editor.Has(ctx, d); {
 	case err != nil:
 		return unknown
-	case has:
-		return present
+	case !has, seesFiles && h.isRemote && h.newDisk && h.checkVolume(ctx, d.Source) == absent: // each look is a login
+		return absent
 	}
-	return absent
+	return present
 }
 
 // checkVolume looks at the files, because dockerd also knows a volume that is empty.

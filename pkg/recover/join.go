@@ -11,6 +11,7 @@ import (
 	"github.com/moby/swarmkit/v2/api"
 
 	"github.com/swarmdr/swarmdr/internal/sys/await"
+	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
 // rejoin brings one manager back as a new raft member: it leaves the old swarm and joins
@@ -36,7 +37,7 @@ func (r *run) rejoin(ctx context.Context, name string) error {
 		}
 		return r.rejoin(ctx, name)
 	}
-	if err := r.replaceNode(ctx, m, st); err != nil {
+	if err := r.replaceNode(ctx, name, m.NodeID, st.NodeID); err != nil {
 		return err
 	}
 	return r.removeStaleNodes(ctx, Node{ID: st.NodeID, Hostname: name})
@@ -63,49 +64,59 @@ func (r *run) joinOnce(ctx context.Context, m Manager, d Daemon) error {
 	if err != nil {
 		return err
 	}
-	if !joined {
-		// A held dockerd may answer, for example after a reboot. Unless it is released, its agent
-		// would stop it.
-		if r.releaseHeld(ctx, m) {
-			if st, err = r.awaitDaemon(ctx, m, d); err != nil {
-				return err
-			}
+	// A held dockerd may answer, for example after a reboot. Unless it is released, its agent would stop it.
+	if !joined && r.releaseHeld(ctx, m) {
+		if st, err = r.awaitDaemon(ctx, m, d); err != nil {
+			return err
 		}
+	}
+	if !joined {
 		if err := r.join(ctx, m, d, st); err != nil {
 			return err
 		}
 	}
 	return r.catchUp(ctx, m.Name, d, func() (Survivor, error) {
-		return r.o.Gather.Survivor, r.awaitReachable(ctx, m, d)
+		if err := r.awaitVoter(ctx, m, d); err != nil || !r.plan().serves() {
+			return r.o.Gather.Survivor, err
+		}
+		manager, _, err := r.servingManager(ctx)
+		return manager, err
 	})
 }
 
 func (r *run) join(ctx context.Context, m Manager, d Daemon, st Status) error {
-	if err := r.leaveLost(ctx, m, d, st); err != nil {
-		return err
-	}
-	token, err := r.managerToken(ctx)
-	if err != nil {
-		return err
+	prepare := r.prepareRejoin
+	if r.plan().serves() {
+		prepare = r.prepareBroken
 	}
 	id := r.plan().identity(m.NodeID)
-	id.IsOldNode = id.IsOldNode || st.NodeID == m.NodeID
-	if err := r.prepareIdentity(ctx, id, d, token); err != nil {
-		return err
-	}
-	e := &r.plan().Evidence
-	join := Join{Remote: r.plan().Address, Advertise: m.Addr, Listen: e.listenAddr(m.NodeID, m.Addr), DataPath: e.dataPath(m.NodeID), Token: token}
-	old, err := r.oldNode(m.NodeID)
+	id.IsOldNode = id.IsOldNode || st.NodeID == m.NodeID && !r.plan().serves()
+	join, err := prepare(ctx, m, d, st)
 	if err != nil {
 		return err
 	}
-	if old != nil { // a drained node must not start tasks
-		join.Availability = availability(old)
+	if err := r.prepareIdentity(ctx, id, d, join.Token); err != nil {
+		return err
 	}
 	if err := d.Join(ctx, join); err != nil {
 		return fmt.Errorf("join %s: %w", m.Name, err)
 	}
 	return nil
+}
+
+// prepareRejoin makes a dockerd leave the lost swarm, and returns its request to join the recovered one.
+func (r *run) prepareRejoin(ctx context.Context, m Manager, d Daemon, st Status) (join Join, err error) {
+	if err := r.leaveLost(ctx, m, d, st); err != nil {
+		return join, err
+	}
+	e := &r.plan().Evidence
+	join = Join{Remote: r.plan().Address, Advertise: m.Addr, Listen: e.listenAddr(m.NodeID, m.Addr), DataPath: e.dataPath(m.NodeID)}
+	if join.Token, err = r.managerToken(ctx); err != nil {
+		return join, err
+	}
+	old, err := r.oldPlace(ctx, m.NodeID)
+	join.Availability = old.Availability // a drained node must not start tasks
+	return join, err
 }
 
 // managerToken returns errLeaderless if the dockerd that has just left was needed for the quorum: it
@@ -117,24 +128,20 @@ func (r *run) managerToken(ctx context.Context) (string, error) {
 	return r.o.Gather.Survivor.ManagerToken(ctx)
 }
 
-func (r *run) hasJoined(ctx context.Context, m Manager, st Status) (joined bool, err error) {
+// hasJoined reports whether a dockerd has rejoined the swarm as a manager.
+func (r *run) hasJoined(ctx context.Context, m Manager, st Status) (bool, error) {
 	if st.State == StateInactive {
 		return false, nil
 	}
-	err = poll(ctx, leaderTimeout, "the survivor lists its nodes", func() (bool, error) {
-		nodes, err := r.nodes(ctx)
-		if err != nil {
-			return false, nil //nolint:nilerr // a joining voter may briefly leave the swarm without a leader
-		}
-		joined = slices.ContainsFunc(nodes, func(n Node) bool {
-			return (isNode(n, m, st) || r.joinsAs(n, m, st)) && r.plan().duplicateOf(nodes, n) == ""
-		})
-		return true, nil
-	})
-	if errors.Is(err, ErrTimeout) {
+	_, nodes, err := r.listNodes(ctx)
+	serves := r.plan().serves()
+	if errors.Is(err, ErrTimeout) && !serves {
 		err = fmt.Errorf("%w: %w", errLeaderless, err)
 	}
-	return joined, err
+	return slices.ContainsFunc(nodes, func(n Node) bool {
+		isBroken := serves && (!n.Manager || n.ID == m.NodeID) // in a swarm with a quorum, no manager rejoins by itself
+		return (isNode(n, m, st) && !isBroken || r.joinsAs(n, m, st)) && r.plan().duplicateOf(nodes, n) == ""
+	}), err
 }
 
 // isNode reports whether n is the node of this dockerd. That node has a new node ID, or its old one
@@ -148,39 +155,18 @@ func isNode(n Node, m Manager, st Status) bool {
 	return n.Manager && n.ID == st.NodeID && (n.ID != m.NodeID || n.Voter)
 }
 
-func (r *run) awaitReachable(ctx context.Context, m Manager, d Daemon) error {
-	var pending, failed stopwatch
-	var st Status
-	lastLeader, timeout := time.Now(), leaderTimeout+r.loadTimeout()
-	err := poll(ctx, r.o.Wait, m.Name+" is Reachable", func() (bool, error) {
-		nodes, nodesErr := r.nodes(ctx) // first, as this unlocks the survivor, which the joining dockerd may wait for
-		if nodesErr == nil {
-			lastLeader = time.Now()
-		}
-		if time.Since(lastLeader) > timeout {
-			return false, fmt.Errorf("join %s: %w: %w", m.Name, errLeaderless, nodesErr)
-		}
-		var err error
-		st, err = statusOf(ctx, d)
-		if err != nil || nodesErr != nil && st.State != StateLocked {
-			return false, nil //nolint:nilerr // it may not be up yet
-		}
-		if st.State == StateLocked {
-			return false, unlockDaemon(ctx, d, r.o.Gather.Key)
-		}
-		if st.PortHeld {
-			return false, fmt.Errorf("join %s: %w: %w", m.Name, errDockerdFailed, st.failure())
-		}
-		member := slices.ContainsFunc(nodes, func(n Node) bool { return isNode(n, m, st) })
-		if failed.exceeds(st.State == StateError && !member, joinErrorTimeout) {
-			return false, fmt.Errorf("join %s: %w: %w", m.Name, errJoinFailed, st.failure())
-		}
-		n, _ := nodeByID(nodes, st.NodeID)
-		if pending.exceeds(n.Voter && st.State == StatePending, stuckTimeout) {
-			return false, fmt.Errorf("%s: %w", m.Name, ErrStuck)
-		}
-		return st.State == StateActive && n.Voter && n.Reachable, nil
-	})
+// awaitVoter waits until a manager participates, and unlocks it if necessary.
+func (r *run) awaitVoter(ctx context.Context, m Manager, d Daemon) error {
+	all := r.members()
+	j := joining{name: m.Name, daemon: d, isMember: func(n Node, st Status) bool { return isNode(n, m, st) }}
+	if r.plan().serves() { // the unlock key may be known only to the other managers
+		j.limitsErrors, j.isMember = true, func(Node, Status) bool { return true }
+		j.unlockKey = func(ctx context.Context, manager Survivor) (unlock.Key, error) { return manager.UnlockKey(ctx) }
+	} else { // the survivor may need the joining dockerd for its quorum, so the wait must go on without a leader
+		all.list = r.leaderWatch()
+		j.unlockKey = func(context.Context, Survivor) (unlock.Key, error) { return r.o.Gather.Key, nil }
+	}
+	st, err := all.awaitJoined(ctx, j)
 	return r.explainMissingCA(err, st)
 }
 
@@ -234,33 +220,42 @@ func (r *run) awaitDaemon(ctx context.Context, m Manager, d Daemon) (st Status, 
 	return st, r.explainMissingCA(err, st)
 }
 
-// replaceNode copies the labels and the availability of the old node object to the new
-// one, moves the constraints to it, and removes the old one.
-func (r *run) replaceNode(ctx context.Context, m Manager, st Status) error {
-	if m.NodeID == "" { // the host is new
+// replaceNode gives the node of a manager that has joined the place of its old node, if it had one.
+func (r *run) replaceNode(ctx context.Context, name, oldID, newID string) error {
+	if oldID == "" {
 		return nil
 	}
-	if st.NodeID == m.NodeID {
-		return r.awaitRenewal(ctx, m.Name, m.NodeID)
+	if newID == oldID {
+		return r.awaitRenewal(ctx, name, oldID)
 	}
-	if err := r.inherit(ctx, m.NodeID, st.NodeID); err != nil {
-		return err
-	}
-	return r.removeNode(ctx, m.NodeID)
-}
-
-// inherit gives a node the labels, the availability and the constraints of an old node.
-func (r *run) inherit(ctx context.Context, oldID, newID string) error {
-	old, err := r.oldNode(oldID)
+	old, err := r.oldPlace(ctx, oldID)
 	if err != nil {
 		return err
 	}
-	if old != nil {
-		if err := r.o.Gather.Survivor.DressNode(ctx, newID, old.Spec.Annotations.Labels, availability(old)); err != nil {
-			return err
-		}
+	if old.Voter {
+		return fmt.Errorf("%s has joined, but its old node is a %s: %w", name, old.describeRole(), ErrEvidenceChanged)
 	}
-	return r.rewriteConstraints(ctx, oldID, newID)
+	return r.members().replace(ctx, old, newID)
+}
+
+// oldPlace returns what an old node hands over. After a loss of the quorum that comes from the old log,
+// because the node is removed first.
+func (r *run) oldPlace(ctx context.Context, id string) (Node, error) {
+	if r.plan().serves() {
+		_, nodes, err := r.listNodes(ctx)
+		n, _ := nodeByID(nodes, id)
+		n.ID = id
+		return n, err
+	}
+	old, err := r.oldNode(id)
+	if old == nil {
+		return Node{ID: id}, err
+	}
+	n := Node{ID: id, Labels: old.Spec.Annotations.Labels, Availability: availability(old)}
+	if old.Description != nil {
+		n.Hostname = old.Description.Hostname
+	}
+	return n, nil
 }
 
 func availability(n *api.Node) string { return strings.ToLower(n.Spec.Availability.String()) }
@@ -273,22 +268,11 @@ func (r *run) removeUnreachablePeers(ctx context.Context) error {
 		if r.plan().keeps(p.NodeID) || p.Alive && !slices.Contains(r.plan().NewIDs, p.NodeID) {
 			continue
 		}
-		if err := r.removeNode(ctx, p.NodeID); err != nil {
+		if err := r.members().removeUnlessVoter(ctx, p.NodeID); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func (r *run) removeNode(ctx context.Context, id string) error {
-	nodes, err := r.o.Gather.Survivor.Nodes(ctx)
-	if err != nil {
-		return err
-	}
-	if !slices.ContainsFunc(nodes, func(n Node) bool { return n.ID == id && !n.Voter }) {
-		return nil
-	}
-	return r.o.Gather.Survivor.RemoveNode(ctx, id)
 }
 
 // oldNode returns the node object from before the recovery, nil for a new host.

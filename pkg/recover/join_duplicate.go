@@ -118,7 +118,7 @@ func (r *run) replacePromotedNodes(ctx context.Context) error {
 		if known && !slices.Contains(r.journal.LostIDs, n.ID) || old == "" {
 			continue
 		}
-		if err := r.replaceNode(ctx, Manager{NodeID: old}, Status{NodeID: n.ID}); err != nil {
+		if err := r.replaceNode(ctx, name, old, n.ID); err != nil {
 			return err
 		}
 		if err := r.removeStaleNodes(ctx, n); err != nil {
@@ -133,7 +133,7 @@ func (r *run) awaitListed(ctx context.Context, name string) (n Node, err error) 
 	err = poll(ctx, leaderTimeout, name+" is listed once", func() (bool, error) {
 		nodes, err := r.nodes(ctx)
 		if err == nil {
-			n, err = r.worker(nodes, name)
+			n, err = workerNode(nodes, name, r.plan().Evidence.worker(name).NodeID)
 		}
 		return err == nil && n.ID != "", nil
 	})

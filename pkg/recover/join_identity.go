@@ -10,7 +10,6 @@ import (
 
 	"github.com/moby/swarmkit/v2/api"
 
-	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/recover/internal/nodedir"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
@@ -199,30 +198,4 @@ func (r *run) awaitRenewal(ctx context.Context, name, nodeID string) error {
 		r.o.Progress(name + " has not yet renewed its temporary certificate, which expires in 24 hours. Check it with `swarmdr status`")
 	}
 	return ignoreTimeout(err)
-}
-
-// rewriteConstraints makes the services that name a host's old node ID name its new one.
-func (r *run) rewriteConstraints(ctx context.Context, from, to string) error {
-	if r.plan().Services == nil {
-		return nil
-	}
-	d, err := r.editor(ctx)
-	if err != nil {
-		return err
-	}
-	swarm, err := d.Workloads(ctx)
-	if err != nil {
-		return err
-	}
-	for _, s := range workload.New(swarm).NamingNode(from) {
-		if !r.plan().mayRewrite(s) {
-			r.o.Progress(fmt.Sprintf("service %s was not updated. Change node ID %s to %s in its constraints", s.Name, from, to))
-			continue
-		}
-		if err := d.EditService(ctx, s.ID, func(s *workload.Service) { s.ReplaceNodeID(from, to) }); err != nil {
-			return err
-		}
-		r.o.Progress(fmt.Sprintf("changed node ID %s to %s in the constraints of service %s", from, to, s.Name))
-	}
-	return nil
 }

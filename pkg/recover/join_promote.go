@@ -30,21 +30,32 @@ func (r *run) awaitPromoted(ctx context.Context, name string) error {
 	})
 }
 
-// pollNodes polls with the nodes that the survivor lists. During an election it lists
-// none. If there is no leader for longer than elections take, pollNodes returns
-// errLeaderless.
-func (r *run) pollNodes(ctx context.Context, what string, ask func([]Node) (bool, error)) error {
+// leaderWatch returns a function that asks the survivor once. During an election it returns no swarm. If
+// there is no leader for longer than elections take, it returns errLeaderless.
+func (r *run) leaderWatch() func(context.Context) (Survivor, *Serving, error) {
 	lastLeader, timeout := time.Now(), leaderTimeout+r.loadTimeout()
-	return poll(ctx, r.o.Wait, what, func() (bool, error) {
+	return func(ctx context.Context) (Survivor, *Serving, error) {
 		nodes, err := r.nodes(ctx)
 		if err == nil {
 			lastLeader = time.Now()
-			return ask(nodes)
+			return r.o.Gather.Survivor, &Serving{Nodes: nodes}, nil
 		}
 		if time.Since(lastLeader) > timeout {
-			return false, fmt.Errorf("%w: %w", errLeaderless, err)
+			return nil, nil, fmt.Errorf("%w: %w", errLeaderless, err)
 		}
-		return false, nil
+		return r.o.Gather.Survivor, nil, nil
+	}
+}
+
+// pollNodes polls with the nodes that the survivor lists, and may return errLeaderless.
+func (r *run) pollNodes(ctx context.Context, what string, ask func([]Node) (bool, error)) error {
+	list := r.leaderWatch()
+	return poll(ctx, r.o.Wait, what, func() (bool, error) {
+		_, s, err := list(ctx)
+		if s == nil {
+			return false, err
+		}
+		return ask(s.Nodes)
 	})
 }
 
@@ -59,7 +70,10 @@ const downTimeout = 30 * time.Second
 // promotion is the state of one promotion: when the worker was last found, since when its manager is
 // unavailable, whether its node is ready meanwhile, and when it was demoted for a retry.
 type promotion struct {
-	name                  string
+	name string
+	// knownID is the node that the plan knew under that name, if any.
+	knownID               string
+	manager               Survivor
 	found, since, demoted time.Time
 	ready, warned         bool
 }
@@ -73,13 +87,18 @@ func (p *promotion) notFound(err error) error {
 	return fmt.Errorf("promote %s: %w", p.name, err)
 }
 
-// continuePromotion reports whether the worker participates as a manager. It promotes the node if that
-// is still a worker.
 func (r *run) continuePromotion(ctx context.Context, p *promotion, nodes []Node) (bool, error) {
 	if err := r.resolveDuplicates(ctx, nodes); err != nil {
 		return false, err
 	}
-	n, err := r.worker(nodes, p.name)
+	p.knownID, p.manager = r.plan().Evidence.worker(p.name).NodeID, r.o.Gather.Survivor
+	return r.members().continuePromotion(ctx, p, nodes)
+}
+
+// continuePromotion reports whether the worker participates as a manager. It promotes the node if that
+// is still a worker.
+func (m members) continuePromotion(ctx context.Context, p *promotion, nodes []Node) (bool, error) {
+	n, err := workerNode(nodes, p.name, p.knownID)
 	if err != nil {
 		return false, p.notFound(err)
 	}
@@ -88,20 +107,20 @@ func (r *run) continuePromotion(ctx context.Context, p *promotion, nodes []Node)
 	case n.Voter && n.Reachable:
 		return true, nil
 	case !n.Ready || n.Manager:
-		return false, r.repairPromotion(ctx, p, nodes)
+		return false, m.repairPromotion(ctx, p, nodes)
 	}
 	p.since = time.Time{}
 	if time.Since(p.demoted) < repromoteDelay {
 		return false, nil
 	}
-	return false, r.o.Gather.Survivor.Promote(ctx, n.ID)
+	return false, p.manager.Promote(ctx, n.ID)
 }
 
 // repairPromotion handles a worker that is down, or whose manager is unavailable because the leader
 // died during the promotion. Whether dockerd is locked is visible only on its host, so a message
 // explains what to check there. If the node is ready as a worker (seen on Docker 28.5.2), it is
 // demoted and promoted again.
-func (r *run) repairPromotion(ctx context.Context, p *promotion, nodes []Node) error {
+func (m members) repairPromotion(ctx context.Context, p *promotion, nodes []Node) error {
 	s := &Serving{Nodes: nodes}
 	all := s.nodesNamed(p.name)
 	if len(all) == 0 { // after a leader died, it may be listed under another name
@@ -118,33 +137,32 @@ func (r *run) repairPromotion(ctx context.Context, p *promotion, nodes []Node) e
 	switch {
 	case !n.Ready && elapsed > downTimeout && !p.warned:
 		p.warned = true
-		r.o.Progress(p.name + " is down. Start dockerd on that host, and run `swarmdr key unlock` if it is locked. If the node stays down, restart dockerd, run `docker swarm leave --force`, and join it as a worker")
+		m.progress(p.name + " is down. Start dockerd on that host, and run `swarmdr key unlock` if it is locked. If the node stays down, restart dockerd, run `docker swarm leave --force`, and join it as a worker")
 	case n.Ready && elapsed > stuckTimeout && removable:
-		r.o.Progress(p.name + " was promoted but does not participate in raft. Demoting it and promoting it again")
-		return r.demoteAbsent(ctx, p, n)
+		m.progress(p.name + " was promoted but does not participate in raft. Demoting it and promoting it again")
+		return m.demoteAbsent(ctx, p, n)
 	}
 	return nil
 }
 
 // demoteAbsent demotes a node whose manager is unavailable. It fails if raft does not know the manager
 // ("can't find manager in raft memberlist"). That can be fixed only on the worker's host.
-func (r *run) demoteAbsent(ctx context.Context, p *promotion, n Node) error {
+func (m members) demoteAbsent(ctx context.Context, p *promotion, n Node) error {
 	defer func() { p.demoted = time.Now() }()
 	if n.Voter {
-		return r.removeVote(ctx, n.ID)
+		return m.removeVote(ctx, n.ID)
 	}
-	if err := r.o.Gather.Survivor.Demote(ctx, n.ID); err != nil {
+	if err := p.manager.Demote(ctx, n.ID); err != nil {
 		return fmt.Errorf("%w: %w. %s must leave the swarm and rejoin as a worker", ErrPromotionStuck, err, p.name)
 	}
 	return nil
 }
 
-// worker returns the worker's node: the one that the plan knew if it is alive, otherwise the one with
+// workerNode returns the worker's node: the one that the plan knew if it is alive, otherwise the one with
 // that name. For some seconds after a leader died, the swarm may list two: it mistook the worker's
 // report for another manager's (seen on Docker 28.5.2).
-func (r *run) worker(nodes []Node, name string) (Node, error) {
-	known := r.plan().Evidence.worker(name).NodeID
-	if n, ok := nodeByID(nodes, known); ok && n.alive() {
+func workerNode(nodes []Node, name, knownID string) (Node, error) {
+	if n, ok := nodeByID(nodes, knownID); ok && n.alive() {
 		return n, nil
 	}
 	return liveNode(nodes, name)

@@ -57,20 +57,9 @@ func (r *run) removeStaleNodes(ctx context.Context, self Node) error {
 	if err != nil {
 		return err
 	}
-	return r.removeAll(ctx, left)
-}
-
-func (r *run) removeAll(ctx context.Context, ids []string) error {
-	for _, id := range ids {
-		if err := r.removeVote(ctx, id); err != nil {
-			return err
-		}
-		asked, _, err := r.listNodes(ctx)
-		if err != nil {
-			return err
-		}
+	for _, id := range left {
 		r.o.Progress(fmt.Sprintf("removing node %s, left by an interrupted join", id))
-		if err := asked.RemoveNode(ctx, id); err != nil {
+		if err := r.members().evict(ctx, id); err != nil {
 			return err
 		}
 	}
@@ -99,21 +88,6 @@ func (r *run) staleNodes(ctx context.Context, self Node) ([]string, error) {
 		}
 	}
 	return ids, nil
-}
-
-func (r *run) listNodes(ctx context.Context) (asked Survivor, nodes []Node, err error) {
-	if r.plan().serves() {
-		asked, s, err := r.servingManager(ctx)
-		if err != nil {
-			return nil, nil, err
-		}
-		return asked, s.Nodes, nil
-	}
-	err = poll(ctx, leaderTimeout, "the survivor lists its nodes", func() (bool, error) {
-		nodes, err = r.nodes(ctx)
-		return err == nil, nil
-	})
-	return r.o.Gather.Survivor, nodes, err
 }
 
 // knownToPlan reports whether the swarm had the node when the plan was made.

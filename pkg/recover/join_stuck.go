@@ -98,41 +98,12 @@ func (r *run) evict(ctx context.Context, name string, d Daemon) error {
 
 // expel removes the vote of a dockerd and makes it leave. It removes its node unless the ID is kept.
 func (r *run) expel(ctx context.Context, d Daemon, id string) error {
-	if err := r.removeVote(ctx, id); err != nil {
-		return err
-	}
+	remove := r.members().evict
 	if r.keepsID(id) {
-		return d.Leave(ctx)
+		remove = r.members().removeVote
 	}
-	asked, _, err := r.listNodes(ctx)
-	if err != nil {
-		return err
-	}
-	if err := asked.RemoveNode(ctx, id); err != nil {
+	if err := remove(ctx, id); err != nil {
 		return err
 	}
 	return d.Leave(ctx)
-}
-
-// removeVote demotes a node if the others have a majority without it, and waits until it is not a
-// voter.
-func (r *run) removeVote(ctx context.Context, id string) error {
-	asked, nodes, err := r.listNodes(ctx)
-	if err != nil {
-		return err
-	}
-	s := &Serving{Nodes: nodes}
-	if n, _ := s.node(id); n.Voter {
-		if err := s.refuseRemoval(n); err != nil {
-			return err
-		}
-		if err := asked.Demote(ctx, id); err != nil {
-			return err
-		}
-	}
-	return poll(ctx, r.o.Wait, "node "+id+" is no longer a voter", func() (bool, error) {
-		_, nodes, err := r.listNodes(ctx)
-		n, _ := nodeByID(nodes, id)
-		return err == nil && !n.Voter, err
-	})
 }

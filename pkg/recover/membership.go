@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
 // Membership runs single steps of a recovery on a swarm with a quorum, for a caller that decides by
@@ -18,47 +20,51 @@ type Membership struct {
 	Wait time.Duration
 }
 
-// run returns a recovery of a swarm with a quorum with an empty plan and a journal that is never
-// saved, so that Membership shares the quorum checks of the steps.
-func (m Membership) run() *run {
-	return &run{
-		o:       RunOptions{Gather: GatherOptions{Survivor: m.Manager}, Wait: m.Wait, Progress: func(string) {}},
-		journal: &Journal{Plan: Plan{Situation: StaleNodes, Evidence: Evidence{Serving: &Serving{}}}},
+func (m Membership) members() members {
+	return members{list: m.list, wait: m.Wait, progress: func(string) {}}
+}
+
+func (m Membership) list(ctx context.Context) (_ Survivor, s *Serving, err error) {
+	err = poll(ctx, leaderTimeout, "a manager reports a leader", func() (bool, error) {
+		s = readStableServing(ctx, NamedDaemon{Daemon: m.Manager}, "")
+		return s != nil, nil
+	})
+	if err != nil {
+		return nil, nil, err
 	}
+	return m.Manager, s, nil
 }
 
 // DemoteLost removes the vote of an unreachable manager, as StepDemote does. It refuses a reachable
 // manager.
 func (m Membership) DemoteLost(ctx context.Context, id string) error {
-	r := m.run()
-	_, s, err := r.servingManager(ctx)
+	_, s, err := m.list(ctx)
 	if err != nil {
 		return err
 	}
 	if n, _ := s.node(id); n.Reachable {
 		return fmt.Errorf("%s has come back: %w", n.Hostname, ErrEvidenceChanged)
 	}
-	return r.demote(ctx, id)
+	return m.members().demoteLost(ctx, id)
 }
 
 // RemoveLost removes a node that is down and has no vote, as StepRemoveNode does.
 func (m Membership) RemoveLost(ctx context.Context, id string) error {
-	return m.run().removeGone(ctx, id)
+	return m.members().removeGone(ctx, id)
 }
 
 // Demote removes the vote of a manager, alive or not.
-func (m Membership) Demote(ctx context.Context, id string) error { return m.run().removeVote(ctx, id) }
+func (m Membership) Demote(ctx context.Context, id string) error {
+	return m.members().removeVote(ctx, id)
+}
 
 // Evict removes a node and its vote, whether or not the node is running.
-func (m Membership) Evict(ctx context.Context, id string) error {
-	return m.run().removeAll(ctx, []string{id})
-}
+func (m Membership) Evict(ctx context.Context, id string) error { return m.members().evict(ctx, id) }
 
 // Promote makes a worker a manager and waits until it is reachable, as StepPromote does. It
 // refuses if the quorum would depend on the new manager.
 func (m Membership) Promote(ctx context.Context, id string) error {
-	r := m.run()
-	_, s, err := r.servingManager(ctx)
+	_, s, err := m.list(ctx)
 	if err != nil {
 		return err
 	}
@@ -67,5 +73,34 @@ func (m Membership) Promote(ctx context.Context, id string) error {
 	if n, _ := s.node(id); !n.Voter && !after.hasQuorum() {
 		return fmt.Errorf("promote %s: %w if the new manager fails to start (%s)", n.Hostname, ErrCostsQuorum, after)
 	}
-	return r.awaitPromoted(ctx, id)
+	p := promotion{name: id, found: time.Now(), manager: m.Manager}
+	return poll(ctx, m.Wait, id+" is Reachable", func() (bool, error) {
+		nodes, err := m.Manager.Nodes(ctx)
+		if err != nil || len(nodes) == 0 {
+			return false, nil //nolint:nilerr // an election may be under way
+		}
+		return m.members().continuePromotion(ctx, &p, nodes)
+	})
+}
+
+// ReplaceWorker gives a host the place of the lost worker with this node ID, as StepReplaceWorker does,
+// and returns the host's node ID. w.Name is the worker's host name. The caller must first hold the services
+// that have data on that worker. Manager must be a ServiceEditor and a WorkerJoiner. It also returns
+// ErrAlive and ErrOtherSwarm.
+func (m Membership) ReplaceWorker(ctx context.Context, id string, w NamedDaemon, progress func(text string)) (string, error) {
+	all := m.members()
+	all.progress, all.mayRewrite = progress, func(s workload.Service) bool { return !s.Job } // an update would run a job again
+	editor, err := all.editor(ctx)
+	if err != nil {
+		return "", err
+	}
+	before, err := editor.Workloads(ctx)
+	if err != nil {
+		return "", err
+	}
+	n, err := all.replaceWorker(ctx, id, w)
+	if err != nil {
+		return "", err
+	}
+	return n.ID, all.renameHosts(ctx, workload.New(before).PinnedByName(), map[string]string{w.Name: n.Hostname})
 }

@@ -2,7 +2,6 @@ package recover
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -21,22 +20,9 @@ type Problem struct {
 	Remedy  string `json:"remedy"`
 }
 
-// editor returns a manager through which the services can be changed.
-func (r *run) editor(ctx context.Context) (ServiceEditor, error) {
-	manager, _, err := r.listNodes(ctx)
-	if err != nil {
-		return nil, err
-	}
-	editor, ok := manager.(ServiceEditor)
-	if !ok {
-		return nil, errors.New("the plan protects the services, but the Docker client is not a ServiceEditor")
-	}
-	return editor, nil
-}
-
 // holdServices holds services in a swarm with a quorum.
 func (r *run) holdServices(ctx context.Context) error {
-	d, err := r.editor(ctx)
+	d, err := r.members().editor(ctx)
 	if err != nil {
 		return err
 	}
@@ -51,7 +37,7 @@ func (r *run) holdServices(ctx context.Context) error {
 // findData labels each host of the recovery that has the data of a held service. By now every host
 // answers, even one that was down for the plan or has a new node ID.
 func (r *run) findData(ctx context.Context) error {
-	d, err := r.editor(ctx)
+	d, err := r.members().editor(ctx)
 	if err != nil {
 		return err
 	}
@@ -103,7 +89,9 @@ func (r *run) findDataOn(ctx context.Context, d ServiceEditor, host inspector, d
 			if st.NodeID == home.NodeID {
 				continue
 			}
-			if err := d.EditService(ctx, g.ServiceID, func(s *workload.Service) { s.MoveHome(home.NodeID, st.NodeID) }); err != nil {
+			if err := d.EditService(ctx, g.ServiceID, func(s *workload.Service) {
+				s.MoveHome(home.NodeID, workload.Node{ID: st.NodeID, Hostname: st.Hostname})
+			}); err != nil {
 				return err
 			}
 		}
@@ -154,7 +142,7 @@ func (p *Plan) hasDataOn(serviceID string, nodeIDs []string) bool {
 // checkServices waits for the tasks that ran before, releases the services that run with all
 // their data, and records what is left.
 func (r *run) checkServices(ctx context.Context) error {
-	d, err := r.editor(ctx)
+	d, err := r.members().editor(ctx)
 	if err != nil {
 		return err
 	}

@@ -258,8 +258,11 @@ func TestHoldInAServingSwarm(t *testing.T) {
 
 func TestInspectThisHost(t *testing.T) {
 	root := t.TempDir()
-	for _, dir := range []string{"volumes/full/_data/base", "volumes/empty/_data", "volumes/device/_data", "volumes/device/opts.json", "full/base", "empty"} {
+	for _, dir := range []string{"volumes/empty/_data", "volumes/device/_data", "empty/lost+found", "empty/conf"} {
 		require.NoError(t, os.MkdirAll(filepath.Join(root, dir), 0o700))
+	}
+	for _, file := range []string{"volumes/full/_data/base/rows", "volumes/device/opts.json", "full/base/rows"} {
+		require.WriteFile(t, filepath.Join(root, file), "")
 	}
 	volume := func(name string) workload.Data { return workload.Data{Kind: workload.Volume, Source: name} }
 	path := func(name string) workload.Data {

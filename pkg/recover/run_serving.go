@@ -1,11 +1,9 @@
 package recover
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"slices"
 	"time"
@@ -150,90 +148,3 @@ func (r *run) setAside(ctx context.Context, hostname string) error {
 // isAside reports whether this recovery has renamed the directory. The name alone is not enough, as an
 // earlier recovery with the same token may have used it. The journal is written before the rename.
 func (r *run) isAside() bool { return r.journal.Aside != "" && pathExists(r.asideDir()) }
-
-// demote removes a voter from raft after it has checked the quorum again, and waits for
-// the result. It refuses if the voter is reachable, because the plan is about a dead one.
-func (r *run) demote(ctx context.Context, id string) error {
-	manager, s, err := r.awaitUnreachable(ctx, id)
-	if err != nil {
-		return err
-	}
-	n, ok := s.node(id)
-	if !ok || !n.Voter {
-		return nil
-	}
-	if err := s.refuseRemoval(n); err != nil {
-		return err
-	}
-	r.o.Progress(fmt.Sprintf("%s; without %s %s", s.tally(), cmp.Or(n.Hostname, n.ID), s.tally().without(n)))
-	if err := manager.Demote(ctx, id); err != nil {
-		return err
-	}
-	return poll(ctx, r.o.Wait, cmp.Or(n.Hostname, n.ID)+" is no longer a voter", func() (bool, error) {
-		_, s, err := r.servingManager(ctx) // removing a voter may briefly leave the swarm without a leader
-		if err != nil {
-			return false, err
-		}
-		now, ok := s.node(id)
-		return !ok || !now.Voter, nil
-	})
-}
-
-// awaitUnreachable gives the leader the time to notice that a manager is down.
-func (r *run) awaitUnreachable(ctx context.Context, id string) (manager Survivor, s *Serving, err error) {
-	err = poll(ctx, goneTimeout, "node "+id+" is unreachable", func() (bool, error) {
-		if manager, s, err = r.servingManager(ctx); err != nil {
-			return false, err
-		}
-		n, ok := s.node(id)
-		return !ok || !n.Reachable, nil
-	})
-	if errors.Is(err, ErrTimeout) && s != nil {
-		return nil, nil, fmt.Errorf("node %s is reachable: %w", id, ErrEvidenceChanged)
-	}
-	return manager, s, err
-}
-
-// removeGone removes the node object of a node without a vote, once the managers know
-// that it is down.
-func (r *run) removeGone(ctx context.Context, id string) error {
-	var manager Survivor
-	var s *Serving
-	var node Node
-	err := poll(ctx, goneTimeout, "node "+id+" is down", func() (bool, error) {
-		var err error
-		if manager, s, err = r.servingManager(ctx); err != nil {
-			return false, err
-		}
-		node, _ = s.node(id)
-		return node.ID == "" || node.Voter || node.Down, nil
-	})
-	switch {
-	case err != nil && manager != nil && errors.Is(err, ErrTimeout):
-		return fmt.Errorf("node %s is not down: %w", id, ErrEvidenceChanged)
-	case err != nil:
-		return err
-	case node.Voter:
-		return fmt.Errorf("node %s is a voter: %w", id, ErrEvidenceChanged)
-	case node.ID == "":
-		return nil
-	}
-	if to := successor(s.Nodes, node); to.ID != "" {
-		if err := r.handOver(ctx, manager, node, to); err != nil {
-			return err
-		}
-	}
-	return manager.RemoveNode(ctx, id)
-}
-
-// handOver gives the labels and the constraints of a host's old node to its successor.
-func (r *run) handOver(ctx context.Context, manager Survivor, node, to Node) error {
-	if len(node.Labels) > 0 {
-		labels := maps.Clone(node.Labels)
-		maps.Copy(labels, to.Labels)
-		if err := manager.DressNode(ctx, to.ID, labels, to.Availability); err != nil {
-			return err
-		}
-	}
-	return r.rewriteConstraints(ctx, node.ID, to.ID)
-}

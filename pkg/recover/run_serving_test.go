@@ -17,7 +17,7 @@ func TestReplaceBrokenNodeUnlocks(t *testing.T) {
 	bubble(t, "it has joined", func(t *testing.T) {
 		f := newFakeManagers(t)
 		f.rejoined("m2", StateLocked)
-		if _, err := f.run("m2", Broken{Hostname: "m2", NodeID: "id-m2", Here: true}).replaceBrokenNode(t.Context(), "m2"); err != nil {
+		if err := f.run("m2", Broken{Hostname: "m2", NodeID: "id-m2", Here: true}).finishJoin(t.Context(), "m2"); err != nil {
 			t.Error(err)
 		}
 		f.wantCalls(t, "unlock m2, dress new-m2 drain, remove id-m2")
@@ -25,7 +25,7 @@ func TestReplaceBrokenNodeUnlocks(t *testing.T) {
 	bubble(t, "it has not, and is left alone", func(t *testing.T) {
 		f := newFakeManagers(t)
 		f.nodes[1].Down, f.state["m2"] = true, StateLocked
-		_, err := f.run("m2", Broken{Hostname: "m2", NodeID: "id-m2", Here: true}).replaceBrokenNode(t.Context(), "m2")
+		err := f.run("m2", Broken{Hostname: "m2", NodeID: "id-m2", Here: true}).finishJoin(t.Context(), "m2")
 		if !errors.Is(err, ErrEvidenceChanged) {
 			t.Errorf("%v", err)
 		}

@@ -19,7 +19,7 @@ func (r *run) verifyRepair(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := r.awaitVoter(ctx, b.Hostname, d); err != nil {
+		if err := r.awaitVoter(ctx, b.manager(), d); err != nil {
 			return err
 		}
 		manager, _, err := r.servingManager(ctx)

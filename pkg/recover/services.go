@@ -78,7 +78,7 @@ func Release(ctx context.Context, d ServiceEditor, service string, o ReleaseOpti
 	}
 	err = d.EditService(ctx, held.ID, func(s *workload.Service) {
 		for from, to := range moves {
-			s.MoveHome(from, to)
+			s.MoveHome(from, workload.Node{ID: to})
 		}
 	})
 	if err != nil {

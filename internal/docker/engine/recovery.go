@@ -164,6 +164,12 @@ func (d Daemon) ManagerToken(ctx context.Context) (string, error) {
 	return tokens.Manager.Reveal(), err
 }
 
+// WorkerToken implements recovery.WorkerJoiner.
+func (d Daemon) WorkerToken(ctx context.Context) (string, error) {
+	tokens, err := d.Client.JoinTokens(ctx)
+	return tokens.Worker.Reveal(), err
+}
+
 // UnlockKey implements recovery.Survivor.
 func (d Daemon) UnlockKey(ctx context.Context) (unlock.Key, error) {
 	text, err := d.Client.UnlockKey(ctx)

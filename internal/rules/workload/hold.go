@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -35,6 +36,9 @@ type Hold struct {
 	Restoring []Restoring `json:"restoring,omitempty"`
 	// Restored names the backup that a finished restore has put on each node, by node ID.
 	Restored map[string]string `json:"restored,omitempty"`
+	// Slots has the IDs of the nodes that have the data of a single replica, by Data.String. It is set only
+	// if the service has several homes, because Swarm may then start a replica on the node of another.
+	Slots map[string][]string `json:"slots,omitempty"`
 }
 
 // Home is a node on which a service has kept data. The node may have left the swarm.
@@ -110,13 +114,27 @@ func (s *Service) setHold(h Hold) {
 	s.Labels[HeldLabel] = string(value)
 }
 
-// MoveHome records in a held service that the node with the ID to replaces a missing one.
-func (s *Service) MoveHome(from, to string) {
+// HasHome reports whether the hold has a record of data on a node.
+func (h Hold) HasHome(nodeID string) bool {
+	return h.IsMissing(nodeID) || slices.ContainsFunc(slices.Collect(maps.Values(h.Slots)), func(ids []string) bool { return slices.Contains(ids, nodeID) })
+}
+
+// MoveHome records in a held service that a node replaces the one with the ID from. It needs the ID of
+// that node, and takes its host name if it has one.
+func (s *Service) MoveHome(from string, to Node) {
 	h, held := s.Hold()
-	if i := slices.IndexFunc(h.Missing, func(h Home) bool { return h.NodeID == from }); held && i >= 0 {
-		h.Missing[i].NodeID = to
-		s.setHold(h)
+	if !held || !h.HasHome(from) {
+		return
 	}
+	if i := slices.IndexFunc(h.Missing, func(h Home) bool { return h.NodeID == from }); i >= 0 {
+		h.Missing[i].NodeID, h.Missing[i].Hostname = to.ID, cmp.Or(to.Hostname, h.Missing[i].Hostname)
+	}
+	for _, ids := range h.Slots {
+		if i := slices.Index(ids, from); i >= 0 {
+			ids[i] = to.ID
+		}
+	}
+	s.setHold(h)
 }
 
 // Unpin restores the placement of a held service. It leaves the HeldLabel, and a limit per node

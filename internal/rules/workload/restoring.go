@@ -54,6 +54,6 @@ func (s *Service) FinishRestore(r Restoring) {
 		}
 		h.Restored[r.To] = r.Backup
 		s.setHold(h)
-		s.MoveHome(r.From, r.To)
+		s.MoveHome(r.From, Node{ID: r.To})
 	}
 }

@@ -1,0 +1,146 @@
+package recover
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
+)
+
+// members changes the nodes of a swarm that has a leader. It knows no plan and no journal, so that a run and
+// Membership share it. Each method can be repeated.
+type members struct {
+	// list waits for a manager with a leader, and returns the swarm as that manager lists it.
+	list func(context.Context) (Survivor, *Serving, error)
+	// wait bounds how long the swarm may take to add or remove a vote, or a node.
+	wait     time.Duration
+	progress func(text string)
+	// mayRewrite reports whether a hand-over may change a service. If it is nil, the services are not read.
+	mayRewrite func(workload.Service) bool
+}
+
+func (r *run) members() members {
+	m := members{list: r.servingManager, wait: r.o.Wait, progress: r.o.Progress}
+	if !r.plan().serves() {
+		m.list = r.survivorSwarm
+	}
+	if r.plan().Services != nil {
+		m.mayRewrite = r.plan().mayRewrite
+	}
+	return m
+}
+
+func (r *run) survivorSwarm(ctx context.Context) (Survivor, *Serving, error) {
+	s := &Serving{}
+	err := poll(ctx, leaderTimeout, "the survivor lists its nodes", func() (bool, error) {
+		var listErr error
+		s.Nodes, listErr = r.nodes(ctx)
+		return listErr == nil, nil
+	})
+	return r.o.Gather.Survivor, s, err
+}
+
+func (r *run) listNodes(ctx context.Context) (Survivor, []Node, error) {
+	manager, s, err := r.members().list(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	return manager, s.Nodes, nil
+}
+
+// demoteLost removes the vote of a manager once the leader has noticed that it is down. It refuses a
+// manager that stays reachable.
+func (m members) demoteLost(ctx context.Context, id string) error {
+	var s *Serving
+	err := poll(ctx, goneTimeout, "node "+id+" is unreachable", func() (_ bool, err error) {
+		if _, s, err = m.list(ctx); err != nil {
+			return false, err
+		}
+		n, ok := s.node(id)
+		return !ok || !n.Reachable, nil
+	})
+	if errors.Is(err, ErrTimeout) && s != nil {
+		return fmt.Errorf("node %s is reachable: %w", id, ErrEvidenceChanged)
+	}
+	if err != nil {
+		return err
+	}
+	if n, _ := s.node(id); n.Voter && s.refuseRemoval(n) == nil {
+		m.progress(fmt.Sprintf("%s; without %s %s", s.tally(), cmp.Or(n.Hostname, n.ID), s.tally().without(n)))
+	}
+	return m.removeVote(ctx, id)
+}
+
+// removeVote demotes a node if the others have a majority without it, and waits until it is not a
+// voter.
+func (m members) removeVote(ctx context.Context, id string) error {
+	manager, s, err := m.list(ctx)
+	if err != nil {
+		return err
+	}
+	n, _ := s.node(id)
+	if !n.Voter {
+		return nil
+	}
+	if err := s.refuseRemoval(n); err != nil {
+		return err
+	}
+	if err := manager.Demote(ctx, id); err != nil {
+		return err
+	}
+	return poll(ctx, m.wait, cmp.Or(n.Hostname, n.ID)+" is no longer a voter", func() (bool, error) {
+		_, s, err := m.list(ctx) // removing a voter may briefly leave the swarm without a leader
+		if err != nil {
+			return false, err
+		}
+		now, _ := s.node(id)
+		return !now.Voter, nil
+	})
+}
+
+// evict removes a node and its vote, whether or not the node is running.
+func (m members) evict(ctx context.Context, id string) error {
+	if err := m.removeVote(ctx, id); err != nil {
+		return err
+	}
+	manager, _, err := m.list(ctx)
+	if err != nil {
+		return err
+	}
+	return manager.RemoveNode(ctx, id)
+}
+
+// removeGone removes the node object of a node without a vote, once the managers know
+// that it is down.
+func (m members) removeGone(ctx context.Context, id string) error {
+	var manager Survivor
+	var s *Serving
+	var node Node
+	err := poll(ctx, goneTimeout, "node "+id+" is down", func() (_ bool, err error) {
+		if manager, s, err = m.list(ctx); err != nil {
+			return false, err
+		}
+		node, _ = s.node(id)
+		return node.ID == "" || node.Voter || node.Down, nil
+	})
+	switch {
+	case err != nil && manager != nil && errors.Is(err, ErrTimeout):
+		return fmt.Errorf("node %s is not down: %w", id, ErrEvidenceChanged)
+	case err != nil:
+		return err
+	case node.Voter:
+		return fmt.Errorf("node %s is a voter: %w", id, ErrEvidenceChanged)
+	case node.ID == "":
+		return nil
+	}
+	if to := successor(s.Nodes, node); to.ID != "" {
+		node.Availability = "" // the operator has joined that host, and may have chosen another
+		if err := m.handOver(ctx, node, to.ID); err != nil {
+			return err
+		}
+	}
+	return manager.RemoveNode(ctx, id)
+}

@@ -1,0 +1,124 @@
+package recover
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/swarmdr/swarmdr/pkg/unlock"
+)
+
+// WorkerJoiner is an optional interface of a Survivor, for the replacement of workers.
+type WorkerJoiner interface {
+	// WorkerToken returns the join token for workers.
+	WorkerToken(ctx context.Context) (string, error)
+}
+
+// errorTimeout is how long a member's dockerd may report an error and still recover by itself. It waits up
+// to 30 s between two attempts (moby cluster.go, maxReconnectDelay).
+const errorTimeout = 40 * time.Second
+
+// joining is a dockerd that joins the swarm.
+type joining struct {
+	name   string
+	daemon Daemon
+	// isWorker means that it gets no vote.
+	isWorker bool
+	// isMember reports whether a node is the one as which the dockerd with this status has joined.
+	isMember func(Node, Status) bool
+	// limitsErrors means that an error which lasts ends the wait even for a member.
+	limitsErrors bool
+	// unlockKey is called if a manager is locked.
+	unlockKey func(context.Context, Survivor) (unlock.Key, error)
+}
+
+// awaitJoined waits until a dockerd participates, and unlocks it if necessary. list may return no swarm
+// during an election. It returns dockerd's last status even with an error.
+func (m members) awaitJoined(ctx context.Context, j joining) (st Status, err error) {
+	var pending, failed stopwatch
+	goal := j.name + " is Reachable"
+	if j.isWorker {
+		goal = j.name + " is Ready"
+	}
+	err = poll(ctx, m.wait, goal, func() (bool, error) {
+		manager, s, err := m.list(ctx) // first, as this unlocks the survivor, which the joining dockerd may wait for
+		if err != nil {
+			return false, fmt.Errorf("join %s: %w", j.name, err)
+		}
+		if st, err = statusOf(ctx, j.daemon); err != nil {
+			return false, nil //nolint:nilerr // it may not be up yet
+		}
+		if st.State == StateLocked && !j.isWorker {
+			key, err := j.unlockKey(ctx, manager)
+			if err != nil {
+				return false, fmt.Errorf("get the unlock key: %w", err)
+			}
+			return false, unlockDaemon(ctx, j.daemon, key)
+		}
+		if s == nil {
+			return false, nil
+		}
+		isMember := slices.ContainsFunc(s.Nodes, func(n Node) bool { return j.isMember(n, st) })
+		n, _ := s.node(st.NodeID)
+		switch {
+		case st.PortHeld:
+			return false, fmt.Errorf("join %s: %w: %w", j.name, errDockerdFailed, st.failure())
+		case failed.exceeds(st.State == StateError, joinErrorTimeout) && !isMember:
+			return false, fmt.Errorf("join %s: %w: %w", j.name, errJoinFailed, st.failure())
+		case j.limitsErrors && failed.exceeds(st.State == StateError, errorTimeout):
+			return false, fmt.Errorf("join %s: %w: %w", j.name, errDockerdFailed, st.failure())
+		case pending.exceeds(n.Voter && st.State == StatePending, stuckTimeout):
+			return false, fmt.Errorf("%s: %w", j.name, ErrStuck)
+		}
+		return st.State == StateActive && (n.Voter && n.Reachable || j.isWorker && n.Ready), nil
+	})
+	return st, err
+}
+
+// replaceWorker gives a host the place of a lost worker, and returns the host's node. The host joins,
+// unless it is in the swarm already. The old node may have been removed.
+func (m members) replaceWorker(ctx context.Context, oldID string, w NamedDaemon) (Node, error) {
+	manager, s, err := m.list(ctx)
+	if err != nil {
+		return Node{}, err
+	}
+	st, err := statusOf(ctx, w.Daemon)
+	if err != nil {
+		return Node{}, err
+	}
+	old, _ := s.node(oldID)
+	switch {
+	case old.Ready || old.Manager || old.Voter || st.NodeID == oldID:
+		return Node{}, fmt.Errorf("%s is not a lost worker: %w", w.Name, ErrAlive)
+	case st.NodeID != "" && !s.hasNode(st.NodeID):
+		return Node{}, fmt.Errorf("the host at %s is node %s: %w", w.Host, st.NodeID, ErrOtherSwarm)
+	case st.State == StateInactive:
+		m.progress(fmt.Sprintf("joining %s as a worker", st.Hostname))
+		if err := joinWorker(ctx, manager, s, w.Daemon, old.Availability); err != nil && !errors.Is(err, ErrInSwarm) {
+			return Node{}, err
+		}
+	}
+	j := joining{name: cmp.Or(st.Hostname, w.Name), daemon: w.Daemon, isWorker: true, isMember: func(n Node, st Status) bool { return n.ID == st.NodeID }}
+	if st, err = m.awaitJoined(ctx, j); err != nil {
+		return Node{}, err
+	}
+	// The join has set the availability, and a node that was in the swarm keeps its own.
+	old.ID, old.Availability = oldID, ""
+	return Node{ID: st.NodeID, Hostname: st.Hostname}, m.replace(ctx, old, st.NodeID)
+}
+
+func joinWorker(ctx context.Context, manager Survivor, s *Serving, d Daemon, availability string) error {
+	tokens, ok := manager.(WorkerJoiner)
+	if !ok {
+		return errors.New("the Docker client is not a WorkerJoiner")
+	}
+	token, err := tokens.WorkerToken(ctx)
+	if err != nil {
+		return err
+	}
+	leader, _ := find(s.Nodes, func(n Node) bool { return n.Leader })
+	return d.Join(ctx, Join{Remote: leader.Addr, Availability: availability, Token: token})
+}
