@@ -17,7 +17,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/docker/cli/cli/connhelper"
+	"github.com/docker/cli/cli/connhelper/commandconn"
+	"github.com/docker/cli/cli/connhelper/ssh"
 	"github.com/docker/go-connections/tlsconfig"
 	"github.com/moby/moby/client"
 	"github.com/moby/moby/client/pkg/versions"
@@ -182,11 +183,21 @@ func overSSH(host string, flags []string) ([]client.Opt, error) {
 	if !strings.Contains(strings.Join(flags, " "), "ConnectTimeout") {
 		flags = append(slices.Clone(flags), sshConnectTimeout)
 	}
-	helper, err := connhelper.GetConnectionHelperWithSSHOpts(host, flags)
+	spec, err := ssh.ParseURL(host)
 	if err != nil {
 		return nil, err
 	}
-	return []client.Opt{client.WithHost(helper.Host), client.WithDialContext(helper.Dialer)}, nil
+	command := []string{"docker", "system", "dial-stdio"}
+	if strings.Trim(spec.Path, "/") != "" {
+		command = slices.Insert(command, 1, "--host=unix://"+spec.Path)
+	}
+	// A member of the group docker needs no sudo, which would log each attempt.
+	args, err := sshArguments(spec, append(slices.Clone(flags), "-T"), `[ -w /var/run/docker.sock ] || [ -n "$DOCKER_HOST" ] && exec "$@"; `+asRoot, command...)
+	if err != nil {
+		return nil, err
+	}
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return commandconn.New(ctx, "ssh", args...) }
+	return []client.Opt{client.WithHost("http://" + client.DummyHost), client.WithDialContext(dial)}, nil
 }
 
 // login connects to an ssh:// host in advance, so that a slow login does not look like an unreachable

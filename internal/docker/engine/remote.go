@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -32,23 +34,58 @@ func RemotePosition(ctx context.Context, host string) (*recovery.Position, error
 	ctx, cancel := context.WithTimeout(ctx, remoteTimeout)
 	defer cancel()
 	p := &recovery.Position{}
-	if err := RemoteSwarmdr(ctx, host, p, "recover", "evidence", "-o", "json"); err != nil {
+	if err := RemoteSwarmdr(ctx, host, nil, p, "recover", "evidence", "-o", "json"); err != nil {
 		return nil, err
 	}
 	return p, nil
 }
 
-// RemoteSwarmdr runs swarmdr on the host of an ssh:// URL, and decodes its JSON output into
-// result. It returns ErrNoSwarmdr where that is not installed.
-func RemoteSwarmdr(ctx context.Context, host string, result any, args ...string) error {
-	out, message, err := runRemote(ctx, host, append([]string{"swarmdr"}, args...)...)
+// RemoteSwarmdr calls RunSwarmdr with an input, which may be nil, and decodes the JSON output into result.
+func RemoteSwarmdr(ctx context.Context, host string, input []byte, result any, args ...string) error {
+	out := capped{maxBytes: maxRemoteOutput}
+	err := RunSwarmdr(ctx, host, func(cmd *exec.Cmd) error {
+		cmd.Stdin, cmd.Stdout = bytes.NewReader(input), &out
+		return cmd.Run()
+	}, args...)
 	if err != nil {
-		return remoteError(host, err, message)
+		return err
 	}
-	if err := json.Unmarshal(out, result); err != nil {
+	if err := json.Unmarshal(out.text, result); err != nil {
 		return fmt.Errorf("read the output of swarmdr on %s: %v", host, err)
 	}
 	return nil
+}
+
+// RunSwarmdr is the one way to run swarmdr on the host of an ssh:// URL. It runs as root if the user may
+// use sudo without a password. run connects the command's input and output, and runs it. RunSwarmdr
+// explains its error, and returns ErrNoSwarmdr where swarmdr is not installed.
+func RunSwarmdr(ctx context.Context, host string, run func(*exec.Cmd) error, args ...string) error {
+	message, err := runRemote(ctx, host, run, append([]string{"swarmdr"}, args...)...)
+	if err != nil && ctx.Err() == nil {
+		return remoteError(host, err, message)
+	}
+	return err
+}
+
+// RemoteHost describes the login on another host.
+type RemoteHost struct {
+	// IsRoot means that the user is root, or may use sudo without a password.
+	IsRoot bool
+	User   string
+	// Distributions are ID and ID_LIKE from /etc/os-release.
+	Distributions []string
+}
+
+// InspectRemote needs no swarmdr on the host of the ssh:// URL.
+func InspectRemote(ctx context.Context, host string) (h RemoteHost, err error) {
+	ctx, cancel := context.WithTimeout(ctx, remoteTimeout)
+	defer cancel()
+	out, message, err := remoteOutput(ctx, host, "sh", "-c", `test -r /etc/os-release && . /etc/os-release; echo "$(id -u) ${SUDO_USER:-$(id -un)} $ID $ID_LIKE"`)
+	fields := strings.Fields(string(out))
+	if err != nil || len(fields) < 2 {
+		return h, cmp.Or(hostKeyError(host, message), fmt.Errorf("log in to %s: %s", host, explainFailure(message)))
+	}
+	return RemoteHost{fields[0] == "0", fields[1], fields[2:]}, nil
 }
 
 // RemoteIsEmptyDir implements recovery.NamedDaemon.IsEmptyDir for an ssh:// URL. It needs no
@@ -57,7 +94,7 @@ func RemoteIsEmptyDir(ctx context.Context, host, path string) (bool, error) {
 	if !filepath.IsAbs(path) { // find could take it for an option
 		return false, fmt.Errorf("%q is not an absolute path", path)
 	}
-	out, message, err := runRemote(ctx, host, data.ExistsCommand(path)...)
+	out, message, err := remoteOutput(ctx, host, data.ExistsCommand(path)...)
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 1 && strings.HasSuffix(message, ": No such file or directory\n") {
 		return false, fs.ErrNotExist
 	}
@@ -67,26 +104,41 @@ func RemoteIsEmptyDir(ctx context.Context, host, path string) (bool, error) {
 	return len(out) == 0, nil
 }
 
-// RemoteCommand returns a command for the host of an ssh:// URL, quoted for the remote shell.
-func RemoteCommand(ctx context.Context, host string, command ...string) (*exec.Cmd, error) {
-	spec, err := ssh.ParseURL(host)
-	if err != nil {
-		return nil, err
+// asRoot runs its arguments with sudo, unless that is needless or impossible. sudo's own PATH lacks
+// /usr/local/bin on some distributions.
+const asRoot = `[ "$(id -u)" != 0 ] && sudo -n true 2>/dev/null && exec sudo -n env "PATH=$PATH:/usr/local/bin:/usr/sbin:/sbin" "$@"; exec "$@"`
+
+// sshArguments returns the arguments of ssh for a command, which it quotes for the remote shell. Unless
+// the user is root, the command runs through script.
+func sshArguments(spec *ssh.Spec, flags []string, script string, command ...string) ([]string, error) {
+	if spec.User != "root" {
+		command = append([]string{"sh", "-c", script, "sh"}, command...)
 	}
-	spec.Path = ""
-	args, err := spec.Command([]string{"-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=30", "-o", "BatchMode=yes", "-T"}, command...)
-	return exec.CommandContext(ctx, "ssh", args...), err
+	return spec.Command(flags, command...)
 }
 
-func runRemote(ctx context.Context, host string, command ...string) (stdout []byte, stderr string, err error) {
-	cmd, err := RemoteCommand(ctx, host, command...)
+func runRemote(ctx context.Context, host string, run func(*exec.Cmd) error, command ...string) (stderr string, err error) {
+	spec, err := ssh.ParseURL(host)
 	if err != nil {
-		return nil, "", err
+		return "", err
 	}
-	out, errs := capped{maxBytes: maxRemoteOutput}, capped{maxBytes: maxRemoteOutput}
-	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &out, &errs, time.Second
-	err = cmd.Run()
-	return out.text, string(errs.text), err
+	args, err := sshArguments(spec, []string{"-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=30", "-o", "BatchMode=yes", "-T"}, asRoot, command...)
+	if err != nil {
+		return "", err
+	}
+	cmd, errs := exec.CommandContext(ctx, "ssh", args...), capped{maxBytes: maxRemoteOutput}
+	cmd.Stderr, cmd.WaitDelay = &errs, time.Second
+	err = run(cmd)
+	return string(errs.text), err
+}
+
+func remoteOutput(ctx context.Context, host string, command ...string) (stdout []byte, stderr string, err error) {
+	out := capped{maxBytes: maxRemoteOutput}
+	stderr, err = runRemote(ctx, host, func(cmd *exec.Cmd) error {
+		cmd.Stdout = &out
+		return cmd.Run()
+	}, command...)
+	return out.text, stderr, err
 }
 
 // notFound is a shell's exit code for an unknown command.
@@ -99,11 +151,22 @@ func remoteError(host string, err error, message string) error {
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == notFound {
 		return fmt.Errorf("%s: %w", host, ErrNoSwarmdr)
 	}
-	first, _, _ := strings.Cut(strings.TrimSpace(message), "\n")
-	if strings.Contains(first, "Permission denied") {
-		first += ": ssh needs a key that works without a prompt"
+	return fmt.Errorf("run swarmdr on %s: %v: %s", host, err, explainFailure(message))
+}
+
+// explainFailure returns the error that swarmdr has printed after its progress, or else the first line of ssh.
+func explainFailure(stderr string) string {
+	if _, own, found := strings.Cut("\n"+stderr, "\nswarmdr: "); found {
+		return strings.Join(strings.Fields(strings.Replace(own, "\nhint:", ". Hint:", 1)), " ")
 	}
-	return fmt.Errorf("run swarmdr on %s: %v: %s", host, err, first)
+	for line := range strings.Lines(stderr) {
+		if line = strings.TrimSpace(line); strings.Contains(line, "Permission denied") {
+			return line + ": ssh needs a key that works without a prompt"
+		} else if line != "" && !strings.HasPrefix(line, "Warning: Permanently added") {
+			return line
+		}
+	}
+	return "no answer"
 }
 
 // capped keeps only the start of its input. It must not have a ReadFrom, which would

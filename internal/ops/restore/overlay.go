@@ -84,7 +84,7 @@ func restartBySSH(ctx context.Context, url string) error {
 	var answer struct {
 		Error string `json:"error"`
 	}
-	if err := engine.RemoteSwarmdr(ctx, url, &answer, "agent", "query", "restart"); err != nil || answer.Error == "" {
+	if err := engine.RemoteSwarmdr(ctx, url, nil, &answer, "agent", "query", "restart"); err != nil || answer.Error == "" {
 		return err
 	}
 	return fmt.Errorf("swarmdr on %s: %s", url, answer.Error)

@@ -70,7 +70,7 @@ func openSwarm(ctx context.Context, h *host.Host) (*swarm, error) {
 	identity := sync.OnceValues(func() (*rpc.Identity, error) { return s.loadIdentity(ctx, client) })
 	s.send = func(ctx context.Context, n workload.Node, request []byte, onStep func(string)) ([]byte, error) {
 		if url, ok := s.logins[n.ID]; ok {
-			return s.callAsRoot(ctx, url, request, onStep)
+			return callAsRoot(ctx, h, url, request, onStep)
 		}
 		id, err := identity()
 		if err != nil {
@@ -160,20 +160,21 @@ func (s *swarm) call(ctx context.Context, n workload.Node, r node.Request, onSte
 	return node.ParseResult(result)
 }
 
-func (s *swarm) callAsRoot(ctx context.Context, dockerHost string, request []byte, onStep func(string)) ([]byte, error) {
-	cmd, err := s.command(ctx, dockerHost)
-	if err != nil {
-		return nil, err
+// callAsRoot sends a request to this host, or to the host of an ssh:// URL.
+func callAsRoot(ctx context.Context, h *host.Host, dockerHost string, request []byte, onStep func(string)) (result []byte, err error) {
+	run := func(cmd *exec.Cmd) (err error) {
+		result, err = node.Call(ctx, cmd, request, onStep)
+		return err
 	}
-	return node.Call(ctx, cmd, request, onStep)
-}
-
-func (s *swarm) command(ctx context.Context, dockerHost string) (*exec.Cmd, error) {
 	if strings.HasPrefix(dockerHost, "ssh://") {
-		return engine.RemoteCommand(ctx, dockerHost, "swarmdr", "volume", "node")
+		err = engine.RunSwarmdr(ctx, dockerHost, run, "volume", "node")
+		return result, err
 	}
 	self, err := os.Executable()
-	return exec.CommandContext(ctx, self, node.Arguments(s.host, "--host", dockerHost)...), err
+	if err == nil {
+		err = run(exec.CommandContext(ctx, self, node.Arguments(h, "--host", dockerHost)...))
+	}
+	return result, err
 }
 
 func (s *swarm) callAgent(ctx context.Context, identity *rpc.Identity, n workload.Node, request []byte, onStep func(string)) ([]byte, error) {

@@ -8,6 +8,7 @@ package node
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -197,12 +198,13 @@ type line struct {
 const exitTimeout = time.Minute
 
 // Call starts a command that runs [Node.Serve], sends it a Request in JSON, and returns the JSON of its
-// Result. cmd must have been created with the context of the call.
+// Result. cmd must have been created with the context of the call. The error has the command's message,
+// unless the caller has set cmd.Stderr.
 func Call(ctx context.Context, cmd *exec.Cmd, request []byte, onStep func(string)) (result []byte, err error) {
 	in, inErr := cmd.StdinPipe()
 	out, outErr := cmd.StdoutPipe()
 	var stderr strings.Builder
-	cmd.Stderr, cmd.WaitDelay = &stderr, exitTimeout
+	cmd.Stderr, cmd.WaitDelay = cmp.Or[io.Writer](cmd.Stderr, &stderr), exitTimeout
 	cmd.Cancel = func() error { return in.Close() }
 	if err := errors.Join(inErr, outErr); err != nil {
 		return nil, err
@@ -226,9 +228,13 @@ func Call(ctx context.Context, cmd *exec.Cmd, request []byte, onStep func(string
 		return nil, context.Cause(ctx)
 	case result != nil:
 		return result, nil
+	case err == nil:
+		return nil, errors.New("`swarmdr volume node` returned no result")
+	case stderr.Len() == 0:
+		return nil, fmt.Errorf("`swarmdr volume node` returned no result (%w)", err)
 	default:
 		message, _, _ := strings.Cut(strings.TrimSpace(stderr.String()), "\n")
-		return nil, errors.New(strings.TrimSuffix(fmt.Sprintf("`swarmdr volume node` returned no result (%v): %s", err, message), ": "))
+		return nil, fmt.Errorf("`swarmdr volume node` returned no result (%v): %s", err, message)
 	}
 }
 
