@@ -23,7 +23,7 @@ export CGO_ENABLED = 0
 # Tests must not request credentials from a cloud metadata service.
 export AWS_EC2_METADATA_DISABLED = true
 
-.PHONY: build packages demo test race e2e lint api matrix soak fuzz bench pgo setup clean
+.PHONY: build packages demo test race e2e guest lint api matrix soak fuzz bench pgo setup clean
 
 build:
 	$(GO) build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN)/swarmdr ./cmd/swarmdr
@@ -68,6 +68,12 @@ ONLY ?= .
 IN   ?= ./...
 e2e: build setup $(NFPM)
 	$(RUN) SWARMDR_TIER=e2e $(GO) test -vet=off -parallel 6 -timeout 120m -run '$(ONLY)' $(IN)
+
+# Requests through the routing mesh after two recoveries, on Debian's own kernel in QEMU.
+guest: build
+	@testfixtures/setup.sh guest
+	$(GO) test -c -o $(BIN)/e2e.test ./internal/dev/e2e
+	testfixtures/guest.sh $(BIN)/swarmdr $(BIN)/e2e.test
 
 # Every Docker Engine version and method, with and without autolock; kills at every step; packages for
 # each architecture.

@@ -6,6 +6,7 @@
 #   race     a C compiler, for the race detector
 #   e2e      also for make e2e: other Docker Engine versions, sshd, three more servers, a
 #            browser, rclone, rpm
+#   guest    for make guest: QEMU
 set -euo pipefail
 cd "$(dirname "$0")"
 
@@ -91,6 +92,11 @@ for what in "$@"; do
 		need gcc gcc
 		need pkg-config pkg-config
 		[ -e /usr/include/seccomp.h ] || missing+=(libseccomp-dev libc6-dev)
+		;;
+	guest)
+		need mmdebstrap mmdebstrap
+		need mkfs.ext4 e2fsprogs
+		need qemu-system-x86_64 qemu-system-x86
 		;;
 	*)
 		echo "setup: unknown part $what" >&2

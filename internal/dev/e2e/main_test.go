@@ -19,6 +19,9 @@ func TestMain(m *testing.M) {
 	if text := os.Getenv(rollerEnv); text != "" {
 		os.Exit(rollerMain(text))
 	}
+	if exe = os.Getenv(guestVariable); exe != "" {
+		os.Exit(m.Run())
+	}
 	dir, err := os.MkdirTemp("", "swarmdr-e2e-")
 	if err != nil {
 		panic(err)

@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
+	"net/http"
 	"os"
 	"time"
 )
 
 const (
-	// TaskListen is the variable with the address at which a task answers with its host name.
+	// TaskListen is the variable with the address at which a task answers HTTP requests with its host name.
 	TaskListen = "TASK_LISTEN"
 	// TaskCall is the variable with the address of such a task. The program then prints the
 	// answer and exits.
@@ -40,33 +40,26 @@ func Task(ctx context.Context, out io.Writer) error {
 }
 
 func answerCalls(ctx context.Context, addr, answer string) error {
-	l, err := new(net.ListenConfig).Listen(ctx, "tcp", addr)
-	if err != nil {
+	server := &http.Server{Addr: addr, ReadHeaderTimeout: callTimeout, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, answer) // the caller reports an incomplete answer
+	})}
+	context.AfterFunc(ctx, func() { _ = server.Close() })
+	if err := server.ListenAndServe(); ctx.Err() == nil {
 		return err
 	}
-	context.AfterFunc(ctx, func() { _ = l.Close() })
-	for {
-		conn, err := l.Accept()
-		if ctx.Err() != nil {
-			return nil //nolint:nilerr // the listener was closed above
-		}
-		if err != nil {
-			return err
-		}
-		_, _ = io.WriteString(conn, answer) // the caller reports an incomplete answer
-		_ = conn.Close()
-	}
+	return nil
 }
 
 func callTask(ctx context.Context, addr string, out io.Writer) error {
-	conn, err := (&net.Dialer{Timeout: callTimeout}).DialContext(ctx, "tcp4", addr)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr, nil)
 	if err != nil {
 		return err
 	}
-	defer conn.Close() //nolint:errcheck // only read from
-	if err := conn.SetDeadline(time.Now().Add(callTimeout)); err != nil {
+	response, err := (&http.Client{Timeout: callTimeout, Transport: new(http.Transport)}).Do(request) // without a proxy
+	if err != nil {
 		return err
 	}
-	_, err = io.Copy(out, conn)
+	defer response.Body.Close()
+	_, err = io.Copy(out, response.Body)
 	return err
 }
