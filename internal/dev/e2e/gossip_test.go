@@ -28,7 +28,7 @@ import (
 // onInstalledAndLatest runs a test on Docker 20.10 and 29.
 func onInstalledAndLatest(t *testing.T, autolock bool, test func(t *testing.T, c swarmCase)) {
 	tier.Need(t, tier.E2E)
-	onEach(t, []swarmCase{{engine: installedFirst(t)[0], autolock: autolock}, {engine: labtest.Latest(t), autolock: autolock}}, test)
+	onEach(t, []swarmCase{{engine: installedFirst(t)[0], autolock: autolock}, {engine: labtest.Engine(t, "29"), autolock: autolock}}, test)
 }
 
 // deployAcross starts a server on w1, and a client on each node.

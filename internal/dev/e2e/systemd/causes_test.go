@@ -86,10 +86,9 @@ func (h agentHost) testStoppedService(t *testing.T) {
 // testSnapAndPackage installs the snap over the package, and the reverse. The snap has the newest
 // Docker Engine, as it usually does.
 func (h agentHost) testSnapAndPackage(t *testing.T) {
-	engines := labtest.Engines(t)
 	h.must(t, "sh", "-ec", "mkdir -p /snap/bin "+snapRoot+` /var/snap/docker/x1/config; ln -s x1 /var/snap/docker/current
 		echo '{"bridge":"none","iptables":false,"ip6tables":false,"userland-proxy-path":"/bin/true","storage-driver":"vfs"}' >`+snapConfig)
-	copyFile(t, engines[max(len(engines)-2, 0)], h.path("/snap/bin/dockerd"))
+	copyFile(t, labtest.Engine(t, "28"), h.path("/snap/bin/dockerd"))
 	h.installSnap(t)
 	wantEnabled := func(unit, other string) {
 		t.Helper()

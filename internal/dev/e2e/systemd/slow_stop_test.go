@@ -22,10 +22,10 @@ func TestBackupWaitsForSlowContainer(t *testing.T) {
 	})
 	t.Run("newest", func(t *testing.T) {
 		t.Parallel()
-		h, engines := newHost(t), labtest.Engines(t)
+		h := newHost(t)
 		dockerd := filepath.Join(h.dir, "root/usr/sbin/dockerd")
 		require.NoError(t, os.Remove(dockerd))
-		copyFile(t, engines[len(engines)-2], dockerd) // the installed one is last
+		copyFile(t, labtest.Engine(t, "28"), dockerd) // 29 needs a newer containerd than the host has
 		h.boot(t)
 		h.awaitDocker(t)
 		backUpBesideSlowContainer(t, h)

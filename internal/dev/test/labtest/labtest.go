@@ -7,8 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
-	"strings"
 	"sync"
 	"testing"
 
@@ -103,24 +101,20 @@ func Engines(t testing.TB) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if found = slices.DeleteFunc(found, isCompiled); len(found) == 0 {
+	if len(found) == 0 {
 		tier.Missing(t, "no further engines: run testfixtures/engines.sh")
 	}
 	return append(found, installed(t))
 }
 
-// Latest returns the dockerd of Docker 29, which testfixtures/engines.sh compiles. Engines leaves it out.
-func Latest(t testing.TB) string {
+// Engine returns the dockerd with a major version, such as "29".
+func Engine(t testing.TB, major string) string {
 	t.Helper()
-	found, _ := filepath.Glob(filepath.Join(enginesDir(), "29.*/usr/sbin/dockerd")) // the pattern is valid
+	found, _ := filepath.Glob(filepath.Join(enginesDir(), major+".*/usr/sbin/dockerd")) // the pattern is valid
 	if len(found) == 0 {
-		tier.Missing(t, "Docker 29: run testfixtures/engines.sh")
+		tier.Missing(t, "Docker "+major+": run testfixtures/engines.sh")
 	}
 	return found[0]
-}
-
-func isCompiled(dockerd string) bool {
-	return strings.HasPrefix(dockerd, filepath.Join(enginesDir(), "29."))
 }
 
 func installed(t testing.TB) string {
